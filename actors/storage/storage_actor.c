@@ -152,10 +152,11 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
 
 static int storage_turn(void *hint, uint64_t now_ms) {
     storage_actor_t *self = hint;
-    char detail[LIMIT_PATH_BYTES + 128] = "";
     int rc = turn(self, now_ms);
-    if (rc == DRAX_ECORRUPT && self->state)
-        state_detail(self->state, detail, sizeof detail);
+    if (rc != DRAX_ECORRUPT || !self->state)
+        return rc;
+    char detail[LIMIT_PATH_BYTES + 128] = "";
+    state_detail(self->state, detail, sizeof detail);
     if (detail[0])
         log_error(self->log, "%s", detail);
     return rc;

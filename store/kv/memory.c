@@ -72,15 +72,20 @@ static version_t *tree_find(store_t *self, slice_t key, uint64_t seq) {
     return RB_NFIND(version_tree, &self->tree, &probe);
 }
 
-/* What a view at `seq` sees of the first key from `at` on that it sees at all. */
-static version_t *visible_forward(store_t *self, version_t *at, uint64_t seq) {
-    while (at) {
-        version_t *seen = tree_find(self, at->key, seq);
-        if (seen && kv_key_compare(seen->key, at->key) == 0 && !seen->tombstone)
-            return seen;
-        at = tree_find(self, at->key, 0); /* sequence numbers begin at 1: the next key */
-    }
-    return NULL;
+/* The newest version of the key after that of `at`. */
+static version_t *key_next(version_t *at) {
+    slice_t key = at->key;
+    do
+        at = RB_NEXT(version_tree, NULL, at);
+    while (at && kv_key_compare(at->key, key) == 0);
+    return at;
+}
+
+/* What a view at `seq` sees of the first key that it sees at all, from the newest version `at` on. */
+static version_t *visible_forward(version_t *at, uint64_t seq) {
+    while (at && (at->seq > seq || at->tombstone))
+        at = at->seq > seq ? RB_NEXT(version_tree, NULL, at) : key_next(at);
+    return at;
 }
 
 static version_t *visible_backward(store_t *self, version_t *at, uint64_t seq) {
@@ -95,13 +100,12 @@ static version_t *visible_backward(store_t *self, version_t *at, uint64_t seq) {
 
 /* ---- writes ---- */
 
-/* Frees the versions of `key` that only views could want, when there are none. */
-static void key_sweep(store_t *self, slice_t key) {
-    version_t *newest = tree_find(self, key, UINT64_MAX);
+/* Frees the versions of a key that only views could want, when there are none. */
+static void key_sweep(store_t *self, version_t *newest) {
     version_t *old = newest;
     if (!newest->tombstone)
         old = RB_NEXT(version_tree, &self->tree, newest);
-    version_t *next = tree_find(self, key, 0);
+    version_t *next = key_next(newest);
     while (old != next) {
         version_t *after = RB_NEXT(version_tree, &self->tree, old);
         RB_REMOVE(version_tree, &self->tree, old);
@@ -125,7 +129,7 @@ static int store_write(kv_t *kv, kv_batch_t *kv_batch, bool sync) {
         if (self->views)
             self->garbage = true;
         else
-            key_sweep(self, version->key);
+            key_sweep(self, version);
     }
     pthread_mutex_unlock(&self->lock);
     return 0;
@@ -203,8 +207,8 @@ static void view_close(store_t *self) {
     if (self->views == 0 && self->garbage) {
         version_t *at = RB_MIN(version_tree, &self->tree);
         while (at) {
-            version_t *next = tree_find(self, at->key, 0);
-            key_sweep(self, at->key);
+            version_t *next = key_next(at);
+            key_sweep(self, at);
             at = next;
         }
         self->garbage = false;
@@ -245,7 +249,7 @@ static void store_iterator_destroy(kv_iterator_t *kv) {
 static void store_seek(kv_iterator_t *kv, slice_t key) {
     iterator_t *self = (iterator_t *) kv;
     pthread_mutex_lock(&self->store->lock);
-    self->at = visible_forward(self->store, tree_find(self->store, key, UINT64_MAX), self->seq);
+    self->at = visible_forward(tree_find(self->store, key, UINT64_MAX), self->seq);
     pthread_mutex_unlock(&self->store->lock);
 }
 
@@ -270,8 +274,7 @@ static void store_seek_before(kv_iterator_t *kv, slice_t key) {
 static void store_next(kv_iterator_t *kv) {
     iterator_t *self = (iterator_t *) kv;
     pthread_mutex_lock(&self->store->lock);
-    version_t *next = tree_find(self->store, self->at->key, 0);
-    self->at = visible_forward(self->store, next, self->seq);
+    self->at = visible_forward(key_next(self->at), self->seq);
     pthread_mutex_unlock(&self->store->lock);
 }
 

@@ -185,8 +185,11 @@ static void world_clear(world_t *self) {
 /* The process whose turn is next, of several the one with the lowest place. */
 static size_t process_next(const world_t *self) {
     size_t next = 0;
-    for (size_t i = 1; i < WORLD_PROCESSES; i++)
-        next = self->due_us[i] < self->due_us[next] ? i : next;
+    uint64_t next_us = self->due_us[0];
+    for (size_t i = 1; i < WORLD_PROCESSES; i++) {
+        next = self->due_us[i] < next_us ? i : next;
+        next_us = self->due_us[i] < next_us ? self->due_us[i] : next_us;
+    }
     return next;
 }
 

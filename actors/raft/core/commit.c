@@ -12,9 +12,15 @@
 
 #include "actors/raft/core/internal.h"
 
-static int descending(const void *a, const void *b) {
-    uint64_t x = *(const uint64_t *) a, y = *(const uint64_t *) b;
-    return x < y ? 1 : x > y ? -1 : 0;
+/* By insertion: they are a handful, and are sorted for each acknowledgement. */
+static void sort_descending(uint64_t *values, size_t count) {
+    for (size_t i = 1; i < count; i++) {
+        uint64_t value = values[i];
+        size_t at = i;
+        for (; at > 0 && values[at - 1] < value; at--)
+            values[at] = values[at - 1];
+        values[at] = value;
+    }
 }
 
 uint64_t quorum_value(const raft_t *self, uint64_t own, uint64_t (*value)(const progress_t *),
@@ -35,7 +41,7 @@ uint64_t quorum_value(const raft_t *self, uint64_t own, uint64_t (*value)(const 
         values[count++] = member->id == sure ? UINT64_MAX : value(peer);
     }
     assert(count > 0);
-    qsort(values, count, sizeof *values, descending);
+    sort_descending(values, count);
     return values[count / 2];
 }
 
