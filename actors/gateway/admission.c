@@ -47,8 +47,9 @@ static bool may_read(const account_t *account) {
     return account->reading < window && !account->unsent;
 }
 
-static uint32_t answer_expected(const account_t *account) {
-    return account->window ? (uint32_t) account->answer_bytes : ADMISSION_GUESS_BYTES;
+static uint32_t answer_expected(const admission_t *self, const account_t *account) {
+    uint32_t guess = self->wary ? ADMISSION_GUESS_BYTES : ADMISSION_SMALL_BYTES;
+    return account->window ? (uint32_t) account->answer_bytes : guess;
 }
 
 /* Takes the account's first read that was not given up meanwhile; NULL: there is none. */
@@ -72,7 +73,7 @@ pending_t *admission_next(admission_t *self, pendings_t *pendings) {
         if (account->queue_head < account->queue_count || !may)
             list_append(self, account);
         if (pending) {
-            pendings_reading_begin(pendings, pending, answer_expected(account));
+            pendings_reading_begin(pendings, pending, answer_expected(self, account));
             return pending;
         }
         if (account->waits && !seen)
@@ -82,7 +83,19 @@ pending_t *admission_next(admission_t *self, pendings_t *pendings) {
     return NULL;
 }
 
-void admission_answered(account_t *account, size_t size) {
+void admission_returned(admission_t *self, pendings_t *pendings, pending_t *pending) {
+    account_t *account = pending->account;
+    pendings_reading_end(pendings, pending);
+    self->wary = ADMISSION_WARY;
+    if (account->answer_bytes < ADMISSION_GUESS_BYTES) { /* its past may have misled */
+        account->answer_bytes = 0;
+        account->window = 0;
+    }
+}
+
+void admission_answered(admission_t *self, account_t *account, size_t size) {
+    if (self->wary)
+        self->wary = size > ADMISSION_SMALL_BYTES ? ADMISSION_WARY : self->wary - 1;
     size_t average = account->answer_bytes ? (account->answer_bytes * 7 + size) / 8 : size;
     account->answer_bytes = average;
     uint32_t window = account->window ? account->window : ADMISSION_START;

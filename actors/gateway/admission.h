@@ -6,7 +6,9 @@
  * it does. Connections take turns.
  *
  * What a read comes to also waits for all that storage does before it. So all of them together have
- * no more there than ADMISSION_ALL_BYTES; what is not known yet counts as ADMISSION_GUESS_BYTES.
+ * no more there than ADMISSION_ALL_BYTES. Nobody knows an answer's size ahead, and most are small:
+ * so that is assumed, and storage hands reads back when it is not so. Then the gateway is wary: what
+ * is not known counts as ADMISSION_GUESS_BYTES, until ADMISSION_WARY answers in a row were small.
  */
 #ifndef DRAX_ACTORS_ADMISSION_H
 #define DRAX_ACTORS_ADMISSION_H
@@ -16,12 +18,15 @@
 #define ADMISSION_BYTES (4u << 20)
 #define ADMISSION_ALL_BYTES (16u << 20)
 #define ADMISSION_GUESS_BYTES 250000u
+#define ADMISSION_SMALL_BYTES 4096u
+#define ADMISSION_WARY 1024u
 #define ADMISSION_START 64u
 #define ADMISSION_LEAST 4u
 #define ADMISSION_MOST 4096u
 
 typedef struct admission {
     account_t *first, *last; /* connections with reads that wait, linked by waiting_next */
+    uint32_t wary;           /* for so many more small answers */
 } admission_t;
 
 /* Lets the read `token` of `pending` wait. DRAX_ENOMEM. */
@@ -31,6 +36,9 @@ int admission_add(admission_t *self, pending_t *pending, uint64_t token);
 pending_t *admission_next(admission_t *self, pendings_t *pendings);
 
 /* A read of `account` that had gone was answered with `size` bytes. */
-void admission_answered(account_t *account, size_t size);
+void admission_answered(admission_t *self, account_t *account, size_t size);
+
+/* Storage handed back a read that had gone; it is to be added again. */
+void admission_returned(admission_t *self, pendings_t *pendings, pending_t *pending);
 
 #endif

@@ -41,7 +41,7 @@ void gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
     account_t *account;
     uint32_t msgid = pending->msgid;
     if (pending->reading)
-        admission_answered(pending->account, outcome.size);
+        admission_answered(&self->admission, pending->account, outcome.size);
     if (pending->lock)
         waits_close(self->locks.waits, &pending->lock);
     pendings_close(self->pendings, pending, &envelope, &account);
@@ -54,7 +54,7 @@ void gateway_forget(gateway_actor_t *self, uint64_t token) {
     envelope_t *envelope;
     account_t *account;
     if (pending->reading)
-        admission_answered(pending->account, 0);
+        admission_answered(&self->admission, pending->account, 0);
     pendings_close(self->pendings, pending, &envelope, &account);
     free(envelope);
 }

@@ -45,9 +45,23 @@ static void deletion_answer(pending_t *pending, slice_t outcome) {
     pending->weight = unpack_bool(&in) ? WEIGHT_READY : WEIGHT_LARGE;
 }
 
+void gateway_read(gateway_actor_t *self, uint64_t token) {
+    if (admission_add(&self->admission, pendings_find(self->pendings, token), token) != 0)
+        gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
+}
+
+static void read_returned(gateway_actor_t *self, pending_t *pending, uint64_t token) {
+    if (!pending || !pending->reading)
+        return;
+    admission_returned(&self->admission, self->pendings, pending);
+    gateway_read(self, token);
+}
+
 static void answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
     pending_t *pending = pendings_find(self->pendings, token);
-    if (pending && pending->kind == PENDING_WRITE)
+    if (outcome.size == 0)
+        read_returned(self, pending, token);
+    else if (pending && pending->kind == PENDING_WRITE)
         deletion_answer(pending, outcome);
     else if (pending && (pending->method == METHOD_WATCH || pending->method == METHOD_WATCH_TREE))
         gateway_watch_answer(self, token, outcome);

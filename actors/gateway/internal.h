@@ -239,7 +239,6 @@ bool gateway_locks_command(gateway_actor_t *self, buffer_t *out);
 uint64_t gateway_locks_deadline(const gateway_actor_t *self);
 
 /* reads.c */
-void gateway_read(gateway_actor_t *self, uint64_t token);
 size_t gateway_reads_in_hand(const gateway_actor_t *self);
 /* `block_left`: in this turn, so reads that would wait for more go along. */
 void gateway_reads_turn(gateway_actor_t *self, bool block_left, uint64_t now_ms);
@@ -248,6 +247,8 @@ void gateway_reads_refused(gateway_actor_t *self);
 uint64_t gateway_reads_deadline(const gateway_actor_t *self);
 
 /* held.c */
+/* The read waits for its turn. */
+void gateway_read(gateway_actor_t *self, uint64_t token);
 /* May the answers to this turn's linearizable queries be held? */
 bool gateway_held_may(const gateway_actor_t *self);
 /* They are, as self->read_id: `queries` (shared) goes to storage. */

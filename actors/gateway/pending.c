@@ -217,11 +217,8 @@ void pendings_close(pendings_t *self, pending_t *pending, envelope_t **envelope,
     if (pending->kind != PENDING_WRITE)
         age_remove(self, pending);
     self->kinds[pending->kind]--;
-    if (pending->reading) {
-        pending->account->reading--;
-        self->reading--;
-        self->reading_bytes -= pending->answer_bytes;
-    }
+    if (pending->reading)
+        pendings_reading_end(self, pending);
     self->bytes -= pending->bytes;
     pending->account->bytes -= pending->bytes;
     pending->account->requests--;
@@ -249,6 +246,13 @@ void pendings_reading_begin(pendings_t *self, pending_t *pending, uint32_t answe
     self->reading_bytes += answer_bytes;
     pending->account->reading++;
     self->reading++;
+}
+
+void pendings_reading_end(pendings_t *self, pending_t *pending) {
+    pending->reading = false;
+    self->reading_bytes -= pending->answer_bytes;
+    pending->account->reading--;
+    self->reading--;
 }
 
 size_t pendings_count_reading(const pendings_t *self) {

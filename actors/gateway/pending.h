@@ -103,6 +103,7 @@ size_t pendings_count(const pendings_t *self);
 /* It is with storage from now on, and its answer will have about so many bytes; how many are, and
  * what all their answers will have. */
 void pendings_reading_begin(pendings_t *self, pending_t *pending, uint32_t answer_bytes);
+void pendings_reading_end(pendings_t *self, pending_t *pending);
 size_t pendings_count_reading(const pendings_t *self);
 size_t pendings_reading_bytes(const pendings_t *self);
 size_t pendings_count_kind(const pendings_t *self, pending_kind_t kind);

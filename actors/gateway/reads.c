@@ -5,11 +5,6 @@
 
 #include "actors/gateway/internal.h"
 
-void gateway_read(gateway_actor_t *self, uint64_t token) {
-    if (admission_add(&self->admission, pendings_find(self->pendings, token), token) != 0)
-        gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
-}
-
 /* Storage may answer these later than at once, and then at a state that it does not name. */
 static bool parks(method_t method) {
     return method == METHOD_WATCH || method == METHOD_WATCH_TREE || method == METHOD_SNAPSHOT;
@@ -35,6 +30,7 @@ static void queries_send(gateway_actor_t *self, buffer_t *queries, size_t *count
         buffer_append(&self->scratch, queries->data, queries->size);
         message_t message = {.kind = MESSAGE_QUERY};
         message.batch.read_id = read_id;
+        message.batch.small = !self->admission.wary;
         message.batch.payload = buffer_take(&self->scratch);
         if (message.batch.payload && held)
             gateway_held_begin(self, message.batch.payload, *count);

@@ -123,13 +123,16 @@ static int query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, ui
     return self->outcome.failed || self->scratch.failed ? DRAX_ENOMEM : 0;
 }
 
+static bool item_open(query_item_t *item) {
+    if (!item->begun)
+        item->begun = batch_open(&item->cursor, payload_slice(item->message.batch.payload)) == 0;
+    return item->begun;
+}
+
 /* Answers what is left of one query message, as far as the budget goes. 1: there is more of it. */
 static int item_answer(storage_actor_t *self, query_item_t *item, size_t *budget, uint64_t now_ms) {
-    if (!item->begun) {
-        item->begun = true;
-        if (batch_open(&item->cursor, payload_slice(item->message.batch.payload)) != 0)
-            return 0;
-    }
+    if (!item_open(item))
+        return 0;
     uint64_t seq = item->message.batch.seq;
     size_t count = 0;
     int rc = 0;
@@ -165,6 +168,21 @@ static void query_last(storage_actor_t *self, query_item_t **at) {
     self->queries_last = &item->next;
 }
 
+/* Answers are larger than the gateway reckoned: it asks again, for as much as it has room for. */
+static int small_hand_back(storage_actor_t *self) {
+    size_t count = 0;
+    buffer_reset(&self->scratch);
+    for (query_item_t *item = self->queries; item; item = item->next) {
+        uint64_t token;
+        slice_t bytes;
+        if (!item->message.batch.small || !item_open(item))
+            continue;
+        for (; batch_next(&item->cursor, &token, &bytes) == 1; count++)
+            batch_add(&self->scratch, token, (slice_t){NULL, 0});
+    }
+    return self->scratch.failed ? DRAX_ENOMEM : storage_answer_send(self, 0, count);
+}
+
 int storage_query_turn(storage_actor_t *self, uint64_t now_ms) {
     size_t budget = STORAGE_ANSWER_BYTES;
     query_item_t **at = &self->queries;
@@ -193,5 +211,5 @@ int storage_query_turn(storage_actor_t *self, uint64_t now_ms) {
     self->queries_last = &self->queries;
     while (*self->queries_last)
         self->queries_last = &(*self->queries_last)->next;
-    return 0;
+    return budget ? 0 : small_hand_back(self);
 }

@@ -16,8 +16,9 @@
  *                  loss, refused, problem, awaits, config, [wait of each member ...]]
  *   read        = [boot, read_id, held]
  *   subscribe   = [on]
- *   batch       = [read_id, boot, seq, revision, applied, digest, no_space]   one frame: the batch
+ *   batch       = [read_id, boot, seq, revision, applied, digest, flag]       one frame: the batch
  *
+ * `flag` is `small` in a QUERY, else `no_space`.
  * `batch` is the body of QUERY, HISTORY, ANSWER, RESULT, SKIPPED, STORE_STATUS, CHANGES, PAST
  * and SETTLED (SKIPPED and STORE_STATUS may have an empty frame). OPEN has no body (nil). PROPOSE,
  * PROPOSE_REFUSED, READ_READY, READ_FAILED and SNAPSHOT_STAGED have the bodies propose, read
@@ -362,7 +363,7 @@ static void batch_encode(encoder_t *out, const message_t *message) {
     pack_uint(header, batch->revision);
     pack_uint(header, batch->applied);
     pack_uint(header, batch->digest);
-    pack_bool(header, batch->no_space);
+    pack_bool(header, message->kind == MESSAGE_QUERY ? batch->small : batch->no_space);
     encoder_payload_add(out, batch->payload);
     if (!batch_complete(message))
         encoder_fail(out, DRAX_EINVAL);
@@ -377,7 +378,7 @@ static void batch_decode(decoder_t *in, message_t *message) {
     batch->revision = codec_index_read(&in->in);
     batch->applied = codec_index_read(&in->in);
     batch->digest = unpack_uint(&in->in, UINT64_MAX);
-    batch->no_space = unpack_bool(&in->in);
+    *(message->kind == MESSAGE_QUERY ? &batch->small : &batch->no_space) = unpack_bool(&in->in);
     batch->payload = payload_ref(decoder_payload_take(in));
     if (!batch_complete(message))
         unpack_fail(&in->in);

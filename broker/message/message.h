@@ -475,6 +475,9 @@ typedef struct {
     uint64_t applied;  /* likewise. QUERY: not 0: wait until this is applied */
     uint64_t digest;   /* of the state at `applied` */
     bool no_space;
+    /* QUERY: the gateway has room for small answers alone. What a turn of storage has no room for
+     * is handed back: its outcome is empty. */
+    bool small;
     payload_t *payload;
 } message_batch_t;
 

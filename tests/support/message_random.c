@@ -353,6 +353,10 @@ static void body_random(message_t *out, uint64_t *seed) {
     case MESSAGE_SETTLED:
         batch_random(&out->batch, out->kind != MESSAGE_SKIPPED && out->kind != MESSAGE_STORE_STATUS,
                      seed);
+        if (out->kind == MESSAGE_QUERY) {
+            out->batch.small = out->batch.no_space;
+            out->batch.no_space = false;
+        }
         break;
     case MESSAGE_SUBSCRIBE:
         out->subscribe.on = flag(seed);

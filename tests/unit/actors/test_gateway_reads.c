@@ -476,6 +476,36 @@ static void large_answers_under_way_are_bounded(void **state) {
     assert_in_range(queries_expected(f, &token), 1, ADMISSION_ALL_BYTES / 1000000 + 1);
 }
 
+/* Eight stale reads each of 25 new connections; gives the QUERY that leaves. */
+static message_t *crowd_reads(fixture_t *f) {
+    for (unsigned i = 0; i < 200; i++)
+        client_sends(f, (char) ('A' + i % 25), STALE_3);
+    turn(f);
+    turn_at(f, f->now_ms + GATEWAY_GATHER_READS_MS);
+    return fake_post_expect(&f->post, MESSAGE_QUERY);
+}
+
+static void answers_count_as_small_until_they_are_not(void **state) {
+    fixture_t *f = *state;
+    batch_t batch;
+    uint64_t token;
+    slice_t request;
+    message_t *query = crowd_reads(f);
+    assert_true(query->batch.small);
+    assert_int_equal(batch_open(&batch, payload_slice(query->batch.payload)), 0);
+    assert_int_equal(batch.count, 200);
+    while (batch_next(&batch, &token, &request) == 1)
+        answer_comes(f, token, "");
+    no_answer_expected(f);
+    turn(f);
+    query = fake_post_expect(&f->post, MESSAGE_QUERY);
+    assert_false(query->batch.small);
+    assert_int_equal(batch_open(&batch, payload_slice(query->batch.payload)), 0);
+    assert_int_equal(batch.count, ADMISSION_ALL_BYTES / ADMISSION_GUESS_BYTES + 1);
+    answer_comes(f, query_token(query), "nil {}");
+    answer_expected(f, 'A', "[1, 3, nil, {}]");
+}
+
 static void a_client_that_does_not_read_waits(void **state) {
     fixture_t *f = *state;
     f->refusing = 'A';
@@ -843,6 +873,7 @@ int main(void) {
         T(digest_belongs_to_the_applied_index),
         T(connections_take_turns),
         T(large_answers_under_way_are_bounded),
+        T(answers_count_as_small_until_they_are_not),
         T(a_client_that_does_not_read_waits),
         T(membership_goes_to_raft),
         T(a_member_is_added_once),
