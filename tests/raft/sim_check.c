@@ -137,6 +137,8 @@ void sim_leader_check(sim_t *self, sim_node_t *node) {
         sim_violated(self, "election safety: %llu and %llu both lead in term %llu", U(node->id),
                      U(self->leaders[term]), U(term));
     self->leaders[term] = node->id;
+    if (raft_learner_wait(node->core, node->id))
+        sim_violated(self, "%llu leads, and waits for itself", U(node->id));
     for (uint64_t index = node->first; index <= self->history_last; index++)
         if (sim_view_term(node, index) != self->history[index])
             sim_violated(self, "leader completeness: %llu leads in term %llu without %llu/%llu",

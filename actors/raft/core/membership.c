@@ -225,7 +225,8 @@ int raft_member_promote(raft_t *self, uint64_t id, uint64_t *index) {
 
 learner_wait_t raft_learner_wait(const raft_t *self, uint64_t id) {
     const member_t *member = config_member(log_config(&self->log), id);
-    if (self->role != RAFT_LEADER || !member || member->role != MEMBER_LEARNER)
+    bool own = id == self->options.id; /* a learner may have to lead: election_eligible */
+    if (self->role != RAFT_LEADER || own || !member || member->role != MEMBER_LEARNER)
         return LEARNER_WAITS_NOTHING;
     const progress_t *peer = peer_get(self, id);
     assert(peer);
