@@ -82,12 +82,13 @@ static void node_draw(raft_actor_t *self) {
     while (self->node == 0);
 }
 
-/* `node`: what it was told it would be, in an earlier life; 0: nothing. */
+/* `node`: what it was told it would be, in an earlier life; 0: nothing. A founder takes another id:
+ * a cluster that has let in that one would not be known for another when it calls (foreign.c). */
 static void home_is_empty(raft_actor_t *self, uint64_t node) {
     self->cluster = self->awaits = 0;
     self->hint = (config_t){0};
     self->node = node;
-    if (!node)
+    if (!node || !self->options.join)
         node_draw(self);
     if (!self->options.join) {
         cluster_draw(self, &self->hint);

@@ -225,6 +225,16 @@ static void an_empty_home_founds_a_cluster(void **state) {
     assert_int_equal(members_now(f)->count, 1);
 }
 
+/* It was about to join as NODE, and is started again without --peer. */
+static void a_founder_takes_no_id_that_others_know(void **state) {
+    fixture_t *f = *state;
+    storage_is_there(f);
+    fake_post_expect(&f->post, MESSAGE_OPEN);
+    opened_comes(f, &(message_opened_t){.node = NODE});
+    fake_post_expect(&f->post, MESSAGE_RAFT_STATUS);
+    assert_int_not_equal(fake_post_expect(&f->post, MESSAGE_FORMAT)->format.node, NODE);
+}
+
 static void a_founded_node_starts_from_its_log(void **state) {
     fixture_t *f = *state;
     config_t config = {.index = 1, .count = 1};
@@ -1455,6 +1465,7 @@ int main(void) {
 #define J(name) cmocka_unit_test_setup_teardown(name, setup_join, teardown)
     const struct CMUnitTest tests[] = {
         T(an_empty_home_founds_a_cluster),
+        T(a_founder_takes_no_id_that_others_know),
         T(a_founded_node_starts_from_its_log),
         T(contradictions_end_the_actor),
         T(without_a_core_nothing_is_taken),
