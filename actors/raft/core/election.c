@@ -78,23 +78,25 @@ static void candidate_begin(raft_t *self, bool pre_vote, bool transfer) {
     election_timer_reset(self);
 }
 
+static void vote_request(raft_t *self, uint64_t voter) {
+    message_t message = message_make(self, self->pre_vote ? MESSAGE_PRE_VOTE : MESSAGE_VOTE, voter);
+    message.vote.last_index = self->log.last;
+    message.vote.last_term = log_term(&self->log, self->log.last);
+    message.vote.transfer = self->transfer_vote;
+    if (self->pre_vote) {
+        message.term = self->term + 1;
+        message_send(self, &message);
+    } else {
+        message_hold(self, &message);
+    }
+}
+
 static void votes_request(raft_t *self) {
     const config_t *config = log_config(&self->log);
     for (size_t i = 0; i < config->count; i++) {
         const member_t *member = &config->members[i];
-        if (member->role != MEMBER_VOTER || member->id == self->options.id)
-            continue;
-        message_t message =
-            message_make(self, self->pre_vote ? MESSAGE_PRE_VOTE : MESSAGE_VOTE, member->id);
-        message.vote.last_index = self->log.last;
-        message.vote.last_term = log_term(&self->log, self->log.last);
-        message.vote.transfer = self->transfer_vote;
-        if (self->pre_vote) {
-            message.term = self->term + 1;
-            message_send(self, &message);
-        } else {
-            message_hold(self, &message);
-        }
+        if (member->role == MEMBER_VOTER && member->id != self->options.id)
+            vote_request(self, member->id);
     }
 }
 
@@ -295,6 +297,8 @@ void raft_peer_down(raft_t *self, uint64_t peer) {
 }
 
 void raft_peer_up(raft_t *self, uint64_t peer) {
+    if (self->role == RAFT_CANDIDATE && peer != self->options.id && raft_voter(self, peer))
+        vote_request(self, peer); /* the first one had no way there */
     progress_t *progress = self->role == RAFT_LEADER ? peer_find(self, peer) : NULL;
     if (!progress)
         return;
