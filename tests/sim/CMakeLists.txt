@@ -37,6 +37,8 @@ add_library(drax_sim_world STATIC
   serving.c
   settle.c
   shrink.c
+  stories.c
+  strangers.c
   world.c
   # What users do, and what must hold.
   users.c

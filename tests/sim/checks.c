@@ -35,6 +35,8 @@ const replay_t *checks_replay(const checks_t *self) {
 
 void checks_started(checks_t *self, unsigned slot, actor_t actor) {
     slot_checks_t *at = &self->slots[slot];
+    if (world_strange(self->world, slot))
+        return;
     if (actor == ACTOR_STORAGE) {
         at->applied = 0;
         at->settled = false;
@@ -83,6 +85,8 @@ void checks_power_lost(checks_t *self, unsigned slot) {
 }
 
 void checks_turn(checks_t *self, unsigned slot, actor_t actor) {
+    if (world_strange(self->world, slot))
+        return;
     if (actor == ACTOR_RAFT) {
         check_raft_turn(self, slot);
     } else if (actor == ACTOR_STORAGE) {
@@ -94,6 +98,8 @@ void checks_turn(checks_t *self, unsigned slot, actor_t actor) {
 void checks_sent(checks_t *self, unsigned slot, actor_t actor, actor_t to,
                  const message_t *message) {
     (void) actor;
+    if (world_strange(self->world, slot))
+        return;
     if (to == ACTOR_NONE) {
         check_peer_message(self, slot, message);
         check_copy(self, slot, message);
@@ -123,7 +129,8 @@ void checks_sent(checks_t *self, unsigned slot, actor_t actor, actor_t to,
 }
 
 void checks_synced(checks_t *self, unsigned slot, const char *path) {
-    check_disk_synced(self, slot, path);
+    if (!world_strange(self->world, slot))
+        check_disk_synced(self, slot, path);
 }
 
 void checks_finish(checks_t *self) {

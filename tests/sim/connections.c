@@ -26,11 +26,17 @@ static uint64_t connection_id(const world_t *self, const connection_t *connectio
 }
 
 bool world_gateway_up(const world_t *self, unsigned slot) {
-    return slot < WORLD_SLOTS && world_process(self, slot, ACTOR_GATEWAY)->alive;
+    return slot < WORLD_SLOTS && world_gateway(self, slot);
 }
 
 uint64_t world_connect(world_t *self, unsigned slot, const listener_t *listener) {
-    if (!world_gateway_up(self, slot))
+    return world_gateway_up(self, slot) ? connection_open(&self->machines[slot], listener) : 0;
+}
+
+uint64_t connection_open(machine_t *machine, const listener_t *listener) {
+    world_t *self = machine->world;
+    unsigned slot = machine->slot;
+    if (!machine->processes[ACTOR_GATEWAY].alive)
         return 0;
     if (self->connection_count == self->connection_capacity) {
         self->connection_capacity = self->connection_capacity ? 2 * self->connection_capacity : 64;
@@ -67,6 +73,21 @@ void world_send(world_t *self, uint64_t id, slice_t payload) {
     connection->to_us = at_us > connection->to_us ? at_us : connection->to_us;
     process_deliver(world_process(self, connection->slot, ACTOR_GATEWAY), letter,
                     connection->to_us);
+}
+
+void connection_ask(world_t *self, uint64_t id, uint32_t msgid, const char *method, const char *key,
+                    const char *value) {
+    buffer_t request = {0};
+    pack_array(&request, 4);
+    pack_uint(&request, 0);
+    pack_uint(&request, msgid);
+    pack_str(&request, method);
+    pack_array(&request, value ? 2 : 1);
+    pack_str(&request, key);
+    if (value)
+        pack_str(&request, value);
+    world_send(self, id, (slice_t){request.data, request.size});
+    buffer_free(&request);
 }
 
 /* The routing id is the connection's number, as a ROUTER would have drawn one. */

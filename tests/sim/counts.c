@@ -20,6 +20,11 @@ static void faults_print(const counts_t *self, FILE *out) {
     for (fault_kind_t kind = 0; kind < FAULT_KINDS; kind++)
         if (self->faults[kind])
             fprintf(out, " %s %" PRIu64, fault_name(kind), self->faults[kind]);
+    fputs("\nin so many of the seeds:", out);
+    for (fault_kind_t kind = 0; kind < FAULT_KINDS; kind++)
+        if (self->struck[kind])
+            fprintf(out, " %s %.1f%%", fault_name(kind),
+                    100 * (double) self->struck[kind] / (double) self->runs);
     fputc('\n', out);
 }
 

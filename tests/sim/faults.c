@@ -233,6 +233,10 @@ static bool machine_strike(machine_t *machine, const fault_t *fault) {
         return moves_all(machine->world, fault->lasts_ms);
     case FAULT_OLD_HOME:
         return old_homes_begin(machine, fault->value, fault->lasts_ms);
+    case FAULT_FOREIGN_HOME:
+        return stranger_foreign(machine, fault->lasts_ms);
+    case FAULT_NO_HOME:
+        return stranger_founder(machine, fault->lasts_ms, fault->other ? fault->value : 0);
     case FAULT_HOURS:
         return hours_begin(machine, fault->value, fault->lasts_ms);
     case FAULT_WIPE:

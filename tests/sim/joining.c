@@ -3,7 +3,7 @@
  *
  * Its --peer names all slots but its own; or, where the cluster is founded by a list, the slots of
  * that list, on each of them the same, until members are removed: then its operator gives it a
- * new one.
+ * new one. A stranger that founds a cluster (strangers.c) has none, and asks who called it.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -87,7 +87,7 @@ static void line_ask(join_line_t *self) {
     world_t *world = machine->world;
     listener_t listener = {self, line_received, line_broken};
     if (!self->connection)
-        self->connection = world_connect(world, self->slot, &listener);
+        self->connection = connection_open(&world->machines[self->slot], &listener);
     if (!self->connection) {
         line_miss(self);
         self->deadline_us = world->now_us + JOINING_REFUSED_US;
@@ -119,15 +119,32 @@ static void line_step(join_line_t *self) {
         line_ask(self);
 }
 
+static void peer_add(machine_t *self, unsigned slot) {
+    settings_t *settings = &self->joining.settings;
+    size_t peer = settings->peer_count++;
+    (void) snprintf(settings->peers[peer], sizeof settings->peers[peer], "n%u:2380", slot);
+    self->joining.lines[peer] = (join_line_t){.machine = self, .peer = peer, .slot = slot};
+}
+
+static void callers_take(machine_t *self, const config_t *callers) {
+    for (size_t i = 0; i < callers->count; i++)
+        for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+            if (strcmp(self->world->machines[slot].addr, callers->members[i].addr) == 0)
+                peer_add(self, slot);
+}
+
 void joining_step(process_t *raft) {
     machine_t *machine = raft->machine;
     joining_t *self = &machine->joining;
     if (self->newcomer && !wants(machine))
         joining_forget(machine);
+    if (!self->settings.peer_count)
+        callers_take(machine, raft_actor_callers(raft->raft));
     if (wants(machine) && !self->newcomer &&
         newcomer_new(&self->newcomer, raft->raft, &self->settings, &raft->log) != 0)
         abort();
     self->reunion.raft = raft->raft;
+    self->reunion.settings = &self->settings;
     self->reunion.log = &raft->log;
     for (size_t i = 0; i < self->settings.peer_count; i++)
         line_step(&self->lines[i]);
@@ -148,7 +165,7 @@ void joining_forget(machine_t *self) {
     for (size_t i = 0; i < joining->settings.peer_count; i++)
         line_end(&joining->lines[i], 0);
     newcomer_destroy(&joining->newcomer);
-    joining->reunion = (reunion_t){.settings = &joining->settings};
+    joining->reunion = (reunion_t){0};
 }
 
 void joining_prepare(machine_t *self) {
@@ -159,12 +176,9 @@ void joining_prepare(machine_t *self) {
     (void) snprintf(settings->advertise, sizeof settings->advertise, "%s", self->addr);
     (void) snprintf(settings->raft_advertise, sizeof settings->raft_advertise, "%s",
                     self->raft_addr);
-    for (unsigned slot = 0; slot < (listed ? self->world->schedule->nodes : WORLD_SLOTS); slot++) {
-        if (!listed && slot == self->slot)
-            continue;
-        size_t peer = settings->peer_count++;
-        (void) snprintf(settings->peers[peer], sizeof settings->peers[peer], "n%u:2380", slot);
-        joining->lines[peer] = (join_line_t){.machine = self, .peer = peer, .slot = slot};
-    }
+    unsigned slots = listed ? self->world->schedule->nodes : WORLD_SLOTS;
+    for (unsigned slot = 0; slot < slots && !(self->founds && self->stranger.own); slot++)
+        if (listed || slot != self->slot)
+            peer_add(self, slot);
     settings_peers(settings, joining->peers);
 }

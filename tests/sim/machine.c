@@ -244,10 +244,21 @@ void machine_put_back(machine_t *self, const disk_t *old, uint64_t for_us) {
     checks_forgotten(self->world->checks, self->slot);
 }
 
+disk_t *machine_disk_swap(machine_t *self) {
+    disk_t *present = self->disk;
+    disk_make(self);
+    return present;
+}
+
 void machine_wipe(machine_t *self) {
-    self->differs = self->copy = false;
     disk_destroy(&self->disk);
     disk_make(self);
+    machine_node_forget(self);
+}
+
+void machine_node_forget(machine_t *self) {
+    self->differs = self->copy = false;
+    disk_destroy(&self->stranger.own);
     self->disks++;
     self->refusals = 0;
     self->lost = self->heals = false;
@@ -296,5 +307,6 @@ void machine_clear(machine_t *self) {
     for (actor_t actor = ACTOR_STORAGE; actor < ACTOR_END; actor++)
         process_end(&self->processes[actor], "");
     disk_destroy(&self->disk);
+    disk_destroy(&self->stranger.own);
     free(self->configs);
 }

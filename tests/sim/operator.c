@@ -59,7 +59,7 @@ static bool healed(const machine_t *self, const raft_t *core) {
 
 void operator_learn(process_t *raft) {
     machine_t *self = raft->machine;
-    if (self->copy)
+    if (self->copy || self->stranger.own)
         return;
     if (self->heals && healed(self, raft->raft->core))
         self->lost = self->heals = false;

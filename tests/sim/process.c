@@ -16,6 +16,7 @@
 #define PROCESS_FLUSH_MS 300u /* more flushes to crash in than in production */
 #define PROCESS_BURY_KEYS 3u  /* likewise: deletions whose keys are cleared away later */
 #define PROCESS_SCRUB_MS 2000u
+#define PROCESS_SCRUB_HOURS_MS 120000u
 /* Logs are short here, and what differs at their end must be seen. */
 #define PROCESS_DIGEST_STEP 1u
 
@@ -185,6 +186,8 @@ void process_turn(process_t *self) {
         process_plan(self);
         return;
     }
+    if (self->machine->stranger.own)
+        stranger_watch(self->machine);
     uint64_t now_ms = machine_clock_ms(self->machine, world->now_us);
     world_mix(world, world->now_us << 8 | self->machine->slot << 4 | (unsigned) self->actor);
     (void) disk_took_us(self->machine->disk);
@@ -224,7 +227,11 @@ void process_turn(process_t *self) {
 /* ---- what the actor is given ---- */
 
 static void post_local(void *hint, actor_t to, message_t *message) {
-    local_send(hint, to, message);
+    process_t *self = hint;
+    if (message->kind == MESSAGE_OPENED && self->machine->stranger.own &&
+        !disk_stopped(self->machine->disk))
+        stranger_opened(self->machine, &message->opened);
+    local_send(self, to, message);
 }
 
 static bool post_peer(void *hint, message_t *message) {
@@ -252,6 +259,7 @@ static void process_log(void *hint, log_level_t level, const char *actor, const 
 
 static int storage_make(process_t *self, char *detail, size_t detail_size) {
     const schedule_t *shape = self->world->schedule;
+    bool hours = schedule_has(shape, FAULT_HOURS);
     storage_options_t options = {.home = PROCESS_HOME,
                                  .fs = disk_fs(self->machine->disk),
                                  .post = &self->post,
@@ -270,7 +278,7 @@ static int storage_make(process_t *self, char *detail, size_t detail_size) {
                                  .chunk_bytes = shape->chunk_bytes,
                                  .flush_ms = PROCESS_FLUSH_MS,
                                  .bury_keys = PROCESS_BURY_KEYS,
-                                 .scrub_ms = PROCESS_SCRUB_MS,
+                                 .scrub_ms = hours ? PROCESS_SCRUB_HOURS_MS : PROCESS_SCRUB_MS,
                                  .digest_step = PROCESS_DIGEST_STEP};
     int rc = storage_actor_new(&self->storage, &options, detail, detail_size);
     self->self = self->storage;

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "broker/message/message.h"
-#include "tests/sim/random.h"
+#include "tests/sim/schedule_internal.h"
 #include "tests/sim/world.h"
 
 #define SCHEDULE_FIRST_MS 50u
@@ -24,56 +24,29 @@
 #define OLD_IN_1000 200u
 #define SCHEDULE_RELEASE_STREAM 10u
 /* How many have a node whose state goes wrong. */
-#define DIFFER_IN_1000 100u
+#define DIFFER_IN_1000 250u
 #define SCHEDULE_DIFFER_STREAM 11u
-/* In how many nothing is wrong but disks, and that for long. */
-#define DISKS_IN_1000 60u
-#define DISKS_MAX 3u
-#define DISKS_ENDS_MS 12000u
-#define SCHEDULE_DISKS_STREAM 12u
-/* In how many it is the leader's disk alone, which is slow. */
-#define SLOW_LEADER_IN_1000 50u
-#define SLOW_LEADER_ENDS_MS 25000u
-#define SCHEDULE_SLOW_LEADER_STREAM 13u
 /* How many have a disk that loses what it had synced. */
-#define FORGET_IN_1000 120u
+#define FORGET_IN_1000 300u
 #define SCHEDULE_FORGET_STREAM 14u
 #define FORGET_CUT_MS 1000u
 #define FORGET_BOOT_MS 1000u /* longer than a leader without a majority stays one (loss.c) */
 /* How many have connections of storage that lag or fail, and how often. */
-#define BYWAYS_IN_1000 120u
+#define BYWAYS_IN_1000 140u
 #define BYWAYS_MAX 4u
 #define SCHEDULE_BYWAY_STREAM 15u
-/* In how many hours pass, and how soon somebody else leads after them. */
-#define HOURS_IN_1000 120u
+/* In how many hours pass, and how soon somebody else leads after them. Such a run costs as much
+ * as ten others, and more with each node. */
+#define HOURS_IN_1000 310u
+#define HOURS_MANY_NODES_IN_1000 30u
 #define HOURS_LEADER_MS 2000u
 #define SCHEDULE_HOURS_STREAM 16u
 
-/* In how many some nodes are far from the others, and little else happens. */
-#define FAR_IN_1000 60u
-#define FAR_ENDS_MS 25000u
-#define SCHEDULE_FAR_STREAM 21u
 /* In how many each node is given the list of all, and how many early faults there are at the most. */
 #define LISTED_IN_1000 200u
 #define LISTED_FAULTS_MAX 5u
 #define LISTED_FAULTS_MS 3000u
 #define SCHEDULE_LISTED_STREAM 17u
-
-/* In how many a home is copied, and nothing else is wrong but that others die. */
-#define COPIES_IN_1000 80u
-#define COPIES_DEATHS_MAX 4u
-#define COPIES_ENDS_MS 9000u
-#define SCHEDULE_COPIES_STREAM 18u
-
-/* In how many a home is put back as it was, and little else is wrong. */
-#define OLD_HOMES_IN_1000 50u
-#define OLD_HOMES_ENDS_MS 8000u
-#define SCHEDULE_OLD_HOMES_STREAM 19u
-/* In how many all nodes move at once, and some die meanwhile. */
-#define MOVE_ALL_IN_1000 40u
-#define MOVE_ALL_DEATHS_MAX 3u
-#define MOVE_ALL_ENDS_MS 9000u
-#define SCHEDULE_MOVE_ALL_STREAM 20u
 
 typedef enum {
     AIM_LINKS, /* two sets of slots */
@@ -129,21 +102,9 @@ static const draw_t draws[FAULT_KINDS] = {
     [FAULT_HOURS] = {0, AIM_SLOT, 100, 3000, 20, 150}, /* drawn apart */
     [FAULT_MOVE_ALL] = {0, AIM_SLOT, 1, 3000, 0, 0},   /* drawn apart */
     [FAULT_OLD_HOME] = {0, AIM_SLOT, 1, 500, 1, 2500}, /* drawn apart */
+    [FAULT_FOREIGN_HOME] = {0, AIM_SLOT, 500, 4000, 0, 0}, /* drawn apart */
+    [FAULT_NO_HOME] = {0, AIM_SLOT, 1, 1000, 1, 1000},     /* drawn apart */
 };
-
-static uint32_t between(stream_t *random, uint32_t from, uint32_t to) {
-    return (uint32_t) stream_range(random, from, (uint64_t) to + 1);
-}
-
-/* Small values are as likely as large ones: the logarithm is about even. */
-static uint32_t skewed(stream_t *random, uint32_t from, uint32_t to) {
-    uint32_t span = to - from;
-    unsigned bits = 0;
-    while (bits < 31 && span >> bits)
-        bits++;
-    uint32_t drawn = between(random, 0, (1u << between(random, 0, bits)) - 1);
-    return from + (drawn < span ? drawn : span);
-}
 
 /* ---- crowds ---- */
 
@@ -221,7 +182,7 @@ static void sides_draw(fault_t *fault, stream_t *random, uint32_t nodes) {
     }
 }
 
-static void aim_draw(fault_t *fault, stream_t *random, uint32_t nodes) {
+void aim_draw(fault_t *fault, stream_t *random, uint32_t nodes) {
     switch (draws[fault->kind].aim) {
     case AIM_LINKS:
         sides_draw(fault, random, nodes);
@@ -257,7 +218,7 @@ static void other_draw(fault_t *fault, stream_t *random) {
     }
 }
 
-static fault_t fault_draw(stream_t *random, fault_kind_t kind, uint32_t nodes, uint32_t ends_ms) {
+fault_t fault_draw(stream_t *random, fault_kind_t kind, uint32_t nodes, uint32_t ends_ms) {
     const draw_t *draw = &draws[kind];
     fault_t fault = {.kind = kind, .at_ms = between(random, SCHEDULE_FIRST_MS, ends_ms - 100)};
     aim_draw(&fault, random, nodes);
@@ -311,10 +272,11 @@ static void byways_draw(schedule_t *self) {
  * clocks and sessions have come to. Not with the release before, which applies late writes. */
 static void hours_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_HOURS_STREAM);
-    if (self->nodes < 3 || self->old_ms || !stream_chance(&random, HOURS_IN_1000))
+    uint32_t share = self->nodes > 3 ? HOURS_MANY_NODES_IN_1000 : HOURS_IN_1000;
+    if (self->nodes < 3 || self->old_ms || !stream_chance(&random, share))
         return;
     fault_t hours = fault_draw(&random, FAULT_HOURS, self->nodes, self->ends_ms / 2);
-    hours.value = stream_chance(&random, 800) ? between(&random, 62, 150) : hours.value;
+    hours.value = stream_chance(&random, 800) ? skewed(&random, 62, 150) : hours.value;
     fault_t kill = {.kind = FAULT_KILL, .target = SCHEDULE_LEADER, .other = ACTOR_RAFT};
     kill.at_ms = hours.at_ms + between(&random, 1, HOURS_LEADER_MS);
     self->ends_ms += HOURS_LEADER_MS;
@@ -339,41 +301,6 @@ static void listed_draw(schedule_t *self) {
             fault.target = 0;
         self->faults[self->count++] = fault;
     }
-}
-
-/* Likewise: what a leader does about its disk shows only where nobody else is in trouble. */
-static void disks_draw(schedule_t *self) {
-    stream_t random = stream_new(self->seed, SCHEDULE_DISKS_STREAM);
-    if (!stream_chance(&random, DISKS_IN_1000))
-        return;
-    self->old_ms = 0;
-    self->ends_ms = DISKS_ENDS_MS;
-    self->count = between(&random, 1, DISKS_MAX);
-    for (size_t i = 0; i < self->count; i++) {
-        bool full = stream_chance(&random, 700);
-        self->faults[i] = (fault_t){.at_ms = between(&random, 500, DISKS_ENDS_MS / 2),
-                                    .kind = full ? FAULT_FULL : FAULT_SLOW,
-                                    .lasts_ms = between(&random, 3000, DISKS_ENDS_MS),
-                                    .value = skewed(&random, 0, full ? 60000 : 600)};
-        aim_draw(&self->faults[i], &random, self->nodes);
-    }
-}
-
-/* Users write all the time, but not much: it takes long until a disk counts as slow. */
-static void slow_leader_draw(schedule_t *self) {
-    stream_t random = stream_new(self->seed, SCHEDULE_SLOW_LEADER_STREAM);
-    if (self->nodes < 3 || !stream_chance(&random, SLOW_LEADER_IN_1000))
-        return;
-    self->old_ms = 0;
-    self->ends_ms = SLOW_LEADER_ENDS_MS;
-    self->users = 3;
-    self->pause_us = 200000;
-    self->count = 1;
-    self->faults[0] = (fault_t){.at_ms = 500,
-                                .kind = FAULT_SLOW,
-                                .target = SCHEDULE_LEADER,
-                                .lasts_ms = SLOW_LEADER_ENDS_MS,
-                                .value = between(&random, 60, 300)};
 }
 
 /* It does harm only when few others have what is lost: one node is cut off before, and the leader
@@ -403,124 +330,20 @@ static void forget_draw(schedule_t *self) {
         self->ends_ms = forget.at_ms + 3 * FORGET_CUT_MS;
 }
 
-/* What the old home lacks is at a bare majority with it: others are cut off while it gets old. They
- * and it may elect somebody, as the leader dies when it is back. */
-static void old_homes_draw(schedule_t *self) {
-    stream_t random = stream_new(self->seed, SCHEDULE_OLD_HOMES_STREAM);
-    if (self->nodes < 3 || !stream_chance(&random, OLD_HOMES_IN_1000))
-        return;
-    uint32_t target = (uint32_t) stream_range(&random, 0, self->nodes);
-    uint32_t leader = (target + 1) % self->nodes, cut = 0;
-    for (uint32_t i = 0; i < (self->nodes - 1) / 2; i++)
-        cut |= 1u << (target + 2 + i) % self->nodes;
-    uint32_t at_ms = between(&random, 1000, 2000), age_ms = between(&random, 20, 2000);
-    self->old_ms = 0;
-    self->formed = 1;
-    self->ends_ms = OLD_HOMES_ENDS_MS;
-    self->count = 4;
-    self->faults[0] = (fault_t){.at_ms = 100, .kind = FAULT_TRANSFER, .target = leader};
-    self->faults[1] = (fault_t){.at_ms = at_ms,
-                                .kind = FAULT_OLD_HOME,
-                                .target = target,
-                                .lasts_ms = between(&random, 1, 500),
-                                .value = age_ms};
-    self->faults[2] = (fault_t){.at_ms = at_ms,
-                                .kind = FAULT_PARTITION,
-                                .target = cut,
-                                .other = (1u << WORLD_SLOTS) - 1,
-                                .lasts_ms = age_ms + between(&random, 0, 100)};
-    self->faults[3] = (fault_t){.at_ms = at_ms + age_ms,
-                                .kind = FAULT_KILL_NODE,
-                                .target = leader,
-                                .lasts_ms = between(&random, 1, 3000)};
-}
-
-/* One of the first nodes is far, and is made the leader, or whoever joins later is far. A near
- * one's disk may be slow or full for a while. Users write all the time. */
-static void far_draw(schedule_t *self) {
-    stream_t random = stream_new(self->seed, SCHEDULE_FAR_STREAM);
-    if (self->nodes < 3 || !stream_chance(&random, FAR_IN_1000))
-        return;
-    self->old_ms = 0;
-    self->formed = 1;
-    self->ends_ms = FAR_ENDS_MS;
-    self->users = 4;
-    self->pause_us = 40000;
-    self->chunk_bytes = 65536; /* each is asked for, and that takes long */
-    self->far_us = between(&random, 80, 130) * 1000;
-    self->far_slots = 1u << stream_range(&random, 0, self->nodes);
-    self->count = 1;
-    self->faults[0] = (fault_t){.at_ms = 1000, .kind = FAULT_ADD};
-    if (stream_chance(&random, 300)) {
-        self->far_slots = ((1u << WORLD_SLOTS) - 1) & ~((1u << self->nodes) - 1);
-        return;
-    }
-    uint32_t far = 0;
-    while (!(self->far_slots >> far & 1))
-        far++;
-    self->faults[self->count++] =
-        (fault_t){.at_ms = 2000, .kind = FAULT_TRANSFER, .target = far};
-    if (stream_chance(&random, 500))
-        return;
-    bool full = stream_chance(&random, 500);
-    self->faults[self->count++] = (fault_t){.at_ms = between(&random, 3000, 16000),
-                                            .kind = full ? FAULT_FULL : FAULT_SLOW,
-                                            .target = (far + 1) % self->nodes,
-                                            .lasts_ms = between(&random, 1000, 10000),
-                                            .value = full ? 0 : between(&random, 60, 300)};
-}
-
 uint32_t schedule_far_us(const schedule_t *self, unsigned from, unsigned to) {
     bool apart = from != to && ((self->far_slots >> from | self->far_slots >> to) & 1);
     return apart ? self->far_us : 0;
 }
 
-/* Leaders change while the copy is there. Its original is left alone: who copies a home and then
- * stops the node has moved it. */
-static void copies_draw(schedule_t *self) {
-    stream_t random = stream_new(self->seed, SCHEDULE_COPIES_STREAM);
-    if (self->nodes < 3 || !stream_chance(&random, COPIES_IN_1000))
-        return;
-    uint32_t original = (uint32_t) stream_range(&random, 0, self->nodes);
-    self->old_ms = 0;
-    self->formed = 1;
-    self->ends_ms = COPIES_ENDS_MS;
-    self->count = 1 + between(&random, 1, COPIES_DEATHS_MAX);
-    self->faults[0] = (fault_t){.at_ms = between(&random, 100, 2000),
-                                .kind = FAULT_COPY,
-                                .target = original,
-                                .value = between(&random, 0, 1500)};
-    for (size_t i = 1; i < self->count; i++) {
-        uint32_t other = original + 1 + (uint32_t) stream_range(&random, 0, self->nodes - 1);
-        self->faults[i] =
-            (fault_t){.at_ms = between(&random, 500, COPIES_ENDS_MS - 1000),
-                      .kind = stream_chance(&random, 500) ? FAULT_POWER : FAULT_KILL_NODE,
-                      .target = other % self->nodes,
-                      .lasts_ms = between(&random, 50, 3000)};
-    }
-}
-
-static void move_all_draw(schedule_t *self) {
-    static const fault_kind_t kinds[] = {FAULT_POWER, FAULT_KILL_NODE, FAULT_KILL, FAULT_PAUSE};
-    stream_t random = stream_new(self->seed, SCHEDULE_MOVE_ALL_STREAM);
-    if (!stream_chance(&random, MOVE_ALL_IN_1000))
-        return;
-    self->old_ms = 0;
-    self->formed = 1;
-    self->ends_ms = MOVE_ALL_ENDS_MS;
-    self->count = 1 + between(&random, 0, MOVE_ALL_DEATHS_MAX);
-    self->faults[0] = fault_draw(&random, FAULT_MOVE_ALL, self->nodes, MOVE_ALL_ENDS_MS / 2);
-    for (size_t i = 1; i < self->count; i++) {
-        fault_kind_t kind = kinds[stream_range(&random, 0, sizeof kinds / sizeof kinds[0])];
-        self->faults[i] = fault_draw(&random, kind, self->nodes, MOVE_ALL_ENDS_MS);
-    }
+bool schedule_has(const schedule_t *self, fault_kind_t kind) {
+    for (size_t i = 0; i < self->count; i++)
+        if (self->faults[i].kind == kind)
+            return true;
+    return false;
 }
 
 uint32_t schedule_doubt_ms(const schedule_t *self) {
-    for (size_t i = 0; i < self->count; i++)
-        if (self->faults[i].kind == FAULT_FORGET || self->faults[i].kind == FAULT_OLD_HOME)
-            return 8000;
-    return 2000;
+    return schedule_has(self, FAULT_FORGET) || schedule_has(self, FAULT_OLD_HOME) ? 8000 : 2000;
 }
 
 void schedule_draw(schedule_t *self, uint64_t seed, uint32_t nodes) {
@@ -554,11 +377,6 @@ void schedule_draw(schedule_t *self, uint64_t seed, uint32_t nodes) {
     byways_draw(self);
     hours_draw(self);
     listed_draw(self);
-    disks_draw(self);
-    slow_leader_draw(self);
-    far_draw(self);
-    copies_draw(self);
-    old_homes_draw(self);
-    move_all_draw(self);
+    stories_draw(self);
     qsort(self->faults, self->count, sizeof self->faults[0], fault_order);
 }

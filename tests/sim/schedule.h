@@ -68,6 +68,9 @@ typedef enum {
     FAULT_HOURS, /* `value` minutes pass in which the node stands still, and `lasts_ms` more */
     FAULT_MOVE_ALL, /* the same of all nodes at once: nobody is where the log says */
     FAULT_OLD_HOME, /* its home is put back as it was `value` ms ago; off for `lasts_ms` */
+    FAULT_FOREIGN_HOME, /* it runs on a home of another cluster for `lasts_ms` */
+    FAULT_NO_HOME, /* after `lasts_ms` it starts without its home and without --peer; `other` 1:
+                    * somebody writes to it `value` ms later */
     FAULT_KINDS
 } fault_kind_t;
 
@@ -96,6 +99,7 @@ typedef struct schedule {
     size_t count;
 } schedule_t;
 
+bool schedule_has(const schedule_t *self, fault_kind_t kind);
 /* How long a node in doubt waits (RAFT_DOUBT_MS). Where a disk forgets that is longer than anything is
  * away: what only those have would be given up. */
 uint32_t schedule_doubt_ms(const schedule_t *self);

@@ -45,6 +45,8 @@ static const char *const names[FAULT_KINDS] = {
     [FAULT_HOURS] = "hours",
     [FAULT_MOVE_ALL] = "move-all",
     [FAULT_OLD_HOME] = "old-home",
+    [FAULT_FOREIGN_HOME] = "foreign-home",
+    [FAULT_NO_HOME] = "no-home",
 };
 
 /* The shape's fields that are not the seed. */

@@ -180,18 +180,6 @@ static void broken(void *hint, uint64_t connection) {
     (void) hint, (void) connection; /* what broke it is an event */
 }
 
-static void write_send(serving_t *self, unsigned slot) {
-    buffer_t request = {0};
-    pack_array(&request, 4);
-    pack_uint(&request, 0);
-    pack_uint(&request, SERVING_MSGID + self->requests++);
-    pack_str(&request, "delete");
-    pack_array(&request, 1);
-    pack_str(&request, "serving");
-    world_send(self->world, self->connections[slot], (slice_t){request.data, request.size});
-    buffer_free(&request);
-}
-
 static void ask(serving_t *self) {
     self->asked_us = self->world->now_us;
     self->served = 0;
@@ -200,7 +188,8 @@ static void ask(serving_t *self) {
         if (!(self->order.slots >> slot & 1))
             continue;
         self->connections[slot] = world_connect(self->world, slot, &listener);
-        write_send(self, slot);
+        connection_ask(self->world, self->connections[slot], SERVING_MSGID + self->requests++,
+                       "delete", "serving", NULL);
     }
 }
 

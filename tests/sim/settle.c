@@ -39,6 +39,8 @@ typedef struct settle {
 static const char *node_missing(const world_t *self, unsigned slot, unsigned leader) {
     const storage_actor_t *storage = world_storage(self, slot);
     const raft_actor_t *raft = world_raft(self, slot);
+    if (world_strange(self, slot))
+        return "its cluster";
     if (!storage || !raft || !world_gateway(self, slot))
         return "a process";
     if (!raft->core || !storage->state)
@@ -51,7 +53,8 @@ static const char *node_missing(const world_t *self, unsigned slot, unsigned lea
         return "its promotion";
     if (storage_no_space(storage))
         return "space";
-    if (world_gateway(self, slot)->blocks) /* of users that have gone: they may still delete all */
+    /* Of users that have gone: they may still delete all. */
+    if (world_gateway(self, slot)->blocks || world_gateway(self, slot)->weighed)
         return "the end of writes";
     if (hours_doubted(&self->machines[slot]))
         return "trust in what it is sent";
@@ -151,19 +154,11 @@ static bool digests_equal(world_t *self) {
 
 static void question_send(question_t *self, bool write) {
     char key[32], value[32];
-    buffer_t request = {0};
     (void) snprintf(key, sizeof key, "settle/%u", self->slot);
     (void) snprintf(value, sizeof value, "value of %u", self->slot);
-    pack_array(&request, 4);
-    pack_uint(&request, 0);
-    pack_uint(&request, WORLD_MSGIDS + 4 * self->slot + (write ? 0 : 2) + (self->again ? 1 : 0));
-    pack_str(&request, write ? "put" : "get");
-    pack_array(&request, write ? 2 : 1);
-    pack_str(&request, key);
-    if (write)
-        pack_str(&request, value);
-    world_send(self->settle->world, self->connection, (slice_t){request.data, request.size});
-    buffer_free(&request);
+    uint32_t msgid = WORLD_MSGIDS + 4 * self->slot + (write ? 0 : 2) + (self->again ? 1 : 0);
+    connection_ask(self->settle->world, self->connection, msgid, write ? "put" : "get", key,
+                   write ? value : NULL);
 }
 
 static void question_received(void *hint, uint64_t connection, slice_t payload) {

@@ -61,6 +61,11 @@ uint64_t world_life(const world_t *self, unsigned slot, actor_t actor) {
     return 1;
 }
 
+bool world_strange(const world_t *self, unsigned slot) {
+    (void) self, (void) slot;
+    return false;
+}
+
 bool world_differs(const world_t *self, unsigned slot) {
     (void) self;
     (void) slot;

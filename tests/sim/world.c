@@ -1,8 +1,10 @@
 /* world.c: life of a world, its events, and what world.h offers that is not a connection. */
+#include <assert.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/array.h"
 #include "tests/sim/world_internal.h"
 
 /* ---- time and chance ---- */
@@ -69,15 +71,19 @@ void world_timer(world_t *self, uint64_t at_us, world_timer_fn *fire, void *hint
 /* ---- white box ---- */
 
 const struct storage_actor *world_storage(const world_t *self, unsigned slot) {
-    return self->machines[slot].processes[ACTOR_STORAGE].storage;
+    return world_strange(self, slot) ? NULL : world_process(self, slot, ACTOR_STORAGE)->storage;
 }
 
 const struct raft_actor *world_raft(const world_t *self, unsigned slot) {
-    return self->machines[slot].processes[ACTOR_RAFT].raft;
+    return world_strange(self, slot) ? NULL : world_process(self, slot, ACTOR_RAFT)->raft;
 }
 
 const struct gateway_actor *world_gateway(const world_t *self, unsigned slot) {
-    return self->machines[slot].processes[ACTOR_GATEWAY].gateway;
+    return world_strange(self, slot) ? NULL : world_process(self, slot, ACTOR_GATEWAY)->gateway;
+}
+
+bool world_strange(const world_t *self, unsigned slot) {
+    return self->machines[slot].stranger.own != NULL;
 }
 
 bool world_differs(const world_t *self, unsigned slot) {
@@ -184,12 +190,12 @@ static void world_clear(world_t *self) {
 
 /* The process whose turn is next, of several the one with the lowest place. */
 static size_t process_next(const world_t *self) {
-    size_t next = 0;
-    uint64_t next_us = self->due_us[0];
-    for (size_t i = 1; i < WORLD_PROCESSES; i++) {
-        next = self->due_us[i] < next_us ? i : next;
+    uint64_t next_us = UINT64_MAX;
+    for (size_t i = 0; i < WORLD_PROCESSES; i++)
         next_us = self->due_us[i] < next_us ? self->due_us[i] : next_us;
-    }
+    size_t next = 0;
+    while (self->due_us[next] != next_us)
+        next++;
     return next;
 }
 
@@ -218,6 +224,18 @@ static void world_run(world_t *self) {
             break;
 }
 
+uint64_t world_other(const schedule_t *schedule, unsigned slot, disk_t *out) {
+    world_t *self = array_new(1, sizeof *self);
+    world_init(self, schedule, &(run_options_t){0});
+    world_run(self);
+    assert(!self->failed);
+    uint64_t cluster = world_raft(self, slot)->cluster;
+    disk_copy(out, self->machines[slot].disk);
+    world_clear(self);
+    free(self);
+    return cluster;
+}
+
 void run(const schedule_t *schedule, const run_options_t *options, run_result_t *out) {
     world_t *self = calloc(1, sizeof *self);
     if (!self)
@@ -229,6 +247,8 @@ void run(const schedule_t *schedule, const run_options_t *options, run_result_t 
     memcpy(out->check, self->check, sizeof out->check);
     memcpy(out->text, self->text, sizeof out->text);
     out->counts.runs = 1;
+    for (fault_kind_t kind = 0; kind < FAULT_KINDS; kind++)
+        out->counts.struck[kind] = self->counts.faults[kind] != 0;
     out->counts.steps = self->steps;
     out->counts.simulated_us = self->now_us;
     out->counts.operations = users_operations(self->users);

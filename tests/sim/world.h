@@ -79,6 +79,8 @@ const struct gateway_actor *world_gateway(const world_t *self, unsigned slot);
 unsigned world_disk(const world_t *self, unsigned slot);
 /* Did a fault change its state? Then its digest may be wrong until the node has seen to it. */
 bool world_differs(const world_t *self, unsigned slot);
+/* What runs there is of another cluster: it is hidden from users and checks. */
+bool world_strange(const world_t *self, unsigned slot);
 /* How often `actor` was started at `slot`. */
 uint64_t world_life(const world_t *self, unsigned slot, actor_t actor);
 /* How long `actor` has run at `slot` so far: true time, without what it was paused. Counts on over

@@ -14,6 +14,7 @@
  *   hours.c        hours that pass amid the faults
  *   copies.c       a home is copied, and the copy runs as well
  *   old_homes.c    a home is put back as it was
+ *   strangers.c    a node starts without its home, or with one of another cluster
  *   moves.c        all nodes move at once
  *   serving.c      during the faults: does a majority that is up serve?
  *   settle.c       after the faults: is the cluster whole again, and does it serve?
@@ -123,6 +124,15 @@ typedef struct byway {
     uint64_t last_us;   /* when the last message to a leader arrives: order is kept */
 } byway_t;
 
+/* What runs at a member's place and is of another cluster (strangers.c). */
+typedef struct stranger {
+    disk_t *own;       /* the member's disk, which waits; NULL: there is no stranger */
+    uint64_t expected; /* the member's cluster */
+    uint64_t kept;     /* one that the stranger must not leave; 0: none */
+    bool asked;        /* it may have asked to take the member's place */
+    bool given_up;     /* by its operator */
+} stranger_t;
+
 typedef struct machine {
     world_t *world;
     unsigned slot;
@@ -161,6 +171,7 @@ typedef struct machine {
     process_t processes[ACTOR_END];
     outlet_t outlets[WORLD_OUTLETS]; /* of the present raft process */
     joining_t joining;
+    stranger_t stranger;
     byway_t byways[ACTOR_END]; /* ACTOR_NONE: to the leader */
 } machine_t;
 
@@ -257,6 +268,9 @@ void world_event_owning(world_t *self, uint64_t at_us,
 /* A random time from now, from `low_us` to below `high_us`. */
 uint64_t world_soon(world_t *self, uint64_t low_us, uint64_t high_us);
 bool world_tracing(const world_t *self);
+/* Runs another world to its end, and copies the disk of one of its slots onto the empty `out`. Gives
+ * its cluster. */
+uint64_t world_other(const schedule_t *schedule, unsigned slot, disk_t *out);
 
 /* ---- machine.c ---- */
 
@@ -278,6 +292,10 @@ void machine_move(machine_t *self, uint64_t for_us);
 /* Its state is no longer what the log makes of it. False: there is none now. */
 bool machine_differ(machine_t *self, uint32_t by);
 void machine_stop_step(machine_t *self);
+/* An empty disk in the place of the present one, which is the caller's; nothing may run. */
+disk_t *machine_disk_swap(machine_t *self);
+/* The node that was here is gone for good, with its disk. */
+void machine_node_forget(machine_t *self);
 /* An empty disk; nothing may run. */
 void machine_wipe(machine_t *self);
 /* After anything that used the disk: has the machine, or the process, stopped within it? */
@@ -345,6 +363,11 @@ bool codec_roundtrip(world_t *self, message_t *message);
 
 /* ---- connections.c ---- */
 
+/* As world_connect, and also to a stranger. */
+uint64_t connection_open(machine_t *machine, const listener_t *listener);
+/* A request of the world's own, about one key; `value` may be NULL. */
+void connection_ask(world_t *self, uint64_t id, uint32_t msgid, const char *method, const char *key,
+                    const char *value);
 int connection_respond(void *hint, const envelope_t *envelope, slice_t response);
 void connections_gateway_ended(machine_t *self);
 void connections_break(machine_t *self);
@@ -400,6 +423,18 @@ bool hours_put_off(world_t *self, void (*happen)(void *hint, uint64_t argument),
 /* A copy of the home as it is now starts elsewhere, after that time. False: not possible now. */
 bool copies_begin(machine_t *original, uint32_t after_ms);
 void copies_end(world_t *self);
+
+/* ---- strangers.c ---- */
+
+/* The node runs on a home of another cluster for so long. False: not possible now. */
+bool stranger_foreign(machine_t *self, uint32_t for_ms);
+/* After `down_ms` it starts with an empty home and without --peer, and `write_ms` later (0: never)
+ * somebody writes to it. False: not possible now. */
+bool stranger_founder(machine_t *self, uint32_t down_ms, uint32_t write_ms);
+/* Before each turn of a stranger's process. */
+void stranger_watch(machine_t *self);
+/* Its storage is about to tell this. */
+void stranger_opened(machine_t *self, const message_opened_t *opened);
 
 /* ---- moves.c ---- */
 
