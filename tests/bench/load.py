@@ -22,10 +22,10 @@ def program(argv, timeout=RUN_TIMEOUT_S, **options):
     return done.stdout, after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
 
 
-def bench(endpoints, workload, timeout=RUN_TIMEOUT_S, prefix=(), **flags):
+def bench(endpoints, workload, timeout=RUN_TIMEOUT_S, prefix=(), cli=CLI, **flags):
     """The JSON of one run of drax-cli bench, and `client_cpu_s`; AssertionError when anything in it failed.
     `key_size=16` is `--key-size 16`, `prefill=True` a flag without a value; `prefix` runs it elsewhere."""
-    argv = [*prefix, CLI, "--endpoints", endpoints, "--timeout", "30s", "-o", "json", "bench", workload]
+    argv = [*prefix, cli, "--endpoints", endpoints, "--timeout", "30s", "-o", "json", "bench", workload]
     for name, value in flags.items():
         argv.append("--" + name.replace("_", "-"))
         if value is not True:

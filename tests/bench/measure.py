@@ -74,7 +74,7 @@ class Measure:
         return getattr(self, "row_" + row.kind)(**row.plan)
 
     def opened(self, stack, kind, **options):
-        store = kind(**options) if kind is Drax else kind(self.peers, **options)
+        store = kind(**options) if issubclass(kind, Drax) else kind(self.peers, **options)
         stack.callback(store.close)
         return store
 
@@ -140,7 +140,7 @@ class Measure:
 
     def row_keys(self, keys):
         with contextlib.ExitStack() as stack:
-            stores = {"base": self.opened(stack, Drax), "drax": self.opened(stack, Drax)}
+            stores = {"base": self.opened(stack, self.kinds[0]), "drax": self.opened(stack, self.kinds[0])}
             counts = {stores["base"]: SMALL_KEYS, stores["drax"]: keys}
             for store, count in counts.items():
                 store.fill(count)
@@ -174,7 +174,7 @@ class Measure:
 
     def row_idle(self, what, count):
         with contextlib.ExitStack() as stack:
-            store = self.opened(stack, Drax)
+            store = self.opened(stack, self.kinds[0])
             store.fill(self.keys)
             runs = {"base": [], "drax": []}
             for _ in range(self.count):
@@ -187,7 +187,7 @@ class Measure:
 
     def row_servers(self, count):
         with contextlib.ExitStack() as stack:
-            stores = {"base": self.opened(stack, Drax), "drax": self.opened(stack, Drax, servers=count)}
+            stores = {"base": self.opened(stack, self.kinds[0]), "drax": self.opened(stack, self.kinds[0], servers=count)}
             for store in stores.values():
                 store.fill(self.keys)
             return self.rounds(stores, lambda store: self.loaded(store, self.keys, **PUT))

@@ -21,7 +21,7 @@ import tempfile
 import time
 
 import load
-from harness import CLI, Cluster, environment, pid_rss, pid_signal, proc_stats
+from harness import CLI, DRAXD, Cluster, environment, pid_rss, pid_signal, proc_stats
 from hosts import Loopback
 
 TICKS = os.sysconf("SC_CLK_TCK")
@@ -105,11 +105,12 @@ class Store:
 
 class Drax(Store):
     name = "drax"
+    draxd, cli = DRAXD, CLI
 
     def __init__(self, servers=3, hosts=None):
         super().__init__(hosts)
         self.servers = servers
-        self.cluster = Cluster(servers, base=str(self.folder), each=self.hosts.place)
+        self.cluster = Cluster(servers, base=str(self.folder), each=self.hosts.place, draxd=self.draxd)
         try:
             self.cluster.start()
         except BaseException:
@@ -132,7 +133,7 @@ class Drax(Store):
         return self.cluster.nodes[self.asked()].addr
 
     def bench(self, workload, timeout=load.RUN_TIMEOUT_S, **flags):
-        return load.bench(self.target(), workload, timeout, self.hosts.prefix(self.asked()), **flags)
+        return load.bench(self.target(), workload, timeout, self.hosts.prefix(self.asked()), self.cli, **flags)
 
     def fill(self, keys, size=256, **flags):
         self.bench("put", FILL_TIMEOUT_S, count=1, keys=keys, value_size=size, prefill=True, **flags)

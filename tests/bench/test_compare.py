@@ -9,6 +9,7 @@ import xml.etree.ElementTree
 
 import kernel
 import report
+from against import judged
 from measure import Measure
 from plot import plot_svg
 from rows import ROWS, Line
@@ -48,6 +49,13 @@ class TestGoals(unittest.TestCase):
         alone = Line("", "took_s", "s", {"": 0.5}, less=True)
         for own, kept in ((0.5, True), (0.6, False)):
             self.assertIs(alone.kept(alone.must, {"drax": {"took_s": own}}), kept)
+
+    def test_against_another_build(self):
+        for less, own, spread, worse in ((False, 98, [100, 100], False), (False, 96, [99, 101], True),
+                                         (False, 96, [97, 103], False), (True, 96, [100, 100], False),
+                                         (True, 104, [100, 100], True)):
+            found, _ = judged(Line("", "rate", "/s", {}, less=less), {"rate": own}, {"rate": 100, "rate_spread": spread})
+            self.assertIs(found, worse)
 
     def test_a_peer_that_was_not_there(self):
         line = Line("", "rate", "/s", {"etcd": 3})

@@ -242,8 +242,9 @@ class Node:
     """One draxd with its own home and ports, through any number of lives. `host` is where it listens,
     `prefix` a command that runs it (in another network)."""
 
-    def __init__(self, name="node", peers=(), flags=(), env=None, base=None, host="127.0.0.1", prefix=()):
+    def __init__(self, name="node", peers=(), flags=(), env=None, base=None, host="127.0.0.1", prefix=(), draxd=DRAXD):
         self.name = name
+        self.draxd = draxd
         self.peers = list(peers)
         self.flags = list(flags)
         self.env = dict(env or {})
@@ -258,7 +259,7 @@ class Node:
         UNCLOSED.append(self)
 
     def argv(self, *command):
-        argv = [DRAXD, *command, "--home", self.home, "--addr", self.addr,
+        argv = [self.draxd, *command, "--home", self.home, "--addr", self.addr,
                 "--raft-addr", self.raft_addr]
         if self.peers:
             argv += ["--peer", ",".join(self.peers)]
