@@ -123,11 +123,12 @@ void way_hear(raft_t *self, uint64_t from, uint64_t number) {
 
 /* ---- the leader ---- */
 
-static const progress_t *nearest(const raft_t *self) {
+/* Of those that have the log up to `index`. */
+static const progress_t *nearest(const raft_t *self, uint64_t index) {
     const progress_t *found = NULL;
     for (size_t i = 0; i < self->peer_count; i++) {
         const progress_t *peer = &self->peers[i];
-        if (peer->way_ms && !peer->no_space && raft_voter(self, peer->id) &&
+        if (peer->way_ms && !peer->no_space && peer->match >= index && raft_voter(self, peer->id) &&
             self->now_ms - peer->heard_ms < self->options.election_timeout_ms &&
             (!found || peer->way_ms < found->way_ms))
             found = peer;
@@ -135,16 +136,20 @@ static const progress_t *nearest(const raft_t *self) {
     return found;
 }
 
+static bool far_nearer(const raft_t *self, const progress_t *peer) {
+    uint64_t own_ms = majority_ms(self);
+    return peer && own_ms != UINT64_MAX && own_ms >= 2 * peer->way_ms + RAFT_WAY_MIN_MS;
+}
+
 uint64_t way_heir(raft_t *self) {
     way_t *way = &self->way;
     if (self->now_ms < way->due_ms)
         return 0;
     way->due_ms = self->now_ms + RAFT_WAY_TURN_MS;
-    const progress_t *heir = nearest(self);
-    uint64_t own_ms = majority_ms(self);
-    bool nearer = heir && own_ms != UINT64_MAX && own_ms >= 2 * heir->way_ms + RAFT_WAY_MIN_MS;
-    way->turns = nearer ? way->turns + 1 : 0;
-    if (way->turns < RAFT_WAY_TURNS)
+    way->turns = far_nearer(self, nearest(self, 0)) ? way->turns + 1 : 0;
+    /* All writes would wait for one that lags just now, perhaps in vain. */
+    const progress_t *heir = nearest(self, self->commit);
+    if (way->turns < RAFT_WAY_TURNS || !far_nearer(self, heir))
         return 0;
     way->turns = 0;
     return heir->id;
