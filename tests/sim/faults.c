@@ -275,13 +275,6 @@ static bool disk_strike(machine_t *machine, const fault_t *fault) {
 
 /* ---- membership ---- */
 
-static size_t nodes_count(const world_t *self) {
-    size_t count = 0;
-    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
-        count += self->machines[slot].inhabited;
-    return count;
-}
-
 static bool add(world_t *self) {
     unsigned slot = WORLD_SLOTS;
     while (slot-- > 0)

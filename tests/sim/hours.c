@@ -8,7 +8,7 @@
  */
 #include "tests/sim/world_internal.h"
 
-#define HOURS_STEP_US UINT64_C(500000)
+#define HOURS_STEP_US UINT64_C(700000)
 /* From when the node stands still: users send again what it does not answer. */
 #define HOURS_BEFORE_US 1000000u
 

@@ -2,8 +2,9 @@
  * actors/life/join.c.
  *
  * Its --peer names all slots but its own; or, where the cluster is founded by a list, the slots of
- * that list, on each of them the same, until members are removed: then its operator gives it a
- * new one. A stranger that founds a cluster (strangers.c) has none, and asks who called it.
+ * that list, on each of them the same, until members are removed or it names no majority any more:
+ * then its operator gives it a new one. A stranger that founds a cluster (strangers.c) has none, and
+ * asks who called it.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -170,7 +171,8 @@ void joining_forget(machine_t *self) {
 
 void joining_prepare(machine_t *self) {
     joining_t *joining = &self->joining;
-    bool listed = self->world->schedule->listed && !self->world->counts.removals;
+    bool listed = self->world->schedule->listed && !self->world->counts.removals &&
+                  nodes_count(self->world) / 2 < self->world->schedule->nodes;
     settings_t *settings = &joining->settings;
     settings->peer_count = 0;
     (void) snprintf(settings->advertise, sizeof settings->advertise, "%s", self->addr);

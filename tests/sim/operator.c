@@ -33,6 +33,13 @@ unsigned operator_leader(const world_t *self) {
     return found;
 }
 
+size_t nodes_count(const world_t *self) {
+    size_t count = 0;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+        count += self->machines[slot].inhabited;
+    return count;
+}
+
 uint64_t operator_node_id(const world_t *self, unsigned slot) {
     return slot < WORLD_SLOTS ? self->machines[slot].node : 0;
 }

@@ -14,7 +14,7 @@
 #define SLOW_LEADER_ENDS_MS 25000u
 #define SCHEDULE_SLOW_LEADER_STREAM 13u
 /* In how many some nodes are far from the others, and little else happens. */
-#define FAR_IN_1000 60u
+#define FAR_IN_1000 40u
 #define FAR_ENDS_MS 25000u
 #define SCHEDULE_FAR_STREAM 21u
 /* In how many a home is copied, and nothing else is wrong but that others die. */

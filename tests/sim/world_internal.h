@@ -400,6 +400,7 @@ bool operator_may_move(const machine_t *self);
 void operator_refused(machine_t *self, bool starting);
 /* The slot whose node leads in the highest term; WORLD_SLOTS: none. */
 unsigned operator_leader(const world_t *self);
+size_t nodes_count(const world_t *self);
 uint64_t operator_node_id(const world_t *self, unsigned slot); /* 0: unknown */
 
 /* ---- faults.c ---- */
