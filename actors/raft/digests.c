@@ -4,6 +4,8 @@
  * names the newest of them with its heartbeats, and hears what the voters have there. What more
  * than half of them have is the state, and goes out with the next heartbeats. A node that has
  * another one, the leader included, tells its storage, which sets its state aside and takes theirs.
+ * So does one whose records are not what its digest says, once a majority agrees without it. Where
+ * none has a majority, every node says so.
  *
  * Must not know: what a digest is made of.
  *
@@ -17,21 +19,44 @@
 
 /* How long the leader asks for one index: ten heartbeats. */
 #define DIGESTS_ROUND_MS 1000u
+/* Until what a node said last has left what the leader tells. */
+#define DIGESTS_FORGOTTEN_MS (UINT64_C(3) * DIGESTS_ROUND_MS)
 
 /* This node's at `index`; false: it has not come so far, or has forgotten. */
 static bool digest_find(const digests_t *self, uint64_t index, uint64_t *out) {
-    for (size_t i = 0; index && i < DIGESTS_KEPT; i++) {
-        if (self->kept[i].index != index)
-            continue;
-        *out = self->kept[i].digest;
-        return true;
+    for (size_t age = 1; index && age <= DIGESTS_KEPT; age++) {
+        const message_digest_t *kept = &self->kept[(self->next + DIGESTS_KEPT - age) % DIGESTS_KEPT];
+        *out = kept->digest;
+        if (kept->index <= index)
+            return kept->index == index;
     }
     return false;
 }
 
-static void agreed_compare(raft_actor_t *self, const message_digest_t *agreed) {
+/* The same, if this node can vouch for it. */
+static bool digest_vouch(const digests_t *self, uint64_t index, uint64_t *out) {
+    return !self->unsound_ms && digest_find(self, index, out);
+}
+
+static bool state_wrong(const digests_t *self, const message_digest_t *agreed, uint64_t now_ms) {
     uint64_t own;
-    if (!digest_find(&self->digests, agreed->index, &own) || own == agreed->digest)
+    if (self->unsound_ms && now_ms >= self->unsound_ms + DIGESTS_FORGOTTEN_MS)
+        return agreed->index != 0;
+    return digest_find(self, agreed->index, &own) && own != agreed->digest;
+}
+
+static void dispute_tell(raft_actor_t *self, const message_digest_t *agreed) {
+    if (agreed->index)
+        raft_actor_problem_end(self, RAFT_PROBLEM_DISPUTE);
+    else if (agreed->digest && self->problem == RAFT_PROBLEM_NONE)
+        raft_actor_problem(self, RAFT_PROBLEM_DISPUTE,
+                           "the nodes' states differ at index=%llu, and none has a majority",
+                           (unsigned long long) agreed->digest);
+}
+
+static void agreed_compare(raft_actor_t *self, const message_digest_t *agreed, uint64_t now_ms) {
+    dispute_tell(self, agreed);
+    if (!state_wrong(&self->digests, agreed, now_ms))
         return;
     log_error(self->log, "this node's state differs from that of the others at index=%llu",
               (unsigned long long) agreed->index);
@@ -40,9 +65,12 @@ static void agreed_compare(raft_actor_t *self, const message_digest_t *agreed) {
     raft_actor_local(self, ACTOR_STORAGE, &out);
 }
 
-void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest) {
+void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest, uint64_t now_ms) {
     digests_t *digests = &self->digests;
     if (!digest->index) { /* another sum: who lacks the log's begin gets no state from here */
+        if (!digests->unsound_ms)
+            digests->unsound_ms = now_ms;
+        digests->told_count = 0; /* its own word is among them */
         if (self->core)
             (void) raft_transfer(self->core, 0);
         return;
@@ -72,7 +100,7 @@ static void told_add(raft_actor_t *self, uint64_t id, uint64_t digest) {
         digests->told[digests->told_count++] = (told_digest_t){id, digest};
 }
 
-/* What came of the last index: the digest that more than half have, or none. */
+/* What came of the last index: `agreed` of a HEARTBEAT. */
 static message_digest_t round_judge(raft_actor_t *self) {
     const digests_t *digests = &self->digests;
     size_t voters = config_voters(raft_config(self->core));
@@ -82,10 +110,7 @@ static message_digest_t round_judge(raft_actor_t *self) {
             return (message_digest_t){digests->asked, digests->told[i].digest};
         equal = equal && digests->told[i].digest == digests->told[0].digest;
     }
-    if (!equal)
-        log_error(self->log, "the nodes' states differ at index=%llu, and none has a majority",
-                  (unsigned long long) digests->asked);
-    return (message_digest_t){0};
+    return (message_digest_t){0, equal ? 0 : digests->asked};
 }
 
 void raft_digests_turn(raft_actor_t *self, uint64_t now_ms) {
@@ -103,9 +128,9 @@ void raft_digests_turn(raft_actor_t *self, uint64_t now_ms) {
     digests->asked = digests->last;
     digests->told_count = 0;
     uint64_t own;
-    if (digest_find(digests, digests->asked, &own))
+    if (digest_vouch(digests, digests->asked, &own))
         told_add(self, self->node, own);
-    agreed_compare(self, &agreed);
+    agreed_compare(self, &agreed, now_ms);
 }
 
 /* ---- on the way ---- */
@@ -117,16 +142,16 @@ void raft_digest_stamp(const raft_actor_t *self, message_t *message) {
         message->heartbeat.digest_of = digests->asked;
         message->heartbeat.agreed = digests->agreed;
     } else if (message->kind == MESSAGE_HEARTBEAT_RESULT &&
-               digest_find(digests, digests->wanted, &own)) {
+               digest_vouch(digests, digests->wanted, &own)) {
         message->heartbeat_result.digest = (message_digest_t){digests->wanted, own};
     }
 }
 
-void raft_digest_heard(raft_actor_t *self, const message_t *message) {
+void raft_digest_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
     digests_t *digests = &self->digests;
     if (message->kind == MESSAGE_HEARTBEAT) {
         digests->wanted = message->heartbeat.digest_of;
-        agreed_compare(self, &message->heartbeat.agreed);
+        agreed_compare(self, &message->heartbeat.agreed, now_ms);
     } else if (message->kind == MESSAGE_HEARTBEAT_RESULT && digests->asked &&
                message->heartbeat_result.digest.index == digests->asked) {
         told_add(self, message->from, message->heartbeat_result.digest.digest);

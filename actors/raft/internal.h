@@ -107,6 +107,7 @@ typedef enum {
     RAFT_PROBLEM_COPIED, /* a member's home was copied, and the copy runs as well */
     RAFT_PROBLEM_COPY,   /* that copy is this node's */
     RAFT_PROBLEM_REMOVED,
+    RAFT_PROBLEM_DISPUTE, /* no majority has the same state */
     RAFT_PROBLEM_SECOND /* it has a cluster of its own, and is to be in another */
 } raft_problem_t;
 
@@ -128,6 +129,7 @@ typedef struct digests {
     size_t next;
     uint64_t last;   /* the newest index */
     uint64_t wanted; /* by the leader */
+    uint64_t unsound_ms; /* since when its state is known to be damaged; 0: it is not */
     /* The leader's: */
     uint64_t asked; /* about this index; 0: none */
     uint64_t round_ms;
@@ -272,11 +274,11 @@ void raft_claims_turn(raft_actor_t *self, uint64_t now_ms);
 
 /* digests.c */
 /* Storage's, of this node's state. */
-void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest);
+void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest, uint64_t now_ms);
 void raft_digests_turn(raft_actor_t *self, uint64_t now_ms);
 /* On heartbeats and their results, before they leave and when they have come; others pass. */
 void raft_digest_stamp(const raft_actor_t *self, message_t *message);
-void raft_digest_heard(raft_actor_t *self, const message_t *message);
+void raft_digest_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 
 /* admin.c */
 void raft_admin_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);

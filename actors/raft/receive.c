@@ -100,7 +100,7 @@ void raft_local_receive(raft_actor_t *self, message_t *message, uint64_t now_ms)
         read(self, &message->read);
         break;
     case MESSAGE_DIGEST:
-        raft_digest_keep(self, &message->digest);
+        raft_digest_keep(self, &message->digest, now_ms);
         break;
     case MESSAGE_SUBSCRIBE:
         raft_actor_watched(self, message->subscribe.on);
@@ -158,7 +158,7 @@ void raft_peer_receive(raft_actor_t *self, message_t *message, uint64_t now_ms) 
     default:
         if (peer_known(self, message)) {
             raft_place_heard(self, message, now_ms);
-            raft_digest_heard(self, message);
+            raft_digest_heard(self, message, now_ms);
         }
         if (self->core)
             (void) raft_step(self->core, message); /* out of memory: as if the network lost it */

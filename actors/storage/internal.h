@@ -301,7 +301,7 @@ uint64_t storage_snapshot_pin(const storage_actor_t *self);
 
 /* scrub.c */
 /* The state's records are another sum than its digest. */
-void storage_unsound_tell(storage_actor_t *self);
+void storage_unsound_tell(storage_actor_t *self, int why);
 void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms);
 /* Before the state is closed. */
 void storage_scrub_close(storage_actor_t *self);

@@ -14,10 +14,10 @@
 #define SCRUB_STEP_MS 20u
 #define SCRUB_BYTES 262144u /* in a step */
 
-/* No receiver would take a snapshot: raft may have another node lead, whose state is right. */
-void storage_unsound_tell(storage_actor_t *self) {
+/* No receiver would take a snapshot: raft has another node lead, and the state replaced. */
+void storage_unsound_tell(storage_actor_t *self, int why) {
     message_t message = {.kind = MESSAGE_DIGEST};
-    log_error(self->log, "this node's state is damaged: %s", error_text(DRAX_EUNSOUND));
+    log_error(self->log, "this node's state is damaged: %s", error_text(why));
     self->post->local(self->post->self, ACTOR_RAFT, &message);
 }
 
@@ -52,8 +52,8 @@ void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms) {
     bool last = false;
     int rc = step(self, &last);
     scrub->at_ms = now_ms + (rc || last ? pause_ms : SCRUB_STEP_MS);
-    if (rc == DRAX_EUNSOUND)
-        storage_unsound_tell(self);
+    if (rc == DRAX_EUNSOUND || rc == DRAX_ECORRUPT)
+        storage_unsound_tell(self, rc);
     else if (rc)
         log_error(self->log, "the state cannot be read as a whole: %s", error_text(rc));
     if (rc || last)

@@ -93,7 +93,7 @@ int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
                                  &out->payload, &out->last);
     if (rc || state_snapshot_sound(session->snapshot))
         return rc;
-    storage_unsound_tell(self);
+    storage_unsound_tell(self, DRAX_EUNSOUND);
     payload_unref(&out->payload);
     return DRAX_EUNSOUND;
 }

@@ -277,7 +277,9 @@ typedef struct {
     uint64_t round;
     uint64_t time_ms;
     uint64_t digest_of;      /* the index whose digest is asked for; 0: none, and no `agreed` */
-    message_digest_t agreed; /* that a majority of the voters has */
+    /* That a majority of the voters has. Index 0: there is none, and `digest` is the index at which
+     * they differ, or 0. */
+    message_digest_t agreed;
 } message_heartbeat_t;
 
 typedef struct {

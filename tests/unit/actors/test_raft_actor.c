@@ -1460,6 +1460,39 @@ static void a_state_that_differs_is_found_out(void **state) {
     assert_int_equal(differs->digest.digest, 8);
 }
 
+static void a_damaged_state_is_replaced_when_others_agree(void **state) {
+    fixture_t *f = *state;
+    follows(f, "own:1");
+    turn(f);
+    digest_told(f, 64, 5);
+    digest_told(f, 0, 0);
+    fake_post_skip(&f->post);
+    digest_asked(f, 64, 64, 5); /* that may still rest on its own word */
+    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_DIGEST), 0);
+    assert_int_equal(
+        fake_post_find(&f->post, MESSAGE_HEARTBEAT_RESULT)->heartbeat_result.digest.index, 0);
+    f->now_ms += 3000;
+    digest_asked(f, 64, 0, 0);
+    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_DIGEST), 0);
+    digest_asked(f, 64, 64, 5);
+    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_DIGEST), 1);
+}
+
+static void a_follower_says_that_no_state_has_a_majority(void **state) {
+    fixture_t *f = *state;
+    follows(f, "own:1");
+    turn(f);
+    digest_told(f, 64, 5);
+    fake_post_skip(&f->post);
+    digest_asked(f, 64, 0, 64);
+    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_DIGEST), 0);
+    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_RAFT_STATUS), 1);
+    assert_string_equal(fake_post_find(&f->post, MESSAGE_RAFT_STATUS)->raft_status.problem,
+                        "the nodes' states differ at index=64, and none has a majority");
+    digest_asked(f, 64, 64, 5);
+    assert_string_equal(fake_post_find(&f->post, MESSAGE_RAFT_STATUS)->raft_status.problem, "");
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 #define J(name) cmocka_unit_test_setup_teardown(name, setup_join, teardown)
@@ -1516,6 +1549,8 @@ int main(void) {
         T(a_single_leader_stops_after_a_turn),
         J(who_does_not_lead_stops_at_once),
         J(a_state_that_differs_is_found_out),
+        J(a_damaged_state_is_replaced_when_others_agree),
+        J(a_follower_says_that_no_state_has_a_majority),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
