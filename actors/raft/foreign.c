@@ -27,15 +27,17 @@ static bool founded_by_mistake(const raft_actor_t *self) {
     return !self->restored && self->hint.count == 0 && raft_config(self->core)->count <= 1;
 }
 
-/* All members but `here`, the one that this node takes the place of. */
-static void callers_keep(raft_actor_t *self, const config_t *config, const member_t *here) {
-    self->callers = *config;
-    member_t *last = &self->callers.members[--self->callers.count];
-    self->callers.members[here - config->members] = *last;
+/* They are all members but `here`, the one that this node takes the place of. */
+static void callers_join(raft_actor_t *self, const config_t *config, const member_t *here) {
+    config_t callers = {0};
+    for (size_t i = 0; i < config->count; i++)
+        if (&config->members[i] != here)
+            callers.members[callers.count++] = config->members[i];
+    raft_home_vacate(self, &callers);
 }
 
 const config_t *raft_actor_callers(const raft_actor_t *self) {
-    return &self->callers;
+    return self->phase == RAFT_JOINING ? &self->hint : &config_none;
 }
 
 static void members_heard(raft_actor_t *self, const message_t *message) {
@@ -50,8 +52,7 @@ static void members_heard(raft_actor_t *self, const message_t *message) {
                     "this node founded cluster %llu, but is to be a member of cluster %llu: it "
                     "joins that one",
                     own, cluster);
-        callers_keep(self, config, here);
-        raft_home_vacate(self);
+        callers_join(self, config, here);
     } else if (founded_by_mistake(self)) {
         raft_core_end(self, RAFT_OUTCAST);
         raft_actor_problem(self, RAFT_PROBLEM_SECOND,

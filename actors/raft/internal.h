@@ -158,7 +158,7 @@ struct raft_actor {
     refused_t refused[RAFT_REFUSED_MAX];
     bool restored; /* the home was made from a snapshot */
     caller_t caller;
-    config_t callers; /* members of the cluster that this node is to join; count 0: --peer tells */
+
     bool vacated;     /* storage was asked to give the home up */
     raft_problem_t problem;
     char problem_text[LIMIT_PROBLEM_BYTES];
@@ -213,7 +213,7 @@ void raft_outcast_turn(raft_actor_t *self, uint64_t now_ms);
 void raft_storage_ask(raft_actor_t *self);
 /* Nobody has used this node's cluster: storage is asked to make the home an empty one, which joins
  * another. It refuses if somebody has, and all goes on. */
-void raft_home_vacate(raft_actor_t *self);
+void raft_home_vacate(raft_actor_t *self, const config_t *callers);
 /* The node goes on without one; there is a core. */
 void raft_core_end(raft_actor_t *self, raft_phase_t phase);
 void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);

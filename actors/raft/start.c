@@ -68,11 +68,12 @@ static void cluster_draw(raft_actor_t *self, const config_t *members) {
     format_send(self);
 }
 
-void raft_home_vacate(raft_actor_t *self) {
+void raft_home_vacate(raft_actor_t *self, const config_t *callers) {
     core_drop(self);
-    self->options.join = self->vacated = true;
+    self->vacated = true;
     self->cluster = self->node = self->gateway_boot = 0;
-    self->hint = self->latest = self->previous = self->told = self->moved = (config_t){0};
+    self->hint = *callers;
+    self->latest = self->previous = self->told = self->moved = (config_t){0};
     format_send(self);
 }
 
@@ -83,14 +84,16 @@ static void node_draw(raft_actor_t *self) {
 }
 
 /* `node`: what it was told it would be, in an earlier life; 0: nothing. A founder takes another id:
- * a cluster that has let in that one would not be known for another when it calls (foreign.c). */
-static void home_is_empty(raft_actor_t *self, uint64_t node) {
+ * a cluster that has let in that one would not be known for another when it calls (foreign.c).
+ * `callers`: for whom the home was given up; they stand for --peer, where there is none. */
+static void home_is_empty(raft_actor_t *self, uint64_t node, const config_t *callers) {
+    bool founds = !self->options.join && !callers->count;
     self->cluster = self->awaits = 0;
-    self->hint = (config_t){0};
+    self->hint = self->options.join ? config_none : *callers;
     self->node = node;
-    if (!node || !self->options.join)
+    if (!node || founds)
         node_draw(self);
-    if (!self->options.join) {
+    if (founds) {
         cluster_draw(self, &self->hint);
     } else if (node) {
         self->phase = RAFT_JOINING;
@@ -151,7 +154,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
     if (!opened->formatted) {
         /* Others were asked for before the last FORMAT, and say less. */
         if (self->phase == RAFT_WAITING || (!self->cluster && opened->node == self->node))
-            home_is_empty(self, opened->node);
+            home_is_empty(self, opened->node, message_config(message));
         return;
     }
     self->cluster = opened->cluster;

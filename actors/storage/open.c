@@ -154,10 +154,10 @@ bool storage_home_unused(storage_actor_t *self) {
            configs > 0;
 }
 
-int storage_home_vacate(storage_actor_t *self) {
+int storage_home_vacate(storage_actor_t *self, const config_t *callers) {
     log_info(self->log, "nobody ever wrote to the cluster of this node alone: it is given up");
     self->formatted = false;
-    int rc = home_identity_save(self->options.fs, self->home, &(home_identity_t){0});
+    int rc = home_identity_save(self->options.fs, self->home, &(home_identity_t){.hint = *callers});
     return rc ? rc : DRAX_EVACATED;
 }
 
@@ -198,9 +198,9 @@ static int leftovers_remove(storage_actor_t *self) {
 }
 
 /* The node has no cluster yet; but whoever was told its id may count on it after a restart. */
-static int node_keep(storage_actor_t *self, uint64_t node) {
+static int node_keep(storage_actor_t *self, uint64_t node, const config_t *callers) {
     int rc = leftovers_remove(self);
-    self->identity = (home_identity_t){.node = node};
+    self->identity = (home_identity_t){.node = node, .hint = *callers};
     if (rc == 0)
         rc = home_identity_save(self->options.fs, self->home, &self->identity);
     self->vacant = rc == 0;
@@ -212,7 +212,7 @@ int storage_format(storage_actor_t *self, const message_t *message) {
     const fs_t *fs = self->options.fs;
     char path[LIMIT_PATH_BYTES], detail[256] = "";
     if (!format->cluster)
-        return node_keep(self, format->node);
+        return node_keep(self, format->node, message_config(message));
     int rc = leftovers_remove(self);
     home_journal_path(path, self->home);
     if (rc == 0)
@@ -321,9 +321,9 @@ void storage_opened_send(storage_actor_t *self) {
             self->fatal = DRAX_ENOMEM;
         }
         opened->config_count = configs_gather(self, &opened->configs);
-        if (message_config_set(&out, &self->identity.hint))
-            self->fatal = DRAX_ENOMEM;
     }
+    if (message_config_set(&out, &self->identity.hint))
+        self->fatal = DRAX_ENOMEM;
     if (self->fatal)
         message_clear(&out);
     else

@@ -23,7 +23,7 @@ static void storage_receive(void *hint, message_t *message, uint64_t now_ms) {
         if (!self->formatted)
             self->fatal = storage_format(self, message);
         else if (!message->format.cluster && storage_home_unused(self))
-            self->fatal = storage_home_vacate(self);
+            self->fatal = storage_home_vacate(self, message_config(message));
         break;
     case MESSAGE_WRITE:
         storage_write_receive(self, message);
@@ -274,7 +274,7 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
         rc = storage_home_open(self, detail, detail_size);
     bool vacates = rc == 0 && options->join && storage_home_unused(self);
     if (vacates)
-        rc = storage_home_vacate(self);
+        rc = storage_home_vacate(self, &config_none);
     if (rc)
         storage_actor_destroy(&self);
     if (rc == DRAX_EVACATED)

@@ -360,7 +360,8 @@ typedef struct {
 
 /* FORMAT: who this node is. config: the members it was told of when it joined (count 0: it founds
  * the cluster alone), where it looks for its peers until its log names them; with index 1 they are
- * the cluster's first ones, and its first entry. Cluster 0: it has none yet, but keeps its id. */
+ * the cluster's first ones, and its first entry. Cluster 0: it has none yet, but keeps its id, and
+ * whom it is to join. */
 typedef struct {
     uint64_t cluster, node;
 } message_format_t;

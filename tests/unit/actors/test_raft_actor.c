@@ -1126,15 +1126,25 @@ static void who_founded_an_unused_cluster_joins_the_first(void **state) {
     const message_t *format = fake_post_find(&f->post, MESSAGE_FORMAT);
     assert_non_null(format);
     assert_int_equal(format->format.cluster, 0);
-    storage_is_there(f); /* with an empty home */
-    opened_comes(f, &(message_opened_t){0});
+    storage_is_there(f); /* with an empty home, which keeps whom to join */
+    opened_hint_comes(f, &(message_opened_t){0}, message_config(format));
     format = fake_post_find(&f->post, MESSAGE_FORMAT);
     assert_non_null(format);
     assert_true(format->format.cluster == 0 && format->format.node);
-    opened_comes(f, &(message_opened_t){.node = format->format.node});
+    opened_hint_comes(f, &(message_opened_t){.node = format->format.node}, message_config(format));
     assert_true(raft_actor_wants_join(f->raft, &id));
     assert_int_equal(raft_actor_callers(f->raft)->count, 1);
     assert_string_equal(raft_actor_callers(f->raft)->members[0].addr, "caller:1");
+}
+
+static void who_gave_its_cluster_up_founds_none_after_a_restart(void **state) {
+    fixture_t *f = *state;
+    const config_t callers = {.count = 1, .members = {{LEADER, MEMBER_VOTER, "a:1", "a:2"}}};
+    uint64_t id;
+    storage_is_there(f);
+    opened_hint_comes(f, &(message_opened_t){.node = NODE}, &callers);
+    assert_true(raft_actor_wants_join(f->raft, &id));
+    assert_string_equal(raft_actor_callers(f->raft)->members[0].addr, "a:1");
 }
 
 /* Storage knows better whether somebody has used it. */
@@ -1532,6 +1542,7 @@ int main(void) {
         T(a_copy_of_the_leader_is_told),
         T(who_was_removed_is_told_so),
         T(who_founded_an_unused_cluster_joins_the_first),
+        T(who_gave_its_cluster_up_founds_none_after_a_restart),
         T(a_home_that_is_not_given_up_is_told_of),
         T(who_founded_a_second_cluster_ends_it),
         T(who_was_restored_or_has_members_serves_on),
