@@ -5,8 +5,10 @@
  * Owns: who is in order, since when, and the writes that are asked of them. Must not know: what a
  * leader does about the others.
  *
- * A voter is in order when its processes run, its disk has room and is as quick as it should be,
- * and nothing is wrong with its links to the others in order. When a majority has been so for
+ * A voter is in order when its processes run with a state, its disk has room and is as quick as it
+ * should be, and nothing is wrong with its links to the others in order.
+ *
+ * When a majority has been so for
  * SERVING_PATIENCE_US, and nothing new has happened to anybody meanwhile, each of it is asked for a
  * write, which has to succeed within SERVING_ANSWER_US. Together these are the time promised for
  * the next write (docs/internals/testing.md, "Real faults"). What is asked for changes nothing: the
@@ -76,13 +78,21 @@ static bool machine_well(const machine_t *machine) {
             process->busy_us > now_us + SERVING_STEP_US) /* a slow disk still holds it up */
             return false;
     }
-    return true;
+    return !machine->processes[ACTOR_STORAGE].storage->state_lost;
 }
 
 static bool link_well(const world_t *self, unsigned from, unsigned to) {
     const link_state_t *link = &self->links[from][to];
     return !link->cut && !link->flaps && !link->loss && !link->reorder &&
            link->delay_us == self->schedule->latency_us;
+}
+
+/* Heartbeats of a dead leader may come again and again, and nobody stands meanwhile. */
+static bool past_leads(const world_t *self) {
+    for (size_t i = 0; i < self->schedule->count; i++)
+        if (self->lasting[i].active && self->schedule->faults[i].kind == FAULT_CROSSTALK)
+            return operator_leader(self) == WORLD_SLOTS;
+    return false;
 }
 
 static uint64_t events_number(const world_t *self) {
@@ -134,7 +144,8 @@ static unsigned leader_awaited(const world_t *self) {
 static order_t order_find(const world_t *self) {
     order_t order = {.leader = leader_awaited(self), .events = events_number(self)};
     const config_t *config = config_known(self);
-    if (!config || operator_busy(self) || hours_pass(self) || self->now_us < self->apart_us)
+    if (!config || operator_busy(self) || hours_pass(self) || self->now_us < self->apart_us ||
+        past_leads(self))
         return order;
     size_t count = 0;
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
