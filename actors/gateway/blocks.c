@@ -154,6 +154,7 @@ static void block_boot_choose(gateway_actor_t *self) {
     uint64_t floor = self->boot_floor;
     if (self->raft.gateway_boot > floor)
         floor = self->raft.gateway_boot;
+    self->block_node = self->raft.node;
     self->block_boot = self->options.boot;
     if (floor >= self->block_boot)
         self->block_boot = floor + 1 + self->options.seed % GATEWAY_BOOT_STEP;
@@ -226,6 +227,8 @@ bool gateway_blocks_turn(gateway_actor_t *self, uint64_t now_ms) {
         self->open = NULL;
         return false;
     }
+    if (self->block_boot && self->block_node != self->raft.node)
+        block_boot_renew(self, self->block_boot); /* under another id a block would count again */
     block_boot_choose(self);
     uint64_t prev = self->confirmed;
     size_t under_way_bytes = 0; /* at most what a narrow line bears: then results come first */

@@ -153,6 +153,7 @@ struct gateway_actor {
     bool no_space;
 
     uint64_t block_boot;                 /* 0: not chosen yet */
+    uint64_t block_node;                 /* for which it was chosen */
     uint64_t boot_floor;                 /* it must be above this */
     block_item_t *blocks, **blocks_last; /* not confirmed, in order */
     block_item_t *open;                  /* the last of them while it takes commands */

@@ -147,6 +147,8 @@ static bool tail_unused(storage_actor_t *self, size_t *configs) {
 bool storage_home_unused(storage_actor_t *self) {
     if (!self->formatted || self->identity.restored || self->state_lost || self->mark.lost_index)
         return false;
+    if (self->identity.hint.count > 1)
+        return false; /* it joined, though its log may end where the founder was still alone */
     const state_t *state = self->state;
     size_t configs = state_config(state)->count;
     return configs <= 1 && state_revision(state) == 0 &&

@@ -54,6 +54,19 @@ static void a_write_waits_for_a_leader(void **state) {
     nothing_expected(f);
 }
 
+/* The node lost its home and joined anew, while its gateway went on. */
+static void no_block_is_repeated_under_another_id(void **state) {
+    fixture_t *f = *state;
+    three_proposed(f);
+    message_t status = {.kind = MESSAGE_RAFT_STATUS,
+                        .raft_status = {.node = GATEWAY_NODE + 1, .leader = 5, .term = 2}};
+    message_comes(f, ACTOR_RAFT, &status);
+    turn(f);
+    nothing_expected(f);
+    for (uint32_t msgid = 1; msgid <= 3; msgid++)
+        error_expected(f, 'A', msgid, "TIMEOUT");
+}
+
 static void commands_of_one_turn_share_a_block(void **state) {
     fixture_t *f = *state;
     status_comes(f, 5, 1);
@@ -633,6 +646,7 @@ int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)
     const struct CMUnitTest tests[] = {
         T(a_write_waits_for_a_leader),
+        T(no_block_is_repeated_under_another_id),
         T(commands_of_one_turn_share_a_block),
         T(commands_gather_while_as_many_are_under_way),
         T(commands_that_gather_leave_in_time),

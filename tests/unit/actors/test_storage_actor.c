@@ -864,18 +864,35 @@ static void a_new_node_keeps_its_id(void **state) {
     assert_true(format(f)->formatted);
 }
 
-/* A node that founded a cluster alone, as one does that is started without --peer. */
-static void founds_alone(fixture_t *f) {
+/* A node that was told of `hint`, and whose log holds the entry by which `founder` began alone. */
+static void first_entry_comes(fixture_t *f, uint64_t founder, const config_t *hint) {
     message_t message = {.kind = MESSAGE_FORMAT, .format = {.cluster = CLUSTER, .node = NODE}};
+    assert_int_equal(message_config_set(&message, hint), 0);
     comes(f, ACTOR_RAFT, &message);
     assert_true(open_now(f)->formatted);
     config_t config = {.index = 1, .count = 1};
-    config.members[0] = (member_t){NODE, MEMBER_VOTER, "h:1", "h:2"};
+    config.members[0] = (member_t){founder, MEMBER_VOTER, "h:1", "h:2"};
     entry_t entry = {.index = 1, .term = 1, .kind = ENTRY_CONFIG};
     entry.config = malloc(sizeof config);
     *entry.config = config;
     write_comes(f, &entry, 1, 1);
     turn(f);
+}
+
+/* A node that founded a cluster alone, as one does that is started without --peer. */
+static void founds_alone(fixture_t *f) {
+    first_entry_comes(f, NODE, &config_none);
+}
+
+static void a_home_that_joined_stays_however_short_its_log(void **state) {
+    fixture_t *f = *state;
+    const config_t hint = {
+        .count = 2,
+        .members = {{1, MEMBER_VOTER, "h:1", "h:2"}, {NODE, MEMBER_LEARNER, "i:1", "i:2"}}};
+    f->join = true;
+    first_entry_comes(f, 1, &hint);
+    restart(f);
+    assert_true(open_now(f)->formatted);
 }
 
 static void a_home_that_nobody_used_is_given_up_to_join(void **state) {
@@ -1205,6 +1222,7 @@ int main(void) {
         T(a_lost_state_is_damage),
         T(a_new_node_keeps_its_id),
         T(a_home_that_nobody_used_is_given_up_to_join),
+        T(a_home_that_joined_stays_however_short_its_log),
         T(a_home_that_was_written_to_stays),
         T(a_lost_identity_is_not_formatted_over),
         T(a_snapshot_goes_from_one_to_another),
