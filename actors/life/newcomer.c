@@ -62,11 +62,11 @@ static bool is_here(const newcomer_t *self, const member_t *member) {
 /* ---- there is a cluster ---- */
 
 /* True: nothing more is to be decided. A membership that is not committed may be gone again; but
- * all first members have the first one. */
+ * who is a voter in it is one of the first members, and may be needed to commit it. */
 static bool cluster_take(newcomer_t *self, uint64_t id, const rpc_node_t *node) {
     const member_t *own = config_member(&node->members, id);
     uint64_t index = node->members.index;
-    if (!own || index == 0 || (index > 1 && index > node->commit))
+    if (!own || index == 0 || (own->role != MEMBER_VOTER && index > node->commit))
         return false;
     if (!is_here(self, own)) { /* a copied home */
         raft_actor_rename(self->raft);

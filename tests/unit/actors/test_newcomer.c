@@ -154,6 +154,19 @@ static void a_first_member_takes_its_place(void **state) {
     assert_true(format->cluster == 44 && first->index == 1 && first->count == 2);
 }
 
+/* The others have begun a change meanwhile, and cannot commit it without this node. */
+static void a_late_first_member_takes_its_place(void **state) {
+    fixture_t *f = *state;
+    answers(f, 1,
+            "{\"cluster\": 44, \"node\": 7, \"peers\": \"\", \"level\": 1, \"members_index\": 9, "
+            "\"commit\": 8, \"members\": ["
+            "{\"id\": 5, \"addr\": \"a:1\", \"raft_addr\": \"a:2\", \"role\": \"voter\"}, "
+            "{\"id\": 7, \"addr\": \"b:1\", \"raft_addr\": \"b:2\", \"role\": \"voter\"}]}");
+    const message_t *message = founded(f);
+    assert_non_null(message);
+    assert_true(message->format.cluster == 44 && message_config(message)->index == 0);
+}
+
 /* It may be taken back: this node asks to be let in, and is told when that is committed. */
 static void an_uncommitted_membership_does_not_count(void **state) {
     fixture_t *f = *state;
@@ -188,6 +201,7 @@ int main(void) {
         T(nobody_may_be_missing),
         T(lists_must_agree),
         T(a_first_member_takes_its_place),
+        T(a_late_first_member_takes_its_place),
         T(an_uncommitted_membership_does_not_count),
         T(a_lost_majority_is_told_of),
     };
