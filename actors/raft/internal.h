@@ -235,6 +235,8 @@ void raft_clock_send(raft_actor_t *self);  /* to storage; nothing without a core
 void raft_pull_begin(raft_actor_t *self, uint64_t from, uint64_t now_ms);
 void raft_pull_end(raft_actor_t *self);
 void raft_pull_turn(raft_actor_t *self, uint64_t now_ms);
+/* There is a new connection to `peer`: what it was asked before may be lost. */
+void raft_pull_connected(raft_actor_t *self, uint64_t peer, uint64_t now_ms);
 /* From a peer. It may be taken over, and is empty then. */
 void raft_pull_chunk(raft_actor_t *self, message_t *message, uint64_t now_ms);
 void raft_pull_staged(raft_actor_t *self, const message_snapshot_t *staged, uint64_t now_ms);

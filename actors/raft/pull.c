@@ -55,17 +55,28 @@ void raft_pull_begin(raft_actor_t *self, uint64_t from, uint64_t now_ms) {
     ask(self, now_ms);
 }
 
-void raft_pull_turn(raft_actor_t *self, uint64_t now_ms) {
+static void ask_again(raft_actor_t *self, uint64_t now_ms) {
     pull_t *pull = &self->pull;
-    if (!pull->from || now_ms < pull->news_ms + pull->patience_ms)
-        return;
     waiting_drop(pull);
     pull->asked = pull->chunk;
     pull->window = 1;
     pull->staging = pull->ended = false;
+    ask(self, now_ms);
+}
+
+void raft_pull_turn(raft_actor_t *self, uint64_t now_ms) {
+    pull_t *pull = &self->pull;
+    if (!pull->from || now_ms < pull->news_ms + pull->patience_ms)
+        return;
     if (pull->patience_ms < RAFT_PULL_RETRY_MAX_MS)
         pull->patience_ms *= 2;
-    ask(self, now_ms);
+    ask_again(self, now_ms);
+}
+
+void raft_pull_connected(raft_actor_t *self, uint64_t peer, uint64_t now_ms) {
+    const pull_t *pull = &self->pull;
+    if (pull->from && peer == pull->from && !pull->staging)
+        ask_again(self, now_ms);
 }
 
 static void stage(raft_actor_t *self) {

@@ -43,10 +43,12 @@ static void raft_peer_event(void *hint, uint64_t peer, bool up, uint64_t now_ms)
     if (!self->core)
         return;
     raft_tick(self->core, now_ms);
-    if (up)
+    if (up) {
         raft_peer_up(self->core, peer);
-    else
+        raft_pull_connected(self, peer, now_ms);
+    } else {
         raft_peer_down(self->core, peer);
+    }
 }
 
 /* What for is in the status, and may change. */

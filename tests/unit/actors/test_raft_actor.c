@@ -1403,6 +1403,17 @@ static void a_lost_state_is_pulled_from_the_leader(void **state) {
     fetch_expected(f, 0, 0);
 }
 
+static void a_snapshot_is_asked_for_once_there_is_a_way(void **state) {
+    fixture_t *f = *state;
+    follows(f, "c:1");
+    state_wanted_comes(f);
+    fake_post_skip(&f->post);
+    raft_actor_ops.peer_event(f->raft, OTHER, true, f->now_ms);
+    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_SNAPSHOT_FETCH), 0);
+    raft_actor_ops.peer_event(f->raft, LEADER, true, f->now_ms);
+    fetch_expected(f, 0, 0);
+}
+
 static void a_lost_state_is_not_asked_of_oneself(void **state) {
     fixture_t *f = *state;
     leads(f);
@@ -1556,6 +1567,7 @@ int main(void) {
         J(a_snapshot_of_an_unknown_leader_is_taken),
         J(a_failed_snapshot_begins_again_when_offered),
         J(a_lost_state_is_pulled_from_the_leader),
+        J(a_snapshot_is_asked_for_once_there_is_a_way),
         T(a_lost_state_is_not_asked_of_oneself),
         T(a_single_leader_stops_after_a_turn),
         J(who_does_not_lead_stops_at_once),
