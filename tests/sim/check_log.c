@@ -182,9 +182,10 @@ static size_t holders_count(const checks_t *self, const config_t *config, uint64
     return holders;
 }
 
-/* This core; or its leader's, when it has no membership because its state was set aside. */
+/* The core of its leader, or this one. A follower may have no membership, as its state was set aside,
+ * or lack the one by which its leader counts it (commit_for). */
 static const raft_t *membership_knower(const checks_t *self, const raft_t *core) {
-    for (unsigned slot = 0; core->log.config_count == 0 && slot < WORLD_SLOTS; slot++) {
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         const struct raft_actor *actor = world_raft(self->world, slot);
         if (actor && actor->core && actor->core->options.id == core->leader)
             return actor->core;
@@ -196,7 +197,7 @@ static const raft_t *membership_knower(const checks_t *self, const raft_t *core)
  * committed earlier in the same turn. */
 static bool majority_holds(const checks_t *self, const raft_t *core, uint64_t index, uint64_t term,
                            uint64_t sure) {
-    const raft_log_t *log = &membership_knower(self, core)->log;
+    const raft_log_t *log = &core->log;
     for (size_t i = log->config_count; i-- > 0 && i + 2 >= log->config_count;) {
         const config_t *config = &log->configs[i];
         if (holders_count(self, config, index, term, sure) > config_voters(config) / 2)
@@ -222,7 +223,8 @@ static void entry_choose(checks_t *self, unsigned slot, uint64_t index) {
 static void majority_check(checks_t *self, unsigned slot, const raft_t *core, uint64_t index,
                            uint64_t sure) {
     uint64_t term = log_terms_at(&self->slots[slot].view, index);
-    if (!majority_holds(self, core, index, term, sure))
+    if (!majority_holds(self, core, index, term, sure) &&
+        !majority_holds(self, membership_knower(self, core), index, term, sure))
         world_fail(self->world, "durable before committed",
                    "slot %u commits %llu/%llu, which no majority of voters has on disk", slot,
                    U(index), U(term));
