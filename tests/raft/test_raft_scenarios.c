@@ -464,6 +464,12 @@ static void do_down(player_t *self, char **words) {
     sim_process(&self->sim, node);
 }
 
+static void do_abdicate(player_t *self, char **words) {
+    sim_node_t *node = running(self, words[1]);
+    raft_abdicate(node->core);
+    sim_process(&self->sim, node);
+}
+
 static void do_up(player_t *self, char **words) {
     sim_node_t *node = running(self, words[1]);
     raft_peer_up(node->core, number(words[2]));
@@ -493,6 +499,7 @@ static const struct {
     {"transfer", do_transfer},   {"cut", do_cut},
     {"isolate", do_isolate},     {"heal", do_heal},
     {"down", do_down},           {"up", do_up},
+    {"abdicate", do_abdicate},
     {"deliver", do_deliver},     {"lose", do_lose},
     {"duplicate", do_duplicate}, {"count", do_count},
     {"forge", do_forge},         {"forget", do_forget},

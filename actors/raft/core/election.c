@@ -276,6 +276,8 @@ void handle_vote(raft_t *self, const message_t *message) {
     }
     if (granted)
         election_timer_reset(self);
+    else if (free && message->vote.transfer)
+        election_hasten(self); /* the leader is gone, and its heir lacks something */
     message_t answer = message_make(self, MESSAGE_VOTE_RESULT, message->from);
     answer.vote_result.granted = granted;
     message_hold(self, &answer);

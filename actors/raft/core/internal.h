@@ -137,6 +137,7 @@ typedef struct progress {
     bool no_space;    /* likewise: its disk is full */
     uint64_t way_ms;  /* likewise: to a majority and back; 0: it does not tell (way.c) */
     bool quick;       /* it was of the first majority in the last race (lag.c) */
+    uint64_t missed;  /* transfers to it that came to nothing */
     uint64_t refused; /* blocks of it that were not taken, modulo LEVELS_REFUSED_END */
     uint64_t leaving; /* not 0: removed by the configuration of this index */
     progress_state_t state;

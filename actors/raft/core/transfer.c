@@ -2,7 +2,7 @@
  *
  * Owns: one transfer at a time, at the leader. While it lasts proposals are refused, so that the
  * heir can reach the end of the log; then it is told to stand at once. It gives up after an
- * election timeout.
+ * election timeout. A node may have the whole log and be unable to stand: others go first next time.
  */
 #include "actors/raft/core/internal.h"
 
@@ -13,7 +13,9 @@ bool transfer_possible(const raft_t *self, const progress_t *peer) {
 
 static bool better(const raft_t *self, const progress_t *a, const progress_t *b) {
     bool room = space_left(self, a);
-    return room != space_left(self, b) ? room : a->match > b->match;
+    if (room != space_left(self, b))
+        return room;
+    return a->missed != b->missed ? a->missed < b->missed : a->match > b->match;
 }
 
 progress_t *transfer_candidate(raft_t *self) {
@@ -51,8 +53,12 @@ void raft_abdicate(raft_t *self) {
 }
 
 void transfer_tick(raft_t *self) {
-    if (self->transfer_to && self->now_ms >= self->transfer_deadline_ms)
-        self->transfer_to = 0;
+    if (!self->transfer_to || self->now_ms < self->transfer_deadline_ms)
+        return;
+    progress_t *heir = peer_find(self, self->transfer_to);
+    if (heir)
+        heir->missed++;
+    self->transfer_to = 0;
 }
 
 void transfer_flush(raft_t *self) {
