@@ -31,6 +31,9 @@ void election_hasten(raft_t *self) {
 void election_tick(raft_t *self) {
     if (self->now_ms < self->deadline_ms)
         return;
+    /* In doubt it takes part only above the terms that it heard of, and who had one may be gone. */
+    if (self->loss.doubted && self->loss.term > self->term)
+        become_follower(self, self->loss.term, 0);
     /* It could not serve: who has room may go first, once. */
     bool yields = self->no_space && !self->yielded;
     if (election_eligible(self) && !raft_disk_stalled(self) && !yields)
