@@ -496,6 +496,23 @@ static void test_timeout_now_refused(void **state) {
     raft_destroy(&core);
 }
 
+/* Else every lease would end at once when this node leads. */
+static void test_time_of_a_replaced_entry_is_forgotten(void **state) {
+    (void) state;
+    const uint64_t times_ms[] = {3600000, 5000};
+    raft_t *core = core_follower(3, CORE_BEGIN_MS);
+    for (uint64_t i = 0; i < 2; i++) {
+        message_t append = append_make(2 + i, 2 + i, CORE_LAST, 1);
+        entry_t entry = core_entry(CORE_LAST + 1, 2 + i);
+        append.append.time_ms = entry.time_ms = times_ms[i];
+        core_push(&append, &entry);
+        core_step(core, append);
+        core_write(core);
+        assert_int_equal(raft_time_ms(core), times_ms[i]);
+    }
+    raft_destroy(&core);
+}
+
 /* Who was told the last term there can be begins none beyond it. */
 static void test_no_term_beyond_the_last(void **state) {
     (void) state;
@@ -679,6 +696,7 @@ int main(void) {
         cmocka_unit_test(test_offer_at_time_zero),
         cmocka_unit_test(test_follower_starts_with_a_lower_boot),
         cmocka_unit_test(test_timeout_now_refused),
+        cmocka_unit_test(test_time_of_a_replaced_entry_is_forgotten),
         cmocka_unit_test(test_no_term_beyond_the_last),
         cmocka_unit_test(test_one_field_wrong),
         cmocka_unit_test(test_slow_leader_with_a_snapshot_under_way),

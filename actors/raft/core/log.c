@@ -160,8 +160,7 @@ void log_append(raft_log_t *self, entry_t *entry) {
     self->bytes += entry_size(entry);
     self->items[self->head + self->count++] = *entry;
     self->last = entry->index;
-    if (entry->time_ms > self->last_time_ms)
-        self->last_time_ms = entry->time_ms;
+    self->last_time_ms = entry->time_ms; /* what it replaces may have had a later one */
     memset(entry, 0, sizeof *entry);
 }
 
