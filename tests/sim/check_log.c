@@ -162,6 +162,8 @@ static void leader_check(checks_t *self, unsigned slot, const raft_t *core) {
                    U(self->leaders[term]), U(at->node), U(term));
     self->leaders[term] = at->node;
     uint64_t last = self->chosen.last;
+    while (last && log_terms_at(&self->chosen_in, last) > term)
+        last--; /* its last vote came when a later term had begun */
     if (last && last >= at->view.base &&
         log_terms_at(&at->view, last) != log_terms_at(&self->chosen, last))
         world_fail(self->world, "leader completeness",
@@ -206,8 +208,8 @@ static bool majority_holds(const checks_t *self, const raft_t *core, uint64_t in
     return false;
 }
 
-/* `index` is committed for the first time. */
-static void entry_choose(checks_t *self, unsigned slot, uint64_t index) {
+/* `index` is committed for the first time, along with all up to `counted`. */
+static void entry_choose(checks_t *self, unsigned slot, uint64_t index, uint64_t counted) {
     uint64_t term = log_terms_at(&self->slots[slot].view, index);
     const known_entry_t *known = self->known_slots ? known_slot(self, index, term) : NULL;
     if (!term || !known || !known->hash) {
@@ -216,6 +218,7 @@ static void entry_choose(checks_t *self, unsigned slot, uint64_t index) {
         return;
     }
     log_terms_set(&self->chosen, index, term);
+    log_terms_set(&self->chosen_in, index, log_terms_at(&self->slots[slot].view, counted));
     check_time(self, known);
     replay_entry(self->replay, &known->entry);
 }
@@ -251,7 +254,7 @@ static void commit_check(checks_t *self, unsigned slot, const raft_t *core) {
     own_term_check(self, slot, core, core->commit);
     while (self->chosen.last < core->commit && !world_failed(self->world)) {
         majority_check(self, slot, core, self->chosen.last + 1, 0);
-        entry_choose(self, slot, self->chosen.last + 1);
+        entry_choose(self, slot, self->chosen.last + 1, core->commit);
     }
     uint64_t term = log_terms_at(&self->chosen, core->commit);
     if (core->commit >= at->view.base && log_terms_at(&at->view, core->commit) != term)
@@ -287,7 +290,7 @@ void check_promise_kept(checks_t *self, unsigned slot, uint64_t applied) {
             world_fail(self->world, "durable before committed",
                        "slot %u applies %llu/%llu, which it has not on disk", slot, U(index),
                        U(term));
-        entry_choose(self, slot, index);
+        entry_choose(self, slot, index, at->promised);
     }
 }
 
@@ -323,6 +326,7 @@ void check_log_clear(checks_t *self) {
     check_log_forget(self);
     free(self->leaders);
     free(self->chosen.terms);
+    free(self->chosen_in.terms);
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         free(self->slots[slot].view.terms);
     }

@@ -107,6 +107,7 @@ struct checks {
     uint64_t *leaders;
     size_t leader_capacity, leader_count;
     log_terms_t chosen;
+    log_terms_t chosen_in; /* the terms in which they were */
     /* by applied index: digest of the state there; 0 none yet */
     uint64_t *digests;
     size_t digest_capacity, digest_count;
