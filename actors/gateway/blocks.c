@@ -193,7 +193,7 @@ static size_t under_way(const gateway_actor_t *self) {
  * over sooner than a read: so it also waits for a share of what is in hand, for GATEWAY_MIXED_MS. */
 static uint64_t open_until(const gateway_actor_t *self) {
     uint64_t opened_ms = self->open->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS;
-    if (self->result_ms16 < 16 * GATEWAY_FAR_MS && self->open->count < under_way(self))
+    if (self->raft.way_ms < GATEWAY_FAR_MS && self->open->count < under_way(self))
         return opened_ms + GATEWAY_GATHER_MS;
     if (self->open->count < gateway_reads_in_hand(self) / GATEWAY_MIXED_SHARE)
         return opened_ms + GATEWAY_MIXED_MS;
@@ -259,15 +259,6 @@ void gateway_blocks_again(gateway_actor_t *self) {
 
 /* ---- what comes back ---- */
 
-/* A quick one counts at once, slow ones only when there are several. */
-static void result_timed(gateway_actor_t *self, uint64_t took_ms) {
-    uint64_t took_ms16 = 16 * took_ms;
-    if (took_ms16 < self->result_ms16)
-        self->result_ms16 = took_ms16;
-    else
-        self->result_ms16 += (took_ms16 - self->result_ms16) / 16;
-}
-
 void gateway_result(gateway_actor_t *self, const message_batch_t *result, uint64_t now_ms) {
     block_item_t *block = self->blocks;
     while (block && block->seq != result->seq)
@@ -291,7 +282,6 @@ void gateway_result(gateway_actor_t *self, const message_batch_t *result, uint64
         block_fail(self, block, RPC_TIMEOUT, "the result was lost");
         return;
     }
-    result_timed(self, now_ms - block->proposed_ms);
     for (size_t i = 0; i < block->count && batch_next(&batch, &waiter, &outcome) == 1; i++) {
         if (waiter)
             gateway_lock_waits(self, block->tokens[i], waiter, now_ms);

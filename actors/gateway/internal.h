@@ -36,8 +36,8 @@
 #define GATEWAY_REFUSED_MS 20u
 /* An open block waits for more commands no longer than this; and reads for more reads. */
 #define GATEWAY_GATHER_MS 20u
-/* But not where results take so long even at best: they come from afar, and what gathers for them
- * would travel in bursts, which the kernel spreads out again. */
+/* But not where the network alone takes so long: what gathers would travel in bursts, which the
+ * kernel spreads out again. Results that are slow for load are no reason: small blocks add to it. */
 #define GATEWAY_FAR_MS 20u
 #define GATEWAY_GATHER_READS_MS 2u
 /* Where both are asked for: a block is to hold one command for so many reads, but waits no longer
@@ -158,7 +158,6 @@ struct gateway_actor {
     block_item_t *blocks, **blocks_last; /* not confirmed, in order */
     block_item_t *open;                  /* the last of them while it takes commands */
     uint64_t seq, confirmed;
-    uint64_t result_ms16; /* 16 times what results have taken at best, of late */
     uint64_t propose_ms; /* not before, after a refusal */
     struct weighed *weighed, **weighed_last;
 

@@ -13,7 +13,7 @@
  *   clock       = [time_ms, leader, term, doubted]
  *   digest      = [index, digest]
  *   raft_status = [cluster, node, role, leader, term, commit, no_space, gateway_boot, time_ms,
- *                  loss, refused, problem, awaits, config, [wait of each member ...]]
+ *                  loss, refused, problem, awaits, way_ms, config, [wait of each member ...]]
  *   read        = [boot, read_id, held]
  *   subscribe   = [on]
  *   batch       = [read_id, boot, seq, revision, applied, digest, flag]       one frame: the batch
@@ -279,7 +279,7 @@ static void clock_decode(decoder_t *in, message_t *message) {
 static void raft_status_encode(encoder_t *out, const message_t *message) {
     const message_raft_status_t *status = &message->raft_status;
     buffer_t *header = &out->frames->header;
-    pack_array(header, 15);
+    pack_array(header, 16);
     pack_uint(header, status->cluster);
     pack_uint(header, status->node);
     pack_uint(header, status->role);
@@ -293,6 +293,7 @@ static void raft_status_encode(encoder_t *out, const message_t *message) {
     pack_uint(header, status->refused);
     pack_str(header, status->problem);
     pack_uint(header, status->awaits);
+    pack_uint(header, status->way_ms);
     codec_told_pack(out, message);
     size_t members = message_config(message)->count;
     pack_array(header, members);
@@ -302,7 +303,7 @@ static void raft_status_encode(encoder_t *out, const message_t *message) {
 
 static void raft_status_decode(decoder_t *in, message_t *message) {
     message_raft_status_t *status = &message->raft_status;
-    unpack_arity(&in->in, 15);
+    unpack_arity(&in->in, 16);
     status->cluster = unpack_uint(&in->in, UINT64_MAX);
     status->node = codec_id_read(&in->in);
     status->role = (raft_role_t) unpack_uint(&in->in, RAFT_LEARNER);
@@ -316,6 +317,7 @@ static void raft_status_decode(decoder_t *in, message_t *message) {
     status->refused = unpack_uint(&in->in, UINT64_MAX);
     codec_text_read(&in->in, status->problem, sizeof status->problem);
     status->awaits = codec_id_read(&in->in);
+    status->way_ms = unpack_uint(&in->in, UINT64_MAX);
     codec_told_read(in, message);
     size_t members = message_config(message)->count;
     unpack_arity(&in->in, members);

@@ -452,6 +452,7 @@ typedef struct {
     uint64_t refused;
     char problem[LIMIT_PROBLEM_BYTES]; /* what somebody has to do something about; "": nothing */
     uint64_t awaits; /* new node: whom it expects to found its cluster */
+    uint64_t way_ms; /* that a write is on the network, at least; 0: not known */
     learner_wait_t waits[LIMIT_MEMBERS]; /* of the members, as far as the leader itself tells */
 } message_raft_status_t;
 

@@ -183,6 +183,7 @@ static void raft_status_random(message_t *message, uint64_t *seed) {
     if (flag(seed))
         strcpy(out->problem, "two nodes have one id");
     out->awaits = id_any(seed);
+    out->way_ms = id_any(seed);
     told_random(message, seed);
     for (size_t i = 0; i < message_config(message)->count; i++)
         out->waits[i] = (learner_wait_t) (random_next(seed) % (LEARNER_WAITS_LOG + 1));

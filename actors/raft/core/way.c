@@ -62,6 +62,11 @@ static uint64_t majority_ms(const raft_t *self) {
     return count ? distances[count / 2] : UINT64_MAX;
 }
 
+uint64_t raft_way_ms(const raft_t *self) {
+    uint64_t ms = self->role == RAFT_LEADER ? majority_ms(self) : distance_ms(self, self->leader);
+    return ms == UINT64_MAX ? 0 : ms;
+}
+
 /* Releases before do not know of it. */
 static bool way_spoken(const raft_t *self) {
     return self->log.config_count && self->log.configs[0].level >= LEVEL_WAYS; /* committed */

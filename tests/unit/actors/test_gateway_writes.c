@@ -149,12 +149,13 @@ static void nothing_gathers_for_results_from_afar(void **state) {
     propose_expected(f, seq + 1, seq, 2);
     client_sends(f, 'A', PUT_3);
     turn(f);
-    propose_expected(f, seq + 2, seq + 1, 1);
-    /* One that comes quickly tells that the others were only slow. */
-    result_comes_simple(f, seq + 2);
-    client_sends(f, 'A', PUT_1);
+    nothing_expected(f); /* they were only slow */
+    message_t far = {
+        .kind = MESSAGE_RAFT_STATUS,
+        .raft_status = {.node = GATEWAY_NODE, .leader = 5, .term = 1, .way_ms = GATEWAY_FAR_MS}};
+    message_comes(f, ACTOR_RAFT, &far);
     turn(f);
-    nothing_expected(f); /* one against two */
+    propose_expected(f, seq + 2, seq + 1, 1);
 }
 
 /* As many reads as two commands have to be among, and more than the first of them, are in hand. */
