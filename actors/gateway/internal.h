@@ -37,7 +37,7 @@
 /* An open block waits for more commands no longer than this; and reads for more reads. */
 #define GATEWAY_GATHER_MS 20u
 /* But not where the network alone takes so long: what gathers would travel in bursts, which the
- * kernel spreads out again. Results that are slow for load are no reason: small blocks add to it. */
+ * kernel spreads out again. Load is no such reason: small blocks would add to it. */
 #define GATEWAY_FAR_MS 20u
 #define GATEWAY_GATHER_READS_MS 2u
 /* Where both are asked for: a block is to hold one command for so many reads, but waits no longer

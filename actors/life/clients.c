@@ -47,8 +47,8 @@ static int options_set(void *socket, const char *address) {
     rc |= option_set(socket, ZMQ_LINGER, 500);
     /* A connection that never completes its handshake does not stay. */
     rc |= option_set(socket, ZMQ_HANDSHAKE_IVL, 10000);
-    /* Of two that live and have the same routing id, the first is not to be cut off by the second,
-     * which would be by the first in turn, for ever. */
+    /* Of two that live and have the same routing id, the first is not to be cut off by the second:
+     * ZeroMQ would leave its connection open, and never read it again. */
     rc |= option_set(socket, ZMQ_ROUTER_HANDOVER, 0);
     /* Hosts that vanished are noticed by TCP; ZMTP heartbeats would burden clients that know none,
      * and cut off those that send a long message. Keepalive asks on a quiet connection alone: where

@@ -25,7 +25,8 @@
 /* This node's at `index`; false: it has not come so far, or has forgotten. */
 static bool digest_find(const digests_t *self, uint64_t index, uint64_t *out) {
     for (size_t age = 1; index && age <= DIGESTS_KEPT; age++) {
-        const message_digest_t *kept = &self->kept[(self->next + DIGESTS_KEPT - age) % DIGESTS_KEPT];
+        const message_digest_t *kept =
+            &self->kept[(self->next + DIGESTS_KEPT - age) % DIGESTS_KEPT];
         *out = kept->digest;
         if (kept->index <= index)
             return kept->index == index;

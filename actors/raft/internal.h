@@ -158,8 +158,7 @@ struct raft_actor {
     refused_t refused[RAFT_REFUSED_MAX];
     bool restored; /* the home was made from a snapshot */
     caller_t caller;
-
-    bool vacated;     /* storage was asked to give the home up */
+    bool vacated; /* storage was asked to give the home up */
     raft_problem_t problem;
     char problem_text[LIMIT_PROBLEM_BYTES];
     bool status_due; /* the gateway does not know the latest */
@@ -212,7 +211,7 @@ void raft_outcast_turn(raft_actor_t *self, uint64_t now_ms);
 /* Asks storage what it holds; the core that there was goes. */
 void raft_storage_ask(raft_actor_t *self);
 /* Nobody has used this node's cluster: storage is asked to make the home an empty one, which joins
- * another. It refuses if somebody has, and all goes on. */
+ * that of `callers`. It refuses if somebody has, and all goes on. */
 void raft_home_vacate(raft_actor_t *self, const config_t *callers);
 /* The node goes on without one; there is a core. */
 void raft_core_end(raft_actor_t *self, raft_phase_t phase);

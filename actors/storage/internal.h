@@ -335,7 +335,7 @@ bool storage_settled(const storage_actor_t *self);
 int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size);
 /* Is this the home of a cluster of one to which no user ever wrote? */
 bool storage_home_unused(storage_actor_t *self);
-/* From now on it is an empty one; the actor has to be made anew. */
+/* From now on it is an empty one, which keeps `callers`; the actor has to be made anew. */
 int storage_home_vacate(storage_actor_t *self, const config_t *callers);
 /* Makes the node that a FORMAT names in a home that holds none. */
 int storage_format(storage_actor_t *self, const message_t *message);

@@ -81,7 +81,7 @@ static version_t *key_next(version_t *at) {
     return at;
 }
 
-/* What a view at `seq` sees of the first key that it sees at all, from the newest version `at` on. */
+/* What a view at `seq` sees of the first key that it sees at all, from a newest version on. */
 static version_t *visible_forward(version_t *at, uint64_t seq) {
     while (at && (at->seq > seq || at->tombstone))
         at = at->seq > seq ? RB_NEXT(version_tree, NULL, at) : key_next(at);

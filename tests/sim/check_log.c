@@ -184,8 +184,8 @@ static size_t holders_count(const checks_t *self, const config_t *config, uint64
     return holders;
 }
 
-/* The core of its leader, or this one. A follower may have no membership, as its state was set aside,
- * or lack the one by which its leader counts it (commit_for). */
+/* The core of its leader, or this one. A follower may have no membership, as its state was set
+ * aside, or lack the one by which its leader counts it (commit_for). */
 static const raft_t *membership_knower(const checks_t *self, const raft_t *core) {
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         const struct raft_actor *actor = world_raft(self->world, slot);

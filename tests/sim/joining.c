@@ -3,8 +3,8 @@
  *
  * Its --peer names all slots but its own; or, where the cluster is founded by a list, the slots of
  * that list, on each of them the same, until members are removed or it names no majority any more:
- * then its operator gives it a new one. A stranger that founds a cluster (strangers.c) has none, and
- * asks who called it.
+ * then its operator gives it a new one. A stranger that founds a cluster (strangers.c) has none,
+ * and asks who called it.
  */
 #include <stdio.h>
 #include <stdlib.h>

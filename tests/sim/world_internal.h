@@ -268,8 +268,8 @@ void world_event_owning(world_t *self, uint64_t at_us,
 /* A random time from now, from `low_us` to below `high_us`. */
 uint64_t world_soon(world_t *self, uint64_t low_us, uint64_t high_us);
 bool world_tracing(const world_t *self);
-/* Runs another world to its end, and copies the disk of one of its slots onto the empty `out`. Gives
- * its cluster. */
+/* Runs another world to its end, and copies the disk of one of its slots onto the empty `out`.
+ * Gives its cluster. */
 uint64_t world_other(const schedule_t *schedule, unsigned slot, disk_t *out);
 
 /* ---- machine.c ---- */

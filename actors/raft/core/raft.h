@@ -232,7 +232,7 @@ uint64_t raft_leader_levels(const raft_t *self);
 /* Another number than before: the leader did not take all blocks that this node sent to it. 0: it
  * does not tell. */
 uint64_t raft_refused(const raft_t *self);
-/* The shortest way of late to the leader and back, or from the leader to a majority; 0: not known. */
+/* The shortest way of late to the leader and back, or from the leader to a majority; 0: unknown. */
 uint64_t raft_way_ms(const raft_t *self);
 /* When the next tick is needed at the latest, in the clock of raft_tick. */
 uint64_t raft_deadline_ms(const raft_t *self);

@@ -2,7 +2,7 @@
  *
  * Owns: one transfer at a time, at the leader. While it lasts proposals are refused, so that the
  * heir can reach the end of the log; then it is told to stand at once. It gives up after an
- * election timeout. A node may have the whole log and be unable to stand: others go first next time.
+ * election timeout. A node may have the whole log and be unable to stand: then others go first.
  */
 #include "actors/raft/core/internal.h"
 
