@@ -848,6 +848,28 @@ static void a_lost_state_is_damage(void **state) {
     assert_null(f->storage);
 }
 
+static void reads_that_were_taken_for_small_are_handed_back(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    entry_t entry = block_entry(1, 1, NODE, 1, 0, "[0, 1, \"put\", [\"k\", \"x\"*1000000]]");
+    write_comes(f, &entry, 1, 1);
+    turn(f);
+    for (uint64_t token = 1; token <= 10; token++)
+        query_of_comes(f, (message_batch_t){.small = token < 10}, token);
+    turn(f);
+    turn(f);
+    size_t count = 0;
+    for (message_t *answer; (answer = fake_post_find(&f->post, MESSAGE_ANSWER)) != NULL;) {
+        batch_t batch;
+        uint64_t token;
+        slice_t outcome;
+        assert_int_equal(batch_open(&batch, payload_slice(answer->batch.payload)), 0);
+        for (; batch_next(&batch, &token, &outcome) == 1; count++)
+            assert_int_equal(outcome.size == 0, token > 5 && token < 10); /* five fill a turn */
+    }
+    assert_int_equal(count, 10);
+}
+
 /* ---- a node without a cluster ---- */
 
 static void a_new_node_keeps_its_id(void **state) {
@@ -1221,6 +1243,7 @@ int main(void) {
         T(a_lost_journal_is_damage),
         T(a_lost_state_is_damage),
         T(a_new_node_keeps_its_id),
+        T(reads_that_were_taken_for_small_are_handed_back),
         T(a_home_that_nobody_used_is_given_up_to_join),
         T(a_home_that_joined_stays_however_short_its_log),
         T(a_home_that_was_written_to_stays),
