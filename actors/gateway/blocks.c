@@ -263,6 +263,8 @@ void gateway_result(gateway_actor_t *self, const message_batch_t *result, uint64
     block_item_t *block = self->blocks;
     while (block && block->seq != result->seq)
         block = block->next;
+    if (result->boot > self->boot_floor)
+        self->boot_floor = result->boot; /* raft knows only what was flushed before the start */
     if (result->boot != self->block_boot)
         return; /* of an earlier life */
     if (result->seq > self->confirmed)

@@ -54,6 +54,17 @@ static void a_write_waits_for_a_leader(void **state) {
     nothing_expected(f);
 }
 
+/* The clock went back, and storage replays a block of the life before. */
+static void a_boot_is_above_those_that_are_replayed(void **state) {
+    fixture_t *f = *state;
+    message_t replayed = {.kind = MESSAGE_RESULT, .batch = {.boot = GATEWAY_BOOT + 5, .seq = 1}};
+    message_comes(f, ACTOR_STORAGE, &replayed);
+    status_comes(f, 5, 1);
+    client_sends(f, 'A', PUT_1);
+    turn(f);
+    assert_true(fake_post_expect(&f->post, MESSAGE_PROPOSE)->propose.boot > GATEWAY_BOOT + 5);
+}
+
 /* The node lost its home and joined anew, while its gateway went on. */
 static void no_block_is_repeated_under_another_id(void **state) {
     fixture_t *f = *state;
@@ -647,6 +658,7 @@ int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)
     const struct CMUnitTest tests[] = {
         T(a_write_waits_for_a_leader),
+        T(a_boot_is_above_those_that_are_replayed),
         T(no_block_is_repeated_under_another_id),
         T(commands_of_one_turn_share_a_block),
         T(commands_gather_while_as_many_are_under_way),
