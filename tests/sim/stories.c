@@ -139,8 +139,7 @@ static void far_draw(schedule_t *self) {
     uint32_t far = 0;
     while (!(self->far_slots >> far & 1))
         far++;
-    self->faults[self->count++] =
-        (fault_t){.at_ms = 2000, .kind = FAULT_TRANSFER, .target = far};
+    self->faults[self->count++] = (fault_t){.at_ms = 2000, .kind = FAULT_TRANSFER, .target = far};
     if (stream_chance(&random, 500))
         return;
     bool full = stream_chance(&random, 500);
