@@ -148,9 +148,14 @@ void network_peers(process_t *self, uint64_t own, const config_t *config, const 
         machine->outlets[i].wanted = false;
     peers_want(self, own, config);
     peers_want(self, own, extra);
-    for (size_t i = 0; i < WORLD_OUTLETS; i++)
-        if (!machine->outlets[i].wanted)
-            machine->outlets[i].peer = 0;
+    for (size_t i = 0; i < WORLD_OUTLETS; i++) {
+        outlet_t *outlet = &machine->outlets[i];
+        if (outlet->wanted)
+            continue;
+        if (outlet->peer && outlet->gone && outlet->up)
+            outlet_news(machine, outlet, false); /* it was about to break */
+        outlet->peer = 0;
+    }
 }
 
 void network_raft_started(machine_t *self) {
