@@ -184,15 +184,18 @@ static size_t holders_count(const checks_t *self, const config_t *config, uint64
     return holders;
 }
 
-/* The core of its leader, or this one. A follower may have no membership, as its state was set
- * aside, or lack the one by which its leader counts it (commit_for). */
+/* The core of its leader, else any that has a membership. A follower may have none, as its state
+ * was set aside, or lack the one by which its leader counts it (commit_for). */
 static const raft_t *membership_knower(const checks_t *self, const raft_t *core) {
+    const raft_t *knower = core;
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         const struct raft_actor *actor = world_raft(self->world, slot);
         if (actor && actor->core && actor->core->options.id == core->leader)
             return actor->core;
+        if (actor && actor->core && !knower->log.config_count)
+            knower = actor->core;
     }
-    return core;
+    return knower;
 }
 
 /* A membership counts from when it is in the log; but the one before it counted for what was
@@ -238,6 +241,7 @@ static void majority_check(checks_t *self, unsigned slot, const raft_t *core, ui
 static void own_term_check(checks_t *self, unsigned slot, const raft_t *core, uint64_t commit) {
     uint64_t term = log_terms_at(&self->slots[slot].view, commit);
     bool own = term == core->term || term == self->slots[slot].led_term;
+    own = own || (core->role != RAFT_LEADER && term == self->slots[slot].turn_term);
     if (commit > self->chosen.last && !own)
         world_fail(self->world, "own term committed", "slot %u commits %llu/%llu in term %llu",
                    slot, U(commit), U(term), U(core->term));
@@ -311,6 +315,7 @@ void check_raft_turn(checks_t *self, unsigned slot) {
         at->promised = 0;
     }
     commit_check(self, slot, actor->core);
+    at->turn_term = actor->core->term;
     leader_check(self, slot, actor->core);
 }
 

@@ -60,6 +60,7 @@ typedef struct slot_checks {
     uint64_t commit;   /* of the present core */
     uint64_t core;     /* which core that is: life of the actor and cores within it */
     uint64_t led_term; /* the term it leads in, 0 none */
+    uint64_t turn_term; /* at the end of its last turn */
     uint64_t promised; /* committed once it is durable here: others make up a majority with it */
     /* disk */
     log_terms_t durable;

@@ -129,6 +129,12 @@ static bool elects(const world_t *self, unsigned slot) {
            (raft && raft->core && raft_loss(raft->core) == RAFT_LOSS_NONE);
 }
 
+/* Logs are short here, and a snapshot takes several ways there and back. */
+static bool voter_pulls_from_afar(const world_t *self, unsigned slot, const member_t *member) {
+    return member->role == MEMBER_VOTER && self->schedule->far_us &&
+           world_raft(self, slot)->pull.from;
+}
+
 static bool linked(const world_t *self, unsigned slot, unsigned other) {
     return slot == other || (link_well(self, slot, other) && link_well(self, other, slot));
 }
@@ -153,7 +159,8 @@ static order_t order_find(const world_t *self) {
         const member_t *member = config_member(config, machine->node);
         if (machine->inhabited && !machine->levels)
             return (order_t){.events = order.events}; /* the release before promised less */
-        if (member && machine_well(machine) && elects(self, slot))
+        if (member && machine_well(machine) && elects(self, slot) &&
+            !voter_pulls_from_afar(self, slot, member))
             *(member->role == MEMBER_VOTER ? &order.slots : &order.learners) |= 1u << slot;
     }
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)

@@ -127,8 +127,6 @@ static void far_draw(schedule_t *self) {
     self->users = 4;
     self->pause_us = 40000;
     self->chunk_bytes = 65536; /* each is asked for, and that takes long */
-    self->keep_bytes += 131072; /* more than is under way to a far node */
-    self->keep_revisions += 100;
     self->far_us = between(&random, 80, 130) * 1000;
     self->far_slots = 1u << stream_range(&random, 0, self->nodes);
     self->faults[0] = (fault_t){.at_ms = 1000, .kind = FAULT_ADD};
