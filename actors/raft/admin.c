@@ -59,6 +59,12 @@ static bool request_done(const raft_actor_t *self, const admin_request_t *reques
     return member && (request->admin.op == ADMIN_ADD || member->role == MEMBER_VOTER);
 }
 
+/* A node is ready as soon as it hears the leader, which may hear of it only a little later. */
+static bool member_awaited(const admin_request_t *request, int code, uint64_t now_ms) {
+    return request->admin.op == ADMIN_UPGRADE && code == DRAX_EINVAL &&
+           now_ms < request->deadline_ms - RAFT_ADMIN_MS + RAFT_ADMIN_HEAR_MS;
+}
+
 /* 1: not decided yet; else the request's code. */
 static int request_progress(raft_actor_t *self, admin_request_t *request, uint64_t now_ms) {
     if (request_done(self, request))
@@ -70,7 +76,7 @@ static int request_progress(raft_actor_t *self, admin_request_t *request, uint64
     int rc = request_begin(self, request);
     if (rc)
         request->index = 0;
-    return rc == DRAX_EPENDING || rc == 0 ? 1 : rc;
+    return rc == DRAX_EPENDING || rc == 0 || member_awaited(request, rc, now_ms) ? 1 : rc;
 }
 
 void raft_admin_turn(raft_actor_t *self, uint64_t now_ms) {

@@ -34,6 +34,7 @@
 #define RAFT_PULL_RETRY_MAX_MS 8000u
 #define RAFT_PULL_CHUNKS 8u /* of a snapshot, under way at once */
 #define RAFT_ADMIN_MS 3500u
+#define RAFT_ADMIN_HEAR_MS 2000u /* until a member that has just started is heard, at most */
 #define RAFT_ADMIN_RETRY_MS 20u
 #ifdef FUZZING_BUILD_MODE_UNSAFE_FOR_PRODUCTION
 #define RAFT_ADMIN_MAX 4u /* a fuzzer reaches it, and makes the table at every execution */

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "actors/raft/core/internal.h"
 #include "actors/raft/internal.h"
 #include "broker/error.h"
 #include "tests/unit/actors/fake_post.h"
@@ -499,6 +500,34 @@ static void a_member_may_ask_through_its_own_gateway(void **state) {
     assert_int_equal(result->cluster, CLUSTER);
     assert_int_equal(result->admin.code, DRAX_ENOTFOUND);
     assert_int_equal(result->admin.token, 8);
+}
+
+/* It leads a cluster of level 0, and has not heard what its learner speaks. */
+static void upgrade_asked(fixture_t *f) {
+    leads(f);
+    learner_added(f);
+    f->raft->core->options.levels = LEVELS_SPOKEN;
+    admin_comes(f, ADMIN_UPGRADE, 0, "", "");
+    assert_null(fake_post_find(&f->post, MESSAGE_ADMIN_RESULT));
+}
+
+static void an_upgrade_waits_for_who_has_just_come_back(void **state) {
+    fixture_t *f = *state;
+    upgrade_asked(f);
+    peer_comes(f, 44, &(message_t){.kind = MESSAGE_HEARTBEAT_RESULT, .to_boot = LEVELS_SPOKEN});
+    writes_carried_out(f);
+    writes_carried_out(f);
+    assert_int_equal(members_now(f)->level, LEVEL_LAST);
+}
+
+static void an_upgrade_is_refused_for_who_stays_away(void **state) {
+    fixture_t *f = *state;
+    upgrade_asked(f);
+    f->now_ms += RAFT_ADMIN_HEAR_MS;
+    turn(f);
+    const message_t *result = fake_post_find(&f->post, MESSAGE_ADMIN_RESULT);
+    assert_non_null(result);
+    assert_int_equal(result->admin.code, DRAX_EINVAL);
 }
 
 /* ---- snapshots for others ---- */
@@ -1530,6 +1559,8 @@ int main(void) {
         T(a_full_disk_refuses_proposals),
         T(many_proposals_of_a_turn_are_several_writes),
         T(a_member_is_added_and_removed),
+        T(an_upgrade_waits_for_who_has_just_come_back),
+        T(an_upgrade_is_refused_for_who_stays_away),
         T(an_id_is_chosen_for_a_member_without_one),
         T(what_was_begun_when_the_core_goes_is_a_timeout),
         T(a_member_may_ask_through_its_own_gateway),
