@@ -10,7 +10,7 @@
 
 /* 0: raft has told none. */
 static uint64_t cluster_ms(const gateway_actor_t *self, uint64_t now_ms) {
-    return self->raft_known ? self->raft.time_ms + (now_ms - self->raft_ms) : 0;
+    return self->raft.time_ms ? self->raft.time_ms + (now_ms - self->raft_ms) : 0;
 }
 
 static void now_set(gateway_actor_t *self, uint64_t now_ms) {
@@ -199,7 +199,10 @@ static void raft_status(gateway_actor_t *self, const message_t *message) {
     bool changed = status->leader != self->raft.leader || status->term != self->raft.term;
     if (!changed && blocks_refused(&self->raft, status))
         gateway_blocks_again(self);
+    /* Raft has no time until it has a core. */
+    uint64_t time_ms = status->time_ms ? status->time_ms : cluster_ms(self, self->now_ms);
     self->raft = *status;
+    self->raft.time_ms = time_ms;
     config_assign(&self->members, message_config(message));
     self->raft_ms = self->now_ms;
     self->raft_known = true;

@@ -557,6 +557,16 @@ static void blocks_tell_when_they_were_taken(void **state) {
     assert_int_equal(block_left(f).taken_ms, 500000 + 1500 + 3000000 + 2000);
 }
 
+/* Raft has none while it waits for storage. A block without a time would never be too late. */
+static void the_time_outlives_raft(void **state) {
+    fixture_t *f = *state;
+    level_comes(f, LEVEL_DATED_BLOCKS, 10, 10, 500000);
+    f->now_ms += 100;
+    level_comes(f, LEVEL_DATED_BLOCKS, 10, 10, 0);
+    f->now_ms += 3000000;
+    assert_int_equal(block_left(f).taken_ms, 500100);
+}
+
 /* ---- deadlines ---- */
 
 static void never_exposed_is_unavailable(void **state) {
@@ -687,6 +697,7 @@ int main(void) {
         T(what_counted_without_result_is_a_timeout),
         T(a_greater_boot_of_the_past_is_gone_beyond),
         T(blocks_tell_when_they_were_taken),
+        T(the_time_outlives_raft),
         T(never_exposed_is_unavailable),
         T(refused_each_time_is_unavailable),
         T(exposed_is_a_timeout),
