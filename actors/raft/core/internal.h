@@ -502,8 +502,9 @@ uint64_t way_told_ms(raft_t *self);
 void way_written(raft_t *self, uint64_t took_ms);
 /* This node is not to lead for being near in the next time. */
 void way_rest(raft_t *self);
-/* Leader: who should lead instead, as it is far nearer to a majority; 0: nobody. */
-uint64_t way_heir(raft_t *self);
+/* Leader: who should lead instead, as it is far nearer to a majority; 0: nobody. While it is not
+ * `possible` to hand over, the time counts all the same. */
+uint64_t way_heir(raft_t *self, bool possible);
 
 /* loss.c */
 void loss_open(raft_t *self, const raft_boot_t *boot);

@@ -85,6 +85,6 @@ void space_tick(raft_t *self) {
         self->lag.lost = 0; /* should it fail, writes are not held up again soon */
         self->slow_disk = hand_over(self, quick_heir(self));
     } else {
-        self->long_way |= hand_over(self, way_heir(self));
+        self->long_way |= hand_over(self, way_heir(self, !snapshot_wanted(self)));
     }
 }

@@ -146,7 +146,7 @@ static bool far_nearer(const raft_t *self, const progress_t *peer) {
     return peer && own_ms != UINT64_MAX && own_ms >= 2 * peer->way_ms + RAFT_WAY_MIN_MS;
 }
 
-uint64_t way_heir(raft_t *self) {
+uint64_t way_heir(raft_t *self, bool possible) {
     way_t *way = &self->way;
     if (self->now_ms < way->due_ms)
         return 0;
@@ -154,7 +154,7 @@ uint64_t way_heir(raft_t *self) {
     way->turns = far_nearer(self, nearest(self, 0)) ? way->turns + 1 : 0;
     /* All writes would wait for one that lags just now, perhaps in vain. */
     const progress_t *heir = nearest(self, self->commit);
-    if (way->turns < RAFT_WAY_TURNS || !far_nearer(self, heir))
+    if (!possible || way->turns < RAFT_WAY_TURNS || !far_nearer(self, heir))
         return 0;
     way->turns = 0;
     return heir->id;
