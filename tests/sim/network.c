@@ -71,6 +71,7 @@ static void outlet_news(machine_t *self, outlet_t *outlet, bool up) {
 
 static void outlet_plan(machine_t *self, outlet_t *outlet, uint64_t at_us) {
     uint64_t place = (uint64_t) (outlet - self->outlets);
+    outlet->look_us = at_us;
     world_event(self->world, at_us, outlet_try, self, ++outlet->number * WORLD_OUTLETS + place);
 }
 
@@ -163,13 +164,20 @@ void network_raft_started(machine_t *self) {
         self->outlets[i] = (outlet_t){.number = self->outlets[i].number + 1};
 }
 
-/* The connections to a slot, from all others, are looked at after a while. */
+static bool ended(world_t *self, const outlet_t *outlet) {
+    const process_t *other = world_process(self, outlet->slot, ACTOR_RAFT);
+    return !other->alive || other->life != outlet->life;
+}
+
+/* The connections to a slot, from all others, are looked at after a while. That one has ended is not
+ * found out later for what happens to others. */
 static void outlets_look(world_t *self, unsigned slot, uint64_t low_us, uint64_t high_us) {
     for (unsigned from = 0; from < WORLD_SLOTS; from++) {
         machine_t *machine = &self->machines[from];
         for (size_t i = 0; i < WORLD_OUTLETS; i++) {
             outlet_t *outlet = &machine->outlets[i];
-            if (outlet->peer && outlet->up && outlet->slot == slot)
+            bool soon = outlet->look_us > self->now_us && outlet->look_us < self->now_us + low_us;
+            if (outlet->peer && outlet->up && outlet->slot == slot && !(soon && ended(self, outlet)))
                 outlet_plan(machine, outlet, world_soon(self, low_us, high_us));
         }
     }

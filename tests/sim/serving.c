@@ -274,6 +274,9 @@ static bool all_well(const world_t *self) {
     for (unsigned slot = 0; slot < self->schedule->nodes; slot++) {
         if (!machine_well(&self->machines[slot]))
             return false;
+        const raft_t *core = world_raft(self, slot)->core;
+        if (core && raft_loss(core) != RAFT_LOSS_NONE && self->counts.faults[FAULT_WIPE])
+            return false; /* it waits for one that will never tell, until its doubt is over */
         for (unsigned other = 0; other < self->schedule->nodes; other++)
             if (slot != other && !link_well(self, slot, other))
                 return false;

@@ -97,6 +97,7 @@ typedef struct outlet {
     bool gone;       /* nobody is at that address any more */
     uint64_t life;   /* of the raft process at the other end */
     uint64_t number; /* of the attempt or check that is planned */
+    uint64_t look_us; /* when it is looked at, or tried, next */
 } outlet_t;
 
 /* From a node without a cluster to one of its --peer. */
