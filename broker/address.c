@@ -166,3 +166,9 @@ static bool host_ipv6_valid(const char *host) {
 static bool host_numeric(const char *host) {
     return host[0] == '[' || strcmp(host, "*") == 0 || strspn(host, DIGITS ".") == strlen(host);
 }
+
+bool address_loopback(const char *address) {
+    return strncmp(address, "localhost:", strlen("localhost:")) == 0 ||
+           strncmp(address, "[::1]:", strlen("[::1]:")) == 0 ||
+           (strncmp(address, "127.", strlen("127.")) == 0 && address_numeric(address));
+}

@@ -19,6 +19,8 @@ bool address_valid(const char *text);
 /* Is the host one that means every interface: *, 0.0.0.0 or [::]? Such an address can be bound, and
  * can be neither connected to nor advertised. */
 bool address_wildcard(const char *address);
+/* Is the host one that no other machine reaches: localhost, 127.x.y.z or [::1]? */
+bool address_loopback(const char *address);
 /* Is the host no name, so that nobody has to be asked for it? */
 bool address_numeric(const char *address);
 /* Does the host stand in brackets? Its sockets then need ZMQ_IPV6. */

@@ -26,6 +26,16 @@
 #define LIMIT_ENVELOPE_FRAMES 32u /* frames before the payload */
 #define LIMIT_ENVELOPE_BYTES 4096u
 
+/* ---- users (docs/SECURITY.md) ---- */
+#define LIMIT_USERS 2048u
+#define LIMIT_USER_NAME_BYTES 64u
+#define LIMIT_USER_KEYS 32u
+#define LIMIT_USER_GRANTS 64u
+#define LIMIT_GRANT_BYTES 512u /* of its directory */
+#define AUDIT_SPAN_MS 10000u   /* in so long a time the log gets no more than … */
+#define AUDIT_REFUSALS 20u     /* … so many lines about refusals, … */
+#define AUDIT_DEEDS 1000u      /* … and so many about what administrators did */
+
 /* ---- what a gateway holds ---- */
 #define LIMIT_CLIENT_PENDING 8192u /* requests of one connection not yet answered */
 #define LIMIT_CLIENT_PENDING_BYTES (32u << 20)

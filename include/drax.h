@@ -51,8 +51,8 @@ enum {
     DRAX_ERR_FULL = -4,      /* too many calls in flight: drax_poll, then submit again */
     DRAX_ERR_CLOSED = -5,    /* the client was destroyed before the call completed */
     DRAX_ERR_SYSTEM = -6,    /* no socket, descriptor or randomness to be had */
-    DRAX_ERR_IN_USE = -7,    /* drax_node.h: a port or home is another's */
-    DRAX_ERR_STORAGE = -8,   /* drax_node.h: the disk failed, or what it holds is damaged */
+    DRAX_ERR_IN_USE = -7,    /* a port, home or file is another's */
+    DRAX_ERR_STORAGE = -8,   /* the disk failed, or what it holds is damaged */
 
     /* The store's answer; trying again gives the same. */
     DRAX_ERR_KEY_NOT_FOUND = -101,
@@ -95,11 +95,28 @@ typedef struct drax_field drax_field_t;
 /* The version of this library, such as "0.1.0". Static storage. */
 DRAX_API const char *drax_version(void);
 
-/* Makes a client of the nodes at `endpoints`: HOST:PORT[,…], at most 16 of them; NULL means
- * 127.0.0.1:2380. HOST is a name, an IPv4 address, or an IPv6 address in brackets. Connects with
- * the first call, so a node that is down is no error here. DRAX_ERR_USAGE (endpoints),
- * DRAX_ERR_NO_MEMORY, DRAX_ERR_SYSTEM: *out is NULL. */
+/* Makes a client of the nodes at `endpoints`, which is one of
+ *
+ *   HOST:PORT[,…]        at most 16. HOST is a name, an IPv4 address, or an IPv6 address in brackets
+ *   FILE                 credentials: keys and addresses. A path begins with /, ./, ../ or ~/
+ *   FILE,HOST:PORT[,…]   the same keys, for these addresses
+ *   DIRECTORY            the home of a node that has a key: for root and the node's own user
+ *   NULL                 ~/.config/drax/default.drax; else DRAX_HOME or draxd's usual home, if such a
+ *                        node runs there; else 127.0.0.1:2380
+ *
+ * Connects with the first call, so a node that is down is no error here. Where keys do not fit, FILE
+ * is read again; if that does not help, calls end with DRAX_ERR_PERMISSION_DENIED, and
+ * drax_error_detail says which key it is. DRAX_ERR_USAGE (endpoints), DRAX_ERR_NO_MEMORY,
+ * DRAX_ERR_SYSTEM: *out is NULL. */
 DRAX_API int drax_new(drax_t **out, const char *endpoints);
+
+/* Why drax_new says DRAX_ERR_USAGE of `endpoints`: that error, and a sentence in `detail`. */
+DRAX_API int drax_endpoints_check(const char *endpoints, char *detail, size_t detail_size);
+
+/* What `endpoints` came to: the addresses, or the home; and the credentials file, or NULL. Both live
+ * as long as the client. */
+DRAX_API const char *drax_endpoints(const drax_t *self);
+DRAX_API const char *drax_credentials(const drax_t *self);
 
 /* As drax_new, in a ZeroMQ context of the caller's, so that inproc://NAME may be among the
  * endpoints: a ROUTER that serves this protocol in the same process and is bound already. When the
@@ -151,7 +168,7 @@ DRAX_API void drax_options_keys_only_set(drax_options_t *self, bool keys_only);
 DRAX_API void drax_options_count_only_set(drax_options_t *self, bool count_only);
 /* range: true gives the last keys first. */
 DRAX_API void drax_options_reverse_set(drax_options_t *self, bool reverse);
-/* watch and watch_tree as a request: the changes from this revision on. */
+/* history; watch and watch_tree as a request: the changes from this revision on. */
 DRAX_API void drax_options_from_set(drax_options_t *self, uint64_t revision);
 /* list: begin after this whole key; size 0: from the start. The key is copied. DRAX_ERR_NO_MEMORY.
  */
@@ -206,6 +223,15 @@ DRAX_API int drax_atomic_put(drax_t *self, const void *key, size_t key_size, con
 DRAX_API int drax_atomic_delete(drax_t *self, const void *key, size_t key_size, uint64_t previous,
                                 const drax_options_t *options, drax_result_t **out);
 
+/* events, first, next, revision: the changes that are still kept, oldest first, each a map of type,
+ * key, value (of a put), index, by (a user's name) and time (seconds since 1970); the last two where
+ * they are known. `first` is the first revision that is kept. While `next` is not above `revision`
+ * there may be more from `next` on, also after a page without events. Options: from. */
+DRAX_API int drax_history(drax_t *self, const void *key, size_t key_size,
+                          const drax_options_t *options, drax_result_t **out);
+DRAX_API int drax_history_tree(drax_t *self, const void *directory, size_t directory_size,
+                               const drax_options_t *options, drax_result_t **out);
+
 /* ---- leases ---- */
 
 /* A lease lives for its ttl_ms from the grant or the last keepalive on, and takes the keys that are
@@ -255,6 +281,82 @@ DRAX_API int drax_leader_transfer(drax_t *self, uint64_t id, const drax_options_
  * use what this one has brought. DRAX_ERR_INVALID_ARGUMENT while a member is away, or of an earlier
  * release. */
 DRAX_API int drax_upgrade_finish(drax_t *self, const drax_options_t *options, drax_result_t **out);
+
+/* ---- users ---- */
+
+/* A user has public keys, and grants: to read, or to read and write, a key and all under it; "/" is
+ * everything. An administrator may do anything, and nobody else may make the calls drax_user_….
+ *
+ * Results are the user: name, admin, keys, grants (maps of directory and right, "read" or "write").
+ * Names end in NUL. DRAX_ERR_KEY_NOT_FOUND: there is no such user. */
+
+/* What drax_user_add, _grant, _revoke and _rekey are about. Bytes are copied. A public key is 64
+ * hexadecimal digits or 40 of Z85, else DRAX_ERR_USAGE. DRAX_ERR_NO_MEMORY. */
+DRAX_API void drax_options_admin_set(drax_options_t *self, bool admin);
+DRAX_API int drax_options_read_add(drax_options_t *self, const void *directory,
+                                   size_t directory_size);
+DRAX_API int drax_options_write_add(drax_options_t *self, const void *directory,
+                                    size_t directory_size);
+DRAX_API int drax_options_public_key_add(drax_options_t *self, const char *public_key);
+
+/* The caller itself; its name is nil where keys are not on. Options: stale. */
+DRAX_API int drax_whoami(drax_t *self, const drax_options_t *options, drax_result_t **out);
+DRAX_API int drax_user_get(drax_t *self, const char *name, const drax_options_t *options,
+                           drax_result_t **out);
+/* users, more: in the order of their names. Options: after. */
+DRAX_API int drax_user_list(drax_t *self, const drax_options_t *options, drax_result_t **out);
+
+/* A new one, with what the options name. DRAX_ERR_KEY_EXISTS. */
+DRAX_API int drax_user_add(drax_t *self, const char *name, const drax_options_t *options,
+                           drax_result_t **out);
+/* It gets that as well. */
+DRAX_API int drax_user_grant(drax_t *self, const char *name, const drax_options_t *options,
+                             drax_result_t **out);
+/* It loses that, and grants below it; where it loses `write`, it may still read. Once this has
+ * returned, no node serves it but to a stale read. DRAX_ERR_INVALID_ARGUMENT, and nothing is changed:
+ * the user has no such grant or key, or a wider grant would still cover it. */
+DRAX_API int drax_user_revoke(drax_t *self, const char *name, const drax_options_t *options,
+                              drax_result_t **out);
+/* It has these public keys, and no others. */
+DRAX_API int drax_user_rekey(drax_t *self, const char *name, const drax_options_t *options,
+                             drax_result_t **out);
+DRAX_API int drax_user_remove(drax_t *self, const char *name, const drax_options_t *options,
+                              drax_result_t **out);
+
+/* ---- keys (SECURITY.md) ---- */
+
+/* Files are written whole or not at all, new ones for their owner alone. `detail` gets a sentence
+ * about a failure. DRAX_ERR_IN_USE: a new file is there already. DRAX_ERR_USAGE: an old one is not
+ * what it should be. DRAX_ERR_STORAGE: it cannot be written. */
+
+/* Makes the key file of a cluster. */
+DRAX_API int drax_key_new(const char *file, char *detail, size_t detail_size);
+
+typedef enum { DRAX_PAIR_NODE, DRAX_PAIR_SERVER } drax_pair_t;
+typedef enum {
+    DRAX_KEY_ADD,  /* a new pair, as the second: it is believed */
+    DRAX_KEY_SWAP, /* the second becomes the first: it serves */
+    DRAX_KEY_DROP  /* the second goes */
+} drax_key_step_t;
+
+/* One step of changing a pair in a key file. All nodes must have read it before the next. */
+DRAX_API int drax_key_change(const char *file, drax_pair_t pair, drax_key_step_t step, char *detail,
+                             size_t detail_size);
+
+/* Switches keys on, for good. DRAX_ERR_INVALID_ARGUMENT: not all members have the same key file. */
+DRAX_API int drax_key_on(drax_t *self, const drax_options_t *options, drax_result_t **out);
+
+#define DRAX_PUBLIC_KEY_BYTES 65 /* in hexadecimal digits, with a NUL */
+
+/* Makes a credentials file for this client's cluster, with a new pair of keys. They are a user's once
+ * `public_key` is. Also the errors of drax_status. */
+DRAX_API int drax_credentials_new(drax_t *self, const char *file,
+                                  char public_key[DRAX_PUBLIC_KEY_BYTES], char *detail,
+                                  size_t detail_size);
+
+/* Writes the cluster's present server keys into one, and whether keys are on. Likewise. */
+DRAX_API int drax_credentials_refresh(drax_t *self, const char *file, char *detail,
+                                      size_t detail_size);
 
 /* ---- without waiting ---- */
 
@@ -439,6 +541,10 @@ DRAX_API int drax_watch_event_set(drax_watch_t *self, drax_event_fn *event, void
  * last event read here. Within the events of one revision it is that revision, all of which come
  * again. 0: SYNCED has not been read yet. */
 DRAX_API uint64_t drax_watch_from(drax_watch_t *self);
+
+/* The name of who made the change that was read last, borrowed as that event and not ended by NUL.
+ * NULL: nobody's, as an expiry, or keys are not on. */
+DRAX_API const char *drax_watch_by(const drax_watch_t *self, size_t *size);
 
 /* After DRAX_ERR_COMPACTED: the first revision that is still known. */
 DRAX_API uint64_t drax_watch_compacted(drax_watch_t *self);

@@ -56,6 +56,7 @@ DRAX_API void drax_node_options_destroy(drax_node_options_t **self);
  *   raft-addr       HOST:PORT for peers                         host of addr, its port + 1
  *   advertise, raft-advertise   what others are told to connect to     the two above
  *   peer            addr of active nodes to join, separated by commas; may be set more than once
+ *   key             the cluster's key file (drax_key_new)      none: anybody may do anything
  *   max-request     largest request in bytes                    1572864
  *   log-level       error, warning, info or debug               info
  *
@@ -158,9 +159,13 @@ DRAX_API void drax_node_stop(drax_node_t **self);
 
 /* A client of this node, without a network between them; the caller ends it with drax_destroy,
  * before or after the node is stopped. It reaches no other node: what the node answers is
- * linearizable as anywhere, but when the node is cut off, so is this client. DRAX_ERR_NO_MEMORY,
- * DRAX_ERR_SYSTEM. */
+ * linearizable as anywhere, but when the node is cut off, so is this client. It is an
+ * administrator. DRAX_ERR_NO_MEMORY, DRAX_ERR_SYSTEM. */
 DRAX_API int drax_node_store(drax_node_t *self, drax_t **out);
+
+/* What SIGHUP is to draxd: the node reads its key file again, in a moment. DRAX_ERR_USAGE: it has
+ * none, or the file will not do and the keys stay as they are. `detail` as for drax_node_start. */
+DRAX_API int drax_node_key_reload(drax_node_t *self, char *detail, size_t detail_size);
 
 #ifdef __cplusplus
 }

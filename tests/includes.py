@@ -10,12 +10,13 @@ import sys
 # What each folder shows to others.
 SHOWS = {
     "include": "drax drax_node",
-    "broker": "address error limits log lookup memory thread",
-    "broker/text": "flag",
+    "broker": "address curve error limits log lookup memory thread",
+    "broker/text": "flag zpl",
+    "broker/keys": "keys knock local",
     "broker/pack": "pack payload unpack",
-    "broker/message": "block codec message past",
+    "broker/message": "block codec message past sender",
     "broker/rpc": "members rpc",
-    "broker/link": "endpoint link",
+    "broker/link": "endpoint link monitor zap",
     "broker/config": "config",
     "store": "bytes hash",
     "store/fs": "fs",
@@ -23,9 +24,9 @@ SHOWS = {
     "store/large": "large",
     "store/kv": "kv",
     "store/overlay": "merge",
-    "store/record": "history meta record",
+    "store/record": "history meta principal record",
     "store/state": "state",
-    "store/home": "accept borrow claim home restore saved",
+    "store/home": "accept borrow claim home keyed restore saved",
     "actors": "actor",
     "actors/raft/core": "raft",
     "actors/raft": "raft_actor",
@@ -41,17 +42,18 @@ SHOWS = {
     "cli/drax-cli/commands": "",
 }
 
-BROKER = "broker broker/pack broker/message broker/rpc broker/config"
+BROKER = "broker broker/pack broker/message broker/rpc broker/config broker/keys"
 
 # Which of them each folder may include.
 MAY_SEE = {
     "include": "",
     "broker": "",
     "broker/text": "broker",
+    "broker/keys": "broker broker/text",
     "broker/pack": "broker",
     "broker/message": "broker broker/pack",
     "broker/rpc": "broker broker/pack broker/message",
-    "broker/link": "broker broker/message",
+    "broker/link": "broker broker/keys broker/pack broker/message",
     "broker/config": "broker broker/text broker/message",
     "store": "broker broker/pack",
     "store/fs": "broker",
@@ -70,7 +72,7 @@ MAY_SEE = {
     "actors/life": f"actors actors/raft actors/storage actors/gateway store/home {BROKER} broker/link",
     "actors/draxd": f"actors/life store/home store/fs {BROKER} broker/link",
     "actors/node": f"include actors/life actors/storage store/home store/fs {BROKER} broker/link",
-    "cli/libdrax": "include broker broker/pack",
+    "cli/libdrax": "include broker broker/keys broker/pack",
     "cli/drax-cli": "include broker/text cli/drax-cli/text",
     "cli/drax-cli/text": "include",
     "cli/drax-cli/bench": "include cli/drax-cli cli/drax-cli/text",

@@ -43,7 +43,7 @@ set(thread
   test_kv_large
   test_libkv_embedded
   test_peers
-  "test_node_(cluster|failure|life|lock|watch)"
+  "test_node_(cluster|failure|keys|life|lock|watch)"
   test_worker
 )
 

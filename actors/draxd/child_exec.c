@@ -17,6 +17,15 @@ int child_program_open(void) {
     return path ? open(path, O_PATH | O_CLOEXEC) : -1;
 }
 
+static void flag_add(const char **argv, const char *flag, const char *value) {
+    while (*argv)
+        argv++;
+    if (value[0]) {
+        argv[0] = flag;
+        argv[1] = value;
+    }
+}
+
 void child_exec(const child_exec_t *self) {
     const settings_t *settings = self->settings;
     char peers[LIMIT_PEERS_BYTES];
@@ -45,9 +54,13 @@ void child_exec(const child_exec_t *self) {
                           log_level_name((log_level_t) settings->log_level),
                           "--ready-fd",
                           ready,
-                          peers[0] ? "--peer" : NULL,
-                          peers[0] ? peers : NULL,
+                          NULL, /* room for two more flags */
+                          NULL,
+                          NULL,
+                          NULL,
                           NULL};
+    flag_add(argv, "--peer", peers);
+    flag_add(argv, "--key", settings->key);
     static const char *const variables[] = {
         "NOTIFY_SOCKET",       "WATCHDOG_USEC",  "WATCHDOG_PID",     "DRAX_HOME",
         "DRAX_ADDR",           "DRAX_RAFT_ADDR", "DRAX_ADVERTISE",   "DRAX_PEER",

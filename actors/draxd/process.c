@@ -41,8 +41,10 @@ int process_signals(int more) {
     sigemptyset(&set);
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
-    if (more)
+    if (more) {
         sigaddset(&set, more);
+        sigaddset(&set, SIGHUP); /* while it is blocked it comes, though it is ignored */
+    }
     signal(SIGPIPE, SIG_IGN);
     signal(SIGHUP, SIG_IGN); /* the terminal that it was started from may go */
     if (sigprocmask(SIG_SETMASK, &set, NULL) != 0)

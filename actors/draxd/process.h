@@ -25,7 +25,8 @@ int process_home(const settings_t *settings, const log_t *log);
 int process_lock(const char *name, const settings_t *settings, const log_t *log);
 
 /* Blocks SIGTERM, SIGINT and `more` (0: none) and gives a descriptor that reads them; -1 on
- * failure. Must come before any thread. SIGPIPE and SIGHUP are ignored. */
+ * failure. Must come before any thread. SIGPIPE is ignored, and so is SIGHUP unless there is
+ * `more`: then it is read too. */
 int process_signals(int more);
 /* The next signal read from it, 0: none. */
 int process_signal_next(int fd);

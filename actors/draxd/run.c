@@ -1,5 +1,6 @@
 #include "actors/draxd/run.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <sys/prctl.h>
 #include <zmq.h>
@@ -14,6 +15,7 @@
 typedef struct run {
     settings_t *settings;
     life_t *life;
+    zap_t *zap;
     int signal_fd;
     notify_t notify;
     watchdog_t watchdog;
@@ -24,7 +26,11 @@ typedef struct run {
 
 static int signal_read(void *hint, uint64_t now_ms) {
     run_t *self = hint;
-    while (process_signal_next(self->signal_fd)) {
+    for (int number; (number = process_signal_next(self->signal_fd)) != 0;) {
+        if (number == SIGHUP) {
+            life_keys_reload(self->life);
+            continue;
+        }
         notify_state(&self->notify, "STOPPING=1");
         life_stop(self->life, now_ms);
     }
@@ -81,6 +87,7 @@ static int run_life(run_t *self, actor_t actor, void *context, const log_t *log)
                               .settings = self->settings,
                               .log = log,
                               .context = context,
+                              .zap = self->zap,
                               .home = ".",
                               .memory_bytes = self->memory_bytes,
                               .ready = ready,
@@ -110,7 +117,7 @@ int run_actor(actor_t actor, settings_t *settings, const log_t *log) {
     if (!process_parent_tie())
         return EXIT_SOFTWARE;
     run_t self = {.settings = settings,
-                  .signal_fd = process_signals(0),
+                  .signal_fd = process_signals(SIGHUP),
                   .notify = notify_open(),
                   .watchdog = watchdog_asked()};
     char lock[64];
@@ -127,13 +134,17 @@ int run_actor(actor_t actor, settings_t *settings, const log_t *log) {
     if (code)
         return code;
     void *context = self.signal_fd < 0 ? NULL : life_context_new();
-    if (!context) {
+    bool guards = settings->key[0] && actor != ACTOR_STORAGE;
+    if (!context || (guards && zap_new(&self.zap, context) != 0)) {
         log_error(log, "cannot start: no descriptor or memory left");
         return EXIT_SOFTWARE;
     }
     int rc = run_life(&self, actor, context, log);
     zmq_ctx_term(context);
+    zap_destroy(&self.zap);
     if (rc == 0)
         return 0;
+    if (rc == DRAX_ECONFIG)
+        return EXIT_CONFIG;
     return rc == DRAX_EINUSE || rc == DRAX_EINVAL ? EXIT_UNAVAILABLE : EXIT_SOFTWARE;
 }

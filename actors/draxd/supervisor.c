@@ -12,6 +12,8 @@
 #include "actors/draxd/process.h"
 #include "actors/draxd/watchdog.h"
 #include "actors/life/loop.h"
+#include "broker/error.h"
+#include "store/home/keyed.h"
 
 #define CHILDREN 3
 
@@ -198,6 +200,24 @@ static bool stop_step(supervisor_t *self, uint64_t now_ms) {
     return true;
 }
 
+/* ---- keys ---- */
+
+/* So that what is wrong with them is said once. */
+static int keys_check(const settings_t *settings, const log_t *log) {
+    char detail[LIMIT_LOG_LINE_BYTES];
+    keys_t keys;
+    int rc = home_keys_open(settings, &keys, detail, sizeof detail);
+    if (rc)
+        log_error(log, "%s", detail);
+    return rc == 0 ? 0 : rc == DRAX_ECONFIG ? EXIT_CONFIG : EXIT_CANTCREAT;
+}
+
+static void keys_reload(const supervisor_t *self) {
+    for (int i = 0; i < CHILDREN; i++)
+        if (self->children[i].pid)
+            (void) kill(self->children[i].pid, SIGHUP);
+}
+
 /* ---- the loop ---- */
 
 static void wait_events(supervisor_t *self, uint64_t now_ms) {
@@ -216,7 +236,9 @@ static void wait_events(supervisor_t *self, uint64_t now_ms) {
         return;
     now_ms = loop_now_ms();
     for (int number; (number = process_signal_next(self->signal_fd)) != 0;)
-        if (number != SIGCHLD && !self->stopping) {
+        if (number == SIGHUP) {
+            keys_reload(self);
+        } else if (number != SIGCHLD && !self->stopping) {
             log_info(self->log, "stopping");
             end_with(self, 0, now_ms);
         }
@@ -263,6 +285,8 @@ int supervisor_run(settings_t *settings, const log_t *log) {
     int code = process_home(settings, log);
     if (code == 0)
         code = process_lock("lock", settings, log);
+    if (code == 0)
+        code = keys_check(settings, log);
     if (code)
         return code;
     self.beat_fd = watchdog_listen(self.beat_name);

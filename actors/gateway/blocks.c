@@ -14,6 +14,7 @@ static block_item_t *block_open_new(gateway_actor_t *self, uint64_t now_ms) {
         return NULL;
     block->deadline_ms = now_ms + LIMIT_REQUEST_TIMEOUT_MS;
     block->taken_ms = self->taken_ms;
+    block->wall_s = self->options.wall_s ? self->options.wall_s() : 0;
     *self->blocks_last = block;
     self->blocks_last = &block->next;
     self->open = block;
@@ -109,7 +110,7 @@ static int block_build(gateway_actor_t *self, block_item_t *block, uint64_t prev
     buffer_reset(&self->scratch);
     if (self->dated)
         block_begin_dated(&self->scratch, self->raft.node, self->block_boot, block->seq, prev,
-                          block->taken_ms, block->count);
+                          block->taken_ms, block->wall_s, block->count);
     else
         block_begin(&self->scratch, self->raft.node, self->block_boot, block->seq, prev,
                     block->count);

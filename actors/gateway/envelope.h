@@ -5,8 +5,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "broker/message/sender.h"
+
 /* The frames before a payload, the routing id first:  envelope = { u16 size, bytes } */
 typedef struct envelope {
+    uint64_t connection; /* tells those apart that had the same routing id; 0 without keys */
+    sender_t sender;
     uint32_t size;    /* of bytes */
     uint32_t id_size; /* of the routing id, which begins at bytes + 2 */
     uint8_t bytes[];

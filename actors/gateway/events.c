@@ -7,6 +7,7 @@
  * it is LIVE again once an answer (PAST) reaches `live`. So a slow watch costs nothing, and nothing
  * is left out or said twice.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -125,6 +126,25 @@ static void compacted_tell(gateway_actor_t *self, watch_t *watch, uint64_t first
     buffer_free(&outcome);
 }
 
+/* With `compacted` as well: who does not know `denied` begins anew, and is refused then. */
+static void denied_tell(gateway_actor_t *self, watch_t *watch, slice_t why) {
+    char text[LIMIT_PROBLEM_BYTES];
+    buffer_t outcome = {0}, *note = &self->watch.note;
+    snprintf(text, sizeof text, "%.*s", (int) why.size, (const char *) why.data);
+    if (watch->poll) {
+        rpc_failure(&outcome, RPC_PERMISSION_DENIED, text);
+    } else {
+        event_begin(note, watch, 3);
+        named_add(note, "compacted", watch->next);
+        events_add(note, (slice_t){NULL, 0}, 0);
+        pack_str(note, "denied");
+        pack_str(note, text);
+        (void) note_send(self, watch);
+    }
+    gateway_watch_end(self, watch, &outcome);
+    buffer_free(&outcome);
+}
+
 /* ---- as it comes about ---- */
 
 struct visit {
@@ -174,15 +194,16 @@ static void group_visit(void *hint, watch_group_t *group) {
     buffer_append(&group->events, visit->event.data, visit->event.size);
 }
 
-/* Storage is at `revision`, and what lies between is not told: those that it may concern ask. */
+/* Storage is at `revision`, and what lies between is not told: those that it may concern ask. So do
+ * those of users, whose rights may be others now. */
 static void live_jump(gateway_actor_t *self, uint64_t revision) {
     for (watch_t *watch = watches_first(self->watch.table); watch;
          watch = watches_next(self->watch.table, watch)) {
         watch->next = gateway_watch_next(self, watch);
+        bool ahead = watch->next > revision && watch->envelope->sender.kind != SENDER_USER;
         watches_state_set(self->watch.table, watch,
-                          watch->next > revision && !watch->asked && !watch->queued && !watch->view
-                              ? WATCH_LIVE
-                              : WATCH_BEHIND);
+                          ahead && !watch->asked && !watch->queued && !watch->view ? WATCH_LIVE
+                                                                                   : WATCH_BEHIND);
     }
     self->watch.live = revision;
     self->watch.live_known = true;
@@ -196,7 +217,7 @@ void gateway_changes(gateway_actor_t *self, const message_batch_t *changes) {
     struct visit visit = {.self = self};
     if (!self->watch.subscribed || batch_open(&batch, payload_slice(changes->payload)) != 0)
         return;
-    if (!self->watch.live_known || changes->seq != self->watch.live)
+    if (!self->watch.live_known || changes->seq != self->watch.live || !batch.count)
         live_jump(self, changes->seq);
     while (batch_next(&batch, &visit.revision, &visit.event) == 1) {
         slice_t key;
@@ -235,6 +256,10 @@ static void pairs_take(gateway_actor_t *self, watch_t *watch, const past_answer_
 
 static void past_take(gateway_actor_t *self, watch_t *watch, const past_answer_t *answer) {
     watch->asked = false;
+    if (answer->denied.size) {
+        denied_tell(self, watch, answer->denied);
+        return;
+    }
     if (answer->compacted) {
         compacted_tell(self, watch, answer->compacted);
         return;

@@ -72,8 +72,10 @@ static pending_kind_t kind_of(const request_t *request) {
         return request->stale ? PENDING_STALE : PENDING_READ;
     case METHOD_KIND_WRITE:
         return PENDING_WRITE;
+    case METHOD_KIND_LOCAL: /* of a user: senders.c */
+        return PENDING_STALE;
     default:
-        return PENDING_ADMIN;
+        return request->sender.kind == SENDER_USER ? PENDING_READ : PENDING_ADMIN;
     }
 }
 
@@ -85,7 +87,7 @@ static void request_local(gateway_actor_t *self, envelope_t **envelope, const re
                               now_ms + GATEWAY_LOCAL_MS, &token) == 0)
         return;
     buffer_t outcome = {0};
-    gateway_local(self, request->method, &outcome);
+    gateway_local(self, request->method, request->sender.kind, &outcome);
     answer_at_once(self, envelope, request->msgid, &outcome);
     buffer_free(&outcome);
 }
@@ -119,11 +121,13 @@ static void request_serve(gateway_actor_t *self, envelope_t **envelope, const re
                           slice_t payload, uint64_t now_ms) {
     pending_kind_t kind = kind_of(request);
     bool read = kind == PENDING_READ || kind == PENDING_STALE;
-    payload_t *kept = read ? payload_copy(payload.data, payload.size) : NULL;
+    payload = gateway_command(self, &request->sender, payload);
+    payload_t *kept = read && payload.size ? payload_copy(payload.data, payload.size) : NULL;
     uint64_t token = 0;
-    int rc = read && !kept ? DRAX_ENOMEM
-                           : pendings_open(self->pendings, envelope, kind, request, kept,
-                                           payload.size, now_ms + LIMIT_REQUEST_TIMEOUT_MS, &token);
+    int rc = !payload.size || (read && !kept)
+                 ? DRAX_ENOMEM
+                 : pendings_open(self->pendings, envelope, kind, request, kept, payload.size,
+                                 now_ms + LIMIT_REQUEST_TIMEOUT_MS, &token);
     payload_unref(&kept);
     if (rc) {
         refuse(self, envelope, request->msgid, RPC_UNAVAILABLE, "too many requests are waiting");
@@ -133,6 +137,8 @@ static void request_serve(gateway_actor_t *self, envelope_t **envelope, const re
         gateway_watch_begin(self, request);
     if (request->method == METHOD_LOCK)
         gateway_lock_begin(self, token, request, now_ms);
+    if (kind == PENDING_ADMIN)
+        gateway_deed_tell(self, request, (slice_t){NULL, 0});
     if (read)
         gateway_read(self, token);
     else if (kind == PENDING_WRITE)
@@ -146,6 +152,9 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     request_t request;
     rpc_error_t error;
     int rc = request_decode(payload, &request, &error);
+    request.sender = (*envelope)->sender;
+    const rpc_error_t *objection =
+        rc ? &error : gateway_objection(self, &request.sender, request.method);
     now_set(self, now_ms);
     if (rc == DRAX_EAGAIN) { /* not for an answer */
         if (request.credit)
@@ -153,9 +162,10 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     } else if (payload.size > self->options.max_request_bytes) {
         refuse(self, envelope, request.msgid, RPC_TOO_LARGE,
                "the payload is larger than --max-request");
-    } else if (rc) {
-        refuse(self, envelope, request.msgid, error.code, error.text);
-    } else if (method_kind(request.method) == METHOD_KIND_LOCAL) {
+    } else if (objection) {
+        refuse(self, envelope, request.msgid, objection->code, objection->text);
+    } else if (method_kind(request.method) == METHOD_KIND_LOCAL &&
+               request.sender.kind != SENDER_USER) {
         request_local(self, envelope, &request, now_ms);
     } else if (method_kind(request.method) == METHOD_KIND_WATCH) {
         request_watch(self, envelope, &request);
@@ -369,7 +379,9 @@ int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
     gateway_actor_t *self = calloc(1, sizeof *self);
     if (!self)
         return DRAX_ENOMEM;
+    static const gateway_keys_t no_keys;
     self->options = *options;
+    self->options.keys = options->keys ? options->keys : &no_keys;
     self->post = options->post;
     self->log = options->log;
     self->blocks_last = &self->blocks;
@@ -408,6 +420,7 @@ void gateway_actor_destroy(gateway_actor_t **self_p) {
     buffer_free(&self->stale_queries);
     buffer_free(&self->scratch);
     buffer_free(&self->response);
+    buffer_free(&self->command);
     free(self);
     *self_p = NULL;
 }

@@ -26,9 +26,19 @@
 
 #include "actors/actor.h"
 #include "actors/gateway/envelope.h"
+#include "broker/keys/keys.h"
 #include "broker/log.h"
 
 typedef struct gateway_actor gateway_actor_t;
+
+/* How the node stands with keys. It may change between two calls. */
+typedef struct gateway_keys {
+    const char *file; /* NULL: it has none */
+    bool on;
+    size_t server_count;
+    curve_key_t servers[KEYS_AT_ONCE];
+    const char *warning; /* about a port that is open to all; NULL: none is */
+} gateway_keys_t;
 
 typedef struct gateway_options {
     const post_t *post;
@@ -38,6 +48,8 @@ typedef struct gateway_options {
     uint64_t memory_bytes; /* that all of it may take, about; 0: as much as limits.h allows */
     const char *addr, *raft_addr; /* as advertised; borrowed */
     const char *peers; /* --peer, for `status`; borrowed, NULL for none */
+    const gateway_keys_t *keys; /* borrowed; NULL: as one that is zeroed */
+    uint64_t (*wall_s)(void);   /* seconds since 1970, for people; may be NULL */
     /* Sends a response; as clients_send. */
     int (*respond)(void *hint, const envelope_t *envelope, slice_t response);
     void *hint;

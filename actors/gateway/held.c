@@ -65,8 +65,10 @@ static void answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
         deletion_answer(pending, outcome);
     else if (pending && (pending->method == METHOD_WATCH || pending->method == METHOD_WATCH_TREE))
         gateway_watch_answer(self, token, outcome);
-    else
+    else if (!pending || method_kind(pending->method) == METHOD_KIND_READ)
         gateway_answer(self, token, outcome);
+    else if (!gateway_vetted(self, token, outcome))
+        gateway_read(self, token);
 }
 
 static void answers_give(gateway_actor_t *self, const payload_t *answers) {

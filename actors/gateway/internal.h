@@ -8,6 +8,7 @@
  *   events.c         what watches hear
  *   watch.c          watches and long polls: how they begin, wait and end
  *   locks.c          requests that wait for a lock
+ *   senders.c        who asks: told to the state, or asked of it
  *   local.c          ping, status and the membership methods
  *   answers.c        how a request ends
  *   pending.c, admission.c, watches.c, waits.c: tables that know nothing of the actor
@@ -84,6 +85,7 @@ typedef struct block_item {
     size_t count, capacity;
     uint64_t deadline_ms, proposed_ms;
     uint64_t taken_ms; /* cluster time when it was opened; 0: not known */
+    uint64_t wall_s;   /* likewise, by this machine's clock */
     unsigned exposed; /* proposals that may have reached a log */
     unsigned skipped; /* of these, that came out of it in vain */
     bool proposed;    /* since the last change of leader */
@@ -172,7 +174,7 @@ struct gateway_actor {
     size_t query_count, stale_count;
     bool query_parks; /* one of them is not for gateway_held_begin */
     held_reads_t held;
-    buffer_t scratch, response;
+    buffer_t scratch, response, command;
 };
 
 /* answers.c */
@@ -260,8 +262,19 @@ void gateway_answers(gateway_actor_t *self, const message_batch_t *answers);
 void gateway_held_park(gateway_actor_t *self);
 void gateway_held_end(gateway_actor_t *self);
 
+/* senders.c */
+/* What can be told without the state against a request of `sender`; NULL: nothing. */
+const rpc_error_t *gateway_objection(const gateway_actor_t *self, const sender_t *sender,
+                                     method_t method);
+/* The payload with its sender, borrowed until the next call; size 0: no memory. */
+slice_t gateway_command(gateway_actor_t *self, const sender_t *sender, slice_t payload);
+/* Storage has said whether the user may have what the gateway serves itself. False: ask again. */
+bool gateway_vetted(gateway_actor_t *self, uint64_t token, slice_t outcome);
+/* A line for the log. `name`: of a user. */
+void gateway_deed_tell(const gateway_actor_t *self, const request_t *request, slice_t name);
+
 /* local.c */
-void gateway_local(gateway_actor_t *self, method_t method, buffer_t *outcome);
+void gateway_local(gateway_actor_t *self, method_t method, sender_kind_t asker, buffer_t *outcome);
 void gateway_local_answer(gateway_actor_t *self, uint64_t token);
 /* Answers those that waited, once raft and storage have told what there is to tell. */
 void gateway_local_turn(gateway_actor_t *self);

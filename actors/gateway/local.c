@@ -30,9 +30,27 @@ static uint64_t commit_told(const gateway_actor_t *self) {
     return open ? self->members.index - 1 : self->applied;
 }
 
-static void status_pack(const gateway_actor_t *self, buffer_t *out) {
+static void pack_text(buffer_t *out, const char *name, const char *text) {
+    pack_str(out, name);
+    if (text)
+        pack_key(out, text, strlen(text));
+    else
+        pack_nil(out);
+}
+
+static void keys_pack(const gateway_keys_t *keys, sender_kind_t asker, buffer_t *out) {
+    pack_text(out, "keys", keys->on ? "on" : keys->file ? "off" : "none");
+    pack_text(out, "key_file", asker == SENDER_LOCAL ? keys->file : NULL);
+    pack_str(out, "server_keys");
+    pack_array(out, keys->server_count);
+    for (size_t i = 0; i < keys->server_count; i++)
+        pack_str(out, curve_hex(&keys->servers[i]).text);
+    pack_text(out, "warning", keys->warning);
+}
+
+static void status_pack(const gateway_actor_t *self, sender_kind_t asker, buffer_t *out) {
     const message_raft_status_t *raft = &self->raft;
-    pack_map(out, 21);
+    pack_map(out, 25);
     pack_named(out, "cluster", raft->cluster);
     pack_named(out, "node", raft->node);
     pack_str(out, "addr"); /* where it is now; the members' are in the log, and may be older */
@@ -70,6 +88,7 @@ static void status_pack(const gateway_actor_t *self, buffer_t *out) {
     pack_named(out, "level", self->members.level);
     pack_str(out, "upgrade_due"); /* does something wait for upgrade_finish? */
     pack_bool(out, self->members.level < LEVEL_LAST);
+    keys_pack(self->options.keys, asker, out);
 }
 
 /* A gateway that just started knows nothing, and what it said then would seem to go back: a lower
@@ -92,7 +111,8 @@ void gateway_local_turn(gateway_actor_t *self) {
 
 void gateway_local_answer(gateway_actor_t *self, uint64_t token) {
     buffer_t outcome = {0};
-    gateway_local(self, pendings_find(self->pendings, token)->method, &outcome);
+    const pending_t *pending = pendings_find(self->pendings, token);
+    gateway_local(self, pending->method, pending->envelope->sender.kind, &outcome);
     if (outcome.failed)
         gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
     else
@@ -100,10 +120,10 @@ void gateway_local_answer(gateway_actor_t *self, uint64_t token) {
     buffer_free(&outcome);
 }
 
-void gateway_local(gateway_actor_t *self, method_t method, buffer_t *outcome) {
+void gateway_local(gateway_actor_t *self, method_t method, sender_kind_t asker, buffer_t *outcome) {
     rpc_success(outcome);
     if (method == METHOD_STATUS) {
-        status_pack(self, outcome);
+        status_pack(self, asker, outcome);
         return;
     }
     pack_map(outcome, 3);
@@ -125,6 +145,8 @@ static admin_op_t admin_op(method_t method) {
         return ADMIN_PROMOTE;
     case METHOD_UPGRADE_FINISH:
         return ADMIN_UPGRADE;
+    case METHOD_KEY_ON:
+        return ADMIN_KEY_ON;
     default:
         return ADMIN_TRANSFER;
     }
@@ -164,13 +186,20 @@ void gateway_admin(gateway_actor_t *self, uint64_t token, const request_t *reque
     self->post->local(self->post->self, ACTOR_RAFT, &message);
 }
 
-static const char *admin_refusal(admin_op_t op) {
-    if (op == ADMIN_UPGRADE)
+static const char *admin_refusal(const message_admin_t *admin, char text[LIMIT_PROBLEM_BYTES]) {
+    if (admin->op == ADMIN_KEY_ON) {
+        snprintf(text, LIMIT_PROBLEM_BYTES,
+                 "not possible: member %llu is away, has no --key, or another file than the leader",
+                 (unsigned long long) admin->id);
+        return text;
+    }
+    if (admin->op == ADMIN_UPGRADE)
         return "not possible: a member is away, or runs an earlier release";
     return "not possible: the last voter, or a full membership";
 }
 
 static void admin_fail(gateway_actor_t *self, uint64_t token, const message_admin_t *admin) {
+    char text[LIMIT_PROBLEM_BYTES];
     switch (admin->code) {
     case DRAX_ENOTFOUND:
         gateway_fail(self, token, RPC_INVALID_ARGUMENT,
@@ -180,7 +209,7 @@ static void admin_fail(gateway_actor_t *self, uint64_t token, const message_admi
         gateway_fail(self, token, RPC_INVALID_ARGUMENT, "the address belongs to an active member");
         break;
     case DRAX_EINVAL:
-        gateway_fail(self, token, RPC_INVALID_ARGUMENT, admin_refusal(admin->op));
+        gateway_fail(self, token, RPC_INVALID_ARGUMENT, admin_refusal(admin, text));
         break;
     case DRAX_ESILENT:
     case DRAX_ESNAPSHOT:
@@ -209,6 +238,8 @@ void gateway_admin_result(gateway_actor_t *self, const message_t *message) {
     if (admin->op == ADMIN_TRANSFER) {
         pack_map(&outcome, 1);
         pack_id(&outcome, "leader", admin->leader);
+    } else if (admin->op == ADMIN_KEY_ON) {
+        pack_map(&outcome, 0);
     } else if (admin->op == ADMIN_UPGRADE) {
         pack_map(&outcome, 1);
         pack_named(&outcome, "level", message_config(message)->level);

@@ -34,6 +34,8 @@ static size_t account_hash(const void *key) {
 
 static int account_compare(const void *a, const void *b) {
     const account_t *one = a, *other = b;
+    if (one->connection != other->connection)
+        return one->connection < other->connection ? -1 : 1;
     return routing_id_compare(one->id, one->id_size, other->id, other->id_size);
 }
 
@@ -42,6 +44,7 @@ static account_t *account_new(const envelope_t *envelope) {
     if (!account)
         return NULL;
     account->unsent_last = &account->unsent;
+    account->connection = envelope->connection;
     account->id_size = envelope->id_size;
     memcpy(account->id, envelope->bytes + 2, envelope->id_size);
     return account;
@@ -226,6 +229,14 @@ void pendings_close(pendings_t *self, pending_t *pending, envelope_t **envelope,
     pending->kind = PENDING_FREE;
     pending->generation = (pending->generation + 1) & 0x7fffffffu;
     self->free[self->free_count++] = (uint32_t) (pending - self->slots);
+}
+
+void pendings_turn_into(pendings_t *self, pending_t *pending, pending_kind_t kind) {
+    if (pending->reading)
+        pendings_reading_end(self, pending);
+    self->kinds[pending->kind]--;
+    self->kinds[kind]++;
+    pending->kind = kind;
 }
 
 pending_t *pendings_oldest(pendings_t *self) {

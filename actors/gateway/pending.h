@@ -40,6 +40,7 @@ typedef struct account {
     bool held_up;     /* by one */
     bool gone; /* the client is: its watches are to be forgotten */
     struct account *gone_next;
+    uint64_t connection; /* as in its envelopes, and so the next two */
     uint32_t id_size;
     uint8_t id[];
 } account_t;
@@ -88,6 +89,8 @@ void pendings_bound(pendings_t *self, size_t bytes);
 int pendings_open(pendings_t *self, envelope_t **envelope, pending_kind_t kind,
                   const request_t *request, payload_t *bytes, size_t size, uint64_t deadline_ms,
                   uint64_t *token);
+/* It goes on as another kind, and is not with storage. Neither kind is that of a write. */
+void pendings_turn_into(pendings_t *self, pending_t *pending, pending_kind_t kind);
 /* NULL: no such request (answered already). */
 pending_t *pendings_find(pendings_t *self, uint64_t token);
 uint64_t pendings_token(const pendings_t *self, const pending_t *pending);

@@ -111,7 +111,7 @@ void gateway_watch_answer(gateway_actor_t *self, uint64_t token, slice_t outcome
     request_t request;
     rpc_error_t error;
     beginning_t beginning;
-    if (request_decode(payload_slice(pending->request), &request, &error) != 0 ||
+    if (command_decode(payload_slice(pending->request), &request, &error) != 0 ||
         is_read(&request) || !outcome_read(outcome, &beginning)) {
         gateway_answer(self, token, outcome);
         return;
@@ -179,9 +179,12 @@ static void question_put(gateway_actor_t *self, const watch_t *watch,
 static void question_add(gateway_actor_t *self, const watch_t *watch, buffer_t *scratch) {
     past_question_t question = {.kind = watch->group->tree ? PAST_TREE : PAST_KEY,
                                 .key = {watch->group->key, watch->group->key_size},
-                                .from = watch->next};
-    if (watch->view)
-        question = (past_question_t){.kind = PAST_PAGE, .from = watch->view};
+                                .from = watch->next,
+                                .sender = watch->envelope->sender};
+    if (watch->view) {
+        question.kind = PAST_PAGE;
+        question.from = watch->view;
+    }
     question_put(self, watch, &question, scratch);
 }
 
@@ -238,7 +241,8 @@ void gateway_watches_again(gateway_actor_t *self) {
 
 static watch_t *watch_of_client(gateway_actor_t *self, const envelope_t *envelope, uint64_t id) {
     watch_t *watch = watches_find(self->watch.table, id);
-    bool own = watch && !watch->poll && watch->envelope->id_size == envelope->id_size &&
+    bool own = watch && !watch->poll && watch->envelope->connection == envelope->connection &&
+               watch->envelope->id_size == envelope->id_size &&
                memcmp(watch->envelope->bytes + 2, envelope->bytes + 2, envelope->id_size) == 0;
     return own ? watch : NULL;
 }

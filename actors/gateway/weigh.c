@@ -79,7 +79,7 @@ static void announce(gateway_actor_t *self, weighed_t *item) {
     request_t request;
     rpc_error_t error;
     if (self->now_ms < item->announce_ms ||
-        request_decode(payload_slice(item->command), &request, &error) != 0)
+        command_decode(payload_slice(item->command), &request, &error) != 0)
         return;
     item->announce_ms = self->now_ms + GATEWAY_ANNOUNCE_MS;
     const deletion_t deletion = {.lease = request.lease, .directory = request.key};

@@ -18,12 +18,18 @@
 #define CLIENTS_RECEIVE_QUEUE 1024
 /* A connection whose other end has vanished is given up after about this long. */
 #define CLIENTS_VANISHED_S 60
+#define CLIENTS_KEYED_HANDSHAKE_MS 4000 /* as long as libdrax waits */
+#define LOCAL_CONNECTION 1u
 
 /* The routing id and the client's own frames, with two bytes of length each. */
 #define ENVELOPE_BYTES (UINT8_MAX + LIMIT_ENVELOPE_BYTES + 2 * (1 + LIMIT_ENVELOPE_FRAMES))
 
 struct clients {
     void *socket;
+    zap_t *zap; /* NULL: without keys */
+    const keys_t *keys;
+    bool looked; /* for connections that have ended, since the socket was last read */
+    bool local;
     outgoing_t *outgoing;
     zmq_msg_t frame; /* the last payload */
     uint8_t envelope[ENVELOPE_BYTES];
@@ -100,6 +106,34 @@ int clients_new(clients_t **out, void *context, const char *address, char *detai
     return 0;
 }
 
+int clients_new_keyed(clients_t **out, void *context, const char *address, zap_t *zap,
+                      const keys_t *keys, char *detail, size_t detail_size) {
+    int rc = clients_new(out, context, NULL, detail, detail_size);
+    if (rc)
+        return rc;
+    void *socket = (*out)->socket;
+    (*out)->zap = zap;
+    (*out)->keys = keys;
+    bool guarded = options_set(socket, address) == 0 &&
+                   option_set(socket, ZMQ_HANDSHAKE_IVL, CLIENTS_KEYED_HANDSHAKE_MS) == 0 &&
+                   zap_clients_guard(zap, socket, &keys->server.items[0]) == 0;
+    if (!guarded)
+        snprintf(detail, detail_size, "cannot use keys: %s", zmq_strerror(errno));
+    rc = guarded ? tcp_bind(socket, address, detail, detail_size) : DRAX_EIO;
+    if (rc)
+        clients_destroy(out);
+    return rc;
+}
+
+int clients_bind_local(clients_t *self, const char *endpoint) {
+    self->local = true;
+    return zap_local_guard(self->socket) || zmq_bind(self->socket, endpoint) ? DRAX_EIO : 0;
+}
+
+void clients_polled(clients_t *self) {
+    self->looked = false;
+}
+
 int clients_bind_inproc(clients_t *self, const char *endpoint) {
     return zmq_bind(self->socket, endpoint) == 0 ? 0 : DRAX_EIO;
 }
@@ -108,6 +142,8 @@ void clients_destroy(clients_t **self_p) {
     clients_t *self = *self_p;
     if (!self)
         return;
+    if (self->zap)
+        zap_clients_release(self->zap, self->socket);
     if (self->socket)
         zmq_close(self->socket);
     zmq_msg_close(&self->frame);
@@ -164,17 +200,46 @@ static int frames_read(clients_t *self, uint32_t *size, uint32_t *id_size) {
     }
 }
 
+/* Only where the ZAP handler has said who it is: elsewhere a client may claim any User-Id. */
+static int sender_read(clients_t *self, sender_t *out, uint64_t *connection) {
+    *out = (sender_t){.kind = self->local ? SENDER_LOCAL : SENDER_ANYBODY};
+    *connection = self->local ? LOCAL_CONNECTION : 0;
+    if (!self->zap)
+        return 0;
+    if (!zap_client(&self->frame, &out->key, connection))
+        return DRAX_EPROTO;
+    out->kind = pairs_hold(&self->keys->node, &out->key) ? SENDER_NODE : SENDER_USER;
+    return 0;
+}
+
+/* Is it still the connection that asked? A node's pair may have been dropped meanwhile, too. */
+static bool asker_there(clients_t *self, const envelope_t *envelope) {
+    const sender_t *sender = &envelope->sender;
+    if (!self->looked)
+        zap_clients_look(self->zap);
+    self->looked = true;
+    return zap_client_there(self->zap, envelope->connection) &&
+           (sender->kind == SENDER_USER || pairs_hold(&self->keys->node, &sender->key));
+}
+
 int clients_receive(clients_t *self, envelope_t **envelope, slice_t *payload) {
     *envelope = NULL;
+    self->looked = false;
     if (zmq_msg_recv(&self->frame, self->socket, ZMQ_DONTWAIT) < 0)
         return DRAX_EAGAIN;
     uint32_t size, id_size;
+    sender_t sender;
+    uint64_t connection;
     int rc = frames_read(self, &size, &id_size);
+    if (rc == 0)
+        rc = sender_read(self, &sender, &connection);
     if (rc)
         return rc;
     *envelope = malloc(sizeof **envelope + size);
     if (!*envelope)
         return DRAX_ENOMEM;
+    (*envelope)->connection = connection;
+    (*envelope)->sender = sender;
     (*envelope)->size = size;
     (*envelope)->id_size = id_size;
     memcpy((*envelope)->bytes, self->envelope, size);
@@ -199,6 +264,8 @@ static int envelope_send(clients_t *self, const envelope_t *envelope) {
 int clients_send(clients_t *self, const envelope_t *envelope, slice_t payload) {
     zmq_msg_t message;
     slice_t id = {envelope->bytes + 2, envelope->id_size};
+    if (self->zap && !asker_there(self, envelope))
+        return DRAX_ENOTFOUND;
     int rc = outgoing_message(self->outgoing, id, payload, &message);
     if (rc)
         return DRAX_EAGAIN; /* also without memory */

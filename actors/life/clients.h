@@ -9,6 +9,7 @@
 #define DRAX_ACTORS_CLIENTS_H
 
 #include "actors/gateway/envelope.h"
+#include "broker/link/zap.h"
 #include "broker/pack/pack.h"
 
 typedef struct clients clients_t;
@@ -17,6 +18,15 @@ typedef struct clients clients_t;
  * DRAX_ENOMEM. */
 int clients_new(clients_t **out, void *context, const char *address, char *detail,
                 size_t detail_size);
+/* The same for those alone that know the first `server` key. Envelopes tell who they are. `zap` and
+ * `keys` are borrowed; the pairs `node` count as they are at each message. */
+int clients_new_keyed(clients_t **out, void *context, const char *address, zap_t *zap,
+                      const keys_t *keys, char *detail, size_t detail_size);
+/* Of one without a port: binds an ipc endpoint for root and this user, and all that it serves are
+ * administrators. DRAX_EIO with errno. */
+int clients_bind_local(clients_t *self, const char *endpoint);
+/* Somebody else asks its socket for events, before the next send. */
+void clients_polled(clients_t *self);
 /* Binds an inproc endpoint as well, for clients in the same process. DRAX_EIO. */
 int clients_bind_inproc(clients_t *self, const char *endpoint);
 void clients_destroy(clients_t **self);

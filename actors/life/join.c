@@ -8,12 +8,15 @@
 #include "actors/life/reunion.h"
 #include "broker/address.h"
 #include "broker/error.h"
+#include "broker/keys/knock.h"
+#include "broker/link/monitor.h"
 #include "broker/lookup.h"
 
 /* One node gets this long to answer. It may be dead; what it began is found done by the next
  * request. */
 #define JOIN_ANSWER_MS 2000u
 #define JOIN_PAUSE_MS 200u
+#define JOIN_REFUSED_MS 500u
 #define JOIN_LOOKUP_MS 20u
 
 typedef struct line {
@@ -23,6 +26,11 @@ typedef struct line {
     uint64_t lookup_ms;
     size_t turn;  /* which of several numbers of a host name is tried */
     void *socket; /* NULL: not open */
+    void *monitor;
+    char endpoint[ENDPOINT_BYTES];
+    knock_t knock;
+    uint64_t refused_ms;
+    knock_verdict_t told; /* in the log */
     bool asked;
     uint64_t deadline_ms; /* for the answer, or until the next request */
 } line_t;
@@ -32,6 +40,7 @@ struct join {
     loop_t *loop;
     raft_actor_t *raft;
     settings_t settings; /* the node's; its peers may be told later */
+    guard_t *guard;
     const log_t *log;
     newcomer_t *newcomer; /* NULL: the node has a cluster */
     reunion_t reunion;    /* … and this asks */
@@ -40,6 +49,10 @@ struct join {
 
 static void line_close(line_t *self) {
     lookup_destroy(&self->lookup);
+    knock_end(&self->knock);
+    if (self->monitor)
+        loop_remove(self->join->loop, self->monitor, -1);
+    monitor_destroy(&self->monitor, self->socket);
     if (self->socket) {
         loop_remove(self->join->loop, self->socket, -1);
         zmq_close(self->socket);
@@ -71,6 +84,22 @@ static int answer_read(void *hint, uint64_t now_ms) {
     return 0;
 }
 
+static int handshake_read(void *hint, uint64_t now_ms) {
+    line_t *self = hint;
+    ticket_t ticket = guard_join_ticket(self->join->guard);
+    int value, event;
+    while ((event = monitor_next(self->monitor, &value)) == ZMQ_EVENT_HANDSHAKE_SUCCEEDED)
+        knock_admitted(&self->knock, &ticket);
+    if (event < 0)
+        return 0;
+    line_close(self);
+    self->join->reunion.peers[self->peer].own = false;
+    self->join->reunion.peers[self->peer].asked_ms = 0;
+    knock_refused(&self->knock, self->endpoint);
+    self->refused_ms = self->deadline_ms = now_ms;
+    return 0;
+}
+
 /* DRAX_EAGAIN: its host name is being looked up. */
 static int line_endpoint(line_t *self, char out[ENDPOINT_BYTES], uint64_t now_ms) {
     const char *address = self->join->settings.peers[self->peer];
@@ -93,7 +122,8 @@ static int line_endpoint(line_t *self, char out[ENDPOINT_BYTES], uint64_t now_ms
 }
 
 static int line_open(line_t *self, uint64_t now_ms) {
-    char endpoint[ENDPOINT_BYTES];
+    char *endpoint = self->endpoint;
+    ticket_t ticket = guard_join_ticket(self->join->guard);
     int rc = line_endpoint(self, endpoint, now_ms);
     if (rc)
         return rc;
@@ -105,11 +135,14 @@ static int line_open(line_t *self, uint64_t now_ms) {
     zmq_setsockopt(self->socket, ZMQ_LINGER, &linger, sizeof linger);
     zmq_setsockopt(self->socket, ZMQ_IPV6, &ipv6, sizeof ipv6);
     zmq_setsockopt(self->socket, ZMQ_MAXMSGSIZE, &max, sizeof max);
-    if (zmq_connect(self->socket, endpoint) == 0 &&
+    self->monitor = monitor_new(self->join->context, self->socket,
+                                ZMQ_EVENT_HANDSHAKE_SUCCEEDED | KNOCK_FAILURES);
+    if (self->monitor && knock_prepare(&self->knock, &ticket, self->socket) == 0 &&
+        zmq_connect(self->socket, endpoint) == 0 &&
+        loop_add(self->join->loop, self->monitor, -1, handshake_read, self) == 0 &&
         loop_add(self->join->loop, self->socket, -1, answer_read, self) == 0)
         return 0;
-    zmq_close(self->socket);
-    self->socket = NULL;
+    line_close(self);
     return DRAX_ENOMEM;
 }
 
@@ -141,9 +174,29 @@ static void line_ask(line_t *self, uint64_t now_ms) {
         self->deadline_ms = now_ms + JOIN_ANSWER_MS;
 }
 
+/* After a handshake that failed. True: it is worth another at once. */
+static bool line_learn(line_t *self, uint64_t now_ms) {
+    join_t *join = self->join;
+    ticket_t ticket = guard_join_ticket(join->guard);
+    int rc = knock_learn(&self->knock, &ticket);
+    self->deadline_ms = now_ms + KNOCK_LOOK_MS;
+    if (rc == 0 || (rc == DRAX_EAGAIN && now_ms < self->refused_ms + KNOCK_PATIENCE_MS))
+        return rc == 0;
+    knock_end(&self->knock);
+    self->deadline_ms = now_ms + JOIN_REFUSED_MS;
+    if (join->newcomer && self->knock.verdict && self->knock.verdict != self->told) {
+        self->told = self->knock.verdict;
+        log_warning(join->log, "not joining: %s %s", join->settings.peers[self->peer],
+                    knock_advice(self->told));
+    }
+    if (!self->knock.verdict) /* else it may well have a cluster */
+        line_miss(self);
+    return false;
+}
+
 static void line_turn(line_t *self, uint64_t now_ms) {
     join_t *join = self->join;
-    if (now_ms < self->deadline_ms)
+    if (now_ms < self->deadline_ms || (self->knock.greeting.open && !line_learn(self, now_ms)))
         return;
     bool missed = self->asked;
     bool wanted = join->newcomer || reunion_wants(&join->reunion, self->peer, now_ms);
@@ -170,10 +223,34 @@ static void callers_take(join_t *self) {
     self->settings.peer_count = callers->count ? callers->count : self->settings.peer_count;
 }
 
+static void members_take(join_t *self) {
+    const config_t *members = raft_actor_members(self->raft);
+    settings_t *settings = &self->settings;
+    for (size_t i = 0; i < members->count && settings->peer_count < SETTINGS_PEERS_MAX; i++) {
+        const char *addr = members->members[i].addr;
+        bool known = strcmp(addr, settings->advertise) == 0;
+        for (size_t at = 0; at < settings->peer_count; at++)
+            known = known || strcmp(addr, settings->peers[at]) == 0;
+        if (!known)
+            memcpy(settings->peers[settings->peer_count++], addr, LIMIT_ADDR_BYTES);
+    }
+}
+
+/* While the node has a key that is not on. */
+static int keys_follow(join_t *self) {
+    members_take(self);
+    for (size_t i = 0; i < self->settings.peer_count; i++)
+        if (self->lines[i].knock.proved && self->reunion.peers[i].own)
+            return guard_switch(self->guard, true);
+    return 0;
+}
+
 static int join_turn(void *hint, uint64_t now_ms) {
     join_t *self = hint;
     uint64_t id;
     bool joins = raft_actor_wants_join(self->raft, &id);
+    if (joins && guard_off(self->guard))
+        return guard_switch(self->guard, true); /* its home is a new one, so it is never plain */
     if (self->newcomer && !joins)
         newcomer_end(self);
     if (joins && !self->newcomer) {
@@ -183,7 +260,7 @@ static int join_turn(void *hint, uint64_t now_ms) {
     }
     for (size_t i = 0; i < self->settings.peer_count; i++)
         line_turn(&self->lines[i], now_ms);
-    return 0;
+    return guard_off(self->guard) ? keys_follow(self) : 0;
 }
 
 static uint64_t join_deadline(const void *hint, uint64_t now_ms) {
@@ -195,8 +272,8 @@ static uint64_t join_deadline(const void *hint, uint64_t now_ms) {
     return at_ms;
 }
 
-int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft,
-             const settings_t *settings, const log_t *log) {
+int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, guard_t *guard,
+             const log_t *log) {
     join_t *self = calloc(1, sizeof *self);
     *out = self;
     if (!self)
@@ -204,7 +281,8 @@ int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft,
     self->context = context;
     self->loop = loop;
     self->raft = raft;
-    self->settings = *settings;
+    self->settings = *guard->settings;
+    self->guard = guard;
     self->log = log;
     self->reunion = (reunion_t){.raft = raft, .settings = &self->settings, .log = log};
     for (size_t i = 0; i < SETTINGS_PEERS_MAX; i++)

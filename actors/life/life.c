@@ -8,8 +8,8 @@
 #include <zmq.h>
 
 #include "actors/gateway/gateway_actor.h"
-#include "actors/life/clients.h"
 #include "actors/life/door.h"
+#include "actors/life/front.h"
 #include "actors/life/join.h"
 #include "actors/life/mail.h"
 #include "actors/raft/raft_actor.h"
@@ -20,6 +20,8 @@
 
 /* More than three actors and their links to LIMIT_MEMBERS peers can need. */
 #define LIFE_SOCKETS_MAX 4096
+/* ZeroMQ's thread closes a listener, mostly within a millisecond. */
+#define LIFE_UNBIND_MS 2000u
 
 struct life {
     life_options_t options;
@@ -28,9 +30,11 @@ struct life {
     storage_actor_t *storage;
     raft_actor_t *raft;
     gateway_actor_t *gateway;
-    clients_t *clients; /* gateway */
+    front_t *front;     /* gateway */
     join_t *join;       /* raft */
-    door_t door;        /* to clients, or to peers */
+    door_t door;        /* to peers */
+    guard_t guard;
+    unsigned node_changes, server_changes; /* of the guard, that were followed */
     mail_t *mail;
     loop_t *loop;
     char peers[LIMIT_PEERS_BYTES]; /* gateway */
@@ -48,30 +52,64 @@ static int worker_read(void *hint, uint64_t now_ms) {
     return 0;
 }
 
-static int clients_read(void *hint, uint64_t now_ms) {
-    life_t *self = hint;
-    for (unsigned i = 0; i < LIMIT_TURN_MESSAGES; i++) {
-        envelope_t *envelope;
-        slice_t payload;
-        int rc = clients_receive(self->clients, &envelope, &payload);
-        if (rc == DRAX_EAGAIN)
-            return 0;
-        if (rc == 0)
-            gateway_actor_request(self->gateway, &envelope, payload, now_ms);
-    }
-    return LOOP_MORE;
+/* ---- keys ---- */
+
+static int peers_listen(life_t *self, char *detail, size_t detail_size) {
+    door_close(&self->door);
+    int rc = mail_keys_change(self->mail, self->loop, detail, detail_size);
+    door_open(&self->door, mail_peers_socket(self->mail), self->options.log);
+    return rc;
 }
 
-static int clients_respond(void *hint, const envelope_t *envelope, slice_t response) {
-    life_t *self = hint;
-    loop_used(self->loop, clients_socket(self->clients));
-    return clients_send(self->clients, envelope, response);
+static int clients_listen(life_t *self, char *detail, size_t detail_size) {
+    return front_listen(self->front, detail, detail_size);
 }
+
+static int listen_anew(life_t *self, int (*listen)(life_t *, char *, size_t)) {
+    char detail[LIMIT_PROBLEM_BYTES] = "";
+    uint64_t until_ms = loop_now_ms() + LIFE_UNBIND_MS;
+    int rc;
+    while ((rc = listen(self, detail, sizeof detail)) == DRAX_EINUSE && loop_now_ms() < until_ms)
+        (void) usleep(1000);
+    if (rc)
+        log_error(self->options.log, "%s", detail);
+    return rc;
+}
+
+static int raft_keys_turn(life_t *self) {
+    guard_t *guard = &self->guard;
+    int rc = raft_actor_keyed(self->raft) ? guard_switch(guard, false) : 0;
+    if (guard->keys.node.count)
+        raft_actor_keys_set(self->raft, &guard->keys.node.items[0].public_key, guard->on);
+    return rc;
+}
+
+static int keys_turn(life_t *self, uint64_t now_ms) {
+    int rc = self->raft ? raft_keys_turn(self) : 0;
+    guard_turn(&self->guard, now_ms);
+    if (rc == 0 && self->node_changes != self->guard.node_changes)
+        rc = listen_anew(self, peers_listen);
+    if (rc == 0 && self->front && self->server_changes != self->guard.server_changes)
+        rc = listen_anew(self, clients_listen);
+    self->node_changes = self->guard.node_changes;
+    self->server_changes = self->guard.server_changes;
+    return rc;
+}
+
+void life_keys_reload(life_t *self) {
+    guard_reload(&self->guard);
+}
+
+/* ---- turns ---- */
 
 static int life_turn(void *hint, uint64_t now_ms) {
     life_t *self = hint;
     door_turn(&self->door, now_ms);
-    int rc = self->ops->turn(self->actor, now_ms);
+    int rc = keys_turn(self, now_ms);
+    if (rc == 0)
+        rc = self->ops->turn(self->actor, now_ms);
+    if (rc == 0 && self->front)
+        front_turn(self->front, now_ms);
     if (rc == DRAX_EVACATED)
         rc = storage_begin_again(self);
     if (rc) {
@@ -87,10 +125,16 @@ static int life_turn(void *hint, uint64_t now_ms) {
 
 static uint64_t life_deadline(const void *hint, uint64_t now_ms) {
     const life_t *self = hint;
-    return self->ops->deadline(self->actor, now_ms);
+    uint64_t at_ms = self->ops->deadline(self->actor, now_ms);
+    return at_ms < guard_deadline(&self->guard) ? at_ms : guard_deadline(&self->guard);
 }
 
 /* ---- making the actor ---- */
+
+static uint64_t wall_s(void) {
+    time_t now = time(NULL);
+    return now > 0 ? (uint64_t) now : 0;
+}
 
 static uint64_t random_seed(void) {
     uint64_t value;
@@ -127,6 +171,7 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                                  .seed = self->boot,
                                  .machine = machine_id(self->options.home),
                                  .join = self->options.settings->peer_count > 0,
+                                 .wall_s = wall_s,
                                  .busy = self->options.busy,
                                  .hint = self->options.hint};
     int rc = storage_actor_new(&self->storage, &options, detail, detail_size);
@@ -166,27 +211,26 @@ static int raft_make(life_t *self) {
     int rc = raft_actor_new(&self->raft, &options);
     self->actor = self->raft;
     if (rc == 0)
-        rc = join_new(&self->join, self->options.context, self->loop, self->raft, settings,
+        rc = raft_keys_turn(self);
+    if (rc == 0)
+        rc = join_new(&self->join, self->options.context, self->loop, self->raft, &self->guard,
                       self->options.log);
     return rc;
 }
 
 static int clients_open(life_t *self, char *detail, size_t detail_size) {
     const life_options_t *options = &self->options;
-    int rc = clients_new(&self->clients, options->context,
-                         options->unbound ? NULL : options->settings->addr, detail, detail_size);
-    if (rc == 0 && options->memory_bytes)
-        clients_bound(self->clients, options->memory_bytes / 4);
-    if (rc == 0 && !options->unbound)
-        door_open(&self->door, clients_socket(self->clients), options->log);
-    if (rc || !options->inproc)
-        return rc;
     char endpoint[ENDPOINT_BYTES];
-    life_clients_endpoint(endpoint, sizeof endpoint, options->inproc);
-    return clients_bind_inproc(self->clients, endpoint);
+    if (options->inproc)
+        life_clients_endpoint(endpoint, sizeof endpoint, options->inproc);
+    return front_new(&self->front, options, &self->guard, self->loop,
+                     options->inproc ? endpoint : NULL, detail, detail_size);
 }
 
 static int gateway_make(life_t *self, char *detail, size_t detail_size) {
+    int rc = clients_open(self, detail, detail_size);
+    if (rc)
+        return rc;
     gateway_options_t options = {.post = mail_post(self->mail),
                                  .log = self->options.log,
                                  .boot = self->boot,
@@ -196,15 +240,14 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
                                  .addr = self->options.settings->advertise,
                                  .raft_addr = self->options.settings->raft_advertise,
                                  .peers = self->peers,
+                                 .keys = front_keys(self->front),
+                                 .wall_s = wall_s,
                                  .respond = clients_respond,
-                                 .hint = self};
+                                 .hint = self->front};
     settings_peers(self->options.settings, self->peers);
-    int rc = clients_open(self, detail, detail_size);
-    if (rc == 0)
-        rc = gateway_actor_new(&self->gateway, &options);
+    rc = gateway_actor_new(&self->gateway, &options);
     self->actor = self->gateway;
-    if (rc == 0)
-        rc = loop_add(self->loop, clients_socket(self->clients), -1, clients_read, self);
+    front_attach(self->front, self->gateway);
     return rc;
 }
 
@@ -249,8 +292,11 @@ static int life_open(life_t *self, char *detail, size_t detail_size) {
                               .raft_bind = listens ? own->settings->raft_addr : NULL,
                               .boot = self->boot,
                               .log = own->log,
+                              .guard = &self->guard,
                               .ops = self->ops};
-    int rc = loop_new(&self->loop);
+    int rc = guard_open(&self->guard, own->settings, own->log, detail, detail_size);
+    if (rc == 0)
+        rc = loop_new(&self->loop);
     if (rc == 0)
         rc = mail_new(&self->mail, &options, detail, detail_size);
     if (rc == 0)
@@ -291,7 +337,7 @@ void life_destroy(life_t **self_p) {
     storage_actor_destroy(&self->storage);
     raft_actor_destroy(&self->raft);
     gateway_actor_destroy(&self->gateway);
-    clients_destroy(&self->clients);
+    front_destroy(&self->front);
     mail_destroy(&self->mail);
     loop_destroy(&self->loop);
     free(self);

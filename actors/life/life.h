@@ -9,6 +9,7 @@
 
 #include "actors/life/loop.h"
 #include "broker/config/config.h"
+#include "broker/link/zap.h"
 #include "broker/log.h"
 #include "broker/message/message.h"
 
@@ -20,6 +21,7 @@ typedef struct life_options {
     const settings_t *settings;
     const log_t *log;
     void *context;         /* from life_context_new */
+    zap_t *zap;            /* of that context; NULL where the settings name no key */
     const char *home;      /* "." for a process that made it its working directory, else its path */
     const char *inproc;    /* the name of an embedded node, for inproc; NULL: neighbours over ipc */
     bool unbound;          /* embedded: no port for clients or peers */
@@ -32,7 +34,8 @@ typedef struct life_options {
 } life_options_t;
 
 /* Opens the disk, binds the ports, and looks for the neighbours. `detail` gets a sentence or "".
- * DRAX_EINUSE and DRAX_EINVAL (a port), DRAX_ECORRUPT, DRAX_EIO, DRAX_ENOSPC, DRAX_ENOMEM. */
+ * DRAX_EINUSE and DRAX_EINVAL (a port), DRAX_ECONFIG (keys), DRAX_ECORRUPT, DRAX_EIO,
+ * DRAX_ENOSPC, DRAX_ENOMEM. */
 int life_new(life_t **out, const life_options_t *options, char *detail, size_t detail_size);
 void life_destroy(life_t **self);
 
@@ -46,6 +49,9 @@ int life_run(life_t *self);
 
 /* Asks the actor to stop in good order; from a handler of the loop. */
 void life_stop(life_t *self, uint64_t now_ms);
+
+/* Reads the key file again; likewise. */
+void life_keys_reload(life_t *self);
 
 /* How many requests its actor works on; 0 for one that does not tell. */
 size_t life_load(const life_t *self);

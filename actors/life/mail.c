@@ -300,6 +300,28 @@ static int neighbours_open(mail_t *self) {
     return 0;
 }
 
+static int peer_inbox_open(mail_t *self, char *detail, size_t detail_size) {
+    const guard_t *guard = self->options.guard;
+    char endpoint[ENDPOINT_BYTES];
+    if (!self->options.raft_bind)
+        return 0;
+    endpoint_tcp_bind(endpoint, self->options.raft_bind);
+    return link_inbox_new_keyed(&self->peer_inbox, self->options.context, LINK_PEER, endpoint,
+                                guard && guard->on ? &guard->keys.node : NULL, detail, detail_size);
+}
+
+int mail_keys_change(mail_t *self, loop_t *loop, char *detail, size_t detail_size) {
+    if (self->peer_inbox)
+        loop_remove(loop, link_inbox_socket(self->peer_inbox), -1);
+    link_inbox_destroy(&self->peer_inbox);
+    int rc = peer_inbox_open(self, detail, detail_size);
+    if (rc == 0 && self->peer_inbox)
+        rc = loop_add(loop, link_inbox_socket(self->peer_inbox), -1, peer_inbox_read, self);
+    if (rc == 0)
+        peers_ticket_set(self->peers, guard_peer_ticket(self->options.guard));
+    return rc;
+}
+
 int mail_new(mail_t **out, const mail_options_t *options, char *detail, size_t detail_size) {
     *out = NULL;
     mail_t *self = calloc(1, sizeof *self);
@@ -311,11 +333,8 @@ int mail_new(mail_t **out, const mail_options_t *options, char *detail, size_t d
     endpoint_local(options, options->actor, endpoint);
     int rc =
         link_inbox_new(&self->inbox, options->context, LINK_LOCAL, endpoint, detail, detail_size);
-    if (rc == 0 && options->raft_bind) {
-        endpoint_tcp_bind(endpoint, options->raft_bind);
-        rc = link_inbox_new(&self->peer_inbox, options->context, LINK_PEER, endpoint, detail,
-                            detail_size);
-    }
+    if (rc == 0)
+        rc = peer_inbox_open(self, detail, detail_size);
     if (rc == 0)
         rc = neighbours_open(self);
     if (rc == 0)
@@ -328,6 +347,8 @@ int mail_new(mail_t **out, const mail_options_t *options, char *detail, size_t d
         mail_destroy(&self);
         return rc;
     }
+    if (options->guard)
+        peers_ticket_set(self->peers, guard_peer_ticket(options->guard));
     *out = self;
     return 0;
 }

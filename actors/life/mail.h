@@ -17,6 +17,7 @@
 #define DRAX_ACTORS_MAIL_H
 
 #include "actors/actor.h"
+#include "actors/life/guard.h"
 #include "actors/life/loop.h"
 #include "broker/log.h"
 
@@ -30,6 +31,7 @@ typedef struct mail_options {
     const char *raft_bind; /* HOST:PORT to bind for peers; NULL for all but raft */
     uint64_t boot;         /* not 0 */
     const log_t *log;
+    const guard_t *guard; /* NULL: no keys */
     const actor_ops_t *ops;
     void *self; /* the actor; may be set later through mail_attach */
 } mail_options_t;
@@ -44,6 +46,9 @@ void mail_attach(mail_t *self, void *actor);
 const post_t *mail_post(mail_t *self);
 /* Where peers connect; NULL without raft_bind. */
 void *mail_peers_socket(const mail_t *self);
+/* The guard has other keys for nodes: the port for peers, and the connections to them, are made anew.
+ * DRAX_EINUSE: the old port is not gone yet; others as of mail_new. */
+int mail_keys_change(mail_t *self, loop_t *loop, char *detail, size_t detail_size);
 
 /* The actor is another one now: to its neighbours it is a new life, with this boot. */
 void mail_begin_again(mail_t *self, void *actor, uint64_t boot);

@@ -10,6 +10,9 @@
 
 /* A peer with a host name that is not up is looked for anew this often: it may have moved. */
 #define PEERS_LOOKUP_MS 1000u
+/* After a handshake that failed; and how often that may happen while keys change, without a word. */
+#define PEERS_REFUSED_MS 100u
+#define PEERS_REFUSALS 20u
 
 typedef enum { WAY_SMALL, WAY_LARGE, WAYS } way_t;
 
@@ -25,11 +28,16 @@ typedef struct peer {
     bool stands[WAYS];
     bool up; /* as told last */
     bool wanted;
+    knock_t knock;
+    uint64_t refused_ms; /* not 0: then a handshake failed, and it has no outlets */
+    uint64_t knock_ms;   /* when to go on after that */
+    unsigned refusals;   /* in a row, for want of the right keys */
 } peer_t;
 
 struct peers {
     peers_options_t options;
     loop_t *loop;
+    ticket_t ticket;
     peer_t *items[2 * LIMIT_MEMBERS];
     size_t count;
 };
@@ -42,7 +50,8 @@ static bool way_open(peer_t *self, way_t way) {
     peers_t *peers = self->peers;
     link_scope_t scope = way == WAY_LARGE ? LINK_PEER_LARGE : LINK_PEER;
     self->stands[way] = false;
-    if (link_outlet_new(&self->outlets[way], peers->options.context, scope, self->endpoint) != 0)
+    if (link_outlet_new_knocking(&self->outlets[way], peers->options.context, scope, self->endpoint,
+                                 &self->knock, &peers->ticket) != 0)
         return false;
     if (peers->loop)
         (void) loop_add(peers->loop, link_outlet_monitor(self->outlets[way]), -1, news_read, self);
@@ -56,12 +65,31 @@ static void way_close(peer_t *self, way_t way) {
 }
 
 static bool ways_open(peer_t *self) {
+    self->refused_ms = 0;
+    knock_end(&self->knock);
     return way_open(self, WAY_SMALL) && (!self->peers->options.large || way_open(self, WAY_LARGE));
 }
 
 static void ways_close(peer_t *self) {
     for (way_t way = WAY_SMALL; way < WAYS; way++)
         way_close(self, way);
+}
+
+/* ---- handshakes that fail ---- */
+
+static void knock_again(peer_t *self, uint64_t now_ms) {
+    const peers_options_t *options = &self->peers->options;
+    bool asks = self->knock.greeting.open && now_ms < self->refused_ms + KNOCK_PATIENCE_MS;
+    int rc = asks ? knock_learn(&self->knock, &self->peers->ticket) : 0;
+    self->knock_ms = now_ms + (rc == DRAX_EAGAIN ? KNOCK_LOOK_MS : PEERS_REFUSED_MS);
+    if (rc == DRAX_ENOTFOUND && self->knock.verdict && ++self->refusals == PEERS_REFUSALS &&
+        options->large)
+        log_warning(options->log, "the peer at %s %s", self->raft_addr,
+                    knock_advice(self->knock.verdict));
+    if (rc == 0 && !ways_open(self)) {
+        ways_close(self);
+        self->refused_ms = now_ms;
+    }
 }
 
 /* ---- host names ---- */
@@ -107,6 +135,8 @@ static int peers_turn(void *hint, uint64_t now_ms) {
     peers_t *self = hint;
     for (size_t i = 0; i < self->count; i++) {
         peer_t *peer = self->items[i];
+        if (peer->refused_ms && now_ms >= peer->knock_ms)
+            knock_again(peer, now_ms);
         if (!lookup_wanted(peer) || now_ms < peer->lookup_ms)
             continue;
         peer->lookup_ms = now_ms + PEERS_LOOKUP_MS;
@@ -119,9 +149,13 @@ static uint64_t peers_deadline(const void *hint, uint64_t now_ms) {
     const peers_t *self = hint;
     uint64_t at_ms = UINT64_MAX;
     (void) now_ms;
-    for (size_t i = 0; i < self->count; i++)
-        if (lookup_wanted(self->items[i]) && self->items[i]->lookup_ms < at_ms)
-            at_ms = self->items[i]->lookup_ms;
+    for (size_t i = 0; i < self->count; i++) {
+        const peer_t *peer = self->items[i];
+        if (lookup_wanted(peer) && peer->lookup_ms < at_ms)
+            at_ms = peer->lookup_ms;
+        if (peer->refused_ms && peer->knock_ms < at_ms)
+            at_ms = peer->knock_ms;
+    }
     return at_ms;
 }
 
@@ -130,6 +164,7 @@ static uint64_t peers_deadline(const void *hint, uint64_t now_ms) {
 static void peer_free(peer_t *self) {
     lookup_close(self);
     ways_close(self);
+    knock_end(&self->knock);
     free(self);
 }
 
@@ -174,11 +209,35 @@ static void large_renew(peer_t *self) {
     (void) way_open(self, WAY_LARGE); /* else as if it did not stand; peers_set tries again */
 }
 
+/* Its ways are opened again from the next turn on. */
+static void peer_cut(peer_t *self, uint64_t now_ms) {
+    ways_close(self);
+    self->stands[WAY_SMALL] = self->stands[WAY_LARGE] = false;
+    self->refused_ms = self->knock_ms = now_ms;
+    peer_tell(self, now_ms);
+}
+
+void peers_ticket_set(peers_t *self, ticket_t ticket) {
+    self->ticket = ticket;
+    for (size_t i = 0; i < self->count; i++)
+        if (self->items[i]->endpoint[0])
+            peer_cut(self->items[i], loop_now_ms());
+}
+
 static int news_read(void *hint, uint64_t now_ms) {
     peer_t *peer = hint;
     link_event_t event;
     for (way_t way = WAY_SMALL; way < WAYS; way++)
         while (peer->outlets[way] && link_outlet_event(peer->outlets[way], &event) == 0) {
+            if (event == LINK_REFUSED) {
+                knock_refused(&peer->knock, peer->endpoint);
+                peer_cut(peer, now_ms);
+                return 0;
+            }
+            if (event == LINK_UP) {
+                knock_admitted(&peer->knock, &peer->peers->ticket);
+                peer->refusals = 0;
+            }
             peer->stands[way] = event == LINK_UP;
             if (way == WAY_SMALL && event == LINK_DOWN && peer->peers->options.large)
                 large_renew(peer);
@@ -220,7 +279,7 @@ void peers_set(peers_t *self, uint64_t own, const config_t *config, const config
         if (!peer->wanted) {
             peer_free(peer);
             self->items[i] = self->items[--self->count];
-        } else if (self->options.large && peer->endpoint[0] && !peer->outlets[WAY_LARGE]) {
+        } else if (self->options.large && peer->outlets[WAY_SMALL] && !peer->outlets[WAY_LARGE]) {
             (void) way_open(peer, WAY_LARGE);
         }
     }

@@ -13,6 +13,7 @@
 #define DRAX_ACTORS_PEERS_H
 
 #include "actors/life/loop.h"
+#include "broker/keys/keys.h"
 #include "broker/log.h"
 #include "broker/message/message.h"
 
@@ -34,6 +35,8 @@ void peers_destroy(peers_t **self);
  * DRAX_ENOMEM. */
 int peers_join(peers_t *self, loop_t *loop);
 
+/* From now on it connects with this; all connections are made anew. */
+void peers_ticket_set(peers_t *self, ticket_t ticket);
 /* From now on these are the peers: see post_t. */
 void peers_set(peers_t *self, uint64_t own, const config_t *config, const config_t *extra);
 /* Sends it to `message->to`, and clears it. False: it did not leave. */

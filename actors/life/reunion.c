@@ -45,6 +45,7 @@ bool reunion_hear(reunion_t *self, size_t peer, slice_t payload, uint64_t now_ms
     if (rc || !own || !node.cluster)
         return true;
     self->peers[peer].met = true;
+    self->peers[peer].own = node.cluster == own;
     if (node.cluster != own) {
         other_cluster(self, peer, own, node.cluster);
     } else if (node.raft_addr[0]) {

@@ -23,6 +23,7 @@ typedef struct reunion {
         uint32_t msgid; /* of the last request */
         uint64_t asked_ms;
         bool met;
+        bool own; /* it said last that it is of this node's cluster */
     } peers[SETTINGS_PEERS_MAX];
     uint64_t warned; /* the cluster that was warned of */
 } reunion_t;

@@ -44,6 +44,7 @@ struct drax_node {
     drax_node_ended_fn *ended; /* NULL: none */
     void *ended_hint;
     void *context;
+    zap_t *zap; /* NULL: the node has no key */
     int locks[NODE_LOCKS];
     part_t parts[NODE_PARTS]; /* in the order of their dependence: storage, raft, gateway */
 

@@ -26,6 +26,7 @@
 #include "broker/limits.h"
 #include "broker/thread.h"
 #include "store/home/claim.h"
+#include "store/home/keyed.h"
 
 static int node_new(drax_node_t **out, const drax_node_options_t *options, char *detail,
                     size_t detail_size);
@@ -152,6 +153,15 @@ int drax_node_store(drax_node_t *self, drax_t **out) {
     if (error)
         node_unref(self);
     return error;
+}
+
+int drax_node_key_reload(drax_node_t *self, char *detail, size_t detail_size) {
+    snprintf(detail, detail_size, "%s", self->settings.key[0] ? "" : "the node has no key");
+    if (!self->settings.key[0] || keys_load(&(keys_t){0}, self->settings.key, detail, detail_size))
+        return DRAX_ERR_USAGE;
+    for (size_t i = 0; i < NODE_PARTS; i++) /* who was not told to stop reads its keys */
+        (void) eventfd_write(self->parts[i].stop_fd, 1);
+    return 0;
 }
 
 /* ---- stopping ---- */
@@ -285,10 +295,13 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
     int rc = home_make(home, detail, detail_size);
     for (size_t i = 0; rc == 0 && i < NODE_LOCKS; i++)
         rc = home_lock(&self->locks[i], home, names[i], detail, detail_size);
+    if (rc == 0)
+        rc = home_keys_open(&self->settings, &(keys_t){0}, detail, detail_size);
     if (rc)
         return node_error(rc);
     self->context = life_context_new();
-    bool made = self->context != NULL;
+    bool made =
+        self->context && (!self->settings.key[0] || zap_new(&self->zap, self->context) == 0);
     for (size_t i = 0; i < NODE_PARTS; i++) {
         self->parts[i].stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
         made = made && self->parts[i].stop_fd >= 0;
@@ -335,6 +348,7 @@ static void node_unref(void *node) {
         return;
     while (self->context && zmq_ctx_term(self->context) != 0 && errno == EINTR)
         ;
+    zap_destroy(&self->zap);
     (void) pthread_cond_destroy(&self->changed);
     (void) pthread_mutex_destroy(&self->lock);
     free(self);

@@ -9,9 +9,12 @@ static int stop_read(void *hint, uint64_t now_ms) {
     eventfd_t count;
     (void) eventfd_read(self->stop_fd, &count);
     pthread_mutex_lock(&self->node->lock);
-    bool forced = self->node->forced;
+    bool forced = self->node->forced, stops = forced || self->told;
     pthread_mutex_unlock(&self->node->lock);
-    life_stop(self->life, now_ms);
+    if (stops)
+        life_stop(self->life, now_ms);
+    else
+        life_keys_reload(self->life);
     return forced ? LOOP_DONE : 0;
 }
 
@@ -29,6 +32,7 @@ static int part_make(part_t *self, char *detail, size_t detail_size) {
                               .settings = &node->settings,
                               .log = &self->log,
                               .context = node->context,
+                              .zap = node->zap,
                               .home = node->settings.home,
                               .inproc = NODE_INPROC,
                               .unbound = node->unbound,

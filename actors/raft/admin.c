@@ -35,6 +35,8 @@ static int request_begin(raft_actor_t *self, admin_request_t *request) {
         return raft_transfer(self->core, admin->id);
     case ADMIN_UPGRADE:
         return raft_upgrade(self->core, &request->index);
+    case ADMIN_KEY_ON:
+        return raft_key_on(self->core, &request->index, &admin->id);
     case ADMIN_MOVE:
     case ADMIN_END:
         break; /* is not kept */
@@ -53,7 +55,9 @@ static bool request_done(const raft_actor_t *self, const admin_request_t *reques
     if (!request->index || raft_commit(self->core) < request->index)
         return false;
     if (request->admin.op == ADMIN_UPGRADE)
-        return true;
+        return raft_config(self->core)->level >= levels_highest(self->options.levels);
+    if (request->admin.op == ADMIN_KEY_ON)
+        return raft_keyed(self->core);
     if (request->admin.op == ADMIN_REMOVE)
         return !member;
     return member && (request->admin.op == ADMIN_ADD || member->role == MEMBER_VOTER);
@@ -61,7 +65,8 @@ static bool request_done(const raft_actor_t *self, const admin_request_t *reques
 
 /* A node is ready as soon as it hears the leader, which may hear of it only a little later. */
 static bool member_awaited(const admin_request_t *request, int code, uint64_t now_ms) {
-    return request->admin.op == ADMIN_UPGRADE && code == DRAX_EINVAL &&
+    admin_op_t op = request->admin.op;
+    return (op == ADMIN_UPGRADE || op == ADMIN_KEY_ON) && code == DRAX_EINVAL &&
            now_ms < request->deadline_ms - RAFT_ADMIN_MS + RAFT_ADMIN_HEAR_MS;
 }
 

@@ -141,6 +141,8 @@ typedef struct digests {
 
 struct raft_actor {
     raft_actor_options_t options;
+    uint64_t key_mark; /* of its key file; 0: it has none */
+    bool keys_on;
     const post_t *post;
     const log_t *log;
     raft_phase_t phase;

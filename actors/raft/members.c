@@ -148,6 +148,10 @@ uint64_t raft_actor_cluster(const raft_actor_t *self, bool *led) {
     return self->core ? self->cluster : 0;
 }
 
+const config_t *raft_actor_members(const raft_actor_t *self) {
+    return self->core ? raft_config(self->core) : &config_none;
+}
+
 /* ---- telling ---- */
 
 /* The membership, with this node where it is now. */

@@ -17,6 +17,7 @@
 #define DRAX_ACTORS_RAFT_ACTOR_H
 
 #include "actors/actor.h"
+#include "broker/curve.h"
 #include "broker/log.h"
 
 typedef struct raft_actor raft_actor_t;
@@ -55,6 +56,13 @@ void raft_actor_rename(raft_actor_t *self);
 uint64_t raft_actor_cluster(const raft_actor_t *self, bool *led);
 /* A node of that cluster says that it is `member`, and where. */
 void raft_actor_met(raft_actor_t *self, const member_t *member, uint64_t now_ms);
+/* Its latest membership; count 0: none. */
+const config_t *raft_actor_members(const raft_actor_t *self);
+
+/* `node_key`: the public one of this node's key file. `on`: a cluster that it founds has keys on. */
+void raft_actor_keys_set(raft_actor_t *self, const curve_key_t *node_key, bool on);
+/* Is it committed that the cluster has keys on? */
+bool raft_actor_keyed(const raft_actor_t *self);
 
 extern const actor_ops_t raft_actor_ops;
 

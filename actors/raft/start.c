@@ -141,9 +141,25 @@ void raft_actor_joined(raft_actor_t *self, uint64_t cluster, const config_t *mem
     format_send(self);
 }
 
+void raft_actor_keys_set(raft_actor_t *self, const curve_key_t *node_key, bool on) {
+    uint64_t bits = 0;
+    for (size_t i = 0; i < sizeof bits; i++)
+        bits = bits << 8 | node_key->bytes[i];
+    self->key_mark = 1 + bits % (LEVELS_REFUSED_END - 1);
+    self->keys_on = on;
+    if (self->core)
+        raft_key_mark_set(self->core, self->key_mark);
+}
+
+bool raft_actor_keyed(const raft_actor_t *self) {
+    return self->core && raft_keyed(self->core);
+}
+
+/* Those who found a cluster together have talked to each other: all have keys on, or none. */
 static int core_bootstrap(raft_actor_t *self) {
-    config_t alone = raft_config_alone(self);
-    return raft_bootstrap(self->core, self->hint.count ? &self->hint : &alone);
+    config_t first = self->hint.count ? self->hint : raft_config_alone(self);
+    first.keyed = self->keys_on;
+    return raft_bootstrap(self->core, &first);
 }
 
 void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
@@ -196,6 +212,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
         return;
     }
     raft_watched(self->core, self->watched);
+    raft_key_mark_set(self->core, self->key_mark);
     self->phase = RAFT_RUNNING;
     log_info(self->log, "running node=%llu term=%llu first=%llu last=%llu commit=%llu",
              (unsigned long long) opened->node, (unsigned long long) opened->term,

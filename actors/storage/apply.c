@@ -61,7 +61,9 @@ static int entry_apply(storage_actor_t *self, const entry_t *entry, uint64_t now
         digest_tell(self);
     if (!self->dirty_ms)
         storage_dirty(self, now_ms);
-    if (applied.changed) {
+    if (applied.access_changed && self->watch.subscribed) {
+        storage_subscribe(self, true); /* a gap: each watch asks for it, and is checked again */
+    } else if (applied.changed) {
         rc = storage_changed(self, entry);
         if (rc)
             return rc;
@@ -193,7 +195,9 @@ void storage_expire_turn(storage_actor_t *self, uint64_t now_ms) {
     buffer_reset(&self->scratch);
     int rc = state_next_expiry(self->state, &due_ms);
     if (rc == 0 && due_ms && due_ms + EXPIRY_SLACK_MS <= time_ms)
-        rc = state_expire_block(self->state, time_ms - EXPIRY_SLACK_MS, &self->scratch, &count);
+        rc = state_expire_block(self->state, time_ms - EXPIRY_SLACK_MS,
+                                self->options.wall_s ? self->options.wall_s() : 0, &self->scratch,
+                                &count);
     else if (rc == 0 && time_ms >= state_time_ms(self->state) + STORAGE_CLOCK_MS) {
         /* Nothing was logged for a while: a stamp, or a restart would lose the time that passed. */
         rc = state_clock_block(self->state, &self->scratch);

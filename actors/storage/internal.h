@@ -11,6 +11,7 @@
  *   loss.c      what the disk has lost of what it had synced
  *   scrub.c     reading the whole state, to find damage
  *   watch.c     changes, present and past, for the gateway's watches
+ *   audit.c     who may read; lines about refusals and administrators
  *   view.c      first pairs that do not fit in one answer
  */
 #ifndef DRAX_ACTORS_STORAGE_INTERNAL_H
@@ -116,6 +117,7 @@ typedef struct view_wait {
     size_t prefix_size;
     uint8_t prefix[LIMIT_KEY_BYTES + 1];
     struct view_wait *next;
+    sender_t sender;
 } view_wait_t;
 
 typedef struct view_slot {
@@ -143,6 +145,10 @@ typedef struct scrub {
     uint64_t chunk, at_ms;      /* the next one, and when */
 } scrub_t;
 
+typedef struct audit_span {
+    uint64_t end_ms, written, left_out;
+} audit_span_t;
+
 struct storage_actor {
     storage_options_t options;
     const post_t *post;
@@ -150,6 +156,7 @@ struct storage_actor {
     char home[LIMIT_PATH_BYTES];
     int fatal;       /* not 0: the turn returns it */
     uint64_t now_ms; /* of the last event, for the workers' completions */
+    audit_span_t refusals, deeds;
 
     bool formatted;
     bool vacant; /* the file `identity` says that nothing in the home counts */
@@ -260,6 +267,8 @@ int storage_answer_send(storage_actor_t *self, uint64_t seq, size_t count);
 void storage_batch_stamp(const storage_actor_t *self, message_t *message);
 
 /* watch.c */
+/* The methods history and history_tree, into self->outcome. */
+int storage_history_answer(storage_actor_t *self, const request_t *request);
 void storage_subscribe(storage_actor_t *self, bool on);
 /* After `entry` was applied, when it changed keys. */
 int storage_changed(storage_actor_t *self, const entry_t *entry);
@@ -357,5 +366,12 @@ uint64_t storage_state_reached(storage_actor_t *self);
 int storage_state_recover(storage_actor_t *self, char *detail, size_t detail_size);
 /* Ends this life of storage; the next one does not open the state. */
 void storage_state_differs(storage_actor_t *self, const message_digest_t *others);
+
+/* audit.c */
+/* As state_admit, with a line for the log. */
+int storage_admit(storage_actor_t *self, const request_t *request, refusal_t *out);
+void storage_audit(storage_actor_t *self, bool refusal, const char *line);
+state_audit_fn storage_audit_command;
+void storage_audit_turn(storage_actor_t *self);
 
 #endif

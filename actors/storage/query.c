@@ -2,6 +2,7 @@
  * it (READ_READY) and the state has got there; or its gateway does that, compares the index with
  * where the state was at its answer, and if need be asks again with the index. A stale one is
  * answered at once. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -83,41 +84,69 @@ int storage_answer_send(storage_actor_t *self, uint64_t seq, size_t count) {
 /* Would this deletion hold nobody up? */
 static int deletion_weigh(storage_actor_t *self, const request_t *request) {
     const deletion_t deletion = {.lease = request->lease, .directory = request->key};
-    bool ready = false;
-    int rc = state_weigh(self->state, &deletion, &ready);
+    refusal_t refusal;
+    int rc = state_admit(self->state, request, &refusal);
+    bool ready = rc == STATE_REFUSED; /* the log will say so */
+    if (rc == 0)
+        rc = state_weigh(self->state, &deletion, &ready);
     pack_bool(&self->outcome, ready);
-    return rc;
+    return rc < 0 ? rc : 0;
+}
+
+static void backup_tell(storage_actor_t *self, const sender_t *sender) {
+    char line[STATE_LINE_BYTES];
+    slice_t by = state_sender_name(self->state, sender);
+    if (!by.size)
+        return;
+    snprintf(line, sizeof line, "snapshot by=%.*s", (int) by.size, (const char *) by.data);
+    storage_audit(self, false, line);
+}
+
+/* Into self->outcome. DRAX_ETOOLARGE: it needs a view. */
+static int read_answer(storage_actor_t *self, const request_t *request, uint64_t now_ms) {
+    if (request->method == METHOD_HISTORY || request->method == METHOD_HISTORY_TREE)
+        return storage_history_answer(self, request);
+    if (request->method == METHOD_SNAPSHOT && (request->snapshot || request->chunk))
+        return storage_backup_answer(self, request, now_ms, &self->outcome);
+    if (request->method == METHOD_SNAPSHOT)
+        backup_tell(self, &request->sender);
+    return state_query(self->state, request, storage_time_ms(self, now_ms), &self->outcome);
+}
+
+/* Likewise. Of what the gateway serves itself it asks whether the user may, and hears its name. */
+static int request_answer(storage_actor_t *self, const request_t *request, uint64_t now_ms) {
+    refusal_t refusal;
+    if (request->method == METHOD_DELETE_TREE || request->method == METHOD_LEASE_REVOKE)
+        return deletion_weigh(self, request);
+    int rc = storage_admit(self, request, &refusal);
+    if (rc == STATE_REFUSED)
+        rpc_failure(&self->outcome, refusal.code, refusal.text);
+    if (rc)
+        return rc < 0 ? rc : 0;
+    if (method_kind(request->method) == METHOD_KIND_READ || request->sender.kind != SENDER_USER)
+        return read_answer(self, request, now_ms);
+    slice_t name = state_sender_name(self->state, &request->sender);
+    pack_key(&self->outcome, name.data, name.size);
+    return 0;
 }
 
 /* 1: it is answered later. */
 static int query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, uint64_t now_ms) {
     request_t request;
     rpc_error_t error;
+    int rc = 0;
     buffer_reset(&self->outcome);
-    int code = request_decode(bytes, &request, &error);
-    if (code == 0 &&
-        (request.method == METHOD_DELETE_TREE || request.method == METHOD_LEASE_REVOKE)) {
-        int rc = deletion_weigh(self, &request);
-        if (rc)
-            return rc;
-    } else if (code != 0 || method_kind(request.method) != METHOD_KIND_READ) {
+    if (command_decode(bytes, &request, &error) == 0)
+        rc = request_answer(self, &request, now_ms);
+    else
         rpc_failure(&self->outcome, RPC_INVALID_ARGUMENT, "not a read");
-    } else if (request.method == METHOD_SNAPSHOT && (request.snapshot || request.chunk)) {
-        int rc = storage_backup_answer(self, &request, now_ms, &self->outcome);
-        if (rc) {
-            log_error(self->log, "cannot read a snapshot: %s", error_text(rc));
-            return rc;
-        }
-    } else {
-        int rc = state_query(self->state, &request, storage_time_ms(self, now_ms), &self->outcome);
-        if (rc == DRAX_ETOOLARGE) {
-            rc = storage_view_wait(self, token, &request, now_ms);
-            return rc ? rc : 1;
-        }
-        if (rc) {
-            log_error(self->log, "query failed: %s", error_text(rc));
-            return rc;
-        }
+    if (rc == DRAX_ETOOLARGE) {
+        rc = storage_view_wait(self, token, &request, now_ms);
+        return rc ? rc : 1;
+    }
+    if (rc) {
+        log_error(self->log, "query failed: %s", error_text(rc));
+        return rc;
     }
     batch_add(&self->scratch, token, (slice_t){self->outcome.data, self->outcome.size});
     return self->outcome.failed || self->scratch.failed ? DRAX_ENOMEM : 0;

@@ -119,6 +119,7 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
     self->busy = false;
     if (self->fatal)
         return self->fatal;
+    storage_audit_turn(self);
     /* What can be answered does not wait for the disk; others work on it meanwhile. */
     int rc = self->writes ? storage_query_turn(self, now_ms) : 0;
     if (rc == 0)

@@ -47,6 +47,7 @@ typedef struct storage_options {
     /* Called now and then within a turn that takes long; may be NULL. */
     void (*busy)(void *hint);
     void *hint;
+    uint64_t (*wall_s)(void); /* seconds since 1970, for people; may be NULL */
 } storage_options_t;
 
 /* Opens what the home holds; an empty home is fine. `detail` gets a sentence on failure:

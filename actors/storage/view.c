@@ -25,6 +25,7 @@ int storage_view_wait(storage_actor_t *self, uint64_t token, const request_t *re
     uint8_t scratch[LIMIT_KEY_BYTES + 1];
     slice_t prefix = rpc_directory_prefix(request->key, scratch);
     wait->token = token;
+    wait->sender = request->sender;
     wait->backup = request->method == METHOD_SNAPSHOT;
     wait->applied = state_applied(self->state);
     wait->since_ms = now_ms;
@@ -113,6 +114,25 @@ static int backup_answer(storage_actor_t *self, uint64_t token, uint64_t now_ms)
     return self->outcome.failed || self->scratch.failed ? DRAX_ENOMEM : 0;
 }
 
+/* What is flushed is later than the query, whose sender may have lost its rights since. */
+static int wait_answer(storage_actor_t *self, const view_wait_t *wait, view_slot_t *slot,
+                       uint64_t now_ms) {
+    const request_t request = {.method = wait->backup ? METHOD_SNAPSHOT : METHOD_WATCH_TREE,
+                               .key = {wait->prefix, wait->prefix_size},
+                               .sender = wait->sender};
+    refusal_t refusal;
+    int rc = storage_admit(self, &request, &refusal);
+    if (rc == 0)
+        return wait->backup ? backup_answer(self, wait->token, now_ms)
+                            : first_answer(self, slot, wait->token, now_ms);
+    if (rc < 0)
+        return rc;
+    buffer_reset(&self->outcome);
+    rpc_failure(&self->outcome, refusal.code, refusal.text);
+    batch_add(&self->scratch, wait->token, (slice_t){self->outcome.data, self->outcome.size});
+    return self->outcome.failed || self->scratch.failed ? DRAX_ENOMEM : 0;
+}
+
 int storage_view_turn(storage_actor_t *self, uint64_t now_ms) {
     size_t count = 0;
     buffer_reset(&self->scratch);
@@ -125,8 +145,7 @@ int storage_view_turn(storage_actor_t *self, uint64_t now_ms) {
         view_slot_t *slot = wait->backup ? NULL : slot_free(self, now_ms);
         if ((!wait->backup && !slot) || state_flushed(self->state) < wait->applied)
             break;
-        int rc = wait->backup ? backup_answer(self, wait->token, now_ms)
-                              : first_answer(self, slot, wait->token, now_ms);
+        int rc = wait_answer(self, wait, slot, now_ms);
         if (rc) {
             log_error(self->log, "cannot open a view or snapshot: %s", error_text(rc));
             return rc;

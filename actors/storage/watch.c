@@ -2,7 +2,7 @@
  * subscribed, and past ones when it asks (past.h).
  *
  * Invariant: CHANGES of one subscription follow each other without a gap; where one would be (a
- * snapshot was installed), an empty one says where storage is now.
+ * snapshot was installed), an empty one says where storage is now. So it does when users changed.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -114,6 +114,56 @@ static int changes_find(storage_actor_t *self, const past_question_t *question,
     return 0;
 }
 
+int storage_history_answer(storage_actor_t *self, const request_t *request) {
+    uint8_t scratch[LIMIT_KEY_BYTES + 1];
+    bool tree = request->method == METHOD_HISTORY_TREE;
+    uint64_t first = state_history_first(self->state);
+    history_source_t source = {self, storage_entry_find};
+    history_query_t query = {.key =
+                                 tree ? rpc_directory_prefix(request->key, scratch) : request->key,
+                             .tree = tree,
+                             .dated = true,
+                             .from = request->from > first ? request->from : first,
+                             .bytes = LIMIT_EVENTS_BYTES,
+                             .scan_bytes = STORAGE_SCAN_BYTES};
+    buffer_t *events = &self->watch.events, *out = &self->outcome;
+    history_page_t page;
+    buffer_reset(events);
+    int rc = state_history(self->state, &query, &source, events, &page);
+    if (rc == DRAX_ECOMPACTED)
+        rpc_compacted(out, first);
+    if (rc)
+        return rc == DRAX_ECOMPACTED ? 0 : rc;
+    rpc_success(out);
+    pack_map(out, 4);
+    pack_str(out, "events");
+    pack_array(out, page.count);
+    buffer_append(out, events->data, events->size);
+    pack_str(out, "first");
+    pack_uint(out, first);
+    pack_str(out, "next");
+    pack_uint(out, page.next);
+    pack_str(out, "revision");
+    pack_uint(out, state_revision(self->state));
+    return 0;
+}
+
+/* `refusal` is what the answer may borrow from. */
+static int question_serve(storage_actor_t *self, const past_question_t *question,
+                          refusal_t *refusal, past_answer_t *out, uint64_t now_ms) {
+    const request_t request = {.method =
+                                   question->kind == PAST_KEY ? METHOD_WATCH : METHOD_WATCH_TREE,
+                               .key = question->key,
+                               .sender = question->sender};
+    int rc = request.sender.kind == SENDER_USER ? storage_admit(self, &request, refusal) : 0;
+    if (rc == STATE_REFUSED)
+        out->denied = (slice_t){(const uint8_t *) refusal->text, strlen(refusal->text)};
+    if (rc)
+        return rc < 0 ? rc : 0;
+    return question->kind == PAST_PAGE ? storage_view_page(self, question->from, out, now_ms)
+                                       : changes_find(self, question, out);
+}
+
 /* 1: it wants no answer. */
 static int question_answer(storage_actor_t *self, uint64_t token, slice_t bytes, uint64_t now_ms) {
     past_question_t question;
@@ -126,8 +176,8 @@ static int question_answer(storage_actor_t *self, uint64_t token, slice_t bytes,
         return 1;
     }
     buffer_reset(&self->watch.events);
-    rc = question.kind == PAST_PAGE ? storage_view_page(self, question.from, &answer, now_ms)
-                                    : changes_find(self, &question, &answer);
+    refusal_t refusal;
+    rc = question_serve(self, &question, &refusal, &answer, now_ms);
     if (rc)
         return rc;
     buffer_reset(&self->outcome);

@@ -30,6 +30,7 @@ static int defaults_fill(loading_t *self);
 static void peers_sort(settings_t *settings);
 static void place_default(loading_t *self);
 static int home_default(loading_t *self);
+static int path_make_absolute(loading_t *self, setting_t setting, char *given);
 static int home_make_absolute(loading_t *self);
 static int advertise_default(loading_t *self);
 static int loading_code(const loading_t *self, setting_t setting);
@@ -136,6 +137,8 @@ static int defaults_fill(loading_t *self) {
         rc = home_default(self);
     if (!rc)
         rc = home_make_absolute(self);
+    if (!rc && settings->key[0])
+        rc = path_make_absolute(self, SETTING_KEY, settings->key);
     if (rc)
         return rc;
     place_default(self);
@@ -212,23 +215,26 @@ static int home_default(loading_t *self) {
 }
 
 /* Relative to the working directory, and without looking whether it exists. */
-static int home_make_absolute(loading_t *self) {
-    char *home = self->settings->home;
+static int path_make_absolute(loading_t *self, setting_t setting, char *given) {
     char path[2 * LIMIT_PATH_BYTES];
-    if (home[0] == '/')
+    if (given[0] == '/')
         return 0;
     if (!getcwd(path, LIMIT_PATH_BYTES))
-        return loading_fail(self, loading_code(self, SETTING_HOME),
-                            "home is relative and the working directory cannot be read: %s",
-                            strerror(errno));
+        return loading_fail(self, loading_code(self, setting),
+                            "%s is relative and the working directory cannot be read: %s",
+                            setting_name(setting), strerror(errno));
     size_t size = strlen(path);
-    int length = snprintf(path + size, sizeof path - size, "%s%s", size > 1 ? "/" : "", home);
+    int length = snprintf(path + size, sizeof path - size, "%s%s", size > 1 ? "/" : "", given);
     if (length < 0 || size + (size_t) length >= LIMIT_PATH_BYTES)
-        return loading_fail(self, loading_code(self, SETTING_HOME),
-                            "home is longer than %u bytes as an absolute path",
+        return loading_fail(self, loading_code(self, setting),
+                            "%s is longer than %u bytes as an absolute path", setting_name(setting),
                             LIMIT_PATH_BYTES - 1);
-    memcpy(home, path, size + (size_t) length + 1);
+    memcpy(given, path, size + (size_t) length + 1);
     return 0;
+}
+
+static int home_make_absolute(loading_t *self) {
+    return path_make_absolute(self, SETTING_HOME, self->settings->home);
 }
 
 /* A wildcard cannot be advertised. Where only raft-addr is one, its host is that of `advertise`:

@@ -32,6 +32,7 @@ typedef struct settings {
     settings_command_t command;
     uint64_t lost_index;         /* accept-loss: its word */
     char home[LIMIT_PATH_BYTES]; /* absolute */
+    char key[LIMIT_PATH_BYTES];  /* the key file, absolute; "": none */
     char addr[LIMIT_ADDR_BYTES]; /* HOST:PORT, checked; so are the next three; may be a wildcard */
     char raft_addr[LIMIT_ADDR_BYTES];
     char advertise[LIMIT_ADDR_BYTES];

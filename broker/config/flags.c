@@ -91,6 +91,9 @@ const char *settings_help(void) {
            "  --peer HOST:PORT[,...]      DRAX_PEER            --addr of all nodes, the same\n"
            "                                                   for each; or of some, to join\n"
            "                                                   them (none: a cluster of one)\n"
+           "  --key FILE                  DRAX_KEY             the cluster's keys, from\n"
+           "                                                   drax-cli key new (none: all\n"
+           "                                                   who connect may do anything)\n"
            "  --config FILE               DRAX_CONFIG          ZPL file with the same names\n"
            "                                                   (none)\n"
            "  --max-request BYTES         DRAX_MAX_REQUEST     largest request (1572864)\n"
@@ -103,7 +106,7 @@ const char *settings_help(void) {
            "\n"
            "A flag overrides its environment variable, which overrides the file.\n"
            "Exit status: 0 stopped as asked; 64 a bad flag; 69 a port or the home is in use;\n"
-           "78 a bad environment variable or configuration file.\n";
+           "78 a bad environment variable, configuration file or key file.\n";
 }
 
 const char *settings_version(void) {

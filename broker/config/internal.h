@@ -20,6 +20,7 @@ typedef enum {
     SETTING_PEER,
     SETTING_MAX_REQUEST,
     SETTING_LOG_LEVEL,
+    SETTING_KEY,
     SETTING_COUNT
 } setting_t;
 

@@ -22,6 +22,7 @@ static const char *raft_advertise_set(settings_t *settings, const char *value);
 static const char *peers_add(settings_t *settings, const char *value);
 static const char *max_request_set(settings_t *settings, const char *value);
 static const char *log_level_set(settings_t *settings, const char *value);
+static const char *key_set(settings_t *settings, const char *value);
 
 static const struct {
     const char *name, *environment;
@@ -35,6 +36,7 @@ static const struct {
     [SETTING_PEER] = {"peer", "DRAX_PEER", peers_add},
     [SETTING_MAX_REQUEST] = {"max-request", "DRAX_MAX_REQUEST", max_request_set},
     [SETTING_LOG_LEVEL] = {"log-level", "DRAX_LOG_LEVEL", log_level_set},
+    [SETTING_KEY] = {"key", "DRAX_KEY", key_set},
 };
 
 int setting_store(loading_t *self, setting_t setting, origin_t origin, const char *where,
@@ -158,5 +160,13 @@ static const char *log_level_set(settings_t *settings, const char *value) {
     if (level < 0)
         return "error, warning, info or debug";
     settings->log_level = level;
+    return NULL;
+}
+
+static const char *key_set(settings_t *settings, const char *value) {
+    size_t size = strlen(value);
+    if (size < 1 || size >= sizeof settings->key)
+        return "the path of a file";
+    memcpy(settings->key, value, size + 1);
     return NULL;
 }

@@ -19,11 +19,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <zmq.h>
 
 #include "broker/error.h"
+#include "broker/link/monitor.h"
 #include "broker/link/options.h"
+#include "broker/link/zap.h"
 
 /* A smaller frame that was received lies in the 8 KiB buffer that ZeroMQ read it into, beside its
  * neighbours, and would keep all of that alive: it is copied. A larger one is taken over. */
@@ -42,6 +43,7 @@ struct link_outlet {
     void *socket;
     void *monitor; /* PAIR; NULL for LINK_LOCAL */
     bool up;       /* as reported last */
+    bool knocks;
     size_t header_bytes_max;
     frames_t frames;
     zmq_msg_t *outgoing; /* the frames of the message that is being sent; reused */
@@ -91,6 +93,12 @@ int link_send(link_outlet_t *self, const message_t *message) {
 
 int link_inbox_new(link_inbox_t **out, void *context, link_scope_t scope, const char *endpoint,
                    char *detail, size_t detail_size) {
+    return link_inbox_new_keyed(out, context, scope, endpoint, NULL, detail, detail_size);
+}
+
+int link_inbox_new_keyed(link_inbox_t **out, void *context, link_scope_t scope,
+                         const char *endpoint, const pairs_t *node, char *detail,
+                         size_t detail_size) {
     *out = NULL;
     link_inbox_t *self = calloc(1, sizeof *self);
     if (!self) {
@@ -100,7 +108,7 @@ int link_inbox_new(link_inbox_t **out, void *context, link_scope_t scope, const 
     self->header_bytes_max = header_bytes_max(scope);
     self->socket = zmq_socket(context, ZMQ_ROUTER);
     if (!self->socket || link_inbox_options_set(self->socket, scope, endpoint) ||
-        zmq_bind(self->socket, endpoint) != 0) {
+        (node && zap_nodes_guard(self->socket, node)) || zmq_bind(self->socket, endpoint) != 0) {
         int error = errno;
         snprintf(detail, detail_size, "%s: cannot listen: %s", endpoint, zmq_strerror(error));
         link_inbox_destroy(&self);
@@ -125,15 +133,22 @@ void *link_inbox_socket(link_inbox_t *self) {
 }
 
 int link_outlet_new(link_outlet_t **out, void *context, link_scope_t scope, const char *endpoint) {
+    return link_outlet_new_knocking(out, context, scope, endpoint, NULL, NULL);
+}
+
+int link_outlet_new_knocking(link_outlet_t **out, void *context, link_scope_t scope,
+                             const char *endpoint, const knock_t *knock, const ticket_t *ticket) {
     *out = NULL;
     link_outlet_t *self = calloc(1, sizeof *self);
     if (!self)
         return DRAX_ENOMEM;
     self->header_bytes_max = header_bytes_max(scope);
+    self->knocks = knock != NULL;
     self->socket = zmq_socket(context, ZMQ_DEALER);
     /* The monitor is there before the first connection, so that none is missed. */
     if (!self->socket || link_outlet_options_set(self->socket, scope, endpoint) ||
         (scope != LINK_LOCAL && monitor_open(self, context)) ||
+        (knock && knock_prepare(knock, ticket, self->socket)) ||
         zmq_connect(self->socket, endpoint) != 0) {
         int error = errno;
         link_outlet_destroy(&self);
@@ -148,10 +163,7 @@ void link_outlet_destroy(link_outlet_t **self) {
     *self = NULL;
     if (!outlet)
         return;
-    if (outlet->monitor) {
-        zmq_socket_monitor(outlet->socket, NULL, 0); /* closes ZeroMQ's end first */
-        zmq_close(outlet->monitor);
-    }
+    monitor_destroy(&outlet->monitor, outlet->socket);
     if (outlet->socket)
         zmq_close(outlet->socket);
     frames_clear(&outlet->frames);
@@ -163,23 +175,18 @@ void *link_outlet_monitor(link_outlet_t *self) {
     return self->monitor;
 }
 
-/* An event is two frames: a 16-bit number with a 32-bit value, and the endpoint. A connection that
- * ends before its handshake is through was never up, so its end is not reported. */
+/* A connection that ends before its handshake is through was never up, so its end is not reported. */
 int link_outlet_event(link_outlet_t *self, link_event_t *out) {
     if (!self->monitor)
         return DRAX_EAGAIN;
     for (;;) {
-        zmq_msg_t frame;
-        zmq_msg_init(&frame);
-        int rc = frame_receive(self->monitor, &frame);
-        uint16_t event = 0;
-        if (!rc && zmq_msg_size(&frame) >= sizeof event)
-            memcpy(&event, zmq_msg_data(&frame), sizeof event);
-        while (!rc && zmq_msg_more(&frame))
-            rc = frame_receive(self->monitor, &frame);
-        zmq_msg_close(&frame);
-        if (rc)
-            return rc;
+        int value, event = monitor_next(self->monitor, &value);
+        if (event < 0)
+            return event;
+        if (event & KNOCK_FAILURES && self->knocks) {
+            *out = LINK_REFUSED;
+            return 0;
+        }
         bool up = event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED;
         if (up == self->up)
             continue;
@@ -339,20 +346,9 @@ static void payload_release(void *data, void *hint) {
 
 /* -1 with errno. */
 static int monitor_open(link_outlet_t *self, void *context) {
-    char endpoint[96];
-    struct timespec now = {0};
-    const int events = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED;
-    /* The address of a live outlet is unique; the time sets it off from an earlier outlet at the
-     * same address, whose monitor ZeroMQ may still be closing. */
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    snprintf(endpoint, sizeof endpoint, "inproc://drax-monitor-%p-%lld.%ld", (void *) self,
-             (long long) now.tv_sec, now.tv_nsec);
-    if (zmq_socket_monitor(self->socket, endpoint, events) != 0)
-        return -1;
-    self->monitor = zmq_socket(context, ZMQ_PAIR);
-    if (!self->monitor || link_monitor_options_set(self->monitor))
-        return -1;
-    return zmq_connect(self->monitor, endpoint);
+    const int events = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED | KNOCK_FAILURES;
+    self->monitor = monitor_new(context, self->socket, events);
+    return self->monitor ? 0 : -1;
 }
 
 static size_t header_bytes_max(link_scope_t scope) {

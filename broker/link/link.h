@@ -11,6 +11,7 @@
 #ifndef DRAX_BROKER_LINK_H
 #define DRAX_BROKER_LINK_H
 
+#include "broker/keys/knock.h"
 #include "broker/message/codec.h"
 #include "broker/message/message.h"
 
@@ -25,6 +26,10 @@ typedef enum { LINK_LOCAL, LINK_PEER, LINK_PEER_LARGE } link_scope_t;
  * Binding an ipc path takes it away from whoever else has bound it: a lock file must guard it. */
 int link_inbox_new(link_inbox_t **out, void *context, link_scope_t scope, const char *endpoint,
                    char *detail, size_t detail_size);
+/* The same for those alone that have one of the pairs `node`; NULL: for all. See zap.h. */
+int link_inbox_new_keyed(link_inbox_t **out, void *context, link_scope_t scope,
+                         const char *endpoint, const pairs_t *node, char *detail,
+                         size_t detail_size);
 void link_inbox_destroy(link_inbox_t **self);
 void *link_inbox_socket(link_inbox_t *self); /* for zmq_poll */
 /* The next message, or DRAX_EAGAIN when there is none. DRAX_EPROTO, DRAX_EVERSION, DRAX_ENOMEM: one
@@ -35,6 +40,9 @@ int link_receive(link_inbox_t *self, message_t *out);
 /* Connects, in the background and again whenever the connection is lost. DRAX_EINVAL, DRAX_EIO,
  * DRAX_ENOMEM. */
 int link_outlet_new(link_outlet_t **out, void *context, link_scope_t scope, const char *endpoint);
+/* The same as `knock` says. After LINK_REFUSED it may never connect again: make another. */
+int link_outlet_new_knocking(link_outlet_t **out, void *context, link_scope_t scope,
+                             const char *endpoint, const knock_t *knock, const ticket_t *ticket);
 void link_outlet_destroy(link_outlet_t **self);
 /* Sends at once, sharing large payloads. DRAX_EAGAIN: not connected or its queue is full; nothing
  * was sent. DRAX_ETOOLARGE (its header), DRAX_EINVAL (see codec_encode), DRAX_ENOMEM: nothing was
@@ -44,7 +52,7 @@ int link_send(link_outlet_t *self, const message_t *message);
 
 /* Connection events of an outlet, as they were seen: poll link_outlet_monitor for input and call
  * link_outlet_event until DRAX_EAGAIN. Outlets of LINK_LOCAL have no monitor (NULL). */
-typedef enum { LINK_UP, LINK_DOWN } link_event_t;
+typedef enum { LINK_UP, LINK_DOWN, LINK_REFUSED } link_event_t;
 void *link_outlet_monitor(link_outlet_t *self);
 int link_outlet_event(link_outlet_t *self, link_event_t *out);
 

@@ -1,5 +1,4 @@
-/* options.h: the socket options of links; link.c alone includes it. Each returns 0, or -1 with
- * errno. */
+/* options.h: the socket options of links. Each returns 0, or -1 with errno. */
 #ifndef DRAX_BROKER_LINK_OPTIONS_H
 #define DRAX_BROKER_LINK_OPTIONS_H
 

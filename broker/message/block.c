@@ -20,13 +20,15 @@ void block_begin(buffer_t *out, uint64_t node, uint64_t boot, uint64_t seq, uint
 }
 
 void block_begin_dated(buffer_t *out, uint64_t node, uint64_t boot, uint64_t seq, uint64_t prev,
-                       uint64_t taken_ms, size_t count) {
-    pack_array(out, 6);
+                       uint64_t taken_ms, uint64_t wall_s, size_t count) {
+    pack_array(out, wall_s ? 7 : 6);
     pack_uint(out, node);
     pack_uint(out, boot);
     pack_uint(out, seq);
     pack_uint(out, prev);
     pack_uint(out, taken_ms);
+    if (wall_s)
+        pack_uint(out, wall_s);
     pack_array(out, count);
 }
 
@@ -36,14 +38,15 @@ void block_add(buffer_t *out, slice_t command) {
 
 int block_open(block_t *out, slice_t bytes) {
     unpack_t in = unpack_begin(bytes);
-    size_t arity = unpack_array(&in, 6);
+    size_t arity = unpack_array(&in, 7);
     if (arity < 5)
         unpack_fail(&in);
     out->node = unpack_uint(&in, UINT64_MAX);
     out->boot = unpack_uint(&in, UINT64_MAX);
     out->seq = unpack_uint(&in, UINT64_MAX);
     out->prev = unpack_uint(&in, UINT64_MAX);
-    out->taken_ms = arity == 6 ? unpack_uint(&in, UINT64_MAX) : 0;
+    out->taken_ms = arity >= 6 ? unpack_uint(&in, UINT64_MAX) : 0;
+    out->wall_s = arity == 7 ? unpack_uint(&in, LIMIT_INTEGER) : 0;
     out->count = unpack_array(&in, LIMIT_BLOCK_COMMANDS);
     out->at = 0;
     out->rest = in.rest;

@@ -1,6 +1,7 @@
 /* block.h: what is inside an ENTRY_BLOCK payload, and batches between gateway and storage.
  *
- *   block = [node, boot, seq, prev, taken_ms?, [command …]]   command = bin: a client's request
+ *   block = [node, boot, seq, prev, taken_ms?, wall_s?, [command …]]
+ *   command = bin: a client's request, and who sent it (sender.h)
  *   batch = [[token, bytes] …]                     bytes = bin
  *
  * (node, boot) name the gateway that proposed the block, seq numbers its blocks from 1. The state
@@ -12,7 +13,8 @@
  *
  * taken_ms is the cluster time at which its oldest command came to the gateway, 0 when that did not
  * know it. Blocks have it from LEVEL_DATED_BLOCKS on: what was held up for longer than answers are
- * kept must not be applied, as it may have been applied before.
+ * kept must not be applied, as it may have been applied before. wall_s is what the clock of its
+ * node said, in seconds since 1970: for people, and nothing depends on it.
  */
 #ifndef DRAX_BROKER_BLOCK_H
 #define DRAX_BROKER_BLOCK_H
@@ -21,7 +23,7 @@
 
 typedef struct block {
     uint64_t node, boot, seq, prev;
-    uint64_t taken_ms; /* 0: not known */
+    uint64_t taken_ms, wall_s; /* 0: not known */
     size_t count;
     size_t at;    /* cursor of block_next */
     slice_t rest; /* what block_next has not read yet */
@@ -31,7 +33,7 @@ typedef struct block {
 void block_begin(buffer_t *out, uint64_t node, uint64_t boot, uint64_t seq, uint64_t prev,
                  size_t count);
 void block_begin_dated(buffer_t *out, uint64_t node, uint64_t boot, uint64_t seq, uint64_t prev,
-                       uint64_t taken_ms, size_t count);
+                       uint64_t taken_ms, uint64_t wall_s, size_t count);
 void block_add(buffer_t *out, slice_t command);
 
 /* Reading: DRAX_EPROTO when it is not a block. Slices borrow from `bytes`. */

@@ -7,9 +7,9 @@
 #define CODE_MIN (-64)
 
 int codec_config_encode(buffer_t *out, const config_t *config) {
-    if (config->count > LIMIT_MEMBERS)
+    if (config->count > LIMIT_MEMBERS || (config->keyed && !config->level))
         return DRAX_EINVAL;
-    pack_array(out, config->level ? 3 : 2);
+    pack_array(out, config->keyed ? 4 : config->level ? 3 : 2);
     pack_uint(out, config->index);
     pack_array(out, config->count);
     for (size_t i = 0; i < config->count; i++) {
@@ -22,6 +22,8 @@ int codec_config_encode(buffer_t *out, const config_t *config) {
     }
     if (config->level)
         pack_uint(out, config->level);
+    if (config->keyed)
+        pack_bool(out, true);
     return out->failed ? DRAX_ENOMEM : 0;
 }
 
@@ -39,7 +41,7 @@ void codec_config_pack(encoder_t *out, const config_t *config) {
 
 void codec_config_read(unpack_t *in, config_t *config) {
     config->level = 0;
-    size_t arity = unpack_array(in, 3);
+    size_t arity = unpack_array(in, 4);
     if (arity < 2)
         unpack_fail(in);
     config->index = codec_index_read(in);
@@ -57,9 +59,10 @@ void codec_config_read(unpack_t *in, config_t *config) {
             unpack_fail(in);
         before = member->id;
     }
-    if (arity == 3)
+    if (arity >= 3)
         config->level = unpack_uint(in, UINT32_MAX);
-    if (arity == 3 && !config->level)
+    config->keyed = arity == 4;
+    if ((arity >= 3 && !config->level) || (config->keyed && !unpack_bool(in)))
         unpack_fail(in); /* one form for each */
     if (in->code == 0 && config->level > LEVEL_LAST)
         in->code = DRAX_EVERSION;

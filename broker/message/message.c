@@ -12,6 +12,7 @@ const config_t config_none;
 void config_assign(config_t *self, const config_t *from) {
     self->index = from->index;
     self->level = from->level;
+    self->keyed = from->keyed;
     self->count = from->count;
     memcpy(self->members, from->members, from->count * sizeof *from->members);
 }

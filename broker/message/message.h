@@ -33,6 +33,7 @@
 #define LEVEL_DATED_BLOCKS 1u /* blocks tell when they were taken (block.h) */
 #define LEVEL_DIGESTS 1u      /* heartbeats compare the nodes' states */
 #define LEVEL_WAYS 1u         /* followers ask each other how far they are, and tell the leader */
+#define LEVEL_USERS 1u        /* commands tell their senders (sender.h); keys may be on */
 #define LEVEL_LAST 1u         /* that this release knows */
 
 /* The levels that a node speaks, lowest in the upper half. Release 0.1.0 sends 0. */
@@ -41,7 +42,7 @@
  * that the sender's disk has none. Release 0.1.0 neither says nor reads it. */
 #define LEVELS_NO_SPACE (UINT64_C(1) << 63)
 /* Likewise, in a HEARTBEAT: how many blocks of the receiver the leader has not taken, modulo
- * LEVELS_REFUSED_END. */
+ * LEVELS_REFUSED_END. The same bits of a RESULT are the mark of the sender's key file. */
 #define LEVELS_REFUSED_SHIFT 40u
 #define LEVELS_REFUSED_END (UINT64_C(1) << 23)
 
@@ -59,6 +60,10 @@ static inline uint64_t levels_alone(uint64_t said) {
 
 static inline uint64_t levels_refused(uint64_t said) {
     return (said >> LEVELS_REFUSED_SHIFT) % LEVELS_REFUSED_END;
+}
+
+static inline uint64_t levels_key_mark(uint64_t said) {
+    return levels_refused(said);
 }
 
 static inline bool levels_hold(uint64_t levels, uint64_t level) {
@@ -81,6 +86,7 @@ typedef struct member {
 typedef struct config {
     uint64_t index;
     uint64_t level;
+    bool keyed; /* keys are on, for good: no listener is plain */
     size_t count;
     member_t members[LIMIT_MEMBERS];
 } config_t;
@@ -335,6 +341,7 @@ typedef enum {
     ADMIN_TRANSFER, /* id, or 0: the most up-to-date voter */
     ADMIN_MOVE,     /* id, addr, raft_addr: of who sends it; its boot as token. Has no result */
     ADMIN_UPGRADE,  /* the cluster's level to the highest that all members speak */
+    ADMIN_KEY_ON,   /* keys on, once all members have the same key file */
     ADMIN_END
 } admin_op_t;
 

@@ -1,7 +1,7 @@
 /* past.h: what gateway and storage say to each other about changes of keys.
  *
- *   HISTORY: batch of [token, question]      question = [kind, key, from]          key = bin
- *   PAST:    batch of [token, answer]        answer = [compacted, next, more, [event ...]]
+ *   HISTORY: batch of [token, question]      question = sender [kind, key, from]   key = bin
+ *   PAST:    batch of [token, answer]        answer = [compacted, next, more, [event ...]] | denied
  *   CHANGES: batch of [revision, event]      event = {type, key, value?, index}, as clients get it
  *
  * Changes of a key, or of all keys that begin with it, from a revision on: `compacted` is 0, or the
@@ -9,12 +9,13 @@
  * looked at: an answer may be short; `more` is false.
  * The next page of the view `from` (storage/view.c): pairs instead of events, `more` when there is
  * another page, `next` as for a watch that has them all; `compacted` when the view is gone.
+ * `denied` is a str: why the sender (sender.h) may not read that any more.
  * The end of a view is not answered.
  */
 #ifndef DRAX_BROKER_PAST_H
 #define DRAX_BROKER_PAST_H
 
-#include "broker/pack/pack.h"
+#include "broker/message/sender.h"
 
 typedef enum { PAST_KEY, PAST_TREE, PAST_PAGE, PAST_END } past_kind_t;
 
@@ -22,6 +23,7 @@ typedef struct past_question {
     past_kind_t kind;
     slice_t key;
     uint64_t from;
+    sender_t sender;
 } past_question_t;
 
 void past_question_write(buffer_t *out, const past_question_t *question);
@@ -33,6 +35,7 @@ typedef struct past_answer {
     bool more;
     size_t count;
     slice_t events; /* `count` of them, one behind the other */
+    slice_t denied; /* with a size: nothing else counts */
 } past_answer_t;
 
 void past_answer_write(buffer_t *out, const past_answer_t *answer);

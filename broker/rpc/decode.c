@@ -78,6 +78,13 @@ int request_decode(slice_t payload, request_t *out, rpc_error_t *error) {
     return rpc_call_decode(&rest, out, error);
 }
 
+int command_decode(slice_t command, request_t *out, rpc_error_t *error) {
+    sender_t sender = sender_take(&command);
+    int rc = request_decode(command, out, error);
+    out->sender = sender;
+    return rc;
+}
+
 /* Reads [kind, and the msgid of a request; leaves `rest` behind what it read. */
 static int head_decode(slice_t *rest, size_t *arity, request_t *out) {
     item_t item;
@@ -274,6 +281,10 @@ static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_e
         wanted = "a watch is an integer from 1 to 2^53-1";
         rc = uint_decode(rest, 1, LIMIT_INTEGER, &out->watch);
         break;
+    case PARAM_NAME:
+        wanted = "a user's name is up to 64 of a-z A-Z 0-9 . _ - @, with a letter or digit first";
+        rc = rpc_bytes_decode(rest, 0, SIZE_MAX, &out->key) || !rpc_name_valid(out->key);
+        break;
     case PARAM_NONE:
         break;
     }
@@ -361,6 +372,16 @@ static int option_decode(unsigned option, slice_t *rest, request_t *out, const c
         *wanted = "wait_ms is an integer from 0 to 2^53-1";
         out->has_wait = true;
         return uint_decode(rest, 0, LIMIT_INTEGER, &out->wait_ms);
+    case OPTION_ADMIN:
+        *wanted = "admin is true or false";
+        return bool_decode(rest, &out->admin);
+    case OPTION_KEYS:
+        *wanted = "keys is a list of up to 32 public keys, each 64 hexadecimal digits";
+        return rpc_public_keys_decode(rest, &out->public_keys);
+    case OPTION_READ:
+    case OPTION_WRITE:
+        *wanted = "read and write are up to 64 directories of 1 to 512 bytes; / is everything";
+        return rpc_directories_decode(rest, option == OPTION_READ ? &out->read : &out->write);
     default:
         return DRAX_EPROTO;
     }
@@ -374,5 +395,7 @@ static int options_check(const request_t *out, rpc_error_t *error) {
         return rpc_invalid(error, "client and seq go together");
     if (out->method == METHOD_LOCK && out->ttl_ms == 0)
         return rpc_invalid(error, "a lock needs ttl_ms");
+    if (out->method == METHOD_USER_REKEY && !out->public_keys.size)
+        return rpc_invalid(error, "user_rekey needs keys");
     return 0;
 }

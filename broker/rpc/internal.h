@@ -27,7 +27,8 @@ typedef enum {
     PARAM_ELSE,
     PARAM_SNAPSHOT,
     PARAM_CHUNK,
-    PARAM_WATCH
+    PARAM_WATCH,
+    PARAM_NAME
 } param_t;
 
 typedef enum {
@@ -46,9 +47,14 @@ typedef enum {
     OPTION_FROM = 1 << 12,
     OPTION_WAIT_MS = 1 << 13,
     OPTION_VALUE = 1 << 14,
+    OPTION_ADMIN = 1 << 15,
+    OPTION_KEYS = 1 << 16,
+    OPTION_READ = 1 << 17,
+    OPTION_WRITE = 1 << 18,
     OPTIONS_NONE = 0,
     OPTIONS_WATCH = OPTION_FROM | OPTION_WAIT_MS,
     OPTIONS_ONCE = OPTION_CLIENT | OPTION_SEQ,
+    OPTIONS_USER = OPTIONS_ONCE | OPTION_ADMIN | OPTION_KEYS | OPTION_READ | OPTION_WRITE,
     OPTIONS_WRITE = OPTIONS_ONCE | OPTION_FENCE,
     OPTIONS_PUT = OPTIONS_WRITE | OPTION_TTL_MS | OPTION_LEASE
 } option_t;
@@ -71,6 +77,9 @@ int rpc_invalid(rpc_error_t *error, const char *text);
 /* Reads a list of compares, or of operations, and checks each; *out is the list with its head. */
 int rpc_compares_decode(slice_t *rest, slice_t *out, rpc_error_t *error);
 int rpc_operations_decode(slice_t *rest, slice_t *out, rpc_error_t *error);
+/* Reads a list of public keys, or of directories; *out is the list without its head. DRAX_EPROTO. */
+int rpc_public_keys_decode(slice_t *rest, slice_t *out);
+int rpc_directories_decode(slice_t *rest, slice_t *out);
 
 /* The bit of the option called `name`; 0 when there is none. */
 unsigned option_find(slice_t name);

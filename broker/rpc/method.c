@@ -52,6 +52,17 @@ static const method_spec_t methods[METHOD_END] = {
     [METHOD_WATCH] = {"watch", READ, {PARAM_KEY}, OPTIONS_WATCH},
     [METHOD_WATCH_TREE] = {"watch_tree", READ, {PARAM_DIRECTORY}, OPTIONS_WATCH},
     [METHOD_WATCH_CANCEL] = {"watch_cancel", WATCH, {PARAM_WATCH}, OPTIONS_NONE},
+    [METHOD_HISTORY] = {"history", READ, {PARAM_KEY}, OPTION_FROM},
+    [METHOD_HISTORY_TREE] = {"history_tree", READ, {PARAM_DIRECTORY}, OPTION_FROM},
+    [METHOD_WHOAMI] = {"whoami", READ, {PARAM_NONE}, OPTION_STALE},
+    [METHOD_KEY_ON] = {"key_on", ADMIN, {PARAM_NONE}, OPTIONS_ONCE},
+    [METHOD_USER_GET] = {"user_get", READ, {PARAM_NAME}, OPTIONS_NONE},
+    [METHOD_USER_LIST] = {"user_list", READ, {PARAM_NONE}, OPTION_AFTER},
+    [METHOD_USER_ADD] = {"user_add", WRITE, {PARAM_NAME}, OPTIONS_USER},
+    [METHOD_USER_GRANT] = {"user_grant", WRITE, {PARAM_NAME}, OPTIONS_USER},
+    [METHOD_USER_REVOKE] = {"user_revoke", WRITE, {PARAM_NAME}, OPTIONS_USER},
+    [METHOD_USER_REKEY] = {"user_rekey", WRITE, {PARAM_NAME}, OPTIONS_ONCE | OPTION_KEYS},
+    [METHOD_USER_REMOVE] = {"user_remove", WRITE, {PARAM_NAME}, OPTIONS_ONCE},
     [METHOD_EXPIRE] = {"expire", WRITE, {PARAM_NONE}, OPTIONS_NONE},
 };
 
@@ -66,7 +77,9 @@ static const struct {
     {"client", OPTION_CLIENT},         {"seq", OPTION_SEQ},
     {"fence", OPTION_FENCE},           {"id", OPTION_ID},
     {"from", OPTION_FROM},             {"wait_ms", OPTION_WAIT_MS},
-    {"value", OPTION_VALUE},
+    {"value", OPTION_VALUE},           {"admin", OPTION_ADMIN},
+    {"keys", OPTION_KEYS},             {"read", OPTION_READ},
+    {"write", OPTION_WRITE},
 };
 /* clang-format on */
 
@@ -95,6 +108,10 @@ const method_spec_t *method_spec(method_t method) {
 
 method_kind_t method_kind(method_t method) {
     return method_spec(method)->kind;
+}
+
+bool method_changes_user(method_t method) {
+    return method >= METHOD_USER_ADD && method <= METHOD_USER_REMOVE;
 }
 
 const char *method_name(method_t method) {

@@ -10,6 +10,7 @@
 #ifndef DRAX_BROKER_RPC_H
 #define DRAX_BROKER_RPC_H
 
+#include "broker/message/sender.h"
 #include "broker/pack/pack.h"
 
 typedef enum {
@@ -43,6 +44,17 @@ typedef enum {
     METHOD_WATCH,
     METHOD_WATCH_TREE,
     METHOD_WATCH_CANCEL,
+    METHOD_HISTORY,
+    METHOD_HISTORY_TREE,
+    METHOD_WHOAMI,
+    METHOD_KEY_ON,
+    METHOD_USER_GET,
+    METHOD_USER_LIST,
+    METHOD_USER_ADD,
+    METHOD_USER_GRANT,
+    METHOD_USER_REVOKE,
+    METHOD_USER_REKEY,
+    METHOD_USER_REMOVE,
     METHOD_EXPIRE, /* internal (expire_open below); request_decode never gives it */
     METHOD_END
 } method_t;
@@ -58,6 +70,7 @@ typedef enum {
 } method_kind_t;
 
 method_kind_t method_kind(method_t method);
+bool method_changes_user(method_t method);
 const char *method_name(method_t method);
 method_t method_find(slice_t name); /* METHOD_UNKNOWN when it is none that a client may call */
 
@@ -90,7 +103,7 @@ typedef struct request {
     rpc_kind_t kind;
     uint32_t msgid; /* 0 where it could not be read */
     method_t method;
-    slice_t key; /* key, directory, or start of a range */
+    slice_t key; /* key, directory, start of a range, or a user's name */
     slice_t end; /* range */
     slice_t value;
     bool has_previous; /* previous was given and is not nil */
@@ -118,6 +131,9 @@ typedef struct request {
     uint64_t snapshot, chunk;          /* snapshot: which (0: a new one), and what of it */
     uint64_t watch;                    /* watch_cancel and credit: which */
     uint64_t credit;                   /* a notification's: how many more; 0: it is another one */
+    bool admin;                        /* users */
+    slice_t public_keys, read, write;  /* users: each a list of strings, checked; size 0: none */
+    sender_t sender;                   /* from command_decode */
 } request_t;
 
 /* Why a request was refused: a code of the protocol and a sentence. Static or in-struct storage. */
@@ -132,6 +148,18 @@ typedef struct rpc_error {
  * `credit` when out->credit is not 0, else (kind 1, other notifications) one to ignore.
  * DRAX_EPROTO: refuse it with `error`; out->msgid is set where it could be read. */
 int request_decode(slice_t payload, request_t *out, rpc_error_t *error);
+/* The same of what a gateway has passed on, with its sender. */
+int command_decode(slice_t command, request_t *out, rpc_error_t *error);
+
+/* ---- users (users.c) ---- */
+
+/* With UNAVAILABLE, to who is still at a plain listener: a client that has keys goes on with them. */
+#define RPC_KEYS_ON_TEXT "the cluster takes keys now: connect anew, with credentials"
+
+/* Letters, digits and . _ - @, with a letter or digit first. */
+bool rpc_name_valid(slice_t name);
+/* Takes the next string off `list`, which a decoded request has. False: no more. */
+bool rpc_string_next(slice_t *list, slice_t *out);
 
 /* ---- transactions (txn.c) ----
  *

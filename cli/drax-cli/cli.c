@@ -66,6 +66,19 @@ int cli_call_fail(cli_t *cli, int error) {
                     detail[0] ? detail : drax_error_text(error));
 }
 
+int cli_file_fail(int error, const char *detail) {
+    int code = error == DRAX_ERR_IN_USE    ? EXIT_NOT
+               : error == DRAX_ERR_STORAGE ? EXIT_IO
+                                           : cli_error_exit(error);
+    return error == 0 ? EXIT_OK : cli_fail(code, "%s", detail);
+}
+
+char *cli_endpoints(const char *file, const char *addresses) {
+    char *text;
+    return asprintf(&text, "%s%s%s", file ? file : "", file ? "," : "", addresses) < 0 ? NULL
+                                                                                       : text;
+}
+
 const char *cli_argument(const cli_t *cli, size_t at, size_t *size) {
     *size = strlen(cli->arguments[at]);
     return cli->arguments[at];

@@ -34,6 +34,7 @@ typedef enum { OUTPUT_PLAIN, OUTPUT_JSON, OUTPUT_TABLE } output_t;
 typedef enum { FLAG_SWITCH, FLAG_NUMBER, FLAG_DURATION, FLAG_WAIT, FLAG_TEXT } flag_kind_t;
 
 #define CLI_FLAGS 16
+#define CLI_TEXTS 192 /* values of FLAG_TEXT in one command */
 
 typedef struct flag {
     const char *name; /* without the dashes; NULL ends a command's flags */
@@ -66,6 +67,11 @@ struct cli {
     bool given[CLI_FLAGS];
     uint64_t number[CLI_FLAGS]; /* a FLAG_NUMBER's, or milliseconds */
     const char *text[CLI_FLAGS];
+    size_t text_count; /* for flags that may be given several times: */
+    struct {
+        size_t flag;
+        const char *text;
+    } texts[CLI_TEXTS];
 };
 
 /* Each ends with an entry whose name is NULL. */
@@ -75,6 +81,9 @@ extern const command_t commands_lock[];
 extern const command_t commands_lease[];
 extern const command_t commands_txn[];
 extern const command_t commands_cluster[];
+extern const command_t commands_history[];
+extern const command_t commands_user[];
+extern const command_t commands_key[];
 extern const command_t commands_transfer[]; /* import, export */
 extern const command_t commands_snapshot[];
 extern const command_t commands_bench[];
@@ -94,6 +103,13 @@ int cli_fail(int code, const char *format, ...) __attribute__((format(printf, 2,
 /* Prints what made a call fail and gives the exit code for it. */
 int cli_call_fail(cli_t *cli, int error);
 int cli_error_exit(int error); /* that exit code */
+
+/* The same for a call about a file of keys, which gives its own `detail`; EXIT_OK for 0. */
+int cli_file_fail(int error, const char *detail);
+
+/* `addresses` with the keys of `file` (NULL: none), for drax_new. The caller frees it; NULL: out of
+ * memory. */
+char *cli_endpoints(const char *file, const char *addresses);
 
 /* elect --observe of the election at argument 0 (drax-cli/commands/observe.c). */
 int cli_observe(cli_t *cli);

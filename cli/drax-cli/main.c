@@ -31,8 +31,9 @@ enum { HELP_COLUMNS = 80, SUMMARY_COLUMN = 29 };
 typedef enum { PARSE_ON, PARSE_HELP, PARSE_VERSION, PARSE_BAD } parse_t;
 
 static const command_t *const groups[] = {
-    commands_kv,      commands_watch,    commands_lock,     commands_lease, commands_txn,
-    commands_cluster, commands_transfer, commands_snapshot, commands_bench, commands_shell};
+    commands_kv,       commands_watch,   commands_history, commands_lock, commands_lease,
+    commands_txn,      commands_cluster, commands_user,    commands_key,  commands_transfer,
+    commands_snapshot, commands_bench,   commands_shell};
 #define GROUP_COUNT (sizeof groups / sizeof *groups)
 
 static int program_run(cli_t *cli, int argc, char **argv);
@@ -170,6 +171,14 @@ static parse_t output_take(cli_t *cli, const char *name) {
 static parse_t flag_take(cli_t *cli, size_t at) {
     const flag_t *flag = &cli->command->flags[at];
     bool ok = true;
+    if (flag->kind == FLAG_TEXT && cli->text_count == CLI_TEXTS) {
+        cli_fail(EXIT_USAGE, "--%s is given too often", flag->name);
+        return PARSE_BAD;
+    }
+    if (flag->kind == FLAG_TEXT) {
+        cli->texts[cli->text_count].flag = at;
+        cli->texts[cli->text_count++].text = optarg;
+    }
     if (flag->kind == FLAG_NUMBER)
         ok = format_number_parse(optarg, &cli->number[at]);
     else if (flag->kind == FLAG_DURATION)
@@ -313,7 +322,10 @@ static void program_help_print(void) {
            "\n"
            "Flags, before or after the command's own arguments:\n"
            "  --endpoints HOST:PORT[,...]   nodes to ask; a silent one is skipped\n"
-           "                                (default: DRAX_ENDPOINTS, then 127.0.0.1:2380)\n"
+           "  --endpoints ./FILE | /HOME    a user's credentials, or the home of a node\n"
+           "                                (default: DRAX_ENDPOINTS; ~/.config/drax/\n"
+           "                                default.drax; the home of a node with a key;\n"
+           "                                127.0.0.1:2380)\n"
            "  --timeout DURATION            how long to try: 500ms, 5s, 1m, 1h (default 5s)\n"
            "  -o, --output FORMAT           plain, json or table (default plain)\n"
            "  -h, --help                    print this text, or that of the command\n"
@@ -356,10 +368,16 @@ static int client_open(cli_t *cli) {
     const char *endpoints = configured ? environment : cli->endpoints;
     cli->endpoints = endpoints;
     int error = drax_new(&cli->drax, endpoints);
-    if (error == DRAX_ERR_USAGE)
-        return cli_fail(configured ? EXIT_CONFIG : EXIT_USAGE,
-                        "%s must be HOST:PORT[,...], not '%s'",
-                        configured ? "DRAX_ENDPOINTS" : "--endpoints", endpoints);
+    if (error == DRAX_ERR_USAGE) {
+        char detail[1024];
+        bool file = !endpoints || strspn(endpoints, "/.~") > 0;
+        (void) drax_endpoints_check(endpoints, detail, sizeof detail);
+        return cli_fail(configured || file ? EXIT_CONFIG : EXIT_USAGE, "%s%s",
+                        configured  ? "DRAX_ENDPOINTS "
+                        : endpoints ? "--endpoints "
+                                    : "",
+                        detail);
+    }
     if (error != 0)
         return cli_fail(cli_error_exit(error), "%s", drax_error_text(error));
     return EXIT_OK;

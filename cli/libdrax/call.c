@@ -142,6 +142,11 @@ void call_refused(call_t *self, int error, const char *detail, uint64_t now_ms) 
         call_expire(self, detail);
 }
 
+void call_deny(call_t *self, const char *detail) {
+    bool effect = self->kind != CALL_READ && self->unknown;
+    call_finish(self, effect ? DRAX_ERR_TIMEOUT : DRAX_ERR_PERMISSION_DENIED, detail, NULL);
+}
+
 void call_expire(call_t *self, const char *detail) {
     bool effect = self->kind != CALL_READ && self->unknown;
     bool timeout = self->state == CALL_SENT || effect || self->refusal == DRAX_ERR_TIMEOUT;

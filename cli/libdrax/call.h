@@ -104,6 +104,9 @@ void call_lost(call_t *self, uint64_t now_ms);
  * sent again or an attempt as long as the last would not end before the deadline. */
 void call_refused(call_t *self, int error, const char *detail, uint64_t now_ms);
 
+/* It is denied: DONE. If an earlier attempt may have had its effect, its outcome is unknown. */
+void call_deny(call_t *self, const char *detail);
+
 /* The deadline passed: DONE. `detail` says what was known to be wrong; "" when nothing was. */
 void call_expire(call_t *self, const char *detail);
 

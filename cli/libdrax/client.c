@@ -9,10 +9,6 @@
 #include <sys/random.h>
 #include <time.h>
 
-#include "broker/address.h"
-
-#define ENDPOINTS_DEFAULT "127.0.0.1:2380"
-
 static int endpoints_parse(drax_t *self, const char *endpoints);
 
 int drax_new(drax_t **out, const char *endpoints) {
@@ -38,7 +34,7 @@ int drax_new_in(drax_t **out, void *context, const char *endpoints, void (*relea
     self->context = context;
     self->released = released;
     self->released_hint = hint;
-    int error = endpoints_parse(self, endpoints ? endpoints : ENDPOINTS_DEFAULT);
+    int error = endpoints_parse(self, endpoints);
     int system = wakeup_open(&self->wakeup);
     if (error == 0)
         error = system;
@@ -48,6 +44,7 @@ int drax_new_in(drax_t **out, void *context, const char *endpoints, void (*relea
         error = DRAX_ERR_SYSTEM;
     if (error != 0) {
         wakeup_close(&self->wakeup);
+        target_close(&self->target);
         free(self);
         return error;
     }
@@ -69,6 +66,7 @@ void drax_destroy(drax_t **self) {
         client->released(client->released_hint);
     wakeup_close(&client->wakeup);
     (void) pthread_mutex_destroy(&client->lock);
+    target_close(&client->target);
     free(client);
 }
 
@@ -77,20 +75,26 @@ const char *drax_version(void) {
 }
 
 static int endpoints_parse(drax_t *self, const char *endpoints) {
-    for (const char *at = endpoints;; at++) {
-        size_t size = strcspn(at, ",");
-        if (size >= LIMIT_ADDR_BYTES || self->connection_count == CLIENT_ENDPOINTS)
-            return DRAX_ERR_USAGE;
-        char *address = self->connections[self->connection_count++].address;
-        memcpy(address, at, size);
-        address[size] = '\0';
-        bool inproc = strncmp(address, CONNECTION_INPROC, sizeof CONNECTION_INPROC - 1) == 0;
-        if (!inproc && (!address_valid(address) || address[0] == '*'))
-            return DRAX_ERR_USAGE;
+    int error = target_open(&self->target, endpoints, NULL, 0);
+    if (error != 0)
+        return error;
+    for (const char *at = self->target.addresses;; at++) {
+        size_t size = strcspn(at, self->target.local ? "" : ",");
+        connection_t *connection = &self->connections[self->connection_count++];
+        connection->ticket = &self->target.ticket;
+        memcpy(connection->address, at, size);
         at += size;
         if (*at == '\0')
             return 0;
     }
+}
+
+const char *drax_endpoints(const drax_t *self) {
+    return self->target.local ? self->target.path : self->target.addresses;
+}
+
+const char *drax_credentials(const drax_t *self) {
+    return self->target.local ? NULL : self->target.path;
 }
 
 int drax_timeout_set(drax_t *self, uint64_t timeout_ms) {

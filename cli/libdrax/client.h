@@ -5,6 +5,7 @@
  *   router.c    which endpoint, when, and what comes back
  *   watch*.c    streams of changes
  *   lock.c      locks, kept alive
+ *   target.c    what `endpoints` stand for;  keys.c   files of keys
  *   wakeup.c    the descriptors: what the driver waits for, and what a host's event loop does
  *
  * Everything below is under the client's lock, which is held for moments only. One thread at a time
@@ -21,6 +22,7 @@
 #include "cli/libdrax/call.h"
 #include "cli/libdrax/connection.h"
 #include "cli/libdrax/limits.h"
+#include "cli/libdrax/target.h"
 #include "drax.h"
 
 typedef struct call_list {
@@ -71,6 +73,7 @@ struct drax {
     bool own_context;
     void (*released)(void *hint); /* the caller's context: NULL, or whom to tell at the end */
     void *released_hint;
+    target_t target;
     size_t connection_count;
     size_t current; /* of the connections: where calls go */
     connection_t connections[CLIENT_ENDPOINTS];

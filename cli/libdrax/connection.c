@@ -29,15 +29,22 @@ static int descriptor_add(const connection_t *self, int fd, bool *news);
 static void descriptor_remove(connection_t *self, int *fd);
 static int event_receive(void *monitor, int *value);
 
+static bool is_ipc(const connection_t *self) {
+    return strncmp(self->address, CONNECTION_IPC, sizeof CONNECTION_IPC - 1) == 0;
+}
+
 int connection_open(connection_t *self, void *context, int network_fd, uint64_t now_ms) {
     bool inproc = strncmp(self->address, CONNECTION_INPROC, sizeof CONNECTION_INPROC - 1) == 0;
     char endpoint[ENDPOINT_BYTES];
-    if (inproc)
+    bool tcp = !inproc && !is_ipc(self);
+    if (!tcp)
         snprintf(endpoint, sizeof endpoint, "%s", self->address);
     else
         endpoint_tcp(endpoint, self->address);
-    bool named = !inproc && !address_numeric(self->address);
+    bool named = tcp && !address_numeric(self->address);
     self->ended = self->socket_used = self->lookup_news = self->nameless = false;
+    self->knock_news = self->refused = self->promising = false;
+    self->own_key = self->ticket->own.public_key;
     self->socket_news = self->monitor_news = true; /* perhaps already */
     self->network_fd = network_fd;
     self->socket_fd = self->monitor_fd = -1;
@@ -46,6 +53,7 @@ int connection_open(connection_t *self, void *context, int network_fd, uint64_t 
     if (!self->socket)
         return errno == ETERM ? DRAX_ENOTFOUND : DRAX_EIO;
     if (options_set(self->socket) != 0 || (!inproc && monitor_open(self, context) != 0) ||
+        knock_prepare(&self->knock, self->ticket, self->socket) != 0 ||
         socket_watch(self, self->socket, &self->socket_fd, &self->socket_news) != 0 ||
         (named ? lookup_begin(self) : endpoint_connect(self, endpoint)) != 0) {
         int rc = errno == ETERM ? DRAX_ENOTFOUND : DRAX_EIO;
@@ -59,6 +67,12 @@ int connection_open(connection_t *self, void *context, int network_fd, uint64_t 
 
 void connection_fail(connection_t *self, uint64_t now_ms) {
     sockets_close(self);
+    if (!self->refused)
+        self->knock.verdict = KNOCK_UNKNOWN;
+    if (self->promising) {
+        self->retry_ms = now_ms;
+        return;
+    }
     unsigned shift = self->failures < 5 ? self->failures : 5;
     uint64_t pause_ms = (uint64_t) CLIENT_RECONNECT_MIN_MS << shift;
     self->retry_ms =
@@ -72,6 +86,9 @@ void connection_close(connection_t *self) {
 }
 
 static void sockets_close(connection_t *self) {
+    if (self->knock.greeting.open)
+        (void) epoll_ctl(self->network_fd, EPOLL_CTL_DEL, self->knock.greeting.fd, NULL);
+    knock_end(&self->knock);
     if (self->lookup)
         (void) epoll_ctl(self->network_fd, EPOLL_CTL_DEL, lookup_fd(self->lookup), NULL);
     /* Closing can only fail for what is not a socket, and both are ours. ZeroMQ closes the
@@ -102,13 +119,40 @@ bool connection_readable(connection_t *self) {
     if (self->socket_used && !self->socket_news)
         self->socket_news = socket_readable(self->socket);
     self->socket_used = false;
+    if (self->refused)
+        return self->socket_news || self->knock_news;
     return self->socket_news || self->lookup_news || (self->monitor && self->monitor_news);
+}
+
+/* It stays OPENING until the listener has told what it wants. Its descriptor is with epoll only
+ * meanwhile: a child of the host may keep a copy of it. */
+static connection_event_t refusal_learn(connection_t *self) {
+    const greeting_t *greeting = &self->knock.greeting;
+    self->knock_news = false;
+    if (greeting->open)
+        (void) epoll_ctl(self->network_fd, EPOLL_CTL_DEL, greeting->fd, NULL);
+    int rc = knock_learn(&self->knock, self->ticket);
+    struct epoll_event event = {.events = greeting->sent ? EPOLLIN : EPOLLOUT,
+                                .data.ptr = &self->knock_news};
+    if (rc == DRAX_EAGAIN && epoll_ctl(self->network_fd, EPOLL_CTL_ADD, greeting->fd, &event) == 0)
+        return CONNECTION_QUIET;
+    self->promising = rc == 0;
+    return CONNECTION_DOWN;
+}
+
+static connection_event_t refusal_begin(connection_t *self) {
+    self->refused = true;
+    descriptor_remove(self, &self->monitor_fd);
+    knock_refused(&self->knock, self->endpoint);
+    return refusal_learn(self);
 }
 
 connection_event_t connection_event(connection_t *self, uint64_t now_ms) {
     int value;
     if (self->ended || (self->lookup_news && lookup_end(self) != 0))
         return CONNECTION_DOWN;
+    if (self->refused)
+        return self->knock_news ? refusal_learn(self) : CONNECTION_QUIET;
     while (self->monitor && self->monitor_news) {
         int event = event_receive(self->monitor, &value);
         if (event < 0) {
@@ -122,8 +166,11 @@ connection_event_t connection_event(connection_t *self, uint64_t now_ms) {
         if (event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
             self->state = CONNECTION_READY;
             self->failures = 0;
+            knock_admitted(&self->knock, self->ticket);
             return CONNECTION_UP;
         }
+        if (event & KNOCK_FAILURES && self->state == CONNECTION_OPENING)
+            return refusal_begin(self);
         if (event != 0)
             return CONNECTION_DOWN;
     }
@@ -163,6 +210,7 @@ bool connection_receive(connection_t *self, zmq_msg_t *out) {
 
 static int endpoint_connect(connection_t *self, const char *endpoint) {
     const int ipv6 = strchr(endpoint, '[') != NULL;
+    snprintf(self->endpoint, sizeof self->endpoint, "%s", endpoint);
     return zmq_setsockopt(self->socket, ZMQ_IPV6, &ipv6, sizeof ipv6) != 0 ||
                    zmq_connect(self->socket, endpoint) != 0
                ? DRAX_EIO

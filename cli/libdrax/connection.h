@@ -15,6 +15,7 @@
 #include <stdint.h>
 #include <zmq.h>
 
+#include "broker/keys/knock.h"
 #include "broker/limits.h"
 #include "broker/lookup.h"
 #include "broker/pack/payload.h"
@@ -23,9 +24,17 @@
 typedef enum { CONNECTION_IDLE, CONNECTION_OPENING, CONNECTION_READY } connection_state_t;
 
 #define CONNECTION_INPROC "inproc://"
+#define CONNECTION_IPC "ipc://"
 
 typedef struct connection {
-    char address[LIMIT_ADDR_BYTES]; /* HOST:PORT, or inproc://NAME */
+    char address[LIMIT_ADDR_BYTES]; /* HOST:PORT, inproc://NAME or ipc://PATH */
+    char endpoint[ENDPOINT_BYTES];  /* that it connected to last */
+    const ticket_t *ticket;         /* borrowed */
+    curve_key_t own_key;            /* that it had when it was opened */
+    knock_t knock;
+    bool knock_news; /* as the other news below */
+    bool refused;    /* the last attempt ended in its handshake */
+    bool promising;  /* and the next one may succeed at once */
     connection_state_t state;
     void *socket, *monitor; /* NULL when IDLE; no monitor for inproc */
     /* NULL, or what is to tell the number of a host name. One that has not ended when the

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/keys/keys.h"
+
 drax_options_t *drax_options_new(void) {
     return calloc(1, sizeof(drax_options_t));
 }
@@ -12,6 +14,9 @@ void drax_options_destroy(drax_options_t **self) {
     if (*self) {
         free((*self)->after);
         free((*self)->fence_key);
+        buffer_free(&(*self)->public_keys.packed);
+        buffer_free(&(*self)->read.packed);
+        buffer_free(&(*self)->write.packed);
     }
     free(*self);
     *self = NULL;
@@ -79,13 +84,39 @@ void drax_options_lease_set(drax_options_t *self, uint64_t lease) {
     self->lease = lease;
 }
 
+void drax_options_admin_set(drax_options_t *self, bool admin) {
+    self->admin = admin;
+}
+
+static int strings_add(strings_t *self, const void *data, size_t size) {
+    pack_key(&self->packed, data, size);
+    self->count++;
+    return self->packed.failed ? DRAX_ERR_NO_MEMORY : 0;
+}
+
+int drax_options_read_add(drax_options_t *self, const void *directory, size_t directory_size) {
+    return strings_add(&self->read, directory, directory_size);
+}
+
+int drax_options_write_add(drax_options_t *self, const void *directory, size_t directory_size) {
+    return strings_add(&self->write, directory, directory_size);
+}
+
+int drax_options_public_key_add(drax_options_t *self, const char *public_key) {
+    curve_key_t key;
+    if (!keys_text_parse(&key, public_key, strlen(public_key)))
+        return DRAX_ERR_USAGE;
+    return strings_add(&self->public_keys, curve_hex(&key).text, CURVE_HEX_DIGITS);
+}
+
 size_t options_count(const drax_options_t *self) {
     if (!self)
         return 0;
-    const bool set[] = {self->ttl_ms != 0,      self->limit != 0, self->from != 0,
-                        self->lease != 0,       self->has_wait,   self->has_value,
-                        self->fence_token != 0, self->stale,      self->keys_only,
-                        self->count_only,       self->reverse,    self->after != NULL};
+    const bool set[] = {
+        self->ttl_ms != 0, self->limit != 0, self->from != 0,        self->lease != 0,
+        self->has_wait,    self->has_value,  self->fence_token != 0, self->stale,
+        self->keys_only,   self->count_only, self->reverse,          self->after != NULL,
+        self->admin,       self->read.count, self->write.count,      self->public_keys.count};
     size_t count = 0;
     for (size_t i = 0; i < sizeof set / sizeof *set; i++)
         count += set[i];
@@ -104,6 +135,15 @@ static void flag_pack(buffer_t *out, const char *name, bool flag) {
         return;
     pack_str(out, name);
     pack_bool(out, true);
+}
+
+static void strings_pack(buffer_t *out, const char *name, const strings_t *strings) {
+    if (strings->count == 0)
+        return;
+    pack_str(out, name);
+    pack_array(out, strings->count);
+    buffer_append(out, strings->packed.data, strings->packed.size);
+    out->failed = out->failed || strings->packed.failed;
 }
 
 void options_pack(buffer_t *out, const drax_options_t *self) {
@@ -131,6 +171,10 @@ void options_pack(buffer_t *out, const drax_options_t *self) {
     flag_pack(out, "keys_only", self->keys_only);
     flag_pack(out, "count_only", self->count_only);
     flag_pack(out, "reverse", self->reverse);
+    flag_pack(out, "admin", self->admin);
+    strings_pack(out, "keys", &self->public_keys);
+    strings_pack(out, "read", &self->read);
+    strings_pack(out, "write", &self->write);
     if (self->after) {
         pack_str(out, "after");
         pack_key(out, self->after, self->after_size);

@@ -6,6 +6,12 @@
 #include "broker/pack/pack.h"
 #include "drax.h"
 
+/* A list without its head. */
+typedef struct strings {
+    size_t count;
+    buffer_t packed;
+} strings_t;
+
 struct drax_options {
     uint64_t timeout_ms; /* the client's own; 0: none */
     uint64_t ttl_ms;     /* 0: none */
@@ -22,6 +28,8 @@ struct drax_options {
     bool stale, keys_only, count_only, reverse;
     uint8_t *after; /* owned; NULL: none */
     size_t after_size;
+    bool admin;
+    strings_t public_keys, read, write;
 };
 
 size_t options_count(const drax_options_t *self);             /* names that options_pack writes */

@@ -67,6 +67,60 @@ static bool network_readable(drax_t *self) {
     return readable;
 }
 
+/* ---- keys that do not fit ---- */
+
+static const char *refusal_text(knock_verdict_t verdict) {
+    if (verdict == KNOCK_KEYS_NEEDED)
+        return "the node takes keys, and no key was given: name a credentials file (drax-cli user "
+               "add) in place of the address";
+    if (verdict == KNOCK_KEYS_OFF)
+        return "the node has no keys on, so nothing shows that it is of the credentials' cluster";
+    return "wrong server key: the credentials are of another cluster, or from before a change of "
+           "its keys";
+}
+
+/* That tells more than an endpoint that is down. When all say so, nobody waits for its deadline. */
+static void refusals_tell(drax_t *self) {
+    size_t count = 0;
+    for (size_t i = 0; i < self->connection_count; i++) {
+        const connection_t *connection = &self->connections[i];
+        if (connection->knock.verdict && count++ == 0)
+            snprintf(self->trouble, sizeof self->trouble, "%.100s: %s", connection->address,
+                     refusal_text(connection->knock.verdict));
+    }
+    while (count == self->connection_count && self->pending.first) {
+        call_t *call = self->pending.first;
+        call_deny(call, self->trouble);
+        client_call_settle(self, call);
+    }
+}
+
+/* True: the credentials file has another key by now. */
+static bool key_outdated(drax_t *self, const connection_t *connection) {
+    target_reload(&self->target);
+    return curve_compare(&connection->own_key, &self->target.ticket.own.public_key) != 0;
+}
+
+static void connection_down(drax_t *self, connection_t *connection, uint64_t now_ms) {
+    bool ready = connection->state == CONNECTION_READY;
+    size_t current = self->current;
+    if (connection->refused)
+        target_reload(&self->target);
+    connection_lost(self, connection,
+                    ready                  ? "connection lost"
+                    : connection->nameless ? "no such host name is known"
+                    : !self->target.local  ? "cannot connect"
+                    : connection->refused  ? "its socket is for root and the node's own user"
+                                           : "no node with --key runs in this home",
+                    now_ms);
+    if (connection->promising)
+        self->current = current;
+    else
+        refusals_tell(self);
+}
+
+/* ---- what has come ---- */
+
 static void network_read(drax_t *self, uint64_t now_ms) {
     for (size_t i = 0; i < self->connection_count; i++) {
         connection_t *connection = &self->connections[i];
@@ -80,11 +134,7 @@ static void network_read(drax_t *self, uint64_t now_ms) {
         case CONNECTION_UP:
             break;
         case CONNECTION_DOWN:
-            connection_lost(self, connection,
-                            connection->state == CONNECTION_READY ? "connection lost"
-                            : connection->nameless                ? "no such host name is known"
-                                                                  : "cannot connect",
-                            now_ms);
+            connection_down(self, connection, now_ms);
             break;
         }
     }
@@ -130,6 +180,10 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
         if (connection == &self->connections[self->current])
             self->current = (self->current + 1) % self->connection_count;
         call_refused(call, answer.error, answer.detail, now_ms);
+    } else if (answer.error == DRAX_ERR_PERMISSION_DENIED) {
+        if (key_outdated(self, connection))
+            return "its key was changed";
+        call_deny(call, answer.detail);
     } else {
         call->answered_by = connection;
         call->compacted = answer.compacted;
@@ -142,7 +196,8 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
 
 static void connection_lost(drax_t *self, connection_t *connection, const char *trouble,
                             uint64_t now_ms) {
-    snprintf(self->trouble, sizeof self->trouble, "%.200s: %s", connection->address, trouble);
+    snprintf(self->trouble, sizeof self->trouble, "%.200s: %s",
+             self->target.local ? self->target.path : connection->address, trouble);
     connection_fail(connection, now_ms);
     if (connection == &self->connections[self->current])
         self->current = (self->current + 1) % self->connection_count;

@@ -156,6 +156,60 @@ int drax_upgrade_finish(drax_t *self, const drax_options_t *options, drax_result
     return call0(self, "upgrade_finish", CALL_ADMIN, options, out);
 }
 
+/* Again at will: keys that are on stay so. */
+int drax_key_on(drax_t *self, const drax_options_t *options, drax_result_t **out) {
+    return call0(self, "key_on", CALL_READ, options, out);
+}
+
+int drax_whoami(drax_t *self, const drax_options_t *options, drax_result_t **out) {
+    return call0(self, "whoami", CALL_READ, options, out);
+}
+
+int drax_user_list(drax_t *self, const drax_options_t *options, drax_result_t **out) {
+    return call0(self, "user_list", CALL_READ, options, out);
+}
+
+int drax_user_get(drax_t *self, const char *name, const drax_options_t *options,
+                  drax_result_t **out) {
+    return call1(self, "user_get", CALL_READ, text_param(name), options, out);
+}
+
+int drax_user_add(drax_t *self, const char *name, const drax_options_t *options,
+                  drax_result_t **out) {
+    return call1(self, "user_add", CALL_WRITE, text_param(name), options, out);
+}
+
+int drax_user_grant(drax_t *self, const char *name, const drax_options_t *options,
+                    drax_result_t **out) {
+    return call1(self, "user_grant", CALL_WRITE, text_param(name), options, out);
+}
+
+int drax_user_revoke(drax_t *self, const char *name, const drax_options_t *options,
+                     drax_result_t **out) {
+    return call1(self, "user_revoke", CALL_WRITE, text_param(name), options, out);
+}
+
+int drax_user_rekey(drax_t *self, const char *name, const drax_options_t *options,
+                    drax_result_t **out) {
+    return call1(self, "user_rekey", CALL_WRITE, text_param(name), options, out);
+}
+
+int drax_user_remove(drax_t *self, const char *name, const drax_options_t *options,
+                     drax_result_t **out) {
+    return call1(self, "user_remove", CALL_WRITE, text_param(name), options, out);
+}
+
+int drax_history(drax_t *self, const void *key, size_t key_size, const drax_options_t *options,
+                 drax_result_t **out) {
+    return call1(self, "history", CALL_READ, key_param(key, key_size), options, out);
+}
+
+int drax_history_tree(drax_t *self, const void *directory, size_t directory_size,
+                      const drax_options_t *options, drax_result_t **out) {
+    return call1(self, "history_tree", CALL_READ, key_param(directory, directory_size), options,
+                 out);
+}
+
 int drax_put_submit(drax_t *self, const void *key, size_t key_size, const void *value,
                     size_t value_size, const drax_options_t *options, drax_done_fn *done,
                     void *arg) {

@@ -185,7 +185,9 @@ void watches_receive(drax_t *self, connection_t *connection, answer_t *answer, u
         return;
     }
     watch->heard_ms = now_ms;
-    if (compacted > 0 && watch->resume == 0)
+    if (drax_field_find(map, "denied"))
+        stream_lose(watch); /* it asks again: with a newer key, or to hear why not */
+    else if (compacted > 0 && watch->resume == 0)
         stream_lose(watch); /* too slow for its first state, which begins anew */
     else if (compacted > 0)
         watch_end(watch, DRAX_ERR_COMPACTED, NULL, compacted);

@@ -54,6 +54,7 @@ struct drax_watch {
     int error;       /* ENDED */
     char detail[CLIENT_DETAIL_BYTES];
     uint64_t compacted;
+    slice_t by;           /* of the event that was given last */
     drax_event_fn *event; /* NULL: read by drax_watch_next */
     void *arg;
     bool calling;  /* a thread is in its callback */

@@ -91,6 +91,11 @@ uint64_t drax_watch_compacted(drax_watch_t *self) {
     return compacted;
 }
 
+const char *drax_watch_by(const drax_watch_t *self, size_t *size) {
+    *size = self->by.size;
+    return (const char *) self->by.data;
+}
+
 /* ---- events ---- */
 
 static drax_event_type_t event_type(const drax_field_t *event) {
@@ -112,12 +117,15 @@ static void event_read(drax_event_t *out, const drax_field_t *item, bool pair) {
 
 /* The next event; false: there is none yet. */
 static bool event_take(drax_watch_t *self, drax_event_t *out) {
+    self->by = (slice_t){NULL, 0};
     for (;;) {
         batch_t *batch = self->batches;
         if (!batch)
             return false;
         if (batch->at < batch->count) {
-            event_read(out, drax_field_at(batch->items, batch->at++), batch->pairs);
+            const drax_field_t *item = drax_field_at(batch->items, batch->at++);
+            event_read(out, item, batch->pairs);
+            self->by.data = drax_field_bytes(drax_field_find(item, "by"), &self->by.size);
             return true;
         }
         if (batch->completes && !batch->told) {
@@ -216,6 +224,8 @@ static bool deliver_one(drax_t *client) {
     if (!has && (self->state != WATCH_ENDED || self->end_told))
         return true;
     self->end_told = !has;
+    if (!has)
+        memcpy(client->detail, self->detail, sizeof client->detail);
     self->calling = true;
     (void) pthread_mutex_unlock(&client->lock);
     self->event(self->arg, self, has ? 0 : self->error, has ? &event : NULL);

@@ -1,6 +1,7 @@
 /* home.h: the small files of a node's home, apart from the journal's and LevelDB's own.
  *
  *   identity        who this node is; with cluster 0 it has no cluster yet
+ *   keyed           its keys are on (keyed.h)
  *   journal/        segments (journal.h)
  *   commit          the commit index last known (commit_note.h)
  *   synced          how far the journal was synced (sync_note.h)

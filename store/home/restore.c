@@ -16,6 +16,7 @@
 #include "broker/error.h"
 #include "store/home/claim.h"
 #include "store/home/home.h"
+#include "store/home/keyed.h"
 #include "store/home/saved.h"
 #include "store/journal/journal.h"
 #include "store/record/record.h"
@@ -30,6 +31,7 @@ typedef struct restore {
     uint64_t index, term, revision;
     uint64_t cluster, node;
     uint64_t skip;
+    bool keyed;
     char *detail;
     size_t detail_size;
 } restore_t;
@@ -63,7 +65,7 @@ static int home_free(restore_t *self) {
 }
 
 static config_t config_single(const restore_t *self) {
-    config_t config = {.index = self->index, .level = LEVEL_LAST, .count = 1};
+    config_t config = {.index = self->index, .level = LEVEL_LAST, .keyed = self->keyed, .count = 1};
     member_t *member = &config.members[0];
     member->id = self->node;
     member->role = MEMBER_VOTER;
@@ -89,6 +91,7 @@ static int state_make(restore_t *self, const char *path) {
     self->index = state_staging_index(staging);
     self->term = state_staging_term(staging);
     self->revision = state_staging_revision(staging) + self->skip;
+    self->keyed = state_staging_keyed(staging) || home_keyed(self->settings->home);
     config_t config = config_single(self);
     state_staging_refound(staging, &config, self->skip);
     rc = self->skip <= LIMIT_INTEGER && self->revision <= LIMIT_INTEGER
@@ -143,6 +146,8 @@ static int home_fill(restore_t *self) {
         .cluster = self->cluster, .node = self->node, .restored = true};
     if (rc == 0)
         rc = home_current_save(fs, home, &current);
+    if (rc == 0 && self->keyed)
+        rc = home_keyed_save(home);
     if (rc == 0)
         rc = home_identity_save(fs, home, &identity);
     return rc ? fail(self, rc, home, error_text(rc)) : 0;

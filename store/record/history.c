@@ -14,6 +14,7 @@
 #include "store/record/record.h"
 
 #define TYPE_MASK 3u
+#define HISTORY_STAMP 3u
 #define HISTORY_NEXT 4u
 #define HISTORY_KEY_HERE 8u
 #define HISTORY_VALUE_HERE 16u
@@ -64,6 +65,19 @@ static void bytes_add(history_writer_t *self, slice_t bytes, bool here) {
         buffer_append(&self->record, bytes.data, bytes.size);
 }
 
+static void stamp_add(history_writer_t *self, const history_change_t *change) {
+    history_stamp_t *last = &self->now.stamp;
+    if (change->wall_s == last->wall_s && change->by.size == last->by_size &&
+        (!last->by_size || memcmp(change->by.data, last->by, last->by_size) == 0))
+        return;
+    uint8_t head[1 + VARINT_BYTES] = {HISTORY_STAMP};
+    buffer_append(&self->record, head, 1 + varint_write(head + 1, change->wall_s));
+    bytes_add(self, change->by, true);
+    *last = (history_stamp_t){.wall_s = change->wall_s, .by_size = change->by.size};
+    if (change->by.size)
+        memcpy(last->by, change->by.data, change->by.size);
+}
+
 bool history_room(history_writer_t *self, uint64_t revision, uint64_t told) {
     if (revision != self->now.last)
         self->now.told = 0;
@@ -76,6 +90,7 @@ void history_add(history_writer_t *self, const history_change_t *change) {
     if (!history_room(self, change->revision,
                       HISTORY_EVENT_BYTES + change->key.size + change->value.size))
         return;
+    stamp_add(self, change);
     bool has_value = change->type == HISTORY_PUT;
     bool key_here = !named(self, change->key);
     uint8_t head = (uint8_t) change->type;
@@ -117,11 +132,14 @@ static void packed_retype(uint8_t *bytes, size_t count, history_type_t type) {
     }
 }
 
-void history_add_packed(history_writer_t *self, uint64_t revision, history_type_t type,
-                        slice_t changes, uint64_t key_bytes) {
-    size_t at = self->record.size;
+void history_add_packed(history_writer_t *self, const history_change_t *like, slice_t changes,
+                        uint64_t key_bytes) {
+    uint64_t revision = like->revision;
+    history_type_t type = like->type;
     if (!changes.size)
         return;
+    stamp_add(self, like);
+    size_t at = self->record.size;
     buffer_append(&self->record, changes.data, changes.size);
     if (self->record.failed)
         return;
@@ -197,17 +215,29 @@ static int bytes_take(history_reader_t *self, bool here, slice_t *out) {
     return rc ? rc : take(from, size, out);
 }
 
+static int stamp_take(history_reader_t *self) {
+    slice_t head;
+    if (self->rest.data[0] != HISTORY_STAMP)
+        return 0;
+    if (take(&self->rest, 1, &head) || varint_take(&self->rest, &self->wall_s) ||
+        bytes_take(self, true, &self->by))
+        return DRAX_ECORRUPT;
+    return self->by.size > LIMIT_USER_NAME_BYTES ? DRAX_ECORRUPT : 0;
+}
+
 int history_next(history_reader_t *self, history_change_t *out) {
     slice_t head;
     if (!self->rest.size)
         return self->revision == self->last ? 0 : DRAX_ECORRUPT;
-    if (take(&self->rest, 1, &head) || (head.data[0] & ~HEAD_BITS) ||
+    if (stamp_take(self) || take(&self->rest, 1, &head) || (head.data[0] & ~HEAD_BITS) ||
         (head.data[0] & TYPE_MASK) > HISTORY_EXPIRE)
         return DRAX_ECORRUPT;
     if (head.data[0] & HISTORY_NEXT)
         self->revision++;
     *out = (history_change_t){.revision = self->revision,
-                              .type = (history_type_t) (head.data[0] & TYPE_MASK)};
+                              .type = (history_type_t) (head.data[0] & TYPE_MASK),
+                              .by = self->by,
+                              .wall_s = self->wall_s};
     int rc = bytes_take(self, head.data[0] & HISTORY_KEY_HERE, &out->key);
     if (rc == 0 && out->type == HISTORY_PUT)
         rc = bytes_take(self, head.data[0] & HISTORY_VALUE_HERE, &out->value);
@@ -226,10 +256,11 @@ int history_copy(history_writer_t *out, history_reader_t *in) {
 
 /* ---- for clients ---- */
 
-void history_change_pack(buffer_t *out, const history_change_t *change) {
+/* `more` fields are to follow. */
+static void change_pack(buffer_t *out, const history_change_t *change, size_t more) {
     static const char *const names[] = {
         [HISTORY_PUT] = "put", [HISTORY_DELETE] = "delete", [HISTORY_EXPIRE] = "expire"};
-    pack_map(out, change->type == HISTORY_PUT ? 4 : 3);
+    pack_map(out, more + 3 + (change->type == HISTORY_PUT) + (change->by.size != 0));
     pack_str(out, "type");
     pack_str(out, names[change->type]);
     pack_str(out, "key");
@@ -240,4 +271,20 @@ void history_change_pack(buffer_t *out, const history_change_t *change) {
     }
     pack_str(out, "index");
     pack_uint(out, change->revision);
+    if (change->by.size) {
+        pack_str(out, "by");
+        pack_key(out, change->by.data, change->by.size);
+    }
+}
+
+void history_change_pack(buffer_t *out, const history_change_t *change) {
+    change_pack(out, change, 0);
+}
+
+void history_change_pack_dated(buffer_t *out, const history_change_t *change) {
+    change_pack(out, change, change->wall_s != 0);
+    if (change->wall_s) {
+        pack_str(out, "time");
+        pack_uint(out, change->wall_s);
+    }
 }

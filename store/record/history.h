@@ -5,7 +5,8 @@
  * it holds itself. Must not know: the journal, queries.
  *
  *   pair   = "h" first:u64 -> record          first: revision of the record's first change
- *   record = index:u64 last:u64 total:u64 change*
+ *   record = index:u64 last:u64 total:u64 (stamp? change)*
+ *   stamp  = 3:u8 wall_s:varint size:varint name   when and by whom, of the changes that follow
  *   change = head:u8 key value?               no value: delete, expire
  *   head   = type, 2 bits | HISTORY_NEXT | HISTORY_KEY_HERE | HISTORY_VALUE_HERE
  *   key, value = gap:varint size:varint       of the payload: `gap` bytes after the last one named
@@ -20,6 +21,7 @@
 #ifndef DRAX_STORE_HISTORY_H
 #define DRAX_STORE_HISTORY_H
 
+#include "broker/limits.h"
 #include "store/kv/kv.h"
 
 #define PREFIX_HISTORY 'h'
@@ -32,6 +34,8 @@ typedef struct history_change {
     uint64_t revision;
     history_type_t type;
     slice_t key, value; /* value: of a put */
+    slice_t by;         /* a user's name; size 0: nobody's */
+    uint64_t wall_s;    /* seconds since 1970; 0: not known */
 } history_change_t;
 
 void history_key(uint8_t out[HISTORY_KEY_BYTES], uint64_t first);
@@ -42,6 +46,12 @@ int history_key_parse(slice_t key, uint64_t *first); /* DRAX_ECORRUPT */
 /* What a change takes besides its key and value where clients are told of it, about. */
 #define HISTORY_EVENT_BYTES 32u
 
+typedef struct history_stamp {
+    uint64_t wall_s;
+    size_t by_size;
+    uint8_t by[LIMIT_USER_NAME_BYTES];
+} history_stamp_t;
+
 /* Where a record being written stands. */
 typedef struct history_mark {
     size_t size;          /* of the record */
@@ -50,6 +60,7 @@ typedef struct history_mark {
     uint64_t total;
     uint64_t told; /* bytes of the changes of `last`, as clients are told of them */
     bool lost;     /* that was too much: from then on nothing is written */
+    history_stamp_t stamp; /* the last one written */
 } history_mark_t;
 
 typedef struct history_writer {
@@ -67,11 +78,12 @@ void history_begin(history_writer_t *self, uint64_t index, slice_t payload);
 void history_add(history_writer_t *self, const history_change_t *change);
 /* The same for many deletions, or expiries, of one revision: each key was packed ahead, `told` says
  * how much clients are told of all of them, `key_bytes` how much of that are keys. First
- * history_room, which says whether they are kept at all, then the parts. */
+ * history_room, which says whether they are kept at all, then the parts, each of them
+ * but for its keys `like` this change. */
 void history_pack_delete(buffer_t *out, slice_t key);
 bool history_room(history_writer_t *self, uint64_t revision, uint64_t told);
-void history_add_packed(history_writer_t *self, uint64_t revision, history_type_t type,
-                        slice_t changes, uint64_t key_bytes);
+void history_add_packed(history_writer_t *self, const history_change_t *like, slice_t changes,
+                        uint64_t key_bytes);
 /* Takes back all that was added since `mark` was `self->now`. */
 void history_rewind(history_writer_t *self, const history_mark_t *mark);
 /* The record, complete: borrowed until the next begin; size 0: nothing changed. self->record.failed
@@ -85,6 +97,8 @@ typedef struct history_reader {
     uint64_t index, first, last, total;
     slice_t rest, payload;
     uint64_t revision; /* of the last change read */
+    slice_t by;        /* likewise, and the next */
+    uint64_t wall_s;
 } history_reader_t;
 
 /* DRAX_ECORRUPT. `record` is borrowed. */
@@ -99,7 +113,9 @@ int history_next(history_reader_t *self, history_change_t *out);
  * DRAX_ECORRUPT. The record is history_end's. */
 int history_copy(history_writer_t *out, history_reader_t *in);
 
-/* A change as the protocol gives it to clients: {type, key, value?, index}. */
+/* A change as the protocol gives it to clients: {type, key, value?, index, by?}. */
 void history_change_pack(buffer_t *out, const history_change_t *change);
+/* The same with its `time`, where that is known. */
+void history_change_pack_dated(buffer_t *out, const history_change_t *change);
 
 #endif

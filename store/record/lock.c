@@ -7,6 +7,8 @@
 #define LOCK_HEAD_BYTES 9u
 #define WAITER_NUMBERS 6u
 #define WAITER_HEAD_BYTES (8 * WAITER_NUMBERS + 1)
+#define HAS_VALUE 1u
+#define HAS_SENDER 2u
 
 /* ---- keys ---- */
 
@@ -96,7 +98,7 @@ static int part_take(slice_t *rest, size_t size, slice_t *out) {
 
 int waiter_parse(slice_t bytes, waiter_t *out) {
     slice_t head, size;
-    if (part_take(&bytes, WAITER_HEAD_BYTES, &head) || head.data[48] > 1)
+    if (part_take(&bytes, WAITER_HEAD_BYTES, &head) || head.data[48] > (HAS_VALUE | HAS_SENDER))
         return DRAX_ECORRUPT;
     *out = (waiter_t){.lease = be64_read(head.data),
                       .revision = be64_read(head.data + 8),
@@ -104,8 +106,11 @@ int waiter_parse(slice_t bytes, waiter_t *out) {
                       .ttl_ms = be64_read(head.data + 24),
                       .arguments = be64_read(head.data + 32),
                       .seq = be64_read(head.data + 40),
-                      .has_value = head.data[48]};
-    if (part_take(&bytes, 1, &size) || size.data[0] > LIMIT_CLIENT_ID_BYTES ||
+                      .has_value = head.data[48] & HAS_VALUE};
+    out->sender = sender_take(&bytes);
+    if ((out->sender.kind != SENDER_ANYBODY) != ((head.data[48] & HAS_SENDER) != 0))
+        return DRAX_ECORRUPT;
+    if (part_take(&bytes, 1, &size) || size.data[0] > RECORD_CLIENT_BYTES ||
         part_take(&bytes, size.data[0], &out->client))
         return DRAX_ECORRUPT;
     if (part_take(&bytes, 2, &size) ||
@@ -122,8 +127,9 @@ void waiter_write(const waiter_t *self, buffer_t *out) {
     uint8_t head[WAITER_HEAD_BYTES];
     for (size_t i = 0; i < WAITER_NUMBERS; i++)
         be64_write(head + 8 * i, numbers[i]);
-    head[48] = self->has_value;
+    head[48] = (self->has_value ? HAS_VALUE : 0) | (self->sender.kind ? HAS_SENDER : 0);
     buffer_append(out, head, sizeof head);
+    sender_write(out, &self->sender);
     const uint8_t client_size = (uint8_t) self->client.size;
     const uint8_t key_size[] = {(uint8_t) (self->key.size >> 8), (uint8_t) self->key.size};
     buffer_append(out, &client_size, 1);

@@ -6,6 +6,7 @@
 #include "store/bytes.h"
 #include "store/hash.h"
 
+#define LEASE_OWNER_AT 33u
 #define LOCKED_BIT (1ull << 63)
 
 /* ---- keys ---- */
@@ -32,7 +33,7 @@ static void key_add_number(record_key_t *out, uint64_t number) {
 }
 
 static void key_add_client(record_key_t *out, slice_t client) {
-    assert(client.size <= LIMIT_CLIENT_ID_BYTES);
+    assert(client.size <= RECORD_CLIENT_BYTES);
     out->bytes[out->size++] = (uint8_t) client.size;
     key_add(out, client);
 }
@@ -113,7 +114,7 @@ int record_key_origin_parse(slice_t key, uint64_t *node) {
 
 /* `bytes` begins with a client; *rest is what follows it. */
 static int client_parse(slice_t bytes, slice_t *client, slice_t *rest) {
-    if (bytes.size == 0 || bytes.data[0] == 0 || bytes.data[0] > LIMIT_CLIENT_ID_BYTES ||
+    if (bytes.size == 0 || bytes.data[0] == 0 || bytes.data[0] > RECORD_CLIENT_BYTES ||
         bytes.size - 1 < bytes.data[0])
         return DRAX_ECORRUPT;
     *client = (slice_t){bytes.data + 1, bytes.data[0]};
@@ -245,22 +246,27 @@ uint64_t record_hash_plain(slice_t key, slice_t value) {
 
 int lease_parse(slice_t bytes, lease_t *out) {
     uint64_t numbers[4];
-    if (numbers_parse(bytes, LEASE_BYTES, numbers, 4) || bytes.data[32] > 1)
+    uint64_t owner = bytes.size == LEASE_BYTES ? be64_read(bytes.data + LEASE_OWNER_AT) : 0;
+    if (numbers_parse(bytes, owner ? LEASE_BYTES : LEASE_OWNER_AT, numbers, 4) ||
+        bytes.data[32] > 1)
         return DRAX_ECORRUPT;
     *out = (lease_t){.ttl_ms = numbers[0],
                      .due_ms = numbers[1],
                      .renewals = numbers[2],
                      .keys = numbers[3],
-                     .lock = bytes.data[32]};
+                     .lock = bytes.data[32],
+                     .owner = owner};
     return 0;
 }
 
-void lease_write(const lease_t *self, uint8_t out[LEASE_BYTES]) {
+size_t lease_write(const lease_t *self, uint8_t out[LEASE_BYTES]) {
     be64_write(out, self->ttl_ms);
     be64_write(out + 8, self->due_ms);
     be64_write(out + 16, self->renewals);
     be64_write(out + 24, self->keys);
     out[32] = self->lock;
+    be64_write(out + LEASE_OWNER_AT, self->owner);
+    return self->owner ? LEASE_BYTES : LEASE_OWNER_AT;
 }
 
 int origin_parse(slice_t bytes, origin_t *out) {

@@ -3,7 +3,8 @@
  * Owns: bytes of keys and records, and their hashes. Knows nothing of overlays, stores or rules.
  *
  *   store   = pair*                        all numbers are big-endian
- *   pair    = "b" revision:u64 lease:u64 -> prefix   keys that are gone, not their records (graves.h)
+ *   pair    = "a" name -> principal        who may do what (principal.h)
+ *           | "b" revision:u64 lease:u64 -> prefix   keys that are gone, not their records (graves.h)
  *           | "d" due_ms:u64 lease:u64 -> "" derived: leases by when they are due
  *           | "g" lease:u64 -> lock        a lock that is held, by its lease
  *           | "k" key -> user              a user's key
@@ -19,12 +20,13 @@
  *           | "u" used_ms:u64 client -> "" derived: sessions by their last use
  *           | "w" waiter:u64 -> waiter     a request that waits for a lock, or was granted it
  *           | "x" lease:u64 key -> ""      derived: keys by their lease
- *   client  = length:u8 byte{length}
+ *   client  = length:u8 byte{length}       its own name; or, with keys on, 41 bytes: that name
+ *                                          filled up with zeros, its length:u8, its owner:u64
  *   user    = hash:u64 index:varint created:varint version:varint due_ms:varint life:varint value
- *   lease   = ttl_ms:u64 due_ms:u64 renewals:u64 keys:u64 lock:u8
+ *   lease   = ttl_ms:u64 due_ms:u64 renewals:u64 keys:u64 lock:u8 [owner:u64]
  *   lock    = waiter:u64 taken:u8 key
- *   waiter  = lease:u64 revision:u64 node:u64 ttl_ms:u64 arguments:u64 seq:u64 has_value:u8
- *             client key_size:u16 key value
+ *   waiter  = lease:u64 revision:u64 node:u64 ttl_ms:u64 arguments:u64 seq:u64 has:u8
+ *             [sender] client key_size:u16 key value      has: 1 a value, 2 a sender (sender.h)
  *   origin  = boot:u64 last:u64
  *   session = used_ms:u64 count:u64 low:u64 high:u64 floor:u64
  *   answers = answer*                      at most one for each `at`
@@ -36,7 +38,7 @@
  * `seq` is in page seq / ANSWERS_PAGE, at seq % ANSWERS_PAGE; those up to the session's floor stand
  * in a page until all of it goes, and do not count.
  *
- * g, k, l, o, s and w are the replicated state: the digest is the sum of their hashes, and a
+ * a, g, k, l, o, s and w are the replicated state: the digest is the sum of their hashes, and a
  * snapshot carries them alone. The others follow from them. Numbers are hashed as u64, one after
  * the other, and a whole page counts as the sum of its answers.
  *
@@ -50,10 +52,12 @@
 #define DRAX_STORE_RECORD_H
 
 #include "broker/limits.h"
+#include "broker/message/sender.h"
 #include "broker/pack/pack.h"
 #include "store/bytes.h"
 #include "store/kv/kv.h"
 
+#define PREFIX_PRINCIPAL 'a'
 #define PREFIX_GRAVE 'b'
 #define PREFIX_LEASE_DUE 'd'
 #define PREFIX_LOCK 'g'
@@ -72,6 +76,7 @@
 /* ---- keys ---- */
 
 #define RECORD_KEY_BYTES (1 + 2 + 8 + LIMIT_KEY_BYTES + 1)
+#define RECORD_CLIENT_BYTES (LIMIT_CLIENT_ID_BYTES + 1 + 8)
 
 /* A key of the store being built. */
 typedef struct record_key {
@@ -136,7 +141,7 @@ uint64_t record_hash(const record_t *self, slice_t key);
 /* Writes what stands before the value, and returns its size. */
 size_t record_header_write(const record_t *self, uint8_t out[RECORD_HEADER_BYTES]);
 
-#define LEASE_BYTES 33u
+#define LEASE_BYTES 41u /* at most */
 
 typedef struct lease {
     uint64_t ttl_ms;   /* as granted */
@@ -144,10 +149,11 @@ typedef struct lease {
     uint64_t renewals; /* so far */
     uint64_t keys;     /* that live by it */
     bool lock;         /* it is that of a lock: one of its keys, named in the lock's record */
+    uint64_t owner;    /* the id of a principal; 0: it was made without keys */
 } lease_t;
 
 int lease_parse(slice_t bytes, lease_t *out);
-void lease_write(const lease_t *self, uint8_t out[LEASE_BYTES]);
+size_t lease_write(const lease_t *self, uint8_t out[LEASE_BYTES]); /* its size */
 
 typedef struct lock {
     uint64_t waiter; /* whose request it was; 0: it was granted at once */
@@ -168,6 +174,7 @@ typedef struct waiter {
     uint64_t arguments; /* exactly once: as in an answer; `client` has size 0 when there is none */
     uint64_t seq;
     bool has_value;
+    sender_t sender;
     slice_t client, key, value;
 } waiter_t;
 

@@ -24,7 +24,7 @@ void session_write(const session_t *self, uint8_t out[SESSION_BYTES]) {
 }
 
 uint64_t answer_hash(const answer_t *self, slice_t client, uint64_t seq) {
-    uint8_t key[2 + LIMIT_CLIENT_ID_BYTES + 8], numbers[4 * 8 + 1];
+    uint8_t key[2 + RECORD_CLIENT_BYTES + 8], numbers[4 * 8 + 1];
     key[0] = PREFIX_SESSION;
     key[1] = (uint8_t) client.size;
     memcpy(key + 2, client.data, client.size);

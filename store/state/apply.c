@@ -20,7 +20,7 @@
 static int entry_apply(state_t *self, const entry_t *entry, state_applied_t *out);
 static int block_apply(state_t *self, block_t *block);
 static int command_apply(state_t *self, slice_t command, const block_t *block, uint64_t *waits);
-static int request_serve(state_t *self, const request_t *request, outcome_t *out);
+static int sender_serve(state_t *self, request_t *request, outcome_t *out);
 
 int state_apply(state_t *self, const entry_t *entry, state_applied_t *out) {
     *out = (state_applied_t){0};
@@ -112,6 +112,7 @@ static int entry_apply(state_t *self, const entry_t *entry, state_applied_t *out
         }
         buffer_recycle(&self->settled);
         self->settled_count = 0;
+        self->access_changed = false;
         rc = block_admit(self, &block, out);
         if (rc || out->skipped)
             return rc;
@@ -125,6 +126,7 @@ static int entry_apply(state_t *self, const entry_t *entry, state_applied_t *out
         if (rc == 0)
             rc = history_store(self);
         out->changed = self->history.now.first != 0 || self->history_apart;
+        out->access_changed = self->access_changed;
         out->results = &self->results;
         out->settled = &self->settled;
         out->settled_count = self->settled_count;
@@ -137,6 +139,8 @@ static int block_apply(state_t *self, block_t *block) {
     slice_t command;
     int rc;
     self->block_node = block->node;
+    self->block_boot = block->boot;
+    self->wall_s = block->wall_s;
     batch_begin(&self->results, block->count);
     while ((rc = block_next(block, &command)) == 1) {
         uint64_t waits;
@@ -196,14 +200,16 @@ static int command_apply(state_t *self, slice_t command, const block_t *block, u
     self->change_revision = self->meta.revision + 1;
     self->keys_left = UINT64_MAX;
     self->fence_token = 0;
+    self->author = &principal_anybody;
+    self->command_id = (self->meta.applied + 1) * LIMIT_BLOCK_COMMANDS + block->at;
     int rc = block->node == 0 ? internal_apply(self, command, &outcome) : DRAX_EAGAIN;
     if (rc == DRAX_EAGAIN) {
-        rc = request_decode(command, &request, &error);
+        rc = command_decode(command, &request, &error);
         bool write = rc == 0 && method_kind(request.method) == METHOD_KIND_WRITE;
         if (write && block_late(self, block))
             rc = late_refuse(self, &outcome);
         else if (write)
-            rc = request_serve(self, &request, &outcome);
+            rc = sender_serve(self, &request, &outcome);
         else if (rc == 0 || rc == DRAX_EAGAIN || rc == DRAX_EPROTO)
             rc = other_apply(self, command, &error, &outcome);
     }
@@ -229,7 +235,8 @@ static int method_apply(state_t *self, const request_t *request, outcome_t *out)
     case METHOD_UNLOCK:
         return unlock_apply(self, request, out);
     default:
-        return write_apply(self, request, out);
+        return method_changes_user(request->method) ? access_apply(self, request, out)
+                                                    : write_apply(self, request, out);
     }
 }
 
@@ -245,4 +252,37 @@ static int request_serve(state_t *self, const request_t *request, outcome_t *out
     if (rc || out->waits || out->code == RPC_UNAVAILABLE) /* not applied, or not yet */
         return rc;
     return session_end(self, &use, out);
+}
+
+/* A refusal is kept as any answer is, so that no copy is applied after a grant. But what was kept
+ * before is not told to who may not have it now. */
+static int request_refuse(state_t *self, const request_t *request, const refusal_t *refusal,
+                          outcome_t *out) {
+    session_use_t use;
+    int rc = request->client.size ? session_begin(self, request, &use, out) : 1;
+    *out = (outcome_t){.code = refusal->code, .written = true};
+    buffer_reset(&self->outcome);
+    rpc_failure(&self->outcome, refusal->code, refusal->text);
+    if (refusal->code == RPC_PERMISSION_DENIED)
+        state_audit(self, true, refusal->text);
+    if (rc)
+        return rc < 0 ? rc : 0;
+    return session_end(self, &use, out);
+}
+
+static int sender_serve(state_t *self, request_t *request, outcome_t *out) {
+    const principal_t *who = principals_find(&self->principals, &request->sender);
+    refusal_t refusal;
+    int refused = rights_check(self, who, request, &refusal);
+    if (refused < 0)
+        return refused;
+    if (refused && (!who || refusal.code == RPC_UNAVAILABLE))
+        request->client.size = 0; /* nothing is kept for strangers */
+    else
+        self->author = who;
+    int rc = request->client.size ? owned_name(self, request, self->client) : 0;
+    if (rc)
+        return rc;
+    return refused ? request_refuse(self, request, &refusal, out)
+                   : request_serve(self, request, out);
 }

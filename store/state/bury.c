@@ -8,13 +8,17 @@
 /* Adds up what goes, and tells history of it. */
 static void ranges_add(state_t *self, const tally_t *tally, history_type_t type, range_t *sum) {
     bool told = history_room(&self->history, self->change_revision, tally->told);
+    const history_change_t like = {.revision = self->change_revision,
+                                   .type = type,
+                                   .by = self->author->name,
+                                   .wall_s = self->wall_s};
     for (size_t i = 0; i < tally->count; i++) {
         const range_t *range = &tally->ranges[i];
         sum->digest += range->digest;
         sum->keys += range->keys;
         sum->expiring += range->expiring;
         if (told)
-            history_add_packed(&self->history, self->change_revision, type,
+            history_add_packed(&self->history, &like,
                                (slice_t){range->changes.data, range->changes.size},
                                range->key_bytes);
     }

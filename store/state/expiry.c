@@ -171,13 +171,17 @@ static int items_add(state_t *self, due_kind_t kind, size_t bound, items_t *item
 }
 
 /* A block of storage itself with one command. */
-static int block_wrap(buffer_t *out, const buffer_t *command) {
-    block_begin(out, 0, 0, 0, 0, 1);
+static int block_wrap(buffer_t *out, const buffer_t *command, uint64_t wall_s) {
+    if (wall_s)
+        block_begin_dated(out, 0, 0, 0, 0, 0, wall_s, 1);
+    else
+        block_begin(out, 0, 0, 0, 0, 1);
     block_add(out, (slice_t){command->data, command->size});
     return out->failed || command->failed ? DRAX_ENOMEM : 0;
 }
 
-int state_expire_block(state_t *self, uint64_t time_ms, buffer_t *out, size_t *count) {
+int state_expire_block(state_t *self, uint64_t time_ms, uint64_t wall_s, buffer_t *out,
+                       size_t *count) {
     items_t items = {.time_ms = time_ms};
     buffer_reset(&self->operation);
     /* Half of it for leases at first, so that neither kind keeps the other waiting. */
@@ -191,18 +195,19 @@ int state_expire_block(state_t *self, uint64_t time_ms, buffer_t *out, size_t *c
     if (!items.count && items.untold) {
         *count = 1;
         weigh_write(&self->outcome, &(deletion_t){.lease = items.untold});
-        return block_wrap(out, &self->outcome);
+        return block_wrap(out, &self->outcome, 0);
     }
     expire_begin(&self->outcome, items.count);
     buffer_append(&self->outcome, self->operation.data, self->operation.size);
     self->outcome.failed = self->outcome.failed || self->operation.failed;
-    return block_wrap(out, &self->outcome);
+    bool dated = self->meta.config.level >= LEVEL_DATED_BLOCKS;
+    return block_wrap(out, &self->outcome, dated ? wall_s : 0);
 }
 
 int state_clock_block(state_t *self, buffer_t *out) {
     buffer_reset(&self->outcome);
     expire_begin(&self->outcome, 0);
-    return block_wrap(out, &self->outcome);
+    return block_wrap(out, &self->outcome, 0);
 }
 
 /* ---- the command ---- */

@@ -363,7 +363,10 @@ static int record_take(history_reader_t *record, const history_query_t *query, b
             return 1;
         }
         taken = change.revision;
-        history_change_pack(out, &change);
+        if (query->dated)
+            history_change_pack_dated(out, &change);
+        else
+            history_change_pack(out, &change);
         page->count++;
     }
     page->next = record->last + 1;

@@ -12,6 +12,8 @@
  *   heads_read.c      reading in the heads of keys that were not written since the start
  *   user.c             users' keys and what follows from them: digest, counts, expiries
  *   session.c          exactly once;  answers.c   the answers kept for it
+ *   rights.c           who may do what;  owned.c   whose a session is
+ *   access.c           the methods about users;  access_read.c;  principals.c   users in memory
  *   history.c    what changed, for watches
  *   expiry.c           what is due
  *   query.c            reads;  query_watch.c   the begin of a watch;  page.c   pairs in an answer
@@ -33,6 +35,7 @@
 #include "store/record/record.h"
 #include "store/state/graves.h"
 #include "store/state/heads.h"
+#include "store/state/principals.h"
 #include "store/state/state.h"
 #include "store/state/tally.h"
 
@@ -65,7 +68,18 @@ struct state {
     uint64_t keys_left;       /* that it may still go over; DRAX_ETOOLARGE after that */
     uint64_t fence_token;     /* that it carries as a whole; 0: none */
     uint64_t block_node;      /* whose gateway it came from */
+    uint64_t block_boot;      /* and which life of that */
+    uint64_t command_id;      /* that no other command has; above PRINCIPAL_OPERATOR */
+    uint64_t wall_s;          /* of its block */
+    const principal_t *author; /* of what is changed now; never NULL */
     bool changing;            /* between changes_begin and its end */
+
+    principals_t principals;
+    bool access_changed;                 /* by the entry being applied */
+    uint64_t bare_look_ms;               /* owned.c; UINT64_MAX: there are no bare names */
+    uint8_t client[RECORD_CLIENT_BYTES]; /* of the command being applied, as owned_name gave it */
+    state_audit_fn *audit;
+    void *audit_hint;
 
     graves_t graves;    /* what lies in them does not exist */
     uint64_t bury_keys; /* so many that go at once are buried */
@@ -141,6 +155,9 @@ int state_walk(state_t *self, merge_t *out); /* merge_open over the whole state 
 origin_t *state_origin(const state_t *self, uint64_t node);
 origin_t *state_origin_add(state_t *self, const origin_t *origin); /* NULL: out of memory */
 
+/* A line for the log, about the command being applied. */
+void state_audit(const state_t *self, bool refusal, const char *line);
+
 /* ---- heads (heads_read.c) ---- */
 
 void state_heads_open(state_t *self);
@@ -211,6 +228,21 @@ typedef struct outcome {
 
 void outcome_write(const outcome_t *self, const request_t *request, buffer_t *out);
 
+/* ---- users (rights.c, access.c, access_read.c, owned.c) ---- */
+
+#define ACCESS_NOBODY_TEXT "there is no such user"
+
+/* As state_admit. `who` NULL: no user has the sender's key. */
+int rights_check(state_t *self, const principal_t *who, const request_t *request, refusal_t *out);
+/* Where method_changes_user says so. */
+int access_apply(state_t *self, const request_t *request, outcome_t *out);
+/* whoami, user_get, user_list. */
+int access_answer(state_t *self, const request_t *request, buffer_t *out);
+void access_pack(buffer_t *out, const principal_t *principal);
+/* The request's client becomes the name under which the author's answers are kept; that may lie in
+ * `scratch`. */
+int owned_name(state_t *self, request_t *request, uint8_t scratch[RECORD_CLIENT_BYTES]);
+
 /* ---- writing (write.c, tree.c) ---- */
 
 int tree_delete(state_t *self, const request_t *request, outcome_t *out);
@@ -271,6 +303,8 @@ typedef struct session_use {
  * it is to be applied, and then session_end keeps its answer. */
 int session_begin(state_t *self, const request_t *request, session_use_t *use, outcome_t *out);
 int session_end(state_t *self, session_use_t *use, const outcome_t *outcome);
+/* Has this request been answered, or does it wait? */
+int session_knows(state_t *self, slice_t client, uint64_t seq, bool *known);
 /* Hash of what the request asks for, however it was encoded. */
 uint64_t session_arguments(const request_t *request);
 /* Keeps the answer of a request that waited. */
@@ -340,7 +374,7 @@ int lock_end(state_t *self, uint64_t lease, history_type_t type);
 int waiter_add(state_t *self, const request_t *request, outcome_t *out);
 /* Slices of `out` are good until the next waiter_load. DRAX_ENOTFOUND. */
 int waiter_load(state_t *self, uint64_t number, waiter_t *out);
-/* Who is next for the key; 0: nobody. */
+/* Who is next for the key, from `*number` on; 0: nobody. */
 int waiter_first(state_t *self, slice_t key, uint64_t *number);
 /* It waits no longer: `waiter` is what waiter_load gave. */
 int waiter_settle(state_t *self, uint64_t number, const waiter_t *waiter, const outcome_t *outcome);

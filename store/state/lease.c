@@ -29,13 +29,10 @@ int lease_load(state_t *self, uint64_t id, lease_use_t *out) {
 static int lease_save(state_t *self, const lease_use_t *use, const lease_t *was,
                       const lease_t *is) {
     uint8_t old[LEASE_BYTES], new[LEASE_BYTES];
-    slice_t old_bytes = {old, was ? sizeof old : 0}, new_bytes = {new, is ? sizeof new : 0};
+    slice_t old_bytes = {old, was ? lease_write(was, old) : 0};
+    slice_t new_bytes = {new, is ? lease_write(is, new) : 0};
     record_key_t key, due;
     record_key_lease(&key, use->id);
-    if (was)
-        lease_write(was, old);
-    if (is)
-        lease_write(is, new);
     state_digest_swap(self, record_key(&key), old_bytes, new_bytes);
     int rc = is ? state_pair_put(self, &use->at, record_key(&key), new_bytes)
                 : state_pair_delete(self, &use->at, record_key(&key));
@@ -169,6 +166,7 @@ int lease_make(state_t *self, uint64_t ttl_ms, bool lock, uint64_t *id) {
     record_key_t key;
     lease_use_t use = {.id = self->meta.granted + 1};
     lease_t lease = {.ttl_ms = ttl_ms, .due_ms = self->meta.time_ms + ttl_ms, .lock = lock};
+    lease.owner = self->meta.config.keyed ? self->author->id : 0;
     record_key_lease(&key, use.id);
     use.at.node = overlay_find(self->overlay, record_key(&key));
     self->meta.granted++;

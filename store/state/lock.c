@@ -83,6 +83,25 @@ static int lock_take(state_t *self, slice_t key, const grant_t *grant, uint64_t 
     return user_put(self, &user, value, (life_t){.lease = *token, .locked = true});
 }
 
+/* The first of those who wait that may still have the lock; 0: nobody. Those before it are refused. */
+static int heir_find(state_t *self, slice_t key, uint64_t *next) {
+    static const outcome_t denied = {.code = RPC_PERMISSION_DENIED};
+    for (*next = 0;;) {
+        waiter_t waiter;
+        int rc = waiter_first(self, key, next);
+        if (rc == 0 && *next)
+            rc = waiter_load(self, *next, &waiter);
+        if (rc || !*next)
+            return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
+        const principal_t *who = principals_find(&self->principals, &waiter.sender);
+        if (who && principal_may(who, &(reach_t){.kind = REACH_KEY, .key = key}, true))
+            return 0;
+        rc = waiter_settle(self, *next, &waiter, &denied);
+        if (rc)
+            return rc;
+    }
+}
+
 static int hand_on(state_t *self, slice_t key, bool taken, uint64_t next) {
     waiter_t waiter;
     int rc = waiter_load(self, next, &waiter);
@@ -94,7 +113,10 @@ static int hand_on(state_t *self, slice_t key, bool taken, uint64_t next) {
                      .waiter = next,
                      .has_value = waiter.has_value,
                      .value = waiter.value};
+    const principal_t *author = self->author;
+    self->author = principals_find(&self->principals, &waiter.sender);
     rc = lock_take(self, key, &grant, &outcome.index);
+    self->author = author;
     outcome.revision = self->meta.revision;
     return rc ? rc : waiter_settle(self, next, &waiter, &outcome);
 }
@@ -128,9 +150,9 @@ int lock_end(state_t *self, uint64_t lease, history_type_t type) {
     if (rc == 0 && lock.waiter)
         rc = waiter_forget(self, lock.waiter);
     if (rc == 0)
-        rc = user_load(self, lock.key, &user);
+        rc = heir_find(self, lock.key, &next);
     if (rc == 0)
-        rc = waiter_first(self, lock.key, &next);
+        rc = user_load(self, lock.key, &user);
     if (rc)
         return rc;
     if (next)

@@ -22,6 +22,8 @@ static const char *refusal_text(rpc_code_t code) {
         return "there is no such lease";
     case RPC_TOO_LARGE:
         return "there are too many keys on this lease";
+    case RPC_PERMISSION_DENIED:
+        return "the user may not have this lock any more";
     default:
         return "refused";
     }

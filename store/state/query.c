@@ -45,6 +45,11 @@ int query_answer(state_t *self, const request_t *request, uint64_t time_ms, buff
     case METHOD_MEMBER_LIST:
         members_answer(self, out);
         break;
+    case METHOD_WHOAMI:
+    case METHOD_USER_GET:
+    case METHOD_USER_LIST:
+        rc = access_answer(self, request, out);
+        break;
     case METHOD_SNAPSHOT:
         return DRAX_ETOOLARGE;
     default:

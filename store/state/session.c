@@ -64,6 +64,17 @@ static uint64_t operations_hash(slice_t list, uint64_t hash) {
     return hash;
 }
 
+static uint64_t strings_hash(slice_t list, uint64_t hash) {
+    for (slice_t each; rpc_string_next(&list, &each);)
+        hash = slice_hash(each, hash);
+    return hash + 1;
+}
+
+static uint64_t access_hash(const request_t *request, uint64_t hash) {
+    hash = strings_hash(request->public_keys, hash + request->admin);
+    return strings_hash(request->write, strings_hash(request->read, hash));
+}
+
 /* Of what the request asks for, however it was encoded. */
 static uint64_t arguments_hash(const request_t *request, uint64_t seed) {
     uint64_t flags = (uint64_t) request->has_previous | (uint64_t) request->has_fence << 1 |
@@ -83,6 +94,8 @@ static uint64_t arguments_hash(const request_t *request, uint64_t seed) {
         hash = slice_hash(request->after, hash);
     if (request->method == METHOD_LOCK || request->method == METHOD_UNLOCK)
         hash = numbers_hash((const uint64_t[]){request->token, request->wait_ms}, 2, hash);
+    if (method_changes_user(request->method))
+        hash = access_hash(request, hash);
     if (request->method != METHOD_TXN)
         return hash;
     hash = compares_hash(request->compares, hash);
@@ -230,6 +243,19 @@ int session_begin(state_t *self, const request_t *request, session_use_t *use, o
     return 0;
 }
 
+int session_knows(state_t *self, slice_t client, uint64_t seq, bool *known) {
+    session_use_t use = {.client = client};
+    uint64_t number, arguments;
+    answer_t answer;
+    int rc = use_load(self, &use);
+    if (rc == 0)
+        rc = waiter_find(self, client, seq, &number, &arguments);
+    if (rc == DRAX_ENOTFOUND && seq <= use.session.high)
+        rc = seq <= use.session.floor ? 0 : answer_find(self, client, seq, &answer);
+    *known = rc == 0;
+    return rc == DRAX_ENOTFOUND ? 0 : rc;
+}
+
 /* Puts the answer among those kept. */
 static int answer_keep(state_t *self, const session_use_t *use, const outcome_t *outcome) {
     answer_t answer = {.arguments = use->arguments,
@@ -301,7 +327,7 @@ static int oldest_find(state_t *self, uint8_t *scratch, slice_t *client, uint64_
 int session_sweep(state_t *self) {
     if (self->meta.time_ms < self->sweep_ms)
         return 0;
-    uint8_t scratch[LIMIT_CLIENT_ID_BYTES];
+    uint8_t scratch[RECORD_CLIENT_BYTES];
     slice_t client;
     uint64_t used_ms = 0;
     int rc = oldest_find(self, scratch, &client, &used_ms);

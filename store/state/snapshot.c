@@ -5,7 +5,7 @@
  *   pair     = key_size:u32 value_size:u32 key value    after the meta, in the order of keys
  *
  * checksum is XXH3-64 of all that follows it; `applied` is the applied index of the whole snapshot,
- * so that chunks of two snapshots never mix. Only pairs of kinds m, g, h, k, l, o, s and w travel
+ * so that chunks of two snapshots never mix. Only pairs of kinds m, a, g, h, k, l, o, s and w travel
  * (record.h). A chunk has the size asked for at most, or one pair. A history record travels with
  * all it tells; an empty one says that history begins behind it.
  *
@@ -64,6 +64,7 @@ static void derived_skip(const graves_t *graves, kv_iterator_t *at) {
                 return;
             kv_iterator_next(at);
             break;
+        case PREFIX_PRINCIPAL:
         case PREFIX_HISTORY:
         case PREFIX_LOCK:
         case PREFIX_LEASE:

@@ -238,6 +238,10 @@ uint64_t state_staging_index(const state_staging_t *self) {
     return self->meta.applied;
 }
 
+bool state_staging_keyed(const state_staging_t *self) {
+    return self->meta.config.keyed;
+}
+
 uint64_t state_staging_term(const state_staging_t *self) {
     return self->meta.term;
 }

@@ -210,6 +210,8 @@ static int state_load(state_t *self) {
     if (rc == 0)
         rc = state_graves_load(self);
     if (rc == 0)
+        rc = principals_load(&self->principals, self->kv);
+    if (rc == 0)
         rc = history_load(self);
     self->flushed_names = history_names(self);
     self->flushed = self->meta.applied;
@@ -228,6 +230,7 @@ int state_open(state_t **out, kv_t **kv) {
     *kv = NULL;
     self->flushed_names = UINT64_MAX;
     self->bury_keys = BURY_KEYS;
+    self->author = &principal_anybody;
     state_history_keep(self, JOURNAL_KEEP_BYTES, JOURNAL_KEEP_REVISIONS);
     self->overlay = overlay_new();
     int rc = self->overlay ? state_load(self) : DRAX_ENOMEM;
@@ -249,6 +252,7 @@ void state_close(state_t **self) {
     buffer_free(&state->frozen_meta);
     history_writer_free(&state->history);
     heads_free(&state->heads);
+    principals_free(&state->principals);
     graves_free(&state->graves);
     tally_destroy(&state->tally);
     buffer_free(&state->scratch);
@@ -297,6 +301,16 @@ uint64_t state_gateway_boot(const state_t *self, uint64_t node) {
 void state_busy_set(state_t *self, void (*busy)(void *hint), void *hint) {
     self->busy = busy;
     self->busy_hint = hint;
+}
+
+void state_audit_set(state_t *self, state_audit_fn *audit, void *hint) {
+    self->audit = audit;
+    self->audit_hint = hint;
+}
+
+void state_audit(const state_t *self, bool refusal, const char *line) {
+    if (self->audit)
+        self->audit(self->audit_hint, self->block_node, self->block_boot, refusal, line);
 }
 
 void state_bury_set(state_t *self, uint64_t keys) {

@@ -42,6 +42,7 @@ typedef struct state_applied {
         last_boot; /* the greatest boot of that node's gateways so far, this block's included */
     const buffer_t *results;
     bool changed; /* keys: state_changes tells which */
+    bool access_changed; /* a user */
     /* What requests that waited came to, of whatever gateways: elements of a batch, as many as
      * settled_count, each with the waiter's number as its token; no bytes: not known any more. */
     const buffer_t *settled;
@@ -53,6 +54,24 @@ typedef struct state_applied {
  * flushed. Malformed commands get an INVALID_ARGUMENT outcome; a malformed block is skipped; both
  * the same on every node. */
 int state_apply(state_t *self, const entry_t *entry, state_applied_t *out);
+
+#define STATE_REFUSED 1
+#define STATE_LINE_BYTES 400u
+
+typedef struct refusal {
+    rpc_code_t code;
+    char text[STATE_LINE_BYTES]; /* printable */
+} refusal_t;
+
+/* May its sender have this request served, of whatever method? 0, STATE_REFUSED with `out`, or an
+ * error. Commands of the log are checked so when they are applied; reads, by who calls state_query. */
+int state_admit(state_t *self, const request_t *request, refusal_t *out);
+/* Borrowed until the next apply; size 0: it has none. */
+slice_t state_sender_name(state_t *self, const sender_t *sender);
+/* Hears of commands that were denied, and of changes of users, with the gateway that proposed them. */
+typedef void state_audit_fn(void *hint, uint64_t node, uint64_t boot, bool refusal,
+                            const char *line);
+void state_audit_set(state_t *self, state_audit_fn *audit, void *hint);
 
 /* Answers a read request (method kind READ) from the present state, as outcome bytes appended to
  * `out`. `time_ms` is cluster time now, for ttl_ms in the answer. DRAX_ETOOLARGE: a watch
@@ -87,8 +106,9 @@ int state_next_expiry(state_t *self, uint64_t *due_ms);
 /* Appends to `out` a block (node, boot, seq, prev 0) with an EXPIRE command for up to EXPIRY_BATCH
  * keys that are due at `time_ms`, each with its revision; `count` is how many. If all that is due is
  * a lease whose keys are to be counted first, the command is that of weigh_write, or there is none
- * (count 0) while that goes on. */
-int state_expire_block(state_t *self, uint64_t time_ms, buffer_t *out, size_t *count);
+ * (count 0) while that goes on. `wall_s` as in block.h. */
+int state_expire_block(state_t *self, uint64_t time_ms, uint64_t wall_s, buffer_t *out,
+                       size_t *count);
 /* A block with an EXPIRE command of no keys: only its stamp matters (keeps cluster time in the
  * log). */
 int state_clock_block(state_t *self, buffer_t *out);
@@ -148,6 +168,7 @@ typedef struct history_query {
     uint64_t from;     /* the first revision wanted */
     size_t bytes;      /* of packed changes: no new revision is begun beyond */
     size_t scan_bytes; /* of the log, likewise */
+    bool dated;        /* as history_change_pack_dated */
 } history_query_t;
 
 typedef struct history_page {
@@ -220,6 +241,7 @@ int state_staging_add(state_staging_t *self, uint64_t chunk, slice_t bytes, bool
 void state_staging_refound(state_staging_t *self, const config_t *config, uint64_t skip);
 /* What the first chunk tells; 0 before it. */
 uint64_t state_staging_index(const state_staging_t *self);
+bool state_staging_keyed(const state_staging_t *self);
 uint64_t state_staging_term(const state_staging_t *self);
 uint64_t state_staging_revision(const state_staging_t *self);
 /* After the last chunk: checks the digest, syncs, and gives the kv back, complete. On failure the

@@ -142,10 +142,18 @@ static int origin_add(sum_t *self, slice_t key, slice_t value) {
     return 0;
 }
 
+static int principal_add(sum_t *self, slice_t key, slice_t value) {
+    principal_t principal;
+    self->digest += record_hash_plain(key, value);
+    return principal_parse(key, value, &principal);
+}
+
 int sum_add(sum_t *self, kv_batch_t *derived, slice_t key, slice_t value) {
     switch (key.data[0]) {
     case PREFIX_USER:
         return user_add(self, derived, key, value);
+    case PREFIX_PRINCIPAL:
+        return principal_add(self, key, value);
     case PREFIX_LOCK:
         return lock_add(self, key, value);
     case PREFIX_WAITER:

@@ -13,7 +13,7 @@
 typedef struct sum {
     uint64_t digest, keys, expiring, leases, locks, waiters;
     struct {
-        uint8_t client[LIMIT_CLIENT_ID_BYTES];
+        uint8_t client[RECORD_CLIENT_BYTES];
         size_t client_size; /* 0: none yet */
         uint64_t floor;
         uint64_t apart[ANSWERS_PAGE]; /* of the page before: arguments of those that stand apart */

@@ -58,8 +58,9 @@ static slice_t user_key(const user_t *user) {
 }
 
 static void user_changed(state_t *self, const user_t *user, history_type_t type, slice_t value) {
-    history_change_t change = {self->change_revision, type,
-                               user->given.size ? user->given : user_key(user), value};
+    history_change_t change = {
+        self->change_revision, type,        user->given.size ? user->given : user_key(user), value,
+        self->author->name,    self->wall_s};
     history_add(&self->history, &change);
 }
 

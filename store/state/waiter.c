@@ -99,6 +99,7 @@ int waiter_add(state_t *self, const request_t *request, outcome_t *out) {
                        .arguments = request->client.size ? session_arguments(request) : 0,
                        .seq = request->seq,
                        .has_value = request->has_value,
+                       .sender = request->sender,
                        .client = request->client,
                        .key = request->key,
                        .value = request->value};
@@ -117,13 +118,13 @@ int waiter_add(state_t *self, const request_t *request, outcome_t *out) {
 int waiter_first(state_t *self, slice_t key, uint64_t *number) {
     record_key_t from;
     merge_t walk;
+    record_key_next(&from, key, *number);
     *number = 0;
     if (!self->meta.waiters)
         return 0;
     int rc = state_walk(self, &walk);
     if (rc)
         return rc;
-    record_key_next(&from, key, 0);
     rc = merge_seek(&walk, record_key(&from));
     slice_t name;
     uint64_t found;

@@ -46,7 +46,8 @@ static int lease_check(state_t *self, const request_t *request, const user_t *us
                        rpc_code_t *code) {
     lease_use_t use;
     int rc = lease_load(self, request->lease, &use);
-    if (rc == DRAX_ENOTFOUND)
+    /* Another's was made by this very transaction, when it handed a lock on (rights.c). */
+    if (rc == DRAX_ENOTFOUND || (rc == 0 && !principal_owns(self->author, &use.lease)))
         *code = RPC_LEASE_NOT_FOUND;
     else if (rc == 0 && use.lease.keys >= LIMIT_LEASE_KEYS &&
              !(user->exists && user->record.lease == request->lease))

@@ -11,7 +11,8 @@ import sys
 
 from harness import Process
 from hosts import Hosts
-from peers import ZooKeeper, ZooKeeperLarge
+from peers import Etcd, ZooKeeper, ZooKeeperLarge
+from secure import DraxKeyed, EtcdTls
 from store import Drax, NotMeasured, quiet_wait
 
 IDLE = pathlib.Path(__file__).with_name("idle.py")
@@ -184,6 +185,22 @@ class Measure:
                     quiet_wait([store])
                     runs["drax"].append(self.loaded(store, self.keys, **PUT))
             return {name: medians(found) for name, found in runs.items()}
+
+    def row_secure(self, works):
+        kinds = {"base": Drax, "drax": DraxKeyed} | ({"etcd": EtcdTls} if Etcd in self.kinds else {})
+        figures = {name: {} for name in kinds}
+        with contextlib.ExitStack() as stack:
+            stores = {name: self.opened(stack, kind) for name, kind in kinds.items()}
+            for store in stores.values():
+                store.fill(self.keys)
+            for work, clients, connections in works:
+                for store in stores.values() if work == "get" else ():
+                    store.reads_prepare()
+                runs = self.rounds(stores, lambda store: self.loaded(
+                    store, self.keys, work=work, clients=clients, connections=connections))
+                figures = {name: own | {f"{work}{clients}_{figure}": runs[name][figure] for figure in ("rate", "rate_spread")}
+                           for name, own in figures.items() if name in runs}
+        return figures
 
     def row_servers(self, count):
         with contextlib.ExitStack() as stack:

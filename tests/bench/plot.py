@@ -61,7 +61,7 @@ def plot_svg(found):
     parts, y = [], TOP
     for row in ROWS:
         kept = found.get(row.name)
-        if not kept or row.kind == "line" or not any(peer in kept["figures"] for peer in COLOURS):
+        if not kept or row.apart or not any(peer in kept["figures"] for peer in COLOURS):
             continue
         for line, title in row.titles(kept["plan"]):
             drawn, y = line_svg(line, title, kept["figures"], y)

@@ -110,7 +110,7 @@ def lines_found(found):
     """(line, its title, figures) of all that was measured on one host, in the order of ROWS."""
     for row in ROWS:
         kept = found.get(row.name)
-        if kept and row.kind != "line":
+        if kept and not row.apart:
             for line, title in row.titles(kept["plan"]):
                 yield line, title, kept["figures"]
 
@@ -154,6 +154,14 @@ def beside(line, figures):
     if "etcd" not in figures:
         return cell(line, figures, "drax")
     return f"{cell(line, figures, 'drax')} to {cell(line, figures, 'etcd')}: {times_better(line, figures, 'etcd'):.1f}x"
+
+
+def secure_table(kept):
+    figures, row = kept["figures"], next(row for row in ROWS if row.kind == "secure")
+    return table(["", "Drax", "without keys", "etcd with TLS", "to without", "to etcd"],
+                 [[title, *(cell(line, figures, name) for name in ("drax", "base", "etcd")),
+                   *(f"{figures['drax'][line.figure] / figures[name][line.figure]:.2f}x" if name in figures else "-"
+                     for name in ("base", "etcd"))] for line, title in row.titles(kept["plan"])])
 
 
 def base_table(found):
@@ -201,6 +209,9 @@ def markdown(found):
              *costs_table(found), "", "## With more to carry", "", *base_table(found)]
     if "keys" in found:
         lines += ["", grown_text(found["keys"])]
+    if "secure" in found:
+        lines += ["", "## With keys", "", "Clients are a user with one grant; gets are linearizable. etcd has TLS on all its ports, and no users.",
+                  "", *secure_table(found["secure"])]
     if any(row.kind == "line" for row in ROWS if row.name in found):
         lines += ["", "## Far and narrow", "", FAR, "", *hosts_table(found)]
     return HEAD + "\n".join(lines) + "\n" + METHOD

@@ -43,6 +43,11 @@ class Row:
         """It starts stores of its own."""
         return self.kind not in ("load", "watch", "failover")
 
+    @property
+    def apart(self):
+        """It has a table of its own."""
+        return self.kind in ("line", "secure")
+
     def titles(self, plan):
         """Each line with its title."""
         return [(line, line.title.format(**plan)) for line in self.lines]
@@ -75,6 +80,7 @@ def line(rtt_ms, mbit):
 
 
 GIGABIT = 1000
+SECURE_WORKS = [(work, clients, connections) for work in ("put", "get") for clients, connections in ((64, 16), (256, 32))]
 ROWS = [
     Row("put1", p50("put, 1 client, p50", 0.75, 0.6), 300, load("put", 1, 1)),
     Row("put64", rate("put, 64 clients", {"etcd": 3}, {"etcd": 4}), 300, load("put", 64, 16)),
@@ -101,6 +107,8 @@ ROWS = [
     Row("clients", rate("put, 256 clients, beside 10,000 idle clients", {"base": 0.9}), 400,
         {"what": "clients", "count": 10000}, "idle"),
     Row("five", rate("put, 256 clients, five nodes (against three)", {"base": 0.6}), 400, {"count": 5}, "servers"),
+    Row("secure", tuple(Line(f"with keys: {work}, {clients} clients", f"{work}{clients}_rate", "/s", {"base": 0.7, "etcd": 3})
+                        for work, clients, _ in SECURE_WORKS), 900, {"works": SECURE_WORKS}, "secure", True),
     *(line(rtt_ms, GIGABIT) for rtt_ms in (1, 10, 50, 150)), *(line(10, mbit) for mbit in (100, 10)),
     Row("million", (Line("restart with {keys:,} keys to the first read", "took_s", "s", {"": 1}, {"": 0.3}, True),
                     Line("disk after {keys:,} puts of 256 B, a member", "disk_mb", "MB", {"": 500}, {"": 400}, True),

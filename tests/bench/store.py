@@ -112,10 +112,13 @@ class Drax(Store):
         self.servers = servers
         self.cluster = Cluster(servers, base=str(self.folder), each=self.hosts.place, draxd=self.draxd)
         try:
-            self.cluster.start()
+            self.start()
         except BaseException:
             self.close()
             raise
+
+    def start(self):
+        self.cluster.start()
 
     def close(self):
         self.cluster.close()

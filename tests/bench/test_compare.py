@@ -18,7 +18,7 @@ from store import Drax, NotMeasured
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 SMALL = {"large": {}, "watch": {"rate": 1000, "watchers": 5, "connections": 2}, "idle": {"what": "watches", "count": 400},
          "servers": {"count": 1}, "million": {"keys": 1000}, "keys": {"keys": 1000}}
-ONE_HOST = [row for row in ROWS if row.kind != "line"]
+ONE_HOST = [row for row in ROWS if not row.apart]
 SHORT = {"FAILOVERS": 1, "RESTARTS": 1, "WARM_S": 0.1, "SMALL_KEYS": 500}
 SETTING = {"date": "2000-01-01", "machine": "none", "rounds": 1, "seconds": 1, "keys": 1}
 

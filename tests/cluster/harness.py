@@ -254,6 +254,7 @@ class Node:
         self.addr = f"{host}:{port}"
         self.raft_addr = f"{host}:{raft_port}"
         self.prefix = list(prefix)
+        self.keys = {}  # socket options of its clients
         self.log = []
         self.process = None
         UNCLOSED.append(self)
@@ -336,7 +337,7 @@ class Node:
         shutil.rmtree(self.home)
 
     def client(self, **options):
-        return Client(self.addr, **options)
+        return Client(self.addr, **{**self.keys, **options})
 
     def call(self, method, *params, **options):
         """One call on a connection of its own."""

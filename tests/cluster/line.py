@@ -21,6 +21,7 @@ class Line:
         self.delay_s = delay_s
         self.lock = threading.Lock()
         self.free = 0.0  # when the last byte has left
+        self.capture: bytearray | None = None  # gets all that passes
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.addr = f"127.0.0.1:{self.listener.getsockname()[1]}"
         self.connections: list[socket.socket] = []
@@ -76,6 +77,8 @@ class Way:
     def take(self) -> None:
         with contextlib.suppress(OSError):
             while data := self.source.recv(CHUNK_BYTES):
+                if self.line.capture is not None:
+                    self.line.capture += data
                 left = self.line.leave(len(data))
                 time.sleep(max(0.0, left - time.monotonic() - QUEUE_S))
                 self.put(left + self.line.delay_s, data)

@@ -2,6 +2,7 @@
 add_library(node_helper STATIC node_helper.c)
 target_link_libraries(node_helper PUBLIC drax_node drax_store PkgConfig::CMOCKA)
 
+drax_test(test_node_keys test_node_keys.c LIBS node_helper)
 drax_test(test_node_life test_node_life.c LIBS node_helper)
 drax_test(test_node_cluster test_node_cluster.c LIBS node_helper)
 drax_test(test_node_failure test_node_failure.c LIBS node_helper)

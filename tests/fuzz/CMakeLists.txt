@@ -52,6 +52,9 @@ drax_fuzz(apply LIBS fuzz_forge drax_store)
 drax_fuzz(snapshot LIBS fuzz_forge drax_store)
 drax_fuzz(home LIBS fuzz_fs drax_actors)
 drax_fuzz(settings LIBS drax_broker)
+drax_fuzz(keys LIBS drax_broker)
+drax_fuzz(zap LIBS drax_broker)
+drax_fuzz(users LIBS fuzz_forge drax_store)
 # The client's decoder is hidden in its library: compiled in here.
 drax_fuzz(answer SOURCES ${CMAKE_SOURCE_DIR}/cli/libdrax/result.c ${CMAKE_SOURCE_DIR}/cli/libdrax/fields.c
   ${CMAKE_SOURCE_DIR}/cli/libdrax/error.c LIBS drax_cli_text drax_broker)

@@ -77,7 +77,7 @@ static void expire_step(state_t *state, fuzz_input_t *in, buffer_t *scratch) {
     buffer_reset(scratch);
     int rc = state_next_expiry(state, &due_ms);
     assert(rc == 0);
-    rc = state_expire_block(state, state_time_ms(state) + fuzz_byte(in), scratch, &count);
+    rc = state_expire_block(state, state_time_ms(state) + fuzz_byte(in), 0, scratch, &count);
     assert(rc == 0 && (count == 0 || due_ms > 0));
 }
 

@@ -74,7 +74,7 @@ static void request_step(side_t *self, fuzz_input_t *in, uint8_t op) {
     fuzz_request(in, &bytes);
     if (op & 0x40)
         bytes.size = bytes.size * fuzz_byte(in) / 256;
-    envelope_t *envelope = malloc(sizeof *envelope + sizeof frames);
+    envelope_t *envelope = calloc(1, sizeof *envelope + sizeof frames);
     if (!envelope || bytes.failed)
         abort();
     envelope->size = sizeof frames;

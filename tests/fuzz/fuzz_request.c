@@ -96,8 +96,8 @@ static void past_check(slice_t bytes) {
     (void) event_key(bytes, &key);
     if (past_answer_read(&answer, bytes) != 0)
         return;
-    assert(answer.events.data >= bytes.data &&
-           answer.events.data + answer.events.size <= bytes.data + bytes.size);
+    slice_t told = answer.denied.size ? answer.denied : answer.events;
+    assert(told.data >= bytes.data && told.data + told.size <= bytes.data + bytes.size);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {

@@ -143,7 +143,7 @@ static void state_check(kv_t **kv) {
     assert(rc == 0 || rc == DRAX_ECORRUPT);
     size_t count = 0;
     buffer_reset(&scratch);
-    rc = state_expire_block(state, UINT64_MAX >> 2, &scratch, &count);
+    rc = state_expire_block(state, UINT64_MAX >> 2, 0, &scratch, &count);
     assert(rc == 0 || rc == DRAX_ECORRUPT);
     entry_t entry;
     state_applied_t applied;

@@ -1,6 +1,7 @@
 # Whole clusters in one thread on simulated time; docs/internals/testing.md tells how.
 # What is right: the reference store, the log as it must come out, linearizability.
-add_library(drax_sim_judge STATIC reply.c linear.c model.c model_due.c model_lease.c model_lock.c model_read.c model_txn.c replay.c requests.c sessions.c random.c
+add_library(drax_sim_judge STATIC account.c reply.c linear.c model.c model_access.c
+  model_due.c model_lease.c model_lock.c model_read.c model_txn.c replay.c requests.c sessions.c random.c
   history.c judge.c verdict.c verdict_lock.c watching.c)
 target_link_libraries(drax_sim_judge PUBLIC drax_broker PkgConfig::XXHASH)
 drax_test(test_sim_replay test_sim_replay.c LIBS drax_sim_judge drax_store)
@@ -43,6 +44,7 @@ add_library(drax_sim_world STATIC
   # What users do, and what must hold.
   users.c
   users_act.c
+  users_admin.c
   users_lock.c
   users_watch.c
   check_cluster.c

@@ -92,7 +92,7 @@ void connection_ask(world_t *self, uint64_t id, uint32_t msgid, const char *meth
 
 /* The routing id is the connection's number, as a ROUTER would have drawn one. */
 static envelope_t *envelope_make(uint64_t id) {
-    envelope_t *envelope = malloc(sizeof *envelope + 2 + sizeof id);
+    envelope_t *envelope = calloc(1, sizeof *envelope + 2 + sizeof id);
     if (!envelope)
         abort();
     envelope->size = 2 + sizeof id;
@@ -105,6 +105,9 @@ static envelope_t *envelope_make(uint64_t id) {
 
 void connection_receive(process_t *gateway, letter_t *letter, uint64_t now_ms) {
     envelope_t *envelope = envelope_make(letter->connection);
+    const sender_t *sender = connection_find(gateway->world, letter->connection)->listener.sender;
+    if (gateway->world->schedule->keyed)
+        envelope->sender = sender ? *sender : (sender_t){.kind = SENDER_NODE};
     gateway_actor_request(gateway->gateway, &envelope, payload_slice(letter->payload), now_ms);
 }
 

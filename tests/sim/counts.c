@@ -55,6 +55,10 @@ void counts_print(const counts_t *self, double cpu_s, FILE *out) {
             " refused, %" PRIu64 " requests done under a fence\n",
             self->granted, self->handed_on, self->refused, self->fenced);
     fprintf(out,
+            "%" PRIu64 " runs with keys: %" PRIu64 " elections, %" PRIu64 " revokes, %" PRIu64
+            " requests denied\n",
+            self->keyed, self->keyed_elections, self->revoked, self->denied);
+    fprintf(out,
             "%" PRIu64 " times a majority was up amid faults, and wrote; %" PRIu64
             " leaders with a slow disk handed over\n",
             self->served, self->slow_ended);

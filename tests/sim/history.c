@@ -72,6 +72,18 @@ history_locks_t history_locks(const history_t *self) {
     return locks;
 }
 
+history_rights_t history_rights(const history_t *self) {
+    history_rights_t rights = {0};
+    for (size_t i = 0; i < self->count; i++) {
+        const operation_t *operation = &self->operations[i];
+        if (operation->state != OPERATION_ANSWERED)
+            continue;
+        rights.revoked += operation->request.method == METHOD_USER_REVOKE && !operation->reply.code;
+        rights.denied += operation->reply.code == RPC_PERMISSION_DENIED;
+    }
+    return rights;
+}
+
 bool history_undecided(const history_t *self) {
     return self->undecided;
 }
@@ -122,6 +134,7 @@ void history_called(history_t *self, const station_t *station, payload_t *payloa
     int rc = request_decode(payload_slice(payload), &operation->request, &error);
     if (rc || operation->request.msgid != self->count)
         history_violated(self, "well-formed request", operation, "it cannot be decoded again");
+    operation->request.sender = station->sender;
     const request_t *request = &operation->request;
     if (request->method == METHOD_LOCK && !request->has_wait)
         operation->due_ms = UINT64_MAX; /* whenever it is granted */

@@ -43,6 +43,7 @@ typedef struct station {
     unsigned slot;
     uint64_t memory; /* what its node told is not unsaid while this stays; 0: it may know nothing */
     uint64_t awake_ms; /* how long its gateway has run so far; 0: it is gone */
+    sender_t sender;
 } station_t;
 
 typedef struct operation {
@@ -87,6 +88,12 @@ typedef struct history_locks {
 } history_locks_t;
 
 history_locks_t history_locks(const history_t *self);
+
+typedef struct history_rights {
+    uint64_t revoked, denied;
+} history_rights_t;
+
+history_rights_t history_rights(const history_t *self);
 
 /* All is over, and the world is quiet: the judgement of the whole. */
 void history_finish(history_t *self);

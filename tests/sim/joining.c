@@ -86,7 +86,7 @@ static void line_broken(void *hint, uint64_t connection) {
 static void line_ask(join_line_t *self) {
     machine_t *machine = self->machine;
     world_t *world = machine->world;
-    listener_t listener = {self, line_received, line_broken};
+    listener_t listener = {self, line_received, line_broken, NULL};
     if (!self->connection)
         self->connection = connection_open(&world->machines[self->slot], &listener);
     if (!self->connection) {

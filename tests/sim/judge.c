@@ -128,6 +128,21 @@ static void stale_note(history_t *self, const operation_t *operation, uint64_t m
         self->stale[slot].revision = operation->reply.revision;
 }
 
+/* Of what is not in the log. True: it was denied, and tells no more. */
+static bool rights_judge(history_t *self, const operation_t *operation) {
+    const request_t *request = &operation->request;
+    const reply_t *reply = &operation->reply;
+    bool denied = reply->code == RPC_PERMISSION_DENIED;
+    bool local = method_kind(request->method) == METHOD_KIND_LOCAL;
+    if (reply->code == RPC_LEASE_NOT_FOUND)
+        return false;
+    uint64_t floor = local || request->stale ? 0 : operation->floor_index;
+    if (!replay_ever(self->replay, request, !denied, floor, local ? 0 : reply->revision))
+        history_violated(self, "rights", operation, "%s, which is right at no entry from %llu on",
+                         denied ? "denied" : "served", U(floor));
+    return denied;
+}
+
 void judge_answer(history_t *self, operation_t *operation, uint64_t memory) {
     if (operation->station.memory != memory)
         operation->floor_stale = 0;
@@ -136,7 +151,7 @@ void judge_answer(history_t *self, operation_t *operation, uint64_t memory) {
         write_judge(self, operation);
         break;
     case METHOD_KIND_READ:
-        if (refused_by_node(operation->reply.code))
+        if (refused_by_node(operation->reply.code) || rights_judge(self, operation))
             break;
         if (operation->request.method == METHOD_WATCH ||
             operation->request.method == METHOD_WATCH_TREE)
@@ -147,7 +162,10 @@ void judge_answer(history_t *self, operation_t *operation, uint64_t memory) {
             read_judge(self, operation);
         break;
     case METHOD_KIND_LOCAL:
-        local_judge(self, operation);
+        if (operation->request.sender.kind == SENDER_USER && refused_by_node(operation->reply.code))
+            break; /* it takes storage to know a user */
+        if (!rights_judge(self, operation))
+            local_judge(self, operation);
         break;
     case METHOD_KIND_WATCH:
     case METHOD_KIND_LOCK:

@@ -323,7 +323,10 @@ uint64_t model_write(model_t *self, const request_t *request, payload_t *owner, 
                      reply_t *out) {
     *out = (reply_t){0};
     model_command_begin(self, time_ms);
-    rpc_code_t code = model_write_do(self, request, owner, out);
+    self->sender = request->sender;
+    rpc_code_t code = method_changes_user(request->method)
+                          ? accounts_change(&self->accounts, request)
+                          : model_write_do(self, request, owner, out);
     if (code)
         *out = (reply_t){.code = code};
     out->msgid = request->msgid;

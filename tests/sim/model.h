@@ -15,6 +15,7 @@
 #ifndef DRAX_TESTS_SIM_MODEL_H
 #define DRAX_TESTS_SIM_MODEL_H
 
+#include "tests/sim/account.h"
 #include "tests/sim/reply.h"
 
 typedef struct model model_t;
@@ -50,6 +51,10 @@ typedef struct model_settled {
 
 /* Those that the last model_write, model_expire or model_cancel settled; until the next one. */
 const model_settled_t *model_settled(const model_t *self, size_t *count);
+
+const accounts_t *model_accounts(const model_t *self); /* now */
+/* Has its sender the right to all of it, among these accounts? model_write does not ask. */
+bool model_permits(const model_t *self, const accounts_t *accounts, const request_t *request);
 
 /* RPC_LOCK_LOST: the request has a fence, and that does not hold. */
 rpc_code_t model_fence_check(const model_t *self, const request_t *request);

@@ -1,6 +1,7 @@
 /* model_internal.h: what the model's files share:
  *
  *   model.c         keys, versions, revisions, undoing; the methods that write keys
+ *   model_access.c  rights
  *   model_read.c    reads, as of any revision
  *   model_txn.c     transactions
  *   model_lease.c   leases
@@ -34,6 +35,7 @@ typedef struct model_key {
 /* Granted leases are numbered from 1; they stay here when they have ended. */
 typedef struct model_lease {
     bool held;
+    sender_t sender;
     uint64_t ttl_ms, due_ms, renewals;
     model_key_t *lock; /* the lock that it holds; NULL: none */
     bool taken;        /* that lock took over a plain key */
@@ -42,6 +44,7 @@ typedef struct model_lease {
 /* A lock request that had to wait; they are numbered from 1, and stay when they were answered. */
 typedef struct model_waiter {
     bool waits;
+    sender_t sender;
     bool has_value;
     slice_t key, value;
     uint64_t ttl_ms;
@@ -55,7 +58,9 @@ struct model {
     model_waiter_t *waiters;
     size_t waiter_first; /* none before this place waits */
     size_t waiter_count, waiter_capacity;
+    accounts_t accounts;
     /* Of the command at hand, or the last one. */
+    sender_t sender;
     uint64_t time_ms;
     uint64_t waits;       /* the number under which it waits */
     uint64_t fence_token; /* a transaction's: it is that of its operations too */

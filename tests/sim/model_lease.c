@@ -37,8 +37,8 @@ static void lease_told(uint64_t id, const model_lease_t *lease, reply_t *out) {
 uint64_t model_lease_add(model_t *self, uint64_t ttl_ms) {
     self->leases = array_room(self->leases, &self->lease_capacity, self->lease_count + 1,
                               sizeof *self->leases);
-    self->leases[self->lease_count++] =
-        (model_lease_t){.held = true, .ttl_ms = ttl_ms, .due_ms = self->time_ms + ttl_ms};
+    self->leases[self->lease_count++] = (model_lease_t){
+        .held = true, .sender = self->sender, .ttl_ms = ttl_ms, .due_ms = self->time_ms + ttl_ms};
     return self->lease_count;
 }
 

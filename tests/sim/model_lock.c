@@ -79,6 +79,7 @@ static uint64_t waiter_add(model_t *self, const request_t *request, payload_t *o
     self->waiters = array_room(self->waiters, &self->waiter_capacity, self->waiter_count + 1,
                                sizeof *self->waiters);
     self->waiters[self->waiter_count++] = (model_waiter_t){.waits = true,
+                                                           .sender = request->sender,
                                                            .key = request->key,
                                                            .has_value = request->has_value,
                                                            .value = request->value,
@@ -111,11 +112,16 @@ static void settle(model_t *self, uint64_t waiter, const reply_t *answer) {
     self->settled[self->settled_count++] = (model_settled_t){waiter, *answer};
 }
 
-/* 0: nobody waits for the key. */
-static uint64_t waiter_first(const model_t *self, slice_t name) {
-    for (size_t i = self->waiter_first; i < self->waiter_count; i++)
-        if (self->waiters[i].waits && model_compare(self->waiters[i].key, name) == 0)
+/* 0: nobody waits for the key. Who has lost the right to it meanwhile is refused. */
+static uint64_t waiter_first(model_t *self, slice_t name) {
+    const request_t lock = {.method = METHOD_LOCK, .key = name};
+    for (size_t i = self->waiter_first; i < self->waiter_count; i++) {
+        if (!self->waiters[i].waits || model_compare(self->waiters[i].key, name) != 0)
+            continue;
+        if (accounts_permit(&self->accounts, &self->waiters[i].sender, &lock))
             return i + 1;
+        settle(self, i + 1, &(reply_t){.code = RPC_PERMISSION_DENIED});
+    }
     return 0;
 }
 
@@ -124,6 +130,7 @@ static void hand_on(model_t *self, model_key_t *key, bool taken, uint64_t next) 
     grant_t grant = {waiter->ttl_ms, taken, waiter->has_value, waiter->value, waiter->owner};
     reply_t answer;
     granted(self, lock_grant(self, key, &grant), &answer);
+    self->leases[answer.lease - 1].sender = waiter->sender;
     settle(self, next, &answer);
 }
 

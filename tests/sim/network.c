@@ -177,7 +177,8 @@ static void outlets_look(world_t *self, unsigned slot, uint64_t low_us, uint64_t
         for (size_t i = 0; i < WORLD_OUTLETS; i++) {
             outlet_t *outlet = &machine->outlets[i];
             bool soon = outlet->look_us > self->now_us && outlet->look_us < self->now_us + low_us;
-            if (outlet->peer && outlet->up && outlet->slot == slot && !(soon && ended(self, outlet)))
+            if (outlet->peer && outlet->up && outlet->slot == slot &&
+                !(soon && ended(self, outlet)))
                 outlet_plan(machine, outlet, world_soon(self, low_us, high_us));
         }
     }

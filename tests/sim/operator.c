@@ -268,7 +268,7 @@ static void task_ask(task_t *self) {
         task_plan(self, world->now_us + TASK_PAUSE_US);
         return;
     }
-    listener_t listener = {self, task_received, task_broken};
+    listener_t listener = {self, task_received, task_broken, NULL};
     self->connection = world_connect(world, self->next++ % WORLD_SLOTS, &listener);
     if (!self->connection) {
         task_plan(self, world->now_us + 1000);

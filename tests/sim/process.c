@@ -297,11 +297,14 @@ static int raft_make(process_t *self) {
                                     .addr = machine->addr,
                                     .raft_addr = machine->raft_addr};
     int rc = raft_actor_new(&self->raft, &options);
+    if (rc == 0 && self->world->schedule->keyed)
+        raft_actor_keys_set(self->raft, &(curve_key_t){{1}}, true);
     self->self = self->raft;
     return rc;
 }
 
 static int gateway_make(process_t *self) {
+    static const gateway_keys_t keys = {.file = "key", .on = true};
     gateway_options_t options = {.post = &self->post,
                                  .log = &self->log,
                                  .boot = self->boot,
@@ -310,6 +313,7 @@ static int gateway_make(process_t *self) {
                                  .addr = self->machine->addr,
                                  .raft_addr = self->machine->raft_addr,
                                  .peers = self->machine->joining.peers,
+                                 .keys = self->world->schedule->keyed ? &keys : NULL,
                                  .respond = connection_respond,
                                  .hint = self};
     int rc = gateway_actor_new(&self->gateway, &options);

@@ -22,6 +22,12 @@ typedef struct waiting {
     bool once;     /* it can be asked for again */
 } waiting_t;
 
+/* The accounts as they were until the entry at `index`, when the store had `revision`. */
+typedef struct era {
+    uint64_t index, revision;
+    accounts_t accounts;
+} era_t;
+
 struct replay {
     replay_fail_fn *fail;
     void *fail_hint;
@@ -39,6 +45,8 @@ struct replay {
     bool late;     /* it was held up for longer than half of the time that answers are kept */
     waiting_t *waiting;
     size_t waiting_count, waiting_capacity;
+    era_t *eras;
+    size_t era_count, era_capacity;
     uint64_t *expiries;
     size_t expiry_count, expiry_capacity;
 };
@@ -154,14 +162,49 @@ static void waits_apply(replay_t *self, wait_list_t *command) {
     }
 }
 
+static void era_end(replay_t *self) {
+    self->eras =
+        array_room(self->eras, &self->era_capacity, self->era_count + 1, sizeof *self->eras);
+    self->eras[self->era_count++] =
+        (era_t){self->applied, model_revision(self->model), *model_accounts(self->model)};
+}
+
+bool replay_ever(const replay_t *self, const request_t *request, bool permitted, uint64_t index,
+                 uint64_t revision) {
+    const accounts_t *accounts = model_accounts(self->model);
+    for (size_t i = self->era_count; model_permits(self->model, accounts, request) != permitted;) {
+        if (i-- == 0 || self->eras[i].index <= index || self->eras[i].revision < revision)
+            return false;
+        accounts = &self->eras[i].accounts;
+    }
+    return true;
+}
+
+/* That is kept as a known user's answer, unless it has one. */
+static void request_deny(replay_t *self, const request_t *request, reply_t *out) {
+    const request_t ping = {.method = METHOD_PING};
+    uint64_t waiter;
+    bool keeps = request->client.size &&
+                 accounts_permit(model_accounts(self->model), &request->sender, &ping) &&
+                 !sessions_begin(self->sessions, request, self->time_ms, out, &waiter);
+    *out = (reply_t){.code = RPC_PERMISSION_DENIED};
+    if (keeps)
+        sessions_keep(self->sessions, request, self->time_ms, out);
+}
+
 static void request_apply(replay_t *self, const request_t *request, payload_t *owner) {
     replayed_t replayed = {.index = self->applied, .place = ++self->places};
     uint64_t before = model_revision(self->model), waiter = 0;
+    bool permitted = model_permits(self->model, model_accounts(self->model), request);
+    if (method_changes_user(request->method))
+        era_end(self);
     replayed.repeated =
-        !self->late && request->client.size &&
+        !self->late && permitted && request->client.size &&
         sessions_begin(self->sessions, request, self->time_ms, &replayed.answer, &waiter);
     if (self->late) {
         replayed.answer.code = RPC_INVALID_ARGUMENT;
+    } else if (!permitted) {
+        request_deny(self, request, &replayed.answer);
     } else if (!replayed.repeated) {
         waiter = model_write(self->model, request, owner, self->time_ms, &replayed.answer);
         replayed.handed_back = model_handed_back(self->model);
@@ -189,7 +232,7 @@ static void command_apply(replay_t *self, slice_t command, bool internal, payloa
     deletion_t deletion;
     if (internal && expire_open(&expire, command) == 0)
         expiry_apply(self, &expire);
-    else if (request_decode(command, &request, &error) == 0 &&
+    else if (command_decode(command, &request, &error) == 0 &&
              method_kind(request.method) == METHOD_KIND_WRITE)
         request_apply(self, &request, owner);
     else if (wait_open(&waits, command) == 0)
@@ -276,6 +319,7 @@ void replay_free(replay_t **self_p) {
     free(self->revisions);
     free(self->blocks);
     free(self->requests);
+    free(self->eras);
     free(self->expiries);
     free(self->waiting);
     free(self);

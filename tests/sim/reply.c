@@ -112,6 +112,10 @@ static const struct {
 };
 
 static bool number_read(unpack_t *in, slice_t name, reply_t *out) {
+    unpack_t peek = *in;
+    unpack_uint(&peek, LIMIT_INTEGER);
+    if (peek.code && text_is(name, "keys"))
+        return false; /* not a lease's, but a user's or a node's */
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         if (!text_is(name, numbers[i].name))
             continue;

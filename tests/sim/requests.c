@@ -434,6 +434,18 @@ static size_t key_params_encode(const request_t *request, buffer_t *out) {
     return (size_t) 1 + second + compared;
 }
 
+/* Each list has one item at most. */
+static void rights_encode(const request_t *request, buffer_t *out) {
+    static const char *const names[] = {"keys", "read", "write"};
+    const slice_t lists[] = {request->public_keys, request->read, request->write};
+    pack_map(out, sizeof lists / sizeof *lists);
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
+        pack_str(out, names[i]);
+        pack_array(out, lists[i].size != 0);
+        buffer_append(out, lists[i].data, lists[i].size);
+    }
+}
+
 void request_call_encode(const request_t *request, buffer_t *out) {
     buffer_t params = {0}, options = {0};
     request_t rest = *request;
@@ -452,7 +464,10 @@ void request_call_encode(const request_t *request, buffer_t *out) {
         count = lease_params_encode(request, &params);
         rest.ttl_ms = rest.lease = 0;
     }
-    options_encode(&rest, &options);
+    if (method_changes_user(request->method))
+        rights_encode(request, &options);
+    else
+        options_encode(&rest, &options);
     pack_str(out, method_name(request->method));
     pack_array(out, count + (options.size != 0));
     buffer_append(out, params.data, params.size);

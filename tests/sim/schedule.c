@@ -48,6 +48,9 @@
 #define LISTED_FAULTS_MS 3000u
 #define SCHEDULE_LISTED_STREAM 17u
 
+#define KEYED_IN_1000 120u
+#define SCHEDULE_KEYED_STREAM 23u
+
 typedef enum {
     AIM_LINKS, /* two sets of slots */
     AIM_SLOT,
@@ -303,6 +306,11 @@ static void listed_draw(schedule_t *self) {
     }
 }
 
+static void keyed_draw(schedule_t *self) {
+    stream_t random = stream_new(self->seed, SCHEDULE_KEYED_STREAM);
+    self->keyed = !self->old_ms && stream_chance(&random, KEYED_IN_1000);
+}
+
 /* It does harm only when few others have what is lost: one node is cut off before, and the leader
  * dies. */
 static void forget_draw(schedule_t *self) {
@@ -378,5 +386,6 @@ void schedule_draw(schedule_t *self, uint64_t seed, uint32_t nodes) {
     hours_draw(self);
     listed_draw(self);
     stories_draw(self);
+    keyed_draw(self);
     qsort(self->faults, self->count, sizeof self->faults[0], fault_order);
 }

@@ -85,6 +85,7 @@ typedef struct schedule {
     /* the shape */
     uint32_t nodes;   /* at the beginning */
     uint32_t listed;  /* 1: each is given the list of all, and they found their cluster by it */
+    uint32_t keyed;   /* 1: keys are on, and users' rights change all the time */
     uint32_t formed;  /* 1: faults begin when the cluster is whole; 0: at their time */
     uint32_t ends_ms; /* the last fault is over; then the world is healed */
     uint32_t segment_bytes, keep_bytes, keep_revisions, chunk_bytes;

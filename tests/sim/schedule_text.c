@@ -71,6 +71,7 @@ static const struct {
     {"sync_us", offsetof(schedule_t, sync_us)},
     {"drift", offsetof(schedule_t, drift)},
     {"old_ms", offsetof(schedule_t, old_ms)},
+    {"keyed", offsetof(schedule_t, keyed)},
     {"codec", offsetof(schedule_t, codec)},
 };
 

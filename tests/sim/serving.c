@@ -202,7 +202,7 @@ static void ask(serving_t *self) {
     self->asked_us = self->world->now_us;
     self->served = 0;
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
-        listener_t listener = {self, served, broken};
+        listener_t listener = {self, served, broken, NULL};
         if (!(self->order.slots >> slot & 1))
             continue;
         self->connections[slot] = world_connect(self->world, slot, &listener);

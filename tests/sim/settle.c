@@ -201,7 +201,7 @@ static void questions_ask(settle_t *self) {
             continue;
         question_t *question = &self->questions[self->count++];
         *question = (question_t){.settle = self, .slot = slot};
-        listener_t listener = {question, question_received, question_broken};
+        listener_t listener = {question, question_received, question_broken, NULL};
         question->connection = world_connect(world, slot, &listener);
         question_send(question, true);
     }

@@ -84,7 +84,8 @@ static void write_send(void *hint, uint64_t argument) {
     world_t *world = self->world;
     if (!self->stranger.own)
         return;
-    uint64_t connection = connection_open(self, &(listener_t){self, write_answered, write_broken});
+    uint64_t connection =
+        connection_open(self, &(listener_t){self, write_answered, write_broken, NULL});
     if (connection)
         connection_ask(world, connection, UINT32_MAX, "delete", "stranger", NULL);
     else

@@ -214,7 +214,7 @@ static void expiry_step(bench_t *self) {
     assert_int_equal(state_next_expiry(self->state, &due_ms), 0);
     if (due_ms > self->time_ms && stream_chance(&self->random, 300))
         self->time_ms = due_ms;
-    assert_int_equal(state_expire_block(self->state, self->time_ms, &self->bytes, &count), 0);
+    assert_int_equal(state_expire_block(self->state, self->time_ms, 0, &self->bytes, &count), 0);
     entry_feed(self, ENTRY_BLOCK, &applied);
     settled_compare(self, &applied);
 }

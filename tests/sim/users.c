@@ -24,6 +24,7 @@ static station_t station_of(const users_t *self, const link_t *link) {
     bool same = gateway && world_life(self->world, slot, ACTOR_GATEWAY) == link->life;
     return (station_t){.connection = link->connection,
                        .slot = slot,
+                       .sender = link->user->sender,
                        .memory = gateway && gateway_node_known(gateway)
                                      ? checks_memory(world_checks(self->world), slot)
                                      : 0,
@@ -95,7 +96,7 @@ void link_close(link_t *self) {
 
 static bool link_connect(link_t *self) {
     users_t *users = self->user->users;
-    listener_t listener = {self, link_received, link_broken};
+    listener_t listener = {self, link_received, link_broken, &self->user->sender};
     self->life = world_life(users->world, self->slot, ACTOR_GATEWAY);
     self->connection = world_connect(users->world, self->slot, &listener);
     return self->connection != 0;
@@ -284,4 +285,8 @@ uint64_t users_operations(const users_t *self) {
 
 history_locks_t users_locks(const users_t *self) {
     return history_locks(self->history);
+}
+
+history_rights_t users_rights(const users_t *self) {
+    return history_rights(self->history);
 }

@@ -15,6 +15,7 @@ typedef struct users_options {
     unsigned slots;      /* gateways may be at slots 0 .. slots - 1 */
     unsigned users;      /* how many at a time */
     uint64_t pause_us;   /* about, between an answer and a user's next operation */
+    bool keyed;          /* the last one is an administrator, the others need rights */
     bool broken_on_test; /* a check must fail: the test of replaying and shrinking */
 } users_options_t;
 
@@ -31,8 +32,9 @@ void users_stop(users_t *self);
 bool users_idle(const users_t *self);
 /* The world is whole and quiet again: judges the history (world_fail). */
 void users_finish(users_t *self);
-/* What came of locks. */
+/* What came of locks, and of rights. */
 history_locks_t users_locks(const users_t *self);
+history_rights_t users_rights(const users_t *self);
 /* Operations answered so far. */
 uint64_t users_operations(const users_t *self);
 

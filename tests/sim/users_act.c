@@ -208,8 +208,11 @@ static void session_answered(user_t *self, const flight_t *flight, const operati
                      operation->reply.code != RPC_UNAVAILABLE;
         if (!known)
             return;
-        if (operation->reply.code == RPC_INVALID_ARGUMENT && session->seq > self->seq_forgotten)
-            self->seq_forgotten = session->seq; /* it came late, and that is not remembered */
+        /* It came late, or with a key that is nobody's, and that is not remembered. */
+        bool unkept = operation->reply.code == RPC_INVALID_ARGUMENT ||
+                      operation->reply.code == RPC_PERMISSION_DENIED;
+        if (unkept && session->seq > self->seq_forgotten)
+            self->seq_forgotten = session->seq;
         payload_unref(&session->payload);
         *session = (session_request_t){0};
         return;
@@ -240,6 +243,9 @@ void user_act(user_t *self) {
         break;
     case USER_LOCK:
         user_lock_act(self);
+        break;
+    case USER_ADMIN:
+        user_admin_act(self);
         break;
     default:
         mixed_act(self);
@@ -295,6 +301,13 @@ static user_kind_t kind_pick(stream_t *random, unsigned number) {
 void user_init(user_t *self, unsigned number) {
     self->number = number;
     self->kind = kind_pick(chance(self), number);
+    const users_options_t *options = &self->users->options;
+    if (options->keyed && (number + 1 == options->users || number >= ACCOUNTS)) {
+        self->kind = number <= ACCOUNTS ? USER_ADMIN : self->kind;
+        self->sender.kind = SENDER_LOCAL;
+    } else if (options->keyed) {
+        self->sender = account_sender(number);
+    }
     snprintf(self->client, sizeof self->client, "user-%u", number);
     user_watch_init(self);
 }

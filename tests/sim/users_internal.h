@@ -4,6 +4,7 @@
  *   users_act.c   what each kind of user does
  *   users_watch.c users who watch
  *   users_lock.c  users who lock
+ *   users_admin.c the one who gives and takes rights
  */
 #ifndef DRAX_TESTS_SIM_USERS_INTERNAL_H
 #define DRAX_TESTS_SIM_USERS_INTERNAL_H
@@ -58,6 +59,7 @@ typedef enum {
     USER_WRONG,    /* wrong requests among right ones */
     USER_WATCH,    /* streams of events, and questions that wait for some */
     USER_LOCK,     /* locks and what is done under them */
+    USER_ADMIN,    /* the others' rights */
     USER_KINDS
 } user_kind_t;
 
@@ -65,6 +67,7 @@ struct user {
     users_t *users;
     unsigned number;
     user_kind_t kind;
+    sender_t sender;
     link_t links[USER_LINKS];
     flight_t flights[USER_FLIGHTS];
     size_t flight_count;
@@ -140,5 +143,9 @@ void user_lock_act(user_t *self);
 /* Nothing new is to begin: what waits for a lock is to wait no longer. */
 void user_lock_stop(user_t *self);
 void user_lock_answered(user_t *self, const operation_t *operation);
+
+/* ---- users_admin.c: the same, of USER_ADMIN ---- */
+
+void user_admin_act(user_t *self);
 
 #endif

@@ -14,6 +14,12 @@ static const model_t *model_of(const user_t *self) {
 
 static void watch_judge(user_t *self, unsigned which, const char *wrong) {
     const link_t *link = &self->links[which];
+    const watching_t *watching = &self->watching[which];
+    const request_t watch = {.method = METHOD_WATCH, .key = watching->key, .sender = self->sender};
+    const replay_t *replay = checks_replay(world_checks(self->users->world));
+    if (watching->told && !replay_ever(replay, &watch, true, 0, watching->told))
+        world_fail(self->users->world, "rights", "slot %u tells of revision %llu, after a revoke",
+                   link->slot, (unsigned long long) watching->told);
     if (wrong)
         world_fail(self->users->world, "watch completeness", "a watch at slot %u, next %llu: %s",
                    link->slot, (unsigned long long) self->watching[which].next, wrong);

@@ -38,7 +38,8 @@ static void order_check(history_t *self) {
 /* ---- linearizability ---- */
 
 static bool stored(rpc_code_t code) {
-    return code != RPC_UNAVAILABLE && code != RPC_INVALID_ARGUMENT && code != RPC_TIMEOUT;
+    return code != RPC_UNAVAILABLE && code != RPC_INVALID_ARGUMENT && code != RPC_TIMEOUT &&
+           code != RPC_PERMISSION_DENIED;
 }
 
 /* What leases do to the order of operations is judged by the log's order alone. */
@@ -63,7 +64,7 @@ static bool leases_only(const history_t *self, const operation_t *operation) {
 static bool counts(const history_t *self, const operation_t *operation) {
     bool answered = operation->state == OPERATION_ANSWERED;
     method_t method = operation->request.method;
-    if (operation->wrong)
+    if (operation->wrong || method_changes_user(method))
         return false;
     method_kind_t kind = method_kind(method);
     if (method == METHOD_MEMBER_LIST || method == METHOD_WATCH || method == METHOD_WATCH_TREE ||

@@ -2,7 +2,7 @@
  *
  *   answer = [1, msgid, nil, told]    notification = [2, "event", [told]]
  *   told   = {watch?, pairs?, more?, events?, next?, compacted?, revision?}
- *   event  = {type, key, value?, index}
+ *   event  = {type, key, value?, index, by?}
  */
 #include "tests/sim/watching.h"
 
@@ -123,6 +123,8 @@ static bool event_is(unpack_t *in, const change_t *change) {
             key = key_take(in);
         } else if (text_is(name, "index")) {
             index = unpack_uint(in, LIMIT_INTEGER);
+        } else if (text_is(name, "by")) {
+            unpack_str(in);
         } else {
             value = unpack_bin(in);
             valued = true;
@@ -148,6 +150,7 @@ static const char *events_check(watching_t *self, const model_t *model, const to
             return "an event of nothing that changed there, or twice";
         if (!event_is(&in, change))
             return "an event that is not the next change";
+        self->told = change->revision;
     }
     if (cursor_next(&cursor))
         return "a change is left out";

@@ -17,6 +17,7 @@ typedef struct watching {
     bool pairs_due;   /* of what is there, some are still to come */
     reply_t pairs;    /* so far */
     size_t delivered; /* events */
+    uint64_t told;    /* the revision of the last of them; 0: none */
 } watching_t;
 
 /* The answer to a watch, `payload`; `poll`: it was given wait_ms. NULL, or what is wrong. */

@@ -165,7 +165,8 @@ static void world_init(world_t *self, const schedule_t *schedule, const run_opti
         machine_start(&self->machines[slot],
                       slot || schedule->listed ? stream_range(&self->random, 1, WORLD_START_US) : 0);
     users_options_t users = {.slots = WORLD_SLOTS,
-                             .users = schedule->users,
+                             .users = schedule->users + schedule->keyed,
+                             .keyed = schedule->keyed,
                              .pause_us = schedule->pause_us,
                              .broken_on_test = options->broken_on_test};
     self->users = users_new(self, &users);
@@ -252,6 +253,11 @@ void run(const schedule_t *schedule, const run_options_t *options, run_result_t 
     out->counts.steps = self->steps;
     out->counts.simulated_us = self->now_us;
     out->counts.operations = users_operations(self->users);
+    out->counts.keyed = self->schedule->keyed;
+    out->counts.keyed_elections = self->schedule->keyed ? out->counts.elections : 0;
+    history_rights_t rights = users_rights(self->users);
+    out->counts.revoked = rights.revoked;
+    out->counts.denied = rights.denied;
     history_locks_t locks = users_locks(self->users);
     out->counts.granted = locks.granted;
     out->counts.handed_on = locks.handed_on;

@@ -15,6 +15,7 @@
 #define DRAX_TESTS_SIM_WORLD_H
 
 #include "broker/message/message.h"
+#include "broker/message/sender.h"
 #include "tests/sim/random.h"
 
 #define WORLD_SLOTS 10u /* members and spare machines */
@@ -51,6 +52,7 @@ typedef struct listener {
     /* The gateway is gone, or the network between; nothing more will come, and what was sent may
      * or may not have arrived. The id is not used again. */
     void (*broken)(void *hint, uint64_t connection);
+    const sender_t *sender; /* where keys are on; NULL: it has the cluster's key file */
 } listener_t;
 
 /* Is there a gateway that takes connections at this slot? What a client may find out by trying. */

@@ -137,6 +137,7 @@ void follower_lent_settle(raft_t *self) {
 static void heartbeat_answer(raft_t *self, uint64_t to, uint64_t round) {
     message_t answer = message_make(self, MESSAGE_HEARTBEAT_RESULT, to);
     answer.to_boot = levels_with(self->options.levels, self->no_space);
+    answer.to_boot |= self->key_mark << LEVELS_REFUSED_SHIFT;
     answer.heartbeat_result.round = round;
     answer.heartbeat_result.watched = self->watched;
     answer.heartbeat_result.way_ms = way_told_ms(self);

@@ -134,6 +134,7 @@ typedef struct progress {
     uint64_t former_round, rival_round; /* begun after the boot after `former`, and `rival`, spoke */
     uint64_t held;    /* the greatest `match`, also of an earlier boot */
     uint64_t levels;  /* that it speaks, as its heartbeats' results tell */
+    uint64_t key_mark; /* likewise */
     bool no_space;    /* likewise: its disk is full */
     uint64_t way_ms;  /* likewise: to a majority and back; 0: it does not tell (way.c) */
     bool quick;       /* it was of the first majority in the last race (lag.c) */
@@ -305,6 +306,7 @@ struct raft {
     uint64_t contact_ms;  /* when the leader was last heard of */
     uint64_t called_ms;   /* when somebody with an older log last asked for a vote; 0: nobody did */
     uint64_t leader_levels;
+    uint64_t key_mark;
     uint64_t leader_refused; /* blocks of this node, as its last heartbeat said */
     bool leader_no_space; /* the leader refuses writes */
     bool yielded;         /* this node, whose disk is full, let its turn to stand pass */

@@ -55,7 +55,7 @@ static voice_t *voice_of(raft_t *self, uint64_t id) {
     loss_t *loss = &self->loss;
     const config_t *config = log_config(&self->log);
     /* A learner may be a voter by now: its promotion is lost as well. */
-    if (!loss->doubted || !config || !config_member(config, id))
+    if (!loss->doubted || (config && !config_member(config, id)))
         return NULL;
     size_t at = 0;
     while (at < loss->voice_count && loss->voices[at].id != id)
@@ -117,9 +117,9 @@ static bool majority_seen(const raft_t *self) {
     size_t count = 1;
     for (size_t i = 0; i < self->loss.voice_count; i++) {
         const voice_t *voice = &self->loss.voices[i];
-        count += lately(self, voice->seen_ms) && raft_voter(self, voice->id);
+        count += lately(self, voice->seen_ms) && (!config || raft_voter(self, voice->id));
     }
-    return config && count > config_voters(config) / 2;
+    return count > (config ? config_voters(config) / 2 : 1);
 }
 
 /* ---- what it may do ---- */
@@ -140,7 +140,9 @@ static bool waited(const raft_t *self, unsigned times) {
 /* Whether one of those that were heard must have each committed entry. */
 static bool heard_enough(const raft_t *self) {
     const config_t *config = log_config(&self->log);
-    if (!config || config->count == 1)
+    if (!config) /* it is new; or the members were lost with its state, and may be any number */
+        return self->log.last == 0;
+    if (config->count == 1)
         return true; /* nobody is there to ask */
     size_t others = config_voters(config) - raft_voter(self, self->options.id);
     return others - voices_heard(self) + 1 <= missing_most(config);

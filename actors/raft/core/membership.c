@@ -192,6 +192,48 @@ int raft_upgrade(raft_t *self, uint64_t *index) {
     return change_append(self, config, index);
 }
 
+void raft_key_mark_set(raft_t *self, uint64_t mark) {
+    assert(mark < LEVELS_REFUSED_END);
+    self->key_mark = mark;
+}
+
+/* A member that could not talk to this node with keys on; 0: there is none. */
+static uint64_t key_lacker(const raft_t *self, const config_t *config) {
+    for (size_t i = 0; self->key_mark && i < config->count; i++) {
+        uint64_t id = config->members[i].id;
+        if (id != self->options.id && (!peer_heard(self, id, self->options.election_timeout_ms) ||
+                                       peer_get(self, id)->key_mark != self->key_mark))
+            return id;
+    }
+    return self->key_mark ? 0 : self->options.id;
+}
+
+int raft_key_on(raft_t *self, uint64_t *index, uint64_t *lacks) {
+    if (self->role != RAFT_LEADER)
+        return DRAX_ENOTLEADER;
+    const config_t *current = log_config(&self->log);
+    if (current->keyed) {
+        *index = current->index;
+        return 0;
+    }
+    if (current->level < LEVEL_USERS)
+        return DRAX_EVERSION;
+    *lacks = key_lacker(self, current);
+    config_t *config;
+    int rc = *lacks ? DRAX_EINVAL : change_begin(self, &config);
+    if (rc)
+        return rc;
+    config->keyed = true;
+    return change_append(self, config, index);
+}
+
+bool raft_keyed(const raft_t *self) {
+    for (size_t i = 0; i < self->log.config_count; i++)
+        if (self->log.configs[i].keyed && self->log.configs[i].index <= self->commit)
+            return true;
+    return false;
+}
+
 static int promote(raft_t *self, uint64_t id, uint64_t *index) {
     config_t *config = config_copy(log_config(&self->log));
     if (!config)

@@ -47,7 +47,7 @@ void progress_probe(progress_t *self, bool empty) {
 void progress_reborn(progress_t *self, uint64_t boot) {
     progress_probe(self, true);
     self->boot = boot;
-    self->levels = 0; /* it may have come back as another release */
+    self->levels = self->key_mark = 0; /* it may have come back as another release */
     self->no_space = false;
     self->quick = false;
     self->refused = 0;

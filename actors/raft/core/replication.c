@@ -345,6 +345,7 @@ void handle_heartbeat_result(raft_t *self, progress_t *peer, const message_t *me
     trip_end(&peer->trip, peer->round, self->now_ms);
     peer->watched = message->heartbeat_result.watched;
     peer->levels = levels_alone(message->to_boot);
+    peer->key_mark = levels_key_mark(message->to_boot);
     peer->way_ms = message->heartbeat_result.way_ms;
     peer->no_space = message->to_boot & LEVELS_NO_SPACE;
     reads_release(self);

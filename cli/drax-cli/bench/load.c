@@ -75,10 +75,12 @@ static char *endpoints_rotate(const char *endpoints, size_t lane) {
 
 /* A client that is connected: what that takes is no part of the figures. */
 static int lane_open(lane_t *lane, void *context, const cli_t *cli, size_t at) {
-    char *endpoints = cli->endpoints ? endpoints_rotate(cli->endpoints, at) : NULL;
-    int error = cli->endpoints && !endpoints
-                    ? DRAX_ERR_NO_MEMORY
-                    : drax_new_in(&lane->drax, context, endpoints, NULL, NULL);
+    const char *all = drax_endpoints(cli->drax);
+    char *addresses = all[0] == '/' ? strdup(all) : endpoints_rotate(all, at);
+    char *endpoints = addresses ? cli_endpoints(drax_credentials(cli->drax), addresses) : NULL;
+    int error =
+        endpoints ? drax_new_in(&lane->drax, context, endpoints, NULL, NULL) : DRAX_ERR_NO_MEMORY;
+    free(addresses);
     free(endpoints);
     if (error == 0)
         error = drax_timeout_set(lane->drax, cli->timeout_ms);

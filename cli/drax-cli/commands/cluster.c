@@ -267,10 +267,11 @@ static void status_print(const drax_result_t *status) {
 }
 
 /* The status that the node at `addr` gives of itself; NULL when it does not answer. */
-static drax_result_t *member_ask(const cli_t *cli, const drax_field_t *addr) {
+static drax_result_t *member_ask(const cli_t *cli, const char *keys, const drax_field_t *addr) {
     size_t size;
     const char *bytes = drax_field_bytes(addr, &size);
-    char *endpoint = bytes ? strndup(bytes, size) : NULL;
+    char *address = bytes ? strndup(bytes, size) : NULL;
+    char *endpoint = address ? cli_endpoints(keys, address) : NULL;
     drax_t *drax = NULL;
     drax_result_t *status = NULL;
     if (endpoint && drax_new(&drax, endpoint) == 0) {
@@ -282,6 +283,7 @@ static drax_result_t *member_ask(const cli_t *cli, const drax_field_t *addr) {
     }
     drax_destroy(&drax);
     free(endpoint);
+    free(address);
     return status;
 }
 
@@ -292,10 +294,10 @@ static bool field_is(const drax_field_t *field, const char *text) {
 }
 
 static void member_row(const cli_t *cli, table_t *table, const drax_field_t *member,
-                       uint64_t leader) {
+                       uint64_t leader, const char *keys) {
     static const char *const names[] = {"term", "revision", "commit", "applied", "version"};
     const drax_field_t *id = drax_field_find(member, "id"), *addr = drax_field_find(member, "addr");
-    drax_result_t *status = member_ask(cli, addr);
+    drax_result_t *status = member_ask(cli, keys, addr);
     const drax_field_t *map = drax_result_map(status);
     /* Somebody else may listen at that address by now. */
     bool itself = map && drax_field_uint(drax_field_find(map, "node")) == drax_field_uint(id);
@@ -315,19 +317,36 @@ static void member_row(const cli_t *cli, table_t *table, const drax_field_t *mem
     drax_result_destroy(&status);
 }
 
+/* The file with which other nodes are asked: at a home's socket, the node's own. NULL: none. */
+static char *keys_find(const cli_t *cli, const drax_field_t *status) {
+    size_t size;
+    const char *own = drax_field_bytes(drax_field_find(status, "key_file"), &size);
+    if (drax_credentials(cli->drax))
+        return strdup(drax_credentials(cli->drax));
+    bool local = drax_endpoints(cli->drax)[0] == '/';
+    return local && own && field_is(drax_field_find(status, "keys"), "on") ? strndup(own, size)
+                                                                           : NULL;
+}
+
 static int status_table(const cli_t *cli, const drax_result_t *status) {
     static const char *const head[] = {"ID",   "ADDR",     "ROLE",   "MEMBER",  "LEADER",
                                        "TERM", "REVISION", "COMMIT", "APPLIED", "VERSION"};
     const size_t columns = sizeof head / sizeof *head;
     const drax_field_t *members = members_of(status);
     uint64_t leader = drax_field_uint(drax_field_find(drax_result_map(status), "leader"));
+    char *keys = keys_find(cli, drax_result_map(status));
     table_t table;
     table_begin(&table, columns);
     for (size_t i = 0; i < columns; i++)
         table_text(&table, head[i]);
     for (size_t i = 0; i < drax_field_count(members); i++)
-        member_row(cli, &table, drax_field_at(members, i), leader);
-    return table_finish(&table);
+        member_row(cli, &table, drax_field_at(members, i), leader, keys);
+    free(keys);
+    int code = table_finish(&table);
+    size_t size;
+    const char *warning =
+        drax_field_bytes(drax_field_find(drax_result_map(status), "warning"), &size);
+    return warning ? cli_fail(code, "warning: %.*s", (int) size, warning) : code;
 }
 
 static int status_run(cli_t *cli) {

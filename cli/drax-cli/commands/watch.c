@@ -50,13 +50,19 @@ static void event_print(const drax_event_t *event) {
     fputc('\n', stdout);
 }
 
-static bool event_json_print(const drax_event_t *event) {
+static bool event_json_print(const drax_watch_t *watch, const drax_event_t *event) {
+    size_t size;
+    const char *by = drax_watch_by(watch, &size);
     json_t *object =
         json_pack("{s:s, s:o, s:I}", "type", type_name(event->type), "key",
                   json_from_bytes(event->key, event->key_size), "index", (json_int_t) event->index);
     if (object && has_value(event) &&
         json_object_set_new(object, "value", json_from_bytes(event->value, event->value_size)) !=
             0) {
+        json_decref(object);
+        object = NULL;
+    }
+    if (object && by && json_object_set_new(object, "by", json_from_bytes(by, size)) != 0) {
         json_decref(object);
         object = NULL;
     }
@@ -69,6 +75,8 @@ static void watch_lost(follow_t *self, drax_watch_t *watch, int error) {
                    cli_fail(EXIT_NOT,
                             "COMPACTED: the changes before revision %" PRIu64 " are no longer kept",
                             drax_watch_compacted(watch)));
+    else if (error == DRAX_ERR_PERMISSION_DENIED)
+        follow_end(self, cli_call_fail(self->cli, error));
     else
         follow_end(self, cli_fail(cli_error_exit(error), "%s: %s", drax_error_name(error),
                                   drax_error_text(error)));
@@ -87,7 +95,7 @@ static void on_event(void *arg, drax_watch_t *watch, int error, const drax_event
     if (event->type == DRAX_EVENT_SYNCED)
         self->answered = true;
     else if (self->cli->output == OUTPUT_JSON)
-        made = event_json_print(event);
+        made = event_json_print(watch, event);
     else
         event_print(event);
     follow_printed(self, made);

@@ -66,7 +66,7 @@ int fixture_destroy(void **state) {
 /* ---- in ---- */
 
 void client_sends_bytes(fixture_t *f, char client, slice_t payload) {
-    envelope_t *envelope = malloc(sizeof *envelope + 5);
+    envelope_t *envelope = calloc(1, sizeof *envelope + 5);
     assert_non_null(envelope);
     static const uint8_t frames[] = {1, 0, '?', 0, 0}; /* the routing id and REQ's empty frame */
     envelope->size = sizeof frames;

@@ -412,8 +412,10 @@ static void ping_and_status_need_nobody(void **state) {
         "\"raft_addr\": \"h:2\", \"role\": \"learner\", \"leader\": nil, "
         "\"term\": 0, \"revision\": 0, \"commit\": 0, \"applied\": 0, \"members\": [], "
         "\"members_index\": 0, \"peers\": \"\", \"awaits\": nil, "
-        "\"version\": \"" DRAX_VERSION "\", \"no_space\": false, \"loss\": \"none\", \"problem\": nil, "
-        "\"digest\": \"0000000000000000\", \"level\": 0, \"upgrade_due\": true}]");
+        "\"version\": \"" DRAX_VERSION
+        "\", \"no_space\": false, \"loss\": \"none\", \"problem\": nil, "
+        "\"digest\": \"0000000000000000\", \"level\": 0, \"upgrade_due\": true, "
+        "\"keys\": \"none\", \"key_file\": nil, \"server_keys\": [], \"warning\": nil}]");
 }
 
 static void ping_is_answered_once_the_node_is_known(void **state) {
@@ -550,7 +552,8 @@ static void status_tells_what_is_known(void **state) {
         "\"role\": \"voter\"}], \"members_index\": 12, \"peers\": \"\", "
         "\"awaits\": nil, \"version\": \"" DRAX_VERSION "\", \"no_space\": true, "
         "\"loss\": \"none\", \"problem\": nil, "
-        "\"digest\": \"0000000000abcdef\", \"level\": 0, \"upgrade_due\": true}]");
+        "\"digest\": \"0000000000abcdef\", \"level\": 0, \"upgrade_due\": true, "
+        "\"keys\": \"none\", \"key_file\": nil, \"server_keys\": [], \"warning\": nil}]");
     client_sends(f, 'A', "[0, 10, \"ping\", []]");
     answer_expected(
         f, 'A', "[1, 10, nil, {\"version\": \"" DRAX_VERSION "\", \"node\": 7, \"revision\": 30}]");

@@ -87,7 +87,7 @@ static void past_comes(fixture_t *f, uint64_t token, uint64_t compacted, uint64_
                        size_t count, const char *events) {
     buffer_t batch = {0}, bytes = {0}, packed = {0};
     text_msgpack(&packed, events); /* an array, whose head is one byte */
-    past_answer_t answer = {compacted, next, false, count, {packed.data + 1, packed.size - 1}};
+    past_answer_t answer = {compacted, next, false, count, {packed.data + 1, packed.size - 1}, {0}};
     past_answer_write(&bytes, &answer);
     batch_begin(&batch, 1);
     batch_add(&batch, token, (slice_t){bytes.data, bytes.size});
@@ -531,7 +531,7 @@ static void compacted_needs_no_credit(void **state) {
 static void pairs_come(fixture_t *f, uint64_t watch, bool more, const char *pair) {
     buffer_t batch = {0}, bytes = {0}, packed = {0};
     text_msgpack(&packed, pair);
-    past_answer_t answer = {0, 6, more, 1, {packed.data, packed.size}};
+    past_answer_t answer = {0, 6, more, 1, {packed.data, packed.size}, {0}};
     past_answer_write(&bytes, &answer);
     batch_begin(&batch, 1);
     batch_add(&batch, watch, (slice_t){bytes.data, bytes.size});

@@ -13,7 +13,7 @@
 #include "broker/limits.h"
 
 static envelope_t *envelope_of(uint32_t client) {
-    envelope_t *envelope = malloc(sizeof *envelope + 6);
+    envelope_t *envelope = calloc(1, sizeof *envelope + 6);
     assert_non_null(envelope);
     uint16_t size = sizeof client;
     envelope->size = 6;

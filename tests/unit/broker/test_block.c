@@ -59,7 +59,7 @@ static void block_dated(void **unused) {
     buffer_t bytes = {0};
     block_t block;
     slice_t command;
-    block_begin_dated(&bytes, 7, 9, 3, 2, 123456789, 1);
+    block_begin_dated(&bytes, 7, 9, 3, 2, 123456789, 0, 1);
     block_add(&bytes, slice("one"));
     assert_int_equal(block_open(&block, content(&bytes)), 0);
     assert_int_equal(block.prev, 2);

@@ -163,7 +163,7 @@ const char *world_apply(world_t *self, const char *command) {
     buffer_reset(&self->bytes);
     text_msgpack(&self->bytes, command);
     if (self->taken_ms)
-        block_begin_dated(&block, WORLD_NODE, 1, self->seq + 1, self->seq, self->taken_ms, 1);
+        block_begin_dated(&block, WORLD_NODE, 1, self->seq + 1, self->seq, self->taken_ms, 0, 1);
     else
         block_begin(&block, WORLD_NODE, 1, self->seq + 1, self->seq, 1);
     block_add(&block, (slice_t){self->bytes.data, self->bytes.size});
@@ -216,7 +216,7 @@ size_t world_expire(world_t *self, uint64_t time_ms) {
     buffer_t block = {0};
     size_t count;
     state_applied_t applied;
-    int rc = state_expire_block(self->state, time_ms, &block, &count);
+    int rc = state_expire_block(self->state, time_ms, 0, &block, &count);
     assert(rc == 0);
     self->time_ms = time_ms;
     rc = world_block(self, &block, &applied);

@@ -47,7 +47,7 @@ static void end_expected(history_reader_t *reader) {
 
 static void add(history_writer_t *history, uint64_t revision, history_type_t type, slice_t key,
                 slice_t value) {
-    history_change_t change = {revision, type, key, value};
+    history_change_t change = {revision, type, key, value, {0}, 0};
     history_add(history, &change);
 }
 
@@ -194,11 +194,13 @@ static void changes_are_packed_for_clients(void **state) {
                                     "expire\xa3key\xc4\x01\xff\xa5index\x06";
     buffer_t out = {0};
     (void) state;
-    history_change_pack(&out, &(history_change_t){5, HISTORY_PUT, elsewhere("k"), elsewhere("v")});
+    history_change_pack(
+        &out, &(history_change_t){5, HISTORY_PUT, elsewhere("k"), elsewhere("v"), {0}, 0});
     assert_int_equal(out.size, sizeof put - 1);
     assert_memory_equal(out.data, put, out.size);
     buffer_reset(&out);
-    history_change_pack(&out, &(history_change_t){6, HISTORY_EXPIRE, elsewhere("\xff"), {NULL, 0}});
+    history_change_pack(
+        &out, &(history_change_t){6, HISTORY_EXPIRE, elsewhere("\xff"), {NULL, 0}, {0}, 0});
     assert_int_equal(out.size, sizeof expire - 1);
     assert_memory_equal(out.data, expire, out.size);
     buffer_free(&out);

@@ -189,7 +189,8 @@ static void expire(pair_t *self) {
     buffer_t block = {0};
     state_applied_t applied;
     size_t count;
-    assert_int_equal(state_expire_block(self->twin.state, self->twin.time_ms, &block, &count), 0);
+    assert_int_equal(state_expire_block(self->twin.state, self->twin.time_ms, 0, &block, &count),
+                     0);
     assert_int_equal(world_block(&self->twin, &block, &applied), 0);
     assert_int_equal(world_block(&self->burying, &block, &applied), 0);
     buffer_free(&block);

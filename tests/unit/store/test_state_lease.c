@@ -175,7 +175,7 @@ static void a_renewal_that_comes_first_wins(void **state) {
     size_t count;
     world_apply(world, GRANT(500));
     world_apply(world, PUT_ON("a", 1));
-    assert_int_equal(state_expire_block(world->state, 1500, &block, &count), 0);
+    assert_int_equal(state_expire_block(world->state, 1500, 0, &block, &count), 0);
     assert_int_equal(count, 1);
     world->time_ms = 1500;
     world_apply(world, KEEPALIVE(1));

@@ -706,7 +706,7 @@ static void snapshot_send(state_t *from, state_t **to) {
 static void expire_step(world_t *world, model_t *model, follower_t *follower) {
     buffer_t block = {0};
     size_t count;
-    assert_int_equal(state_expire_block(world->state, model->time_ms, &block, &count), 0);
+    assert_int_equal(state_expire_block(world->state, model->time_ms, 0, &block, &count), 0);
     model_expire(model);
     entry_t entry = {.index = follower->log.count + 1,
                      .term = 1,

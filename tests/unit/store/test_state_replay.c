@@ -265,7 +265,7 @@ static void block_random(replay_t *self, state_t *leader, buffer_t *out) {
     char text[COMMAND_BYTES];
     buffer_reset(out);
     if (what == 0) {
-        assert_int_equal(state_expire_block(leader, self->time_ms, out, &count), 0);
+        assert_int_equal(state_expire_block(leader, self->time_ms, 0, out, &count), 0);
         model_expire(&self->model, self->time_ms);
         return;
     }

@@ -1,0 +1,88 @@
+/* senders.c: the gateway knows who asks, the state knows what they may.
+ *
+ * Reads and writes go on with their sender (sender.h). What the gateway serves itself, a user gets
+ * once storage has said that it may:
+ *
+ *   ping, status       a stale query, as they are answered without a majority. A refusal is asked
+ *                      again as a linearizable one: this node may not have heard of a new user yet
+ *   members, leaders   a linearizable query
+ */
+#include "actors/gateway/internal.h"
+
+const rpc_error_t *gateway_objection(const gateway_actor_t *self, const sender_t *sender,
+                                     method_t method) {
+    static const rpc_error_t keys_on = {RPC_UNAVAILABLE, RPC_KEYS_ON_TEXT};
+    static const rpc_error_t starts = {RPC_UNAVAILABLE, "the node is starting"};
+    static const rpc_error_t no_key = {
+        RPC_INVALID_ARGUMENT,
+        "this node has no key: make one with drax-cli key new FILE, and give all nodes --key FILE"};
+    static const rpc_error_t old = {RPC_INVALID_ARGUMENT,
+                                    "users and keys wait for drax-cli upgrade finish"};
+    const gateway_keys_t *keys = self->options.keys;
+    if (method == METHOD_KEY_ON || method_changes_user(method)) {
+        if (!keys->file)
+            return &no_key;
+        if (keys->on || self->dated)
+            return NULL;
+        return self->members.count && self->members.level < LEVEL_USERS ? &old : &starts;
+    }
+    bool late = self->members.keyed && sender->kind == SENDER_ANYBODY;
+    return late && method_kind(method) == METHOD_KIND_ADMIN ? &keys_on : NULL;
+}
+
+slice_t gateway_command(gateway_actor_t *self, const sender_t *sender, slice_t payload) {
+    /* At a level that knows no senders, anybody may do all that an administrator may. */
+    bool early = sender->kind == SENDER_LOCAL && !self->dated && !self->options.keys->on;
+    if (sender->kind == SENDER_ANYBODY || early)
+        return payload;
+    buffer_t *command = &self->command;
+    if (command->capacity > 2 * (size_t) LIMIT_BLOCK_BYTES)
+        buffer_free(command);
+    buffer_reset(command);
+    sender_write(command, sender);
+    buffer_append(command, payload.data, payload.size);
+    return (slice_t){command->data, command->failed ? 0 : command->size};
+}
+
+void gateway_deed_tell(const gateway_actor_t *self, const request_t *request, slice_t name) {
+    sender_kind_t kind = request->sender.kind;
+    const char *method = method_name(request->method);
+    unsigned long long id = request->id;
+    /* A node that joins asks again and again; raft tells when it is let in. */
+    if (kind == SENDER_ANYBODY || (kind == SENDER_NODE && request->method == METHOD_MEMBER_ADD))
+        return;
+    if (kind == SENDER_USER)
+        log_info(self->log, "administration: %s by=%.*s id=%llu", method, (int) name.size,
+                 (const char *) name.data, id);
+    else
+        log_info(self->log, "administration: %s by=%s id=%llu", method,
+                 kind == SENDER_LOCAL ? SENDER_NAME_LOCAL : SENDER_NAME_NODE, id);
+}
+
+static void admitted(gateway_actor_t *self, pending_t *pending, uint64_t token, slice_t name) {
+    request_t request;
+    rpc_error_t error;
+    if (method_kind(pending->method) == METHOD_KIND_LOCAL) {
+        pendings_turn_into(self->pendings, pending, PENDING_LOCAL);
+    } else if (command_decode(payload_slice(pending->request), &request, &error) == 0) {
+        pendings_turn_into(self->pendings, pending, PENDING_ADMIN);
+        gateway_deed_tell(self, &request, name);
+        gateway_admin(self, token, &request);
+    }
+}
+
+bool gateway_vetted(gateway_actor_t *self, uint64_t token, slice_t outcome) {
+    pending_t *pending = pendings_find(self->pendings, token);
+    if (!pending->reading)
+        return true; /* it was asked twice */
+    unpack_t in = unpack_begin(outcome);
+    slice_t name = unpack_str(&in);
+    bool again = in.code && pending->kind == PENDING_STALE && self->raft.leader;
+    if (again)
+        pendings_turn_into(self->pendings, pending, PENDING_READ);
+    else if (in.code)
+        gateway_answer(self, token, outcome);
+    else
+        admitted(self, pending, token, name);
+    return !again;
+}

@@ -1,0 +1,50 @@
+/* audit.c: who may have a read, and lines for the log about refusals and what administrators do.
+ *
+ * A line is written by the node that took the request. Each kind has its own bound, so that no flood
+ * of refusals hides a deed.
+ */
+#include "actors/storage/internal.h"
+
+static void span_turn(storage_actor_t *self, audit_span_t *span, const char *what) {
+    if (self->now_ms < span->end_ms)
+        return;
+    if (span->left_out)
+        log_warning(self->log, "%llu more %s were left out", (unsigned long long) span->left_out,
+                    what);
+    *span = (audit_span_t){.end_ms = self->now_ms + AUDIT_SPAN_MS};
+}
+
+void storage_audit_turn(storage_actor_t *self) {
+    span_turn(self, &self->refusals, "refusals");
+    span_turn(self, &self->deeds, "deeds of administrators");
+}
+
+static bool has_room(audit_span_t *span, uint64_t most) {
+    bool room = span->written < most;
+    span->written += room;
+    span->left_out += !room;
+    return room;
+}
+
+void storage_audit(storage_actor_t *self, bool refusal, const char *line) {
+    if (refusal && has_room(&self->refusals, AUDIT_REFUSALS))
+        log_warning(self->log, "denied: %s", line);
+    else if (!refusal && has_room(&self->deeds, AUDIT_DEEDS))
+        log_info(self->log, "administration: %s", line);
+}
+
+/* What earlier lives of the gateway proposed is applied again at a start. */
+void storage_audit_command(void *hint, uint64_t node, uint64_t boot, bool refusal,
+                           const char *line) {
+    storage_actor_t *self = hint;
+    uint64_t gateway = self->post->boot(self->post->self, ACTOR_GATEWAY);
+    if (node == self->identity.node && gateway && boot >= gateway)
+        storage_audit(self, refusal, line);
+}
+
+int storage_admit(storage_actor_t *self, const request_t *request, refusal_t *out) {
+    int rc = state_admit(self->state, request, out);
+    if (rc == STATE_REFUSED && out->code == RPC_PERMISSION_DENIED)
+        storage_audit(self, true, out->text);
+    return rc;
+}

@@ -1,0 +1,67 @@
+/* greeting.c: see greeting.h.
+ *
+ *   greeting = 0xff padding{8} 0x7f major minor mechanism{20} ...
+ */
+#include "broker/keys/greeting.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "broker/address.h"
+
+#define SCHEME "tcp://"
+#define MECHANISM_AT 12u
+
+/* NULL: it is none of TCP. */
+static struct addrinfo *endpoint_parse(const char *endpoint) {
+    const struct addrinfo wanted = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
+                                    .ai_socktype = SOCK_STREAM};
+    struct addrinfo *found = NULL;
+    char host[ENDPOINT_BYTES];
+    if (strncmp(endpoint, SCHEME, strlen(SCHEME)) != 0)
+        return NULL;
+    const char *from = endpoint + strlen(SCHEME), *colon = strrchr(endpoint, ':');
+    int bracket = *from == '[';
+    snprintf(host, sizeof host, "%.*s", (int) (colon - from) - 2 * bracket, from + bracket);
+    return getaddrinfo(host, colon + 1, &wanted, &found) == 0 ? found : NULL;
+}
+
+void greeting_begin(greeting_t *self, const char *endpoint) {
+    greeting_end(self);
+    struct addrinfo *to = endpoint_parse(endpoint);
+    if (!to)
+        return;
+    self->fd = socket(to->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    self->open = self->fd >= 0;
+    if (self->open && connect(self->fd, to->ai_addr, to->ai_addrlen) != 0 && errno != EINPROGRESS)
+        greeting_end(self);
+    freeaddrinfo(to);
+}
+
+greeting_kind_t greeting_take(greeting_t *self) {
+    static const unsigned char half[] = {0xff, 0, 0, 0, 0, 0, 0, 0, 1, 0x7f, 3};
+    if (!self->open)
+        return GREETING_NONE;
+    if (!self->sent && send(self->fd, half, sizeof half, MSG_NOSIGNAL) < 0)
+        return errno == EAGAIN ? GREETING_LATER : GREETING_NONE;
+    self->sent = true;
+    while (self->size < GREETING_BYTES) {
+        ssize_t got = recv(self->fd, self->bytes + self->size, GREETING_BYTES - self->size, 0);
+        if (got <= 0)
+            return got < 0 && errno == EAGAIN ? GREETING_LATER : GREETING_NONE;
+        self->size += (size_t) got;
+    }
+    const char *mechanism = self->bytes + MECHANISM_AT;
+    if (memcmp(mechanism, "CURVE", sizeof "CURVE") == 0)
+        return GREETING_CURVE;
+    return memcmp(mechanism, "NULL", sizeof "NULL") == 0 ? GREETING_PLAIN : GREETING_NONE;
+}
+
+void greeting_end(greeting_t *self) {
+    if (self->open)
+        (void) close(self->fd);
+    *self = (greeting_t){0};
+}

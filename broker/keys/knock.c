@@ -1,0 +1,83 @@
+/* knock.c: see knock.h. */
+#include "broker/keys/knock.h"
+
+#include <zmq.h>
+
+#include "broker/error.h"
+
+/* Each key twice: the listener may have changed its own between two attempts, or just have ended. */
+#define MISSES_MOST (2 * KEYS_AT_ONCE)
+
+static bool is_plain(const knock_t *self, const ticket_t *ticket) {
+    return !ticket->server_count || (self->plain && ticket->plain);
+}
+
+int knock_prepare(const knock_t *self, const ticket_t *ticket, void *socket) {
+    if (is_plain(self, ticket))
+        return 0;
+    const curve_key_t *server = &ticket->servers[self->server % ticket->server_count];
+    if (zmq_setsockopt(socket, ZMQ_CURVE_SERVERKEY, server, CURVE_KEY_BYTES) != 0 ||
+        zmq_setsockopt(socket, ZMQ_CURVE_PUBLICKEY, &ticket->own.public_key, CURVE_KEY_BYTES) != 0)
+        return -1;
+    return zmq_setsockopt(socket, ZMQ_CURVE_SECRETKEY, &ticket->own.secret_key, CURVE_KEY_BYTES);
+}
+
+void knock_admitted(knock_t *self, const ticket_t *ticket) {
+    self->proved = self->proved || !is_plain(self, ticket);
+    self->misses = 0;
+    self->verdict = KNOCK_UNKNOWN;
+}
+
+void knock_refused(knock_t *self, const char *endpoint) {
+    greeting_begin(&self->greeting, endpoint);
+}
+
+static int conclude(knock_t *self, knock_verdict_t verdict) {
+    self->verdict = verdict;
+    return DRAX_ENOTFOUND;
+}
+
+static int plain_met(knock_t *self, const ticket_t *ticket) {
+    if (is_plain(self, ticket))
+        return conclude(self, KNOCK_UNKNOWN);
+    if (!ticket->plain || self->proved)
+        return conclude(self, KNOCK_KEYS_OFF);
+    self->plain = true;
+    return 0;
+}
+
+static int curve_met(knock_t *self, const ticket_t *ticket) {
+    if (!ticket->server_count)
+        return conclude(self, KNOCK_KEYS_NEEDED);
+    self->server += !is_plain(self, ticket);
+    self->plain = false;
+    return ++self->misses < MISSES_MOST ? 0 : conclude(self, KNOCK_KEYS_OTHER);
+}
+
+int knock_learn(knock_t *self, const ticket_t *ticket) {
+    greeting_kind_t kind = greeting_take(&self->greeting);
+    if (kind == GREETING_LATER)
+        return DRAX_EAGAIN;
+    knock_end(self);
+    if (kind == GREETING_NONE)
+        return conclude(self, KNOCK_UNKNOWN);
+    return kind == GREETING_PLAIN ? plain_met(self, ticket) : curve_met(self, ticket);
+}
+
+void knock_end(knock_t *self) {
+    greeting_end(&self->greeting);
+}
+
+const char *knock_advice(knock_verdict_t verdict) {
+    switch (verdict) {
+    case KNOCK_KEYS_NEEDED:
+        return "takes keys: this node needs a copy of the cluster's key file, and --key FILE";
+    case KNOCK_KEYS_OFF:
+        return "has no keys on, and this node has: give both the same --key, and say drax-cli key "
+               "on there";
+    case KNOCK_KEYS_OTHER:
+        return "has other keys than this node: --key must name a copy of the same file on both";
+    default:
+        return "ends the handshake";
+    }
+}

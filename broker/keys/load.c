@@ -1,0 +1,139 @@
+/* load.c: reads key files and credentials; see keys.h. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "broker/error.h"
+#include "broker/keys/keys.h"
+#include "broker/text/zpl.h"
+
+#define NO_KEY "has no whole key: 40 characters of Z85, in quotes"
+
+/* What a file of either kind holds. */
+typedef struct content {
+    keys_t keys;
+    credentials_t credentials;
+    size_t public_count, secret_count;
+    mode_t mode;
+} content_t;
+
+/* ---- lines: each returns NULL, or what is wrong with it ---- */
+
+static const char *pair_take(pairs_t *pairs, const char *value) {
+    if (pairs->count == KEYS_AT_ONCE)
+        return "is the third of its name";
+    pair_t *pair = &pairs->items[pairs->count++];
+    size_t size = strcspn(value, " ");
+    const char *secret = value + size + strspn(value + size, " ");
+    if (!keys_text_parse(&pair->public_key, value, size) ||
+        !keys_text_parse(&pair->secret_key, secret, strlen(secret)))
+        return "has no whole pair: two keys of 40 characters, in quotes";
+    return pair_whole(pair) ? NULL : "has two keys that do not belong together";
+}
+
+static const char *key_take(curve_key_t *keys, size_t *count, size_t most, const char *value) {
+    if (*count == most)
+        return "is one too many of its name";
+    return keys_text_parse(&keys[(*count)++], value, strlen(value)) ? NULL : NO_KEY;
+}
+
+/* Blanks after commas are left out. */
+static const char *endpoints_take(credentials_t *self, const char *value) {
+    if (self->endpoints[0])
+        return "is one too many of its name";
+    if (strlen(value) >= sizeof self->endpoints)
+        return "is too long";
+    size_t size = 0;
+    for (; *value; value++)
+        if (*value != ' ' || (size && self->endpoints[size - 1] != ','))
+            self->endpoints[size++] = *value;
+    return NULL;
+}
+
+static const char *line_take(content_t *self, const char *name, const char *value) {
+    ticket_t *ticket = &self->credentials.ticket;
+    if (strcmp(name, "node") == 0)
+        return pair_take(&self->keys.node, value);
+    if (strcmp(name, "server") == 0)
+        return pair_take(&self->keys.server, value);
+    if (strcmp(name, "public-key") == 0)
+        return key_take(&ticket->own.public_key, &self->public_count, 1, value);
+    if (strcmp(name, "secret-key") == 0)
+        return key_take(&ticket->own.secret_key, &self->secret_count, 1, value);
+    if (strcmp(name, "server-key") == 0)
+        return key_take(ticket->servers, &ticket->server_count, KEYS_AT_ONCE, value);
+    if (strcmp(name, "endpoints") == 0)
+        return endpoints_take(&self->credentials, value);
+    if (strcmp(name, "plain") != 0)
+        return "has a name that no file of keys has";
+    ticket->plain = strcmp(value, "yes") == 0;
+    return ticket->plain || strcmp(value, "no") == 0 ? NULL : "says neither yes nor no";
+}
+
+/* ---- files ---- */
+
+static int content_load(content_t *self, const char *path, char *detail, size_t detail_size) {
+    char *text = NULL;
+    const char *unread = zpl_load(path, &text, &self->mode);
+    zpl_t at = {.rest = text};
+    while (!unread && zpl_next(&at))
+        at.problem = line_take(self, at.name, at.value);
+    if (text)
+        explicit_bzero(text, LIMIT_CONFIG_BYTES);
+    free(text);
+    if (unread)
+        snprintf(detail, detail_size, "%s: cannot be read: %s", path, unread);
+    else if (at.problem)
+        snprintf(detail, detail_size, "%s:%u: the line %s", path, at.line, at.problem);
+    return unread || at.problem ? DRAX_ECONFIG : 0;
+}
+
+static const char *keys_problem(const content_t *self) {
+    if (self->public_count || self->secret_count)
+        return "it has a user's credentials, not the cluster's keys (drax-cli key new)";
+    if (!self->keys.node.count || !self->keys.server.count)
+        return "a key file has a line 'node' and a line 'server' (drax-cli key new)";
+    if (self->mode & (S_IRWXG | S_IRWXO))
+        return "it is readable or writable by others than its owner: chmod 600 it";
+    return NULL;
+}
+
+static const char *credentials_problem(const content_t *self) {
+    const ticket_t *ticket = &self->credentials.ticket;
+    if (!self->public_count || !self->secret_count || !ticket->server_count)
+        return "credentials have a public-key, a secret-key and a server-key (drax-cli user add)";
+    return pair_whole(&ticket->own) ? NULL : "its public-key does not belong to its secret-key";
+}
+
+static int problem_tell(const char *problem, const char *path, char *detail, size_t detail_size) {
+    if (problem)
+        snprintf(detail, detail_size, "%s: %s", path, problem);
+    return problem ? DRAX_ECONFIG : 0;
+}
+
+int keys_load(keys_t *out, const char *path, char *detail, size_t detail_size) {
+    content_t content = {0};
+    int rc = content_load(&content, path, detail, detail_size);
+    if (rc == 0)
+        rc = problem_tell(keys_problem(&content), path, detail, detail_size);
+    if (rc == 0)
+        *out = content.keys;
+    return rc;
+}
+
+int credentials_load(credentials_t *out, const char *path, char *detail, size_t detail_size) {
+    content_t content = {0};
+    int rc = content_load(&content, path, detail, detail_size);
+    bool of_node = content.keys.node.count || content.keys.server.count;
+    if (rc == 0)
+        rc = problem_tell(of_node ? keys_problem(&content) : credentials_problem(&content), path,
+                          detail, detail_size);
+    if (rc)
+        return rc;
+    *out = content.credentials;
+    out->of_node = of_node;
+    if (of_node)
+        out->ticket = keys_ticket(&content.keys, &content.keys.server);
+    return 0;
+}

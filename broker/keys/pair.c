@@ -1,0 +1,49 @@
+/* pair.c: pairs of keys, and their text; see keys.h. */
+#include <string.h>
+#include <zmq.h>
+
+#include "broker/keys/keys.h"
+
+#define Z85_DIGITS                                                                                 \
+    "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#"
+
+bool pair_draw(pair_t *out) {
+    z85_t public_key, secret_key;
+    return zmq_curve_keypair(public_key.text, secret_key.text) == 0 &&
+           zmq_z85_decode(out->public_key.bytes, public_key.text) &&
+           zmq_z85_decode(out->secret_key.bytes, secret_key.text);
+}
+
+bool pair_whole(const pair_t *self) {
+    z85_t derived;
+    return zmq_curve_public(derived.text, keys_z85(&self->secret_key).text) == 0 &&
+           strcmp(derived.text, keys_z85(&self->public_key).text) == 0;
+}
+
+bool pairs_hold(const pairs_t *self, const curve_key_t *public_key) {
+    for (size_t i = 0; i < self->count; i++)
+        if (curve_compare(&self->items[i].public_key, public_key) == 0)
+            return true;
+    return false;
+}
+
+z85_t keys_z85(const curve_key_t *key) {
+    z85_t z85;
+    (void) zmq_z85_encode(z85.text, key->bytes, sizeof key->bytes); /* its size is right */
+    return z85;
+}
+
+bool keys_text_parse(curve_key_t *out, const char *text, size_t size) {
+    z85_t z85 = {""};
+    if (size != sizeof z85.text - 1)
+        return curve_hex_parse(out, text, size);
+    memcpy(z85.text, text, size);
+    return strspn(z85.text, Z85_DIGITS) == size && zmq_z85_decode(out->bytes, z85.text);
+}
+
+ticket_t keys_ticket(const keys_t *self, const pairs_t *listeners) {
+    ticket_t ticket = {.own = self->node.items[0], .server_count = listeners->count};
+    for (size_t i = 0; i < listeners->count; i++)
+        ticket.servers[i] = listeners->items[i].public_key;
+    return ticket;
+}

@@ -1,0 +1,196 @@
+/* zap.c: the handler's thread, and the numbers of connections; see zap.h.
+ *
+ *   User-Id    = key stamp                    both in hexadecimal digits
+ *   connection = stamp * DESCRIPTORS + fd
+ *
+ * Handshakes and the ends of connections are stamped from one counter. An end is known by its
+ * descriptor alone, which is used again. But all ends so far are stamped before a handshake is: so a
+ * connection has ended if and only if the last end on its descriptor has the later stamp.
+ */
+#include "broker/link/zap.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "broker/error.h"
+#include "broker/link/monitor.h"
+#include "broker/thread.h"
+
+#ifndef ZMQ_ZAP_ENFORCE_DOMAIN
+#define ZMQ_ZAP_ENFORCE_DOMAIN 93 /* libzmq has it since 4.2.3, and names it among the drafts */
+#endif
+
+#define DESCRIPTORS (1u << 18) /* four times LIMIT_CLIENT_CONNECTIONS */
+#define FRAME_BYTES 256u       /* of a request, at most */
+
+struct zap {
+    void *context;
+    void *socket; /* the thread's */
+    pthread_t thread;
+    pthread_mutex_t lock; /* for all below */
+    void *monitor;        /* of the clients' socket; NULL: there is none */
+    uint64_t stamp;       /* the last one */
+    uint64_t released;    /* all connections up to this stamp were those of another socket */
+    uint64_t ended[DESCRIPTORS];
+};
+
+/* ---- connections ---- */
+
+/* A stamp after those of all ends so far. */
+static uint64_t stamp_take(zap_t *self) {
+    int fd;
+    pthread_mutex_lock(&self->lock);
+    while (self->monitor && monitor_next(self->monitor, &fd) > 0)
+        if ((unsigned) fd < DESCRIPTORS)
+            self->ended[fd] = ++self->stamp;
+    uint64_t stamp = ++self->stamp;
+    pthread_mutex_unlock(&self->lock);
+    return stamp;
+}
+
+void zap_clients_look(zap_t *self) {
+    (void) stamp_take(self);
+}
+
+bool zap_client(zmq_msg_t *frame, curve_key_t *key, uint64_t *connection) {
+    const char *id = zmq_msg_gets(frame, "User-Id");
+    unsigned fd = (unsigned) zmq_msg_get(frame, ZMQ_SRCFD);
+    if (!id || fd >= DESCRIPTORS || !curve_hex_parse(key, id, strnlen(id, CURVE_HEX_DIGITS)))
+        return false;
+    *connection = strtoull(id + CURVE_HEX_DIGITS, NULL, 16) * DESCRIPTORS + fd;
+    return true;
+}
+
+bool zap_client_there(zap_t *self, uint64_t connection) {
+    uint64_t stamp = connection / DESCRIPTORS;
+    pthread_mutex_lock(&self->lock);
+    bool there = stamp > self->released && stamp > self->ended[connection % DESCRIPTORS];
+    pthread_mutex_unlock(&self->lock);
+    return there;
+}
+
+/* ---- listeners ---- */
+
+static int domain_set(void *socket, const char *domain) {
+    const int yes = 1;
+    if (zmq_setsockopt(socket, ZMQ_ZAP_ENFORCE_DOMAIN, &yes, sizeof yes) != 0)
+        return -1;
+    return zmq_setsockopt(socket, ZMQ_ZAP_DOMAIN, domain, strlen(domain));
+}
+
+static int server_set(void *socket, const pair_t *own, const char *domain) {
+    const int yes = 1;
+    if (zmq_setsockopt(socket, ZMQ_CURVE_SERVER, &yes, sizeof yes) != 0 ||
+        zmq_setsockopt(socket, ZMQ_CURVE_SECRETKEY, &own->secret_key, CURVE_KEY_BYTES) != 0)
+        return -1;
+    return domain_set(socket, domain);
+}
+
+int zap_nodes_guard(void *socket, const pairs_t *node) {
+    char domain[FRAME_BYTES];
+    snprintf(domain, sizeof domain, ZAP_DOMAIN_NODE "%s%s",
+             curve_hex(&node->items[0].public_key).text,
+             curve_hex(&node->items[node->count - 1].public_key).text);
+    return server_set(socket, &node->items[0], domain);
+}
+
+int zap_local_guard(void *socket) {
+    return domain_set(socket, ZAP_DOMAIN_LOCAL);
+}
+
+int zap_clients_guard(zap_t *self, void *socket, const pair_t *server) {
+    void *monitor = monitor_new(self->context, socket, ZMQ_EVENT_DISCONNECTED);
+    pthread_mutex_lock(&self->lock);
+    self->monitor = monitor;
+    pthread_mutex_unlock(&self->lock);
+    return monitor ? server_set(socket, server, ZAP_DOMAIN_CLIENT) : -1;
+}
+
+void zap_clients_release(zap_t *self, void *socket) {
+    pthread_mutex_lock(&self->lock);
+    monitor_destroy(&self->monitor, socket);
+    self->released = self->stamp;
+    pthread_mutex_unlock(&self->lock);
+}
+
+/* ---- the thread ---- */
+
+typedef struct question {
+    size_t count; /* ZAP_FRAMES + 1: or more */
+    slice_t frames[ZAP_FRAMES + 1];
+    uint8_t bytes[ZAP_FRAMES + 1][FRAME_BYTES];
+} question_t;
+
+/* False: the context has ended. */
+static bool question_receive(void *socket, question_t *out) {
+    int more = 1;
+    size_t more_size = sizeof more;
+    *out = (question_t){0};
+    while (more) {
+        size_t at = out->count < ZAP_FRAMES ? out->count : ZAP_FRAMES;
+        int size = zmq_recv(socket, out->bytes[at], FRAME_BYTES, 0);
+        if (size < 0 && errno == EINTR)
+            continue;
+        if (size < 0 || zmq_getsockopt(socket, ZMQ_RCVMORE, &more, &more_size) != 0)
+            return false;
+        out->frames[at] =
+            (slice_t){out->bytes[at], (size_t) size <= FRAME_BYTES ? (size_t) size : 0};
+        out->count = at + 1;
+    }
+    return true;
+}
+
+/* What cannot be sent is for a connection that has ended. */
+static void question_answer(zap_t *self, const question_t *question) {
+    curve_key_t key;
+    char user[CURVE_HEX_DIGITS + 17];
+    bool admitted = zap_judge(question->frames, question->count, geteuid(), &key);
+    snprintf(user, sizeof user, "%s%" PRIx64, curve_hex(&key).text, stamp_take(self));
+    (void) zmq_send(self->socket, "1.0", 3, ZMQ_SNDMORE);
+    (void) zmq_send(self->socket, question->bytes[1], question->frames[1].size, ZMQ_SNDMORE);
+    (void) zmq_send(self->socket, admitted ? "200" : "400", 3, ZMQ_SNDMORE);
+    (void) zmq_send(self->socket, "", 0, ZMQ_SNDMORE);
+    (void) zmq_send(self->socket, user, admitted ? strlen(user) : 0, ZMQ_SNDMORE);
+    (void) zmq_send(self->socket, "", 0, 0);
+}
+
+static void *handler_run(void *hint) {
+    zap_t *self = hint;
+    question_t question;
+    while (question_receive(self->socket, &question))
+        question_answer(self, &question);
+    (void) zmq_close(self->socket);
+    return NULL;
+}
+
+int zap_new(zap_t **out, void *context) {
+    const int none = 0;
+    zap_t *self = calloc(1, sizeof *self);
+    *out = NULL;
+    if (!self)
+        return DRAX_ENOMEM;
+    self->context = context;
+    self->lock = (pthread_mutex_t) PTHREAD_MUTEX_INITIALIZER;
+    self->socket = zmq_socket(context, ZMQ_REP);
+    if (self->socket && zmq_setsockopt(self->socket, ZMQ_LINGER, &none, sizeof none) == 0 &&
+        zmq_bind(self->socket, "inproc://zeromq.zap.01") == 0 &&
+        thread_start(&self->thread, handler_run, self)) {
+        *out = self;
+        return 0;
+    }
+    if (self->socket)
+        (void) zmq_close(self->socket);
+    free(self);
+    return DRAX_EIO;
+}
+
+void zap_destroy(zap_t **self) {
+    if (*self)
+        (void) pthread_join((*self)->thread, NULL);
+    free(*self);
+    *self = NULL;
+}

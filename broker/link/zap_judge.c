@@ -1,0 +1,49 @@
+/* zap_judge.c: who is let in; see zap.h.
+ *
+ *   request = "1.0" id domain address routing-id mechanism [key]      a frame each
+ *   address = HOST ":" UID ":" GID ":" PID                            over ipc, from the kernel
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/link/zap.h"
+
+enum { VERSION, ID, DOMAIN, ADDRESS, ROUTING_ID, MECHANISM, KEY };
+
+static bool begins(slice_t frame, const char *text) {
+    return frame.size >= strlen(text) && memcmp(frame.data, text, strlen(text)) == 0;
+}
+
+static bool equals(slice_t frame, const char *text) {
+    return frame.size == strlen(text) && begins(frame, text);
+}
+
+static bool has_uid(slice_t address, uint32_t uid) {
+    char wanted[16];
+    const uint8_t *colon = address.size ? memchr(address.data, ':', address.size) : NULL;
+    snprintf(wanted, sizeof wanted, ":%u:", uid);
+    return colon &&
+           begins((slice_t){colon, address.size - (size_t) (colon - address.data)}, wanted);
+}
+
+static bool names(slice_t domain, const curve_key_t *key) {
+    curve_hex_t hex = curve_hex(key);
+    for (size_t at = strlen(ZAP_DOMAIN_NODE); at < domain.size; at += CURVE_HEX_DIGITS)
+        if (begins((slice_t){domain.data + at, domain.size - at}, hex.text))
+            return true;
+    return false;
+}
+
+bool zap_judge(const slice_t *frames, size_t count, uint32_t own_uid, curve_key_t *key) {
+    *key = (curve_key_t){{0}};
+    if (count <= MECHANISM || !equals(frames[VERSION], "1.0"))
+        return false;
+    if (equals(frames[DOMAIN], ZAP_DOMAIN_LOCAL))
+        return has_uid(frames[ADDRESS], 0) || has_uid(frames[ADDRESS], own_uid);
+    if (count != ZAP_FRAMES || !equals(frames[MECHANISM], "CURVE") ||
+        frames[KEY].size != CURVE_KEY_BYTES)
+        return false;
+    memcpy(key->bytes, frames[KEY].data, CURVE_KEY_BYTES);
+    return equals(frames[DOMAIN], ZAP_DOMAIN_CLIENT) ||
+           (begins(frames[DOMAIN], ZAP_DOMAIN_NODE) && names(frames[DOMAIN], key));
+}

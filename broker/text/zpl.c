@@ -1,0 +1,103 @@
+/* zpl.c: see zpl.h. */
+#include "broker/text/zpl.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broker/error.h"
+#include "broker/limits.h"
+
+#define SPACES " \t\r\v\f"
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+
+static const char *text_load(int fd, char text[LIMIT_CONFIG_BYTES + 1]) {
+    size_t size = 0;
+    while (size <= LIMIT_CONFIG_BYTES) {
+        ssize_t got = read(fd, text + size, LIMIT_CONFIG_BYTES + 1 - size);
+        if (got == 0)
+            break;
+        if (got > 0)
+            size += (size_t) got;
+        else if (errno != EINTR)
+            return strerror(errno);
+    }
+    if (size > LIMIT_CONFIG_BYTES)
+        return "too large";
+    text[size] = '\0';
+    if (strncmp(text, "\xff\xfe", 2) == 0 || strncmp(text, "\xfe\xff", 2) == 0)
+        return "it is in UTF-16; save it as UTF-8";
+    return strlen(text) < size ? "not a text file" : NULL;
+}
+
+const char *zpl_load(const char *path, char **out, mode_t *mode) {
+    struct stat status = {0};
+    *out = calloc(1, LIMIT_CONFIG_BYTES + 1);
+    if (!*out)
+        return "out of memory";
+    /* Non-blocking: opening a pipe must not wait for its writer. */
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0)
+        return strerror(errno);
+    const char *problem = fstat(fd, &status) != 0    ? strerror(errno)
+                          : !S_ISREG(status.st_mode) ? "not a regular file"
+                                                     : text_load(fd, *out);
+    (void) close(fd); /* it was only read */
+    *mode = status.st_mode;
+    return problem;
+}
+
+/* Cuts the value out of what follows the "=". */
+static int value_cut(char *text, char **out) {
+    text += strspn(text, SPACES);
+    if (*text == '"' || *text == '\'') {
+        char *end = strchr(text + 1, *text);
+        if (!end)
+            return DRAX_EINVAL;
+        *end++ = '\0';
+        *out = text + 1;
+        end += strspn(end, SPACES);
+        return *end == '\0' || *end == '#' ? 0 : DRAX_EINVAL;
+    }
+    size_t size = strcspn(text, "#");
+    while (size > 0 && strchr(SPACES, text[size - 1]))
+        size--;
+    text[size] = '\0';
+    *out = text;
+    return 0;
+}
+
+static const char *line_cut(zpl_t *self, char *name) {
+    size_t name_size = strcspn(name, SPACES "=#");
+    char *rest = name + name_size + strspn(name + name_size, SPACES);
+    self->name = name;
+    self->value = rest; /* empty when there is nothing but a name */
+    if (*rest == '=') {
+        if (value_cut(rest + 1, &self->value))
+            return "has a quote without its pair, or text after it";
+    } else if (*rest == '#' || *rest == '\0') {
+        *rest = '\0';
+    } else {
+        return "is not NAME = VALUE";
+    }
+    name[name_size] = '\0';
+    return NULL;
+}
+
+bool zpl_next(zpl_t *self) {
+    if (self->line == 0 && strncmp(self->rest, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
+        self->rest += strlen(BYTE_ORDER_MARK);
+    while (self->rest && !self->problem) {
+        char *line = strsep(&self->rest, "\n");
+        char *name = line + strspn(line, SPACES);
+        self->line++;
+        if (*name == '\0' || *name == '#')
+            continue;
+        self->problem = name == line ? line_cut(self, name) : "is indented; there are no sections";
+        return !self->problem;
+    }
+    return false;
+}

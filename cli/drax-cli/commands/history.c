@@ -1,0 +1,100 @@
+/* history.c: who changed a key, and when. */
+#include <inttypes.h>
+#include <time.h>
+
+#include "cli/drax-cli/commands/rows.h"
+#include "cli/drax-cli/text/json.h"
+
+enum { TREE, FROM };
+
+static int history_run(cli_t *cli);
+
+const command_t commands_history[] = {
+    {"history",
+     "KEY | --tree DIR [--from REV]",
+     "Prints who changed a key or directory, and when",
+     "Prints the changes that are still kept, oldest first: those among the store's\n"
+     "last 100,000 revisions, or 64 MiB. A line is time (UTC), user, type, index, key,\n"
+     "value, with tabs between; - is not known. Exit code 1: there is none.\n"
+     "\n"
+     "  --tree       of every key under a directory\n"
+     "  --from REV   begin with this revision\n",
+     1,
+     1,
+     {{"tree", FLAG_SWITCH}, {"from", FLAG_NUMBER}},
+     history_run},
+    {0}};
+
+typedef struct history {
+    cli_t *cli;
+    rows_t rows;
+    uint64_t first, next, last; /* revisions: kept from, to be asked for, at the first answer */
+    size_t count;
+} history_t;
+
+static uint64_t number_of(const drax_field_t *map, const char *name) {
+    return drax_field_uint(drax_field_find(map, name));
+}
+
+static void change_print(rows_t *rows, const drax_field_t *change) {
+    char text[64] = "-";
+    time_t time = (time_t) number_of(change, "time");
+    struct tm parts;
+    if (time && gmtime_r(&time, &parts))
+        (void) strftime(text, sizeof text, "%FT%TZ", &parts);
+    rows_text(rows, text);
+    rows_field(rows, drax_field_find(change, "by"), "-");
+    rows_field(rows, drax_field_find(change, "type"), "-");
+    snprintf(text, sizeof text, "%" PRIu64, number_of(change, "index"));
+    rows_text(rows, text);
+    rows_field(rows, drax_field_find(change, "key"), "");
+    rows_field(rows, drax_field_find(change, "value"), "");
+}
+
+static int page_print(history_t *self, const drax_field_t *page) {
+    const drax_field_t *changes = drax_field_find(page, "events");
+    if (self->count && number_of(page, "first") > self->next)
+        return cli_fail(EXIT_NOT, "COMPACTED: changes were forgotten faster than they were read");
+    self->first = number_of(page, "first");
+    self->next = number_of(page, "next");
+    self->last = self->last ? self->last : number_of(page, "revision");
+    for (size_t i = 0; i < drax_field_count(changes); i++, self->count++) {
+        const drax_field_t *change = drax_field_at(changes, i);
+        if (self->cli->output != OUTPUT_JSON)
+            change_print(&self->rows, change);
+        else if (!json_line_print(stdout, json_from_field(change)))
+            return cli_fail(EXIT_SYSTEM, "out of memory");
+    }
+    return EXIT_OK;
+}
+
+static int page_ask(history_t *self, drax_options_t *options) {
+    cli_t *cli = self->cli;
+    drax_result_t *result;
+    size_t size;
+    const char *key = cli_argument(cli, 0, &size);
+    drax_options_from_set(options, self->next);
+    int error = (cli->given[TREE] ? drax_history_tree : drax_history)(cli->drax, key, size, options,
+                                                                      &result);
+    int code = error ? cli_call_fail(cli, error) : page_print(self, drax_result_map(result));
+    drax_result_destroy(&result);
+    return code;
+}
+
+static int history_run(cli_t *cli) {
+    static const char *const head[] = {"TIME", "USER", "TYPE", "INDEX", "KEY", "VALUE", NULL};
+    history_t self = {.cli = cli, .next = cli->number[FROM]};
+    drax_options_t *options = cli_options();
+    if (!options)
+        return EXIT_SYSTEM;
+    rows_begin(&self.rows, cli, head);
+    int code;
+    do
+        code = page_ask(&self, options);
+    while (code == EXIT_OK && self.next && self.next <= self.last);
+    if (code == EXIT_OK && !self.count)
+        code = cli_fail(EXIT_NOT, "no change of it is kept; history begins at revision %" PRIu64,
+                        self.first);
+    drax_options_destroy(&options);
+    return rows_end(&self.rows, code);
+}

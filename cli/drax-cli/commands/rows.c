@@ -1,0 +1,44 @@
+/* rows.c: see rows.h. */
+#include "cli/drax-cli/commands/rows.h"
+
+#include <string.h>
+
+void rows_begin(rows_t *self, const cli_t *cli, const char *const *head) {
+    size_t columns = 0;
+    while (head[columns])
+        columns++;
+    *self = (rows_t){.aligned = cli->output == OUTPUT_TABLE};
+    table_begin(&self->table, columns);
+    for (size_t i = 0; i < columns; i++)
+        table_text(&self->table, head[i]);
+}
+
+static void cell_add(rows_t *self, const void *bytes, size_t size) {
+    if (self->aligned) {
+        table_bytes(&self->table, bytes, size);
+        return;
+    }
+    format_escaped(stdout, bytes, size);
+    self->column = (self->column + 1) % self->table.columns;
+    putchar(self->column ? '\t' : '\n');
+}
+
+void rows_text(rows_t *self, const char *text) {
+    cell_add(self, text, strlen(text));
+}
+
+void rows_field(rows_t *self, const drax_field_t *field, const char *otherwise) {
+    size_t size;
+    const void *bytes = drax_field_bytes(field, &size);
+    if (bytes)
+        cell_add(self, bytes, size);
+    else
+        rows_text(self, otherwise);
+}
+
+int rows_end(rows_t *self, int code) {
+    if (self->aligned && code == EXIT_OK && !table_print(&self->table, stdout))
+        code = cli_fail(EXIT_SYSTEM, "out of memory");
+    table_end(&self->table);
+    return code;
+}

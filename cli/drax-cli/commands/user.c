@@ -1,0 +1,299 @@
+/* user.c: users, their grants and their credentials; whoami.
+ *
+ * A new key is on disk before the cluster hears of it, and stays there unless the cluster has refused
+ * it for certain: nobody is left with a key that is nowhere.
+ */
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/drax-cli/commands/rows.h"
+#include "cli/drax-cli/text/json.h"
+
+#define RIGHTS_USAGE "[--read DIR]... [--write DIR]... [--admin] [--public-key KEY]..."
+#define RIGHTS_FLAGS                                                                               \
+    {"read", FLAG_TEXT}, {"write", FLAG_TEXT}, {"admin", FLAG_SWITCH}, {                           \
+        "public-key", FLAG_TEXT                                                                    \
+    }
+#define RIGHTS_HELP                                                                                \
+    "  --read DIR         the key DIR and all under DIR/; / is everything\n"                       \
+    "  --write DIR        to read and to write them\n"                                             \
+    "  --admin            everything, also members, snapshots and users\n"                         \
+    "  --public-key KEY   a key that was made elsewhere, in hexadecimal or Z85\n"
+#define FILE_HELP "  --file FILE        instead of NAME.drax\n"
+#define LINES_HELP                                                                                 \
+    "A line is the name, and admin, read DIR, write DIR, key KEY or none, with tabs.\n"
+
+typedef int user_call_fn(drax_t *self, const char *name, const drax_options_t *options,
+                         drax_result_t **out);
+
+static int whoami_run(cli_t *cli);
+static int list_run(cli_t *cli);
+static int get_run(cli_t *cli);
+static int add_run(cli_t *cli);
+static int grant_run(cli_t *cli);
+static int revoke_run(cli_t *cli);
+static int rekey_run(cli_t *cli);
+static int remove_run(cli_t *cli);
+
+const command_t commands_user[] = {
+    {"whoami", "", "Prints who you are, and what you may", LINES_HELP, 0, 0, {{0}}, whoami_run},
+    {"user list", "", "Lists the users, and what they may", LINES_HELP, 0, 0, {{0}}, list_run},
+    {"user get",
+     "NAME",
+     "Prints what a user may, and its public keys",
+     LINES_HELP,
+     1,
+     1,
+     {{0}},
+     get_run},
+    {"user add",
+     "NAME " RIGHTS_USAGE " [--file FILE]",
+     "Adds a user, and writes its credentials",
+     "Prints the name of the file, which is given wherever endpoints are. With\n"
+     "--public-key none is written.\n\n" RIGHTS_HELP FILE_HELP,
+     1,
+     1,
+     {RIGHTS_FLAGS, {"file", FLAG_TEXT}},
+     add_run},
+    {"user grant",
+     "NAME " RIGHTS_USAGE,
+     "Gives a user more",
+     RIGHTS_HELP,
+     1,
+     1,
+     {RIGHTS_FLAGS},
+     grant_run},
+    {"user revoke",
+     "NAME [DIR...] " RIGHTS_USAGE,
+     "Takes grants or keys away from a user",
+     "It is refused where a wider grant would still cover DIR.\n"
+     "\n"
+     "  --read DIR         all grants there and below, as DIR alone\n"
+     "  --write DIR        writing there and below; reading stays\n"
+     "  --admin            being an administrator\n"
+     "  --public-key KEY   one of its keys\n",
+     1,
+     SIZE_MAX,
+     {RIGHTS_FLAGS},
+     revoke_run},
+    {"user rekey",
+     "NAME [--keep] [--public-key KEY]... [--file FILE]",
+     "Gives a user new credentials",
+     "Its other keys count no longer. A file that is there is kept as FILE.old.\n\n"
+     "  --keep             the other keys stay, until user revoke --public-key\n"
+     "  --public-key KEY   a key that was made elsewhere; no file is written\n" FILE_HELP,
+     1,
+     1,
+     {{"keep", FLAG_SWITCH}, {"public-key", FLAG_TEXT}, {"file", FLAG_TEXT}},
+     rekey_run},
+    {"user remove", "NAME", "Removes a user", "", 1, 1, {{0}}, remove_run},
+    {0}};
+
+/* ---- printing ---- */
+
+static const char *const head[] = {"NAME", "HAS", "WHAT", NULL};
+
+static void row_add(rows_t *rows, const drax_field_t *user, const char *has,
+                    const drax_field_t *what) {
+    rows_field(rows, drax_field_find(user, "name"), "-");
+    rows_text(rows, has);
+    rows_field(rows, what, "");
+}
+
+static int user_print(const cli_t *cli, rows_t *rows, const drax_field_t *user, bool with_keys) {
+    const drax_field_t *grants = drax_field_find(user, "grants"),
+                       *keys = drax_field_find(user, "keys");
+    bool admin = drax_field_bool(drax_field_find(user, "admin"));
+    if (cli->output == OUTPUT_JSON)
+        return json_line_print(stdout, json_from_field(user))
+                   ? EXIT_OK
+                   : cli_fail(EXIT_SYSTEM, "out of memory");
+    if (admin || !drax_field_count(grants))
+        row_add(rows, user, admin ? "admin" : "none", NULL);
+    for (size_t i = 0; i < drax_field_count(grants); i++) {
+        rows_field(rows, drax_field_find(user, "name"), "-");
+        rows_field(rows, drax_field_find(drax_field_at(grants, i), "right"), "");
+        rows_field(rows, drax_field_find(drax_field_at(grants, i), "directory"), "");
+    }
+    for (size_t i = 0; with_keys && i < drax_field_count(keys); i++)
+        row_add(rows, user, "key", drax_field_at(keys, i));
+    return EXIT_OK;
+}
+
+static int result_print(cli_t *cli, int error, drax_result_t **result, bool with_keys) {
+    rows_t rows;
+    if (error != 0)
+        return cli_call_fail(cli, error);
+    rows_begin(&rows, cli, head);
+    int code = user_print(cli, &rows, drax_result_map(*result), with_keys);
+    drax_result_destroy(result);
+    return rows_end(&rows, code);
+}
+
+static int whoami_run(cli_t *cli) {
+    drax_result_t *result;
+    int error = drax_whoami(cli->drax, NULL, &result);
+    return result_print(cli, error, &result, false);
+}
+
+static int get_run(cli_t *cli) {
+    drax_result_t *result;
+    int error = drax_user_get(cli->drax, cli->arguments[0], NULL, &result);
+    return result_print(cli, error, &result, true);
+}
+
+/* `options` then are those for the next page. */
+static int page_print(cli_t *cli, rows_t *rows, drax_options_t *options, bool *more) {
+    drax_result_t *result;
+    int error = drax_user_list(cli->drax, options, &result);
+    int code = error ? cli_call_fail(cli, error) : EXIT_OK;
+    const drax_field_t *users = drax_field_find(drax_result_map(result), "users"), *user = NULL;
+    for (size_t i = 0; code == EXIT_OK && i < drax_field_count(users); i++) {
+        user = drax_field_at(users, i);
+        code = user_print(cli, rows, user, false);
+    }
+    size_t size;
+    const void *last = drax_field_bytes(drax_field_find(user, "name"), &size);
+    *more = last && drax_result_more(result);
+    if (*more && drax_options_after_set(options, last, size) != 0)
+        code = cli_fail(EXIT_SYSTEM, "out of memory");
+    drax_result_destroy(&result);
+    return code;
+}
+
+static int list_run(cli_t *cli) {
+    rows_t rows;
+    drax_options_t *options = cli_options();
+    int code = options ? EXIT_OK : EXIT_SYSTEM;
+    rows_begin(&rows, cli, head);
+    for (bool more = true; code == EXIT_OK && more;)
+        code = page_print(cli, &rows, options, &more);
+    drax_options_destroy(&options);
+    return rows_end(&rows, code);
+}
+
+/* ---- what was asked for ---- */
+
+/* Its last value, "" for a switch; NULL: it was not given. */
+static const char *flag_value(const cli_t *cli, const char *name) {
+    for (size_t i = 0; cli->command->flags[i].name; i++)
+        if (cli->given[i] && strcmp(cli->command->flags[i].name, name) == 0)
+            return cli->command->flags[i].kind == FLAG_SWITCH ? "" : cli->text[i];
+    return NULL;
+}
+
+static int option_add(drax_options_t *options, const char *flag, const char *text) {
+    int error = strcmp(flag, "read") == 0    ? drax_options_read_add(options, text, strlen(text))
+                : strcmp(flag, "write") == 0 ? drax_options_write_add(options, text, strlen(text))
+                : strcmp(flag, "public-key") == 0 ? drax_options_public_key_add(options, text)
+                                                  : 0;
+    if (error == DRAX_ERR_USAGE)
+        return cli_fail(EXIT_USAGE,
+                        "--public-key needs 64 hexadecimal digits, or 40 characters of Z85");
+    return error ? cli_fail(EXIT_SYSTEM, "out of memory") : EXIT_OK;
+}
+
+/* With all that the command line names, and with `public_key` unless that is NULL. */
+static int change(cli_t *cli, user_call_fn *call, const char *public_key) {
+    drax_options_t *options = cli_options();
+    if (!options)
+        return EXIT_SYSTEM;
+    drax_options_admin_set(options, flag_value(cli, "admin") != NULL);
+    int code = public_key ? option_add(options, "public-key", public_key) : EXIT_OK;
+    for (size_t i = 0; code == EXIT_OK && i < cli->text_count; i++)
+        code =
+            option_add(options, cli->command->flags[cli->texts[i].flag].name, cli->texts[i].text);
+    for (size_t i = 1; code == EXIT_OK && i < cli->argument_count; i++)
+        code = option_add(options, "read", cli->arguments[i]);
+    drax_result_t *result = NULL;
+    int error = code == EXIT_OK ? call(cli->drax, cli->arguments[0], options, &result) : 0;
+    drax_options_destroy(&options);
+    if (result && cli->output == OUTPUT_JSON)
+        code = cli_json_print(result);
+    drax_result_destroy(&result);
+    return error ? cli_call_fail(cli, error) : code;
+}
+
+static int rights_change(cli_t *cli, user_call_fn *call) {
+    if (cli->text_count || cli->argument_count > 1 || flag_value(cli, "admin"))
+        return change(cli, call, NULL);
+    return cli_fail(EXIT_USAGE, "name what it is about; usage: drax-cli %s %s", cli->command->name,
+                    cli->command->usage);
+}
+
+static int grant_run(cli_t *cli) {
+    return rights_change(cli, drax_user_grant);
+}
+
+static int revoke_run(cli_t *cli) {
+    return rights_change(cli, drax_user_revoke);
+}
+
+static int remove_run(cli_t *cli) {
+    return change(cli, drax_user_remove, NULL);
+}
+
+/* ---- with new credentials ---- */
+
+typedef struct path {
+    char text[PATH_MAX + 16];
+} path_t;
+
+/* As it can be given for endpoints. */
+static path_t file_path(const cli_t *cli, const char *suffix) {
+    const char *file = flag_value(cli, "file"), *name = file ? file : cli->arguments[0];
+    bool bare = !file || (file[0] != '/' && strncmp(file, "./", 2) != 0);
+    path_t path;
+    snprintf(path.text, sizeof path.text, "%s%.*s%s%s", bare ? "./" : "", PATH_MAX, name,
+             file ? "" : ".drax", suffix);
+    return path;
+}
+
+static int credentials_give(cli_t *cli, user_call_fn *call, const char *file) {
+    char public_key[DRAX_PUBLIC_KEY_BYTES], detail[1024];
+    if (strchr(cli->arguments[0], '/'))
+        return cli_fail(EXIT_USAGE, "a user's name has no slash; --file says where its file goes");
+    int error = drax_credentials_new(cli->drax, file, public_key, detail, sizeof detail);
+    if (error != 0)
+        return cli_file_fail(error, detail);
+    int code = change(cli, call, public_key);
+    if (code == EXIT_TIMEOUT || code == EXIT_SYSTEM || code == EXIT_PROTOCOL)
+        return cli_fail(code, "%s is kept: it may count", file);
+    if (code != EXIT_OK)
+        (void) unlink(file);
+    return code;
+}
+
+static int file_print(const cli_t *cli, int code) {
+    if (code == EXIT_OK && cli->output != OUTPUT_JSON)
+        puts(file_path(cli, "").text);
+    return code;
+}
+
+static int elsewhere_change(cli_t *cli, user_call_fn *call) {
+    if (flag_value(cli, "file"))
+        return cli_fail(EXIT_USAGE, "with --public-key no file is written: leave --file out");
+    return change(cli, call, NULL);
+}
+
+static int add_run(cli_t *cli) {
+    if (flag_value(cli, "public-key"))
+        return elsewhere_change(cli, drax_user_add);
+    return file_print(cli, credentials_give(cli, drax_user_add, file_path(cli, "").text));
+}
+
+static int rekey_run(cli_t *cli) {
+    user_call_fn *call = flag_value(cli, "keep") ? drax_user_grant : drax_user_rekey;
+    const path_t file = file_path(cli, ""), fresh = file_path(cli, ".new"),
+                 old = file_path(cli, ".old");
+    if (flag_value(cli, "public-key"))
+        return elsewhere_change(cli, call);
+    int code = credentials_give(cli, call, fresh.text);
+    if (code != EXIT_OK)
+        return code;
+    if ((rename(file.text, old.text) != 0 && errno != ENOENT) || rename(fresh.text, file.text) != 0)
+        return cli_fail(EXIT_IO, "the new credentials stay in %s: %s", fresh.text, strerror(errno));
+    return file_print(cli, EXIT_OK);
+}

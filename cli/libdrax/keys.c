@@ -1,0 +1,130 @@
+/* keys.c: key files and credentials, as drax.h makes and changes them. */
+#include "broker/keys/keys.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/address.h"
+#include "broker/error.h"
+#include "drax.h"
+
+static int file_error(int rc) {
+    return rc == 0              ? 0
+           : rc == DRAX_EEXIST  ? DRAX_ERR_IN_USE
+           : rc == DRAX_ECONFIG ? DRAX_ERR_USAGE
+                                : DRAX_ERR_STORAGE;
+}
+
+static int refuse(const char *file, const char *why, char *detail, size_t detail_size) {
+    snprintf(detail, detail_size, "%s: %s", file, why);
+    return DRAX_ERR_USAGE;
+}
+
+/* ---- key files ---- */
+
+int drax_key_new(const char *file, char *detail, size_t detail_size) {
+    return file_error(keys_make(file, detail, detail_size));
+}
+
+/* NULL, or why not. */
+static const char *step_take(pairs_t *pairs, drax_key_step_t step) {
+    if (step == DRAX_KEY_ADD && pairs->count == KEYS_AT_ONCE)
+        return "it has two such pairs: drop the second one first";
+    if (step == DRAX_KEY_ADD)
+        return pair_draw(&pairs->items[pairs->count++]) ? NULL : "no pair can be made";
+    if (pairs->count < KEYS_AT_ONCE)
+        return "it has one such pair only: add another one first";
+    if (step == DRAX_KEY_SWAP)
+        *pairs = (pairs_t){KEYS_AT_ONCE, {pairs->items[1], pairs->items[0]}};
+    else
+        pairs->count--;
+    return NULL;
+}
+
+int drax_key_change(const char *file, drax_pair_t pair, drax_key_step_t step, char *detail,
+                    size_t detail_size) {
+    keys_t keys;
+    int rc = keys_load(&keys, file, detail, detail_size);
+    if (rc)
+        return file_error(rc);
+    const char *why = step_take(pair == DRAX_PAIR_NODE ? &keys.node : &keys.server, step);
+    return why ? refuse(file, why, detail, detail_size)
+               : file_error(keys_replace(&keys, file, detail, detail_size));
+}
+
+/* ---- credentials ---- */
+
+static void ticket_take(ticket_t *out, const drax_field_t *status) {
+    const drax_field_t *servers = drax_field_find(status, "server_keys");
+    size_t size;
+    const char *text = drax_field_bytes(drax_field_find(status, "keys"), &size);
+    out->plain = size == strlen("off") && memcmp(text, "off", size) == 0;
+    for (size_t i = 0; i < KEYS_AT_ONCE; i++) {
+        text = drax_field_bytes(drax_field_at(servers, i), &size);
+        out->server_count += curve_hex_parse(&out->servers[out->server_count], text, size);
+    }
+}
+
+static void endpoints_take(char out[LIMIT_PEERS_BYTES], const drax_field_t *members) {
+    for (size_t i = 0; i < drax_field_count(members) && i < LIMIT_MEMBERS; i++) {
+        char address[LIMIT_ADDR_BYTES] = "";
+        size_t size, used = strlen(out);
+        const char *text =
+            drax_field_bytes(drax_field_find(drax_field_at(members, i), "addr"), &size);
+        if (text && size < sizeof address)
+            memcpy(address, text, size);
+        if (address_valid(address))
+            snprintf(out + used, LIMIT_PEERS_BYTES - used, "%s%s", used ? "," : "", address);
+    }
+}
+
+/* All but the user's own pair. */
+static int cluster_ask(drax_t *self, credentials_t *out, char *detail, size_t detail_size) {
+    drax_result_t *status = NULL, *members = NULL;
+    *out = (credentials_t){0};
+    int error = drax_member_list(self, NULL, &members);
+    if (error == 0)
+        error = drax_status(self, NULL, &status);
+    ticket_take(&out->ticket, drax_result_map(status));
+    endpoints_take(out->endpoints, drax_field_find(drax_result_map(members), "members"));
+    drax_result_destroy(&status);
+    drax_result_destroy(&members);
+    if (error != 0)
+        drax_error_detail(self, detail, detail_size);
+    if (error != 0 || out->ticket.server_count)
+        return error;
+    snprintf(
+        detail, detail_size,
+        "the node has no key: make one with drax-cli key new FILE, and give all nodes --key FILE");
+    return DRAX_ERR_INVALID_ARGUMENT;
+}
+
+int drax_credentials_new(drax_t *self, const char *file, char public_key[DRAX_PUBLIC_KEY_BYTES],
+                         char *detail, size_t detail_size) {
+    credentials_t credentials;
+    int error = cluster_ask(self, &credentials, detail, detail_size);
+    if (error != 0)
+        return error;
+    if (!pair_draw(&credentials.ticket.own))
+        return refuse(file, "no pair can be made", detail, detail_size);
+    memcpy(public_key, curve_hex(&credentials.ticket.own.public_key).text, DRAX_PUBLIC_KEY_BYTES);
+    return file_error(credentials_save(&credentials, file, false, detail, detail_size));
+}
+
+int drax_credentials_refresh(drax_t *self, const char *file, char *detail, size_t detail_size) {
+    credentials_t credentials, told;
+    int error = file_error(credentials_load(&credentials, file, detail, detail_size));
+    if (error == 0 && credentials.of_node)
+        return refuse(file, "it is the cluster's key file, not a user's credentials", detail,
+                      detail_size);
+    if (error == 0)
+        error = cluster_ask(self, &told, detail, detail_size);
+    if (error != 0)
+        return error;
+    if (told.ticket.plain) /* then anybody may have said it */
+        return refuse(file, "the cluster's keys are not on yet: drax-cli key on", detail,
+                      detail_size);
+    told.ticket.own = credentials.ticket.own;
+    credentials.ticket = told.ticket;
+    return file_error(credentials_save(&credentials, file, true, detail, detail_size));
+}

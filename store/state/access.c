@@ -1,0 +1,203 @@
+/* access.c: the methods that change users. They change no key, and so no revision.
+ *
+ * Each works on a copy, which is kept when nothing was refused.
+ *
+ * Invariants
+ *  1. self->principals has what the records of kind a have. No two users share a key.
+ *  2. What user_revoke has named, the user has no longer: else it is refused.
+ */
+#include <stdio.h>
+
+#include "broker/log.h"
+#include "store/state/internal.h"
+
+/* What is of this type returns NULL, or why the request is refused. */
+typedef const char *why_t;
+
+/* ---- keys ---- */
+
+static bool key_next(slice_t *list, curve_key_t *out) {
+    slice_t text;
+    return rpc_string_next(list, &text) && curve_hex_parse(out, text.data, text.size);
+}
+
+static size_t key_place(const principal_t *self, const curve_key_t *key) {
+    size_t at = 0;
+    while (at < self->key_count && curve_compare(&self->keys[at], key) != 0)
+        at++;
+    return at;
+}
+
+static why_t keys_give(principal_t *self, principals_t *all, slice_t list) {
+    for (sender_t sender = {.kind = SENDER_USER}; key_next(&list, &sender.key);) {
+        const principal_t *holder = principals_find(all, &sender);
+        if (holder && holder->id != self->id)
+            return "another user has this key";
+        size_t at = key_place(self, &sender.key);
+        if (at == LIMIT_USER_KEYS)
+            return "a user has 32 keys at most";
+        self->keys[at] = sender.key;
+        self->key_count += at == self->key_count;
+    }
+    return NULL;
+}
+
+static why_t keys_take(principal_t *self, slice_t list) {
+    for (curve_key_t key; key_next(&list, &key);) {
+        size_t at = key_place(self, &key);
+        if (at == self->key_count)
+            return "the user has no such key";
+        self->key_count--;
+        memmove(&self->keys[at], self->keys + at + 1, (self->key_count - at) * sizeof key);
+    }
+    return NULL;
+}
+
+/* ---- rights ---- */
+
+static bool directory_next(slice_t *list, slice_t *out) {
+    if (!rpc_string_next(list, out))
+        return false;
+    out->size -= out->data[out->size - 1] == '/';
+    return true;
+}
+
+static why_t rights_give(principal_t *self, slice_t list, bool write) {
+    for (slice_t directory; directory_next(&list, &directory);) {
+        size_t at = 0;
+        while (at < self->right_count && kv_key_compare(self->rights[at].directory, directory) != 0)
+            at++;
+        if (at == LIMIT_USER_GRANTS)
+            return "a user has 64 grants at most";
+        if (at == self->right_count)
+            self->rights[self->right_count++] = (right_t){.directory = directory};
+        self->rights[at].write |= write;
+    }
+    return NULL;
+}
+
+/* All at `directory` and below; with `write`, reading stays. False: there was none. */
+static bool rights_cut(principal_t *self, slice_t directory, bool write) {
+    size_t kept = 0;
+    bool any = false;
+    for (size_t i = 0; i < self->right_count; i++) {
+        right_t right = self->rights[i];
+        bool meant = reach_within(&(reach_t){.kind = REACH_KEY, .key = right.directory}, directory);
+        any |= meant;
+        right.write &= !meant;
+        if (write || !meant)
+            self->rights[kept++] = right;
+    }
+    self->right_count = kept;
+    return any;
+}
+
+/* A name that was mistyped must not look like a success. */
+static why_t rights_take(principal_t *self, const principal_t *before, slice_t list, bool write) {
+    slice_t directory;
+    for (slice_t rest = list; directory_next(&rest, &directory);)
+        (void) rights_cut(self, directory, write);
+    while (directory_next(&list, &directory)) {
+        principal_t whole = *before;
+        if (principal_may(self, &(reach_t){.kind = REACH_KEY, .key = directory}, write))
+            return self->admin ? "the user is an administrator: revoke that as well"
+                               : "a wider grant covers this directory: revoke that one";
+        if (!rights_cut(&whole, directory, write))
+            return "the user has no grant for this directory";
+    }
+    return NULL;
+}
+
+/* ---- the copy ---- */
+
+static why_t give(principal_t *self, principals_t *all, const request_t *request) {
+    self->admin |= request->admin;
+    if (request->method == METHOD_USER_REKEY)
+        self->key_count = 0;
+    why_t why = keys_give(self, all, request->public_keys);
+    if (!why)
+        why = rights_give(self, request->write, true);
+    return why ? why : rights_give(self, request->read, false);
+}
+
+static why_t take(principal_t *self, const request_t *request) {
+    const principal_t before = *self;
+    self->admin &= !request->admin;
+    why_t why = keys_take(self, request->public_keys);
+    if (!why)
+        why = rights_take(self, &before, request->read, false);
+    return why ? why : rights_take(self, &before, request->write, true);
+}
+
+/* `is` (NULL: none) may borrow from who has the name now. That one may be the author, too. */
+static int keep(state_t *self, slice_t name, const principal_t *is) {
+    record_key_t key;
+    found_t at;
+    record_key_principal(&key, name);
+    int rc = state_lookup(self, record_key(&key), &at);
+    if (rc == 0)
+        state_digest_swap(self, record_key(&key), at.value, (slice_t){NULL, 0});
+    else if (rc != DRAX_ENOTFOUND)
+        return rc;
+    buffer_reset(&self->record);
+    if (is)
+        principal_write(is, &self->record);
+    self->author = &principal_anybody;
+    self->access_changed = true;
+    principals_remove(&self->principals, name);
+    if (!is)
+        return state_pair_clear(self, record_key(&key));
+    rc = state_record_put(self, &key, &self->record);
+    return rc ? rc
+              : principals_add(&self->principals, record_key(&key),
+                               (slice_t){self->record.data, self->record.size});
+}
+
+/* ---- for the log ---- */
+
+static void words_add(char line[STATE_LINE_BYTES], const char *name, slice_t list) {
+    for (slice_t word; rpc_string_next(&list, &word);) {
+        char shown[CURVE_HEX_DIGITS + 16];
+        size_t size = strlen(line);
+        snprintf(line + size, STATE_LINE_BYTES - size, " %s=%s", name,
+                 log_escape(shown, sizeof shown, word.data, word.size));
+    }
+}
+
+static void deed_tell(state_t *self, const request_t *request) {
+    char line[STATE_LINE_BYTES];
+    slice_t by = self->author->name.size ? self->author->name : (slice_t){(const uint8_t *) "-", 1};
+    snprintf(line, sizeof line, "%s by=%.*s user=%.*s%s", method_name(request->method),
+             (int) by.size, (const char *) by.data, (int) request->key.size,
+             (const char *) request->key.data, request->admin ? " admin" : "");
+    words_add(line, "write", request->write);
+    words_add(line, "read", request->read);
+    words_add(line, "key", request->public_keys);
+    state_audit(self, false, line);
+}
+
+static int refuse(state_t *self, rpc_code_t code, why_t why) {
+    rpc_failure(&self->outcome, code, why);
+    return 0;
+}
+
+int access_apply(state_t *self, const request_t *request, outcome_t *out) {
+    const principal_t *was = principals_named(&self->principals, request->key);
+    bool adds = request->method == METHOD_USER_ADD;
+    out->written = true;
+    if (adds && was)
+        return refuse(self, RPC_KEY_EXISTS, "there is a user of this name");
+    if (!adds && !was)
+        return refuse(self, RPC_KEY_NOT_FOUND, ACCESS_NOBODY_TEXT);
+    if (adds && self->principals.count >= LIMIT_USERS)
+        return refuse(self, RPC_TOO_LARGE, "a cluster has 2048 users at most");
+    principal_t is = was ? *was : (principal_t){.id = self->command_id, .name = request->key};
+    why_t why = request->method == METHOD_USER_REVOKE ? take(&is, request)
+                                                      : give(&is, &self->principals, request);
+    if (why)
+        return refuse(self, RPC_INVALID_ARGUMENT, why);
+    rpc_success(&self->outcome);
+    access_pack(&self->outcome, &is);
+    deed_tell(self, request);
+    return keep(self, request->key, request->method == METHOD_USER_REMOVE ? NULL : &is);
+}

@@ -1,0 +1,68 @@
+/* access_read.c: how users are told of: whoami, user_get, user_list.
+ *
+ *   user = {name, admin, keys: [digits ...], grants: [{directory, right: "read" | "write"} ...]}
+ */
+#include "store/state/internal.h"
+
+static void right_pack(buffer_t *out, const right_t *right) {
+    pack_map(out, 2);
+    pack_str(out, "directory");
+    if (right->directory.size)
+        pack_key(out, right->directory.data, right->directory.size);
+    else
+        pack_str(out, "/");
+    pack_str(out, "right");
+    pack_str(out, right->write ? "write" : "read");
+}
+
+void access_pack(buffer_t *out, const principal_t *principal) {
+    pack_map(out, 4);
+    pack_str(out, "name");
+    if (principal->name.size)
+        pack_key(out, principal->name.data, principal->name.size);
+    else
+        pack_nil(out);
+    pack_str(out, "admin");
+    pack_bool(out, principal->admin);
+    pack_str(out, "keys");
+    pack_array(out, principal->key_count);
+    for (size_t i = 0; i < principal->key_count; i++)
+        pack_str(out, curve_hex(&principal->keys[i]).text);
+    pack_str(out, "grants");
+    pack_array(out, principal->right_count);
+    for (size_t i = 0; i < principal->right_count; i++)
+        right_pack(out, &principal->rights[i]);
+}
+
+static int list_answer(state_t *self, slice_t after, buffer_t *out) {
+    const principal_t *next = principals_after(&self->principals, after);
+    size_t count = 0;
+    buffer_reset(&self->pairs);
+    for (; next && self->pairs.size < LIMIT_PAGE_BYTES; count++) {
+        access_pack(&self->pairs, next);
+        next = principals_after(&self->principals, next->name);
+    }
+    rpc_success(out);
+    pack_map(out, 2);
+    pack_str(out, "users");
+    pack_array(out, count);
+    buffer_append(out, self->pairs.data, self->pairs.size);
+    pack_str(out, "more");
+    pack_bool(out, next != NULL);
+    return self->pairs.failed ? DRAX_ENOMEM : 0;
+}
+
+int access_answer(state_t *self, const request_t *request, buffer_t *out) {
+    if (request->method == METHOD_USER_LIST)
+        return list_answer(self, request->after, out);
+    const principal_t *found = request->method == METHOD_WHOAMI
+                                   ? principals_find(&self->principals, &request->sender)
+                                   : principals_named(&self->principals, request->key);
+    if (found) {
+        rpc_success(out);
+        access_pack(out, found);
+    } else {
+        rpc_failure(out, RPC_KEY_NOT_FOUND, ACCESS_NOBODY_TEXT);
+    }
+    return 0;
+}

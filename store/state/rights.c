@@ -1,0 +1,175 @@
+/* rights.c: may the sender of a request have it done? (docs/SECURITY.md, "Rights")
+ *
+ * Owns: what each method needs, and the sentence of a refusal. It changes nothing.
+ *
+ * Invariants
+ *  1. A method that is not named here is for administrators.
+ *  2. A transaction is judged whole, both of its branches: a refusal tells nothing of its compares.
+ */
+#include <stdio.h>
+
+#include "broker/log.h"
+#include "store/state/internal.h"
+
+#define SHOWN_BYTES 100u /* of a key */
+
+/* Each check returns 0, STATE_REFUSED, or an error of the kv store. */
+typedef struct check {
+    state_t *state;
+    const principal_t *who;
+    method_t method;
+    refusal_t *refusal;
+} check_t;
+
+static int refuse(const check_t *self, const char *what, const char *why) {
+    snprintf(self->refusal->text, sizeof self->refusal->text, "user %.*s may not %s%s%s: %s",
+             (int) self->who->name.size, (const char *) self->who->name.data,
+             method_name(self->method), what[0] ? " " : "", what, why);
+    return STATE_REFUSED;
+}
+
+/* ---- keys and leases ---- */
+
+static int reach_check(const check_t *self, const reach_t *reach, bool write) {
+    char shown[SHOWN_BYTES];
+    if (principal_may(self->who, reach, write))
+        return 0;
+    log_escape(shown, sizeof shown, reach->key.data, reach->key.size);
+    return refuse(self, shown[0] ? shown : "/",
+                  reach->kind == REACH_RANGE ? "no grant covers the whole range"
+                  : write                    ? "no grant to write covers it"
+                                             : "no grant covers it");
+}
+
+static int key_check(const check_t *self, slice_t key, bool write) {
+    return reach_check(self, &(reach_t){.kind = REACH_KEY, .key = key}, write);
+}
+
+static int directory_check(const check_t *self, slice_t directory, bool write) {
+    uint8_t scratch[LIMIT_KEY_BYTES + 1];
+    reach_t reach = {.kind = REACH_PREFIX, .key = rpc_directory_prefix(directory, scratch)};
+    return reach_check(self, &reach, write);
+}
+
+/* Else who has lost the right to a lock would keep it for ever, by renewing its lease. */
+static int lock_check(const check_t *self, uint64_t lease) {
+    record_key_t key;
+    found_t at;
+    lock_t lock;
+    record_key_lock(&key, lease);
+    int rc = state_lookup(self->state, record_key(&key), &at);
+    if (rc == 0)
+        rc = lock_parse(at.value, &lock);
+    if (rc)
+        return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
+    return key_check(self, lock.key, true);
+}
+
+/* Of one that is not there, the method tells. */
+static int lease_check(const check_t *self, uint64_t lease) {
+    lease_use_t use;
+    char shown[SHOWN_BYTES];
+    int rc = lease_load(self->state, lease, &use);
+    if (rc)
+        return rc == DRAX_ENOTFOUND ? 0 : rc;
+    if (principal_owns(self->who, &use.lease))
+        return use.lease.lock ? lock_check(self, lease) : 0;
+    snprintf(shown, sizeof shown, "with lease %llu", (unsigned long long) lease);
+    return refuse(self, shown, "it is another user's");
+}
+
+/* ---- requests ---- */
+
+static int method_check(const check_t *self, const request_t *request) {
+    switch (request->method) {
+    case METHOD_PING:
+    case METHOD_STATUS:
+    case METHOD_MEMBER_LIST:
+    case METHOD_WHOAMI:
+    case METHOD_LEASE_GRANT:
+    case METHOD_LEASE_KEEPALIVE: /* these three by their lease */
+    case METHOD_LEASE_GET:
+    case METHOD_LEASE_REVOKE:
+    case METHOD_TXN: /* by its parts */
+        return 0;
+    case METHOD_GET:
+    case METHOD_EXISTS:
+    case METHOD_WATCH:
+    case METHOD_HISTORY:
+        return key_check(self, request->key, false);
+    case METHOD_LIST:
+    case METHOD_WATCH_TREE:
+    case METHOD_HISTORY_TREE:
+        return directory_check(self, request->key, false);
+    case METHOD_RANGE:
+        return reach_check(self, &(reach_t){REACH_RANGE, request->key, request->end}, false);
+    case METHOD_PUT:
+    case METHOD_DELETE:
+    case METHOD_ATOMIC_PUT:
+    case METHOD_ATOMIC_DELETE:
+    case METHOD_LOCK:
+    case METHOD_UNLOCK:
+        return key_check(self, request->key, true);
+    case METHOD_DELETE_TREE:
+        return directory_check(self, request->key, true);
+    default:
+        return refuse(self, "", "that is for administrators");
+    }
+}
+
+static int request_check(check_t *self, const request_t *request) {
+    self->method = request->method;
+    int rc = method_check(self, request);
+    if (rc == 0 && request->has_fence)
+        rc = key_check(self, request->fence_key, false);
+    return rc == 0 && request->lease ? lease_check(self, request->lease) : rc;
+}
+
+static int operations_check(check_t *self, slice_t operations) {
+    txn_list_t list;
+    request_t operation;
+    int rc = txn_list_open(&list, operations);
+    while (rc == 0 && txn_operation_next(&list, &operation) == 1)
+        rc = request_check(self, &operation);
+    return rc;
+}
+
+static int txn_check(check_t *self, const request_t *request) {
+    txn_list_t list;
+    compare_t compare;
+    int rc = txn_list_open(&list, request->compares);
+    while (rc == 0 && txn_compare_next(&list, &compare) == 1)
+        rc = key_check(self, compare.key, false);
+    if (rc == 0)
+        rc = operations_check(self, request->then);
+    return rc ? rc : operations_check(self, request->otherwise);
+}
+
+int rights_check(state_t *self, const principal_t *who, const request_t *request, refusal_t *out) {
+    out->code = RPC_PERMISSION_DENIED;
+    if (!who) {
+        curve_hex_t hex = curve_hex(&request->sender.key);
+        snprintf(out->text, sizeof out->text,
+                 "no user has the key %.8s...; drax-cli user add NAME --public-key %s", hex.text,
+                 hex.text);
+        return STATE_REFUSED;
+    }
+    if (who == &principal_anybody && self->meta.config.keyed) {
+        *out = (refusal_t){RPC_UNAVAILABLE, RPC_KEYS_ON_TEXT};
+        return STATE_REFUSED;
+    }
+    if (who->admin)
+        return 0;
+    check_t check = {.state = self, .who = who, .refusal = out};
+    int rc = request_check(&check, request);
+    return rc == 0 && request->method == METHOD_TXN ? txn_check(&check, request) : rc;
+}
+
+int state_admit(state_t *self, const request_t *request, refusal_t *out) {
+    return rights_check(self, principals_find(&self->principals, &request->sender), request, out);
+}
+
+slice_t state_sender_name(state_t *self, const sender_t *sender) {
+    const principal_t *who = principals_find(&self->principals, sender);
+    return who ? who->name : principal_anybody.name;
+}

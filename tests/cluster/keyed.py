@@ -1,0 +1,107 @@
+"""Clusters with keys, and their users: what the tests of docs/SECURITY.md share."""
+
+import itertools
+import os
+import pathlib
+import re
+import shutil
+import signal
+import tempfile
+from typing import Any
+
+import zmq
+import zmq.utils.z85
+
+from harness import Cluster, DraxTestCase, Node, cli_run, wait_until
+from wire import Client
+
+NAMES = (f"user{number}" for number in itertools.count())
+
+
+def cli(*words: str, endpoints: str | None = None) -> str:
+    """What a drax-cli that succeeds prints."""
+    code, out, err = cli_run(*words, endpoints=endpoints)
+    assert code == 0, f"drax-cli {' '.join(words)}: {code}: {err}"
+    return str(out.decode())
+
+
+def pair_read(key_file: str, name: str) -> list[bytes]:
+    """[public, secret] of the first pair of that name."""
+    found = re.findall(f'^{name} = "(.*)"$', pathlib.Path(key_file).read_text(), re.MULTILINE)
+    return [key.encode() for key in found[0].split()]
+
+
+def curve(server: bytes, public: bytes, secret: bytes) -> dict[str, bytes]:
+    return {"CURVE_SERVERKEY": server, "CURVE_PUBLICKEY": public, "CURVE_SECRETKEY": secret}
+
+
+def key_give(node: Node, key_file: str) -> Node:
+    """From now on the node has the file, and the harness calls it as who has the file."""
+    node.flags += ["--key", key_file]
+    node.keys = curve(pair_read(key_file, "server")[0], *pair_read(key_file, "node"))
+    return node
+
+
+def keys_reload(node: Node) -> None:
+    def count() -> int:
+        return sum("keys read again" in line for line in node.log)
+    before = count()
+    node.kill("supervisor", signal.SIGHUP)
+    wait_until(lambda: count() == before + 2, 30, "that raft and gateway read their keys")
+
+
+class User:
+    """A pair of keys with a name. The cluster does not know it yet."""
+
+    def __init__(self, key_file: str) -> None:
+        public, secret = zmq.curve_keypair()
+        self.name = next(NAMES)
+        self.hex = zmq.utils.z85.decode(public).hex()
+        self.keys = curve(pair_read(key_file, "server")[0], public, secret)
+
+
+class KeyedTestCase(DraxTestCase):
+    """A key file and a folder for the class, and `count` nodes that have the file."""
+
+    count = 1
+    folder: str
+    key_file: str
+    all: Cluster
+    first: Node
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.folder = tempfile.mkdtemp(prefix="drax-test-")
+        cls.addClassCleanup(shutil.rmtree, cls.folder)
+        cls.key_file = cls.key_new("cluster.key")
+        if cls.count:
+            cls.all = Cluster(cls.count)
+            cls.addClassCleanup(cls.all.close)
+            cls.shared = [key_give(node, cls.key_file) for node in cls.all.nodes]
+            cls.first = cls.all.start().nodes[0]
+
+    @classmethod
+    def key_new(cls, name: str) -> str:
+        path = os.path.join(cls.folder, name)
+        cli("key", "new", path)
+        return path
+
+    def user(self, **rights: Any) -> User:
+        user = User(self.key_file)
+        self.first.call("user_add", user.name, keys=[user.hex], **rights)
+        return user
+
+    def connect(self, user: User, node: Node | None = None, **options: Any) -> Client:
+        client: Client = self.client(node or self.first, **user.keys, **options)
+        return client
+
+    def credentials(self, node: Node, *rights: str) -> tuple[str, str]:
+        """(name, file) of a new user, made as root on the node makes it."""
+        name = next(NAMES)
+        path = os.path.join(self.folder, name + ".drax")
+        cli("user", "add", name, "--file", path, *rights, endpoints=node.home)
+        return name, path
+
+    def denied(self, client: Client, method: str, /, *params: Any, **options: Any) -> str:
+        return str(self.fails("PERMISSION_DENIED", client.call, method, *params, **options).text)

@@ -1,0 +1,123 @@
+"""Keys are switched on and changed under load, and no request of libdrax fails."""
+
+import contextlib
+import os
+import shutil
+import subprocess
+import threading
+from collections.abc import Iterator
+
+from harness import CLI, Cluster, Node, cli_run, environment, wait_until
+from keyed import KeyedTestCase, cli, key_give, keys_reload
+
+
+class Writer(threading.Thread):
+    """One shell of drax-cli, and so one client, that writes and reads without a pause."""
+
+    def __init__(self, endpoints: str, key: str) -> None:
+        super().__init__(daemon=True)
+        self.key, self.count, self.wanted = key, 0, True
+        self.wrong: list[str] = []
+        self.shell = subprocess.Popen([CLI, "--endpoints", endpoints, "--timeout", "30s", "shell"], env=environment(),
+                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        self.start()
+
+    def say(self, line: str) -> str:
+        assert self.shell.stdout
+        print(line, file=self.shell.stdin, flush=True)
+        return self.shell.stdout.readline().strip()
+
+    def run(self) -> None:
+        while self.wanted and not self.wrong:
+            index, value = self.say(f"put {self.key} {self.count}"), self.say(f"get {self.key}")
+            if not index.isdigit() or value != str(self.count):
+                self.wrong = [index, value]
+            self.count += 1
+
+    def progress_wait(self) -> None:
+        goal = self.count + 5
+        wait_until(lambda: self.count >= goal or self.wrong, 60, "more writes")
+        assert not self.wrong, self.wrong
+
+    def close(self) -> None:
+        self.wanted = False
+        self.join(60)
+        self.shell.kill()
+        self.shell.communicate()
+
+
+@contextlib.contextmanager
+def load(path: str, nodes: list[Node]) -> Iterator[list[Writer]]:
+    """A writer at each node. In the end each of its writes must have counted once."""
+    with contextlib.ExitStack() as stack:
+        writers = [stack.enter_context(contextlib.closing(Writer(f"{path},{node.addr}", f"app/{node.name}")))
+                   for node in nodes]
+        progress_wait(writers)
+        yield writers
+        progress_wait(writers)
+    for writer in writers:
+        assert not writer.wrong, writer.wrong
+        assert len(cli("history", writer.key, endpoints=path).splitlines()) == writer.count
+
+
+def progress_wait(writers: list[Writer]) -> None:
+    for writer in writers:
+        writer.progress_wait()
+
+
+def on_wait(node: Node) -> None:
+    wait_until(lambda: "no key was given" in cli_run("get", "k", endpoints=node.addr)[2], 30, "that keys are on")
+
+
+class SwitchingOn(KeyedTestCase):
+    count = 0
+
+    def prepared(self) -> Cluster:
+        """A plain cluster whose nodes were given the file, one after the other."""
+        cluster: Cluster = self.cluster(3)
+        for node in cluster.nodes:
+            self.fails("INVALID_ARGUMENT", cluster.leader().call, "key_on")
+            node.flags += ["--key", self.key_file]
+            node.restart().call("put", "plain", node.name)
+        return cluster
+
+    def test_under_load(self) -> None:
+        nodes = self.prepared().nodes
+        path = self.credentials(nodes[0], "--write", "app")[1]
+        lease = nodes[0].call("lease_grant", 600000)["lease"]
+        with load(path, nodes):
+            cli("key", "on", endpoints=nodes[1].home)
+            for node in nodes:
+                on_wait(node)
+        cli("put", "app/leased", "v", "--lease", str(lease), endpoints=path)
+        self.assertIn("may not get plain", cli_run("get", "plain", endpoints=path)[2])
+
+    def test_a_node_that_missed_it_follows(self) -> None:
+        cluster = self.prepared()
+        leader, away = cluster.leader(), cluster.followers()[0]
+        away.crash()
+        cli("key", "on", endpoints=leader.home)
+        cli("put", "k", "v", endpoints=leader.home)
+        on_wait(away.start())
+        self.assertEqual(cli("get", "k", endpoints=away.home), "v\n")
+
+
+class Changing(KeyedTestCase):
+    count = 3
+
+    def test_both_pairs_under_load(self) -> None:
+        path = self.credentials(self.first, "--write", "app")[1]
+        old_keys, old_credentials = (shutil.copy(file, file + ".old") for file in (self.key_file, path))
+        with load(path, self.all.nodes) as writers:
+            for pair in ("node", "server"):
+                for step in ("add", "swap", "drop"):
+                    cli("key", step, pair, self.key_file)
+                    for node in self.all.nodes:
+                        keys_reload(node)
+                        progress_wait(writers)
+                    cli("key", "refresh", endpoints=path)
+                self.assertIn("no user has the key" if pair == "node" else "wrong server key",
+                              cli_run("whoami", endpoints=f"{old_keys},{self.first.addr}")[2])
+        self.assertIn("wrong server key", cli_run("whoami", endpoints=old_credentials)[2])
+        newcomer = key_give(self.node(peers=[self.first.addr], start=False), self.key_file).start()
+        self.assertTrue(newcomer.call("exists", os.path.join("app", self.first.name))["exists"])

@@ -1,0 +1,101 @@
+/* fuzz_users.c: blocks whose commands have senders, and change users, into a state with keys on.
+ *
+ *   input = { who:u8 command }        a block each
+ *
+ * Properties: only an administrator changes users; a key that no user has changes nothing, and nor
+ * does a command without a sender.
+ */
+#include <stdlib.h>
+
+#include "broker/message/block.h"
+#include "store/state/state.h"
+#include "tests/fuzz/fuzz_forge.h"
+
+#define STEPS_MAX 16u
+#define KEYS 3u /* that users are given; one more sends as well */
+
+static void list_build(fuzz_input_t *in, buffer_t *out, const char *name) {
+    static const char *const directories[] = {"/", "a", "a/", "a/b", "b", "dir", "//", ""};
+    uint8_t how = fuzz_byte(in);
+    pack_str(out, name);
+    pack_array(out, how & 3u);
+    for (unsigned i = 0; i < (how & 3u); i++) {
+        unsigned choice = (unsigned) how >> (2 + i) & 7u;
+        curve_hex_t hex = curve_hex(&(curve_key_t){{(uint8_t) (choice % KEYS)}});
+        pack_str(out, strcmp(name, "keys") == 0 ? hex.text : directories[choice]);
+    }
+}
+
+static void change_build(fuzz_input_t *in, buffer_t *out) {
+    static const char *const methods[] = {"user_add", "user_grant", "user_revoke", "user_rekey"};
+    uint8_t how = fuzz_byte(in);
+    pack_array(out, 4);
+    pack_uint(out, RPC_REQUEST);
+    pack_uint(out, 0);
+    pack_str(out, methods[how & 3u]);
+    pack_array(out, 2);
+    pack_str(out, how & 4 ? "a" : "b");
+    pack_map(out, how & 8 ? 1 : 4);
+    list_build(in, out, "keys");
+    if (how & 8)
+        return;
+    list_build(in, out, "read");
+    list_build(in, out, "write");
+    pack_str(out, "admin");
+    pack_bool(out, how >= 0xe0);
+}
+
+static void block_step(state_t *state, fuzz_input_t *in, uint64_t seq) {
+    static buffer_t command, block;
+    uint8_t who = fuzz_byte(in);
+    const sender_t sender = {(sender_kind_t) (who & 3), {{who >> 2 & 3}}};
+    buffer_reset(&command);
+    buffer_reset(&block);
+    sender_write(&command, &sender);
+    who & 16 ? change_build(in, &command) : fuzz_request(in, &command);
+    slice_t bytes = {command.data, command.size};
+    block_begin_dated(&block, 1, 1, seq, seq - 1, 0, who, 1);
+    block_add(&block, bytes);
+
+    request_t question = {.method = METHOD_USER_LIST, .sender = sender_take(&bytes)};
+    refusal_t refusal;
+    bool admin = state_admit(state, &question, &refusal) == 0;
+    bool stranger = question.sender.kind == SENDER_ANYBODY ||
+                    (sender.kind == SENDER_USER && sender.key.bytes[0] == KEYS);
+    uint64_t revision = state_revision(state);
+    entry_t entry = {.index = seq + 1,
+                     .term = 1,
+                     .kind = ENTRY_BLOCK,
+                     .payload = payload_copy(block.data, block.size)};
+    state_applied_t applied;
+    int rc = state_apply(state, &entry, &applied);
+    assert(rc == 0 && (admin || !applied.access_changed));
+    assert(!stranger || (!admin && state_revision(state) == revision));
+    entry_clear(&entry);
+}
+
+static state_t *state_make(void) {
+    static const config_t members = {.index = 1,
+                                     .level = LEVEL_LAST,
+                                     .keyed = true,
+                                     .count = 1,
+                                     .members = {{1, MEMBER_VOTER, "h:1", "h:2"}}};
+    entry_t entry = {.index = 1, .term = 1, .kind = ENTRY_CONFIG, .config = config_copy(&members)};
+    kv_t *kv = NULL;
+    state_t *state = NULL;
+    state_applied_t applied;
+    if (kv_memory_open(&kv) != 0 || state_open(&state, &kv) != 0 ||
+        state_apply(state, &entry, &applied) != 0)
+        abort();
+    entry_clear(&entry);
+    return state;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    fuzz_input_t in = {{data, size}};
+    state_t *state = state_make();
+    for (uint64_t seq = 1; seq <= STEPS_MAX && in.rest.size; seq++)
+        block_step(state, &in, seq);
+    state_close(&state);
+    return 0;
+}

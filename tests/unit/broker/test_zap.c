@@ -1,0 +1,80 @@
+/* test_zap.c: listeners that ask the ZAP handler, when there is one and when there is none. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "broker/link/zap.h"
+
+#define ENDS (ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED)
+
+static void *socket_make(void *context, int type) {
+    const int linger_ms = 0, patience_ms = 20000;
+    void *socket = zmq_socket(context, type);
+    assert_int_equal(zmq_setsockopt(socket, ZMQ_LINGER, &linger_ms, sizeof linger_ms), 0);
+    assert_int_equal(zmq_setsockopt(socket, ZMQ_RCVTIMEO, &patience_ms, sizeof patience_ms), 0);
+    return socket;
+}
+
+/* `pair`: of both ends; NULL: the listener takes no keys. */
+static bool let_in(void *context, const char *endpoint, const pair_t *pair) {
+    void *dealer = socket_make(context, ZMQ_DEALER), *monitor = socket_make(context, ZMQ_PAIR);
+    uint16_t event = 0;
+    if (pair) {
+        zmq_setsockopt(dealer, ZMQ_CURVE_SERVERKEY, pair->public_key.bytes, CURVE_KEY_BYTES);
+        zmq_setsockopt(dealer, ZMQ_CURVE_PUBLICKEY, pair->public_key.bytes, CURVE_KEY_BYTES);
+        zmq_setsockopt(dealer, ZMQ_CURVE_SECRETKEY, pair->secret_key.bytes, CURVE_KEY_BYTES);
+    }
+    assert_int_equal(zmq_socket_monitor(dealer, "inproc://ends", ENDS), 0);
+    assert_int_equal(zmq_connect(monitor, "inproc://ends"), 0);
+    assert_int_equal(zmq_connect(dealer, endpoint), 0);
+    assert_true(zmq_recv(monitor, &event, sizeof event, 0) > 0);
+    zmq_socket_monitor(dealer, NULL, 0);
+    zmq_close(dealer);
+    zmq_close(monitor);
+    return event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED;
+}
+
+static bool serves(bool local, bool handler) {
+    void *context = zmq_ctx_new(), *listener = socket_make(context, ZMQ_ROUTER);
+    zap_t *zap = NULL;
+    pairs_t node = {.count = 1};
+    char endpoint[256];
+    size_t size = sizeof endpoint;
+    assert_true(pair_draw(&node.items[0]));
+    if (handler)
+        assert_int_equal(zap_new(&zap, context), 0);
+    else /* one without keys hangs, until its time is up */
+        zmq_setsockopt(listener, ZMQ_HANDSHAKE_IVL, &(int){500}, sizeof(int));
+    assert_int_equal(local ? zap_local_guard(listener) : zap_nodes_guard(listener, &node), 0);
+    assert_int_equal(zmq_bind(listener, local ? "ipc://*" : "tcp://127.0.0.1:*"), 0);
+    assert_int_equal(zmq_getsockopt(listener, ZMQ_LAST_ENDPOINT, endpoint, &size), 0);
+    bool in = let_in(context, endpoint, local ? NULL : &node.items[0]);
+    zmq_close(listener);
+    zmq_ctx_term(context);
+    zap_destroy(&zap);
+    return in;
+}
+
+static void a_port_serves_nobody_without_the_handler(void **state) {
+    (void) state;
+    assert_true(serves(false, true));
+    assert_false(serves(false, false));
+}
+
+static void nor_does_the_local_socket(void **state) {
+    (void) state;
+    assert_true(serves(true, true));
+    assert_false(serves(true, false));
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_port_serves_nobody_without_the_handler),
+        cmocka_unit_test(nor_does_the_local_socket),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
