@@ -1,8 +1,8 @@
 /* front.h: all that a gateway listens on.
  *
- * Owns: the port for clients, and with a key the socket for administrators, which the host program of
- * an embedded node uses as well. They are two sockets, so that the port can be made anew when keys
- * change. Must not know: what requests mean.
+ * Owns: the port for clients, and with a key the socket for administrators, which the host program
+ * of an embedded node uses as well. They are two sockets, so that the port can be made anew when
+ * keys change. Must not know: what requests mean.
  */
 #ifndef DRAX_ACTORS_FRONT_H
 #define DRAX_ACTORS_FRONT_H

@@ -5,8 +5,8 @@
  *
  *   no key            off ---- the home gets its file `keyed` ----> due ---- a moment later ----> on
  *
- * Raft's actor makes that file, and each actor looks for it. The moment is for the answer to `key on`,
- * and for the other nodes to learn that it is committed.
+ * Raft's actor makes that file, and each actor looks for it. The moment is for the answer to `key
+ * on`, and for the other nodes to learn that it is committed.
  */
 #ifndef DRAX_ACTORS_GUARD_H
 #define DRAX_ACTORS_GUARD_H
@@ -29,8 +29,8 @@ int guard_open(guard_t *out, const settings_t *settings, const log_t *log, char 
                size_t detail_size);
 /* Reads the key file again. One that will not do is told of, and changes nothing. */
 void guard_reload(guard_t *self);
-/* The node's cluster has keys on; `at_once`: nobody waits for anything. DRAX_ECONFIG: the node has no
- * key. DRAX_EIO. */
+/* The node's cluster has keys on; `at_once`: nobody waits for anything. DRAX_ECONFIG: the node has
+ * no key. DRAX_EIO. */
 int guard_switch(guard_t *self, bool at_once);
 void guard_turn(guard_t *self, uint64_t now_ms);
 uint64_t guard_deadline(const guard_t *self);

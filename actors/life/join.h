@@ -5,8 +5,9 @@
  * asked at once, again and again, so that a dead one holds nobody up. Must not know: what is asked,
  * and what answers mean (newcomer.h, reunion.h).
  *
- * A node whose keys are not on yet asks its members too. One that proves to have the key, and to be of
- * its cluster, shows that they were switched on while this node was away: no leader reaches it now.
+ * A node whose keys are not on yet asks its members too. One that proves to have the key, and to be
+ * of its cluster, shows that they were switched on while this node was away: no leader reaches it
+ * now.
  */
 #ifndef DRAX_ACTORS_JOIN_H
 #define DRAX_ACTORS_JOIN_H

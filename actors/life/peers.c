@@ -10,7 +10,8 @@
 
 /* A peer with a host name that is not up is looked for anew this often: it may have moved. */
 #define PEERS_LOOKUP_MS 1000u
-/* After a handshake that failed; and how often that may happen while keys change, without a word. */
+/* After a handshake that failed; and how often that may happen while keys change, without a
+ * word. */
 #define PEERS_REFUSED_MS 100u
 #define PEERS_REFUSALS 20u
 

@@ -1,7 +1,7 @@
 /* audit.c: who may have a read, and lines for the log about refusals and what administrators do.
  *
- * A line is written by the node that took the request. Each kind has its own bound, so that no flood
- * of refusals hides a deed.
+ * A line is written by the node that took the request. Each kind has its own bound, so that no
+ * flood of refusals hides a deed.
  */
 #include "actors/storage/internal.h"
 

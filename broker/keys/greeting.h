@@ -1,8 +1,8 @@
 /* greeting.h: does a listener take keys?
  *
- * It says so in its greeting (ZeroMQ RFC 23). But to a client that greets otherwise it mostly closes
- * the connection before that has left, just as it does for a wrong key. So it is asked on a connection
- * of its own, with half a greeting. Nothing here waits.
+ * It says so in its greeting (ZeroMQ RFC 23). But to a client that greets otherwise it mostly
+ * closes the connection before that has left, just as it does for a wrong key. So it is asked on a
+ * connection of its own, with half a greeting. Nothing here waits.
  */
 #ifndef DRAX_BROKER_GREETING_H
 #define DRAX_BROKER_GREETING_H

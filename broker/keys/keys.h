@@ -1,6 +1,6 @@
 /* keys.h: the two files that hold keys (docs/SECURITY.md), both in ZPL with keys in Z85.
  *
- *   key file     node = "PUBLIC SECRET"       each once or twice: the first serves, both are believed
+ *   key file     node = "PUBLIC SECRET"       once or twice: the first serves, both are believed
  *                server = "PUBLIC SECRET"
  *   credentials  endpoints = HOST:PORT,...
  *                public-key = "KEY"           the user's pair
@@ -71,8 +71,8 @@ int credentials_load(credentials_t *out, const char *path, char *detail, size_t 
 
 /* ---- writing (save.c): whole or not at all, and durably. DRAX_EIO ----
  *
- * A new file has mode 0600; DRAX_EEXIST when there is one. With `replace` the file must be there, and
- * keeps its owner and mode. */
+ * A new file has mode 0600; DRAX_EEXIST when there is one. With `replace` the file must be there,
+ * and keeps its owner and mode. */
 
 int keys_make(const char *path, char *detail, size_t detail_size);
 int keys_replace(const keys_t *self, const char *path, char *detail, size_t detail_size);

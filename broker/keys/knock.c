@@ -5,7 +5,8 @@
 
 #include "broker/error.h"
 
-/* Each key twice: the listener may have changed its own between two attempts, or just have ended. */
+/* Each key twice: the listener may have changed its own between two attempts, or just have
+ * ended. */
 #define MISSES_MOST (2 * KEYS_AT_ONCE)
 
 static bool is_plain(const knock_t *self, const ticket_t *ticket) {

@@ -1,7 +1,7 @@
 /* knock.h: with which key to try a listener next, and why it lets nobody in.
  *
- * Owns: what the attempts so far have shown. Must not know: when to try. For clients, nodes that join
- * and peers alike:
+ * Owns: what the attempts so far have shown. Must not know: when to try. For clients, nodes that
+ * join and peers alike:
  *
  *   knock_prepare, connect --> the handshake succeeds --> knock_admitted
  *        ^                 `-> it fails --> knock_refused --> knock_learn, until it has learned

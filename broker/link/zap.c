@@ -4,8 +4,8 @@
  *   connection = stamp * DESCRIPTORS + fd
  *
  * Handshakes and the ends of connections are stamped from one counter. An end is known by its
- * descriptor alone, which is used again. But all ends so far are stamped before a handshake is: so a
- * connection has ended if and only if the last end on its descriptor has the later stamp.
+ * descriptor alone, which is used again. But all ends so far are stamped before a handshake is: so
+ * a connection has ended if and only if the last end on its descriptor has the later stamp.
  */
 #include "broker/link/zap.h"
 

@@ -10,8 +10,8 @@
  * Without the handler these listeners let nobody in.
  *
  * A ROUTER sends to whoever has a routing id now, and a client may claim that of one who has just
- * gone, to get its answers and events. So each connection has a number that no other has or had, and
- * nothing is sent for one that has ended.
+ * gone, to get its answers and events. So each connection has a number that no other has or had,
+ * and nothing is sent for one that has ended.
  */
 #ifndef DRAX_BROKER_ZAP_H
 #define DRAX_BROKER_ZAP_H
@@ -41,8 +41,8 @@ void zap_clients_release(zap_t *self, void *socket);
 /* Who sent a frame that came from that socket. `*connection` is above 1. False: it is not known. */
 bool zap_client(zmq_msg_t *frame, curve_key_t *key, uint64_t *connection);
 /* Takes note of connections that have ended. A routing id is free only once the ROUTER was read, or
- * asked for events, after such an end: so this is needed between those and zap_client_there. And now
- * and then, as the news queue up. */
+ * asked for events, after such an end: so this is needed between those and zap_client_there. And
+ * now and then, as the news queue up. */
 void zap_clients_look(zap_t *self);
 bool zap_client_there(zap_t *self, uint64_t connection);
 

@@ -2,8 +2,8 @@
  *
  *   command = [0xc1 kind:u8 [key]] request        key: 32 bytes, of SENDER_USER alone
  *
- * So in blocks, queries and questions about the past. No MessagePack begins with 0xc1, and a gateway
- * passes on only what it could decode: no client can name a sender itself.
+ * So in blocks, queries and questions about the past. No MessagePack begins with 0xc1, and a
+ * gateway passes on only what it could decode: no client can name a sender itself.
  */
 #ifndef DRAX_BROKER_SENDER_H
 #define DRAX_BROKER_SENDER_H

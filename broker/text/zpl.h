@@ -7,8 +7,8 @@
  *   comment = "#" text
  *
  * Read here instead of through czmq's zconfig, which takes the same language: zconfig reads out of
- * bounds where a line exceeds 1024 bytes, does not say which line is at fault, and prints to standard
- * output. A test compares the two on files that both accept.
+ * bounds where a line exceeds 1024 bytes, does not say which line is at fault, and prints to
+ * standard output. A test compares the two on files that both accept.
  */
 #ifndef DRAX_TEXT_ZPL_H
 #define DRAX_TEXT_ZPL_H
@@ -16,8 +16,8 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* The whole file, ended by NUL, in `*out`, which the caller frees also after a failure. Returns NULL,
- * or why it cannot be read. */
+/* The whole file, ended by NUL, in `*out`, which the caller frees also after a failure. Returns
+ * NULL, or why it cannot be read. */
 const char *zpl_load(const char *path, char **out, mode_t *mode);
 
 /* Begins with `rest` alone: the text, which is cut into pieces. */

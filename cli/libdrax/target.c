@@ -22,7 +22,8 @@ static bool is_path(const char *text) {
     return begins(text, "/") || begins(text, "./") || begins(text, "../") || begins(text, "~/");
 }
 
-/* Of `size` bytes of `text`. Links are not followed: they may lead elsewhere when it is read again. */
+/* Of `size` bytes of `text`. Links are not followed: they may lead elsewhere when it is read
+ * again. */
 static bool path_make(char out[LIMIT_PATH_BYTES], const char *text, size_t size) {
     char here[LIMIT_PATH_BYTES];
     size_t skip = begins(text, "/") ? 1 : begins(text, "~/") || begins(text, "./") ? 2 : 0;

@@ -16,7 +16,8 @@ typedef struct target {
     ticket_t ticket;
 } target_t;
 
-/* To be closed also after an error. DRAX_ERR_USAGE, with a sentence in `detail`; DRAX_ERR_NO_MEMORY. */
+/* To be closed also after an error. DRAX_ERR_USAGE, with a sentence in `detail`;
+ * DRAX_ERR_NO_MEMORY. */
 int target_open(target_t *out, const char *endpoints, char *detail, size_t detail_size);
 void target_close(target_t *self);
 /* Reads the keys again, if the file is whole: they may have been changed while the program runs. */

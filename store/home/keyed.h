@@ -1,8 +1,8 @@
 /* keyed.h: are a node's keys on? They are when its home has the file `keyed`, and then for good.
  *
- * Each actor has to know before it listens, and before any of them has read the log. A new home that
- * is started with a key has the file before it has a cluster; an older one gets it when it learns that
- * its cluster has switched keys on.
+ * Each actor has to know before it listens, and before any of them has read the log. A new home
+ * that is started with a key has the file before it has a cluster; an older one gets it when it
+ * learns that its cluster has switched keys on.
  */
 #ifndef DRAX_STORE_HOME_KEYED_H
 #define DRAX_STORE_HOME_KEYED_H

@@ -1,5 +1,5 @@
-/* principal.h: the record of a user of the cluster, and what its grants cover. ("User" means a user's
- * key and its value all over the store, so here it has another name.)
+/* principal.h: the record of a user of the cluster, and what its grants cover. ("User" means a
+ * user's key and its value all over the store, so here it has another name.)
  *
  *   pair      = "a" name -> principal
  *   principal = id:u64 admin:u8 key_count:u8 key{key_count} right*

@@ -1,8 +1,9 @@
 /* owned.c: with keys on, a client's name belongs to its user: nobody gets at another's kept answers
  * by guessing it. Such a name is longer than any that a client can give itself (record.h).
  *
- * What was first sent before keys were on, and is sent again after it, must still count once: it goes
- * on under its bare name. Nothing new is kept there, so an hour later there are no bare names left.
+ * What was first sent before keys were on, and is sent again after it, must still count once: it
+ * goes on under its bare name. Nothing new is kept there, so an hour later there are no bare names
+ * left.
  */
 #include "store/state/internal.h"
 

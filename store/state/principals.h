@@ -1,6 +1,7 @@
 /* principals.h: all users, in memory: each request begins with a look into this.
  *
- * Owns: copies of their records, found by name and by public key. Must not know: requests, overlays.
+ * Owns: copies of their records, found by name and by public key. Must not know: requests,
+ * overlays.
  */
 #ifndef DRAX_STORE_PRINCIPALS_H
 #define DRAX_STORE_PRINCIPALS_H
@@ -25,7 +26,8 @@ extern const principal_t principal_anybody;
 
 /* Reads all that `kv` has. Errors of the kv store, and of the next. */
 int principals_load(principals_t *self, kv_t *kv);
-/* Adds a pair of the store. DRAX_ECORRUPT, also when its name or one of its keys is there; DRAX_ENOMEM. */
+/* Adds a pair of the store. DRAX_ECORRUPT, also when its name or one of its keys is there;
+ * DRAX_ENOMEM. */
 int principals_add(principals_t *self, slice_t key, slice_t value);
 void principals_remove(principals_t *self, slice_t name);
 void principals_free(principals_t *self);

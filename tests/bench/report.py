@@ -210,7 +210,8 @@ def markdown(found):
     if "keys" in found:
         lines += ["", grown_text(found["keys"])]
     if "secure" in found:
-        lines += ["", "## With keys", "", "Clients are a user with one grant; gets are linearizable. etcd has TLS on all its ports, and no users.",
+        lines += ["", "## With keys", "", "Clients are a user with one grant; gets are linearizable.",
+                  "etcd has TLS on all its ports, and no users.",
                   "", *secure_table(found["secure"])]
     if any(row.kind == "line" for row in ROWS if row.name in found):
         lines += ["", "## Far and narrow", "", FAR, "", *hosts_table(found)]

@@ -31,9 +31,9 @@ class EtcdTls(Etcd):
     def argv(self, i: int) -> list[Any]:
         certificate, key = str(self.folder / "certificate"), str(self.folder / "key")
         if not os.path.exists(key):
-            load.program(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                          "-subj", "/CN=etcd", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key,
-                          "-out", certificate])
+            make = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes".split()
+            name = ["-subj", "/CN=etcd", "-addext", "subjectAltName=IP:127.0.0.1"]
+            load.program([*make, *name, "-keyout", key, "-out", certificate])
             os.environ["SSL_CERT_FILE"] = certificate  # whom a program in Go believes
         plain = [word.replace("http://", "https://") for word in super().argv(i)]
         return [*plain, "--cert-file", certificate, "--key-file", key, "--peer-auto-tls"]

@@ -12,7 +12,7 @@ from typing import Any
 import zmq
 import zmq.utils.z85
 
-from harness import Cluster, DraxTestCase, Node, cli_run, wait_until
+from harness import ACTORS, Cluster, DraxTestCase, Node, cli_run, wait_until
 from wire import Client
 
 NAMES = (f"user{number}" for number in itertools.count())
@@ -47,7 +47,7 @@ def keys_reload(node: Node) -> None:
         return sum("keys read again" in line for line in node.log)
     before = count()
     node.kill("supervisor", signal.SIGHUP)
-    wait_until(lambda: count() == before + 2, 30, "that raft and gateway read their keys")
+    wait_until(lambda: count() == before + len(ACTORS), 30, "that all actors read the keys")
 
 
 class User:
@@ -68,6 +68,7 @@ class KeyedTestCase(DraxTestCase):
     key_file: str
     all: Cluster
     first: Node
+    shared: Any
 
     @classmethod
     def setUpClass(cls) -> None:

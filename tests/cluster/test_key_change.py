@@ -18,8 +18,14 @@ class Writer(threading.Thread):
         super().__init__(daemon=True)
         self.key, self.count, self.wanted = key, 0, True
         self.wrong: list[str] = []
-        self.shell = subprocess.Popen([CLI, "--endpoints", endpoints, "--timeout", "30s", "shell"], env=environment(),
-                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        self.shell = subprocess.Popen(
+            [CLI, "--endpoints", endpoints, "--timeout", "30s", "shell"],
+            env=environment(),
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
         self.start()
 
     def say(self, line: str) -> str:
@@ -50,8 +56,12 @@ class Writer(threading.Thread):
 def load(path: str, nodes: list[Node]) -> Iterator[list[Writer]]:
     """A writer at each node. In the end each of its writes must have counted once."""
     with contextlib.ExitStack() as stack:
-        writers = [stack.enter_context(contextlib.closing(Writer(f"{path},{node.addr}", f"app/{node.name}")))
-                   for node in nodes]
+        writers = [
+            stack.enter_context(
+                contextlib.closing(Writer(f"{path},{node.addr}", f"app/{node.name}"))
+            )
+            for node in nodes
+        ]
         progress_wait(writers)
         yield writers
         progress_wait(writers)
@@ -66,7 +76,11 @@ def progress_wait(writers: list[Writer]) -> None:
 
 
 def on_wait(node: Node) -> None:
-    wait_until(lambda: "no key was given" in cli_run("get", "k", endpoints=node.addr)[2], 30, "that keys are on")
+    wait_until(
+        lambda: "no key was given" in cli_run("get", "k", endpoints=node.addr)[2],
+        30,
+        "that keys are on",
+    )
 
 
 class SwitchingOn(KeyedTestCase):
@@ -107,7 +121,9 @@ class Changing(KeyedTestCase):
 
     def test_both_pairs_under_load(self) -> None:
         path = self.credentials(self.first, "--write", "app")[1]
-        old_keys, old_credentials = (shutil.copy(file, file + ".old") for file in (self.key_file, path))
+        old_keys, old_credentials = (
+            shutil.copy(file, file + ".old") for file in (self.key_file, path)
+        )
         with load(path, self.all.nodes) as writers:
             for pair in ("node", "server"):
                 for step in ("add", "swap", "drop"):
@@ -116,8 +132,10 @@ class Changing(KeyedTestCase):
                         keys_reload(node)
                         progress_wait(writers)
                     cli("key", "refresh", endpoints=path)
-                self.assertIn("no user has the key" if pair == "node" else "wrong server key",
-                              cli_run("whoami", endpoints=f"{old_keys},{self.first.addr}")[2])
+                self.assertIn(
+                    "no user has the key" if pair == "node" else "wrong server key",
+                    cli_run("whoami", endpoints=f"{old_keys},{self.first.addr}")[2],
+                )
         self.assertIn("wrong server key", cli_run("whoami", endpoints=old_credentials)[2])
         newcomer = key_give(self.node(peers=[self.first.addr], start=False), self.key_file).start()
         self.assertTrue(newcomer.call("exists", os.path.join("app", self.first.name))["exists"])

@@ -19,16 +19,21 @@ EX_CONFIG = 78
 
 def forged_name(family: socket.AddressFamily, address: str | tuple[str, int], claim: str) -> bytes:
     """All that comes back for a whoami over ZMTP 3.0 without keys, whose READY claims a User-Id."""
+
     def field(name: bytes, value: bytes) -> bytes:
         return bytes([len(name)]) + name + len(value).to_bytes(4, "big") + value
+
     ready = b"\5READY" + field(b"Socket-Type", b"DEALER") + field(b"User-Id", claim.encode())
     request, heard = request_pack(1, "whoami", []), b""
     with socket.socket(family) as raw:
         raw.settimeout(15)
         raw.connect(address)
         raw.sendall((b"\xff" + bytes(8) + b"\x7f\3\0NULL").ljust(64, b"\0"))
-        for awaited, then in ((b"NULL", bytes([4, len(ready)]) + ready), (b"READY", bytes([0, len(request)]) + request),
-                              (b"grants", b"")):
+        for awaited, then in (
+            (b"NULL", bytes([4, len(ready)]) + ready),
+            (b"READY", bytes([0, len(request)]) + request),
+            (b"grants", b""),
+        ):
             while awaited not in heard:
                 if not (more := raw.recv(4096)):
                     return heard
@@ -74,7 +79,12 @@ class Clients(KeyedTestCase):
     def test_credentials_as_people_save_them(self) -> None:
         name, path = self.credentials(self.first)
         text = pathlib.Path(path).read_text()
-        for form in ("\ufeff" + text, text.replace("\n", "\r\n"), text.rstrip(), text.replace("\n", " \n\n")):
+        for form in (
+            "\ufeff" + text,
+            text.replace("\n", "\r\n"),
+            text.rstrip(),
+            text.replace("\n", " \n\n"),
+        ):
             pathlib.Path(path).write_bytes(form.encode())
             self.assertIn(name, cli("whoami", endpoints=path))
         pathlib.Path(path).write_text(text[:-10])
@@ -105,6 +115,7 @@ class Clients(KeyedTestCase):
                 client.close()
                 return None
             return client
+
         client = wait_until(taken_over, 30, "the routing id")
         self.first.call("put", "secret", "v")
         client.quiet_check()
@@ -116,10 +127,15 @@ class Clients(KeyedTestCase):
         for path in (self.first.base, self.first.home, run, os.path.join(run, "admin.ipc")):
             self.addCleanup(os.chmod, path, os.stat(path).st_mode)
             os.chmod(path, 0o777)
-        reads_all = ["--inh-caps=+dac_override", "--ambient-caps=+dac_override"]  # as the build may be root's alone
-        done = subprocess.run(["setpriv", "--reuid=65534", *reads_all, CLI, "--endpoints", self.first.home, "whoami"],
-                              env=environment({"ASAN_OPTIONS": "detect_leaks=0"}), capture_output=True, timeout=60,
-                              check=False)
+        # The build may be root's alone.
+        reads_all = ["--inh-caps=+dac_override", "--ambient-caps=+dac_override"]
+        done = subprocess.run(
+            ["setpriv", "--reuid=65534", *reads_all, CLI, "--endpoints", self.first.home, "whoami"],
+            env=environment({"ASAN_OPTIONS": "detect_leaks=0"}),
+            capture_output=True,
+            timeout=60,
+            check=False,
+        )
         self.assertIn(b"for root and the node's own user", done.stderr)
 
 
@@ -144,14 +160,23 @@ class Nodes(KeyedTestCase):
         return [bytes(front.capture or b""), b"".join(back.capture or b"" for back in backs)]
 
     def test_a_capture_has_no_key_and_no_value(self) -> None:
-        secrets = [zmq.utils.z85.decode(pair_read(self.key_file, name)[1]) for name in ("node", "server")]
+        secrets = [
+            zmq.utils.z85.decode(pair_read(self.key_file, name)[1]) for name in ("node", "server")
+        ]
         for keyed in (False, True):
             for capture in self.captures(keyed):
-                found = [text for text in (b"CURVE", b"the-key", b"the-value", *secrets) if text in capture]
+                found = [
+                    text
+                    for text in (b"CURVE", b"the-key", b"the-value", *secrets)
+                    if text in capture
+                ]
                 self.assertEqual(found, [b"CURVE"] if keyed else [b"the-key", b"the-value"])
 
     def test_a_node_without_the_file_does_not_join(self) -> None:
-        for flags, why in (([], "takes keys"), (["--key", self.key_new("other.key")], "has other keys")):
+        for flags, why in (
+            ([], "takes keys"),
+            (["--key", self.key_new("other.key")], "has other keys"),
+        ):
             node = self.node(peers=[self.first.addr], flags=flags, start=False).start(wait=False)
             self.assertIn(why, node.process.line_wait(lambda line: "not joining" in line, 30))
         self.assertEqual(len(self.first.status()["members"]), 1)
@@ -160,7 +185,9 @@ class Nodes(KeyedTestCase):
         node = pair_read(self.key_file, "node")
         ends = zmq.EVENT_HANDSHAKE_SUCCEEDED, zmq.EVENT_HANDSHAKE_FAILED_AUTH
         for pair, end in zip((node, pair_read(self.key_file, "server")), ends):
-            with zmq.Context.instance().socket(zmq.DEALER) as dealer, dealer.get_monitor_socket(sum(ends)) as monitor:
+            with zmq.Context.instance().socket(zmq.DEALER) as dealer, dealer.get_monitor_socket(
+                sum(ends)
+            ) as monitor:
                 for name, key in curve(node[0], *pair).items():
                     dealer.setsockopt(getattr(zmq, name), key)
                 dealer.connect("tcp://" + self.first.raft_addr)
@@ -169,18 +196,26 @@ class Nodes(KeyedTestCase):
                 dealer.disable_monitor()
 
     def start_refusal(self, node: Node) -> str:
-        self.assertEqual(node.start(wait=False).process.wait(30), EX_CONFIG)
-        node.process.close()
-        return "\n".join(node.process.lines())
+        process = node.start(wait=False).process
+        self.assertEqual(process.wait(30), EX_CONFIG)
+        process.close()
+        return "\n".join(process.lines())
 
     def test_a_file_that_others_may_read_is_refused(self) -> None:
         path = shutil.copy(self.key_file, os.path.join(self.folder, "open.key"))
         os.chmod(path, 0o640)
-        self.assertIn("chmod 600", self.start_refusal(self.node(flags=["--key", path], start=False)))
+        self.assertIn(
+            "chmod 600", self.start_refusal(self.node(flags=["--key", path], start=False))
+        )
 
     def test_a_missing_file_is_made_for_a_founder_alone(self) -> None:
         path = os.path.join(self.folder, "made.key")
-        self.assertIn(path, self.start_refusal(self.node(peers=[self.first.addr], flags=["--key", path], start=False)))
+        self.assertIn(
+            path,
+            self.start_refusal(
+                self.node(peers=[self.first.addr], flags=["--key", path], start=False)
+            ),
+        )
         founder = self.node(flags=["--key", path])
         self.assertEqual(os.stat(path).st_mode & 0o777, 0o600)
         founder.stop()

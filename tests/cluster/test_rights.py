@@ -16,23 +16,54 @@ NONE, READ, WRITE, ADMIN = range(4)
 
 def calls_of(key: str) -> list[tuple[int, Call]]:
     """Each method that names a key or a directory, with the right that it needs there."""
-    reads: list[Call] = [(method, key) for method in
-                         ("get", "exists", "list", "watch", "watch_tree", "history", "history_tree")]
-    reads += [("range", key, key + "\0"), ("txn", [[key, "exists", "=", True]], [], []),
-              ("txn", [], [["get", [key]]], []), ("txn", [], [], [["get", [key]]]),
-              ("txn", [], [], [], {"fence": [key, 1]})]
-    writes: list[Call] = [("put", key, "v"), ("atomic_put", key, "v", 1), ("atomic_delete", key, 1), ("delete", key),
-                          ("txn", [], [["put", [key, "v"]]], []), ("txn", [], [], [["delete", [key]]]),
-                          ("lock", key, {"ttl_ms": 1000, "wait_ms": 0}), ("unlock", key, 1), ("delete_tree", key)]
+    reads: list[Call] = [
+        (method, key)
+        for method in ("get", "exists", "list", "watch", "watch_tree", "history", "history_tree")
+    ]
+    reads += [
+        ("range", key, key + "\0"),
+        ("txn", [[key, "exists", "=", True]], [], []),
+        ("txn", [], [["get", [key]]], []),
+        ("txn", [], [], [["get", [key]]]),
+        ("txn", [], [], [], {"fence": [key, 1]}),
+    ]
+    writes: list[Call] = [
+        ("put", key, "v"),
+        ("atomic_put", key, "v", 1),
+        ("atomic_delete", key, 1),
+        ("delete", key),
+        ("txn", [], [["put", [key, "v"]]], []),
+        ("txn", [], [], [["delete", [key]]]),
+        ("lock", key, {"ttl_ms": 1000, "wait_ms": 0}),
+        ("unlock", key, 1),
+        ("delete_tree", key),
+    ]
     return [(READ, call) for call in reads] + [(WRITE, call) for call in writes]
 
 
-ANYBODYS: list[Call] = [("ping",), ("status",), ("member_list",), ("whoami",), ("lease_grant", 1000)]
+ANYBODYS: list[Call] = [
+    ("ping",),
+    ("status",),
+    ("member_list",),
+    ("whoami",),
+    ("lease_grant", 1000),
+]
 ADMINS: list[Call] = [
-    ("member_add", "127.0.0.1:1", "127.0.0.1:2", {"id": 77}), ("member_promote", 78), ("member_remove", 77),
-    ("leader_transfer", 78), ("upgrade_finish",), ("key_on",), ("snapshot", 0, 0), ("user_list",), ("user_add", "x"),
-    ("user_get", "x"), ("user_grant", "x", {"admin": True}), ("user_revoke", "x", {"admin": True}),
-    ("user_rekey", "x", {"keys": ["ab" * 32]}), ("user_remove", "x")]
+    ("member_add", "127.0.0.1:1", "127.0.0.1:2", {"id": 77}),
+    ("member_promote", 78),
+    ("member_remove", 77),
+    ("leader_transfer", 78),
+    ("upgrade_finish",),
+    ("key_on",),
+    ("snapshot", 0, 0),
+    ("user_list",),
+    ("user_add", "x"),
+    ("user_get", "x"),
+    ("user_grant", "x", {"admin": True}),
+    ("user_revoke", "x", {"admin": True}),
+    ("user_rekey", "x", {"keys": ["ab" * 32]}),
+    ("user_remove", "x"),
+]
 
 
 class Rights(KeyedTestCase):
@@ -46,12 +77,22 @@ class Rights(KeyedTestCase):
         return True
 
     def test_each_method_with_each_right(self) -> None:
-        users = [self.user(), self.user(read=["app"]), self.user(write=["app/"]), self.user(admin=True)]
+        users = [
+            self.user(),
+            self.user(read=["app"]),
+            self.user(write=["app/"]),
+            self.user(admin=True),
+        ]
         table = [(NONE, call) for call in ANYBODYS] + [(ADMIN, call) for call in ADMINS]
         table += [row for key in ("app", "app/", "app/a/b") for row in calls_of(key)]
-        table += [(ADMIN, call) for key in ("apple", "ap", "app0", "/app") for _, call in calls_of(key)]
-        wrong = [(has, call) for (has, user), (needs, call) in itertools.product(enumerate(users), table)
-                 if self.passes(user, call) != (has >= needs)]
+        table += [
+            (ADMIN, call) for key in ("apple", "ap", "app0", "/app") for _, call in calls_of(key)
+        ]
+        wrong = [
+            (has, call)
+            for (has, user), (needs, call) in itertools.product(enumerate(users), table)
+            if self.passes(user, call) != (has >= needs)
+        ]
         self.assertEqual(wrong, [])
 
     def test_an_unknown_key_may_nothing(self) -> None:
@@ -70,7 +111,9 @@ class Rights(KeyedTestCase):
 
     def test_a_transaction_is_refused_whole(self) -> None:
         user = self.user(write=["t"])
-        text = self.denied(self.connect(user), "txn", [], [["put", ["t/a", "v"]], ["put", ["top", "v"]]], [])
+        text = self.denied(
+            self.connect(user), "txn", [], [["put", ["t/a", "v"]], ["put", ["top", "v"]]], []
+        )
         self.assertIn(f"user {user.name} may not put top", text)
         self.assertFalse(self.first.call("exists", "t/a")["exists"])
 
@@ -90,7 +133,10 @@ class Rights(KeyedTestCase):
 
     def test_kept_answers_are_each_users_own(self) -> None:
         one, two = (self.connect(self.user(write=["s"])) for _ in range(2))
-        indexes = [client.call("put", "s/a", "v", client="same", seq=1)["index"] for client in (one, two, one, two)]
+        indexes = [
+            client.call("put", "s/a", "v", client="same", seq=1)["index"]
+            for client in (one, two, one, two)
+        ]
         self.assertLess(indexes[0], indexes[1])
         self.assertEqual(indexes[2:], indexes[:2])
 
@@ -101,20 +147,36 @@ class Rights(KeyedTestCase):
         cli("put", "h/a", "blue", endpoints=path)
         cli("del", "h/a", endpoints=self.first.home)
         self.assertEqual(notification(watcher)["events"][0]["by"], name)
-        rows = [line.split("\t")[1:3] for line in cli("history", "h/a", endpoints=path).splitlines()]
+        rows = [
+            line.split("\t")[1:3] for line in cli("history", "h/a", endpoints=path).splitlines()
+        ]
         self.assertEqual(rows, [[name, "put"], ["@local", "delete"]])
-        self.assertAlmostEqual(self.first.call("history", "h/a")["events"][0]["time"], time.time(), delta=120)
-        self.first.process.line_wait(lambda line: f"user_add by=@local user={name} write=h" in line, 10)
+        self.assertAlmostEqual(
+            self.first.call("history", "h/a")["events"][0]["time"], time.time(), delta=120
+        )
+        assert self.first.process
+        self.first.process.line_wait(
+            lambda line: f"user_add by=@local user={name} write=h" in line, 10
+        )
 
     def test_a_revoke_that_would_do_nothing_is_refused(self) -> None:
         user = self.user(write=["app"])
         for directory, why in (("ap", "no grant"), ("app/a", "wider grant")):
-            error = self.fails("INVALID_ARGUMENT", self.first.call, "user_revoke", user.name, read=[directory])
+            error = self.fails(
+                "INVALID_ARGUMENT", self.first.call, "user_revoke", user.name, read=[directory]
+            )
             self.assertIn(why, error.text)
 
     def test_the_largest_user_is_kept_and_no_larger(self) -> None:
         name, keys = "n" * 64, [f"{i:064x}" for i in range(1, 33)]
-        self.first.call("user_add", name, keys=keys, write=[f"{i:512}" for i in range(64)], client="large", seq=1)
+        self.first.call(
+            "user_add",
+            name,
+            keys=keys,
+            write=[f"{i:512}" for i in range(64)],
+            client="large",
+            seq=1,
+        )
         self.fails("INVALID_ARGUMENT", self.first.call, "user_grant", name, read=["more"])
         self.fails("INVALID_ARGUMENT", self.first.call, "user_grant", name, keys=["cd" * 32])
         self.fails("INVALID_ARGUMENT", self.first.call, "user_add", "thief", keys=keys[:1])
@@ -143,7 +205,7 @@ class Revoke(KeyedTestCase):
         held = clients[0].call("lock", "app/held", ttl_ms=600000)["lease"]
         waits = [waiter.send("lock", "app/lock", {"ttl_ms": 60000}) for waiter in waiters]
         for waiter, watcher in zip(waiters, watchers):
-            waiter.call("put", "app/a", "before", client="c", seq=1)  # behind the lock, which waits now
+            waiter.call("put", "app/a", "before", client="c", seq=1)  # so the lock waits now
             watcher.call("watch_tree", "app")
 
         leader.call("user_revoke", user.name, read=["app"])
@@ -165,7 +227,11 @@ class Revoke(KeyedTestCase):
             self.assertEqual(notification(watcher)["events"], [])
         self.assertEqual(heir.call("get", "app/a")["value"], b"after")
         heir.call("lock", "app/lock", ttl_ms=1000, wait_ms=0)
-        wait_until(lambda: any(f"denied: user {user.name}" in line for line in heir.log), 10, "a line of the log")
+        wait_until(
+            lambda: any(f"denied: user {user.name}" in line for line in heir.log),
+            10,
+            "a line of the log",
+        )
 
     def test_a_watch_outlives_the_loss_of_another_right(self) -> None:
         user = self.user(read=["stays", "goes"])

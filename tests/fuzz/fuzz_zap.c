@@ -2,8 +2,8 @@
  *
  *   input = { size:u8 byte{size} }
  *
- * Property: who is let in is root or the node's user at the local socket, or has shown a key; at the
- * raft port one that the listener named.
+ * Property: who is let in is root or the node's user at the local socket, or has shown a key; at
+ * the raft port one that the listener named.
  */
 #include "broker/link/zap.h"
 #include "tests/fuzz/fuzz.h"

@@ -1,7 +1,8 @@
 /* account.h: users and their rights (docs/SECURITY.md) as a reference.
  *
- * Account N has the name 'A' + N and one key, whose first byte is N. Grants are of a few directories,
- * and a request changes one thing at a time, or adds the account with its key and one grant.
+ * Account N has the name 'A' + N and one key, whose first byte is N. Grants are of a few
+ * directories, and a request changes one thing at a time, or adds the account with its key and one
+ * grant.
  */
 #ifndef DRAX_TESTS_SIM_ACCOUNT_H
 #define DRAX_TESTS_SIM_ACCOUNT_H

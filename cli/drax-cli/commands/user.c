@@ -1,7 +1,7 @@
 /* user.c: users, their grants and their credentials; whoami.
  *
- * A new key is on disk before the cluster hears of it, and stays there unless the cluster has refused
- * it for certain: nobody is left with a key that is nowhere.
+ * A new key is on disk before the cluster hears of it, and stays there unless the cluster has
+ * refused it for certain: nobody is left with a key that is nowhere.
  */
 #include <errno.h>
 #include <limits.h>
