@@ -16,6 +16,7 @@
 #include <zmq.h>
 
 #include "broker/address.h"
+#include "broker/thread.h"
 
 #define LOOK_AT 256u /* descriptors at once */
 
@@ -102,13 +103,27 @@ static bool shut_set(const door_t *self, bool shut) {
                       &program, sizeof program) == 0;
 }
 
-/* Those that were at the door when it was shut. */
-static void waiting_dismiss(door_t *self) {
-    if (self->spare >= 0)
+/* ZeroMQ's thread takes any descriptor that comes free, and the spare one would be gone for good.
+ * So this thread frees it in a copy of the table. Before Linux 5.9 it has to be the quicker one. */
+static void *dismiss_run(void *hint) {
+    door_t *self = hint;
+    unsigned spare = (unsigned) self->spare;
+    bool apart = self->spare >= 0 && close_range(spare, spare, CLOSE_RANGE_UNSHARE) == 0;
+    if (!apart && self->spare >= 0)
         (void) close(self->spare);
     for (int fd; (fd = accept(self->listener, NULL, NULL)) >= 0;)
         (void) close(fd);
-    self->spare = fcntl(self->listener, F_DUPFD_CLOEXEC, 0);
+    if (!apart)
+        self->spare = fcntl(self->listener, F_DUPFD_CLOEXEC, 0);
+    return NULL;
+}
+
+/* Those that were at the door when it was shut. */
+static void waiting_dismiss(door_t *self) {
+    struct pollfd waiting = {.fd = self->listener, .events = POLLIN};
+    pthread_t thread;
+    if (poll(&waiting, 1, 0) > 0 && thread_start(&thread, dismiss_run, self))
+        (void) pthread_join(thread, NULL);
 }
 
 void door_turn(door_t *self, uint64_t now_ms) {
