@@ -20,12 +20,12 @@ static void digest_check(checks_t *self, unsigned slot, uint64_t applied, uint64
 
 /* A node that starts answers stale reads once it has applied what it had, or, when 3 s have passed,
  * what it had noted to be committed: all that it can have shown, unless the note went with a power
- * loss or could not be made.
+ * loss, could not be made, or was dropped as the log may have lost what it speaks of.
  */
 static void settle_note(slot_checks_t *at, const struct storage_actor *storage) {
     if (at->settled || !storage->state)
         return;
-    at->forgetful = at->forgetful || !storage->note;
+    at->forgetful = at->forgetful || !storage->note || storage_loss_possible(storage);
     if (!storage_settled(storage)) {
         at->settle_ms = storage->settle_ms;
         return;

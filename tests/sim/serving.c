@@ -21,6 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "actors/raft/core/internal.h"
 #include "tests/sim/world_internal.h"
 
 #define SERVING_STEP_US 50000u
@@ -34,6 +35,7 @@
 /* From when all are there, without further faults, until somebody leads. */
 #define SERVING_FOUNDING_US 5000000u
 #define SERVING_FAR_US 16000000u
+#define SERVING_FAR_TRIED_US 30000000u /* after a hand-over in vain: what OPERATING.md promises */
 /* To one that is near, away from its disk, and once more. */
 #define SERVING_LEADERS_MAX 3u
 #define SERVING_MSGID (WORLD_MSGIDS + 4u * WORLD_SLOTS)
@@ -58,6 +60,7 @@ typedef struct serving {
     uint64_t founding_us; /* since when nothing happened to anybody */
     uint64_t founding_events;
     unsigned leader;  /* where some nodes are far; WORLD_SLOTS: none yet */
+    uint64_t tried_us; /* when it last tried to hand over */
     uint64_t far_us;  /* since when it leads though others are near each other */
     unsigned leaders; /* so many since anything happened */
     uint64_t events;
@@ -319,9 +322,12 @@ static void ways_judge(serving_t *self) {
     if (self->leaders > SERVING_LEADERS_MAX)
         world_fail(world, "back and forth", "leadership changes again and again, now to n%u",
                    leader);
+    if (world_raft(world, leader)->core->transfer_to)
+        self->tried_us = world->now_us;
+    uint64_t most_us = self->tried_us > self->far_us ? SERVING_FAR_TRIED_US : SERVING_FAR_US;
     if (leader != self->leader || !too_far(self, leader))
         self->far_us = world->now_us;
-    else if (world->now_us - self->far_us >= SERVING_FAR_US)
+    else if (world->now_us - self->far_us >= most_us)
         world_fail(world, "far leader", "n%u leads though slots %#x are near each other", leader,
                    self->order.slots & ~world->schedule->far_slots);
     self->leader = leader;
