@@ -104,8 +104,8 @@ DRAX_API const char *drax_version(void);
  *   NULL                 ~/.config/drax/default.drax; else DRAX_HOME or draxd's usual home, if such a
  *                        node runs there; else 127.0.0.1:2380
  *
- * Connects with the first call, so a node that is down is no error here. Where keys do not fit, FILE
- * is read again; if that does not help, calls end with DRAX_ERR_PERMISSION_DENIED, and
+ * Connects with the first call, so a node that is down is no error here. FILE is read for each new
+ * connection. Where keys do not fit, calls end with DRAX_ERR_PERMISSION_DENIED, and
  * drax_error_detail says which key it is. DRAX_ERR_USAGE (endpoints), DRAX_ERR_NO_MEMORY,
  * DRAX_ERR_SYSTEM: *out is NULL. */
 DRAX_API int drax_new(drax_t **out, const char *endpoints);

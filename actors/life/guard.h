@@ -3,7 +3,7 @@
  * Owns: its copy of the key file. Must not know: sockets; who has some is told when they are to be
  * made anew.
  *
- *   no key            off ---- the home gets its file `keyed` ----> due ---- a moment later ----> on
+ *   no key         off ---- the home gets its file `keyed` ----> due ---- a moment later ----> on
  *
  * Raft's actor makes that file, and each actor looks for it. The moment is for the answer to `key
  * on`, and for the other nodes to learn that it is committed.

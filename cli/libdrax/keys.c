@@ -74,7 +74,8 @@ static void endpoints_take(char out[LIMIT_PEERS_BYTES], const drax_field_t *memb
         if (text && size < sizeof address)
             memcpy(address, text, size);
         if (address_valid(address))
-            snprintf(out + used, (size_t) LIMIT_PEERS_BYTES - used, "%s%s", used ? "," : "", address);
+            snprintf(out + used, (size_t) LIMIT_PEERS_BYTES - used, "%s%s", used ? "," : "",
+                     address);
     }
 }
 

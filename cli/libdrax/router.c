@@ -288,6 +288,7 @@ static void connections_keep(drax_t *self, uint64_t now_ms) {
                       !current_find(self, CONNECTION_IDLE, now_ms)))
             return;
         current = &self->connections[self->current];
+        target_reload(&self->target); /* a key that has left the file is believed no more */
         int rc = connection_open(current, self->context, self->wakeup.network_fd, now_ms);
         if (rc == DRAX_ENOTFOUND) {
             calls_end(self);

@@ -1,7 +1,7 @@
 """Keys are switched on and changed under load, and no request of libdrax fails."""
 
 import contextlib
-import os
+import pathlib
 import shutil
 import subprocess
 import threading
@@ -106,6 +106,19 @@ class SwitchingOn(KeyedTestCase):
         cli("put", "app/leased", "v", "--lease", str(lease), endpoints=path)
         self.assertIn("may not get plain", cli_run("get", "plain", endpoints=path)[2])
 
+    def test_a_running_program_stops_believing_a_plain_node(self) -> None:
+        node = self.node()
+        node.flags += ["--key", self.key_file]
+        node.restart().call("put", "k", "v")
+        path = pathlib.Path(self.credentials(node, "--write", "app")[1])
+        with contextlib.closing(Writer(str(path), "app/a")) as writer:
+            writer.progress_wait()
+            writer.wanted = False
+            writer.join(60)
+            path.write_text(path.read_text().replace('plain = "yes"', ""))
+            node.restart()
+            self.assertIn("has no keys on", writer.say("get app/a"))
+
     def test_a_node_that_missed_it_follows(self) -> None:
         cluster = self.prepared()
         leader, away = cluster.leader(), cluster.followers()[0]
@@ -138,4 +151,4 @@ class Changing(KeyedTestCase):
                 )
         self.assertIn("wrong server key", cli_run("whoami", endpoints=old_credentials)[2])
         newcomer = key_give(self.node(peers=[self.first.addr], start=False), self.key_file).start()
-        self.assertTrue(newcomer.call("exists", os.path.join("app", self.first.name))["exists"])
+        self.assertTrue(newcomer.call("exists", f"app/{self.first.name}")["exists"])

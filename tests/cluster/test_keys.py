@@ -195,6 +195,20 @@ class Nodes(KeyedTestCase):
                 self.assertEqual(memoryview(monitor.recv_multipart()[0][:2]).cast("H")[0], end)
                 dealer.disable_monitor()
 
+    def test_a_plain_port_beyond_loopback_is_warned_of(self) -> None:
+        if os.getuid() != 0:
+            self.skipTest("needs root")
+        flags = ["--advertise", "127.0.0.1:1", "--raft-advertise", "127.0.0.1:2"]
+        for host, key, warned in (
+            ("0.0.0.0", [], True),
+            ("0.0.0.0", ["--key", self.key_file], False),
+            ("127.0.0.1", [], False),
+        ):
+            own_network = ["unshare", "--net", "sh", "-c", 'ip link set lo up; exec "$@"', "sh"]
+            node = self.node(host=host, flags=flags + key, prefix=own_network, start=False)
+            node.start(wait=False).process.line_wait(lambda line: "ready" in line, 60)
+            self.assertEqual(any(f"{node.addr} is plain" in line for line in node.log), warned)
+
     def start_refusal(self, node: Node) -> str:
         process = node.start(wait=False).process
         self.assertEqual(process.wait(30), EX_CONFIG)
