@@ -200,12 +200,14 @@ class Nodes(KeyedTestCase):
             self.skipTest("needs root")
         flags = ["--advertise", "127.0.0.1:1", "--raft-advertise", "127.0.0.1:2"]
         for host, key, warned in (
-            ("0.0.0.0", [], True),
-            ("0.0.0.0", ["--key", self.key_file], False),
-            ("127.0.0.1", [], False),
+            ("0.0.0.0", "", True),
+            ("0.0.0.0", self.key_file, False),
+            ("127.0.0.1", "", False),
         ):
             own_network = ["unshare", "--net", "sh", "-c", 'ip link set lo up; exec "$@"', "sh"]
-            node = self.node(host=host, flags=flags + key, prefix=own_network, start=False)
+            node = self.node(host=host, flags=flags, prefix=own_network, start=False)
+            if key:
+                key_give(node, key)
             node.start(wait=False).process.line_wait(lambda line: "ready" in line, 60)
             self.assertEqual(any(f"{node.addr} is plain" in line for line in node.log), warned)
 

@@ -59,10 +59,10 @@ typedef struct serving {
     uint64_t learners_us; /* since when it is these */
     uint64_t founding_us; /* since when nothing happened to anybody */
     uint64_t founding_events;
-    unsigned leader;  /* where some nodes are far; WORLD_SLOTS: none yet */
+    unsigned leader;   /* where some nodes are far; WORLD_SLOTS: none yet */
     uint64_t tried_us; /* when it last tried to hand over */
-    uint64_t far_us;  /* since when it leads though others are near each other */
-    unsigned leaders; /* so many since anything happened */
+    uint64_t far_us;   /* since when it leads though others are near each other */
+    unsigned leaders;  /* so many since anything happened */
     uint64_t events;
     uint32_t requests; /* so far: no two have the same msgid */
     uint64_t connections[WORLD_SLOTS];
