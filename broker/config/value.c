@@ -83,12 +83,17 @@ bool setting_printable(const char *value) {
     return true;
 }
 
-static const char *home_set(settings_t *settings, const char *value) {
+static bool path_copy(char *out, size_t room, const char *value) {
     size_t size = strlen(value);
-    if (size < 1 || size >= sizeof settings->home)
-        return "the path of a directory";
-    memcpy(settings->home, value, size + 1);
-    return NULL;
+    if (size < 1 || size >= room)
+        return false;
+    memcpy(out, value, size + 1);
+    return true;
+}
+
+static const char *home_set(settings_t *settings, const char *value) {
+    bool fits = path_copy(settings->home, sizeof settings->home, value);
+    return fits ? NULL : "the path of a directory";
 }
 
 static const char *address_set(char out[LIMIT_ADDR_BYTES], const char *value, bool wildcard) {
@@ -164,9 +169,6 @@ static const char *log_level_set(settings_t *settings, const char *value) {
 }
 
 static const char *key_set(settings_t *settings, const char *value) {
-    size_t size = strlen(value);
-    if (size < 1 || size >= sizeof settings->key)
-        return "the path of a file";
-    memcpy(settings->key, value, size + 1);
-    return NULL;
+    bool fits = path_copy(settings->key, sizeof settings->key, value);
+    return fits ? NULL : "the path of a file";
 }

@@ -104,8 +104,6 @@ static bool key_outdated(drax_t *self, const connection_t *connection) {
 static void connection_down(drax_t *self, connection_t *connection, uint64_t now_ms) {
     bool ready = connection->state == CONNECTION_READY;
     size_t current = self->current;
-    if (connection->refused)
-        target_reload(&self->target);
     connection_lost(self, connection,
                     ready                  ? "connection lost"
                     : connection->nameless ? "no such host name is known"
