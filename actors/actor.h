@@ -48,6 +48,8 @@ typedef struct actor_ops {
     bool (*ready)(const void *self);
     /* How many requests it works on. NULL: it does not tell. */
     size_t (*load)(const void *self);
+    /* Renews its figures (stats.h). Only for an actor that was given some. */
+    void (*figures)(void *self, uint64_t now_ms);
 } actor_ops_t;
 
 #endif

@@ -16,6 +16,7 @@ SHOWS = {
     "broker/pack": "pack payload unpack",
     "broker/message": "block codec message past sender",
     "broker/rpc": "members rpc",
+    "broker/stats": "stats",
     "broker/link": "endpoint link monitor zap",
     "broker/config": "config",
     "store": "bytes hash",
@@ -40,9 +41,12 @@ SHOWS = {
     "cli/drax-cli/text": "format json words",
     "cli/drax-cli/bench": "bench",
     "cli/drax-cli/commands": "",
+    "cli/drax-cli/doctor": "doctor",
+    "cli/survey": "survey",
+    "cli/drax-web": "",
 }
 
-BROKER = "broker broker/pack broker/message broker/rpc broker/config broker/keys"
+BROKER = "broker broker/pack broker/message broker/rpc broker/config broker/keys broker/stats"
 
 # Which of them each folder may include.
 MAY_SEE = {
@@ -53,6 +57,7 @@ MAY_SEE = {
     "broker/pack": "broker",
     "broker/message": "broker broker/pack",
     "broker/rpc": "broker broker/pack broker/message",
+    "broker/stats": "broker broker/message broker/rpc",
     "broker/link": "broker broker/keys broker/pack broker/message",
     "broker/config": "broker broker/text broker/message",
     "store": "broker broker/pack",
@@ -76,7 +81,10 @@ MAY_SEE = {
     "cli/drax-cli": "include broker/text cli/drax-cli/text",
     "cli/drax-cli/text": "include",
     "cli/drax-cli/bench": "include cli/drax-cli cli/drax-cli/text",
-    "cli/drax-cli/commands": "include cli/drax-cli cli/drax-cli/text cli/drax-cli/bench",
+    "cli/drax-cli/commands": "include cli/drax-cli cli/drax-cli/text cli/drax-cli/bench cli/drax-cli/doctor cli/survey",
+    "cli/drax-cli/doctor": "include cli/drax-cli/text cli/survey",
+    "cli/survey": "include cli/drax-cli/text",
+    "cli/drax-web": "include broker broker/config broker/stats cli/survey cli/drax-cli/text",
 }
 
 CORE = "actors/raft/core"
@@ -108,7 +116,7 @@ def main(top: pathlib.Path) -> int:
     """Prints what is wrong; 0 when nothing is."""
     files = wrong = 0
     for part in ("include", "broker", "store", "actors", "cli"):
-        for path in sorted((top / part).rglob("*.[ch]*")):
+        for path in sorted([*(top / part).rglob("*.[ch]"), *(top / part).rglob("*.cc")]):
             files += 1
             for name in wrong_includes(path, path.parent.relative_to(top).as_posix()):
                 print(f"{path.relative_to(top)} must not include {name}")

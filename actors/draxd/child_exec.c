@@ -2,19 +2,42 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "actors/draxd/process.h"
 #include "actors/draxd/watchdog.h"
 
+#define ARGV_WORDS 32
+
 int child_program_open(void) {
     const char *path = (const char *) getauxval(AT_EXECFN);
     return path ? open(path, O_PATH | O_CLOEXEC) : -1;
+}
+
+bool child_web_find(char out[PATH_MAX]) {
+    char own[PATH_MAX];
+    const char *path = (const char *) getauxval(AT_EXECFN);
+    snprintf(out, PATH_MAX, "%s/drax-web", path && realpath(path, own) ? dirname(own) : "/usr/bin");
+    return access(out, X_OK) == 0;
+}
+
+const char *child_name(actor_t actor) {
+    return actor == CHILD_WEB ? "web" : actor_name(actor);
+}
+
+static _Noreturn void web_exec(const child_exec_t *self, const char **argv) {
+    argv[0] = "drax-web";
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == self->parent)
+        (void) execv(self->web, (char *const *) argv);
+    log_error(self->log, "cannot run %s: %s", self->web, strerror(errno));
+    _exit(EXIT_SOFTWARE);
 }
 
 static void flag_add(const char **argv, const char *flag, const char *value) {
@@ -36,31 +59,28 @@ void child_exec(const child_exec_t *self) {
     snprintf(ready, sizeof ready, "%d", self->ready_fd);
     snprintf(parent, sizeof parent, "%lld", (long long) self->parent);
     /* Everything as flags: they win over the environment and the file. */
-    const char *argv[] = {"draxd",
-                          actor_name(self->actor),
-                          "--home",
-                          settings->home,
-                          "--addr",
-                          settings->addr,
-                          "--raft-addr",
-                          settings->raft_addr,
-                          "--advertise",
-                          settings->advertise,
-                          "--raft-advertise",
-                          settings->raft_advertise,
-                          "--max-request",
-                          max_request,
-                          "--log-level",
-                          log_level_name((log_level_t) settings->log_level),
-                          "--ready-fd",
-                          ready,
-                          NULL, /* room for two more flags */
-                          NULL,
-                          NULL,
-                          NULL,
-                          NULL};
+    const char *argv[ARGV_WORDS] = {"draxd",
+                                    actor_name(self->actor),
+                                    "--home",
+                                    settings->home,
+                                    "--addr",
+                                    settings->addr,
+                                    "--raft-addr",
+                                    settings->raft_addr,
+                                    "--advertise",
+                                    settings->advertise,
+                                    "--raft-advertise",
+                                    settings->raft_advertise,
+                                    "--max-request",
+                                    max_request,
+                                    "--log-level",
+                                    log_level_name((log_level_t) settings->log_level),
+                                    "--ready-fd",
+                                    ready};
     flag_add(argv, "--peer", peers);
     flag_add(argv, "--key", settings->key);
+    flag_add(argv, "--http", settings->http);
+    flag_add(argv, "--http-host", settings->http_host);
     static const char *const variables[] = {
         "NOTIFY_SOCKET",       "WATCHDOG_USEC",  "WATCHDOG_PID",     "DRAX_HOME",
         "DRAX_ADDR",           "DRAX_RAFT_ADDR", "DRAX_ADVERTISE",   "DRAX_PEER",
@@ -75,6 +95,8 @@ void child_exec(const child_exec_t *self) {
     sigprocmask(SIG_SETMASK, &none, NULL);
     /* A terminal's Ctrl-C is for the supervisor, which stops its children in order. */
     setpgid(0, 0);
+    if (self->actor == CHILD_WEB)
+        web_exec(self, argv + 1);
     (void) execv("/proc/self/exe", (char *const *) argv);
     (void) fexecve(self->program_fd, (char *const *) argv, environ);
     log_error(self->log, "cannot run draxd as %s: %s", argv[1], strerror(errno));

@@ -6,17 +6,24 @@
 #ifndef DRAX_ACTORS_CHILD_EXEC_H
 #define DRAX_ACTORS_CHILD_EXEC_H
 
+#include <limits.h>
 #include <sys/types.h>
 
 #include "broker/config/config.h"
 #include "broker/log.h"
 #include "broker/message/message.h"
 
+/* In place of an actor: the program drax-web, which lies beside this one. */
+#define CHILD_WEB ACTOR_NONE
+
+const char *child_name(actor_t actor);
+
 typedef struct child_exec {
     const settings_t *settings;
     const log_t *log;
     actor_t actor;
     int program_fd;    /* this program, for where there is no /proc */
+    const char *web;   /* from child_web_find */
     int ready_fd;      /* inherited; the child tells there that it is ready */
     pid_t parent;      /* the supervisor */
     const char *beats; /* where the child's beats go (watchdog.h); NULL: nobody listens */
@@ -25,6 +32,9 @@ typedef struct child_exec {
 /* This program, whatever becomes of its file; -1: it cannot be found. To be called before the
  * working directory changes. */
 int child_program_open(void);
+
+/* Likewise: the path of drax-web. False, with errno: it cannot be run. */
+bool child_web_find(char out[PATH_MAX]);
 
 /* In the child, right after fork. */
 _Noreturn void child_exec(const child_exec_t *self);

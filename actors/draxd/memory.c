@@ -36,7 +36,7 @@ memory_t memory_allow(uint64_t bytes, const log_t *log) {
 void memory_turn(memory_t *self, uint64_t now_ms) {
     if (self->most == UINT64_MAX || now_ms < self->next_ms)
         return;
-    uint64_t present = touched();
+    uint64_t present = self->present = touched();
     if (present > self->most) {
         log_error(self->log, "this process has %llu MiB of memory, and may have %llu: it ends",
                   (unsigned long long) (present >> 20), (unsigned long long) (self->most >> 20));

@@ -15,6 +15,7 @@
 typedef struct run {
     settings_t *settings;
     life_t *life;
+    stats_actor_t *figures; /* NULL: nothing is counted */
     zap_t *zap;
     int signal_fd;
     notify_t notify;
@@ -46,7 +47,13 @@ static int beat_turn(void *hint, uint64_t now_ms) {
 
 static int memory_look(void *hint, uint64_t now_ms) {
     run_t *self = hint;
+    if (now_ms < memory_deadline(&self->memory))
+        return 0;
     memory_turn(&self->memory, now_ms);
+    if (self->figures) {
+        figure_set(&self->figures->memory_bytes, self->memory.present);
+        figure_set(&self->figures->memory_most_bytes, self->memory.most);
+    }
     return 0;
 }
 
@@ -58,6 +65,9 @@ static uint64_t memory_look_deadline(const void *hint, uint64_t now_ms) {
 
 /* Within a turn that takes long. */
 static void busy(void *hint) {
+    const run_t *self = hint;
+    if (self->figures)
+        figure_set(&self->figures->turn_ms, loop_now_ms());
     (void) beat_turn(hint, loop_now_ms());
     (void) memory_look(hint, loop_now_ms());
 }
@@ -86,6 +96,7 @@ static int run_life(run_t *self, actor_t actor, void *context, const log_t *log)
     life_options_t options = {.actor = actor,
                               .settings = self->settings,
                               .log = log,
+                              .stats = stats_inherit(),
                               .context = context,
                               .zap = self->zap,
                               .home = ".",
@@ -93,6 +104,7 @@ static int run_life(run_t *self, actor_t actor, void *context, const log_t *log)
                               .ready = ready,
                               .busy = busy,
                               .hint = self};
+    self->figures = options.stats ? &options.stats->actors[actor] : NULL;
     int rc = life_new(&self->life, &options, detail, sizeof detail);
     if (rc == 0)
         rc = loop_add(life_loop(self->life), NULL, self->signal_fd, signal_read, self);

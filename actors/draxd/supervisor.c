@@ -13,9 +13,10 @@
 #include "actors/draxd/watchdog.h"
 #include "actors/life/loop.h"
 #include "broker/error.h"
+#include "broker/stats/stats.h"
 #include "store/home/keyed.h"
 
-#define CHILDREN 3
+#define CHILDREN 4
 
 typedef struct child {
     actor_t actor;
@@ -24,7 +25,7 @@ typedef struct child {
     bool ready;
     uint64_t ready_ms;
     uint64_t beat_ms;  /* when it was last heard to take turns; 0: not yet in this life */
-    uint64_t start_ms; /* when to start it, while it is not running */
+    uint64_t start_ms; /* when to start it, while it is not running; UINT64_MAX: never */
     uint32_t backoff_ms;
 } child_t;
 
@@ -33,6 +34,8 @@ typedef struct supervisor {
     const log_t *log;
     child_t children[CHILDREN]; /* in the order in which they are started */
     int program_fd; /* this one's */
+    char web[PATH_MAX];
+    stats_t *stats; /* NULL: nothing is counted */
     int signal_fd;
     int beat_fd; /* hears the children's beats; -1: there is no such socket */
     char beat_name[WATCHDOG_NAME_BYTES];
@@ -57,6 +60,7 @@ static void child_start(supervisor_t *self, child_t *child, uint64_t now_ms) {
             child_exec(&(child_exec_t){.settings = self->settings,
                                        .log = self->log,
                                        .program_fd = self->program_fd,
+                                       .web = self->web,
                                        .actor = child->actor,
                                        .ready_fd = fds[1],
                                        .parent = parent,
@@ -67,7 +71,7 @@ static void child_start(supervisor_t *self, child_t *child, uint64_t now_ms) {
             close(fds[0]);
     }
     if (pid < 0) {
-        log_error(self->log, "cannot start %s: %s", actor_name(child->actor), strerror(errno));
+        log_error(self->log, "cannot start %s: %s", child_name(child->actor), strerror(errno));
         child->start_ms = now_ms + SUPERVISOR_BACKOFF_MAX_MS;
         return;
     }
@@ -76,14 +80,19 @@ static void child_start(supervisor_t *self, child_t *child, uint64_t now_ms) {
     child->ready_fd = fds[0];
     child->ready = false;
     child->beat_ms = 0;
-    log_debug(self->log, "started %s pid=%d", actor_name(child->actor), (int) pid);
+    log_debug(self->log, "started %s pid=%d", child_name(child->actor), (int) pid);
 }
 
 /* ---- while it runs ---- */
 
+/* A node serves without drax-web: only its first start is waited for. */
+static bool child_awaited(const child_t *child) {
+    return !child->ready && (child->actor != CHILD_WEB || !child->start_ms);
+}
+
 static void announce(supervisor_t *self) {
     for (int i = 0; i < CHILDREN; i++)
-        if (!self->children[i].ready)
+        if (child_awaited(&self->children[i]))
             return;
     self->announced = true;
     /* Whoever started the node waits for this line, whatever the log level. */
@@ -105,8 +114,8 @@ static void child_ready_read(supervisor_t *self, child_t *child, uint64_t now_ms
         return;
     child->ready = true;
     child->ready_ms = now_ms;
-    if (!self->announced && !self->stopping)
-        announce(self);
+    if (self->stats)
+        figure_set(&self->stats->actors[child->actor].running, true);
 }
 
 static void end_with(supervisor_t *self, int code, uint64_t now_ms) {
@@ -124,10 +133,14 @@ static void child_exited(supervisor_t *self, child_t *child, int status, uint64_
     if (child->ready_fd >= 0)
         close(child->ready_fd);
     child->ready_fd = -1;
+    if (self->stats) {
+        figure_set(&self->stats->actors[child->actor].running, false);
+        figure_add(&self->stats->actors[child->actor].restarts, !self->stopping);
+    }
     if (self->stopping)
         return;
-    if (code == EXIT_USAGE || code == EXIT_CONFIG ||
-        (code == EXIT_UNAVAILABLE && !self->announced)) {
+    bool misled = child->actor != CHILD_WEB && (code == EXIT_USAGE || code == EXIT_CONFIG);
+    if (misled || (code == EXIT_UNAVAILABLE && !self->announced)) {
         end_with(self, code, now_ms);
         return;
     }
@@ -138,10 +151,10 @@ static void child_exited(supervisor_t *self, child_t *child, int status, uint64_
     child->start_ms = now_ms + child->backoff_ms;
     if (WIFSIGNALED(status))
         log_warning(self->log, "%s was ended by signal %d; starting it again in %u ms",
-                    actor_name(child->actor), WTERMSIG(status), child->backoff_ms);
+                    child_name(child->actor), WTERMSIG(status), child->backoff_ms);
     else
         log_warning(self->log, "%s ended with code %d; starting it again in %u ms",
-                    actor_name(child->actor), code, child->backoff_ms);
+                    child_name(child->actor), code, child->backoff_ms);
 }
 
 static void children_reap(supervisor_t *self, uint64_t now_ms) {
@@ -180,14 +193,14 @@ static void hung_kill(supervisor_t *self, uint64_t now_ms) {
         child_t *child = &self->children[i];
         if (!child->pid || !child->beat_ms || now_ms < child->beat_ms + SUPERVISOR_HUNG_MS)
             continue;
-        log_error(self->log, "%s has taken no turn for %u ms: killing it", actor_name(child->actor),
+        log_error(self->log, "%s has taken no turn for %u ms: killing it", child_name(child->actor),
                   SUPERVISOR_HUNG_MS);
         (void) kill(child->pid, SIGKILL);
         child->beat_ms = 0; /* once; it is reaped when the kernel has let it go */
     }
 }
 
-/* ---- stopping: gateway, raft, storage, each when the one before it has gone ---- */
+/* ---- stopping: gateway, raft, storage, web, each when the one before it has gone ---- */
 
 static bool stop_step(supervisor_t *self, uint64_t now_ms) {
     for (int i = CHILDREN; i-- > 0;) {
@@ -259,6 +272,8 @@ static int supervise(supervisor_t *self) {
             if (stop_step(self, now_ms))
                 return self->exit_code;
         } else {
+            if (!self->announced)
+                announce(self);
             hung_kill(self, now_ms);
             for (int i = 0; i < CHILDREN; i++)
                 if (!self->children[i].pid && now_ms >= self->children[i].start_ms)
@@ -274,9 +289,15 @@ int supervisor_run(settings_t *settings, const log_t *log) {
                          .program_fd = child_program_open(),
                          .notify = notify_open(),
                          .watchdog = watchdog_asked()};
-    static const actor_t order[CHILDREN] = {ACTOR_STORAGE, ACTOR_RAFT, ACTOR_GATEWAY};
+    static const actor_t order[CHILDREN] = {CHILD_WEB, ACTOR_STORAGE, ACTOR_RAFT, ACTOR_GATEWAY};
     for (int i = 0; i < CHILDREN; i++)
         self.children[i] = (child_t){.actor = order[i], .ready_fd = -1};
+    if (!settings->http[0]) {
+        self.children[0].start_ms = UINT64_MAX;
+    } else if (!child_web_find(self.web)) {
+        log_error(log, "--http needs %s: %s", self.web, strerror(errno));
+        return EXIT_CONFIG;
+    }
     self.signal_fd = process_signals(SIGCHLD);
     if (self.signal_fd < 0)
         return EXIT_SOFTWARE;
@@ -292,6 +313,9 @@ int supervisor_run(settings_t *settings, const log_t *log) {
     self.beat_fd = watchdog_listen(self.beat_name);
     if (self.beat_fd < 0)
         log_warning(log, "children that hang will not be noticed: %s", strerror(errno));
+    self.stats = stats_share();
+    if (!self.stats)
+        log_warning(log, "nothing will be counted: %s", strerror(errno));
     code = supervise(&self);
     if (code == 0)
         log_info(log, "stopped");

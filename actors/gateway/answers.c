@@ -10,6 +10,7 @@
 
 void gateway_respond(gateway_actor_t *self, account_t *account, envelope_t *envelope,
                      uint32_t msgid, slice_t outcome) {
+    stats_answered(self->options.stats, envelope->method, outcome, envelope->came_us);
     buffer_reset(&self->response);
     rpc_response(&self->response, msgid, outcome);
     if (self->response.failed) {

@@ -5,11 +5,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "broker/message/sender.h"
+#include "broker/rpc/rpc.h"
 
 /* The frames before a payload, the routing id first:  envelope = { u16 size, bytes } */
 typedef struct envelope {
     uint64_t connection; /* tells those apart that had the same routing id; 0 without keys */
+    uint64_t came_us;    /* for the figures, and so the next; set by the gateway */
+    method_t method;
     sender_t sender;
     uint32_t size;    /* of bytes */
     uint32_t id_size; /* of the routing id, which begins at bytes + 2 */

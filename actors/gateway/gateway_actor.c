@@ -39,6 +39,8 @@ static void answer_at_once(gateway_actor_t *self, envelope_t **envelope, uint32_
 static void refuse(gateway_actor_t *self, envelope_t **envelope, uint32_t msgid, rpc_code_t code,
                    const char *text) {
     buffer_t outcome = {0};
+    if (self->options.stats)
+        figure_add(&self->options.stats->gateway.refused[code], 1);
     rpc_failure(&outcome, code, text);
     answer_at_once(self, envelope, msgid, &outcome);
     buffer_free(&outcome);
@@ -153,6 +155,8 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     rpc_error_t error;
     int rc = request_decode(payload, &request, &error);
     request.sender = (*envelope)->sender;
+    (*envelope)->method = request.method;
+    (*envelope)->came_us = stats_now_us(self->options.stats);
     const rpc_error_t *objection =
         rc ? &error : gateway_objection(self, &request.sender, request.method);
     now_set(self, now_ms);
@@ -361,6 +365,19 @@ static bool gateway_ready(const void *hint) {
            self->post->boot(self->post->self, ACTOR_STORAGE);
 }
 
+static void gateway_figures(void *hint, uint64_t now_ms) {
+    gateway_actor_t *self = hint;
+    stats_gateway_t *figures = &self->options.stats->gateway;
+    uint64_t waiting = 0;
+    (void) now_ms;
+    for (lock_item_t *item = waits_first(self->locks.waits); item; item = waits_next(item))
+        waiting++;
+    figure_set(&figures->locks_waiting, waiting);
+    figure_set(&figures->writes_pending,
+               pendings_count_kind(self->pendings, PENDING_WRITE) - waiting);
+    figure_set(&figures->watches, watches_count(self->watch.table));
+}
+
 const actor_ops_t gateway_actor_ops = {
     .neighbour = gateway_neighbour,
     .receive = gateway_receive,
@@ -370,6 +387,7 @@ const actor_ops_t gateway_actor_ops = {
     .stopped = gateway_stopped,
     .ready = gateway_ready,
     .load = gateway_load,
+    .figures = gateway_figures,
 };
 
 /* ---- life ---- */

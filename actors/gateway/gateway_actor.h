@@ -1,8 +1,8 @@
 /* gateway_actor.h: the actor that serves clients.
  *
  * Owns: requests until they are answered, the blocks they are proposed in, what is known of the
- * node for `ping` and `status`. Must not know: terms, the journal, keys; it never parses an
- * outcome.
+ * node for `ping` and `status`. Must not know: terms, the journal, keys, what is in a
+ * result.
  *
  * A write goes into the open block, which leaves with the turn or, while others are under way, when
  * it is as large as they are. Blocks go to raft in order until storage tells their results. They are
@@ -28,6 +28,7 @@
 #include "actors/gateway/envelope.h"
 #include "broker/keys/keys.h"
 #include "broker/log.h"
+#include "broker/stats/stats.h"
 
 typedef struct gateway_actor gateway_actor_t;
 
@@ -43,11 +44,13 @@ typedef struct gateway_keys {
 typedef struct gateway_options {
     const post_t *post;
     const log_t *log;
+    stats_t *stats; /* borrowed; NULL: nothing is counted */
     uint64_t boot, seed;
     uint64_t max_request_bytes;
     uint64_t memory_bytes; /* that all of it may take, about; 0: as much as limits.h allows */
     const char *addr, *raft_addr; /* as advertised; borrowed */
     const char *peers; /* --peer, for `status`; borrowed, NULL for none */
+    const char *home;  /* likewise */
     const gateway_keys_t *keys; /* borrowed; NULL: as one that is zeroed */
     uint64_t (*wall_s)(void);   /* seconds since 1970, for people; may be NULL */
     /* Sends a response; as clients_send. */

@@ -50,7 +50,7 @@ static void keys_pack(const gateway_keys_t *keys, sender_kind_t asker, buffer_t 
 
 static void status_pack(const gateway_actor_t *self, sender_kind_t asker, buffer_t *out) {
     const message_raft_status_t *raft = &self->raft;
-    pack_map(out, 25);
+    pack_map(out, 27);
     pack_named(out, "cluster", raft->cluster);
     pack_named(out, "node", raft->node);
     pack_str(out, "addr"); /* where it is now; the members' are in the log, and may be older */
@@ -89,6 +89,9 @@ static void status_pack(const gateway_actor_t *self, sender_kind_t asker, buffer
     pack_str(out, "upgrade_due"); /* does something wait for upgrade_finish? */
     pack_bool(out, self->members.level < LEVEL_LAST);
     keys_pack(self->options.keys, asker, out);
+    pack_text(out, "home", asker == SENDER_USER ? NULL : self->options.home);
+    pack_str(out, "vitals");
+    stats_vitals_pack(self->options.stats, out);
 }
 
 /* A gateway that just started knows nothing, and what it said then would seem to go back: a lower

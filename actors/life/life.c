@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
+#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 #include <zmq.h>
@@ -39,6 +40,7 @@ struct life {
     loop_t *loop;
     char peers[LIMIT_PEERS_BYTES]; /* gateway */
     bool told_ready;
+    uint64_t figures_ms; /* when they are due */
     uint64_t boot;
 };
 
@@ -102,6 +104,20 @@ void life_keys_reload(life_t *self) {
 
 /* ---- turns ---- */
 
+static void figures_turn(life_t *self, uint64_t now_ms) {
+    stats_t *stats = self->options.stats;
+    struct statvfs disk;
+    if (!stats || (now_ms < self->figures_ms && self->told_ready))
+        return;
+    self->figures_ms = now_ms + STATS_RENEW_MS;
+    self->ops->figures(self->actor, now_ms);
+    figure_set(&stats->actors[self->options.actor].turn_ms, now_ms);
+    if (!self->storage || statvfs(self->options.home, &disk) != 0)
+        return;
+    figure_set(&stats->storage.disk_free_bytes, (uint64_t) disk.f_bavail * disk.f_frsize);
+    figure_set(&stats->storage.disk_bytes, (uint64_t) disk.f_blocks * disk.f_frsize);
+}
+
 static int life_turn(void *hint, uint64_t now_ms) {
     life_t *self = hint;
     door_turn(&self->door, now_ms);
@@ -116,6 +132,7 @@ static int life_turn(void *hint, uint64_t now_ms) {
         log_error(self->options.log, "cannot go on: %s", error_text(rc));
         return rc;
     }
+    figures_turn(self, now_ms);
     if (!self->told_ready && self->ops->ready(self->actor)) {
         self->told_ready = true;
         self->options.ready(self->options.hint);
@@ -167,6 +184,7 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                                  .fs = fs_posix(),
                                  .post = mail_post(self->mail),
                                  .log = self->options.log,
+                                 .stats = self->options.stats,
                                  .workers = WORKER_THREAD,
                                  .seed = self->boot,
                                  .machine = machine_id(self->options.home),
@@ -202,6 +220,7 @@ static int raft_make(life_t *self) {
     const settings_t *settings = self->options.settings;
     raft_actor_options_t options = {.post = mail_post(self->mail),
                                     .log = self->options.log,
+                                    .stats = self->options.stats,
                                     .levels = LEVELS_SPOKEN,
                                     .boot = self->boot,
                                     .seed = random_seed(),
@@ -233,6 +252,7 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
         return rc;
     gateway_options_t options = {.post = mail_post(self->mail),
                                  .log = self->options.log,
+                                 .stats = self->options.stats,
                                  .boot = self->boot,
                                  .seed = random_seed(),
                                  .max_request_bytes = self->options.settings->max_request_bytes,
@@ -240,6 +260,7 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
                                  .addr = self->options.settings->advertise,
                                  .raft_addr = self->options.settings->raft_advertise,
                                  .peers = self->peers,
+                                 .home = self->options.settings->home,
                                  .keys = front_keys(self->front),
                                  .wall_s = wall_s,
                                  .respond = clients_respond,

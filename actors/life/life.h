@@ -12,6 +12,7 @@
 #include "broker/link/zap.h"
 #include "broker/log.h"
 #include "broker/message/message.h"
+#include "broker/stats/stats.h"
 
 typedef struct life life_t;
 
@@ -20,6 +21,7 @@ typedef struct life_options {
     actor_t actor;
     const settings_t *settings;
     const log_t *log;
+    stats_t *stats;        /* of the node; NULL: nothing is counted */
     void *context;         /* from life_context_new */
     zap_t *zap;            /* of that context; NULL where the settings name no key */
     const char *home;      /* "." for a process that made it its working directory, else its path */

@@ -12,6 +12,7 @@
  *   digests.c     whether the state of all nodes is the same
  *   pull.c        a snapshot on its way here
  *   push.c        snapshots on their way to peers
+ *   figures.c     what is counted for those who watch
  *   post.c        messages out, random numbers
  *
  * A file calls those below it, never one above: tests/circles.py.
@@ -139,6 +140,16 @@ typedef struct digests {
     message_digest_t agreed; /* in the round before */
 } digests_t;
 
+typedef struct timed_beat {
+    uint64_t term; /* 0: none is under way */
+    uint64_t round, left_us;
+} timed_beat_t;
+
+typedef struct figures {
+    timed_beat_t beats[LIMIT_MEMBERS]; /* as the peers of stats_raft_t */
+    uint64_t commit, commit_ms;
+} figures_t;
+
 struct raft_actor {
     raft_actor_options_t options;
     uint64_t key_mark; /* of its key file; 0: it has none */
@@ -181,6 +192,7 @@ struct raft_actor {
     pull_t pull;
     push_t pushes[SNAPSHOT_SESSIONS];
     digests_t digests;
+    figures_t figures;
     admin_request_t admins[RAFT_ADMIN_MAX];
     size_t admin_count;
     bool stopping, stop_over;
@@ -200,6 +212,14 @@ uint64_t raft_actor_boot(const raft_actor_t *self);
 void raft_actor_problem(raft_actor_t *self, raft_problem_t problem, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void raft_actor_problem_end(raft_actor_t *self, raft_problem_t problem);
+
+/* figures.c */
+void raft_figures_renew(void *hint, uint64_t now_ms); /* as in actor_ops_t */
+/* The leader may be another one. */
+void raft_figures_leader(const raft_actor_t *self);
+/* For each message between the core and a peer. */
+void raft_figures_sent(raft_actor_t *self, const message_t *message);
+void raft_figures_heard(raft_actor_t *self, const message_t *message);
 
 /* foreign.c */
 /* From another cluster than this node's. */

@@ -19,12 +19,14 @@
 #include "actors/actor.h"
 #include "broker/curve.h"
 #include "broker/log.h"
+#include "broker/stats/stats.h"
 
 typedef struct raft_actor raft_actor_t;
 
 typedef struct raft_actor_options {
     const post_t *post;
     const log_t *log;
+    stats_t *stats; /* borrowed; NULL: nothing is counted */
     uint64_t boot, seed;
     uint64_t levels;       /* that this node speaks (message.h) */
     uint32_t doubt_ms;     /* 0: RAFT_DOUBT_MS */

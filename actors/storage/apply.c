@@ -220,7 +220,9 @@ static storage_actor_t *flush_job_owner(worker_job_t *job) {
 
 static void flush_run(worker_job_t *job) {
     storage_actor_t *self = flush_job_owner(job);
+    uint64_t began_us = stats_now_us(self->options.stats);
     self->flush_code = state_flush_write(self->state);
+    stats_flushed(self->options.stats, began_us);
 }
 
 static void flush_done(worker_job_t *job) {

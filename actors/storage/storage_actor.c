@@ -216,6 +216,16 @@ static bool storage_ready(const void *hint) {
     return true; /* made is opened */
 }
 
+static void storage_figures(void *hint, uint64_t now_ms) {
+    const storage_actor_t *self = hint;
+    stats_storage_t *figures = &self->options.stats->storage;
+    bool whole = self->state && !self->state_lost;
+    (void) now_ms;
+    figure_set(&figures->applied, whole ? state_applied(self->state) : 0);
+    figure_set(&figures->revision, whole ? state_revision(self->state) : 0);
+    figure_set(&figures->keys, whole ? state_keys(self->state) : 0);
+}
+
 const actor_ops_t storage_actor_ops = {
     .neighbour = storage_neighbour,
     .receive = storage_receive,
@@ -224,6 +234,7 @@ const actor_ops_t storage_actor_ops = {
     .stop = storage_stop,
     .stopped = storage_stopped,
     .ready = storage_ready,
+    .figures = storage_figures,
 };
 
 /* ---- life ---- */

@@ -19,6 +19,7 @@
 #include "actors/actor.h"
 #include "actors/storage/worker.h"
 #include "broker/log.h"
+#include "broker/stats/stats.h"
 #include "store/fs/fs.h"
 #include "store/kv/kv.h"
 
@@ -29,6 +30,7 @@ typedef struct storage_options {
     const fs_t *fs;
     const post_t *post;
     const log_t *log;
+    stats_t *stats; /* borrowed; NULL: nothing is counted */
     /* Opens the ordered store in `directory`, as kv_leveldb_open; NULL: that. */
     int (*kv_open)(void *kv_hint, kv_t **out, const char *directory, bool create);
     /* Takes a damaged one back, as kv_leveldb_cut; NULL: with kv_open, it cannot. */

@@ -223,11 +223,13 @@ int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
         free(item);
     }
     if (appended != self->seq_durable) {
+        uint64_t began_us = stats_now_us(self->options.stats);
         int rc = journal_sync(self->journal);
         if (rc) {
             log_error(self->log, "journal sync failed: %s", error_text(rc));
             return rc;
         }
+        stats_synced(self->options.stats, began_us);
         storage_synced(self);
         self->seq_durable = appended;
         if (ack.to)

@@ -40,6 +40,8 @@ typedef struct settings {
         raft_advertise[LIMIT_ADDR_BYTES]; /* a wildcard raft-addr: advertise's host, its own port */
     char peers[SETTINGS_PEERS_MAX][LIMIT_ADDR_BYTES]; /* sorted, each once */
     size_t peer_count;
+    char http[LIMIT_ADDR_BYTES];      /* where drax-web listens; "": there is none */
+    char http_host[LIMIT_ADDR_BYTES]; /* names under which its page is shown, with commas */
     uint64_t max_request_bytes;
     int log_level; /* log_level_t */
     int ready_fd;  /* -1: none */

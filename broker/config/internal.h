@@ -21,6 +21,8 @@ typedef enum {
     SETTING_MAX_REQUEST,
     SETTING_LOG_LEVEL,
     SETTING_KEY,
+    SETTING_HTTP,
+    SETTING_HTTP_HOST,
     SETTING_COUNT
 } setting_t;
 

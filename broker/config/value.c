@@ -23,6 +23,8 @@ static const char *peers_add(settings_t *settings, const char *value);
 static const char *max_request_set(settings_t *settings, const char *value);
 static const char *log_level_set(settings_t *settings, const char *value);
 static const char *key_set(settings_t *settings, const char *value);
+static const char *http_set(settings_t *settings, const char *value);
+static const char *http_host_set(settings_t *settings, const char *value);
 
 static const struct {
     const char *name, *environment;
@@ -37,6 +39,8 @@ static const struct {
     [SETTING_MAX_REQUEST] = {"max-request", "DRAX_MAX_REQUEST", max_request_set},
     [SETTING_LOG_LEVEL] = {"log-level", "DRAX_LOG_LEVEL", log_level_set},
     [SETTING_KEY] = {"key", "DRAX_KEY", key_set},
+    [SETTING_HTTP] = {"http", "DRAX_HTTP", http_set},
+    [SETTING_HTTP_HOST] = {"http-host", "DRAX_HTTP_HOST", http_host_set},
 };
 
 int setting_store(loading_t *self, setting_t setting, origin_t origin, const char *where,
@@ -171,4 +175,13 @@ static const char *log_level_set(settings_t *settings, const char *value) {
 static const char *key_set(settings_t *settings, const char *value) {
     bool fits = path_copy(settings->key, sizeof settings->key, value);
     return fits ? NULL : "the path of a file";
+}
+
+static const char *http_set(settings_t *settings, const char *value) {
+    return address_set(settings->http, value, true);
+}
+
+static const char *http_host_set(settings_t *settings, const char *value) {
+    bool fits = path_copy(settings->http_host, sizeof settings->http_host, value);
+    return fits && !strpbrk(value, ":/*") ? NULL : "NAME[,NAME...], without a port";
 }

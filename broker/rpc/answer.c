@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "broker/limits.h"
+#include "broker/pack/unpack.h"
 #include "broker/rpc/rpc.h"
 
 const char *rpc_code_name(rpc_code_t code) {
@@ -28,6 +29,20 @@ const char *rpc_code_name(rpc_code_t code) {
         [RPC_TIMEOUT] = "TIMEOUT",
     };
     return (unsigned) code < RPC_CODE_END ? names[code] : "UNKNOWN";
+}
+
+rpc_code_t rpc_outcome_code(slice_t outcome) {
+    if (outcome.size && outcome.data[0] == 0xc0) /* nil, as nearly always */
+        return RPC_OK;
+    unpack_t in = unpack_begin(outcome);
+    (void) unpack_array(&in, 3);
+    slice_t name = unpack_str(&in);
+    for (rpc_code_t code = RPC_KEY_NOT_FOUND; code < RPC_CODE_END; code++) {
+        const char *known = rpc_code_name(code);
+        if (name.size == strlen(known) && memcmp(name.data, known, name.size) == 0)
+            return code;
+    }
+    return RPC_UNAVAILABLE; /* there was no memory for it */
 }
 
 void rpc_success(buffer_t *out) {

@@ -324,6 +324,9 @@ static int fence_decode(slice_t *rest, request_t *out) {
 
 static int option_decode(unsigned option, slice_t *rest, request_t *out, const char **wanted) {
     switch (option) {
+    case OPTION_AS:
+        *wanted = "as is the name of a user";
+        return rpc_bytes_decode(rest, 0, SIZE_MAX, &out->as) || !rpc_name_valid(out->as);
     case OPTION_STALE:
         *wanted = "stale is true or false";
         return bool_decode(rest, &out->stale);

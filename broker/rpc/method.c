@@ -19,12 +19,12 @@
 static const method_spec_t methods[METHOD_END] = {
     [METHOD_UNKNOWN] = {"unknown", LOCAL, {PARAM_NONE}, OPTIONS_NONE},
     [METHOD_PING] = {"ping", LOCAL, {PARAM_NONE}, OPTIONS_NONE},
-    [METHOD_GET] = {"get", READ, {PARAM_KEY}, OPTION_STALE},
+    [METHOD_GET] = {"get", READ, {PARAM_KEY}, OPTION_STALE | OPTION_AS},
     [METHOD_PUT] = {"put", WRITE, {PARAM_KEY, PARAM_VALUE}, OPTIONS_PUT},
     [METHOD_DELETE] = {"delete", WRITE, {PARAM_KEY}, OPTIONS_WRITE},
     [METHOD_EXISTS] = {"exists", READ, {PARAM_KEY}, OPTION_STALE},
     [METHOD_LIST] = {"list", READ, {PARAM_DIRECTORY},
-        OPTION_KEYS_ONLY | OPTION_LIMIT | OPTION_AFTER | OPTION_STALE},
+        OPTION_KEYS_ONLY | OPTION_LIMIT | OPTION_AFTER | OPTION_STALE | OPTION_AS},
     [METHOD_RANGE] = {"range", READ, {PARAM_START, PARAM_END},
         OPTION_LIMIT | OPTION_REVERSE | OPTION_KEYS_ONLY | OPTION_COUNT_ONLY | OPTION_STALE},
     [METHOD_DELETE_TREE] = {"delete_tree", WRITE, {PARAM_DIRECTORY}, OPTIONS_WRITE},
@@ -79,7 +79,7 @@ static const struct {
     {"from", OPTION_FROM},             {"wait_ms", OPTION_WAIT_MS},
     {"value", OPTION_VALUE},           {"admin", OPTION_ADMIN},
     {"keys", OPTION_KEYS},             {"read", OPTION_READ},
-    {"write", OPTION_WRITE},
+    {"write", OPTION_WRITE},           {"as", OPTION_AS},
 };
 /* clang-format on */
 

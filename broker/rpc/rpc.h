@@ -5,7 +5,7 @@
  * decoding depends on those bytes alone: no local setting, no clock.
  *
  * An answer travels as "outcome" bytes: the two msgpack values `error, result` of a response. The
- * gateway puts the array header, kind and msgid before them and never parses them.
+ * gateway puts the array header, kind and msgid before them, and looks at the code alone.
  */
 #ifndef DRAX_BROKER_RPC_H
 #define DRAX_BROKER_RPC_H
@@ -97,6 +97,7 @@ typedef enum {
 } rpc_code_t;
 
 const char *rpc_code_name(rpc_code_t code);
+rpc_code_t rpc_outcome_code(slice_t outcome);
 
 /* One request, decoded. All slices borrow from the payload. */
 typedef struct request {
@@ -133,6 +134,7 @@ typedef struct request {
     uint64_t credit;                   /* a notification's: how many more; 0: it is another one */
     bool admin;                        /* users */
     slice_t public_keys, read, write;  /* users: each a list of strings, checked; size 0: none */
+    slice_t as;                        /* a read with no more than this user may; size 0: none */
     sender_t sender;                   /* from command_decode */
 } request_t;
 

@@ -86,11 +86,17 @@ extern const command_t commands_user[];
 extern const command_t commands_key[];
 extern const command_t commands_transfer[]; /* import, export */
 extern const command_t commands_snapshot[];
+extern const command_t commands_backup[];
+extern const command_t commands_doctor[];
+extern const command_t commands_complete[];
 extern const command_t commands_bench[];
 extern const command_t commands_shell[];
 
 /* The command `at`, counted from 0 over all; NULL beyond the last. */
 const command_t *cli_command(size_t at);
+
+/* The command named by the two words, else by the first alone; NULL when there is none. */
+const command_t *command_find(const char *first, const char *second, bool *two_words);
 
 /* Finds the command that argv begins with, reads its flags and arguments, connects, and runs it.
  * Gives the exit code. */
@@ -113,6 +119,9 @@ char *cli_endpoints(const char *file, const char *addresses);
 
 /* elect --observe of the election at argument 0 (drax-cli/commands/observe.c). */
 int cli_observe(cli_t *cli);
+
+/* snapshot save, without printing; it leaves `spared_percent` of the disk free, or fails. */
+int cli_snapshot_save(cli_t *cli, const char *name, unsigned spared_percent, uint64_t *revision);
 
 /* snapshot save with --home (drax-cli/commands/salvage.c). */
 int cli_salvage(const cli_t *cli, const char *file, const char *home);

@@ -31,16 +31,16 @@ enum { HELP_COLUMNS = 80, SUMMARY_COLUMN = 29 };
 typedef enum { PARSE_ON, PARSE_HELP, PARSE_VERSION, PARSE_BAD } parse_t;
 
 static const command_t *const groups[] = {
-    commands_kv,       commands_watch,   commands_history, commands_lock, commands_lease,
-    commands_txn,      commands_cluster, commands_user,    commands_key,  commands_transfer,
-    commands_snapshot, commands_bench,   commands_shell};
+    commands_kv,     commands_watch, commands_history,  commands_lock,
+    commands_lease,  commands_txn,   commands_cluster,  commands_doctor,
+    commands_user,   commands_key,   commands_transfer, commands_snapshot,
+    commands_backup, commands_bench, commands_shell,    commands_complete};
 #define GROUP_COUNT (sizeof groups / sizeof *groups)
 
 static int program_run(cli_t *cli, int argc, char **argv);
 static parse_t globals_parse(cli_t *cli, int argc, char **argv);
 static parse_t command_parse(cli_t *cli, int argc, char **argv);
 static parse_t option_take(cli_t *cli, int option, char *const *argv);
-static const command_t *command_find(const char *first, const char *second, bool *two_words);
 static int help_print(const char *first, const char *second);
 static int command_unknown(const char *first);
 static void program_help_print(void);
@@ -237,8 +237,7 @@ static parse_t option_take(cli_t *cli, int option, char *const *argv) {
     }
 }
 
-/* The command named by the two words, else by the first alone; NULL when there is none. */
-static const command_t *command_find(const char *first, const char *second, bool *two_words) {
+const command_t *command_find(const char *first, const char *second, bool *two_words) {
     const command_t *found = NULL;
     size_t size = strlen(first);
     *two_words = false;

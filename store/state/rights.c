@@ -165,8 +165,20 @@ int rights_check(state_t *self, const principal_t *who, const request_t *request
     return rc == 0 && request->method == METHOD_TXN ? txn_check(&check, request) : rc;
 }
 
+/* A name that nobody has is as a user without grants. */
+static int as_check(state_t *self, const principal_t *who, const request_t *request,
+                    refusal_t *out) {
+    if (!who->admin)
+        return refuse(&(check_t){self, who, request->method, out}, "as another user",
+                      "that is for administrators");
+    const principal_t *other = principals_named(&self->principals, request->as);
+    return rights_check(self, other ? other : &(principal_t){.name = request->as}, request, out);
+}
+
 int state_admit(state_t *self, const request_t *request, refusal_t *out) {
-    return rights_check(self, principals_find(&self->principals, &request->sender), request, out);
+    const principal_t *who = principals_find(&self->principals, &request->sender);
+    int rc = rights_check(self, who, request, out);
+    return rc == 0 && request->as.size ? as_check(self, who, request, out) : rc;
 }
 
 slice_t state_sender_name(state_t *self, const sender_t *sender) {

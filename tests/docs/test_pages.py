@@ -16,6 +16,7 @@ PAGES = {
     for name in (
         "README.md",
         "docs/OPERATING.md",
+        "docs/MONITORING.md",
         "docs/CLI.md",
         "docs/EMBEDDING.md",
         "docs/PROTOCOL.md",
@@ -76,6 +77,9 @@ class TestPages(Installed):
 
     def test_operating(self) -> None:
         self.page_check("docs/OPERATING.md")
+
+    def test_monitoring(self) -> None:
+        self.page_check("docs/MONITORING.md")
 
     def test_cli(self) -> None:
         self.page_check("docs/CLI.md")

@@ -16,7 +16,12 @@ cat >"$folder/eslint.config.mjs" <<'END'
 import js from "@eslint/js";
 import globals from "globals";
 
-export default [js.configs.recommended, { languageOptions: { globals: globals.node } }];
+const page = ["**/page/*.js"];
+export default [
+  js.configs.recommended,
+  { ignores: page, languageOptions: { globals: globals.node } },
+  { files: page, languageOptions: { globals: globals.browser } },
+];
 END
 
 scripts=() typed=()

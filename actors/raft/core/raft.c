@@ -394,6 +394,10 @@ uint64_t raft_commit(const raft_t *self) {
     return self->commit;
 }
 
+uint64_t raft_last_term(const raft_t *self) {
+    return log_term(&self->log, self->log.last);
+}
+
 uint64_t raft_last_index(const raft_t *self) {
     return self->log.last;
 }

@@ -225,6 +225,7 @@ uint64_t raft_vote(const raft_t *self);
 uint64_t raft_leader(const raft_t *self); /* 0: unknown */
 uint64_t raft_commit(const raft_t *self);
 uint64_t raft_last_index(const raft_t *self);
+uint64_t raft_last_term(const raft_t *self);
 uint64_t raft_time_ms(const raft_t *self);       /* cluster time now, as far as this node knows */
 const config_t *raft_config(const raft_t *self); /* the latest in the log, in force */
 /* The last one that is known to be committed; the earliest there is when none is. */

@@ -6,10 +6,13 @@
  * A file is complete when it has its name: it is written beside, and renamed.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "cli/drax-cli/cli.h"
@@ -78,6 +81,8 @@ typedef struct save {
     uint64_t chunk;    /* the next */
     uint64_t revision;
     bool complete;
+    unsigned spared_percent;
+    bool crowded; /* so much of the disk would not stay free */
 } save_t;
 
 static int chunk_call(const save_t *self, drax_result_t **out) {
@@ -92,6 +97,14 @@ static int chunk_call(const save_t *self, drax_result_t **out) {
     return error;
 }
 
+static bool room_left(save_t *self, size_t size) {
+    struct statvfs disk;
+    if (self->spared_percent && fstatvfs(fileno(self->file), &disk) == 0 && disk.f_blocks)
+        self->crowded =
+            disk.f_bavail <= disk.f_blocks * self->spared_percent / 100 + size / disk.f_frsize;
+    return !self->crowded;
+}
+
 /* False: it cannot be written; errno says why. */
 static bool chunk_write(save_t *self, const drax_result_t *result) {
     size_t size;
@@ -103,7 +116,7 @@ static bool chunk_write(save_t *self, const drax_result_t *result) {
     self->revision = drax_field_uint(drax_field_find(map, "revision"));
     self->complete = drax_field_bool(drax_field_find(map, "last"));
     self->chunk++;
-    return fwrite(head, 1, sizeof head, self->file) == sizeof head &&
+    return room_left(self, size) && fwrite(head, 1, sizeof head, self->file) == sizeof head &&
            fwrite(data, 1, size, self->file) == size;
 }
 
@@ -128,6 +141,24 @@ static int chunks_save(save_t *self) {
     return fflush(self->file) == 0 && fsync(fileno(self->file)) == 0 ? 0 : DRAX_ERR_STORAGE;
 }
 
+static int write_fail(const save_t *self, const char *part) {
+    if (!self->crowded)
+        return cli_fail(EXIT_IO, "%s: %s", part, strerror(errno));
+    return cli_fail(
+        EXIT_IO,
+        "%s would reach into the last %u%% of its disk: make space there, or choose another directory",
+        part, self->spared_percent);
+}
+
+/* So that the file has its name after a loss of power, too. Not every file system can. */
+static void folder_sync(const char *folder) {
+    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    (void) fsync(fd);
+    (void) close(fd);
+}
+
 static int file_save(save_t *self, const char *name, const char *part) {
     char detail[DRAX_NODE_DETAIL_BYTES];
     self->file = fopen(part, "we");
@@ -136,7 +167,7 @@ static int file_save(save_t *self, const char *name, const char *part) {
     int error = DRAX_ERR_INVALID_ARGUMENT;
     for (unsigned tries = 0; error == DRAX_ERR_INVALID_ARGUMENT && tries < SAVE_TRIES; tries++)
         error = chunks_save(self);
-    int code = error == DRAX_ERR_STORAGE ? cli_fail(EXIT_IO, "%s: %s", part, strerror(errno))
+    int code = error == DRAX_ERR_STORAGE ? write_fail(self, part)
                : error != 0              ? cli_call_fail(self->cli, error)
                                          : EXIT_OK;
     if (fclose(self->file) != 0 && code == EXIT_OK)
@@ -150,19 +181,26 @@ static int file_save(save_t *self, const char *name, const char *part) {
     return code;
 }
 
-static int save_run(cli_t *cli) {
+int cli_snapshot_save(cli_t *cli, const char *name, unsigned spared_percent, uint64_t *revision) {
     static const char suffix[] = ".part";
-    const char *name = cli->arguments[0];
-    save_t self = {.cli = cli};
-    if (cli->given[0])
-        return cli_salvage(cli, name, cli->text[0]);
+    save_t self = {.cli = cli, .spared_percent = spared_percent};
     char *part = malloc(strlen(name) + sizeof suffix);
     if (!part)
         return cli_fail(EXIT_SYSTEM, "out of memory");
     sprintf(part, "%s%s", name, suffix);
     int code = file_save(&self, name, part);
+    folder_sync(dirname(part));
     free(part);
-    return code == EXIT_OK ? revision_print(cli, self.revision) : code;
+    *revision = self.revision;
+    return code;
+}
+
+static int save_run(cli_t *cli) {
+    uint64_t revision = 0;
+    if (cli->given[0])
+        return cli_salvage(cli, cli->arguments[0], cli->text[0]);
+    int code = cli_snapshot_save(cli, cli->arguments[0], 0, &revision);
+    return code == EXIT_OK ? revision_print(cli, revision) : code;
 }
 
 /* ---- restore ---- */

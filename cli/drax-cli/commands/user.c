@@ -11,6 +11,7 @@
 #include "cli/drax-cli/commands/rows.h"
 #include "cli/drax-cli/text/json.h"
 
+#define WEB_USER "web"
 #define RIGHTS_USAGE "[--read DIR]... [--write DIR]... [--admin] [--public-key KEY]..."
 #define RIGHTS_FLAGS                                                                               \
     {"read", FLAG_TEXT}, {"write", FLAG_TEXT}, {"admin", FLAG_SWITCH}, {                           \
@@ -223,8 +224,16 @@ static int rights_change(cli_t *cli, user_call_fn *call) {
                     cli->command->usage);
 }
 
+/* The page needs no keys, so its user comes about with its first grant. */
+static int grant_call(drax_t *drax, const char *name, const drax_options_t *options,
+                      drax_result_t **out) {
+    int error = drax_user_grant(drax, name, options, out);
+    bool first = error == DRAX_ERR_KEY_NOT_FOUND && strcmp(name, WEB_USER) == 0;
+    return first ? drax_user_add(drax, name, options, out) : error;
+}
+
 static int grant_run(cli_t *cli) {
-    return rights_change(cli, drax_user_grant);
+    return rights_change(cli, grant_call);
 }
 
 static int revoke_run(cli_t *cli) {
@@ -279,6 +288,8 @@ static int elsewhere_change(cli_t *cli, user_call_fn *call) {
 }
 
 static int add_run(cli_t *cli) {
+    if (strcmp(cli->arguments[0], WEB_USER) == 0)
+        cli_fail(EXIT_OK, "warning: a node with --http shows to all what this user may read");
     if (flag_value(cli, "public-key"))
         return elsewhere_change(cli, drax_user_add);
     return file_print(cli, credentials_give(cli, drax_user_add, file_path(cli, "").text));

@@ -83,6 +83,37 @@ bool format_duration_parse(const char *text, uint64_t *out_ms) {
     return true;
 }
 
+/* As utf8_step, and 0 also for C0, DEL and C1, and for U+2028 to U+202E and U+2066 to U+2069. */
+static size_t plain_step(const uint8_t *at, size_t left) {
+    size_t step = utf8_step(at, left);
+    bool control = at[0] < 0x20 || at[0] == 0x7f || (step == 2 && at[0] == 0xc2 && at[1] < 0xa0);
+    unsigned rest = step == 3 && at[0] == 0xe2 ? (unsigned) at[1] << 8 | at[2] : 0;
+    bool turns = (rest >= 0x80a8 && rest <= 0x80ae) || (rest >= 0x81a6 && rest <= 0x81a9);
+    return control || turns ? 0 : step;
+}
+
+static size_t plain_span(const uint8_t *bytes, size_t size) {
+    size_t at = 0;
+    for (size_t step; at < size && (step = plain_step(bytes + at, size - at));)
+        at += step;
+    return at;
+}
+
+bool format_plain(const void *data, size_t size) {
+    return plain_span(data, size) == size;
+}
+
+void format_harmless(FILE *out, const void *data, size_t size) {
+    const uint8_t *bytes = data;
+    for (size_t at = 0; at < size; at++) {
+        size_t span = plain_span(bytes + at, size - at);
+        fwrite(bytes + at, 1, span, out);
+        at += span;
+        if (at < size)
+            fprintf(out, bytes[at] == '\t' || bytes[at] == '\n' ? "%c" : "\\x%02x", bytes[at]);
+    }
+}
+
 void format_escaped(FILE *out, const void *data, size_t size) {
     const uint8_t *bytes = data;
     for (size_t at = 0; at < size;) {

@@ -24,6 +24,11 @@ void format_escaped(FILE *out, const void *data, size_t size);
  * frees it. */
 char *format_escaped_new(const void *data, size_t size);
 
+/* Are the bytes UTF-8 without any character that a terminal acts on, or that turns text round? */
+bool format_plain(const void *data, size_t size);
+/* As they are, but with \xHH for what is not plain; tabs and newlines stay. */
+void format_harmless(FILE *out, const void *data, size_t size);
+
 /* Base64 (RFC 4648, with padding). NULL: out of memory, or not base64. The caller frees the result,
  * which for encoding ends in NUL. */
 char *format_base64_encode(const void *data, size_t size);

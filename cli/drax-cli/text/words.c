@@ -35,7 +35,7 @@ static const char *word_take(const char *at, char *out) {
     return at;
 }
 
-static bool word_add(words_t *self, const char *word) {
+bool word_add(words_t *self, const char *word) {
     char **list = realloc(self->list, (self->count + 2) * sizeof *list);
     if (!list)
         return false;
@@ -75,4 +75,17 @@ void words_free(words_t *self) {
         free(self->list[i]);
     free(self->list);
     *self = (words_t){NULL, 0};
+}
+
+char *words_quote(const char *word) {
+    char *quoted = malloc(2 * strlen(word) + 1), *to = quoted;
+    if (!quoted)
+        return NULL;
+    for (; *word; word++) {
+        if (strchr(" \t\n!\"#$&'()*;<>?[\\]^`{|}~", *word))
+            *to++ = '\\';
+        *to++ = *word;
+    }
+    *to = '\0';
+    return quoted;
 }

@@ -17,6 +17,12 @@ typedef enum { WORDS_OK, WORDS_OPEN, WORDS_NO_MEMORY } words_result_t;
  * quote or backslash at the end is not complete. `out` is to be ended by words_free only after OK.
  */
 words_result_t words_split(words_t *out, const char *line);
+/* Adds a copy. False: out of memory. */
+bool word_add(words_t *self, const char *word);
 void words_free(words_t *self);
+
+/* With a backslash before all that a shell would not take as it is. The caller frees it; NULL: out
+ * of memory. */
+char *words_quote(const char *word);
 
 #endif

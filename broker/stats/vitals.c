@@ -1,0 +1,99 @@
+/* vitals.c: the few figures that a node tells in its status, for `doctor` and the page. */
+#include <stdlib.h>
+#include <time.h>
+
+#include "broker/stats/stats.h"
+
+typedef struct served {
+    uint64_t count, took_us;
+} served_t;
+
+/* Without those that wait for others, whose time says nothing of the node. */
+static served_t served_sum(const stats_gateway_t *gateway, method_kind_t kind) {
+    served_t sum = {0};
+    for (method_t method = METHOD_PING; method < METHOD_EXPIRE; method++) {
+        bool waits = method == METHOD_LOCK || method == METHOD_WATCH || method == METHOD_WATCH_TREE;
+        if (method_kind(method) != kind || waits)
+            continue;
+        sum.count += timing_count(&gateway->methods[method].took);
+        sum.took_us += figure_get(&gateway->methods[method].took.sum_us);
+    }
+    return sum;
+}
+
+static int number_compare(const void *a, const void *b) {
+    uint64_t first = *(const uint64_t *) a, second = *(const uint64_t *) b;
+    return (first > second) - (first < second);
+}
+
+/* 0 until there have been enough of them to tell. */
+static uint64_t sync_median_us(const stats_storage_t *storage) {
+    uint64_t took_us[STATS_RECENT_SYNCS];
+    for (size_t i = 0; i < STATS_RECENT_SYNCS; i++)
+        took_us[i] = figure_get(&storage->recent_syncs_us[i]);
+    qsort(took_us, STATS_RECENT_SYNCS, sizeof *took_us, number_compare);
+    return took_us[STATS_RECENT_SYNCS / 2];
+}
+
+/* Of the actor that is nearest to its limit. */
+static uint64_t memory_percent(const stats_t *self) {
+    uint64_t highest = 0;
+    for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++) {
+        uint64_t most = figure_get(&self->actors[actor].memory_most_bytes);
+        uint64_t percent = most ? 100 * figure_get(&self->actors[actor].memory_bytes) / most : 0;
+        highest = percent > highest ? percent : highest;
+    }
+    return highest;
+}
+
+static uint64_t wall_ms(void) {
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t) now.tv_sec * 1000u + (uint64_t) now.tv_nsec / 1000000u;
+}
+
+static void unreached_pack(const stats_raft_t *raft, buffer_t *out) {
+    uint64_t ids[LIMIT_MEMBERS];
+    size_t count = 0;
+    for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
+        ids[count] = figure_get(&raft->peers[i].id);
+        count += ids[count] && !figure_get(&raft->peers[i].connected);
+    }
+    pack_array(out, count);
+    for (size_t i = 0; i < count; i++)
+        pack_uint(out, ids[i]);
+}
+
+void stats_vitals_pack(const stats_t *self, buffer_t *out) {
+    if (!self) {
+        pack_nil(out);
+        return;
+    }
+    served_t reads = served_sum(&self->gateway, METHOD_KIND_READ);
+    served_t writes = served_sum(&self->gateway, METHOD_KIND_WRITE);
+    const struct {
+        const char *name;
+        uint64_t value;
+    } numbers[] = {
+        {"time_ms", wall_ms()},
+        {"keys", figure_get(&self->storage.keys)},
+        {"last_term", figure_get(&self->raft.last_term)},
+        {"last_index", figure_get(&self->raft.last_index)},
+        {"disk_bytes", figure_get(&self->storage.disk_bytes)},
+        {"disk_free_bytes", figure_get(&self->storage.disk_free_bytes)},
+        {"sync_us", sync_median_us(&self->storage)},
+        {"memory_percent", memory_percent(self)},
+        {"reads", reads.count},
+        {"reads_us", reads.took_us},
+        {"writes", writes.count},
+        {"writes_us", writes.took_us},
+    };
+    const size_t count = sizeof numbers / sizeof *numbers;
+    pack_map(out, count + 1);
+    for (size_t i = 0; i < count; i++) {
+        pack_str(out, numbers[i].name);
+        pack_uint(out, numbers[i].value < LIMIT_INTEGER ? numbers[i].value : LIMIT_INTEGER);
+    }
+    pack_str(out, "unreached");
+    unreached_pack(&self->raft, out);
+}

@@ -1,0 +1,131 @@
+/* doctor.c: the command `doctor`: it asks, doctor/ judges, and it prints. */
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "cli/drax-cli/commands/backup.h"
+#include "cli/drax-cli/doctor/doctor.h"
+#include "cli/drax-cli/text/format.h"
+#include "cli/drax-cli/text/json.h"
+
+#define MEMBER_TIMEOUT_MS 2000u
+
+static int doctor_run(cli_t *cli);
+
+const command_t commands_doctor[] = {
+    {"doctor",
+     "",
+     "Says what is wrong with the cluster, and what to do",
+     "Asks every member twice, and changes nothing. Prints a line for each finding,\n"
+     "and ends with 1 if there is any. It looks at ports in both directions, keys,\n"
+     "disks, memory, clocks, lag, digests, releases, voters, and the last backup.\n",
+     0,
+     0,
+     {{0}},
+     doctor_run},
+    {0}};
+
+static int examine(const cli_t *cli, drax_t *drax, doctor_t *doctor) {
+    uint64_t timeout_ms = cli->timeout_given ? cli->timeout_ms : MEMBER_TIMEOUT_MS;
+    json_t *before = NULL, *report = NULL, *backup = NULL;
+    survey_t *survey = survey_new(drax);
+    int error = survey ? survey_take(survey, timeout_ms, &before) : DRAX_ERR_NO_MEMORY;
+    if (error == 0) {
+        (void) poll(NULL, 0, DOCTOR_PAUSE_MS);
+        error = survey_take(survey, timeout_ms, &report);
+    }
+    if (error == 0) {
+        (void) backup_record_read(drax, true, &backup); /* not every user may */
+        doctor->before = before;
+        doctor->report = report;
+        doctor->backup = backup;
+        doctor_judge(doctor);
+    }
+    json_decref(before);
+    json_decref(report);
+    json_decref(backup);
+    survey_destroy(&survey);
+    return error;
+}
+
+/* A client of `peer` if that is in a cluster, else NULL. */
+static drax_t *peer_open(const char *keys, const char *peer) {
+    char *endpoints = cli_endpoints(keys[0] ? keys : NULL, peer);
+    drax_t *drax = NULL;
+    json_t *status = NULL;
+    if (endpoints && drax_new(&drax, endpoints) == 0 &&
+        drax_timeout_set(drax, MEMBER_TIMEOUT_MS) == 0)
+        (void) survey_status(drax, &status);
+    if (!survey_number(status, "cluster"))
+        drax_destroy(&drax);
+    json_decref(status);
+    free(endpoints);
+    return drax;
+}
+
+/* A node with an empty home knows no members, but whom it waits for. */
+static int newcomer_examine(const cli_t *cli, const json_t *status, doctor_t *doctor) {
+    char *peers = strdup(survey_text(status, "peers"));
+    drax_t *member = NULL;
+    doctor_find(doctor, "joining", status,
+                "it is in no cluster yet. Start all of %s with the same list and key file; its log "
+                "says what it waits for",
+                survey_text(status, "peers"));
+    for (char *rest = peers; rest && !member;)
+        member = peer_open(survey_keys(cli->drax, status), strsep(&rest, ","));
+    int error = member ? examine(cli, member, doctor) : 0;
+    drax_destroy(&member);
+    free(peers);
+    return error;
+}
+
+static void failure_find(const cli_t *cli, int error, doctor_t *doctor) {
+    char detail[512];
+    drax_error_detail(cli->drax, detail, sizeof detail);
+    if (error == DRAX_ERR_PERMISSION_DENIED)
+        doctor_find(doctor, "key", NULL, "%s", detail);
+    else
+        doctor_find(doctor, "down", NULL,
+                    "%s. Start every node that has its home, or name another with --endpoints",
+                    detail[0] ? detail : drax_error_text(error));
+}
+
+static void text_print(const char *before, const json_t *text) {
+    if (!text)
+        return;
+    fputs(before, stdout);
+    format_harmless(stdout, json_string_value(text), json_string_length(text));
+}
+
+static void finding_print(const json_t *finding) {
+    const json_t *commands = survey_field(finding, "commands");
+    text_print("", survey_field(finding, "finding"));
+    text_print(": ", survey_field(finding, "node"));
+    text_print(": ", survey_field(finding, "text"));
+    for (size_t i = 0; i < json_array_size(commands); i++)
+        text_print("\n    ", json_array_get(commands, i));
+    putchar('\n');
+}
+
+static int doctor_run(cli_t *cli) {
+    doctor_t doctor = {.now_s = time(NULL), .findings = json_array()};
+    json_t *status;
+    int error = survey_status(cli->drax, &status);
+    if (error == 0)
+        error = survey_number(status, "cluster") ? examine(cli, cli->drax, &doctor)
+                                                 : newcomer_examine(cli, status, &doctor);
+    if (error != 0)
+        failure_find(cli, error, &doctor);
+    size_t count = json_array_size(doctor.findings);
+    for (size_t i = 0; i < count; i++) {
+        json_t *finding = json_array_get(doctor.findings, i);
+        if (cli->output == OUTPUT_JSON)
+            doctor.incomplete |= !json_line_print(stdout, json_incref(finding));
+        else
+            finding_print(finding);
+    }
+    json_decref(status);
+    json_decref(doctor.findings);
+    return doctor.incomplete ? cli_fail(EXIT_SYSTEM, "out of memory") : count ? EXIT_NOT : EXIT_OK;
+}

@@ -1,0 +1,106 @@
+/* cluster.c: findings about the cluster as a whole, and the way back from a lost majority. */
+#include <stdlib.h>
+
+#include "cli/drax-cli/doctor/doctor.h"
+#include "cli/drax-cli/text/words.h"
+
+#define BACKUP_STALE_H 36
+
+typedef struct tally {
+    size_t voters, answering; /* of those */
+    bool led, upgrade_due;
+    const json_t *newest; /* of the members that answer, the one with the newest log */
+} tally_t;
+
+static bool log_newer(const json_t *a, const json_t *b) {
+    static const char *const order[] = {"status.vitals.last_term", "status.vitals.last_index",
+                                        "status.commit"};
+    for (size_t i = 0; i < sizeof order / sizeof *order; i++)
+        if (survey_number(a, order[i]) != survey_number(b, order[i]))
+            return survey_number(a, order[i]) > survey_number(b, order[i]);
+    return !b;
+}
+
+static tally_t tally_make(const json_t *report) {
+    tally_t tally = {.led = survey_field(report, "status.leader"), .upgrade_due = true};
+    const json_t *member;
+    for (size_t i = 0; (member = doctor_member(report, i)); i++) {
+        bool voter = survey_is(member, "role", "voter");
+        tally.voters += voter;
+        tally.answering += voter && doctor_answers(member);
+        tally.led = tally.led || survey_field(member, "status.leader");
+        tally.upgrade_due = tally.upgrade_due && survey_number(member, "status.upgrade_due");
+        if (doctor_answers(member) && log_newer(member, tally.newest))
+            tally.newest = member;
+    }
+    return tally;
+}
+
+/* They delete nothing, and each runs only if the one before it has succeeded. */
+static json_t *rescue_commands(const json_t *status) {
+    const char *path = survey_text(status, "home");
+    char *home = words_quote(path[0] ? path : "/path/of/its/home");
+    char *addr = words_quote(survey_text(status, "addr"));
+    char *raft_addr = words_quote(survey_text(status, "raft_addr"));
+    json_t *commands = NULL;
+    if (home && addr && raft_addr)
+        commands =
+            json_pack("[o,s,s,o,s]", json_sprintf("home=$(realpath -e %s) &&", home),
+                      "drax-cli snapshot save \"$home.drax\" --home \"$home\" &&",
+                      "mv -T \"$home\" \"$home.old\" &&",
+                      json_sprintf("drax-cli snapshot restore \"$home.drax\" \"$home\" %s %s &&",
+                                   addr, raft_addr),
+                      "chown -R --reference=\"$home.old\" \"$home\"");
+    free(home);
+    free(addr);
+    free(raft_addr);
+    return commands;
+}
+
+static void rescue_tell(doctor_t *self, const json_t *member) {
+    json_t *finding = doctor_find(
+        self, "rescue", member,
+        "only if the other homes are lost for good: of the nodes that answer, this one has the "
+        "newest log. Stop all nodes and run the following there, as root. Then start it as before, "
+        "and the others with empty homes and --peer");
+    if (json_object_set_new(finding, "commands", rescue_commands(survey_field(member, "status"))))
+        self->incomplete = true;
+}
+
+static void backup_judge(doctor_t *self) {
+    long long age_h = (self->now_s - survey_number(self->backup, "time")) / 3600;
+    if (self->backup && age_h >= BACKUP_STALE_H)
+        doctor_find(self, "backup", NULL,
+                    "the last backup is %lld hours old (%s on %s). See why with journalctl -u "
+                    "drax-backup, or run drax-cli backup DIR",
+                    age_h, survey_text(self->backup, "file"), survey_text(self->backup, "host"));
+}
+
+void doctor_judge(doctor_t *self) {
+    tally_t tally = tally_make(self->report);
+    bool lost = !tally.led && 2 * tally.answering <= tally.voters;
+    const json_t *member;
+    if (lost)
+        doctor_find(self, "majority", NULL,
+                    "nothing can be written: that takes %zu of %zu voters. Bring those back that "
+                    "are named below",
+                    tally.voters / 2 + 1, tally.voters);
+    else if (!tally.led)
+        doctor_find(self, "leader", NULL,
+                    "nothing can be written: no leader is elected. Mend what is named below, and "
+                    "read the nodes' logs");
+    for (size_t i = 0; (member = doctor_member(self->report, i)); i++)
+        doctor_member_judge(self, member);
+    if (tally.voters && tally.voters % 2 == 0)
+        doctor_find(self, "voters", NULL,
+                    "an even number: %zu voters survive no more failures than %zu. Add a node, or "
+                    "remove one with drax-cli member remove ID",
+                    tally.voters, tally.voters - 1);
+    if (tally.led && tally.upgrade_due)
+        doctor_find(self, "level", NULL,
+                    "all nodes run the new release. Once the old one need not come back: drax-cli "
+                    "upgrade finish");
+    backup_judge(self);
+    if (lost && tally.newest)
+        rescue_tell(self, tally.newest);
+}

@@ -1,0 +1,24 @@
+/* findings.c: the list of findings, and the members that they are about. */
+#include "cli/drax-cli/doctor/doctor.h"
+
+json_t *doctor_find(doctor_t *self, const char *kind, const json_t *member, const char *format,
+                    ...) {
+    va_list arguments;
+    va_start(arguments, format);
+    json_t *text = json_vsprintf(format, arguments);
+    va_end(arguments);
+    json_t *finding = json_pack("{s:s,s:s*,s:o}", "finding", kind, "node",
+                                member ? survey_text(member, "addr") : NULL, "text", text);
+    if (json_array_append_new(self->findings, finding) == 0)
+        return finding;
+    self->incomplete = true;
+    return NULL;
+}
+
+const json_t *doctor_member(const json_t *report, size_t at) {
+    return json_array_get(survey_field(report, "members"), at);
+}
+
+bool doctor_answers(const json_t *member) {
+    return survey_field(member, "status") != NULL;
+}

@@ -1,0 +1,191 @@
+/* member.c: findings about one member. What its release does not tell reads as 0, and is none. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/drax-cli/doctor/doctor.h"
+
+#define SYNC_SLOW_US 20000
+#define FREE_LEAST_PARTS 10 /* of the disk, and */
+#define FREE_ENOUGH_BYTES 2000000000
+#define MEMORY_HIGH_PERCENT 85
+#define CLOCK_OFF_MS 1000
+
+/* ---- who reaches it ---- */
+
+static bool unreached(const json_t *from, const json_t *to) {
+    const json_t *ids = survey_field(from, "status.vitals.unreached");
+    for (size_t i = 0; i < json_array_size(ids); i++)
+        if (json_integer_value(json_array_get(ids, i)) == survey_number(to, "id"))
+            return true;
+    return false;
+}
+
+static bool reached_by_any(const doctor_t *self, const json_t *member) {
+    const json_t *other;
+    for (size_t i = 0; (other = doctor_member(self->report, i)); i++)
+        if (survey_field(other, "status.vitals") && !unreached(other, member))
+            return true;
+    return survey_number(self->report, "status.node") == survey_number(member, "id");
+}
+
+static void silence_judge(doctor_t *self, const json_t *member) {
+    if (survey_is(member, "error", "PERMISSION_DENIED"))
+        doctor_find(self, "key", member,
+                    "its keys do not fit. Give it the key file of the other nodes, and restart it");
+    else if (survey_is(member, "error", drax_error_name(DRAX_ERR_IN_USE)))
+        doctor_find(self, "home", member,
+                    "another node answers there: member %lld has lost its home. Mount its disk, or "
+                    "let the new node join with --peer",
+                    survey_number(member, "id"));
+    else if (reached_by_any(self, member))
+        doctor_find(self, "port", member,
+                    "it runs, but does not answer at this port. Open the port and check "
+                    "--advertise; else the node hangs: read its log");
+    else
+        doctor_find(self, "down", member,
+                    "it does not answer. Start it, and open its two ports; if it is gone for good: "
+                    "drax-cli member remove %lld",
+                    survey_number(member, "id"));
+}
+
+static void ports_judge(doctor_t *self, const json_t *member) {
+    const json_t *other;
+    for (size_t i = 0; (other = doctor_member(self->report, i)); i++) {
+        bool keys = survey_is(member, "status.keys", "on") && unreached(member, other);
+        if (unreached(other, member))
+            doctor_find(self, "port", member,
+                        "%s cannot connect to its raft port %s. Open that port, and check %s",
+                        survey_text(other, "addr"), survey_text(member, "raft_addr"),
+                        keys ? "that both have the same key file" : "--raft-advertise");
+    }
+}
+
+/* ---- what it says of itself ---- */
+
+static void words_judge(doctor_t *self, const json_t *member) {
+    if (survey_field(member, "status.problem"))
+        doctor_find(self, "problem", member, "%s", survey_text(member, "status.problem"));
+    if (survey_is(member, "status.loss", "known"))
+        doctor_find(self, "loss", member,
+                    "its disk lost what it had synced. A leader sends that again; if none can, its "
+                    "log says what to give draxd accept-loss");
+    if (survey_field(member, "status.warning"))
+        doctor_find(self, "plain", member, "%s", survey_text(member, "status.warning"));
+}
+
+static void machine_judge(doctor_t *self, const json_t *member) {
+    const json_t *vitals = survey_field(member, "status.vitals");
+    long long left = survey_number(vitals, "disk_free_bytes");
+    long long size = survey_number(vitals, "disk_bytes");
+    if (survey_number(member, "status.no_space"))
+        doctor_find(self, "space", member,
+                    "its disk is full. Make space outside of its home: it goes on by itself");
+    else if (left < size / FREE_LEAST_PARTS && left < FREE_ENOUGH_BYTES)
+        doctor_find(self, "space", member,
+                    "its disk is nearly full: %lld MB of %lld are free. Make space outside of its "
+                    "home",
+                    left / 1000000, size / 1000000);
+    if (survey_number(vitals, "sync_us") > SYNC_SLOW_US)
+        doctor_find(self, "disk", member,
+                    "its disk is slow: a sync takes %lld ms. Put its home on an SSD that nothing "
+                    "else keeps busy",
+                    survey_number(vitals, "sync_us") / 1000);
+    if (survey_number(vitals, "memory_percent") > MEMORY_HIGH_PERCENT)
+        doctor_find(self, "memory", member,
+                    "one of its processes has %lld%% of the memory at which it is restarted. Raise "
+                    "the node's limit, or keep fewer keys",
+                    survey_number(vitals, "memory_percent"));
+}
+
+/* ---- beside the others ---- */
+
+static long long commit_highest(const json_t *report) {
+    long long highest = 0;
+    const json_t *member;
+    for (size_t i = 0; (member = doctor_member(report, i)); i++)
+        if (survey_number(member, "status.commit") > highest)
+            highest = survey_number(member, "status.commit");
+    return highest;
+}
+
+static void lag_judge(doctor_t *self, const json_t *member) {
+    long long applied = survey_number(member, "status.applied");
+    if (applied < commit_highest(self->before))
+        doctor_find(self, "lag", member,
+                    "it lags %lld entries behind. Unless it has just come back, look at its disk "
+                    "and at its line to the leader",
+                    commit_highest(self->report) - applied);
+}
+
+/* From this machine's, by at least so much. */
+static long long clock_ahead_ms(const json_t *member) {
+    long long time_ms = survey_number(member, "status.vitals.time_ms");
+    long long early_ms = time_ms - survey_number(member, "asked_ms");
+    long long late_ms = time_ms - survey_number(member, "answered_ms");
+    return !time_ms ? 0 : early_ms < 0 ? early_ms : late_ms > 0 ? late_ms : 0;
+}
+
+/* Wrong is a clock that differs from most of the others; this machine's is one of them. */
+static void clock_judge(doctor_t *self, const json_t *member) {
+    long long own_ms = clock_ahead_ms(member), off_ms = own_ms;
+    size_t clocks = 1, differing = llabs(own_ms) > CLOCK_OFF_MS;
+    const json_t *other;
+    for (size_t i = 0; (other = doctor_member(self->report, i)); i++) {
+        if (other == member || !survey_field(other, "status.vitals"))
+            continue;
+        clocks++;
+        if (llabs(own_ms - clock_ahead_ms(other)) <= CLOCK_OFF_MS)
+            continue;
+        differing++;
+        off_ms = own_ms - clock_ahead_ms(other);
+    }
+    if (survey_field(member, "status.vitals") && 2 * differing > clocks)
+        doctor_find(self, "clock", member,
+                    "its clock is %.0f s %s, and so are the times in its log and in history. Let "
+                    "NTP set it",
+                    (double) llabs(off_ms) / 1000, off_ms > 0 ? "ahead" : "behind");
+}
+
+static void release_judge(doctor_t *self, const json_t *member) {
+    const char *newest = drax_version();
+    const json_t *other;
+    for (size_t i = 0; (other = doctor_member(self->report, i)); i++)
+        if (strverscmp(survey_text(other, "status.version"), newest) > 0)
+            newest = survey_text(other, "status.version");
+    if (!survey_is(member, "status.version", newest))
+        doctor_find(self, "release", member,
+                    "it runs the older release %s. Install %s there, and restart it",
+                    survey_text(member, "status.version"), newest);
+}
+
+static void digest_judge(doctor_t *self, const json_t *member) {
+    size_t same = 0, different = 0;
+    const json_t *other;
+    for (size_t i = 0; (other = doctor_member(self->report, i)); i++) {
+        if (survey_number(other, "status.applied") != survey_number(member, "status.applied") ||
+            !survey_is(other, "status.version", survey_text(member, "status.version")))
+            continue;
+        bool equal = survey_is(other, "status.digest", survey_text(member, "status.digest"));
+        same += equal;
+        different += !equal;
+    }
+    if (different >= same)
+        doctor_find(self, "digest", member,
+                    "its state differs from another member's at entry %lld. A majority replaces it "
+                    "by itself; test the machine's memory and disk",
+                    survey_number(member, "status.applied"));
+}
+
+void doctor_member_judge(doctor_t *self, const json_t *member) {
+    if (!doctor_answers(member)) {
+        silence_judge(self, member);
+        return;
+    }
+    words_judge(self, member);
+    digest_judge(self, member);
+    ports_judge(self, member);
+    machine_judge(self, member);
+    lag_judge(self, member);
+    clock_judge(self, member);
+    release_judge(self, member);
+}

@@ -1,0 +1,21 @@
+add_library(drax_survey STATIC ../survey/survey.c)
+target_link_libraries(drax_survey PUBLIC drax_cli_text Threads::Threads)
+target_link_libraries(drax_cli PRIVATE drax_survey)
+file(GLOB DRAX_DOCTOR_SOURCES CONFIGURE_DEPENDS ../drax-cli/doctor/*.c)
+target_sources(drax_cli PRIVATE ${DRAX_DOCTOR_SOURCES})
+
+# drax-web, with the files of its page inside (files.c).
+file(GLOB DRAX_WEB_SOURCES CONFIGURE_DEPENDS *.c)
+file(GLOB DRAX_WEB_PAGE CONFIGURE_DEPENDS page/*)
+add_executable(drax_web ${DRAX_WEB_SOURCES})
+set_source_files_properties(files.c PROPERTIES
+  OBJECT_DEPENDS "${DRAX_WEB_PAGE}"
+  COMPILE_DEFINITIONS "PAGE_FOLDER=\"${CMAKE_CURRENT_SOURCE_DIR}/page/\""
+)
+set_target_properties(drax_web PROPERTIES
+  OUTPUT_NAME drax-web
+  RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin
+  INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}"
+)
+target_link_libraries(drax_web PRIVATE drax_survey drax_broker PkgConfig::HTTPD)
+install(TARGETS drax_web RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

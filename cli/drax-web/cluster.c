@@ -1,0 +1,36 @@
+/* cluster.c: /api/cluster, a report of survey.h. However many look, the members are asked a few
+ * times a second at most. */
+#include "cli/drax-web/web.h"
+
+#define MEMBER_TIMEOUT_MS 700u
+#define REPORT_KEPT_US 200000u
+
+/* The node told it to an administrator, and anybody may look here. */
+static void status_trim(json_t *holder) {
+    static const char *const hidden[] = {"home", "key_file", "server_keys", "members"};
+    for (size_t i = 0; i < sizeof hidden / sizeof *hidden; i++)
+        (void) json_object_del(json_object_get(holder, "status"), hidden[i]);
+    (void) json_object_del(holder, "detail");
+}
+
+static void report_renew(web_t *self) {
+    json_decref(self->report);
+    self->report_error = survey_take(self->survey, MEMBER_TIMEOUT_MS, &self->report);
+    self->report_us = stats_now_us(self->stats);
+    const json_t *members = json_object_get(self->report, "members");
+    status_trim(self->report);
+    for (size_t i = 0; i < json_array_size(members); i++)
+        status_trim(json_array_get(members, i));
+}
+
+void cluster_serve(exchange_t *exchange) {
+    web_t *self = exchange->web;
+    pthread_mutex_lock(&self->lock);
+    if (stats_now_us(self->stats) >= self->report_us + REPORT_KEPT_US)
+        report_renew(self);
+    if (self->report_error)
+        exchange_fail(exchange, self->report_error);
+    else
+        exchange_json(exchange, json_incref(self->report));
+    pthread_mutex_unlock(&self->lock);
+}

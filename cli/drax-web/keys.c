@@ -1,0 +1,211 @@
+/* keys.c: the store, for the page. Bytes come as %XX in the URL, and go back in base64.
+ *
+ *   /api/keys?dir=D[&after=A]          {"entries": [{"key", "folder"}...], "after": A?}
+ *   /api/keys?dir=D&find=F[&after=A]   the same of all keys below D that have F in their name
+ *   /api/value?key=K                   {"head", "size", "index", "ttl_ms", "lease"}
+ *
+ * D is empty, or ends in a slash. Where D may not be read, the answer is {"grants": [D...]}: what
+ * may be. Each request does a bounded amount of work; with `after` in its answer there is more.
+ * Reads are stale ones, so the page works on the day when there is no majority.
+ */
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/drax-cli/text/format.h"
+#include "cli/drax-web/web.h"
+
+#define ENTRIES_MOST 200u
+#define LEVEL_PAGE_KEYS 64u /* what follows the first key of a folder is fetched in vain */
+#define SEARCH_PAGE_KEYS 1000u
+#define WALK_US 100000u
+#define HEAD_BYTES ((size_t) 64 << 10)
+
+typedef struct walk {
+    const web_t *web;
+    slice_t directory;
+    uint8_t find[LIMIT_KEY_BYTES]; /* in lower case */
+    size_t find_size;
+    uint8_t after[LIMIT_KEY_BYTES]; /* all up to this key is dealt with */
+    size_t after_size;
+    json_t *entries;
+    bool ended;
+} walk_t;
+
+static json_t *bytes_json(const void *data, size_t size) {
+    char *text = format_base64_encode(data, size);
+    json_t *json = json_string(text);
+    free(text);
+    return json;
+}
+
+/* ---- asking ---- */
+
+/* `more` options are to be added. */
+static drax_request_t *read_begin(const web_t *web, const char *method, slice_t key, size_t more) {
+    drax_request_t *request = drax_request_new(method, DRAX_READ);
+    bool keyed = web->settings.key[0];
+    if (!request)
+        return NULL;
+    drax_request_key_add(request, key.data, key.size);
+    drax_request_map_add(request, 1u + keyed + more);
+    drax_request_text_add(request, "stale");
+    drax_request_bool_add(request, true);
+    if (keyed) {
+        drax_request_text_add(request, "as");
+        drax_request_text_add(request, WEB_USER);
+    }
+    return request;
+}
+
+static int read_end(const web_t *web, drax_request_t *request, drax_result_t **out) {
+    *out = NULL;
+    int error = request ? drax_request_call(web->drax, request, NULL, out) : DRAX_ERR_NO_MEMORY;
+    drax_request_destroy(&request);
+    return error;
+}
+
+static int page_ask(const walk_t *self, drax_result_t **out) {
+    drax_request_t *request = read_begin(self->web, "list", self->directory, 3);
+    if (request) {
+        drax_request_text_add(request, "keys_only");
+        drax_request_bool_add(request, true);
+        drax_request_text_add(request, "limit");
+        drax_request_uint_add(request, self->find_size ? SEARCH_PAGE_KEYS : LEVEL_PAGE_KEYS);
+        drax_request_text_add(request, "after");
+        drax_request_key_add(request, self->after, self->after_size);
+    }
+    return read_end(self->web, request, out);
+}
+
+/* ---- walking ---- */
+
+static void lower_copy(uint8_t *out, slice_t text) {
+    for (size_t i = 0; i < text.size; i++)
+        out[i] = (uint8_t) tolower(text.data[i]);
+}
+
+/* With `all_below` it is behind the last key that could begin so. */
+static void walk_pass(walk_t *self, slice_t key, bool all_below) {
+    if (key.size)
+        memcpy(self->after, key.data, key.size);
+    self->after_size = all_below ? sizeof self->after : key.size;
+    memset(self->after + key.size, 0xff, self->after_size - key.size);
+}
+
+static bool walk_finds(const walk_t *self, slice_t name) {
+    uint8_t lower[LIMIT_KEY_BYTES];
+    lower_copy(lower, name);
+    return memmem(lower, name.size, self->find, self->find_size);
+}
+
+static int key_take(walk_t *self, slice_t key) {
+    size_t skip = self->directory.size;
+    if (key.size > LIMIT_KEY_BYTES)
+        return DRAX_ERR_PROTOCOL;
+    self->ended = key.size < skip || (skip && memcmp(key.data, self->directory.data, skip) != 0);
+    if (self->ended || slice_compare(key, (slice_t){self->after, self->after_size}) <= 0)
+        return 0;
+    const uint8_t *slash = self->find_size ? NULL : memchr(key.data + skip, '/', key.size - skip);
+    if (slash)
+        key.size = (size_t) (slash + 1 - key.data);
+    walk_pass(self, key, slash);
+    if (!walk_finds(self, (slice_t){key.data + skip, key.size - skip}))
+        return 0;
+    json_t *entry =
+        json_pack("{s:o,s:b}", "key", bytes_json(key.data, key.size), "folder", slash != NULL);
+    return json_array_append_new(self->entries, entry) == 0 ? 0 : DRAX_ERR_NO_MEMORY;
+}
+
+static bool walk_over(const walk_t *self) {
+    return self->ended || json_array_size(self->entries) == ENTRIES_MOST;
+}
+
+static int page_take(walk_t *self) {
+    drax_result_t *page;
+    int error = page_ask(self, &page);
+    size_t count = drax_result_pair_count(page), at = 0;
+    for (; error == 0 && at < count && !walk_over(self); at++) {
+        slice_t key;
+        key.data = drax_result_pair_key(page, at, &key.size);
+        error = key_take(self, key);
+    }
+    self->ended = self->ended || (at == count && !drax_result_more(page));
+    drax_result_destroy(&page);
+    return error == DRAX_ERR_KEY_NOT_FOUND ? 0 : error;
+}
+
+static int walk_run(walk_t *self, slice_t after, slice_t find) {
+    if (self->directory.size > LIMIT_KEY_BYTES || after.size > LIMIT_KEY_BYTES ||
+        find.size > LIMIT_KEY_BYTES)
+        return DRAX_ERR_INVALID_ARGUMENT;
+    lower_copy(self->find, find);
+    self->find_size = find.size;
+    walk_pass(self, after, false);
+    /* To the node the directory / is everything; here it is the keys that begin with a slash. */
+    if (!after.size && self->directory.size == 1)
+        walk_pass(self, (slice_t){(const uint8_t[]){'/' - 1}, 1}, true);
+    uint64_t until_us = stats_now_us(self->web->stats) + WALK_US;
+    int error;
+    do
+        error = page_take(self);
+    while (error == 0 && !walk_over(self) && stats_now_us(self->web->stats) < until_us);
+    return error;
+}
+
+/* ---- answers ---- */
+
+static void grants_serve(exchange_t *exchange) {
+    drax_result_t *user;
+    int error = drax_user_get(exchange->web->drax, WEB_USER, NULL, &user);
+    if (error != 0 && error != DRAX_ERR_KEY_NOT_FOUND) {
+        exchange_fail(exchange, error);
+        return;
+    }
+    const drax_field_t *grants = drax_field_find(drax_result_map(user), "grants");
+    json_t *list = json_array();
+    for (size_t i = 0, size; i < drax_field_count(grants); i++) {
+        const drax_field_t *directory = drax_field_find(drax_field_at(grants, i), "directory");
+        const void *bytes = drax_field_bytes(directory, &size);
+        (void) json_array_append_new(list, bytes_json(bytes, size));
+    }
+    drax_result_destroy(&user);
+    exchange_json(exchange, json_pack("{s:o}", "grants", list));
+}
+
+void keys_serve(exchange_t *exchange) {
+    walk_t walk = {.web = exchange->web,
+                   .directory = exchange_argument(exchange, "dir"),
+                   .entries = json_array()};
+    int error =
+        walk_run(&walk, exchange_argument(exchange, "after"), exchange_argument(exchange, "find"));
+    if (error == DRAX_ERR_PERMISSION_DENIED)
+        grants_serve(exchange);
+    else if (error != 0)
+        exchange_fail(exchange, error);
+    else
+        exchange_json(exchange, json_pack("{s:O,s:o}", "entries", walk.entries, "after",
+                                          walk.ended ? json_null()
+                                                     : bytes_json(walk.after, walk.after_size)));
+    json_decref(walk.entries);
+}
+
+void value_serve(exchange_t *exchange) {
+    const web_t *web = exchange->web;
+    drax_result_t *result;
+    size_t size;
+    int error =
+        read_end(web, read_begin(web, "get", exchange_argument(exchange, "key"), 0), &result);
+    if (error != 0) {
+        exchange_fail(exchange, error);
+        return;
+    }
+    const void *value = drax_result_value(result, &size);
+    json_t *head = bytes_json(value, size < HEAD_BYTES ? size : HEAD_BYTES);
+    exchange_json(exchange,
+                  json_pack("{s:o,s:I,s:I,s:I,s:I}", "head", head, "size", (json_int_t) size,
+                            "index", (json_int_t) drax_result_index(result), "ttl_ms",
+                            (json_int_t) drax_result_ttl_ms(result), "lease",
+                            (json_int_t) drax_result_lease(result)));
+    drax_result_destroy(&result);
+}

@@ -1,0 +1,110 @@
+/* main.c: drax-web's life. The supervisor starts it with the flags of the node. */
+#include <errno.h>
+#include <netdb.h>
+#include <signal.h>
+#include <string.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "broker/address.h"
+#include "broker/log.h"
+#include "cli/drax-web/web.h"
+
+#define CALL_TIMEOUT_MS 1000u
+
+static const char help[] =
+    "drax-web serves the metrics, the health checks and the page of a Drax node.\n"
+    "It is not started by hand, but by: draxd --http HOST:PORT\n";
+
+static int listener_bind(const struct addrinfo *place) {
+    const int on = 1;
+    int fd = socket(place->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return -1;
+    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+        bind(fd, place->ai_addr, place->ai_addrlen) == 0 && listen(fd, SOMAXCONN) == 0)
+        return fd;
+    int why = errno;
+    (void) close(fd);
+    errno = why;
+    return -1;
+}
+
+/* -1, after a line in the log. */
+static int listener_open(const char *address, const log_t *log) {
+    char host[LIMIT_ADDR_BYTES];
+    const char *colon = strrchr(address, ':');
+    int bracket = address_ipv6(address);
+    snprintf(host, sizeof host, "%.*s", (int) (colon - address) - 2 * bracket, address + bracket);
+    const struct addrinfo hints = {.ai_family = bracket ? AF_INET6 : AF_INET,
+                                   .ai_socktype = SOCK_STREAM,
+                                   .ai_flags = AI_PASSIVE};
+    struct addrinfo *places;
+    int rc = getaddrinfo(host[0] == '*' ? NULL : host, colon + 1, &hints, &places);
+    int fd = rc ? -1 : listener_bind(places);
+    if (fd < 0)
+        log_error(log, "cannot listen on %s (--http): %s", address,
+                  rc ? gai_strerror(rc) : strerror(errno));
+    if (rc == 0)
+        freeaddrinfo(places);
+    return fd;
+}
+
+static int node_connect(web_t *self) {
+    const settings_t *settings = &self->settings;
+    char loopback[LIMIT_ADDR_BYTES];
+    snprintf(loopback, sizeof loopback, "%s:%u",
+             address_ipv6(settings->addr) ? "[::1]" : "127.0.0.1", address_port(settings->addr));
+    int error = drax_new(&self->drax, settings->key[0]                   ? settings->home
+                                      : address_wildcard(settings->addr) ? loopback
+                                                                         : settings->addr);
+    if (error == 0)
+        error = drax_timeout_set(self->drax, CALL_TIMEOUT_MS);
+    self->survey = error ? NULL : survey_new(self->drax);
+    return error || self->survey ? error : DRAX_ERR_NO_MEMORY;
+}
+
+static int serve(web_t *self, const sigset_t *ends) {
+    const log_t log = {.level = (log_level_t) self->settings.log_level, .actor = "web"};
+    int listener = listener_open(self->settings.http, &log), number;
+    if (listener < 0)
+        return EX_UNAVAILABLE;
+    int error = node_connect(self);
+    struct MHD_Daemon *server = error ? NULL : server_start(self, listener);
+    if (!server) {
+        log_error(&log, "cannot start: %s", drax_error_text(error ? error : DRAX_ERR_SYSTEM));
+        return EX_SOFTWARE;
+    }
+    log_info(&log, "serving http://%s/", self->settings.http);
+    if (!self->settings.key[0] && !address_loopback(self->settings.http))
+        log_warning(&log, "without --key, whoever reaches %s can read all keys",
+                    self->settings.http);
+    if (write(self->settings.ready_fd, "\n", 1) == 1)
+        (void) sigwait(ends, &number);
+    MHD_stop_daemon(server);
+    return EX_OK;
+}
+
+int main(int argc, char **argv) {
+    web_t self = {.stats = stats_inherit(), .lock = PTHREAD_MUTEX_INITIALIZER};
+    char detail[512];
+    int rc = settings_load(&self.settings, argc, argv, detail, sizeof detail);
+    if (self.settings.command == SETTINGS_HELP)
+        return fputs(help, stdout) < 0;
+    if (self.settings.command == SETTINGS_VERSION)
+        return puts("drax-web (Drax) " DRAX_VERSION) < 0;
+    if (rc || !self.stats || !self.settings.http[0]) {
+        fprintf(stderr, "%sThat must be draxd " DRAX_VERSION ".\n", help);
+        return EX_USAGE;
+    }
+    sigset_t ends;
+    sigemptyset(&ends);
+    sigaddset(&ends, SIGTERM);
+    sigaddset(&ends, SIGINT);
+    (void) pthread_sigmask(SIG_BLOCK, &ends, NULL);
+    int code = serve(&self, &ends);
+    json_decref(self.report);
+    survey_destroy(&self.survey);
+    drax_destroy(&self.drax);
+    return code;
+}

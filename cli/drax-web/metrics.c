@@ -1,0 +1,228 @@
+/* metrics.c: /metrics, as Prometheus' text or as OpenMetrics. Where etcd has a name for a figure,
+ * it has that name here, after drax_. */
+#include <fts.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "cli/drax-web/web.h"
+
+#define LABELS_BYTES 96
+
+typedef enum { GAUGE, COUNTER, HISTOGRAM } kind_t;
+
+typedef struct sheet {
+    FILE *out;
+    bool open_metrics;
+    const char *name; /* of the family that is being written, without _total */
+    kind_t kind;
+} sheet_t;
+
+/* ---- the format ---- */
+
+static void family(sheet_t *self, kind_t kind, const char *name, const char *help) {
+    static const char *const kinds[] = {"gauge", "counter", "histogram"};
+    const char *suffix = kind == COUNTER && !self->open_metrics ? "_total" : "";
+    self->name = name;
+    self->kind = kind;
+    fprintf(self->out, "# HELP drax_%s%s %s\n", name, suffix, help);
+    fprintf(self->out, "# TYPE drax_%s%s %s\n", name, suffix, kinds[kind]);
+}
+
+static void line_begin(const sheet_t *self, const char *suffix, const char *labels) {
+    fprintf(self->out, "drax_%s%s", self->name, suffix);
+    if (labels[0])
+        fprintf(self->out, "{%s}", labels);
+}
+
+static void sample(const sheet_t *self, const char *labels, uint64_t value) {
+    line_begin(self, self->kind == COUNTER ? "_total" : "", labels);
+    fprintf(self->out, " %" PRIu64 "\n", value);
+}
+
+static void single(sheet_t *self, kind_t kind, const char *name, uint64_t value, const char *help) {
+    family(self, kind, name, help);
+    sample(self, "", value);
+}
+
+static void histogram(const sheet_t *self, const char *labels, const timing_t *timing) {
+    uint64_t count = 0;
+    for (unsigned i = 0; i < TIMING_BUCKETS; i++) {
+        char bound[16] = "+Inf";
+        if (i + 1 < TIMING_BUCKETS)
+            snprintf(bound, sizeof bound, "%g", (TIMING_FIRST_US << i) / 1e6);
+        count += figure_get(&timing->buckets[i]);
+        fprintf(self->out, "drax_%s_bucket{%s%sle=\"%s\"} %" PRIu64 "\n", self->name, labels,
+                labels[0] ? "," : "", bound, count);
+    }
+    line_begin(self, "_sum", labels);
+    fprintf(self->out, " %.6f\n", (double) figure_get(&timing->sum_us) / 1e6);
+    line_begin(self, "_count", labels);
+    fprintf(self->out, " %" PRIu64 "\n", count);
+}
+
+/* ---- the figures ---- */
+
+static uint64_t answers_sum(const stats_gateway_t *gateway, rpc_code_t code, bool writes_alone) {
+    uint64_t sum = 0;
+    for (method_t method = METHOD_PING; method < METHOD_EXPIRE; method++)
+        if (!writes_alone || method_kind(method) == METHOD_KIND_WRITE)
+            sum += figure_get(&gateway->methods[method].answers[code]);
+    return sum;
+}
+
+static void server_write(sheet_t *self, const stats_t *stats) {
+    const stats_raft_t *raft = &stats->raft;
+    char labels[LABELS_BYTES];
+    bool running = figure_get(&stats->actors[ACTOR_RAFT].running);
+    uint64_t leader = running ? figure_get(&raft->leader) : 0, node = figure_get(&raft->node);
+    family(self, GAUGE, "server_version", "1, with the release as a label.");
+    sample(self, "server_version=\"" DRAX_VERSION "\"", 1);
+    family(self, GAUGE, "server_id", "1, with the ids of the member and its cluster as labels.");
+    snprintf(labels, sizeof labels, "server_id=\"%" PRIu64 "\",cluster_id=\"%" PRIu64 "\"", node,
+             figure_get(&raft->cluster));
+    sample(self, labels, 1);
+    single(self, GAUGE, "server_has_leader", leader != 0, "1 while this node knows a leader.");
+    single(self, GAUGE, "server_is_leader", leader && leader == node, "1 while this node leads.");
+    single(self, COUNTER, "server_leader_changes_seen", figure_get(&raft->leader_changes),
+           "Terms in which this node has known a leader.");
+    single(self, GAUGE, "server_term", figure_get(&raft->term), "The present term.");
+    single(self, GAUGE, "server_voters", figure_get(&raft->voters), "Members that vote.");
+    single(self, GAUGE, "server_has_problem", figure_get(&raft->problem),
+           "1 while its status names a problem.");
+}
+
+static void proposals_write(sheet_t *self, const stats_t *stats) {
+    const stats_gateway_t *gateway = &stats->gateway;
+    single(self, COUNTER, "server_proposals_committed", figure_get(&stats->raft.commit),
+           "Log entries that are committed. One entry may hold many writes.");
+    single(self, COUNTER, "server_proposals_applied", figure_get(&stats->storage.applied),
+           "Log entries that this node has applied.");
+    single(self, COUNTER, "server_proposals_failed",
+           answers_sum(gateway, RPC_UNAVAILABLE, true) + answers_sum(gateway, RPC_TIMEOUT, true),
+           "Writes that were answered UNAVAILABLE or TIMEOUT.");
+    single(self, GAUGE, "server_proposals_pending", figure_get(&gateway->writes_pending),
+           "Writes that wait for their answer.");
+}
+
+/* The home is the working directory. */
+static uint64_t state_bytes(void) {
+    uint64_t bytes = 0;
+    FTS *walk =
+        fts_open((char *[]){"state", NULL}, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
+    if (!walk)
+        return 0;
+    for (const FTSENT *entry; (entry = fts_read(walk));)
+        if (entry->fts_info == FTS_F)
+            bytes += (uint64_t) entry->fts_statp->st_size;
+    (void) fts_close(walk);
+    return bytes;
+}
+
+static void storage_write(sheet_t *self, const stats_t *stats) {
+    const stats_storage_t *storage = &stats->storage;
+    family(self, HISTOGRAM, "disk_wal_fsync_duration_seconds", "Syncs of the journal.");
+    histogram(self, "", &storage->syncs);
+    family(self, HISTOGRAM, "disk_backend_commit_duration_seconds",
+           "Flushes of the state to LevelDB, which no request waits for.");
+    histogram(self, "", &storage->flushes);
+    single(self, GAUGE, "mvcc_db_total_size_in_bytes", state_bytes(), "The state on the disk.");
+    single(self, GAUGE, "disk_size_bytes", figure_get(&storage->disk_bytes),
+           "The file system of the home.");
+    single(self, GAUGE, "disk_free_bytes", figure_get(&storage->disk_free_bytes),
+           "What is free of it.");
+    single(self, GAUGE, "keys", figure_get(&storage->keys), "Keys in the store.");
+    single(self, GAUGE, "revision", figure_get(&storage->revision), "The revision of the store.");
+}
+
+static void peers_write(sheet_t *self, const stats_raft_t *raft, kind_t kind) {
+    for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
+        char labels[LABELS_BYTES];
+        uint64_t id = figure_get(&raft->peers[i].id);
+        snprintf(labels, sizeof labels, "To=\"%" PRIu64 "\"", id);
+        if (id && kind == HISTOGRAM)
+            histogram(self, labels, &raft->peers[i].trips);
+        else if (id)
+            sample(self, labels, figure_get(&raft->peers[i].connected));
+    }
+}
+
+static void network_write(sheet_t *self, const stats_raft_t *raft) {
+    family(self, HISTOGRAM, "network_peer_round_trip_time_seconds",
+           "Heartbeats to a peer and back, while this node leads.");
+    peers_write(self, raft, HISTOGRAM);
+    family(self, GAUGE, "network_active_peers", "1 while this node is connected to the peer.");
+    peers_write(self, raft, GAUGE);
+}
+
+/* Of what never happened nothing is said, but for the two methods that everybody looks for. */
+static void requests_write(sheet_t *self, const stats_gateway_t *gateway) {
+    char labels[LABELS_BYTES];
+    family(self, COUNTER, "requests", "Requests that this node has answered.");
+    for (method_t method = 0; method < METHOD_END; method++)
+        for (rpc_code_t code = 0; code < RPC_CODE_END; code++) {
+            uint64_t count = figure_get(&gateway->methods[method].answers[code]);
+            if (!count && (code != RPC_OK || (method != METHOD_GET && method != METHOD_PUT)))
+                continue;
+            snprintf(labels, sizeof labels, "method=\"%s\",code=\"%s\"", method_name(method),
+                     rpc_code_name(code));
+            sample(self, labels, count);
+        }
+    family(self, HISTOGRAM, "request_duration_seconds", "From a request to its answer.");
+    for (method_t method = 0; method < METHOD_END; method++) {
+        const timing_t *took = &gateway->methods[method].took;
+        snprintf(labels, sizeof labels, "method=\"%s\"", method_name(method));
+        if (timing_count(took) || method == METHOD_GET || method == METHOD_PUT)
+            histogram(self, labels, took);
+    }
+}
+
+static void clients_write(sheet_t *self, const stats_gateway_t *gateway) {
+    single(self, GAUGE, "watches", figure_get(&gateway->watches), "Watches at this node.");
+    single(self, GAUGE, "locks_waiting", figure_get(&gateway->locks_waiting),
+           "Requests at this node that wait for a lock.");
+    family(self, COUNTER, "refused", "Requests that were not tried.");
+    sample(self, "reason=\"invalid\"", figure_get(&gateway->refused[RPC_INVALID_ARGUMENT]));
+    sample(self, "reason=\"unknown_method\"", figure_get(&gateway->refused[RPC_UNKNOWN_METHOD]));
+    sample(self, "reason=\"too_large\"", figure_get(&gateway->refused[RPC_TOO_LARGE]));
+    sample(self, "reason=\"unavailable\"", figure_get(&gateway->refused[RPC_UNAVAILABLE]));
+    sample(self, "reason=\"denied\"", answers_sum(gateway, RPC_PERMISSION_DENIED, false));
+}
+
+static void actor_sample(const sheet_t *self, actor_t actor, const figure_t *figure) {
+    char labels[LABELS_BYTES];
+    snprintf(labels, sizeof labels, "actor=\"%s\"", actor ? actor_name(actor) : "web");
+    sample(self, labels, figure_get(figure));
+}
+
+static void actors_write(sheet_t *self, const stats_actor_t *actors) {
+    family(self, COUNTER, "actor_restarts", "Processes of the node that were started again.");
+    actor_sample(self, ACTOR_NONE, &actors[ACTOR_NONE].restarts);
+    for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++)
+        actor_sample(self, actor, &actors[actor].restarts);
+    family(self, GAUGE, "actor_memory_bytes", "Memory that is the process's own.");
+    for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++)
+        actor_sample(self, actor, &actors[actor].memory_bytes);
+    family(self, GAUGE, "actor_memory_limit_bytes", "With more it is started again.");
+    for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++)
+        actor_sample(self, actor, &actors[actor].memory_most_bytes);
+}
+
+void metrics_serve(exchange_t *exchange) {
+    const stats_t *stats = exchange->web->stats;
+    const char *accept = exchange_header(exchange, "Accept");
+    sheet_t sheet = {.out = exchange->body,
+                     .open_metrics = strstr(accept, "application/openmetrics-text")};
+    exchange->type = sheet.open_metrics
+                         ? "application/openmetrics-text; version=1.0.0; charset=utf-8"
+                         : "text/plain; version=0.0.4; charset=utf-8";
+    server_write(&sheet, stats);
+    proposals_write(&sheet, stats);
+    storage_write(&sheet, stats);
+    network_write(&sheet, &stats->raft);
+    requests_write(&sheet, &stats->gateway);
+    clients_write(&sheet, &stats->gateway);
+    actors_write(&sheet, stats->actors);
+    if (sheet.open_metrics)
+        fputs("# EOF\n", sheet.out);
+}

@@ -1,0 +1,114 @@
+// @ts-check
+// The view of the cluster: a verdict in words, and a card for each member.
+
+import { ask, byId, facts, html, patch } from "./dom.js";
+import { pictureDraw, roleOf } from "./picture.js";
+import { plotsAdd } from "./plots.js";
+import { count, duration, size } from "./text.js";
+
+/**
+ * As in docs/PROTOCOL.md and cli/survey/survey.h.
+ * @typedef {Record<string, number> & {unreached: number[]}} Vitals
+ * @typedef {{addr: string, role: string, leader: number?, term: number, revision: number,
+ *   commit: number, applied: number, version: string, node: number, no_space: boolean,
+ *   problem?: string, warning?: string, vitals?: Vitals}} Status
+ * @typedef {{id: number, role: string, addr: string, status?: Status, error?: string}} Member
+ */
+
+const PAUSE_MS = 400;
+const PATIENCE_MS = 2500;
+
+/** The members as they were last, without the word of this page's own node. @type {Member[]} */
+let without = [];
+
+export async function clusterFollow() {
+  for (;;) {
+    if (!document.hidden) show(await ask("api/cluster", PATIENCE_MS));
+    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+  }
+}
+
+/** @param {{failure?: string, status: Status, members: Member[]}} report */
+function show({ failure, status, members }) {
+  byId("live").classList.toggle("old", Boolean(failure));
+  if (failure) {
+    verdictShow("bad", "This node does not answer",
+      "Below is what it said last. The page of another node may know more.");
+    pictureDraw(without);
+    return;
+  }
+  members.sort((a, b) => a.addr.localeCompare(b.addr, "en", { numeric: true }));
+  const leader = members.filter((member) => roleOf(member) === "leader")
+    .sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0)).at(0);
+  const best = leader?.status ?? status;
+  verdictShow(...verdict(members, leader));
+  patch(byId("here"), `seen from ${status.addr}`);
+  patch(byId("notes"), ...members.flatMap(notes));
+  patch(byId("facts"), ...facts({
+    Keys: best.vitals ? count(best.vitals.keys) : "–",
+    Revision: count(best.revision),
+    Term: count(best.term),
+  }));
+  patch(byId("members"), ...members.map((member) => card(member, best.commit)));
+  pictureDraw(members, leader);
+  plotsAdd(members);
+  without = members.map((each) => each.id === status.node ? { ...each, status: undefined } : each);
+}
+
+/** @param {Member[]} members @param {Member} [leader] @returns {[string, string, string]} */
+function verdict(members, leader) {
+  const voters = members.filter((member) => member.role === "voter");
+  const needed = Math.floor(voters.length / 2) + 1;
+  const doctor = "drax-cli doctor says what to do.";
+  if (voters.filter((member) => member.status).length < needed) {
+    return ["bad", "No majority", `Writes need ${needed} of ${voters.length} voters. ${doctor}`];
+  }
+  if (!leader) return ["bad", "No leader", `Writes wait for an election. If it lasts, ${doctor}`];
+  const out = members.filter(({ status }) => !status?.leader || status.no_space);
+  const spare = voters.filter((member) => !out.includes(member)).length - needed;
+  if (out.length) {
+    const next = spare > 0 ? `The cluster serves, and can lose ${spare} more.`
+      : spare === 0 ? "The cluster serves, but cannot lose another voter." : doctor;
+    const verb = out.length === 1 ? "is" : "are";
+    return ["warn", `${out.length} of ${members.length} members ${verb} out`, next];
+  }
+  return ["good", members.length > 1 ? `All ${members.length} members are up` : "The node is up",
+    spare ? `The cluster can lose ${spare} and go on.` : "Three voters would survive a failure."];
+}
+
+/** @param {string} tone @param {string} headline @param {string} meaning */
+function verdictShow(tone, headline, meaning) {
+  byId("verdict").className = tone;
+  patch(byId("headline"), headline);
+  patch(byId("meaning"), meaning);
+  document.title = tone === "good" ? "Drax" : `${headline} · Drax`;
+}
+
+/** @param {Member} member */
+function notes({ addr, status }) {
+  return [status?.problem, status?.no_space && "its disk is full", status?.warning].filter(Boolean)
+    .map((text) => html("li", { class: "card" }, html("strong", {}, addr), `: ${text}`));
+}
+
+/** @param {Member} member @param {number} commit */
+function card(member, commit) {
+  const { status } = member;
+  const role = roleOf(member);
+  const why = member.error === "PERMISSION_DENIED" ? "Its keys do not fit." : "It does not answer.";
+  return html("li", { class: `card ${role}` },
+    html("h2", {}, html("span", {}, member.addr), html("span", { class: "badge" }, role)),
+    html("small", {}, `${member.role} ${member.id}`),
+    status ? html("dl", {}, ...figures(status, commit)) : html("p", {}, why));
+}
+
+/** @param {Status} status @param {number} commit */
+function figures({ applied, version, vitals }, commit) {
+  return facts({
+    Applied: count(applied),
+    Behind: count(Math.max(0, commit - applied)),
+    Release: version,
+    Sync: vitals?.sync_us ? duration(vitals.sync_us / 1000) : "–",
+    "Disk free": vitals ? size(vitals.disk_free_bytes) : "–",
+    Memory: vitals ? `${vitals.memory_percent}%` : "–",
+  });
+}

@@ -1,0 +1,73 @@
+// @ts-check
+// Elements, and questions to drax-web. Nothing of this page parses markup: a string is a text node.
+
+/** @typedef {Record<string, string | number>} Attributes */
+/** @typedef {Node | string} Child */
+
+/**
+ * @template {Element} T
+ * @param {T} element @param {Attributes} attributes @param {Child[]} children
+ */
+function fill(element, attributes, children) {
+  for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, String(value));
+  element.append(...children);
+  return element;
+}
+
+/** @param {string} tag @param {Attributes} attributes @param {Child[]} children */
+export function html(tag, attributes, ...children) {
+  return fill(document.createElement(tag), attributes, children);
+}
+
+/** @param {string} tag @param {Attributes} attributes @param {Child[]} children */
+export function svg(tag, attributes, ...children) {
+  return fill(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children);
+}
+
+/** @param {string} id */
+export function byId(id) {
+  return /** @type {HTMLElement} */ (document.getElementById(id));
+}
+
+/**
+ * Gives `parent` these children, and touches only what differs: a selection stays, and a screen
+ * reader hears nothing twice.
+ * @param {Element} parent @param {Child[]} children
+ */
+export function patch(parent, ...children) {
+  children.forEach((child, at) => {
+    const wanted = typeof child === "string" ? new Text(child) : child;
+    const old = parent.childNodes[at];
+    if (!old) parent.append(wanted);
+    else if (!old.cloneNode().isEqualNode(wanted.cloneNode())) old.replaceWith(wanted);
+    else if (old instanceof Element) patch(old, ...wanted.childNodes);
+  });
+  while (parent.childNodes.length > children.length) parent.lastChild?.remove();
+}
+
+/** The children of a <dl>. @param {Record<string, string>} named */
+export function facts(named) {
+  return Object.entries(named).map(([name, value]) =>
+    html("div", {}, html("dt", {}, name), html("dd", {}, value)));
+}
+
+/** @type {Record<number, string>} */
+const FAILURES = {
+  400: "That is too long for a key.",
+  403: "The user web may not read this.",
+  404: "There is no such key now.",
+};
+
+/**
+ * The answer, or `{failure}` with a sentence.
+ * @param {string} url @returns {Promise<any>}
+ */
+export async function ask(url, timeoutMs = 5000) {
+  const failure = "This node does not answer.";
+  try {
+    const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) });
+    return response.ok ? await response.json() : { failure: FAILURES[response.status] ?? failure };
+  } catch {
+    return { failure };
+  }
+}

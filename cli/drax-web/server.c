@@ -1,0 +1,140 @@
+/* server.c: from a request to who answers it, and the headers of every answer.
+ *
+ * A page elsewhere can make a browser ask here, under a name that its owner has pointed at this
+ * machine (DNS rebinding). So whatever tells of keys is served only under names that are no
+ * stranger's: an address, localhost, or one of --http-host.
+ */
+#include <arpa/inet.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/drax-web/web.h"
+
+#define CONNECTIONS 256u
+#define CONNECTIONS_AN_ADDRESS 64u
+#define IDLE_S 10u
+#define REQUEST_BYTES ((size_t) 96 << 10) /* twice a URL with three keys in %XX, and headers */
+#define STACK_BYTES ((size_t) 1 << 20)
+
+static const struct route {
+    const char *path; /* NULL: any other */
+    void (*serve)(exchange_t *exchange);
+    bool any_host;
+} routes[] = {
+    {"/metrics", metrics_serve, true}, {"/livez", livez_serve, true},
+    {"/readyz", readyz_serve, true},   {"/api/cluster", cluster_serve, false},
+    {"/api/keys", keys_serve, false},  {"/api/value", value_serve, false},
+    {NULL, files_serve, false},
+};
+
+static const char *const headers[][2] = {
+    {"Allow", "GET, HEAD"},
+    {"Cache-Control", "no-store"},
+    {"Content-Security-Policy",
+     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+     "require-trusted-types-for 'script'"},
+    {"Cross-Origin-Resource-Policy", "same-origin"},
+    {"Referrer-Policy", "no-referrer"},
+    {"X-Content-Type-Options", "nosniff"},
+};
+
+static bool name_listed(const char *list, const char *name) {
+    for (size_t size; *(list += strspn(list, ", ")); list += size) {
+        size = strcspn(list, ", ");
+        if (size == strlen(name) && strncasecmp(list, name, size) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool host_allowed(const exchange_t *exchange) {
+    char name[LIMIT_ADDR_BYTES];
+    struct in6_addr number;
+    const char *host = exchange_header(exchange, "Host");
+    bool bracket = host[0] == '[';
+    snprintf(name, sizeof name, "%s", host + bracket);
+    name[strcspn(name, bracket ? "]" : ":")] = '\0';
+    return inet_pton(bracket ? AF_INET6 : AF_INET, name, &number) == 1 ||
+           name_listed("localhost", name) || name_listed(exchange->web->settings.http_host, name);
+}
+
+static bool reads(const char *method) {
+    return strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
+}
+
+static void dispatch(exchange_t *exchange, const char *method) {
+    const struct route *route = routes;
+    while (route->path && strcmp(route->path, exchange->path) != 0)
+        route++;
+    if (!reads(method)) {
+        exchange->status = MHD_HTTP_METHOD_NOT_ALLOWED;
+        fputs("Nothing is changed over HTTP: use drax-cli.\n", exchange->body);
+    } else if (!route->any_host && !host_allowed(exchange)) {
+        exchange->status = MHD_HTTP_MISDIRECTED_REQUEST;
+        fputs("The page is not shown under this host name. Use the node's IP address, or name the "
+              "host in its --http-host.\n",
+              exchange->body);
+    } else {
+        route->serve(exchange);
+    }
+}
+
+static enum MHD_Result respond(const exchange_t *exchange, void *body, size_t size) {
+    struct MHD_Response *response =
+        MHD_create_response_from_buffer(size, body, MHD_RESPMEM_MUST_COPY);
+    if (!response)
+        return MHD_NO;
+    enum MHD_Result ok = MHD_add_response_header(response, "Content-Type", exchange->type);
+    for (size_t i = 0; ok && i < sizeof headers / sizeof *headers; i++)
+        ok = MHD_add_response_header(response, headers[i][0], headers[i][1]);
+    if (ok)
+        ok = MHD_queue_response(exchange->connection, exchange->status, response);
+    MHD_destroy_response(response);
+    return ok;
+}
+
+/* Called after the headers, for each part of a body, and at the end. Only an answer at the end
+ * leaves the connection open; MHD_NO closes it without any. */
+static enum MHD_Result request_take(void *web, struct MHD_Connection *connection, const char *path,
+                                    const char *method, const char *version, const char *upload,
+                                    size_t *upload_size, void **begun) {
+    (void) version;
+    (void) upload;
+    if (*upload_size)
+        return MHD_NO;
+    if (!*begun && reads(method)) {
+        *begun = web;
+        return MHD_YES;
+    }
+    char *body = NULL;
+    size_t size = 0;
+    exchange_t exchange = {.web = web,
+                           .connection = connection,
+                           .path = path,
+                           .status = MHD_HTTP_OK,
+                           .type = "text/plain; charset=utf-8",
+                           .body = open_memstream(&body, &size)};
+    if (!exchange.body)
+        return MHD_NO;
+    dispatch(&exchange, method);
+    bool whole = !ferror(exchange.body);
+    whole = fclose(exchange.body) == 0 && whole;
+    enum MHD_Result ok = whole ? respond(&exchange, body, size) : MHD_NO;
+    free(body);
+    return ok;
+}
+
+struct MHD_Daemon *server_start(web_t *web, int listener) {
+    struct MHD_OptionItem options[] = {
+        {MHD_OPTION_LISTEN_SOCKET, listener, NULL},
+        {MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS, NULL},
+        {MHD_OPTION_PER_IP_CONNECTION_LIMIT, CONNECTIONS_AN_ADDRESS, NULL},
+        {MHD_OPTION_CONNECTION_TIMEOUT, IDLE_S, NULL},
+        {MHD_OPTION_CONNECTION_MEMORY_LIMIT, REQUEST_BYTES, NULL},
+        {MHD_OPTION_THREAD_STACK_SIZE, STACK_BYTES, NULL},
+        {MHD_OPTION_END, 0, NULL},
+    };
+    return MHD_start_daemon(MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION, 0, NULL,
+                            NULL, request_take, web, MHD_OPTION_ARRAY, options, MHD_OPTION_END);
+}

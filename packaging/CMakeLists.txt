@@ -1,0 +1,27 @@
+# What goes with the programs: completion and alert rules, and manual pages where lowdown is there.
+set(data ${CMAKE_INSTALL_DATADIR})
+install(FILES completion/drax-cli.bash DESTINATION ${data}/bash-completion/completions
+        RENAME drax-cli)
+install(FILES completion/_drax-cli DESTINATION ${data}/zsh/site-functions)
+install(FILES prometheus/alerts.yml DESTINATION ${data}/drax)
+
+find_program(DRAX_LOWDOWN lowdown)
+if(NOT DRAX_LOWDOWN OR CMAKE_CROSSCOMPILING)
+  return()
+endif()
+
+# drax_manual(TARGET NAME SECTION SUMMARY DOCUMENT...)
+function(drax_manual target name section summary)
+  list(TRANSFORM ARGN PREPEND ${CMAKE_SOURCE_DIR}/docs/ OUTPUT_VARIABLE documents)
+  set(page ${CMAKE_CURRENT_BINARY_DIR}/${name}.${section})
+  add_custom_command(OUTPUT ${page} DEPENDS ${target} ${documents} man/page.sh man/document.awk
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/man/page.sh $<TARGET_FILE:${target}> ${section} ${summary}
+            ${documents} > ${page}
+    VERBATIM)
+  add_custom_target(${target}_manual ALL DEPENDS ${page})
+  install(FILES ${page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
+endfunction()
+
+drax_manual(drax_cli drax-cli 1 "use and look after a Drax cluster" CLI.md)
+drax_manual(draxd draxd 8 "a node of a Drax cluster" INSTALL.md OPERATING.md SECURITY.md)
+drax_manual(drax_web drax-web 8 "metrics, health checks and the page of a Drax node" MONITORING.md)

@@ -1,0 +1,148 @@
+# For promtool test rules. Each trouble begins after 20 minutes: no alert before, only its own after.
+rule_files: [alerts.yml]
+tests:
+  - name: one node of three is down
+    interval: 1m
+    input_series:
+      - series: up{job="drax", instance="a"}
+        values: 1+0x20 0+0x30
+      - series: up{job="drax", instance="b"}
+        values: 1+0x50
+      - series: up{job="drax", instance="c"}
+        values: 1+0x50
+      - series: up{job="other", instance="d"}
+        values: 0+0x50
+    promql_expr_test:
+      - expr: &firing count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 19m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxNodeDown", instance="a"}', value: 1}
+  - name: two are
+    interval: 1m
+    input_series:
+      - series: up{job="drax", instance="a"}
+        values: 1+0x20 0+0x30
+      - series: up{job="drax", instance="b"}
+        values: 1+0x20 0+0x30
+      - series: up{job="drax", instance="c"}
+        values: 1+0x50
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxNodeDown", instance="a"}', value: 1}
+          - {labels: '{alertname="DraxNodeDown", instance="b"}', value: 1}
+          - {labels: '{alertname="DraxNoMajority"}', value: 1}
+  - name: an election, then no leader
+    interval: 1m
+    input_series:
+      - series: drax_server_has_leader{job="drax", instance="a"}
+        values: 1+0x18 0 1 0+0x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxNoLeader", instance="a"}', value: 1}
+  - name: a problem
+    interval: 1m
+    input_series:
+      - series: drax_server_has_problem{job="drax", instance="a"}
+        values: 0+0x20 1+0x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxProblem", instance="a"}', value: 1}
+  - name: a rolling restart, then leaders that do not last
+    interval: 1m
+    input_series:
+      - series: drax_server_leader_changes_seen_total{job="drax", instance="a"}
+        values: 1+0x8 4+0x11 5+1x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxLeaderChanges"}', value: 1}
+  - name: a node stops applying
+    interval: 1m
+    input_series:
+      - series: drax_server_proposals_committed_total{job="drax", instance="b"}
+        values: 900+1000x50
+      - series: drax_server_proposals_applied_total{job="drax", instance="a"}
+        values: 0+1000x20 20000+0x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxNodeBehind", instance="a"}', value: 1}
+  - name: writes fail once, then again and again
+    interval: 1m
+    input_series:
+      - series: drax_server_proposals_failed_total{job="drax", instance="a"}
+        values: 0+0x15 9+0x4 10+5x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxWritesFail", instance="a"}', value: 1}
+  - name: a slow disk
+    interval: 1m
+    input_series:
+      - series: drax_disk_wal_fsync_duration_seconds_bucket{job="drax", instance="a", le="0.004"}
+        values: 0+100x20 2000+0x30
+      - series: drax_disk_wal_fsync_duration_seconds_bucket{job="drax", instance="a", le="0.256"}
+        values: 0+100x50
+      - series: drax_disk_wal_fsync_duration_seconds_bucket{job="drax", instance="a", le="+Inf"}
+        values: 0+100x50
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxSlowDisk", instance="a"}', value: 1}
+  - name: a full disk
+    interval: 1m
+    input_series:
+      - series: drax_disk_size_bytes{job="drax", instance="a"}
+        values: 1e12+0x50
+      - series: drax_disk_free_bytes{job="drax", instance="a"}
+        values: 5e10+0x20 1e9+0x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxDiskFull", instance="a"}', value: 1}
+  - name: memory
+    interval: 1m
+    input_series:
+      - series: drax_actor_memory_limit_bytes{job="drax", instance="a"}
+        values: 100+0x50
+      - series: drax_actor_memory_bytes{job="drax", instance="a"}
+        values: 70+0x20 90+0x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxMemoryHigh", instance="a"}', value: 1}
+  - name: one restart, then many
+    interval: 1m
+    input_series:
+      - series: drax_actor_restarts_total{job="drax", instance="a"}
+        values: 0+0x15 1+0x4 2+1x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxActorRestarts", instance="a"}', value: 1}

@@ -1,0 +1,167 @@
+"""drax-web at its port: figures, health, who may ask for what, and its own death."""
+
+import base64
+import signal
+import socket
+
+from harness import DraxTestCase, Node, pid_argv, pid_signal, session_pids, wait_until
+from keyed import KeyedTestCase, cli, key_give
+from watched import api, fetch, http_addr, metrics, with_http
+
+
+def listing(node: Node, directory: bytes, find: bytes = b"") -> list[bytes]:
+    found, after = [], b""
+    while True:
+        page = api(http_addr(node), "keys", dir=directory, after=after, find=find)
+        found += [base64.b64decode(entry["key"]) for entry in page["entries"]]
+        if not page["after"]:
+            return found
+        after = base64.b64decode(page["after"])
+
+
+def figure_wait(node: Node, name: str, value: float) -> None:
+    wait_until(lambda: metrics(node).get(name) == value, 30, f"{name} = {value}", 0.1)
+
+
+def status_wait(node: Node, path: str, status: int) -> None:
+    wait_until(lambda: fetch(http_addr(node), path).status == status, 40, f"{path}: {status}", 0.1)
+
+
+class OneNode(DraxTestCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.server = self.node(flags=with_http()["flags"] + ["--http-host", "a.test, B.test"])
+        self.c = self.client(self.server)
+        self.addr = http_addr(self.server)
+
+    def test_what_clients_do_is_counted(self) -> None:
+        for number in range(7):
+            self.c.call("put", f"k{number}", "v")
+        self.fails("KEY_NOT_FOUND", self.c.call, "get", "none")
+        self.fails("UNKNOWN_METHOD", self.c.call, 'no"such\n')
+        self.c.call("lock", "l", ttl_ms=600000)
+        self.c.send("lock", "l", {"ttl_ms": 600000})
+        self.client(self.server).call("watch", "k1")
+        for name, value in {
+            'requests_total{method="put",code="OK"}': 7,
+            'requests_total{method="get",code="KEY_NOT_FOUND"}': 1,
+            'request_duration_seconds_bucket{method="put",le="8.192"}': 7,
+            'refused_total{reason="unknown_method"}': 1,
+            "locks_waiting": 1,
+            "watches": 1,
+            "keys": 8,
+            "server_proposals_pending": 0,
+            "server_is_leader": 1,
+        }.items():
+            figure_wait(self.server, name, value)
+        self.assertGreaterEqual(metrics(self.server)["disk_wal_fsync_duration_seconds_count"], 7)
+
+    def test_sums_outlive_an_actor_and_the_node_outlives_web(self) -> None:
+        self.c.call("put", "k", "v")
+        pids = session_pids(self.server.pid)
+        pid_signal(next(pid for pid in pids if pid_argv(pid)[0] == "drax-web"), signal.SIGKILL)
+        self.c.call("put", "k", "v")
+        self.server.kill("gateway")
+        figure_wait(self.server, 'actor_restarts_total{actor="web"}', 1)
+        figure_wait(self.server, 'actor_restarts_total{actor="gateway"}', 1)
+        figure_wait(self.server, 'requests_total{method="put",code="OK"}', 2)
+        self.server.kill()
+        self.server.ended_wait(10)
+
+    def test_an_actor_that_hangs_is_seen(self) -> None:
+        self.server.kill("supervisor", signal.SIGSTOP)  # it would kill the other
+        self.server.kill("storage", signal.SIGSTOP)
+        status_wait(self.server, "/livez", 503)
+        self.assertRegex(fetch(self.addr, "/livez").text, r"\[-\]storage.*\n\[\+\]raft ok")
+        self.assertEqual(metrics(self.server)["server_has_leader"], 1)
+
+    def test_keys_are_not_told_under_a_strangers_name(self) -> None:
+        for host in "localhost:1", "10.1.2.3", "[::1]:80", "a.test", "b.TEST:80":
+            self.assertEqual(fetch(self.addr, "/api/keys", Host=host).status, 200, host)
+        for host in "c.test", "127.0.0.1.c.test", "localhost.c.test", "a.tes", "":
+            for path in "/", "/main.js", "/api/keys", "/api/value?key=k", "/api/cluster":
+                self.assertEqual(fetch(self.addr, path, Host=host).status, 421, host)
+            for path in "/metrics", "/livez", "/readyz":
+                self.assertEqual(fetch(self.addr, path, Host=host).status, 200, path)
+
+    def test_it_only_shows(self) -> None:
+        for method in "POST", "PUT", "DELETE", "OPTIONS":
+            self.assertEqual(fetch(self.addr, "/api/value?key=k", method).status, 405)
+        for path in "/identity", "/../identity":
+            self.assertEqual(fetch(self.addr, path).status, 404)
+        for path in "/api/value", "/api/keys?after=" + "k" * 4097, "/api/keys?find=" + "k" * 4097:
+            self.assertEqual(fetch(self.addr, path).status, 400)
+        headers = fetch(self.addr, "/", Origin="http://c.test").headers
+        self.assertIn("default-src 'none'", headers["Content-Security-Policy"])
+        self.assertEqual(headers["X-Content-Type-Options"], "nosniff")
+        self.assertNotIn("Access-Control-Allow-Origin", headers)
+        self.assertEqual(self.server.stop()[0], 0)
+
+    def test_levels_of_any_keys(self) -> None:
+        many = [b"m/%03d/" % number for number in range(450)]
+        longest = b"a/" + b"\xff" * 4094
+        keys = [b"\0", b".z", b"/", b"/x/y", b"a", b"a!", b"a/", b"a//B", longest, b"a0"]
+        keys += [folder + name for folder in many for name in (b"1", b"2")]
+        self.c.call("txn", [], [["put", [key, ""]] for key in keys], [])
+        for directory, level in {
+            b"": [b"\0", b".z", b"/", b"a", b"a!", b"a/", b"a0", b"m/"],
+            b"/": [b"/", b"/x/"],
+            b"a/": [b"a/", b"a//", longest],
+            b"a//": [b"a//B"],
+            b"m/": many,
+            b"none/": [],
+        }.items():
+            self.assertEqual(listing(self.server, directory), level)
+        self.assertEqual(listing(self.server, b"", b"/b"), [b"a//B"])
+        self.assertEqual(listing(self.server, b"m/", b"/2"), [folder + b"2" for folder in many])
+
+
+class Starting(DraxTestCase):
+    def test_a_port_in_use_is_said(self) -> None:
+        with socket.create_server(("127.0.0.1", 0)) as taken:
+            node = self.node(start=False, flags=["--http", f"127.0.0.1:{taken.getsockname()[1]}"])
+            self.assertEqual(node.start(wait=False).process.wait(60), 69)
+        node.process.line_wait(lambda line: "(--http): Address already in use" in line, 10)
+
+    def test_without_a_leader_it_lives_and_is_not_ready(self) -> None:
+        first, second = self.cluster(2, each=with_http).nodes
+        status_wait(first, "/readyz", 200)
+        second.crash()
+        status_wait(first, "/readyz", 503)
+        self.assertIn("[-]leader", fetch(http_addr(first), "/readyz").text)
+        self.assertEqual(fetch(http_addr(first), "/livez").status, 200)
+        second.start()
+        status_wait(first, "/readyz", 200)
+
+
+class WithKeys(KeyedTestCase):
+    count = 0
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.first = key_give(self.node(start=False, **with_http()), self.key_file).start()
+        for key in "open/a", "secret/a":
+            self.first.call("put", key, "v")
+
+    def test_the_page_reads_what_its_user_may(self) -> None:
+        addr = http_addr(self.first)
+
+        def statuses() -> list[int]:
+            return [fetch(addr, f"/api/value?key={name}/a").status for name in ("open", "secret")]
+
+        self.assertEqual((statuses(), api(addr, "keys")), ([403, 403], {"grants": []}))
+        cli("user", "grant", "web", "--read", "open", endpoints=self.first.home)
+        self.assertEqual(statuses(), [200, 403])
+        self.assertEqual(api(addr, "keys", find="a"), {"grants": ["b3Blbg=="]})
+        self.assertEqual(listing(self.first, b"open/"), [b"open/a"])
+        cli("user", "revoke", "web", "open", endpoints=self.first.home)
+        self.assertEqual(statuses(), [403, 403])
+        self.assertEqual(api(addr, "cluster")["members"][0]["status"]["role"], "leader")
+        self.assertNotIn(self.folder, fetch(addr, "/api/cluster").text)
+
+    def test_as_gives_nobody_more(self) -> None:
+        client = self.connect(self.user(read=["open"]))
+        other = {"as": self.user(admin=True).name}
+        self.denied(client, "get", "secret/a", **other)
+        self.denied(client, "get", "open/a", **other)
+        self.fails("INVALID_ARGUMENT", self.first.call, "txn", [], [["get", ["k", other]]], [])

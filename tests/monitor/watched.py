@@ -1,0 +1,57 @@
+"""Nodes with --http, and disks of a known size: what the tests here share."""
+
+import http.client
+import json
+import tempfile
+import urllib.parse
+from typing import Any, NamedTuple
+
+import kernel
+from harness import DraxTestCase, Node, ports_find
+
+
+class Answer(NamedTuple):
+    status: int
+    headers: http.client.HTTPMessage
+    text: str
+
+
+def with_http(_: int = 0) -> dict[str, list[str]]:
+    """Options of a node."""
+    return {"flags": ["--http", f"127.0.0.1:{ports_find(1)[0]}"]}
+
+
+def http_addr(node: Node) -> str:
+    return str(node.flags[node.flags.index("--http") + 1])
+
+
+def fetch(addr: str, path: str, method: str = "GET", **headers: str) -> Answer:
+    """Status 0: nobody answers."""
+    connection = http.client.HTTPConnection(addr, timeout=30)
+    try:
+        connection.request(method, path, headers=headers)
+        response = connection.getresponse()
+        return Answer(response.status, response.headers, response.read().decode())
+    except ConnectionError:
+        return Answer(0, http.client.HTTPMessage(), "")
+    finally:
+        connection.close()
+
+
+def api(addr: str, path: str, **arguments: str | bytes) -> Any:
+    return json.loads(fetch(addr, f"/api/{path}?{urllib.parse.urlencode(arguments)}").text or "{}")
+
+
+def metrics(node: Node) -> dict[str, float]:
+    lines = fetch(http_addr(node), "/metrics").text.splitlines()
+    pairs = (line.removeprefix("drax_").split() for line in lines if line[0] != "#")
+    return {name: float(value) for name, value in pairs}
+
+
+def disk(test: DraxTestCase, size: str) -> str:
+    """A folder on a disk of its own, which is quick whatever the machine does. It takes
+    kernel.mounts_enter."""
+    top = test.directory()
+    kernel.command("mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", top)
+    test.addCleanup(kernel.command, "umount", "--lazy", top)
+    return tempfile.mkdtemp(dir=top)
