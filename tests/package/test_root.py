@@ -1,0 +1,86 @@
+"""The packages themselves, and in a clean root where no systemd runs."""
+
+import re
+import unittest
+
+from root import INSTALL, PACKAGES, Root, manual, run
+
+# With a node that runs, as its unit and the manual start it.
+NODE = f"{manual('Installing')[1].strip()} 2>/tmp/log &\n"
+NODE += "until grep -qs ready /tmp/log; do kill -0 $!; sleep 0.1; done\n"
+PROGRAM = r"""
+#include <drax.h>
+int main(void) {
+    drax_t *drax;
+    return drax_new(&drax, NULL) || drax_put(drax, "from", 4, "C", 1, NULL, NULL);
+}
+"""
+
+
+class Packages(unittest.TestCase):
+    def test_lintian_finds_no_error(self) -> None:
+        self.assertNotRegex(run("lintian", "--allow-root", *PACKAGES.glob("*.deb")), "(?m)^E:")
+
+
+class Installed(unittest.TestCase):
+    root: Root
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.root = Root("installed")
+        cls.root.run(f"cd /packages; {INSTALL} ./*.deb", network=True)
+        cls.root.run(NODE + "drax-cli put config/color blue")  # before anything else is there
+        tools = "man-db bash-completion iproute2 tcc libc6-dev pkgconf"
+        cls.root.run(f"{INSTALL} {tools}", network=True)
+
+    def test_the_manual_has_the_command_line_of_the_unit(self) -> None:
+        unit = self.root.run("cat /lib/systemd/system/drax.service")
+        self.assertIn(re.findall("^ExecStart=(.*)", unit, re.M)[0], NODE)
+
+    def test_it_serves_root_and_nobody_else(self) -> None:
+        said = self.root.run(
+            NODE
+            + """drax-cli get config/color
+            ss -Hltn | awk '{print $4}' | sort
+            runuser -u nobody -- drax-cli get config/color 2>/dev/null || echo $?
+            stat -c '%U:%a' /etc/drax/drax.key /var/lib/drax /var/backups/drax"""
+        )
+        wanted = "blue 127.0.0.1:2380 127.0.0.1:2381 77 drax:600 drax:700 drax:700"
+        self.assertEqual(said.split(), wanted.split())
+
+    def test_manual_pages(self) -> None:
+        for name, word in ("drax-cli", "rmtree"), ("draxd", "--raft-addr"), ("drax-web", "/readyz"):
+            page = self.root.run(f"MANWIDTH=100 man {name}")  # of which man keeps no copy
+            self.assertIn(word, page)
+            self.assertNotRegex(page, r"<!--|\]\(|\|---")
+
+    def test_completion(self) -> None:
+        said = self.root.run(
+            NODE
+            + """test -s /usr/share/zsh/vendor-completions/_drax-cli
+            set +e; . /usr/share/bash-completion/bash_completion; _completion_loader drax-cli
+            COMP_LINE='drax-cli get config/c' COMP_POINT=99 _drax_cli drax-cli; echo $COMPREPLY"""
+        )
+        self.assertEqual(said, "config/color\n")
+
+    def test_a_program_in_c(self) -> None:
+        (self.root.path / "tmp/put.c").write_text(PROGRAM)
+        script = "cd /tmp; tcc put.c $(pkgconf --cflags --libs drax); ./a.out; drax-cli get from"
+        self.assertEqual(self.root.run(NODE + script), "C\n")
+
+    def test_an_upgrade_leaves_the_node_running_and_says_so(self) -> None:
+        said = self.root.run(NODE + "dpkg -i /packages/*.deb; drax-cli get config/color")
+        self.assertRegex(said, r"(?s)left running.*\nblue\n$")
+
+    def test_removal_keeps_the_data_and_purge_leaves_nothing(self) -> None:
+        self.addCleanup(self.root.run, NODE + "drax-cli put config/color blue")
+        self.addCleanup(self.root.run, "dpkg -i /packages/*.deb")
+        self.root.run("apt-get remove -qy '*drax*'; test ! -e /usr/bin/draxd")
+        self.root.run("dpkg -i /packages/*.deb")
+        self.root.run(NODE + "drax-cli get config/color; drax-cli backup /var/backups/drax")
+        self.root.run("apt-get purge -qy '*drax*'")
+        left = self.root.run(
+            """find / -xdev -path /packages -prune -o -iname '*drax*' -print -o -nouser -print
+            grep drax /etc/passwd /etc/group /var/lib/dpkg/status || true"""
+        )
+        self.assertEqual(left, "")
