@@ -310,6 +310,7 @@ static int options_decode(slice_t *rest, size_t count, request_t *out, rpc_error
         if (option_decode(option, rest, out, &wanted) != 0)
             return rpc_invalid(error, wanted);
     }
+    out->reads_alone = seen & OPTION_AS;
     return options_check(out, error);
 }
 

@@ -111,6 +111,7 @@ typedef struct request {
     uint64_t previous;
     bool stale, keys_only, count_only, reverse;
     uint64_t limit; /* 0: none */
+    bool reads_alone; /* an option was named, if only as nil, that no entry of the log may have */
     bool has_after;
     slice_t after;
     uint64_t ttl_ms; /* 0: none */

@@ -106,7 +106,7 @@ static int operation_decode(slice_t *rest, request_t *out, rpc_error_t *error) {
     int rc = rpc_call_decode(rest, out, error);
     if (rc == 0 && out->client.size)
         rc = rpc_invalid(error, "client and seq are options of the whole transaction");
-    if (rc == 0 && out->as.data)
+    if (rc == 0 && out->reads_alone) /* an older release would refuse the entry */
         rc = rpc_invalid(error, "as is no option within a transaction");
     return rc;
 }
