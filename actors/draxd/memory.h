@@ -16,7 +16,7 @@
 
 typedef struct memory {
     const log_t *log;
-    uint64_t most; /* bytes that are the process's own; UINT64_MAX: the kernel does not tell */
+    uint64_t most;    /* bytes that are the process's own; UINT64_MAX: the kernel does not tell */
     uint64_t present; /* when it last looked */
     uint64_t next_ms;
 } memory_t;

@@ -4,7 +4,7 @@
  * memory is no file of the home, where a store would wait for a disk that hangs.
  *
  * Invariants
- *  1. Each figure has one writer, named by its section. Readers see each whole, not all of one time.
+ *  1. Each figure has one writer, named by its section. Readers see each whole, not all at once.
  *  2. Nothing that a node does depends on a figure. So the clock that is read here leaves actors
  *     as deterministic as they are without.
  */
