@@ -110,7 +110,7 @@ typedef enum {
     RAFT_PROBLEM_COPY,   /* that copy is this node's */
     RAFT_PROBLEM_REMOVED,
     RAFT_PROBLEM_DISPUTE, /* no majority has the same state */
-    RAFT_PROBLEM_SECOND /* it has a cluster of its own, and is to be in another */
+    RAFT_PROBLEM_SECOND   /* it has a cluster of its own, and is to be in another */
 } raft_problem_t;
 
 /* Who calls this node as a member of another cluster. */
@@ -129,8 +129,8 @@ typedef struct told_digest {
 typedef struct digests {
     message_digest_t kept[DIGESTS_KEPT]; /* this node's, in a ring */
     size_t next;
-    uint64_t last;   /* the newest index */
-    uint64_t wanted; /* by the leader */
+    uint64_t last;       /* the newest index */
+    uint64_t wanted;     /* by the leader */
     uint64_t unsound_ms; /* since when its state is known to be damaged; 0: it is not */
     /* The leader's: */
     uint64_t asked; /* about this index; 0: none */
@@ -160,12 +160,12 @@ struct raft_actor {
     int fatal;       /* not 0: the turn returns it */
     uint64_t random; /* splitmix64's state */
     uint64_t cluster, node;
-    uint64_t awaits; /* while joining */
+    uint64_t awaits;           /* while joining */
     config_t hint;             /* peers to reach until the log names them */
     config_t latest, previous; /* memberships, as the core had them */
     config_t told;             /* by a peer that is not where the log says; count 0: none */
     uint64_t told_by;
-    config_t moved; /* members that are elsewhere than the log says, and where */
+    config_t moved;      /* members that are elsewhere than the log says, and where */
     uint64_t members_ms; /* when others are told again */
     uint64_t led_ms;     /* when a leader was last known */
     place_t places[RAFT_PLACES];
@@ -175,7 +175,7 @@ struct raft_actor {
     bool vacated; /* storage was asked to give the home up */
     raft_problem_t problem;
     char problem_text[LIMIT_PROBLEM_BYTES];
-    bool status_due; /* the gateway does not know the latest */
+    bool status_due;     /* the gateway does not know the latest */
     uint64_t connect_ms; /* when the post is told again who they are */
     uint64_t gateway_boot;
     bool watched; /* the gateway has watches */

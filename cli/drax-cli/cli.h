@@ -75,6 +75,7 @@ struct cli {
 };
 
 /* Each ends with an entry whose name is NULL. */
+extern const flag_t cli_global_flags[];
 extern const command_t commands_kv[];
 extern const command_t commands_watch[];
 extern const command_t commands_lock[];

@@ -24,6 +24,10 @@ enum { OPTION_ENDPOINTS = 256, OPTION_TIMEOUT, OPTION_VERSION, OPTION_FLAG };
     }
 #define GLOBAL_OPTION_COUNT 5
 
+const flag_t cli_global_flags[] = {{"endpoints", FLAG_TEXT}, {"timeout", FLAG_DURATION},
+                                   {"output", FLAG_TEXT},    {"help", FLAG_SWITCH},
+                                   {"version", FLAG_SWITCH}, {0}};
+
 /* Of help texts: their width, and where the summaries of commands begin. */
 enum { HELP_COLUMNS = 80, SUMMARY_COLUMN = 29 };
 

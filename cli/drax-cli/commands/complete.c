@@ -26,10 +26,6 @@ const command_t commands_complete[] = {
      complete_run},
     {0}};
 
-static const flag_t global_flags[] = {{"endpoints", FLAG_TEXT}, {"timeout", FLAG_DURATION},
-                                      {"output", FLAG_TEXT},    {"help", FLAG_SWITCH},
-                                      {"version", FLAG_SWITCH}, {0}};
-
 /* What the words before say. */
 typedef struct place {
     const char *first; /* word of the command; NULL: none yet */
@@ -188,7 +184,7 @@ static void word_take(place_t *self, const char *word) {
     } else if (begins(word, "--endpoints=")) {
         self->endpoints = strchr(word, '=') + 1;
     } else if (word[0] == '-') {
-        self->open = flag_with_value(global_flags, word);
+        self->open = flag_with_value(cli_global_flags, word);
         if (!self->open && self->command)
             self->open = flag_with_value(self->command->flags, word);
     } else {
@@ -205,7 +201,7 @@ bool complete_word(const cli_t *cli, const char *const *before, size_t count, co
         return value_offer(&place);
     if (word[0] == '-') {
         flags_offer(&place, place.command ? place.command->flags : NULL);
-        flags_offer(&place, global_flags);
+        flags_offer(&place, cli_global_flags);
         return true;
     }
     if (!place.arguments)

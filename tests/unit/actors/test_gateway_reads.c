@@ -406,17 +406,16 @@ static void ping_and_status_need_nobody(void **state) {
         f, 'A', "[1, 8, nil, {\"version\": \"" DRAX_VERSION "\", \"node\": 0, \"revision\": 0}]");
     client_sends(f, 'A', "[0, 9, \"status\", []]");
     turn_at(f, f->now_ms + 3500);
-    answer_expected(
-        f, 'A',
-        "[1, 9, nil, {\"cluster\": 0, \"node\": 0, \"addr\": \"h:1\", "
-        "\"raft_addr\": \"h:2\", \"role\": \"learner\", \"leader\": nil, "
-        "\"term\": 0, \"revision\": 0, \"commit\": 0, \"applied\": 0, \"members\": [], "
-        "\"members_index\": 0, \"peers\": \"\", \"awaits\": nil, "
-        "\"version\": \"" DRAX_VERSION
-        "\", \"no_space\": false, \"loss\": \"none\", \"problem\": nil, "
-        "\"digest\": \"0000000000000000\", \"level\": 0, \"upgrade_due\": true, "
-        "\"keys\": \"none\", \"key_file\": nil, \"server_keys\": [], \"warning\": nil, "
-        "\"home\": nil, \"vitals\": nil}]");
+    answer_expected(f, 'A',
+                    "[1, 9, nil, {\"cluster\": 0, \"node\": 0, \"addr\": \"h:1\", "
+                    "\"raft_addr\": \"h:2\", \"role\": \"learner\", \"leader\": nil, "
+                    "\"term\": 0, \"revision\": 0, \"commit\": 0, \"applied\": 0, \"members\": [], "
+                    "\"members_index\": 0, \"peers\": \"\", \"awaits\": nil, "
+                    "\"version\": \"" DRAX_VERSION
+                    "\", \"no_space\": false, \"loss\": \"none\", \"problem\": nil, "
+                    "\"digest\": \"0000000000000000\", \"level\": 0, \"upgrade_due\": true, "
+                    "\"keys\": \"none\", \"key_file\": nil, \"server_keys\": [], \"warning\": nil, "
+                    "\"home\": nil, \"vitals\": nil}]");
 }
 
 static void ping_is_answered_once_the_node_is_known(void **state) {
@@ -544,18 +543,17 @@ static void status_tells_what_is_known(void **state) {
     message.batch.no_space = true;
     message_comes(f, ACTOR_STORAGE, &message);
     client_sends(f, 'A', "[0, 9, \"status\", []]");
-    answer_expected(
-        f, 'A',
-        "[1, 9, nil, {\"cluster\": 99, \"node\": 7, \"addr\": \"h:1\", "
-        "\"raft_addr\": \"h:2\", \"role\": \"leader\", \"leader\": 7, "
-        "\"term\": 3, \"revision\": 30, \"commit\": 41, \"applied\": 41, "
-        "\"members\": [{\"id\": 7, \"addr\": \"h:1\", \"raft_addr\": \"h:2\", "
-        "\"role\": \"voter\"}], \"members_index\": 12, \"peers\": \"\", "
-        "\"awaits\": nil, \"version\": \"" DRAX_VERSION "\", \"no_space\": true, "
-        "\"loss\": \"none\", \"problem\": nil, "
-        "\"digest\": \"0000000000abcdef\", \"level\": 0, \"upgrade_due\": true, "
-        "\"keys\": \"none\", \"key_file\": nil, \"server_keys\": [], \"warning\": nil, "
-        "\"home\": nil, \"vitals\": nil}]");
+    answer_expected(f, 'A',
+                    "[1, 9, nil, {\"cluster\": 99, \"node\": 7, \"addr\": \"h:1\", "
+                    "\"raft_addr\": \"h:2\", \"role\": \"leader\", \"leader\": 7, "
+                    "\"term\": 3, \"revision\": 30, \"commit\": 41, \"applied\": 41, "
+                    "\"members\": [{\"id\": 7, \"addr\": \"h:1\", \"raft_addr\": \"h:2\", "
+                    "\"role\": \"voter\"}], \"members_index\": 12, \"peers\": \"\", "
+                    "\"awaits\": nil, \"version\": \"" DRAX_VERSION "\", \"no_space\": true, "
+                    "\"loss\": \"none\", \"problem\": nil, "
+                    "\"digest\": \"0000000000abcdef\", \"level\": 0, \"upgrade_due\": true, "
+                    "\"keys\": \"none\", \"key_file\": nil, \"server_keys\": [], \"warning\": nil, "
+                    "\"home\": nil, \"vitals\": nil}]");
     client_sends(f, 'A', "[0, 10, \"ping\", []]");
     answer_expected(
         f, 'A', "[1, 10, nil, {\"version\": \"" DRAX_VERSION "\", \"node\": 7, \"revision\": 30}]");
