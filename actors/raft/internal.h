@@ -85,7 +85,7 @@ typedef struct push {
 /* Who hears of read indexes: storage, where queries wait, or the gateway, where answers do. */
 typedef enum { READS_PARKED, READS_HELD, READS_END } raft_reads_t;
 
-/* Of a peer's address: whether somebody is reached there, and when the peer last spoke from there. */
+/* Of a peer's address: whether somebody is reached there, and when it last spoke from there. */
 #define RAFT_PLACES (2u * LIMIT_MEMBERS)
 typedef struct place {
     uint64_t id;
@@ -153,7 +153,6 @@ typedef struct figures {
 struct raft_actor {
     raft_actor_options_t options;
     uint64_t key_mark; /* of its key file; 0: it has none */
-    bool keys_on;
     const post_t *post;
     const log_t *log;
     raft_phase_t phase;
@@ -170,7 +169,6 @@ struct raft_actor {
     uint64_t led_ms;     /* when a leader was last known */
     place_t places[RAFT_PLACES];
     refused_t refused[RAFT_REFUSED_MAX];
-    bool restored; /* the home was made from a snapshot */
     caller_t caller;
     bool vacated; /* storage was asked to give the home up */
     raft_problem_t problem;
@@ -178,10 +176,12 @@ struct raft_actor {
     bool status_due;     /* the gateway does not know the latest */
     uint64_t connect_ms; /* when the post is told again who they are */
     uint64_t gateway_boot;
-    bool watched; /* the gateway has watches */
     raft_t *core;
     uint64_t
         cores; /* made so far: each is a life of its own to the peers, who probe its log anew */
+    bool keys_on;
+    bool restored; /* the home was made from a snapshot */
+    bool watched;  /* the gateway has watches */
     bool no_space;
     uint64_t status_ms; /* when the next status is due */
     uint64_t status_commit;
