@@ -562,7 +562,7 @@ class Compacted(ServerTestCase):
                 self.assertEqual([event["index"] for event in whole.events],
                                  list(range(revision - 99999, revision + 1)))
             if self.server.pid_of("storage"):
-                error = self.compacted(c, first - 60)
+                error = self.compacted(c, first)  # an earlier flush may cut just so far
                 self.assertGreater(error.details["compacted"], first)
                 self.assertLessEqual(error.details["compacted"], revision - 99999)
             old = error.details["compacted"]
