@@ -3,7 +3,7 @@
  *     drax_t *drax;
  *     drax_result_t *result;
  *     if (drax_new(&drax, "127.0.0.1:2380,127.0.0.1:2480") == 0 &&
- *         drax_put(drax, "a/b", 3, "hello", 5, NULL, &result) == 0) {
+ *         drax_put(drax, DRAX_TEXT("a/b"), DRAX_TEXT("hello"), NULL, &result) == 0) {
  *         printf("%" PRIu64 "\n", drax_result_index(result));
  *         drax_result_destroy(&result);
  *     }
@@ -23,10 +23,15 @@
  *     asked again, on any endpoint, after a lost connection or an answer UNAVAILABLE or TIMEOUT.
  *     Writes carry a client id and a counter, so the server applies each one once however often
  *     it is sent, and are sent again in the same way. Changes of the membership and leadership are
- * sent again only after UNAVAILABLE, which says that nothing was done.
+ * sent again only after UNAVAILABLE, which says that nothing was done. An endpoint that is
+ *     connected and does not serve, while another one does, is left after about a second, and
+ *     within half of a call's time; watches and locks move with the calls.
  *  7. A client may be used by several threads at once, which share its connection: calls of one do
- *     not wait for those of another. A client does not survive fork(). Nothing here prints, exits,
- * aborts or touches signals.
+ *     not wait for those of another. Nothing here prints, exits, aborts or touches signals.
+ *  8. After fork() the child may use or destroy its copy of a client, which gets an identity,
+ *     connections and threads of its own. Calls under way and locks stay the parent's: the child
+ *     holds none and is not called back for them. Watches go on in both. drax_fd is to be asked
+ *     again. What ZeroMQ had for the parent stays allocated in the child until exec or exit.
  */
 #ifndef DRAX_H
 #define DRAX_H
@@ -34,6 +39,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -41,18 +47,22 @@ extern "C" {
 
 #define DRAX_API __attribute__((visibility("default")))
 
+/* A string that ends in NUL, as the two arguments of a key or value. It is evaluated twice. */
+#define DRAX_TEXT(text) (text), strlen(text)
+
 /* ---- errors ---- */
 
 enum {
     /* Local: the request was not sent, or its answer is of no use. */
-    DRAX_ERR_NO_MEMORY = -1, /* out of memory */
-    DRAX_ERR_USAGE = -2,     /* an argument that could never be right, such as a bad endpoint */
-    DRAX_ERR_PROTOCOL = -3,  /* what came back is not an answer of this protocol */
-    DRAX_ERR_FULL = -4,      /* too many calls in flight: drax_poll, then submit again */
-    DRAX_ERR_CLOSED = -5,    /* the client was destroyed before the call completed */
-    DRAX_ERR_SYSTEM = -6,    /* no socket, descriptor or randomness to be had */
-    DRAX_ERR_IN_USE = -7,    /* a port, home or file is another's */
-    DRAX_ERR_STORAGE = -8,   /* the disk failed, or what it holds is damaged */
+    DRAX_ERR_NO_MEMORY = -1,   /* out of memory */
+    DRAX_ERR_USAGE = -2,       /* an argument that could never be right, such as a bad endpoint */
+    DRAX_ERR_PROTOCOL = -3,    /* what came back is not an answer of this protocol */
+    DRAX_ERR_FULL = -4,        /* too many calls in flight: drax_poll, then submit again */
+    DRAX_ERR_CLOSED = -5,      /* the client was destroyed before the call completed */
+    DRAX_ERR_SYSTEM = -6,      /* no socket, descriptor or randomness to be had */
+    DRAX_ERR_IN_USE = -7,      /* a port, home or file is another's */
+    DRAX_ERR_STORAGE = -8,     /* the disk failed, or what it holds is damaged */
+    DRAX_ERR_INTERRUPTED = -9, /* the program ended the wait; a write may still be applied */
 
     /* The store's answer; trying again gives the same. */
     DRAX_ERR_KEY_NOT_FOUND = -101,
@@ -98,6 +108,7 @@ DRAX_API const char *drax_version(void);
 /* Makes a client of the nodes at `endpoints`, which is one of
  *
  *   HOST:PORT[,…]        at most 16. HOST is a name, an IPv4 address, or an IPv6 address in brackets
+ *                        (ipc:///PATH may be among them: the near end of a tunnel to a node)
  *   FILE                 credentials: keys and addresses. A path begins with /, ./, ../ or ~/
  *   FILE,HOST:PORT[,…]   the same keys, for these addresses
  *   DIRECTORY            the home of a node that has a key: for root and the node's own user
@@ -128,17 +139,36 @@ DRAX_API int drax_new_in(drax_t **out, void *context, const char *endpoints,
 
 /* Ends the client and sets *self to NULL; a NULL *self is allowed. Calls that were submitted and
  * have not completed get their callback now, with DRAX_ERR_CLOSED: whether such a write happens is
- * unknown. No other thread may be using the client, and no callback may destroy it. */
+ * unknown. What these callbacks submit is refused with DRAX_ERR_CLOSED. Waits up to 2 s for locks
+ * that are being released or cancelled. No other thread of the program may be using the client,
+ * and no callback may destroy it. */
 DRAX_API void drax_destroy(drax_t **self);
 
 /* How long each call may take that has no timeout among its options. 5000 ms at first, and then what
  * a long value takes on its way is not counted. 0: DRAX_ERR_USAGE. */
 DRAX_API int drax_timeout_set(drax_t *self, uint64_t timeout_ms);
 
-/* Copies a sentence about the last call on this client that failed into `out` (`size` bytes, always
- * ended by a NUL, cut when too long): the server's own text where there is one. "" when none failed
- * yet. With several threads it may be about another thread's call. */
+/* Copies a sentence about the calling thread's last failure on this client into `out` (`size`
+ * bytes, always ended by a NUL, cut when too long): the server's own text where there is one. ""
+ * when it has had none. In a callback it is about the error that the callback is given. */
 DRAX_API void drax_error_detail(drax_t *self, char *out, size_t size);
+
+/* Ends every wait on this client with DRAX_ERR_INTERRUPTED: calls, drax_poll, watches, locks and
+ * elections, in all threads. Later ones end at once too, until drax_resume, so that a signal just
+ * before a wait is not missed. Who waited for a lock leaves its queue. Watches, held locks and
+ * submitted calls stay as they are. Both may be called by any thread, and by a signal handler. */
+DRAX_API void drax_interrupt(drax_t *self);
+DRAX_API void drax_resume(drax_t *self);
+
+typedef enum {
+    DRAX_THREAD_DRIVES = 1,    /* sends, receives and renews; callbacks wait for the program */
+    DRAX_THREAD_CALLS_BACK = 2 /* and a second thread makes them: a slow one costs no lock */
+} drax_thread_t;
+
+/* Lets a thread of the library drive the client until drax_destroy, so that locks and elections
+ * live while the program computes or sleeps. It takes no signals. To call it again does no harm.
+ * DRAX_ERR_USAGE, DRAX_ERR_SYSTEM. */
+DRAX_API int drax_thread_start(drax_t *self, drax_thread_t what);
 
 /* ---- options ---- */
 
@@ -153,7 +183,7 @@ DRAX_API void drax_options_timeout_set(drax_options_t *self, uint64_t timeout_ms
 DRAX_API void drax_options_lease_set(drax_options_t *self, uint64_t lease);
 /* Whatever writes: only while the lock `key` is held under `token` (drax_lock_token); else
  * DRAX_ERR_LOCK_LOST, and nothing is written. A token of 0: no such condition. The key is copied.
- * DRAX_ERR_NO_MEMORY. */
+ * For a lock of this program use drax_lock_fence: the token of a lost one is 0. DRAX_ERR_NO_MEMORY. */
 DRAX_API int drax_options_fence_set(drax_options_t *self, const void *key, size_t key_size,
                                     uint64_t token);
 /* put, atomic_put: the key goes away this long after the write. 0: it stays. */
@@ -177,8 +207,8 @@ DRAX_API int drax_options_after_set(drax_options_t *self, const void *key, size_
 /* ---- the store ---- */
 
 /* Every function below may also return DRAX_ERR_INVALID_ARGUMENT, _TOO_LARGE, _PERMISSION_DENIED,
- * _UNAVAILABLE, _TIMEOUT, _PROTOCOL, _USAGE and _NO_MEMORY; one that writes also _FULL, when a
- * submitted write has been without an outcome for 512 others. Each comment names what the result
+ * _UNAVAILABLE, _TIMEOUT, _PROTOCOL, _USAGE, _INTERRUPTED and _NO_MEMORY. While too many calls are
+ * under way (drax_put_submit) it waits for room, within its time. Each comment names what the result
  * holds and the errors that belong to the call. */
 
 /* key, value, index, revision; ttl_ms when it has one. Options: stale. DRAX_ERR_KEY_NOT_FOUND. */
@@ -361,7 +391,7 @@ DRAX_API int drax_credentials_refresh(drax_t *self, const char *file, char *deta
 /* ---- without waiting ---- */
 
 /* Called once for each submitted call, inside drax_poll, drax_process or drax_destroy of whichever
- * thread calls these, with no lock held: it may use the client, but not destroy it. `error` is 0 or
+ * thread calls these (or see drax_thread_start), with no lock held: it may use the client, but not destroy it. `error` is 0 or
  * DRAX_ERR_…; `detail` ("" when ok) and `result` (NULL after an error) are borrowed and live until
  * it returns. */
 typedef void drax_done_fn(void *arg, int error, const char *detail, const drax_result_t *result);
@@ -412,7 +442,9 @@ DRAX_API int drax_request_submit(drax_t *self, const drax_request_t *request,
 
 /* Sends and receives until a callback is due (of a submitted call or a watch) or `timeout_ms` have
  * passed (0: only what can be done at once), then calls back. Returns how many callbacks it made,
- * or a negative error; at once 0 when there is nothing that could call back. */
+ * or a negative error. It also returns when another thread has called back the last submitted
+ * call. With nothing that could call back it returns 0: at once the first time after a callback,
+ * else after 100 ms at most. */
 DRAX_API int drax_poll(drax_t *self, uint64_t timeout_ms);
 
 /* For a host's own event loop: a descriptor that is readable (POLLIN, level-triggered) whenever
@@ -425,7 +457,8 @@ DRAX_API int drax_fd(drax_t *self);
  * or a negative error. */
 DRAX_API int drax_process(drax_t *self);
 
-/* Submitted calls whose callback has not been called yet. */
+/* Submitted calls whose callback has not returned yet: at 0, what they use may be freed. Asked
+ * from within a callback: those whose callback has not begun. */
 DRAX_API size_t drax_pending(drax_t *self);
 
 /* ---- transactions ---- */
@@ -497,7 +530,8 @@ typedef enum {
     DRAX_EVENT_SYNCED,  /* once, after the last of these: changes follow. No key */
     DRAX_EVENT_PUT,     /* key, value, index */
     DRAX_EVENT_DELETE,  /* key, index; so for a key that ran out of time: */
-    DRAX_EVENT_EXPIRE
+    DRAX_EVENT_EXPIRE,
+    DRAX_EVENT_RESTART /* forget all keys: CURRENT and SYNCED come anew. No key. See below */
 } drax_event_type_t;
 
 /* All borrowed from the watch, until its next event is asked for or its callback returns. `index`
@@ -521,13 +555,29 @@ DRAX_API int drax_watch(drax_t *self, const void *key, size_t key_size, uint64_t
 DRAX_API int drax_watch_tree(drax_t *self, const void *directory, size_t directory_size,
                              uint64_t from, drax_watch_t **out);
 
-/* Sets *self to NULL; a NULL *self is allowed. No other thread may be using the watch; its own
- * callback may close it. */
+/* A watch starts over when its connection is lost before SYNCED. A key that was CURRENT before may
+ * have been deleted meanwhile, and no DELETE will say so: a program that keeps what it hears needs
+ * DRAX_EVENT_RESTART. It has to ask for that, before it reads the first event or sets a callback,
+ * because programs for release 0.1.0 do not know the event. */
+typedef enum {
+    DRAX_RESTART_UNTOLD, /* as at first */
+    DRAX_RESTART_TOLD,
+    DRAX_RESTART_ALWAYS /* told, and it also starts over instead of ending with _COMPACTED */
+} drax_restart_t;
+DRAX_API void drax_watch_restart_set(drax_watch_t *self, drax_restart_t restart);
+
+/* Sets *self to NULL; a NULL *self is allowed. Waits for its callback if that runs in another
+ * thread, so hold nothing that the callback needs; afterwards none comes. Its own callback may
+ * close it, and two callbacks each other's watches. No thread may be in drax_watch_next. */
 DRAX_API void drax_watch_close(drax_watch_t **self);
+
+/* From any thread: ends the watch with DRAX_ERR_INTERRUPTED, after what it has received. It is
+ * still to be closed. */
+DRAX_API void drax_watch_cancel(drax_watch_t *self);
 
 /* Waits for the next event. What is not read waits at the server, or here as far as 64 messages
  * reach. When the connection is lost before SYNCED, CURRENT begins anew. One thread at a time.
- * DRAX_ERR_TIMEOUT: none yet; ask again. Any other error has ended the watch, and comes again;
+ * DRAX_ERR_TIMEOUT: none yet; ask again, as after drax_interrupt. Any other error has ended the watch, and comes again;
  * DRAX_ERR_COMPACTED: what comes next is no longer known (see drax_watch_compacted): watch anew to
  * begin with what is there. */
 DRAX_API int drax_watch_next(drax_watch_t *self, uint64_t timeout_ms, drax_event_t *out);
@@ -536,6 +586,9 @@ DRAX_API int drax_watch_next(drax_watch_t *self, uint64_t timeout_ms, drax_event
  * `event` NULL once when an error has ended the watch. Not twice at the same time for one watch. */
 typedef void drax_event_fn(void *arg, drax_watch_t *watch, int error, const drax_event_t *event);
 DRAX_API int drax_watch_event_set(drax_watch_t *self, drax_event_fn *event, void *arg);
+
+/* While it is paused its callback gets nothing, and events wait as for a slow reader. */
+DRAX_API void drax_watch_pause_set(drax_watch_t *self, bool paused);
 
 /* What to give as `from` to a new watch, perhaps of another process, so that it goes on after the
  * last event read here. Within the events of one revision it is that revision, all of which come
@@ -554,7 +607,8 @@ DRAX_API uint64_t drax_watch_compacted(drax_watch_t *self);
 /* A lock is a key, held by one client at a time and passed on in the order in which they asked. It
  * ends by itself `ttl_ms` after its holder was last heard of, so it is renewed by this client, as
  * part of any call, drax_poll or drax_process. A program that holds locks must be in one of these
- * at least every third of the ttl_ms; drax_poll waits while a lock is held. */
+ * at least every third of the ttl_ms, or call drax_thread_start; drax_poll waits while a lock is
+ * held. */
 typedef struct drax_lock drax_lock_t;
 
 /* No end to the waiting. */
@@ -568,25 +622,45 @@ DRAX_API int drax_lock_new(drax_t *self, const void *key, size_t key_size, uint6
                            const void *value, size_t value_size, drax_lock_t **out);
 
 /* Sets *self to NULL; a NULL *self is allowed. Does not release: a lock that is held ends by
- * itself. No other thread may be using it. */
+ * itself. One that is asked for is cancelled. Waits for its `lost` callback as drax_watch_close
+ * does; no other thread may be using it otherwise. */
 DRAX_API void drax_lock_destroy(drax_lock_t **self);
 
 /* Waits up to `wait_ms` for its turn; 0: tries once; DRAX_FOREVER. Keeps its place in the queue
  * over lost connections and changes of leader. DRAX_ERR_CANNOT_LOCK: the time is up.
  * DRAX_ERR_LOCK_LOST: it was granted, and over before that was known. DRAX_ERR_UNAVAILABLE,
  * DRAX_ERR_TIMEOUT: no server answered for the client's timeout after that; a grant that comes of
- * it ends after its ttl_ms. DRAX_ERR_USAGE: it is held. */
+ * it ends after its ttl_ms. DRAX_ERR_USAGE: it is held. DRAX_ERR_INTERRUPTED: it has left the
+ * queue. DRAX_ERR_FULL: 2,048 locks of this client wait. */
 DRAX_API int drax_lock_take(drax_lock_t *self, uint64_t wait_ms);
+
+/* The same without waiting, see drax_put_submit; `done` gets no result. */
+DRAX_API int drax_lock_submit(drax_lock_t *self, uint64_t wait_ms, drax_done_fn *done, void *arg);
+
+/* From any thread: ends drax_lock_take or drax_lock_submit with DRAX_ERR_INTERRUPTED, and leaves
+ * the queue. False: it was not waited for, and may be held. */
+DRAX_API bool drax_lock_cancel(drax_lock_t *self);
 
 /* Passes it on. DRAX_ERR_LOCK_LOST: it had been lost. DRAX_ERR_USAGE: it was not held. Any other
  * error: it ends after its ttl_ms at the latest, and is not held in any case. */
 DRAX_API int drax_lock_release(drax_lock_t *self);
+/* The same without waiting, see drax_put_submit. The lock may be destroyed at once. */
+DRAX_API int drax_lock_release_submit(drax_lock_t *self, drax_done_fn *done, void *arg);
 
 /* Held for certain at this moment, by what was renewed so far: nobody else can have it. */
 DRAX_API bool drax_lock_held(drax_lock_t *self);
 
-/* Grows with every grant of this key; 0: not held. Give it as drax_options_fence_set to every write
- * that must not come after the lock was lost: the moment after drax_lock_held may be long. */
+/* Makes writes with these options ones under this grant of the lock: they fail with
+ * DRAX_ERR_LOCK_LOST once it is over, as this does when the lock is not held by now. For every
+ * write that must not come late: the moment after drax_lock_held may be long. DRAX_ERR_NO_MEMORY. */
+DRAX_API int drax_lock_fence(drax_lock_t *self, drax_options_t *options);
+
+/* Grows with every grant of this key; 0: not held. For other systems to refuse an earlier holder.
+ *
+ * It is also the number of the lock's lease. A key that is put with it (drax_options_lease_set)
+ * lives as long as this grant: it goes in the revision in which the lock is released or runs out,
+ * so the next holder never sees it. Set the fence too, since a lease of 0 means none. To revoke
+ * that lease takes the lock away at once, and drax_lock_held learns of it with the next renewal. */
 DRAX_API uint64_t drax_lock_token(drax_lock_t *self);
 
 /* Called once by drax_poll or drax_process when the lock has been lost while it was held, at the

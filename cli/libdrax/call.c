@@ -12,6 +12,11 @@
 #include "broker/limits.h"
 #include "cli/libdrax/options.h"
 
+static bool needs_majority(const call_spec_t *spec) {
+    return !(spec->options && spec->options->stale) && strcmp(spec->method, "ping") != 0 &&
+           strcmp(spec->method, "status") != 0;
+}
+
 int call_new(call_t **out, const call_spec_t *spec, uint32_t msgid, const client_id_t *client,
              uint64_t seq) {
     *out = NULL;
@@ -31,17 +36,15 @@ int call_new(call_t **out, const call_spec_t *spec, uint32_t msgid, const client
     if (!self)
         return DRAX_ERR_NO_MEMORY;
     self->kind = spec->kind;
+    self->of_lock = spec->of_lock;
+    self->needs_majority = needs_majority(spec);
     self->msgid = msgid;
     self->seq = spec->session ? 0 : seq;
     uint64_t spare_ms = UINT64_MAX / 2 - CLIENT_ATTEMPT_MS; /* so that times can be added to it */
     self->attempt_ms =
         CLIENT_ATTEMPT_MS + (spec->patience_ms < spare_ms ? spec->patience_ms : spare_ms);
     size_t options = options_count(spec->options) + (spec->kind == CALL_WRITE ? 2 : 0);
-    pack_array(&self->request, 4);
-    pack_uint(&self->request, 0);
-    pack_uint(&self->request, msgid);
-    pack_str(&self->request, spec->method);
-    pack_array(&self->request, spec->param_count + (options > 0));
+    call_head_pack(&self->request, msgid, spec->method, spec->param_count + (options > 0));
     if (spec->packed.data)
         buffer_append(&self->request, spec->packed.data, spec->packed.size);
     for (size_t i = 0; !spec->packed.data && i < spec->param_count; i++)
@@ -62,6 +65,14 @@ int call_new(call_t **out, const call_spec_t *spec, uint32_t msgid, const client
         call_destroy(&self);
     *out = self;
     return error;
+}
+
+void call_head_pack(buffer_t *out, uint32_t msgid, const char *method, size_t count) {
+    pack_array(out, 4);
+    pack_uint(out, 0);
+    pack_uint(out, msgid);
+    pack_str(out, method);
+    pack_array(out, count);
 }
 
 void call_param_pack(buffer_t *out, const param_t *param) {
@@ -104,6 +115,10 @@ void call_finish(call_t *self, int error, const char *detail, drax_result_t *res
         snprintf(self->detail, sizeof self->detail, "%s", detail);
     else if (!self->detail[0])
         snprintf(self->detail, sizeof self->detail, "%s", drax_error_text(error));
+    bool open = error == DRAX_ERR_TIMEOUT || error == DRAX_ERR_INTERRUPTED;
+    size_t size = strlen(self->detail);
+    if (open && self->kind != CALL_READ && self->first_sent_ms != 0)
+        snprintf(self->detail + size, sizeof self->detail - size, "; outcome unknown");
 }
 
 void call_lost(call_t *self, uint64_t now_ms) {

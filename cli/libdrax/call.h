@@ -35,6 +35,10 @@ typedef struct param {
 
 #define CALL_PARAMS 3
 
+/* No call has these: of a request whose answer is of no interest, and of a probe (scout.h). */
+#define CALL_MSGID_NONE 0u
+#define CALL_MSGID_PROBE UINT32_MAX
+
 typedef struct client_id {
     uint8_t bytes[CLIENT_ID_BYTES];
 } client_id_t;
@@ -50,6 +54,7 @@ typedef struct call_spec {
     const client_id_t *session; /* CALL_WRITE: not the client's own pair; NULL: that */
     uint64_t session_seq;
     uint64_t patience_ms; /* the server may take so much longer for it */
+    bool of_lock;         /* takes one of CLIENT_LOCK_SLOTS */
 } call_spec_t;
 
 typedef struct call call_t;
@@ -67,8 +72,13 @@ struct call {
     uint64_t sent_ms;       /* SENT */
     uint64_t first_sent_ms; /* 0: never yet */
     uint64_t attempt_ms;    /* how long an answer may take */
-    const connection_t *on; /* SENT: where to */
+    connection_t *on;       /* SENT: where to */
     unsigned retries;
+    bool of_lock;
+    bool needs_majority;
+    bool parting;       /* gives a lock or a place in its queue back: drax_destroy waits for it */
+    uint64_t cancel_ms; /* of a `lock`: from then on lock_cancel follows it; 0: never */
+    bool cancel_sent;   /* SENT: it has */
     bool unknown;       /* an earlier attempt may have had its effect */
     int refusal;        /* UNAVAILABLE or TIMEOUT when that was the last answer, else 0 */
     drax_done_fn *done; /* NULL: a blocking call, or one of the client's own */
@@ -87,6 +97,8 @@ struct call {
  * DRAX_ERR_NO_MEMORY. */
 int call_new(call_t **out, const call_spec_t *spec, uint32_t msgid, const client_id_t *client,
              uint64_t seq);
+/* A request up to its `count` parameters. */
+void call_head_pack(buffer_t *out, uint32_t msgid, const char *method, size_t count);
 /* One parameter as it stands in a request. */
 void call_param_pack(buffer_t *out, const param_t *param);
 

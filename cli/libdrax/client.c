@@ -9,6 +9,13 @@
 #include <sys/random.h>
 #include <time.h>
 
+#include "broker/thread.h"
+#include "cli/libdrax/fork.h"
+#include "cli/libdrax/lock.h"
+#include "cli/libdrax/watch.h"
+
+static void parent_forget(drax_t *self);
+static void threads_join(drax_t *self);
 static int endpoints_parse(drax_t *self, const char *endpoints);
 
 int drax_new(drax_t **out, const char *endpoints) {
@@ -34,14 +41,17 @@ int drax_new_in(drax_t **out, void *context, const char *endpoints, void (*relea
     self->context = context;
     self->released = released;
     self->released_hint = hint;
+    self->lock = (pthread_mutex_t) PTHREAD_MUTEX_INITIALIZER;
+    self->callbacks.ended = (pthread_cond_t) PTHREAD_COND_INITIALIZER;
+    TAILQ_INIT(&self->watches.ready);
     int error = endpoints_parse(self, endpoints);
     int system = wakeup_open(&self->wakeup);
     if (error == 0)
         error = system;
     if (error == 0 && getrandom(&self->id, sizeof self->id, 0) != sizeof self->id)
         error = DRAX_ERR_SYSTEM;
-    if (error == 0 && pthread_mutex_init(&self->lock, NULL) != 0)
-        error = DRAX_ERR_SYSTEM;
+    if (error == 0)
+        error = fork_register(self);
     if (error != 0) {
         wakeup_close(&self->wakeup);
         target_close(&self->target);
@@ -54,10 +64,19 @@ int drax_new_in(drax_t **out, void *context, const char *endpoints, void (*relea
 
 void drax_destroy(drax_t **self) {
     drax_t *client = *self;
-    *self = NULL;
     if (!client)
         return;
+    (void) pthread_mutex_lock(&client->lock);
+    client->closing = true;
+    if (client->inherited)
+        parent_forget(client);
+    threads_join(client);
     client_calls_close(client);
+    client_exit(client);
+    *self = NULL; /* not before: the last callbacks may find the client there */
+    watches_close(client);
+    locks_close(client);
+    fork_unregister(client);
     for (size_t i = 0; i < client->connection_count; i++)
         connection_close(&client->connections[i]);
     while (client->own_context && zmq_ctx_term(client->context) != 0 && errno == EINTR)
@@ -65,9 +84,108 @@ void drax_destroy(drax_t **self) {
     if (client->released)
         client->released(client->released_hint);
     wakeup_close(&client->wakeup);
+    (void) pthread_cond_destroy(&client->callbacks.ended);
     (void) pthread_mutex_destroy(&client->lock);
     target_close(&client->target);
     free(client);
+}
+
+/* ---- threads of its own ---- */
+
+static int threads_start(drax_t *self, size_t count) {
+    for (; self->thread_count < count; self->thread_count++)
+        if (!thread_start(&self->threads[self->thread_count],
+                          self->thread_count == 0 ? client_thread_drive : client_thread_call_back,
+                          self))
+            return DRAX_ERR_SYSTEM;
+    self->threads_wanted = self->thread_count;
+    return 0;
+}
+
+int drax_thread_start(drax_t *self, drax_thread_t what) {
+    if (what != DRAX_THREAD_DRIVES && what != DRAX_THREAD_CALLS_BACK)
+        return client_fail(self, DRAX_ERR_USAGE);
+    client_enter(self);
+    int error = client_refusal(self);
+    if (error == 0)
+        error = detail_set(self, threads_start(self, what), "no thread to be had");
+    client_exit(self);
+    return error;
+}
+
+static void threads_join(drax_t *self) {
+    client_waiters_tell_all(self);
+    client_nudge(self);
+    client_exit(self);
+    for (size_t i = 0; i < self->thread_count; i++)
+        (void) pthread_join(self->threads[i], NULL);
+    client_enter(self);
+}
+
+/* ---- in the child of a fork ---- */
+
+static void parent_forget(drax_t *self) {
+    locks_disown(self);
+    watches_disown(self);
+    client_calls_disown(self);
+    for (size_t i = 0; i < self->connection_count; i++)
+        connection_disown(&self->connections[i]);
+    self->scout = (scout_t){0};
+    self->context = NULL;
+    self->released = NULL;
+    self->own_context = self->inherited = false;
+}
+
+/* After a failure there is still no context, and the next use tries again. */
+static void child_open(drax_t *self) {
+    if (wakeup_open(&self->wakeup) == 0 &&
+        getrandom(&self->id, sizeof self->id, 0) == sizeof self->id)
+        self->context = zmq_ctx_new();
+    if (!self->context) {
+        wakeup_close(&self->wakeup);
+        return;
+    }
+    self->own_context = true;
+    self->seq = 0;
+    if (self->connection_count == 1 && strstr(self->target.addresses, CONNECTION_INPROC))
+        (void) zmq_ctx_shutdown(self->context); /* its node stayed in the parent */
+}
+
+void client_enter(drax_t *self) {
+    (void) pthread_mutex_lock(&self->lock);
+    if (self->inherited)
+        parent_forget(self);
+    if (!self->closing && !self->context)
+        child_open(self);
+    if (!self->closing && self->context && self->thread_count < self->threads_wanted)
+        (void) threads_start(self, self->threads_wanted); /* else at the next use */
+}
+
+void client_exit(drax_t *self) {
+    (void) pthread_mutex_unlock(&self->lock);
+}
+
+int client_refusal(const drax_t *self) {
+    return self->closing ? DRAX_ERR_CLOSED : !self->context ? DRAX_ERR_SYSTEM : 0;
+}
+
+/* ---- what is set and told ---- */
+
+int client_fail(drax_t *self, int error) {
+    client_enter(self);
+    (void) detail_set(self, error, NULL);
+    client_exit(self);
+    return error;
+}
+
+void drax_interrupt(drax_t *self) {
+    self->interrupted = true;
+    self->interrupts++;
+    wakeup_signal(&self->wakeup);
+}
+
+void drax_resume(drax_t *self) {
+    self->interrupted = false;
 }
 
 const char *drax_version(void) {
@@ -108,9 +226,9 @@ int drax_timeout_set(drax_t *self, uint64_t timeout_ms) {
 void drax_error_detail(drax_t *self, char *out, size_t size) {
     if (size == 0)
         return;
-    (void) pthread_mutex_lock(&self->lock);
-    snprintf(out, size, "%s", self->detail);
-    (void) pthread_mutex_unlock(&self->lock);
+    client_enter(self);
+    snprintf(out, size, "%s", detail_get(self));
+    client_exit(self);
 }
 
 uint64_t client_now_ms(void) {

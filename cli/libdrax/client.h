@@ -7,6 +7,8 @@
  *   lock.c      locks, kept alive
  *   target.c    what `endpoints` stand for;  keys.c   files of keys
  *   wakeup.c    the descriptors: what the driver waits for, and what a host's event loop does
+ *   scout.c     whether another endpoint serves better
+ *   fork.c      what fork() does;  callbacks.c   which are running;  detail.c   why a call failed
  *
  * Everything below is under the client's lock, which is held for moments only. One thread at a time
  * is the driver: it alone touches connections, and it alone waits for the network, with the lock
@@ -18,8 +20,10 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <sys/queue.h>
 
 #include "cli/libdrax/call.h"
+#include "cli/libdrax/callbacks.h"
 #include "cli/libdrax/connection.h"
 #include "cli/libdrax/limits.h"
 #include "cli/libdrax/target.h"
@@ -39,9 +43,11 @@ typedef struct waiter {
 /* See wakeup.c. -1: not there. */
 typedef struct wakeup {
     int network_fd;  /* epoll: the connections and wake_fd; the driver waits for it */
-    int wake_fd;     /* eventfd: ends the driver's wait */
+    atomic_int wake_fd; /* eventfd: ends the driver's wait */
     bool woken;      /* wake_fd has been written to and not read since */
+    bool wake_seen;  /* the driver found it readable: wakeup_signal does not set `woken` */
     int host_fd;     /* epoll: network_fd and the next two; drax_fd gives it */
+    bool host_rests; /* a thread drives, so host_fd tells of done_fd alone */
     int done_fd;     /* eventfd: a call has completed, and its callback is still to come */
     bool done;       /* done_fd has been written to */
     bool processing; /* the driver is drax_process, which makes the callbacks next */
@@ -62,14 +68,25 @@ typedef struct watches {
     size_t waiting;       /* of them: WATCH_WAITING */
     size_t with_callback; /* of them */
     drax_watch_t *streaming[CLIENT_WATCH_BUCKETS];
-    drax_watch_t *ready; /* with something for their callback */
+    TAILQ_HEAD(, drax_watch) ready; /* with something for their callback */
     note_t *notes;
     uint64_t check_ms; /* when silent ones are looked for next */
 } watches_t;
 
+/* See scout.h. */
+typedef struct scout {
+    const connection_t *suspect; /* NULL: none */
+    uint64_t since_ms, step_ms;
+    connection_t *better; /* NULL, or another that has served since */
+    uint64_t better_ms;
+} scout_t;
+
 struct drax {
     pthread_mutex_t lock;
-    void *context;
+    LIST_ENTRY(drax) of_process; /* fork.c */
+    bool inherited;              /* by fork(), and not used since */
+    bool closing;                /* in drax_destroy */
+    void *context;               /* NULL: a child has none of its own yet */
     bool own_context;
     void (*released)(void *hint); /* the caller's context: NULL, or whom to tell at the end */
     void *released_hint;
@@ -80,39 +97,73 @@ struct drax {
     wakeup_t wakeup;
     bool driven; /* a thread is the driver */
     waiter_t *waiters;
+    scout_t scout;
+    callbacks_t callbacks;
+    pthread_t threads[DRAX_THREAD_CALLS_BACK]; /* the first drives, the second calls back */
+    size_t thread_count, threads_wanted;
+    atomic_bool interrupted; /* set by signal handlers, and so the next */
+    atomic_uint interrupts;
+    unsigned interrupts_told; /* to the waiters */
     client_id_t id;
     uint64_t seq;                    /* of the last write */
     uint32_t msgid;                  /* of the last call */
     atomic_uint_fast64_t timeout_ms; /* read without the lock, and so the next */
     atomic_bool timeout_chosen;
     call_list_t pending;             /* in the order of submission */
-    size_t pending_count;
+    size_t pending_count, lock_call_count; /* of these: the program's, and those of locks */
     call_list_t completed;
     watches_t watches;
     drax_lock_t *locks;
     uint64_t turned_ms; /* when the last turn looked at the timers */
     size_t submitted;   /* calls whose callback is still to come */
+    uint64_t drains;    /* how often the last of these has been called back */
+    bool called_back;   /* since drax_poll last found that nothing could */
     uint64_t outcomes; /* grows with all that may be waited for: a call that reaches DONE, news of a
                           watch, a lock that is gone */
-    call_t *slots[CLIENT_SLOTS];       /* pending calls, by msgid */
+    call_t *slots[CLIENT_TABLE];       /* pending calls, by msgid */
     char trouble[CLIENT_DETAIL_BYTES]; /* what last went wrong with a connection; "" after an answer
                                         */
     char detail[CLIENT_DETAIL_BYTES];  /* of the last call that failed */
+    pid_t detail_thread;               /* whose call that was */
 };
+
+/* Take and give back the lock. In the child of a fork the first makes the client the child's own. */
+void client_enter(drax_t *self);
+void client_exit(drax_t *self);
+/* 0, or why nothing new can begin: DRAX_ERR_CLOSED, DRAX_ERR_SYSTEM. */
+int client_refusal(const drax_t *self);
+/* detail_set for an error without a sentence, with the lock free. */
+int client_fail(drax_t *self, int error);
 
 /* Milliseconds of a clock that only goes forward. */
 uint64_t client_now_ms(void);
 /* A deadline that cannot overflow: a century is as good as forever. */
 uint64_t client_deadline(uint64_t timeout_ms);
 
+/* ---- detail.c ---- */
+
+/* Returns `error`. Unless that is 0, `text` is the calling thread's sentence about it; for NULL or
+ * "", the error's own text. */
+int detail_set(drax_t *self, int error, const char *text);
+const char *detail_get(const drax_t *self);
+
 /* ---- drive.c ---- */
 
 /* Waits until `reached`, driving when nobody does, or until the time is up. What can be done at
- * once is done even without time. `what` is what client_waiters_tell will be called with. */
+ * once is done even without time. `what` is what client_waiters_tell will be called with.
+ * DRAX_ERR_TIMEOUT, DRAX_ERR_INTERRUPTED, and those of client_refusal. */
 typedef bool client_reached_fn(const drax_t *self, const void *what);
-void client_drive_until(drax_t *self, client_reached_fn *reached, const void *what,
-                        uint64_t until_ms);
+int client_drive_until(drax_t *self, client_reached_fn *reached, const void *what,
+                       uint64_t until_ms);
 void client_waiters_tell(drax_t *self, const void *what);
+void client_waiters_tell_all(drax_t *self);
+/* There is something to send, or to see for a driver that waits: whoever drives is to look. */
+void client_nudge(drax_t *self);
+/* The same, and when nobody drives, takes a turn without waiting. */
+void client_flush(drax_t *self);
+/* What the client's own threads do, until drax_destroy. */
+void *client_thread_drive(void *client);
+void *client_thread_call_back(void *client);
 /* Whether drax_poll or drax_process has a callback to make. With the lock held. */
 bool client_callbacks_ready(const drax_t *self);
 
@@ -122,6 +173,16 @@ int client_call_submit(drax_t *self, const call_spec_t *spec, uint64_t deadline_
 /* Moves a call that reached DONE out of `pending`, and wakes who waits for it. */
 void client_call_settle(drax_t *self, call_t *call);
 
+/* Takes over a call that is DONE and counted in `submitted`, to call it back. */
+void client_call_complete(drax_t *self, call_t *call);
+
+/* Waits for the outcome of a pending call, and ends the call. A parting one goes on when the wait
+ * is interrupted. */
+int client_call_await(drax_t *self, call_t *call, drax_result_t **out);
+
+/* For `settled`: nobody wants the outcome. */
+void client_call_discard(drax_t *self, call_t *call);
+
 /* Makes a call, waits for its outcome, and gives its result to `out` (NULL: not wanted). */
 int client_call(drax_t *self, const call_spec_t *spec, drax_result_t **out);
 
@@ -130,6 +191,8 @@ int client_submit(drax_t *self, const call_spec_t *spec, drax_done_fn *done, voi
 
 /* Ends every call and calls back; for drax_destroy. */
 void client_calls_close(drax_t *self);
+/* Drops every call without a callback; for the child of a fork. */
+void client_calls_disown(drax_t *self);
 
 /* ---- router.c ---- */
 
@@ -138,6 +201,9 @@ void client_calls_close(drax_t *self);
  * `look`: this driver has not waited before, so the network is to be looked at first: nothing is
  * sent to a connection that is known to be lost. */
 void router_turn(drax_t *self, uint64_t until_ms, bool look);
+
+/* Ends a pending call whose deadline has passed, with what is known to be wrong. */
+void router_call_expire(drax_t *self, call_t *call, uint64_t now_ms);
 
 /* The next time at which a turn is needed even if nothing arrives; 0: at once. */
 uint64_t router_next_ms(drax_t *self);
@@ -148,10 +214,16 @@ int wakeup_open(wakeup_t *self); /* DRAX_ERR_SYSTEM; to be closed also then */
 void wakeup_close(wakeup_t *self);
 /* Ends the driver's wait, now or when it begins, and makes drax_fd readable. */
 void wakeup_send(wakeup_t *self);
+/* The same without the lock; async-signal-safe. */
+void wakeup_signal(const wakeup_t *self);
 /* The driver's answer to it: what was asked for by then is seen to in this turn. */
 void wakeup_take(wakeup_t *self);
 /* Waits until a connection, which learns of it, or wakeup_send has something. */
 void wakeup_wait(const wakeup_t *self, uint64_t wait_ms);
+/* Makes host_fd. DRAX_ERR_SYSTEM. */
+int wakeup_host_open(wakeup_t *self);
+/* While a thread drives, the network and the timers are not the host's business. */
+void wakeup_host_rest(wakeup_t *self, bool rests);
 /* What a host's event loop is to see: that calls have completed, and when it is to look again. Both
  * do nothing without drax_fd. */
 void wakeup_done_set(wakeup_t *self, bool done);

@@ -62,6 +62,7 @@ int connection_open(connection_t *self, void *context, int network_fd, uint64_t 
     }
     self->state = inproc ? CONNECTION_READY : CONNECTION_OPENING;
     self->opened_ms = now_ms;
+    self->probe_ms = 0;
     return 0;
 }
 
@@ -83,6 +84,12 @@ void connection_fail(connection_t *self, uint64_t now_ms) {
 void connection_close(connection_t *self) {
     sockets_close(self);
     lookup_destroy(&self->lookup);
+}
+
+void connection_disown(connection_t *self) {
+    connection_t fresh = {.ticket = self->ticket, .knock.proved = self->knock.proved};
+    memcpy(fresh.address, self->address, sizeof fresh.address);
+    *self = fresh;
 }
 
 static void sockets_close(connection_t *self) {
@@ -243,7 +250,7 @@ static int options_set(void *socket) {
         /* Nothing queues for a connection that does not stand. */
         {ZMQ_IMMEDIATE, 1},
         /* More than can be in flight: a send never waits for room. */
-        {ZMQ_SNDHWM, 2 * (int) CLIENT_SLOTS},
+        {ZMQ_SNDHWM, 2 * (int) CLIENT_TABLE},
         {ZMQ_RCVHWM, 2 * (int) CLIENT_SLOTS},
         {ZMQ_CONNECT_TIMEOUT, (int) CLIENT_CONNECT_MS},
         {ZMQ_HANDSHAKE_IVL, (int) CLIENT_CONNECT_MS},

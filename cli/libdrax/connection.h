@@ -51,6 +51,10 @@ typedef struct connection {
     uint64_t retry_ms;  /* IDLE: not to be opened before this */
     unsigned failures;  /* since it was last READY; of several numbers each has its turn */
     unsigned serial;    /* names the monitor */
+    bool heard;         /* this endpoint has answered, at any time */
+    size_t streams;     /* watches that it feeds */
+    uint64_t served_ms; /* when it last gave an answer that needs a majority; see scout.h */
+    uint64_t probe_ms;  /* not to be probed before this */
 } connection_t;
 
 /* Is there anything for connection_event or connection_receive? Must be asked before every wait for
@@ -68,6 +72,10 @@ void connection_fail(connection_t *self, uint64_t now_ms);
 
 /* To IDLE at once; allowed in every state. */
 void connection_close(connection_t *self);
+
+/* To IDLE in the child of a fork. The sockets are the parent's: even to close them would disturb
+ * its ZeroMQ threads. */
+void connection_disown(connection_t *self);
 
 typedef enum { CONNECTION_QUIET, CONNECTION_UP, CONNECTION_DOWN } connection_event_t;
 

@@ -6,14 +6,13 @@
  * once.
  *
  * Invariants
- *  1. Callbacks run with the lock free, from drax_poll, drax_process and drax_destroy alone.
+ *  1. Callbacks run with the lock free, from drax_poll, drax_process, drax_destroy and the thread
+ *     that was started for them alone.
  *  2. A write is never more than CLIENT_WRITES_AHEAD after the oldest write without an outcome, so
  * the server still knows the answer of each write that may be sent again.
  *  3. While anybody waits, there is a driver, or the first of them has been woken to become it.
  */
 #include <assert.h>
-#include <stdio.h>
-#include <string.h>
 #include <time.h>
 
 #include "cli/libdrax/client.h"
@@ -23,8 +22,9 @@
 
 static void turn(drax_t *self, uint64_t until_ms, bool look);
 static void leave(drax_t *self);
+static void step(drax_t *self, const void *what, uint64_t until_ms, bool first);
 static int completed_deliver(drax_t *self);
-static void call_deliver(call_t *call);
+static bool has_room(const drax_t *self, const call_spec_t *spec);
 
 static void list_append(call_list_t *list, call_t *call) {
     call->previous = list->last;
@@ -59,10 +59,43 @@ bool client_callbacks_ready(const drax_t *self) {
     return self->completed.first || watches_ready(self) || locks_ready(self);
 }
 
-static bool callback_due(const drax_t *self, const void *what) {
-    (void) what;
-    bool nothing = self->submitted == 0 && self->watches.with_callback == 0 && !locks_alive(self);
-    return client_callbacks_ready(self) || nothing;
+/* Or another thread has made the last one, since there were so many `drains`. */
+static bool callback_due(const drax_t *self, const void *drains) {
+    return client_callbacks_ready(self) || self->drains != *(const uint64_t *) drains;
+}
+
+static bool room_made(const drax_t *self, const void *spec) {
+    return has_room(self, spec);
+}
+
+/* As client_drive_until, where `reached` needs a `hint` other than `what`. */
+static int drive_until(drax_t *self, client_reached_fn *reached, const void *hint, const void *what,
+                       uint64_t until_ms) {
+    unsigned interrupts = self->interrupts;
+    int error = 0;
+    for (bool first = true; error == 0 && !reached(self, hint); first = false) {
+        if (self->interrupted || self->interrupts != interrupts)
+            error = DRAX_ERR_INTERRUPTED;
+        else if (!first && client_now_ms() >= until_ms)
+            error = DRAX_ERR_TIMEOUT;
+        else
+            error = client_refusal(self);
+        if (error == 0)
+            step(self, what, until_ms, first);
+    }
+    if (!self->driven)
+        leave(self);
+    return error;
+}
+
+static int room_await(drax_t *self, const call_spec_t *spec, uint64_t deadline_ms) {
+    int error = self->interrupted ? DRAX_ERR_INTERRUPTED : 0;
+    if (error == 0 && !has_room(self, spec))
+        error = drive_until(self, room_made, spec, &self->pending, deadline_ms);
+    if (error == DRAX_ERR_TIMEOUT)
+        return detail_set(self, DRAX_ERR_UNAVAILABLE,
+                          "not sent: earlier calls got no answer in time");
+    return detail_set(self, error, NULL);
 }
 
 /* 5 s are a guess at what the caller has time for. On a narrow line, a value may need longer. */
@@ -75,74 +108,146 @@ int client_call(drax_t *self, const call_spec_t *spec, drax_result_t **out) {
     if (out)
         *out = NULL;
     uint64_t deadline_ms = client_deadline(options_timeout_ms(spec->options, self->timeout_ms));
-    (void) pthread_mutex_lock(&self->lock);
+    client_enter(self);
     call_t *call;
-    int error = client_call_submit(self, spec, deadline_ms, &call);
+    int error = room_await(self, spec, deadline_ms);
+    if (error == 0)
+        error = detail_set(self, client_call_submit(self, spec, deadline_ms, &call), NULL);
     if (error == 0) {
         call->unhurried_ms = unhurried_ms(self, spec);
-        do
-            client_drive_until(self, call_done, call, call->deadline_ms);
-        while (call->state != CALL_DONE && client_now_ms() < call->deadline_ms);
-        if (call->state != CALL_DONE) { /* the driver has not come to it yet */
-            call_expire(call, self->trouble);
-            client_call_settle(self, call);
-        }
-        error = call->error;
-        if (error != 0)
-            memcpy(self->detail, call->detail, sizeof self->detail);
-        if (out) {
-            *out = call->result;
-            call->result = NULL;
-        }
-        call_destroy(&call);
-    } else {
-        snprintf(self->detail, sizeof self->detail, "%s", drax_error_text(error));
+        error = client_call_await(self, call, out);
     }
-    (void) pthread_mutex_unlock(&self->lock);
+    client_exit(self);
+    return error;
+}
+
+int client_call_await(drax_t *self, call_t *call, drax_result_t **out) {
+    int error;
+    do
+        error = client_drive_until(self, call_done, call, call->deadline_ms);
+    while (error == DRAX_ERR_TIMEOUT && client_now_ms() < call->deadline_ms);
+    if (error == DRAX_ERR_TIMEOUT) { /* the driver has not come to it yet */
+        router_call_expire(self, call, client_now_ms());
+    } else if (error != 0 && call->parting) {
+        call->settled = client_call_discard;
+        client_flush(self);
+        return detail_set(self, error, NULL);
+    } else if (error != 0) {
+        call_finish(call, error, drax_error_text(error), NULL);
+        client_call_settle(self, call);
+    }
+    if (error != 0)
+        client_nudge(self); /* the driver may be waiting for room */
+    error = detail_set(self, call->error, call->detail);
+    if (out) {
+        *out = call->result;
+        call->result = NULL;
+    }
+    call_destroy(&call);
     return error;
 }
 
 int client_submit(drax_t *self, const call_spec_t *spec, drax_done_fn *done, void *arg) {
     if (!done)
-        return DRAX_ERR_USAGE;
+        return client_fail(self, DRAX_ERR_USAGE);
     uint64_t deadline_ms = client_deadline(options_timeout_ms(spec->options, self->timeout_ms));
-    (void) pthread_mutex_lock(&self->lock);
+    client_enter(self);
     call_t *call;
-    int error = client_call_submit(self, spec, deadline_ms, &call);
+    int error = detail_set(self, client_call_submit(self, spec, deadline_ms, &call), NULL);
     if (error == 0) {
         call->unhurried_ms = unhurried_ms(self, spec);
         call->done = done;
         call->arg = arg;
         self->submitted++;
-        if (self->driven || self->wakeup.host_fd >= 0)
-            wakeup_send(&self->wakeup);
+        client_nudge(self);
     }
-    (void) pthread_mutex_unlock(&self->lock);
+    client_exit(self);
     return error;
 }
 
+static size_t pending_count(const drax_t *self) {
+    bool inside = callbacks_inside(&self->callbacks);
+    return self->submitted + (inside ? 0 : callbacks_count(&self->callbacks, self));
+}
+
+/* With nothing that could call back, a loop that polls until 0 is to end at once, and one that
+ * polls for ever is to sleep. */
+static uint64_t poll_wait_ms(drax_t *self, uint64_t timeout_ms) {
+    if (pending_count(self) > 0 || self->watches.with_callback > 0 || locks_alive(self))
+        return timeout_ms;
+    uint64_t most_ms = self->called_back ? 0 : CLIENT_IDLE_POLL_MS;
+    self->called_back = false;
+    return timeout_ms < most_ms ? timeout_ms : most_ms;
+}
+
 int drax_poll(drax_t *self, uint64_t timeout_ms) {
-    (void) pthread_mutex_lock(&self->lock);
-    client_drive_until(self, callback_due, NULL, client_deadline(timeout_ms));
-    return completed_deliver(self);
+    client_enter(self);
+    uint64_t drains = self->drains;
+    uint64_t until_ms = client_deadline(poll_wait_ms(self, timeout_ms));
+    if (client_callbacks_ready(self) && self->locks && client_refusal(self) == 0)
+        client_flush(self); /* locks are renewed also while there is always more to call back */
+    int error = drive_until(self, callback_due, &drains, NULL, until_ms);
+    bool failed = error != 0 && error != DRAX_ERR_TIMEOUT;
+    int count = failed ? detail_set(self, error, NULL) : completed_deliver(self);
+    client_exit(self);
+    return count;
+}
+
+int drax_fd(drax_t *self) {
+    client_enter(self);
+    int error = client_refusal(self);
+    if (error == 0 && self->wakeup.host_fd < 0 && (error = wakeup_host_open(&self->wakeup)) == 0) {
+        wakeup_done_set(&self->wakeup, client_callbacks_ready(self));
+        wakeup_send(&self->wakeup); /* the first drax_process sets the timer */
+    }
+    int fd = error == 0 ? self->wakeup.host_fd : detail_set(self, error, NULL);
+    client_exit(self);
+    return fd;
 }
 
 int drax_process(drax_t *self) {
-    (void) pthread_mutex_lock(&self->lock);
-    if (!self->driven) {
+    client_enter(self);
+    int error = detail_set(self, client_refusal(self), NULL);
+    if (self->driven) {
+        wakeup_host_rest(&self->wakeup, true);
+    } else if (error == 0) {
         self->wakeup.processing = true;
-        turn(self, 0, true);
-        leave(self);
+        client_flush(self);
         self->wakeup.processing = false;
     }
-    return completed_deliver(self);
+    int count = error != 0 ? error : completed_deliver(self);
+    client_exit(self);
+    return count;
 }
 
 size_t drax_pending(drax_t *self) {
-    (void) pthread_mutex_lock(&self->lock);
-    size_t pending = self->submitted;
-    (void) pthread_mutex_unlock(&self->lock);
+    client_enter(self);
+    size_t pending = pending_count(self);
+    client_exit(self);
     return pending;
+}
+
+void *client_thread_drive(void *client) {
+    drax_t *self = client;
+    client_enter(self);
+    while (!self->closing)
+        step(self, self->threads, client_deadline(DRAX_FOREVER), false);
+    client_exit(self);
+    return NULL;
+}
+
+void *client_thread_call_back(void *client) {
+    drax_t *self = client;
+    client_enter(self);
+    while (!self->closing) {
+        while (!self->closing && !client_callbacks_ready(self))
+            step(self, NULL, client_deadline(DRAX_FOREVER), false);
+        if (!self->driven)
+            leave(self);
+        (void) completed_deliver(self);
+    }
+    client_exit(self);
+    return NULL;
 }
 
 /* ---- the driver, and who waits for it ---- */
@@ -177,24 +282,38 @@ static void turn(drax_t *self, uint64_t until_ms, bool look) {
     self->driven = false;
 }
 
-void client_drive_until(drax_t *self, client_reached_fn *reached, const void *what,
-                        uint64_t until_ms) {
-    bool once = true;
-    while (!reached(self, what) && (once || client_now_ms() < until_ms)) {
-        if (!self->driven)
-            turn(self, until_ms, once); /* after that the wait of the turn before has looked */
-        else
-            waiter_wait(self, what, until_ms);
-        once = false;
-    }
+/* After the `first`, the wait of the turn before has looked at the network. */
+static void step(drax_t *self, const void *what, uint64_t until_ms, bool first) {
     if (!self->driven)
-        leave(self);
+        turn(self, until_ms, first);
+    else
+        waiter_wait(self, what, until_ms);
+}
+
+int client_drive_until(drax_t *self, client_reached_fn *reached, const void *what,
+                       uint64_t until_ms) {
+    return drive_until(self, reached, what, what, until_ms);
+}
+
+void client_nudge(drax_t *self) {
+    if (self->driven || self->wakeup.host_fd >= 0)
+        wakeup_send(&self->wakeup);
+}
+
+void client_flush(drax_t *self) {
+    if (self->driven) {
+        wakeup_send(&self->wakeup);
+        return;
+    }
+    turn(self, 0, true);
+    leave(self);
 }
 
 /* Nobody drives now: one of those who wait is to, or the host's event loop. */
 static void leave(drax_t *self) {
     if (self->waiters)
         (void) pthread_cond_signal(&self->waiters->changed);
+    wakeup_host_rest(&self->wakeup, false);
     if (self->wakeup.host_fd >= 0)
         wakeup_timer_set(&self->wakeup, router_next_ms(self), self->turned_ms);
 }
@@ -203,6 +322,11 @@ void client_waiters_tell(drax_t *self, const void *what) {
     for (waiter_t *waiter = self->waiters; waiter; waiter = waiter->next)
         if (waiter->what == what)
             (void) pthread_cond_signal(&waiter->changed);
+}
+
+void client_waiters_tell_all(drax_t *self) {
+    for (waiter_t *waiter = self->waiters; waiter; waiter = waiter->next)
+        (void) pthread_cond_signal(&waiter->changed);
 }
 
 /* ---- calls ---- */
@@ -215,15 +339,32 @@ static const call_t *write_oldest(const drax_t *self) {
     return call;
 }
 
+static bool is_counted(const call_spec_t *spec) {
+    return spec->kind == CALL_WRITE && !spec->session;
+}
+
+static bool has_room(const drax_t *self, const call_spec_t *spec) {
+    if (spec->of_lock)
+        return self->lock_call_count < (spec->patience_ms ? CLIENT_LOCK_WAITS : CLIENT_LOCK_SLOTS);
+    const call_t *oldest = is_counted(spec) ? write_oldest(self) : NULL;
+    return self->pending_count < CLIENT_SLOTS &&
+           !(oldest && self->seq + 1 - oldest->seq >= CLIENT_WRITES_AHEAD);
+}
+
+static size_t *count_of(drax_t *self, const call_t *call) {
+    return call->of_lock ? &self->lock_call_count : &self->pending_count;
+}
+
 /* Puts a call among the pending; its msgid gives it a slot that no other call has. */
 int client_call_submit(drax_t *self, const call_spec_t *spec, uint64_t deadline_ms, call_t **out) {
-    bool counted = spec->kind == CALL_WRITE && !spec->session;
-    const call_t *oldest = counted ? write_oldest(self) : NULL;
-    if (self->pending_count == CLIENT_SLOTS ||
-        (oldest && self->seq + 1 - oldest->seq >= CLIENT_WRITES_AHEAD))
+    bool counted = is_counted(spec);
+    if (!spec->of_lock && client_refusal(self) != 0) /* locks are given back to the last */
+        return client_refusal(self);
+    if (!has_room(self, spec))
         return DRAX_ERR_FULL;
     uint32_t msgid = self->msgid + 1;
-    while (self->slots[msgid % CLIENT_SLOTS])
+    while (self->slots[msgid % CLIENT_TABLE] || msgid == CALL_MSGID_NONE ||
+           msgid == CALL_MSGID_PROBE)
         msgid++;
     uint64_t seq = spec->session ? spec->session_seq : counted ? self->seq + 1 : 0;
     int error = call_new(out, spec, msgid, spec->session ? spec->session : &self->id, seq);
@@ -233,68 +374,112 @@ int client_call_submit(drax_t *self, const call_spec_t *spec, uint64_t deadline_
     if (counted)
         self->seq = seq;
     (*out)->deadline_ms = deadline_ms;
-    self->slots[msgid % CLIENT_SLOTS] = *out;
+    self->slots[msgid % CLIENT_TABLE] = *out;
     list_append(&self->pending, *out);
-    self->pending_count++;
+    ++*count_of(self, *out);
     return 0;
 }
 
-void client_call_settle(drax_t *self, call_t *call) {
-    assert(call->state == CALL_DONE && self->slots[call->msgid % CLIENT_SLOTS] == call);
-    self->slots[call->msgid % CLIENT_SLOTS] = NULL;
+static void pending_remove(drax_t *self, call_t *call) {
+    assert(self->slots[call->msgid % CLIENT_TABLE] == call);
+    self->slots[call->msgid % CLIENT_TABLE] = NULL;
     list_remove(&self->pending, call);
-    self->pending_count--;
+    --*count_of(self, call);
+}
+
+void client_call_settle(drax_t *self, call_t *call) {
+    assert(call->state == CALL_DONE);
+    pending_remove(self, call);
     self->outcomes++;
-    if (call->done) {
-        list_append(&self->completed, call);
-        wakeup_done_set(&self->wakeup, true);
-    }
-    client_waiters_tell(self, call->done ? NULL : call);
-    if (call->settled)
+    client_waiters_tell(self, &self->pending);
+    if (call->done)
+        client_call_complete(self, call);
+    else if (call->settled)
         call->settled(self, call);
+    else
+        client_waiters_tell(self, call);
 }
 
-/* Calls back for all that has completed. Gives the lock back. */
-static int completed_deliver(drax_t *self) {
-    call_t *call = self->completed.first;
-    self->completed = (call_list_t){NULL, NULL};
-    int count = 0;
-    for (const call_t *at = call; at; at = at->next) {
-        if (at->error != 0)
-            memcpy(self->detail, at->detail, sizeof self->detail);
-        self->submitted--;
-        count++;
-    }
-    (void) pthread_mutex_unlock(&self->lock);
-    while (call) {
-        call_t *next = call->next;
-        call_deliver(call);
-        call = next;
-    }
-    count += locks_deliver(self) + watches_deliver(self);
-    /* Of all kinds, at the end: meanwhile another thread may have received more of any. */
-    (void) pthread_mutex_lock(&self->lock);
-    wakeup_done_set(&self->wakeup, client_callbacks_ready(self));
-    (void) pthread_mutex_unlock(&self->lock);
-    return count;
+void client_call_complete(drax_t *self, call_t *call) {
+    list_append(&self->completed, call);
+    wakeup_done_set(&self->wakeup, true);
+    client_waiters_tell(self, NULL);
 }
 
-static void call_deliver(call_t *call) {
-    call->done(call->arg, call->error, call->detail, call->result);
+void client_call_discard(drax_t *self, call_t *call) {
+    (void) self;
     call_destroy(&call);
 }
 
-void client_calls_close(drax_t *self) {
-    watches_close(self);
-    locks_close(self);
-    while (self->pending.first) {
-        call_t *call = self->pending.first;
+/* Calls back for the first that has completed. The others stay in the list meanwhile, for other
+ * threads, and for a callback that polls. */
+static void call_deliver(drax_t *self) {
+    call_t *call = self->completed.first;
+    callback_t callback;
+    list_remove(&self->completed, call);
+    self->submitted--;
+    (void) detail_set(self, call->error, call->detail);
+    callback_begin(&self->callbacks, &callback, self);
+    client_exit(self);
+    call->done(call->arg, call->error, call->detail, call->result);
+    call_destroy(&call);
+    client_enter(self);
+    callback_end(&self->callbacks, &callback);
+    if (self->submitted > 0)
+        return;
+    self->drains++;
+    client_waiters_tell(self, NULL);
+    if (self->driven)
+        wakeup_send(&self->wakeup);
+}
+
+/* Calls back for all that has completed. */
+static int completed_deliver(drax_t *self) {
+    int count = 0;
+    for (size_t most = self->submitted; most > 0 && self->completed.first; most--, count++)
+        call_deliver(self);
+    count += locks_deliver(self);
+    count += watches_deliver(self);
+    self->called_back = self->called_back || count > 0;
+    /* Of all kinds, at the end: meanwhile another thread may have received more of any. */
+    wakeup_done_set(&self->wakeup, client_callbacks_ready(self));
+    return count;
+}
+
+/* ---- the end ---- */
+
+static void pending_close(drax_t *self, bool parting_too) {
+    for (call_t *call = self->pending.first, *next; call; call = next) {
+        next = call->next;
+        if (call->parting && !parting_too)
+            continue;
         call_finish(call, DRAX_ERR_CLOSED, NULL, NULL);
         client_call_settle(self, call);
     }
-    while (self->completed.first) {
-        call_t *call = self->completed.first;
+}
+
+static void completed_close(drax_t *self) {
+    while (self->completed.first)
+        call_deliver(self);
+}
+
+void client_calls_close(drax_t *self) {
+    locks_withdraw(self);
+    pending_close(self, false);
+    completed_close(self);
+    uint64_t until_ms = client_deadline(CLIENT_PARTING_MS);
+    while (self->pending.first && client_now_ms() < until_ms)
+        turn(self, until_ms, true);
+    do {
+        pending_close(self, true);
+        completed_close(self);
+    } while (self->pending.first); /* a callback has released a lock */
+}
+
+void client_calls_disown(drax_t *self) {
+    for (call_t *call; (call = self->pending.first) != NULL; call_destroy(&call))
+        pending_remove(self, call);
+    for (call_t *call; (call = self->completed.first) != NULL; call_destroy(&call))
         list_remove(&self->completed, call);
-        call_deliver(call);
-    }
+    self->submitted = 0;
 }

@@ -46,13 +46,20 @@ int drax_election_new(drax_t *self, const void *key, size_t key_size, drax_elect
     return 0;
 }
 
+/* The old one stays in its place until its callback, which may use it, has returned. */
+static void lock_replace(drax_election_t *self, drax_lock_t *lock) {
+    drax_lock_t *old = self->lock;
+    drax_lock_destroy(&old);
+    self->lock = lock;
+}
+
 void drax_election_destroy(drax_election_t **self_p) {
     drax_election_t *self = *self_p;
     *self_p = NULL;
     if (!self)
         return;
-    drax_lock_destroy(&self->lock);
     drax_watch_close(&self->watch);
+    lock_replace(self, NULL);
     free(self->key);
     free(self);
 }
@@ -68,8 +75,7 @@ int drax_election_campaign(drax_election_t *self, const void *name, size_t name_
         drax_lock_new(self->client, self->key, self->key_size, ttl_ms, name, name_size, &lock);
     if (error != 0)
         return error;
-    drax_lock_destroy(&self->lock);
-    self->lock = lock;
+    lock_replace(self, lock);
     if (self->lost)
         drax_lock_lost_set(lock, lock_lost, self);
     return drax_lock_take(lock, wait_ms);
@@ -88,10 +94,7 @@ uint64_t drax_election_term(drax_election_t *self) {
 }
 
 int drax_election_fence(drax_election_t *self, drax_options_t *options) {
-    uint64_t term = drax_election_term(self);
-    if (term == 0)
-        return DRAX_ERR_LOCK_LOST;
-    return drax_options_fence_set(options, self->key, self->key_size, term);
+    return self->lock ? drax_lock_fence(self->lock, options) : DRAX_ERR_LOCK_LOST;
 }
 
 void drax_election_lost_set(drax_election_t *self, drax_election_lost_fn *lost, void *arg) {
@@ -115,9 +118,7 @@ int drax_election_observe(drax_election_t *self, uint64_t timeout_ms, drax_leade
     int error = self->leader ? DRAX_ERR_USAGE : self->watch ? 0 : watch_open(self);
     while (error == 0) {
         error = drax_watch_next(self->watch, timeout_ms, &event);
-        if (error == DRAX_ERR_COMPACTED)
-            error = watch_open(self);
-        else if (error == 0 && event_tells(self, &event, out))
+        if (error == 0 && event_tells(self, &event, out))
             return 0;
     }
     return error;
@@ -127,11 +128,9 @@ static void on_event(void *arg, drax_watch_t *watch, int error, const drax_event
     drax_election_t *self = arg;
     drax_leader_t leader;
     (void) watch;
-    if (!event && error == DRAX_ERR_COMPACTED)
-        error = watch_open(self);
     if (event && event_tells(self, event, &leader))
         self->leader(self->leader_arg, self, 0, &leader);
-    else if (!event && error != 0)
+    else if (!event)
         self->leader(self->leader_arg, self, error, NULL);
 }
 
@@ -147,14 +146,18 @@ int drax_election_leader_set(drax_election_t *self, drax_election_leader_fn *lea
 }
 
 static int watch_open(drax_election_t *self) {
-    drax_watch_close(&self->watch);
-    self->seen = false;
     int error = drax_watch(self->client, self->key, self->key_size, 0, &self->watch);
+    if (error == 0)
+        drax_watch_restart_set(self->watch, DRAX_RESTART_ALWAYS);
     return error == 0 && self->leader ? drax_watch_event_set(self->watch, on_event, self) : error;
 }
 
 static bool event_tells(drax_election_t *self, const drax_event_t *event, drax_leader_t *out) {
     *out = (drax_leader_t){.index = event->index};
+    if (event->type == DRAX_EVENT_RESTART) {
+        self->seen = false;
+        return false;
+    }
     if (event->type == DRAX_EVENT_SYNCED)
         return !self->seen;
     out->elected = event->type == DRAX_EVENT_CURRENT || event->type == DRAX_EVENT_PUT;

@@ -16,6 +16,7 @@ static const struct {
     {DRAX_ERR_SYSTEM, "SYSTEM", "no socket or descriptor left"},
     {DRAX_ERR_IN_USE, "IN_USE", "in use"},
     {DRAX_ERR_STORAGE, "STORAGE", "the disk failed or is damaged"},
+    {DRAX_ERR_INTERRUPTED, "INTERRUPTED", "interrupted"},
     {DRAX_ERR_KEY_NOT_FOUND, "KEY_NOT_FOUND", "key not found"},
     {DRAX_ERR_KEY_EXISTS, "KEY_EXISTS", "the key exists"},
     {DRAX_ERR_KEY_MODIFIED, "KEY_MODIFIED", "the key was modified"},
@@ -29,7 +30,7 @@ static const struct {
     {DRAX_ERR_TOO_LARGE, "TOO_LARGE", "too large"},
     {DRAX_ERR_PERMISSION_DENIED, "PERMISSION_DENIED", "permission denied"},
     {DRAX_ERR_UNAVAILABLE, "UNAVAILABLE", "unavailable"},
-    {DRAX_ERR_TIMEOUT, "TIMEOUT", "timed out, outcome unknown"},
+    {DRAX_ERR_TIMEOUT, "TIMEOUT", "timed out"},
 };
 
 #define ERROR_COUNT (sizeof errors / sizeof *errors)

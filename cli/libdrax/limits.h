@@ -7,8 +7,12 @@
 #define CLIENT_ID_BYTES 16u
 #define CLIENT_METHOD_BYTES 32u /* the name of a method, with its NUL */
 
-/* Calls known at once; a call is found in its slot by its msgid. */
+/* Calls under way at once. Locks have room of their own, of which those that wait leave a part to
+ * renewals and releases. A call is found in a table by its msgid. */
 #define CLIENT_SLOTS 1024u
+#define CLIENT_LOCK_SLOTS 3072u
+#define CLIENT_LOCK_WAITS 2048u
+#define CLIENT_TABLE (CLIENT_SLOTS + CLIENT_LOCK_SLOTS)
 /* A write is refused when it would be so far ahead of the oldest write without an outcome. Servers
  * remember the last 1,024 answers of a client; within half of that no answer that may still be
  * asked for is gone. */
@@ -40,6 +44,17 @@
 /* Pause before a call that was answered UNAVAILABLE or TIMEOUT is sent again; doubles each time. */
 #define CLIENT_RETRY_MIN_MS 20u
 #define CLIENT_RETRY_MAX_MS 320u
+
+/* See scout.h. A step is this part of a call's time, and no longer than STEP_MS. A node that only
+ * has watches, or locks that wait, is probed every QUIET_MS. */
+#define CLIENT_SCOUT_STEPS 8u
+#define CLIENT_SCOUT_STEP_MS 400u
+#define CLIENT_SCOUT_QUIET_MS 2000u
+
+/* drax_poll waits no longer than this while nothing could call back. */
+#define CLIENT_IDLE_POLL_MS 100u
+/* drax_destroy waits no longer than this for locks to be given back. */
+#define CLIENT_PARTING_MS 2000u
 
 /* Notifications that a server sends a new watch unasked (its own LIMIT_WATCH_CREDIT); half of it is
  * given back at a time. */

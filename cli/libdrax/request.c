@@ -153,12 +153,12 @@ int drax_request_call(drax_t *self, const drax_request_t *request, const drax_op
     int error = spec_make(request, options, &spec);
     if (error != 0 && out)
         *out = NULL;
-    return error != 0 ? error : client_call(self, &spec, out);
+    return error != 0 ? client_fail(self, error) : client_call(self, &spec, out);
 }
 
 int drax_request_submit(drax_t *self, const drax_request_t *request, const drax_options_t *options,
                         drax_done_fn *done, void *arg) {
     call_spec_t spec;
     int error = spec_make(request, options, &spec);
-    return error != 0 ? error : client_submit(self, &spec, done, arg);
+    return error != 0 ? client_fail(self, error) : client_submit(self, &spec, done, arg);
 }

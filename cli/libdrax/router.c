@@ -2,7 +2,7 @@
  *
  * All calls go to `current`. A connection that fails, or whose node answers UNAVAILABLE or TIMEOUT,
  * moves `current` on to the next endpoint; answers to what was sent before are still taken from the
- * old one while it stands.
+ * old one while it stands. One that stands and does not serve is left for one that does: scout.h.
  *
  * Invariants
  *  1. A call is SENT on a connection that is READY; when that goes, the call is WAITING or DONE.
@@ -15,6 +15,7 @@
 #include "cli/libdrax/client.h"
 #include "cli/libdrax/lock.h"
 #include "cli/libdrax/result.h"
+#include "cli/libdrax/scout.h"
 #include "cli/libdrax/watch.h"
 
 static void network_read(drax_t *self, uint64_t now_ms);
@@ -25,24 +26,38 @@ static void connection_lost(drax_t *self, connection_t *connection, const char *
                             uint64_t now_ms);
 static void timers_run(drax_t *self, uint64_t now_ms);
 static void connections_keep(drax_t *self, uint64_t now_ms);
+static void connections_compare(drax_t *self, uint64_t now_ms);
 static void calls_end(drax_t *self);
 static void calls_send(drax_t *self, uint64_t now_ms);
 static uint64_t timer_next(const drax_t *self, uint64_t now_ms);
 static bool network_readable(drax_t *self);
 
+/* A signal handler can wake the driver alone, which tells the others. */
+static void interrupts_tell(drax_t *self) {
+    unsigned interrupts = self->interrupts;
+    if (interrupts == self->interrupts_told)
+        return;
+    self->interrupts_told = interrupts;
+    self->outcomes++;
+    client_waiters_tell_all(self);
+}
+
 void router_turn(drax_t *self, uint64_t until_ms, bool look) {
     uint64_t now_ms = client_now_ms();
     uint64_t outcomes = self->outcomes;
     self->turned_ms = now_ms;
-    wakeup_take(&self->wakeup);
     if (look)
         wakeup_wait(&self->wakeup, 0);
+    wakeup_take(&self->wakeup);
+    interrupts_tell(self);
     network_read(self, now_ms);
     timers_run(self, now_ms);
+    connections_compare(self, now_ms);
     locks_turn(self, now_ms);
     watches_ask(self);
     connections_keep(self, now_ms);
     calls_send(self, now_ms);
+    locks_send(self, now_ms);
     watches_send(self);
     if (self->outcomes != outcomes || network_readable(self))
         return;
@@ -76,7 +91,7 @@ static const char *refusal_text(knock_verdict_t verdict) {
     if (verdict == KNOCK_KEYS_OFF)
         return "the node has no keys on, so nothing shows that it is of the credentials' cluster";
     return "wrong server key: the credentials are of another cluster, or from before a change of "
-           "its keys";
+           "its keys, or this is a raft port";
 }
 
 /* That tells more than an endpoint that is down. When all say so, nobody waits for its deadline. */
@@ -165,11 +180,14 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
     if (kind == ANSWER_MALFORMED)
         return "what it sends is not an answer of Drax";
     self->trouble[0] = '\0';
+    connection->heard = true;
     if (kind == ANSWER_EVENT) {
         watches_receive(self, connection, &answer, now_ms);
         return NULL;
     }
-    call_t *call = self->slots[answer.msgid % CLIENT_SLOTS];
+    if (answer.msgid == CALL_MSGID_PROBE)
+        scout_answered(self, connection, answer.error, now_ms);
+    call_t *call = self->slots[answer.msgid % CLIENT_TABLE];
     if (!call || call->msgid != answer.msgid || call->on != connection) {
         drax_result_destroy(&answer.result); /* of a call that has ended */
         return NULL;
@@ -177,12 +195,16 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
     if (answer.error == DRAX_ERR_UNAVAILABLE || answer.error == DRAX_ERR_TIMEOUT) {
         if (connection == &self->connections[self->current])
             self->current = (self->current + 1) % self->connection_count;
+        if (self->scout.better == &self->connections[self->current])
+            call->sent_ms = now_ms; /* the next attempt will not take as long as this one */
         call_refused(call, answer.error, answer.detail, now_ms);
     } else if (answer.error == DRAX_ERR_PERMISSION_DENIED) {
         if (key_outdated(self, connection))
             return "its key was changed";
         call_deny(call, answer.detail);
     } else {
+        if (answer.error == 0 && call->needs_majority)
+            scout_served(self, connection, now_ms);
         call->answered_by = connection;
         call->compacted = answer.compacted;
         call_finish(call, answer.error, answer.detail, answer.result);
@@ -197,6 +219,7 @@ static void connection_lost(drax_t *self, connection_t *connection, const char *
     snprintf(self->trouble, sizeof self->trouble, "%.200s: %s",
              self->target.local ? self->target.path : connection->address, trouble);
     connection_fail(connection, now_ms);
+    scout_lost(self, connection);
     if (connection == &self->connections[self->current])
         self->current = (self->current + 1) % self->connection_count;
     watches_lost(self, connection);
@@ -221,16 +244,33 @@ static uint64_t attempt_end(const call_t *call) {
     return since_ms + call->attempt_ms;
 }
 
+/* A raft port takes connections and drops what clients send. A gateway answers, at the latest after
+ * LIMIT_REQUEST_TIMEOUT_MS. */
+static const char *silence_text(const call_t *call, uint64_t now_ms) {
+    if (call->on->heard || call->on->pulse.moved_ms || strstr(call->on->address, "://"))
+        return "no answer";
+    if (call->needs_majority && now_ms - call->sent_ms <= LIMIT_REQUEST_TIMEOUT_MS)
+        return "no answer: the node is slow or has no majority, or this is its raft port";
+    return "no answer: probably a node's raft port; clients use its --addr, by default one lower";
+}
+
+void router_call_expire(drax_t *self, call_t *call, uint64_t now_ms) {
+    char silence[CLIENT_DETAIL_BYTES] = "";
+    if (call->state == CALL_SENT && !call->on->heard && !self->target.local)
+        snprintf(silence, sizeof silence, "%.100s: %s", call->on->address,
+                 silence_text(call, now_ms));
+    call_expire(call, silence[0] ? silence : self->trouble);
+    client_call_settle(self, call);
+}
+
 /* Deadlines of calls, and connections that have been silent or opening for too long. */
 static void timers_run(drax_t *self, uint64_t now_ms) {
     for (call_t *call = self->pending.first, *next; call; call = next) {
         next = call->next;
         if (call->state == CALL_SENT && call->unhurried_ms)
             later(&call->deadline_ms, call->on->pulse.moved_ms + call->unhurried_ms);
-        if (now_ms < call->deadline_ms)
-            continue;
-        call_expire(call, self->trouble);
-        client_call_settle(self, call);
+        if (now_ms >= call->deadline_ms)
+            router_call_expire(self, call, now_ms);
     }
     connection_t *mute = watches_mute(self, now_ms);
     if (mute)
@@ -250,8 +290,17 @@ static void timers_run(drax_t *self, uint64_t now_ms) {
         while (call && !(call->on == connection && now_ms >= attempt_end(call)))
             call = call->next;
         if (call)
-            connection_lost(self, connection, "no answer", now_ms);
+            connection_lost(self, connection, silence_text(call, now_ms), now_ms);
     }
+}
+
+/* How long a connection may be OPENING before the next one is tried beside it: every endpoint has
+ * its turn within half of the oldest call's time. */
+static uint64_t hedge_end(const drax_t *self, const connection_t *connection) {
+    uint64_t deadline_ms = self->pending.first ? self->pending.first->deadline_ms : UINT64_MAX;
+    later(&deadline_ms, connection->opened_ms);
+    uint64_t share_ms = (deadline_ms - connection->opened_ms) / (2 * self->connection_count) + 1;
+    return connection->opened_ms + (share_ms < CLIENT_HEDGE_MS ? share_ms : CLIENT_HEDGE_MS);
 }
 
 /* Steps on from `current` to the first connection in `state`; false when there is none. For IDLE
@@ -263,12 +312,49 @@ static bool current_find(drax_t *self, connection_state_t state, uint64_t now_ms
         const connection_t *connection = &self->connections[at];
         if (connection->state != state ||
             (state == CONNECTION_IDLE && now_ms < connection->retry_ms) ||
-            (state == CONNECTION_OPENING && now_ms >= connection->opened_ms + CLIENT_HEDGE_MS))
+            (state == CONNECTION_OPENING && now_ms >= hedge_end(self, connection)))
             continue;
         self->current = at;
         return true;
     }
     return false;
+}
+
+/* False: the context was shut down. */
+static bool connection_begin(drax_t *self, connection_t *connection, uint64_t now_ms) {
+    target_reload(&self->target); /* a key that has left the file is believed no more */
+    int rc = connection_open(connection, self->context, self->wakeup.network_fd, now_ms);
+    if (rc == DRAX_ENOTFOUND)
+        calls_end(self);
+    else if (rc != 0)
+        connection_lost(self, connection, "no socket for it", now_ms);
+    return rc != DRAX_ENOTFOUND;
+}
+
+/* Is all that it has of the kind that cannot be sent again? Then its answer is worth the wait. */
+static bool connection_irreplaceable(const drax_t *self, const connection_t *connection) {
+    bool any = false;
+    for (const call_t *call = self->pending.first; call; call = call->next) {
+        if (call->on == connection && call->kind != CALL_ADMIN)
+            return false;
+        any = any || call->on == connection;
+    }
+    return any;
+}
+
+static void connections_compare(drax_t *self, uint64_t now_ms) {
+    const connection_t *better = scout_turn(self, now_ms);
+    for (size_t i = 0; i < self->connection_count; i++) {
+        connection_t *connection = &self->connections[i];
+        if (better && connection == self->scout.suspect &&
+            !connection_irreplaceable(self, connection))
+            connection_lost(self, connection, "it does not serve", now_ms);
+        if (connection->state == CONNECTION_IDLE && now_ms >= connection->retry_ms &&
+            scout_searches(self, now_ms))
+            (void) connection_begin(self, connection, now_ms);
+    }
+    if (better)
+        self->current = (size_t) (better - self->connections);
 }
 
 /* Sees to it that `current` is READY, or will be, as long as there is something to do. */
@@ -278,22 +364,15 @@ static void connections_keep(drax_t *self, uint64_t now_ms) {
     for (size_t tries = 0; tries < self->connection_count; tries++) {
         connection_t *current = &self->connections[self->current];
         if (current->state == CONNECTION_READY ||
-            (current->state == CONNECTION_OPENING && now_ms < current->opened_ms + CLIENT_HEDGE_MS))
+            (current->state == CONNECTION_OPENING && now_ms < hedge_end(self, current)))
             return;
         bool idle = current->state == CONNECTION_IDLE && now_ms >= current->retry_ms;
         if (!idle && (current_find(self, CONNECTION_READY, now_ms) ||
                       current_find(self, CONNECTION_OPENING, now_ms) ||
                       !current_find(self, CONNECTION_IDLE, now_ms)))
             return;
-        current = &self->connections[self->current];
-        target_reload(&self->target); /* a key that has left the file is believed no more */
-        int rc = connection_open(current, self->context, self->wakeup.network_fd, now_ms);
-        if (rc == DRAX_ENOTFOUND) {
-            calls_end(self);
+        if (!connection_begin(self, &self->connections[self->current], now_ms))
             return;
-        }
-        if (rc != 0)
-            connection_lost(self, current, "no socket for it", now_ms);
     }
 }
 
@@ -319,6 +398,7 @@ static void calls_send(drax_t *self, uint64_t now_ms) {
             return;
         call->state = CALL_SENT;
         call->on = current;
+        call->cancel_sent = false;
         call->sent_ms = now_ms;
         if (call->first_sent_ms == 0)
             call->first_sent_ms = now_ms;
@@ -334,10 +414,12 @@ static void earlier(uint64_t *next_ms, uint64_t at_ms, uint64_t now_ms) {
 static uint64_t timer_next(const drax_t *self, uint64_t now_ms) {
     uint64_t next_ms = UINT64_MAX;
     earlier(&next_ms, locks_next_ms(self), now_ms);
+    earlier(&next_ms, scout_next_ms(self, now_ms), now_ms);
     if (self->watches.first)
         earlier(&next_ms, self->watches.check_ms, now_ms);
     for (const call_t *call = self->pending.first; call; call = call->next) {
         earlier(&next_ms, call->deadline_ms, now_ms);
+        earlier(&next_ms, call->cancel_ms, now_ms);
         if (call->state == CALL_SENT)
             earlier(&next_ms, attempt_end(call), now_ms);
         else
@@ -351,7 +433,7 @@ static uint64_t timer_next(const drax_t *self, uint64_t now_ms) {
             earlier(&next_ms, connection->pulse.look_ms, now_ms);
         if (connection->state != CONNECTION_OPENING)
             continue;
-        earlier(&next_ms, connection->opened_ms + CLIENT_HEDGE_MS, now_ms);
+        earlier(&next_ms, hedge_end(self, connection), now_ms);
         earlier(&next_ms, connection->opened_ms + CLIENT_CONNECT_MS, now_ms);
     }
     return next_ms;

@@ -42,7 +42,8 @@ static bool addresses_valid(const char *list) {
         if (size >= sizeof address)
             return false;
         memcpy(address, list, size);
-        if (!begins(address, CONNECTION_INPROC) && (!address_valid(address) || address[0] == '*'))
+        bool tcp = !begins(address, CONNECTION_INPROC) && !begins(address, CONNECTION_IPC "/");
+        if (tcp && (!address_valid(address) || address[0] == '*'))
             return false;
         list += size;
         if (*list == '\0')

@@ -213,8 +213,7 @@ int drax_txn_call(drax_t *self, const drax_txn_t *txn, const drax_options_t *opt
         *out = NULL;
     int error = params_pack(txn, &params);
     call_spec_t spec = spec_of(&params, options);
-    if (error == 0)
-        error = client_call(self, &spec, out);
+    error = error != 0 ? client_fail(self, error) : client_call(self, &spec, out);
     buffer_free(&params);
     return error;
 }
@@ -224,8 +223,7 @@ int drax_txn_submit(drax_t *self, const drax_txn_t *txn, const drax_options_t *o
     buffer_t params = {0};
     int error = params_pack(txn, &params);
     call_spec_t spec = spec_of(&params, options);
-    if (error == 0)
-        error = client_submit(self, &spec, done, arg);
+    error = error != 0 ? client_fail(self, error) : client_submit(self, &spec, done, arg);
     buffer_free(&params);
     return error;
 }

@@ -25,12 +25,15 @@ static int watch_add(int epoll_fd, int fd) {
 }
 
 int wakeup_open(wakeup_t *self) {
-    *self = (wakeup_t){.host_fd = -1, .done_fd = -1, .timer_fd = -1, .timer_ms = UINT64_MAX};
+    *self = (wakeup_t){
+        .wake_fd = -1, .host_fd = -1, .done_fd = -1, .timer_fd = -1, .timer_ms = UINT64_MAX};
     self->network_fd = epoll_create1(EPOLL_CLOEXEC);
     self->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (self->network_fd < 0 || self->wake_fd < 0)
         return DRAX_ERR_SYSTEM;
-    return watch_add(self->network_fd, self->wake_fd);
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = &self->wake_seen};
+    int rc = epoll_ctl(self->network_fd, EPOLL_CTL_ADD, self->wake_fd, &event);
+    return rc == 0 ? 0 : DRAX_ERR_SYSTEM;
 }
 
 static void fd_close(int *fd) {
@@ -48,7 +51,8 @@ static void host_close(wakeup_t *self) {
 void wakeup_close(wakeup_t *self) {
     host_close(self);
     fd_close(&self->network_fd);
-    fd_close(&self->wake_fd);
+    int wake_fd = atomic_exchange(&self->wake_fd, -1);
+    fd_close(&wake_fd);
 }
 
 void wakeup_send(wakeup_t *self) {
@@ -57,11 +61,17 @@ void wakeup_send(wakeup_t *self) {
     self->woken = true;
 }
 
+void wakeup_signal(const wakeup_t *self) {
+    int before = errno;
+    (void) eventfd_write(self->wake_fd, 1);
+    errno = before;
+}
+
 void wakeup_take(wakeup_t *self) {
     eventfd_t count;
-    if (self->woken)
+    if (self->woken || self->wake_seen)
         (void) eventfd_read(self->wake_fd, &count);
-    self->woken = false;
+    self->woken = self->wake_seen = false;
 }
 
 void wakeup_wait(const wakeup_t *self, uint64_t wait_ms) {
@@ -71,13 +81,12 @@ void wakeup_wait(const wakeup_t *self, uint64_t wait_ms) {
     int count = epoll_wait(self->network_fd, events, WAKEUP_EVENTS,
                            (int) (wait_ms < longest_ms ? wait_ms : longest_ms));
     for (int i = 0; i < count; i++)
-        if (events[i].data.ptr) /* a connection's */
-            *(bool *) events[i].data.ptr = true;
+        *(bool *) events[i].data.ptr = true;
 }
 
 /* ---- a host's event loop ---- */
 
-static int host_open(wakeup_t *self) {
+int wakeup_host_open(wakeup_t *self) {
     self->host_fd = epoll_create1(EPOLL_CLOEXEC);
     self->done_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     self->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
@@ -90,16 +99,14 @@ static int host_open(wakeup_t *self) {
     return DRAX_ERR_SYSTEM;
 }
 
-int drax_fd(drax_t *self) {
-    (void) pthread_mutex_lock(&self->lock);
-    int error = 0;
-    if (self->wakeup.host_fd < 0 && (error = host_open(&self->wakeup)) == 0) {
-        wakeup_done_set(&self->wakeup, client_callbacks_ready(self));
-        wakeup_send(&self->wakeup); /* the first drax_process sets the timer */
-    }
-    int fd = error == 0 ? self->wakeup.host_fd : error;
-    (void) pthread_mutex_unlock(&self->lock);
-    return fd;
+void wakeup_host_rest(wakeup_t *self, bool rests) {
+    struct epoll_event event = {.events = rests ? 0 : EPOLLIN};
+    if (self->host_fd < 0 || rests == self->host_rests)
+        return;
+    self->host_rests = rests;
+    /* To change what is registered allocates nothing, so it cannot fail. */
+    (void) epoll_ctl(self->host_fd, EPOLL_CTL_MOD, self->network_fd, &event);
+    (void) epoll_ctl(self->host_fd, EPOLL_CTL_MOD, self->timer_fd, &event);
 }
 
 void wakeup_done_set(wakeup_t *self, bool done) {

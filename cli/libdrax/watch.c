@@ -8,7 +8,6 @@
 
 static void asked(drax_t *client, call_t *call);
 static void stream_lose(drax_watch_t *self);
-static void watch_end(drax_watch_t *self, int error, const char *detail, uint64_t compacted);
 static void cancel_note(drax_t *client, connection_t *connection, uint64_t id);
 static void notes_drop(drax_t *client, const connection_t *connection);
 
@@ -29,6 +28,7 @@ static void stream_begin(drax_watch_t *self, connection_t *connection, uint64_t 
     drax_watch_t **head = bucket(self->client, id);
     self->state = WATCH_STREAMING;
     self->on = connection;
+    connection->streams++;
     self->id = id;
     self->chain = *head;
     *head = self;
@@ -40,7 +40,13 @@ static void stream_end(drax_watch_t *self, watch_state_t next) {
         while (*at != self)
             at = &(*at)->chain;
         *at = self->chain;
+        self->on->streams--;
     }
+    if (self->state == WATCH_WAITING)
+        self->client->watches.waiting--;
+    if (self->call)
+        self->call->arg = NULL;
+    self->call = NULL;
     self->state = next;
     self->on = NULL;
     self->unpaid = 0; /* a new stream has new credit */
@@ -85,10 +91,8 @@ void watches_ask(drax_t *self) {
         if (self->pending_count >= CLIENT_WATCHES_ASKING)
             return;
         int error = watch_ask(watch);
-        if (error != 0) {
-            self->watches.waiting--;
+        if (error != 0)
             watch_end(watch, error, drax_error_text(error), 0);
-        }
     }
 }
 
@@ -209,6 +213,7 @@ static void batch_free(batch_t *batch) {
  * been read already. */
 static void first_state_forget(drax_watch_t *self) {
     batch_t *read = self->batches; /* the reader may hold it */
+    self->restart_due = self->state_begun;
     if (!read)
         return;
     while (read->next) {
@@ -235,6 +240,24 @@ void watches_lost(drax_t *self, const connection_t *connection) {
     notes_drop(self, connection);
 }
 
+void watches_disown(drax_t *self) {
+    for (size_t i = 0; i < self->connection_count; i++)
+        watches_lost(self, &self->connections[i]);
+    for (drax_watch_t *watch = self->watches.first; watch; watch = watch->next) {
+        if (watch->state == WATCH_ASKING)
+            stream_end(watch, WATCH_WAITING);
+        if (watch->batches) /* a thread of the parent may have been calling back */
+            watch_ready(watch);
+    }
+}
+
+void watch_revive(drax_watch_t *self) {
+    self->synced = false;
+    self->resume = self->given = 0;
+    stream_end(self, WATCH_WAITING);
+    client_nudge(self->client);
+}
+
 connection_t *watches_mute(drax_t *self, uint64_t now_ms) {
     if (now_ms < self->watches.check_ms)
         return NULL;
@@ -246,7 +269,7 @@ connection_t *watches_mute(drax_t *self, uint64_t now_ms) {
     return NULL;
 }
 
-static void watch_end(drax_watch_t *self, int error, const char *detail, uint64_t compacted) {
+void watch_end(drax_watch_t *self, int error, const char *detail, uint64_t compacted) {
     if (self->state == WATCH_STREAMING && error != DRAX_ERR_COMPACTED)
         cancel_note(self->client, self->on, self->id);
     stream_end(self, WATCH_ENDED);
@@ -267,8 +290,7 @@ static note_t *note_add(drax_t *client, connection_t *connection) {
     note->on = connection;
     note->next = client->watches.notes; /* their order does not matter */
     client->watches.notes = note;
-    if (client->driven || client->wakeup.host_fd >= 0)
-        wakeup_send(&client->wakeup);
+    client_nudge(client);
     return note;
 }
 
@@ -277,11 +299,7 @@ static void cancel_note(drax_t *client, connection_t *connection, uint64_t id) {
     note_t *note = note_add(client, connection);
     if (!note)
         return;
-    pack_array(&note->bytes, 4);
-    pack_uint(&note->bytes, 0);
-    pack_uint(&note->bytes, 0);
-    pack_str(&note->bytes, "watch_cancel");
-    pack_array(&note->bytes, 1);
+    call_head_pack(&note->bytes, CALL_MSGID_NONE, "watch_cancel", 1);
     pack_uint(&note->bytes, id);
 }
 
@@ -343,10 +361,6 @@ void watch_remove(drax_watch_t *self) {
     drax_t *client = self->client;
     if (self->state == WATCH_STREAMING)
         cancel_note(client, self->on, self->id);
-    if (self->state == WATCH_WAITING)
-        client->watches.waiting--;
-    if (self->call)
-        self->call->arg = NULL;
     stream_end(self, WATCH_ENDED);
     if (self->previous)
         self->previous->next = self->next;

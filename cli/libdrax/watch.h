@@ -36,7 +36,7 @@ struct drax_watch {
     drax_t *client;
     drax_watch_t *previous, *next; /* of all watches of the client */
     drax_watch_t *chain;           /* STREAMING: of those with the same id modulo the buckets */
-    drax_watch_t *ready_next;      /* of those with something for their callback */
+    TAILQ_ENTRY(drax_watch) ready_link; /* of those with something for their callback */
     bool in_ready;
     bool tree;
     buffer_t key;
@@ -57,8 +57,11 @@ struct drax_watch {
     slice_t by;           /* of the event that was given last */
     drax_event_fn *event; /* NULL: read by drax_watch_next */
     void *arg;
-    bool calling;  /* a thread is in its callback */
-    bool closed;   /* meanwhile: that thread frees it */
+    drax_restart_t restart;
+    bool state_begun; /* some of a first state has been read */
+    bool restart_due; /* and it begins anew: DRAX_EVENT_RESTART comes next */
+    bool paused;      /* its callback is to get nothing */
+    bool closed;      /* while its callback ran, whose thread frees it */
     bool end_told; /* its callback has been told of its end */
 };
 
@@ -78,6 +81,10 @@ connection_t *watches_mute(drax_t *self, uint64_t now_ms);
 /* ---- between watch.c and watch_read.c; with the lock held ---- */
 
 void watch_add(drax_t *self, drax_watch_t *watch);
+/* To ENDED; what was received can still be read. `detail` may be NULL. */
+void watch_end(drax_watch_t *self, int error, const char *detail, uint64_t compacted);
+/* From ENDED, with nothing left to read, to a new first state. */
+void watch_revive(drax_watch_t *self);
 /* Takes it out of everything; a stream is cancelled. */
 void watch_remove(drax_watch_t *self);
 void watch_free(drax_watch_t *self);       /* after that; its batches end here */
@@ -88,8 +95,10 @@ void watch_ready(drax_watch_t *self);      /* has something new: tell who waits 
 
 /* Is there something that a callback is to get? With the lock held. */
 bool watches_ready(const drax_t *self);
-/* Makes callbacks, up to CLIENT_TURN_MESSAGES. With the lock free. Returns how many. */
+/* Makes callbacks, up to CLIENT_TURN_MESSAGES. The lock is free meanwhile. Returns how many. */
 int watches_deliver(drax_t *self);
+/* In the child of a fork: all ask anew, from where they are. */
+void watches_disown(drax_t *self);
 /* For drax_destroy. */
 void watches_close(drax_t *self);
 

@@ -3,7 +3,6 @@
  *
  * What an event points to lies in the first batch, which stays until the next event is asked for.
  */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,22 +12,21 @@ static int watch_open(drax_t *client, const void *key, size_t size, bool tree, u
                       drax_watch_t **out) {
     *out = NULL;
     if (!key && size > 0)
-        return DRAX_ERR_USAGE;
+        return client_fail(client, DRAX_ERR_USAGE);
     drax_watch_t *self = calloc(1, sizeof *self);
     if (!self)
-        return DRAX_ERR_NO_MEMORY;
+        return client_fail(client, DRAX_ERR_NO_MEMORY);
     buffer_append(&self->key, key, size);
     if (self->key.failed) {
         free(self);
-        return DRAX_ERR_NO_MEMORY;
+        return client_fail(client, DRAX_ERR_NO_MEMORY);
     }
     self->tree = tree;
     self->resume = self->given = from;
-    (void) pthread_mutex_lock(&client->lock);
+    client_enter(client);
     watch_add(client, self);
-    if (client->driven || client->wakeup.host_fd >= 0)
-        wakeup_send(&client->wakeup);
-    (void) pthread_mutex_unlock(&client->lock);
+    client_nudge(client);
+    client_exit(client);
     *out = self;
     return 0;
 }
@@ -44,11 +42,8 @@ int drax_watch_tree(drax_t *self, const void *directory, size_t directory_size, 
 
 /* Takes it out of those with something for their callback. */
 static void ready_remove(drax_watch_t *self) {
-    drax_watch_t **at = &self->client->watches.ready;
-    while (*at && *at != self)
-        at = &(*at)->ready_next;
-    if (*at)
-        *at = self->ready_next;
+    if (self->in_ready)
+        TAILQ_REMOVE(&self->client->watches.ready, self, ready_link);
     self->in_ready = false;
 }
 
@@ -58,21 +53,35 @@ void drax_watch_close(drax_watch_t **self_p) {
     if (!self)
         return;
     drax_t *client = self->client;
-    (void) pthread_mutex_lock(&client->lock);
+    client_enter(client);
     watch_remove(self);
-    if (self->in_ready)
-        ready_remove(self);
+    ready_remove(self);
     client->watches.with_callback -= self->event != NULL;
+    self->end_told = true; /* no further callback begins */
+    bool free_now = callbacks_await(&client->callbacks, self, &client->lock);
     /* Closed by its own callback: the event that this was given is still read. */
-    self->closed = self->calling;
-    bool free_now = !self->calling;
-    (void) pthread_mutex_unlock(&client->lock);
+    self->closed = !free_now;
+    client_exit(client);
     if (free_now)
         watch_free(self);
 }
 
+void drax_watch_cancel(drax_watch_t *self) {
+    drax_t *client = self->client;
+    client_enter(client);
+    watch_end(self, DRAX_ERR_INTERRUPTED, "the watch was cancelled", 0);
+    client_nudge(client);
+    client_exit(client);
+}
+
+void drax_watch_restart_set(drax_watch_t *self, drax_restart_t restart) {
+    client_enter(self->client);
+    self->restart = restart;
+    client_exit(self->client);
+}
+
 uint64_t drax_watch_from(drax_watch_t *self) {
-    (void) pthread_mutex_lock(&self->client->lock);
+    client_enter(self->client);
     uint64_t from = self->given;
     const batch_t *batch = self->batches;
     if (batch && !batch->pairs && batch->at > 0 && batch->at < batch->count)
@@ -80,14 +89,14 @@ uint64_t drax_watch_from(drax_watch_t *self) {
     else if (batch && batch->resume > 0 && batch->at == batch->count &&
              (!batch->completes || batch->told))
         from = batch->resume;
-    (void) pthread_mutex_unlock(&self->client->lock);
+    client_exit(self->client);
     return from;
 }
 
 uint64_t drax_watch_compacted(drax_watch_t *self) {
-    (void) pthread_mutex_lock(&self->client->lock);
+    client_enter(self->client);
     uint64_t compacted = self->compacted;
-    (void) pthread_mutex_unlock(&self->client->lock);
+    client_exit(self->client);
     return compacted;
 }
 
@@ -115,16 +124,35 @@ static void event_read(drax_event_t *out, const drax_field_t *item, bool pair) {
     out->value = drax_field_bytes(drax_field_find(item, "value"), &out->value_size);
 }
 
+static bool restart_give(drax_watch_t *self, drax_event_t *out) {
+    self->restart_due = self->state_begun = false;
+    *out = (drax_event_t){.type = DRAX_EVENT_RESTART, .key = ""};
+    return true;
+}
+
+/* All has been read. True: its history was gone, and it goes on with what is there. */
+static bool compacted_restart(drax_watch_t *self, drax_event_t *out) {
+    if (self->state != WATCH_ENDED || self->error != DRAX_ERR_COMPACTED ||
+        self->restart != DRAX_RESTART_ALWAYS)
+        return false;
+    watch_revive(self);
+    return restart_give(self, out);
+}
+
 /* The next event; false: there is none yet. */
 static bool event_take(drax_watch_t *self, drax_event_t *out) {
     self->by = (slice_t){NULL, 0};
+    if (self->restart_due && self->restart != DRAX_RESTART_UNTOLD)
+        return restart_give(self, out);
+    self->restart_due = false;
     for (;;) {
         batch_t *batch = self->batches;
         if (!batch)
-            return false;
+            return compacted_restart(self, out);
         if (batch->at < batch->count) {
             const drax_field_t *item = drax_field_at(batch->items, batch->at++);
             event_read(out, item, batch->pairs);
+            self->state_begun = batch->pairs;
             self->by.data = drax_field_bytes(drax_field_find(item, "by"), &self->by.size);
             return true;
         }
@@ -154,13 +182,10 @@ void watch_ready(drax_watch_t *self) {
         client_waiters_tell(client, self);
         return;
     }
-    if (self->in_ready)
+    if (self->in_ready || self->paused || self->end_told ||
+        callbacks_count(&client->callbacks, self) > 0)
         return;
-    drax_watch_t **last = &client->watches.ready;
-    while (*last)
-        last = &(*last)->ready_next;
-    *last = self;
-    self->ready_next = NULL;
+    TAILQ_INSERT_TAIL(&client->watches.ready, self, ready_link);
     self->in_ready = true;
     wakeup_done_set(&client->wakeup, true);
     client_waiters_tell(client, NULL);
@@ -173,77 +198,92 @@ static bool has_event(const drax_t *client, const void *hint) {
 
 int drax_watch_next(drax_watch_t *self, uint64_t timeout_ms, drax_event_t *out) {
     drax_t *client = self->client;
-    int error = 0;
-    (void) pthread_mutex_lock(&client->lock);
-    if (self->event)
-        error = DRAX_ERR_USAGE;
+    client_enter(client);
+    int error = self->event ? DRAX_ERR_USAGE : client->interrupted ? DRAX_ERR_INTERRUPTED : 0;
+    if (error == 0)
+        error = client_drive_until(client, has_event, self, client_deadline(timeout_ms));
+    if (error != 0 && error != DRAX_ERR_TIMEOUT)
+        (void) detail_set(client, error, NULL);
+    else if (event_take(self, out))
+        error = 0;
+    else if (self->state == WATCH_ENDED)
+        error = detail_set(client, self->error, self->detail);
     else
-        client_drive_until(client, has_event, self, client_deadline(timeout_ms));
-    if (error == 0 && !event_take(self, out)) {
-        error = self->state == WATCH_ENDED ? self->error : DRAX_ERR_TIMEOUT;
-        snprintf(client->detail, sizeof client->detail, "%s",
-                 self->state == WATCH_ENDED ? self->detail : drax_error_text(error));
-    }
-    (void) pthread_mutex_unlock(&client->lock);
+        error = detail_set(client, DRAX_ERR_TIMEOUT, client->trouble);
+    client_exit(client);
     return error;
 }
 
 /* ---- callbacks ---- */
 
+/* By another thread than the driver, which may be the one that waits to call back. */
+static void callback_offer(drax_watch_t *self) {
+    if (watch_has(self))
+        watch_ready(self);
+    if (self->in_ready && self->client->driven)
+        wakeup_send(&self->client->wakeup);
+}
+
+void drax_watch_pause_set(drax_watch_t *self, bool paused) {
+    drax_t *client = self->client;
+    client_enter(client);
+    self->paused = paused;
+    if (paused)
+        ready_remove(self);
+    else
+        callback_offer(self);
+    client_exit(client);
+}
+
 int drax_watch_event_set(drax_watch_t *self, drax_event_fn *event, void *arg) {
     if (!event)
         return DRAX_ERR_USAGE;
     drax_t *client = self->client;
-    (void) pthread_mutex_lock(&client->lock);
+    client_enter(client);
     client->watches.with_callback += self->event == NULL;
     self->event = event;
     self->arg = arg;
-    if (watch_has(self))
-        watch_ready(self);
-    (void) pthread_mutex_unlock(&client->lock);
+    callback_offer(self);
+    client_exit(client);
     return 0;
 }
 
 bool watches_ready(const drax_t *self) {
-    return self->watches.ready != NULL;
+    return !TAILQ_EMPTY(&self->watches.ready);
 }
 
 /* One callback for the first watch that is not in one. With the lock held, which is free meanwhile;
  * false: there was none to make. */
 static bool deliver_one(drax_t *client) {
-    drax_watch_t **at = &client->watches.ready;
-    while (*at && (*at)->calling)
-        at = &(*at)->ready_next;
-    drax_watch_t *self = *at;
-    if (!self)
+    drax_watch_t *self = TAILQ_FIRST(&client->watches.ready);
+    if (!self || client->closing)
         return false;
-    *at = self->ready_next; /* those behind it come first, then it again */
-    self->in_ready = false;
+    ready_remove(self); /* those behind it come first, then it again */
     drax_event_t event;
     bool has = event_take(self, &event);
     if (!has && (self->state != WATCH_ENDED || self->end_told))
         return true;
     self->end_told = !has;
-    if (!has)
-        memcpy(client->detail, self->detail, sizeof client->detail);
-    self->calling = true;
-    (void) pthread_mutex_unlock(&client->lock);
-    self->event(self->arg, self, has ? 0 : self->error, has ? &event : NULL);
-    (void) pthread_mutex_lock(&client->lock);
-    self->calling = false;
+    int error = has ? 0 : detail_set(client, self->error, self->detail);
+    drax_event_fn *tell = self->event;
+    void *arg = self->arg;
+    callback_t callback;
+    callback_begin(&client->callbacks, &callback, self);
+    client_exit(client);
+    tell(arg, self, error, has ? &event : NULL);
+    client_enter(client);
+    callback_end(&client->callbacks, &callback);
     if (self->closed)
         watch_free(self);
-    else if (watch_has(self) && !self->end_told)
-        watch_ready(self);
+    else
+        callback_offer(self);
     return true;
 }
 
 int watches_deliver(drax_t *self) {
     unsigned count = 0;
-    (void) pthread_mutex_lock(&self->lock);
     while (count < CLIENT_TURN_MESSAGES && deliver_one(self))
         count++;
-    (void) pthread_mutex_unlock(&self->lock);
     return (int) count;
 }
 

@@ -5,13 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Under the lock. The fence lets the store refuse the write should the lock be lost before it. A
- * token of 0 says that it is lost already; as a fence it would stop nothing. */
+/* Under the lock. The fence lets the store refuse the write should the lock be lost before it. */
 static int counter_add(drax_t *drax, drax_lock_t *lock) {
     char text[24] = "0";
     size_t size;
     drax_result_t *result;
-    int error = drax_get(drax, "counter", 7, NULL, &result);
+    int error = drax_get(drax, DRAX_TEXT("counter"), NULL, &result);
     if (error != 0 && error != DRAX_ERR_KEY_NOT_FOUND)
         return error;
     const void *value = drax_result_value(result, &size);
@@ -21,14 +20,10 @@ static int counter_add(drax_t *drax, drax_lock_t *lock) {
     }
     drax_result_destroy(&result);
     snprintf(text, sizeof text, "%llu", strtoull(text, NULL, 10) + 1);
-    uint64_t token = drax_lock_token(lock);
-    if (token == 0)
-        return DRAX_ERR_LOCK_LOST;
     drax_options_t *options = drax_options_new();
-    error = options ? drax_options_fence_set(options, "counter.lock", 12, token)
-                    : DRAX_ERR_NO_MEMORY;
+    error = options ? drax_lock_fence(lock, options) : DRAX_ERR_NO_MEMORY;
     if (error == 0)
-        error = drax_put(drax, "counter", 7, text, strlen(text), options, NULL);
+        error = drax_put(drax, DRAX_TEXT("counter"), DRAX_TEXT(text), options, NULL);
     if (error == 0)
         puts(text);
     drax_options_destroy(&options);
@@ -40,7 +35,7 @@ int main(int argc, char **argv) {
     drax_lock_t *lock = NULL;
     int error = drax_new(&drax, argc > 1 ? argv[1] : NULL);
     if (error == 0)
-        error = drax_lock_new(drax, "counter.lock", 12, 5000, NULL, 0, &lock);
+        error = drax_lock_new(drax, DRAX_TEXT("counter.lock"), 5000, NULL, 0, &lock);
     if (error == 0)
         error = drax_lock_take(lock, DRAX_FOREVER);
     if (error == 0) {

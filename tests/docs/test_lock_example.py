@@ -9,10 +9,10 @@ import unittest
 from harness import Node
 from installed import SOURCE, Installed
 
-# In place of the library's: the lock is lost by the time the token is asked for.
+# In place of the library's: the lock is lost by the time the fence is asked for.
 LOST = """
 #include <drax.h>
-#define drax_lock_token(lock) ((void) drax_lock_release(lock), (drax_lock_token) (lock))
+#define drax_lock_fence(lock, to) ((void) drax_lock_release(lock), (drax_lock_fence) (lock, to))
 """
 
 

@@ -457,7 +457,8 @@ static void test_calls_under_way_are_bounded(void **state) {
         get_submit(drax, NULL, &tally);
     drax_request_t *request = get_request();
     assert_int_equal(drax_request_submit(drax, request, NULL, tally_done, &tally), DRAX_ERR_FULL);
-    assert_int_equal(drax_request_call(drax, request, NULL, NULL), DRAX_ERR_FULL);
+    assert_int_equal(drax_timeout_set(drax, 50), 0); /* a blocking call waits so long for room */
+    assert_int_equal(drax_request_call(drax, request, NULL, NULL), DRAX_ERR_UNAVAILABLE);
     drax_request_destroy(&request);
     drax_destroy(&drax);
     assert_int_equal(tally.failed, 1024);

@@ -242,18 +242,43 @@ static void test_call_timeout(void **state) {
     gateway_stop(&gateway);
 }
 
-/* A gateway that is connected and never answers is left after CLIENT_ATTEMPT_MS. */
+/* A gateway that is connected and never answers is left within the call's time, and for good. */
 static void test_mute_gateway_is_left(void **state) {
     (void) state;
     gateway_t *first = gateway_start(gateway_silent, 0), *second = gateway_start(gateway_serve, 0);
-    drax_t *drax = client2(first, second, 20000);
-    uint64_t start_ms = now_ms();
-    assert_int_equal(drax_get(drax, "k", 1, NULL, NULL), 0);
-    uint64_t took_ms = now_ms() - start_ms;
-    assert_true(took_ms >= 6000 && took_ms < 9000);
+    drax_t *drax = client2(first, second, 5000);
+    assert_int_equal(drax_put(drax, "k", 1, "v", 1, NULL, NULL), 0);
+    for (int i = 0; i < 20; i++)
+        assert_int_equal(drax_get(drax, "k", 1, NULL, NULL), 0);
+    for (size_t i = 0; i < gateway_count(first); i++)
+        assert_int_not_equal(gateway_entry(first, i).method, METHOD_GET);
     drax_destroy(&drax);
     gateway_stop(&first);
     gateway_stop(&second);
+}
+
+/* Where no endpoint serves better, a write is sent once. Its outcome is unknown; a read has none. */
+static void test_silence_everywhere(void **state) {
+    (void) state;
+    gateway_t *both[] = {gateway_start(gateway_silent, 0), gateway_start(gateway_silent, 0)};
+    drax_t *drax = client2(both[0], both[1], 3000);
+    char detail[256];
+    size_t puts = 0;
+    assert_int_equal(drax_put(drax, "k", 1, "v", 1, NULL, NULL), DRAX_ERR_TIMEOUT);
+    drax_error_detail(drax, detail, sizeof detail);
+    assert_non_null(strstr(detail, "outcome unknown"));
+    assert_int_equal(drax_timeout_set(drax, 500), 0);
+    assert_int_equal(drax_ping(drax, NULL, NULL), DRAX_ERR_TIMEOUT);
+    drax_error_detail(drax, detail, sizeof detail);
+    assert_null(strstr(detail, "outcome unknown"));
+    assert_non_null(strstr(detail, "raft port"));
+    drax_destroy(&drax);
+    for (size_t at = 0; at < 2; at++) {
+        for (size_t i = 0; i < gateway_count(both[at]); i++)
+            puts += gateway_entry(both[at], i).method == METHOD_PUT;
+        gateway_stop(&both[at]);
+    }
+    assert_int_equal(puts, 1);
 }
 
 /* ---- a line that falls silent ---- */
@@ -401,8 +426,9 @@ static void test_pipeline_limits(void **state) {
     } while (error == 0);
     assert_int_equal(error, DRAX_ERR_FULL);
     assert_int_equal(submitted, 512);
-    assert_int_equal(drax_put(drax, "k", 1, "v", 1, NULL, NULL), DRAX_ERR_FULL);
     assert_int_equal(drax_get(drax, "k", 1, NULL, NULL), 0);
+    assert_int_equal(drax_timeout_set(drax, 30000), 0);
+    assert_int_equal(drax_put(drax, "k", 1, "v", 1, NULL, NULL), 0); /* waits for room */
     while (drax_pending(drax) > 0)
         assert_true(drax_poll(drax, 1000) >= 0);
     assert_int_equal(tally.ok, 511);
@@ -491,6 +517,7 @@ int main(void) {
         cmocka_unit_test(test_lost_write_is_unknown),
         cmocka_unit_test(test_call_timeout),
         cmocka_unit_test(test_mute_gateway_is_left),
+        cmocka_unit_test(test_silence_everywhere),
         cmocka_unit_test(test_silent_line_is_left),
         cmocka_unit_test(test_pipeline_survives),
         cmocka_unit_test(test_pipeline_limits),

@@ -383,6 +383,37 @@ static void test_first_state_cut_short(void **state) {
     gateway_stop(&second);
 }
 
+static void test_restart_is_told(void **state) {
+    (void) state;
+    fixture_t f;
+    gateway_t *second;
+    two_begin(&f, &second, half_a_state, whole_state);
+    drax_watch_restart_set(f.watch, DRAX_RESTART_TOLD);
+    expect(f.watch, DRAX_EVENT_CURRENT, "a", 9);
+    assert_int_equal(drax_get(f.drax, "k", 1, NULL, NULL), 0);
+    expect(f.watch, DRAX_EVENT_RESTART, NULL, 0);
+    expect(f.watch, DRAX_EVENT_CURRENT, "a", 19);
+    end(&f);
+    gateway_stop(&second);
+}
+
+static gateway_action_t no_history(gateway_t *self, const request_t *request, buffer_t *out) {
+    if (request->from == 0)
+        return whole_state(self, request, out);
+    answer_failure(out, request->msgid, "COMPACTED", "gone");
+    return GATEWAY_ANSWER;
+}
+
+static void test_restart_after_compaction(void **state) {
+    (void) state;
+    fixture_t f = begin(no_history, 3);
+    drax_watch_restart_set(f.watch, DRAX_RESTART_ALWAYS);
+    expect(f.watch, DRAX_EVENT_RESTART, NULL, 0);
+    assert_int_equal(drax_watch_from(f.watch), 0);
+    expect(f.watch, DRAX_EVENT_CURRENT, "a", 19);
+    end(&f);
+}
+
 /* The server gave up a first state whose reader was too slow. */
 static gateway_action_t slow_once(gateway_t *self, const request_t *request, buffer_t *out) {
     if (request->method != METHOD_WATCH)
@@ -432,6 +463,8 @@ int main(void) {
         cmocka_unit_test(test_first_state_cut_short),
         cmocka_unit_test(test_first_state_given_up),
         cmocka_unit_test(test_refusals),
+        cmocka_unit_test(test_restart_is_told),
+        cmocka_unit_test(test_restart_after_compaction),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

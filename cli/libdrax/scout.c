@@ -1,0 +1,134 @@
+/* scout.c: see scout.h. */
+#include "cli/libdrax/scout.h"
+
+static uint64_t least(uint64_t a, uint64_t b) {
+    return a < b ? a : b;
+}
+
+static uint64_t most(uint64_t a, uint64_t b) {
+    return a > b ? a : b;
+}
+
+static bool wanted(const drax_t *self) {
+    return self->connection_count > 1 && (self->pending.first || self->watches.first);
+}
+
+/* ---- whom to suspect ---- */
+
+static uint64_t call_step_ms(const call_t *call) {
+    uint64_t time_ms = most(call->deadline_ms, call->sent_ms) - call->sent_ms;
+    return least(most(time_ms / CLIENT_SCOUT_STEPS, CLIENT_RETRY_MIN_MS), CLIENT_SCOUT_STEP_MS);
+}
+
+/* A long message holds up all answers, so its moving counts as service. */
+static uint64_t trusted_ms(const connection_t *connection) {
+    return most(connection->served_ms, connection->pulse.moved_ms);
+}
+
+static uint64_t call_late_ms(const call_t *call) {
+    uint64_t since_ms = trusted_ms(call->on);
+    bool queues = call->attempt_ms > CLIENT_ATTEMPT_MS && since_ms > call->sent_ms;
+    return most(since_ms, call->sent_ms) + (queues ? CLIENT_SCOUT_QUIET_MS : call_step_ms(call));
+}
+
+/* The suspicion that comes first if nothing is heard; since UINT64_MAX: none. */
+static scout_t suspicion_next(const drax_t *self) {
+    scout_t next = {.since_ms = UINT64_MAX};
+    for (size_t i = 0; i < self->connection_count; i++) {
+        const connection_t *connection = &self->connections[i];
+        uint64_t at_ms = trusted_ms(connection) + CLIENT_SCOUT_QUIET_MS;
+        if (connection->streams > 0 && at_ms < next.since_ms)
+            next = (scout_t){connection, at_ms, CLIENT_SCOUT_STEP_MS, NULL, 0};
+    }
+    for (const call_t *call = self->pending.first; call; call = call->next)
+        if (call->state == CALL_SENT && call_late_ms(call) < next.since_ms)
+            next = (scout_t){call->on, call_late_ms(call), call_step_ms(call), NULL, 0};
+    return next;
+}
+
+/* A call with little time may have joined those that wait. */
+static void step_shorten(drax_t *self) {
+    for (const call_t *call = self->pending.first; call; call = call->next)
+        if (call->on == self->scout.suspect)
+            self->scout.step_ms = least(self->scout.step_ms, call_step_ms(call));
+}
+
+/* ---- probes ---- */
+
+/* Every user may ask whoami; release 0.1.0 knows neither that nor keys. */
+static void probe_send(connection_t *connection, uint64_t now_ms) {
+    if (connection->state != CONNECTION_READY || now_ms < connection->probe_ms)
+        return;
+    bool keyed = connection->ticket->server_count > 0;
+    buffer_t probe = {0};
+    call_head_pack(&probe, CALL_MSGID_PROBE, keyed ? "whoami" : "exists", keyed ? 0 : 1);
+    if (!keyed)
+        pack_str(&probe, "/");
+    bool sent =
+        !probe.failed && connection_send(connection, (slice_t){probe.data, probe.size}) == 0;
+    connection->probe_ms = now_ms + (sent ? CLIENT_ATTEMPT_MS : CLIENT_RETRY_MAX_MS);
+    buffer_free(&probe);
+}
+
+void scout_answered(drax_t *self, connection_t *connection, int error, uint64_t now_ms) {
+    bool refused = error == DRAX_ERR_UNAVAILABLE || error == DRAX_ERR_TIMEOUT;
+    connection->probe_ms = now_ms + (refused ? CLIENT_RETRY_MAX_MS : 0);
+    if (!refused)
+        scout_served(self, connection, now_ms);
+}
+
+void scout_served(drax_t *self, connection_t *connection, uint64_t now_ms) {
+    scout_t *scout = &self->scout;
+    connection->served_ms = now_ms;
+    if (connection == scout->suspect) {
+        *scout = (scout_t){0};
+    } else if (scout->suspect && !scout->better) {
+        scout->better = connection;
+        scout->better_ms = most(now_ms, scout->since_ms + scout->step_ms);
+    }
+}
+
+void scout_lost(drax_t *self, const connection_t *connection) {
+    if (connection == self->scout.suspect)
+        self->scout = (scout_t){0};
+    else if (connection == self->scout.better)
+        self->scout.better = NULL;
+}
+
+/* ---- turns ---- */
+
+connection_t *scout_turn(drax_t *self, uint64_t now_ms) {
+    scout_t *scout = &self->scout;
+    if (!wanted(self))
+        return NULL;
+    if (scout->suspect && trusted_ms(scout->suspect) > scout->since_ms)
+        *scout = (scout_t){0};
+    if (!scout->suspect) {
+        scout_t next = suspicion_next(self);
+        if (now_ms < next.since_ms)
+            return NULL;
+        *scout = next;
+        scout->since_ms = now_ms;
+    }
+    step_shorten(self);
+    for (size_t i = 0; i < self->connection_count; i++)
+        if (&self->connections[i] == scout->suspect || scout_searches(self, now_ms))
+            probe_send(&self->connections[i], now_ms);
+    return now_ms >= scout->better_ms + scout->step_ms ? scout->better : NULL;
+}
+
+bool scout_searches(const drax_t *self, uint64_t now_ms) {
+    const scout_t *scout = &self->scout;
+    return wanted(self) && scout->suspect && !scout->better &&
+           now_ms >= scout->since_ms + scout->step_ms;
+}
+
+uint64_t scout_next_ms(const drax_t *self, uint64_t now_ms) {
+    const scout_t *scout = &self->scout;
+    if (!wanted(self))
+        return UINT64_MAX;
+    if (!scout->suspect)
+        return most(suspicion_next(self).since_ms, now_ms + 1);
+    uint64_t at_ms = (scout->better ? scout->better_ms : scout->since_ms) + scout->step_ms;
+    return at_ms > now_ms ? at_ms : now_ms + CLIENT_SCOUT_STEP_MS;
+}
