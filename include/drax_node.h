@@ -22,8 +22,10 @@
  *  2. Nothing here handles or sends signals (the node's threads block all of them, and a broken
  *     connection raises none), exits, prints, reads the environment, or changes the working
  *     directory, the umask or limits. An expected failure is returned or told.
- *  3. A node does not survive fork(): the child must not use it, and must call exec or _exit.
+ *  3. A node does not survive fork(): in the child its functions give DRAX_ERR_CLOSED and
+ *     drax_node_stop does nothing. The home stays locked until the child calls exec or ends.
  *  4. The first node of a process starts LevelDB's thread, which stays until the process ends.
+ *     So dlclose leaves this library, and libdrax, loaded.
  */
 #ifndef DRAX_NODE_H
 #define DRAX_NODE_H
@@ -142,6 +144,11 @@ DRAX_API int drax_node_start(drax_node_t **out, const drax_node_options_t *optio
 /* Waits until the node can serve: it has joined and knows a leader. DRAX_ERR_TIMEOUT: not yet. The
  * node's failure, when it has ended. DRAX_ERR_CLOSED: it is being stopped. */
 DRAX_API int drax_node_ready_wait(drax_node_t *self, uint64_t timeout_ms);
+
+/* Waits until the node is ready, is a voter, and knows that its cluster has at least `count`. A
+ * node that joins is ready as a learner: three survive the loss of one once each of them has waited
+ * for 3. Errors as drax_node_ready_wait and drax_node_store. */
+DRAX_API int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t timeout_ms);
 
 /* Waits until the node has ended by itself, which it does when one of its actors cannot go on (the
  * disk failed; memory ran out): nothing that was not durable has been acknowledged then, the others

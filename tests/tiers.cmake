@@ -40,6 +40,7 @@ set(more
 # (build-tsan/).
 set(thread
   "test_client(_async|_names|_watch)?"
+  "test_host_(callbacks|waits)"
   test_kv_large
   test_libkv_embedded
   test_peers

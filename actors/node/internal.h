@@ -20,6 +20,8 @@
 #define NODE_INPROC "node"
 /* A stop in good order may take so long; then the actors end where they are. */
 #define NODE_STOP_MS 4500u
+/* Between two looks at the members. */
+#define NODE_VOTERS_LOOK_MS 20u
 
 typedef enum { PART_MAKING, PART_MADE, PART_ENDED } part_state_t;
 
@@ -37,6 +39,7 @@ typedef struct part {
 } part_t;
 
 struct drax_node {
+    pid_t process; /* that has the threads: not the child of a fork */
     settings_t settings;
     bool unbound;
     drax_node_log_fn *log; /* NULL: none */

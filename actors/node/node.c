@@ -96,6 +96,9 @@ static int node_wait(drax_node_t *self, bool (*reached)(const drax_node_t *), ui
                      char *detail, size_t detail_size) {
     struct timespec deadline = deadline_after(timeout_ms);
     int rc = 0;
+    snprintf(detail, detail_size, "%s", "");
+    if (self->process != getpid())
+        return DRAX_ERR_CLOSED;
     pthread_mutex_lock(&self->lock);
     self->references++;
     while (!reached(self) && !node_over(self) && !self->stopping && rc == 0)
@@ -115,6 +118,54 @@ int drax_node_ready_wait(drax_node_t *self, uint64_t timeout_ms) {
     return node_wait(self, node_ready, timeout_ms, NULL, 0);
 }
 
+static uint64_t number_of(const drax_field_t *map, const char *name) {
+    return drax_field_uint(drax_field_find(map, name));
+}
+
+static bool is_voter(const drax_field_t *member) {
+    size_t size;
+    const char *role = drax_field_bytes(drax_field_find(member, "role"), &size);
+    return size == strlen("voter") && memcmp(role, "voter", size) == 0;
+}
+
+static bool voters_reached(const drax_field_t *status, size_t count) {
+    const drax_field_t *members = drax_field_find(status, "members");
+    size_t voters = 0;
+    bool votes = false;
+    for (size_t i = 0; i < drax_field_count(members); i++) {
+        const drax_field_t *member = drax_field_at(members, i);
+        voters += is_voter(member);
+        if (number_of(member, "id") == number_of(status, "node"))
+            votes = is_voter(member);
+    }
+    bool committed = number_of(status, "members_index") <= number_of(status, "commit");
+    return votes && voters >= count && committed;
+}
+
+static int voters_await(drax_node_t *self, drax_t *store, size_t count, uint64_t timeout_ms) {
+    uint64_t begin_ms = loop_now_ms();
+    int error = drax_node_ready_wait(self, timeout_ms);
+    if (error != 0)
+        return error;
+    do {
+        drax_result_t *status;
+        bool reached = drax_status(store, NULL, &status) == 0 &&
+                       voters_reached(drax_result_map(status), count);
+        drax_result_destroy(&status);
+        error = reached ? 0 : drax_node_end_wait(self, NODE_VOTERS_LOOK_MS, NULL, 0);
+    } while (error == DRAX_ERR_TIMEOUT && loop_now_ms() - begin_ms < timeout_ms);
+    return error;
+}
+
+int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t timeout_ms) {
+    drax_t *store; /* its reference keeps the node, should another thread stop it */
+    int error = drax_node_store(self, &store);
+    if (error == 0)
+        error = voters_await(self, store, count, timeout_ms);
+    drax_destroy(&store);
+    return error;
+}
+
 int drax_node_end_wait(drax_node_t *self, uint64_t timeout_ms, char *detail, size_t detail_size) {
     return node_wait(self, node_over, timeout_ms, detail, detail_size);
 }
@@ -122,7 +173,7 @@ int drax_node_end_wait(drax_node_t *self, uint64_t timeout_ms, char *detail, siz
 void drax_node_stop(drax_node_t **self_p) {
     drax_node_t *self = *self_p;
     *self_p = NULL;
-    if (!self)
+    if (!self || self->process != getpid())
         return;
     struct timespec deadline = deadline_after(NODE_STOP_MS);
     pthread_mutex_lock(&self->lock);
@@ -144,6 +195,8 @@ void drax_node_stop(drax_node_t **self_p) {
 
 int drax_node_store(drax_node_t *self, drax_t **out) {
     *out = NULL;
+    if (self->process != getpid())
+        return DRAX_ERR_CLOSED;
     pthread_mutex_lock(&self->lock);
     self->references++;
     pthread_mutex_unlock(&self->lock);
@@ -157,6 +210,8 @@ int drax_node_store(drax_node_t *self, drax_t **out) {
 
 int drax_node_key_reload(drax_node_t *self, char *detail, size_t detail_size) {
     snprintf(detail, detail_size, "%s", self->settings.key[0] ? "" : "the node has no key");
+    if (self->process != getpid())
+        return DRAX_ERR_CLOSED;
     if (!self->settings.key[0] || keys_load(&(keys_t){0}, self->settings.key, detail, detail_size))
         return DRAX_ERR_USAGE;
     for (size_t i = 0; i < NODE_PARTS; i++) /* who was not told to stop reads its keys */
@@ -263,6 +318,7 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, char 
         return error;
     }
     self->references = 1;
+    self->process = getpid();
     self->unbound = options->unbound;
     self->log = options->log;
     self->log_hint = options->log_hint;

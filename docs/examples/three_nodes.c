@@ -26,9 +26,9 @@ int main(int argc, char **argv) {
     for (int i = 0; i < 3 && !error; i++)
         error = (nodes[i] = node_start(argv[1], i + 1)) ? 0 : DRAX_ERR_SYSTEM;
     for (int i = 0; i < 3 && !error; i++)
-        error = drax_node_ready_wait(nodes[i], 10000);
+        error = drax_node_voters_wait(nodes[i], 3, 30000); /* then any one may fail */
     if (!error && !(error = drax_node_store(nodes[2], &store)))
-        error = drax_put(store, "greeting", 8, "hello", 5, NULL, NULL);
+        error = drax_put(store, DRAX_TEXT("greeting"), DRAX_TEXT("hello"), NULL, NULL);
     printf("%s\n", drax_error_text(error));
     drax_destroy(&store);
     for (int i = 0; i < 3; i++)

@@ -20,6 +20,19 @@ set_tests_properties(test_install PROPERTIES TIMEOUT 300 ENVIRONMENT
 drax_test(test_node_watch test_node_watch.c LIBS node_helper)
 drax_test(test_node_lock test_node_lock.c LIBS node_helper)
 drax_test(test_node_called test_node_called.c LIBS node_helper)
+
+# A client as hosts use it: with threads, signals and fork(); the libraries as plugins.
+add_library(host_helper STATIC host_helper.c)
+target_link_libraries(host_helper PUBLIC node_helper)
+foreach(name test_host_callbacks test_host_waits test_host_fork)
+  drax_test(${name} ${name}.c LIBS host_helper)
+endforeach()
+drax_test(test_host_plugin test_host_plugin.c LIBS drax_options ${CMAKE_DL_LIBS})
+target_compile_definitions(test_host_plugin PRIVATE
+  DRAX_CLIENT="$<TARGET_FILE:drax_client>" DRAX_NODE="$<TARGET_FILE:drax_node>")
+set_target_properties(test_host_plugin PROPERTIES ENABLE_EXPORTS ON)
+add_dependencies(test_host_plugin drax_node)
+
 # They wait for elections and leases: others run meanwhile, if these begin first.
 set_tests_properties(test_node_life test_node_cluster test_node_failure test_node_restore test_node_watch test_node_lock
                      PROPERTIES COST 30)

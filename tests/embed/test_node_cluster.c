@@ -170,8 +170,28 @@ static void test_waiting_for_a_cluster(void **state) {
     drax_node_options_destroy(&options);
 }
 
+static void voters_survive_the_founder(void **state) {
+    node_trio_t trio = {0};
+    for (size_t i = 0; i < NODE_TRIO; i++) {
+        const char name[] = {(char) ('a' + i), '\0'};
+        if (i > 0)
+            assert_int_equal(drax_node_voters_wait(trio.nodes[0], NODE_TRIO, 0), DRAX_ERR_TIMEOUT);
+        trio.options[i] = node_options(*state, name, i ? trio.addrs[0] : NULL, trio.addrs[i]);
+        trio.nodes[i] = node_up(*state, trio.options[i]);
+    }
+    for (size_t i = 0; i < NODE_TRIO; i++)
+        assert_int_equal(drax_node_voters_wait(trio.nodes[i], NODE_TRIO, NODE_WAIT_MS), 0);
+    drax_node_stop(&trio.nodes[0]);
+    drax_t *store = node_store(trio.nodes[2]);
+    value_put(store, "k", "v");
+    drax_destroy(&store);
+    node_trio_down(&trio);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(voters_survive_the_founder, node_folder_setup,
+                                        node_folder_teardown),
         cmocka_unit_test_setup_teardown(test_the_leader_is_stopped_under_load, setup, teardown),
         cmocka_unit_test_setup_teardown(test_without_a_majority, setup, teardown),
         cmocka_unit_test_setup_teardown(test_waiting_for_a_cluster, node_folder_setup,

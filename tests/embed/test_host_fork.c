@@ -1,0 +1,119 @@
+/* test_host_fork.c: a client that is made before fork() and used after it. */
+#include <dirent.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "tests/embed/host_helper.h"
+
+static bool thread_sleeps(const char *id) {
+    char path[300], state = 'S';
+    snprintf(path, sizeof path, "/proc/self/task/%s/stat", id);
+    FILE *file = id[0] == '.' ? NULL : fopen(path, "re");
+    bool sleeps = !file || (fscanf(file, "%*s %*s %c", &state) == 1 && state == 'S');
+    if (file)
+        (void) fclose(file);
+    return sleeps;
+}
+
+static bool others_sleep(void) {
+    size_t awake = 0;
+    DIR *tasks = opendir("/proc/self/task");
+    if (!tasks)
+        return false;
+    for (const struct dirent *task; (task = readdir(tasks)) != NULL;)
+        awake += !thread_sleeps(task->d_name);
+    (void) closedir(tasks);
+    return awake == 1;
+}
+
+/* True in the child; the parent waits for its success. The address sanitizer's allocator does not
+ * survive a fork while another thread is in it, so the others have to sleep first. */
+static bool in_child(void) {
+    for (int quiet = 0; quiet < 3; quiet = others_sleep() ? quiet + 1 : 0)
+        (void) usleep(1000);
+    pid_t pid = fork();
+    if (pid == 0)
+        (void) alarm(NODE_WAIT_MS / 1000);
+    else
+        child_await(pid);
+    return pid == 0;
+}
+
+static void workers_are_not_twins(void **state) {
+    drax_t *drax = host_client(state);
+    drax_lock_t *lock = host_lock(drax, "twins", HOST_TTL_MS);
+    const char *const keys[] = {"twins/0", "twins/1"};
+    for (int i = 0; i < 2; i++)
+        if (in_child())
+            _exit(drax_put(drax, DRAX_TEXT(keys[i]), DRAX_TEXT("x"), NULL, NULL) != 0 ||
+                  drax_lock_take(lock, 0) != (i == 0 ? 0 : DRAX_ERR_CANNOT_LOCK));
+    value_expect(drax, keys[0], "x");
+    value_expect(drax, keys[1], "x");
+    drax_destroy(&drax);
+}
+
+static void a_child_only_destroys(void **state) {
+    drax_t *drax = host_client(state);
+    atomic_int error = 1;
+    value_put(drax, "k", "before");
+    assert_int_equal(drax_put_submit(drax, DRAX_TEXT("j"), NULL, 0, NULL, error_store, &error), 0);
+    if (in_child()) {
+        drax_destroy(&drax);
+        _exit(error != 1);
+    }
+    assert_int_equal(drax_poll(drax, NODE_WAIT_MS), 1);
+    assert_int_equal(error, 0);
+    drax_destroy(&drax);
+}
+
+static bool hears(drax_watch_t *watch, drax_event_type_t type) {
+    drax_event_t event;
+    return drax_watch_next(watch, NODE_WAIT_MS, &event) == 0 && event.type == type;
+}
+
+static void *put_await(void *watch) {
+    return hears(watch, DRAX_EVENT_PUT) ? watch : NULL;
+}
+
+static bool child_works(drax_t *drax, drax_lock_t *lock, drax_watch_t *watch) {
+    atomic_int error = -1;
+    if (drax_lock_held(lock) || drax_lock_release(lock) != DRAX_ERR_LOCK_LOST ||
+        drax_put_submit(drax, DRAX_TEXT("news"), NULL, 0, NULL, error_store, &error) != 0)
+        return false;
+    count_await(&error, 0); /* called back by a thread of its own */
+    bool heard = hears(watch, DRAX_EVENT_PUT);
+    drax_destroy(&drax);
+    return heard;
+}
+
+static void while_sixteen_threads_wait(void **state) {
+    drax_t *drax = host_client(state);
+    drax_lock_t *lock = host_lock(drax, "parents", HOST_TTL_MS);
+    drax_watch_t *watch;
+    pthread_t threads[HOST_THREADS];
+    assert_int_equal(drax_thread_start(drax, DRAX_THREAD_CALLS_BACK), 0);
+    assert_int_equal(drax_lock_take(lock, 0), 0);
+    for (size_t i = 0; i < HOST_THREADS; i++) {
+        assert_int_equal(drax_watch(drax, DRAX_TEXT("news"), 0, &watch), 0);
+        assert_true(hears(watch, DRAX_EVENT_SYNCED));
+        threads[i] = host_thread(put_await, watch);
+    }
+    if (in_child())
+        _exit(!child_works(drax, lock, watch));
+    for (size_t i = 0; i < HOST_THREADS; i++) {
+        void *heard;
+        pthread_join(threads[i], &heard);
+        assert_non_null(heard);
+    }
+    assert_int_equal(drax_lock_release(lock), 0);
+    drax_destroy(&drax);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(workers_are_not_twins),
+        cmocka_unit_test(a_child_only_destroys),
+        cmocka_unit_test(while_sixteen_threads_wait),
+    };
+    return cmocka_run_group_tests(tests, host_setup, host_teardown);
+}
