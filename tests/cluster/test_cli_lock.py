@@ -66,6 +66,19 @@ class LockTest(EmptyServerTestCase):
         self.assertEqual(self.result(second), (0, "", ""))
         self.assertEqual(self.c.call("range", b"\0", "")["count"], 0)
 
+    def test_an_interrupted_waiter_leaves_the_queue(self):
+        held = self.c.call("lock", "k", ttl_ms=600000)
+        for number in (signal.SIGINT, signal.SIGTERM):
+            before = self.c.call("status")["applied"]
+            waiter = self.start("lock", "k", "--ttl", "600s", "--", "echo", "ran")
+            wait_until(lambda least=before: self.c.call("status")["applied"] > least,
+                       RUN_TIMEOUT_S, "its request")
+            waiter.send_signal(number)
+            ignored = signal.getsignal(number) == signal.SIG_IGN
+            self.assertEqual(self.result(waiter)[:2], (1 if ignored else -number, ""))
+        self.c.call("unlock", "k", held["token"])
+        self.run_cli("lock", "k", "--wait", "20s", "--", "true")
+
     def test_longer_than_its_ttl(self):
         process = self.start("lock", "k", "--ttl", "1s", "--", "cat")  # which ends when its input does
         self.held("k")

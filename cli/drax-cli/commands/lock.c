@@ -2,6 +2,7 @@
  *
  *   take --had--> hold --command ended, interrupted--> release
  *                   \--lost--> the command is ended, and the program with it
+ *   take --interrupted--> it leaves the queue, and the signal ends the program
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -66,7 +67,8 @@ typedef struct holding {
     int signal_fd;
     const char **command; /* command[0] is NULL: none */
     keeper_t keeper;
-    bool lost, done;
+    bool taken, lost, done;
+    int signal; /* that ended the wait for the lock */
     int code;
 } holding_t;
 
@@ -120,52 +122,98 @@ static void signals_read(holding_t *self) {
     }
 }
 
+static void news_await(const holding_t *self) {
+    struct pollfd items[] = {{.fd = self->signal_fd, .events = POLLIN},
+                             {.fd = drax_fd(self->cli->drax), .events = POLLIN}};
+    (void) poll(items, 2, -1);
+}
+
 static void hold(holding_t *self) {
     while (!self->done) {
-        struct pollfd items[] = {{.fd = self->signal_fd, .events = POLLIN},
-                                 {.fd = drax_fd(self->cli->drax), .events = POLLIN}};
-        (void) poll(items, 2, -1);
+        news_await(self);
         signals_read(self);
         command_reap(self);
         (void) drax_process(self->cli->drax);
     }
 }
 
-static int lock_hold(cli_t *cli, drax_lock_t *lock, uint64_t ttl_ms, const char **command) {
-    holding_t self = {.cli = cli, .lock = lock, .command = command, .code = EXIT_OK};
-    self.signal_fd = interrupt_open(SIGCHLD);
-    if (self.signal_fd < 0 || drax_fd(cli->drax) < 0)
-        return cli_fail(EXIT_SYSTEM, "no descriptor left");
-    drax_lock_lost_set(lock, on_lost, &self);
-    if (command[0]) {
-        self.code = command_start(&self, ttl_ms);
-        self.done = self.code != EXIT_OK;
-    } else {
-        printf("%" PRIu64 "\n", drax_lock_token(lock));
-        self.done = fflush(stdout) != 0;
-        self.code = self.done ? EXIT_IO : EXIT_OK;
+static void on_taken(void *arg, int error, const char *detail, const drax_result_t *result) {
+    holding_t *self = arg;
+    (void) detail;
+    (void) result;
+    self->taken = error == 0;
+    if (error != 0 && !self->signal)
+        self->code = cli_call_fail(self->cli, error);
+}
+
+static void take(holding_t *self, uint64_t wait_ms) {
+    struct signalfd_siginfo info;
+    int error = drax_lock_submit(self->lock, wait_ms, on_taken, self);
+    if (error != 0)
+        self->code = cli_call_fail(self->cli, error);
+    while (drax_pending(self->cli->drax) > 0) {
+        news_await(self);
+        if (read(self->signal_fd, &info, sizeof info) == sizeof info && info.ssi_signo != SIGCHLD) {
+            self->signal = (int) info.ssi_signo;
+            (void) drax_lock_cancel(self->lock);
+        }
+        (void) drax_process(self->cli->drax);
     }
-    hold(&self);
-    (void) close(self.signal_fd);
-    if (self.lost)
-        return self.code;
-    int error = drax_lock_release(lock);
+}
+
+/* Ends by the signal itself, so that a script's loop around this program ends too; but not where
+ * that signal is ignored, as in drax-cli shell. */
+static int signal_obey(const holding_t *self) {
+    struct sigaction action;
+    sigset_t set;
+    if (sigaction(self->signal, NULL, &action) == 0 && action.sa_handler == SIG_IGN)
+        return cli_fail(EXIT_NOT, "CANNOT_LOCK: interrupted");
+    drax_destroy(&self->cli->drax); /* waits until the queue is left */
+    sigemptyset(&set);
+    sigaddset(&set, self->signal);
+    (void) raise(self->signal);
+    (void) sigprocmask(SIG_UNBLOCK, &set, NULL);
+    _exit(128 + self->signal); /* the first process of a container is not ended by it */
+}
+
+static int lock_hold(holding_t *self, uint64_t ttl_ms) {
+    drax_lock_lost_set(self->lock, on_lost, self);
+    if (self->command[0]) {
+        self->code = command_start(self, ttl_ms);
+        self->done = self->code != EXIT_OK;
+    } else {
+        printf("%" PRIu64 "\n", drax_lock_token(self->lock));
+        self->done = fflush(stdout) != 0;
+        self->code = self->done ? EXIT_IO : EXIT_OK;
+    }
+    hold(self);
+    if (self->lost)
+        return self->code;
+    int error = drax_lock_release(self->lock);
     if (error == DRAX_ERR_LOCK_LOST)
-        return cli_call_fail(cli, error);
-    return self.code; /* else it ends by itself */
+        return cli_call_fail(self->cli, error);
+    return self->code; /* else it ends by itself */
 }
 
 static int take_and_hold(cli_t *cli, const char *value, size_t value_size, const char **command) {
     size_t size;
     const char *key = cli_argument(cli, 0, &size);
     uint64_t ttl_ms = cli->given[0] ? cli->number[0] : TTL_DEFAULT_MS;
-    drax_lock_t *lock;
-    int error = drax_lock_new(cli->drax, key, size, ttl_ms, value, value_size, &lock);
+    holding_t self = {.cli = cli, .command = command, .code = EXIT_OK};
+    int error = drax_lock_new(cli->drax, key, size, ttl_ms, value, value_size, &self.lock);
     if (error != 0)
         return cli_fail(cli_error_exit(error), "%s", drax_error_text(error));
-    error = drax_lock_take(lock, cli->given[1] ? cli->number[1] : DRAX_FOREVER);
-    int code = error != 0 ? cli_call_fail(cli, error) : lock_hold(cli, lock, ttl_ms, command);
-    drax_lock_destroy(&lock);
+    self.signal_fd = interrupt_open(SIGCHLD);
+    if (self.signal_fd < 0 || drax_fd(cli->drax) < 0)
+        self.code = cli_fail(EXIT_SYSTEM, "no descriptor left");
+    else
+        take(&self, cli->given[1] ? cli->number[1] : DRAX_FOREVER);
+    if (self.signal)
+        self.code = signal_obey(&self);
+    int code = self.taken ? lock_hold(&self, ttl_ms) : self.code;
+    if (self.signal_fd >= 0)
+        (void) close(self.signal_fd);
+    drax_lock_destroy(&self.lock);
     return code;
 }
 

@@ -15,7 +15,8 @@ const command_t commands_watch[] = {
      "Prints every change of a key or directory",
      "Prints what is there, with the type current, then each change as it comes, with\n"
      "the type put, delete or expire, until SIGINT. A line is type, index, key, value,\n"
-     "with tabs between.\n"
+     "with tabs between. Should the node be lost before all that is there is printed,\n"
+     "a line of the type restart says that the lines before it no longer count.\n"
      "\n"
      "  --tree       watch every key under a directory\n"
      "  --from REV   begin with the changes of this revision instead\n",
@@ -33,6 +34,8 @@ static const char *type_name(drax_event_type_t type) {
         return "delete";
     case DRAX_EVENT_EXPIRE:
         return "expire";
+    case DRAX_EVENT_RESTART:
+        return "restart";
     default:
         return "put";
     }
@@ -110,8 +113,10 @@ static int watch_run(cli_t *cli) {
     drax_watch_t *watch = NULL;
     int error = cli->given[0] ? drax_watch_tree(cli->drax, key, size, cli->number[1], &watch)
                               : drax_watch(cli->drax, key, size, cli->number[1], &watch);
-    if (error == 0)
+    if (error == 0) {
+        drax_watch_restart_set(watch, DRAX_RESTART_TOLD);
         error = drax_watch_event_set(watch, on_event, &self);
+    }
     if (error != 0)
         follow_end(&self, cli_fail(cli_error_exit(error), "%s", drax_error_text(error)));
     follow_run(&self);
