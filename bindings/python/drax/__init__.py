@@ -1,0 +1,79 @@
+"""A client of Drax, the replicated key/value store. For asyncio, see `drax.aio`.
+
+    with drax.connect("127.0.0.1:2380") as db:
+        db.put("greeting", "hello")
+        print(db.get("greeting"))
+
+Keys and values are given as str (UTF-8) or bytes. Keys come back as str, values as bytes. Times are
+in seconds.
+"""
+
+from . import aio, txn
+from ._blocking import Client, Election, Lease, Lock, Watch, connect
+from ._local import local
+from ._values import Change, Fence, Pair
+from .errors import (
+    CannotLock,
+    Closed,
+    Compacted,
+    Error,
+    Full,
+    InUse,
+    Interrupted,
+    InvalidArgument,
+    KeyExists,
+    KeyModified,
+    KeyNotFound,
+    LeaseNotFound,
+    LockLost,
+    NoMemory,
+    PermissionDenied,
+    PreviousNotSpecified,
+    Protocol,
+    Storage,
+    System,
+    Timeout,
+    TooLarge,
+    Unavailable,
+    UnknownMethod,
+    Usage,
+)
+
+__all__ = [
+    "CannotLock",
+    "Change",
+    "Client",
+    "Closed",
+    "Compacted",
+    "Election",
+    "Error",
+    "Fence",
+    "Full",
+    "InUse",
+    "Interrupted",
+    "InvalidArgument",
+    "KeyExists",
+    "KeyModified",
+    "KeyNotFound",
+    "Lease",
+    "LeaseNotFound",
+    "Lock",
+    "LockLost",
+    "NoMemory",
+    "Pair",
+    "PermissionDenied",
+    "PreviousNotSpecified",
+    "Protocol",
+    "Storage",
+    "System",
+    "Timeout",
+    "TooLarge",
+    "Unavailable",
+    "UnknownMethod",
+    "Usage",
+    "Watch",
+    "aio",
+    "connect",
+    "local",
+    "txn",
+]

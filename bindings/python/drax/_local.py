@@ -1,0 +1,82 @@
+"""A throw-away node in this process, by libdrax_node: its home, its ports, its end."""
+
+import atexit
+import os
+import shutil
+import socket
+import tempfile
+import time
+
+from ._blocking import Client
+from ._native import DETAIL_BYTES, check, ffi, load, owned, text_of
+from .errors import InUse, Timeout
+
+_PORT_TRIES = 10
+_READY_S = 60
+_READY_LOOK_MS = 50  # Ctrl-C is seen between two looks
+
+
+def _addresses() -> list[str]:
+    with socket.socket() as one, socket.socket() as other:
+        for probe in (one, other):
+            probe.bind(("127.0.0.1", 0))
+        return [f"127.0.0.1:{probe.getsockname()[1]}" for probe in (one, other)]
+
+
+class _Node:
+    def __init__(self) -> None:
+        self._lib = load("libdrax_node.so.0")
+        self._out = ffi.new("drax_node_t **")
+        self._process = os.getpid()
+        self._home = tempfile.mkdtemp(prefix="drax-local-")
+        atexit.register(self.stop)
+
+    def start(self) -> str:
+        """Its address, once it serves."""
+        lib, detail = self._lib, ffi.new("char[]", DETAIL_BYTES)
+        for _ in range(_PORT_TRIES):  # somebody may take a port before the node does
+            addr, raft_addr = _addresses()
+            options = owned(lib.drax_node_options_new(), lib.drax_node_options_destroy)
+            for name, value in ((b"home", self._home), (b"addr", addr), (b"raft-addr", raft_addr)):
+                check(lib.drax_node_options_set(options, name, os.fsencode(value)))
+            code = lib.drax_node_start(self._out, options, detail, len(detail))
+            if code != InUse.code:
+                break
+        check(code, text_of(detail))
+        self._ready_wait()
+        return addr
+
+    def _ready_wait(self) -> None:
+        code, deadline = Timeout.code, time.monotonic() + _READY_S
+        while code == Timeout.code and time.monotonic() < deadline:
+            code = self._lib.drax_node_ready_wait(self._out[0], _READY_LOOK_MS)
+        check(code)
+
+    def stop(self) -> None:
+        atexit.unregister(self.stop)
+        if os.getpid() == self._process:
+            self._lib.drax_node_stop(self._out)
+            shutil.rmtree(self._home, ignore_errors=True)
+
+
+class _LocalClient(Client):
+    def __init__(self, timeout: float) -> None:
+        self._node = _Node()
+        try:
+            super().__init__(self._node.start(), timeout=timeout)
+        except BaseException:
+            self._node.stop()
+            raise
+
+    def close(self) -> None:
+        super().close()
+        self._node.stop()
+
+
+def local(*, timeout: float = 5) -> Client:
+    """A client of a new, empty node in this process, for a program's tests.
+
+    Other clients and processes reach it at the client's `endpoints`, on the loopback. The node and
+    its files go when this client is closed, or at exit.
+    """
+    return _LocalClient(timeout)

@@ -1,0 +1,153 @@
+"""One exception for each error code of drax.h."""
+
+from typing import ClassVar
+
+
+class Error(Exception):
+    """Any failure of Drax. Its text is the node's own, where there is one."""
+
+    code: ClassVar[int] = 0
+
+    @staticmethod
+    def of(code: int, detail: str) -> "Error":
+        """The exception for a code of drax.h."""
+        kind = next((kind for kind in Error.__subclasses__() if kind.code == code), Error)
+        return kind(detail)
+
+
+class NoMemory(Error, MemoryError):
+    """libdrax ran out of memory."""
+
+    code = -1
+
+
+class Usage(Error, ValueError):
+    """An argument or a call that could never be right."""
+
+    code = -2
+
+
+class Protocol(Error):
+    """What came back is no answer of Drax."""
+
+    code = -3
+
+
+class Full(Error):
+    """Too many locks of one client wait."""
+
+    code = -4
+
+
+class Closed(Error):
+    """The client is closed. A write that was under way may still be applied."""
+
+    code = -5
+
+
+class System(Error):
+    """No socket, descriptor or thread to be had."""
+
+    code = -6
+
+
+class InUse(Error):
+    """A port or a home is another's."""
+
+    code = -7
+
+
+class Storage(Error):
+    """The disk failed, or what it holds is damaged."""
+
+    code = -8
+
+
+class Interrupted(Error):
+    """The program ended the wait."""
+
+    code = -9
+
+
+class KeyNotFound(Error, LookupError):
+    """There is no such key."""
+
+    code = -101
+
+
+class KeyExists(Error):
+    """The key that was to be created is there."""
+
+    code = -102
+
+
+class KeyModified(Error):
+    """The key no longer has the index that was expected."""
+
+    code = -103
+
+
+class PreviousNotSpecified(Error):
+    """A conditional deletion names no index."""
+
+    code = -104
+
+
+class CannotLock(Error):
+    """Somebody else holds the lock."""
+
+    code = -105
+
+
+class LockLost(Error):
+    """The lock is over, and somebody else may hold it."""
+
+    code = -106
+
+
+class LeaseNotFound(Error):
+    """The lease has run out, or was revoked."""
+
+    code = -107
+
+
+class Compacted(Error):
+    """The changes that a watch needs are no longer kept."""
+
+    code = -108
+
+
+class InvalidArgument(Error, ValueError):
+    """The node refuses an argument."""
+
+    code = -109
+
+
+class UnknownMethod(Error):
+    """The node is of a release without this method."""
+
+    code = -110
+
+
+class TooLarge(Error):
+    """The request is beyond a limit of the node."""
+
+    code = -111
+
+
+class PermissionDenied(Error):
+    """The keys do not fit, or the user lacks the right."""
+
+    code = -112
+
+
+class Unavailable(Error, ConnectionError):
+    """No node could serve in time. A write was not applied, and never will be."""
+
+    code = -113
+
+
+class Timeout(Error, TimeoutError):
+    """No answer in time. A write may still be applied."""
+
+    code = -114
