@@ -25,7 +25,7 @@ PACKAGES = {
     "c": ["clang-format", "clang-tidy"],
     "python": ["flake8", "mypy"],
     "shell": ["shellcheck"],
-    "go": ["golang-go"],
+    "go": ["golang-go", "golang-github-docker-libkv-dev", "golang-github-stretchr-testify-dev"],
     # A Node from elsewhere brings its own npm, and does not go with Debian's.
     "javascript": [] if shutil.which("npm") else ["nodejs", "npm"],
 }
@@ -65,9 +65,8 @@ def jobs_shell(names: list[str], _: Path) -> list[Job]:
     return [Job("shellcheck", ["shellcheck", *names])]
 
 
-def jobs_go(names: list[str], _: Path) -> list[Job]:
-    return [Job(f"go vet {folder}", ["go", "vet", "."], files.TOP / folder)
-            for folder in sorted({os.path.dirname(name) for name in names})]
+def jobs_go(names: list[str], build: Path) -> list[Job]:
+    return [Job("gofmt and go vet", [HERE / "go.sh", build / "lint/go", *names])]
 
 
 def jobs_javascript(names: list[str], build: Path) -> list[Job]:
