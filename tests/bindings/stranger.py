@@ -1,0 +1,145 @@
+"""The bindings as a stranger has them: from a git URL, outside the checkout, on an installed Drax.
+
+Owns a directory that goes at exit. Each thing is installed when a test first asks for it."""
+
+import atexit
+import functools
+import os
+import pathlib
+import queue
+import shutil
+import subprocess
+import sys
+import tempfile
+import threading
+
+from harness import BIN, DraxTestCase, environment
+
+HERE = pathlib.Path(__file__).resolve().parent
+SOURCE = HERE.parents[1]
+PATIENCE_S = 120
+Word = str | pathlib.Path
+
+
+def run(*command: Word, env: dict[str, str] | None = None) -> str:
+    """What a command that succeeds prints."""
+    done = subprocess.run(
+        command,
+        env=environment(env),
+        cwd=top(),
+        capture_output=True,
+        text=True,
+        timeout=600,
+        check=False,
+    )
+    assert done.returncode == 0, f"{command}: {done.returncode}\n{done.stdout}{done.stderr}"
+    return done.stdout
+
+
+@functools.cache
+def top() -> pathlib.Path:
+    path = pathlib.Path(tempfile.mkdtemp(prefix="drax-bindings-"))
+    atexit.register(shutil.rmtree, path)
+    return path
+
+
+@functools.cache
+def libraries() -> pathlib.Path:
+    run("cmake", "--install", pathlib.Path(BIN).parent, "--prefix", top() / "usr")
+    return next((top() / "usr").rglob("libdrax.so")).parent
+
+
+@functools.cache
+def repository() -> str:
+    """The URL of one that has the bindings as they are now, committed or not."""
+    path = top() / "repository"
+    for folder in ("bindings", "tests/bindings/agent"):
+        shutil.copytree(SOURCE / folder, path / folder)
+    git = ("git", "-C", str(path), "-c", "user.name=test", "-c", "user.email=test@localhost")
+    for words in (["init"], ["add", "."], ["commit", "--no-gpg-sign", "-m", "bindings"]):
+        run(*git, *words)
+    return path.as_uri()
+
+
+@functools.cache
+def python() -> tuple[Word, ...]:
+    """An interpreter that has the package, by way of its wheel."""
+    pip = (sys.executable, "-m", "pip", "install", "--no-index", "--no-cache-dir", "--no-deps")
+    url = f"git+{repository()}#subdirectory=bindings/python"
+    run(*pip, "--no-build-isolation", "--target", top() / "python", url)
+    return sys.executable, "-B"
+
+
+@functools.cache
+def go() -> pathlib.Path:
+    """A directory with the examples, the agent and client.test."""
+    programs = top() / "go/bin"
+    env = {
+        "GO111MODULE": "off",
+        "GOFLAGS": "-ldflags=-w",
+        "GOPATH": f"{top()}/go:/usr/share/gocode",
+        "GOBIN": str(programs),
+        "GOCACHE": str(top() / "go/cache"),
+        "PKG_CONFIG_PATH": str(libraries() / "pkgconfig"),
+    }
+    run("git", "clone", repository(), top() / "go/src/drax")
+    run("go", "install", "drax/...", env=env)
+    run(
+        "go",
+        "test",
+        "-vet=off",
+        "-c",
+        "-o",
+        programs / "client.test",
+        "drax/bindings/go/client",
+        env=env,
+    )
+    return programs
+
+
+def variables(endpoints: str = "") -> dict[str, str]:
+    """For programs on the bindings. Neither language frees all that it has at its end."""
+    return {
+        "LD_PRELOAD": os.environ.get("DRAX_PRELOAD", ""),
+        "ASAN_OPTIONS": "detect_leaks=0:quarantine_size_mb=16:malloc_context_size=5",
+        "LD_LIBRARY_PATH": str(libraries()),
+        "PYTHONPATH": str(top() / "python"),
+        "TMPDIR": str(top()),
+        "DRAX_ENDPOINTS": endpoints,
+        "DRAX_TEST_ENDPOINTS": endpoints,
+    }
+
+
+class Program:
+    """Runs until its test ends, and is spoken to in lines."""
+
+    def __init__(self, test: DraxTestCase, endpoints: str, *command: Word) -> None:
+        self.process = subprocess.Popen(
+            ["setpriv", "--pdeathsig", "KILL", "--", *command],
+            env=environment(variables(endpoints)),
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        )
+        self.lines: queue.Queue[str | None] = queue.Queue()
+        self.reader = threading.Thread(target=self.read, daemon=True)
+        self.reader.start()
+        test.addCleanup(self.close)
+
+    def read(self) -> None:
+        for line in self.process.stdout or ():
+            self.lines.put(line.strip())
+        self.lines.put(None)
+
+    def say(self, line: str) -> None:
+        print(line, file=self.process.stdin, flush=True)
+
+    def line(self) -> str:
+        line = self.lines.get(timeout=PATIENCE_S)
+        assert line is not None, f"{self.process.args!r} has ended"
+        return line
+
+    def close(self) -> None:
+        with self.process:
+            self.process.kill()
+            self.reader.join(PATIENCE_S)

@@ -1,0 +1,79 @@
+"""What the bindings' pages show are their examples, which work; what they declare is libdrax's."""
+
+import re
+import textwrap
+import tomllib
+
+from harness import DraxTestCase
+from stranger import SOURCE, Program, go, python, run, variables
+
+PYTHON, GO = SOURCE / "bindings/python", SOURCE / "bindings/go"
+SHORT = ("watch", "lock", "elect")
+
+
+def squeezed(source: str) -> str:
+    return re.sub(r"/\*.*?\*/|\s", "", source, flags=re.S)
+
+
+class Manual(DraxTestCase):
+    def test_pages_show_the_examples(self) -> None:
+        scripts = [(PYTHON / f"examples/{name}.py").read_text() for name in (*SHORT, "tasks")]
+        mains = [(GO / f"examples/{name}/main.go").read_text() for name in SHORT]
+        bodies = [
+            textwrap.dedent(re.findall(r"main\(\) {\n(.*?)^}", text, re.S | re.M)[0])
+            for text in mains
+        ]
+        for folder, examples in ((PYTHON, scripts), (GO, bodies)):
+            page = (folder / "README.md").read_text()
+            self.assertEqual(re.findall(rf"```{folder.name}\n(.*?)```", page, re.S), examples)
+            self.assertLessEqual(max(text.count("\n") for text in examples[: len(SHORT)]), 10)
+
+    def test_python_follows_the_headers(self) -> None:
+        headers = squeezed("".join(path.read_text() for path in SOURCE.glob("include/*.h")))
+        for declaration in squeezed((PYTHON / "drax/libdrax.cdef").read_text()).split(";"):
+            self.assertTrue(declaration + ";" in headers, declaration)
+        codes = re.findall(r"DRAX_ERR_(\w+)=(-\d+)", headers)
+        classes = re.findall(
+            r"class (\w+)\(Error.*?code = (-\d+)", (PYTHON / "drax/errors.py").read_text(), re.S
+        )
+        self.assertEqual(classes, [(name.title().replace("_", ""), code) for name, code in codes])
+        version = tomllib.loads((PYTHON / "pyproject.toml").read_text())["project"]["version"]
+        self.assertIn(f"project(drax VERSION {version} ", (SOURCE / "CMakeLists.txt").read_text())
+
+    def test_watch(self) -> None:
+        node = self.node()
+        node.call("put", "config/a", "1")
+        watchers = [
+            Program(self, node.addr, *python(), PYTHON / f"examples/{name}.py")
+            for name in ("watch", "tasks")
+        ]
+        watchers.append(Program(self, node.addr, go() / "watch"))
+        self.assertEqual(
+            [each.line() for each in watchers], ["current config/a 1"] * 2 + ["config/a 1"]
+        )
+        node.call("put", "config/a", "2")
+        self.assertEqual(
+            [each.line() for each in watchers], ["put config/a 2"] * 2 + ["config/a 2"]
+        )
+
+    def test_lock(self) -> None:
+        node = self.node()
+        node.call("put", "counter", "6")
+        self.assertEqual(
+            run(*python(), PYTHON / "examples/lock.py", env=variables(node.addr)), "7\n"
+        )
+        run(go() / "lock", env=variables(node.addr))
+        self.assertEqual(
+            [pair["key"] for pair in node.call("list", "")["pairs"]], ["counter", "report"]
+        )
+
+    def test_elect(self) -> None:
+        node = self.node()
+        first = Program(self, node.addr, go() / "elect", "ann")
+        self.assertEqual(first.line(), "elected")
+        second = Program(self, node.addr, *python(), PYTHON / "examples/elect.py", "bob")
+        office = node.call("get", "worker")
+        self.assertEqual(office["value"], b"ann")
+        node.call("lease_revoke", office["lease"])
+        self.assertEqual(second.line(), "elected")
+        self.assertEqual(node.call("get", "worker")["value"], b"bob")

@@ -1,0 +1,69 @@
+"""Each binding's own tests, and libkv's suite through the Go binding, in every place."""
+
+import concurrent.futures
+import threading
+
+from harness import DraxTestCase, wait_until
+from stranger import PATIENCE_S, SOURCE, go, python, run, variables
+
+TIMED_TRIES = 3
+
+
+def go_test(name: str, endpoints: str = "") -> None:
+    printed = run(go() / "client.test", "-test.v", "-test.run", name, env=variables(endpoints))
+    assert f"--- PASS: {name}" in printed, printed
+
+
+def libkv_timed(endpoints: str = "") -> None:
+    """libkv fixes its times, so any store fails it when the machine stands still for a second."""
+    for _ in range(TIMED_TRIES - 1):
+        try:
+            return go_test("TestLibkvTimed", endpoints)
+        except AssertionError as failure:
+            print(f"once more, after: {failure}")
+    return go_test("TestLibkvTimed", endpoints)
+
+
+class Suites(DraxTestCase):
+    def test_python(self) -> None:
+        tests = SOURCE / "bindings/python/tests"
+        run(*python(), "-m", "unittest", "discover", "-s", tests, env=variables())
+
+    def test_go(self) -> None:
+        go_test("TestClient")
+
+    def test_libkv_embedded(self) -> None:
+        go_test("TestLibkvUntimed")
+        libkv_timed()
+
+    def test_libkv_on_three_nodes(self) -> None:
+        endpoints = ",".join(reversed(self.cluster(3).addrs()))
+        go_test("TestLibkvUntimed", endpoints)
+        libkv_timed(endpoints)
+
+    def test_libkv_while_leaders_are_killed(self) -> None:
+        """The timed part allows less than an election takes, so it begins with the last one."""
+        go()
+        cluster = self.cluster(3)
+        endpoints, over = ",".join(cluster.addrs()), threading.Event()
+
+        def repeat() -> None:
+            while not over.is_set():
+                go_test("TestLibkvUntimed", endpoints)
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            rounds = pool.submit(repeat)
+            try:
+                for _ in range(2):
+                    leader = cluster.leader()
+                    least = leader.status()["revision"] + 5
+                    wait_until(
+                        lambda: rounds.done() or leader.status()["revision"] > least, PATIENCE_S
+                    )
+                    leader.crash()
+                    leader.start()
+            finally:
+                over.set()
+            rounds.result()
+        cluster.leader().crash()
+        libkv_timed(endpoints)
