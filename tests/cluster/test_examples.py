@@ -94,6 +94,25 @@ class Examples(DraxTestCase):
         self.assertIn("hello", printed)
         self.assertEqual((process.returncode, len(printed.splitlines())), (0, 2))
 
+    def lock_check(self, *command, cwd):
+        """Its node is killed while it waits, and while it holds: one grant, and each write once."""
+        leader, node, _ = self.cluster(3).nodes
+        client = self.client(leader)
+        token = client.call("lock", "job", ttl_ms=600000)["token"]
+        before = client.call("status")["digest"]
+        process = self.process_start(*command, node.addr, cwd=cwd)
+        wait_until(lambda: client.call("status")["digest"] != before, TIMEOUT_S, "its request")
+        node.crash()
+        node.start()
+        revision = client.call("unlock", "job", token)["revision"]
+        self.assertEqual(process.stdout.readline(), f"step 1 under token {token + 1}\n")
+        node.crash()
+        node.start()
+        self.assertEqual(process.wait(TIMEOUT_S), 0)
+        progress = client.call("get", "progress")
+        self.assertEqual((progress["value"], progress["index"]), (b"5", revision + 5))
+        self.assertFalse(client.call("exists", "job")["exists"])
+
     def test_python(self):
         self.watch_check(sys.executable, "-B", str(EXAMPLES / "watch.py"))
         self.silence_check(sys.executable, "-B", str(EXAMPLES / "client.py"))
@@ -102,7 +121,7 @@ class Examples(DraxTestCase):
         if not shutil.which("node") or not shutil.which("npm"):
             self.skipTest("node and npm are not installed (./run test installs them)")
         folder = self.directory()
-        for name in ("package.json", "watch.js", "client.js"):
+        for name in ("package.json", "watch.js", "client.js", "lock.js"):
             shutil.copy(EXAMPLES / name, folder)
         # The package brings its library built, so no script of a package is run.
         done = subprocess.run(["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--no-package-lock"],
@@ -111,6 +130,7 @@ class Examples(DraxTestCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.watch_check("node", "watch.js", cwd=folder)
         self.silence_check("node", "client.js", cwd=folder)
+        self.lock_check("node", "lock.js", cwd=folder)
 
 
 if __name__ == "__main__":
