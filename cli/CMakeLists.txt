@@ -8,10 +8,9 @@ set_target_properties(drax_client PROPERTIES
 )
 target_link_libraries(drax_client PRIVATE drax_options drax_broker PkgConfig::ZMQ PkgConfig::MSGPACK Threads::Threads)
 target_link_options(drax_client PRIVATE -Wl,--as-needed -Wl,--exclude-libs,ALL)
-# Threads of both libraries (LevelDB's, a name's lookup) may outlive their last user, so dlclose
-# must not take their code away. And each calls its own functions, not those of another copy.
+# Each calls its own functions, not those of another copy that the host has loaded.
 foreach(library drax_client drax_node)
-  target_link_options(${library} PRIVATE -Wl,-z,nodelete -Wl,-Bsymbolic-functions)
+  target_link_options(${library} PRIVATE -Wl,-Bsymbolic-functions)
 endforeach()
 target_include_directories(drax_client INTERFACE ${CMAKE_SOURCE_DIR}/include)
 install(TARGETS drax_client LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})

@@ -183,7 +183,8 @@ DRAX_API void drax_options_timeout_set(drax_options_t *self, uint64_t timeout_ms
 DRAX_API void drax_options_lease_set(drax_options_t *self, uint64_t lease);
 /* Whatever writes: only while the lock `key` is held under `token` (drax_lock_token); else
  * DRAX_ERR_LOCK_LOST, and nothing is written. A token of 0: no such condition. The key is copied.
- * For a lock of this program use drax_lock_fence: the token of a lost one is 0. DRAX_ERR_NO_MEMORY. */
+ * For a lock of this program use drax_lock_fence: the token of a lost one is 0.
+ * DRAX_ERR_NO_MEMORY. */
 DRAX_API int drax_options_fence_set(drax_options_t *self, const void *key, size_t key_size,
                                     uint64_t token);
 /* put, atomic_put: the key goes away this long after the write. 0: it stays. */
@@ -208,8 +209,8 @@ DRAX_API int drax_options_after_set(drax_options_t *self, const void *key, size_
 
 /* Every function below may also return DRAX_ERR_INVALID_ARGUMENT, _TOO_LARGE, _PERMISSION_DENIED,
  * _UNAVAILABLE, _TIMEOUT, _PROTOCOL, _USAGE, _INTERRUPTED and _NO_MEMORY. While too many calls are
- * under way (drax_put_submit) it waits for room, within its time. Each comment names what the result
- * holds and the errors that belong to the call. */
+ * under way (drax_put_submit) it waits for room, within its time. Each comment names what the
+ * result holds and the errors that belong to the call. */
 
 /* key, value, index, revision; ttl_ms when it has one. Options: stale. DRAX_ERR_KEY_NOT_FOUND. */
 DRAX_API int drax_get(drax_t *self, const void *key, size_t key_size, const drax_options_t *options,
@@ -391,9 +392,9 @@ DRAX_API int drax_credentials_refresh(drax_t *self, const char *file, char *deta
 /* ---- without waiting ---- */
 
 /* Called once for each submitted call, inside drax_poll, drax_process or drax_destroy of whichever
- * thread calls these (or see drax_thread_start), with no lock held: it may use the client, but not destroy it. `error` is 0 or
- * DRAX_ERR_…; `detail` ("" when ok) and `result` (NULL after an error) are borrowed and live until
- * it returns. */
+ * thread calls these (or see drax_thread_start), with no lock held: it may use the client, but not
+ * destroy it. `error` is 0 or DRAX_ERR_…; `detail` ("" when ok) and `result` (NULL after an error)
+ * are borrowed and live until it returns. */
 typedef void drax_done_fn(void *arg, int error, const char *detail, const drax_result_t *result);
 
 /* As drax_put, without waiting. Calls in flight may take effect in any order, so wait for one
@@ -577,9 +578,9 @@ DRAX_API void drax_watch_cancel(drax_watch_t *self);
 
 /* Waits for the next event. What is not read waits at the server, or here as far as 64 messages
  * reach. When the connection is lost before SYNCED, CURRENT begins anew. One thread at a time.
- * DRAX_ERR_TIMEOUT: none yet; ask again, as after drax_interrupt. Any other error has ended the watch, and comes again;
- * DRAX_ERR_COMPACTED: what comes next is no longer known (see drax_watch_compacted): watch anew to
- * begin with what is there. */
+ * DRAX_ERR_TIMEOUT: none yet; ask again, as after drax_interrupt. Any other error has ended the
+ * watch, and comes again; DRAX_ERR_COMPACTED: what comes next is no longer known (see
+ * drax_watch_compacted): watch anew to begin with what is there. */
 DRAX_API int drax_watch_next(drax_watch_t *self, uint64_t timeout_ms, drax_event_t *out);
 
 /* Instead of drax_watch_next: calls back from drax_poll and drax_process for each event, and with
@@ -652,7 +653,8 @@ DRAX_API bool drax_lock_held(drax_lock_t *self);
 
 /* Makes writes with these options ones under this grant of the lock: they fail with
  * DRAX_ERR_LOCK_LOST once it is over, as this does when the lock is not held by now. For every
- * write that must not come late: the moment after drax_lock_held may be long. DRAX_ERR_NO_MEMORY. */
+ * write that must not come late: the moment after drax_lock_held may be long.
+ * DRAX_ERR_NO_MEMORY. */
 DRAX_API int drax_lock_fence(drax_lock_t *self, drax_options_t *options);
 
 /* Grows with every grant of this key; 0: not held. For other systems to refuse an earlier holder.

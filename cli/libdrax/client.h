@@ -127,7 +127,8 @@ struct drax {
     pid_t detail_thread;               /* whose call that was */
 };
 
-/* Take and give back the lock. In the child of a fork the first makes the client the child's own. */
+/* Take and give back the lock. In the child of a fork the first makes the client the child's
+ * own. */
 void client_enter(drax_t *self);
 void client_exit(drax_t *self);
 /* 0, or why nothing new can begin: DRAX_ERR_CLOSED, DRAX_ERR_SYSTEM. */

@@ -404,7 +404,8 @@ static void renewed(drax_t *client, call_t *call) {
             take_end(self, 0);
         } else if (counts &&
                    (call->error == DRAX_ERR_LEASE_NOT_FOUND || self->state == LOCK_CONFIRMING)) {
-            lock_gone(self, DRAX_ERR_LOCK_LOST, call->detail);
+            bool over = call->error == DRAX_ERR_LEASE_NOT_FOUND;
+            lock_gone(self, DRAX_ERR_LOCK_LOST, over ? NULL : call->detail);
         }
     }
     call_destroy(&call);
