@@ -109,11 +109,28 @@ static void while_sixteen_threads_wait(void **state) {
     drax_destroy(&drax);
 }
 
+static void a_node_stays_the_parents(void **state) {
+    drax_node_options_t *options = node_options(*state, "embedded", NULL, NULL);
+    drax_node_t *node = node_up(*state, options);
+    drax_t *store = node_store(node), *other;
+    if (in_child()) {
+        int error = drax_node_store(node, &other);
+        drax_node_stop(&node);
+        _exit(error != DRAX_ERR_CLOSED);
+    }
+    value_put(store, "k", "v");
+    drax_destroy(&store);
+    drax_node_stop(&node);
+    drax_node_options_destroy(&options);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(workers_are_not_twins),
         cmocka_unit_test(a_child_only_destroys),
         cmocka_unit_test(while_sixteen_threads_wait),
+        cmocka_unit_test_setup_teardown(a_node_stays_the_parents, node_folder_setup,
+                                        node_folder_teardown),
     };
     return cmocka_run_group_tests(tests, host_setup, host_teardown);
 }

@@ -18,13 +18,11 @@ from drax import txn
 
 PATIENCE_S = 60
 LONG_S = 3600
-db: drax.Client
+db = drax.local(timeout=PATIENCE_S)
 
 
-def setUpModule() -> None:
-    global db
-    db = drax.local(timeout=PATIENCE_S)
-    unittest.addModuleCleanup(db.close)
+def tearDownModule() -> None:
+    db.close()
 
 
 def until(condition: Callable[[], object]) -> None:

@@ -257,7 +257,8 @@ static void test_mute_gateway_is_left(void **state) {
     gateway_stop(&second);
 }
 
-/* Where no endpoint serves better, a write is sent once. Its outcome is unknown; a read has none. */
+/* Where no endpoint serves better, a write is sent once. Its outcome is unknown; a read has
+ * none. */
 static void test_silence_everywhere(void **state) {
     (void) state;
     gateway_t *both[] = {gateway_start(gateway_silent, 0), gateway_start(gateway_silent, 0)};
