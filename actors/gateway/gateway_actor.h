@@ -55,6 +55,10 @@ typedef struct gateway_options {
     uint64_t (*wall_s)(void);   /* seconds since 1970, for people; may be NULL */
     /* Sends a response; as clients_send. */
     int (*respond)(void *hint, const envelope_t *envelope, slice_t response);
+    /* As clients_line, of the request that is being given, and clients_line_stands. Both may be
+     * NULL: nobody who waits for a lock is then known to be gone. */
+    uint64_t (*line)(void *hint, const envelope_t *envelope);
+    bool (*line_stands)(uint64_t line);
     void *hint;
 } gateway_options_t;
 

@@ -63,6 +63,8 @@
 /* What became of those that wait is asked this often, in commands of up to so many. */
 #define GATEWAY_WAITS_CHECK_MS 5000u
 #define GATEWAY_WAITS_COMMAND 8192u
+/* So often it is looked whether they are still connected. */
+#define GATEWAY_WAITS_LOOK_MS 500u
 /* After so long without a leader they are answered TIMEOUT. */
 #define GATEWAY_LEADERLESS_MS 3000u
 /* A large deletion waits so long at most until its keys are counted; so often storage is asked
@@ -131,6 +133,7 @@ typedef struct gateway_locks {
     numbers_t commands[2];  /* by wait_op_t, until there is a leader */
     uint64_t check_ms;      /* when to ask what became of them */
     uint64_t leaderless_ms; /* since when there is no leader; 0: there is one */
+    uint64_t look_ms;       /* when to look for those that are gone */
 } gateway_locks_t;
 
 struct gateway_actor {

@@ -10,12 +10,21 @@
  * The answer to one that waits is what the state says of its number, or TIMEOUT: when there is no
  * leader for long, when its cancel, or a block with such a command, came to nothing for as long as
  * any write has, when the node stops, and when the state does not know the number any more.
+ *
+ * One whose connection has been gone for its ttl_ms is cancelled, unless its client has asked
+ * again. That may have been at another node, so there is a roll call first. Gateways have no line
+ * to each other, but a resume of a number that the state does not know changes nothing and is told
+ * to them all. So waiter ^ ROLL_CALL asks who has that waiter, and waiter ^ ROLL_HERE answers.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "actors/gateway/internal.h"
 #include "broker/pack/unpack.h"
+
+/* Any two patterns below 2^53 that take a number far from those of all waiters. */
+#define ROLL_CALL UINT64_C(0x0b5c3a91d00000)
+#define ROLL_HERE UINT64_C(0x16e2c947300000)
 
 /* ---- commands ---- */
 
@@ -64,6 +73,8 @@ void gateway_lock_begin(gateway_actor_t *self, uint64_t token, const request_t *
         .account = pending->account,
         .msgid = request->msgid,
         .token = token,
+        .ttl_ms = request->ttl_ms,
+        .line = self->options.line ? self->options.line(self->options.hint, pending->envelope) : 0,
         .once = request->client.size != 0,
         .deadline_ms = request->has_wait ? gateway_wait_end(request, now_ms) : WAITS_NO_DEADLINE};
     /* Without an item: should it have to wait, it cannot. */
@@ -109,6 +120,55 @@ void gateway_lock_orphans(gateway_actor_t *self, batch_t *results) {
     }
 }
 
+/* ---- those that are gone ---- */
+
+static bool item_overdue(const lock_item_t *item, uint64_t now_ms) {
+    return item->gone_ms && now_ms - item->gone_ms >= item->ttl_ms;
+}
+
+static void roll_call_heard(gateway_actor_t *self, uint64_t waiter) {
+    bool here = false;
+    lock_item_t *item = waits_of_waiter(self->locks.waits, waiter);
+    for (; item; item = waits_of_waiter_next(item)) {
+        here = here || !item->gone_ms;
+        if (!item->missed_ms && item_overdue(item, self->now_ms))
+            item->missed_ms = self->now_ms;
+    }
+    if (here)
+        number_push(&self->locks, WAIT_RESUME, ROLL_HERE ^ waiter);
+}
+
+/* The place in the queue stays, and is the business of whoever answered. */
+static void roll_here_heard(gateway_actor_t *self, uint64_t waiter) {
+    lock_item_t *next;
+    for (lock_item_t *item = waits_of_waiter(self->locks.waits, waiter); item; item = next) {
+        next = waits_of_waiter_next(item);
+        if (item->gone_ms)
+            gateway_fail(self, item->token, RPC_TIMEOUT, "it waits on another connection");
+    }
+}
+
+static void item_look(gateway_actor_t *self, lock_item_t *item, uint64_t now_ms) {
+    if (item->line && !item->gone_ms && !self->options.line_stands(item->line))
+        item->gone_ms = now_ms;
+    if (!item->gone_ms || item->cancelled)
+        return;
+    bool missed = item->missed_ms && now_ms >= item->missed_ms + GATEWAY_WAITS_LOOK_MS / 2;
+    if (item->once ? missed : item_overdue(item, now_ms))
+        item_cancel(&self->locks, item, now_ms);
+    else if (item->once && self->dated) /* a gateway of release 0.1.0 would not answer */
+        number_push(&self->locks, WAIT_RESUME, ROLL_CALL ^ item->waiter);
+}
+
+static void waiters_look(gateway_actor_t *self, uint64_t now_ms) {
+    gateway_locks_t *locks = &self->locks;
+    if (!self->options.line || locks->leaderless_ms || now_ms < locks->look_ms)
+        return;
+    locks->look_ms = now_ms + GATEWAY_WAITS_LOOK_MS;
+    for (lock_item_t *item = waits_first(locks->waits); item; item = waits_next(item))
+        item_look(self, item, now_ms);
+}
+
 /* ---- how they end ---- */
 
 /* What the state says of a number goes to all requests that wait under it. */
@@ -129,8 +189,11 @@ void gateway_settled(gateway_actor_t *self, const message_batch_t *settled) {
     slice_t outcome;
     if (!waits_first(self->locks.waits) || batch_open(&batch, payload_slice(settled->payload)) != 0)
         return;
-    while (batch_next(&batch, &waiter, &outcome) == 1)
+    while (batch_next(&batch, &waiter, &outcome) == 1) {
         waiter_answer(self, waiter, outcome);
+        roll_call_heard(self, waiter ^ ROLL_CALL);
+        roll_here_heard(self, waiter ^ ROLL_HERE);
+    }
 }
 
 void gateway_lock_cancel(gateway_actor_t *self, const account_t *account, uint32_t msgid,
@@ -195,6 +258,7 @@ void gateway_locks_turn(gateway_actor_t *self, uint64_t now_ms) {
     gateway_locks_t *locks = &self->locks;
     lock_item_t *item;
     leader_watch(self, now_ms);
+    waiters_look(self, now_ms);
     while ((item = waits_first_due(locks->waits)) != NULL && item->deadline_ms <= now_ms) {
         if (item->cancelled)
             item_give_up(self, item);
@@ -213,6 +277,8 @@ uint64_t gateway_locks_deadline(const gateway_actor_t *self) {
         return UINT64_MAX;
     uint64_t at =
         locks->leaderless_ms ? locks->leaderless_ms + GATEWAY_LEADERLESS_MS : locks->check_ms;
+    if (self->options.line && !locks->leaderless_ms && locks->look_ms < at)
+        at = locks->look_ms;
     const lock_item_t *first = waits_first_due(locks->waits);
     return first && first->deadline_ms < at ? first->deadline_ms : at;
 }

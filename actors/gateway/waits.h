@@ -22,6 +22,10 @@ typedef struct lock_item {
     uint64_t token;
     uint64_t waiter;      /* 0: not known to wait */
     uint64_t deadline_ms; /* then it is cancelled; once it is, given up */
+    uint64_t ttl_ms;
+    uint64_t line;      /* names its connection; 0: that is believed to stand */
+    uint64_t gone_ms;   /* since when it is known not to; 0: it stands */
+    uint64_t missed_ms; /* when a roll call for it came out of the log after its ttl_ms; 0: none */
 } lock_item_t;
 
 typedef struct waits waits_t;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <zmq.h>
 
 #include "actors/life/outgoing.h"
@@ -245,6 +246,21 @@ int clients_receive(clients_t *self, envelope_t **envelope, slice_t *payload) {
     memcpy((*envelope)->bytes, self->envelope, size);
     *payload = (slice_t){zmq_msg_data(&self->frame), zmq_msg_size(&self->frame)};
     return 0;
+}
+
+/* line = u32 descriptor, u32 inode. The descriptor is ZeroMQ's, which may have closed it: 0 then. */
+static uint32_t socket_inode(int fd) {
+    struct stat status;
+    return fstat(fd, &status) == 0 && S_ISSOCK(status.st_mode) ? (uint32_t) status.st_ino : 0;
+}
+
+uint64_t clients_line(const clients_t *self) {
+    int fd = zmq_msg_get(&self->frame, ZMQ_SRCFD);
+    return fd < 0 ? 0 : (uint64_t) fd << 32 | socket_inode(fd);
+}
+
+bool clients_line_stands(uint64_t line) {
+    return (uint32_t) line != 0 && socket_inode((int) (line >> 32)) == (uint32_t) line;
 }
 
 static int envelope_send(clients_t *self, const envelope_t *envelope) {

@@ -40,6 +40,11 @@ void clients_bound(clients_t *self, size_t bytes);
  * DRAX_ENOMEM: dropped. */
 int clients_receive(clients_t *self, envelope_t **envelope, slice_t *payload);
 
+/* Names the connection of the last message; 0 for one within the process. ZeroMQ tells that a client
+ * is gone only to who sends it something, so the name is that of the kernel's socket. */
+uint64_t clients_line(const clients_t *self);
+bool clients_line_stands(uint64_t line);
+
 /* Sends one payload back. DRAX_EAGAIN: the client does not take its answers just now;
  * DRAX_ENOTFOUND: it is gone. */
 int clients_send(clients_t *self, const envelope_t *envelope, slice_t payload);

@@ -56,6 +56,12 @@ int clients_respond(void *hint, const envelope_t *envelope, slice_t response) {
     return clients_send(to, envelope, response);
 }
 
+uint64_t front_line(void *hint, const envelope_t *envelope) {
+    const front_t *self = hint;
+    bool local = envelope->sender.kind == SENDER_LOCAL;
+    return clients_line(local ? self->local.clients : self->port.clients);
+}
+
 /* ---- what is told of it ---- */
 
 static void keys_tell(front_t *self) {

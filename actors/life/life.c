@@ -10,6 +10,7 @@
 
 #include "actors/gateway/gateway_actor.h"
 #include "actors/life/door.h"
+#include "actors/life/clients.h"
 #include "actors/life/front.h"
 #include "actors/life/join.h"
 #include "actors/life/mail.h"
@@ -264,6 +265,8 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
                                  .keys = front_keys(self->front),
                                  .wall_s = wall_s,
                                  .respond = clients_respond,
+                                 .line = front_line,
+                                 .line_stands = clients_line_stands,
                                  .hint = self->front};
     settings_peers(self->options.settings, self->peers);
     rc = gateway_actor_new(&self->gateway, &options);

@@ -417,6 +417,23 @@ class Kills(DraxTestCase):
         self.assertGreater(c.answer(msgid)["token"], held["token"])
 
 
+class Gone(DraxTestCase):
+    def test_who_is_gone_leaves_the_queue_unless_it_asked_again(self):
+        one, other = self.cluster(2).nodes
+        c = self.client(other)
+        held = c.call("lock", "k", ttl_ms=600000)
+        moved = {"ttl_ms": 5000, "client": "moved", "seq": 1}
+        with one.client() as lost:
+            for options in ({"ttl_ms": 100}, {"ttl_ms": 100, "client": "gone", "seq": 1}, moved):
+                lost.send("lock", "k", options)
+            lost.call("put", "behind", "them")
+            again = c.send("lock", "k", moved)
+            c.call("put", "behind", "that")
+        waits(c, again, 9)  # well beyond its ttl_ms
+        c.call("unlock", "k", held["token"])
+        self.assertEqual(c.answer(again)["token"], held["token"] + 1)
+
+
 class ThreeNodes(DraxTestCase):
     def setUp(self):
         super().setUp()
