@@ -1,5 +1,6 @@
 #include "actors/gateway/gateway_actor.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -44,6 +45,15 @@ static void refuse(gateway_actor_t *self, envelope_t **envelope, uint32_t msgid,
     rpc_failure(&outcome, code, text);
     answer_at_once(self, envelope, msgid, &outcome);
     buffer_free(&outcome);
+}
+
+static void size_refuse(gateway_actor_t *self, envelope_t **envelope, uint32_t msgid, size_t size) {
+    char text[160];
+    snprintf(
+        text, sizeof text,
+        "the request has %zu bytes, and this node takes %llu (draxd --max-request, up to 16MiB)",
+        size, (unsigned long long) self->options.max_request_bytes);
+    refuse(self, envelope, msgid, RPC_TOO_LARGE, text);
 }
 
 /* Answers that a client did not take at once. */
@@ -164,8 +174,7 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
         if (request.credit)
             gateway_credit(self, *envelope, &request);
     } else if (payload.size > self->options.max_request_bytes) {
-        refuse(self, envelope, request.msgid, RPC_TOO_LARGE,
-               "the payload is larger than --max-request");
+        size_refuse(self, envelope, request.msgid, payload.size);
     } else if (objection) {
         refuse(self, envelope, request.msgid, objection->code, objection->text);
     } else if (method_kind(request.method) == METHOD_KIND_LOCAL &&

@@ -228,6 +228,13 @@ static void found(newcomer_t *self, uint64_t id) {
     raft_actor_found(self->raft, &members);
 }
 
+static bool all_silent(const newcomer_t *self) {
+    for (size_t i = 0; i < self->settings->peer_count; i++)
+        if (self->peers[i].state != PEER_SILENT)
+            return false;
+    return true;
+}
+
 static void founding_turn(newcomer_t *self, uint64_t id) {
     const peer_t *first = &self->peers[0];
     size_t own = own_entry(self, id);
@@ -235,7 +242,12 @@ static void founding_turn(newcomer_t *self, uint64_t id) {
         raft_actor_await(self->raft, first->node.node);
     if (!all_known(self))
         return;
-    if (own == self->settings->peer_count)
+    if (all_silent(self))
+        say(self,
+            "waiting: no answer from --peer %s: is a node running there, is that its --addr and "
+            "not its raft port, and is the port open?",
+            self->list);
+    else if (own == self->settings->peer_count)
         say(self,
             "waiting: no node of %s has a cluster; to found one, each needs the same list with "
             "all of them in it",

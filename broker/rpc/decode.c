@@ -268,9 +268,9 @@ static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_e
     case PARAM_COMPARES:
         return rpc_compares_decode(rest, &out->compares, error);
     case PARAM_THEN:
-        return rpc_operations_decode(rest, &out->then, error);
+        return rpc_operations_decode(rest, "then", &out->then, error);
     case PARAM_ELSE:
-        return rpc_operations_decode(rest, &out->otherwise, error);
+        return rpc_operations_decode(rest, "else", &out->otherwise, error);
     case PARAM_SNAPSHOT:
     case PARAM_CHUNK:
         wanted = "a snapshot and its chunk are integers from 0 to 2^53-1";
@@ -310,7 +310,7 @@ static int options_decode(slice_t *rest, size_t count, request_t *out, rpc_error
         if (option_decode(option, rest, out, &wanted) != 0)
             return rpc_invalid(error, wanted);
     }
-    out->reads_alone = seen & OPTION_AS;
+    out->reads_alone = seen & (OPTION_AS | OPTION_LIVES);
     return options_check(out, error);
 }
 
@@ -328,6 +328,9 @@ static int option_decode(unsigned option, slice_t *rest, request_t *out, const c
     case OPTION_AS:
         *wanted = "as is the name of a user";
         return rpc_bytes_decode(rest, 0, SIZE_MAX, &out->as) || !rpc_name_valid(out->as);
+    case OPTION_LIVES:
+        *wanted = "lives is true or false";
+        return bool_decode(rest, &out->lives);
     case OPTION_STALE:
         *wanted = "stale is true or false";
         return bool_decode(rest, &out->stale);

@@ -24,7 +24,7 @@ static const method_spec_t methods[METHOD_END] = {
     [METHOD_DELETE] = {"delete", WRITE, {PARAM_KEY}, OPTIONS_WRITE},
     [METHOD_EXISTS] = {"exists", READ, {PARAM_KEY}, OPTION_STALE},
     [METHOD_LIST] = {"list", READ, {PARAM_DIRECTORY},
-        OPTION_KEYS_ONLY | OPTION_LIMIT | OPTION_AFTER | OPTION_STALE | OPTION_AS},
+        OPTION_KEYS_ONLY | OPTION_LIMIT | OPTION_AFTER | OPTION_STALE | OPTION_AS | OPTION_LIVES},
     [METHOD_RANGE] = {"range", READ, {PARAM_START, PARAM_END},
         OPTION_LIMIT | OPTION_REVERSE | OPTION_KEYS_ONLY | OPTION_COUNT_ONLY | OPTION_STALE},
     [METHOD_DELETE_TREE] = {"delete_tree", WRITE, {PARAM_DIRECTORY}, OPTIONS_WRITE},
@@ -35,6 +35,7 @@ static const method_spec_t methods[METHOD_END] = {
     [METHOD_LEASE_GRANT] = {"lease_grant", WRITE, {PARAM_TTL_MS}, OPTIONS_WRITE},
     [METHOD_LEASE_KEEPALIVE] = {"lease_keepalive", WRITE, {PARAM_LEASE}, OPTIONS_WRITE},
     [METHOD_LEASE_GET] = {"lease_get", READ, {PARAM_LEASE}, OPTIONS_NONE},
+    [METHOD_LEASE_LIST] = {"lease_list", READ, {PARAM_NONE}, OPTION_FROM},
     [METHOD_LEASE_REVOKE] = {"lease_revoke", WRITE, {PARAM_LEASE}, OPTIONS_WRITE},
     [METHOD_LOCK] = {"lock", WRITE, {PARAM_KEY},
         OPTIONS_WRITE | OPTION_TTL_MS | OPTION_VALUE | OPTION_WAIT_MS},
@@ -80,6 +81,7 @@ static const struct {
     {"value", OPTION_VALUE},           {"admin", OPTION_ADMIN},
     {"keys", OPTION_KEYS},             {"read", OPTION_READ},
     {"write", OPTION_WRITE},           {"as", OPTION_AS},
+    {"lives", OPTION_LIVES},
 };
 /* clang-format on */
 

@@ -55,6 +55,7 @@ typedef enum {
     METHOD_USER_REVOKE,
     METHOD_USER_REKEY,
     METHOD_USER_REMOVE,
+    METHOD_LEASE_LIST,
     METHOD_EXPIRE, /* internal (expire_open below); request_decode never gives it */
     METHOD_END
 } method_t;
@@ -109,7 +110,7 @@ typedef struct request {
     slice_t value;
     bool has_previous; /* previous was given and is not nil */
     uint64_t previous;
-    bool stale, keys_only, count_only, reverse;
+    bool stale, keys_only, count_only, reverse, lives;
     uint64_t limit; /* 0: none */
     bool reads_alone; /* an option was named, if only as nil, that no entry of the log may have */
     bool has_after;

@@ -102,12 +102,14 @@ static int operation_decode(slice_t *rest, request_t *out, rpc_error_t *error) {
     if (!fields_are(rest, OPERATION_FIELDS))
         return rpc_invalid(error, "an operation is [method, [parameters]]");
     if (!method_fits(*rest))
-        return rpc_invalid(error, "no method that a transaction takes");
+        return rpc_invalid(error,
+                           "no method that a transaction takes: get, put, delete, delete_tree, "
+                           "list, range, exists, atomic_put, atomic_delete");
     int rc = rpc_call_decode(rest, out, error);
     if (rc == 0 && out->client.size)
         rc = rpc_invalid(error, "client and seq are options of the whole transaction");
     if (rc == 0 && out->reads_alone) /* an older release would refuse the entry */
-        rc = rpc_invalid(error, "as is no option within a transaction");
+        rc = rpc_invalid(error, "as and lives are no options within a transaction");
     return rc;
 }
 
@@ -146,29 +148,36 @@ static void list_take(slice_t *rest, slice_t end, slice_t *out) {
     *rest = end;
 }
 
+/* Puts where it is before what is wrong. */
+static int place_tell(rpc_error_t *error, const char *list, size_t at, int rc) {
+    const rpc_error_t inner = *error;
+    snprintf(error->text, sizeof error->text, "%.8s[%u]: %.136s", list, (unsigned) at, inner.text);
+    return rc;
+}
+
 int rpc_compares_decode(slice_t *rest, slice_t *out, rpc_error_t *error) {
     txn_list_t list;
     compare_t compare;
     if (txn_list_open(&list, *rest) != 0 || list.left > LIMIT_TXN_COMPARES)
         return rpc_invalid(error, "compares are an array of up to 1024");
-    for (; list.left; list.left--) {
+    for (size_t at = 0; at < list.left; at++) {
         int rc = compare_decode(&list.rest, &compare, error);
         if (rc)
-            return rc;
+            return place_tell(error, "compares", at, rc);
     }
     list_take(rest, list.rest, out);
     return 0;
 }
 
-int rpc_operations_decode(slice_t *rest, slice_t *out, rpc_error_t *error) {
+int rpc_operations_decode(slice_t *rest, const char *branch, slice_t *out, rpc_error_t *error) {
     txn_list_t list;
     request_t operation;
     if (txn_list_open(&list, *rest) != 0 || list.left > LIMIT_TXN_OPERATIONS)
         return rpc_invalid(error, "operations are an array of up to 1024");
-    for (; list.left; list.left--) {
+    for (size_t at = 0; at < list.left; at++) {
         int rc = operation_decode(&list.rest, &operation, error);
         if (rc)
-            return rc;
+            return place_tell(error, branch, at, rc);
     }
     list_take(rest, list.rest, out);
     return 0;

@@ -17,6 +17,7 @@
  *   history.c    what changed, for watches
  *   expiry.c           what is due
  *   query.c            reads;  query_watch.c   the begin of a watch;  page.c   pairs in an answer
+ *   query_leases.c     the list of leases
  *   snapshot.c   sending what is flushed;  staging.c   receiving it;  sum.c   what both check
  *
  * Invariants besides those of state.h
@@ -348,6 +349,9 @@ int lease_move(state_t *self, slice_t user_key, uint64_t from, uint64_t to);
 /* ---- the begin of a watch (query_watch.c) ---- */
 
 int watch_answer(state_t *self, const request_t *request, buffer_t *out);
+
+/* query_leases.c */
+int leases_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out);
 
 /* ---- locks (lock.c) ---- */
 

@@ -9,6 +9,21 @@ page_t page_begin(state_t *self, const request_t *request) {
         .pairs = &self->pairs, .limit = request->limit, .keys_only = request->keys_only};
 }
 
+/* What is due but not expired yet is still there: at least 1. */
+void ttl_write(uint64_t due_ms, uint64_t time_ms, buffer_t *out) {
+    pack_str(out, "ttl_ms");
+    pack_uint(out, due_ms > time_ms ? due_ms - time_ms : 1);
+}
+
+static int life_write(const page_t *self, const record_t *record) {
+    lease_use_t use = {.lease.due_ms = record->due_ms};
+    int rc = record->lease ? lease_load(self->lives, record->lease, &use) : 0;
+    ttl_write(use.lease.due_ms, self->time_ms, self->pairs);
+    pack_str(self->pairs, "lock");
+    pack_bool(self->pairs, record->locked);
+    return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
+}
+
 int page_add(page_t *self, slice_t key, slice_t bytes) {
     record_t record;
     if (record_parse(bytes, &record))
@@ -19,7 +34,8 @@ int page_add(page_t *self, slice_t key, slice_t bytes) {
     if (self->full)
         return 0;
     self->count++;
-    pack_map(self->pairs, self->keys_only ? 2 : 3);
+    bool mortal = self->lives && (record.due_ms || record.lease);
+    pack_map(self->pairs, (self->keys_only ? 2u : 3u) + 2u * mortal);
     pack_str(self->pairs, "key");
     pack_key(self->pairs, key.data + 1, key.size - 1); /* without the prefix of its kind */
     if (!self->keys_only) {
@@ -28,17 +44,14 @@ int page_add(page_t *self, slice_t key, slice_t bytes) {
     }
     pack_str(self->pairs, "index");
     pack_uint(self->pairs, record.index);
-    return self->pairs->failed ? DRAX_ENOMEM : 0;
+    int rc = mortal ? life_write(self, &record) : 0;
+    return self->pairs->failed ? DRAX_ENOMEM : rc;
 }
 
 void page_write(const page_t *self, buffer_t *out) {
     pack_str(out, "pairs");
     pack_array(out, self->count);
     buffer_append(out, self->pairs->data, self->pairs->size);
-}
-
-bool key_prefixed(slice_t key, slice_t prefix) {
-    return key.size >= prefix.size && memcmp(key.data, prefix.data, prefix.size) == 0;
 }
 
 int page_key_take(state_t *state) {

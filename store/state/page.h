@@ -6,6 +6,8 @@
 #ifndef DRAX_STORE_PAGE_H
 #define DRAX_STORE_PAGE_H
 
+#include <string.h>
+
 #include "store/state/internal.h"
 
 typedef struct page {
@@ -13,6 +15,8 @@ typedef struct page {
     size_t count;
     uint64_t limit; /* 0: none */
     bool keys_only;
+    state_t *lives;   /* not NULL: pairs tell what is left of theirs, */
+    uint64_t time_ms; /* at this time */
     bool full; /* `more` */
 } page_t;
 
@@ -27,6 +31,11 @@ int page_key_take(state_t *state);
 /* Adds what lies in the directory from where the walk stands on, until the page is full. `prefix`
  * is that of the stored keys. DRAX_ETOOLARGE as well. */
 int page_fill(page_t *self, state_t *state, merge_t *walk, slice_t prefix);
-bool key_prefixed(slice_t key, slice_t prefix);
+/* `"ttl_ms": N`, likewise into a map. */
+void ttl_write(uint64_t due_ms, uint64_t time_ms, buffer_t *out);
+
+static inline bool key_prefixed(slice_t key, slice_t prefix) {
+    return key.size >= prefix.size && memcmp(key.data, prefix.data, prefix.size) == 0;
+}
 
 #endif

@@ -9,7 +9,7 @@
 static int get_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out);
 static int exists_answer(state_t *self, const request_t *request, buffer_t *out);
 static int lease_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out);
-static int list_answer(state_t *self, const request_t *request, buffer_t *out);
+static int list_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out);
 static int range_answer(state_t *self, const request_t *request, buffer_t *out);
 static void members_answer(state_t *self, buffer_t *out);
 
@@ -30,13 +30,16 @@ int query_answer(state_t *self, const request_t *request, uint64_t time_ms, buff
         rc = exists_answer(self, request, out);
         break;
     case METHOD_LIST:
-        rc = list_answer(self, request, out);
+        rc = list_answer(self, request, time_ms, out);
         break;
     case METHOD_RANGE:
         rc = range_answer(self, request, out);
         break;
     case METHOD_LEASE_GET:
         rc = lease_answer(self, request, time_ms, out);
+        break;
+    case METHOD_LEASE_LIST:
+        rc = leases_answer(self, request, time_ms, out);
         break;
     case METHOD_WATCH:
     case METHOD_WATCH_TREE:
@@ -63,12 +66,6 @@ int query_answer(state_t *self, const request_t *request, uint64_t time_ms, buff
 static void revision_write(state_t *self, buffer_t *out) {
     pack_str(out, "revision");
     pack_uint(out, self->meta.revision);
-}
-
-/* What is due but not expired yet is still there: at least 1. */
-static void ttl_write(uint64_t due_ms, uint64_t time_ms, buffer_t *out) {
-    pack_str(out, "ttl_ms");
-    pack_uint(out, due_ms > time_ms ? due_ms - time_ms : 1);
 }
 
 static int get_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
@@ -159,12 +156,14 @@ static int list_fill(state_t *self, merge_t *walk, slice_t prefix, const request
     return rc ? rc : page_fill(page, self, walk, prefix);
 }
 
-static int list_answer(state_t *self, const request_t *request, buffer_t *out) {
+static int list_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
     uint8_t scratch[LIMIT_KEY_BYTES + 1];
     slice_t directory = rpc_directory_prefix(request->key, scratch);
     record_key_t prefix;
     record_key_user(&prefix, directory);
     page_t page = page_begin(self, request);
+    page.lives = request->lives ? self : NULL;
+    page.time_ms = time_ms;
     merge_t walk;
     bool any;
     int rc = state_walk(self, &walk);

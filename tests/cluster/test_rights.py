@@ -57,6 +57,7 @@ ADMINS: list[Call] = [
     ("key_on",),
     ("snapshot", 0, 0),
     ("user_list",),
+    ("lease_list",),
     ("user_add", "x"),
     ("user_get", "x"),
     ("user_grant", "x", {"admin": True}),
