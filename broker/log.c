@@ -77,7 +77,7 @@ char *log_escape(char *out, size_t out_size, const void *data, size_t size) {
 
 int log_level_parse(const char *text) {
     for (int level = LOG_LEVEL_ERROR; level <= LOG_LEVEL_DEBUG; level++)
-        if (strcmp(text, level_names[level]) == 0)
+        if (strcasecmp(text, level_names[level]) == 0)
             return level;
     return -1;
 }

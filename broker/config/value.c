@@ -4,12 +4,14 @@
  */
 #include "broker/config/internal.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "broker/address.h"
 #include "broker/error.h"
 #include "broker/log.h"
+#include "broker/text/text.h"
 
 /* Returns NULL, or what was expected instead of `value`. */
 typedef const char *setting_check_fn(settings_t *settings, const char *value);
@@ -29,18 +31,19 @@ static const char *http_host_set(settings_t *settings, const char *value);
 static const struct {
     const char *name, *environment;
     setting_check_fn *set;
+    bool addresses; /* which are cleaned first */
 } table[SETTING_COUNT] = {
-    [SETTING_HOME] = {"home", "DRAX_HOME", home_set},
-    [SETTING_ADDR] = {"addr", "DRAX_ADDR", addr_set},
-    [SETTING_RAFT_ADDR] = {"raft-addr", "DRAX_RAFT_ADDR", raft_addr_set},
-    [SETTING_ADVERTISE] = {"advertise", "DRAX_ADVERTISE", advertise_set},
-    [SETTING_RAFT_ADVERTISE] = {"raft-advertise", "DRAX_RAFT_ADVERTISE", raft_advertise_set},
-    [SETTING_PEER] = {"peer", "DRAX_PEER", peers_add},
-    [SETTING_MAX_REQUEST] = {"max-request", "DRAX_MAX_REQUEST", max_request_set},
-    [SETTING_LOG_LEVEL] = {"log-level", "DRAX_LOG_LEVEL", log_level_set},
-    [SETTING_KEY] = {"key", "DRAX_KEY", key_set},
-    [SETTING_HTTP] = {"http", "DRAX_HTTP", http_set},
-    [SETTING_HTTP_HOST] = {"http-host", "DRAX_HTTP_HOST", http_host_set},
+    [SETTING_HOME] = {"home", "DRAX_HOME", home_set, false},
+    [SETTING_ADDR] = {"addr", "DRAX_ADDR", addr_set, true},
+    [SETTING_RAFT_ADDR] = {"raft-addr", "DRAX_RAFT_ADDR", raft_addr_set, true},
+    [SETTING_ADVERTISE] = {"advertise", "DRAX_ADVERTISE", advertise_set, true},
+    [SETTING_RAFT_ADVERTISE] = {"raft-advertise", "DRAX_RAFT_ADVERTISE", raft_advertise_set, true},
+    [SETTING_PEER] = {"peer", "DRAX_PEER", peers_add, true},
+    [SETTING_MAX_REQUEST] = {"max-request", "DRAX_MAX_REQUEST", max_request_set, false},
+    [SETTING_LOG_LEVEL] = {"log-level", "DRAX_LOG_LEVEL", log_level_set, false},
+    [SETTING_KEY] = {"key", "DRAX_KEY", key_set, false},
+    [SETTING_HTTP] = {"http", "DRAX_HTTP", http_set, true},
+    [SETTING_HTTP_HOST] = {"http-host", "DRAX_HTTP_HOST", http_host_set, false},
 };
 
 int setting_store(loading_t *self, setting_t setting, origin_t origin, const char *where,
@@ -49,14 +52,20 @@ int setting_store(loading_t *self, setting_t setting, origin_t origin, const cha
     settings_t *target = self->settings;
     if (self->origins[setting] > origin)
         target = &ignored; /* still checked: a bad file is bad even where it is overridden */
-    const char *expected = "printable text";
-    if (setting_printable(value) || value[0] == '\0')
-        expected = table[setting].set(target, value);
+    char clean[LIMIT_PEERS_BYTES];
+    const char *expected = "printable text", *advice = NULL, *taken = value;
+    if (table[setting].addresses) {
+        advice = text_endpoints_clean(clean, sizeof clean, value, setting == SETTING_PEER);
+        taken = advice ? "" : clean;
+    }
+    if (setting_printable(taken) || taken[0] == '\0')
+        expected = table[setting].set(target, taken);
     if (expected) {
         char shown[128];
         return loading_fail(self, origin == ORIGIN_FLAG ? DRAX_EUSAGE : DRAX_ECONFIG,
-                            "%s: expected %s, not '%s'", where, expected,
-                            log_escape(shown, sizeof shown, value, strlen(value)));
+                            "%s: expected %s, not '%s'%s%s", where, expected,
+                            log_escape(shown, sizeof shown, value, strlen(value)),
+                            advice ? "; " : "", advice ? advice : "");
     }
     if (target == self->settings)
         self->origins[setting] = origin;
@@ -71,9 +80,16 @@ const char *setting_environment(setting_t setting) {
     return table[setting].environment;
 }
 
+static bool name_is(const char *typed, const char *name) {
+    for (; *name; typed++, name++)
+        if ((*typed == '_' ? '-' : tolower((unsigned char) *typed)) != *name)
+            return false;
+    return *typed == '\0';
+}
+
 int setting_find(const char *name) {
     for (int setting = 0; setting < SETTING_COUNT; setting++)
-        if (strcmp(name, table[setting].name) == 0)
+        if (name_is(name, table[setting].name))
             return setting;
     return -1;
 }
@@ -152,13 +168,9 @@ _Static_assert(LIMIT_REQUEST_MIN_BYTES == 1024 && LIMIT_REQUEST_MAX_BYTES == 167
 
 static const char *max_request_set(settings_t *settings, const char *value) {
     static const char expected[] = "bytes from 1024 to 16777216";
-    size_t size = strlen(value);
-    if (size < 1 || size > 8 || strspn(value, "0123456789") != size)
-        return expected;
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < size; i++)
-        bytes = bytes * 10 + (uint64_t) (value[i] - '0');
-    if (bytes < LIMIT_REQUEST_MIN_BYTES || bytes > LIMIT_REQUEST_MAX_BYTES)
+    uint64_t bytes;
+    if (!text_size_parse(value, &bytes) || bytes < LIMIT_REQUEST_MIN_BYTES ||
+        bytes > LIMIT_REQUEST_MAX_BYTES)
         return expected;
     settings->max_request_bytes = bytes;
     return NULL;

@@ -10,26 +10,22 @@
 
 #include "broker/error.h"
 #include "broker/limits.h"
+#include "broker/text/text.h"
 
 #define SPACES " \t\r\v\f"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 static const char *text_load(int fd, char text[LIMIT_CONFIG_BYTES + 1]) {
-    size_t size = 0;
-    while (size <= LIMIT_CONFIG_BYTES) {
-        ssize_t got = read(fd, text + size, LIMIT_CONFIG_BYTES + 1 - size);
-        if (got == 0)
-            break;
-        if (got > 0)
-            size += (size_t) got;
-        else if (errno != EINTR)
-            return strerror(errno);
-    }
+    FILE *file = text_file_open(fd);
+    if (!file)
+        return "out of memory";
+    size_t size = fread(text, 1, LIMIT_CONFIG_BYTES + 1, file);
+    const char *problem = ferror(file) ? text_file_problem(errno) : NULL;
+    (void) fclose(file);
+    if (problem)
+        return problem;
     if (size > LIMIT_CONFIG_BYTES)
         return "too large";
     text[size] = '\0';
-    if (strncmp(text, "\xff\xfe", 2) == 0 || strncmp(text, "\xfe\xff", 2) == 0)
-        return "it is in UTF-16; save it as UTF-8";
     return strlen(text) < size ? "not a text file" : NULL;
 }
 
@@ -78,6 +74,8 @@ static const char *line_cut(zpl_t *self, char *name) {
     if (*rest == '=') {
         if (value_cut(rest + 1, &self->value))
             return "has a quote without its pair, or text after it";
+        if (strncmp(self->value, "\u201c", 3) == 0 || strncmp(self->value, "\u2018", 3) == 0)
+            return "has curly quotes; type straight ones";
     } else if (*rest == '#' || *rest == '\0') {
         *rest = '\0';
     } else {
@@ -88,15 +86,13 @@ static const char *line_cut(zpl_t *self, char *name) {
 }
 
 bool zpl_next(zpl_t *self) {
-    if (self->line == 0 && strncmp(self->rest, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
-        self->rest += strlen(BYTE_ORDER_MARK);
     while (self->rest && !self->problem) {
         char *line = strsep(&self->rest, "\n");
         char *name = line + strspn(line, SPACES);
         self->line++;
-        if (*name == '\0' || *name == '#')
+        if (*name == '\0' || *name == '#' || *name == ';')
             continue;
-        self->problem = name == line ? line_cut(self, name) : "is indented; there are no sections";
+        self->problem = line_cut(self, name);
         return !self->problem;
     }
     return false;

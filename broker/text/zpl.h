@@ -1,7 +1,7 @@
 /* zpl.h: files of settings and of keys, in ZPL (ZeroMQ RFC 4) without sections:
  *
- *   file    = [ byte-order-mark ] *( line newline )
- *   line    = [ name [ "=" value ] ] [ comment ]
+ *   file    = *( line newline )                         saved in any way that text.h takes
+ *   line    = [ name [ "=" value ] ] [ comment ] / ";" text
  *   value   = quoted / text without "#", white space at both ends left out
  *   quoted  = "'" text "'" / """ text """
  *   comment = "#" text

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "broker/keys/local.h"
+#include "broker/text/text.h"
 #include "cli/libdrax/connection.h"
 #include "drax.h"
 
@@ -16,6 +17,10 @@
 
 static bool begins(const char *text, const char *start) {
     return strncmp(text, start, strlen(start)) == 0;
+}
+
+static bool ends(const char *text, const char *end) {
+    return strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;
 }
 
 static bool is_path(const char *text) {
@@ -55,16 +60,18 @@ static bool addresses_valid(const char *list) {
 /* ---- the three kinds ---- */
 
 static int addresses_open(target_t *self, const char *list, char *detail, size_t detail_size) {
-    if (addresses_valid(list)) {
-        self->addresses = strdup(list);
+    char clean[CLIENT_ENDPOINTS * LIMIT_ADDR_BYTES];
+    bool plain = addresses_valid(list);
+    const char *advice = plain ? NULL : text_endpoints_clean(clean, sizeof clean, list, true);
+    if (!plain && !self->path && (access(list, F_OK) == 0 || ends(list, ".drax")))
+        advice = "the name of a file begins with ./";
+    if (plain || (!advice && addresses_valid(clean))) {
+        self->addresses = strdup(plain ? list : clean);
         return self->addresses ? 0 : DRAX_ERR_NO_MEMORY;
     }
-    if (self->path)
-        snprintf(detail, detail_size, "%s: its endpoints must be HOST:PORT[,...], not '%s'",
-                 self->path, list);
-    else
-        snprintf(detail, detail_size, "must be HOST:PORT[,...], not '%s'%s", list,
-                 access(list, F_OK) == 0 ? "; the name of a file begins with ./" : "");
+    snprintf(detail, detail_size, "%s%smust be HOST:PORT[,...], not '%s'%s%s",
+             self->path ? self->path : "", self->path ? ": its endpoints " : "", list,
+             advice ? "; " : "", advice ? advice : "");
     return DRAX_ERR_USAGE;
 }
 
@@ -124,8 +131,10 @@ static bool default_find(char out[LIMIT_PATH_BYTES]) {
 
 /* The comma before addresses at the end; NULL: there are none. A path may have commas too. */
 static const char *addresses_find(const char *endpoints) {
+    char clean[CLIENT_ENDPOINTS * LIMIT_ADDR_BYTES];
     const char *comma = strchr(endpoints, ',');
-    while (comma && !addresses_valid(comma + 1))
+    while (comma && !addresses_valid(comma + 1) &&
+           (text_endpoints_clean(clean, sizeof clean, comma + 1, false) || !addresses_valid(clean)))
         comma = strchr(comma + 1, ',');
     return comma;
 }

@@ -174,7 +174,8 @@ static void test_levels(void **state) {
     assert_int_equal(log_level_parse("warning"), LOG_LEVEL_WARNING);
     assert_int_equal(log_level_parse("info"), LOG_LEVEL_INFO);
     assert_int_equal(log_level_parse("debug"), LOG_LEVEL_DEBUG);
-    assert_int_equal(log_level_parse("Info"), -1);
+    assert_int_equal(log_level_parse("Info"), LOG_LEVEL_INFO);
+    assert_int_equal(log_level_parse("loud"), -1);
     assert_int_equal(log_level_parse(""), -1);
     assert_string_equal(log_level_name(LOG_LEVEL_WARNING), "warning");
 }

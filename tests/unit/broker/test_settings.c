@@ -241,8 +241,8 @@ static void test_bad_flags(void **state) {
         {{"--advertise=0.0.0.0:1"}, "--advertise: expected HOST:PORT that others"},
         {{"--raft-advertise=[::]:1"}, "--raft-advertise: "},
         {{"--peer", ""}, "--peer: "},
-        {{"--peer", "a:1,,b:2"}, "--peer: expected HOST:PORT[,HOST:PORT...], not 'a:1,,b:2'"},
-        {{"--peer", "a:1,"}, "--peer: "},
+        {{"--peer", "a:1,b:x"}, "--peer: expected HOST:PORT[,HOST:PORT...], not 'a:1,b:x'"},
+        {{"--peer", "a:1/x"}, "--peer: "},
         {{"--peer", "*:1"}, "--peer: "},
         {{"--home", ""}, "--home: "},
         {{"--home", "/a\nb"}, "--home: expected printable text, not '/a\\x0ab'"},
@@ -251,7 +251,7 @@ static void test_bad_flags(void **state) {
         {{"--max-request=16777217"}, "--max-request: "},
         {{"--max-request=99999999999999999999"}, "--max-request: "},
         {{"--max-request=-1"}, "--max-request: "},
-        {{"--max-request=1M"}, "--max-request: "},
+        {{"--max-request=1G"}, "--max-request: "},
         {{"--log-level=loud"}, "--log-level: "},
         {{"--ready-fd=2"}, "--ready-fd: "},
         {{"--ready-fd=3x"}, "--ready-fd: "},
@@ -286,7 +286,7 @@ static void test_bad_variables(void **state) {
         {"DRAX_HOME", ""},          {"DRAX_ADDR", ""},         {"DRAX_ADDR", "h"},
         {"DRAX_RAFT_ADDR", "h:"},   {"DRAX_ADVERTISE", "*:1"}, {"DRAX_RAFT_ADVERTISE", ":1"},
         {"DRAX_PEER", ","},         {"DRAX_MAX_REQUEST", "1"}, {"DRAX_MAX_REQUEST", ""},
-        {"DRAX_LOG_LEVEL", "INFO"}, {"DRAX_CONFIG", ""},       {"DRAX_CONFIG", "/nonexistent"},
+        {"DRAX_LOG_LEVEL", "loud"}, {"DRAX_CONFIG", ""},       {"DRAX_CONFIG", "/nonexistent"},
         {"DRAX_ADDR", "0.0.0.0:1"}, {"DRAX_ADDR", "h:65535"}};
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         setenv(bad[i][0], bad[i][1], 1);
@@ -313,7 +313,7 @@ static void test_bad_files(void **state) {
         {"addr = 'a:1\n", ":1: the line has a quote"},
         {"addr = 'a:1' b\n", ":1: the line has a quote"},
         {"node\n    addr = a:1\n", ":1: the line has an unknown name: 'node'"},
-        {"    addr = a:1\n", ":1: the line is indented"},
+        {"addr = \u201ca:1\u201d\n", ":1: the line has curly quotes"},
         {"addr = a:1\naddr = a:2\n", ":2: the line sets again what is set above: 'addr'"},
         {"home = /a\x1b[2J\n", ":1: home: expected printable text"},
         {"\x7f"

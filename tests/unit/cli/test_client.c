@@ -159,9 +159,9 @@ static void test_methods(void **state) {
 static void test_arguments(void **state) {
     (void) state;
     drax_t *drax;
-    const char *const bad[] = {
-        "",        "host", "host:", "host:0",       ":1",      "host:65536", "host:1,",
-        ",host:1", "*:1",  "a b:1", "tcp://host:1", "host:1x", "::1:2380",   "[::1]"};
+    const char *const bad[] = {"",           "host",     "host:",     "host:0",  "1",
+                               "host:65536", ",",        "*:1",       "a b:1",   "udp://host:1",
+                               "host:1x",    "::1:2380", "host:1/v1", "app.drax"};
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         assert_int_equal(drax_new(&drax, bad[i]), DRAX_ERR_USAGE);
         assert_null(drax);

@@ -1,0 +1,86 @@
+/* endpoints.c: addresses as they are pasted. */
+#include <string.h>
+
+#include "broker/limits.h"
+#include "broker/text/text.h"
+
+typedef struct cleaning {
+    char *out;
+    size_t size;
+    bool guess;
+    size_t count, ports,
+        words; /* addresses; of those with a port; names with neither port nor dot */
+} cleaning_t;
+
+/* The bytes of what stands between addresses, at the front of `text`. */
+static size_t gap_size(const char *text) {
+    static const char *const wide[] = {"\u00a0", "\u200b", "\u2018", "\u2019",
+                                       "\u201c", "\u201d", "\ufeff"};
+    for (size_t i = 0; i < sizeof wide / sizeof *wide; i++)
+        if (strncmp(text, wide[i], strlen(wide[i])) == 0)
+            return strlen(wide[i]);
+    return strspn(text, " \t\r\n,;'\"");
+}
+
+static bool scheme_skip(char **word) {
+    static const char *const schemes[] = {"tcp://", "http://", "https://", "drax://"};
+    for (size_t i = 0; i < sizeof schemes / sizeof *schemes; i++)
+        if (strncasecmp(*word, schemes[i], strlen(schemes[i])) == 0) {
+            *word += strlen(schemes[i]);
+            return true;
+        }
+    return false;
+}
+
+/* Without a bracket that has no partner, which is a list's, and without a slash at the end. */
+static char *word_trim(char *word) {
+    if (word[0] == '[' && !strchr(word, ']'))
+        word++;
+    char *end = word + strlen(word);
+    if (end > word && end[-1] == ']' && !strchr(word, '['))
+        *--end = '\0';
+    if (end > word + 1 && end[-1] == '/')
+        *--end = '\0';
+    return word;
+}
+
+static const char *address_add(cleaning_t *self, char *word) {
+    bool scheme = scheme_skip(&word);
+    const char *colon = strchr(strchr(word, ']') ? strchr(word, ']') : word, ':');
+    if (strpbrk(word, "/@"))
+        return "leave out all but host and port";
+    if (colon && strchr(colon + 1, ':'))
+        return "an IPv6 address stands in brackets, as in [::1]:" TEXT_PORT;
+    if (!word[strspn(word, "0123456789")] || (colon == word && !self->guess))
+        return "name the host too: 127.0.0.1 is this machine";
+    if (!colon && !self->guess)
+        return "add the port, as in :" TEXT_PORT;
+    self->ports += colon != NULL;
+    self->words += !scheme && !strpbrk(word, ".:") && strcasecmp(word, "localhost") != 0;
+    size_t used = strlen(self->out);
+    int size = snprintf(self->out + used, self->size - used, "%s%s%s%s", self->count++ ? "," : "",
+                        colon == word ? "127.0.0.1" : "", word, colon ? "" : ":" TEXT_PORT);
+    return (size_t) size < self->size - used ? NULL : "that is too long";
+}
+
+const char *text_endpoints_clean(char *out, size_t size, const char *text, bool guess) {
+    cleaning_t self = {.out = out, .size = size, .guess = guess};
+    bool listed = strchr(text, ',');
+    out[0] = '\0';
+    for (; *text; text += gap_size(text)) {
+        char buffer[2 * LIMIT_ADDR_BYTES] = "";
+        for (size_t i = 0; *text && !gap_size(text); i++, text++) {
+            if (i + 1 == sizeof buffer)
+                return "that is too long";
+            buffer[i] = *text;
+        }
+        char *word = word_trim(buffer);
+        const char *problem = word[0] ? address_add(&self, word) : NULL;
+        if (problem)
+            return problem;
+    }
+    /* Such a word may be anything: a file, a command, a slip. In m1,m2,m3 it is a host. */
+    if (self.words && (self.ports || !listed))
+        return "if that is a host, add its port, as in :" TEXT_PORT;
+    return self.count ? NULL : "name a node";
+}
