@@ -23,11 +23,16 @@ install(SCRIPT libdrax/loader.cmake)
 # What drax-cli reads and writes, apart from its commands, so that tests can link it.
 file(GLOB DRAX_CLI_TEXT_SOURCES CONFIGURE_DEPENDS drax-cli/text/*.c)
 add_library(drax_cli_text STATIC ${DRAX_CLI_TEXT_SOURCES} drax-cli/bench/histogram.c)
-target_link_libraries(drax_cli_text PUBLIC drax_options drax_client PkgConfig::JANSSON)
+target_link_libraries(drax_cli_text PUBLIC drax_options drax_client drax_text PkgConfig::JANSSON)
+
+# The status of all members, for drax-cli and drax-web.
+add_library(drax_survey STATIC survey/survey.c)
+target_link_libraries(drax_survey PUBLIC drax_cli_text Threads::Threads)
 
 # drax-cli: stands on include/ alone, and on ZeroMQ for the context that the connections of bench share; on
 # libdrax_node to restore a home.
-file(GLOB DRAX_CLI_SOURCES CONFIGURE_DEPENDS drax-cli/*.c drax-cli/commands/*.c drax-cli/bench/*.c)
+file(GLOB DRAX_CLI_SOURCES CONFIGURE_DEPENDS drax-cli/*.c drax-cli/commands/*.c drax-cli/bench/*.c
+  drax-cli/doctor/*.c)
 list(REMOVE_ITEM DRAX_CLI_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/drax-cli/bench/histogram.c)
 add_executable(drax_cli ${DRAX_CLI_SOURCES})
 set_target_properties(drax_cli PROPERTIES
@@ -35,5 +40,7 @@ set_target_properties(drax_cli PROPERTIES
   RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin
   INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}"
 )
-target_link_libraries(drax_cli PRIVATE drax_cli_text drax_text drax_node PkgConfig::EDIT PkgConfig::ZMQ)
+target_link_libraries(drax_cli PRIVATE drax_survey drax_node PkgConfig::EDIT PkgConfig::ZMQ)
 install(TARGETS drax_cli RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+
+add_subdirectory(drax-web)

@@ -2,7 +2,6 @@
  */
 #include "cli/drax-cli/cli.h"
 
-#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,11 +17,12 @@ int cli_fail(int code, const char *format, ...) {
     va_end(arguments);
     fflush(stdout);
     fputs("drax-cli: ", stderr);
-    for (const char *at = text; *at; at++) {
-        if (iscntrl((unsigned char) *at))
-            fprintf(stderr, "\\x%02x", (unsigned char) *at);
-        else
-            fputc(*at, stderr);
+    for (const char *at = text; *at;) {
+        size_t size = strcspn(at, "\t\n");
+        format_harmless(stderr, at, size);
+        at += size;
+        if (*at)
+            fprintf(stderr, "\\x%02x", *at++);
     }
     fputc('\n', stderr);
     return code;
@@ -64,6 +64,38 @@ int cli_call_fail(cli_t *cli, int error) {
     drax_error_detail(cli->drax, detail, sizeof detail);
     return cli_fail(cli_error_exit(error), "%s: %s", drax_error_name(error),
                     detail[0] ? detail : drax_error_text(error));
+}
+
+int cli_key_fail(cli_t *cli, int error, const char *key) {
+    bool of_keys = strncmp(cli->command->usage, "KEY [KEY", strlen("KEY [KEY")) == 0;
+    if (error != DRAX_ERR_KEY_NOT_FOUND || !key[0])
+        return cli_call_fail(cli, error);
+    if (strchr(key, '*'))
+        return cli_fail(EXIT_NOT,
+                        "KEY_NOT_FOUND: %s: a * is part of the name; say --prefix, or keys PATTERN",
+                        key);
+    if (of_keys && key[strlen(key) - 1] == '/')
+        return cli_fail(EXIT_NOT, "KEY_NOT_FOUND: %s: for all below it say --prefix", key);
+    if (of_keys && cli->argument_count > 1)
+        return cli_fail(EXIT_NOT, "KEY_NOT_FOUND: there is no key %s", key);
+    return cli_call_fail(cli, error);
+}
+
+int cli_each(cli_t *cli, int (*each)(cli_t *cli, const char *argument)) {
+    int code = EXIT_OK;
+    for (size_t i = 0; i < cli->argument_count && code <= EXIT_NOT; i++) {
+        int own = each(cli, cli->arguments[i]);
+        code = own > code ? own : code;
+    }
+    return code;
+}
+
+int cli_number_print(const cli_t *cli, const char *name, long long number) {
+    if (cli->output == OUTPUT_JSON)
+        printf("{\"%s\": %lld}\n", name, number);
+    else
+        printf("%lld\n", number);
+    return EXIT_OK;
 }
 
 int cli_file_fail(int error, const char *detail) {

@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include "drax.h"
 
@@ -33,6 +34,7 @@ typedef enum { OUTPUT_PLAIN, OUTPUT_JSON, OUTPUT_TABLE } output_t;
 /* A FLAG_WAIT is a duration that may be 0. */
 typedef enum { FLAG_SWITCH, FLAG_NUMBER, FLAG_DURATION, FLAG_WAIT, FLAG_TEXT } flag_kind_t;
 
+#define CLI_DURATIONS "500ms, 5s, 1m30s or 1d"
 #define CLI_FLAGS 16
 #define CLI_TEXTS 192 /* values of FLAG_TEXT in one command */
 
@@ -60,6 +62,7 @@ struct cli {
     bool timeout_given;
     output_t output;
     bool inside; /* a shell, whose client this is */
+    FILE *script; /* the rest of standard input, where a shell reads that; else NULL */
     const command_t *command;
     /* Of the command: */
     const char **arguments;
@@ -76,7 +79,10 @@ struct cli {
 
 /* Each ends with an entry whose name is NULL. */
 extern const flag_t cli_global_flags[];
+extern const command_t commands_read[];
 extern const command_t commands_kv[];
+extern const command_t commands_change[];
+extern const command_t commands_health[];
 extern const command_t commands_watch[];
 extern const command_t commands_lock[];
 extern const command_t commands_lease[];
@@ -85,7 +91,8 @@ extern const command_t commands_cluster[];
 extern const command_t commands_history[];
 extern const command_t commands_user[];
 extern const command_t commands_key[];
-extern const command_t commands_transfer[]; /* import, export */
+extern const command_t commands_transfer[]; /* import */
+extern const command_t commands_export[];
 extern const command_t commands_snapshot[];
 extern const command_t commands_backup[];
 extern const command_t commands_doctor[];
@@ -96,12 +103,21 @@ extern const command_t commands_shell[];
 /* The command `at`, counted from 0 over all; NULL beyond the last. */
 const command_t *cli_command(size_t at);
 
-/* The command named by the two words, else by the first alone; NULL when there is none. */
-const command_t *command_find(const char *first, const char *second, bool *two_words);
+typedef struct named {
+    const command_t *command; /* NULL: none */
+    size_t words;             /* that named it */
+    const char *implied;      /* a switch that the name stands for, or NULL */
+} named_t;
 
-/* Finds the command that argv begins with, reads its flags and arguments, connects, and runs it.
- * Gives the exit code. */
-int cli_run(cli_t *cli, int argc, char **argv);
+/* The command, by its own name or another tool's, in any case. */
+named_t habit_command(const char *first, const char *second);
+
+/* Finds the command among `words`, which end with NULL, reads its flags and arguments, connects,
+ * and runs it. Gives the exit code. */
+int cli_run(cli_t *cli, char **words);
+
+/* Calls `each` for every argument, and goes on after EXIT_NOT. The gravest exit code. */
+int cli_each(cli_t *cli, int (*each)(cli_t *cli, const char *argument));
 
 /* Prints `drax-cli: …` and gives `code` back. Control characters become \xHH, so it stays one line.
  */
@@ -110,6 +126,9 @@ int cli_fail(int code, const char *format, ...) __attribute__((format(printf, 2,
 /* Prints what made a call fail and gives the exit code for it. */
 int cli_call_fail(cli_t *cli, int error);
 int cli_error_exit(int error); /* that exit code */
+
+/* The same for a call about `key`; where that is missing, also what may have been meant. */
+int cli_key_fail(cli_t *cli, int error, const char *key);
 
 /* The same for a call about a file of keys, which gives its own `detail`; EXIT_OK for 0. */
 int cli_file_fail(int error, const char *detail);
@@ -120,6 +139,9 @@ char *cli_endpoints(const char *file, const char *addresses);
 
 /* elect --observe of the election at argument 0 (drax-cli/commands/observe.c). */
 int cli_observe(cli_t *cli);
+
+/* status of all members (drax-cli/commands/members.c). */
+int cli_status_all(cli_t *cli);
 
 /* snapshot save, without printing; it leaves `spared_percent` of the disk free, or fails. */
 int cli_snapshot_save(cli_t *cli, const char *name, unsigned spared_percent, uint64_t *revision);
@@ -135,6 +157,9 @@ bool cli_id(const cli_t *cli, size_t at, uint64_t *out);
 
 /* Prints the whole result map as one line of JSON. */
 int cli_json_print(const drax_result_t *result);
+
+/* Prints a number; in JSON, under this name. */
+int cli_number_print(const cli_t *cli, const char *name, long long number);
 
 /* Empty options, to be ended by the caller; NULL after saying why. */
 drax_options_t *cli_options(void);

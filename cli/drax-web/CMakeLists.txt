@@ -1,9 +1,3 @@
-add_library(drax_survey STATIC ../survey/survey.c)
-target_link_libraries(drax_survey PUBLIC drax_cli_text Threads::Threads)
-target_link_libraries(drax_cli PRIVATE drax_survey)
-file(GLOB DRAX_DOCTOR_SOURCES CONFIGURE_DEPENDS ../drax-cli/doctor/*.c)
-target_sources(drax_cli PRIVATE ${DRAX_DOCTOR_SOURCES})
-
 # drax-web, with the files of its page inside (files.c).
 file(GLOB DRAX_WEB_SOURCES CONFIGURE_DEPENDS *.c)
 file(GLOB DRAX_WEB_PAGE CONFIGURE_DEPENDS page/*)

@@ -6,18 +6,13 @@
  */
 #include <stdlib.h>
 
+#include "broker/text/text.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
+#include "cli/drax-cli/text/records.h"
 #include "tests/fuzz/fuzz.h"
 
-static void pair_check(const char *text, size_t size) {
-    void *key, *value;
-    size_t key_size, value_size;
-    char why[256] = "";
-    if (!json_pair_parse(text, size, &key, &key_size, &value, &value_size, why, sizeof why)) {
-        assert(why[0] && memchr(why, '\0', sizeof why));
-        return;
-    }
+static void pair_check(void *key, size_t key_size, void *value) {
     assert(key && value);
     json_t *json = json_from_bytes(key, key_size); /* and back */
     void *again;
@@ -29,6 +24,15 @@ static void pair_check(const char *text, size_t size) {
     free(again);
     free(key);
     free(value);
+}
+
+static void records_check(char *text, size_t size) {
+    records_t records = {.file = fmemopen(text, size, "r")};
+    for (imported_t pair; records_next(&records, &pair);)
+        pair_check(pair.key, pair.key_size, pair.value);
+    assert(records.problem[0] || feof(records.file));
+    records_end(&records);
+    (void) fclose(records.file);
 }
 
 static void base64_check(const char *text, size_t size) {
@@ -44,11 +48,14 @@ static void base64_check(const char *text, size_t size) {
 
 static void escape_check(const char *text, size_t size) {
     char *escaped = format_escaped_new(text, size);
-    assert(escaped && !strpbrk(escaped, "\t\n"));
+    assert(escaped && format_plain(escaped, strlen(escaped)));
     free(escaped);
 }
 
 static void number_check(const char *text) {
+    char clean[64];
+    if (!text_endpoints_clean(clean, sizeof clean, text, true))
+        assert(strchr(clean, ':') && !strpbrk(clean, " /"));
     uint64_t number = 0;
     if (format_number_parse(text, &number))
         assert(number <= FORMAT_NUMBER_MAX);
@@ -66,7 +73,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     text[body.size] = '\0';
     switch (how % 4) {
     case 0:
-        pair_check(text, body.size);
+        records_check(text, body.size);
         break;
     case 1:
         base64_check(text, body.size);

@@ -8,9 +8,6 @@
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
 
-/* How long `status -o table` waits for each member's own status. */
-#define MEMBER_TIMEOUT_MS 1000u
-
 static int member_list_run(cli_t *cli);
 static int member_add_run(cli_t *cli);
 static int member_remove_run(cli_t *cli);
@@ -60,15 +57,17 @@ const command_t commands_cluster[] = {
      {{0}},
      upgrade_finish_run},
     {"status",
-     "",
-     "Prints the status of a node, or of all (-o table)",
+     "[--all]",
+     "Prints the status of a node, or of all",
      "-o plain prints what the node that answers says, a line for each name: name,\n"
      "tab, value. The lines of the members are member, id, role, addr, raft_addr, and\n"
      "from the leader what a learner waits for.\n"
-     "-o table asks every member at its advertised address, and prints a row for each.\n",
+     "-o table asks every member at its advertised address, and prints a row for each.\n"
+     "\n"
+     "  --all   ask every member in the other formats too, a line for each\n",
      0,
      0,
-     {{0}},
+     {{"all", FLAG_SWITCH}},
      status_run},
     {0}};
 
@@ -266,99 +265,16 @@ static void status_print(const drax_result_t *status) {
     }
 }
 
-/* The status that the node at `addr` gives of itself; NULL when it does not answer. */
-static drax_result_t *member_ask(const cli_t *cli, const char *keys, const drax_field_t *addr) {
-    size_t size;
-    const char *bytes = drax_field_bytes(addr, &size);
-    char *address = bytes ? strndup(bytes, size) : NULL;
-    char *endpoint = address ? cli_endpoints(keys, address) : NULL;
-    drax_t *drax = NULL;
-    drax_result_t *status = NULL;
-    if (endpoint && drax_new(&drax, endpoint) == 0) {
-        uint64_t timeout_ms =
-            cli->timeout_ms < MEMBER_TIMEOUT_MS ? cli->timeout_ms : MEMBER_TIMEOUT_MS;
-        /* An error leaves no status, which is what the table then says. */
-        if (drax_timeout_set(drax, timeout_ms) == 0)
-            (void) drax_status(drax, NULL, &status);
-    }
-    drax_destroy(&drax);
-    free(endpoint);
-    free(address);
-    return status;
-}
-
-static bool field_is(const drax_field_t *field, const char *text) {
-    size_t size;
-    const char *bytes = field ? drax_field_bytes(field, &size) : NULL;
-    return bytes && size == strlen(text) && memcmp(bytes, text, size) == 0;
-}
-
-static void member_row(const cli_t *cli, table_t *table, const drax_field_t *member,
-                       uint64_t leader, const char *keys) {
-    static const char *const names[] = {"term", "revision", "commit", "applied", "version"};
-    const drax_field_t *id = drax_field_find(member, "id"), *addr = drax_field_find(member, "addr");
-    drax_result_t *status = member_ask(cli, keys, addr);
-    const drax_field_t *map = drax_result_map(status);
-    /* Somebody else may listen at that address by now. */
-    bool itself = map && drax_field_uint(drax_field_find(map, "node")) == drax_field_uint(id);
-    cell_add(table, id);
-    cell_add(table, addr);
-    if (itself)
-        cell_add(table, drax_field_find(map, "role"));
-    else
-        table_text(table, "unreachable");
-    cell_add(table, drax_field_find(member, "role"));
-    /* Each knows best whether it leads; the node asked may just have started and not know yet. */
-    bool leads = itself ? field_is(drax_field_find(map, "role"), "leader")
-                        : leader != 0 && drax_field_uint(id) == leader;
-    table_text(table, leads ? "*" : "");
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        cell_add(table, itself ? drax_field_find(map, names[i]) : NULL);
-    drax_result_destroy(&status);
-}
-
-/* The file with which other nodes are asked: at a home's socket, the node's own. NULL: none. */
-static char *keys_find(const cli_t *cli, const drax_field_t *status) {
-    size_t size;
-    const char *own = drax_field_bytes(drax_field_find(status, "key_file"), &size);
-    if (drax_credentials(cli->drax))
-        return strdup(drax_credentials(cli->drax));
-    bool local = drax_endpoints(cli->drax)[0] == '/';
-    return local && own && field_is(drax_field_find(status, "keys"), "on") ? strndup(own, size)
-                                                                           : NULL;
-}
-
-static int status_table(const cli_t *cli, const drax_result_t *status) {
-    static const char *const head[] = {"ID",   "ADDR",     "ROLE",   "MEMBER",  "LEADER",
-                                       "TERM", "REVISION", "COMMIT", "APPLIED", "VERSION"};
-    const size_t columns = sizeof head / sizeof *head;
-    const drax_field_t *members = members_of(status);
-    uint64_t leader = drax_field_uint(drax_field_find(drax_result_map(status), "leader"));
-    char *keys = keys_find(cli, drax_result_map(status));
-    table_t table;
-    table_begin(&table, columns);
-    for (size_t i = 0; i < columns; i++)
-        table_text(&table, head[i]);
-    for (size_t i = 0; i < drax_field_count(members); i++)
-        member_row(cli, &table, drax_field_at(members, i), leader, keys);
-    free(keys);
-    int code = table_finish(&table);
-    size_t size;
-    const char *warning =
-        drax_field_bytes(drax_field_find(drax_result_map(status), "warning"), &size);
-    return warning ? cli_fail(code, "warning: %.*s", (int) size, warning) : code;
-}
-
 static int status_run(cli_t *cli) {
     drax_result_t *status;
+    if (cli->given[0] || cli->output == OUTPUT_TABLE)
+        return cli_status_all(cli);
     int error = drax_status(cli->drax, NULL, &status);
     if (error != 0)
         return cli_call_fail(cli, error);
     int code = EXIT_OK;
     if (cli->output == OUTPUT_JSON)
         code = cli_json_print(status);
-    else if (cli->output == OUTPUT_TABLE)
-        code = status_table(cli, status);
     else
         status_print(status);
     drax_result_destroy(&status);

@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/drax-cli/commands/pages.h"
 #include "cli/drax-cli/interrupt.h"
 #include "cli/drax-cli/text/format.h"
 
 /* Keys are looked up for so long and so many at a time; without an answer there are none. */
 #define COMPLETE_MS 1000u
 #define COMPLETE_KEYS 200u
-#define KEY_BYTES 4096u
 
 static int complete_run(cli_t *cli);
 
@@ -53,55 +53,33 @@ static void offer(place_t *self, const char *text, size_t size) {
 
 /* ---- keys ---- */
 
-/* To be behind all keys that begin with `start`. */
-static int after_all(drax_options_t *options, const char *start, size_t size) {
-    char last[KEY_BYTES];
-    memset(last, 0xff, sizeof last);
-    memcpy(last, start, size < sizeof last ? size : sizeof last);
-    return drax_options_after_set(options, last, sizeof last);
-}
-
-/* False: no further page can have any. */
-static bool page_offer(place_t *self, const drax_result_t *page, drax_options_t *options) {
-    size_t typed = strlen(self->word), size = 0;
-    const char *key = "", *slash = NULL;
-    for (size_t i = 0; i < drax_result_pair_count(page); i++) {
-        key = drax_result_pair_key(page, i, &size);
-        if (size < typed || memcmp(key, self->word, typed) != 0)
-            return false;
-        slash = memchr(key + typed, '/', size - typed);
+static void page_offer(place_t *self, pages_t *pages) {
+    size_t typed = strlen(self->word), size;
+    for (size_t i = 0; i < pages->count; i++) {
+        const char *key = drax_result_pair_key(pages->page, i, &size);
+        const char *slash = memchr(key + typed, '/', size - typed);
         size = slash ? (size_t) (slash + 1 - key) : size;
         offer(self, key, size);
+        if (slash && i + 1 == pages->count)
+            pages_skip(pages, key, size);
     }
-    return drax_result_more(page) && (slash ? after_all(options, key, size)
-                                            : drax_options_after_set(options, key, size)) == 0;
 }
 
 static void keys_offer(place_t *self, drax_t *drax) {
-    char before[KEY_BYTES];
-    size_t typed = strlen(self->word);
-    const char *slash = strrchr(self->word, '/');
-    drax_options_t *options = typed <= sizeof before ? drax_options_new() : NULL;
-    if (!options)
-        return;
-    drax_options_keys_only_set(options, true);
-    drax_options_stale_set(options, true);
-    drax_options_limit_set(options, COMPLETE_KEYS);
-    drax_options_timeout_set(options, COMPLETE_MS);
-    for (size_t i = 0; i < typed; i++)
-        before[i] = (char) (self->word[i] - (i + 1 == typed));
-    bool more = !typed || after_all(options, before, typed) == 0;
+    pages_t pages = {.drax = drax,
+                     .prefix = self->word,
+                     .page_limit = COMPLETE_KEYS,
+                     .keys_only = true,
+                     .stale = true};
+    const drax_result_t *page;
     uint64_t until_ms = interrupt_now_ms() + COMPLETE_MS;
-    while (more && self->out->count < COMPLETE_KEYS && interrupt_now_ms() < until_ms) {
-        drax_result_t *page;
-        size_t directory = slash ? (size_t) (slash + 1 - self->word) : 0;
-        more = drax_list(drax, self->word, directory, options, &page) == 0 &&
-               page_offer(self, page, options);
-        drax_result_destroy(&page);
-    }
-    if (more) /* else what these have in common would be taken for that of all */
-        offer(self, self->word, typed);
-    drax_options_destroy(&options);
+    (void) drax_timeout_set(drax, COMPLETE_MS); /* a shell sets it for each command */
+    while (self->out->count < COMPLETE_KEYS && interrupt_now_ms() < until_ms &&
+           pages_next(&pages, &page) == 0 && page)
+        page_offer(self, &pages);
+    if (pages.more) /* else what these have in common would be taken for that of all */
+        offer(self, self->word, strlen(self->word));
+    pages_end(&pages);
 }
 
 /* ---- commands and flags ---- */
@@ -132,7 +110,7 @@ static bool value_offer(place_t *self) {
 /* The word of the usage that stands for the next argument, and all after it. */
 static const char *argument_name(const place_t *self) {
     const char *name = self->command ? self->command->usage : "";
-    for (size_t i = 0; i < self->arguments && !begins(name, "KEY..."); i++) {
+    for (size_t i = 0; i < self->arguments && !begins(name, "[KEY..."); i++) {
         name += strcspn(name, " ");
         name += strspn(name, " ");
     }
@@ -163,16 +141,15 @@ static const flag_t *flag_with_value(const flag_t *flags, const char *word) {
 }
 
 static void name_take(place_t *self, const char *word) {
-    bool two_words = false;
-    const command_t *longer =
-        self->first && !self->arguments ? command_find(self->first, word, &two_words) : NULL;
-    if (two_words) {
-        self->command = longer;
-        self->first = longer->name;
+    named_t longer =
+        self->first && !self->arguments ? habit_command(self->first, word) : (named_t){0};
+    if (longer.command && longer.words == 2) {
+        self->command = longer.command;
+        self->first = longer.command->name;
     } else if (self->first) {
         self->arguments++;
     } else if (strcmp(word, "help") != 0) {
-        self->command = command_find(word, "", &two_words);
+        self->command = habit_command(word, "").command;
         self->first = word;
     }
 }

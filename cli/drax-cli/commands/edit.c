@@ -1,25 +1,28 @@
 #include "cli/drax-cli/commands/edit.h"
 
+#include <errno.h>
 #include <histedit.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "broker/text/text.h"
+#include "cli/drax-cli/commands/complete.h"
+#include "cli/drax-cli/text/format.h"
+
 #define HISTORY_LINES 1000
-/* Keys are looked up for so long and so many at a time; without an answer there is no completion.
- */
-#define COMPLETE_MS 500u
-#define COMPLETE_KEYS 200u
 
 struct edit {
     cli_t *cli;
-    EditLine *editor; /* NULL: standard input is no terminal */
+    FILE *script;
+    EditLine *editor; /* NULL: there is a script */
     History *history;
     bool more;
     char *file; /* of the history; NULL: none */
     char *line; /* without an editor: the last one, and its room */
-    size_t room;
+    size_t room, lines;
 };
 
 static edit_t *owner(EditLine *editor) {
@@ -35,87 +38,66 @@ static char *prompt(EditLine *editor) {
 
 /* ---- completion ---- */
 
-/* What all candidates that begin with `prefix` have in common, up to and with the next slash. */
-typedef struct common {
-    const char *prefix;
-    size_t prefix_size;
-    char *text;
-    size_t size, count;
-} common_t;
-
-static void common_add(common_t *self, const char *text, size_t size) {
-    if (size < self->prefix_size || memcmp(text, self->prefix, self->prefix_size) != 0)
-        return;
-    self->count++;
-    if (!self->text) {
-        self->text = strndup(text, size);
-        self->size = self->text ? size : 0;
-        return;
-    }
-    size_t same = 0;
-    while (same < self->size && same < size && self->text[same] == text[same])
-        same++;
-    self->size = same;
+/* The bytes of the whole characters that all have in common. */
+static size_t common_size(const words_t *found) {
+    const char *first = found->list[0];
+    size_t size = strlen(first);
+    for (size_t i = 1; i < found->count; i++)
+        while (size > 0 && (strncmp(first, found->list[i], size) != 0 || !format_utf8(first, size)))
+            size--;
+    return size;
 }
 
-static void commands_add(common_t *common) {
-    for (size_t i = 0;; i++) {
-        const command_t *command = cli_command(i);
-        if (!command)
-            return;
-        common_add(common, command->name, strcspn(command->name, " "));
-    }
+static void choices_print(const words_t *found, const char *word) {
+    size_t skip = strrchr(word, '/') ? (size_t) (strrchr(word, '/') + 1 - word) : 0, widest = 0;
+    for (size_t i = 0; i < found->count; i++)
+        widest = strlen(found->list[i] + skip) > widest ? strlen(found->list[i] + skip) : widest;
+    size_t room = format_columns(stdout), columns = (room == SIZE_MAX ? 80 : room) / (widest + 2);
+    table_t table;
+    table_begin(&table, columns ? columns : 1);
+    for (size_t i = 0; i < found->count || i % table.columns; i++)
+        table_text(&table, i < found->count ? found->list[i] + skip : "");
+    putchar('\n');
+    (void) table_print(&table, stdout);
+    table_end(&table);
 }
 
-static void keys_add(common_t *common, cli_t *cli) {
-    drax_options_t *options = drax_options_new();
-    drax_result_t *result = NULL;
-    if (!options)
-        return;
-    drax_options_keys_only_set(options, true);
-    drax_options_stale_set(options, true);
-    drax_options_limit_set(options, COMPLETE_KEYS);
-    drax_options_timeout_set(options, COMPLETE_MS);
-    /* From the prefix on; keys beyond it are not taken. */
-    const char *start = common->prefix_size > 0 ? common->prefix : "\0";
-    size_t start_size = common->prefix_size > 0 ? common->prefix_size : 1;
-    if (drax_range(cli->drax, start, start_size, "", 0, options, &result) == 0)
-        for (size_t i = 0; i < drax_result_pair_count(result); i++) {
-            size_t size;
-            const char *key = drax_result_pair_key(result, i, &size);
-            const char *slash = size > common->prefix_size ? memchr(key + common->prefix_size, '/',
-                                                                    size - common->prefix_size)
-                                                           : NULL;
-            common_add(common, key, slash ? (size_t) (slash - key) + 1 : size);
-        }
-    drax_result_destroy(&result);
-    drax_options_destroy(&options);
+/* Types what is certain; where nothing is, shows the choices. */
+static unsigned char found_use(EditLine *editor, words_t *found, const char *word) {
+    size_t size = common_size(found), typed = strlen(word);
+    char *first = found->list[0];
+    if (size <= typed && (found->count > 1 || size == 0)) {
+        choices_print(found, word);
+        return CC_REDISPLAY;
+    }
+    first[size] = '\0';
+    char *rest = words_quote(first + typed);
+    if (rest)
+        (void) el_insertstr(editor, rest);
+    if (rest && found->count == 1 && first[size - 1] != '/')
+        (void) el_insertstr(editor, " ");
+    free(rest);
+    return CC_REFRESH;
 }
 
 static unsigned char complete(EditLine *editor, int key) {
-    edit_t *self = owner(editor);
     const LineInfo *line = el_line(editor);
-    const char *word = line->cursor;
-    (void) key;
-    while (word > line->buffer && word[-1] != ' ')
-        word--;
-    common_t common = {.prefix = word, .prefix_size = (size_t) (line->cursor - word)};
-    const char *before = line->buffer;
-    while (before < word && *before == ' ')
-        before++;
-    if (before == word)
-        commands_add(&common);
-    else
-        keys_add(&common, self->cli);
+    words_t typed, found = {0};
+    char *text;
     unsigned char outcome = CC_ERROR; /* beeps */
-    if (common.text && common.size > common.prefix_size) {
-        common.text[common.size] = '\0';
-        bool whole = common.count == 1 && common.text[common.size - 1] != '/';
-        if (el_insertstr(editor, common.text + common.prefix_size) == 0 &&
-            (!whole || el_insertstr(editor, " ") == 0))
-            outcome = CC_REFRESH;
+    (void) key;
+    /* The quotes make a word of one that is not begun yet. */
+    if (asprintf(&text, "%.*s''", (int) (line->cursor - line->buffer), line->buffer) < 0)
+        return outcome;
+    if (words_split(&typed, text) == WORDS_OK && typed.count > 0) {
+        const char *word = typed.list[typed.count - 1];
+        (void) complete_word(owner(editor)->cli, (const char *const *) typed.list, typed.count - 1,
+                             word, &found);
+        outcome = found.count ? found_use(editor, &found, word) : outcome;
+        words_free(&typed);
     }
-    free(common.text);
+    words_free(&found);
+    free(text);
     return outcome;
 }
 
@@ -129,8 +111,14 @@ static char *history_file(void) {
     return home && home[0] && asprintf(&file, "%s/.drax_history", home) > 0 ? file : NULL;
 }
 
+static void on_interrupt(int number) {
+    (void) number; /* it has ended the read of a line */
+}
+
 static bool editor_open(edit_t *self) {
     HistEvent event;
+    /* Not ignored: the commands of a lock would inherit that. watch and lock read it. */
+    (void) sigaction(SIGINT, &(struct sigaction){.sa_handler = on_interrupt}, NULL);
     self->editor = el_init("drax-cli", stdin, stdout, stderr);
     self->history = history_init();
     if (!self->editor || !self->history)
@@ -152,12 +140,13 @@ static bool editor_open(edit_t *self) {
     return true;
 }
 
-edit_t *edit_new(cli_t *cli) {
+edit_t *edit_new(cli_t *cli, FILE *script) {
     edit_t *self = calloc(1, sizeof *self);
     if (!self)
         return NULL;
     self->cli = cli;
-    if (isatty(STDIN_FILENO) && !editor_open(self))
+    self->script = script;
+    if (!script && !editor_open(self))
         edit_destroy(&self);
     return self;
 }
@@ -180,12 +169,31 @@ void edit_destroy(edit_t **self_p) {
     free(self);
 }
 
-const char *edit_line(edit_t *self, bool more) {
+static edit_result_t script_line(edit_t *self, const char **out) {
+    ssize_t size = getline(&self->line, &self->room, self->script);
+    *out = self->line;
+    self->lines++;
+    if (ferror(self->script) || (size > 0 && strlen(self->line) < (size_t) size)) {
+        cli_fail(EXIT_IO, "line %zu cannot be read: %s", self->lines,
+                 ferror(self->script) ? text_file_problem(errno) : "it has a NUL byte");
+        return EDIT_FAILED;
+    }
+    if (size > 0 && !format_utf8(self->line, (size_t) size))
+        cli_fail(EXIT_OK, "warning: line %zu is not in UTF-8, and is taken as it is", self->lines);
+    return size < 0 ? EDIT_END : EDIT_LINE;
+}
+
+edit_result_t edit_line(edit_t *self, bool more, const char **out) {
     int count;
     self->more = more;
-    if (self->editor)
-        return el_gets(self->editor, &count);
-    return getline(&self->line, &self->room, stdin) >= 0 ? self->line : NULL;
+    if (!self->editor)
+        return script_line(self, out);
+    *out = el_gets(self->editor, &count);
+    if (*out)
+        return EDIT_LINE;
+    bool dropped = count < 0 && errno == EINTR;
+    putchar('\n');
+    return dropped ? EDIT_DROPPED : EDIT_END;
 }
 
 void edit_remember(edit_t *self, const char *command) {

@@ -1,12 +1,21 @@
 /* lease.c: leases by hand. */
 #include <inttypes.h>
+#include <poll.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
 
 #include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/commands/rows.h"
+#include "cli/drax-cli/interrupt.h"
 #include "cli/drax-cli/text/format.h"
+#include "cli/drax-cli/text/json.h"
+
+#define RENEW_MOST_MS 60000u
 
 static int grant_run(cli_t *cli);
 static int keepalive_run(cli_t *cli);
 static int get_run(cli_t *cli);
+static int list_run(cli_t *cli);
 static int revoke_run(cli_t *cli);
 
 const command_t commands_lease[] = {
@@ -20,13 +29,24 @@ const command_t commands_lease[] = {
      {{0}},
      grant_run},
     {"lease keepalive",
-     "LEASE",
+     "LEASE [--forever] [--once]",
      "Renews a lease for its full duration",
-     "Prints that duration in milliseconds.\n",
+     "Prints that duration in milliseconds.\n"
+     "\n"
+     "  --forever   renew it again and again, until SIGINT, as lease keep-alive does\n"
+     "  --once      do not\n",
      1,
      1,
-     {{0}},
+     {{"forever", FLAG_SWITCH}, {"once", FLAG_SWITCH}},
      keepalive_run},
+    {"lease list",
+     "",
+     "Lists the leases, also those of locks",
+     "A line is its number, the milliseconds left and granted, and how many keys it\nhas. For administrators.\n",
+     0,
+     0,
+     {{0}},
+     list_run},
     {"lease get",
      "LEASE",
      "Prints how many milliseconds a lease has left",
@@ -56,7 +76,7 @@ static int result_print(cli_t *cli, int error, drax_result_t **result, print_t p
 static int grant_run(cli_t *cli) {
     uint64_t ttl_ms;
     if (!format_duration_parse(cli->arguments[0], &ttl_ms) || ttl_ms == 0)
-        return cli_fail(EXIT_USAGE, "'%s' is no duration such as 500ms, 5s, 1m or 1h",
+        return cli_fail(EXIT_USAGE, "'%s' is no duration such as " CLI_DURATIONS,
                         cli->arguments[0]);
     drax_result_t *result;
     int error = drax_lease_grant(cli->drax, ttl_ms, NULL, &result);
@@ -75,8 +95,73 @@ static int lease_call(cli_t *cli, lease_call_fn *call, print_t print) {
     return result_print(cli, error, &result, print);
 }
 
+/* Only the store's own word, or a signal, ends it: a cluster that is away may come back in time. */
+static int keepalive_forever(drax_t *drax, uint64_t lease, const drax_options_t *options,
+                             drax_result_t **out) {
+    struct pollfd interrupt = {.fd = interrupt_open(0), .events = POLLIN};
+    struct signalfd_siginfo taken;
+    if (interrupt.fd < 0)
+        return DRAX_ERR_SYSTEM;
+    int error = drax_lease_keepalive(drax, lease, options, out);
+    uint64_t third_ms = drax_result_ttl_ms(*out) / 3;
+    int pause_ms = (int) (third_ms < RENEW_MOST_MS ? third_ms : RENEW_MOST_MS);
+    for (bool away = false; error == 0 && poll(&interrupt, 1, away ? 0 : pause_ms) <= 0;) {
+        error = drax_lease_keepalive(drax, lease, options, NULL);
+        away = error == DRAX_ERR_UNAVAILABLE || error == DRAX_ERR_TIMEOUT;
+        error = away ? 0 : error;
+    }
+    if (error != 0 || read(interrupt.fd, &taken, sizeof taken) < 0)
+        drax_result_destroy(out);
+    (void) close(interrupt.fd);
+    return error;
+}
+
 static int keepalive_run(cli_t *cli) {
-    return lease_call(cli, drax_lease_keepalive, PRINT_TTL);
+    bool forever = cli->given[0] && !cli->given[1];
+    return lease_call(cli, forever ? keepalive_forever : drax_lease_keepalive, PRINT_TTL);
+}
+
+static int leases_ask(drax_t *drax, uint64_t from, drax_result_t **out) {
+    drax_request_t *request = drax_request_new("lease_list", DRAX_READ);
+    if (!request)
+        return DRAX_ERR_NO_MEMORY;
+    drax_request_map_add(request, 1);
+    drax_request_text_add(request, "from");
+    drax_request_uint_add(request, from);
+    int error = drax_request_call(drax, request, NULL, out);
+    drax_request_destroy(&request);
+    return error;
+}
+
+/* `*from` becomes that of the next page, or 0. */
+static int leases_print(cli_t *cli, rows_t *rows, uint64_t *from) {
+    static const char *const names[] = {"lease", "ttl_ms", "granted_ms", "keys"};
+    drax_result_t *page;
+    int error = leases_ask(cli->drax, *from, &page), code = EXIT_OK;
+    if (error != 0)
+        return cli_call_fail(cli, error);
+    const drax_field_t *leases = drax_field_find(drax_result_map(page), "leases"), *lease = NULL;
+    for (size_t i = 0; code == EXIT_OK && i < drax_field_count(leases); i++) {
+        lease = drax_field_at(leases, i);
+        if (cli->output == OUTPUT_JSON && !json_line_print(stdout, json_from_field(lease)))
+            code = cli_fail(EXIT_SYSTEM, "out of memory");
+        for (size_t at = 0; cli->output != OUTPUT_JSON && at < sizeof names / sizeof *names; at++)
+            rows_field(rows, drax_field_find(lease, names[at]), "");
+    }
+    *from =
+        lease && drax_result_more(page) ? drax_field_uint(drax_field_find(lease, "lease")) + 1 : 0;
+    drax_result_destroy(&page);
+    return code;
+}
+
+static int list_run(cli_t *cli) {
+    static const char *const head[] = {"LEASE", "LEFT MS", "GRANTED MS", "KEYS", NULL};
+    rows_t rows;
+    int code = EXIT_OK;
+    rows_begin(&rows, cli, head);
+    for (uint64_t from = 1; code == EXIT_OK && from;)
+        code = leases_print(cli, &rows, &from);
+    return rows_end(&rows, code);
 }
 
 static int get_run(cli_t *cli) {

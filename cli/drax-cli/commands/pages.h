@@ -6,24 +6,33 @@
 
 #include "drax.h"
 
+#define PAGES_KEY_BYTES 4096u
+
+/* Begins zeroed, but for `drax` and what is wanted of the first block. Texts are borrowed. */
 typedef struct pages {
     drax_t *drax;
-    const void *directory;
-    size_t directory_size;
-    drax_options_t *options;
-    drax_result_t *page; /* owned; NULL before the first */
-    uint64_t left;       /* how many pairs may still come; 0 with `limited`: none */
-    bool limited;
-} pages_t;
+    const char *directory;   /* NULL: the narrowest that holds `prefix`, or all from start to end */
+    const char *prefix;      /* only keys that begin so */
+    const char *start, *end; /* only those from start on, and before end */
+    uint64_t limit, page_limit; /* pairs in all, and at a time; 0: any number */
+    bool keys_only, stale;
+    bool lives; /* pairs tell their ttl_ms, and whether they are a lock */
 
-/* `directory` is borrowed until pages_end. `limit` 0: none. DRAX_ERR_NO_MEMORY. */
-int pages_begin(pages_t *self, drax_t *drax, const void *directory, size_t directory_size,
-                bool keys_only, uint64_t limit);
+    drax_result_t *page; /* owned; NULL before the first */
+    size_t count;        /* of its pairs, so many are of the listing */
+    uint64_t given;      /* in all */
+    bool more;           /* there may be others beyond them */
+    char after[PAGES_KEY_BYTES];
+    size_t after_size;
+} pages_t;
 
 /* The next page, borrowed until the next call; NULL after the last. An error of drax_list: on the
  * first page KEY_NOT_FOUND means that nothing is there; later, that the rest was deleted meanwhile,
  * so it is the end. */
 int pages_next(pages_t *self, const drax_result_t **page);
+
+/* The next page begins behind all keys that begin with these bytes. */
+void pages_skip(pages_t *self, const char *start, size_t size);
 
 void pages_end(pages_t *self);
 

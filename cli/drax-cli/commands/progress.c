@@ -7,9 +7,14 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cli/drax-cli/text/format.h"
+
 #define TERMINAL_MS 100
 #define LINES_MS 1000
 #define BAR_CELLS 30
+#define BAR_CELLS_LEAST 5
+#define BAR_BESIDE 9 /* its brackets, and the percentage */
+#define LINE_BYTES 128
 
 static uint64_t now_ms(void) {
     struct timespec now = {0, 0};
@@ -24,14 +29,25 @@ void progress_begin(progress_t *self, const char *verb, uint64_t total, bool ask
     self->lines = asked && !self->terminal;
 }
 
-static void bar_draw(const progress_t *self, uint64_t done) {
+static void bar_draw(const progress_t *self, uint64_t done, int cells) {
     char bar[BAR_CELLS + 1];
     double share = done < self->total ? (double) done / (double) self->total : 1.0;
-    int full = (int) (share * BAR_CELLS);
-    for (int i = 0; i < BAR_CELLS; i++)
+    int full = (int) (share * cells);
+    for (int i = 0; i < cells; i++)
         bar[i] = i < full ? '#' : '.';
-    bar[BAR_CELLS] = '\0';
+    bar[cells] = '\0';
     fprintf(stderr, "[%s] %3d%%  ", bar, (int) (share * 100));
+}
+
+/* A line that reaches the edge could not be drawn over. */
+static void line_draw(const progress_t *self, const char *text, int size, uint64_t done) {
+    size_t columns = format_columns(stderr);
+    int room = (columns < LINE_BYTES ? (int) columns : LINE_BYTES) - 1;
+    int cells = room - size - BAR_BESIDE;
+    fputs("\r\033[K", stderr);
+    if (self->total > 0 && cells >= BAR_CELLS_LEAST)
+        bar_draw(self, done, cells < BAR_CELLS ? cells : BAR_CELLS);
+    fprintf(stderr, "%.*s", room, text);
 }
 
 void progress_show(progress_t *self, uint64_t keys, uint64_t done) {
@@ -43,14 +59,13 @@ void progress_show(progress_t *self, uint64_t keys, uint64_t done) {
     self->shown_ms = now;
     double elapsed = (double) (now - self->start_ms) / 1000;
     double rate = elapsed > 0 ? (double) keys / elapsed : 0;
-    if (self->terminal) {
-        fputs("\r\033[K", stderr);
-        if (self->total > 0)
-            bar_draw(self, done);
-    }
-    fprintf(stderr, "%s %" PRIu64 " keys, %.0f/s, %.1f s", self->verb, keys, rate, elapsed);
-    if (!self->terminal)
-        fputc('\n', stderr);
+    char text[LINE_BYTES];
+    int size = snprintf(text, sizeof text, "%s %" PRIu64 " keys, %.0f/s, %.1f s", self->verb, keys,
+                        rate, elapsed);
+    if (self->terminal)
+        line_draw(self, text, size, done);
+    else
+        fprintf(stderr, "%s\n", text);
     self->drawn = self->terminal;
     fflush(stderr);
 }

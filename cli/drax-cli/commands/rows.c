@@ -27,11 +27,19 @@ void rows_text(rows_t *self, const char *text) {
     cell_add(self, text, strlen(text));
 }
 
+void rows_number(rows_t *self, uint64_t number) {
+    char text[24];
+    snprintf(text, sizeof text, "%llu", (unsigned long long) number);
+    rows_text(self, text);
+}
+
 void rows_field(rows_t *self, const drax_field_t *field, const char *otherwise) {
     size_t size;
     const void *bytes = drax_field_bytes(field, &size);
     if (bytes)
         cell_add(self, bytes, size);
+    else if (drax_field_kind(field) == DRAX_FIELD_INTEGER)
+        rows_number(self, drax_field_uint(field));
     else
         rows_text(self, otherwise);
 }

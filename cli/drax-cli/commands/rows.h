@@ -14,7 +14,8 @@ typedef struct rows {
 /* `head` names the columns of a table, and ends with NULL. */
 void rows_begin(rows_t *self, const cli_t *cli, const char *const *head);
 void rows_text(rows_t *self, const char *text);
-/* `otherwise`: for a field without bytes. */
+void rows_number(rows_t *self, uint64_t number);
+/* `otherwise`: for a field that is neither bytes nor a number. */
 void rows_field(rows_t *self, const drax_field_t *field, const char *otherwise);
 /* Gives `code`, or the exit code for a table that could not be made. */
 int rows_end(rows_t *self, int code);

@@ -7,20 +7,21 @@
 
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/edit.h"
+#include "cli/drax-cli/commands/input.h"
 #include "cli/drax-cli/text/words.h"
 
 static int shell_run(cli_t *cli);
 
 const command_t commands_shell[] = {
     {"shell",
-     "",
+     "[FILE]",
      "Reads commands, with history and completion",
      "Words are quoted as in a shell, and # begins a comment. An open quote goes on in\n"
      "the next line. exit, or the end of input, ends the shell with the exit code of\n"
      "the last command. The history is kept in DRAX_HISTORY, by default\n"
      "~/.drax_history; an empty DRAX_HISTORY keeps none.\n",
      0,
-     0,
+     1,
      {{0}},
      shell_run},
     {0}};
@@ -44,17 +45,19 @@ static bool text_add(text_t *self, const char *line) {
 
 /* What watch and lock did with signals holds no longer than they. */
 static int command_run(const cli_t *shell, words_t *words) {
-    cli_t cli = *shell;
+    cli_t cli = {.drax = shell->drax,
+                 .endpoints = shell->endpoints,
+                 .timeout_ms = shell->timeout_ms,
+                 .timeout_given = shell->timeout_given,
+                 .output = shell->output,
+                 .inside = true,
+                 .script = shell->script};
     sigset_t mask;
-    cli.inside = true;
-    cli.argument_count = 0;
     cli.arguments = calloc(words->count + 1, sizeof *cli.arguments);
-    memset(cli.given, 0, sizeof cli.given);
-    memset(cli.number, 0, sizeof cli.number);
     if (!cli.arguments)
         return cli_fail(EXIT_SYSTEM, "out of memory");
     (void) sigprocmask(SIG_SETMASK, NULL, &mask);
-    int code = cli_run(&cli, (int) words->count, words->list);
+    int code = cli_run(&cli, words->list);
     (void) fflush(stdout);
     (void) sigprocmask(SIG_SETMASK, &mask, NULL);
     free(cli.arguments);
@@ -64,8 +67,16 @@ static int command_run(const cli_t *shell, words_t *words) {
 /* Reads one whole command; false at the end. */
 static bool command_read(edit_t *edit, text_t *text, words_t *words, int *code) {
     text->size = 0;
-    const char *line = edit_line(edit, false);
-    for (; line; line = edit_line(edit, true)) {
+    const char *line;
+    for (edit_result_t got; (got = edit_line(edit, text->size > 0, &line)) != EDIT_END;) {
+        if (got == EDIT_FAILED) {
+            *code = EXIT_IO;
+            return false;
+        }
+        if (got == EDIT_DROPPED) {
+            text->size = 0;
+            continue;
+        }
         words_result_t result =
             text_add(text, line) ? words_split(words, text->bytes) : WORDS_NO_MEMORY;
         if (result == WORDS_OK)
@@ -80,21 +91,17 @@ static bool command_read(edit_t *edit, text_t *text, words_t *words, int *code) 
     return false;
 }
 
-static int shell_run(cli_t *cli) {
-    if (cli->inside)
-        return cli_fail(EXIT_USAGE, "this is a shell already");
-    edit_t *edit = edit_new(cli);
+static int commands_run(cli_t *cli, FILE *script) {
+    edit_t *edit = edit_new(cli, script);
     if (!edit)
         return cli_fail(EXIT_SYSTEM, "out of memory");
-    if (isatty(STDIN_FILENO))
-        (void) signal(SIGINT, SIG_IGN); /* ends watch and lock, which read it; not the shell */
     text_t text = {NULL, 0};
     words_t words;
     int code = EXIT_OK;
     bool on = true;
     while (on && command_read(edit, &text, &words, &code)) {
         on = words.count == 0 ||
-             (strcmp(words.list[0], "exit") != 0 && strcmp(words.list[0], "quit") != 0);
+             (strcasecmp(words.list[0], "exit") != 0 && strcasecmp(words.list[0], "quit") != 0);
         if (on && words.count > 0) {
             edit_remember(edit, text.bytes);
             code = command_run(cli, &words);
@@ -103,5 +110,20 @@ static int shell_run(cli_t *cli) {
     }
     free(text.bytes);
     edit_destroy(&edit);
+    return code;
+}
+
+static int shell_run(cli_t *cli) {
+    input_t input;
+    if (cli->inside)
+        return cli_fail(EXIT_USAGE, "this is a shell already");
+    if (cli->argument_count == 0 && isatty(STDIN_FILENO))
+        return commands_run(cli, NULL);
+    int code = input_open(&input, cli);
+    if (code != EXIT_OK)
+        return code;
+    cli->script = input.fd == STDIN_FILENO ? input.text : NULL;
+    code = commands_run(cli, input.text);
+    input_close(&input);
     return code;
 }

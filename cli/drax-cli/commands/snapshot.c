@@ -25,6 +25,7 @@
 #define SAVE_TRIES 3u
 
 static int save_run(cli_t *cli);
+static int check_run(cli_t *cli);
 static int restore_run(cli_t *cli);
 
 const command_t commands_snapshot[] = {
@@ -43,6 +44,14 @@ const command_t commands_snapshot[] = {
      1,
      {{"home", FLAG_TEXT}},
      save_run},
+    {"snapshot check",
+     "FILE",
+     "Prints ok, if a saved snapshot is whole",
+     "",
+     1,
+     1,
+     {{0}},
+     check_run},
     {"snapshot restore",
      "FILE HOME [ADDR [RAFT-ADDR]] [--skip N]",
      "Makes a node's home from a saved snapshot",
@@ -201,6 +210,14 @@ static int save_run(cli_t *cli) {
         return cli_salvage(cli, cli->arguments[0], cli->text[0]);
     int code = cli_snapshot_save(cli, cli->arguments[0], 0, &revision);
     return code == EXIT_OK ? revision_print(cli, revision) : code;
+}
+
+static int check_run(cli_t *cli) {
+    char detail[DRAX_NODE_DETAIL_BYTES];
+    if (drax_node_snapshot_check(cli->arguments[0], detail, sizeof detail) != 0)
+        return cli_fail(EXIT_IO, "%s", detail);
+    puts(cli->output == OUTPUT_JSON ? "{\"ok\": true}" : "ok");
+    return EXIT_OK;
 }
 
 /* ---- restore ---- */

@@ -10,7 +10,11 @@
 #include <string.h>
 
 #include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/commands/input.h"
 #include "cli/drax-cli/text/json.h"
+#include "cli/drax-cli/text/records.h"
+
+#define TXN_FORM "{\"compares\": [...], \"then\": [...], \"else\": [...]}"
 
 static int txn_run(cli_t *cli);
 
@@ -76,36 +80,63 @@ static bool json_add(drax_request_t *request, const json_t *json) {
     }
 }
 
-static bool request_fill(drax_request_t *request, const json_t *txn) {
+static int list_add(drax_request_t *request, const char *name, const json_t *list) {
+    if (list && !json_is_array(list))
+        return cli_fail(EXIT_USAGE, "\"%s\" is a list, in [ ]; see drax-cli txn --help", name);
+    drax_request_array_add(request, json_array_size(list));
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (!json_add(request, json_array_get(list, i)))
+            return cli_fail(
+                EXIT_USAGE,
+                "%s[%zu]: a fraction, a negative number or bad base64; a value stands in quotes",
+                name, i);
+    return EXIT_OK;
+}
+
+/* Takes the lists out of `txn`; the exit code. */
+static int request_fill(drax_request_t *request, json_t *txn) {
     static const char *const names[] = {"compares", "then", "else"};
-    size_t found = 0;
-    for (size_t i = 0; i < 3; i++) {
-        const json_t *list = json_object_get(txn, names[i]);
-        found += list != NULL;
-        if (!list)
-            drax_request_array_add(request, 0);
-        else if (!json_is_array(list) || !json_add(request, list))
-            return false;
+    int code = EXIT_OK;
+    for (size_t i = 0; code == EXIT_OK && i < 3; i++) {
+        code = list_add(request, names[i], json_object_get(txn, names[i]));
+        (void) json_object_del(txn, names[i]);
     }
-    return found == json_object_size(txn);
+    if (code != EXIT_OK || json_object_size(txn) == 0)
+        return code;
+    return cli_fail(EXIT_USAGE, "\"%s\" is no part of " TXN_FORM,
+                    json_object_iter_key(json_object_iter(txn)));
 }
 
 static json_t *txn_load(const cli_t *cli, int *code) {
-    const char *name = cli->argument_count > 0 ? cli->arguments[0] : "-";
-    bool standard = strcmp(name, "-") == 0;
-    FILE *file = standard ? stdin : fopen(name, "r");
-    if (!file) {
-        *code = cli_fail(EXIT_IO, "cannot read %s", name);
+    input_t input;
+    *code = input_open(&input, cli);
+    if (*code != EXIT_OK)
         return NULL;
+    records_t file = {.file = input.text};
+    json_t *txn = records_object(&file);
+    json_t *second = txn && input.text != cli->script ? records_object(&file) : NULL;
+    if (file.problem[0] || !txn || second) {
+        *code =
+            cli_fail(ferror(input.text) ? EXIT_IO : EXIT_USAGE,
+                     "line %llu: %s; a transaction is " TXN_FORM, (unsigned long long) file.line,
+                     file.problem[0] ? file.problem
+                     : txn           ? "a second object"
+                                     : "nothing");
+        json_decref(txn);
+        txn = NULL;
     }
-    json_error_t error;
-    json_t *txn = json_loadf(file, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
-    if (!txn)
-        *code = ferror(file) ? cli_fail(EXIT_IO, "cannot read %s", name)
-                             : cli_fail(EXIT_USAGE, "line %d: %s", error.line, error.text);
-    if (!standard)
-        (void) fclose(file);
+    json_decref(second);
+    input_close(&input);
     return txn;
+}
+
+/* The store does not tell which one it was. */
+static int txn_fail(cli_t *cli, int error) {
+    if (cli_error_exit(error) != EXIT_NOT)
+        return cli_call_fail(cli, error);
+    return cli_fail(
+        EXIT_NOT, "%s: an operation was refused, so nothing was done%s", drax_error_name(error),
+        error == DRAX_ERR_KEY_NOT_FOUND ? "; compare with exists before a get or delete" : "");
 }
 
 static int txn_run(cli_t *cli) {
@@ -115,13 +146,10 @@ static int txn_run(cli_t *cli) {
         return code;
     drax_request_t *request = drax_request_new("txn", DRAX_WRITE);
     drax_result_t *result = NULL;
-    if (!request) {
-        code = cli_fail(EXIT_SYSTEM, "out of memory");
-    } else if (!json_is_object(txn) || !request_fill(request, txn)) {
-        code = cli_fail(EXIT_USAGE, "not a transaction; see drax-cli txn --help");
-    } else {
+    code = request ? request_fill(request, txn) : cli_fail(EXIT_SYSTEM, "out of memory");
+    if (code == EXIT_OK) {
         int error = drax_request_call(cli->drax, request, NULL, &result);
-        code = error != 0 ? cli_call_fail(cli, error) : cli_json_print(result);
+        code = error != 0 ? txn_fail(cli, error) : cli_json_print(result);
         if (code == EXIT_OK && !drax_result_succeeded(result))
             code = EXIT_NOT;
     }

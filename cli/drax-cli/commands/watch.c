@@ -7,11 +7,13 @@
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
 
+enum { TREE, FROM, PREFIX };
+
 static int watch_run(cli_t *cli);
 
 const command_t commands_watch[] = {
     {"watch",
-     "KEY | --tree DIR [--from REV]",
+     "KEY | --tree DIR [--from REV] [--prefix]",
      "Prints every change of a key or directory",
      "Prints what is there, with the type current, then each change as it comes, with\n"
      "the type put, delete or expire, until SIGINT. A line is type, index, key, value,\n"
@@ -19,10 +21,11 @@ const command_t commands_watch[] = {
      "a line of the type restart says that the lines before it no longer count.\n"
      "\n"
      "  --tree       watch every key under a directory\n"
+     "  --prefix     watch every key that begins with KEY\n"
      "  --from REV   begin with the changes of this revision instead\n",
      1,
      1,
-     {{"tree", FLAG_SWITCH}, {"from", FLAG_NUMBER}},
+     {{"tree", FLAG_SWITCH}, {"from", FLAG_NUMBER}, {"prefix", FLAG_SWITCH}},
      watch_run},
     {0}};
 
@@ -85,6 +88,14 @@ static void watch_lost(follow_t *self, drax_watch_t *watch, int error) {
                                   drax_error_text(error)));
 }
 
+/* A prefix is watched as the directory that it is in. */
+static bool event_beside(const cli_t *cli, const drax_event_t *event) {
+    size_t size;
+    const char *prefix = cli_argument(cli, 0, &size);
+    return cli->given[PREFIX] && event->key_size &&
+           (event->key_size < size || memcmp(event->key, prefix, size) != 0);
+}
+
 /* The deadline holds until the first state is complete. */
 static void on_event(void *arg, drax_watch_t *watch, int error, const drax_event_t *event) {
     follow_t *self = arg;
@@ -97,6 +108,8 @@ static void on_event(void *arg, drax_watch_t *watch, int error, const drax_event
     }
     if (event->type == DRAX_EVENT_SYNCED)
         self->answered = true;
+    else if (event_beside(self->cli, event))
+        return;
     else if (self->cli->output == OUTPUT_JSON)
         made = event_json_print(watch, event);
     else
@@ -111,8 +124,11 @@ static int watch_run(cli_t *cli) {
     if (!follow_open(&self, cli))
         return self.code;
     drax_watch_t *watch = NULL;
-    int error = cli->given[0] ? drax_watch_tree(cli->drax, key, size, cli->number[1], &watch)
-                              : drax_watch(cli->drax, key, size, cli->number[1], &watch);
+    while (cli->given[PREFIX] && size && key[size - 1] != '/')
+        size--;
+    int error = cli->given[TREE] || cli->given[PREFIX]
+                    ? drax_watch_tree(cli->drax, key, size, cli->number[FROM], &watch)
+                    : drax_watch(cli->drax, key, size, cli->number[FROM], &watch);
     if (error == 0) {
         drax_watch_restart_set(watch, DRAX_RESTART_TOLD);
         error = drax_watch_event_set(watch, on_event, &self);

@@ -1,10 +1,11 @@
-/* format.c: numbers, durations, escapes, base64 and tables. */
+/* format.c: numbers, durations, escapes and base64. */
 #include "cli/drax-cli/text/format.h"
 
-#include <assert.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+#include "broker/text/text.h"
 
 static const char base64_digits[] =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -50,37 +51,8 @@ bool format_number_parse(const char *text, uint64_t *out) {
     return digits_read(&text, out) && *text == '\0';
 }
 
-static uint64_t unit_ms(const char *unit) {
-    static const struct {
-        const char *name;
-        uint64_t ms;
-    } units[] = {{"ms", 1}, {"s", 1000}, {"", 1000}, {"m", 60000}, {"h", 3600000}};
-    for (size_t i = 0; i < sizeof units / sizeof *units; i++)
-        if (strcmp(unit, units[i].name) == 0)
-            return units[i].ms;
-    return 0;
-}
-
 bool format_duration_parse(const char *text, uint64_t *out_ms) {
-    uint64_t whole, fraction = 0, scale = 1;
-    if (!digits_read(&text, &whole))
-        return false;
-    if (*text == '.') {
-        if (!is_digit(*++text))
-            return false;
-        for (; is_digit(*text); text++) {
-            /* More than nine digits are below a millisecond for every unit. */
-            if (scale == 1000000000)
-                continue;
-            fraction = fraction * 10 + (uint64_t) (*text - '0');
-            scale *= 10;
-        }
-    }
-    uint64_t unit = unit_ms(text);
-    if (unit == 0 || whole > FORMAT_NUMBER_MAX / unit - 1)
-        return false;
-    *out_ms = whole * unit + fraction * unit / scale;
-    return true;
+    return text_duration_parse(text, out_ms);
 }
 
 /* As utf8_step, and 0 also for C0, DEL and C1, and for U+2028 to U+202E and U+2066 to U+2069. */
@@ -114,22 +86,53 @@ void format_harmless(FILE *out, const void *data, size_t size) {
     }
 }
 
-void format_escaped(FILE *out, const void *data, size_t size) {
-    const uint8_t *bytes = data;
+/* With `all`, and for a terminal, also all that is not plain. */
+static void escaped_write(FILE *out, const uint8_t *bytes, size_t size, bool all) {
+    int strict = all ? 1 : -1; /* not known until it is needed */
     for (size_t at = 0; at < size;) {
-        size_t step = utf8_step(bytes + at, size - at);
+        size_t step = plain_step(bytes + at, size - at);
+        if (bytes[at] == '\t' || bytes[at] == '\n' || bytes[at] == '\\') {
+            fputs(bytes[at] == '\t' ? "\\t" : bytes[at] == '\n' ? "\\n" : "\\\\", out);
+            at++;
+            continue;
+        }
+        if (step == 0 && strict < 0)
+            strict = isatty(fileno(out));
+        if (step == 0 && !strict)
+            step = utf8_step(bytes + at, size - at);
         if (step == 0)
             fprintf(out, "\\x%02x", bytes[at++]);
-        else if (step == 1 && bytes[at] == '\t')
-            fputs("\\t", out);
-        else if (step == 1 && bytes[at] == '\n')
-            fputs("\\n", out);
-        else if (step == 1 && bytes[at] == '\\')
-            fputs("\\\\", out);
         else
             fwrite(bytes + at, 1, step, out);
         at += step;
     }
+}
+
+void format_escaped(FILE *out, const void *data, size_t size) {
+    escaped_write(out, data, size, false);
+}
+
+void format_json(FILE *out, const char *json, size_t size) {
+    const uint8_t *bytes = (const uint8_t *) json;
+    if (format_plain(json, size) || !isatty(fileno(out))) {
+        fwrite(json, 1, size, out);
+        return;
+    }
+    for (size_t at = 0, step; at < size && (step = utf8_step(bytes + at, size - at)); at += step) {
+        unsigned last = bytes[at + step - 1];
+        if (plain_step(bytes + at, step))
+            fwrite(bytes + at, 1, step, out);
+        else
+            fprintf(out, "\\u%04x",
+                    step < 3 ? last : 0x2000 | (bytes[at + 1] & 1u) << 6 | (last & 0x3f));
+    }
+}
+
+bool format_utf8(const void *data, size_t size) {
+    size_t at = 0;
+    for (size_t step; at < size && (step = utf8_step((const uint8_t *) data + at, size - at));)
+        at += step;
+    return at == size;
 }
 
 char *format_escaped_new(const void *data, size_t size) {
@@ -138,13 +141,7 @@ char *format_escaped_new(const void *data, size_t size) {
     FILE *out = open_memstream(&text, &length);
     if (!out)
         return NULL;
-    const char *bytes = data;
-    for (const char *nul; size && (nul = memchr(bytes, 0, size)) != NULL; bytes = nul + 1) {
-        format_escaped(out, bytes, (size_t) (nul - bytes));
-        fputs("\\x00", out);
-        size -= (size_t) (nul + 1 - bytes);
-    }
-    format_escaped(out, bytes, size);
+    escaped_write(out, data, size, true);
     bool failed = ferror(out) != 0;
     if (fclose(out) == 0 && !failed)
         return text;
@@ -211,85 +208,4 @@ void *format_base64_decode(const char *text, size_t size, size_t *out_size) {
     }
     *out_size = to;
     return bytes;
-}
-
-void table_begin(table_t *self, size_t columns) {
-    assert(columns > 0);
-    *self = (table_t){.columns = columns};
-}
-
-/* Takes `text` over. */
-static void table_add(table_t *self, char *text) {
-    if (text && self->count == self->capacity) {
-        size_t capacity = self->capacity ? self->capacity * 2 : 64;
-        char **cells = realloc(self->cells, capacity * sizeof *cells);
-        if (cells) {
-            self->cells = cells;
-            self->capacity = capacity;
-        }
-    }
-    if (!text || self->count == self->capacity) {
-        self->failed = true;
-        free(text);
-        return;
-    }
-    self->cells[self->count++] = text;
-}
-
-void table_text(table_t *self, const char *text) {
-    table_add(self, strdup(text));
-}
-
-void table_number(table_t *self, uint64_t number) {
-    char text[24];
-    snprintf(text, sizeof text, "%" PRIu64, number);
-    table_text(self, text);
-}
-
-void table_bytes(table_t *self, const void *data, size_t size) {
-    table_add(self, format_escaped_new(data, size));
-}
-
-/* Characters, taking each code point for one. */
-static size_t text_width(const char *text) {
-    size_t width = 0;
-    for (; *text; text++)
-        width += ((unsigned char) *text & 0xc0) != 0x80;
-    return width;
-}
-
-static size_t column_width(const table_t *self, size_t column) {
-    size_t widest = 0;
-    for (size_t at = column; at < self->count; at += self->columns) {
-        size_t width = text_width(self->cells[at]);
-        if (width > widest)
-            widest = width;
-    }
-    return widest;
-}
-
-bool table_print(const table_t *self, FILE *out) {
-    size_t *widths = self->failed ? NULL : calloc(self->columns, sizeof *widths);
-    if (!widths)
-        return false;
-    for (size_t i = 0; i < self->columns; i++)
-        widths[i] = column_width(self, i);
-    for (size_t at = 0; at < self->count; at++) {
-        bool last = at % self->columns == self->columns - 1;
-        fputs(self->cells[at], out);
-        if (last)
-            fputc('\n', out);
-        else
-            fprintf(out, "%*s",
-                    (int) (widths[at % self->columns] - text_width(self->cells[at]) + 2), "");
-    }
-    free(widths);
-    return true;
-}
-
-void table_end(table_t *self) {
-    for (size_t i = 0; i < self->count; i++)
-        free(self->cells[i]);
-    free(self->cells);
-    *self = (table_t){.columns = self->columns};
 }

@@ -13,21 +13,24 @@
 /* A decimal number without sign, up to FORMAT_NUMBER_MAX, and nothing else. */
 bool format_number_parse(const char *text, uint64_t *out);
 
-/* A duration in milliseconds: a decimal number, perhaps with a fraction, and ms, s, m or h; without
- * a unit, seconds. Up to FORMAT_NUMBER_MAX; a fraction of a millisecond is dropped. */
+/* A duration in milliseconds, as broker/text/text.h has it. Up to FORMAT_NUMBER_MAX. */
 bool format_duration_parse(const char *text, uint64_t *out_ms);
 
 /* Bytes as they stand in lines with tabs: \t, \n, \\, and \xHH for a byte that is not part of
- * well-formed UTF-8. Write errors stay in `out`, for ferror(). */
+ * well-formed UTF-8 or, for a terminal, not plain. Write errors stay in `out`, for ferror(). */
 void format_escaped(FILE *out, const void *data, size_t size);
-/* The same in memory, ended by NUL, with a NUL within it as \x00. NULL: out of memory. The caller
- * frees it. */
+/* As for a terminal, in memory and ended by NUL. NULL: out of memory. The caller frees it. */
 char *format_escaped_new(const void *data, size_t size);
 
 /* Are the bytes UTF-8 without any character that a terminal acts on, or that turns text round? */
 bool format_plain(const void *data, size_t size);
 /* As they are, but with \xHH for what is not plain; tabs and newlines stay. */
 void format_harmless(FILE *out, const void *data, size_t size);
+/* Whole characters of a JSON text; a terminal gets \uXXXX for those that are not plain. */
+void format_json(FILE *out, const char *json, size_t size);
+bool format_utf8(const void *data, size_t size);
+/* How wide the terminal is; SIZE_MAX: `out` is none. */
+size_t format_columns(FILE *out);
 
 /* Base64 (RFC 4648, with padding). NULL: out of memory, or not base64. The caller frees the result,
  * which for encoding ends in NUL. */

@@ -66,7 +66,7 @@ json_t *json_from_field(const drax_field_t *field) {
 
 static int bytes_print(const char *data, size_t size, void *out) {
     /* A short write is remembered by the stream. */
-    (void) fwrite(data, 1, size, out);
+    format_json(out, data, size);
     return 0;
 }
 
@@ -100,30 +100,4 @@ bool json_to_bytes(const json_t *json, void **out, size_t *out_size) {
         return false;
     *out = format_base64_decode(json_string_value(base64), json_string_length(base64), out_size);
     return *out != NULL;
-}
-
-bool json_pair_parse(const char *line, size_t size, void **key, size_t *key_size, void **value,
-                     size_t *value_size, char *why, size_t why_size) {
-    json_error_t error;
-    *key = *value = NULL;
-    json_t *pair = json_loadb(line, size, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
-    const json_t *key_json = json_object_get(pair, "key"),
-                 *value_json = json_object_get(pair, "value");
-    bool ok = false;
-    if (!pair)
-        snprintf(why, why_size, "not JSON: %s", error.text);
-    else if (!key_json || !value_json || json_object_size(pair) != 2)
-        snprintf(why, why_size, "not {\"key\": ..., \"value\": ...}");
-    else if (!json_to_bytes(key_json, key, key_size))
-        snprintf(why, why_size, "the key is neither a string nor {\"base64\": \"...\"}");
-    else if (!json_to_bytes(value_json, value, value_size))
-        snprintf(why, why_size, "the value is neither a string nor {\"base64\": \"...\"}");
-    else
-        ok = true;
-    if (!ok) {
-        free(*key);
-        *key = NULL;
-    }
-    json_decref(pair);
-    return ok;
 }

@@ -25,9 +25,4 @@ bool json_line_print(FILE *out, json_t *object);
  * caller frees `out`. */
 bool json_to_bytes(const json_t *json, void **out, size_t *out_size);
 
-/* A line of an export: {"key": …, "value": …} and nothing else. On true the caller frees both. On
- * false `why` gets a short reason. */
-bool json_pair_parse(const char *line, size_t size, void **key, size_t *key_size, void **value,
-                     size_t *value_size, char *why, size_t why_size);
-
 #endif

@@ -1,5 +1,6 @@
 #include "cli/drax-cli/text/words.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,6 +24,8 @@ static const char *word_take(const char *at, char *out) {
     while (at && *at && !blank(*at)) {
         if (*at == '\'' || *at == '"') {
             at = quoted_take(at + 1, *at, out, &size);
+        } else if (*at == '\\' && at[1] == '\n') {
+            at = at[2] ? at + 2 : NULL;
         } else if (*at == '\\') {
             at = at[1] ? at + 1 : NULL;
             if (at)
@@ -54,7 +57,7 @@ words_result_t words_split(words_t *out, const char *line) {
     if (!word)
         return WORDS_NO_MEMORY;
     while (result == WORDS_OK) {
-        while (blank(*line))
+        while (blank(*line) || (line[0] == '\\' && line[1] == '\n' && line[2]))
             line++;
         if (*line == '\0' || *line == '#')
             break;
@@ -88,4 +91,26 @@ char *words_quote(const char *word) {
     }
     *to = '\0';
     return quoted;
+}
+
+/* Is `b` made of `a` by so many letters that are added, left out, changed or swapped? */
+static bool within(const char *a, const char *b, unsigned edits) {
+    for (; *a && tolower((unsigned char) *a) == *b; a++)
+        b++;
+    if (edits-- == 0 || (!*a && !*b))
+        return !*a && !*b;
+    bool swapped = *a && *b && a[0] == b[1] && a[1] == b[0];
+    return (*a && within(a + 1, b, edits)) || (*b && within(a, b + 1, edits)) ||
+           (*a && *b && within(a + 1, b + 1, edits)) || (swapped && within(a + 2, b + 2, edits));
+}
+
+void nearest_add(nearest_t *self, const char *name) {
+    size_t size = strlen(self->word);
+    bool begins = size > 2 && strncasecmp(name, self->word, size) == 0;
+    unsigned edits = within(self->word, name, 1)               ? 1
+                     : begins                                  ? 2
+                     : size > 4 && within(self->word, name, 2) ? 3
+                                                               : 0;
+    if (edits && (!self->found || edits < self->edits))
+        *self = (nearest_t){self->word, name, edits};
 }

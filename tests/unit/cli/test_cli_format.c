@@ -11,6 +11,7 @@
 
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
+#include "cli/drax-cli/text/records.h"
 
 static void test_numbers(void **state) {
     (void) state;
@@ -39,19 +40,34 @@ static void test_durations(void **state) {
     const struct {
         const char *text;
         uint64_t ms;
-    } good[] = {{"500ms", 500},          {"5s", 5000},     {"7", 7000},
-                {"1m", 60000},           {"2h", 7200000},  {"0", 0},
-                {"1.5s", 1500},          {"0.25", 250},    {"0.5ms", 0},
-                {"1.5m", 90000},         {"0.001h", 3600}, {"1.0000000000009s", 1000},
-                {"0.123456789123s", 123}};
+    } good[] = {{"500ms", 500},
+                {"5s", 5000},
+                {"7", 7000},
+                {"1m", 60000},
+                {"2h", 7200000},
+                {"0", 0},
+                {"1.5s", 1500},
+                {"0.25", 250},
+                {"0.5ms", 0},
+                {"1.5m", 90000},
+                {"0.001h", 3600},
+                {"1.0000000000009s", 1000},
+                {"0.123456789123s", 123},
+                {"5 s", 5000},
+                {"5sec", 5000},
+                {"5S", 5000},
+                {".5s", 500},
+                {"1d", 86400000},
+                {"1m30s", 90000},
+                {" 1 Hour 2 min ", 3720000}};
     uint64_t ms;
     for (size_t i = 0; i < sizeof good / sizeof *good; i++) {
         assert_true(format_duration_parse(good[i].text, &ms));
         assert_int_equal(ms, good[i].ms);
     }
-    const char *const bad[] = {"",    "s",   "-5s",  "5 s", "5sec", "5S",
-                               "1.",  ".5s", "1.s",  "5d",  "1e3",  "9007199254740991h",
-                               "5ss", "5s5", "1..5s"};
+    const char *const bad[] = {"",      "s",    "-5s",  "1,5s", "1 month",
+                               "1 000", "1:30", "1m30", "1e3",  "9007199254740991h",
+                               "5ss",   "5s5",  "1..5s"};
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
         assert_false(format_duration_parse(bad[i], &ms));
 }
@@ -77,7 +93,7 @@ static void test_escapes(void **state) {
     escaped_is("\xed\xa0\x80", 3, "\\xed\\xa0\\x80");          /* a surrogate */
     escaped_is("\xf4\x90\x80\x80", 4, "\\xf4\\x90\\x80\\x80"); /* beyond U+10FFFF */
     escaped_is("\xf5\x80\x80\x80", 4, "\\xf5\\x80\\x80\\x80");
-    escaped_is("\r", 1, "\r");
+    escaped_is("\r\x1b\xc2\x9b", 4, "\\x0d\\x1b\\xc2\\x9b");
 }
 
 static void test_base64(void **state) {
@@ -175,28 +191,42 @@ static void test_json_bytes(void **state) {
     assert_false(json_line_print(stdout, NULL));
 }
 
+static records_t records_of(const char *text) {
+    return (records_t){.file = fmemopen((char *) text, strlen(text), "r")};
+}
+
+/* Reads the rest; whether all of it was taken. */
+static bool records_finish(records_t *records) {
+    for (imported_t pair; records_next(records, &pair); free(pair.value))
+        free(pair.key);
+    records_end(records);
+    assert_int_equal(fclose(records->file), 0);
+    return records->problem[0] == '\0';
+}
+
 static void test_json_pairs(void **state) {
     (void) state;
-    void *key, *value;
-    size_t key_size, value_size;
-    char why[100];
-    const char *line = "{\"value\": {\"base64\": \"/wA=\"}, \"key\": \"a\\u0000b\"}";
-    assert_true(
-        json_pair_parse(line, strlen(line), &key, &key_size, &value, &value_size, why, sizeof why));
-    assert_int_equal(key_size, 3);
-    assert_memory_equal(key, "a\0b", 3);
-    assert_int_equal(value_size, 2);
-    assert_memory_equal(value, "\xff\0", 2);
-    free(key);
-    free(value);
-    const char *const bad[] = {"",
-                               "x",
-                               "[]",
+    imported_t pair;
+    records_t records = records_of("{\"value\": {\"base64\": \"/wA=\"}, \"key\": \"a\\u0000b\"}");
+    assert_true(records_next(&records, &pair));
+    assert_int_equal(pair.key_size, 3);
+    assert_memory_equal(pair.key, "a\0b", 3);
+    assert_int_equal(pair.value_size, 2);
+    assert_memory_equal(pair.value, "\xff\0", 2);
+    free(pair.key);
+    free(pair.value);
+    assert_true(records_finish(&records));
+    const char *const bad[] = {"x",
+                               "[",
+                               "[[]]",
                                "{}",
                                "{\"key\": \"a\"}",
                                "{\"key\": \"a\", \"value\": 5}",
                                "{\"key\": null, \"value\": \"b\"}",
-                               "{\"key\": \"a\", \"value\": \"b\", \"ttl_ms\": 5}",
+                               "{\"key\": \"a\", \"value\": \"b\", \"ttl\": 5}",
+                               "{\"key\": \"a\", \"value\": \"b\", \"ttl_ms\": 0}",
+                               "{\"key\": \"a\", \"value\": \"b\", \"flags\": 0}",
+                               "{\"kvs\": [1]}",
                                "{\"key\": \"a\", \"key\": \"b\", \"value\": \"c\"}",
                                "{\"key\": \"a\", \"value\": {\"base64\": \"x\"}}",
                                "{\"key\": \"a\", \"value\": {\"base64\": \"\", \"x\": 1}}",
@@ -204,10 +234,8 @@ static void test_json_pairs(void **state) {
                                "{\"key\": \"a\", \"value\": \"b\"} x",
                                "{\"key\": \"a\", \"value\": \"b\""};
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        why[0] = '\0';
-        assert_false(json_pair_parse(bad[i], strlen(bad[i]), &key, &key_size, &value, &value_size,
-                                     why, sizeof why));
-        assert_true(why[0] != '\0');
+        records = records_of(bad[i]);
+        assert_false(records_finish(&records));
     }
 }
 

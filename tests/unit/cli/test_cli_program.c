@@ -316,7 +316,7 @@ static void test_usage(void **state) {
     bad("", 64);
     bad("nonsense", 64);
     bad("get", 64);
-    bad("get a b", 64);
+    bad("ls a b", 64);
     bad("get a --nonsense", 64);
     bad("get a -x", 64);
     bad("get a --ttl 5s", 64);

@@ -1,0 +1,140 @@
+/* change.c: incr, decr, expire, persist and ttl: a key is read, and written if it is still so. */
+#include <errno.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/interrupt.h"
+#include "cli/drax-cli/text/format.h"
+
+#define PAUSE_MOST_MS 64u
+/* Each lost try is another's success, so without --timeout it goes on longer than a call would. */
+#define CONTEND_MS 60000u
+#define AGAIN (-1)
+
+static int incr_run(cli_t *cli);
+static int expire_run(cli_t *cli);
+static int ttl_run(cli_t *cli);
+
+#define STEP_HELP                                                                                  \
+    "Prints the new number. A missing key counts as 0; a time to live or a lease\n"                \
+    "stays. Of many at once, none is lost.\n"
+#define LIFE_HELP "The key is written again with its value, and leaves its lease.\n"
+
+const command_t commands_change[] = {
+    {"incr", "KEY [N]", "Adds 1, or N, to a number", STEP_HELP, 1, 2, {{0}}, incr_run},
+    {"decr", "KEY [N]", "Takes 1, or N, from a number", STEP_HELP, 1, 2, {{0}}, incr_run},
+    {"ttl", "KEY", "Prints the seconds that a key has left, or -1", "", 1, 1, {{0}}, ttl_run},
+    {"expire", "KEY DURATION", "Gives a key a time to live", LIFE_HELP, 2, 2, {{0}}, expire_run},
+    {"persist", "KEY", "Lets a key stay", LIFE_HELP, 1, 1, {{0}}, expire_run},
+    {0}};
+
+typedef struct change {
+    cli_t *cli;
+    bool counts;
+    long long step, number;
+    uint64_t ttl_ms;
+    drax_options_t *options;
+} change_t;
+
+/* The newline of an `echo` may follow it. */
+static bool integer_parse(const char *bytes, size_t size, long long *out) {
+    char text[32] = "", *end;
+    if (size == 0 || size >= sizeof text)
+        return false;
+    memcpy(text, bytes, size);
+    errno = 0;
+    *out = strtoll(text, &end, 10);
+    return errno == 0 && end > text && end + strspn(end, " \r\n") == text + size;
+}
+
+/* `old` is NULL for a missing key. An exit code, or AGAIN. */
+static int change_write(change_t *self, const drax_result_t *old) {
+    char digits[32];
+    size_t size, key_size;
+    const char *value = drax_result_value(old, &size), *key = cli_argument(self->cli, 0, &key_size);
+    long long before = 0;
+    if (self->counts) {
+        if (old && !integer_parse(value, size, &before))
+            return cli_fail(EXIT_USAGE, "the value of %s is no whole number of 64 bits", key);
+        if (__builtin_add_overflow(before, self->step, &self->number))
+            return cli_fail(EXIT_USAGE, "the result would not fit in 64 bits");
+        size = (size_t) snprintf(digits, sizeof digits, "%lld", self->number);
+        value = digits;
+        self->ttl_ms = drax_result_lease(old) ? 0 : drax_result_ttl_ms(old);
+        drax_options_lease_set(self->options, drax_result_lease(old));
+    }
+    drax_options_ttl_set(self->options, self->ttl_ms);
+    int error = drax_atomic_put(self->cli->drax, key, key_size, value, size, drax_result_index(old),
+                                self->options, NULL);
+    if (error == DRAX_ERR_KEY_MODIFIED || error == DRAX_ERR_KEY_EXISTS ||
+        error == DRAX_ERR_KEY_NOT_FOUND || error == DRAX_ERR_LEASE_NOT_FOUND)
+        return AGAIN;
+    return error ? cli_call_fail(self->cli, error) : EXIT_OK;
+}
+
+static int change_try(change_t *self) {
+    const char *key = self->cli->arguments[0];
+    drax_result_t *old;
+    int error = drax_get(self->cli->drax, key, strlen(key), NULL, &old);
+    if (error != 0 && !(self->counts && error == DRAX_ERR_KEY_NOT_FOUND))
+        return cli_key_fail(self->cli, error, key);
+    int code = change_write(self, old);
+    drax_result_destroy(&old);
+    return code;
+}
+
+static int change_make(change_t *self) {
+    const cli_t *cli = self->cli;
+    uint64_t until_ms = interrupt_now_ms() + (cli->timeout_given ? cli->timeout_ms : CONTEND_MS);
+    self->options = cli_options();
+    int code = self->options ? change_try(self) : EXIT_SYSTEM;
+    for (uint32_t most_ms = 2; code == AGAIN && interrupt_now_ms() < until_ms;) {
+        (void) poll(NULL, 0, (int) arc4random_uniform(most_ms));
+        most_ms = most_ms < PAUSE_MOST_MS ? 2 * most_ms : most_ms;
+        code = change_try(self);
+    }
+    drax_options_destroy(&self->options);
+    return code != AGAIN
+               ? code
+               : cli_fail(EXIT_NOT, "KEY_MODIFIED: others were first each time: not done");
+}
+
+static int incr_run(cli_t *cli) {
+    change_t change = {.cli = cli, .counts = true};
+    const char *step = cli->argument_count > 1 ? cli->arguments[1] : "1";
+    if (!integer_parse(step, strlen(step), &change.step) || change.step == LLONG_MIN)
+        return cli_fail(EXIT_USAGE, "'%s' is no whole number of 64 bits", step);
+    if (strcmp(cli->command->name, "decr") == 0)
+        change.step = -change.step;
+    int code = change_make(&change);
+    return code == EXIT_OK ? cli_number_print(cli, "value", change.number) : code;
+}
+
+static int expire_run(cli_t *cli) {
+    change_t change = {.cli = cli};
+    if (cli->argument_count > 1 &&
+        (!format_duration_parse(cli->arguments[1], &change.ttl_ms) || !change.ttl_ms))
+        return cli_fail(EXIT_USAGE,
+                        "'%s' is no duration such as " CLI_DURATIONS
+                        "; del ends a key now, persist lets it stay",
+                        cli->arguments[1]);
+    int code = change_make(&change);
+    if (code == EXIT_OK && cli->output == OUTPUT_JSON)
+        return cli_number_print(cli, "ttl_ms", change.ttl_ms ? (long long) change.ttl_ms : -1);
+    return code;
+}
+
+static int ttl_run(cli_t *cli) {
+    const char *key = cli->arguments[0];
+    drax_result_t *result;
+    int error = drax_get(cli->drax, key, strlen(key), NULL, &result);
+    if (error != 0)
+        return cli_key_fail(cli, error, key);
+    long long ms = (long long) drax_result_ttl_ms(result);
+    long long left = cli->output == OUTPUT_JSON ? ms : (ms + 999) / 1000;
+    drax_result_destroy(&result);
+    return cli_number_print(cli, "ttl_ms", left ? left : -1);
+}

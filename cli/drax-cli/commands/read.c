@@ -1,0 +1,309 @@
+/* read.c: get, ls, keys, count, exists. */
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/drax-cli/commands/pages.h"
+#include "cli/drax-cli/commands/rows.h"
+#include "cli/drax-cli/text/json.h"
+
+/* get and ls have the same flags first, then two of their own. */
+enum { KEYS, LIMIT, PREFIX, VALUES, STALE, GET_INDEX, GET_RAW, LS_START = GET_INDEX, LS_END };
+
+#define LIST_FLAGS                                                                                 \
+    {"keys", FLAG_SWITCH}, {"limit", FLAG_NUMBER}, {"prefix", FLAG_SWITCH},                        \
+        {"values", FLAG_SWITCH}, {                                                                 \
+        "stale", FLAG_SWITCH                                                                       \
+    }
+#define LIST_USAGE "[--keys] [--limit N] [--prefix] [--values] [--stale]"
+#define LIST_HELP                                                                                  \
+    "  --prefix      all keys that begin with the argument\n"                                      \
+    "  --keys        print the keys alone\n"                                                       \
+    "  --values      print the values alone\n"                                                     \
+    "  --limit N     list at most N keys\n"                                                        \
+    "  --stale       what the node has, without asking the cluster\n"
+
+static int get_run(cli_t *cli);
+static int ls_run(cli_t *cli);
+static int keys_run(cli_t *cli);
+static int count_run(cli_t *cli);
+static int exists_run(cli_t *cli);
+
+const command_t commands_read[] = {
+    {"get",
+     "KEY [KEY...] [--index] [--raw] " LIST_USAGE,
+     "Prints the value of a key",
+     "The value is printed as it is, followed by a newline; a terminal gets \\xHH for\n"
+     "control characters. Several keys are printed as by ls.\n"
+     "\n"
+     "  --index       print the index of the last change first, then a tab; the value\n"
+     "                is then escaped as by ls\n"
+     "  --raw         add no newline\n" LIST_HELP,
+     1,
+     SIZE_MAX,
+     {LIST_FLAGS, {"index", FLAG_SWITCH}, {"raw", FLAG_SWITCH}},
+     get_run},
+    {"ls",
+     "[DIR] " LIST_USAGE " [--start KEY] [--before KEY]",
+     "Lists the keys under a directory, or all",
+     "Prints a line for each key: key, tab, value. In both, a tab, newline, backslash\n"
+     "or byte that is not UTF-8 becomes \\t, \\n, \\\\ or \\xHH.\n"
+     "\n" LIST_HELP "  --start KEY   begin with this key\n"
+     "  --before KEY  end before this one\n",
+     0,
+     1,
+     {LIST_FLAGS, {"start", FLAG_TEXT}, {"before", FLAG_TEXT}},
+     ls_run},
+    {"keys",
+     "[PATTERN]",
+     "Lists the names that fit a pattern",
+     "PATTERN has *, ? and [...] as in a shell, where it needs quotes; * also stands\n"
+     "for slashes. A PATTERN without them is the beginning of the names.\n",
+     0,
+     1,
+     {{0}},
+     keys_run},
+    {"count",
+     "[DIR] [--prefix]",
+     "Counts the keys under a directory, or all",
+     "  --prefix   all keys that begin with the argument\n",
+     0,
+     1,
+     {{"prefix", FLAG_SWITCH}},
+     count_run},
+    {"exists",
+     "KEY [KEY...]",
+     "Prints true (exit 0) or false (exit 1)",
+     "A line for each key; the exit code is 0 when all are there.\n",
+     1,
+     SIZE_MAX,
+     {{0}},
+     exists_run},
+    {0}};
+
+/* ---- pairs as rows ---- */
+
+typedef struct sheet {
+    cli_t *cli;
+    rows_t rows;
+    bool index_first, key, value;
+    uint64_t count;
+} sheet_t;
+
+static sheet_t sheet_begin(cli_t *cli, bool index_first, bool key, bool value) {
+    bool table = cli->output == OUTPUT_TABLE;
+    sheet_t self = {.cli = cli, .index_first = index_first && !table, .key = key, .value = value};
+    const char *head[4] = {NULL}, **next = head;
+    if (key)
+        *next++ = "KEY";
+    if (value)
+        *next++ = "VALUE";
+    if (table || index_first)
+        *next = "INDEX";
+    rows_begin(&self.rows, cli, head);
+    return self;
+}
+
+static void pair_print(sheet_t *self, const drax_field_t *pair) {
+    if (self->index_first)
+        rows_field(&self->rows, drax_field_find(pair, "index"), "");
+    if (self->key)
+        rows_field(&self->rows, drax_field_find(pair, "key"), "");
+    if (self->value)
+        rows_field(&self->rows, drax_field_find(pair, "value"), "");
+    if (self->rows.aligned)
+        rows_field(&self->rows, drax_field_find(pair, "index"), "");
+}
+
+/* ---- listings ---- */
+
+static bool pair_fits(const drax_field_t *pair, const char *pattern) {
+    char key[PAGES_KEY_BYTES + 1];
+    size_t size;
+    const char *bytes = drax_field_bytes(drax_field_find(pair, "key"), &size);
+    snprintf(key, sizeof key, "%.*s", (int) size, bytes);
+    return fnmatch(pattern, key, 0) == 0;
+}
+
+static int page_print(sheet_t *self, const pages_t *pages, const char *pattern) {
+    const drax_field_t *pairs = drax_field_find(drax_result_map(pages->page), "pairs");
+    for (size_t i = 0; i < pages->count; i++) {
+        const drax_field_t *pair = drax_field_at(pairs, i);
+        if (pattern && !pair_fits(pair, pattern))
+            continue;
+        self->count++;
+        if (self->cli->output != OUTPUT_JSON) {
+            pair_print(self, pair);
+            continue;
+        }
+        fputs(self->count == 1 ? "{\"pairs\": [" : ", ", stdout);
+        if (!json_print(stdout, json_from_field(pair)))
+            return cli_fail(EXIT_SYSTEM, "out of memory");
+    }
+    return ferror(stdout) ? EXIT_IO : EXIT_OK;
+}
+
+/* In JSON one result map over all pages: the pairs, then `more` and `revision` of the last page. */
+static int listing_print(sheet_t *self, pages_t *pages, const char *pattern) {
+    const drax_result_t *page;
+    uint64_t revision = 0;
+    int error = 0, code = EXIT_OK;
+    while (code == EXIT_OK && (error = pages_next(pages, &page)) == 0 && page) {
+        code = page_print(self, pages, pattern);
+        revision = drax_result_revision(page);
+    }
+    if (!pages->directory && !self->count && (error == 0 || error == DRAX_ERR_KEY_NOT_FOUND))
+        code = cli_fail(EXIT_NOT, "KEY_NOT_FOUND: there are no such keys");
+    else if (error != 0)
+        code = cli_key_fail(self->cli, error, pages->directory ? pages->directory : "");
+    else if (code == EXIT_OK && self->cli->output == OUTPUT_JSON)
+        printf("%s], \"more\": %s, \"revision\": %" PRIu64 "}\n",
+               self->count ? "" : "{\"pairs\": [", pages->more ? "true" : "false", revision);
+    pages_end(pages);
+    return rows_end(&self->rows, code);
+}
+
+static int flagged_print(cli_t *cli, pages_t *pages, bool index_first) {
+    if (cli->given[KEYS] && cli->given[VALUES])
+        return cli_fail(EXIT_USAGE, "say either --keys or --values");
+    sheet_t sheet = sheet_begin(cli, index_first, !cli->given[VALUES], !cli->given[KEYS]);
+    pages->drax = cli->drax;
+    pages->keys_only = cli->given[KEYS];
+    pages->stale = cli->given[STALE];
+    pages->limit = cli->number[LIMIT];
+    return listing_print(&sheet, pages, NULL);
+}
+
+static int ls_run(cli_t *cli) {
+    const char *place = cli->argument_count ? cli->arguments[0] : "";
+    pages_t pages = {.start = cli->text[LS_START], .end = cli->text[LS_END]};
+    if (cli->given[PREFIX])
+        pages.prefix = place;
+    else if (cli->argument_count || !pages.start)
+        pages.directory = place;
+    return flagged_print(cli, &pages, false);
+}
+
+static int keys_run(cli_t *cli) {
+    const char *pattern = cli->argument_count ? cli->arguments[0] : "";
+    size_t fixed = strcspn(pattern, "*?[\\");
+    char *prefix = strndup(pattern, fixed);
+    if (!prefix)
+        return cli_fail(EXIT_SYSTEM, "out of memory");
+    pages_t pages = {.drax = cli->drax, .prefix = prefix, .keys_only = true};
+    sheet_t sheet = sheet_begin(cli, false, true, false);
+    int code = listing_print(&sheet, &pages, pattern[fixed] ? pattern : NULL);
+    free(prefix);
+    return code;
+}
+
+/* ---- keys by their names ---- */
+
+static void value_print(const drax_result_t *result, bool raw) {
+    size_t size;
+    const void *value = drax_result_value(result, &size);
+    if (isatty(STDOUT_FILENO))
+        format_harmless(stdout, value, size);
+    else if (size > 0)
+        fwrite(value, 1, size, stdout);
+    if (!raw)
+        fputc('\n', stdout);
+}
+
+static int key_get(sheet_t *self, const char *key, const drax_options_t *options) {
+    cli_t *cli = self->cli;
+    drax_result_t *result;
+    int error = drax_get(cli->drax, key, strlen(key), options, &result), code = EXIT_OK;
+    if (error != 0)
+        return cli_key_fail(cli, error, key);
+    self->count++;
+    if (cli->output == OUTPUT_JSON)
+        code = cli_json_print(result);
+    else if (cli->argument_count == 1 && !self->key && !self->index_first && !self->rows.aligned)
+        value_print(result, cli->given[GET_RAW]);
+    else
+        pair_print(self, drax_result_map(result));
+    drax_result_destroy(&result);
+    return code;
+}
+
+static int keys_get(cli_t *cli, const drax_options_t *options) {
+    bool named = (cli->argument_count > 1 || cli->output == OUTPUT_TABLE) && !cli->given[VALUES];
+    sheet_t sheet = sheet_begin(cli, cli->given[GET_INDEX], named, true);
+    int code = EXIT_OK;
+    for (size_t i = 0; i < cli->argument_count && code <= EXIT_NOT; i++) {
+        int own = key_get(&sheet, cli->arguments[i], options);
+        code = own > code ? own : code;
+    }
+    int printed = rows_end(&sheet.rows, sheet.count ? EXIT_OK : code);
+    return printed > code ? printed : code;
+}
+
+/* To etcdctl two words are a range. */
+static bool range_meant(const cli_t *cli, const drax_options_t *options) {
+    bool meant = cli->argument_count == 2 && strcmp(cli->arguments[0], cli->arguments[1]) < 0;
+    for (size_t i = 0, size; meant && i < 2; i++) {
+        const char *key = cli_argument(cli, i, &size);
+        meant = drax_get(cli->drax, key, size, options, NULL) == DRAX_ERR_KEY_NOT_FOUND;
+    }
+    return meant;
+}
+
+static int get_run(cli_t *cli) {
+    bool lists = cli->given[PREFIX] || cli->given[KEYS];
+    if (cli->given[GET_RAW] &&
+        (lists || cli->argument_count > 1 || cli->given[GET_INDEX] || cli->output != OUTPUT_PLAIN))
+        return cli_fail(EXIT_USAGE, "--raw prints one value, and nothing beside it");
+    if (lists ? cli->argument_count > 1 : cli->given[LIMIT])
+        return cli_fail(EXIT_USAGE, "list with get --prefix PREFIX, or ls --start A --before B");
+    if (lists)
+        return flagged_print(cli, &(pages_t){.prefix = cli->arguments[0]}, cli->given[GET_INDEX]);
+    drax_options_t *options = cli_options();
+    if (!options)
+        return EXIT_SYSTEM;
+    drax_options_stale_set(options, cli->given[STALE]);
+    int code = range_meant(cli, options)
+                   ? cli_fail(EXIT_USAGE, "neither is a key; a range is ls --start %s --before %s",
+                              cli->arguments[0], cli->arguments[1])
+                   : keys_get(cli, options);
+    drax_options_destroy(&options);
+    return code;
+}
+
+static int exists_tell(cli_t *cli, const char *key) {
+    drax_result_t *result;
+    int error = drax_exists(cli->drax, key, strlen(key), NULL, &result);
+    if (error != 0)
+        return cli_call_fail(cli, error);
+    bool exists = drax_result_exists(result);
+    int code = EXIT_OK;
+    if (cli->output == OUTPUT_JSON)
+        code = cli_json_print(result);
+    else
+        puts(exists ? "true" : "false");
+    drax_result_destroy(&result);
+    return code == EXIT_OK && !exists ? EXIT_NOT : code;
+}
+
+static int exists_run(cli_t *cli) {
+    return cli_each(cli, exists_tell);
+}
+
+/* ---- counting ---- */
+
+/* Page by page: the node serves others in between. */
+static int count_run(cli_t *cli) {
+    const char *place = cli->argument_count ? cli->arguments[0] : "";
+    pages_t pages = {.drax = cli->drax, .keys_only = true};
+    const drax_result_t *page;
+    int error;
+    *(cli->given[0] ? &pages.prefix : &pages.directory) = place;
+    while ((error = pages_next(&pages, &page)) == 0 && page)
+        continue;
+    pages_end(&pages);
+    if (error != 0 && error != DRAX_ERR_KEY_NOT_FOUND)
+        return cli_call_fail(cli, error);
+    return cli_number_print(cli, "count", (long long) pages.given);
+}

@@ -1,0 +1,208 @@
+/* habits.c: the words of etcdctl, redis-cli and consul kv (docs/COMING.md).
+ *
+ * A word that means the same here is taken. For one that means something else, or nothing, there is
+ * a line that says what to type. Names are separated by |.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/drax-cli/internal.h"
+
+#define COUNT(table) (sizeof(table) / sizeof *(table))
+
+typedef struct advice {
+    const char *names, *text;
+} advice_t;
+
+static const struct {
+    const char *names, *command, *implied;
+} commands[] = {
+    {"set|write", "put", NULL},
+    {"mget|read|cat", "get", NULL},
+    {"delete|rm|remove|unlink", "del", NULL},
+    {"list", "ls", NULL},
+    {"setnx|mk|create", "cas", "--create"},
+    {"incrby", "incr", NULL},
+    {"decrby", "decr", NULL},
+    {"dbsize", "count", NULL},
+    {"ping|endpoint health", "health", NULL},
+    {"cluster-health", "health", "--all"},
+    {"info|endpoint status|endpoint hashkv|cluster info", "status", NULL},
+    {"members|member ls|cluster nodes", "member list", NULL},
+    {"member rm|member delete|force-leave", "member remove", NULL},
+    {"move-leader", "leader transfer", NULL},
+    {"alarm list", "doctor", NULL},
+    {"lease keep-alive", "lease keepalive", "--forever"},
+    {"lease renew", "lease keepalive", NULL},
+    {"lease timetolive|lease ttl", "lease get", NULL},
+    {"leases|lease ls", "lease list", NULL},
+    {"snapshot status|snapshot inspect", "snapshot check", NULL},
+    {"user delete|user rm", "user remove", NULL},
+    {"users|user ls", "user list", NULL},
+};
+
+static const struct {
+    const char *commands; /* NULL: all */
+    const char *names, *flag;
+} flags[] = {
+    {NULL, "w|write-out|format", "output"},
+    {NULL, "json", "output=json"},
+    {NULL, "command-timeout|dial-timeout", "timeout"},
+    {NULL, "http-addr|u", "endpoints"},
+    {NULL, "v", "version"},
+    {"get|ls|del|count|watch", "recurse", "prefix"},
+    {"get|ls", "keys-only", "keys"},
+    {"get|ls", "print-value-only", "values"},
+    {"get", "detailed", "output=json"},
+    {"watch|history", "rev", "from"},
+    {"elect", "listen|l", "observe"},
+    {"status|health", "cluster", "all"},
+};
+
+static const advice_t command_advice[] = {
+    {"setex|psetex", "put KEY VALUE --ttl DURATION"},
+    {"pexpire|expireat|pexpireat|getex", "expire KEY DURATION, as in expire KEY 1500ms"},
+    {"pttl", "ttl KEY -o json"},
+    {"mset|msetnx|multi|exec|eval|getset|getdel|rename|renamenx|mv|move",
+     "txn, which does several things in one step: see help txn"},
+    {"copy|cp", "get --raw FROM | drax-cli put TO -"},
+    {"append|setrange|update|incrbyfloat", "get KEY --index, then cas KEY VALUE --index N"},
+    {"strlen|getrange", "get --raw KEY | wc -c, or | head -c N"},
+    {"type", "get KEY: all values are bytes"},
+    {"scan|randomkey|find|search", "keys 'PATTERN*'"},
+    {"flushall|flushdb", "rmtree /, which deletes every key"},
+    {"rmdir|deltree", "rmtree DIR"},
+    {"mkdir|select|cd", "put DIR/KEY VALUE: a directory is there as soon as a key is in it"},
+    {"hset|hmset|sadd|zadd|lpush|rpush|xadd", "put KEY/FIELD VALUE: collections are directories"},
+    {"hget|hmget|hexists|sismember", "get KEY/FIELD"},
+    {"hdel|srem|zrem|lpop|rpop", "del KEY/FIELD"},
+    {"hgetall|hkeys|hvals|smembers|lrange|zrange|tree", "ls KEY"},
+    {"hlen|llen|scard|zcard", "count KEY"},
+    {"hincrby", "incr KEY/FIELD N"},
+    {"publish", "put KEY VALUE, which reaches all who watch KEY"},
+    {"subscribe|psubscribe|monitor", "watch KEY, or watch --tree DIR (/ is everything)"},
+    {"save|bgsave|dump", "snapshot save FILE"},
+    {"restore", "snapshot restore FILE HOME"},
+    {"make-mirror|migrate", "export --full | drax-cli --endpoints OTHER import"},
+    {"compact|compaction|defrag|alarm",
+     "doctor: space is given back, and alarms end, by themselves"},
+    {"check", "bench mixed --prefill for speed, doctor for health"},
+    {"auth", "key on to require keys, --endpoints ./NAME.drax to log in"},
+    {"role|acl|user grant-role|user revoke-role", "user grant NAME --read DIR, or user revoke"},
+    {"user passwd", "user rekey NAME: users have keys, not passwords"},
+    {"member update",
+     "member list, after starting the node at its new address: it tells the others"},
+    {"catalog|services", "put services/NAME/ID ADDRESS --ttl 30s, and ls services"},
+    {"session", "lease grant DURATION, or lock KEY COMMAND"},
+    {"operator|endpoint|cluster|config", "status --all"},
+};
+
+static const advice_t flag_advice[] = {
+    {"h|p|host|port", "name the node with --endpoints HOST:PORT"},
+    {"a|user|password|pass|token|cacert|cert|key|tls|ca-file|insecure-transport",
+     "log in with --endpoints ./NAME.drax, a file from user add NAME"},
+    {"rev|revision", "history KEY prints earlier values"},
+    {"from-key", "ls --start KEY lists from a key on"},
+    {"count-only", "count --prefix PREFIX counts"},
+    {"prev-kv", "history KEY prints what was there; txn reads and writes in one step"},
+    {"sort-by|order", "keys come in the order of their bytes: pipe them to sort or tac"},
+    {"consistency", "reads are linearizable, unless you say --stale"},
+    {"cas|modify-index", "type cas KEY VALUE --index N, or cad KEY --index N"},
+    {"acquire|release|session", "type lock KEY COMMAND"},
+    {"r|rf|recursive|recurse", "ls DIR and rmtree DIR take all below DIR"},
+    {"scan|pattern", "type keys 'PATTERN*'"},
+    {"x|file", "put KEY - <FILE reads the value from standard input"},
+    {"pipe|i|interactive", "shell reads commands, and txn JSON, from standard input"},
+    {"base64|hex", "get --raw KEY prints any bytes, and put KEY - reads them"},
+    {"ex|px|expire", "type put KEY VALUE --ttl DURATION"},
+    {"ignore-value|ignore-lease", "expire KEY DURATION and persist KEY leave the value as it is"},
+    {"data-dir", "type snapshot restore FILE HOME"},
+    {"peer-urls|learner", "start the new node with draxd --peer HOST:PORT: it joins by itself"},
+    {"type", "type watch KEY, or watch --prefix PREFIX"},
+    {"flags", "a key has a value and no flags"},
+    {"separator", "ls DIR --keys lists all below DIR"},
+    {"n", "there is one space of keys, and a lock has one holder: use several names"},
+    {"l|no-raw|csv", "-o table and -o json say more"},
+    {"debug|verbose", "doctor says what is wrong"},
+    {"datacenter|namespace", "there is one space of keys: give each use a directory"},
+};
+
+static const advice_t surplus_advice[] = {
+    {"put|cas|expire|lease grant", "put quotes around what has blanks"},
+    {"watch", "for several keys say --prefix, and pipe the lines to a command"},
+    {"ls|count", "put quotes around a name with blanks or *"},
+};
+
+static const advice_t set_option_advice[] = {
+    {"ex|px|exat|pxat|keepttl", "for a time to live say --ttl 10s"},
+    {"nx", "cas KEY VALUE --create writes only what is new"},
+    {"xx", "cas KEY VALUE --index N writes only what is there"},
+};
+
+static bool among(const char *names, const char *word, size_t size) {
+    for (size_t length; *names; names += length + (names[length] == '|')) {
+        length = strcspn(names, "|");
+        if (length == size && strncasecmp(names, word, size) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* How many of the two words are one of the names. */
+static size_t words_among(const char *names, const char *first, const char *second) {
+    char both[64];
+    snprintf(both, sizeof both, "%s %s", first, second);
+    return among(names, both, strlen(both)) ? 2 : among(names, first, strlen(first));
+}
+
+static const char *advice_find(const advice_t *table, size_t count, const char *first,
+                               const char *second) {
+    for (size_t i = 0; i < count; i++)
+        if (words_among(table[i].names, first, second))
+            return table[i].text;
+    return NULL;
+}
+
+named_t habit_command(const char *first, const char *second) {
+    bool two_words;
+    named_t named = {.command = command_find(first, second, &two_words)};
+    named.words = 1u + two_words;
+    for (size_t i = 0; !named.command && i < COUNT(commands); i++) {
+        size_t words = words_among(commands[i].names, first, second);
+        if (words)
+            named = (named_t){command_find(commands[i].command, "", &two_words), words,
+                              commands[i].implied};
+    }
+    return named;
+}
+
+bool habit_filler(const char *word) {
+    return words_among("kv|drax-cli|etcdctl|redis-cli|consul", word, "");
+}
+
+const char *habit_flag(const command_t *command, const char *flag) {
+    for (size_t i = 0; i < COUNT(flags); i++) {
+        if (among(flags[i].names, flag, strlen(flag)) &&
+            (!flags[i].commands || (command && words_among(flags[i].commands, command->name, ""))))
+            return flags[i].flag;
+    }
+    return NULL;
+}
+
+const char *habit_command_advice(const char *first, const char *second) {
+    return advice_find(command_advice, COUNT(command_advice), first, second);
+}
+
+const char *habit_flag_advice(const char *flag) {
+    return advice_find(flag_advice, COUNT(flag_advice), flag, "");
+}
+
+const char *habit_arguments_advice(const cli_t *cli) {
+    const char *name = cli->command->name, *advice = NULL;
+    bool put = strcmp(name, "put") == 0;
+    if (cli->argument_count < cli->command->min)
+        return put && cli->argument_count ? "- as VALUE reads standard input, '' is empty" : NULL;
+    if (put)
+        advice = advice_find(set_option_advice, COUNT(set_option_advice), cli->arguments[2], "");
+    return advice ? advice : advice_find(surplus_advice, COUNT(surplus_advice), name, "");
+}

@@ -1,0 +1,141 @@
+/* help.c: help texts, and what is said of a command that there is not. */
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/drax-cli/internal.h"
+#include "cli/drax-cli/text/words.h"
+
+/* Of help texts: their width, and where the summaries of commands begin. */
+enum { HELP_COLUMNS = 80, SUMMARY_COLUMN = 29 };
+
+static void program_help_print(void);
+
+/* A command in a list: its arguments without the flags, and what it does. */
+static void summary_print(const command_t *command) {
+    const char *flags = strstr(command->usage, "--");
+    size_t size = flags ? (size_t) (flags - command->usage) : strlen(command->usage);
+    while (size > 0 && strchr(" [|", command->usage[size - 1]))
+        size--;
+    int width =
+        printf("  %s%s%.*s", command->name, size > 0 ? " " : "", (int) size, command->usage);
+    if (width > SUMMARY_COLUMN - 2) {
+        putchar('\n');
+        width = 0;
+    }
+    printf("%*s%s\n", SUMMARY_COLUMN - width, "", command->summary);
+}
+
+/* All commands of two words that begin with `first`; false when there is none. */
+static bool family_print(const char *first, bool print) {
+    size_t size = strlen(first);
+    bool any = false;
+    const command_t *command;
+    for (size_t i = 0; (command = cli_command(i)); i++) {
+        if (strncmp(command->name, first, size) != 0 || command->name[size] != ' ')
+            continue;
+        any = true;
+        if (print)
+            summary_print(command);
+    }
+    return any;
+}
+
+static const char *command_nearest(const char *first, const char *second) {
+    static const char *const others[] = {"set",    "delete",   "list", "help", "lease",
+                                         "member", "snapshot", "user", "bench"};
+    char both[64];
+    snprintf(both, sizeof both, "%s %s", first, second);
+    nearest_t one = {.word = first}, two = {.word = both};
+    const command_t *command;
+    for (size_t i = 0; (command = cli_command(i)); i++)
+        nearest_add(strchr(command->name, ' ') ? &two : &one, command->name);
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        nearest_add(&one, others[i]);
+    return second[0] && two.found ? two.found : family_print(first, false) ? NULL : one.found;
+}
+
+int command_unknown(const char *first, const char *second) {
+    const char *advice = habit_command_advice(first, second);
+    const char *nearest = command_nearest(first, second);
+    bool family = family_print(first, false);
+    char typed[128];
+    snprintf(typed, sizeof typed, "%s%s%s", first, family ? " " : "", family ? second : "");
+    if (advice)
+        return cli_fail(EXIT_USAGE, "unknown command '%s'; type %s", typed, advice);
+    if (nearest)
+        return cli_fail(EXIT_USAGE, "unknown command '%s'; did you mean '%s'?", typed, nearest);
+    if (family)
+        return cli_fail(EXIT_USAGE, "'%s' needs %s second word; see drax-cli help %s", first,
+                        second[0] ? "another" : "a", first);
+    return cli_fail(EXIT_USAGE, "unknown command '%s'; see drax-cli --help", first);
+}
+
+int help_print(const char *first, const char *second) {
+    if (!first || strcmp(first, "help") == 0) {
+        program_help_print();
+        return EXIT_OK;
+    }
+    const command_t *command = habit_command(first, second ? second : "").command;
+    bool family = !second && family_print(first, false);
+    if (!command && !family)
+        return command_unknown(first, second ? second : "");
+    if (command)
+        command_help_print(command);
+    if (family) {
+        printf("%sCommands (drax-cli help %s COMMAND tells more):\n", command ? "\n" : "", first);
+        family_print(first, true);
+    }
+    return EXIT_OK;
+}
+
+static void program_help_print(void) {
+    printf("Usage: drax-cli [FLAG]... COMMAND [ARGUMENT]...\n"
+           "Talks to a Drax cluster.\n"
+           "\n"
+           "Commands (drax-cli help COMMAND tells more, and the flags of its own):\n");
+    const command_t *command;
+    for (size_t i = 0; (command = cli_command(i)); i++)
+        summary_print(command);
+    printf("  help [COMMAND]             Prints this text, or that of a command\n"
+           "\n"
+           "Flags, before or after the command's own arguments:\n"
+           "  --endpoints HOST:PORT[,...]   nodes to ask; a silent one is skipped\n"
+           "  --endpoints ./FILE | /HOME    a user's credentials, or the home of a node\n"
+           "                                (default: DRAX_ENDPOINTS; ~/.config/drax/\n"
+           "                                default.drax; the home of a node with a key;\n"
+           "                                127.0.0.1:2380)\n"
+           "  --timeout DURATION            how long to try: 500ms, 1m30s, 1d (default 5s)\n"
+           "  -o, --output FORMAT           plain, json or table (default plain)\n"
+           "  -h, --help                    print this text, or that of the command\n"
+           "  --version                     print the version\n"
+           "  --                            end the flags: what follows are arguments\n"
+           "\n"
+           "Exit codes: 0 ok; 1 not found or comparison failed; 64 usage; 69 unavailable;\n"
+           "71 no memory or sockets; 74 file or output error; 75 timed out: a write may have\n"
+           "been done; 76 answer not understood; 77 denied; 78 configuration.\n");
+}
+
+/* A long usage goes on below where it began, and never breaks within brackets. */
+static void usage_print(const command_t *command) {
+    int indent = printf("Usage: drax-cli %s", command->name), column = indent;
+    for (const char *word = command->usage, *end; *word; word = end + (*end == ' ')) {
+        int depth = 0;
+        for (end = word; *end && (*end != ' ' || depth > 0); end++)
+            depth += (*end == '[') - (*end == ']');
+        int size = (int) (end - word);
+        if (column + 1 + size > HELP_COLUMNS) {
+            printf("\n%*s", indent, "");
+            column = indent;
+        }
+        column += printf(" %.*s", size, word);
+    }
+    putchar('\n');
+}
+
+void command_help_print(const command_t *command) {
+    usage_print(command);
+    printf("\n%s.\n", command->summary);
+    if (command->help[0])
+        printf("\n%s", command->help);
+    printf("\ndrax-cli --help lists the flags of all commands.\n");
+}

@@ -1,0 +1,259 @@
+/* parse.c: the words of a command line to a cli_t.
+ *
+ * Nothing is taken otherwise than it was typed:
+ *  1. From the first word of a COMMAND on, all words are COMMAND's.
+ *  2. The last word is VALUE where that is still missing, unless it is -h or --help.
+ *  3. A negative number is an argument. Any other word with a dash is a flag, as a whole.
+ */
+#include <getopt.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/text/flag.h"
+#include "cli/drax-cli/internal.h"
+#include "cli/drax-cli/text/format.h"
+#include "cli/drax-cli/text/words.h"
+
+/* In the order of cli_global_flags; those of the command follow. */
+enum { OPTION_ENDPOINTS, OPTION_TIMEOUT, OPTION_OUTPUT, OPTION_HELP, OPTION_VERSION, OPTION_FLAG };
+#define OPTION_NONE (-1)
+#define NAME_BYTES 64
+
+/* A word with a dash, understood. */
+typedef struct typed {
+    char name[NAME_BYTES];
+    int option;
+    const char *value; /* NULL: none in this word */
+} typed_t;
+
+/* Its name is NULL after the last one. */
+static const flag_t *flag_at(const cli_t *cli, int option) {
+    return option < OPTION_FLAG || !cli->command ? &cli_global_flags[option]
+                                                 : &cli->command->flags[option - OPTION_FLAG];
+}
+
+/* ---- which flag a word is ---- */
+
+static int option_named(const cli_t *cli, const char *name) {
+    size_t size = strcspn(name, "=");
+    const char *known;
+    for (int option = 0; (known = flag_at(cli, option)->name); option++)
+        if (strlen(known) == size && strncmp(known, name, size) == 0)
+            return option;
+    return OPTION_NONE;
+}
+
+static int option_shortened(const cli_t *cli, char *word) {
+    enum { FIRST = 256 }; /* above all that getopt_long says by itself */
+    struct option options[OPTION_FLAG + CLI_FLAGS + 1] = {{0}};
+    for (int i = 0; flag_at(cli, i)->name; i++)
+        options[i] = (struct option){flag_at(cli, i)->name, optional_argument, NULL, FIRST + i};
+    opterr = optind = 0;
+    int found = flag_next("drax-cli", cli->command ? cli->command->name : "", 2,
+                          (char *[]){"", word, NULL}, "+:", options);
+    return found >= FIRST ? found - FIRST : OPTION_NONE;
+}
+
+static const char *value_of(const char *word) {
+    return strchr(word, '=') ? strchr(word, '=') + 1 : NULL;
+}
+
+/* A whole name may have one dash, as in programs written in Go. */
+static typed_t flag_find(const cli_t *cli, char *word) {
+    bool two = word[1] == '-';
+    const char *name = word + 1 + two;
+    typed_t typed = {.option = two ? option_shortened(cli, word) : option_named(cli, name),
+                     .value = value_of(word)};
+    snprintf(typed.name, sizeof typed.name, "%.*s", (int) strcspn(name, "="), name);
+    const char *ours = habit_flag(cli->command, typed.name);
+    if (typed.option != OPTION_NONE)
+        return typed;
+    if (ours) {
+        typed.option = option_named(cli, ours);
+        typed.value = value_of(ours) ? value_of(ours) : typed.value;
+    } else if (strcmp(word, "-h") == 0) {
+        typed.option = OPTION_HELP;
+    } else if (word[1] == 'o' || word[1] == 'w') {
+        typed.option = OPTION_OUTPUT;
+        typed.value = word[2] ? word + 2 + (word[2] == '=') : NULL;
+    }
+    return typed;
+}
+
+static parse_t flag_unknown(const cli_t *cli, const char *word, const char *name) {
+    const char *advice = habit_flag_advice(name);
+    nearest_t nearest = {.word = name};
+    for (int i = 0; flag_at(cli, i)->name; i++)
+        nearest_add(&nearest, flag_at(cli, i)->name);
+    if (advice)
+        cli_fail(EXIT_USAGE, "unknown flag '%s'; %s", word, advice);
+    else if (nearest.found)
+        cli_fail(EXIT_USAGE, "unknown flag '%s'; did you mean --%s?", word, nearest.found);
+    else if (!cli->command)
+        cli_fail(EXIT_USAGE, "unknown flag '%s'; a command's own flags go after it", word);
+    else
+        cli_fail(
+            EXIT_USAGE,
+            "unknown flag '%s'; arguments that begin with - go after --; usage: drax-cli %s %s",
+            word, cli->command->name, cli->command->usage);
+    return PARSE_BAD;
+}
+
+/* ---- what it says ---- */
+
+static parse_t output_take(cli_t *cli, const char *name) {
+    static const char *const names[] = {"plain", "json", "table"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        if (strcasecmp(strcmp(name, "simple") == 0 ? "plain" : name, names[i]) != 0)
+            continue;
+        cli->output = (output_t) i;
+        return PARSE_ON;
+    }
+    cli_fail(EXIT_USAGE, "-o must be plain, json or table, not '%s'", name);
+    return PARSE_BAD;
+}
+
+static parse_t number_take(const flag_t *flag, const char *value, uint64_t *out) {
+    bool ok = flag->kind == FLAG_NUMBER
+                  ? format_number_parse(value, out)
+                  : format_duration_parse(value, out) && (*out > 0 || flag->kind == FLAG_WAIT);
+    if (ok)
+        return PARSE_ON;
+    cli_fail(EXIT_USAGE, "--%s needs a %s, not '%s'", flag->name,
+             flag->kind == FLAG_NUMBER ? "number" : "duration such as " CLI_DURATIONS, value);
+    return PARSE_BAD;
+}
+
+static parse_t flag_take(cli_t *cli, size_t at, const char *value) {
+    const flag_t *flag = &cli->command->flags[at];
+    cli->text[at] = value;
+    cli->given[at] = true;
+    if (flag->kind != FLAG_TEXT)
+        return flag->kind == FLAG_SWITCH ? PARSE_ON : number_take(flag, value, &cli->number[at]);
+    if (cli->text_count == CLI_TEXTS) {
+        cli_fail(EXIT_USAGE, "--%s is given too often", flag->name);
+        return PARSE_BAD;
+    }
+    cli->texts[cli->text_count].flag = at;
+    cli->texts[cli->text_count++].text = value;
+    return PARSE_ON;
+}
+
+static parse_t option_take(cli_t *cli, int option, const char *value) {
+    switch (option) {
+    case OPTION_ENDPOINTS:
+        cli->endpoints = value;
+        return PARSE_ON;
+    case OPTION_TIMEOUT:
+        cli->timeout_given = true;
+        return number_take(flag_at(cli, option), value, &cli->timeout_ms);
+    case OPTION_OUTPUT:
+        return output_take(cli, value);
+    case OPTION_HELP:
+        return PARSE_HELP;
+    case OPTION_VERSION:
+        return PARSE_VERSION;
+    default:
+        return flag_take(cli, (size_t) (option - OPTION_FLAG), value);
+    }
+}
+
+/* Takes a flag off `*words`, and its value. */
+static parse_t flag_parse(cli_t *cli, char ***words) {
+    char *word = *(*words)++;
+    typed_t typed = flag_find(cli, word);
+    if (typed.option == OPTION_NONE)
+        return flag_unknown(cli, word, typed.name);
+    const flag_t *flag = flag_at(cli, typed.option);
+    if (flag->kind == FLAG_SWITCH && (!typed.value || strcmp(typed.value, "true") == 0))
+        return option_take(cli, typed.option, "");
+    if (flag->kind == FLAG_SWITCH)
+        cli_fail(EXIT_USAGE, "--%s takes no value", flag->name);
+    else if (!typed.value && !**words)
+        cli_fail(EXIT_USAGE, "'%s' needs a value", word);
+    else
+        return option_take(cli, typed.option, typed.value ? typed.value : *(*words)++);
+    return PARSE_BAD;
+}
+
+/* ---- the line ---- */
+
+static bool dashed(const char *word) {
+    return word[0] == '-' && word[1] && !strchr("0123456789", word[1]);
+}
+
+parse_t globals_parse(cli_t *cli, char ***words) {
+    parse_t parse = PARSE_ON;
+    while (parse == PARSE_ON && **words && (dashed(**words) || habit_filler(**words))) {
+        char **at = *words;
+        /* redis-cli's -h HOST would print help, do nothing, and end well. */
+        if (strcmp(at[0], "-h") == 0 && at[1] && at[2] && !dashed(at[1]) &&
+            !habit_command(at[1], at[2]).command)
+            return flag_unknown(cli, at[0], "h");
+        if (strcmp(at[0], "--") == 0 || habit_filler(at[0]))
+            ++*words;
+        else
+            parse = flag_parse(cli, words);
+    }
+    return parse;
+}
+
+static bool takes_value(const command_t *command) {
+    return strncmp(command->usage, "KEY VALUE", strlen("KEY VALUE")) == 0;
+}
+
+/* Rule 1. */
+static bool command_begun(const cli_t *cli) {
+    return strstr(cli->command->usage, "COMMAND...") &&
+           cli->argument_count > 1u + takes_value(cli->command);
+}
+
+/* Rule 2. Where VALUE may be left out, as by elect --observe, a flag stays one. */
+static bool value_due(const cli_t *cli, char **words) {
+    return takes_value(cli->command) && cli->argument_count == 1 && !words[1] &&
+           strcmp(*words, "-h") != 0 && strcmp(*words, "--help") != 0 &&
+           (cli->command->min == 2 || flag_find(cli, *words).option == OPTION_NONE);
+}
+
+/* Editors and web pages make a long dash of two short ones. */
+static bool dash_pasted(const cli_t *cli, const char *word) {
+    const size_t size = strlen("\u2013");
+    if ((strncmp(word, "\u2013", size) != 0 && strncmp(word, "\u2014", size) != 0) ||
+        option_named(cli, word + size) == OPTION_NONE)
+        return false;
+    cli_fail(EXIT_USAGE, "'%s' begins with a long dash; type --%s", word, word + size);
+    return true;
+}
+
+static parse_t arguments_check(const cli_t *cli) {
+    const command_t *command = cli->command;
+    bool few = cli->argument_count < command->min;
+    if (!few && cli->argument_count <= command->max)
+        return PARSE_ON;
+    const char *advice = habit_arguments_advice(cli);
+    cli_fail(EXIT_USAGE, "%s%s%s; usage: drax-cli %s%s%s",
+             few ? "an argument is missing" : "too many arguments", advice ? "; " : "",
+             advice ? advice : "", command->name, command->usage[0] ? " " : "", command->usage);
+    return PARSE_BAD;
+}
+
+parse_t command_parse(cli_t *cli, char **words, const char *implied) {
+    parse_t parse = implied ? option_take(cli, option_named(cli, implied + 2), "") : PARSE_ON;
+    while (parse == PARSE_ON && *words && !command_begun(cli)) {
+        if (strcmp(*words, "--") == 0) {
+            words++;
+            break;
+        }
+        if (value_due(cli, words))
+            break;
+        if (dashed(*words))
+            parse = flag_parse(cli, &words);
+        else if (dash_pasted(cli, *words))
+            parse = PARSE_BAD;
+        else
+            cli->arguments[cli->argument_count++] = *words++;
+    }
+    while (*words)
+        cli->arguments[cli->argument_count++] = *words++;
+    return parse == PARSE_ON ? arguments_check(cli) : parse;
+}

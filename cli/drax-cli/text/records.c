@@ -1,0 +1,199 @@
+/* records.c: see records.h. jansson reads each object; what stands between them is read here, so
+ * that a file of any size needs the memory of one. */
+#include "cli/drax-cli/text/records.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/text/text.h"
+#include "cli/drax-cli/text/format.h"
+#include "cli/drax-cli/text/json.h"
+
+#define OBJECT_MIB_MOST 512u
+#define RECORD_FORM "{\"key\": ..., \"value\": ...}"
+
+__attribute__((format(printf, 2, 3))) static bool refuse(records_t *self, const char *format, ...) {
+    va_list arguments;
+    va_start(arguments, format);
+    if (!self->problem[0])
+        vsnprintf(self->problem, sizeof self->problem, format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+/* ---- objects ---- */
+
+static int byte_take(records_t *self) {
+    int byte = getc_unlocked(self->file);
+    self->bytes++;
+    self->newlines += byte == '\n';
+    if (byte == EOF && ferror(self->file))
+        refuse(self, "%s", text_file_problem(errno));
+    return byte;
+}
+
+/* One at a time, so that nothing behind the object is taken. */
+static size_t object_read(void *out, size_t room, void *hint) {
+    records_t *self = hint;
+    int byte = self->value_bytes++ ? byte_take(self) : '{';
+    (void) room;
+    if (self->value_bytes >> 20 >= OBJECT_MIB_MOST)
+        return refuse(self, "an object of over %u MiB; jq -c '.kvs[]' cuts etcd's into lines",
+                      OBJECT_MIB_MOST);
+    *(char *) out = (char) byte;
+    return byte != EOF;
+}
+
+/* Also the byte-order marks and end marks of files that were joined. */
+static bool gap_take(records_t *self, int byte) {
+    if (byte == '#' || (byte == '/' && byte_take(self) == '/')) {
+        while (byte != '\n' && byte != EOF)
+            byte = byte_take(self);
+        return true;
+    }
+    if (byte == (self->in_array ? ']' : '[')) {
+        self->in_array = !self->in_array;
+        self->array_line = self->line;
+        return true;
+    }
+    if (byte == 0xef && byte_take(self) == 0xbb)
+        return byte_take(self) == 0xbf;
+    return byte > 0 && strchr(" \t\r\n,\x1a", byte);
+}
+
+static void stranger_refuse(records_t *self, int byte) {
+    char head[9] = {(char) byte};
+    for (size_t i = 1; i + 1 < sizeof head && (byte = byte_take(self)) > '\n'; i++)
+        head[i] = (char) byte;
+    if (strcmp(head, "DRAXSNAP") == 0)
+        refuse(self, "not JSON, but a snapshot: snapshot restore reads it");
+    else if (strncmp(head, "\x1f\x8b", 2) == 0)
+        refuse(self, "not JSON, but compressed: pipe it through zcat");
+    else
+        refuse(self, "not JSON: an object begins with {, not with '%s'", head);
+}
+
+static void error_tell(records_t *self, const json_error_t *error) {
+    unsigned long long line = self->line + (unsigned) error->line - 1;
+    if (json_error_code(error) == json_error_invalid_utf8)
+        refuse(self, "not JSON: line %llu is not in UTF-8; save the file as UTF-8", line);
+    else if (line > self->line)
+        refuse(self, "not JSON: %s in line %llu", error->text, line);
+    else
+        refuse(self, "not JSON: %s", error->text);
+}
+
+/* An empty list alone is most often the export of a prefix that was mistyped. */
+static void end_check(records_t *self) {
+    if (self->in_array) {
+        refuse(self, "the file is cut off: its ] is missing");
+    } else if (self->array_line && !self->value_bytes) {
+        self->line = self->array_line;
+        refuse(self, "the list is empty: there is nothing in the file");
+    }
+}
+
+json_t *records_object(records_t *self) {
+    json_error_t error;
+    int byte;
+    do
+        self->line = self->newlines + 1;
+    while (gap_take(self, byte = byte_take(self)));
+    if (byte == EOF)
+        end_check(self);
+    else if (byte != '{')
+        stranger_refuse(self, byte);
+    if (byte != '{')
+        return NULL;
+    self->value_bytes = 0;
+    json_t *object = json_load_callback(
+        object_read, self, JSON_DISABLE_EOF_CHECK | JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL,
+        &error);
+    if (!object)
+        error_tell(self, &error);
+    return object;
+}
+
+/* ---- records ---- */
+
+static bool bytes_take(records_t *self, const json_t *record, const char *name, void **out,
+                       size_t *size) {
+    return json_to_bytes(json_object_get(record, name), out, size) ||
+           refuse(self, "the %s is neither a string nor {\"base64\": \"...\"}", name);
+}
+
+static bool base64_take(records_t *self, const json_t *record, const char *name, void **out,
+                        size_t *size) {
+    const json_t *field = json_object_get(record, name);
+    const char *text = !field || json_is_null(field) ? "" : json_string_value(field);
+    *out = text ? format_base64_decode(text, json_string_length(field), size) : NULL;
+    return *out || refuse(self, "the %s is not in base64, as etcd and Consul write it", name);
+}
+
+static bool is_set(const json_t *number) {
+    return json_integer_value(number) || json_is_string(number);
+}
+
+static bool own_take(records_t *self, json_t *record, imported_t *out) {
+    const json_t *ttl = json_object_get(record, "ttl_ms"), *field;
+    const char *name;
+    if (!json_object_get(record, "key") || !json_object_get(record, "value"))
+        return refuse(self,
+                      "not " RECORD_FORM "; of other objects jq -c 'to_entries[]' makes such");
+    json_object_foreach(record, name, field) {
+        if (strcmp(name, "key") != 0 && strcmp(name, "value") != 0 && field != ttl &&
+            strcmp(name, "index") != 0 && strcmp(name, "revision") != 0)
+            return refuse(self, "not " RECORD_FORM ": \"%s\" means nothing here", name);
+    }
+    if (ttl && json_integer_value(ttl) < 1)
+        return refuse(self, "ttl_ms is a whole number from 1 on");
+    out->ttl_ms = (uint64_t) json_integer_value(ttl);
+    return bytes_take(self, record, "key", &out->key, &out->key_size) &&
+           bytes_take(self, record, "value", &out->value, &out->value_size);
+}
+
+static bool record_take(records_t *self, json_t *record, imported_t *out) {
+    bool api = json_object_get(record, "Flags");
+    const json_t *flags = json_object_get(record, api ? "Flags" : "flags");
+    if (json_object_get(record, "mod_revision") || json_object_get(self->answer, "kvs")) {
+        if (!json_object_get(record, "key"))
+            return refuse(self, "a record of etcd's without a key");
+        self->leased += is_set(json_object_get(record, "lease"));
+        return base64_take(self, record, "key", &out->key, &out->key_size) &&
+               base64_take(self, record, "value", &out->value, &out->value_size);
+    }
+    if (!flags)
+        return own_take(self, record, out);
+    self->flagged += is_set(flags);
+    return bytes_take(self, record, api ? "Key" : "key", &out->key, &out->key_size) &&
+           base64_take(self, record, api ? "Value" : "value", &out->value, &out->value_size);
+}
+
+/* Borrowed until the next call. */
+static json_t *record_find(records_t *self) {
+    while (self->next == json_array_size(self->list)) {
+        records_end(self);
+        json_t *object = self->answer = records_object(self);
+        self->list = json_object_get(object, json_object_get(object, "kvs") ? "kvs" : "pairs");
+        bool empty = !self->list && json_object_get(json_object_get(object, "header"), "revision");
+        if (!json_is_array(self->list) && !empty)
+            return object;
+    }
+    return json_array_get(self->list, self->next++);
+}
+
+bool records_next(records_t *self, imported_t *out) {
+    json_t *record = record_find(self);
+    *out = (imported_t){0};
+    if (record && record_take(self, record, out))
+        return true;
+    free(out->key);
+    return false;
+}
+
+void records_end(records_t *self) {
+    json_decref(self->answer);
+    self->answer = self->list = NULL;
+    self->next = 0;
+}

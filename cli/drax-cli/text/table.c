@@ -1,0 +1,143 @@
+/* table.c: cells in columns, as wide as they look, and on a terminal no wider than that. */
+#include <assert.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <wchar.h>
+
+#include "cli/drax-cli/text/format.h"
+
+#define GAP 2u
+/* A column is not cut below an IPv4 address with its port, or a third of the terminal. */
+#define COLUMN_LEAST 21u
+
+void table_begin(table_t *self, size_t columns) {
+    assert(columns > 0);
+    *self = (table_t){.columns = columns};
+}
+
+/* Takes `text` over. */
+static void table_add(table_t *self, char *text) {
+    if (text && self->count == self->capacity) {
+        size_t capacity = self->capacity ? self->capacity * 2 : 64;
+        char **cells = realloc(self->cells, capacity * sizeof *cells);
+        if (cells) {
+            self->cells = cells;
+            self->capacity = capacity;
+        }
+    }
+    if (!text || self->count == self->capacity) {
+        self->failed = true;
+        free(text);
+        return;
+    }
+    self->cells[self->count++] = text;
+}
+
+void table_text(table_t *self, const char *text) {
+    table_add(self, strdup(text));
+}
+
+void table_number(table_t *self, uint64_t number) {
+    char text[24];
+    snprintf(text, sizeof text, "%" PRIu64, number);
+    table_text(self, text);
+}
+
+void table_bytes(table_t *self, const void *data, size_t size) {
+    table_add(self, format_escaped_new(data, size));
+}
+
+/* The bytes at the front of `text` that fit into `*width` columns, which becomes what they take. */
+static size_t text_fit(const char *text, size_t *width) {
+    size_t size = 0, taken = 0;
+    while (text[size]) {
+        wchar_t character;
+        size_t step = 1;
+        while (((unsigned char) text[size + step] & 0xc0) == 0x80)
+            step++;
+        bool known = mbrtowc(&character, text + size, step, &(mbstate_t){0}) == step;
+        size_t columns = known && wcwidth(character) >= 0 ? (size_t) wcwidth(character) : 1;
+        if (taken + columns > *width)
+            break;
+        taken += columns;
+        size += step;
+    }
+    *width = taken;
+    return size;
+}
+
+static size_t text_width(const char *text) {
+    size_t width = SIZE_MAX;
+    (void) text_fit(text, &width);
+    return width;
+}
+
+size_t format_columns(FILE *out) {
+    struct winsize window;
+    return ioctl(fileno(out), TIOCGWINSZ, &window) == 0 && window.ws_col ? window.ws_col : SIZE_MAX;
+}
+
+static size_t column_width(const table_t *self, size_t column) {
+    size_t widest = 0;
+    for (size_t at = column; at < self->count; at += self->columns) {
+        size_t width = text_width(self->cells[at]);
+        if (width > widest)
+            widest = width;
+    }
+    return widest;
+}
+
+/* The widest columns get narrower; where that is not enough, the last ones go. How many stay. */
+static size_t widths_fit(size_t *widths, size_t count, size_t room) {
+    size_t least = room / 3 < COLUMN_LEAST ? room / 3 + 1 : COLUMN_LEAST;
+    for (;;) {
+        size_t sum = GAP * (count - 1), *widest = widths;
+        for (size_t i = 0; i < count; i++) {
+            sum += widths[i];
+            widest = widths[i] > *widest ? &widths[i] : widest;
+        }
+        if (sum <= room)
+            return count;
+        if (*widest > least)
+            *widest = *widest > room ? room : *widest - 1;
+        else
+            count--;
+    }
+}
+
+static void cell_print(FILE *out, const char *text, size_t width, bool last) {
+    bool cut = text_width(text) > width;
+    size_t taken = width - cut;
+    fwrite(text, 1, text_fit(text, &taken), out);
+    fputs(cut ? "\u2026" : "", out);
+    if (last)
+        fputc('\n', out);
+    else
+        fprintf(out, "%*s", (int) (width - taken - cut + GAP), "");
+}
+
+bool table_print(const table_t *self, FILE *out) {
+    assert(self->columns > 0);
+    size_t *widths = self->failed ? NULL : calloc(self->columns, sizeof *widths);
+    if (!widths)
+        return false;
+    for (size_t i = 0; i < self->columns; i++)
+        widths[i] = column_width(self, i);
+    size_t shown = widths_fit(widths, self->columns, format_columns(out));
+    for (size_t at = 0; at < self->count; at++) {
+        size_t column = at % self->columns;
+        if (column < shown)
+            cell_print(out, self->cells[at], widths[column], column + 1 == shown);
+    }
+    free(widths);
+    return true;
+}
+
+void table_end(table_t *self) {
+    for (size_t i = 0; i < self->count; i++)
+        free(self->cells[i]);
+    free(self->cells);
+    *self = (table_t){.columns = self->columns};
+}

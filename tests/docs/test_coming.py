@@ -1,0 +1,108 @@
+"""docs/COMING.md: both columns of its table are run, one on etcd and one on Drax."""
+
+import base64
+import json
+import os
+import re
+import select
+import signal
+import subprocess
+
+from harness import BIN, DraxTestCase, Process, environment, ports_find, wait_until
+from installed import SOURCE
+from wire import key_bytes
+
+PAGE = (SOURCE / "docs/COMING.md").read_text(encoding="utf-8")
+ROWS = re.findall(r"^\| (.+?) \| `(.+)` \| `(.+)` \|$", PAGE.replace(r"\|", "|"), re.M)
+ENDLESS = ("watch", "be elected")
+# What both print. The other rows show in what the stores hold.
+PRINTED = {
+    "read": r"^blue\n$",
+    "read as JSON": r'"value": ?"(blue|Ymx1ZQ==)"',
+    "list": r"^app/color\sblue\sapp/id\s7\s$",
+    "list names": r"^app/color\s+app/id\s+$",
+    "count": r"^2\n$",
+    "watch": r"app/color\sblue",
+    "renew it": "600",
+    "lock": "mine",
+    "be elected": r"\d",
+    "see the members": "127.0.0.1",
+    "see their state": "LEADER",
+    "check health": r"\bhealthy",
+}
+
+
+class Coming(DraxTestCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.drax = self.node()
+        self.folders = {"etcdctl": self.directory(), "drax-cli": self.directory()}
+        clients, peers = (f"http://127.0.0.1:{port}" for port in ports_find(2))
+        flags = [f"--listen-client-urls={clients}", f"--advertise-client-urls={clients}"]
+        flags += [f"--listen-peer-urls={peers}", f"--initial-advertise-peer-urls={peers}"]
+        flags += [f"--initial-cluster=default={peers}", f"--data-dir={self.directory()}"]
+        self.addCleanup(Process(["etcd", *flags]).close)
+        self.variables = {
+            "PATH": f"{BIN}:{os.environ['PATH']}",
+            "ETCDCTL_ENDPOINTS": clients,
+            "DRAX_ENDPOINTS": self.drax.addr,
+        }
+        wait_until(lambda: "is healthy" in self.typed("etcdctl", "endpoint health; :"), 60, "etcd")
+
+    def typed(self, program: str, rest: str, lease: str = "", until: str | None = None) -> str:
+        """What it prints. With `until`, Ctrl-C comes when that has been printed."""
+        with subprocess.Popen(
+            ["bash", "-o", "pipefail", "-c", f"{program} {rest}"],
+            env=environment({**self.variables, "LEASE": lease}),
+            cwd=self.folders[program],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        ) as process:
+            try:
+                assert process.stdout
+                printed = ""
+                while until and not re.search(until, printed):
+                    self.assertTrue(select.select([process.stdout], [], [], 60)[0], printed)
+                    more = os.read(process.stdout.fileno(), 4096)
+                    self.assertTrue(more, printed)
+                    printed += more.decode()
+                if until:
+                    process.send_signal(signal.SIGINT)
+                printed += process.communicate(timeout=60)[0].decode()
+            finally:
+                process.kill()
+        self.assertTrue(until or process.returncode == 0, printed)
+        return printed
+
+    def same_check(self) -> None:
+        theirs = json.loads(self.typed("etcdctl", "get '' --prefix -w json")).get("kvs", [])
+        ours = self.drax.call("range", "", "")["pairs"]
+        self.assertEqual(
+            [[key_bytes(pair["key"]), pair["value"]] for pair in ours],
+            [[base64.b64decode(kv.get(part, "")) for part in ("key", "value")] for kv in theirs],
+        )
+
+    def test_twenty_things(self) -> None:
+        self.assertEqual(len(ROWS), 20)
+        self.assertLessEqual(set(PRINTED), {row[0] for row in ROWS})
+        leases: dict[str, str] = {}
+        for what, theirs, ours in ROWS:
+            with self.subTest(what):
+                self.assertLessEqual(len(ours), len(theirs))
+                for program, rest in ("etcdctl", theirs), ("drax-cli", ours):
+                    until = PRINTED[what] if what in ENDLESS else None
+                    printed = self.typed(program, rest, leases.get(program, ""), until)
+                    if what in PRINTED:
+                        self.assertRegex(printed, PRINTED[what])
+                    if what == "take a lease":
+                        leases[program] = printed.removeprefix("lease").split()[0]
+                self.same_check()
+        self.assertEqual(self.typed("drax-cli", "snapshot check backup"), "ok\n")
+
+    def test_keys_come_from_etcd(self) -> None:
+        lease = self.typed("etcdctl", "lease grant 600").split()[1]
+        for pair in "/a/b dGV4dA==", "empty ''", r"$'\xff' $'\xfe\r\n'", "up 1 --lease $LEASE":
+            self.typed("etcdctl", f"put {pair}", lease)
+        printed = self.typed("etcdctl", re.findall("^etcdctl (.*)", PAGE, re.M)[0])
+        self.assertRegex(printed, "(?s)imported 4 keys.*1 of them had a lease")
+        self.same_check()
