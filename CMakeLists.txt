@@ -76,7 +76,8 @@ target_compile_definitions(drax_options INTERFACE _GNU_SOURCE DRAX_VERSION="${PR
 target_compile_options(drax_options INTERFACE -Wall -Wextra -Wconversion -Wshadow
   $<$<COMPILE_LANGUAGE:C>:-Wstrict-prototypes>)
 if(DRAX_FUZZ)
-  target_compile_options(drax_options INTERFACE -fsanitize=fuzzer-no-link)
+  target_compile_options(drax_options INTERFACE -fsanitize=fuzzer-no-link
+    -fsanitize-coverage-ignorelist=${CMAKE_SOURCE_DIR}/tests/fuzz/uncounted.txt)
   target_compile_definitions(drax_options INTERFACE FUZZING_BUILD_MODE_UNSAFE_FOR_PRODUCTION)
 endif()
 if(DRAX_SANITIZE STREQUAL "thread")

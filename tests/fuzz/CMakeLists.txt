@@ -25,7 +25,8 @@ function(drax_fuzz name)
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
     add_dependencies(fuzzers fuzz_${name})
     add_test(NAME fuzz_${name}
-      COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fuzz.sh ${CMAKE_BINARY_DIR} ${name} -runs=300000 -seed=1)
+      COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fuzz.sh ${CMAKE_BINARY_DIR} ${name} -runs=300000 -seed=1
+        -entropic=0) # weighing a large corpus would take a third of so short a run
     set_tests_properties(fuzz_${name} PROPERTIES TIMEOUT 1800)
     return()
   endif()
@@ -49,7 +50,9 @@ target_link_libraries(fuzz_fs PUBLIC drax_store)
 drax_fuzz(journal LIBS fuzz_fs)
 drax_fuzz(cut LIBS fuzz_fs)
 if(DRAX_FUZZ)
-  set_tests_properties(fuzz_cut PROPERTIES COST 100) # the longest begins first
+  # uncounted.txt knows functions by their names.
+  set_source_files_properties(fuzz_cut.c ${CMAKE_SOURCE_DIR}/store/kv/leveldb_cut.c
+    TARGET_DIRECTORY fuzz_cut drax_store PROPERTIES COMPILE_OPTIONS -fno-inline)
 endif()
 drax_fuzz(apply LIBS fuzz_forge drax_store)
 drax_fuzz(snapshot LIBS fuzz_forge drax_store)
