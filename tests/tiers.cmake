@@ -7,12 +7,14 @@
 # The lists hold regular expressions for whole names.
 
 set(check
+  bindings
   "chaos_.*"
   cluster_bench_compare
   cluster_test_counter
   "cluster_test_watch_(Compacted|Credit|FirstPairs|Limits)"
   "compat_(released|test_rolling).*"
   "fuzz_.*"
+  "monitor_test_(doctor|page|prometheus)"
   sim_mutants
   "sim_seeds_.*"
   "sweep_.*"
