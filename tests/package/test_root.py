@@ -30,7 +30,7 @@ class Installed(unittest.TestCase):
         cls.root = Root("installed")
         cls.root.run(f"cd /packages; {INSTALL} ./*.deb", network=True)
         cls.root.run(NODE + "drax-cli put config/color blue")  # before anything else is there
-        tools = "man-db bash-completion iproute2 tcc libc6-dev pkgconf"
+        tools = "man-db bash-completion iproute2 gcc libc6-dev golang-go"
         cls.root.run(f"{INSTALL} {tools}", network=True)
 
     def test_the_manual_has_the_command_line_of_the_unit(self) -> None:
@@ -65,8 +65,16 @@ class Installed(unittest.TestCase):
 
     def test_a_program_in_c(self) -> None:
         (self.root.path / "tmp/put.c").write_text(PROGRAM)
-        script = "cd /tmp; tcc put.c $(pkgconf --cflags --libs drax); ./a.out; drax-cli get from"
+        script = "cd /tmp; cc put.c $(pkgconf --cflags --libs drax); ./a.out; drax-cli get from"
         self.assertEqual(self.root.run(NODE + script), "C\n")
+
+    def test_programs_in_python_and_go(self) -> None:
+        go = "GO111MODULE=off GOPATH=/usr/share/gocode go run drax/bindings/go/examples/lock"
+        self.assertEqual(self.root.run(f"{NODE}{go} >/dev/null; drax-cli get report"), "done\n")
+        python = "python3 /usr/share/doc/python3-drax/examples/lock.py"
+        self.assertEqual(self.root.run(f"{NODE}{python}; drax-cli get counter"), "1\n1\n")
+        local = "import drax\nwith drax.local() as db: print(db.put('k', 'v'))"
+        self.assertEqual(self.root.run(f'python3 -c "{local}"'), "1\n")
 
     def test_an_upgrade_leaves_the_node_running_and_says_so(self) -> None:
         said = self.root.run(NODE + "dpkg -i /packages/*.deb; drax-cli get config/color")
