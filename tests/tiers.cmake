@@ -20,6 +20,7 @@ set(check
   "sweep_.*"
   "test_journal_(faults|memory)"
   "test_libkv_node[23]"
+  "threads_.*"
 )
 
 set(release

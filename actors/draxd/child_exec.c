@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "actors/draxd/process.h"
+#include "actors/draxd/threads.h"
 #include "actors/draxd/watchdog.h"
 
 #define ARGV_WORDS 32
@@ -29,7 +30,7 @@ bool child_web_find(char out[PATH_MAX]) {
 }
 
 const char *child_name(actor_t actor) {
-    return actor == CHILD_WEB ? "web" : actor_name(actor);
+    return actor == CHILD_WEB ? "web" : actor == CHILD_ACTORS ? THREADS_NAME : actor_name(actor);
 }
 
 static _Noreturn void web_exec(const child_exec_t *self, const char **argv) {
@@ -60,7 +61,7 @@ void child_exec(const child_exec_t *self) {
     snprintf(parent, sizeof parent, "%lld", (long long) self->parent);
     /* Everything as flags: they win over the environment and the file. */
     const char *argv[ARGV_WORDS] = {"draxd",
-                                    actor_name(self->actor),
+                                    child_name(self->actor),
                                     "--home",
                                     settings->home,
                                     "--addr",

@@ -15,6 +15,8 @@
 
 /* In place of an actor: the program drax-web, which lies beside this one. */
 #define CHILD_WEB ACTOR_NONE
+/* Likewise: all three in one process. */
+#define CHILD_ACTORS ACTOR_END
 
 const char *child_name(actor_t actor);
 

@@ -7,6 +7,7 @@
 #include "actors/draxd/process.h"
 #include "actors/draxd/run.h"
 #include "actors/draxd/supervisor.h"
+#include "actors/draxd/threads.h"
 #include "broker/error.h"
 
 #define NAMES_RETRY_MS 1000
@@ -32,6 +33,9 @@ static int command_run(settings_t *settings) {
     case SETTINGS_GATEWAY:
         log.actor = actor_name(ACTOR_GATEWAY);
         return run_actor(ACTOR_GATEWAY, settings, &log);
+    case SETTINGS_ACTORS:
+        log.actor = THREADS_NAME;
+        return threads_run(settings, &log);
     case SETTINGS_ACCEPT_LOSS:
         return accept_loss_run(settings);
     case SETTINGS_RUN:

@@ -22,6 +22,7 @@
 #define NS_PER_S 1000000000u
 
 struct placement {
+    _Atomic pid_t threads[ACTOR_END]; /* of the actors in this process */
     cpu_set_t allowed;
     cpu_set_t raft, apart; /* raft's CPU, and the gateway's when it is not there */
     bool together;         /* with raft: so raft and storage always are */
@@ -113,10 +114,14 @@ static bool threads_place(const placement_t *self, placement_sample_t *sample) {
         pid_t thread = (pid_t) strtol(entry->d_name, NULL, 10);
         if (thread <= 0)
             continue;
-        bool placed = thread == getpid() || is_io_thread(entry->d_name);
+        bool rafts = thread == self->threads[ACTOR_RAFT] || thread == self->threads[ACTOR_STORAGE];
+        bool placed =
+            rafts || thread == self->threads[ACTOR_GATEWAY] || is_io_thread(entry->d_name);
         if (placed)
             told = thread_times_add(entry->d_name, sample) && told;
         const cpu_set_t *wanted = placed ? place(self) : &self->allowed;
+        if (rafts && !self->free)
+            wanted = &self->raft;
         cpu_set_t present;
         if (sched_getaffinity(thread, sizeof present, &present) == 0 &&
             !CPU_EQUAL(&present, wanted))
@@ -192,25 +197,40 @@ static uint64_t home_number(const char *home) {
     return sum;
 }
 
-int placement_new(placement_t **out, actor_t actor, const char *home) {
+int placement_new_shared(placement_t **out, const char *home) {
     *out = NULL;
     placement_t *self = calloc(1, sizeof *self);
     if (!self)
         return DRAX_ENOMEM;
     placement_sample_t sample = {0};
-    self->free = true; /* until it is known that there is a choice, and that the kernel tells */
+    char own[16];
+    snprintf(own, sizeof own, "%d", (int) getpid());
     if (sched_getaffinity(0, sizeof self->allowed, &self->allowed) != 0 ||
-        CPU_COUNT(&self->allowed) < 2 || !threads_place(self, &sample)) {
+        CPU_COUNT(&self->allowed) < 2 || !thread_times_add(own, &sample)) {
         placement_destroy(&self);
         return 0;
     }
-    self->free = false;
     uint64_t number = home_number(home);
     CPU_SET(cpu_find(&self->allowed, number), &self->apart);
     CPU_SET(cpu_find(&self->allowed, number + 1), &self->raft);
-    self->together = actor != ACTOR_GATEWAY;
-    (void) threads_place(self, &sample);
     *out = self;
+    return 0;
+}
+
+void placement_enter(placement_t *self, actor_t actor) {
+    self->threads[actor] = gettid();
+    if (actor == ACTOR_GATEWAY)
+        (void) threads_place(self, &(placement_sample_t){0});
+}
+
+int placement_new(placement_t **out, actor_t actor, const char *home) {
+    int rc = placement_new_shared(out, home);
+    placement_t *self = *out;
+    if (!self)
+        return rc;
+    self->threads[actor] = gettid();
+    self->together = actor != ACTOR_GATEWAY;
+    (void) threads_place(self, &(placement_sample_t){0});
     return 0;
 }
 

@@ -29,6 +29,10 @@ typedef struct placement placement_t;
  * `home` names the node: its actors agree on their CPUs by it. Gives NULL where there is nothing to
  * choose (one CPU is allowed) or the kernel does not tell how long threads wait. DRAX_ENOMEM. */
 int placement_new(placement_t **out, actor_t actor, const char *home);
+/* Likewise for a process that has all three actors, before their threads begin. Each then enters,
+ * and the gateway's takes the turns; the I/O thread goes with it. */
+int placement_new_shared(placement_t **out, const char *home);
+void placement_enter(placement_t *self, actor_t actor);
 /* Leaves the threads where they are. */
 void placement_destroy(placement_t **self);
 /* Looks again when it is time; to be called every turn, by the actor's thread. `load`: the requests

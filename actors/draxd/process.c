@@ -36,6 +36,20 @@ int process_lock(const char *name, const settings_t *settings, const log_t *log)
     return rc == 0 ? 0 : rc == DRAX_EINUSE ? EXIT_UNAVAILABLE : EXIT_CANTCREAT;
 }
 
+int process_lock_actor(actor_t actor, const settings_t *settings, const log_t *log) {
+    char name[64];
+    snprintf(name, sizeof name, "run/%s.lock", actor_name(actor));
+    return process_lock(name, settings, log);
+}
+
+int process_exit_code(int rc) {
+    if (rc == 0)
+        return 0;
+    if (rc == DRAX_ECONFIG)
+        return EXIT_CONFIG;
+    return rc == DRAX_EINUSE || rc == DRAX_EINVAL ? EXIT_UNAVAILABLE : EXIT_SOFTWARE;
+}
+
 int process_signals(int more) {
     sigset_t set;
     sigemptyset(&set);

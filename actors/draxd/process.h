@@ -8,6 +8,7 @@
 
 #include "broker/config/config.h"
 #include "broker/log.h"
+#include "broker/message/message.h"
 
 /* Exit codes (docs/OPERATING.md); the others are sysexits(3)'s. */
 #define EXIT_USAGE 64
@@ -23,6 +24,10 @@ int process_home(const settings_t *settings, const log_t *log);
 /* Takes the lock file `name` in the home for as long as the process lives. 0, or EXIT_UNAVAILABLE
  * when another process has it, and keeps it (home/claim.h). */
 int process_lock(const char *name, const settings_t *settings, const log_t *log);
+int process_lock_actor(actor_t actor, const settings_t *settings, const log_t *log);
+
+/* For what life_new or life_run came to. */
+int process_exit_code(int rc);
 
 /* Blocks SIGTERM, SIGINT and `more` (0: none) and gives a descriptor that reads them; -1 on
  * failure. Must come before any thread. SIGPIPE is ignored, and so is SIGHUP unless there is

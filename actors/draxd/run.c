@@ -1,7 +1,6 @@
 #include "actors/draxd/run.h"
 
 #include <signal.h>
-#include <stdio.h>
 #include <sys/prctl.h>
 #include <zmq.h>
 
@@ -132,7 +131,6 @@ int run_actor(actor_t actor, settings_t *settings, const log_t *log) {
                   .signal_fd = process_signals(SIGHUP),
                   .notify = notify_open(),
                   .watchdog = watchdog_asked()};
-    char lock[64];
     process_files_raise();
     self.memory_bytes = memory_share(actor, memory_group_limit(""));
     self.memory = memory_allow(self.memory_bytes, log);
@@ -141,8 +139,7 @@ int run_actor(actor_t actor, settings_t *settings, const log_t *log) {
     int code = process_home(settings, log);
     if (code)
         return code;
-    snprintf(lock, sizeof lock, "run/%s.lock", actor_name(actor));
-    code = process_lock(lock, settings, log);
+    code = process_lock_actor(actor, settings, log);
     if (code)
         return code;
     void *context = self.signal_fd < 0 ? NULL : life_context_new();
@@ -154,9 +151,5 @@ int run_actor(actor_t actor, settings_t *settings, const log_t *log) {
     int rc = run_life(&self, actor, context, log);
     zmq_ctx_term(context);
     zap_destroy(&self.zap);
-    if (rc == 0)
-        return 0;
-    if (rc == DRAX_ECONFIG)
-        return EXIT_CONFIG;
-    return rc == DRAX_EINUSE || rc == DRAX_EINVAL ? EXIT_UNAVAILABLE : EXIT_SOFTWARE;
+    return process_exit_code(rc);
 }

@@ -33,6 +33,7 @@ typedef struct supervisor {
     settings_t *settings;
     const log_t *log;
     child_t children[CHILDREN]; /* in the order in which they are started */
+    int count;
     int program_fd; /* this one's */
     char web[PATH_MAX];
     stats_t *stats; /* NULL: nothing is counted */
@@ -91,7 +92,7 @@ static bool child_awaited(const child_t *child) {
 }
 
 static void announce(supervisor_t *self) {
-    for (int i = 0; i < CHILDREN; i++)
+    for (int i = 0; i < self->count; i++)
         if (child_awaited(&self->children[i]))
             return;
     self->announced = true;
@@ -101,6 +102,16 @@ static void announce(supervisor_t *self) {
     log_info(&always, "ready addr=%s", self->settings->addr);
     process_ready_fd(self->settings);
     notify_state(&self->notify, "READY=1");
+}
+
+/* It has become ready, or has ended. */
+static void child_count(const supervisor_t *self, const child_t *child) {
+    for (actor_t actor = ACTOR_NONE; self->stats && actor < ACTOR_END; actor++) {
+        if (child->actor == CHILD_ACTORS ? actor < ACTOR_STORAGE : actor != child->actor)
+            continue;
+        figure_set(&self->stats->actors[actor].running, child->ready);
+        figure_add(&self->stats->actors[actor].restarts, !child->ready && !self->stopping);
+    }
 }
 
 static void child_ready_read(supervisor_t *self, child_t *child, uint64_t now_ms) {
@@ -114,8 +125,7 @@ static void child_ready_read(supervisor_t *self, child_t *child, uint64_t now_ms
         return;
     child->ready = true;
     child->ready_ms = now_ms;
-    if (self->stats)
-        figure_set(&self->stats->actors[child->actor].running, true);
+    child_count(self, child);
 }
 
 static void end_with(supervisor_t *self, int code, uint64_t now_ms) {
@@ -133,10 +143,7 @@ static void child_exited(supervisor_t *self, child_t *child, int status, uint64_
     if (child->ready_fd >= 0)
         close(child->ready_fd);
     child->ready_fd = -1;
-    if (self->stats) {
-        figure_set(&self->stats->actors[child->actor].running, false);
-        figure_add(&self->stats->actors[child->actor].restarts, !self->stopping);
-    }
+    child_count(self, child);
     if (self->stopping)
         return;
     bool misled = child->actor != CHILD_WEB && (code == EXIT_USAGE || code == EXIT_CONFIG);
@@ -161,7 +168,7 @@ static void children_reap(supervisor_t *self, uint64_t now_ms) {
     int status;
     pid_t pid;
     while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
-        for (int i = 0; i < CHILDREN; i++)
+        for (int i = 0; i < self->count; i++)
             if (self->children[i].pid == pid)
                 child_exited(self, &self->children[i], status, now_ms);
 }
@@ -171,7 +178,7 @@ static void children_reap(supervisor_t *self, uint64_t now_ms) {
 static void beats_read(supervisor_t *self, uint64_t now_ms) {
     pid_t pid;
     while (self->beat_fd >= 0 && (pid = watchdog_heard(self->beat_fd)) != 0)
-        for (int i = 0; i < CHILDREN; i++)
+        for (int i = 0; i < self->count; i++)
             if (self->children[i].pid == pid)
                 self->children[i].beat_ms = now_ms;
 }
@@ -183,13 +190,13 @@ static void own_pause_forgive(supervisor_t *self, uint64_t now_ms) {
     self->turn_ms = now_ms;
     if (pause_ms <= 2 * SUPERVISOR_WAIT_MS)
         return;
-    for (int i = 0; i < CHILDREN; i++)
+    for (int i = 0; i < self->count; i++)
         if (self->children[i].beat_ms)
             self->children[i].beat_ms += pause_ms;
 }
 
 static void hung_kill(supervisor_t *self, uint64_t now_ms) {
-    for (int i = 0; i < CHILDREN; i++) {
+    for (int i = 0; i < self->count; i++) {
         child_t *child = &self->children[i];
         if (!child->pid || !child->beat_ms || now_ms < child->beat_ms + SUPERVISOR_HUNG_MS)
             continue;
@@ -203,7 +210,7 @@ static void hung_kill(supervisor_t *self, uint64_t now_ms) {
 /* ---- stopping: gateway, raft, storage, web, each when the one before it has gone ---- */
 
 static bool stop_step(supervisor_t *self, uint64_t now_ms) {
-    for (int i = CHILDREN; i-- > 0;) {
+    for (int i = self->count; i-- > 0;) {
         child_t *child = &self->children[i];
         if (!child->pid)
             continue;
@@ -226,7 +233,7 @@ static int keys_check(const settings_t *settings, const log_t *log) {
 }
 
 static void keys_reload(const supervisor_t *self) {
-    for (int i = 0; i < CHILDREN; i++)
+    for (int i = 0; i < self->count; i++)
         if (self->children[i].pid)
             (void) kill(self->children[i].pid, SIGHUP);
 }
@@ -239,13 +246,13 @@ static void wait_events(supervisor_t *self, uint64_t now_ms) {
     uint64_t at = self->stopping ? now_ms + 50 : now_ms + SUPERVISOR_WAIT_MS;
     if (self->watchdog.interval_ms && self->watchdog.next_ms < at)
         at = self->watchdog.next_ms > now_ms ? self->watchdog.next_ms : now_ms;
-    for (int i = 0; i < CHILDREN; i++) {
+    for (int i = 0; i < self->count; i++) {
         child_t *child = &self->children[i];
         fds[i + 1] = (struct pollfd){.fd = child->ready_fd, .events = POLLIN};
         if (!child->pid && !self->stopping && child->start_ms < at)
             at = child->start_ms > now_ms ? child->start_ms : now_ms;
     }
-    if (poll(fds, CHILDREN + 1, (int) (at - now_ms)) < 0)
+    if (poll(fds, (nfds_t) self->count + 1, (int) (at - now_ms)) < 0)
         return;
     now_ms = loop_now_ms();
     for (int number; (number = process_signal_next(self->signal_fd)) != 0;)
@@ -255,7 +262,7 @@ static void wait_events(supervisor_t *self, uint64_t now_ms) {
             log_info(self->log, "stopping");
             end_with(self, 0, now_ms);
         }
-    for (int i = 0; i < CHILDREN; i++)
+    for (int i = 0; i < self->count; i++)
         if (self->children[i].ready_fd >= 0 && fds[i + 1].revents)
             child_ready_read(self, &self->children[i], now_ms);
 }
@@ -275,7 +282,7 @@ static int supervise(supervisor_t *self) {
             if (!self->announced)
                 announce(self);
             hung_kill(self, now_ms);
-            for (int i = 0; i < CHILDREN; i++)
+            for (int i = 0; i < self->count; i++)
                 if (!self->children[i].pid && now_ms >= self->children[i].start_ms)
                     child_start(self, &self->children[i], now_ms);
         }
@@ -290,8 +297,11 @@ int supervisor_run(settings_t *settings, const log_t *log) {
                          .notify = notify_open(),
                          .watchdog = watchdog_asked()};
     static const actor_t order[CHILDREN] = {CHILD_WEB, ACTOR_STORAGE, ACTOR_RAFT, ACTOR_GATEWAY};
-    for (int i = 0; i < CHILDREN; i++)
-        self.children[i] = (child_t){.actor = order[i], .ready_fd = -1};
+    static const actor_t threads[] = {CHILD_WEB, CHILD_ACTORS};
+    self.count = settings->threads ? 2 : CHILDREN;
+    for (int i = 0; i < self.count; i++)
+        self.children[i] =
+            (child_t){.actor = (settings->threads ? threads : order)[i], .ready_fd = -1};
     if (!settings->http[0]) {
         self.children[0].start_ms = UINT64_MAX;
     } else if (!child_web_find(self.web)) {

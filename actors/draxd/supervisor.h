@@ -1,4 +1,5 @@
-/* supervisor.h: starts a node's three actors as processes, and drax-web, and keeps them alive.
+/* supervisor.h: starts a node's three actors as processes, or as one (threads.h), and drax-web,
+ * and keeps them alive.
  *
  * Owns: the children and the lock on the home. Carries no data and uses no ZeroMQ: it forks before
  * any context exists.

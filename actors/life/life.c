@@ -313,6 +313,7 @@ static int life_open(life_t *self, char *detail, size_t detail_size) {
     mail_options_t options = {.context = own->context,
                               .actor = own->actor,
                               .inproc = own->inproc,
+                              .queues = own->queues,
                               .raft_bind = listens ? own->settings->raft_addr : NULL,
                               .boot = self->boot,
                               .log = own->log,

@@ -9,6 +9,7 @@
 
 #include "actors/life/loop.h"
 #include "broker/config/config.h"
+#include "broker/link/queue.h"
 #include "broker/link/zap.h"
 #include "broker/log.h"
 #include "broker/message/message.h"
@@ -28,6 +29,8 @@ typedef struct life_options {
     const char *inproc;    /* the name of an embedded node, for inproc; NULL: neighbours over ipc */
     bool unbound;          /* embedded: no port for clients or peers */
     uint64_t memory_bytes; /* as in gateway_options_t */
+    /* Of each actor, where all three are threads of a draxd; else NULL. */
+    link_queue_t *const *queues;
     /* Called once, when the actor can do its part. */
     void (*ready)(void *hint);
     /* Called now and then within a turn that takes long; may be NULL. */

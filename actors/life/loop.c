@@ -103,6 +103,14 @@ int loop_add(loop_t *self, void *socket, int fd, loop_fn *handler, void *hint) {
     return 0;
 }
 
+int loop_add_bell(loop_t *self, int fd, loop_fn *handler, void *hint) {
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET, .data.fd = fd};
+    int rc = loop_add(self, NULL, fd, handler, hint);
+    if (rc == 0 && epoll_ctl(self->epoll_fd, EPOLL_CTL_MOD, fd, &event) != 0)
+        rc = DRAX_EIO;
+    return rc;
+}
+
 void loop_remove(loop_t *self, void *socket, int fd) {
     for (size_t i = 0; i < self->count; i++) {
         if (self->sources[i].socket != socket || (!socket && self->sources[i].fd != fd))

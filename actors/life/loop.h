@@ -23,6 +23,8 @@ void loop_destroy(loop_t **self);
 /* Adds a ZeroMQ socket, or (with socket NULL) a file descriptor; it must be removed before it is
  * closed. DRAX_ENOMEM, DRAX_EIO. */
 int loop_add(loop_t *self, void *socket, int fd, loop_fn *handler, void *hint);
+/* Adds an eventfd that nobody reads: its handler is called after each write, as a socket's is. */
+int loop_add_bell(loop_t *self, int fd, loop_fn *handler, void *hint);
 void loop_remove(loop_t *self, void *socket, int fd);
 /* Must be called when something else than its handler has used a ZeroMQ socket, to send on it. */
 void loop_used(loop_t *self, const void *socket);

@@ -29,6 +29,7 @@ typedef struct {
 struct mail {
     mail_options_t options;
     link_inbox_t *inbox;
+    link_queue_t *queue;      /* instead of it */
     link_inbox_t *peer_inbox; /* raft alone */
     neighbour_t neighbours[ACTOR_END];
     peers_t *peers;
@@ -220,7 +221,7 @@ static void message_lost(mail_t *self) {
 static int inbox_drain(mail_t *self, link_inbox_t *inbox, bool from_peer, uint64_t now_ms) {
     for (unsigned i = 0; i < LIMIT_TURN_MESSAGES; i++) {
         message_t message;
-        int rc = link_receive(inbox, &message);
+        int rc = inbox ? link_receive(inbox, &message) : link_queue_pop(self->queue, &message);
         if (rc == DRAX_EAGAIN)
             return 0;
         if (rc == DRAX_EIO)
@@ -292,8 +293,9 @@ static int neighbours_open(mail_t *self) {
             continue;
         char endpoint[ENDPOINT_BYTES];
         endpoint_local(&self->options, actor, endpoint);
-        int rc = link_outlet_new(&self->neighbours[actor].outlet, self->options.context, LINK_LOCAL,
-                                 endpoint);
+        link_outlet_t **outlet = &self->neighbours[actor].outlet;
+        int rc = self->queue ? link_outlet_new_queued(outlet, self->options.queues[actor])
+                             : link_outlet_new(outlet, self->options.context, LINK_LOCAL, endpoint);
         if (rc)
             return rc;
     }
@@ -331,8 +333,12 @@ int mail_new(mail_t **out, const mail_options_t *options, char *detail, size_t d
     self->post = (post_t){self, post_local, post_peer, post_peers, post_boot};
     char endpoint[ENDPOINT_BYTES];
     endpoint_local(options, options->actor, endpoint);
-    int rc =
-        link_inbox_new(&self->inbox, options->context, LINK_LOCAL, endpoint, detail, detail_size);
+    int rc = 0;
+    if (options->queues)
+        self->queue = options->queues[options->actor];
+    else
+        rc = link_inbox_new(&self->inbox, options->context, LINK_LOCAL, endpoint, detail,
+                            detail_size);
     if (rc == 0)
         rc = peer_inbox_open(self, detail, detail_size);
     if (rc == 0)
@@ -393,7 +399,8 @@ const post_t *mail_post(mail_t *self) {
 }
 
 int mail_join(mail_t *self, loop_t *loop) {
-    int rc = loop_add(loop, link_inbox_socket(self->inbox), -1, inbox_read, self);
+    int rc = self->queue ? loop_add_bell(loop, link_queue_fd(self->queue), inbox_read, self)
+                         : loop_add(loop, link_inbox_socket(self->inbox), -1, inbox_read, self);
     if (rc == 0 && self->peer_inbox)
         rc = loop_add(loop, link_inbox_socket(self->peer_inbox), -1, peer_inbox_read, self);
     if (rc == 0)

@@ -19,6 +19,7 @@
 #include "actors/actor.h"
 #include "actors/life/guard.h"
 #include "actors/life/loop.h"
+#include "broker/link/queue.h"
 #include "broker/log.h"
 
 typedef struct mail mail_t;
@@ -28,6 +29,7 @@ typedef struct mail_options {
     actor_t actor;
     const char
         *inproc; /* name of an embedded node, or NULL: ipc relative to the working directory */
+    link_queue_t *const *queues; /* of each actor, instead of either; or NULL */
     const char *raft_bind; /* HOST:PORT to bind for peers; NULL for all but raft */
     uint64_t boot;         /* not 0 */
     const log_t *log;

@@ -23,6 +23,7 @@ typedef enum {
     SETTINGS_STORAGE, /* draxd storage */
     SETTINGS_RAFT,
     SETTINGS_GATEWAY,
+    SETTINGS_ACTORS,      /* all three, as threads */
     SETTINGS_ACCEPT_LOSS, /* draxd accept-loss INDEX */
     SETTINGS_HELP,        /* --help anywhere */
     SETTINGS_VERSION      /* --version anywhere */
@@ -43,6 +44,7 @@ typedef struct settings {
     char http[LIMIT_ADDR_BYTES];      /* where drax-web listens; "": there is none */
     char http_host[LIMIT_ADDR_BYTES]; /* names under which its page is shown, with commas */
     uint64_t max_request_bytes;
+    bool threads;  /* a supervisor starts the actors in one process */
     int log_level; /* log_level_t */
     int ready_fd;  /* -1: none */
     /* This node may be one of `peers`, and that would count; also after an error. Whether it is,

@@ -65,7 +65,7 @@ int flags_read(loading_t *self, int argc, char *const *argv) {
 }
 
 const char *settings_help(void) {
-    return "Usage: draxd [run|storage|raft|gateway|accept-loss INDEX] [FLAG]...\n"
+    return "Usage: draxd [run|storage|raft|gateway|actors|accept-loss INDEX] [FLAG]...\n"
            "Runs a node of a Drax cluster, or one of its actors.\n"
            "\n"
            "Commands:\n"
@@ -73,6 +73,7 @@ const char *settings_help(void) {
            "  storage   the storage actor alone: raft log and state\n"
            "  raft      the raft actor alone: consensus with the peers\n"
            "  gateway   the gateway actor alone: clients\n"
+           "  actors    all three as threads, without a supervisor\n"
            "  accept-loss INDEX   give up entries that the disk of a stopped node lost\n"
            "\n"
            "Flags, each with its environment variable and its default:\n"
@@ -98,6 +99,8 @@ const char *settings_help(void) {
            "                                                   and the page are (nowhere)\n"
            "  --http-host NAME[,...]      DRAX_HTTP_HOST       names under which browsers\n"
            "                                                   get the page (localhost)\n"
+           "  --actors processes|threads  DRAX_ACTORS          threads answer sooner, and\n"
+           "                                                   end together (processes)\n"
            "  --config FILE               DRAX_CONFIG          ZPL file with the same names\n"
            "                                                   (none)\n"
            "  --max-request BYTES         DRAX_MAX_REQUEST     largest request (1572864)\n"
@@ -180,11 +183,9 @@ static int command_set(loading_t *self, const char *word, bool *has_command) {
     static const struct {
         const char *word;
         settings_command_t command;
-    } commands[] = {{"run", SETTINGS_RUN},
-                    {"storage", SETTINGS_STORAGE},
-                    {"raft", SETTINGS_RAFT},
-                    {"gateway", SETTINGS_GATEWAY},
-                    {"accept-loss", SETTINGS_ACCEPT_LOSS}};
+    } commands[] = {{"run", SETTINGS_RUN},       {"storage", SETTINGS_STORAGE},
+                    {"raft", SETTINGS_RAFT},     {"gateway", SETTINGS_GATEWAY},
+                    {"actors", SETTINGS_ACTORS}, {"accept-loss", SETTINGS_ACCEPT_LOSS}};
     char shown[64];
     log_escape(shown, sizeof shown, word, strlen(word));
     if (self->settings->command == SETTINGS_ACCEPT_LOSS && !self->settings->lost_index)
@@ -199,6 +200,7 @@ static int command_set(loading_t *self, const char *word, bool *has_command) {
         return 0;
     }
     return loading_fail(self, DRAX_EUSAGE,
-                        "unknown command '%s': expected run, storage, raft, gateway or accept-loss",
+                        "unknown command '%s': expected run, storage, raft, gateway, actors or "
+                        "accept-loss",
                         shown);
 }

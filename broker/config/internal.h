@@ -23,6 +23,7 @@ typedef enum {
     SETTING_KEY,
     SETTING_HTTP,
     SETTING_HTTP_HOST,
+    SETTING_ACTORS,
     SETTING_COUNT
 } setting_t;
 

@@ -27,6 +27,7 @@ static const char *log_level_set(settings_t *settings, const char *value);
 static const char *key_set(settings_t *settings, const char *value);
 static const char *http_set(settings_t *settings, const char *value);
 static const char *http_host_set(settings_t *settings, const char *value);
+static const char *actors_set(settings_t *settings, const char *value);
 
 static const struct {
     const char *name, *environment;
@@ -44,6 +45,7 @@ static const struct {
     [SETTING_KEY] = {"key", "DRAX_KEY", key_set, false},
     [SETTING_HTTP] = {"http", "DRAX_HTTP", http_set, true},
     [SETTING_HTTP_HOST] = {"http-host", "DRAX_HTTP_HOST", http_host_set, false},
+    [SETTING_ACTORS] = {"actors", "DRAX_ACTORS", actors_set, false},
 };
 
 int setting_store(loading_t *self, setting_t setting, origin_t origin, const char *where,
@@ -196,4 +198,9 @@ static const char *http_set(settings_t *settings, const char *value) {
 static const char *http_host_set(settings_t *settings, const char *value) {
     bool fits = path_copy(settings->http_host, sizeof settings->http_host, value);
     return fits && !strpbrk(value, ":/*") ? NULL : "NAME[,NAME...], without a port";
+}
+
+static const char *actors_set(settings_t *settings, const char *value) {
+    settings->threads = strcasecmp(value, "threads") == 0;
+    return settings->threads || strcasecmp(value, "processes") == 0 ? NULL : "processes or threads";
 }

@@ -41,6 +41,7 @@ struct link_inbox {
 
 struct link_outlet {
     void *socket;
+    link_queue_t *queue; /* instead of it */
     void *monitor; /* PAIR; NULL for LINK_LOCAL */
     bool up;       /* as reported last */
     bool knocks;
@@ -79,7 +80,20 @@ int link_receive(link_inbox_t *self, message_t *out) {
     return rc;
 }
 
+static int queue_send(link_outlet_t *self, const message_t *message) {
+    frames_t *frames = &self->frames;
+    message_t copy;
+    int rc = codec_encode(frames, message);
+    slice_t header = {frames->header.data, frames->header.size};
+    if (!rc)
+        rc = codec_decode(&copy, header, frames->payloads, frames->count);
+    frames_reset(frames);
+    return rc ? rc : link_queue_push(self->queue, &copy);
+}
+
 int link_send(link_outlet_t *self, const message_t *message) {
+    if (self->queue)
+        return queue_send(self, message);
     int rc = codec_encode(&self->frames, message);
     if (!rc)
         rc = outgoing_build(self);
@@ -155,6 +169,14 @@ int link_outlet_new_knocking(link_outlet_t **out, void *context, link_scope_t sc
         return errno_code(error);
     }
     *out = self;
+    return 0;
+}
+
+int link_outlet_new_queued(link_outlet_t **out, link_queue_t *queue) {
+    *out = calloc(1, sizeof **out);
+    if (!*out)
+        return DRAX_ENOMEM;
+    (*out)->queue = queue;
     return 0;
 }
 

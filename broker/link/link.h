@@ -12,6 +12,7 @@
 #define DRAX_BROKER_LINK_H
 
 #include "broker/keys/knock.h"
+#include "broker/link/queue.h"
 #include "broker/message/codec.h"
 #include "broker/message/message.h"
 
@@ -43,6 +44,8 @@ int link_outlet_new(link_outlet_t **out, void *context, link_scope_t scope, cons
 /* The same as `knock` says. After LINK_REFUSED it may never connect again: make another. */
 int link_outlet_new_knocking(link_outlet_t **out, void *context, link_scope_t scope,
                              const char *endpoint, const knock_t *knock, const ticket_t *ticket);
+/* One without a socket: what a receiver would decode goes into `queue`, which is borrowed. */
+int link_outlet_new_queued(link_outlet_t **out, link_queue_t *queue);
 void link_outlet_destroy(link_outlet_t **self);
 /* Sends at once, sharing large payloads. DRAX_EAGAIN: not connected or its queue is full; nothing
  * was sent. DRAX_ETOOLARGE (its header), DRAX_EINVAL (see codec_encode), DRAX_ENOMEM: nothing was

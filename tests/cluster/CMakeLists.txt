@@ -54,7 +54,16 @@ drax_cluster_test(test_protocol_keys 15)
 drax_cluster_test(test_mute_clients 15)
 drax_cluster_test(test_protocol_flood 10)
 drax_cluster_test(test_linear 1)
+drax_cluster_test(test_threads 30)
 drax_cluster_test(test_large_deletion 300)
 set_tests_properties(cluster_test_large_deletion PROPERTIES TIMEOUT 1800)
 drax_cluster_test(test_maxima 300)
 set_tests_properties(cluster_test_maxima PROPERTIES TIMEOUT 1800)
+
+# Some once more, with --actors threads.
+foreach(module test_key_change test_snapshot test_watch_faults)
+  add_test(NAME threads_${module} COMMAND ${DRAX_PYTHON} -B -m unittest -v ${module}
+           WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  set_tests_properties(threads_${module} PROPERTIES COST 40 TIMEOUT 600
+                       ENVIRONMENT "DRAX_BIN=${CMAKE_BINARY_DIR}/bin;DRAX_TEST_ACTORS=threads")
+endforeach()

@@ -98,6 +98,8 @@ def environment(extra=None):
              if not k.startswith("DRAX_") and k not in ("NOTIFY_SOCKET", "LISTEN_FDS")}
     clean.setdefault("ASAN_OPTIONS", "exitcode=99:quarantine_size_mb=16:malloc_context_size=10")
     clean.setdefault("UBSAN_OPTIONS", "print_stacktrace=1:halt_on_error=1")
+    if "DRAX_TEST_ACTORS" in os.environ:
+        clean["DRAX_ACTORS"] = os.environ["DRAX_TEST_ACTORS"]
     clean.update(extra or {})
     return clean
 
@@ -294,7 +296,7 @@ class Node:
         found = {}
         for pid, fields in proc_stats():
             if fields[1] == str(self.pid) and fields[0] != "Z":
-                found.update({kind: pid for kind in ACTORS if kind in pid_argv(pid)[1:]})
+                found.update({kind: pid for kind in ACTORS if {kind, "actors"} & set(pid_argv(pid)[1:])})
         return found
 
     def pid_of(self, kind, timeout=10):

@@ -1,0 +1,173 @@
+/* threads.c: see threads.h. */
+#include "actors/draxd/threads.h"
+
+#include <signal.h>
+#include <sys/eventfd.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+#include <zmq.h>
+
+#include "actors/draxd/memory.h"
+#include "actors/draxd/process.h"
+#include "actors/draxd/strand.h"
+#include "actors/draxd/watchdog.h"
+
+#define STRANDS 3
+
+static const actor_t stopping_order[STRANDS] = {ACTOR_GATEWAY, ACTOR_RAFT, ACTOR_STORAGE};
+
+typedef struct threads {
+    settings_t *settings;
+    life_options_t shared; /* what is the same for all */
+    strand_t strands[STRANDS];
+    link_queue_t *queues[ACTOR_END];
+    placement_t *placement;
+    loop_t *loop;
+    int signal_fd, bell;
+    notify_t notify;
+    watchdog_t watchdog;
+    memory_t memory;
+    bool announced, stopping;
+} threads_t;
+
+/* ---- while they run ---- */
+
+static int strands_look(void *hint, uint64_t now_ms) {
+    threads_t *self = hint;
+    bool ready = true;
+    (void) now_ms;
+    for (size_t i = 0; i < STRANDS; i++) {
+        ready = ready && self->strands[i].ready;
+        self->stopping = self->stopping || self->strands[i].ended;
+    }
+    if (ready && !self->announced && !self->stopping) {
+        self->announced = true;
+        process_ready_fd(self->settings);
+        notify_state(&self->notify, "READY=1");
+    }
+    for (size_t i = 0; self->stopping && i < STRANDS; i++)
+        if (!self->strands[i].ended) {
+            strand_order(&self->strands[i], STRAND_STOP);
+            return 0;
+        }
+    return self->stopping ? LOOP_DONE : 0;
+}
+
+static int signal_read(void *hint, uint64_t now_ms) {
+    threads_t *self = hint;
+    for (int number; (number = process_signal_next(self->signal_fd)) != 0;) {
+        if (number == SIGHUP) {
+            for (size_t i = 0; i < STRANDS; i++)
+                strand_order(&self->strands[i], STRAND_KEYS_RELOAD);
+        } else if (!self->stopping) {
+            self->stopping = true;
+            notify_state(&self->notify, "STOPPING=1");
+        }
+    }
+    return strands_look(self, now_ms);
+}
+
+/* One that is still opening its disk is not watched, as a process would not be. */
+static bool strands_turning(const threads_t *self, uint64_t now_ms) {
+    for (size_t i = 0; i < STRANDS; i++) {
+        const strand_t *strand = &self->strands[i];
+        if (strand->turn_ms && !strand->ended && now_ms > strand->turn_ms + 2 * strand->pulse_ms)
+            return false;
+    }
+    return true;
+}
+
+static int threads_turn(void *hint, uint64_t now_ms) {
+    threads_t *self = hint;
+    notify_turn(&self->notify);
+    if (strands_turning(self, now_ms))
+        watchdog_turn(&self->watchdog, &self->notify, now_ms);
+    memory_turn(&self->memory, now_ms);
+    for (size_t i = 0; self->shared.stats && i < STRANDS; i++) {
+        stats_actor_t *figures = &self->shared.stats->actors[stopping_order[i]];
+        figure_set(&figures->memory_bytes, self->memory.present);
+        figure_set(&figures->memory_most_bytes, self->memory.most);
+    }
+    return 0;
+}
+
+static uint64_t threads_deadline(const void *hint, uint64_t now_ms) {
+    const threads_t *self = hint;
+    uint64_t pulse_ms = self->strands[0].pulse_ms, look_ms = memory_deadline(&self->memory);
+    return pulse_ms && now_ms + pulse_ms < look_ms ? now_ms + pulse_ms : look_ms;
+}
+
+/* ---- life ---- */
+
+static bool threads_open(threads_t *self) {
+    life_options_t *shared = &self->shared;
+    shared->context = life_context_new();
+    self->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    for (size_t i = 0; i < STRANDS; i++)
+        if (link_queue_new(&self->queues[stopping_order[i]]) != 0)
+            return false;
+    return shared->context &&
+           (!self->settings->key[0] || zap_new(&shared->zap, shared->context) == 0) &&
+           placement_new_shared(&self->placement, self->settings->home) == 0 &&
+           loop_new(&self->loop) == 0 &&
+           loop_add(self->loop, NULL, self->signal_fd, signal_read, self) == 0 &&
+           loop_add_bell(self->loop, self->bell, strands_look, self) == 0 &&
+           loop_each_turn(self->loop, threads_turn, threads_deadline, self) == 0;
+}
+
+static bool strands_start(threads_t *self) {
+    uint64_t node_bytes = memory_group_limit(""), bytes = 0;
+    for (size_t i = 0; i < STRANDS; i++) {
+        strand_t *strand = &self->strands[i];
+        strand->options = self->shared;
+        strand->options.actor = stopping_order[i];
+        strand->options.memory_bytes = memory_share(stopping_order[i], node_bytes);
+        strand->pulse_ms = (self->watchdog.interval_ms + 3) / 4;
+        strand->owner_bell = self->bell;
+        strand->placement = self->placement;
+        bytes += strand->options.memory_bytes;
+    }
+    self->memory = memory_allow(bytes, self->shared.log);
+    for (size_t i = STRANDS; i-- > 0;)
+        if (!strand_start(&self->strands[i]))
+            return false;
+    return true;
+}
+
+static void threads_close(threads_t *self) {
+    for (size_t i = 0; i < STRANDS; i++)
+        strand_join(&self->strands[i]);
+    for (size_t i = 0; i < STRANDS; i++)
+        link_queue_destroy(&self->queues[stopping_order[i]]);
+    (void) zmq_ctx_term(self->shared.context);
+    zap_destroy(&self->shared.zap);
+    placement_destroy(&self->placement);
+    loop_destroy(&self->loop);
+}
+
+int threads_run(settings_t *settings, const log_t *log) {
+    if (!process_parent_tie())
+        return EXIT_SOFTWARE;
+    threads_t self = {.settings = settings,
+                      .shared = {.settings = settings,
+                                 .log = log,
+                                 .stats = stats_inherit(),
+                                 .home = ".",
+                                 .queues = self.queues},
+                      .signal_fd = process_signals(SIGHUP),
+                      .notify = notify_open(),
+                      .watchdog = watchdog_asked()};
+    process_files_raise();
+    (void) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0); /* as run.c does for the gateway */
+    int code = process_home(settings, log);
+    for (size_t i = 0; code == 0 && i < STRANDS; i++)
+        code = process_lock_actor(stopping_order[i], settings, log);
+    if (code)
+        return code;
+    if (!threads_open(&self) || !strands_start(&self) || loop_run(self.loop) != LOOP_DONE) {
+        log_error(log, "cannot go on: no descriptor, thread or memory left");
+        _exit(EXIT_SOFTWARE); /* threads may be running */
+    }
+    threads_close(&self);
+    return 0;
+}

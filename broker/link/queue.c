@@ -1,0 +1,99 @@
+/* queue.c: see queue.h. */
+#include "broker/link/queue.h"
+
+#include <assert.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/queue.h>
+#include <unistd.h>
+
+#include "broker/error.h"
+
+typedef struct item {
+    message_t message;
+    STAILQ_ENTRY(item) next;
+} item_t;
+
+struct link_queue {
+    int fd;
+    pthread_mutex_t lock; /* for all below */
+    STAILQ_HEAD(, item) items;
+    size_t counts[ACTOR_END]; /* by sender, so that none takes another's room */
+    bool awake;               /* the reader will pop again without being told */
+};
+
+int link_queue_push(link_queue_t *self, message_t *message) {
+    assert((unsigned) message->actor < ACTOR_END);
+    item_t *item = malloc(sizeof *item);
+    int rc = item ? 0 : DRAX_ENOMEM;
+    pthread_mutex_lock(&self->lock);
+    bool awake = self->awake;
+    if (self->counts[message->actor] == LIMIT_LINK_QUEUE)
+        rc = DRAX_EAGAIN;
+    if (rc == 0) {
+        item->message = *message;
+        STAILQ_INSERT_TAIL(&self->items, item, next);
+        self->counts[message->actor]++;
+        self->awake = true;
+    }
+    pthread_mutex_unlock(&self->lock);
+    if (rc) {
+        message_clear(message);
+        free(item);
+        return rc;
+    }
+    memset(message, 0, sizeof *message);
+    if (!awake)
+        (void) eventfd_write(self->fd, 1); /* which counts to 2^64 */
+    return 0;
+}
+
+int link_queue_pop(link_queue_t *self, message_t *out) {
+    pthread_mutex_lock(&self->lock);
+    item_t *item = STAILQ_FIRST(&self->items);
+    self->awake = item != NULL;
+    if (item) {
+        STAILQ_REMOVE_HEAD(&self->items, next);
+        self->counts[item->message.actor]--;
+    }
+    pthread_mutex_unlock(&self->lock);
+    if (!item)
+        return DRAX_EAGAIN;
+    *out = item->message;
+    free(item);
+    return 0;
+}
+
+int link_queue_new(link_queue_t **out) {
+    *out = NULL;
+    link_queue_t *self = malloc(sizeof *self);
+    if (!self)
+        return DRAX_ENOMEM;
+    *self = (link_queue_t){.fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+                           .lock = PTHREAD_MUTEX_INITIALIZER};
+    if (self->fd < 0) {
+        free(self);
+        return DRAX_EIO;
+    }
+    STAILQ_INIT(&self->items);
+    *out = self;
+    return 0;
+}
+
+void link_queue_destroy(link_queue_t **self_p) {
+    link_queue_t *self = *self_p;
+    *self_p = NULL;
+    if (!self)
+        return;
+    for (message_t message; link_queue_pop(self, &message) == 0;)
+        message_clear(&message);
+    (void) close(self->fd);
+    pthread_mutex_destroy(&self->lock);
+    free(self);
+}
+
+int link_queue_fd(const link_queue_t *self) {
+    return self->fd;
+}

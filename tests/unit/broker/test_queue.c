@@ -1,0 +1,46 @@
+/* test_queue.c: order, room for each sender, and one wake-up for a reader that sleeps. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/eventfd.h>
+
+#include <cmocka.h>
+
+#include "broker/error.h"
+#include "broker/link/queue.h"
+
+static int push(link_queue_t *queue, actor_t from, uint64_t number) {
+    return link_queue_push(queue,
+                           &(message_t){.kind = MESSAGE_HELLO, .actor = from, .to_boot = number});
+}
+
+static eventfd_t wakeups(const link_queue_t *queue) {
+    eventfd_t count;
+    return eventfd_read(link_queue_fd(queue), &count) == 0 ? count : 0;
+}
+
+static void fills_and_empties(void **state) {
+    link_queue_t *queue;
+    message_t message;
+    (void) state;
+    assert_int_equal(link_queue_new(&queue), 0);
+    for (uint64_t i = 0; i < LIMIT_LINK_QUEUE; i++)
+        assert_int_equal(push(queue, ACTOR_RAFT, i), 0);
+    assert_int_equal(push(queue, ACTOR_RAFT, 0), DRAX_EAGAIN);
+    assert_int_equal(push(queue, ACTOR_GATEWAY, LIMIT_LINK_QUEUE), 0);
+    assert_int_equal(wakeups(queue), 1);
+    for (uint64_t i = 0; i <= LIMIT_LINK_QUEUE; i++) {
+        assert_int_equal(link_queue_pop(queue, &message), 0);
+        assert_int_equal(message.to_boot, i);
+    }
+    assert_int_equal(link_queue_pop(queue, &message), DRAX_EAGAIN);
+    assert_int_equal(push(queue, ACTOR_RAFT, 0), 0);
+    assert_int_equal(wakeups(queue), 1);
+    link_queue_destroy(&queue);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {cmocka_unit_test(fills_and_empties)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
