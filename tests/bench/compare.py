@@ -2,7 +2,7 @@
 
     compare.py [--peers DIR] [--rows NAME,...|all] [--seconds S] [--rounds N] [--keys N] [--write]
 
-DIR holds load generators for the peers, `etcdload` and `zkload` (peers.py has their flags); without it, or without a
+DIR holds load generators for the peers, `etcdload` and `zkload` (go/build.sh makes them); without it, or without a
 peer's Debian package, that peer is left out. --rows names rows of rows.py; without it all are measured but those that
 take long to set up. A row that fails or takes too long is left out, said so, and makes the exit code 1.
 --write keeps the figures in docs/performance.json, beside those of other rows that are there, and renews
@@ -26,7 +26,7 @@ from measure import Measure
 from peers import Etcd, ZooKeeper, packages_missing
 from plot import plot_svg
 from rows import ROWS
-from store import Drax
+from store import Drax, DraxThreads
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 KEPT = DOCS / "performance.json"
@@ -34,7 +34,7 @@ KEPT = DOCS / "performance.json"
 
 def kinds_there(peers):
     """Drax, and each peer that is there."""
-    kinds = [Drax]
+    kinds = [Drax, DraxThreads]
     for kind in (Etcd, ZooKeeper):
         missing = [name for name in packages_missing() if kind.name in name]
         if missing:

@@ -1,14 +1,7 @@
-"""etcd and ZooKeeper as stores (store.py), driven by the programs of the directory given with --peers.
-
-`etcdload` and `zkload` take -op put|get|sget|mix|fill -clients N -conns N -keys N -vsize BYTES -secs S -ops N -warm S
--endpoints HOST:PORT,... -out FILE. They append to FILE a line of JSON with ops_s, n, errs, p50 and p99 (microseconds).
-`fill` writes each key once and does not mind those that are there. `etcdload` knows more: -op leader prints the endpoint
-that leads; -op failover and -op ready end with "N ms" after the first put, or get, that succeeds; -op watch -rate N
--watchers N prints "delivered N of N, us p50 N"."""
+"""etcd and ZooKeeper as stores (store.py), driven by the programs in go/."""
 
 import json
 import os
-import re
 import shutil
 import signal
 import socket
@@ -72,19 +65,22 @@ class Peer(Store):
         return found[0]
 
     def recorded(self, *flags, timeout=load.RUN_TIMEOUT_S):
-        """What a run of the program left behind, and its `client_cpu_s`; errs is -1 when nothing succeeded."""
-        out = self.folder / "run.json"
-        out.unlink(missing_ok=True)
-        _, cpu_s = load.program([*self.hosts.prefix(self.asked()), self.program, *flags, "-out", str(out)], timeout)
-        found = json.loads(out.read_text(encoding="utf-8")) if out.exists() else {"errs": -1}
-        return {**found, "client_cpu_s": cpu_s}
+        """The figures of a run of the program, and its `client_cpu_s`."""
+        text, cpu_s = load.program([*self.hosts.prefix(self.asked()), self.program, *flags], timeout)
+        return {**json.loads(text), "client_cpu_s": cpu_s}
+
+    def succeeds(self, *flags, timeout=load.RUN_TIMEOUT_S):
+        try:
+            return self.recorded(*flags, timeout=timeout)["errors"] == 0
+        except AssertionError:
+            return False
 
     def fill(self, keys, size=256):
         """Again as long as a server has not found its peers yet, and when a connection was lost over it."""
         flags = ["-op", "fill", "-keys", str(keys), "-clients", "256", "-conns", "32", "-vsize", str(size)]
         deadline = time.monotonic() + START_TIMEOUT_S
         tries = 1
-        while self.recorded(*flags, "-endpoints", self.target(), timeout=FILL_TIMEOUT_S)["errs"] != 0:
+        while not self.succeeds(*flags, "-endpoints", self.target(), timeout=FILL_TIMEOUT_S):
             if tries >= FILL_TRIES and time.monotonic() > deadline:
                 raise AssertionError(f"{self.name} cannot be filled with {keys} keys")
             tries += 1
@@ -92,11 +88,10 @@ class Peer(Store):
 
     def load_run(self, work, clients, connections, keys, seconds, size):
         found = self.recorded("-op", work, "-clients", str(clients), "-conns", str(connections), "-keys", str(keys),
-                              "-secs", str(seconds), "-vsize", str(size), "-warm", "0.5", "-endpoints", self.target())
-        if found["errs"] < 0:
-            raise AssertionError(f"{self.name}: nothing succeeded in {work}")
-        return {"rate": found["ops_s"], "operations": found["n"], "errors": found["errs"],
-                "p50_us": found["p50"], "p99_us": found["p99"], "client_cpu_s": found["client_cpu_s"]}
+                              "-secs", str(seconds), "-vsize", str(size), "-endpoints", self.target())
+        if found["errors"]:
+            raise AssertionError(f"{self.name}: {found['errors']} errors in {work}")
+        return found
 
     def watch_run(self, **plan):
         raise NotMeasured
@@ -168,11 +163,7 @@ class Etcd(Peer):
 
     def watch_run(self, rate, watchers, connections, seconds):
         flags = ["-rate", str(rate), "-watchers", str(watchers), "-conns", str(connections), "-secs", str(seconds)]
-        text, cpu_s = load.program([self.program, "-op", "watch", *flags, "-endpoints", self.target()])
-        p50 = re.search(r"delivered (\d+) of \1, us p50 (\d+)", text.decode())
-        if not p50:
-            raise AssertionError(f"etcd: {text.decode()}")
-        return {"p50_us": float(p50[2]), "client_cpu_s": cpu_s}
+        return self.recorded("-op", "watch", *flags, "-endpoints", self.target())
 
     def write_wait(self, endpoints):
         self.told("failover", endpoints)
@@ -181,9 +172,7 @@ class Etcd(Peer):
         self.told("ready", endpoints)
 
     def told(self, what, endpoints):
-        text, _ = load.program([self.program, "-op", what, "-endpoints", endpoints], 90)
-        if b" ms" not in text:
-            raise AssertionError(f"etcd: {what}: {text.decode()}")
+        load.program([self.program, "-op", what, "-endpoints", endpoints], 90)
 
 
 class ZooKeeper(Peer):
@@ -228,8 +217,8 @@ class ZooKeeper(Peer):
 
     def one(self, work, endpoints):
         """One operation, tried until it succeeds."""
-        flags = ["-op", work, "-clients", "1", "-conns", "1", "-keys", "1", "-ops", "1", "-secs", "30", "-warm", "0"]
-        wait_until(lambda: self.recorded(*flags, "-endpoints", endpoints)["errs"] == 0,
+        flags = ["-op", work, "-clients", "1", "-conns", "1", "-keys", "1", "-ops", "1"]
+        wait_until(lambda: self.succeeds(*flags, "-endpoints", endpoints),
                    START_TIMEOUT_S, f"zookeeper to {work}", 0)
 
 

@@ -106,11 +106,12 @@ class Store:
 class Drax(Store):
     name = "drax"
     draxd, cli = DRAXD, CLI
+    flags = ()
 
     def __init__(self, servers=3, hosts=None):
         super().__init__(hosts)
         self.servers = servers
-        self.cluster = Cluster(servers, base=str(self.folder), each=self.hosts.place, draxd=self.draxd)
+        self.cluster = Cluster(servers, base=str(self.folder), each=self.hosts.place, draxd=self.draxd, flags=self.flags)
         try:
             self.start()
         except BaseException:
@@ -178,3 +179,8 @@ class Drax(Store):
         node.start()
         cli_run(node.addr, "get", "bench/0000000001")
         return time.monotonic() - begin
+
+
+class DraxThreads(Drax):
+    name = "threads"
+    flags = ("--actors", "threads")

@@ -25,7 +25,13 @@ PACKAGES = {
     "c": ["clang-format", "clang-tidy"],
     "python": ["flake8", "mypy"],
     "shell": ["shellcheck"],
-    "go": ["golang-go", "golang-github-docker-libkv-dev", "golang-github-stretchr-testify-dev"],
+    "go": [
+        "golang-go",
+        "golang-etcd-server-dev",
+        "golang-github-docker-libkv-dev",
+        "golang-github-samuel-go-zookeeper-dev",
+        "golang-github-stretchr-testify-dev",
+    ],
     # A Node from elsewhere brings its own npm, and does not go with Debian's.
     "javascript": [] if shutil.which("npm") else ["nodejs", "npm"],
 }
