@@ -351,12 +351,21 @@ static void release_turn(storage_actor_t *self, uint64_t now_ms) {
     worker_submit(self->flusher, &self->flush_job);
 }
 
+/* Applied entries that a start would have to apply again. */
+static bool replay_long(const storage_actor_t *self) {
+    uint64_t bytes = journal_bytes_from(self->journal, state_flushed(self->state) + 1);
+    return bytes >= STATE_FLUSH_LOG_BYTES &&
+           bytes - journal_bytes_from(self->journal, state_applied(self->state) + 1) >=
+               STATE_FLUSH_LOG_BYTES;
+}
+
 void storage_flush_turn(storage_actor_t *self, uint64_t now_ms) {
     if (!self->state || self->flushing || self->install_due || now_ms < self->flush_retry_ms)
         return;
-    bool due = self->dirty_ms && (self->flush_retry_ms || now_ms >= storage_flush_ms(self) ||
-                                  state_overlay_bytes(self->state) >= flush_bytes(self) ||
-                                  storage_view_wants_flush(self) || self->stopping);
+    bool due =
+        self->dirty_ms && (self->flush_retry_ms || now_ms >= storage_flush_ms(self) ||
+                           state_overlay_bytes(self->state) >= flush_bytes(self) ||
+                           replay_long(self) || storage_view_wants_flush(self) || self->stopping);
     if (!due) {
         if (state_release_due(self->state))
             self->release_ms = now_ms;

@@ -93,8 +93,8 @@ static void turn(fixture_t *f) {
     assert_int_equal(storage_actor_ops.turn(f->storage, f->now_ms), 0);
 }
 
-/* Some more committed entries; their state is flushed. */
-static void puts_flush(fixture_t *f, unsigned count) {
+/* Some more committed entries, each of which writes one of three keys so many times. */
+static void puts_come(fixture_t *f, unsigned count, unsigned times) {
     for (unsigned i = 0; i < count; i++) {
         buffer_t block = {0}, command = {0};
         char text[VALUE_BYTES + 64];
@@ -102,8 +102,9 @@ static void puts_flush(fixture_t *f, unsigned count) {
         (void) snprintf(text, sizeof text, "[0, 1, \"put\", [\"k%u\", \"%0*llu\"]]", i % 3,
                         VALUE_BYTES, (unsigned long long) index);
         text_msgpack(&command, text);
-        block_begin(&block, NODE, 1000, index, index - 1, 1);
-        block_add(&block, (slice_t){command.data, command.size});
+        block_begin(&block, NODE, 1000, index, index - 1, times);
+        for (unsigned j = 0; j < times; j++)
+            block_add(&block, (slice_t){command.data, command.size});
         entry_t entry = {.index = index, .term = 1, .time_ms = index, .kind = ENTRY_BLOCK};
         entry.payload = buffer_take(&block);
         message_t message = {
@@ -116,6 +117,10 @@ static void puts_flush(fixture_t *f, unsigned count) {
         buffer_free(&block);
         buffer_free(&command);
     }
+}
+
+static void puts_flush(fixture_t *f, unsigned count) {
+    puts_come(f, count, 1);
     f->now_ms += FLUSHED_MS;
     turn(f);
     assert_int_equal(state_flushed(f->storage->state), f->last);
@@ -162,6 +167,19 @@ static uint64_t stop(fixture_t *f) {
 }
 
 /* ---- tests ---- */
+
+/* The overlay stays small, and no time passes. */
+static void few_keys_written_often_leave_little_to_replay(void **state) {
+    const unsigned times = 300, count = STATE_FLUSH_LOG_BYTES / (times * VALUE_BYTES);
+    fixture_t f;
+    (void) state;
+    fixture_init(&f, 0);
+    puts_come(&f, count - 5, times);
+    assert_int_equal(state_flushed(f.storage->state), 0);
+    puts_come(&f, 10, times);
+    assert_in_range(state_flushed(f.storage->state), count - 5, f.last - 1);
+    fixture_clear(&f);
+}
 
 static void a_damaged_flush_comes_from_the_journal(void **state) {
     (void) state;
@@ -346,6 +364,7 @@ static void without_a_journal_too_it_is_refused(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_damaged_flush_comes_from_the_journal),
+        cmocka_unit_test(few_keys_written_often_leave_little_to_replay),
         cmocka_unit_test(a_lost_state_is_made_again),
         cmocka_unit_test(a_state_that_nothing_makes_up_comes_from_the_leader),
         cmocka_unit_test(a_journal_without_its_end_goes_on_from_the_state),
