@@ -64,7 +64,7 @@ class Exported(Typist):
         """In the form of its manual."""
         records = [
             {"key": "d/", "flags": 0, "value": ""},
-            {"key": "e", "flags": 3, "value": "dg=="},
+            {"key": "e", "flags": 2**64 - 1, "value": "dg=="},
         ]
         said = self.typed("kv import -", stdin=json.dumps(records, indent="\t").encode())[1]
         self.assertEqual(self.held(), {"d/": "", "e": "v"})

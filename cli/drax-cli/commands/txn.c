@@ -46,9 +46,12 @@ static bool json_add(drax_request_t *request, const json_t *json) {
     case JSON_STRING:
         drax_request_key_add(request, json_string_value(json), json_string_length(json));
         return true;
-    case JSON_INTEGER:
-        drax_request_uint_add(request, (uint64_t) json_integer_value(json));
-        return json_integer_value(json) >= 0;
+    case JSON_REAL: {
+        uint64_t number;
+        bool whole = records_number(json, &number);
+        drax_request_uint_add(request, number);
+        return whole;
+    }
     case JSON_TRUE:
     case JSON_FALSE:
         drax_request_bool_add(request, json_is_true(json));

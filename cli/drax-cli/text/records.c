@@ -11,6 +11,9 @@
 #include "cli/drax-cli/text/json.h"
 
 #define OBJECT_MIB_MOST 512u
+/* etcd's ids and Consul's flags have 64 bits without a sign, which jansson refuses as integers. */
+#define OBJECT_FLAGS                                                                               \
+    (JSON_DISABLE_EOF_CHECK | JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL)
 #define RECORD_FORM "{\"key\": ..., \"value\": ...}"
 
 __attribute__((format(printf, 2, 3))) static bool refuse(records_t *self, const char *format, ...) {
@@ -107,12 +110,17 @@ json_t *records_object(records_t *self) {
     if (byte != '{')
         return NULL;
     self->value_bytes = 0;
-    json_t *object = json_load_callback(
-        object_read, self, JSON_DISABLE_EOF_CHECK | JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL,
-        &error);
+    json_t *object = json_load_callback(object_read, self, OBJECT_FLAGS, &error);
     if (!object)
         error_tell(self, &error);
     return object;
+}
+
+bool records_number(const json_t *json, uint64_t *out) {
+    double number = json_number_value(json);
+    bool fits = json_is_number(json) && number >= 0 && number < 0x1p53;
+    *out = fits ? (uint64_t) number : 0;
+    return fits && (double) *out == number;
 }
 
 /* ---- records ---- */
@@ -132,7 +140,7 @@ static bool base64_take(records_t *self, const json_t *record, const char *name,
 }
 
 static bool is_set(const json_t *number) {
-    return json_integer_value(number) || json_is_string(number);
+    return json_number_value(number) != 0 || json_is_string(number);
 }
 
 static bool own_take(records_t *self, json_t *record, imported_t *out) {
@@ -146,9 +154,8 @@ static bool own_take(records_t *self, json_t *record, imported_t *out) {
             strcmp(name, "index") != 0 && strcmp(name, "revision") != 0)
             return refuse(self, "not " RECORD_FORM ": \"%s\" means nothing here", name);
     }
-    if (ttl && json_integer_value(ttl) < 1)
+    if (ttl && (!records_number(ttl, &out->ttl_ms) || !out->ttl_ms))
         return refuse(self, "ttl_ms is a whole number from 1 on");
-    out->ttl_ms = (uint64_t) json_integer_value(ttl);
     return bytes_take(self, record, "key", &out->key, &out->key_size) &&
            bytes_take(self, record, "value", &out->value, &out->value_size);
 }

@@ -42,6 +42,8 @@ typedef struct imported {
 bool records_next(records_t *self, imported_t *out);
 /* The next JSON object, whatever is in it; NULL likewise. */
 json_t *records_object(records_t *self);
+/* Its numbers are all reals. False: this is no whole one from 0 to below 2^53. */
+bool records_number(const json_t *json, uint64_t *out);
 void records_end(records_t *self);
 
 #endif
