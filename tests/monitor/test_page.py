@@ -1,6 +1,7 @@
 """The page in Chromium, by mouse and by keyboard. DRAX_SCREENSHOTS names a folder for pictures."""
 
 import os
+import re
 import shutil
 import tempfile
 import time
@@ -135,10 +136,15 @@ class Page(DraxTestCase):
         self.all.nodes[0].start()
         self.shows("#headline", "All 3 members are up")
 
+    def step_shows(self) -> None:
+        """It asks until it has 200 rows. An answer has up to 200, and fewer when its time is up."""
+        (said,) = wait_until(lambda: re.findall(r"^The first (\d+)$", self.texts("#count")[0]), 30)
+        self.assertIn(int(said), range(200, 400))
+
     def test_100000_keys_by_level_and_by_search(self) -> None:
         self.click("Keys")
         self.click("hosts/")
-        self.shows("#count", "The first 200")
+        self.step_shows()
         self.click("Show more")
         self.click("rack-399/")
         self.click("host-99751")
@@ -152,7 +158,7 @@ class Page(DraxTestCase):
         self.shows("#count", "1 found")
         print(f"found after {time.monotonic() - begin:.2f} s")
         self.press(Keys.BACKSPACE * 5)  # all of them fit, and the page takes no more than it shows
-        self.shows("#count", "The first 200")
+        self.step_shows()
 
     def test_text_stays_text(self) -> None:
         self.click("Keys")
