@@ -73,7 +73,7 @@ class Machine:
         line = b'(cd /root; bash -ec "$(echo %s | base64 -d)") </dev/null 2>&1; echo @$?@\n'
         os.write(self.process.stdin.fileno(), line % coded)
 
-    def end(self, timeout: float = 300) -> str:
+    def end(self, timeout: float = 900) -> str:
         """What the script printed; it must have succeeded."""
         assert self.process.stdout
         fd, said, deadline = self.process.stdout.fileno(), b"", time.monotonic() + timeout

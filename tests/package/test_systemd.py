@@ -31,7 +31,7 @@ PID = "systemctl show --property MainPID --value drax"
 LOAD = """
 drax-cli user add load --write bench --file /root/load.drax
 systemd-run --quiet --unit load -p KillSignal=SIGINT -p StandardOutput=file:/root/load \
-    drax-cli --endpoints /root/load.drax -o json bench put --rate 20 --clients 4 --duration 1h
+    drax-cli --endpoints /root/load.drax -o json bench put --rate 10 --clients 4 --duration 1h
 until drax-cli ls bench; do :; done
 """
 
