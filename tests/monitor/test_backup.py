@@ -31,7 +31,8 @@ class Backup(DraxTestCase):
                 return cli("backup", f"{top}/{node.name}", endpoints=node.addr)
 
             with ThreadPoolExecutor(3) as pool:
-                printed = "".join(pool.map(timer, nodes * 2)).split()
+                printed = "".join(pool.map(timer, nodes)).split()
+            printed += "".join(map(timer, nodes)).split()  # and later, with the lock free
             self.assertEqual(printed, [str(path) for path in Path(top).glob("*/*")])
             self.assertEqual(len(printed), 1)
             self.assertEqual(os.stat(printed[0]).st_mode & 0o777, 0o600)
