@@ -114,14 +114,12 @@ static bool threads_place(const placement_t *self, placement_sample_t *sample) {
         pid_t thread = (pid_t) strtol(entry->d_name, NULL, 10);
         if (thread <= 0)
             continue;
-        bool rafts = thread == self->threads[ACTOR_RAFT] || thread == self->threads[ACTOR_STORAGE];
-        bool placed =
-            rafts || thread == self->threads[ACTOR_GATEWAY] || is_io_thread(entry->d_name);
+        bool placed = is_io_thread(entry->d_name);
+        for (actor_t actor = ACTOR_STORAGE; actor < ACTOR_END; actor++)
+            placed = placed || thread == self->threads[actor];
         if (placed)
             told = thread_times_add(entry->d_name, sample) && told;
         const cpu_set_t *wanted = placed ? place(self) : &self->allowed;
-        if (rafts && !self->free)
-            wanted = &self->raft;
         cpu_set_t present;
         if (sched_getaffinity(thread, sizeof present, &present) == 0 &&
             !CPU_EQUAL(&present, wanted))
@@ -210,17 +208,14 @@ int placement_new_shared(placement_t **out, const char *home) {
         placement_destroy(&self);
         return 0;
     }
-    uint64_t number = home_number(home);
-    CPU_SET(cpu_find(&self->allowed, number), &self->apart);
-    CPU_SET(cpu_find(&self->allowed, number + 1), &self->raft);
+    self->apart = self->allowed;
+    CPU_SET(cpu_find(&self->allowed, home_number(home) + 1), &self->raft);
     *out = self;
     return 0;
 }
 
 void placement_enter(placement_t *self, actor_t actor) {
     self->threads[actor] = gettid();
-    if (actor == ACTOR_GATEWAY)
-        (void) threads_place(self, &(placement_sample_t){0});
 }
 
 int placement_new(placement_t **out, actor_t actor, const char *home) {
@@ -228,7 +223,9 @@ int placement_new(placement_t **out, actor_t actor, const char *home) {
     placement_t *self = *out;
     if (!self)
         return rc;
-    self->threads[actor] = gettid();
+    placement_enter(self, actor);
+    CPU_ZERO(&self->apart);
+    CPU_SET(cpu_find(&self->allowed, home_number(home)), &self->apart);
     self->together = actor != ACTOR_GATEWAY;
     (void) threads_place(self, &(placement_sample_t){0});
     return 0;

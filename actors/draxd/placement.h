@@ -30,7 +30,7 @@ typedef struct placement placement_t;
  * choose (one CPU is allowed) or the kernel does not tell how long threads wait. DRAX_ENOMEM. */
 int placement_new(placement_t **out, actor_t actor, const char *home);
 /* Likewise for a process that has all three actors, before their threads begin. Each then enters,
- * and the gateway's takes the turns; the I/O thread goes with it. */
+ * and the gateway's takes the turns. With few requests all are on one CPU, with more all are free. */
 int placement_new_shared(placement_t **out, const char *home);
 void placement_enter(placement_t *self, actor_t actor);
 /* Leaves the threads where they are. */
