@@ -8,7 +8,7 @@ target_link_libraries(drax_actors PUBLIC drax_raft drax_store drax_broker)
 
 add_executable(draxd
   draxd/accept_loss.c draxd/child_exec.c draxd/draxd.c draxd/memory.c draxd/notify.c draxd/process.c draxd/run.c draxd/supervisor.c draxd/watchdog.c
-  draxd/strand.c draxd/threads.c
+  draxd/pid.c draxd/strand.c draxd/threads.c
 )
 target_link_libraries(draxd PRIVATE drax_actors)
 set_target_properties(draxd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

@@ -77,6 +77,13 @@ bool process_parent_tie(void) {
                        strtoll(parent, NULL, 10) == (long long) getppid());
 }
 
+void process_name_set(const char *name) {
+    char whole[16];
+    snprintf(whole, sizeof whole, "drax-%.10s", name);
+    if (getenv(PROCESS_PARENT))
+        (void) prctl(PR_SET_NAME, whole);
+}
+
 void process_files_raise(void) {
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < limit.rlim_max) {

@@ -42,6 +42,9 @@ int process_signal_next(int fd);
  * already. It must come after exec: a binary with capabilities loses such a tie there. */
 bool process_parent_tie(void);
 
+/* What top shows: drax-NAME, instead of the "exe" by which a supervisor starts it. */
+void process_name_set(const char *name);
+
 /* As many descriptors as the system allows. */
 void process_files_raise(void);
 

@@ -5,6 +5,7 @@
 #include <zmq.h>
 
 #include "actors/draxd/memory.h"
+#include "actors/draxd/pid.h"
 #include "actors/draxd/placement.h"
 #include "actors/draxd/process.h"
 #include "actors/draxd/watchdog.h"
@@ -131,6 +132,8 @@ int run_actor(actor_t actor, settings_t *settings, const log_t *log) {
                   .signal_fd = process_signals(SIGHUP),
                   .notify = notify_open(),
                   .watchdog = watchdog_asked()};
+    pid_keep();
+    process_name_set(log->actor);
     process_files_raise();
     self.memory_bytes = memory_share(actor, memory_group_limit(""));
     self.memory = memory_allow(self.memory_bytes, log);

@@ -8,6 +8,7 @@
 #include <zmq.h>
 
 #include "actors/draxd/memory.h"
+#include "actors/draxd/pid.h"
 #include "actors/draxd/process.h"
 #include "actors/draxd/strand.h"
 #include "actors/draxd/watchdog.h"
@@ -157,6 +158,8 @@ int threads_run(settings_t *settings, const log_t *log) {
                       .signal_fd = process_signals(SIGHUP),
                       .notify = notify_open(),
                       .watchdog = watchdog_asked()};
+    pid_keep();
+    process_name_set(log->actor);
     process_files_raise();
     (void) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0); /* as run.c does for the gateway */
     int code = process_home(settings, log);

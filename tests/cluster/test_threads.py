@@ -16,6 +16,7 @@ class Threads(DraxTestCase):
     def test_one_process_that_is_started_again_whole(self) -> None:
         node = self.node(flags=THREADS)
         (pid,) = set(node.actors().values())
+        self.assertEqual(pathlib.Path(f"/proc/{pid}/comm").read_text(), "drax-actors\n")
         node.call("put", "k", "v")
         node.kill("raft")
         put_until_done(node, "after", "v", 30)
