@@ -26,6 +26,15 @@ option(DRAX_COVERAGE "Build for the measurement of branch coverage (gcc)" OFF)
 option(DRAX_TESTS "Build the tests" OFF)
 option(DRAX_FUZZ "Build the fuzzing programs (clang only)" OFF)
 
+# Small functions of other files are inlined too. Not with the tests, which link a hundred programs.
+if(NOT DRAX_TESTS AND NOT DEFINED CMAKE_INTERPROCEDURAL_OPTIMIZATION)
+  include(CheckIPOSupported)
+  check_ipo_supported(RESULT DRAX_IPO)
+  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION_RELEASE ${DRAX_IPO})
+  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION_RELWITHDEBINFO ${DRAX_IPO})
+  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION_NONE ${DRAX_IPO}) # Debian's packages
+endif()
+
 include(GNUInstallDirs)
 find_package(Threads REQUIRED)
 
