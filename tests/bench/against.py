@@ -39,7 +39,7 @@ def both(row: Row, measure: Measure) -> list[Figures]:
     """Rows that compare a build with itself are measured for one build after the other."""
     if row.alone:
         measure.shared_close()
-    if "base" not in row.lines[0].must:
+    if "base" not in row.lines[0].must and row.kind not in ("steady", "tree"):
         figures = measure.row(row)
         return [figures[kind.name] for kind in measure.kinds]
     setting = (None, measure.count, measure.seconds, measure.keys)

@@ -109,10 +109,12 @@ def main():
     parser.add_argument("--keys", type=int, default=100000, help="in the rows that do not say how many")
     parser.add_argument("--million", type=int, help="keys in the row `million`, instead of 1,000,000")
     parser.add_argument("--grown", type=int, help="keys in the row `keys`, instead of 10,000,000")
+    parser.add_argument("--steady", type=int, help="seconds of the row `steady`, instead of 1,800")
     parser.add_argument("--write", action="store_true", help="renew the figures kept in docs/")
     arguments = parser.parse_args()
-    sizes = {"million": arguments.million, "keys": arguments.grown}
-    rows = [dataclasses.replace(row, plan={"keys": sizes[row.name]}) if sizes.get(row.name) else row
+    sizes = {"million": arguments.million, "keys": arguments.grown, "steady": arguments.steady}
+    rows = [dataclasses.replace(row, plan=row.plan | {"seconds" if row.kind == "steady" else "keys": sizes[row.name]})
+            if sizes.get(row.name) else row
             for row in rows_chosen(arguments.rows)]
     setting = report.setting(arguments)
     if any(row.kind == "line" for row in rows):

@@ -36,13 +36,13 @@ class Actors:
     """One node whose actors run each by itself, in a folder that goes with it. `prefix(actor)` is a command that
     runs each of them."""
 
-    def __init__(self, prefix=lambda actor: []):
+    def __init__(self, prefix=lambda actor: [], actors=ACTORS):
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="drax-guard-"))
         self.processes = {}
         port, raft_port = ports_find(2)
         self.addr = f"127.0.0.1:{port}"
         argv = ["--home", str(self.folder / "home"), "--addr", self.addr, "--raft-addr", f"127.0.0.1:{raft_port}"]
-        for actor in ACTORS:
+        for actor in actors:
             command = prefix(actor)
             self.processes[actor] = Process([*(part.format(folder=self.folder) for part in command),
                                              DRAXD, actor, *argv])
@@ -56,7 +56,7 @@ class Actors:
         shutil.rmtree(self.folder)
 
     def stop(self):
-        for actor in reversed(ACTORS):
+        for actor in reversed(self.processes):
             self.processes[actor].signal(signal.SIGTERM)
         for process in self.processes.values():
             process.wait(READY_TIMEOUT_S)
@@ -84,9 +84,23 @@ def instructions(workload, window):
         return {actor: round(total / OPERATIONS) for actor, total in totals.items()}
 
 
-def system_calls(workload, window):
+def wakeups(workload, window, actors=ACTORS):
+    """How often a thread sleeps, an operation."""
+    with Actors(actors=actors) as node:
+        def slept():
+            return sum(int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", path.read_text(), re.M)[1])
+                       for process in node.processes.values()
+                       for path in pathlib.Path(f"/proc/{process.pid}/task").glob("*/status"))
+
+        node.warm(workload)
+        before = slept()
+        bench(node.addr, workload, count=OPERATIONS, clients=window, keys=KEYS)
+        return round((slept() - before) / OPERATIONS, 2)
+
+
+def system_calls(workload, window, actors=ACTORS):
     """({actor: {name: how many an operation}}) as strace counts them."""
-    with Actors() as node:
+    with Actors(actors=actors) as node:
         node.warm(workload)
         tracers = {}
         for actor, process in node.processes.items():
@@ -117,6 +131,9 @@ def measure(workload, window):
         figures[f"system calls, {actor}"] = round(sum(counts.values()), 2)
     figures["system calls"] = round(sum(sum(counts.values()) for counts in calls.values()), 2)
     figures["syncs"] = round(sum(counts.get(name, 0) for counts in calls.values() for name in SYNCS), 3)
+    figures["wake-ups"] = wakeups(workload, window)
+    figures["threads: system calls"] = round(sum(system_calls(workload, window, ["actors"])["actors"].values()), 2)
+    figures["threads: wake-ups"] = wakeups(workload, window, ["actors"])
     return figures
 
 

@@ -14,6 +14,7 @@ from hosts import Hosts
 from peers import Etcd, ZooKeeper, ZooKeeperLarge
 from secure import DraxKeyed, EtcdTls
 from store import Drax, NotMeasured, quiet_wait
+from tails import beside_deletion, steady
 
 IDLE = pathlib.Path(__file__).with_name("idle.py")
 IDLE_PROCESSES = 4  # a process has too few descriptors for all
@@ -46,7 +47,7 @@ def forgiven(name, figures):
     except NotMeasured:
         figures.pop(name, None)
     except AssertionError as problem:
-        if name in ("drax", "base"):
+        if name in ("drax", "base", "threads"):
             raise
         print(f"{name} is left out: {problem}", file=sys.stderr)
         figures.pop(name, None)
@@ -150,6 +151,17 @@ class Measure:
             for name, store in stores.items():
                 figures[name].update({"disk_mb": store.disk_mb(), "memory_mb": store.memory_mb()})
             return figures
+
+    # ---- tails ----
+
+    def row_steady(self, rate, seconds):
+        with contextlib.closing(self.kinds[0]()) as store:
+            store.fill(self.keys)
+            return self.rounds({"drax": store}, lambda store: steady(store, self.keys, rate, seconds), 1)
+
+    def row_tree(self, keys):
+        with contextlib.closing(self.kinds[0]()) as store:
+            return self.rounds({"drax": store}, lambda store: beside_deletion(store, keys))
 
     # ---- hosts with lines between them ----
 

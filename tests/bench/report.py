@@ -5,10 +5,11 @@ import os
 import platform
 
 from plot import times_better
+from reasons import reason
 from rows import ROWS
 
 PEERS = ("etcd", "zookeeper")
-NAMES = ("drax", "base", *PEERS)
+NAMES = ("drax", "threads", "base", *PEERS)
 
 HEAD = """\
 # Performance
@@ -26,18 +27,18 @@ documentation recommends for each line: a heartbeat each round trip, ten of them
 METHOD = """
 ## Method
 
-<!-- not run: it takes long, and needs load generators for the peers -->
+<!-- not run: it takes long -->
 ```sh
-./run bench --install --peers DIR --rows all --write
+./run bench --rows all --write
 ```
 
-This renews the page. DIR holds load generators for the peers; `tests/bench/peers.py` says what they
-take. `./run bench` alone measures Drax, without the rows that take long.
+This installs Debian's etcd and ZooKeeper without starting them, builds their load generators
+(`tests/bench/go`), and renews the page. `./run bench` alone leaves out the rows that take long.
 
 - Three servers of each store on loopback, default settings, every write synced to disk. ZooKeeper
   has a heap of 512 MB, or of 2 GB with a million keys.
 - Values have 256 bytes where nothing else is said. 64 clients share 16 connections, 256 have 32,
-  1,000 have 64. Each waits for its answer before it asks again.
+  1,000 have 64, for every store. Each waits for its answer before it asks again.
 - Drax and etcd are asked at their leader, ZooKeeper at all its servers. Its linearizable get is a
   sync and a get.
 - A round begins when the servers have done what earlier work left to them, after up to a minute,
@@ -126,6 +127,32 @@ def peers_table(found):
     return table(["work", "drax", *PEERS, *(f"better than {peer}" for peer in PEERS)], cells)
 
 
+def threads_table(found):
+    return table(["work", "threads", "to three processes"],
+                 [[title, cell(line, figures, "threads"),
+                   f"{figures['threads'][line.figure] / figures['drax'][line.figure]:.2f}x"]
+                  for line, title, figures in lines_found(found) if line.figure in figures.get("threads", {})])
+
+
+def goals_table(found):
+    """Each figure that has an aim, and where it falls short, why."""
+    cells = []
+    for row in ROWS:
+        kept = found.get(row.name)
+        for line, title in row.titles(kept["plan"]) if kept else ():
+            figures = kept["figures"]
+            if line.kept(line.aim, figures) is None:
+                continue
+            (against,) = line.aim
+            own = figures[line.of][line.figure] / (figures[against][line.figure] if against else 1)
+            shown = [f"{value:.3g}x" if against else number(value, line.unit)
+                     for value in (own, line.must[against], line.aim[against])]
+            shown[0] += f" {against}" * (against in PEERS) + ", threads" * (line.of == "threads")
+            cells.append([title, *shown, verdict(line, figures),
+                          "" if line.kept(line.aim, figures) else reason(row.name, line.figure)])
+    return table(["goal", "is", "must", "aim", "reached", "what stands in the way"], cells)
+
+
 def costs_table(found):
     """How late the last of a hundred operations comes, and what each costs the servers."""
     cells = []
@@ -134,8 +161,8 @@ def costs_table(found):
         if "p99_us" in figures.get("drax", {}) and "base" not in figures:
             cells.append([row.titles(row.plan)[0][1].removesuffix(", p50"),
                           *(number(figures[name][cost], "us") if cost in figures.get(name, {}) else "-"
-                            for cost in ("p99_us", "cpu_us") for name in ("drax", *PEERS))])
-    return table(["work", *(f"{what}, {name}" for what in ("p99", "CPU") for name in ("drax", *PEERS))], cells)
+                            for cost in ("p99_us", "cpu_us", "client_us") for name in ("drax", *PEERS))])
+    return table(["work", *(f"{what}, {name}" for what in ("p99", "servers", "client") for name in ("drax", *PEERS))], cells)
 
 
 def hosts_table(found):
@@ -205,7 +232,8 @@ def markdown(found):
     """The document from {row: {setting, plan, figures}}."""
     lines = [*settings(found), "", "![how many times better Drax is than the peers](performance.svg)", "",
              *peers_table(found), "",
-             "## One operation", "", "The slowest of a hundred (p99), and the servers' CPU time for one:", "",
+             "## One process", "", "With `draxd --actors threads`:", "", *threads_table(found), "",
+             "## One operation", "", "The slowest of a hundred (p99), and the CPU time of the servers and of the client for one:", "",
              *costs_table(found), "", "## With more to carry", "", *base_table(found)]
     if "keys" in found:
         lines += ["", grown_text(found["keys"])]
@@ -215,4 +243,5 @@ def markdown(found):
                   "", *secure_table(found["secure"])]
     if any(row.kind == "line" for row in ROWS if row.name in found):
         lines += ["", "## Far and narrow", "", FAR, "", *hosts_table(found)]
+    lines += ["", "## Goals", "", *goals_table(found)]
     return HEAD + "\n".join(lines) + "\n" + METHOD

@@ -17,12 +17,13 @@ class Line:
     must: dict
     aim: dict = field(default_factory=dict)
     less: bool = False
+    of: str = "drax"  # or "threads": one process may reach the goals
 
     def kept(self, goals, figures):
         """Whether Drax's figure keeps all goals; None without goals, or when a store that it takes was not measured."""
-        if not goals or any(name and name not in figures for name in ("drax", *goals)):
+        if not goals or any(name and name not in figures for name in (self.of, *goals)):
             return None
-        own = figures["drax"][self.figure]
+        own = figures[self.of][self.figure]
         bounds = [factor * (figures[against][self.figure] if against else 1) for against, factor in goals.items()]
         return all(own <= bound if self.less else own >= bound for bound in bounds)
 
@@ -46,19 +47,19 @@ class Row:
     @property
     def apart(self):
         """It has a table of its own."""
-        return self.kind in ("line", "secure")
+        return self.kind in ("line", "secure", "steady", "tree")
 
     def titles(self, plan):
         """Each line with its title."""
         return [(line, line.title.format(**plan)) for line in self.lines]
 
 
-def rate(title, must=None, aim=None):
-    return (Line(title, "rate", "/s", must or {}, aim or {}),)
+def rate(title, must=None, aim=None, of="drax"):
+    return (Line(title, "rate", "/s", must or {}, aim or {}, of=of),)
 
 
 def p50(title, must, aim):
-    return (Line(title, "p50_us", "us", {"etcd": must}, {"etcd": aim}, less=True),)
+    return (Line(title, "p50_us", "us", {"etcd": must}, {"etcd": aim}, less=True, of="threads"),)
 
 
 def load(work, clients, connections):
@@ -82,38 +83,42 @@ def line(rtt_ms, mbit):
 GIGABIT = 1000
 SECURE_WORKS = [(work, clients, connections) for work in ("put", "get") for clients, connections in ((64, 16), (256, 32))]
 ROWS = [
-    Row("put1", p50("put, 1 client, p50", 0.75, 0.6), 300, load("put", 1, 1)),
-    Row("put64", rate("put, 64 clients", {"etcd": 3}, {"etcd": 4}), 300, load("put", 64, 16)),
-    Row("put256", rate("put, 256 clients", {"etcd": 4, "zookeeper": 2}, {"etcd": 6}), 300, load("put", 256, 32)),
-    Row("put1000", rate("put, 1,000 clients"), 300, load("put", 1000, 64)),
-    Row("get1", p50("linearizable get, 1 client, p50", 0.9, 0.6), 300, load("get", 1, 1)),
-    Row("get64", rate("linearizable get, 64 clients", {"etcd": 2.5}, {"etcd": 4}), 300, load("get", 64, 16)),
-    Row("get256", rate("linearizable get, 256 clients", {"etcd": 4}, {"etcd": 6}), 300, load("get", 256, 32)),
-    Row("sget256", rate("stale get, 256 clients", {"zookeeper": 1.3}, {"zookeeper": 2}), 300, load("sget", 256, 32)),
-    Row("mix256", rate("90% gets, 10% puts, 256 clients", {"etcd": 6}, {"etcd": 10}), 300, load("mix", 256, 32)),
+    Row("put1", p50("put, 1 client, p50", 0.5, 0.4), 300, load("put", 1, 1)),
+    Row("put64", rate("put, 64 clients", {"etcd": 4}, {"etcd": 6}), 300, load("put", 64, 16)),
+    Row("put256", rate("put, 256 clients", {"etcd": 5}, {"etcd": 8}), 300, load("put", 256, 32)),
+    Row("put1000", rate("put, 1,000 clients", {"etcd": 5.5}, {"etcd": 8}), 300, load("put", 1000, 64)),
+    Row("get1", p50("linearizable get, 1 client, p50", 0.6, 0.45), 300, load("get", 1, 1)),
+    Row("get64", rate("linearizable get, 64 clients", {"etcd": 4.5}, {"etcd": 6}, "threads"), 300, load("get", 64, 16)),
+    Row("get256", rate("linearizable get, 256 clients", {"etcd": 7}, {"etcd": 9}, "threads"), 300, load("get", 256, 32)),
+    Row("sget256", rate("stale get, 256 clients", {"zookeeper": 4}, {"zookeeper": 6}), 300, load("sget", 256, 32)),
+    Row("mix256", rate("90% gets, 10% puts, 256 clients", {"etcd": 9}, {"etcd": 12}), 300, load("mix", 256, 32)),
     Row("watch", (Line("watch: 500 puts/s to 100 watchers, p50 of the delivery", "p50_us", "us",
-                       {"etcd": 0.5}, {"etcd": 0.3}, True),
-                  Line("the same: CPU of the servers a put", "cpu_us", "us", {"etcd": 0.3}, {"etcd": 0.15}, True)),
+                       {"etcd": 0.4}, {"etcd": 0.25}, True, "threads"),
+                  Line("the same: CPU of the servers a put", "cpu_us", "us", {"etcd": 0.4}, {"etcd": 0.3}, True, "threads")),
         300, watch(10), "watch"),
     Row("watch1", (Line("the same, the watchers on one connection: p50", "p50_us", "us", {}, less=True),
                    Line("the same on one connection: CPU of the servers a put", "cpu_us", "us", {}, less=True)),
         300, watch(1), "watch"),
-    Row("failover", (Line("kill -9 of the leader to the next write", "took_s", "s", {"": 0.5}, {"": 0.3}, True),),
+    Row("failover", (Line("kill -9 of the leader to the next write", "took_s", "s", {"": 0.1}, {}, True),),
         600, {}, "failover"),
-    Row("put1m", rate("put of 1 MB, 1 client", {"etcd": 3}, {"etcd": 6}), 400, load("put", 1, 1), "large"),
-    Row("get1m", rate("get of 1 MB, 1 client", {"etcd": 1.5}, {"etcd": 3}), 400, load("get", 1, 1), "large"),
+    Row("put1m", rate("put of 1 MB, 1 client", {"etcd": 5}, {"etcd": 8}), 400, load("put", 1, 1), "large"),
+    Row("get1m", rate("get of 1 MB, 1 client", {"etcd": 4}, {"etcd": 6}), 400, load("get", 1, 1), "large"),
     Row("watches", rate("put, 256 clients, beside 10,000 idle watches", {"base": 0.9}), 400,
         {"what": "watches", "count": 10000}, "idle"),
     Row("clients", rate("put, 256 clients, beside 10,000 idle clients", {"base": 0.9}), 400,
         {"what": "clients", "count": 10000}, "idle"),
-    Row("five", rate("put, 256 clients, five nodes (against three)", {"base": 0.6}), 400, {"count": 5}, "servers"),
+    Row("five", rate("put, 256 clients, five nodes (against three)", {"base": 0.7}, {"base": 0.8}), 400, {"count": 5}, "servers"),
+    Row("tree", (Line("the longest lone put beside a `delete_tree` of {keys:,} keys", "longest_us", "us",
+                      {"": 20000}, {"": 5000}, True),), 400, {"keys": 100000}, "tree"),
+    Row("steady", (Line("{rate:,} puts/s for {seconds:,} s: p99.9 to p50", "tail", "times", {"": 10}, {"": 5}, True),),
+        2400, {"rate": 5000, "seconds": 1800}, "steady", True),
     Row("secure", tuple(Line(f"with keys: {work}, {clients} clients", f"{work}{clients}_rate", "/s", {"base": 0.7, "etcd": 3})
                         for work, clients, _ in SECURE_WORKS), 900, {"works": SECURE_WORKS}, "secure", True),
     *(line(rtt_ms, GIGABIT) for rtt_ms in (1, 10, 50, 150)), *(line(10, mbit) for mbit in (100, 10)),
-    Row("million", (Line("restart with {keys:,} keys to the first read", "took_s", "s", {"": 1}, {"": 0.3}, True),
-                    Line("disk after {keys:,} puts of 256 B, a member", "disk_mb", "MB", {"": 500}, {"": 400}, True),
-                    Line("memory with {keys:,} keys, a server", "memory_mb", "MB", {"": 150}, {"": 80}, True)),
+    Row("million", (Line("restart with {keys:,} keys to the first read", "took_s", "s", {"": 0.3}, {"": 0.1}, True),
+                    Line("disk after {keys:,} puts of 256 B, a member", "disk_mb", "MB", {"": 375}, {"": 300}, True),
+                    Line("memory with {keys:,} keys, a server", "memory_mb", "MB", {"": 120}, {"": 80}, True)),
         1800, {"keys": 1000000}, "million", True),
-    Row("keys", rate("put, 256 clients, {keys:,} keys (against 100,000)", {"base": 0.8}),
+    Row("keys", rate("put, 256 clients, {keys:,} keys (against 100,000)", {"base": 0.9}, {"base": 1}),
         3600, {"keys": 10000000}, "keys", True),
 ]

@@ -17,7 +17,8 @@ from store import Drax, NotMeasured
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 SMALL = {"large": {}, "watch": {"rate": 1000, "watchers": 5, "connections": 2}, "idle": {"what": "watches", "count": 400},
-         "servers": {"count": 1}, "million": {"keys": 1000}, "keys": {"keys": 1000}}
+         "servers": {"count": 1}, "million": {"keys": 1000}, "keys": {"keys": 1000},
+         "tree": {"keys": 1000}, "steady": {"rate": 200, "seconds": 0.5}}
 ONE_HOST = [row for row in ROWS if not row.apart]
 SHORT = {"FAILOVERS": 1, "RESTARTS": 1, "WARM_S": 0.1, "SMALL_KEYS": 500}
 SETTING = {"date": "2000-01-01", "machine": "none", "rounds": 1, "seconds": 1, "keys": 1}
@@ -31,7 +32,7 @@ def made_up(row):
     """Figures of a row in which all are one, and so are all ratios."""
     own = {line.figure: 1 for line in row.lines} | {"rate": 1, "p50_us": 1, "p99_us": 1, "cpu_us": 1, "client_us": 1, "took_s": 1, "disk_mb": 1, "memory_mb": 1}
     figures = {**own, **{name + "_spread": [1, 1] for name in own}}
-    names = ("drax", "base") if "base" in row.lines[0].must else ("drax", "etcd", "zookeeper")
+    names = ("drax", "base") if "base" in row.lines[0].must else ("drax", "threads", "etcd", "zookeeper")
     return {**SETTING, "plan": row.plan, "figures": {name: dict(figures) for name in names}}
 
 
@@ -56,6 +57,11 @@ class TestGoals(unittest.TestCase):
                                          (True, 104, [100, 100], True)):
             found, _ = judged(Line("", "rate", "/s", {}, less=less), {"rate": own}, {"rate": 100, "rate_spread": spread})
             self.assertIs(found, worse)
+
+    def test_a_goal_for_one_process(self):
+        kept = made_up(ROWS[0])
+        kept["figures"]["threads"]["p50_us"] = 0.45
+        self.assertIn("| 0.45x etcd, threads | 0.5x | 0.4x | must |", report.markdown({"put1": kept}))
 
     def test_a_peer_that_was_not_there(self):
         line = Line("", "rate", "/s", {"etcd": 3})
