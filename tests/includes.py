@@ -17,7 +17,7 @@ SHOWS = {
     "broker/message": "block codec message past sender",
     "broker/rpc": "members rpc",
     "broker/stats": "stats",
-    "broker/link": "endpoint link monitor zap",
+    "broker/link": "endpoint link monitor queue zap",
     "broker/config": "config",
     "store": "bytes hash",
     "store/fs": "fs",
