@@ -83,7 +83,8 @@ class TestDocument(unittest.TestCase):
                 verdicts.setdefault(report.verdict(line, figures), []).append(line.figure)
         self.assertEqual(set(verdicts), {"**no**", "must", "aim", "-"})
         self.assertEqual(len(verdicts["-"]), sum(not line.must for row in ONE_HOST for line in row.lines))
-        self.assertEqual(verdicts["aim"], ["disk_mb", "memory_mb"])  # one megabyte is less than what they may have
+        # One megabyte is less than what they may have; five nodes and many keys lose nothing.
+        self.assertEqual(verdicts["aim"], ["rate", "disk_mb", "memory_mb", "rate"])
         self.assertGreater(len(list(xml.etree.ElementTree.fromstring(plot_svg(found)))), 3 * len(ONE_HOST))
 
     def test_lines_between_hosts(self):
