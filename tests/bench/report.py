@@ -44,6 +44,7 @@ This installs Debian's etcd and ZooKeeper without starting them, builds their lo
 - A round begins when the servers have done what earlier work left to them, after up to a minute,
   and a second of the same work. Figures are medians of the rounds;
   [performance.json](performance.json) has the least and the most.
+- The `delete_tree` comes when its keys have been flushed. The steady puts are one round.
 - etcd is started again before gets of 256 bytes: after writes it reads at a fraction of its rate.
 
 ## What a figure leaves out
@@ -52,7 +53,8 @@ This installs Debian's etcd and ZooKeeper without starting them, builds their lo
   stands for it (`tests/cluster/hosts.c`), and the load generators share their processors. A store
   whose client is cheap has more left for itself.
 - **Server CPU** is that of the processes, without the kernel's own threads.
-- **A delivery** to a watcher counts from when its put was to begin (Drax) or began (etcd).
+- **A delivery** to a watcher counts from when its put was to begin (Drax) or began (etcd). etcd's
+  writer has a connection of its own.
 - **Times to the next write or first read** are those of a whole command, its start included.
 - **Memory** is what is resident; what a server's processes share counts for each of them.
 """
@@ -243,5 +245,6 @@ def markdown(found):
                   "", *secure_table(found["secure"])]
     if any(row.kind == "line" for row in ROWS if row.name in found):
         lines += ["", "## Far and narrow", "", FAR, "", *hosts_table(found)]
-    lines += ["", "## Goals", "", *goals_table(found)]
+    lines += ["", "## Goals", "", "The causes are the likely ones; only those of small puts and gets were profiled.", "",
+              *goals_table(found)]
     return HEAD + "\n".join(lines) + "\n" + METHOD

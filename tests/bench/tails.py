@@ -5,6 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from store import Drax, cli_run, quiet_wait
 
+FLUSHED_S = 4  # the last keys of a fill are flushed by the clock, which idle servers do not show
 CLEARING_S = 1  # keys are still cleared away after the answer
 
 
@@ -17,6 +18,7 @@ def steady(store: Drax, keys: int, rate: int, seconds: float) -> dict[str, float
 
 def beside_deletion(store: Drax, keys: int) -> dict[str, float]:
     store.fill(keys)
+    time.sleep(FLUSHED_S)
     quiet_wait([store])
     with store.cluster.leader().client() as client, ThreadPoolExecutor() as pool:
         client.call("put", "lone", "v")

@@ -126,12 +126,13 @@ func watch(plan race.Plan) {
 			}
 		}()
 	}
+	writer := conn{dial(plan.Endpoints[0])} // so that puts do not wait behind events
 	begin := time.Now()
 	for i := 0; i < puts; i++ {
 		time.Sleep(time.Until(begin.Add(time.Duration(i) * time.Second / time.Duration(*rate))))
 		value := make([]byte, plan.Size)
 		binary.BigEndian.PutUint64(value, uint64(time.Now().UnixNano()))
-		go func(writer conn) { race.Check(writer.Put("w", value)) }(conn{clients[i%plan.Conns]})
+		go func() { race.Check(writer.Put("w", value)) }()
 	}
 	due.Wait()
 	tally.Print()
