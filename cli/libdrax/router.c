@@ -254,11 +254,21 @@ static const char *silence_text(const call_t *call, uint64_t now_ms) {
     return "no answer: probably a node's raft port; clients use its --addr, by default one lower";
 }
 
+static const char *opening_text(const connection_t *connection) {
+    if (connection->pulse.fd < 0)
+        return "cannot connect in time";
+    return "cannot connect, though the port is open: it is a node's --http port or another "
+           "program's, or the node is frozen";
+}
+
 void router_call_expire(drax_t *self, call_t *call, uint64_t now_ms) {
+    const connection_t *current = &self->connections[self->current];
     char silence[CLIENT_DETAIL_BYTES] = "";
     if (call->state == CALL_SENT && !call->on->heard && !self->target.local)
         snprintf(silence, sizeof silence, "%.100s: %s", call->on->address,
                  silence_text(call, now_ms));
+    else if (current->state == CONNECTION_OPENING && !self->trouble[0] && !call->detail[0])
+        snprintf(silence, sizeof silence, "%.100s: %s", current->address, opening_text(current));
     call_expire(call, silence[0] ? silence : self->trouble);
     client_call_settle(self, call);
 }
@@ -279,7 +289,7 @@ static void timers_run(drax_t *self, uint64_t now_ms) {
         connection_t *connection = &self->connections[i];
         if (connection->state == CONNECTION_OPENING &&
             now_ms >= connection->opened_ms + CLIENT_CONNECT_MS)
-            connection_lost(self, connection, "cannot connect in time", now_ms);
+            connection_lost(self, connection, opening_text(connection), now_ms);
         if (connection->state != CONNECTION_READY)
             continue;
         if (!pulse_look(&connection->pulse, now_ms)) {

@@ -2,6 +2,7 @@
 
 import json
 import shlex
+import socket
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
@@ -134,6 +135,14 @@ class TheirWords(Typist):
 class Causes(Typist):
     def test_the_raft_port(self) -> None:
         self.refused(f"--endpoints {self.server.raft_addr} --timeout 2s get k", "raft port", 75)
+
+    def test_the_port_of_another_program(self) -> None:
+        """Whether the call's time is up first, or that of the connection."""
+        with socket.create_server(("127.0.0.1", 0)) as other:
+            addr = f"127.0.0.1:{other.getsockname()[1]}"
+            for timeout in "1s", "5s":
+                line = f"--endpoints {addr} --timeout {timeout} get k"
+                self.refused(line, f"{addr}: cannot connect, though the port is open", 69)
 
     def test_a_limit_and_its_flag(self) -> None:
         self.refused("put k -", "--max-request", stdin=bytes(1600000))

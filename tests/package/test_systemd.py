@@ -112,7 +112,8 @@ class ThreeMachines(unittest.TestCase):
         load = json.loads(self.machines[0].run("systemctl stop load; cat /root/load"))
         print({name: load[name] for name in ("operations", "errors")})
         self.assertGreater(load["operations"], 100)
-        self.assertFalse(load["errors"])
+        logs = self.everywhere("journalctl -u drax -n 80 -o cat") if load["errors"] else []
+        self.assertFalse(load["errors"], "\n".join(logs))
         for old, new in zip(before, self.everywhere(PID)):
             self.assertNotIn(new, (old, "0\n"))
         turns = self.machines[0].run("drax-cli history .drax/restart-lock | cut -f3")
