@@ -117,6 +117,7 @@
 #define STATE_FLUSH_LOG_BYTES (64u << 20)    /* also when so much was applied since */
 #define STATE_RELEASE_MS 1000u               /* after a flush memory is given back */
 #define STATE_OVERLAY_MAX_BYTES (64u << 20)  /* apply waits for the flush beyond this */
+#define STATE_CACHE_BYTES (48u << 20)        /* of values that were read */
 #define STATE_BUFFER_BYTES (16u << 20)       /* LevelDB's write buffer, up to … */
 #define STATE_MANY_TABLE_BYTES (2ull << 30)  /* … so many bytes of tables; with more … */
 #define STATE_MANY_BUFFER_BYTES (128u << 20) /* … this */

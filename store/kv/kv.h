@@ -48,7 +48,8 @@ int kv_memory_open(kv_t **out);
 
 void kv_close(kv_t **self);
 
-/* The value of `key`, appended to `value` after it was emptied. Thread-safe. */
+/* The value of `key`, appended to `value` after it was emptied. Thread-safe; until a kv_write has
+ * returned, each of its keys may be found as it was or as it becomes. */
 int kv_get(kv_t *self, slice_t key, buffer_t *value);
 /* The same, of a key that is about to be written. LevelDB takes gets that had to look into several
  * tables as a reason to merge these, though who writes makes that worth nothing; a peek is none. It

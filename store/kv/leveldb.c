@@ -10,8 +10,8 @@
  *    (leveldb_buffer.c). A batch is never divided, so a larger flush makes do with it.
  *  - Tables of 8 MiB: a compaction moves much at a time.
  *  - A Bloom filter: most lookups of the state are for keys that do not exist.
- *  - A small block cache: the kernel has the files in its own. It saves a checksum a read, as
- *    tables are not mapped (leveldb_env.h).
+ *  - A small block cache, for keys that are read one after the other: the kernel has the files in
+ *    its own, and those that are read again are kept by themselves (value_cache.h).
  *  - fill_cache off in iterators: a long scan must not push the working set out.
  *
  * After a write that failed the database is opened again before the next one: leveldb_write.c.
@@ -29,7 +29,7 @@
 
 /* In the database's directory, where LevelDB minds only names of its own. */
 #define LARGE_NAME "large"
-#define CACHE_BYTES (32u << 20)
+#define CACHE_BYTES (4u << 20)
 #define TABLE_BYTES (8u << 20)
 #define BLOOM_BITS 10
 #define OPEN_FILES 2010
@@ -82,6 +82,7 @@ static void store_close(kv_t *kv) {
     leveldb_env_destroy(self->env);
     disk_pace_destroy(&self->pace);
     leveldb_cache_destroy(self->cache);
+    value_cache_destroy(&self->values);
     leveldb_filterpolicy_destroy(self->bloom);
     leveldb_readoptions_destroy(self->get_options);
     leveldb_writeoptions_destroy(self->write_options);
@@ -115,12 +116,17 @@ static int record_get(void *store, slice_t key, buffer_t *record) {
  * record as well. Only when the record is the same, and was before, something is wrong. */
 static int value_get(const kv_leveldb_t *self, slice_t key, buffer_t *value) {
     uint8_t reference[LARGE_REFERENCE_BYTES] = {0};
+    uint64_t ticket = value_cache_ticket(self->values);
     int found = 0;
     for (;;) {
         buffer_reset(value);
         int rc = record_get((void *) self, key, value);
-        if (rc || !large_reference_is((slice_t){value->data, value->size}))
+        if (rc)
             return rc;
+        if (!large_reference_is((slice_t){value->data, value->size})) {
+            value_cache_offer(self->values, ticket, key, (slice_t){value->data, value->size});
+            return 0;
+        }
         if (value->size != sizeof reference)
             return DRAX_ECORRUPT;
         if (found && memcmp(reference, value->data, sizeof reference) == 0)
@@ -135,10 +141,13 @@ static int value_get(const kv_leveldb_t *self, slice_t key, buffer_t *value) {
 
 static int store_get(kv_t *kv, slice_t key, buffer_t *value) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
+    buffer_reset(value);
     pthread_rwlock_rdlock(&self->lock);
-    int rc = self->db ? value_get(self, key, value) : DRAX_EIO;
+    int rc = self->db ? 0 : DRAX_EIO;
+    if (rc == 0 && !value_cache_get(self->values, key, value))
+        rc = value_get(self, key, value);
     pthread_rwlock_unlock(&self->lock);
-    return rc;
+    return rc == 0 && value->failed ? DRAX_ENOMEM : rc;
 }
 
 static kv_snapshot_t *store_snapshot_new(kv_t *kv) {
@@ -225,8 +234,10 @@ int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const 
     self->fs = *fs;
     kv_leveldb_sizes_set(self, sizes);
     self->directory = strdup(directory);
-    int rc = self->directory ? large_files_open(self) : DRAX_ENOMEM;
+    self->values = value_cache_new(STATE_CACHE_BYTES);
+    int rc = self->directory && self->values ? large_files_open(self) : DRAX_ENOMEM;
     if (rc) {
+        value_cache_destroy(&self->values);
         free(self->directory);
         free(self);
         return rc;

@@ -15,6 +15,7 @@
 
 #include "store/kv/backend.h"
 #include "store/kv/disk_pace.h"
+#include "store/kv/value_cache.h"
 #include "store/large/large.h"
 
 typedef struct kv_leveldb {
@@ -26,6 +27,7 @@ typedef struct kv_leveldb {
     leveldb_env_t *env;
     leveldb_options_t *options;
     leveldb_cache_t *cache;
+    value_cache_t *values; /* none that has a file of its own */
     leveldb_filterpolicy_t *bloom;
     leveldb_readoptions_t *get_options;
     leveldb_writeoptions_t *write_options, *sync_options;

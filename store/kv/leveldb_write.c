@@ -82,6 +82,17 @@ static void delete_settle(void *batch, const char *key, size_t key_size) {
     put_settle(batch, key, key_size, NULL, 0);
 }
 
+static void put_tell(void *values, const char *key, size_t key_size, const char *value,
+                     size_t value_size) {
+    const slice_t record = {(const uint8_t *) value, value_size};
+    value_cache_change(values, (slice_t){(const uint8_t *) key, key_size},
+                       large_reference_is(record) ? NULL : &record);
+}
+
+static void delete_tell(void *values, const char *key, size_t key_size) {
+    value_cache_change(values, (slice_t){(const uint8_t *) key, key_size}, NULL);
+}
+
 /* The batch is durable: what it replaced can go. Without memory to note that, the database is
  * opened again, which finds out anew what is needed. */
 static void batch_settle(batch_ops_t *self) {
@@ -133,6 +144,8 @@ static int batch_write(kv_leveldb_t *self, batch_ops_t *batch, bool sync) {
         large_batch_end(self->large, &batch->large, false); /* the log may have it all the same */
         return rc;
     }
+    if (value_cache_written(self->values))
+        leveldb_writebatch_iterate(batch->ops, self->values, put_tell, delete_tell);
     batch_settle(batch);
     return 0;
 }
@@ -143,6 +156,7 @@ static int database_reopen(kv_leveldb_t *self) {
         return DRAX_EAGAIN;
     if (self->db)
         leveldb_close(self->db);
+    value_cache_clear(self->values); /* the write that failed may count from now on */
     return kv_leveldb_database_recover(self);
 }
 

@@ -1,0 +1,92 @@
+/* value_cache.cc: see value_cache.h. In C++, as LevelDB lends its cache in no other way. */
+#include "store/kv/value_cache.h"
+
+#include <leveldb/cache.h>
+
+#include <memory>
+#include <mutex>
+#include <new>
+
+struct value_cache {
+    std::unique_ptr<leveldb::Cache> values; /* of payload_t */
+    std::mutex lock;                        /* over `writes`, and an offer from its check on */
+    uint64_t writes = 0;
+};
+
+namespace {
+
+/* LevelDB's entry and its place in the table, the payload's head, and malloc's of both. */
+constexpr size_t kEntryBytes = 152;
+
+leveldb::Slice key_of(slice_t key) {
+    return leveldb::Slice(reinterpret_cast<const char *>(key.data), key.size);
+}
+
+void value_release(const leveldb::Slice &, void *value) {
+    payload_t *payload = static_cast<payload_t *>(value);
+    payload_unref(&payload);
+}
+
+/* In place of what is kept of the key. */
+void value_keep(leveldb::Cache *values, slice_t key, const slice_t *value) {
+    payload_t *copy = value ? payload_copy(value->data, value->size) : nullptr;
+    if (!copy) {
+        values->Erase(key_of(key));
+        return;
+    }
+    size_t bytes = kEntryBytes + key.size + value->size;
+    values->Release(values->Insert(key_of(key), copy, bytes, value_release));
+}
+
+} // namespace
+
+bool value_cache_get(value_cache_t *self, slice_t key, buffer_t *value) {
+    leveldb::Cache::Handle *found = self->values->Lookup(key_of(key));
+    if (!found)
+        return false;
+    slice_t kept = payload_slice(static_cast<payload_t *>(self->values->Value(found)));
+    buffer_append(value, kept.data, kept.size);
+    self->values->Release(found);
+    return true;
+}
+
+uint64_t value_cache_ticket(value_cache_t *self) {
+    std::lock_guard<std::mutex> held(self->lock);
+    return self->writes;
+}
+
+void value_cache_offer(value_cache_t *self, uint64_t ticket, slice_t key, slice_t value) {
+    std::lock_guard<std::mutex> held(self->lock);
+    if (ticket == self->writes)
+        value_keep(self->values.get(), key, &value);
+}
+
+bool value_cache_written(value_cache_t *self) {
+    std::lock_guard<std::mutex> held(self->lock);
+    self->writes++;
+    return self->values->TotalCharge() > 0;
+}
+
+void value_cache_change(value_cache_t *self, slice_t key, const slice_t *value) {
+    leveldb::Cache::Handle *found = self->values->Lookup(key_of(key));
+    if (!found)
+        return;
+    self->values->Release(found);
+    value_keep(self->values.get(), key, value);
+}
+
+void value_cache_clear(value_cache_t *self) {
+    self->values->Prune();
+}
+
+value_cache_t *value_cache_new(size_t bytes) {
+    value_cache_t *self = new (std::nothrow) value_cache;
+    if (self)
+        self->values.reset(leveldb::NewLRUCache(bytes));
+    return self;
+}
+
+void value_cache_destroy(value_cache_t **self_p) {
+    delete *self_p;
+    *self_p = nullptr;
+}
