@@ -20,7 +20,7 @@ SHOWS = {
     "broker/link": "endpoint link monitor queue zap",
     "broker/config": "config",
     "store": "bytes hash",
-    "store/fs": "fs",
+    "store/fs": "fs pace",
     "store/journal": "commit_note journal sync_note",
     "store/large": "large",
     "store/kv": "kv",

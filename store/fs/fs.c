@@ -69,3 +69,10 @@ int fs_load(const fs_t *fs, const char *path, void *data, size_t capacity, size_
         *size = got;
     return rc;
 }
+
+int fs_sync_timed(const fs_t *fs, fs_file_t *file, uint64_t *took_us) {
+    uint64_t began_us = fs->now_us ? fs->now_us(fs->self) : 0;
+    int rc = fs->sync(file);
+    *took_us = fs->now_us ? fs->now_us(fs->self) - began_us : 0;
+    return rc;
+}

@@ -48,6 +48,8 @@ typedef struct fs {
     void (*unmap)(void *self, void *memory, size_t size);
     /* Bytes that may still be written to the file system of `path`. */
     int (*space)(void *self, const char *path, uint64_t *bytes);
+    /* A monotonic clock, to tell how long a call took. NULL: calls take no time. */
+    uint64_t (*now_us)(void *self);
 } fs_t;
 
 const fs_t *fs_posix(void);
@@ -58,6 +60,8 @@ fs_t fs_posix_borrowed(void);
 
 /* Helpers over any fs. */
 
+/* Syncs, and says how long that took. */
+int fs_sync_timed(const fs_t *fs, fs_file_t *file, uint64_t *took_us);
 /* Replaces `path` by `size` bytes at once: temporary file, sync, rename, sync of the directory. */
 int fs_replace(const fs_t *fs, const char *directory, const char *name, const void *data,
                size_t size);

@@ -17,6 +17,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "broker/error.h"
@@ -295,6 +296,13 @@ static int posix_space(void *self, const char *path, uint64_t *bytes) {
     return 0;
 }
 
+static uint64_t posix_now_us(void *self) {
+    struct timespec now = {0, 0};
+    (void) self;
+    (void) clock_gettime(CLOCK_MONOTONIC, &now); /* which is always there */
+    return (uint64_t) now.tv_sec * 1000000u + (uint64_t) now.tv_nsec / 1000u;
+}
+
 const fs_t *fs_posix(void) {
     static const fs_t fs = {
         .open = posix_open,
@@ -314,6 +322,7 @@ const fs_t *fs_posix(void) {
         .map = posix_map,
         .unmap = posix_unmap,
         .space = posix_space,
+        .now_us = posix_now_us,
     };
     return &fs;
 }

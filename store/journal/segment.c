@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "broker/error.h"
+#include "store/fs/pace.h"
 #include "store/journal/internal.h"
 
 #define SPARE_NAME "spare"
@@ -32,7 +33,7 @@ struct journal_reserve {
 };
 
 static int file_zero(const fs_t *fs, fs_file_t *file, uint64_t from, uint64_t to);
-static int file_prepare(const fs_t *fs, const char *path, uint64_t size);
+static int file_prepare(const fs_t *fs, const char *path, uint64_t size, bool paced);
 
 bool segment_directory_fits(const char *directory) {
     return strlen(directory) + 1 + NAME_BYTES <= LIMIT_PATH_BYTES;
@@ -74,7 +75,7 @@ static int segment_place(journal_t *self, uint64_t sequence, uint64_t capacity, 
         (void) snprintf(name, sizeof name, "%016llx" TEMPORARY_SUFFIX,
                         (unsigned long long) sequence);
         path_join(self->directory, name, from);
-        rc = file_prepare(fs, from, capacity);
+        rc = file_prepare(fs, from, capacity, false);
         if (rc == 0 || rc == DRAX_ENOSPC)
             self->full = rc != 0;
     }
@@ -254,7 +255,7 @@ void journal_reserve_run(journal_reserve_t *job) {
     char to[LIMIT_PATH_BYTES];
     path_join(job->directory, SPARE_NAME TEMPORARY_SUFFIX, from);
     path_join(job->directory, SPARE_NAME, to);
-    job->code = file_prepare(&job->fs, from, job->size);
+    job->code = file_prepare(&job->fs, from, job->size, true);
     if (job->code == 0)
         job->code = job->fs.rename(job->fs.self, from, to);
     if (job->code == 0)
@@ -280,8 +281,8 @@ bool journal_no_space(const journal_t *self) {
 /* ---- files ---- */
 
 /* A new file of `size` zeros at `path`, synced; nothing is left behind after a failure, if the file
- * system lets us. */
-static int file_prepare(const fs_t *fs, const char *path, uint64_t size) {
+ * system lets us. `paced`: nobody waits for it (pace.h). */
+static int file_prepare(const fs_t *fs, const char *path, uint64_t size, bool paced) {
     fs_file_t *file = NULL;
     int rc = fs->remove(fs->self, path);
     if (rc != 0 && rc != DRAX_ENOTFOUND)
@@ -289,9 +290,13 @@ static int file_prepare(const fs_t *fs, const char *path, uint64_t size) {
     rc = fs->open(fs->self, path, true, &file);
     if (rc != 0)
         return rc;
-    rc = file_zero(fs, file, 0, size);
-    if (rc == 0)
-        rc = fs->sync(file);
+    for (uint64_t at = 0, sync_us = 0; rc == 0 && at < size;) {
+        uint64_t end = paced ? at + pace_piece_bytes(sync_us) : size;
+        rc = file_zero(fs, file, at, end < size ? end : size);
+        if (rc == 0)
+            rc = fs_sync_timed(fs, file, &sync_us);
+        at = end;
+    }
     fs->close(&file);
     if (rc != 0)
         (void) fs->remove(fs->self, path);

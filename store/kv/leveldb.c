@@ -64,7 +64,9 @@ static int record_get(void *store, slice_t key, buffer_t *record);
 int kv_leveldb_database_open(kv_leveldb_t *self) {
     char *text = NULL;
     leveldb_options_set_write_buffer_size(self->options, self->buffer_bytes);
+    leveldb_env_pace(self->env, false); /* readers wait for this */
     self->db = leveldb_open(self->options, self->directory, &text);
+    leveldb_env_pace(self->env, true);
     return kv_leveldb_error(text);
 }
 
@@ -80,7 +82,6 @@ static void store_close(kv_t *kv) {
         leveldb_close(self->db);
     leveldb_options_destroy(self->options);
     leveldb_env_destroy(self->env);
-    disk_pace_destroy(&self->pace);
     leveldb_cache_destroy(self->cache);
     value_cache_destroy(&self->values);
     leveldb_filterpolicy_destroy(self->bloom);
@@ -203,8 +204,7 @@ static int large_files_open(kv_leveldb_t *self) {
 static void options_make(kv_leveldb_t *self, bool create) {
     self->cache = leveldb_cache_create_lru(CACHE_BYTES);
     self->bloom = leveldb_filterpolicy_create_bloom(BLOOM_BITS);
-    self->pace = disk_pace_new(self->directory);
-    self->env = leveldb_env_new(self->pace);
+    self->env = leveldb_env_new();
     self->options = leveldb_options_create();
     leveldb_options_set_env(self->options, self->env);
     leveldb_options_set_create_if_missing(self->options, create);

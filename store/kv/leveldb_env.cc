@@ -13,13 +13,18 @@
 #include <fcntl.h>
 #include <leveldb/env.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
+#include <chrono>
 #include <cstring>
+#include <memory>
 #include <string>
+
+#include "store/fs/pace.h"
 
 /* As LevelDB's db/c.cc has it, whose interface makes no environment but the default one. */
 struct leveldb_env_t {
@@ -33,6 +38,18 @@ namespace {
 constexpr rlim_t kDescriptorsShare = 32;
 /* … and no more than this. */
 constexpr rlim_t kDescriptorsMax = 1000;
+/* To give space back takes less than to fill it: so many pieces at a time. */
+constexpr uint64_t kPiecesCut = 4;
+
+uint64_t now_us() {
+    auto now = std::chrono::steady_clock::now().time_since_epoch();
+    return static_cast<uint64_t>(
+        std::chrono::duration_cast<std::chrono::microseconds>(now).count());
+}
+
+bool ends_with(const std::string &text, const std::string &end) {
+    return text.size() >= end.size() && std::equal(end.rbegin(), end.rend(), text.rbegin());
+}
 
 leveldb::Status error_status(const std::string &path, int error) {
     return error == ENOENT ? leveldb::Status::NotFound(path, std::strerror(error))
@@ -87,10 +104,67 @@ class Table final : public leveldb::RandomAccessFile {
     int fd_ = -1; /* -1: opened for each read */
 };
 
+/* A table or a log that is being written. */
+class Growing final : public leveldb::WritableFile {
+  public:
+    /* Takes `file`. */
+    Growing(leveldb::WritableFile *file, bool table, const std::atomic<bool> *paced)
+        : file_(file), table_(table), paced_(paced) {
+    }
+
+    leveldb::Status Append(const leveldb::Slice &data) override {
+        leveldb::Status status = file_->Append(data);
+        unsynced_ += data.size();
+        return status.ok() && *paced_ && unsynced_ >= pace_piece_bytes(sync_us_) ? Sync() : status;
+    }
+
+    /* LevelDB asks for it after each block of a table, which nobody reads before it is synced. */
+    leveldb::Status Flush() override {
+        return table_ ? leveldb::Status::OK() : file_->Flush();
+    }
+
+    leveldb::Status Sync() override {
+        uint64_t began_us = now_us();
+        leveldb::Status status = file_->Sync();
+        sync_us_ = now_us() - began_us;
+        unsynced_ = 0;
+        return status;
+    }
+
+    leveldb::Status Close() override {
+        return file_->Close();
+    }
+
+  private:
+    const std::unique_ptr<leveldb::WritableFile> file_;
+    const bool table_;
+    const std::atomic<bool> *const paced_;
+    uint64_t unsynced_ = 0, sync_us_ = 0;
+};
+
+/* Gives back the space of a file that has no name any more, but for the last piece. */
+void file_shrink(int fd) {
+    struct stat found;
+    if (fstat(fd, &found) != 0 || found.st_nlink != 0)
+        return;
+    uint64_t sync_us = 0;
+    for (off_t size = found.st_size;;) {
+        size -= static_cast<off_t>(kPiecesCut * pace_piece_bytes(sync_us));
+        uint64_t began_us = now_us();
+        if (size <= 0 || ftruncate(fd, size) != 0 || fsync(fd) != 0)
+            return;
+        sync_us = now_us() - began_us;
+    }
+}
+
 class Environment final : public leveldb::EnvWrapper {
   public:
-    Environment(int descriptors, disk_pace_t *pace)
-        : leveldb::EnvWrapper(leveldb::Env::Default()), left_(descriptors), pace_(pace) {
+    explicit Environment(int descriptors)
+        : leveldb::EnvWrapper(leveldb::Env::Default()), left_(descriptors) {
+    }
+
+    void Pace(bool paced) {
+        paced_ = paced;
     }
 
     leveldb::Status NewRandomAccessFile(const std::string &path,
@@ -100,26 +174,40 @@ class Environment final : public leveldb::EnvWrapper {
         return fd < 0 ? error_status(path, errno) : leveldb::Status::OK();
     }
 
+    leveldb::Status NewWritableFile(const std::string &path,
+                                    leveldb::WritableFile **result) override {
+        leveldb::Status status = leveldb::EnvWrapper::NewWritableFile(path, result);
+        bool table = ends_with(path, ".ldb");
+        if (status.ok() && (table || ends_with(path, ".log")))
+            *result = new Growing(*result, table, &paced_);
+        return status;
+    }
+
+    /* LevelDB does not hold its lock meanwhile. */
     leveldb::Status RemoveFile(const std::string &path) override {
-        int fd = open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+        int fd = paced_ ? open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;
         leveldb::Status status = leveldb::EnvWrapper::RemoveFile(path);
-        if (fd >= 0 && status.ok())
-            disk_pace_cut(pace_, fd);
-        else if (fd >= 0)
+        if (fd >= 0) {
+            file_shrink(fd);
             close(fd);
+        }
         return status;
     }
 
   private:
     std::atomic<int> left_;
-    disk_pace_t *const pace_;
+    std::atomic<bool> paced_{false};
 };
 
 } // namespace
 
-leveldb_env_t *leveldb_env_new(disk_pace_t *pace) {
+leveldb_env_t *leveldb_env_new() {
     struct rlimit limit = {0, 0};
     (void) getrlimit(RLIMIT_NOFILE, &limit);
     rlim_t descriptors = std::min(limit.rlim_cur / kDescriptorsShare, kDescriptorsMax);
-    return new leveldb_env_t{new Environment(static_cast<int>(descriptors), pace), false};
+    return new leveldb_env_t{new Environment(static_cast<int>(descriptors)), false};
+}
+
+void leveldb_env_pace(leveldb_env_t *self, bool paced) {
+    static_cast<Environment *>(self->rep)->Pace(paced);
 }

@@ -2,7 +2,7 @@
  *
  *   leveldb.c           open and close, single reads, snapshots
  *   leveldb_buffer.c    how large the write buffer is
- *   leveldb_env.cc      how its tables are read
+ *   leveldb_env.cc      how its files are read, written and removed
  *   leveldb_iterator.c  iterators
  *   leveldb_write.c     batches, and opening the database again after one that failed
  */
@@ -14,7 +14,6 @@
 #include <time.h>
 
 #include "store/kv/backend.h"
-#include "store/kv/disk_pace.h"
 #include "store/kv/value_cache.h"
 #include "store/large/large.h"
 
@@ -36,7 +35,6 @@ typedef struct kv_leveldb {
     pthread_mutex_t write_lock; /* one writer at a time; guards `write_failed` */
     bool write_failed;          /* so the database must be opened again */
     time_t released;            /* when memory was last given back; guarded by `write_lock` */
-    disk_pace_t *pace;          /* of its files; NULL: none was to be had */
     large_t *large;             /* it also keeps the list of open iterators and snapshots */
 } kv_leveldb_t;
 

@@ -359,7 +359,7 @@ static size_t tables_count(const temp_dir_t *dir) {
 }
 
 /* Two tables, both to be looked into for a key: gets of it have LevelDB merge them, peeks have not.
- */
+ * Nor have gets of a value that is kept, as all are but those with a file of their own. */
 static void leveldb_minds_gets_but_no_peeks(void **unused) {
     (void) unused;
     temp_dir_t dir;
@@ -369,19 +369,25 @@ static void leveldb_minds_gets_but_no_peeks(void **unused) {
     int gets = 0;
     temp_dir_make(&dir);
     for (int open = 0; open < 3; open++) { /* which moves the log to a table */
-        assert_int_equal(kv_leveldb_open(&kv, dir.path, true), 0);
+        assert_int_equal(kv_leveldb_open_sized(&kv, dir.path, true, fs_posix(),
+                                               &(kv_leveldb_sizes_t){.large = 8}),
+                         0);
+        if (open == 0)
+            assert_int_equal(put(kv, "cc", "a large value"), 0);
         if (open < 2)
             for (int i = open; i < 5; i += 2)
                 assert_int_equal(put(kv, (const char *[]){"a", "b", "c", "d", "e"}[i], "value"), 0);
         if (open < 2)
             kv_close(&kv);
     }
-    for (int i = 0; i < PEEKS; i++)
+    for (int i = 0; i < PEEKS; i++) {
+        assert_int_equal(get_assert(kv, "c", "value"), 0);
         assert_int_equal(kv_peek(kv, slice("c"), &value), 0);
+    }
     slice_assert((slice_t){value.data, value.size}, slice("value"));
     assert_int_equal(tables_count(&dir), 2);
     while (tables_count(&dir) == 2 && gets++ < 100 * PEEKS) /* that is done in the background */
-        assert_int_equal(kv_get(kv, slice("c"), &value), 0);
+        assert_int_equal(kv_get(kv, slice("cc"), &value), 0);
     assert_true(gets < 100 * PEEKS);
     kv_close(&kv);
     buffer_free(&value);

@@ -6,9 +6,13 @@
 
 #include <cmocka.h>
 
+#include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "broker/error.h"
 #include "store/kv/value_cache.h"
+#include "tests/support/kv_helper.h"
 
 #define CACHE_BYTES (1u << 20)
 
@@ -63,6 +67,45 @@ static void small_values_go_when_they_are_many(void **state) {
     kept_assert(cache, "cold", NULL);
 }
 
+static bool syncs_fail;
+
+/* In place of the C library's, for LevelDB too. */
+__attribute__((visibility("default"))) int fdatasync(int fildes) {
+    if (!syncs_fail)
+        return fsync(fildes);
+    errno = EIO;
+    return -1;
+}
+
+static int put(kv_t *kv, const char *key, const char *value) {
+    kv_batch_t *batch = kv_batch_new(kv);
+    kv_batch_put(batch, slice(key), slice(value));
+    int rc = kv_write(kv, batch, true);
+    kv_batch_destroy(&batch);
+    return rc;
+}
+
+/* LevelDB finds it in its log when the next write opens it again. */
+static void a_failed_write_that_counts_is_seen(void **unused) {
+    temp_dir_t dir;
+    kv_t *kv;
+    buffer_t value = {0};
+    (void) unused;
+    temp_dir_make(&dir);
+    assert_int_equal(kv_leveldb_open(&kv, dir.path, true), 0);
+    assert_int_equal(put(kv, "a", "old"), 0);
+    assert_int_equal(kv_get(kv, slice("a"), &value), 0);
+    syncs_fail = true;
+    assert_int_equal(put(kv, "a", "new"), DRAX_EIO);
+    syncs_fail = false;
+    assert_int_equal(put(kv, "b", ""), 0);
+    assert_int_equal(kv_get(kv, slice("a"), &value), 0);
+    assert_int_equal(slice_compare((slice_t){value.data, value.size}, slice("new")), 0);
+    buffer_free(&value);
+    kv_close(&kv);
+    temp_dir_remove(&dir);
+}
+
 static int cache_make(void **state) {
     *state = value_cache_new(CACHE_BYTES);
     return *state ? 0 : -1;
@@ -81,6 +124,7 @@ int main(void) {
         WITH_CACHE(writes_reach_what_is_kept_and_add_nothing),
         WITH_CACHE(a_reader_that_a_write_overtook_leaves_nothing),
         WITH_CACHE(small_values_go_when_they_are_many),
+        cmocka_unit_test(a_failed_write_that_counts_is_seen),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

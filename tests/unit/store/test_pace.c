@@ -1,0 +1,163 @@
+/* test_pace.c: what nobody waits for reaches the disk, and leaves it, in pieces. The syncs of this
+ * whole process pass through here, LevelDB's too, and take as long as the test says. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <pthread.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "store/fs/pace.h"
+#include "store/journal/journal.h"
+#include "tests/support/kv_helper.h"
+
+#define EXPORT __attribute__((visibility("default")))
+#define FILE_BYTES (8u << 20)
+#define VALUE_BYTES 4096u
+#define SLOW_US 50000u
+#define PATIENCE_S 30
+
+static struct {
+    pthread_mutex_t lock;
+    pthread_cond_t changed;
+    uint64_t now_us, sync_us;
+    unsigned syncs, cuts; /* cuts: syncs of files without a name */
+} disk = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
+
+static int sync_count(int fd) {
+    struct stat found;
+    if (fstat(fd, &found) != 0)
+        return -1;
+    pthread_mutex_lock(&disk.lock);
+    disk.now_us += disk.sync_us;
+    disk.syncs += S_ISREG(found.st_mode) && found.st_nlink > 0;
+    disk.cuts += found.st_nlink == 0;
+    pthread_cond_signal(&disk.changed);
+    pthread_mutex_unlock(&disk.lock);
+    return 0;
+}
+
+EXPORT int fdatasync(int fildes) {
+    return sync_count(fildes);
+}
+
+EXPORT int fsync(int fd) {
+    return sync_count(fd);
+}
+
+EXPORT int clock_gettime(clockid_t clock_id, struct timespec *tp) {
+    if (clock_id != CLOCK_MONOTONIC)
+        return (int) syscall(SYS_clock_gettime, clock_id, tp);
+    pthread_mutex_lock(&disk.lock);
+    *tp = (struct timespec){.tv_sec = (time_t) (disk.now_us / 1000000u),
+                            .tv_nsec = (long) (disk.now_us % 1000000u * 1000u)};
+    pthread_mutex_unlock(&disk.lock);
+    return 0;
+}
+
+/* How many there were since the last call. From now on each takes `sync_us`. */
+static unsigned syncs_take(uint64_t sync_us) {
+    pthread_mutex_lock(&disk.lock);
+    unsigned syncs = disk.syncs;
+    disk.syncs = 0;
+    disk.sync_us = sync_us;
+    pthread_mutex_unlock(&disk.lock);
+    return syncs;
+}
+
+static void file_worth_write(kv_t *kv) {
+    static const uint8_t value[VALUE_BYTES];
+    kv_batch_t *batch = kv_batch_new(kv);
+    for (uint32_t key = 0; key < FILE_BYTES / VALUE_BYTES; key++)
+        kv_batch_put(batch, (slice_t){(const uint8_t *) &key, sizeof key},
+                     (slice_t){value, sizeof value});
+    assert_int_equal(kv_write(kv, batch, true), 0);
+    kv_batch_destroy(&batch);
+}
+
+static unsigned log_syncs(uint64_t sync_us) {
+    temp_dir_t dir;
+    kv_t *kv;
+    temp_dir_make(&dir);
+    assert_int_equal(kv_leveldb_open(&kv, dir.path, true), 0);
+    (void) syncs_take(sync_us);
+    file_worth_write(kv);
+    unsigned syncs = syncs_take(0);
+    kv_close(&kv);
+    assert_int_equal(kv_leveldb_open(&kv, dir.path, false), 0);
+    assert_in_range(syncs_take(0), 1, 4); /* its table in one go, as readers wait; the manifest */
+    kv_close(&kv);
+    temp_dir_remove(&dir);
+    return syncs;
+}
+
+static unsigned spare_syncs(uint64_t sync_us) {
+    const journal_options_t options = {.segment_bytes = FILE_BYTES, .salt = 1};
+    char detail[512];
+    temp_dir_t dir;
+    journal_t *journal;
+    temp_dir_make(&dir);
+    assert_int_equal(journal_open(&journal, fs_posix(), dir.path, &options, detail, sizeof detail),
+                     0);
+    assert_in_range(syncs_take(sync_us), 1, 4); /* the first segment is waited for */
+    journal_reserve_t *job = journal_reserve_begin(journal);
+    journal_reserve_run(job);
+    unsigned syncs = syncs_take(0);
+    assert_int_equal(journal_reserve_end(journal, &job), 0);
+    journal_close(&journal);
+    temp_dir_remove(&dir);
+    return syncs;
+}
+
+static void a_quick_disk_gets_small_pieces(void **unused) {
+    const unsigned pieces = FILE_BYTES / PACE_PIECE_BYTES;
+    (void) unused;
+    assert_in_range(log_syncs(1000), pieces - 1, pieces + 1);
+    assert_int_equal(spare_syncs(1000), pieces);
+}
+
+static void a_slow_disk_gets_large_ones(void **unused) {
+    const unsigned pieces = 2 + FILE_BYTES / (SLOW_US * PACE_BYTES_A_US);
+    (void) unused;
+    assert_int_equal(log_syncs(SLOW_US), pieces);
+    assert_int_equal(spare_syncs(SLOW_US), pieces);
+}
+
+static void a_log_becomes_a_table_and_goes_in_pieces(void **unused) {
+    const struct timespec until = {.tv_sec = time(NULL) + PATIENCE_S};
+    const kv_leveldb_sizes_t sizes = {.buffer = FILE_BYTES / 2};
+    temp_dir_t dir;
+    kv_t *kv;
+    int rc = 0;
+    (void) unused;
+    temp_dir_make(&dir);
+    assert_int_equal(kv_leveldb_open_sized(&kv, dir.path, true, fs_posix(), &sizes), 0);
+    file_worth_write(kv);
+    (void) syncs_take(0);
+    kv_batch_t *next = kv_batch_new(kv); /* finds the buffer full */
+    assert_int_equal(kv_write(kv, next, false), 0);
+    kv_batch_destroy(&next);
+    pthread_mutex_lock(&disk.lock);
+    while (rc == 0 && disk.cuts < 4)
+        rc = pthread_cond_timedwait(&disk.changed, &disk.lock, &until);
+    pthread_mutex_unlock(&disk.lock);
+    assert_int_equal(rc, 0);
+    assert_true(syncs_take(0) >= FILE_BYTES / PACE_PIECE_BYTES - 1);
+    kv_close(&kv);
+    temp_dir_remove(&dir);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_quick_disk_gets_small_pieces),
+        cmocka_unit_test(a_slow_disk_gets_large_ones),
+        cmocka_unit_test(a_log_becomes_a_table_and_goes_in_pieces),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
