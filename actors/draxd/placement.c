@@ -24,9 +24,9 @@
 struct placement {
     _Atomic pid_t threads[ACTOR_END]; /* of the actors in this process */
     cpu_set_t allowed;
-    cpu_set_t raft, apart; /* raft's CPU, and the gateway's when it is not there */
-    bool together;         /* with raft: so raft and storage always are */
-    uint64_t busy_ms;      /* when there was much to do last */
+    cpu_set_t raft;   /* its CPU */
+    bool together;    /* with raft: so raft and storage always are */
+    uint64_t busy_ms; /* when there was much to do last */
     bool free;
     bool overruled; /* by somebody outside: nothing is placed any more */
     uint64_t next_ms, freed_ms;
@@ -97,9 +97,7 @@ static bool is_io_thread(const char *thread) {
 
 /* Where those that are placed belong. */
 static const cpu_set_t *place(const placement_t *self) {
-    if (self->free)
-        return &self->allowed;
-    return self->together ? &self->raft : &self->apart;
+    return self->together && !self->free ? &self->raft : &self->allowed;
 }
 
 /* Puts every thread where it belongs and adds up the times of those that are placed; false when
@@ -208,7 +206,6 @@ int placement_new_shared(placement_t **out, const char *home) {
         placement_destroy(&self);
         return 0;
     }
-    self->apart = self->allowed;
     CPU_SET(cpu_find(&self->allowed, home_number(home) + 1), &self->raft);
     *out = self;
     return 0;
@@ -224,8 +221,6 @@ int placement_new(placement_t **out, actor_t actor, const char *home) {
     if (!self)
         return rc;
     placement_enter(self, actor);
-    CPU_ZERO(&self->apart);
-    CPU_SET(cpu_find(&self->allowed, home_number(home)), &self->apart);
     self->together = actor != ACTOR_GATEWAY;
     (void) threads_place(self, &(placement_sample_t){0});
     return 0;

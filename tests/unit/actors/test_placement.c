@@ -186,7 +186,7 @@ static void a_nodes_actors_agree_on_their_cpus(void **state) {
         cpu_set_t gateway = place_of(ACTOR_GATEWAY, homes[i]);
         cpu_set_t raft = place_of(ACTOR_RAFT, homes[i]);
         cpu_set_t storage = place_of(ACTOR_STORAGE, homes[i]);
-        assert_false(CPU_EQUAL(&gateway, &raft));
+        assert_true(CPU_EQUAL(&gateway, &all)); /* until it is known to be quiet */
         assert_true(CPU_EQUAL(&storage, &raft));
         if (i > 1)
             assert_false(CPU_EQUAL(&raft, &before)); /* numbered nodes spread */
