@@ -89,7 +89,8 @@ static void slow_leader_draw(schedule_t *self) {
 }
 
 /* What the old home lacks is at a bare majority with it: others are cut off while it gets old. They
- * and it may elect somebody, as the leader dies when it is back. */
+ * and it may elect somebody, as the leader dies when it is back. Or the leader lives, and they stay
+ * away: then it has to give the old home again what that had acknowledged. */
 static void old_homes_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_OLD_HOMES_STREAM);
     if (self->nodes < 3 || !stream_chance(&random, OLD_HOMES_IN_1000))
@@ -115,6 +116,10 @@ static void old_homes_draw(schedule_t *self) {
                                 .kind = FAULT_KILL_NODE,
                                 .target = leader,
                                 .lasts_ms = between(&random, 1, 3000)};
+    if (stream_chance(&random, 300)) {
+        self->faults[2].lasts_ms = OLD_HOMES_ENDS_MS - at_ms;
+        self->count--;
+    }
 }
 
 /* One of the first nodes is far, and is made the leader, or whoever joins later is far. A near
