@@ -7,6 +7,8 @@
  *
  * A table keeps its descriptor, so that the kernel reads ahead in it, as long as there are few such
  * ones. The others are opened for each read.
+ *
+ * Tables and logs are written and removed in pieces (pace.h), and LevelDB waits for each.
  */
 #include "store/kv/leveldb_env.h"
 

@@ -13,11 +13,11 @@ REASONS = {
     "get1m": COPIES,
     "five": "Five nodes share the same two CPUs and one disk.",
     "tree": "Keys are counted and cleared away between the puts, and a flush follows.",
-    "steady": "Flushes and merges of all three nodes share the disk with the journals' syncs.",
+    "steady": "Flushes and merges of all three nodes share two CPUs and one disk with the puts.",
     "keys": "LevelDB has more levels to merge.",
     "took_s": "A start reads the journal that is kept, and LevelDB its log.",
     "disk_mb": "Nothing is compressed, and the journal keeps history and a spare segment.",
-    "memory_mb": "Overlay, write buffer, block cache and the keys' heads are sized for speed.",
+    "memory_mb": "Overlay, write buffer and the keys' heads are sized for speed.",
 }
 
 
