@@ -108,12 +108,13 @@ class ThreeMachines(unittest.TestCase):
     def upgrade_under_load(self) -> None:
         before = self.everywhere(PID)
         self.machines[0].run(LOAD)
-        self.assertNotIn("drax: ", "".join(self.everywhere("dpkg -i /newer/*.deb")))
+        said = "".join(self.everywhere("dpkg -i /newer/*.deb"))
+        logs = "\n".join(self.everywhere("journalctl -u drax -n 80 -o cat"))
+        self.assertEqual(re.findall("drax: .*", said), [], logs)
         load = json.loads(self.machines[0].run("systemctl stop load; cat /root/load"))
         print({name: load[name] for name in ("operations", "errors")})
         self.assertGreater(load["operations"], 100)
-        logs = self.everywhere("journalctl -u drax -n 80 -o cat") if load["errors"] else []
-        self.assertFalse(load["errors"], "\n".join(logs))
+        self.assertFalse(load["errors"], logs)
         for old, new in zip(before, self.everywhere(PID)):
             self.assertNotIn(new, (old, "0\n"))
         turns = self.machines[0].run("drax-cli history .drax/restart-lock | cut -f3")
