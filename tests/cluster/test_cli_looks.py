@@ -92,6 +92,16 @@ class Looks(Typist):
         shell.type(b"get fig\r")
         self.assertIn("FIG", shell.shown(b"drax> "))
 
+    def test_ctrl_c_counts_while_the_shell_is_busy(self) -> None:
+        """As a Tab keeps it, which asks the node."""
+        self.fill("fig")
+        shell = Terminal(self, CLI, "shell")
+        shell.shown(b"drax> ")
+        shell.type(b"del fi\t\x03")
+        shell.shown(rb"del fi.*\n.*drax> ")
+        shell.type(b"get fig\r")
+        self.assertIn("FIG", shell.shown(rb"get fig.*\n.*drax> "))
+
     def test_zsh_completes(self) -> None:
         self.fill("config/two words")
         zsh = Terminal(self, "zsh", "-f")

@@ -20,6 +20,7 @@ struct edit {
     EditLine *editor; /* NULL: there is a script */
     History *history;
     bool more;
+    bool dropped; /* the line, by Ctrl-C */
     char *file; /* of the history; NULL: none */
     char *line; /* without an editor: the last one, and its room */
     size_t room, lines;
@@ -115,6 +116,12 @@ static void on_interrupt(int number) {
     (void) number; /* it has ended the read of a line */
 }
 
+static unsigned char drop(EditLine *editor, int key) {
+    (void) key;
+    owner(editor)->dropped = true;
+    return CC_EOF;
+}
+
 static bool editor_open(edit_t *self) {
     HistEvent event;
     /* Not ignored: the commands of a lock would inherit that. watch and lock read it. */
@@ -131,6 +138,10 @@ static bool editor_open(edit_t *self) {
     (void) el_set(self->editor, EL_HIST, history, self->history);
     (void) el_set(self->editor, EL_ADDFN, "drax-complete", "Complete a command or key", complete);
     (void) el_set(self->editor, EL_BIND, "\t", "drax-complete", NULL);
+    /* A key while a line is edited: as a signal it would be lost unless it came within a read. */
+    (void) el_set(self->editor, EL_SETTY, "-d", "-intr", "intr=", NULL);
+    (void) el_set(self->editor, EL_ADDFN, "drax-drop", "Drop the line", drop);
+    (void) el_set(self->editor, EL_BIND, "^C", "drax-drop", NULL);
     (void) history(self->history, &event, H_SETSIZE, HISTORY_LINES);
     (void) history(self->history, &event, H_SETUNIQUE, 1);
     self->file = history_file();
@@ -186,12 +197,13 @@ static edit_result_t script_line(edit_t *self, const char **out) {
 edit_result_t edit_line(edit_t *self, bool more, const char **out) {
     int count;
     self->more = more;
+    self->dropped = false;
     if (!self->editor)
         return script_line(self, out);
     *out = el_gets(self->editor, &count);
     if (*out)
         return EDIT_LINE;
-    bool dropped = count < 0 && errno == EINTR;
+    bool dropped = self->dropped || (count < 0 && errno == EINTR);
     putchar('\n');
     return dropped ? EDIT_DROPPED : EDIT_END;
 }
