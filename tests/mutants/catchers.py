@@ -120,7 +120,8 @@ def run(program, path, seeds, first=1):
     check, seed, last = None, 0, []
     with tempfile.TemporaryDirectory(prefix="drax-mutants-") as folder:
         process = subprocess.Popen([str(path), *arguments(program, seeds, first)], cwd=folder, stdout=subprocess.PIPE,
-                                   stderr=subprocess.STDOUT, text=True, errors="replace", start_new_session=True)
+                                   stderr=subprocess.STDOUT, text=True, errors="replace", start_new_session=True,
+                                   env={**os.environ, "TMPDIR": folder})  # a test that fails leaves its files
         hung = threading.Event()
 
         def stop():
