@@ -454,8 +454,8 @@ DRAX_API int drax_poll(drax_t *self, uint64_t timeout_ms);
  * DRAX_ERR_SYSTEM. */
 DRAX_API int drax_fd(drax_t *self);
 
-/* Does what can be done at once, without waiting, and calls back. Returns how many calls completed,
- * or a negative error. */
+/* Does what can be done at once, without waiting, calls back, and sends what the callbacks have
+ * submitted. Returns how many calls completed, or a negative error. */
 DRAX_API int drax_process(drax_t *self);
 
 /* Submitted calls whose callback has not returned yet: at 0, what they use may be freed. Asked

@@ -205,6 +205,15 @@ int drax_fd(drax_t *self) {
     return fd;
 }
 
+/* What callbacks have submitted leaves now, which saves the host a round of its loop. The network
+ * was looked at just before them, unless they took long. */
+static void submitted_send(drax_t *self) {
+    if (!self->wakeup.woken || self->driven || client_refusal(self) != 0)
+        return;
+    turn(self, 0, client_now_ms() != self->turned_ms);
+    leave(self);
+}
+
 int drax_process(drax_t *self) {
     client_enter(self);
     int error = detail_set(self, client_refusal(self), NULL);
@@ -216,6 +225,8 @@ int drax_process(drax_t *self) {
         self->wakeup.processing = false;
     }
     int count = error != 0 ? error : completed_deliver(self);
+    if (count > 0)
+        submitted_send(self);
     client_exit(self);
     return count;
 }

@@ -127,7 +127,7 @@ struct bench {
     slot_t **idle; /* a ring of `slot_count` places */
     size_t slot_count, idle_first, idle_count;
     uint64_t begun;
-    uint64_t begin_ns, last_ns;
+    uint64_t begin_ns, last_ns, end_ns;
     uint64_t random;
     uint8_t *key;  /* key_size bytes */
     uint8_t *pool; /* random bytes; a value is a part of them */

@@ -136,6 +136,26 @@ void bench_failed(bench_t *self, int error) {
         self->result->error = error;
 }
 
+static bool counted_out(const bench_t *self) {
+    return self->plan.count != 0 && self->begun == self->plan.count;
+}
+
+static bool is_over(const bench_t *self, uint64_t now_ns) {
+    return now_ns >= self->end_ns || counted_out(self) || self->broken;
+}
+
+/* Without a rate a client asks again as soon as it has its answer. False: the loop sees to it. */
+static bool operation_follow(slot_t *slot) {
+    bench_t *self = slot->bench;
+    if (self->plan.rate != 0 || is_over(self, self->last_ns))
+        return false;
+    slot->start_ns = self->last_ns;
+    if (bench_work_begin(slot) != 0)
+        return false;
+    self->begun++;
+    return true;
+}
+
 void bench_ended(slot_t *slot, int error) {
     bench_t *self = slot->bench;
     if (self->closing)
@@ -147,17 +167,14 @@ void bench_ended(slot_t *slot, int error) {
     else
         bench_failed(self, error);
     bench_live_add(&self->live, error, took_ns);
-    self->idle[(self->idle_first + self->idle_count++) % self->slot_count] = slot;
+    if (error != 0 || !operation_follow(slot))
+        self->idle[(self->idle_first + self->idle_count++) % self->slot_count] = slot;
 }
 
 /* When operation `number` is to begin. */
 static uint64_t start_of(const bench_t *self, uint64_t number) {
     uint64_t rate = self->plan.rate;
     return self->begin_ns + number / rate * NS_PER_S + number % rate * NS_PER_S / rate;
-}
-
-static bool counted_out(const bench_t *self) {
-    return self->plan.count != 0 && self->begun == self->plan.count;
 }
 
 /* Begins what is due and finds a slot. False: a client is full, and what is in flight must end
@@ -242,8 +259,7 @@ static bool drained(const bench_t *self, const cli_t *cli, uint64_t now_ns) {
 }
 
 /* When there is something to do without news: the line to be drawn, the end, the next operation. */
-static uint64_t wake_ns(const bench_t *self, const cli_t *cli, uint64_t end_ns, bool over,
-                        bool full) {
+static uint64_t wake_ns(const bench_t *self, const cli_t *cli, bool over, bool full) {
     uint64_t until_ns = bench_live_next_ns(&self->live);
     if (over && self->idle_count == self->slot_count)
         return smaller(until_ns, bench_now_ns() + cli->timeout_ms * NS_PER_MS);
@@ -251,18 +267,17 @@ static uint64_t wake_ns(const bench_t *self, const cli_t *cli, uint64_t end_ns, 
         return until_ns;
     if (self->plan.rate != 0 && self->idle_count > 0 && !full)
         until_ns = smaller(until_ns, start_of(self, self->begun));
-    return smaller(until_ns, end_ns);
+    return smaller(until_ns, self->end_ns);
 }
 
 /* The loop, from the first operation to the last. 0 or DRAX_ERR_… */
 static int operations_run(bench_t *self, const cli_t *cli, struct pollfd *items) {
-    uint64_t end_ns = self->plan.duration_ms == 0
-                          ? UINT64_MAX
-                          : self->begin_ns + self->plan.duration_ms * NS_PER_MS;
+    uint64_t duration_ns = self->plan.duration_ms * NS_PER_MS;
+    self->end_ns = duration_ns == 0 ? UINT64_MAX : self->begin_ns + duration_ns;
     int error = 0;
     while (error == 0) {
         uint64_t now_ns = bench_now_ns();
-        bool over = now_ns >= end_ns || counted_out(self) || self->broken;
+        bool over = is_over(self, now_ns);
         bool full = !over && !operations_begin(self, now_ns);
         if (over && drained(self, cli, now_ns))
             return 0;
@@ -273,8 +288,9 @@ static int operations_run(bench_t *self, const cli_t *cli, struct pollfd *items)
         int called = lanes_process(self, items);
         if (now_ns >= bench_live_next_ns(&self->live))
             bench_live_show(&self->live, now_ns);
-        /* After callbacks there is more to begin: only a look, no wait. */
-        uint64_t until_ns = called > 0 ? 0 : wake_ns(self, cli, end_ns, over, full);
+        /* Callbacks that left a slot idle: there may be more to begin, so only a look. */
+        bool more = called > 0 && self->idle_count > 0;
+        uint64_t until_ns = more ? 0 : wake_ns(self, cli, over, full);
         error = called < 0 ? called : lanes_wait(self, items, until_ns);
     }
     return error;

@@ -1,7 +1,5 @@
 /* work.c: one operation of each workload: a put, a get, one of both, or a lock taken and
  * given back. */
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -47,9 +45,10 @@ void bench_work_close(bench_t *self) {
 }
 
 const void *bench_key(bench_t *self, uint64_t number) {
-    int digits = (int) (self->plan.key_size - strlen(BENCH_DIRECTORY));
-    snprintf((char *) self->key, self->plan.key_size + 1, BENCH_DIRECTORY "%0*" PRIu64, digits,
-             number);
+    size_t begin = strlen(BENCH_DIRECTORY);
+    memcpy(self->key, BENCH_DIRECTORY, begin);
+    for (size_t at = self->plan.key_size; at > begin; number /= 10)
+        self->key[--at] = (uint8_t) ('0' + number % 10);
     return self->key;
 }
 

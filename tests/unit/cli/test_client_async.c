@@ -231,6 +231,33 @@ static void test_descriptor_and_an_answer_during_a_callback(void **state) {
     gateway_stop(&gateway);
 }
 
+static void followed_done(void *arg, int error, const char *detail, const drax_result_t *result) {
+    nested_t *nested = arg;
+    tally_done(&nested->tally, error, detail, result);
+    get_submit(nested->drax, NULL, &nested->tally);
+}
+
+static void test_what_a_callback_submits_leaves_at_once(void **state) {
+    (void) state;
+    gateway_t *gateway = gateway_start(gateway_serve, 0);
+    nested_t nested = {.drax = client(gateway->address, 5000)};
+    int fd = drax_fd(nested.drax);
+    drax_request_t *request = get_request();
+    assert_int_equal(drax_request_submit(nested.drax, request, NULL, followed_done, &nested), 0);
+    drax_request_destroy(&request);
+    while (nested.tally.ok == 0) {
+        assert_true(readable(fd, PATIENCE_MS));
+        assert_true(drax_process(nested.drax) >= 0);
+    }
+    uint64_t end_ms = now_ms() + PATIENCE_MS;
+    while (gateway_count(gateway) < 2)
+        assert_true(now_ms() < end_ms);
+    loop_until_done(nested.drax, fd);
+    assert_int_equal(nested.tally.ok, 2);
+    drax_destroy(&nested.drax);
+    gateway_stop(&gateway);
+}
+
 /* ---- threads ---- */
 
 static void test_a_slow_call_holds_up_nobody(void **state) {
@@ -473,6 +500,7 @@ int main(void) {
         cmocka_unit_test(test_descriptor_and_failover),
         cmocka_unit_test(test_descriptor_while_a_thread_waits),
         cmocka_unit_test(test_descriptor_and_an_answer_during_a_callback),
+        cmocka_unit_test(test_what_a_callback_submits_leaves_at_once),
         cmocka_unit_test(test_a_slow_call_holds_up_nobody),
         cmocka_unit_test(test_the_driver_hands_over),
         cmocka_unit_test(test_threads_of_all_kinds),
