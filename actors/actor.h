@@ -46,7 +46,7 @@ typedef struct actor_ops {
     bool (*stopped)(const void *self);
     /* True once it can do its part. */
     bool (*ready)(const void *self);
-    /* How many requests it works on. NULL: it does not tell. */
+    /* How many requests it works on; a large one counts as several. NULL: it does not tell. */
     size_t (*load)(const void *self);
     /* Renews its figures (stats.h). Only for an actor that was given some. */
     void (*figures)(void *self, uint64_t now_ms);

@@ -5,9 +5,10 @@
  * should be a switch becomes an interrupt to a CPU that sleeps, three times a hop. So the two are
  * kept on one CPU, raft's and storage's on the same; all other threads of the process (LevelDB's,
  * the workers) stay free. A gateway with few requests goes there too, as the three then take turns.
- * With more it is free: on a CPU of its own it would wait while another is idle. When an actor's
- * threads wait for their CPU while others are idle, they are let go: then they have work for more
- * than one. Whoever places the threads from outside (taskset) has the last word.
+ * With more, or with large ones, it is free: on a CPU of its own it would wait while another is
+ * idle. When an actor's threads wait for their CPU while others are idle, they are let go: then
+ * they have work for more than one. Whoever places the threads from outside (taskset) has the last
+ * word.
  *
  * Not SCHED_BATCH for the I/O threads: on a busy machine each then waits for a time slice. Not raft
  * beside the gateway and storage apart: puts get slower.

@@ -271,8 +271,7 @@ void gateway_result(gateway_actor_t *self, const message_batch_t *result, uint64
     if (result->seq > self->confirmed)
         self->confirmed = result->seq;
     batch_t batch;
-    uint64_t waiter;
-    slice_t outcome;
+    grouping_t grouping;
     int rc = batch_open(&batch, payload_slice(result->payload));
     if (!block) { /* given up, or told for the second time */
         if (rc == 0)
@@ -285,11 +284,12 @@ void gateway_result(gateway_actor_t *self, const message_batch_t *result, uint64
         block_fail(self, block, RPC_TIMEOUT, "the result was lost");
         return;
     }
-    for (size_t i = 0; i < block->count && batch_next(&batch, &waiter, &outcome) == 1; i++) {
-        if (waiter)
-            gateway_lock_waits(self, block->tokens[i], waiter, now_ms);
+    grouping_begin(&grouping, self->pendings, &batch, block->tokens);
+    for (const grouped_t *item; (item = grouping_next(&grouping)) != NULL;) {
+        if (item->number)
+            gateway_lock_waits(self, item->token, item->number, now_ms);
         else
-            gateway_answer(self, block->tokens[i], outcome);
+            gateway_answer(self, item->token, item->outcome);
     }
     block_remove(self, block);
 }

@@ -47,7 +47,7 @@ static bool note_send(gateway_actor_t *self, watch_t *watch) {
         return false;
     int rc = account->unsent ? DRAX_EAGAIN
                              : self->options.respond(self->options.hint, watch->envelope,
-                                                     (slice_t){note->data, note->size});
+                                                     (slice_t){note->data, note->size}, NULL);
     if (rc == 0)
         return true;
     if (rc != DRAX_EAGAIN) {

@@ -62,8 +62,9 @@ static void unsent_turn(gateway_actor_t *self) {
     for (account_t *account = pendings_unsent(self->pendings); account; account = next) {
         next = account->unsent_next;
         while (account->unsent) {
-            slice_t response = payload_slice(account->unsent->response);
-            int rc = self->options.respond(self->options.hint, account->unsent->envelope, response);
+            payload_t *response = account->unsent->response;
+            int rc = self->options.respond(self->options.hint, account->unsent->envelope,
+                                           payload_slice(response), response);
             if (rc == DRAX_EAGAIN)
                 break;
             if (rc)
@@ -165,6 +166,7 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     rpc_error_t error;
     int rc = request_decode(payload, &request, &error);
     request.sender = (*envelope)->sender;
+    self->moved_bytes += payload.size;
     (*envelope)->method = request.method;
     (*envelope)->came_us = stats_now_us(self->options.stats);
     const rpc_error_t *objection =
@@ -322,6 +324,8 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     unsent_turn(self);
     gateway_events_turn(self);
     gateway_watches_turn(self);
+    self->turn_bytes = self->moved_bytes;
+    self->moved_bytes = 0;
     if (self->stopping && now_ms >= self->stop_ms)
         self->stop_over = true;
     return 0;
@@ -365,7 +369,7 @@ static bool gateway_stopped(const void *hint) {
 
 static size_t gateway_load(const void *hint) {
     const gateway_actor_t *self = hint;
-    return pendings_count(self->pendings);
+    return pendings_count(self->pendings) + self->turn_bytes / GATEWAY_LOAD_BYTES;
 }
 
 static bool gateway_ready(const void *hint) {

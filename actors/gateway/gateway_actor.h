@@ -54,7 +54,7 @@ typedef struct gateway_options {
     const gateway_keys_t *keys; /* borrowed; NULL: as one that is zeroed */
     uint64_t (*wall_s)(void);   /* seconds since 1970, for people; may be NULL */
     /* Sends a response; as clients_send. */
-    int (*respond)(void *hint, const envelope_t *envelope, slice_t response);
+    int (*respond)(void *hint, const envelope_t *envelope, slice_t response, payload_t *holder);
     /* As clients_line, of the request that is being given, and clients_line_stands. Both may be
      * NULL: nobody who waits for a lock is then known to be gone. */
     uint64_t (*line)(void *hint, const envelope_t *envelope);

@@ -11,7 +11,7 @@
  *   senders.c        who asks: told to the state, or asked of it
  *   local.c          ping, status and the membership methods
  *   answers.c        how a request ends
- *   pending.c, admission.c, watches.c, waits.c: tables that know nothing of the actor
+ *   pending.c, admission.c, grouping.c, watches.c, waits.c: tables that know nothing of the actor
  *
  * A file calls those below it, and its own, never one above: tests/circles.py.
  */
@@ -20,6 +20,7 @@
 
 #include "actors/gateway/admission.h"
 #include "actors/gateway/gateway_actor.h"
+#include "actors/gateway/grouping.h"
 #include "actors/gateway/pending.h"
 #include "actors/gateway/waits.h"
 #include "actors/gateway/watches.h"
@@ -49,6 +50,10 @@
 /* Answers are held for so many reads, and when they are no larger in all. */
 #define GATEWAY_HELD_READS 16u
 #define GATEWAY_HELD_BYTES ADMISSION_BYTES
+/* A larger response takes its buffer along to ZeroMQ; a smaller one is copied, and leaves it. */
+#define GATEWAY_COPY_BYTES (256u << 10)
+/* To move so many bytes is as much load as a request. */
+#define GATEWAY_LOAD_BYTES (32u << 10)
 #define GATEWAY_UNSENT_RETRY_MS 5u
 #define GATEWAY_STOP_MS 2000u
 /* A turn comes every second. After a longer silence this process stood still, and for as long again
@@ -144,6 +149,7 @@ struct gateway_actor {
     uint64_t taken_ms; /* cluster time when what comes now was sent, at the earliest; 0: unknown */
     uint64_t paused_ms, pause_over_ms; /* cluster time before a pause, and until when it counts */
     pendings_t *pendings;
+    size_t moved_bytes, turn_bytes; /* of requests and responses: since the last turn, and in it */
     bool stopping;
     uint64_t stop_ms;
     bool stop_over;

@@ -34,6 +34,7 @@ typedef struct account {
     uint32_t reading;           /* reads that are with storage */
     uint32_t window;            /* how many may be; 0: none answered yet */
     size_t answer_bytes;        /* their answers' average size */
+    uint32_t grouped;           /* grouping.c */
     LIST_HEAD(, watch) watches; /* watches.h */
     uint32_t watch_count;
     uint32_t weighed; /* writes that wait for a deletion (weigh.c) */

@@ -277,12 +277,12 @@ static int envelope_send(clients_t *self, const envelope_t *envelope) {
     return 0;
 }
 
-int clients_send(clients_t *self, const envelope_t *envelope, slice_t payload) {
+int clients_send(clients_t *self, const envelope_t *envelope, slice_t payload, payload_t *holder) {
     zmq_msg_t message;
     slice_t id = {envelope->bytes + 2, envelope->id_size};
     if (self->zap && !asker_there(self, envelope))
         return DRAX_ENOTFOUND;
-    int rc = outgoing_message(self->outgoing, id, payload, &message);
+    int rc = outgoing_message(self->outgoing, id, payload, holder, &message);
     if (rc)
         return DRAX_EAGAIN; /* also without memory */
     rc = envelope_send(self, envelope);

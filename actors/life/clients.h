@@ -46,7 +46,7 @@ uint64_t clients_line(const clients_t *self);
 bool clients_line_stands(uint64_t line);
 
 /* Sends one payload back. DRAX_EAGAIN: the client does not take its answers just now;
- * DRAX_ENOTFOUND: it is gone. */
-int clients_send(clients_t *self, const envelope_t *envelope, slice_t payload);
+ * DRAX_ENOTFOUND: it is gone. `holder`: NULL, or what has those bytes, to be shared. */
+int clients_send(clients_t *self, const envelope_t *envelope, slice_t payload, payload_t *holder);
 
 #endif

@@ -48,12 +48,12 @@ static int clients_read(void *hint, uint64_t now_ms) {
     return LOOP_MORE;
 }
 
-int clients_respond(void *hint, const envelope_t *envelope, slice_t response) {
+int clients_respond(void *hint, const envelope_t *envelope, slice_t response, payload_t *holder) {
     front_t *self = hint;
     clients_t *to =
         envelope->sender.kind == SENDER_LOCAL ? self->local.clients : self->port.clients;
     loop_used(self->loop, clients_socket(to));
-    return clients_send(to, envelope, response);
+    return clients_send(to, envelope, response, holder);
 }
 
 uint64_t front_line(void *hint, const envelope_t *envelope) {

@@ -22,7 +22,7 @@ void front_attach(front_t *self, gateway_actor_t *gateway);
 
 /* For gateway_options_t; `hint` is the front. */
 const gateway_keys_t *front_keys(const front_t *self);
-int clients_respond(void *hint, const envelope_t *envelope, slice_t response);
+int clients_respond(void *hint, const envelope_t *envelope, slice_t response, payload_t *holder);
 uint64_t front_line(void *hint, const envelope_t *envelope);
 
 /* Makes the port anew, as the guard has it now. DRAX_EINUSE: the old one is not gone yet. */

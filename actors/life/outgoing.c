@@ -28,8 +28,8 @@ typedef struct client {
 
 typedef struct letter {
     client_t *client;
+    payload_t *bytes;
     atomic_size_t size; /* written last and read first: this hands it from thread to thread */
-    uint8_t bytes[];
 } letter_t;
 
 /* ---- lives ---- */
@@ -46,6 +46,11 @@ static void client_unref(client_t *self) {
     free(self);
 }
 
+static void letter_free(letter_t *self) {
+    payload_unref(&self->bytes);
+    free(self);
+}
+
 /* On ZeroMQ's thread, when the message has left or its connection is gone. */
 static void letter_release(void *data, void *hint) {
     (void) data;
@@ -54,7 +59,7 @@ static void letter_release(void *data, void *hint) {
     atomic_fetch_sub(&self->client->bytes, size);
     atomic_fetch_sub(&self->client->outgoing->bytes, size);
     client_unref(self->client);
-    free(self);
+    letter_free(self);
 }
 
 /* ---- clients ---- */
@@ -117,7 +122,8 @@ static int plain_message(slice_t payload, zmq_msg_t *out) {
     return 0;
 }
 
-int outgoing_message(outgoing_t *self, slice_t id, slice_t payload, zmq_msg_t *out) {
+int outgoing_message(outgoing_t *self, slice_t id, slice_t payload, payload_t *holder,
+                     zmq_msg_t *out) {
     if (payload.size < OUTGOING_LARGE_BYTES)
         return plain_message(payload, out);
     client_t *client = client_get(self, id);
@@ -126,14 +132,16 @@ int outgoing_message(outgoing_t *self, slice_t id, slice_t payload, zmq_msg_t *o
     if (!fits(&client->bytes, payload.size, OUTGOING_CLIENT_BYTES) ||
         !fits(&self->bytes, payload.size, self->bytes_most))
         return DRAX_EAGAIN;
-    letter_t *letter = malloc(sizeof *letter + payload.size);
+    letter_t *letter = malloc(sizeof *letter);
     if (!letter)
         return DRAX_ENOMEM;
     letter->client = client;
-    memcpy(letter->bytes, payload.data, payload.size);
+    letter->bytes = holder ? payload_ref(holder) : payload_copy(payload.data, payload.size);
+    /* ZeroMQ takes the bytes as writable, and does not write to them. */
+    void *data = (void *) (uintptr_t) payload_data(letter->bytes);
     atomic_store(&letter->size, payload.size);
-    if (zmq_msg_init_data(out, letter->bytes, payload.size, letter_release, letter) != 0) {
-        free(letter);
+    if (!data || zmq_msg_init_data(out, data, payload.size, letter_release, letter) != 0) {
+        letter_free(letter);
         return DRAX_ENOMEM;
     }
     atomic_fetch_add(&client->refs, 1);

@@ -26,7 +26,9 @@ void outgoing_destroy(outgoing_t **self);
 void outgoing_bound(outgoing_t *self, size_t bytes);
 
 /* Makes `out` of `payload`, for the client with the routing id `id`. DRAX_EAGAIN: too much is under
- * way to it, or to all; one message alone always may. DRAX_ENOMEM. */
-int outgoing_message(outgoing_t *self, slice_t id, slice_t payload, zmq_msg_t *out);
+ * way to it, or to all; one message alone always may. DRAX_ENOMEM. `holder`: NULL, or what has
+ * those bytes; many are then shared and not copied. */
+int outgoing_message(outgoing_t *self, slice_t id, slice_t payload, payload_t *holder,
+                     zmq_msg_t *out);
 
 #endif

@@ -39,7 +39,8 @@ typedef struct side {
     bool refusing[CLIENTS];
 } side_t;
 
-static int respond(void *hint, const envelope_t *envelope, slice_t response) {
+static int respond(void *hint, const envelope_t *envelope, slice_t response, payload_t *holder) {
+    (void) holder;
     side_t *self = hint;
     unsigned client = envelope->bytes[2] % CLIENTS;
     if (self->refusing[client])

@@ -126,7 +126,9 @@ static void delivery_happen(void *hint, uint64_t argument) {
     free(self);
 }
 
-int connection_respond(void *hint, const envelope_t *envelope, slice_t response) {
+int connection_respond(void *hint, const envelope_t *envelope, slice_t response,
+                       payload_t *holder) {
+    (void) holder;
     process_t *gateway = hint;
     world_t *world = gateway->world;
     uint64_t id;

@@ -13,7 +13,8 @@
 #include "broker/message/block.h"
 #include "tests/support/text_msgpack.h"
 
-static int respond(void *hint, const envelope_t *envelope, slice_t response) {
+static int respond(void *hint, const envelope_t *envelope, slice_t response, payload_t *holder) {
+    (void) holder;
     fixture_t *f = hint;
     assert_int_equal(envelope->id_size, 1);
     char client = (char) envelope->bytes[2];

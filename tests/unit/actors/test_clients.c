@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "actors/life/clients.h"
+#include "actors/life/outgoing.h"
 #include "broker/error.h"
 #include "broker/limits.h"
 
@@ -96,8 +97,8 @@ static void answer_one(fixture_t *f, const char *payload_expected) {
     assert_int_equal(receive(f, &envelope, &payload), 0);
     assert_int_equal(payload.size, strlen(payload_expected));
     assert_memory_equal(payload.data, payload_expected, payload.size);
-    assert_int_equal(clients_send(f->clients, envelope, (slice_t){(const uint8_t *) "answer", 6}),
-                     0);
+    assert_int_equal(
+        clients_send(f->clients, envelope, (slice_t){(const uint8_t *) "answer", 6}, NULL), 0);
     free(envelope);
 }
 
@@ -154,8 +155,9 @@ static void answers_go_to_who_asked(void **state) {
     frame_send(other, "2", false);
     assert_int_equal(receive(f, &second, &payload), 0);
     assert_int_equal(payload.data[0], '2');
-    assert_int_equal(clients_send(f->clients, second, (slice_t){(const uint8_t *) "b", 1}), 0);
-    assert_int_equal(clients_send(f->clients, first, (slice_t){(const uint8_t *) "a", 1}), 0);
+    assert_int_equal(clients_send(f->clients, second, (slice_t){(const uint8_t *) "b", 1}, NULL),
+                     0);
+    assert_int_equal(clients_send(f->clients, first, (slice_t){(const uint8_t *) "a", 1}, NULL), 0);
     frame_expect(one, "a", false);
     frame_expect(other, "b", false);
     free(first);
@@ -246,7 +248,7 @@ static void a_client_that_does_not_read_is_said_so(void **state) {
     uint8_t *large = calloc(1, size);
     int rc = 0, sent = 0;
     while (rc == 0 && sent < 2000) {
-        rc = clients_send(f->clients, envelope, (slice_t){large, size});
+        rc = clients_send(f->clients, envelope, (slice_t){large, size}, NULL);
         sent += rc == 0;
     }
     assert_int_equal(rc, DRAX_EAGAIN);
@@ -257,8 +259,8 @@ static void a_client_that_does_not_read_is_said_so(void **state) {
     /* Once it reads, it gets what was taken for it, whole, and room for more. */
     for (int i = 0; i < sent; i++)
         assert_int_equal(zmq_recv(slow, large, size, 0), (int) size);
-    assert_int_equal(clients_send(f->clients, envelope, (slice_t){(const uint8_t *) "answer", 6}),
-                     0);
+    assert_int_equal(
+        clients_send(f->clients, envelope, (slice_t){(const uint8_t *) "answer", 6}, NULL), 0);
     frame_expect(slow, "answer", false);
     free(large);
     free(envelope);
@@ -278,7 +280,7 @@ static void a_client_that_is_gone_is_said_so(void **state) {
     for (int waited_ms = 0; rc == 0 && waited_ms < WAIT_MS; waited_ms++) {
         zmq_pollitem_t item = {clients_socket(f->clients), 0, ZMQ_POLLIN, 0};
         zmq_poll(&item, 1, 1); /* no event of a ROUTER tells of this */
-        rc = clients_send(f->clients, envelope, (slice_t){(const uint8_t *) "answer", 6});
+        rc = clients_send(f->clients, envelope, (slice_t){(const uint8_t *) "answer", 6}, NULL);
     }
     assert_int_equal(rc, DRAX_ENOTFOUND);
     free(envelope);
@@ -333,6 +335,28 @@ static void clients_of_the_process_are_served(void **state) {
     clients_destroy(&alone);
 }
 
+static void release_count(void *count) {
+    ++*(unsigned *) count;
+}
+
+static void what_has_a_holder_is_shared_until_it_has_left(void **state) {
+    (void) state;
+    static const uint8_t bytes[OUTGOING_LARGE_BYTES];
+    unsigned released = 0;
+    outgoing_t *outgoing;
+    zmq_msg_t message;
+    payload_t *holder = payload_wrap(bytes, sizeof bytes, release_count, &released);
+    assert_int_equal(outgoing_new(&outgoing), 0);
+    slice_t id = {bytes, 1};
+    assert_int_equal(outgoing_message(outgoing, id, payload_slice(holder), holder, &message), 0);
+    assert_ptr_equal(zmq_msg_data(&message), bytes);
+    payload_unref(&holder);
+    assert_int_equal(released, 0);
+    zmq_msg_close(&message);
+    assert_int_equal(released, 1);
+    outgoing_destroy(&outgoing);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -347,6 +371,7 @@ int main(void) {
         T(an_address_in_use_is_named),
         T(a_host_name_is_bound),
         T(clients_of_the_process_are_served),
+        T(what_has_a_holder_is_shared_until_it_has_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -848,6 +849,31 @@ static void a_gateway_that_stops_does_not_wait_for_ever(void **state) {
     assert_true(gateway_actor_ops.stopped(f->gateway));
 }
 
+/* It is not taken at first. What is so much work counts as load, for one turn. */
+static void a_large_answer_arrives_whole(void **state) {
+    enum { SIZE = 2 * GATEWAY_COPY_BYTES };
+    fixture_t *f = *state;
+    char *text = calloc(1, SIZE + 32), *value = calloc(1, SIZE + 1);
+    assert_true(text && value);
+    memset(value, 'v', SIZE);
+    client_sends(f, 'A', STALE_3);
+    turn(f);
+    f->refusing = 'A';
+    f->refusing_code = DRAX_EAGAIN;
+    snprintf(text, SIZE + 32, "nil \"%s\"", value);
+    answer_comes(f, query_expected(f, 0), text);
+    turn(f);
+    no_answer_expected(f);
+    assert_int_equal(gateway_actor_ops.load(f->gateway), SIZE / GATEWAY_LOAD_BYTES);
+    f->refusing = 0;
+    turn(f);
+    snprintf(text, SIZE + 32, "[1, 3, nil, \"%s\"]", value);
+    answer_expected(f, 'A', text);
+    assert_int_equal(gateway_actor_ops.load(f->gateway), 0);
+    free(text);
+    free(value);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)
     const struct CMUnitTest tests[] = {
@@ -891,6 +917,7 @@ int main(void) {
         T(answers_not_taken_are_bounded_and_told_once),
         T(a_gateway_that_stops_finishes_what_it_has),
         T(a_gateway_that_stops_does_not_wait_for_ever),
+        T(a_large_answer_arrives_whole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
