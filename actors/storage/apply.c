@@ -307,7 +307,12 @@ void storage_dirty(storage_actor_t *self, uint64_t now_ms) {
     self->flush_first = now_ms >= self->frozen_ms + self->options.flush_ms;
 }
 
+/* Nobody waits for the clearing, and all nodes do it at once. So while there are requests it takes
+ * one piece a millisecond, and leaves the processors to them in between. */
 void storage_clear_turn(storage_actor_t *self, uint64_t now_ms) {
+    if (now_ms < self->clear_ms)
+        return;
+    self->clear_ms = 0;
     if (!self->state || !state_clears(self->state) || self->state_lost || self->stopping ||
         state_overlay_bytes(self->state) > STATE_FLUSH_MOST_BYTES) /* the flush comes first */
         return;
@@ -319,7 +324,10 @@ void storage_clear_turn(storage_actor_t *self, uint64_t now_ms) {
     }
     if (!self->dirty_ms)
         storage_dirty(self, now_ms);
-    self->busy = true;
+    if (now_ms < self->asked_ms + STORAGE_IN_USE_MS)
+        self->clear_ms = now_ms + 1;
+    else
+        self->busy = true;
 }
 
 void storage_tally_turn(storage_actor_t *self) {
@@ -346,6 +354,11 @@ static void release_turn(storage_actor_t *self, uint64_t now_ms) {
     if (!self->release_ms || now_ms < self->release_ms)
         return;
     self->release_ms = 0;
+    if (!self->dirty_ms && journal_rest(self->journal) != 0) {
+        log_error(self->log, "cannot remove a journal segment that is not needed any more");
+        self->fatal = DRAX_EIO;
+        return;
+    }
     self->flushing = true;
     self->flush_job = (worker_job_t){.run = release_run, .done = release_done};
     worker_submit(self->flusher, &self->flush_job);

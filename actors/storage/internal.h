@@ -31,6 +31,8 @@
 #define STORAGE_APPLY_BYTES (2u << 20)
 #define STORAGE_APPLY_ENTRIES 256u
 #define STORAGE_ANSWER_BYTES (4u << 20)
+/* A larger batch of answers takes its buffer along; a smaller one is copied, and leaves it. */
+#define STORAGE_COPY_BYTES (256u << 10)
 /* Past changes: for one question at most so much of the log is read, so far ahead; and so many
  * questions are answered in a turn. */
 #define STORAGE_SCAN_BYTES (1u << 20)
@@ -51,6 +53,8 @@
 #define STORAGE_GATEWAY_MS 500u
 /* Looked at in one turn, where keys were deleted. */
 #define STORAGE_CLEAR_RECORDS 128u
+/* For so long after a write or a query, more are expected. */
+#define STORAGE_IN_USE_MS 50u
 #define STORAGE_EXPIRE_RETRY_MS 500u
 #define STORAGE_CLOCK_MS 1000u
 #define STORAGE_STATUS_MS 100u
@@ -195,7 +199,9 @@ struct storage_actor {
 
     query_item_t *queries, **queries_last;
     uint64_t ready_id, ready_index;
-    bool busy; /* more to do at once */
+    bool busy;         /* more to do at once */
+    uint64_t asked_ms; /* when the last write or query came */
+    uint64_t clear_ms; /* when clearing goes on; 0: it does not pause */
 
     worker_t *flusher, *reserver;
     worker_job_t flush_job, reserve_job;
@@ -222,6 +228,7 @@ struct storage_actor {
     uint64_t status_applied, status_first; /* as last told */
     bool stopping;
     buffer_t scratch, outcome;
+    size_t count_at; /* of the batch of answers in `scratch` */
 };
 
 /* write.c */
@@ -261,14 +268,15 @@ void storage_query_receive(storage_actor_t *self, message_t *message, uint64_t n
 void storage_read_ready(storage_actor_t *self, const message_t *message);
 int storage_query_turn(storage_actor_t *self, uint64_t now_ms);
 void storage_queries_clear(storage_actor_t *self);
-/* What stands in self->scratch, as one ANSWER with the `seq` of its query; nothing when `count` is
- * 0. */
+/* Begins a batch in self->scratch. */
+void storage_answer_begin(storage_actor_t *self);
+/* That batch, as one ANSWER with the `seq` of its query; nothing when `count` is 0. */
 int storage_answer_send(storage_actor_t *self, uint64_t seq, size_t count);
 void storage_batch_stamp(const storage_actor_t *self, message_t *message);
 
 /* watch.c */
-/* The methods history and history_tree, into self->outcome. */
-int storage_history_answer(storage_actor_t *self, const request_t *request);
+/* Appends the outcome of the methods history and history_tree. */
+int storage_history_answer(storage_actor_t *self, const request_t *request, buffer_t *out);
 void storage_subscribe(storage_actor_t *self, bool on);
 /* After `entry` was applied, when it changed keys. */
 int storage_changed(storage_actor_t *self, const entry_t *entry);

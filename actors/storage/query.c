@@ -65,16 +65,21 @@ static bool query_safe(const storage_actor_t *self, const query_item_t *item) {
     return read_id <= self->ready_id && state_applied(self->state) >= self->ready_index;
 }
 
+void storage_answer_begin(storage_actor_t *self) {
+    buffer_reset(&self->scratch);
+    self->count_at = batch_count_begin(&self->scratch);
+}
+
 int storage_answer_send(storage_actor_t *self, uint64_t seq, size_t count) {
     if (!count)
         return 0;
-    buffer_t batch = {0};
-    batch_begin(&batch, count);
-    buffer_append(&batch, self->scratch.data, self->scratch.size);
+    buffer_t *batch = &self->scratch;
+    batch_count_end(batch, self->count_at, count);
     message_t message = {.kind = MESSAGE_ANSWER, .batch = {.seq = seq}};
     storage_batch_stamp(self, &message);
-    message.batch.payload = buffer_take(&batch);
-    buffer_free(&batch);
+    message.batch.payload = batch->failed || batch->size > STORAGE_COPY_BYTES
+                                ? buffer_take(batch)
+                                : payload_copy(batch->data, batch->size);
     if (!message.batch.payload)
         return DRAX_ENOMEM;
     self->post->local(self->post->self, ACTOR_GATEWAY, &message);
@@ -82,14 +87,14 @@ int storage_answer_send(storage_actor_t *self, uint64_t seq, size_t count) {
 }
 
 /* Would this deletion hold nobody up? */
-static int deletion_weigh(storage_actor_t *self, const request_t *request) {
+static int deletion_weigh(storage_actor_t *self, const request_t *request, buffer_t *out) {
     const deletion_t deletion = {.lease = request->lease, .directory = request->key};
     refusal_t refusal;
     int rc = state_admit(self->state, request, &refusal);
     bool ready = rc == STATE_REFUSED; /* the log will say so */
     if (rc == 0)
         rc = state_weigh(self->state, &deletion, &ready);
-    pack_bool(&self->outcome, ready);
+    pack_bool(out, ready);
     return rc < 0 ? rc : 0;
 }
 
@@ -102,31 +107,33 @@ static void backup_tell(storage_actor_t *self, const sender_t *sender) {
     storage_audit(self, false, line);
 }
 
-/* Into self->outcome. DRAX_ETOOLARGE: it needs a view. */
-static int read_answer(storage_actor_t *self, const request_t *request, uint64_t now_ms) {
+/* Appends the outcome. DRAX_ETOOLARGE: it needs a view. */
+static int read_answer(storage_actor_t *self, const request_t *request, uint64_t now_ms,
+                       buffer_t *out) {
     if (request->method == METHOD_HISTORY || request->method == METHOD_HISTORY_TREE)
-        return storage_history_answer(self, request);
+        return storage_history_answer(self, request, out);
     if (request->method == METHOD_SNAPSHOT && (request->snapshot || request->chunk))
-        return storage_backup_answer(self, request, now_ms, &self->outcome);
+        return storage_backup_answer(self, request, now_ms, out);
     if (request->method == METHOD_SNAPSHOT)
         backup_tell(self, &request->sender);
-    return state_query(self->state, request, storage_time_ms(self, now_ms), &self->outcome);
+    return state_query(self->state, request, storage_time_ms(self, now_ms), out);
 }
 
 /* Likewise. Of what the gateway serves itself it asks whether the user may, and hears its name. */
-static int request_answer(storage_actor_t *self, const request_t *request, uint64_t now_ms) {
+static int request_answer(storage_actor_t *self, const request_t *request, uint64_t now_ms,
+                          buffer_t *out) {
     refusal_t refusal;
     if (request->method == METHOD_DELETE_TREE || request->method == METHOD_LEASE_REVOKE)
-        return deletion_weigh(self, request);
+        return deletion_weigh(self, request, out);
     int rc = storage_admit(self, request, &refusal);
     if (rc == STATE_REFUSED)
-        rpc_failure(&self->outcome, refusal.code, refusal.text);
+        rpc_failure(out, refusal.code, refusal.text);
     if (rc)
         return rc < 0 ? rc : 0;
     if (method_kind(request->method) == METHOD_KIND_READ || request->sender.kind != SENDER_USER)
-        return read_answer(self, request, now_ms);
+        return read_answer(self, request, now_ms, out);
     slice_t name = state_sender_name(self->state, &request->sender);
-    pack_key(&self->outcome, name.data, name.size);
+    pack_key(out, name.data, name.size);
     return 0;
 }
 
@@ -135,12 +142,14 @@ static int query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, ui
     request_t request;
     rpc_error_t error;
     int rc = 0;
-    buffer_reset(&self->outcome);
+    buffer_t *out = &self->scratch;
+    size_t before = out->size, at = batch_add_begin(out, token);
     if (command_decode(bytes, &request, &error) == 0)
-        rc = request_answer(self, &request, now_ms);
+        rc = request_answer(self, &request, now_ms, out);
     else
-        rpc_failure(&self->outcome, RPC_INVALID_ARGUMENT, "not a read");
+        rpc_failure(out, RPC_INVALID_ARGUMENT, "not a read");
     if (rc == DRAX_ETOOLARGE) {
+        out->size = before;
         rc = storage_view_wait(self, token, &request, now_ms);
         return rc ? rc : 1;
     }
@@ -148,8 +157,8 @@ static int query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, ui
         log_error(self->log, "query failed: %s", error_text(rc));
         return rc;
     }
-    batch_add(&self->scratch, token, (slice_t){self->outcome.data, self->outcome.size});
-    return self->outcome.failed || self->scratch.failed ? DRAX_ENOMEM : 0;
+    batch_add_end(out, at);
+    return out->failed ? DRAX_ENOMEM : 0;
 }
 
 static bool item_open(query_item_t *item) {
@@ -165,13 +174,14 @@ static int item_answer(storage_actor_t *self, query_item_t *item, size_t *budget
     uint64_t seq = item->message.batch.seq;
     size_t count = 0;
     int rc = 0;
-    buffer_reset(&self->scratch);
-    while (rc >= 0 && self->scratch.size < *budget) {
+    storage_answer_begin(self);
+    size_t head = self->scratch.size;
+    while (rc >= 0 && self->scratch.size - head < *budget) {
         uint64_t token;
         slice_t bytes;
         int more = batch_next(&item->cursor, &token, &bytes);
         if (more <= 0) {
-            *budget -= self->scratch.size;
+            *budget -= self->scratch.size - head;
             return storage_answer_send(self, seq, count);
         }
         rc = query_answer(self, token, bytes, now_ms);
@@ -200,7 +210,7 @@ static void query_last(storage_actor_t *self, query_item_t **at) {
 /* Answers are larger than the gateway reckoned: it asks again, for as much as it has room for. */
 static int small_hand_back(storage_actor_t *self) {
     size_t count = 0;
-    buffer_reset(&self->scratch);
+    storage_answer_begin(self);
     for (query_item_t *item = self->queries; item; item = item->next) {
         uint64_t token;
         slice_t bytes;

@@ -26,6 +26,7 @@ static void storage_receive(void *hint, message_t *message, uint64_t now_ms) {
             self->fatal = storage_home_vacate(self, message_config(message));
         break;
     case MESSAGE_WRITE:
+        self->asked_ms = now_ms;
         storage_write_receive(self, message);
         break;
     case MESSAGE_FETCH:
@@ -45,6 +46,7 @@ static void storage_receive(void *hint, message_t *message, uint64_t now_ms) {
         storage_doubted(self, message->clock.doubted);
         break;
     case MESSAGE_QUERY:
+        self->asked_ms = now_ms;
         storage_query_receive(self, message, now_ms);
         break;
     case MESSAGE_SUBSCRIBE:
@@ -176,6 +178,8 @@ static uint64_t storage_deadline(const void *hint, uint64_t now_ms) {
         at = earlier(at, storage_flush_ms(self));
     if (self->release_ms && !self->flushing)
         at = earlier(at, self->release_ms);
+    if (self->clear_ms)
+        at = earlier(at, self->clear_ms);
     if (self->write_blocked)
         at = earlier(at, self->retry_ms);
     if (self->written_ms)

@@ -114,7 +114,7 @@ static int changes_find(storage_actor_t *self, const past_question_t *question,
     return 0;
 }
 
-int storage_history_answer(storage_actor_t *self, const request_t *request) {
+int storage_history_answer(storage_actor_t *self, const request_t *request, buffer_t *out) {
     uint8_t scratch[LIMIT_KEY_BYTES + 1];
     bool tree = request->method == METHOD_HISTORY_TREE;
     uint64_t first = state_history_first(self->state);
@@ -126,7 +126,7 @@ int storage_history_answer(storage_actor_t *self, const request_t *request) {
                              .from = request->from > first ? request->from : first,
                              .bytes = LIMIT_EVENTS_BYTES,
                              .scan_bytes = STORAGE_SCAN_BYTES};
-    buffer_t *events = &self->watch.events, *out = &self->outcome;
+    buffer_t *events = &self->watch.events;
     history_page_t page;
     buffer_reset(events);
     int rc = state_history(self->state, &query, &source, events, &page);

@@ -75,6 +75,40 @@ void batch_add(buffer_t *out, uint64_t token, slice_t bytes) {
     pack_bin(out, bytes.data, bytes.size);
 }
 
+/* msgpack's longest forms, in which any number fits: a byte, and the number highest byte first. */
+#define ARRAY_32 0xdd
+#define BIN_32 0xc6
+#define NUMBER_BYTES 4u
+
+static size_t number_begin(buffer_t *out, uint8_t form) {
+    const uint8_t head[1 + NUMBER_BYTES] = {form};
+    buffer_append(out, head, sizeof head);
+    return out->size - NUMBER_BYTES;
+}
+
+static void number_end(buffer_t *out, size_t at, size_t number) {
+    for (size_t i = 0; i < NUMBER_BYTES && !out->failed; i++)
+        out->data[at + i] = (uint8_t) (number >> 8 * (NUMBER_BYTES - 1 - i));
+}
+
+size_t batch_count_begin(buffer_t *out) {
+    return number_begin(out, ARRAY_32);
+}
+
+void batch_count_end(buffer_t *out, size_t at, size_t count) {
+    number_end(out, at, count);
+}
+
+size_t batch_add_begin(buffer_t *out, uint64_t token) {
+    pack_array(out, 2);
+    pack_uint(out, token);
+    return number_begin(out, BIN_32);
+}
+
+void batch_add_end(buffer_t *out, size_t at) {
+    number_end(out, at, out->size - at - NUMBER_BYTES);
+}
+
 static void pair_take(unpack_t *in, uint64_t *token, slice_t *bytes) {
     unpack_arity(in, 2);
     *token = unpack_uint(in, UINT64_MAX);

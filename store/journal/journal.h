@@ -80,6 +80,8 @@ bool journal_no_space(const journal_t *self);
 /* Gives up the files that are kept to be written over: others need their space. DRAX_EIO: some are
  * left. */
 int journal_used_release(journal_t *self);
+/* The same when nothing has been written for a while: one file stays ready for the next segment. */
+int journal_rest(journal_t *self);
 
 bool journal_dead(const journal_t *self);
 uint64_t journal_salt(const journal_t *self); /* as it was made: tells it from any other */

@@ -154,16 +154,24 @@ int segment_retire(journal_t *self, const segment_t *segment) {
     return rc == 0 ? self->fs.sync_dir(self->fs.self, self->directory) : rc;
 }
 
-int journal_used_release(journal_t *self) {
+static int used_remove(journal_t *self, unsigned kept) {
     char path[LIMIT_PATH_BYTES];
     int rc = 0;
-    while (rc == 0 && self->used > 0) {
+    while (rc == 0 && self->used > kept) {
         used_path(self, self->used, path);
         rc = self->fs.remove(self->fs.self, path);
         if (rc == 0)
             self->used--;
     }
     return rc;
+}
+
+int journal_used_release(journal_t *self) {
+    return used_remove(self, 0);
+}
+
+int journal_rest(journal_t *self) {
+    return used_remove(self, self->spare || self->reserving ? 0 : 1);
 }
 
 int segment_zero(const journal_t *self, fs_file_t *file, uint64_t from, uint64_t to) {

@@ -8,6 +8,7 @@ import contextlib
 import pathlib
 import statistics
 import sys
+import time
 
 from harness import Process
 from hosts import Hosts
@@ -20,6 +21,7 @@ IDLE = pathlib.Path(__file__).with_name("idle.py")
 IDLE_PROCESSES = 4  # a process has too few descriptors for all
 IDLE_TIMEOUT_S = 120
 WARM_S = 1
+REST_S = 6  # a last flush comes by the clock, and then room is given back
 FAILOVERS = 5
 RESTARTS = 3
 SMALL_KEYS = 100000
@@ -134,6 +136,7 @@ class Measure:
             with forgiven(kind.name, figures), contextlib.ExitStack() as stack:
                 store = self.opened(stack, ZooKeeperLarge if kind is ZooKeeper else kind)
                 store.fill(keys)
+                time.sleep(REST_S)
                 quiet_wait([store])
                 sizes = {"disk_mb": store.disk_mb(), "memory_mb": store.memory_mb()}
                 restarts = self.rounds({store.name: store}, lambda store: {"took_s": store.restart()}, RESTARTS)

@@ -44,6 +44,7 @@ This installs Debian's etcd and ZooKeeper without starting them, builds their lo
 - A round begins when the servers have done what earlier work left to them, after up to a minute,
   and a second of the same work. Figures are medians of the rounds;
   [performance.json](performance.json) has the least and the most.
+- Disk and memory with a million keys are those of servers that have rested for 6 s.
 - The `delete_tree` comes when its keys have been flushed. The steady puts are one round.
 - etcd is started again before gets of 256 bytes: after writes it reads at a fraction of its rate.
 

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -1213,6 +1214,58 @@ static void memory_goes_back_after_a_flush(void **state) {
     assert_int_equal(kv_faulty_releases(kv_opened), 2);
 }
 
+/* One piece a millisecond while there are requests; without them, one after the other. */
+static void clearing_pauses_for_requests(void **state) {
+    fixture_t *f = *state;
+    char command[64];
+    uint64_t index = 1;
+    format(f);
+    state_bury_set(f->storage->state, 1);
+    for (; index <= 3 * STORAGE_CLEAR_RECORDS + 1; index++) {
+        snprintf(command, sizeof command, "[0, 1, \"put\", [\"d/%u\", \"v\"]]", (unsigned) index);
+        entry_t entry = block_entry(index, 1, 9, index, index - 1, command);
+        write_comes(f, &entry, 1, index);
+    }
+    turns_until(f, f->now_ms + 100);
+    fake_post_skip(&f->post);
+    entry_t entry = block_entry(index, 1, 9, index, index - 1, "[0, 1, \"delete_tree\", [\"d\"]]");
+    write_comes(f, &entry, 1, index);
+    for (unsigned i = 0; i < 10; i++)
+        turn(f);
+    assert_true(state_clears(f->storage->state));
+    assert_int_equal(storage_actor_ops.deadline(f->storage, f->now_ms), f->now_ms + 1);
+    f->now_ms += STORAGE_IN_USE_MS;
+    turn(f);
+    assert_int_equal(storage_actor_ops.deadline(f->storage, f->now_ms), f->now_ms);
+    turn(f);
+    turn(f);
+    assert_false(state_clears(f->storage->state));
+}
+
+static bool used_segment_there(fixture_t *f) {
+    char path[sizeof f->home.path + 32];
+    snprintf(path, sizeof path, "%s/journal/used.1", f->home.path);
+    return access(path, F_OK) == 0;
+}
+
+static void used_segments_go_at_rest(void **state) {
+    fixture_t *f = *state;
+    static char command[SEGMENT_BYTES / 2];
+    f->keep_bytes = 1;
+    restart(f);
+    format(f);
+    for (uint64_t index = 1; index <= 8; index++) {
+        snprintf(command, sizeof command, "[0, 1, \"put\", [\"k\", \"%*s\"]]", 30000, "");
+        entry_t entry = block_entry(index, 1, NODE, index, index - 1, command);
+        write_comes(f, &entry, 1, index);
+        turn(f);
+    }
+    turns_until(f, f->now_ms + FLUSHED_MS);
+    assert_true(used_segment_there(f));
+    turns_until(f, f->now_ms + STATE_RELEASE_MS);
+    assert_false(used_segment_there(f));
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -1258,6 +1311,8 @@ int main(void) {
         T(nodes_flush_one_after_the_other),
         T(memory_goes_back_after_a_flush),
         T(a_peer_has_one_session),
+        T(clearing_pauses_for_requests),
+        T(used_segments_go_at_rest),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -245,6 +245,30 @@ static void wait_round_trip(void **unused) {
     buffer_free(&bytes);
 }
 
+static void batch_in_place(void **unused) {
+    (void) unused;
+    static const uint8_t many[0x010203] = {7};
+    buffer_t bytes = {0};
+    size_t count_at = batch_count_begin(&bytes), at = batch_add_begin(&bytes, 5);
+    buffer_append(&bytes, many, sizeof many);
+    batch_add_end(&bytes, at);
+    batch_add(&bytes, 6, slice("copied"));
+    batch_count_end(&bytes, count_at, 2);
+    batch_t batch;
+    uint64_t token;
+    slice_t each;
+    assert_int_equal(batch_open(&batch, content(&bytes)), 0);
+    assert_int_equal(batch_next(&batch, &token, &each), 1);
+    assert_int_equal(token, 5);
+    assert_int_equal(slice_compare(each, (slice_t){many, sizeof many}), 0);
+    assert_int_equal(batch_next(&batch, &token, &each), 1);
+    slice_assert(each, "copied");
+    buffer_free(&bytes);
+    bytes.failed = true; /* without memory nothing is written */
+    batch_add_end(&bytes, batch_add_begin(&bytes, 5));
+    assert_int_equal(bytes.size, 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(block_round_trip),    cmocka_unit_test(block_dated), cmocka_unit_test(block_empty),
@@ -252,6 +276,7 @@ int main(void) {
         cmocka_unit_test(block_command_limit), cmocka_unit_test(batch_round_trip),
         cmocka_unit_test(expire_round_trip),   cmocka_unit_test(expire_is_no_request),
         cmocka_unit_test(wait_round_trip),
+        cmocka_unit_test(batch_in_place),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -507,6 +507,21 @@ static void test_few_used_files_of_small_entries(void **state) {
     assert_int_equal(used_files(self), JOURNAL_USED_MAX);
 }
 
+static void test_one_file_stays_ready_at_rest(void **state) {
+    bench_t *self = *state;
+    uint64_t last = 0;
+    for (unsigned spare = 0; spare <= 1; spare++) {
+        while (segment_files(self) < JOURNAL_USED_LARGE_MAX + 1)
+            append_alike(self, ++last, 1);
+        if (spare)
+            reserve(self, 0);
+        assert_int_equal(journal_compact(self->journal, last), 0);
+        assert_int_equal(used_files(self), JOURNAL_USED_LARGE_MAX);
+        assert_int_equal(journal_rest(self->journal), 0);
+        assert_int_equal(used_files(self), 1 - spare);
+    }
+}
+
 static void test_options(void **state) {
     bench_t *self = *state;
     journal_close(&self->journal);
@@ -619,6 +634,7 @@ int main(void) {
         CASE(test_leftovers),
         CASE(test_full_with_a_spare),
         CASE(test_used),
+        CASE(test_one_file_stays_ready_at_rest),
         CASE(test_used_are_removed_at_the_start),
         CASE(test_old_records_are_not_taken_for_new),
         CASE(test_few_used_files_of_small_entries),
