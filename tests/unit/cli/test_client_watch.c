@@ -295,6 +295,8 @@ static void test_odd_servers(void **state) {
 /* ---- resuming ---- */
 
 static gateway_action_t three_then_dies(gateway_t *self, const request_t *request, buffer_t *out) {
+    if (request->method == METHOD_PING)
+        return gateway_serve(self, request, out);
     if (request->method != METHOD_WATCH)
         return GATEWAY_DIE;
     watch_answer(out, request->msgid, NULL, false, 10);
@@ -329,6 +331,7 @@ static void test_resume(void **state) {
     two_begin(&f, &second, three_then_dies, goes_on);
     expect(f.watch, DRAX_EVENT_SYNCED, NULL, 0);
     expect(f.watch, DRAX_EVENT_PUT, "k", 10);
+    assert_int_equal(drax_ping(f.drax, NULL, NULL), 0); /* its answer comes behind 11 and 12 */
     assert_int_equal(drax_get(f.drax, "k", 1, NULL, NULL), 0); /* which the first one dies of */
     for (uint64_t index = 11; index < 14; index++)
         expect(f.watch, DRAX_EVENT_PUT, "k", index);
