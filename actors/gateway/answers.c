@@ -13,21 +13,24 @@ void gateway_respond(gateway_actor_t *self, account_t *account, envelope_t *enve
     stats_answered(self->options.stats, envelope->method, outcome, envelope->came_us);
     buffer_reset(&self->response);
     rpc_response(&self->response, msgid, outcome);
-    bool large = self->response.size > GATEWAY_COPY_BYTES;
-    payload_t *kept = large ? buffer_take(&self->response) : NULL;
-    if (large ? !kept : self->response.failed) {
+    slice_t response = {self->response.data, self->response.failed ? 0 : self->response.size};
+    payload_t *kept = NULL;
+    if (response.size > GATEWAY_COPY_BYTES) {
+        kept = buffer_take(&self->response);
+        response = payload_slice(kept);
+    }
+    if (!response.size) { /* out of memory */
         free(envelope);
         return;
     }
-    slice_t response =
-        large ? payload_slice(kept) : (slice_t){self->response.data, self->response.size};
     self->moved_bytes += response.size;
     /* Behind answers that wait already, so that they keep their order. */
     int rc = account && account->unsent
                  ? DRAX_EAGAIN
                  : self->options.respond(self->options.hint, envelope, response, kept);
     if (rc == DRAX_EAGAIN && account) {
-        kept = large ? kept : payload_copy(response.data, response.size);
+        if (!kept)
+            kept = payload_copy(response.data, response.size);
         bool told = account->overflowed;
         if (kept && account_keep(self->pendings, account, &envelope, &kept) != 0 && !told)
             log_warning(self->log, "a client does not read its answers: some are dropped");

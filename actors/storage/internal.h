@@ -228,7 +228,6 @@ struct storage_actor {
     uint64_t status_applied, status_first; /* as last told */
     bool stopping;
     buffer_t scratch, outcome;
-    size_t count_at; /* of the batch of answers in `scratch` */
 };
 
 /* write.c */
@@ -268,9 +267,8 @@ void storage_query_receive(storage_actor_t *self, message_t *message, uint64_t n
 void storage_read_ready(storage_actor_t *self, const message_t *message);
 int storage_query_turn(storage_actor_t *self, uint64_t now_ms);
 void storage_queries_clear(storage_actor_t *self);
-/* Begins a batch in self->scratch. */
-void storage_answer_begin(storage_actor_t *self);
-/* That batch, as one ANSWER with the `seq` of its query; nothing when `count` is 0. */
+/* The batch that batch_count_begin began in self->scratch, as one ANSWER with the `seq` of its
+ * query; nothing when `count` is 0. */
 int storage_answer_send(storage_actor_t *self, uint64_t seq, size_t count);
 void storage_batch_stamp(const storage_actor_t *self, message_t *message);
 

@@ -65,16 +65,11 @@ static bool query_safe(const storage_actor_t *self, const query_item_t *item) {
     return read_id <= self->ready_id && state_applied(self->state) >= self->ready_index;
 }
 
-void storage_answer_begin(storage_actor_t *self) {
-    buffer_reset(&self->scratch);
-    self->count_at = batch_count_begin(&self->scratch);
-}
-
 int storage_answer_send(storage_actor_t *self, uint64_t seq, size_t count) {
     if (!count)
         return 0;
     buffer_t *batch = &self->scratch;
-    batch_count_end(batch, self->count_at, count);
+    batch_count_end(batch, count);
     message_t message = {.kind = MESSAGE_ANSWER, .batch = {.seq = seq}};
     storage_batch_stamp(self, &message);
     message.batch.payload = batch->failed || batch->size > STORAGE_COPY_BYTES
@@ -174,7 +169,7 @@ static int item_answer(storage_actor_t *self, query_item_t *item, size_t *budget
     uint64_t seq = item->message.batch.seq;
     size_t count = 0;
     int rc = 0;
-    storage_answer_begin(self);
+    batch_count_begin(&self->scratch);
     size_t head = self->scratch.size;
     while (rc >= 0 && self->scratch.size - head < *budget) {
         uint64_t token;
@@ -210,7 +205,7 @@ static void query_last(storage_actor_t *self, query_item_t **at) {
 /* Answers are larger than the gateway reckoned: it asks again, for as much as it has room for. */
 static int small_hand_back(storage_actor_t *self) {
     size_t count = 0;
-    storage_answer_begin(self);
+    batch_count_begin(&self->scratch);
     for (query_item_t *item = self->queries; item; item = item->next) {
         uint64_t token;
         slice_t bytes;

@@ -135,7 +135,7 @@ static int wait_answer(storage_actor_t *self, const view_wait_t *wait, view_slot
 
 int storage_view_turn(storage_actor_t *self, uint64_t now_ms) {
     size_t count = 0;
-    storage_answer_begin(self);
+    batch_count_begin(&self->scratch);
     while (self->watch.waits && self->scratch.size < STORAGE_ANSWER_BYTES) {
         view_wait_t *wait = self->watch.waits;
         if (now_ms > wait->since_ms + STORAGE_QUERY_MS) {

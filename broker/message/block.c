@@ -91,12 +91,13 @@ static void number_end(buffer_t *out, size_t at, size_t number) {
         out->data[at + i] = (uint8_t) (number >> 8 * (NUMBER_BYTES - 1 - i));
 }
 
-size_t batch_count_begin(buffer_t *out) {
-    return number_begin(out, ARRAY_32);
+void batch_count_begin(buffer_t *out) {
+    buffer_reset(out);
+    (void) number_begin(out, ARRAY_32);
 }
 
-void batch_count_end(buffer_t *out, size_t at, size_t count) {
-    number_end(out, at, count);
+void batch_count_end(buffer_t *out, size_t count) {
+    number_end(out, 1, count); /* behind ARRAY_32 */
 }
 
 size_t batch_add_begin(buffer_t *out, uint64_t token) {

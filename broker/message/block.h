@@ -50,9 +50,10 @@ typedef struct batch {
 void batch_begin(buffer_t *out, size_t count);
 void batch_add(buffer_t *out, uint64_t token, slice_t bytes);
 /* The same in place, for bytes that are too many to be copied: each `begin` leaves room for a
- * number and says where, and its `end` fills that in once all has been appended. */
-size_t batch_count_begin(buffer_t *out);
-void batch_count_end(buffer_t *out, size_t at, size_t count);
+ * number, and its `end` fills that in once all has been appended. The batch is all that `out` has:
+ * batch_count_begin empties it. batch_add_begin gives the `at` for its end. */
+void batch_count_begin(buffer_t *out);
+void batch_count_end(buffer_t *out, size_t count);
 size_t batch_add_begin(buffer_t *out, uint64_t token);
 void batch_add_end(buffer_t *out, size_t at);
 int batch_open(batch_t *out, slice_t bytes);

@@ -25,7 +25,7 @@ static uint64_t random_next(bench_t *self) {
 int bench_work_open(bench_t *self) {
     self->random = bench_now_ns() | 1;
     size_t pool_size = POOL_STARTS + self->plan.value_size;
-    self->key = malloc(self->plan.key_size + 1);
+    self->key = malloc(self->plan.key_size);
     self->pool = malloc(pool_size);
     self->options = drax_options_new();
     if (!self->key || !self->pool || !self->options)

@@ -249,11 +249,12 @@ static void batch_in_place(void **unused) {
     (void) unused;
     static const uint8_t many[0x010203] = {7};
     buffer_t bytes = {0};
-    size_t count_at = batch_count_begin(&bytes), at = batch_add_begin(&bytes, 5);
+    batch_count_begin(&bytes);
+    size_t at = batch_add_begin(&bytes, 5);
     buffer_append(&bytes, many, sizeof many);
     batch_add_end(&bytes, at);
     batch_add(&bytes, 6, slice("copied"));
-    batch_count_end(&bytes, count_at, 2);
+    batch_count_end(&bytes, 2);
     batch_t batch;
     uint64_t token;
     slice_t each;
