@@ -8,11 +8,21 @@
 #include "actors/gateway/internal.h"
 #include "broker/limits.h"
 
-void gateway_respond(gateway_actor_t *self, account_t *account, envelope_t *envelope,
-                     uint32_t msgid, slice_t outcome) {
-    stats_answered(self->options.stats, envelope->method, outcome, envelope->came_us);
+/* Gives the size of the outcome. */
+static size_t response_make(gateway_actor_t *self, const envelope_t *envelope, uint32_t msgid,
+                            const slice_t *parts, size_t count) {
+    size_t size = parts[0].size;
+    stats_answered(self->options.stats, envelope->method, parts[0], envelope->came_us);
     buffer_reset(&self->response);
-    rpc_response(&self->response, msgid, outcome);
+    rpc_response(&self->response, msgid, parts[0]);
+    for (size_t i = 1; i < count; i++) {
+        buffer_append(&self->response, parts[i].data, parts[i].size);
+        size += parts[i].size;
+    }
+    return size;
+}
+
+static void response_send(gateway_actor_t *self, account_t *account, envelope_t *envelope) {
     slice_t response = {self->response.data, self->response.failed ? 0 : self->response.size};
     payload_t *kept = NULL;
     if (response.size > GATEWAY_COPY_BYTES) {
@@ -41,20 +51,31 @@ void gateway_respond(gateway_actor_t *self, account_t *account, envelope_t *enve
     free(envelope);
 }
 
-void gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
+void gateway_respond(gateway_actor_t *self, account_t *account, envelope_t *envelope,
+                     uint32_t msgid, slice_t outcome) {
+    (void) response_make(self, envelope, msgid, &outcome, 1);
+    response_send(self, account, envelope);
+}
+
+void gateway_answer_parts(gateway_actor_t *self, uint64_t token, const slice_t *parts,
+                          size_t count) {
     pending_t *pending = pendings_find(self->pendings, token);
     if (!pending)
         return;
     envelope_t *envelope;
     account_t *account;
-    uint32_t msgid = pending->msgid;
+    size_t size = response_make(self, pending->envelope, pending->msgid, parts, count);
     if (pending->reading)
-        admission_answered(&self->admission, pending->account, outcome.size);
+        admission_answered(&self->admission, pending->account, size);
     if (pending->lock)
         waits_close(self->locks.waits, &pending->lock);
     pendings_close(self->pendings, pending, &envelope, &account);
-    gateway_respond(self, account, envelope, msgid, outcome);
+    response_send(self, account, envelope);
     account_settle(self->pendings, account);
+}
+
+void gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
+    gateway_answer_parts(self, token, &outcome, 1);
 }
 
 void gateway_forget(gateway_actor_t *self, uint64_t token) {

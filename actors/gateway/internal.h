@@ -5,13 +5,14 @@
  *   weigh.c          deletions that may be large, and what waits behind them
  *   reads.c          reads: queries to storage, read indexes from raft
  *   held.c           what storage answers; on a quiet gateway held until the read index is known
+ *   gets.c           gets of large values, which storage leaves out where there is a copy
  *   events.c         what watches hear
  *   watch.c          watches and long polls: how they begin, wait and end
  *   locks.c          requests that wait for a lock
  *   senders.c        who asks: told to the state, or asked of it
  *   local.c          ping, status and the membership methods
  *   answers.c        how a request ends
- *   pending.c, admission.c, grouping.c, watches.c, waits.c: tables that know nothing of the actor
+ *   pending.c, admission.c, grouping.c, hot.c, watches.c, waits.c: tables, which know no actor
  *
  * A file calls those below it, and its own, never one above: tests/circles.py.
  */
@@ -21,6 +22,7 @@
 #include "actors/gateway/admission.h"
 #include "actors/gateway/gateway_actor.h"
 #include "actors/gateway/grouping.h"
+#include "actors/gateway/hot.h"
 #include "actors/gateway/pending.h"
 #include "actors/gateway/waits.h"
 #include "actors/gateway/watches.h"
@@ -33,6 +35,8 @@
  * what it has not taken; a read; and what was refused. */
 /* Of the memory it may have: requests take one, answers that wait two (here and with ZeroMQ). */
 #define GATEWAY_MEMORY_PARTS 4u
+/* Copies of large values take this share of it at the most: half of the part that is left. */
+#define GATEWAY_HOT_SHARE (2u * GATEWAY_MEMORY_PARTS)
 #define GATEWAY_REPEAT_MS 1000u
 #define GATEWAY_READ_REPEAT_MS 250u
 #define GATEWAY_REFUSED_MS 20u
@@ -183,6 +187,7 @@ struct gateway_actor {
     size_t query_count, stale_count;
     bool query_parks; /* one of them is not for gateway_held_begin */
     held_reads_t held;
+    hot_t *hot;
     buffer_t scratch, response, command;
 };
 
@@ -193,6 +198,9 @@ void gateway_respond(gateway_actor_t *self, account_t *account, envelope_t *enve
 /* Drops a pending request that will be answered otherwise; its account stays. */
 void gateway_forget(gateway_actor_t *self, uint64_t token);
 void gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
+/* The same for an outcome in `count` parts, of which the first has its error. */
+void gateway_answer_parts(gateway_actor_t *self, uint64_t token, const slice_t *parts,
+                          size_t count);
 void gateway_fail(gateway_actor_t *self, uint64_t token, rpc_code_t code, const char *text);
 /* Why no leader took a request in time. */
 const char *gateway_unreached(const gateway_actor_t *self);
@@ -270,6 +278,12 @@ void gateway_answers(gateway_actor_t *self, const message_batch_t *answers);
 /* Raft came anew, and knows of no held reads: their queries wait in storage, as others do. */
 void gateway_held_park(gateway_actor_t *self);
 void gateway_held_end(gateway_actor_t *self);
+
+/* gets.c */
+/* Adds a read that counts as being with storage to a batch of `queries`. */
+void gateway_query_add(gateway_actor_t *self, pending_t *pending, buffer_t *queries);
+/* Storage's outcome of a get. False: ask again. */
+bool gateway_get_answer(gateway_actor_t *self, const pending_t *pending, slice_t outcome);
 
 /* senders.c */
 /* What can be told without the state against a request of `sender`; NULL: nothing. */

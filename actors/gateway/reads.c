@@ -10,10 +10,9 @@ static bool parks(method_t method) {
     return method == METHOD_WATCH || method == METHOD_WATCH_TREE || method == METHOD_SNAPSHOT;
 }
 
-static void query_add(gateway_actor_t *self, const pending_t *pending) {
+static void query_add(gateway_actor_t *self, pending_t *pending) {
     bool stale = pending->kind == PENDING_STALE;
-    batch_add(stale ? &self->stale_queries : &self->queries,
-              pendings_token(self->pendings, pending), payload_slice(pending->request));
+    gateway_query_add(self, pending, stale ? &self->stale_queries : &self->queries);
     if (stale) {
         self->stale_count++;
     } else {
@@ -93,6 +92,7 @@ static void reads_take(gateway_actor_t *self) {
 
 void gateway_reads_turn(gateway_actor_t *self, bool block_left, uint64_t now_ms) {
     reads_expire(self, now_ms);
+    hot_expire(self->hot, now_ms);
     if (!reads_gather(self, block_left, now_ms))
         reads_take(self);
     if (!pendings_count_kind(self->pendings, PENDING_READ))
@@ -110,8 +110,10 @@ void gateway_reads_turn(gateway_actor_t *self, bool block_left, uint64_t now_ms)
     self->query_parks = false;
 }
 
-/* Storage came anew: it has forgotten the queries. */
+/* Storage came anew: it has forgotten the queries. Its state may be another, too, in which an
+ * index stands for another value. */
 void gateway_reads_again(gateway_actor_t *self) {
+    hot_clear(self->hot);
     gateway_held_end(self);
     self->query_count = self->stale_count = 0;
     self->query_parks = false;

@@ -139,7 +139,7 @@ static int query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, ui
     int rc = 0;
     buffer_t *out = &self->scratch;
     size_t before = out->size, at = batch_add_begin(out, token);
-    if (command_decode(bytes, &request, &error) == 0)
+    if (query_decode(bytes, &request, &error) == 0)
         rc = request_answer(self, &request, now_ms, out);
     else
         rpc_failure(out, RPC_INVALID_ARGUMENT, "not a read");

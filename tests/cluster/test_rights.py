@@ -241,3 +241,14 @@ class Revoke(KeyedTestCase):
         self.first.call("user_revoke", user.name, read=["goes"])
         self.first.call("put", "stays/a", "v")
         self.assertEqual([event["key"] for event in notification(watcher)["events"]], ["stays/a"])
+
+    def test_a_gateways_copy_of_a_value_outlives_no_change_and_no_right(self) -> None:
+        user, leader = self.user(read=["large"]), self.all.leader()
+        clients = [self.connect(user, node) for node in self.all.nodes]
+        for value in (b"x" * 300000, b"y" * 300000):
+            leader.call("put", "large", value)
+            for client in clients * 4:  # the third get is the first from a copy
+                self.assertTrue(client.call("get", "large")["value"] == value)
+        leader.call("user_revoke", user.name, read=["large"])
+        for client in clients:
+            self.denied(client, "get", "large")
