@@ -34,13 +34,15 @@ struct placement {
     placement_sample_t seen;
 };
 
-/* Waiting for a fifth of the time or more, while a whole CPU had nothing to do: there is more work
- * than one CPU takes. It is over when they would leave most of one idle, or when nothing is idle
- * any more, so that running apart only costs wake-ups. */
+/* Waiting for a fifth of the time or more, on a CPU that is all but full, while a whole one had
+ * nothing to do: there is more work than one CPU takes. Threads that take turns with a lone request
+ * wait as long, but leave their CPU idle in between. It is over when they would leave most of one
+ * idle, or when nothing is idle any more, so that running apart only costs wake-ups. */
 bool placement_frees(bool free, const placement_sample_t *sample) {
     if (free)
         return sample->ran >= sample->time / 3 && sample->idle >= sample->time / 2;
-    return sample->waited >= sample->time / 5 && sample->idle >= sample->time;
+    return sample->waited >= sample->time / 5 && sample->own_idle <= sample->time / 5 &&
+           sample->idle >= sample->time;
 }
 
 bool placement_joins(bool together, size_t load, uint64_t quiet_ms) {
@@ -49,8 +51,8 @@ bool placement_joins(bool together, size_t load, uint64_t quiet_ms) {
 
 /* ---- what the kernel tells ---- */
 
-/* Time that the allowed CPUs were idle since the machine started; proc_stat(5). */
-static uint64_t idle_ns(const placement_t *self) {
+/* Time that `cpus` were idle since the machine started; proc_stat(5). */
+static uint64_t idle_ns(const cpu_set_t *cpus) {
     FILE *stat = fopen("/proc/stat", "re");
     if (!stat)
         return 0;
@@ -60,7 +62,7 @@ static uint64_t idle_ns(const placement_t *self) {
         unsigned cpu;
         unsigned long long idle, iowait;
         if (sscanf(line, "cpu%u %*u %*u %*u %llu %llu", &cpu, &idle, &iowait) == 3 &&
-            cpu < CPU_SETSIZE && CPU_ISSET(cpu, &self->allowed))
+            cpu < CPU_SETSIZE && CPU_ISSET(cpu, cpus))
             ticks += idle + iowait;
     }
     fclose(stat);
@@ -153,19 +155,20 @@ void placement_turn(placement_t *self, size_t load, uint64_t now_ms) {
     self->overruled = overruled(self);
     if (self->overruled)
         return;
-    placement_sample_t total = {.idle = idle_ns(self)};
+    placement_sample_t total = {.idle = idle_ns(&self->allowed), .own_idle = idle_ns(&self->raft)};
     if (!threads_place(self, &total))
         return;
     placement_sample_t since = {.time = (now_ms - self->seen_ms) * (NS_PER_S / 1000u),
                                 .ran = total.ran - self->seen.ran,
                                 .waited = total.waited - self->seen.waited,
-                                .idle = total.idle - self->seen.idle};
+                                .idle = total.idle - self->seen.idle,
+                                .own_idle = total.own_idle - self->seen.own_idle};
     bool first = self->seen_ms == 0;
     self->seen = total;
     self->seen_ms = now_ms;
     if (first || (self->free && now_ms < self->freed_ms + PLACEMENT_FREE_MS))
         return;
-    bool free = placement_frees(self->free, &since);
+    bool free = self->together && placement_frees(self->free, &since);
     if (free == self->free)
         return;
     self->free = free;

@@ -6,9 +6,9 @@
  * kept on one CPU, raft's and storage's on the same; all other threads of the process (LevelDB's,
  * the workers) stay free. A gateway with few requests goes there too, as the three then take turns.
  * With more, or with large ones, it is free: on a CPU of its own it would wait while another is
- * idle. When an actor's threads wait for their CPU while others are idle, they are let go: then
- * they have work for more than one. Whoever places the threads from outside (taskset) has the last
- * word.
+ * idle. When an actor's threads wait for a CPU that is full while others are idle, they are let go:
+ * then there is work for more than one. Whoever places the threads from outside (taskset) has the
+ * last word.
  *
  * Not SCHED_BATCH for the I/O threads: on a busy machine each then waits for a time slice. Not raft
  * beside the gateway and storage apart: puts get slower.
@@ -51,6 +51,7 @@ typedef struct placement_sample {
     uint64_t time;
     uint64_t ran, waited; /* the actor's thread and the I/O threads together: on a CPU, for one */
     uint64_t idle;        /* the CPUs that are allowed, together */
+    uint64_t own_idle;    /* the one among them that is raft's */
 } placement_sample_t;
 
 /* Whether the threads are to be left to the scheduler, given that they were (`free`) or not. */

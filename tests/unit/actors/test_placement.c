@@ -32,6 +32,8 @@ static void they_are_freed_when_they_wait_beside_idle_cpus(void **state) {
         {false, {.time = S, .ran = S / 100, .waited = S / 100, .idle = 2 * S}, false},
         {false, {.time = S, .ran = S, .waited = S / 6, .idle = 3 * S}, false},
         {false, {.time = S, .ran = S / 2, .waited = S, .idle = S / 2}, false},
+        /* taking turns with a lone request */
+        {false, {.time = S, .ran = S / 2, .waited = S / 2, .idle = S, .own_idle = S / 3}, false},
         /* waiting while another CPU is idle */
         {false, {.time = S, .ran = S, .waited = S / 5, .idle = S}, true},
         {false, {.time = 4ull * S, .ran = S, .waited = S, .idle = 5ull * S}, true},
