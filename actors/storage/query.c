@@ -47,11 +47,12 @@ void storage_query_receive(storage_actor_t *self, message_t *message, uint64_t n
 void storage_read_ready(storage_actor_t *self, const message_t *message) {
     if (message->read.boot != self->post->boot(self->post->self, ACTOR_GATEWAY))
         return;
-    /* An index that is safe for a later read is safe for the earlier ones too. */
-    if (message->read.read_id > self->ready_id)
-        self->ready_id = message->read.read_id;
-    if (message->read.index > self->ready_index)
-        self->ready_index = message->read.index;
+    /* An index that is safe for a later read is safe for the earlier ones too, also if it is lower:
+     * a raft that died may have named one of writes that never came to the journal. */
+    if (message->read.read_id < self->ready_id)
+        return;
+    self->ready_id = message->read.read_id;
+    self->ready_index = message->read.index;
 }
 
 static bool query_safe(const storage_actor_t *self, const query_item_t *item) {

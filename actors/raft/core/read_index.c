@@ -12,8 +12,9 @@
  * asks and the leader are enough, and no round is sent.
  *
  * The index is what was told of commitment: storage may have acted on commit_durable before this
- * core hears of it, and a follower on what commit_for told it. This node's reads wait in storage
- * until it has; a follower's wait here, as an index is told to it as committed.
+ * core hears of it, and a follower on what commit_for told it. The latter may never be committed,
+ * and no later leader's log need reach it. So this node's reads wait here until storage is told of
+ * the index, and a follower's until it is committed, as an index is told to it as such.
  */
 #include <string.h>
 
@@ -99,7 +100,7 @@ static void read_answer(raft_t *self, const pending_read_t *read) {
 /* A majority has answered `round`; a follower that asks counts as one that answered its own. */
 static bool read_safe(const raft_t *self, const pending_read_t *read, uint64_t round) {
     if (read->from == 0)
-        return read->round <= round;
+        return read->round <= round && read->index <= commit_reportable(self);
     return read->round <= quorum_value(self, self->round, round_of, read->from) &&
            read->index <= self->commit;
 }

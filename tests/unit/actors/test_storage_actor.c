@@ -544,6 +544,18 @@ static void a_stop_flushes(void **state) {
 
 /* ---- reads ---- */
 
+static void a_read_does_not_wait_for_the_index_of_an_earlier_one(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    put_comes(f, 1, 1, "one", 1);
+    read_ready_comes(f, 7, 3); /* of writes that went with their raft */
+    query_comes(f, 8, 80);
+    read_ready_comes(f, 8, 1);
+    read_ready_comes(f, 7, 3);
+    turn(f);
+    answer_expected(f, 80, "one");
+}
+
 static void a_read_waits_until_it_is_safe(void **state) {
     fixture_t *f = *state;
     format(f);
@@ -1282,6 +1294,7 @@ int main(void) {
         T(a_restart_replays_the_log),
         T(a_stale_read_does_not_wait_for_ever),
         T(a_stop_flushes),
+        T(a_read_does_not_wait_for_the_index_of_an_earlier_one),
         T(a_read_waits_until_it_is_safe),
         T(a_read_whose_answer_is_held_does_not_wait),
         T(what_can_be_answered_does_not_wait_for_the_disk),
