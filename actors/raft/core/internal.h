@@ -157,6 +157,7 @@ typedef struct progress {
     uint64_t commit_sent, commit_wanted;
     bool watched;           /* it is to hear of every commit at once */
     unsigned place;         /* in the last race; 0: it has not arrived */
+    bool prompt;            /* its last answer to a round came before that had its majority */
     uint64_t due_ms;        /* what it lacks may wait until then; 0: nothing waits */
     trip_t trip;            /* of heartbeats, numbered by their rounds */
     uint64_t caught_target; /* committed one heartbeat before the timed one left */
@@ -224,6 +225,9 @@ typedef struct thrifty {
     uint64_t race;    /* the entry of the last race; 0: none yet */
     uint64_t race_ms; /* when the next one is due */
     unsigned arrived;
+    uint64_t spared_round;  /* the last round that went to the prompt peers alone */
+    uint64_t awaited_round; /* such a one, which too few had answered when last looked at; or 0 */
+    uint64_t round_hedge_ms, round_paused_ms;
 } thrifty_t;
 
 /* What lag.c remembers. */
@@ -421,6 +425,7 @@ int leader_append(raft_t *self, entry_kind_t kind, payload_t *payload, config_t 
 int leader_refuses(const raft_t *self, const payload_t *payload);
 void leader_tick(raft_t *self);
 void leader_flush(raft_t *self);
+void heartbeat_send(raft_t *self, progress_t *peer);
 void heartbeats_send(raft_t *self);
 void handle_append_result(raft_t *self, progress_t *peer, const message_t *message);
 void handle_heartbeat_result(raft_t *self, progress_t *peer, const message_t *message);
@@ -449,6 +454,12 @@ void thrifty_acknowledged(raft_t *self, progress_t *peer);
 /* Whether nothing need be sent now: the peer lacks nothing, or what it lacks, entries or the commit
  * index, is for later. */
 bool thrifty_waits(raft_t *self, progress_t *peer);
+/* A round for reads has begun. True: it is to go to the voters alone that are `prompt`. */
+bool thrifty_round_begin(raft_t *self);
+/* `peer` answers `round`, a later one than peer->round. */
+void thrifty_round_answered(raft_t *self, progress_t *peer, uint64_t round);
+/* Once a ready. True: the prompt ones are late, and the present round is to go to everybody. */
+bool thrifty_round_late(raft_t *self);
 /* When something that waits is due; UINT64_MAX: nothing waits. */
 uint64_t thrifty_deadline_ms(const raft_t *self);
 

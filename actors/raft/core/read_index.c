@@ -60,6 +60,15 @@ static bool question_suffices(const raft_t *self, uint64_t from) {
            raft_voter(self, self->options.id);
 }
 
+static void round_send(raft_t *self) {
+    bool few = thrifty_round_begin(self);
+    for (size_t i = 0; i < self->peer_count; i++) {
+        progress_t *peer = &self->peers[i];
+        if (!few || (peer->prompt && raft_voter(self, peer->id)))
+            heartbeat_send(self, peer);
+    }
+}
+
 void reads_flush(raft_t *self) {
     bool waiting = self->read_count && self->reads[self->read_count - 1].round == 0;
     if (waiting && self->commit >= self->term_start) {
@@ -76,8 +85,10 @@ void reads_flush(raft_t *self) {
             asks = asks || !question_suffices(self, self->reads[i].from);
         }
         if (asks)
-            heartbeats_send(self);
+            round_send(self);
     }
+    if (thrifty_round_late(self))
+        heartbeats_send(self);
     reads_release(self); /* at once when nobody else is needed */
 }
 

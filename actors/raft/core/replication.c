@@ -260,22 +260,23 @@ void raft_fetched(raft_t *self, uint64_t peer_id, int code, entries_t *entries) 
 
 /* ---- heartbeats ---- */
 
+void heartbeat_send(raft_t *self, progress_t *peer) {
+    message_t message = message_make(self, MESSAGE_HEARTBEAT, peer->id);
+    message.to_boot = levels_with(self->options.levels, space_lacks(self));
+    if (message.to_boot)
+        message.to_boot |= peer->refused << LEVELS_REFUSED_SHIFT;
+    uint64_t commit = self->commit < peer->held ? self->commit : peer->held;
+    message.heartbeat.commit = commit;
+    message.heartbeat.round = self->round;
+    message.heartbeat.time_ms = raft_time_ms(self);
+    message_send(self, &message);
+    if (commit > peer->commit_sent)
+        peer->commit_sent = commit;
+}
+
 void heartbeats_send(raft_t *self) {
-    bool lacks = space_lacks(self);
-    for (size_t i = 0; i < self->peer_count; i++) {
-        progress_t *peer = &self->peers[i];
-        message_t message = message_make(self, MESSAGE_HEARTBEAT, peer->id);
-        message.to_boot = levels_with(self->options.levels, lacks);
-        if (message.to_boot)
-            message.to_boot |= peer->refused << LEVELS_REFUSED_SHIFT;
-        uint64_t commit = self->commit < peer->held ? self->commit : peer->held;
-        message.heartbeat.commit = commit;
-        message.heartbeat.round = self->round;
-        message.heartbeat.time_ms = raft_time_ms(self);
-        message_send(self, &message);
-        if (commit > peer->commit_sent)
-            peer->commit_sent = commit;
-    }
+    for (size_t i = 0; i < self->peer_count; i++)
+        heartbeat_send(self, &self->peers[i]);
 }
 
 static bool quorum_active(const raft_t *self) {
@@ -340,8 +341,10 @@ static void arrival_ask(raft_t *self, progress_t *peer) {
 
 void handle_heartbeat_result(raft_t *self, progress_t *peer, const message_t *message) {
     uint64_t round = message->heartbeat_result.round;
-    if (round > peer->round && round <= self->round)
+    if (round > peer->round && round <= self->round) {
+        thrifty_round_answered(self, peer, round);
         peer->round = round;
+    }
     trip_end(&peer->trip, peer->round, self->now_ms);
     peer->watched = message->heartbeat_result.watched;
     peer->levels = levels_alone(message->to_boot);

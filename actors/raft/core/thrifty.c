@@ -19,7 +19,12 @@
  * Nothing is kept from learners but the commit index, nor from a peer that asked
  * (`commit_wanted`), that lacks more than RAFT_THRIFTY_ENTRIES, or while leadership is handed over.
  *
- * Safety is not touched: a leader may send an APPEND late, as a network may deliver it late.
+ * A round of heartbeats for reads needs a majority as well. It goes to the prompt voters: those
+ * whose last answer came before that round had its majority. Each regular heartbeat goes to
+ * everybody, and so is their race. A round that is late is treated as an entry is, with a pause of
+ * its own.
+ *
+ * Safety is not touched: a leader may send a message late or never, as a network may deliver it so.
  */
 #include "actors/raft/core/internal.h"
 
@@ -92,8 +97,47 @@ bool thrifty_waits(raft_t *self, progress_t *peer) {
     return true; /* not thrifty: the next entries bring the commit index */
 }
 
+/* ---- rounds ---- */
+
+static uint64_t round_of(const progress_t *peer) {
+    return peer->round;
+}
+
+static uint64_t prompt_of(const progress_t *peer) {
+    return peer->prompt;
+}
+
+bool thrifty_round_begin(raft_t *self) {
+    thrifty_t *thrifty = &self->thrifty;
+    if (!self->options.thrifty || self->now_ms < thrifty->round_paused_ms ||
+        !quorum_value(self, true, prompt_of, 0))
+        return false;
+    thrifty->spared_round = self->round;
+    return true;
+}
+
+void thrifty_round_answered(raft_t *self, progress_t *peer, uint64_t round) {
+    peer->prompt = round > quorum_value(self, self->round, round_of, 0);
+}
+
+bool thrifty_round_late(raft_t *self) {
+    thrifty_t *thrifty = &self->thrifty;
+    uint64_t answered = quorum_value(self, self->round, round_of, 0);
+    if (thrifty->awaited_round <= answered) {
+        thrifty->awaited_round = thrifty->spared_round > answered ? thrifty->spared_round : 0;
+        thrifty->round_hedge_ms = self->now_ms + RAFT_HEDGE_MS;
+    }
+    if (!thrifty->awaited_round || self->now_ms < thrifty->round_hedge_ms)
+        return false;
+    thrifty->awaited_round = thrifty->spared_round = 0;
+    thrifty->round_paused_ms = self->now_ms + RAFT_HEDGE_PAUSE_MS;
+    return true;
+}
+
+/* ---- both ---- */
+
 uint64_t thrifty_deadline_ms(const raft_t *self) {
-    uint64_t at = UINT64_MAX;
+    uint64_t at = self->thrifty.awaited_round ? self->thrifty.round_hedge_ms : UINT64_MAX;
     bool entries = false;
     for (size_t i = 0; i < self->peer_count; i++) {
         const progress_t *peer = &self->peers[i];
