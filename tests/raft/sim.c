@@ -365,6 +365,7 @@ static void net_add(sim_t *self, const message_t *message) {
 
 static void message_queue(sim_t *self, sim_node_t *node, message_t *message) {
     sim_message_check(self, node, message);
+    sim_lent_check(self, node, message);
     char text[512];
     if (self->trace)
         sim_message_text(message, text, sizeof text);

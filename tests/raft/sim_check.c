@@ -87,8 +87,8 @@ void sim_message_check(sim_t *self, const sim_node_t *node, const message_t *mes
 }
 
 /* What `node` wants to commit, and nobody has: an entry of its own term, each on the disks of a
- * majority, this node's own included or, with `own`, taken for granted. */
-static void majority_check(sim_t *self, const sim_node_t *node, uint64_t commit, bool own) {
+ * majority. That of the node `granted` (0: none) is taken for granted. */
+static void majority_check(sim_t *self, const sim_node_t *node, uint64_t commit, uint64_t granted) {
     if (commit > self->history_last && sim_view_term(node, commit) != raft_term(node->core))
         sim_violated(self, "%llu counts %llu/%llu of an earlier term", U(node->id), U(commit),
                      U(sim_view_term(node, commit)));
@@ -99,7 +99,7 @@ static void majority_check(sim_t *self, const sim_node_t *node, uint64_t commit,
         for (size_t i = 0; i < config->count; i++) {
             const sim_node_t *member = &self->nodes[config->members[i].id];
             holders += config->members[i].role == MEMBER_VOTER &&
-                       ((own && member == node) || sim_durable_term(member, index) == term ||
+                       (member->id == granted || sim_durable_term(member, index) == term ||
                         member->forgotten >= index || member->first > index + 1);
         }
         if (holders <= config_voters(config) / 2)
@@ -119,11 +119,35 @@ void sim_committed(sim_t *self, const sim_node_t *node, uint64_t commit) {
     }
 }
 
+void sim_lent_check(sim_t *self, const sim_node_t *node, const message_t *message) {
+    if (message->kind != MESSAGE_APPEND || message->append.commit <= raft_commit(node->core) ||
+        message->to > SIM_NODES)
+        return;
+    sim_node_t *to = &self->nodes[message->to];
+    if (to->term > message->term)
+        return; /* it will refuse, and the others may have replaced the entry */
+    majority_check(self, node, message->append.commit, to->id);
+    if (message->term > to->lent_term ||
+        (message->term == to->lent_term && message->append.commit > to->lent)) {
+        to->lent = message->append.commit;
+        to->lent_term = message->term;
+    }
+}
+
+/* The leader has counted for it, by a membership that this node may not have yet, or any more. */
+static bool lent(const sim_node_t *node, uint64_t commit) {
+    return raft_role(node->core) != RAFT_LEADER && commit <= node->lent &&
+           sim_view_term(node, commit) == node->lent_term;
+}
+
 void sim_commit_check(sim_t *self, const sim_node_t *node, const raft_ready_t *ready) {
-    majority_check(self, node, raft_commit(node->core), false);
-    sim_committed(self, node, raft_commit(node->core));
-    if (ready->commit_advanced) /* what was said before counted by the membership of then */
-        majority_check(self, node, ready->commit_durable, true);
+    uint64_t commit = raft_commit(node->core);
+    if (!lent(node, commit) || sim_durable_term(node, commit) != node->lent_term)
+        majority_check(self, node, commit, 0);
+    sim_committed(self, node, commit);
+    /* What was said before counted by the membership of then. */
+    if (ready->commit_advanced && !lent(node, ready->commit_durable))
+        majority_check(self, node, ready->commit_durable, node->id);
 }
 
 void sim_leader_check(sim_t *self, sim_node_t *node) {

@@ -118,9 +118,11 @@ static void play_client(chaos_t *self) {
     (void) sim_propose(&self->sim, node, text);
 }
 
-/* One disk of three or more at a time: what is gone from a majority is gone. */
+/* One disk of three or more at a time: what is gone from a majority is gone. The entry that
+ * makes them three may be among what is forgotten, unless it is committed. */
 static bool may_forget(chaos_t *self, const sim_node_t *node) {
-    if (!self->forgetful || config_voters(raft_config(node->core)) < 3)
+    if (!self->forgetful || config_voters(raft_config(node->core)) < 3 ||
+        config_voters(raft_config_committed(node->core)) < 3)
         return false;
     for (uint64_t id = 1; id <= SIM_NODES; id++)
         if (self->sim.nodes[id].forgotten)
