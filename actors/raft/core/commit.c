@@ -45,6 +45,10 @@ uint64_t quorum_value(const raft_t *self, uint64_t own, uint64_t (*value)(const 
     return values[count / 2];
 }
 
+uint64_t round_of(const progress_t *peer) {
+    return peer->round;
+}
+
 static uint64_t match_of(const progress_t *peer) {
     return peer->match;
 }

@@ -443,6 +443,7 @@ uint64_t commit_for(const raft_t *self, const progress_t *peer);
  * having reached any. */
 uint64_t quorum_value(const raft_t *self, uint64_t own, uint64_t (*value)(const progress_t *),
                       uint64_t sure);
+uint64_t round_of(const progress_t *peer); /* such a value */
 void backlog_reset(backlog_t *self);
 void backlog_add(backlog_t *self, uint64_t index, uint64_t bytes);
 void backlog_commit(backlog_t *self, uint64_t index);

@@ -92,10 +92,6 @@ void reads_flush(raft_t *self) {
     reads_release(self); /* at once when nobody else is needed */
 }
 
-static uint64_t round_of(const progress_t *peer) {
-    return peer->round;
-}
-
 static void read_answer(raft_t *self, const pending_read_t *read) {
     if (read->from == 0) {
         (void) read_states_push(&self->reads_safe, read->boot, read->read_id, read->index);

@@ -99,10 +99,6 @@ bool thrifty_waits(raft_t *self, progress_t *peer) {
 
 /* ---- rounds ---- */
 
-static uint64_t round_of(const progress_t *peer) {
-    return peer->round;
-}
-
 static uint64_t prompt_of(const progress_t *peer) {
     return peer->prompt;
 }
