@@ -113,13 +113,14 @@ class Measure:
                 store.reads_prepare()
         return self.rounds(self.side_by_side(), lambda store: self.loaded(store, self.keys, **plan))
 
-    def row_large(self, **plan):
+    def row_large(self, keys=LARGE_KEYS, **plan):
         """On stores of its own: the values stay."""
         with contextlib.ExitStack() as stack:
-            stores = {kind.name: self.opened(stack, kind) for kind in self.kinds}
+            roomy = {ZooKeeper: ZooKeeperLarge} if keys > LARGE_KEYS else {}
+            stores = {kind.name: self.opened(stack, roomy.get(kind, kind)) for kind in self.kinds}
             for store in stores.values():
-                store.fill(LARGE_KEYS, LARGE_BYTES)
-            return self.rounds(stores, lambda store: self.loaded(store, LARGE_KEYS, size=LARGE_BYTES, **plan))
+                store.fill(keys, LARGE_BYTES)
+            return self.rounds(stores, lambda store: self.loaded(store, keys, size=LARGE_BYTES, **plan))
 
     def row_watch(self, **plan):
         return self.rounds(self.side_by_side(), lambda store: store.watch(seconds=self.seconds, **plan))

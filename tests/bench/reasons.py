@@ -3,14 +3,13 @@
 HOPS = "Each hop over TCP passes ZeroMQ's I/O thread at both ends, at two more wake-ups."
 PUTS = "Three nodes apply and flush each put on the two CPUs that the client needs too."
 GETS = "The client takes over a third of the CPU time, and TCP much of the rest."
-COPIES = "A value is copied at each hop between processes."
 REASONS = {
     **dict.fromkeys(("put1", "get1", "watch"), HOPS),
     **dict.fromkeys(("put64", "put256", "put1000"), PUTS),
     **dict.fromkeys(("get64", "get256", "sget256"), GETS),
-    "mix256": "Reads wait while storage syncs the journal.",
-    "put1m": COPIES + " It is written to the journal, and again to a file of its own.",
-    "get1m": COPIES,
+    "mix256": "Puts are answered later than gets, so a packet carries half as many requests.",
+    "put1m": "Three journals and the values' own files share one disk: 4.4 MB for each put.",
+    "get1m": "The value is copied into its response, and twice by TCP.",
     "five": "Five nodes share the same two CPUs and one disk.",
     "tree": "Keys are counted and cleared away between the puts, and a flush follows.",
     "steady": "Flushes and merges of all three nodes share two CPUs and one disk with the puts.",

@@ -36,9 +36,10 @@ This installs Debian's etcd and ZooKeeper without starting them, builds their lo
 (`tests/bench/go`), and renews the page. `./run bench` alone leaves out the rows that take long.
 
 - Three servers of each store on loopback, default settings, every write synced to disk. ZooKeeper
-  has a heap of 512 MB, or of 2 GB with a million keys.
+  has a heap of 512 MB, or of 2 GB with a million keys or 200 values of 1 MB.
 - Values have 256 bytes where nothing else is said. 64 clients share 16 connections, 256 have 32,
   1,000 have 64, for every store. Each waits for its answer before it asks again.
+- There are 20 values of 1 MB, and a gateway has room for copies of all. Of 200 it has not.
 - Drax and etcd are asked at their leader, ZooKeeper at all its servers. Its linearizable get is a
   sync and a get.
 - A round begins when the servers have done what earlier work left to them, after up to a minute,
@@ -246,6 +247,6 @@ def markdown(found):
                   "", *secure_table(found["secure"])]
     if any(row.kind == "line" for row in ROWS if row.name in found):
         lines += ["", "## Far and narrow", "", FAR, "", *hosts_table(found)]
-    lines += ["", "## Goals", "", "The causes are the likely ones; only those of small puts and gets were profiled.", "",
+    lines += ["", "## Goals", "", "The causes are the likely ones; those of puts, gets and watches were profiled.", "",
               *goals_table(found)]
     return HEAD + "\n".join(lines) + "\n" + METHOD

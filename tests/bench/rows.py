@@ -103,6 +103,8 @@ ROWS = [
         600, {}, "failover"),
     Row("put1m", rate("put of 1 MB, 1 client", {"etcd": 5}, {"etcd": 8}), 400, load("put", 1, 1), "large"),
     Row("get1m", rate("get of 1 MB, 1 client", {"etcd": 4}, {"etcd": 6}), 400, load("get", 1, 1), "large"),
+    Row("get1m_many", rate("get of 1 MB, 1 client, {keys} values"), 400,
+        load("get", 1, 1) | {"keys": 200}, "large"),
     Row("watches", rate("put, 256 clients, beside 10,000 idle watches", {"base": 0.9}), 400,
         {"what": "watches", "count": 10000}, "idle"),
     Row("clients", rate("put, 256 clients, beside 10,000 idle clients", {"base": 0.9}), 400,

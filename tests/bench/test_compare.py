@@ -16,7 +16,7 @@ from rows import ROWS, Line
 from store import Drax, NotMeasured
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
-SMALL = {"large": {}, "watch": {"rate": 1000, "watchers": 5, "connections": 2}, "idle": {"what": "watches", "count": 400},
+SMALL = {"large": {"keys": 20}, "watch": {"rate": 1000, "watchers": 5, "connections": 2}, "idle": {"what": "watches", "count": 400},
          "servers": {"count": 1}, "million": {"keys": 1000}, "keys": {"keys": 1000},
          "tree": {"keys": 1000}, "steady": {"rate": 200, "seconds": 0.5}}
 ONE_HOST = [row for row in ROWS if not row.apart]
