@@ -225,6 +225,16 @@ void no_answer_expected(fixture_t *f) {
     assert_int_equal(f->answer_at, f->answer_count);
 }
 
+uint64_t one_expected(fixture_t *f, message_kind_t kind, slice_t *bytes) {
+    const message_t *message = fake_post_expect(&f->post, kind);
+    batch_t batch;
+    uint64_t token = 0;
+    assert_int_equal(batch_open(&batch, payload_slice(message->batch.payload)), 0);
+    assert_int_equal(batch.count, 1);
+    assert_int_equal(batch_next(&batch, &token, bytes), 1);
+    return token;
+}
+
 uint64_t query_token(const message_t *query) {
     batch_t batch;
     uint64_t token = 0;

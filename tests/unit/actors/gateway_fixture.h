@@ -56,6 +56,8 @@ void answer_expected(fixture_t *f, char client, const char *response);
 /* The next answer is an error with this code. */
 void error_expected(fixture_t *f, char client, uint32_t msgid, const char *code);
 void no_answer_expected(fixture_t *f);
+/* The next message is of `kind`, with a batch of one element: its token, and its `bytes`. */
+uint64_t one_expected(fixture_t *f, message_kind_t kind, slice_t *bytes);
 /* The first token of a QUERY. */
 uint64_t query_token(const message_t *query);
 void answer_comes(fixture_t *f, uint64_t token, const char *outcome);

@@ -21,15 +21,10 @@
 
 /* The next message is the query of one get, which names the index `known`; its token. */
 static uint64_t query_expected(fixture_t *f, uint64_t known) {
-    const message_t *query = fake_post_expect(&f->post, MESSAGE_QUERY);
-    batch_t batch;
-    uint64_t token;
     slice_t bytes;
     request_t request;
     rpc_error_t error;
-    assert_int_equal(batch_open(&batch, payload_slice(query->batch.payload)), 0);
-    assert_int_equal(batch.count, 1);
-    assert_int_equal(batch_next(&batch, &token, &bytes), 1);
+    uint64_t token = one_expected(f, MESSAGE_QUERY, &bytes);
     assert_int_equal(query_decode(bytes, &request, &error), 0);
     assert_int_equal(request.method, METHOD_GET);
     assert_int_equal(request.known, known);

@@ -67,14 +67,9 @@ static void change_comes(fixture_t *f, uint64_t revision, const char *event) {
 
 /* A question is asked about changes from `from` on; its token. */
 static uint64_t question_expected(fixture_t *f, uint64_t from, bool tree, const char *key) {
-    message_t *message = fake_post_expect(&f->post, MESSAGE_HISTORY);
-    batch_t batch;
     past_question_t question;
-    uint64_t token;
     slice_t bytes;
-    assert_int_equal(batch_open(&batch, payload_slice(message->batch.payload)), 0);
-    assert_int_equal(batch.count, 1);
-    assert_int_equal(batch_next(&batch, &token, &bytes), 1);
+    uint64_t token = one_expected(f, MESSAGE_HISTORY, &bytes);
     assert_int_equal(past_question_read(&question, bytes), 0);
     assert_int_equal(question.from, from);
     assert_int_equal(question.kind, tree ? PAST_TREE : PAST_KEY);
