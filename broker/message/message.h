@@ -34,7 +34,8 @@
 #define LEVEL_DIGESTS 1u      /* heartbeats compare the nodes' states */
 #define LEVEL_WAYS 1u         /* followers ask each other how far they are, and tell the leader */
 #define LEVEL_USERS 1u        /* commands tell their senders (sender.h); keys may be on */
-#define LEVEL_LAST 1u         /* that this release knows */
+#define LEVEL_BOUNDS 2u       /* an entry has a work budget, and users share the pools of the state */
+#define LEVEL_LAST 2u         /* that this release knows */
 
 /* The levels that a node speaks, lowest in the upper half. Release 0.1.0 sends 0. */
 #define LEVELS_SPOKEN ((uint64_t) LEVEL_LAST)
