@@ -182,6 +182,7 @@ static uint64_t machine_id(const char *home) {
 
 static int storage_make(life_t *self, char *detail, size_t detail_size) {
     storage_options_t options = {.home = self->options.home,
+                                 .memory_bytes = self->options.memory_bytes,
                                  .fs = fs_posix(),
                                  .post = mail_post(self->mail),
                                  .log = self->options.log,

@@ -18,9 +18,9 @@
 #define DRAX_ACTORS_STORAGE_INTERNAL_H
 
 #include "actors/storage/storage_actor.h"
+#include "actors/storage/watch.h"
 #include "broker/error.h"
 #include "broker/message/block.h"
-#include "broker/message/past.h"
 #include "store/home/home.h"
 #include "store/journal/commit_note.h"
 #include "store/journal/journal.h"
@@ -40,8 +40,6 @@
 #define STORAGE_QUESTIONS 16u
 /* History copied out of a log that is too long, with one flush. */
 #define STORAGE_SETTLE_BYTES (4u << 20)
-/* Watches whose first pairs are being read in pages; others wait. */
-#define STORAGE_VIEWS 16u
 /* Entries kept in memory between their write and their apply. */
 #define STORAGE_TAIL_BYTES (32u << 20)
 /* A read whose index never came is forgotten; its gateway has given up long before. */
@@ -106,43 +104,6 @@ typedef struct staging {
     message_t chunk; /* at work */
     int code;
 } staging_t;
-
-typedef struct question_item {
-    payload_t *payload; /* of HISTORY */
-    batch_t cursor;
-    struct question_item *next;
-} question_item_t;
-
-/* A watch whose first pairs need a view of what is flushed at `applied` or later, or a client that
- * wants a snapshot of it. */
-typedef struct view_wait {
-    uint64_t token, applied, since_ms;
-    bool backup;
-    size_t prefix_size;
-    uint8_t prefix[LIMIT_KEY_BYTES + 1];
-    struct view_wait *next;
-    sender_t sender;
-} view_wait_t;
-
-typedef struct view_slot {
-    uint64_t id; /* 0: free */
-    state_view_t *view;
-    uint64_t used_ms;
-} view_slot_t;
-
-/* What the gateway's watches want. */
-typedef struct storage_watch {
-    bool subscribed;
-    uint64_t told;    /* the revision up to which CHANGES went out */
-    buffer_t changes; /* since then: batch elements */
-    size_t count;
-    question_item_t *questions, **questions_last;
-    entries_t run;   /* of the journal, read ahead */
-    buffer_t events; /* of the answer being made */
-    view_wait_t *waits, **waits_last;
-    view_slot_t views[STORAGE_VIEWS];
-    uint64_t view_count;
-} storage_watch_t;
 
 typedef struct scrub {
     state_snapshot_t *snapshot; /* NULL: no pass is under way */
@@ -271,32 +232,6 @@ void storage_queries_clear(storage_actor_t *self);
  * query; nothing when `count` is 0. */
 int storage_answer_send(storage_actor_t *self, uint64_t seq, size_t count);
 void storage_batch_stamp(const storage_actor_t *self, message_t *message);
-
-/* watch.c */
-/* Appends the outcome of the methods history and history_tree. */
-int storage_history_answer(storage_actor_t *self, const request_t *request, buffer_t *out);
-void storage_subscribe(storage_actor_t *self, bool on);
-/* After `entry` was applied, when it changed keys. */
-int storage_changed(storage_actor_t *self, const entry_t *entry);
-int storage_changes_turn(storage_actor_t *self);
-/* A history_source_t's entry: reads ahead in the journal. */
-int storage_entry_find(void *storage, uint64_t index, slice_t *payload);
-void storage_history_receive(storage_actor_t *self, message_t *message);
-int storage_history_turn(storage_actor_t *self, uint64_t now_ms);
-void storage_watch_clear(storage_actor_t *self);
-
-/* view.c */
-/* The answer to `request`, a watch or a snapshot's begin, waits for a flush. DRAX_ENOMEM. */
-int storage_view_wait(storage_actor_t *self, uint64_t token, const request_t *request,
-                      uint64_t now_ms);
-bool storage_view_wants_flush(const storage_actor_t *self);
-int storage_view_turn(storage_actor_t *self, uint64_t now_ms);
-/* The next page of a view. */
-int storage_view_page(storage_actor_t *self, uint64_t id, past_answer_t *out, uint64_t now_ms);
-void storage_view_close(storage_actor_t *self, uint64_t id);
-void storage_views_close(storage_actor_t *self);
-/* Those that wait too. */
-void storage_views_clear(storage_actor_t *self);
 
 /* snapshot.c */
 /* Reads a chunk of the snapshot that `wanted` names, or of a new one (session 0), whose receiver is

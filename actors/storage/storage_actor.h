@@ -44,6 +44,7 @@ typedef struct storage_options {
      * STATE_FLUSH_MS, STORAGE_DIGEST_STEP, as state_bury_set has it, and as scrub.c */
     uint64_t segment_bytes, keep_bytes, keep_revisions, chunk_bytes, flush_ms, digest_step;
     uint64_t bury_keys, scrub_ms;
+    uint64_t memory_bytes; /* that this actor may use; 0: there is no limit */
     /* The home is a copy that is only read (salvage.h): what is damaged is left out. */
     bool salvage;
     /* Called now and then within a turn that takes long; may be NULL. */
