@@ -185,7 +185,7 @@ class Finish(RollingTestCase):
         self.assertNotEqual(self.finish()[0], 0)
         for member in (first, third):
             self.change(member, BIN)
-        self.assertEqual(self.finish(), (0, b"1\n"))
+        self.assertEqual(self.finish(), (0, b"2\n"))
         self.assertNotEqual(self.restored(), 0)
         self.assertEqual(first.stop()[0], 0)
         first.bin = RELEASED
