@@ -9,6 +9,7 @@
  *   snapshot.c  snapshots, sent and received
  *   backup.c    snapshots for clients
  *   loss.c      what the disk has lost of what it had synced
+ *   damage.c    what is done about damage, and how it is reported
  *   scrub.c     reading the whole state, to find damage
  *   watch.c     changes, present and past, for the gateway's watches
  *   audit.c     who may read; lines about refusals and administrators
@@ -17,6 +18,7 @@
 #ifndef DRAX_ACTORS_STORAGE_INTERNAL_H
 #define DRAX_ACTORS_STORAGE_INTERNAL_H
 
+#include "actors/storage/damage.h"
 #include "actors/storage/storage_actor.h"
 #include "actors/storage/watch.h"
 #include "broker/error.h"
@@ -135,6 +137,7 @@ struct storage_actor {
     state_t *state;
     bool state_lost; /* it is empty, and waits for a snapshot of the leader's */
     uint64_t state_asked_ms;
+    damage_t damage;
 
     bool opened; /* raft sent OPEN */
     uint64_t opened_ms;

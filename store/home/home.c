@@ -24,6 +24,17 @@ static int text_save(const fs_t *fs, const char *directory, const char *name, ch
     return rc ? rc : fs_replace(fs, directory, name, text, size + (size_t) more);
 }
 
+/* Where the sum line of `text`, which has `size` bytes and a NUL, begins; NULL: it is damaged. */
+static char *sum_find(char *text, size_t size) {
+    char *line = strstr(text, "\nsum ");
+    if (strlen(text) != size || !line)
+        return NULL;
+    char expected[32];
+    unsigned long long sum = XXH3_64bits(text, (size_t) (line + 1 - text));
+    snprintf(expected, sizeof expected, "sum %016llx\n", sum);
+    return strcmp(line + 1, expected) == 0 ? line + 1 : NULL;
+}
+
 /* Loads and checks; `text` is then NUL-terminated and ends before the sum line. What was read is
  * durable on return: it may be what a save left behind whose last sync failed, and the next crash
  * would take it back from under all that is built on it. */
@@ -38,16 +49,37 @@ static int text_load(const fs_t *fs, const char *directory, const char *name, ch
     if (rc)
         return rc;
     text[size] = '\0';
-    char *line = strstr(text, "\nsum ");
-    if (strlen(text) != size || !line)
+    char *line = sum_find(text, size);
+    if (!line)
         return DRAX_ECORRUPT;
-    char expected[32];
-    unsigned long long sum = XXH3_64bits(text, (size_t) (line + 1 - text));
-    snprintf(expected, sizeof expected, "sum %016llx\n", sum);
-    if (strcmp(line + 1, expected) != 0)
-        return DRAX_ECORRUPT;
-    line[1] = '\0';
+    *line = '\0';
     return fs->sync_dir(fs->self, directory);
+}
+
+/* With a sum of 64 bits and fewer than 2^17 bits to try, a wrong correction is out of reach. */
+static bool bit_correct(char *text, size_t size) {
+    unsigned char *bytes = (unsigned char *) text;
+    for (size_t bit = 0; bit < 8 * size; bit++) {
+        bytes[bit / 8] ^= (unsigned char) (1u << bit % 8);
+        if (sum_find(text, size))
+            return true;
+        bytes[bit / 8] ^= (unsigned char) (1u << bit % 8);
+    }
+    return false;
+}
+
+bool home_file_correct(const fs_t *fs, const char *directory, const char *name) {
+    char text[HOME_FILE_BYTES], path[LIMIT_PATH_BYTES + 16];
+    size_t size;
+    snprintf(path, sizeof path, "%s/%s", directory, name);
+    if (fs_load(fs, path, text, sizeof text - 1, &size) != 0)
+        return false;
+    text[size] = '\0';
+    if (sum_find(text, size) || !bit_correct(text, size))
+        return false;
+    char *slash = strrchr(path, '/');
+    *slash = '\0';
+    return fs_replace(fs, path, slash + 1, text, size) == 0;
 }
 
 /* ---- identity ---- */
@@ -142,6 +174,32 @@ bool home_differs(const fs_t *fs, const char *directory, uint64_t number) {
     home_states_path(states, directory);
     return text_load(fs, states, "DIFFERS", text, sizeof text) == 0 &&
            sscanf(text, "drax-differs 1\nnumber %" SCNu64 "\n", &named) == 1 && named == number;
+}
+
+#define DAMAGE_FORMAT(u64)                                                                         \
+    "drax-damage 1\nnumber %" u64 "\nstep %u\nindex %" u64 "\nrepaired %" u64 "\n"
+
+int home_damage_save(const fs_t *fs, const char *directory, const home_damage_t *damage) {
+    char text[256], states[LIMIT_PATH_BYTES];
+    home_states_path(states, directory);
+    size_t size = (size_t) snprintf(text, sizeof text, DAMAGE_FORMAT(PRIu64), damage->number,
+                                    (unsigned) damage->step, damage->index, damage->repaired_s);
+    return text_save(fs, states, "DAMAGE", text, size, sizeof text);
+}
+
+int home_damage_load(const fs_t *fs, const char *directory, home_damage_t *out) {
+    char text[256], states[LIMIT_PATH_BYTES];
+    unsigned step;
+    home_states_path(states, directory);
+    int rc = text_load(fs, states, "DAMAGE", text, sizeof text);
+    if (rc)
+        return rc;
+    int fields =
+        sscanf(text, DAMAGE_FORMAT(SCNu64), &out->number, &step, &out->index, &out->repaired_s);
+    if (fields != 4 || step >= HOME_STEP_END)
+        return DRAX_ECORRUPT;
+    out->step = (home_step_t) step;
+    return 0;
 }
 
 void home_journal_path(char out[LIMIT_PATH_BYTES], const char *directory) {

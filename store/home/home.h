@@ -7,12 +7,14 @@
  *   synced          how far the journal was synced (sync_note.h)
  *   state/CURRENT   the state directory in force, and where it was installed
  *   state/DIFFERS   one that was found to differ from the other nodes', and is not to be used
+ *   state/DAMAGE    what is being done about a damaged one, and the time of the last repair
  *   state/NNNNNNNN/ LevelDB
  *
  *   identity = "drax-identity 1\n" "cluster C\n" "node N\n" [ "restored\n" ]
  *              [ "founded LEVEL\n" ] { member } sum
  *   member   = "member ID ROLE ADDR RAFT_ADDR\n"
  *   CURRENT  = "drax-state 1\n" "number N\n" "index I\n" "term T\n" sum
+ *   DAMAGE   = "drax-damage 1\n" "number N\n" "step S\n" "index I\n" "repaired SECONDS\n" sum
  *   sum      = "sum S\n"
  *
  * S is XXH3-64 of all before it, in hexadecimal. The members in identity are where a node that
@@ -39,6 +41,21 @@ typedef struct home_current {
     uint64_t index, term;
 } home_current_t;
 
+typedef enum {
+    HOME_STEP_NONE,
+    HOME_STEP_FOUND,   /* the state is damaged, and is to be replaced */
+    HOME_STEP_REBUILD, /* it failed after entry `index`: the next start rebuilds it */
+    HOME_STEP_STALL,   /* the same, but the next start applies nothing after that entry */
+    HOME_STEP_END
+} home_step_t;
+
+typedef struct home_damage {
+    uint64_t number; /* of the state directory that `step` is about */
+    home_step_t step;
+    uint64_t index;
+    uint64_t repaired_s; /* since 1970; 0: never */
+} home_damage_t;
+
 /* Paths in this module are relative to `directory`, the home. DRAX_ENOTFOUND: there is none yet;
  * DRAX_ECORRUPT: it is damaged. What was loaded is durable. What is saved is durable, and so are
  * the names in the directory of the file before it: journal/ and state/ before identity,
@@ -47,6 +64,13 @@ int home_identity_load(const fs_t *fs, const char *directory, home_identity_t *o
 int home_identity_save(const fs_t *fs, const char *directory, const home_identity_t *identity);
 int home_current_load(const fs_t *fs, const char *directory, home_current_t *out);
 int home_current_save(const fs_t *fs, const char *directory, const home_current_t *current);
+
+int home_damage_load(const fs_t *fs, const char *directory, home_damage_t *out);
+int home_damage_save(const fs_t *fs, const char *directory, const home_damage_t *damage);
+
+/* If one bit of the file `name` (identity, state/CURRENT, ...) is wrong, the checksum tells which,
+ * and the file is written again. True: it was. */
+bool home_file_correct(const fs_t *fs, const char *directory, const char *name);
 
 /* Is the state directory `number` not to be used? */
 int home_differs_save(const fs_t *fs, const char *directory, uint64_t number);

@@ -69,6 +69,7 @@ struct journal {
     uint64_t segment_bytes;
     uint64_t salt;
     bool dead;
+    bool damaged; /* a read has found damage */
     bool salvage; /* as the options say */
     uint64_t reached;
 

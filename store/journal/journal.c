@@ -244,6 +244,10 @@ bool journal_dead(const journal_t *self) {
     return self->dead;
 }
 
+bool journal_damaged(const journal_t *self) {
+    return self->damaged;
+}
+
 uint64_t journal_salt(const journal_t *self) {
     return self->salt;
 }

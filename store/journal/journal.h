@@ -84,6 +84,8 @@ int journal_used_release(journal_t *self);
 int journal_rest(journal_t *self);
 
 bool journal_dead(const journal_t *self);
+/* Has a read found damage since the journal was opened? */
+bool journal_damaged(const journal_t *self);
 uint64_t journal_salt(const journal_t *self); /* as it was made: tells it from any other */
 /* Position up to which all is synced; it only grows. */
 uint64_t journal_synced(const journal_t *self);

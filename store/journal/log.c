@@ -55,6 +55,7 @@ int journal_read(journal_t *self, uint64_t from, uint64_t max_bytes, entries_t *
             break;
         rc = entry_read(&record, bytes + RECORD_BYTES, out);
     }
+    self->damaged |= rc == DRAX_ECORRUPT;
     if (self->window_capacity > JOURNAL_PIECE_BYTES) {
         free(self->window);
         self->window = NULL;
@@ -71,6 +72,7 @@ int log_time_at(journal_t *self, uint64_t index, uint64_t *time_ms) {
     record_t record;
     const uint8_t *bytes;
     int rc = reader_find(&reader, index, &record, &bytes);
+    self->damaged |= rc == DRAX_ECORRUPT;
     if (rc == 0)
         *time_ms = record.time_ms;
     return rc;

@@ -1,0 +1,140 @@
+/* damage.c: see damage.h. Owns the choice of the next step and its report, but takes no step. */
+#include "actors/storage/damage.h"
+
+#include "actors/storage/internal.h"
+
+static int note_save(storage_actor_t *self) {
+    int rc = home_damage_save(self->options.fs, self->home, &self->damage.note);
+    if (rc)
+        log_warning(self->log, "cannot write the file state/DAMAGE: %s", error_text(rc));
+    return rc;
+}
+
+int storage_damage_note(storage_actor_t *self, home_step_t step) {
+    self->damage.note.number = self->current.number;
+    self->damage.note.step = step;
+    return note_save(self);
+}
+
+void storage_damage_open(storage_actor_t *self) {
+    home_damage_t *note = &self->damage.note;
+    if (home_damage_load(self->options.fs, self->home, note) != 0)
+        *note = (home_damage_t){0};
+    /* A crash may have come between a repair and its report. */
+    if (note->step != HOME_STEP_NONE && note->number != self->current.number)
+        storage_state_repaired(self, "the state was replaced");
+}
+
+/* ---- finding damage ---- */
+
+static void damage_log(storage_actor_t *self, int rc) {
+    char detail[LIMIT_PATH_BYTES + 128] = "";
+    state_detail(self->state, detail, sizeof detail);
+    log_error(self->log, "this node's state is damaged: %s", detail[0] ? detail : error_text(rc));
+}
+
+int storage_rebuild_order(storage_actor_t *self) {
+    self->damage.note.index = state_applied(self->state);
+    int rc = storage_damage_note(self, HOME_STEP_REBUILD);
+    return rc ? rc : STORAGE_RESTART;
+}
+
+void storage_damage_found(storage_actor_t *self, int rc) {
+    damage_t *damage = &self->damage;
+    damage_kind_t kind = rc == DRAX_EUNSOUND ? DAMAGE_UNSOUND : DAMAGE_UNREADABLE;
+    if (journal_damaged(self->journal)) { /* history is read from the log */
+        self->fatal = DRAX_ECORRUPT;
+        return;
+    }
+    if (damage->found == kind || damage->found == DAMAGE_UNSOUND)
+        return;
+    damage->found = kind;
+    damage_log(self, rc);
+    bool replayable = journal_first_index(self->journal) == 1 && !damage->rebuilt;
+    if (storage_damage_note(self, HOME_STEP_FOUND) == 0 && replayable && kind == DAMAGE_UNREADABLE)
+        self->fatal = STORAGE_RESTART; /* the log has all entries, so no peer is needed */
+}
+
+int storage_read_failed(storage_actor_t *self, int rc, buffer_t *out) {
+    if (rc != DRAX_ECORRUPT && rc != DRAX_EIO)
+        return rc;
+    storage_damage_found(self, rc);
+    if (out)
+        rpc_failure(out, RPC_UNAVAILABLE,
+                    "this node cannot read the data, because it is damaged on its disk; ask "
+                    "another node, or try again later");
+    return 0;
+}
+
+int storage_turn_failed(storage_actor_t *self) {
+    damage_t *damage = &self->damage;
+    if (journal_damaged(self->journal)) {
+        log_error(self->log, "this node's log is damaged: storage restarts to repair it");
+        return STORAGE_RESTART;
+    }
+    uint64_t applied = state_applied(self->state);
+    damage_log(self, DRAX_ECORRUPT);
+    if (self->state_lost || (damage->stalled && applied >= damage->stall_index))
+        return DRAX_ECORRUPT;
+    bool rebuilt_in_vain = damage->rebuilt && applied <= damage->note.index;
+    if (!damage->stalled && !rebuilt_in_vain)
+        return storage_rebuild_order(self);
+    damage->note.index = applied;
+    int rc = storage_damage_note(self, HOME_STEP_STALL);
+    return rc ? rc : STORAGE_RESTART;
+}
+
+/* The note does not keep the stall: a new process tries again, since the cause may be gone. */
+void storage_stall(storage_actor_t *self) {
+    damage_t *damage = &self->damage;
+    damage->stalled = true;
+    damage->stall_index = damage->note.index;
+    if (damage->note.step == HOME_STEP_STALL) /* a sound state may fail at that entry, too */
+        damage->snapshot_least = damage->stall_index + 1;
+    log_error(self->log,
+              "this node cannot repair its state: it applies nothing after index=%llu until it has "
+              "a snapshot from the leader",
+              (unsigned long long) damage->stall_index);
+    (void) storage_damage_note(self, HOME_STEP_FOUND);
+}
+
+/* ---- reporting ---- */
+
+void storage_repaired(storage_actor_t *self, const char *how) {
+    if (self->options.salvage)
+        return;
+    log_warning(self->log, "damaged data was repaired: %s", how);
+    self->damage.note.repaired_s = self->options.wall_s ? self->options.wall_s() : 0;
+    (void) note_save(self);
+}
+
+void storage_state_repaired(storage_actor_t *self, const char *how) {
+    damage_t *damage = &self->damage;
+    damage->found = DAMAGE_NONE;
+    damage->ask_pause_ms = 0;
+    damage->note.step = HOME_STEP_NONE;
+    storage_repaired(self, how);
+}
+
+bool storage_state_wanted(const storage_actor_t *self) {
+    return self->state_lost || self->damage.stalled || self->damage.found != DAMAGE_NONE;
+}
+
+static damage_kind_t worst_damage(const storage_actor_t *self) {
+    if (self->state_lost)
+        return DAMAGE_STATE_LOST;
+    if (self->damage.stalled)
+        return DAMAGE_STALLED;
+    if (self->damage.found != DAMAGE_NONE)
+        return self->damage.found;
+    return self->damage.lost_keys.size ? DAMAGE_DATA_LOST : DAMAGE_NONE;
+}
+
+void storage_damage_tell(storage_actor_t *self) {
+    damage_kind_t kind = worst_damage(self);
+    if (!self->opened || kind == self->damage.told)
+        return;
+    self->damage.told = kind;
+    message_t message = {.kind = MESSAGE_DIGEST, .digest = {.digest = kind}};
+    self->post->local(self->post->self, ACTOR_RAFT, &message);
+}
