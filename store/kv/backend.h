@@ -22,6 +22,12 @@ typedef struct kv_backend {
     kv_iterator_t *(*iterator_new)(kv_t *self, kv_snapshot_t *snapshot);
     void (*iterator_destroy)(kv_iterator_t *self);
     void (*spare_large)(kv_iterator_t *self); /* NULL: none are read from elsewhere */
+    size_t (*size)(const kv_iterator_t *self); /* NULL with `spare_large` */
+    int (*whole)(kv_iterator_t *self);         /* NULL with `spare_large` */
+    /* NULL: nothing is ever damaged. */
+    void (*skip_damage)(kv_iterator_t *self, kv_damage_fn *report, void *hint);
+    /* As `seek`, but it need not read the value of another key. NULL: `seek` is as good. */
+    void (*find)(kv_iterator_t *self, slice_t key);
     void (*seek)(kv_iterator_t *self, slice_t key);
     void (*seek_before)(kv_iterator_t *self, slice_t key);
     void (*seek_last)(kv_iterator_t *self);
@@ -33,7 +39,11 @@ typedef struct kv_backend {
     int (*error)(const kv_iterator_t *self);
     void (*release)(kv_t *self);                        /* NULL: nothing is left behind */
     void (*detail)(kv_t *self, char *out, size_t size); /* NULL: there is none */
+    uint64_t (*bytes)(kv_t *self);                      /* NULL: it takes no space */
 } kv_backend_t;
+
+/* Reads one value with an iterator: all of it if `whole`, else as kv_peek does. */
+int kv_lookup(kv_t *self, slice_t key, bool whole, buffer_t *value, size_t *size);
 
 struct kv {
     const kv_backend_t *backend;

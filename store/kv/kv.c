@@ -20,6 +20,10 @@ void kv_release(kv_t *self) {
         self->backend->release(self);
 }
 
+uint64_t kv_bytes(kv_t *self) {
+    return self->backend->bytes ? self->backend->bytes(self) : 0;
+}
+
 void kv_detail(kv_t *self, char *out, size_t size) {
     out[0] = '\0';
     if (self->backend->detail)
@@ -50,22 +54,30 @@ void kv_batch_destroy(kv_batch_t **self) {
     *self = NULL;
 }
 
-int kv_peek(kv_t *self, slice_t key, buffer_t *value) {
+int kv_lookup(kv_t *self, slice_t key, bool whole, buffer_t *value, size_t *size) {
     buffer_reset(value);
     kv_iterator_t *at = kv_iterator_new(self, NULL);
     if (!at)
         return DRAX_ENOMEM;
-    kv_iterator_seek(at, key);
+    if (!whole)
+        kv_iterator_spare_large(at);
+    (at->backend->find ? at->backend->find : at->backend->seek)(at, key);
     int rc = kv_iterator_valid(at) ? 0 : kv_iterator_error(at);
     if (rc == 0 && kv_iterator_valid(at) && kv_key_compare(kv_iterator_key(at), key) == 0) {
         slice_t found = kv_iterator_value(at);
         buffer_append(value, found.data, found.size);
+        if (size)
+            *size = kv_iterator_size(at);
         rc = value->failed ? DRAX_ENOMEM : 0;
     } else if (rc == 0) {
         rc = DRAX_ENOTFOUND;
     }
     kv_iterator_destroy(&at);
     return rc;
+}
+
+int(kv_peek)(kv_t *self, slice_t key, buffer_t *value, size_t *size) {
+    return kv_lookup(self, key, false, value, size);
 }
 
 kv_snapshot_t *kv_snapshot_new(kv_t *self) {
@@ -91,6 +103,11 @@ void kv_iterator_destroy(kv_iterator_t **self) {
 void kv_iterator_spare_large(kv_iterator_t *self) {
     if (self->backend->spare_large)
         self->backend->spare_large(self);
+}
+
+void kv_iterator_skip_damage(kv_iterator_t *self, kv_damage_fn *report, void *hint) {
+    if (self->backend->skip_damage)
+        self->backend->skip_damage(self, report, hint);
 }
 
 void kv_iterator_seek(kv_iterator_t *self, slice_t key) {
@@ -123,6 +140,16 @@ slice_t kv_iterator_key(const kv_iterator_t *self) {
 
 slice_t kv_iterator_value(const kv_iterator_t *self) {
     return self->backend->value(self);
+}
+
+size_t kv_iterator_size(const kv_iterator_t *self) {
+    return self->backend->size ? self->backend->size(self) : kv_iterator_value(self).size;
+}
+
+int kv_iterator_whole(kv_iterator_t *self, slice_t *out) {
+    int rc = self->backend->whole ? self->backend->whole(self) : 0;
+    *out = rc ? (slice_t){NULL, 0} : kv_iterator_value(self);
+    return rc;
 }
 
 int kv_iterator_error(const kv_iterator_t *self) {

@@ -18,6 +18,9 @@ typedef struct kv_iterator kv_iterator_t;
 typedef struct kv_snapshot kv_snapshot_t;
 typedef struct kv_batch kv_batch_t;
 
+/* The head of a large value: so many of its first bytes can be read without reading the rest. */
+#define KV_HEAD_BYTES 4096
+
 /* The order of keys. */
 static inline int kv_key_compare(slice_t a, slice_t b) {
     return slice_compare(a, b);
@@ -39,12 +42,16 @@ typedef struct kv_leveldb_sizes {
     size_t buffer;        /* what LevelDB gathers before it makes a table, up to … */
     uint64_t many_tables; /* … so many bytes of tables; with more … */
     size_t many_buffer;   /* … this */
+    size_t cache;         /* bytes of values that were read last */
 } kv_leveldb_sizes_t;
 
 /* As kv_leveldb_open, with large values in files of `fs` (copied), and with other sizes. */
 int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const fs_t *fs,
                           const kv_leveldb_sizes_t *sizes);
 int kv_memory_open(kv_t **out);
+/* A read-only store that shows `kv` as it is now, and may be read on any thread. It counts as an
+ * open snapshot of `kv` (see kv_write) and must be closed first. It makes no batches. DRAX_ENOMEM. */
+int kv_snapshot_open(kv_t **out, kv_t *kv);
 
 void kv_close(kv_t **self);
 
@@ -53,8 +60,12 @@ void kv_close(kv_t **self);
 int kv_get(kv_t *self, slice_t key, buffer_t *value);
 /* The same, of a key that is about to be written. LevelDB takes gets that had to look into several
  * tables as a reason to merge these, though who writes makes that worth nothing; a peek is none. It
- * takes longer itself, most of all when there is no such key. */
-int kv_peek(kv_t *self, slice_t key, buffer_t *value);
+ * takes longer itself, most of all when there is no such key. Of a large value it gives only the
+ * head; `*size`, unless NULL, is the size of the whole value. */
+int kv_peek(kv_t *self, slice_t key, buffer_t *value, size_t *size);
+/* Until all callers pass `size`. */
+#define KV_PEEK_SIZED(self, key, value, size, ...) (kv_peek)(self, key, value, size)
+#define kv_peek(...) KV_PEEK_SIZED(__VA_ARGS__, NULL, NULL)
 
 kv_batch_t *kv_batch_new(kv_t *self);
 void kv_batch_put(kv_batch_t *self, slice_t key, slice_t value);
@@ -66,6 +77,8 @@ void kv_batch_destroy(kv_batch_t **self);
 int kv_write(kv_t *self, kv_batch_t *batch, bool sync);
 /* Memory that reads and writes left behind goes back to the system. Thread-safe. */
 void kv_release(kv_t *self);
+/* The bytes that the store takes on disk, large values included. Cheap and thread-safe. */
+uint64_t kv_bytes(kv_t *self);
 /* A sentence on the last DRAX_ECORRUPT, where there is more to tell; else empty. */
 void kv_detail(kv_t *self, char *out, size_t size);
 
@@ -77,9 +90,22 @@ void kv_snapshot_destroy(kv_t *self, kv_snapshot_t **snapshot);
  * until the next move. kv_iterator_error must be read after the iterator became invalid. */
 kv_iterator_t *kv_iterator_new(kv_t *self, kv_snapshot_t *snapshot);
 void kv_iterator_destroy(kv_iterator_t **self);
-/* From now on large values, which would have to be read from files of their own, are shown as empty
- * ones. */
+/* From now on large values, which would have to be read from files of their own, are cut to their
+ * first KV_HEAD_BYTES. Other values are still shown whole, whatever their size. */
 void kv_iterator_spare_large(kv_iterator_t *self);
+
+/* What an iterator had to leave out. Everything is borrowed for the call. */
+typedef struct kv_damage {
+    slice_t key;           /* the value of this key cannot be read; if the size is 0, then … */
+    slice_t after, before; /* … unknown keys between these two may be missing (size 0: no bound) */
+    const char *detail;
+} kv_damage_t;
+typedef void kv_damage_fn(void *hint, const kv_damage_t *damage);
+/* From now on kv_iterator_seek and kv_iterator_next go on behind a damaged table block or large
+ * value, and call `report` for each. A pair whose newest version may have been lost is reported
+ * instead of shown. Unless the iterator has a snapshot, nobody may write to the store meanwhile. */
+void kv_iterator_skip_damage(kv_iterator_t *self, kv_damage_fn *report, void *hint);
+
 void kv_iterator_seek(kv_iterator_t *self, slice_t key);        /* first key >= `key` */
 void kv_iterator_seek_before(kv_iterator_t *self, slice_t key); /* last key < `key` */
 void kv_iterator_seek_last(kv_iterator_t *self);
@@ -88,6 +114,11 @@ void kv_iterator_prev(kv_iterator_t *self);
 bool kv_iterator_valid(const kv_iterator_t *self);
 slice_t kv_iterator_key(const kv_iterator_t *self);
 slice_t kv_iterator_value(const kv_iterator_t *self);
+/* The size of the whole value, even if only its head is shown. */
+size_t kv_iterator_size(const kv_iterator_t *self);
+/* Reads the whole value, which kv_iterator_value shows from then on; the head is no longer valid.
+ * After an error the iterator is invalid. */
+int kv_iterator_whole(kv_iterator_t *self, slice_t *out);
 int kv_iterator_error(const kv_iterator_t *self);
 
 #endif

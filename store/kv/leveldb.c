@@ -57,6 +57,12 @@ int kv_leveldb_error(char *text) {
     return code;
 }
 
+int kv_leveldb_failure(const kv_leveldb_t *self, char *text) {
+    if (text)
+        large_detail_note(self->large, self->directory, text);
+    return kv_leveldb_error(text);
+}
+
 /* ---- open and close ---- */
 
 static int record_get(void *store, slice_t key, buffer_t *record);
@@ -65,6 +71,7 @@ int kv_leveldb_database_open(kv_leveldb_t *self) {
     char *text = NULL;
     leveldb_options_set_write_buffer_size(self->options, self->buffer_bytes);
     leveldb_env_pace(self->env, false); /* readers wait for this */
+    leveldb_env_count(self->env, self->directory);
     self->db = leveldb_open(self->options, self->directory, &text);
     leveldb_env_pace(self->env, true);
     return kv_leveldb_error(text);
@@ -103,7 +110,7 @@ static int record_get(void *store, slice_t key, buffer_t *record) {
     size_t size = 0;
     char *bytes =
         leveldb_get(self->db, self->get_options, kv_leveldb_chars(key), key.size, &size, &text);
-    int rc = kv_leveldb_error(text);
+    int rc = kv_leveldb_failure(self, text);
     if (rc)
         return rc;
     if (!bytes)
@@ -180,6 +187,11 @@ static void store_detail(kv_t *kv, char *out, size_t size) {
     large_detail(((kv_leveldb_t *) kv)->large, out, size);
 }
 
+static uint64_t store_bytes(kv_t *kv) {
+    const kv_leveldb_t *self = (const kv_leveldb_t *) kv;
+    return leveldb_env_bytes(self->env) + large_bytes(self->large);
+}
+
 /* Batches and iterators have the rest of it themselves. */
 static const kv_backend_t leveldb_backend = {
     .close = store_close,
@@ -191,6 +203,7 @@ static const kv_backend_t leveldb_backend = {
     .iterator_new = kv_leveldb_iterator_new,
     .release = kv_leveldb_release,
     .detail = store_detail,
+    .bytes = store_bytes,
 };
 
 static int large_files_open(kv_leveldb_t *self) {
@@ -234,7 +247,7 @@ int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const 
     self->fs = *fs;
     kv_leveldb_sizes_set(self, sizes);
     self->directory = strdup(directory);
-    self->values = value_cache_new(STATE_CACHE_BYTES);
+    self->values = value_cache_new(self->sizes.cache);
     int rc = self->directory && self->values ? large_files_open(self) : DRAX_ENOMEM;
     if (rc) {
         value_cache_destroy(&self->values);

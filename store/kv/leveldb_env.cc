@@ -25,6 +25,7 @@
 #include <cstring>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "store/fs/pace.h"
 
@@ -51,6 +52,10 @@ uint64_t now_us() {
 
 bool ends_with(const std::string &text, const std::string &end) {
     return text.size() >= end.size() && std::equal(end.rbegin(), end.rend(), text.rbegin());
+}
+
+bool is_table_or_log(const std::string &path) {
+    return ends_with(path, ".ldb") || ends_with(path, ".log");
 }
 
 leveldb::Status error_status(const std::string &path, int error) {
@@ -110,13 +115,15 @@ class Table final : public leveldb::RandomAccessFile {
 class Growing final : public leveldb::WritableFile {
   public:
     /* Takes `file`. */
-    Growing(leveldb::WritableFile *file, bool table, const std::atomic<bool> *paced)
-        : file_(file), table_(table), paced_(paced) {
+    Growing(leveldb::WritableFile *file, bool table, const std::atomic<bool> *paced,
+            std::atomic<int64_t> *bytes)
+        : file_(file), table_(table), paced_(paced), bytes_(bytes) {
     }
 
     leveldb::Status Append(const leveldb::Slice &data) override {
         leveldb::Status status = file_->Append(data);
         unsynced_ += data.size();
+        *bytes_ += static_cast<int64_t>(data.size());
         return status.ok() && *paced_ && unsynced_ >= pace_piece_bytes(sync_us_) ? Sync() : status;
     }
 
@@ -141,6 +148,7 @@ class Growing final : public leveldb::WritableFile {
     const std::unique_ptr<leveldb::WritableFile> file_;
     const bool table_;
     const std::atomic<bool> *const paced_;
+    std::atomic<int64_t> *const bytes_;
     uint64_t unsynced_ = 0, sync_us_ = 0;
 };
 
@@ -169,6 +177,19 @@ class Environment final : public leveldb::EnvWrapper {
         paced_ = paced;
     }
 
+    void Count(const std::string &directory) {
+        std::vector<std::string> names;
+        int64_t bytes = 0;
+        (void) GetChildren(directory, &names);
+        for (const std::string &name : names)
+            bytes += CountedSize(std::string(directory).append("/").append(name));
+        bytes_ = bytes;
+    }
+
+    uint64_t Bytes() const {
+        return static_cast<uint64_t>(std::max<int64_t>(bytes_, 0));
+    }
+
     leveldb::Status NewRandomAccessFile(const std::string &path,
                                         leveldb::RandomAccessFile **result) override {
         int fd = table_open(path);
@@ -180,23 +201,33 @@ class Environment final : public leveldb::EnvWrapper {
                                     leveldb::WritableFile **result) override {
         leveldb::Status status = leveldb::EnvWrapper::NewWritableFile(path, result);
         bool table = ends_with(path, ".ldb");
-        if (status.ok() && (table || ends_with(path, ".log")))
-            *result = new Growing(*result, table, &paced_);
+        if (status.ok() && is_table_or_log(path))
+            *result = new Growing(*result, table, &paced_, &bytes_);
         return status;
     }
 
     /* LevelDB does not hold its lock meanwhile. */
     leveldb::Status RemoveFile(const std::string &path) override {
         int fd = paced_ ? open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;
+        int64_t size = CountedSize(path);
         leveldb::Status status = leveldb::EnvWrapper::RemoveFile(path);
         if (fd >= 0) {
             file_shrink(fd);
             close(fd);
         }
+        if (status.ok())
+            bytes_ -= size;
         return status;
     }
 
   private:
+    int64_t CountedSize(const std::string &path) {
+        uint64_t size = 0;
+        bool counted = is_table_or_log(path) && GetFileSize(path, &size).ok();
+        return counted ? static_cast<int64_t>(size) : 0;
+    }
+
+    std::atomic<int64_t> bytes_{0};
     std::atomic<int> left_;
     std::atomic<bool> paced_{false};
 };
@@ -212,4 +243,12 @@ leveldb_env_t *leveldb_env_new() {
 
 void leveldb_env_pace(leveldb_env_t *self, bool paced) {
     static_cast<Environment *>(self->rep)->Pace(paced);
+}
+
+void leveldb_env_count(leveldb_env_t *self, const char *directory) {
+    static_cast<Environment *>(self->rep)->Count(directory);
+}
+
+uint64_t leveldb_env_bytes(const leveldb_env_t *self) {
+    return static_cast<const Environment *>(self->rep)->Bytes();
 }

@@ -4,6 +4,7 @@
 
 #include <leveldb/c.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -16,6 +17,11 @@ leveldb_env_t *leveldb_env_new(void);
 /* Whether tables and logs reach the disk, and leave it, in pieces (pace.h), those that are open
  * too. At first they do not. From any thread. */
 void leveldb_env_pace(leveldb_env_t *self, bool paced);
+
+/* Adds up the tables and logs in `directory`. The database must be closed. */
+void leveldb_env_count(leveldb_env_t *self, const char *directory);
+/* That sum, with what was written and removed since. From any thread. */
+uint64_t leveldb_env_bytes(const leveldb_env_t *self);
 
 #ifdef __cplusplus
 }

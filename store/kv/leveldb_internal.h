@@ -52,6 +52,8 @@ static inline const char *kv_leveldb_chars(slice_t bytes) {
 
 /* The code for what LevelDB said; 0 for NULL. Frees the text. */
 int kv_leveldb_error(char *text);
+/* The same, and the text is kept for kv_detail: it may name a damaged table. */
+int kv_leveldb_failure(const kv_leveldb_t *self, char *text);
 /* Opens the database, with a write buffer of `buffer_bytes`. `lock` is held for writing, or nobody
  * knows the store yet. */
 int kv_leveldb_database_open(kv_leveldb_t *self);

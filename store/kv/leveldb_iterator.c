@@ -9,11 +9,19 @@
  * that can still lead to.
  *  2. After an error it is not valid any more. LevelDB's own goes on behind a block or a table that
  * it cannot read, as if the keys there did not exist, or as older tables have them.
+ *  3. An iterator that skips damage therefore confirms each pair near the damage with a get, which
+ * fails instead of returning an older version.
  */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "broker/error.h"
+#include "broker/limits.h"
 #include "store/kv/leveldb_internal.h"
+
+static_assert(KV_HEAD_BYTES == LARGE_HEAD_BYTES, "a head is what a file can verify by itself");
+
+#define DETAIL_BYTES (256u + LIMIT_PATH_BYTES)
 
 typedef struct iterator {
     kv_iterator_t kv;
@@ -26,6 +34,12 @@ typedef struct iterator {
     int failed;     /* why a move or that value could not be read; the iterator is invalid then */
     bool valid;
     slice_t key, value; /* of the pair it stands at: LevelDB takes long to say it each time */
+    size_t size;        /* of the whole value */
+    /* For kv_iterator_skip_damage. */
+    kv_damage_fn *report; /* NULL: damage stops the iterator */
+    void *report_hint;
+    bool near_damage;
+    buffer_t sound_key; /* the last key before the damage */
 } iterator_t;
 
 static const kv_backend_t iterator_backend;
@@ -62,30 +76,127 @@ static void iterator_destroy(kv_iterator_t *kv) {
     large_view_close(self->store->large, &self->view);
     leveldb_readoptions_destroy(self->options);
     buffer_free(&self->large);
+    buffer_free(&self->sound_key);
     free(self);
 }
 
 static int database_error(const iterator_t *self) {
     char *text = NULL;
     leveldb_iter_get_error(self->at, &text);
-    return kv_leveldb_error(text);
+    return kv_leveldb_failure(self->store, text);
 }
 
-/* After each move: a reference's place is taken by what it stands for. */
-static void iterator_settle(iterator_t *self) {
-    self->failed = database_error(self);
-    self->valid = !self->failed && leveldb_iter_valid(self->at);
-    if (!self->valid)
-        return;
-    self->key.data = (const uint8_t *) leveldb_iter_key(self->at, &self->key.size);
+static slice_t database_key(const iterator_t *self) {
+    slice_t key;
+    key.data = (const uint8_t *) leveldb_iter_key(self->at, &key.size);
+    return key;
+}
+
+/* Shows the pair that LevelDB stands at: a reference's place is taken by what it stands for. */
+static void pair_load(iterator_t *self, bool whole) {
+    large_reference_t reference = {0};
+    self->key = database_key(self);
     self->value.data = (const uint8_t *) leveldb_iter_value(self->at, &self->value.size);
+    self->size = self->value.size;
     if (!large_reference_is(self->value))
         return;
     buffer_reset(&self->large);
-    if (!self->spares_large)
-        self->failed = large_read(self->store->large, self->key, self->value, &self->large);
+    self->failed = large_reference_parse(self->value, &reference);
+    if (!self->failed)
+        self->failed = (whole ? large_read : large_read_head)(self->store->large, self->key,
+                                                              self->value, &self->large);
     self->valid = !self->failed;
     self->value = (slice_t){self->large.data, self->large.size};
+    self->size = (size_t) reference.size;
+}
+
+/* Invariant 2. */
+static bool database_valid(iterator_t *self) {
+    self->failed = database_error(self);
+    return !self->failed && leveldb_iter_valid(self->at);
+}
+
+/* After each move. */
+static void iterator_settle(iterator_t *self) {
+    self->valid = database_valid(self);
+    if (self->valid)
+        pair_load(self, !self->spares_large);
+}
+
+/* ---- skipping damage ---- */
+
+static void damage_report(const iterator_t *self, kv_damage_t damage) {
+    char detail[DETAIL_BYTES];
+    large_detail(self->store->large, detail, sizeof detail);
+    damage.detail = detail;
+    self->report(self->report_hint, &damage);
+}
+
+/* LevelDB's iterator never forgets an error. Only a new one, at the same key, can tell whether the
+ * damage is behind it. */
+static void database_renew(iterator_t *self) {
+    leveldb_iterator_t *fresh = leveldb_create_iterator(self->store->db, self->options);
+    slice_t key = database_key(self);
+    leveldb_iter_seek(fresh, kv_leveldb_chars(key), key.size);
+    leveldb_iter_destroy(self->at);
+    self->at = fresh;
+}
+
+/* Notes where damaged blocks begin, and reports them where they end. */
+static void damage_track(iterator_t *self) {
+    bool damaged = database_error(self) != 0;
+    self->near_damage = self->near_damage || damaged;
+    if (damaged && leveldb_iter_valid(self->at)) {
+        database_renew(self);
+        if (leveldb_iter_valid(self->at) && database_error(self))
+            return;
+    }
+    slice_t key = leveldb_iter_valid(self->at) ? database_key(self) : (slice_t){NULL, 0};
+    slice_t after = {self->sound_key.data, self->sound_key.size};
+    if (self->near_damage)
+        damage_report(self, (kv_damage_t){.after = after, .before = key});
+    self->near_damage = false;
+    buffer_reset(&self->sound_key);
+    buffer_append(&self->sound_key, key.data, key.size);
+}
+
+/* Invariant 3. */
+static int pair_confirm(const iterator_t *self) {
+    char *text = NULL;
+    size_t size;
+    slice_t key = database_key(self);
+    leveldb_free(
+        leveldb_get(self->store->db, self->options, kv_leveldb_chars(key), key.size, &size, &text));
+    return kv_leveldb_failure(self->store, text);
+}
+
+/* Moves on to the first pair that can be read. */
+static void damage_skip(iterator_t *self) {
+    for (;; leveldb_iter_next(self->at)) {
+        damage_track(self);
+        self->valid = leveldb_iter_valid(self->at);
+        self->failed = self->valid && self->near_damage ? pair_confirm(self) : 0;
+        if (self->valid && !self->failed)
+            pair_load(self, !self->spares_large);
+        if (!self->failed || self->failed == DRAX_ENOMEM)
+            return;
+        damage_report(self, (kv_damage_t){.key = database_key(self)});
+    }
+}
+
+static void iterator_skip_damage(kv_iterator_t *kv, kv_damage_fn *report, void *hint) {
+    iterator_t *self = (iterator_t *) kv;
+    self->report = report;
+    self->report_hint = hint;
+}
+
+/* ---- moves ---- */
+
+static void forward_settle(iterator_t *self) {
+    if (self->report)
+        damage_skip(self);
+    else
+        iterator_settle(self);
 }
 
 static void iterator_spare_large(kv_iterator_t *kv) {
@@ -95,7 +206,15 @@ static void iterator_spare_large(kv_iterator_t *kv) {
 static void iterator_seek(kv_iterator_t *kv, slice_t key) {
     iterator_t *self = (iterator_t *) kv;
     leveldb_iter_seek(self->at, kv_leveldb_chars(key), key.size);
-    iterator_settle(self);
+    forward_settle(self);
+}
+
+static void iterator_find(kv_iterator_t *kv, slice_t key) {
+    iterator_t *self = (iterator_t *) kv;
+    leveldb_iter_seek(self->at, kv_leveldb_chars(key), key.size);
+    self->valid = database_valid(self) && kv_key_compare(database_key(self), key) == 0;
+    if (self->valid)
+        pair_load(self, !self->spares_large);
 }
 
 static void iterator_seek_before(kv_iterator_t *kv, slice_t key) {
@@ -117,7 +236,7 @@ static void iterator_seek_last(kv_iterator_t *kv) {
 static void iterator_next(kv_iterator_t *kv) {
     iterator_t *self = (iterator_t *) kv;
     leveldb_iter_next(self->at);
-    iterator_settle(self);
+    forward_settle(self);
 }
 
 static void iterator_prev(kv_iterator_t *kv) {
@@ -138,6 +257,17 @@ static slice_t iterator_value(const kv_iterator_t *kv) {
     return ((const iterator_t *) kv)->value;
 }
 
+static size_t iterator_size(const kv_iterator_t *kv) {
+    return ((const iterator_t *) kv)->size;
+}
+
+static int iterator_whole(kv_iterator_t *kv) {
+    iterator_t *self = (iterator_t *) kv;
+    if (self->value.size < self->size)
+        pair_load(self, true);
+    return self->failed;
+}
+
 static int iterator_error(const kv_iterator_t *kv) {
     return ((const iterator_t *) kv)->failed;
 }
@@ -146,6 +276,10 @@ static int iterator_error(const kv_iterator_t *kv) {
 static const kv_backend_t iterator_backend = {
     .iterator_destroy = iterator_destroy,
     .spare_large = iterator_spare_large,
+    .size = iterator_size,
+    .whole = iterator_whole,
+    .skip_damage = iterator_skip_damage,
+    .find = iterator_find,
     .seek = iterator_seek,
     .seek_before = iterator_seek_before,
     .seek_last = iterator_seek_last,

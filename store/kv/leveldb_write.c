@@ -138,7 +138,7 @@ static int batch_write(kv_leveldb_t *self, batch_ops_t *batch, bool sync) {
      * write that stalls. */
     char *text = NULL;
     leveldb_write(self->db, sync ? self->sync_options : self->write_options, batch->ops, &text);
-    rc = kv_leveldb_error(text);
+    rc = kv_leveldb_failure(self, text);
     if (rc) {
         self->write_failed = true;
         large_batch_end(self->large, &batch->large, false); /* the log may have it all the same */

@@ -39,6 +39,7 @@ typedef struct store {
     struct version_tree tree;
     uint64_t seq;
     size_t views;
+    uint64_t bytes; /* of the keys and values in the tree */
     bool garbage; /* some version may be of no use any more */
 } store_t;
 
@@ -109,6 +110,7 @@ static void key_sweep(store_t *self, version_t *newest) {
     while (old != next) {
         version_t *after = RB_NEXT(version_tree, &self->tree, old);
         RB_REMOVE(version_tree, &self->tree, old);
+        self->bytes -= old->key.size + old->value.size;
         free(old);
         old = after;
     }
@@ -126,6 +128,7 @@ static int store_write(kv_t *kv, kv_batch_t *kv_batch, bool sync) {
         STAILQ_REMOVE_HEAD(&batch->list, next);
         version->seq = ++self->seq;
         RB_INSERT(version_tree, &self->tree, version);
+        self->bytes += version->key.size + version->value.size;
         if (self->views)
             self->garbage = true;
         else
@@ -299,6 +302,14 @@ static int store_error(const kv_iterator_t *kv) {
     return 0;
 }
 
+static uint64_t store_bytes(kv_t *kv) {
+    store_t *self = (store_t *) kv;
+    pthread_mutex_lock(&self->lock);
+    uint64_t bytes = self->bytes;
+    pthread_mutex_unlock(&self->lock);
+    return bytes;
+}
+
 static void store_close(kv_t *kv) {
     store_t *self = (store_t *) kv;
     version_t *at = RB_MIN(version_tree, &self->tree);
@@ -333,6 +344,7 @@ static const kv_backend_t memory_backend = {
     .key = store_key,
     .value = store_value,
     .error = store_error,
+    .bytes = store_bytes,
 };
 
 int kv_memory_open(kv_t **out) {

@@ -1,13 +1,18 @@
 /* file.c: the layout of a large value's file, and of the record that refers to it.
  *
- *   file      = header key value rest*        rest: of a longer value that the file held before
+ *   file      = header key value [trailer] rest* rest: of a longer value that the file held before
  *   header    = "DRAXLARG" version:u32 key_size:u32 number:u64 value_size:u64
  *               value_checksum:u64 checksum:u64                              48 bytes
+ *   trailer   = head_checksum:u64             if the value is longer than LARGE_HEAD_BYTES
  *   reference = "DRAXLARG" (2^64 - 1):u64 number:u64 value_size:u64 value_checksum:u64
  *
  * All numbers are big endian. value_checksum is the XXH3-64 of the value, seeded with the number;
  * checksum that of the header before it, seeded with the XXH3-64 of the key. So neither a file
  * under another's name nor what a file held before is ever taken for the value.
+ *
+ * head_checksum is the XXH3-64 of the value's first LARGE_HEAD_BYTES, seeded with value_checksum.
+ * Releases up to 0.2.0 write no trailer and take one for `rest`. If the trailer is missing or does
+ * not match, the head is verified by reading the whole value.
  */
 #include "store/large/file.h"
 
@@ -20,6 +25,7 @@
 
 #define VERSION 1u
 #define HEADER_BYTES 48u
+#define TRAILER_BYTES 8u
 #define MAGIC_BYTES 8u
 /* A reference's own beginning: no number of a record of the state is that high. */
 #define MARK UINT64_MAX
@@ -52,8 +58,16 @@ void large_reference_encode(const large_reference_t *self, uint8_t out[LARGE_REF
 
 /* ---- files ---- */
 
+static size_t trailer_size(uint64_t value_size) {
+    return value_size > LARGE_HEAD_BYTES ? TRAILER_BYTES : 0;
+}
+
 uint64_t large_file_size(slice_t key, slice_t value) {
-    return (uint64_t) HEADER_BYTES + key.size + value.size;
+    return (uint64_t) HEADER_BYTES + key.size + value.size + trailer_size(value.size);
+}
+
+static uint64_t head_checksum(const uint8_t *value, const large_reference_t *reference) {
+    return XXH3_64bits_withSeed(value, LARGE_HEAD_BYTES, reference->checksum);
 }
 
 static uint64_t header_checksum(const uint8_t *header, slice_t key) {
@@ -62,7 +76,8 @@ static uint64_t header_checksum(const uint8_t *header, slice_t key) {
 
 int large_file_write(const fs_t *fs, const char *path, bool create, slice_t key, slice_t value,
                      large_reference_t *reference) {
-    uint8_t header[HEADER_BYTES];
+    uint8_t header[HEADER_BYTES], trailer[TRAILER_BYTES];
+    bool trailed = trailer_size(value.size) > 0;
     fs_file_t *file = NULL;
     reference->size = value.size;
     reference->checksum = XXH3_64bits_withSeed(value.data, value.size, reference->number);
@@ -73,16 +88,19 @@ int large_file_write(const fs_t *fs, const char *path, bool create, slice_t key,
     be64_write(header + 24, reference->size);
     be64_write(header + 32, reference->checksum);
     be64_write(header + 40, header_checksum(header, key));
+    if (trailed)
+        be64_write(trailer, head_checksum(value.data, reference));
     /* struct iovec has no const; a write does not change what it points to. */
     struct iovec parts[] = {
         {.iov_base = header, .iov_len = sizeof header},
         {.iov_base = (void *) (uintptr_t) key.data, .iov_len = key.size},
         {.iov_base = (void *) (uintptr_t) value.data, .iov_len = value.size},
+        {.iov_base = trailer, .iov_len = sizeof trailer},
     };
     int rc = fs->open(fs->self, path, create, &file);
     if (rc)
         return rc;
-    rc = fs->pwritev(file, parts, 3, 0);
+    rc = fs->pwritev(file, parts, trailed ? 4 : 3, 0);
     if (rc == 0)
         rc = fs->sync(file);
     fs->close(&file);
@@ -166,8 +184,35 @@ static int value_read(const fs_t *fs, fs_file_t *file, slice_t key,
     return rc;
 }
 
-int large_file_read(const fs_t *fs, const char *path, slice_t key,
-                    const large_reference_t *reference, buffer_t *value, const char **reason) {
+/* Reads the head into `head`. False: the trailer does not confirm it. */
+static bool head_confirmed(const fs_t *fs, fs_file_t *file, slice_t key,
+                           const large_reference_t *reference, uint8_t head[LARGE_HEAD_BYTES]) {
+    uint8_t trailer[TRAILER_BYTES];
+    uint64_t start = HEADER_BYTES + key.size;
+    size_t got = 0;
+    return trailer_size(reference->size) &&
+           fs->pread(file, trailer, sizeof trailer, start + reference->size, &got) == 0 &&
+           got == sizeof trailer && fs->pread(file, head, LARGE_HEAD_BYTES, start, &got) == 0 &&
+           got == LARGE_HEAD_BYTES && head_checksum(head, reference) == be64_read(trailer);
+}
+
+static int head_read(const fs_t *fs, fs_file_t *file, slice_t key,
+                     const large_reference_t *reference, buffer_t *value, const char **reason) {
+    uint8_t head[LARGE_HEAD_BYTES];
+    size_t before = value->size;
+    if (head_confirmed(fs, file, key, reference, head)) {
+        buffer_append(value, head, sizeof head);
+        return value->failed ? DRAX_ENOMEM : 0;
+    }
+    int rc = value_read(fs, file, key, reference, value, reason);
+    if (rc == 0 && reference->size > LARGE_HEAD_BYTES)
+        value->size = before + LARGE_HEAD_BYTES;
+    return rc;
+}
+
+static int file_read(const fs_t *fs, const char *path, slice_t key,
+                     const large_reference_t *reference, bool whole, buffer_t *value,
+                     const char **reason) {
     large_reference_t found;
     fs_file_t *file = NULL;
     buffer_t own = {0};
@@ -182,8 +227,18 @@ int large_file_read(const fs_t *fs, const char *path, slice_t key,
                     found.checksum != reference->checksum))
         rc = damaged(reason, "the header is not that of the value referred to");
     if (rc == 0)
-        rc = value_read(fs, file, key, reference, value, reason);
+        rc = (whole ? value_read : head_read)(fs, file, key, reference, value, reason);
     fs->close(&file);
     buffer_free(&own);
     return rc;
+}
+
+int large_file_head(const fs_t *fs, const char *path, slice_t key,
+                    const large_reference_t *reference, buffer_t *value, const char **reason) {
+    return file_read(fs, path, key, reference, false, value, reason);
+}
+
+int large_file_read(const fs_t *fs, const char *path, slice_t key,
+                    const large_reference_t *reference, buffer_t *value, const char **reason) {
+    return file_read(fs, path, key, reference, true, value, reason);
 }

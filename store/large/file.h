@@ -11,6 +11,7 @@
 #include "store/fs/fs.h"
 
 #define LARGE_REFERENCE_BYTES 40u
+#define LARGE_HEAD_BYTES 4096u /* of a value, which can be read and verified by themselves */
 
 /* What stands for a value: which file has it, and how it can be told from any other. */
 typedef struct large_reference {
@@ -32,6 +33,9 @@ int large_file_write(const fs_t *fs, const char *path, bool create, slice_t key,
 /* Whose value the file holds, by its header alone, and its size. DRAX_ECORRUPT with *reason. */
 int large_file_key(const fs_t *fs, const char *path, uint64_t number, buffer_t *key, uint64_t *size,
                    const char **reason);
+/* Appends the first LARGE_HEAD_BYTES of the value; otherwise as large_file_read. */
+int large_file_head(const fs_t *fs, const char *path, slice_t key,
+                    const large_reference_t *reference, buffer_t *value, const char **reason);
 /* Appends the value, once all was verified. DRAX_ECORRUPT with *reason, also when there is no file.
  */
 int large_file_read(const fs_t *fs, const char *path, slice_t key,

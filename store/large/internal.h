@@ -23,6 +23,7 @@
 
 #include <bsd/sys/tree.h>
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "broker/error.h"
 #include "broker/limits.h"
@@ -64,6 +65,8 @@ struct large {
     bool recovered;
     struct large_owners live; /* this and `retired`: the one who writes batches alone */
     large_list_t retired;
+    uint64_t live_bytes;
+    _Atomic uint64_t bytes; /* for large_bytes */
 
     pthread_mutex_t lock; /* guards what follows; not held while files are written */
     bool ready;           /* the directory is there, durably */
@@ -101,6 +104,8 @@ void large_old_add(large_t *self, const large_item_t *file);
 
 /* ---- large.c ---- */
 
+/* Brings large_bytes up to date. Only for the one who writes batches. */
+void large_bytes_count(large_t *self);
 /* For large_detail: what is wrong with the value's file `number`. */
 void large_detail_set(large_t *self, uint64_t number, const char *reason);
 

@@ -90,7 +90,7 @@ static size_t unseen_count(large_t *self) {
     return count;
 }
 
-void large_reclaim(large_t *self) {
+static void unseen_reclaim(large_t *self) {
     size_t count = unseen_count(self);
     large_item_t *files = self->retired.items;
     if (!count)
@@ -110,6 +110,24 @@ void large_reclaim(large_t *self) {
             large_remove(self, files[i].number, LARGE_OLD);
     }
     large_list_cut(&self->retired, 0, count);
+}
+
+void large_bytes_count(large_t *self) {
+    uint64_t bytes = self->live_bytes;
+    for (size_t i = 0; i < self->retired.count; i++)
+        bytes += self->retired.items[i].size;
+    pthread_mutex_lock(&self->lock);
+    self->bytes = bytes + self->old_bytes;
+    pthread_mutex_unlock(&self->lock);
+}
+
+uint64_t large_bytes(const large_t *self) {
+    return self->bytes;
+}
+
+void large_reclaim(large_t *self) {
+    unseen_reclaim(self);
+    large_bytes_count(self);
 }
 
 void large_view_open(large_t *self, large_view_t *view) {
@@ -138,15 +156,19 @@ bool large_viewed(large_t *self) {
 
 /* ---- reading ---- */
 
-void large_detail_set(large_t *self, uint64_t number, const char *reason) {
-    char path[LIMIT_PATH_BYTES];
-    large_path(self, number, LARGE_VALUE, path);
+void large_detail_note(large_t *self, const char *path, const char *reason) {
     pthread_mutex_lock(&self->lock);
     (void) snprintf(self->detail, sizeof self->detail, "%s: %s", path, reason);
     pthread_mutex_unlock(&self->lock);
 }
 
-int large_read(large_t *self, slice_t key, slice_t record, buffer_t *value) {
+void large_detail_set(large_t *self, uint64_t number, const char *reason) {
+    char path[LIMIT_PATH_BYTES];
+    large_path(self, number, LARGE_VALUE, path);
+    large_detail_note(self, path, reason);
+}
+
+static int value_read(large_t *self, slice_t key, slice_t record, bool whole, buffer_t *value) {
     char path[LIMIT_PATH_BYTES];
     large_reference_t reference;
     const char *reason = "";
@@ -154,10 +176,19 @@ int large_read(large_t *self, slice_t key, slice_t record, buffer_t *value) {
     if (rc)
         return rc;
     large_path(self, reference.number, LARGE_VALUE, path);
-    rc = large_file_read(&self->fs, path, key, &reference, value, &reason);
+    rc = whole ? large_file_read(&self->fs, path, key, &reference, value, &reason)
+               : large_file_head(&self->fs, path, key, &reference, value, &reason);
     if (rc == DRAX_ECORRUPT)
         large_detail_set(self, reference.number, reason);
     return rc;
+}
+
+int large_read(large_t *self, slice_t key, slice_t record, buffer_t *value) {
+    return value_read(self, key, record, true, value);
+}
+
+int large_read_head(large_t *self, slice_t key, slice_t record, buffer_t *value) {
+    return value_read(self, key, record, false, value);
 }
 
 void large_detail(large_t *self, char *out, size_t size) {

@@ -75,7 +75,13 @@ bool large_viewed(large_t *self); /* is any open? */
  * file is gone or another's because the key was written meanwhile; then the store has another
  * record by now, unless it is read under a view. */
 int large_read(large_t *self, slice_t key, slice_t record, buffer_t *value);
+/* The same for the first LARGE_HEAD_BYTES of the value. */
+int large_read_head(large_t *self, slice_t key, slice_t record, buffer_t *value);
+/* The bytes of all files, as of the last large_reclaim or large_recover. */
+uint64_t large_bytes(const large_t *self);
 /* What was wrong with the file that gave DRAX_ECORRUPT last, with its path; empty: none did. */
 void large_detail(large_t *self, char *out, size_t size);
+/* Damage that the store found in its own files, so that large_detail tells of the latest damage. */
+void large_detail_note(large_t *self, const char *path, const char *reason);
 
 #endif

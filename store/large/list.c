@@ -103,12 +103,14 @@ int large_owner_set(large_t *self, slice_t key, const large_item_t *file) {
             memcpy(owner->key, key.data, key.size);
         RB_INSERT(large_owners, &self->live, owner);
     }
+    self->live_bytes += file->size - owner->file.size;
     owner->file = *file;
     return 0;
 }
 
 void large_owner_remove(large_t *self, large_owner_t *owner) {
     RB_REMOVE(large_owners, &self->live, owner);
+    self->live_bytes -= owner->file.size;
     free(owner);
 }
 

@@ -69,6 +69,7 @@ int large_recover(large_t *self, large_lookup_fn *lookup, void *hint) {
     if (listing.last >= self->next)
         self->next = listing.last + 1;
     self->recovered = self->recovered || rc == 0;
+    large_bytes_count(self);
     free(listing.values.items);
     free(listing.others[0].items);
     free(listing.others[1].items);

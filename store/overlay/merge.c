@@ -29,6 +29,15 @@ static void key_pass(merge_t *self) {
     }
 }
 
+static bool out_of_bounds(const merge_t *self, slice_t key) {
+    if (self->reverse)
+        return kv_key_compare(key, self->low) < 0;
+    if (!self->prefixed)
+        return self->high.size && kv_key_compare(key, self->high) >= 0;
+    key.size = key.size < self->high.size ? key.size : self->high.size;
+    return kv_key_compare(key, self->high) > 0;
+}
+
 /* Finds the next pair from where all stand, skipping what was deleted. */
 static int pair_find(merge_t *self) {
     for (;;) {
@@ -37,6 +46,7 @@ static int pair_find(merge_t *self) {
         if (self->valid) {
             self->key = kv_iterator_key(self->kv);
             self->value = kv_iterator_value(self->kv);
+            self->size = kv_iterator_size(self->kv);
         } else {
             int rc = kv_iterator_error(self->kv);
             if (rc)
@@ -50,8 +60,10 @@ static int pair_find(merge_t *self) {
             self->valid = true;
             self->key = overlay_node_key(node);
             self->value = overlay_node_value(node);
+            self->size = self->value.size;
             deleted = overlay_node_deleted(node);
         }
+        self->valid = self->valid && !out_of_bounds(self, self->key);
         if (!self->valid || !deleted)
             return 0;
         key_pass(self);
@@ -91,6 +103,27 @@ int merge_find(merge_t *self, slice_t key) {
         return rc;
     rc = merge_seek(self, key);
     return rc || stands_at(self, key) ? rc : DRAX_ENOTFOUND;
+}
+
+void merge_bound(merge_t *self, slice_t low, slice_t high) {
+    self->low = low;
+    self->high = high;
+    self->prefixed = false;
+}
+
+void merge_bound_prefix(merge_t *self, slice_t prefix) {
+    merge_bound(self, prefix, prefix);
+    self->prefixed = true;
+}
+
+void merge_heads_only(merge_t *self) {
+    kv_iterator_spare_large(self->kv);
+}
+
+int merge_whole(merge_t *self) {
+    int rc = self->value.size < self->size ? kv_iterator_whole(self->kv, &self->value) : 0;
+    self->valid = self->valid && rc == 0;
+    return rc;
 }
 
 int merge_open(merge_t *self, overlay_t *overlay, overlay_t *frozen, kv_t *kv) {

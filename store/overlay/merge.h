@@ -16,14 +16,26 @@ typedef struct merge {
     overlay_t *layers[MERGE_LAYERS];     /* newest first; NULL: none */
     overlay_node_t *nodes[MERGE_LAYERS]; /* where each layer stands; NULL: at its end */
     kv_iterator_t *kv;
+    slice_t low, high; /* the bounds; size 0: none */
+    bool prefixed;     /* keys that begin with `high` are within the bounds as well */
     bool reverse;
     bool valid;
     slice_t key, value; /* of the pair the walk stands at, when `valid` */
+    size_t size;        /* of the whole value, even if `value` is only its head */
 } merge_t;
 
 /* DRAX_ENOMEM. The walk stands nowhere at first. */
 int merge_open(merge_t *self, overlay_t *overlay, overlay_t *frozen, kv_t *kv);
 void merge_close(merge_t *self);
+/* From now on a walk upwards ends before the first key >= `high`, and one downwards before the first
+ * key < `low`, without going over the deleted keys beyond. Size 0: no bound. Both are borrowed. */
+void merge_bound(merge_t *self, slice_t low, slice_t high);
+/* The same for the keys that begin with `prefix`. */
+void merge_bound_prefix(merge_t *self, slice_t prefix);
+/* From now on `value` may be only the head of a large value (KV_HEAD_BYTES). */
+void merge_heads_only(merge_t *self);
+/* Makes `value` whole; slices into the head are no longer valid. 0, or the error of the kv store. */
+int merge_whole(merge_t *self);
 
 /* Each returns 0, with `valid` telling whether there is a pair, or the error of the kv store. */
 int merge_seek(merge_t *self, slice_t key);        /* upwards from the first key >= `key` */

@@ -31,11 +31,13 @@ static void named_set(state_t *self, const history_reader_t *record) {
 }
 
 /* The record the walk stands at. DRAX_ENOTFOUND: it is past them. */
-static int record_read(const merge_t *walk, history_reader_t *out) {
+static int record_read(merge_t *walk, history_reader_t *out) {
     uint64_t first;
     if (!walk->valid || walk->key.data[0] != PREFIX_HISTORY)
         return DRAX_ENOTFOUND;
     int rc = history_key_parse(walk->key, &first);
+    if (rc == 0)
+        rc = merge_whole(walk);
     return rc ? rc : history_open(out, first, walk->value);
 }
 

@@ -91,6 +91,10 @@ static kv_iterator_t *handle_iterator_new(kv_t *kv, kv_snapshot_t *snapshot) {
     return kv_iterator_new(memory_of(kv), snapshot);
 }
 
+static uint64_t handle_bytes(kv_t *kv) {
+    return kv_bytes(memory_of(kv));
+}
+
 static void store_clear(disk_store_t *self) {
     kv_close(&self->memory);
     *self = (disk_store_t){0};
@@ -110,6 +114,7 @@ static const kv_backend_t handle_backend = {
     .snapshot_new = handle_snapshot_new,
     .snapshot_destroy = handle_snapshot_destroy,
     .iterator_new = handle_iterator_new,
+    .bytes = handle_bytes,
 };
 
 /* ---- stores and directories ---- */

@@ -134,6 +134,23 @@ static int faulty_error(const kv_iterator_t *kv) {
     return self->error ? self->error : kv_iterator_error(self->inner);
 }
 
+static void faulty_spare_large(kv_iterator_t *kv) {
+    kv_iterator_spare_large(((faulty_iterator_t *) kv)->inner);
+}
+
+static size_t faulty_size(const kv_iterator_t *kv) {
+    return kv_iterator_size(((const faulty_iterator_t *) kv)->inner);
+}
+
+static int faulty_whole(kv_iterator_t *kv) {
+    slice_t value;
+    return kv_iterator_whole(((faulty_iterator_t *) kv)->inner, &value);
+}
+
+static uint64_t faulty_bytes(kv_t *kv) {
+    return kv_bytes(((faulty_t *) kv)->inner);
+}
+
 static void faulty_release(kv_t *kv) {
     faulty_t *self = (faulty_t *) kv;
     self->releases++;
@@ -160,6 +177,10 @@ static const kv_backend_t faulty_backend = {
     .value = faulty_value,
     .error = faulty_error,
     .release = faulty_release,
+    .spare_large = faulty_spare_large,
+    .size = faulty_size,
+    .whole = faulty_whole,
+    .bytes = faulty_bytes,
 };
 
 kv_t *kv_faulty_new(kv_t *inner, long *calls_left, int code) {

@@ -120,17 +120,40 @@ static void values_have_files(void **unused) {
     temp_dir_remove(&dir);
 }
 
-/* Who walks over keys alone reads no file: this one is not even there. */
+static void byte_flip(const char *path, off_t offset) {
+    uint8_t byte;
+    int fd = open(path, O_RDWR);
+    assert_int_equal(pread(fd, &byte, 1, offset), 1);
+    byte ^= 1;
+    assert_int_equal(pwrite(fd, &byte, 1, offset), 1);
+    close(fd);
+}
+
+static int peek_assert(kv_t *kv, const char *key, char fill, size_t whole_size) {
+    buffer_t head = {0};
+    size_t size = 0;
+    int rc = kv_peek(kv, slice(key), &head, &size);
+    if (rc == 0) {
+        filled_assert((slice_t){head.data, head.size}, fill, KV_HEAD_BYTES);
+        assert_int_equal(size, whole_size);
+    }
+    buffer_free(&head);
+    return rc;
+}
+
+/* The damage behind the head shows that the rest of the file is read only on demand. */
 static void a_walk_may_spare_large_values(void **unused) {
     (void) unused;
+    const size_t size = 3 * (size_t) KV_HEAD_BYTES;
     temp_dir_t dir;
     char path[512];
+    slice_t whole;
     temp_dir_make(&dir);
     kv_t *kv = store_open(&dir, true);
-    assert_int_equal(put(kv, "a", 'a', LARGE), 0);
-    assert_int_equal(put(kv, "b", 'b', 3), 0);
+    assert_int_equal(put(kv, "a", 'a', size), 0);
     assert_int_equal(files_count(&dir, path, sizeof path), 1);
-    assert_int_equal(unlink(path), 0);
+    assert_int_equal(put(kv, "b", 'b', size), 0);
+    byte_flip(path, 2 * (off_t) KV_HEAD_BYTES);
     kv_iterator_t *at = kv_iterator_new(kv, NULL);
     assert_non_null(at);
     kv_iterator_seek(at, slice("a"));
@@ -138,11 +161,59 @@ static void a_walk_may_spare_large_values(void **unused) {
     kv_iterator_spare_large(at);
     kv_iterator_seek(at, slice("a"));
     assert_true(kv_iterator_valid(at));
-    assert_int_equal(kv_iterator_value(at).size, 0);
+    filled_assert(kv_iterator_value(at), 'a', KV_HEAD_BYTES);
+    assert_int_equal(kv_iterator_size(at), size);
     kv_iterator_next(at);
-    assert_true(kv_iterator_valid(at));
-    filled_assert(kv_iterator_value(at), 'b', 3);
+    assert_int_equal(kv_iterator_whole(at, &whole), 0);
+    filled_assert(whole, 'b', size);
+    kv_iterator_prev(at);
+    assert_int_equal(kv_iterator_whole(at, &whole), DRAX_ECORRUPT);
+    assert_false(kv_iterator_valid(at));
     kv_iterator_destroy(&at);
+    assert_int_equal(peek_assert(kv, "a", 'a', size), 0);
+    byte_flip(path, KV_HEAD_BYTES / 2);
+    assert_int_equal(peek_assert(kv, "a", 'a', size), DRAX_ECORRUPT);
+    assert_int_equal(peek_assert(kv, "A", 0, 0), DRAX_ENOTFOUND); /* its neighbour is not read */
+    kv_close(&kv);
+    temp_dir_remove(&dir);
+}
+
+/* Release 0.2.0 wrote no trailer. */
+static void a_head_without_a_trailer_is_verified_by_the_whole_value(void **unused) {
+    (void) unused;
+    const size_t size = 3 * (size_t) KV_HEAD_BYTES;
+    temp_dir_t dir;
+    char path[512];
+    struct stat found;
+    temp_dir_make(&dir);
+    kv_t *kv = store_open(&dir, true);
+    assert_int_equal(put(kv, "a", 'a', size), 0);
+    assert_int_equal(files_count(&dir, path, sizeof path), 1);
+    assert_int_equal(stat(path, &found), 0);
+    assert_in_range(kv_bytes(kv), found.st_size + 1, found.st_size + 200);
+    assert_int_equal(truncate(path, found.st_size - 8), 0);
+    assert_int_equal(peek_assert(kv, "a", 'a', size), 0);
+    byte_flip(path, 2 * (off_t) KV_HEAD_BYTES);
+    assert_int_equal(peek_assert(kv, "a", 'a', size), DRAX_ECORRUPT);
+    kv_close(&kv);
+    temp_dir_remove(&dir);
+}
+
+static void a_snapshot_can_be_read_as_a_store(void **unused) {
+    (void) unused;
+    const size_t size = 2 * (size_t) KV_HEAD_BYTES;
+    temp_dir_t dir;
+    kv_t *then;
+    temp_dir_make(&dir);
+    kv_t *kv = store_open(&dir, true);
+    assert_int_equal(put(kv, "a", 'a', size), 0);
+    assert_int_equal(kv_snapshot_open(&then, kv), 0);
+    assert_int_equal(key_delete(kv, "a"), 0);
+    assert_int_equal(put(kv, "b", 'b', 3), 0);
+    assert_int_equal(get_assert(then, "a", 'a', size), 0);
+    assert_int_equal(peek_assert(then, "a", 'a', size), 0);
+    assert_int_equal(get_assert(then, "b", 0, 0), DRAX_ENOTFOUND);
+    kv_close(&then);
     kv_close(&kv);
     temp_dir_remove(&dir);
 }
@@ -369,6 +440,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(values_have_files),
         cmocka_unit_test(a_walk_may_spare_large_values),
+        cmocka_unit_test(a_head_without_a_trailer_is_verified_by_the_whole_value),
+        cmocka_unit_test(a_snapshot_can_be_read_as_a_store),
         cmocka_unit_test(a_forged_reference_is_a_value),
         cmocka_unit_test(views_outlive_changes),
         cmocka_unit_test(damage_is_told),
