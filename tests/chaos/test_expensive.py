@@ -1,0 +1,270 @@
+"""One user sends expensive but legal requests to three nodes that have 512 MiB of memory each.
+
+No actor may end, and the small puts of a second user must all succeed without a retry. Their
+latency is reported, but not judged. The requests are in expensive.py.
+
+    DRAX_EXPENSIVE_SECONDS   how long to go on; every kind of request is sent at least once
+    DRAX_EXPENSIVE_KINDS     the kinds to send, separated by commas; all if it is not set
+    DRAX_TEST_SEED           repeats the choices of an earlier run, though not its timing
+"""
+
+import collections
+import concurrent.futures
+import contextlib
+import itertools
+import os
+import pathlib
+import random
+import re
+import resource
+import socket
+import threading
+import time
+import unittest
+from collections.abc import Iterator
+from typing import NamedTuple
+
+import zmq
+
+import expensive
+import small_puts
+from burst import SERVED, Burst, Target
+from harness import ACTORS, Cluster, Node, wait_until
+from keyed import KeyedTestCase, key_give
+from small_puts import Put, SmallPuts
+from wire import response_unpack
+from workload import SEED
+
+SECONDS = float(os.environ.get("DRAX_EXPENSIVE_SECONDS", "20"))
+KINDS = os.environ.get("DRAX_EXPENSIVE_KINDS", ",".join(expensive.KINDS)).split(",")
+SHIM = os.environ["DRAX_MEMORY_LIMIT_SHIM"]
+PROTOCOL = pathlib.Path(__file__).resolve().parents[2] / "docs/PROTOCOL.md"
+
+MIB = 1 << 20
+# The address sanitizer adds shadow memory and red zones, and delays the reuse of freed memory.
+LIMIT_BYTES = 512 * MIB * (4 if os.environ.get("DRAX_SANITIZED") == "1" else 1)
+DISK_BYTES = 2048 * MIB  # of one node
+PARALLEL_BURSTS = 3
+BURST_S = min(10.0, max(1.0, SECONDS * PARALLEL_BURSTS / len(KINDS)))
+SAMPLE_S = 0.05
+SOCKETS = 8192
+# These errors mean that the generator is wrong, unless they depend on the state of the cluster.
+ILLEGAL = "INVALID_ARGUMENT", "UNKNOWN_METHOD", "PERMISSION_DENIED"
+STATE_DEPENDENT = "snapshot", "member_promote", "watch_cancel"
+
+
+class Run(NamedTuple):
+    """A finished burst."""
+
+    kind: str
+    began: float
+    ended: float
+    outcomes: collections.Counter[tuple[str, str]]
+
+
+class Generator:
+    """Runs bursts in several threads, round after round. A round has each kind once."""
+
+    def __init__(self, target: Target) -> None:
+        self.target = target
+        self.runs: list[Run] = []
+        self.stopping = threading.Event()
+        self.lock = threading.Lock()
+        self.schedule = self.schedule_make(time.monotonic() + SECONDS)
+
+    def schedule_make(self, deadline: float) -> Iterator[tuple[str, str]]:
+        """The kind and the seed of each burst."""
+        for number in itertools.count():
+            for kind in random.Random(f"{SEED} {number}").sample(KINDS, len(KINDS)):
+                if self.stopping.is_set() or (number > 0 and time.monotonic() > deadline):
+                    return
+                yield kind, f"{SEED} {number} {kind}"
+
+    def work(self) -> None:
+        while True:
+            with self.lock:
+                kind, seed = next(self.schedule, ("", ""))
+            if not kind:
+                return
+            began = time.monotonic()
+            with contextlib.closing(Burst(self.target, seed, BURST_S)) as burst:
+                expensive.KINDS[kind](burst)
+            self.runs.append(Run(kind, began, time.monotonic(), burst.outcomes))
+
+    def kinds_at(self, moment: float) -> str:
+        return ", ".join(run.kind for run in self.runs if run.began <= moment <= run.ended)
+
+
+class Meter:
+    """Samples the memory of the actors, and notices when one of them ends."""
+
+    def __init__(self, nodes: list[Node]) -> None:
+        self.pids = {node.name: node.actors() for node in nodes}
+        self.peaks: dict[str, collections.Counter[str]] = {
+            name: collections.Counter() for name in self.pids
+        }
+        self.ended: dict[str, float] = {}
+
+    def sample(self) -> None:
+        for name, pids in self.pids.items():
+            sizes = {actor: private_bytes(pid) for actor, pid in pids.items()}
+            self.peaks[name] |= collections.Counter({**sizes, "total": sum(sizes.values())})
+            for actor in sizes:
+                if not sizes[actor]:
+                    self.ended.setdefault(f"{actor} of {name}", time.monotonic())
+
+
+def private_bytes(pid: int) -> int:
+    """Resident memory that no file backs, so the kernel cannot reclaim it; 0 after the end."""
+    try:
+        _, resident, shared, *_ = pathlib.Path(f"/proc/{pid}/statm").read_text().split()
+    except OSError:
+        return 0
+    return (int(resident) - int(shared)) * resource.getpagesize()
+
+
+def disk_bytes(node: Node) -> int:
+    total = 0
+    for folder, _, names in os.walk(node.home):
+        for name in names:
+            with contextlib.suppress(FileNotFoundError):
+                total += os.stat(os.path.join(folder, name)).st_blocks * 512
+    return total
+
+
+def documented_methods() -> set[str]:
+    table = PROTOCOL.read_text().partition("| method |")[2].partition("\n\n")[0]
+    return set(re.findall(r"(?m)^\| `(\w+)`", table))
+
+
+def requests_report(runs: list[Run]) -> None:
+    print(f"{'kind':20} {'bursts':>6} {'seconds':>7} {'served':>9}  other outcomes")
+    for kind in KINDS:
+        own = [run for run in runs if run.kind == kind]
+        counts: collections.Counter[str] = collections.Counter()
+        for run in own:
+            for (_, outcome), count in run.outcomes.items():
+                counts[outcome] += count
+        seconds = sum(run.ended - run.began for run in own)
+        served = counts.pop(SERVED, 0)
+        others = ", ".join(f"{count} {outcome}" for outcome, count in counts.most_common())
+        print(f"{kind:20} {len(own):6} {seconds:7.1f} {served:9}  {others}")
+
+
+def puts_report(puts: list[Put], generator: Generator) -> None:
+    ordered = sorted(puts, key=lambda put: put.seconds)
+    p50, p99, slowest = ordered[len(puts) // 2], ordered[len(puts) * 99 // 100], ordered[-1]
+    print(
+        f"small puts: {len(puts)}, p50 {p50.seconds * 1000:.0f} ms, "
+        f"p99 {p99.seconds * 1000:.0f} ms, maximum {slowest.seconds * 1000:.0f} ms "
+        f"(during {generator.kinds_at(slowest.sent)})"
+    )
+    failures = collections.Counter(
+        f"{put.error} (during {generator.kinds_at(put.sent)})" for put in puts if put.error
+    )
+    for failure, count in failures.most_common(10):
+        print(f"{count} puts failed: {failure}")
+
+
+def nodes_report(nodes: list[Node], meter: Meter, generator: Generator) -> None:
+    for node in nodes:
+        peaks = meter.peaks[node.name]
+        memory = ", ".join(f"{part} {peaks[part] // MIB}" for part in (*ACTORS, "total"))
+        print(f"{node.name}: peak memory in MiB: {memory}; disk {disk_bytes(node) // MIB} MiB")
+    for actor, moment in meter.ended.items():
+        print(f"{actor} ended (during {generator.kinds_at(moment)})")
+
+
+def setUpModule() -> None:
+    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    zmq.Context.instance().set(zmq.MAX_SOCKETS, SOCKETS)
+
+
+class Expensive(KeyedTestCase):
+    count = 0  # the test starts its own nodes
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.assertEqual(set(KINDS) - set(expensive.KINDS), set(), "unknown kinds")
+        sanitizer = "exitcode=99:quarantine_size_mb=16:malloc_context_size=10"
+        env = {
+            "LD_PRELOAD": SHIM,
+            "DRAX_MEMORY_LIMIT_BYTES": str(LIMIT_BYTES),
+            "ASAN_OPTIONS": sanitizer + ":verify_asan_link_order=0",
+        }
+        self.all = Cluster(3, env=env)
+        self.addCleanup(self.all.close)
+        self.nodes += [key_give(node, self.key_file) for node in self.all.nodes]
+        self.first = self.all.start().nodes[0]
+
+    def spare_addr(self) -> str:
+        """An address that nothing else can take, and that refuses connections."""
+        reserved = self.enterContext(socket.socket())
+        reserved.bind(("127.0.0.1", 0))
+        return f"127.0.0.1:{reserved.getsockname()[1]}"
+
+    def target_prepare(self) -> Target:
+        user = self.user(write=[expensive.TOP])
+        client = self.connect(user)
+        for request in expensive.stock_requests():
+            client.raw_send(request.payload)
+            self.assertIsNone(response_unpack(client.raw_receive())[1])
+        spare_addrs = [self.spare_addr(), self.spare_addr()]
+        return Target(self.all.addrs(), user.keys, self.user(admin=True).keys, spare_addrs)
+
+    def generate(self, generator: Generator, meter: Meter) -> None:
+        """Until the time is up or an actor ends."""
+        with concurrent.futures.ThreadPoolExecutor(PARALLEL_BURSTS) as pool:
+            workers = [pool.submit(generator.work) for _ in range(PARALLEL_BURSTS)]
+            try:
+                while concurrent.futures.wait(workers, SAMPLE_S).not_done:
+                    meter.sample()
+                    if meter.ended:
+                        generator.stopping.set()
+            finally:
+                generator.stopping.set()
+        for worker in workers:
+            worker.result()
+
+    def generator_check(self, runs: list[Run]) -> None:
+        """The requests were legal, and no method was left out."""
+        outcomes = {outcome for run in runs for outcome in run.outcomes}
+        illegal = {(method, code) for method, code in outcomes if code in ILLEGAL}
+        self.assertEqual({each for each in illegal if each[0] not in STATE_DEPENDENT}, set())
+        if set(KINDS) == set(expensive.KINDS):
+            self.assertEqual({method for method, _ in outcomes}, documented_methods())
+
+    def digests_agree(self) -> bool:
+        """False until all nodes have applied the same entries."""
+        found = [node.status() for node in self.nodes]
+        if len({status["applied"] for status in found}) > 1:
+            return False
+        self.assertEqual(len({status["digest"] for status in found}), 1, found)
+        return True
+
+    def test_no_actor_ends_and_no_put_fails(self) -> None:
+        print(f"DRAX_TEST_SEED={SEED}, {LIMIT_BYTES // MIB} MiB for each node", flush=True)
+        target = self.target_prepare()
+        meter = Meter(self.nodes)
+        second_user = SmallPuts(target.addrs, self.user(write=[small_puts.DIRECTORY]).keys)
+        self.addCleanup(second_user.close)
+        generator = Generator(target)
+        self.generate(generator, meter)
+        puts = second_user.finish()
+        meter.sample()
+
+        requests_report(generator.runs)
+        puts_report(puts, generator)
+        nodes_report(self.nodes, meter, generator)
+        self.assertEqual(list(meter.ended), [], "actors ended")
+        self.assertEqual(sum(put.error is not None for put in puts), 0, "puts failed")
+        for node in self.nodes:
+            self.assertLessEqual(meter.peaks[node.name]["total"], LIMIT_BYTES)
+            self.assertLessEqual(disk_bytes(node), DISK_BYTES)
+        self.generator_check(generator.runs)
+        wait_until(self.digests_agree, 60, "the same applied index on all nodes")
+
+
+if __name__ == "__main__":
+    unittest.main()
