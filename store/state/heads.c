@@ -227,6 +227,8 @@ static bool heads_open(heads_t *self) {
 
 void heads_expect(heads_t *self, uint64_t keys) {
     uint64_t bytes = keys > STATE_FEW_KEYS ? keys * HEADS_BYTES_A_KEY : HEADS_LEAST_BYTES;
+    if (self->limit && bytes > self->limit)
+        bytes = self->limit;
     self->most = (bytes < HEADS_BYTES ? (size_t) bytes : HEADS_BYTES) / BUCKET_BYTES;
     if (self->next > HEADS_FAR_LESS * self->most)
         heads_free(self);
@@ -326,5 +328,5 @@ void heads_free(heads_t *self) {
         (void) munmap(self->memory, HEADS_BYTES); /* cannot fail: it is one whole mapping */
         marks |= MARK_NOW;
     }
-    *self = (heads_t){.most = self->most, .marks = marks};
+    *self = (heads_t){.most = self->most, .limit = self->limit, .marks = marks};
 }

@@ -26,6 +26,7 @@
 typedef struct heads {
     uint8_t *memory; /* addresses for HEADS_BYTES; memory up to the last bucket */
     size_t most;     /* buckets there may be; 0: as for few keys */
+    size_t limit;    /* bytes it may take at most, from the next heads_expect on; 0: HEADS_BYTES */
     size_t count;    /* of buckets */
     size_t next;     /* how many they become */
     size_t left;     /* so many of `count` hold heads that have not moved yet */

@@ -1,0 +1,43 @@
+/* sizes.c: see sizes.h. */
+#include "actors/storage/sizes.h"
+
+#include "broker/limits.h"
+
+#define TAIL_MOST_BYTES (32u << 20)
+#define LEAST_BYTES (256u << 10)
+/* Everything but the two sizes that grow with the data fits in this much memory. */
+#define FIXED_BYTES (768u << 20)
+/* LevelDB needs free space for several flushes at once when it compacts them. */
+#define FLUSHES_ON_DISK 64u
+
+static uint64_t smaller(uint64_t a, uint64_t b) {
+    return a < b ? a : b;
+}
+
+/* `bytes`, but no more than `most`, and not uselessly small. */
+static size_t bounded(uint64_t bytes, uint64_t most) {
+    return (size_t) (bytes < LEAST_BYTES ? LEAST_BYTES : smaller(bytes, most));
+}
+
+storage_sizes_t storage_sizes(uint64_t memory_bytes, uint64_t disk_bytes) {
+    uint64_t memory = memory_bytes ? memory_bytes : LIMIT_STORAGE_BYTES;
+    uint64_t disk_part = (disk_bytes ? disk_bytes : UINT64_MAX) / FLUSHES_ON_DISK;
+    uint64_t surplus = memory > FIXED_BYTES ? memory - FIXED_BYTES : 0;
+    uint64_t flush = smaller(memory / 24, disk_part);
+    return (storage_sizes_t){
+        .flush = bounded(flush, STATE_FLUSH_BYTES),
+        .flush_most = bounded(flush, STATE_FLUSH_MOST_BYTES),
+        .overlay = bounded(flush + flush / 4, STATE_OVERLAY_MAX_BYTES),
+        .tail = bounded(memory / 16, TAIL_MOST_BYTES),
+        .heads = bounded(memory / 10 + surplus / 2, LIMIT_STORAGE_BYTES),
+        .values = bounded(memory / 10, STATE_CACHE_BYTES),
+        .buffer = bounded(flush, STATE_BUFFER_BYTES),
+        .many_buffer = bounded(smaller(flush + surplus / 8, disk_part), STATE_MANY_BUFFER_BYTES),
+    };
+}
+
+size_t storage_sizes_flush(const storage_sizes_t *self, uint64_t keys) {
+    if (keys <= STATE_FEW_KEYS)
+        return self->flush;
+    return (size_t) smaller(keys * STATE_FLUSH_BYTES_A_KEY, self->flush_most);
+}
