@@ -29,6 +29,7 @@ typedef struct raft_actor_options {
     stats_t *stats; /* borrowed; NULL: nothing is counted */
     uint64_t boot, seed;
     uint64_t levels;       /* that this node speaks (message.h) */
+    uint64_t memory_bytes; /* that this actor may use; 0: there is no limit */
     uint32_t doubt_ms;     /* 0: RAFT_DOUBT_MS */
     bool join;             /* --peer was given */
     const char *addr;      /* advertised to clients; borrowed */

@@ -419,12 +419,13 @@ typedef struct {
 } message_write_t;
 
 /* WRITTEN: everything up to `seq` is durable, and `ack` was sent. Also sent, with the last seq
- * again, when first_index or no_space changed. */
+ * again, when first_index, no_space or reserve_left changed. */
 typedef struct {
     uint64_t seq;
     uint64_t first_index;
     uint64_t applied;
     bool no_space;
+    bool reserve_left; /* in spite of no_space, writes that free space can still be made */
     message_ack_t ack; /* to nobody: none left since the last WRITTEN */
 } message_written_t;
 
@@ -452,6 +453,7 @@ typedef struct {
     uint64_t leader; /* 0: unknown */
     uint64_t term, commit;
     bool no_space;
+    bool cluster_full;     /* no quorum has space: writes that add data are to be refused */
     uint64_t gateway_boot; /* a new gateway must take a boot above this */
     uint64_t time_ms;
     raft_loss_t loss;

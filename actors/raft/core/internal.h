@@ -13,6 +13,7 @@
  * membership.c  one change at a time, automatic promotion
  * place.c       which of two nodes that run under one id is the member
  * transfer.c    leadership transfer
+ * memory.c      how many bytes of entries may be in memory
  * space.c       full disks: whether writes are taken; full and slow ones, and ways: who should lead
  * lag.c         whether the leader's disk is slower than the others'
  * way.c         whether another one is far nearer to a majority
@@ -172,7 +173,7 @@ void progress_init(progress_t *self, uint64_t id, uint64_t next, uint64_t now_ms
 void progress_reborn(progress_t *self, uint64_t boot);
 void progress_probe(progress_t *self, bool empty);
 void progress_snapshot(progress_t *self);
-bool progress_full(const progress_t *self);
+bool progress_full(const progress_t *self, uint64_t inflight_most);
 void progress_sent(progress_t *self, uint64_t last, uint64_t bytes, uint64_t now_ms);
 /* The peer holds everything up to `index`. */
 void progress_acknowledged(progress_t *self, uint64_t index, uint64_t now_ms);
@@ -278,6 +279,7 @@ typedef struct raft_seen {
     raft_role_t role;
     raft_loss_t loss;
     uint64_t term, leader, config_index, refused;
+    bool cluster_full;
     bool any;
 } raft_seen_t;
 
@@ -312,6 +314,7 @@ struct raft {
     uint64_t leader_levels;
     uint64_t key_mark;
     uint64_t leader_refused; /* blocks of this node, as its last heartbeat said */
+    bool reserve_left;    /* as raft_reserve says */
     bool leader_no_space; /* the leader refuses writes */
     bool yielded;         /* this node, whose disk is full, let its turn to stand pass */
     struct {
@@ -496,6 +499,12 @@ bool transfer_possible(const raft_t *self, const progress_t *peer);
 /* The active voter that holds most of the log, of those with room if any has; NULL: there is none. */
 progress_t *transfer_candidate(raft_t *self);
 void handle_timeout_now(raft_t *self, const message_t *message);
+
+/* memory.c */
+uint64_t memory_cache_bytes(const raft_t *self);
+uint64_t memory_inflight_bytes(const raft_t *self); /* to each peer */
+/* Whether a leader holds so many bytes of entries that it must refuse proposals for now. */
+bool memory_full(const raft_t *self);
 
 /* space.c */
 /* Whether the peer has room, as far as is known. */

@@ -65,9 +65,8 @@ void progress_snapshot(progress_t *self) {
     inflight_clear(self);
 }
 
-bool progress_full(const progress_t *self) {
-    return self->inflight_count == LIMIT_INFLIGHT_APPENDS ||
-           self->inflight_bytes >= LIMIT_INFLIGHT_BYTES;
+bool progress_full(const progress_t *self, uint64_t inflight_most) {
+    return self->inflight_count == LIMIT_INFLIGHT_APPENDS || self->inflight_bytes >= inflight_most;
 }
 
 void progress_sent(progress_t *self, uint64_t last, uint64_t bytes, uint64_t now_ms) {

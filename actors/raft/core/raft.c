@@ -80,7 +80,7 @@ int raft_new(raft_t **out, const raft_options_t *options, const raft_boot_t *boo
     if (self->options.doubt_ms == 0)
         self->options.doubt_ms = RAFT_DOUBT_MS;
     if (self->options.cache_bytes == 0)
-        self->options.cache_bytes = LIMIT_ENTRY_CACHE_BYTES;
+        self->options.cache_bytes = memory_cache_bytes(self);
     int rc = log_open(&self->log, boot, self->options.cache_bytes);
     if (rc) {
         free(self);
@@ -338,11 +338,13 @@ static bool status_moved(raft_t *self) {
                        self->leader,
                        config ? config->index : 0,
                        raft_refused(self),
+                       raft_cluster_full(self),
                        true};
     raft_seen_t *seen = &self->seen;
     bool moved = !seen->any || seen->role != now.role || seen->loss != now.loss ||
                  seen->term != now.term || seen->leader != now.leader ||
-                 seen->config_index != now.config_index || seen->refused != now.refused;
+                 seen->config_index != now.config_index || seen->refused != now.refused ||
+                 seen->cluster_full != now.cluster_full;
     *seen = now;
     return moved;
 }

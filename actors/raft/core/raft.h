@@ -44,6 +44,7 @@ typedef struct raft_options {
     uint32_t election_timeout_ms; /* 0: RAFT_ELECTION_TIMEOUT_MS; randomized to 1..2 times this */
     uint32_t heartbeat_ms;        /* 0: RAFT_HEARTBEAT_MS */
     uint64_t cache_bytes;         /* 0: LIMIT_ENTRY_CACHE_BYTES */
+    uint64_t memory_bytes;        /* of the actor: lowers the limits on entries; 0: there is none */
     uint32_t doubt_ms;            /* 0: RAFT_DOUBT_MS */
     bool thrifty;                 /* followers that no majority needs are told later */
 } raft_options_t;
@@ -109,6 +110,13 @@ void raft_watched(raft_t *self, bool watched);
 
 /* Storage has (or again has) no room for new proposals. */
 void raft_space(raft_t *self, bool no_space);
+
+/* Whether storage can still write, out of its reserve, whatever raft_space says; false at first. If
+ * it can, proposals are not refused for lack of space: the caller has to keep out those that add
+ * data while raft_cluster_full is true. */
+void raft_reserve(raft_t *self, bool reserve_left);
+/* No quorum has space, as far as this node knows. A change is reported as ready.status_changed. */
+bool raft_cluster_full(const raft_t *self);
 
 /* The answer to ready.fetches[…]: entries for `peer` (taken over), or DRAX_ECOMPACTED. */
 void raft_fetched(raft_t *self, uint64_t peer, int code, entries_t *entries);

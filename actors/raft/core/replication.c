@@ -32,10 +32,10 @@ void leader_flush(raft_t *self) {
 int leader_refuses(const raft_t *self, const payload_t *payload) {
     if (payload_size(payload) > LIMIT_ENTRY_BYTES)
         return DRAX_ETOOLARGE;
-    if (space_lacks(self))
+    bool lacks = space_lacks(self);
+    if (lacks && !self->reserve_left)
         return DRAX_ENOSPC;
-    if (self->no_space || self->transfer_to ||
-        backlog_bytes(&self->backlog) > LIMIT_UNCOMMITTED_BYTES)
+    if ((self->no_space && !lacks) || self->transfer_to || memory_full(self))
         return DRAX_EAGAIN;
     return 0;
 }
@@ -47,7 +47,7 @@ int raft_propose(raft_t *self, uint64_t boot, uint64_t seq, payload_t *payload) 
     }
     if (self->leader == 0)
         return DRAX_ENOTLEADER;
-    if (self->leader_no_space || space_stuck(self))
+    if (!self->reserve_left && (self->leader_no_space || space_stuck(self)))
         return DRAX_ENOSPC;
     message_t message = message_make(self, MESSAGE_FORWARD, self->leader);
     message.propose.boot = boot;
@@ -187,7 +187,7 @@ static void pipeline_send(raft_t *self, progress_t *peer) {
     if (thrifty_waits(self, peer))
         return;
     bool sent = false;
-    while (peer->next <= self->log.last && !progress_full(peer)) {
+    while (peer->next <= self->log.last && !progress_full(peer, memory_inflight_bytes(self))) {
         if (peer->fetching || peer->next < self->log.cached) {
             fetch_ask(self, peer);
             break;

@@ -9,6 +9,8 @@
  *   - hands over, where a majority of others has some; until then writes are to be tried again;
  *   - refuses writes where none has, and says so to its followers: these refuse them at once, since
  *     what is sent to a leader and never answered has an unknown outcome.
+ * A node that still has its reserve refuses nothing here. Its gateway learns that the cluster is
+ * full, and proposes only the writes that free space.
  *
  * Peers tell with each heartbeat's result. A peer of release 0.1.0 does not: it is taken to have
  * room for what this leader appends, but not to be able to take over.
@@ -36,6 +38,16 @@ bool space_lacks(const raft_t *self) {
     for (size_t i = 0; i < self->peer_count; i++)
         full |= self->peers[i].no_space;
     return full && !majority_has_room(self);
+}
+
+void raft_reserve(raft_t *self, bool reserve_left) {
+    self->reserve_left = reserve_left;
+}
+
+bool raft_cluster_full(const raft_t *self) {
+    if (self->role == RAFT_LEADER)
+        return space_lacks(self);
+    return self->leader ? self->leader_no_space : self->no_space;
 }
 
 bool space_stuck(const raft_t *self) {
