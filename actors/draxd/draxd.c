@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "actors/draxd/accept_loss.h"
+#include "actors/draxd/memory.h"
 #include "actors/draxd/process.h"
 #include "actors/draxd/run.h"
 #include "actors/draxd/supervisor.h"
@@ -15,6 +16,22 @@
 
 static int text_print(const char *text) {
     return fputs(text, stdout) < 0 || fflush(stdout) != 0 ? EXIT_SOFTWARE : 0;
+}
+
+/* Says so in one sentence if a node is to run under a memory limit that is too small for it. */
+static bool memory_refuse(const settings_t *settings) {
+    bool runs = settings->command != SETTINGS_HELP && settings->command != SETTINGS_VERSION &&
+                settings->command != SETTINGS_ACCEPT_LOSS;
+    uint64_t limit = memory_group_limit(""), least = memory_least(settings->max_request_bytes);
+    if (!runs || limit >= least)
+        return false;
+    fprintf(stderr,
+            "draxd: the memory limit of %llu MiB is too small, because a node needs at least %llu "
+            "MiB with --max-request %llu.\n",
+            (unsigned long long) (limit >> 20),
+            (unsigned long long) ((least + (1u << 20) - 1) >> 20),
+            (unsigned long long) settings->max_request_bytes);
+    return true;
 }
 
 static int command_run(settings_t *settings) {
@@ -75,5 +92,5 @@ int main(int argc, char **argv) {
             fputs("Try 'draxd --help'.\n", stderr);
         return rc == DRAX_EUSAGE ? EXIT_USAGE : EXIT_CONFIG;
     }
-    return command_run(&settings);
+    return memory_refuse(&settings) ? EXIT_CONFIG : command_run(&settings);
 }

@@ -13,6 +13,10 @@
 #define LOOK_LEAST_MS 10u
 #define LOOK_MOST_MS 1000u
 #define GROUP_BYTES 512
+/* A node needs this much for small requests. Raft has an eighth of the limit, and holds at least
+ * four entries at a time under load, each with a request of the largest size. */
+#define LEAST_BYTES (48u << 20)
+#define LEAST_REQUESTS 32u
 
 /* ---- what this process has ---- */
 
@@ -61,6 +65,10 @@ uint64_t memory_share(actor_t actor, uint64_t node_bytes) {
                                                : 2);
     uint64_t most = actor == ACTOR_STORAGE ? LIMIT_STORAGE_BYTES : LIMIT_ACTOR_BYTES;
     return share < most ? share : most;
+}
+
+uint64_t memory_least(uint64_t max_request_bytes) {
+    return LEAST_BYTES + LEAST_REQUESTS * max_request_bytes;
 }
 
 /* A file that holds a number; "max", or no such file: UINT64_MAX. */

@@ -31,6 +31,8 @@ uint64_t memory_deadline(const memory_t *self);
 
 /* The share of an actor in what its node may have. */
 uint64_t memory_share(actor_t actor, uint64_t node_bytes);
+/* The smallest limit under which a node that takes requests of `max_request_bytes` can work. */
+uint64_t memory_least(uint64_t max_request_bytes);
 /* The lowest limit of the control groups that this process is in, of version 1 or 2; UINT64_MAX:
  * none. `root` stands before /proc and /sys: "" but in tests. */
 uint64_t memory_group_limit(const char *root);
