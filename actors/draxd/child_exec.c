@@ -54,9 +54,11 @@ void child_exec(const child_exec_t *self) {
     const settings_t *settings = self->settings;
     char peers[LIMIT_PEERS_BYTES];
     settings_peers(settings, peers);
-    char max_request[32], ready[16], parent[32];
+    char max_request[32], quota[32] = "", ready[16], parent[32];
     snprintf(max_request, sizeof max_request, "%llu",
              (unsigned long long) settings->max_request_bytes);
+    if (settings->quota_bytes)
+        snprintf(quota, sizeof quota, "%llu", (unsigned long long) settings->quota_bytes);
     snprintf(ready, sizeof ready, "%d", self->ready_fd);
     snprintf(parent, sizeof parent, "%lld", (long long) self->parent);
     /* Everything as flags: they win over the environment and the file. */
@@ -80,12 +82,14 @@ void child_exec(const child_exec_t *self) {
                                     ready};
     flag_add(argv, "--peer", peers);
     flag_add(argv, "--key", settings->key);
+    flag_add(argv, "--quota", quota);
     flag_add(argv, "--http", settings->http);
     flag_add(argv, "--http-host", settings->http_host);
     static const char *const variables[] = {
         "NOTIFY_SOCKET",       "WATCHDOG_USEC",  "WATCHDOG_PID",     "DRAX_HOME",
         "DRAX_ADDR",           "DRAX_RAFT_ADDR", "DRAX_ADVERTISE",   "DRAX_PEER",
-        "DRAX_RAFT_ADVERTISE", "DRAX_CONFIG",    "DRAX_MAX_REQUEST", "DRAX_LOG_LEVEL"};
+        "DRAX_RAFT_ADVERTISE", "DRAX_CONFIG",    "DRAX_MAX_REQUEST", "DRAX_LOG_LEVEL",
+        "DRAX_QUOTA"};
     for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
         unsetenv(variables[i]);
     if (setenv(PROCESS_PARENT, parent, 1) != 0 ||

@@ -180,9 +180,17 @@ static uint64_t machine_id(const char *home) {
     return boot << 32 | home_place(home);
 }
 
+/* The size of the file system; 0: it does not tell. */
+static uint64_t volume_bytes(const char *home) {
+    struct statvfs disk;
+    return statvfs(home, &disk) == 0 ? (uint64_t) disk.f_blocks * disk.f_frsize : 0;
+}
+
 static int storage_make(life_t *self, char *detail, size_t detail_size) {
     storage_options_t options = {.home = self->options.home,
                                  .memory_bytes = self->options.memory_bytes,
+                                 .volume_bytes = volume_bytes(self->options.home),
+                                 .quota_bytes = self->options.settings->quota_bytes,
                                  .fs = fs_posix(),
                                  .post = mail_post(self->mail),
                                  .log = self->options.log,
@@ -224,6 +232,7 @@ static int raft_make(life_t *self) {
                                     .log = self->options.log,
                                     .stats = self->options.stats,
                                     .levels = LEVELS_SPOKEN,
+                                    .memory_bytes = self->options.memory_bytes,
                                     .boot = self->boot,
                                     .seed = random_seed(),
                                     .join = settings->peer_count > 0,

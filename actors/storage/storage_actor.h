@@ -35,6 +35,8 @@ typedef struct storage_options {
     int (*kv_open)(void *kv_hint, kv_t **out, const char *directory, bool create);
     /* Takes a damaged one back, as kv_leveldb_cut; NULL: with kv_open, it cannot. */
     int (*kv_cut)(void *kv_hint, const char *directory);
+    /* Reads what is left of one that does not open, as kv_leveldb_open_remains; may be NULL. */
+    int (*kv_remains)(void *kv_hint, kv_t **out, const char *directory, const char *scratch);
     void *kv_hint;
     worker_mode_t workers;
     bool join;        /* --peer was given: a home that nobody used is made anew */
@@ -45,6 +47,8 @@ typedef struct storage_options {
     uint64_t segment_bytes, keep_bytes, keep_revisions, chunk_bytes, flush_ms, digest_step;
     uint64_t bury_keys, scrub_ms;
     uint64_t memory_bytes; /* that this actor may use; 0: there is no limit */
+    uint64_t volume_bytes; /* the size of the home's file system; 0: no reserve is kept (space.h) */
+    uint64_t quota_bytes;  /* that the state may take on disk; 0: there is no quota */
     /* The home is a copy that is only read (salvage.h): what is damaged is left out. */
     bool salvage;
     /* Called now and then within a turn that takes long; may be NULL. */

@@ -17,6 +17,7 @@
 #include "broker/message/message.h"
 
 #define SETTINGS_PEERS_MAX 16
+#define SETTINGS_QUOTA_LEAST_BYTES (16u << 20)
 
 typedef enum {
     SETTINGS_RUN,     /* draxd, draxd run */
@@ -44,6 +45,7 @@ typedef struct settings {
     char http[LIMIT_ADDR_BYTES];      /* where drax-web listens; "": there is none */
     char http_host[LIMIT_ADDR_BYTES]; /* names under which its page is shown, with commas */
     uint64_t max_request_bytes;
+    uint64_t quota_bytes; /* that the state may take on disk; 0: there is no quota */
     bool threads;  /* a supervisor starts the actors in one process */
     int log_level; /* log_level_t */
     int ready_fd;  /* -1: none */

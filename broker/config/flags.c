@@ -104,6 +104,9 @@ const char *settings_help(void) {
            "  --config FILE               DRAX_CONFIG          ZPL file with the same names\n"
            "                                                   (none)\n"
            "  --max-request BYTES         DRAX_MAX_REQUEST     largest request (1572864)\n"
+           "  --quota BYTES               DRAX_QUOTA           size of the state at which\n"
+           "                                                   writes that add data are\n"
+           "                                                   refused, e.g. 8GiB (none)\n"
            "  --log-level LEVEL           DRAX_LOG_LEVEL       error, warning, info or debug\n"
            "                                                   (info)\n"
            "  --ready-fd N                                     write a newline to descriptor\n"
@@ -113,7 +116,8 @@ const char *settings_help(void) {
            "\n"
            "A flag overrides its environment variable, which overrides the file.\n"
            "Exit status: 0 stopped as asked; 64 a bad flag; 69 a port or the home is in use;\n"
-           "78 a bad environment variable, configuration file or key file.\n";
+           "78 a bad environment variable, configuration file or key file, or a memory\n"
+           "limit that is too small.\n";
 }
 
 const char *settings_version(void) {

@@ -24,6 +24,7 @@ typedef enum {
     SETTING_HTTP,
     SETTING_HTTP_HOST,
     SETTING_ACTORS,
+    SETTING_QUOTA,
     SETTING_COUNT
 } setting_t;
 

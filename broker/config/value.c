@@ -28,6 +28,7 @@ static const char *key_set(settings_t *settings, const char *value);
 static const char *http_set(settings_t *settings, const char *value);
 static const char *http_host_set(settings_t *settings, const char *value);
 static const char *actors_set(settings_t *settings, const char *value);
+static const char *quota_set(settings_t *settings, const char *value);
 
 static const struct {
     const char *name, *environment;
@@ -46,6 +47,7 @@ static const struct {
     [SETTING_HTTP] = {"http", "DRAX_HTTP", http_set, true},
     [SETTING_HTTP_HOST] = {"http-host", "DRAX_HTTP_HOST", http_host_set, false},
     [SETTING_ACTORS] = {"actors", "DRAX_ACTORS", actors_set, false},
+    [SETTING_QUOTA] = {"quota", "DRAX_QUOTA", quota_set, false},
 };
 
 int setting_store(loading_t *self, setting_t setting, origin_t origin, const char *where,
@@ -175,6 +177,16 @@ static const char *max_request_set(settings_t *settings, const char *value) {
         bytes > LIMIT_REQUEST_MAX_BYTES)
         return expected;
     settings->max_request_bytes = bytes;
+    return NULL;
+}
+
+_Static_assert(SETTINGS_QUOTA_LEAST_BYTES == 16u << 20, "a text below says so");
+
+static const char *quota_set(settings_t *settings, const char *value) {
+    uint64_t bytes;
+    if (!text_size_parse(value, &bytes) || (bytes && bytes < SETTINGS_QUOTA_LEAST_BYTES))
+        return "a size of at least 16MiB, for example 8GiB, or 0 for no quota";
+    settings->quota_bytes = bytes;
     return NULL;
 }
 

@@ -33,8 +33,10 @@ static const unit_t times[] = {
 };
 
 static const unit_t sizes[] = {
-    {"b byte bytes ", 1, 1}, {"kb ", 1000, 1},           {"k ki kib ", 1u << 10, 1},
-    {"mb ", 1000000, 1},     {"m mi mib ", 1u << 20, 1}, {0},
+    {"b byte bytes ", 1, 1},    {"kb ", 1000, 1},
+    {"k ki kib ", 1u << 10, 1}, {"mb ", 1000000, 1},
+    {"m mi mib ", 1u << 20, 1}, {"gb ", 1000000000, 1},
+    {"g gi gib ", 1u << 30, 1}, {0},
 };
 
 typedef struct number {

@@ -90,6 +90,8 @@ static void server_write(sheet_t *self, const stats_t *stats) {
     single(self, GAUGE, "server_voters", figure_get(&raft->voters), "Members that vote.");
     single(self, GAUGE, "server_has_problem", figure_get(&raft->problem),
            "1 while its status names a problem.");
+    single(self, GAUGE, "server_no_space", figure_get(&raft->no_space),
+           "1 while it has no space left but its reserve, or has reached its quota.");
 }
 
 static void proposals_write(sheet_t *self, const stats_t *stats) {
@@ -131,6 +133,12 @@ static void storage_write(sheet_t *self, const stats_t *stats) {
            "The file system of the home.");
     single(self, GAUGE, "disk_free_bytes", figure_get(&storage->disk_free_bytes),
            "What is free of it.");
+    single(self, GAUGE, "disk_reserve_bytes", figure_get(&storage->reserve_bytes),
+           "Disk space that the node holds in reserve for deletes and restarts.");
+    single(self, GAUGE, "server_quota_backend_bytes", figure_get(&storage->quota_bytes),
+           "The size quota of the state; 0 if there is none.");
+    single(self, GAUGE, "server_quota_used_bytes", figure_get(&storage->quota_used_bytes),
+           "The size of the state that counts against the quota.");
     single(self, GAUGE, "keys", figure_get(&storage->keys), "Keys in the store.");
     single(self, GAUGE, "revision", figure_get(&storage->revision), "The revision of the store.");
 }

@@ -58,6 +58,18 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full. Make space."
+      - alert: DraxQuotaHigh
+        expr: drax_server_quota_used_bytes > 0.8 * (drax_server_quota_backend_bytes > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is near its size quota. Delete keys, or raise --quota."
+      - alert: DraxNoSpace
+        expr: drax_server_no_space == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no space for more data. Run drax-cli doctor."
       - alert: DraxMemoryHigh
         expr: drax_actor_memory_bytes > 0.85 * drax_actor_memory_limit_bytes
         for: 10m

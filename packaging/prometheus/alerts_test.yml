@@ -122,6 +122,34 @@ tests:
         eval_time: 45m
         exp_samples:
           - {labels: '{alertname="DraxDiskFull", instance="a"}', value: 1}
+  - name: a state near its quota, and one without a quota
+    interval: 1m
+    input_series:
+      - series: drax_server_quota_backend_bytes{job="drax", instance="a"}
+        values: 100+0x50
+      - series: drax_server_quota_used_bytes{job="drax", instance="a"}
+        values: 70+0x20 90+0x30
+      - series: drax_server_quota_backend_bytes{job="drax", instance="b"}
+        values: 0+0x50
+      - series: drax_server_quota_used_bytes{job="drax", instance="b"}
+        values: 90+0x50
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxQuotaHigh", instance="a"}', value: 1}
+  - name: no space for a moment, then for good
+    interval: 1m
+    input_series:
+      - series: drax_server_no_space{job="drax", instance="a"}
+        values: 0+0x18 1 0 1+0x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxNoSpace", instance="a"}', value: 1}
   - name: memory
     interval: 1m
     input_series:

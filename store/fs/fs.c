@@ -12,6 +12,18 @@
 
 static int file_write(const fs_t *fs, const char *path, const void *data, size_t size);
 
+int fs_allocate(const fs_t *fs, fs_file_t *file, uint64_t from, uint64_t to) {
+    if (fs->allocate)
+        return fs->allocate(file, to);
+    uint8_t zeros[FS_APPEND_BYTES] = {0};
+    int rc = 0;
+    for (uint64_t at = from; rc == 0 && at < to; at += sizeof zeros) {
+        struct iovec part = {zeros, to - at < sizeof zeros ? (size_t) (to - at) : sizeof zeros};
+        rc = fs->pwritev(file, &part, 1, at);
+    }
+    return rc;
+}
+
 int fs_replace(const fs_t *fs, const char *directory, const char *name, const void *data,
                size_t size) {
     char path[LIMIT_PATH_BYTES];

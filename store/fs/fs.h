@@ -30,6 +30,9 @@ typedef struct fs {
     int (*sync)(fs_file_t *file); /* data, and the size if it changed */
     int (*size)(fs_file_t *file, uint64_t *out);
     int (*truncate)(fs_file_t *file, uint64_t size);
+    /* Makes the file `size` bytes long, and gives it disk blocks for all of them. NULL: see
+     * fs_allocate. */
+    int (*allocate)(fs_file_t *file, uint64_t size);
     void (*close)(fs_file_t **file);
     int (*rename)(void *self, const char *from, const char *to);
     int (*remove)(void *self, const char *path);
@@ -62,6 +65,9 @@ fs_t fs_posix_borrowed(void);
 
 /* Syncs, and says how long that took. */
 int fs_sync_timed(const fs_t *fs, fs_file_t *file, uint64_t *took_us);
+/* Extends a file of `from` bytes to `to` bytes that occupy disk space, by writing zeros if `fs`
+ * has no faster way. After a failure the file may have any size in between. */
+int fs_allocate(const fs_t *fs, fs_file_t *file, uint64_t from, uint64_t to);
 /* Replaces `path` by `size` bytes at once: temporary file, sync, rename, sync of the directory. */
 int fs_replace(const fs_t *fs, const char *directory, const char *name, const void *data,
                size_t size);

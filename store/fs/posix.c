@@ -259,6 +259,12 @@ static int file_reach(int fd, size_t size) {
     return error ? errno_code() : 0;
 }
 
+static int posix_allocate(fs_file_t *file, uint64_t size) {
+    if (file->direct)
+        fs_direct_changed(file->direct);
+    return file_reach(file->fd, (size_t) size);
+}
+
 static int posix_map(void *self, const char *path, size_t size, void **out) {
     (void) self;
     int fd;
@@ -312,6 +318,7 @@ const fs_t *fs_posix(void) {
         .sync = posix_sync,
         .size = posix_size,
         .truncate = posix_truncate,
+        .allocate = posix_allocate,
         .close = posix_close,
         .rename = posix_rename,
         .remove = posix_remove,

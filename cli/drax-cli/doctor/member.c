@@ -9,6 +9,8 @@
 #define FREE_ENOUGH_BYTES 2000000000
 #define MEMORY_HIGH_PERCENT 85
 #define CLOCK_OFF_MS 1000
+#define QUOTA_HIGH_PERCENT 80
+#define REPAIR_RECENT_S 86400
 
 /* ---- who reaches it ---- */
 
@@ -73,18 +75,47 @@ static void words_judge(doctor_t *self, const json_t *member) {
         doctor_find(self, "plain", member, "%s", survey_text(member, "status.warning"));
 }
 
-static void machine_judge(doctor_t *self, const json_t *member) {
+static void repair_judge(doctor_t *self, const json_t *member) {
+    long long repaired_s = survey_number(member, "status.vitals.repaired_s");
+    long long ago_s = survey_number(member, "status.vitals.time_ms") / 1000 - repaired_s;
+    if (repaired_s && ago_s < REPAIR_RECENT_S)
+        doctor_find(self, "repaired", member,
+                    "it found damaged data on its disk and repaired it %lld minutes ago. Its log "
+                    "names the damage. Test the disk, and replace it if this happens again",
+                    ago_s / 60);
+}
+
+/* True if the quota is reached. */
+static bool quota_judge(doctor_t *self, const json_t *member) {
+    long long quota = survey_number(member, "status.vitals.quota_bytes");
+    long long used = survey_number(member, "status.vitals.quota_used_bytes");
+    if (!quota || used <= quota / 100 * QUOTA_HIGH_PERCENT)
+        return false;
+    doctor_find(self, "quota", member,
+                "its state has %s its quota: %lld MiB of %lld are used. Delete keys, or raise "
+                "--quota on all nodes",
+                used >= quota ? "reached" : "nearly reached", used >> 20, quota >> 20);
+    return used >= quota;
+}
+
+static void space_judge(doctor_t *self, const json_t *member) {
     const json_t *vitals = survey_field(member, "status.vitals");
     long long left = survey_number(vitals, "disk_free_bytes");
     long long size = survey_number(vitals, "disk_bytes");
-    if (survey_number(member, "status.no_space"))
+    bool over_quota = quota_judge(self, member);
+    if (survey_number(member, "status.no_space") && !over_quota)
         doctor_find(self, "space", member,
-                    "its disk is full. Make space outside of its home: it goes on by itself");
+                    "its disk is full. Delete keys, or make space outside of its home: it goes on "
+                    "by itself");
     else if (left < size / FREE_LEAST_PARTS && left < FREE_ENOUGH_BYTES)
         doctor_find(self, "space", member,
                     "its disk is nearly full: %lld MB of %lld are free. Make space outside of its "
                     "home",
                     left / 1000000, size / 1000000);
+}
+
+static void machine_judge(doctor_t *self, const json_t *member) {
+    const json_t *vitals = survey_field(member, "status.vitals");
     if (survey_number(vitals, "sync_us") > SYNC_SLOW_US)
         doctor_find(self, "disk", member,
                     "its disk is slow: a sync takes %lld ms. Put its home on an SSD that nothing "
@@ -184,6 +215,8 @@ void doctor_member_judge(doctor_t *self, const json_t *member) {
     words_judge(self, member);
     digest_judge(self, member);
     ports_judge(self, member);
+    repair_judge(self, member);
+    space_judge(self, member);
     machine_judge(self, member);
     lag_judge(self, member);
     clock_judge(self, member);

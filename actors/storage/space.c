@@ -1,0 +1,173 @@
+/* space.c: see space.h. */
+#include "actors/storage/space.h"
+
+#include <stdio.h>
+
+#include "broker/error.h"
+
+#define RESERVE_NAME "reserve"
+/* A small volume has a smaller reserve: it is measured in units of at most this part of it. */
+#define UNITS_IN_VOLUME 12u
+#define WORKING_MOST_BYTES (1u << 30)
+#define RESTART_MOST_BYTES (256u << 20)
+/* Allocating takes time on some file systems, so the file grows by at most this much at once. */
+#define GROWTH_MOST_BYTES (64u << 20)
+
+static uint64_t smaller(uint64_t a, uint64_t b) {
+    return a < b ? a : b;
+}
+
+static uint64_t beyond(uint64_t bytes, uint64_t threshold) {
+    return bytes > threshold ? bytes - threshold : 0;
+}
+
+/* ---- sizes ---- */
+
+static uint64_t unit_bytes(const space_t *self) {
+    return smaller(JOURNAL_SEGMENT_BYTES, self->options->volume_bytes / UNITS_IN_VOLUME);
+}
+
+/* A segment of the journal, and the output of a compaction while its input is still there. */
+static uint64_t working_bytes(const space_t *self) {
+    uint64_t unit = unit_bytes(self);
+    uint64_t compaction = smaller(self->state_bytes / 2, 4 * unit + self->state_bytes / 4);
+    return unit + smaller(compaction, WORKING_MOST_BYTES);
+}
+
+/* LevelDB's log holds up to a write buffer and a flush. Both are larger in a large database. */
+static uint64_t restart_bytes(const space_t *self) {
+    return 2 * unit_bytes(self) + smaller(self->state_bytes / 16, RESTART_MOST_BYTES);
+}
+
+/* The size that the file should have if it and the free space come to `available` bytes. */
+static uint64_t target_bytes(const space_t *self, uint64_t available) {
+    uint64_t restart = restart_bytes(self), working = working_bytes(self);
+    return smaller(available, restart) + smaller(beyond(available, restart + working), working);
+}
+
+uint64_t space_limit(const storage_options_t *options) {
+    uint64_t volume = options->volume_bytes, quota = options->quota_bytes;
+    return volume && quota ? smaller(volume, quota) : volume + quota;
+}
+
+/* ---- the file ---- */
+
+/* The free space and the file together. False if the file system does not tell. */
+static bool available_read(const space_t *self, uint64_t *out) {
+    const fs_t *fs = self->options->fs;
+    uint64_t free_bytes = 0;
+    if (fs->space(fs->self, self->options->home, &free_bytes) != 0)
+        return false;
+    *out = free_bytes + smaller(self->held_bytes, UINT64_MAX - free_bytes);
+    return true;
+}
+
+/* A failure is not an error: `held_bytes` tells what the file has, and the next check tries again.
+ * The file is not synced, because a start reads its size. */
+static void file_resize(space_t *self, uint64_t bytes) {
+    const fs_t *fs = self->options->fs;
+    fs_file_t *file = NULL;
+    int rc = fs->open(fs->self, self->path, false, &file);
+    if (rc == DRAX_ENOTFOUND)
+        rc = fs->open(fs->self, self->path, true, &file);
+    if (rc)
+        return;
+    if (bytes < self->held_bytes)
+        (void) fs->truncate(file, bytes);
+    else
+        (void) fs_allocate(fs, file, self->held_bytes, bytes);
+    (void) fs->size(file, &self->held_bytes);
+    fs->close(&file);
+}
+
+static void file_shrink(space_t *self, uint64_t bytes) {
+    if (bytes < self->held_bytes)
+        file_resize(self, bytes);
+}
+
+void space_open(space_t *self, const storage_options_t *options) {
+    const fs_t *fs = options->fs;
+    fs_file_t *file = NULL;
+    uint64_t available = 0;
+    *self = (space_t){.options = options, .surplus_bytes = UINT64_MAX, .check_ms = UINT64_MAX};
+    (void) snprintf(self->path, sizeof self->path, "%s/" RESERVE_NAME, options->home);
+    if (!options->volume_bytes || fs->open(fs->self, self->path, false, &file) != 0)
+        return;
+    (void) fs->size(file, &self->held_bytes);
+    fs->close(&file);
+    /* The state's size is not known yet, but the file was sized for it. */
+    if (available_read(self, &available) && available < 2 * self->held_bytes)
+        file_shrink(self, 0);
+}
+
+void space_replenish(space_t *self) {
+    uint64_t available = 0;
+    if (!self->options->volume_bytes || !available_read(self, &available))
+        return;
+    uint64_t target = target_bytes(self, available), step = unit_bytes(self) / 4;
+    uint64_t whole = restart_bytes(self) + working_bytes(self);
+    if (target > self->held_bytes + step)
+        file_resize(self, smaller(target, self->held_bytes + GROWTH_MOST_BYTES));
+    else if (self->held_bytes > whole + step) /* the state has shrunk */
+        file_shrink(self, whole);
+}
+
+void space_release(space_t *self) {
+    uint64_t available = 0;
+    if (self->held_bytes && available_read(self, &available) &&
+        available - self->held_bytes < working_bytes(self))
+        file_shrink(self, target_bytes(self, available));
+}
+
+bool space_release_all(space_t *self, uint64_t bytes) {
+    uint64_t available = 0;
+    if (!available_read(self, &available) || available < bytes)
+        return false;
+    file_shrink(self, 0);
+    return true;
+}
+
+/* ---- low on space ---- */
+
+static void disk_check(space_t *self, uint64_t unflushed_bytes) {
+    uint64_t available = 0;
+    if (!self->options->volume_bytes || !available_read(self, &available))
+        return;
+    uint64_t reserve = restart_bytes(self) + working_bytes(self);
+    self->surplus_bytes = beyond(available, reserve + unflushed_bytes);
+    /* It takes a little more to end the condition, so that it does not change with every flush. */
+    bool low = self->surplus_bytes <= (self->disk_low ? unit_bytes(self) / 4 : 0);
+    if (low && !self->disk_low)
+        log_error(self->options->log,
+                  "no space left but the reserve: delete keys or make room on the volume "
+                  "available_bytes=%llu reserve_bytes=%llu",
+                  (unsigned long long) available, (unsigned long long) reserve);
+    if (!low && self->disk_low)
+        log_info(self->options->log, "there is space beyond the reserve again");
+    self->disk_low = low;
+}
+
+static void quota_check(space_t *self, uint64_t unflushed_bytes) {
+    uint64_t quota = self->options->quota_bytes;
+    bool over = quota && self->state_bytes + unflushed_bytes >= quota;
+    if (over && !self->over_quota)
+        log_error(self->options->log,
+                  "the state has reached its quota: delete keys or raise --quota quota_bytes=%llu",
+                  (unsigned long long) quota);
+    if (!over && self->over_quota)
+        log_info(self->options->log, "the state is below its quota again");
+    self->over_quota = over;
+}
+
+void space_check(space_t *self, uint64_t unflushed_bytes) {
+    disk_check(self, unflushed_bytes);
+    quota_check(self, unflushed_bytes);
+}
+
+bool space_low(const space_t *self) {
+    return self->disk_low || self->over_quota;
+}
+
+uint64_t space_history_bytes(const space_t *self, uint64_t wanted_bytes) {
+    return smaller(wanted_bytes, SPACE_HISTORY_LEAST_BYTES + self->surplus_bytes / 2);
+}

@@ -1,0 +1,65 @@
+/* space.h: the disk space that a node keeps in reserve, and when the node is low on space.
+ *
+ * Owns: the file `reserve` in the data directory, which holds no data. It occupies space, so that
+ * another program that fills the volume cannot take that space. Must not know: what the journal or
+ * the state write.
+ *
+ * The reserve has two parts, and both grow with the state:
+ *   working space  for the log of deletes, for flushes, and for LevelDB's compactions. It is
+ *                  released when the node is about to write and the volume has less free space.
+ *   restart space  for opening LevelDB, which writes its log to a table. It is released only for
+ *                  that purpose, and is taken back afterwards.
+ *
+ * A node is low on space if the free space and the file together are less than both parts, or if
+ * the state has reached its quota. Raft is told, and once a quorum is low the gateways refuse the
+ * writes that add data (actors/gateway/space.h). Nothing is released merely because the volume is
+ * full, because the program that is filling it would take that space too.
+ *
+ * The reserve is a precaution: if its file cannot be made or resized, the node works without it.
+ */
+#ifndef DRAX_ACTORS_STORAGE_SPACE_H
+#define DRAX_ACTORS_STORAGE_SPACE_H
+
+#include "actors/storage/storage_actor.h"
+#include "broker/limits.h"
+
+/* Free space is checked this often, and after this many bytes were appended to the journal. */
+#define SPACE_CHECK_MS 500u
+#define SPACE_CHECK_BYTES (1u << 20)
+/* The history of watches shrinks as the volume fills, down to this size. */
+#define SPACE_HISTORY_LEAST_BYTES (1u << 20)
+
+typedef struct space {
+    const storage_options_t *options;
+    char path[LIMIT_PATH_BYTES];
+    uint64_t held_bytes;    /* the size of the file */
+    uint64_t state_bytes;   /* on disk, as last told */
+    uint64_t frozen_bytes;  /* of the overlay that is being flushed; the actor sets it */
+    uint64_t surplus_bytes; /* beyond the reserve, as last checked; UINT64_MAX: not known */
+    uint64_t check_ms;      /* when the next check is due; UINT64_MAX: never */
+    uint64_t check_synced;  /* journal_synced at the last check */
+    bool disk_low, over_quota;
+} space_t;
+
+/* The disk space that the node may use, as storage_sizes takes it. */
+uint64_t space_limit(const storage_options_t *options);
+
+/* Call this before anything in the data directory is opened: on a full volume it releases the whole
+ * reserve. `options` is borrowed for the life of `self`. */
+void space_open(space_t *self, const storage_options_t *options);
+
+/* Decides whether the node is low on space. `unflushed_bytes` will be added to the state soon. */
+void space_check(space_t *self, uint64_t unflushed_bytes);
+bool space_low(const space_t *self);
+/* How many bytes of history there is room for; at most `wanted_bytes`. */
+uint64_t space_history_bytes(const space_t *self, uint64_t wanted_bytes);
+
+/* Brings the file to its size, as far as the volume has room. */
+void space_replenish(space_t *self);
+/* The node is about to write: releases as much of the working space as the volume lacks. */
+void space_release(space_t *self);
+/* LevelDB is about to be opened again, which needs `bytes`. If the free space and the reserve have
+ * that much together, releases the whole reserve and returns true. */
+bool space_release_all(space_t *self, uint64_t bytes);
+
+#endif
