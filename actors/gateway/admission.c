@@ -42,9 +42,11 @@ int admission_add(admission_t *self, pending_t *pending, uint64_t token) {
     return 0;
 }
 
-static bool may_read(const account_t *account) {
+/* A read may go while any room is left, because the size of its answer is only a guess. */
+static bool may_read(const account_t *account, const shares_t *shares) {
     uint32_t window = account->window ? account->window : ADMISSION_START;
-    return account->reading < window && !account->unsent;
+    return account->reading < window && !account->unsent &&
+           shares_allow(shares, account->share, POOL_READ_BYTES, 1);
 }
 
 static uint32_t answer_expected(const admission_t *self, const account_t *account) {
@@ -63,12 +65,10 @@ static pending_t *queue_take(account_t *account, pendings_t *pendings) {
 }
 
 pending_t *admission_next(admission_t *self, pendings_t *pendings) {
-    if (pendings_reading_bytes(pendings) >= ADMISSION_ALL_BYTES)
-        return NULL;
     account_t *seen = NULL; /* the first that has to wait: a second look at it ends the round */
     while (self->first && self->first != seen) {
         account_t *account = list_pop(self);
-        bool may = may_read(account);
+        bool may = may_read(account, pendings_shares(pendings));
         pending_t *pending = may ? queue_take(account, pendings) : NULL;
         if (account->queue_head < account->queue_count || !may)
             list_append(self, account);

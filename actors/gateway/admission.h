@@ -6,7 +6,8 @@
  * it does. Connections take turns.
  *
  * What a read comes to also waits for all that storage does before it. So all of them together have
- * no more there than ADMISSION_ALL_BYTES. Nobody knows an answer's size ahead, and most are small:
+ * no more there than POOL_READ_BYTES, which users share, and which has ADMISSION_ALL_BYTES at most.
+ * Nobody knows an answer's size ahead, and most are small:
  * so that is assumed, and storage hands reads back when it is not so. Then the gateway is wary:
  * what is not known counts as ADMISSION_GUESS_BYTES, until ADMISSION_WARY small answers in a row.
  */

@@ -240,6 +240,14 @@ static void raft_status(gateway_actor_t *self, const message_t *message) {
     self->asked_id = 0;
 }
 
+static void store_status(gateway_actor_t *self, const message_batch_t *status) {
+    self->store_known = true;
+    gateway_history_first(self, status->seq);
+    int rc = payload_size(status->payload) ? pendings_users_set(self->pendings, status->payload) : 0;
+    if (rc)
+        log_warning(self->log, "cannot update the list of users: %s", error_text(rc));
+}
+
 static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
     gateway_actor_t *self = hint;
     now_set(self, now_ms);
@@ -280,8 +288,7 @@ static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
         gateway_skipped(self, &message->batch, now_ms);
         break;
     case MESSAGE_STORE_STATUS:
-        self->store_known = true;
-        gateway_history_first(self, message->batch.seq);
+        store_status(self, &message->batch);
         break;
     default:
         log_warning(self->log, "unexpected message kind=%s", message_kind_name(message->kind));
@@ -428,6 +435,10 @@ int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
     TAILQ_INIT(&self->watch.queue);
     SLIST_INIT(&self->watch.touched);
     int rc = pendings_new(&self->pendings, options->boot);
+    if (rc == 0) {
+        self->shares = pendings_shares(self->pendings);
+        shares_resize(self->shares, POOL_READ_BYTES, ADMISSION_ALL_BYTES);
+    }
     if (rc == 0 && options->memory_bytes)
         pendings_bound(self->pendings, options->memory_bytes / GATEWAY_MEMORY_PARTS);
     if (rc == 0)

@@ -153,6 +153,7 @@ struct gateway_actor {
     uint64_t taken_ms; /* cluster time when what comes now was sent, at the earliest; 0: unknown */
     uint64_t paused_ms, pause_over_ms; /* cluster time before a pause, and until when it counts */
     pendings_t *pendings;
+    shares_t *shares; /* those of `pendings` */
     size_t moved_bytes, turn_bytes; /* of requests and responses: since the last turn, and in it */
     bool stopping;
     uint64_t stop_ms;

@@ -1,5 +1,6 @@
 #include "actors/gateway/pending.h"
 
+#include <assert.h>
 #include <czmq.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,21 +8,20 @@
 #include "broker/error.h"
 #include "broker/limits.h"
 
+#define SLOTS (LIMIT_GATEWAY_PENDING + SHARE_RESERVE(LIMIT_GATEWAY_PENDING))
+
 struct pendings {
+    shares_t *shares;
     pending_t *slots;
     uint32_t *free; /* stack of slots that are free again */
     uint32_t free_count;
     uint32_t touched;        /* slots from here on were never used, nor their memory */
     uint32_t generation;     /* of a slot's first use */
     uint32_t oldest, newest; /* index + 1 */
-    size_t bytes;
     size_t kinds[PENDING_LOCAL + 1];
     size_t reading;     /* of all accounts */
-    size_t reading_bytes;
     zhashx_t *accounts; /* by routing id */
     account_t *unsent;
-    size_t unsent_bytes; /* of all accounts */
-    size_t bytes_most;   /* of requests, and of unsent answers */
 };
 
 /* ---- accounts ---- */
@@ -44,6 +44,7 @@ static account_t *account_new(const envelope_t *envelope) {
     if (!account)
         return NULL;
     account->unsent_last = &account->unsent;
+    account->sender = envelope->sender;
     account->connection = envelope->connection;
     account->id_size = envelope->id_size;
     memcpy(account->id, envelope->bytes + 2, envelope->id_size);
@@ -59,12 +60,25 @@ account_t *pendings_account(pendings_t *self, const envelope_t *envelope) {
         free(wanted);
         return found;
     }
-    if (zhashx_size(self->accounts) >= LIMIT_CLIENT_CONNECTIONS ||
+    wanted->share = shares_find(self->shares, &wanted->sender);
+    if (!shares_allow(self->shares, wanted->share, POOL_ACCOUNTS, 1) ||
         zhashx_insert(self->accounts, wanted, wanted) != 0) {
         free(wanted);
         return NULL;
     }
+    shares_take(self->shares, wanted->share, POOL_ACCOUNTS, 1);
     return wanted;
+}
+
+int pendings_users_set(pendings_t *self, payload_t *roster) {
+    int rc = shares_users_set(self->shares, roster);
+    for (account_t *account = zhashx_first(self->accounts); account;
+         account = zhashx_next(self->accounts)) {
+        shares_give(self->shares, account->share, POOL_ACCOUNTS, 1);
+        account->share = shares_find(self->shares, &account->sender);
+        shares_take(self->shares, account->share, POOL_ACCOUNTS, 1);
+    }
+    return rc;
 }
 
 static void unsent_free(unsent_t *item) {
@@ -78,6 +92,7 @@ void account_settle(pendings_t *self, account_t *account) {
         account->weighed || account->gone)
         return;
     zhashx_delete(self->accounts, account);
+    shares_give(self->shares, account->share, POOL_ACCOUNTS, 1);
     free(account->queue);
     free(account);
 }
@@ -92,7 +107,7 @@ int account_keep(pendings_t *self, account_t *account, envelope_t **envelope,
     size_t size = unsent_size(*envelope, *response);
     unsent_t *item = NULL;
     if (account->unsent_bytes + size <= LIMIT_CLIENT_UNSENT_BYTES &&
-        self->unsent_bytes + size <= self->bytes_most)
+        shares_allow(self->shares, account->share, POOL_UNSENT_BYTES, size))
         item = malloc(sizeof *item);
     if (!item) {
         account->overflowed = true;
@@ -101,13 +116,13 @@ int account_keep(pendings_t *self, account_t *account, envelope_t **envelope,
         payload_unref(response);
         return DRAX_ETOOLARGE;
     }
-    *item = (unsent_t){*envelope, *response, NULL};
+    *item = (unsent_t){*envelope, *response, account->share, NULL};
     *envelope = NULL;
     *response = NULL;
     *account->unsent_last = item;
     account->unsent_last = &item->next;
     account->unsent_bytes += size;
-    self->unsent_bytes += size;
+    shares_take(self->shares, item->share, POOL_UNSENT_BYTES, size);
     if (!account->listed) {
         account->listed = true;
         account->unsent_next = self->unsent;
@@ -125,7 +140,7 @@ void account_sent(pendings_t *self, account_t *account) {
     account->unsent = item->next;
     size_t size = unsent_size(item->envelope, item->response);
     account->unsent_bytes -= size;
-    self->unsent_bytes -= size;
+    shares_give(self->shares, item->share, POOL_UNSENT_BYTES, size);
     unsent_free(item);
     if (account->unsent)
         return;
@@ -165,19 +180,19 @@ static void age_remove(pendings_t *self, const pending_t *pending) {
 int pendings_open(pendings_t *self, envelope_t **envelope, pending_kind_t kind,
                   const request_t *request, payload_t *bytes, size_t size, uint64_t deadline_ms,
                   uint64_t *token) {
-    bool full = !self->free_count && self->touched == LIMIT_GATEWAY_PENDING;
-    if (full || self->bytes + size > self->bytes_most)
-        return DRAX_EAGAIN;
     account_t *account = pendings_account(self, *envelope);
     if (!account)
         return DRAX_EAGAIN;
     if (account->requests >= LIMIT_CLIENT_PENDING ||
-        account->bytes + size > LIMIT_CLIENT_PENDING_BYTES) {
+        account->bytes + size > LIMIT_CLIENT_PENDING_BYTES ||
+        !shares_allow(self->shares, account->share, POOL_REQUESTS, 1) ||
+        !shares_allow(self->shares, account->share, POOL_REQUEST_BYTES, size)) {
         account_settle(self, account);
         return DRAX_EAGAIN;
     }
     bool again = self->free_count > 0;
     uint32_t slot = again ? self->free[--self->free_count] : self->touched++;
+    assert(slot < SLOTS);
     pending_t *pending = &self->slots[slot];
     uint32_t generation = again ? pending->generation : self->generation;
     *pending = (pending_t){.kind = kind,
@@ -186,13 +201,15 @@ int pendings_open(pendings_t *self, envelope_t **envelope, pending_kind_t kind,
                            .method = request->method,
                            .envelope = *envelope,
                            .account = account,
+                           .share = account->share,
                            .request = payload_ref(bytes),
                            .bytes = size,
                            .deadline_ms = deadline_ms};
     *envelope = NULL;
     account->requests++;
     account->bytes += size;
-    self->bytes += size;
+    shares_take(self->shares, pending->share, POOL_REQUESTS, 1);
+    shares_take(self->shares, pending->share, POOL_REQUEST_BYTES, size);
     self->kinds[kind]++;
     if (kind != PENDING_WRITE)
         age_push(self, slot);
@@ -207,7 +224,7 @@ uint64_t pendings_token(const pendings_t *self, const pending_t *pending) {
 
 pending_t *pendings_find(pendings_t *self, uint64_t token) {
     uint64_t slot = token & ((1u << 22) - 1);
-    if (slot >= LIMIT_GATEWAY_PENDING)
+    if (slot >= SLOTS)
         return NULL;
     pending_t *pending = &self->slots[slot];
     return pending->kind != PENDING_FREE && pending->generation == token >> 22 ? pending : NULL;
@@ -222,7 +239,8 @@ void pendings_close(pendings_t *self, pending_t *pending, envelope_t **envelope,
     self->kinds[pending->kind]--;
     if (pending->reading)
         pendings_reading_end(self, pending);
-    self->bytes -= pending->bytes;
+    shares_give(self->shares, pending->share, POOL_REQUESTS, 1);
+    shares_give(self->shares, pending->share, POOL_REQUEST_BYTES, pending->bytes);
     pending->account->bytes -= pending->bytes;
     pending->account->requests--;
     payload_unref(&pending->request);
@@ -254,24 +272,20 @@ size_t pendings_count(const pendings_t *self) {
 void pendings_reading_begin(pendings_t *self, pending_t *pending, uint32_t answer_bytes) {
     pending->reading = true;
     pending->answer_bytes = answer_bytes;
-    self->reading_bytes += answer_bytes;
+    shares_take(self->shares, pending->share, POOL_READ_BYTES, answer_bytes);
     pending->account->reading++;
     self->reading++;
 }
 
 void pendings_reading_end(pendings_t *self, pending_t *pending) {
     pending->reading = false;
-    self->reading_bytes -= pending->answer_bytes;
+    shares_give(self->shares, pending->share, POOL_READ_BYTES, pending->answer_bytes);
     pending->account->reading--;
     self->reading--;
 }
 
 size_t pendings_count_reading(const pendings_t *self) {
     return self->reading;
-}
-
-size_t pendings_reading_bytes(const pendings_t *self) {
-    return self->reading_bytes;
 }
 
 size_t pendings_count_kind(const pendings_t *self, pending_kind_t kind) {
@@ -285,10 +299,10 @@ int pendings_new(pendings_t **out, uint64_t seed) {
     pendings_t *self = calloc(1, sizeof *self);
     if (!self)
         return DRAX_ENOMEM;
-    self->slots = calloc(LIMIT_GATEWAY_PENDING, sizeof *self->slots);
-    self->free = malloc(LIMIT_GATEWAY_PENDING * sizeof *self->free);
+    self->slots = calloc(SLOTS, sizeof *self->slots);
+    self->free = malloc(SLOTS * sizeof *self->free);
     self->accounts = zhashx_new();
-    if (!self->slots || !self->free || !self->accounts) {
+    if (!self->slots || !self->free || !self->accounts || shares_new(&self->shares) != 0) {
         pendings_destroy(&self);
         return DRAX_ENOMEM;
     }
@@ -297,13 +311,20 @@ int pendings_new(pendings_t **out, uint64_t seed) {
     zhashx_set_key_duplicator(self->accounts, NULL);
     zhashx_set_key_destructor(self->accounts, NULL);
     self->generation = (uint32_t) seed & 0x7fffffffu;
-    self->bytes_most = LIMIT_GATEWAY_PENDING_BYTES;
+    shares_resize(self->shares, POOL_ACCOUNTS, LIMIT_CLIENT_CONNECTIONS);
+    shares_resize(self->shares, POOL_REQUESTS, LIMIT_GATEWAY_PENDING);
+    pendings_bound(self, LIMIT_GATEWAY_PENDING_BYTES);
     *out = self;
     return 0;
 }
 
 void pendings_bound(pendings_t *self, size_t bytes) {
-    self->bytes_most = bytes;
+    shares_resize(self->shares, POOL_REQUEST_BYTES, bytes);
+    shares_resize(self->shares, POOL_UNSENT_BYTES, bytes);
+}
+
+shares_t *pendings_shares(pendings_t *self) {
+    return self->shares;
 }
 
 void pendings_destroy(pendings_t **self_p) {
@@ -333,6 +354,7 @@ void pendings_destroy(pendings_t **self_p) {
     }
     if (all)
         zlistx_destroy(&all);
+    shares_destroy(&self->shares);
     free(self->slots);
     free(self->free);
     free(self);

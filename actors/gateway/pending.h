@@ -2,7 +2,8 @@
  *
  * Owns: a table of requests, found by token in constant time, and the connections' accounts: how
  * many requests and bytes each has open, and answers it has not taken. A connection's account lasts
- * as long as it has anything open. Everything is bounded (limits.h).
+ * as long as it has anything open. Everything is bounded for a connection (limits.h), and counts
+ * against the share of the connection's user (shares.h).
  */
 #ifndef DRAX_ACTORS_PENDING_H
 #define DRAX_ACTORS_PENDING_H
@@ -10,15 +11,19 @@
 #include <bsd/sys/queue.h>
 
 #include "actors/gateway/envelope.h"
+#include "actors/gateway/shares.h"
 #include "broker/rpc/rpc.h"
 
 typedef struct unsent {
     envelope_t *envelope;
     payload_t *response;
+    share_t *share; /* that it counts against */
     struct unsent *next;
 } unsent_t;
 
 typedef struct account {
+    sender_t sender;
+    share_t *share; /* of the sender's user; it changes when the key is given or taken away */
     uint32_t requests;
     size_t bytes;
     unsent_t *unsent, **unsent_last;
@@ -69,6 +74,7 @@ typedef struct pending {
     method_t method;
     envelope_t *envelope;
     account_t *account;
+    share_t *share;         /* that it counts against: the account's when it was opened */
     struct lock_item *lock; /* locks.c; NULL: it is no lock request */
     payload_t *request;     /* reads: to ask again when storage comes anew */
     size_t bytes;
@@ -84,6 +90,10 @@ void pendings_destroy(pendings_t **self);
 /* Requests may have so many bytes in all, and answers that are not taken as many, instead of
  * LIMIT_GATEWAY_PENDING_BYTES. */
 void pendings_bound(pendings_t *self, size_t bytes);
+/* The pools, which it owns. POOL_REQUESTS must not be made larger than LIMIT_GATEWAY_PENDING. */
+shares_t *pendings_shares(pendings_t *self);
+/* As shares_users_set; each account then draws on the share of the user who has its key now. */
+int pendings_users_set(pendings_t *self, payload_t *roster);
 
 /* Opens a request, taking `*envelope` over and sharing `request` (may be NULL). `*token` names it.
  * DRAX_EAGAIN: over a limit, DRAX_ENOMEM; the envelope then stays the caller's. */
@@ -104,12 +114,10 @@ void pendings_close(pendings_t *self, pending_t *pending, envelope_t **envelope,
 pending_t *pendings_oldest(pendings_t *self);
 pending_t *pendings_newer(pendings_t *self, const pending_t *pending);
 size_t pendings_count(const pendings_t *self);
-/* It is with storage from now on, and its answer will have about so many bytes; how many are, and
- * what all their answers will have. */
+/* It is with storage from now on, and its answer will have about so many bytes; and how many are. */
 void pendings_reading_begin(pendings_t *self, pending_t *pending, uint32_t answer_bytes);
 void pendings_reading_end(pendings_t *self, pending_t *pending);
 size_t pendings_count_reading(const pendings_t *self);
-size_t pendings_reading_bytes(const pendings_t *self);
 size_t pendings_count_kind(const pendings_t *self, pending_kind_t kind);
 
 /* The account of an envelope's connection, made if need be; NULL: too many, or no memory. For

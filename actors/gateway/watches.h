@@ -40,8 +40,6 @@ typedef struct watch {
     LIST_ENTRY(watch) in_account;
 } watch_t;
 
-TAILQ_HEAD(watch_queue, watch);
-
 struct watch_group {
     uint64_t hash;
     struct watch_group *chain; /* of the hash table */

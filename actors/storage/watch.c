@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "actors/storage/internal.h"
+#include "store/state/users.h"
 
 /* ---- as they come about ---- */
 
@@ -60,8 +61,28 @@ int storage_changed(storage_actor_t *self, const entry_t *entry) {
     return rc;
 }
 
+/* Not while the log is replayed after a start, because the gateway would be told of old users. */
+static int users_tell(storage_actor_t *self) {
+    if (!self->state || self->state_lost || !storage_settled(self) ||
+        state_users_digest(self->state) == self->watch.users_told)
+        return 0;
+    buffer_t roster = {0};
+    state_users_pack(self->state, &roster);
+    message_t message = {.kind = MESSAGE_STORE_STATUS};
+    storage_batch_stamp(self, &message);
+    message.batch.seq = state_history_first(self->state);
+    message.batch.payload = buffer_take(&roster);
+    buffer_free(&roster);
+    if (!message.batch.payload)
+        return DRAX_ENOMEM;
+    self->watch.users_told = state_users_digest(self->state);
+    self->post->local(self->post->self, ACTOR_GATEWAY, &message);
+    return 0;
+}
+
 int storage_changes_turn(storage_actor_t *self) {
-    return self->watch.count ? changes_send(self) : 0;
+    int rc = self->watch.count ? changes_send(self) : 0;
+    return rc ? rc : users_tell(self);
 }
 
 /* ---- past ones ---- */
@@ -240,6 +261,7 @@ int storage_history_turn(storage_actor_t *self, uint64_t now_ms) {
 
 void storage_watch_clear(storage_actor_t *self) {
     self->watch.subscribed = false;
+    self->watch.users_told = 0;
     self->watch.count = 0;
     buffer_free(&self->watch.changes);
     buffer_free(&self->watch.events);

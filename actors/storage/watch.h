@@ -45,6 +45,7 @@ typedef struct storage_watch {
     view_wait_t *waits, **waits_last;
     view_slot_t views[STORAGE_VIEWS];
     uint64_t view_count;
+    uint64_t users_told; /* the digest of the users that the gateway knows */
 } storage_watch_t;
 
 /* watch.c */
@@ -53,6 +54,7 @@ int storage_history_answer(storage_actor_t *self, const request_t *request, buff
 void storage_subscribe(storage_actor_t *self, bool on);
 /* After `entry` was applied, when it changed keys. */
 int storage_changed(storage_actor_t *self, const entry_t *entry);
+/* Tells the gateway what has changed, of keys and of users. */
 int storage_changes_turn(storage_actor_t *self);
 /* A history_source_t's entry: reads ahead in the journal. */
 int storage_entry_find(void *storage, uint64_t index, slice_t *payload);

@@ -2,6 +2,7 @@
 #include "store/state/principals.h"
 
 #include <stdlib.h>
+#include <xxhash.h>
 
 typedef struct held_key {
     RB_ENTRY(held_key) entry;
@@ -15,6 +16,7 @@ typedef struct held_principal {
     held_key_t keys[LIMIT_USER_KEYS];
     size_t key_count; /* of them in their tree */
     uint8_t *pair;    /* what the principal borrows from */
+    uint64_t hash;    /* of the pair */
 } held_principal_t;
 
 #define OPERATOR(text)                                                                             \
@@ -91,6 +93,7 @@ static int held_enter(principals_t *self, held_principal_t *held, slice_t key, s
     key.data = memcpy(held->pair, key.data, key.size);
     if (value.size)
         value.data = memcpy(held->pair + key.size, value.data, value.size);
+    held->hash = XXH3_64bits(held->pair, key.size + value.size);
     if (principal_parse(key, value, principal))
         return DRAX_ECORRUPT;
     for (size_t i = 0; i < principal->key_count; i++, held->key_count++) {
@@ -108,6 +111,8 @@ int principals_add(principals_t *self, slice_t key, slice_t value) {
     int rc = held_enter(self, held, key, value);
     if (rc)
         held_free(self, held);
+    else
+        self->digest += held->hash;
     self->count += rc == 0;
     return rc;
 }
@@ -117,6 +122,7 @@ void principals_remove(principals_t *self, slice_t name) {
     if (!held)
         return;
     RB_REMOVE(by_name, &self->by_name, held);
+    self->digest -= held->hash;
     held_free(self, held);
     self->count--;
 }

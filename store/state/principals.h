@@ -18,6 +18,7 @@ typedef struct principals {
     RB_HEAD(by_name, held_principal) by_name;
     RB_HEAD(by_key, held_key) by_key;
     size_t count;
+    uint64_t digest; /* the sum of the hashes of their records */
 } principals_t;
 
 /* Who sends where there are no keys, and who lets things expire: without a name and an id, and may

@@ -1,0 +1,75 @@
+/* shares.h: the gateway's pools, and how much of each pool every user holds.
+ *
+ * Owns: the sizes of the pools, one share for each user, and which public key belongs to which
+ * share. Must not know: what the units of a pool stand for. The rule is in broker/message/share.h.
+ *
+ * Each kind of sender that is not a user has one share as well, and all keys that belong to no user
+ * ("strangers") have one together.
+ *
+ * Invariant: a share is not freed while it holds anything, even if its user was removed.
+ */
+#ifndef DRAX_ACTORS_GATEWAY_SHARES_H
+#define DRAX_ACTORS_GATEWAY_SHARES_H
+
+#include <bsd/sys/queue.h>
+
+#include "broker/limits.h"
+#include "broker/message/share.h"
+
+#define SHARE_NAME_ANYBODY "@anybody"
+#define SHARE_NAME_STRANGERS "@unknown"
+
+typedef enum {
+    POOL_ACCOUNTS, /* connections that have something open */
+    POOL_REQUESTS,
+    POOL_REQUEST_BYTES,
+    POOL_READ_BYTES, /* expected answers to the reads that are with storage */
+    POOL_UNSENT_BYTES,
+    POOL_WATCHES,
+    POOL_WATCH_BYTES,
+    POOL_QUESTIONS, /* about past changes, that are with storage */
+    POOL_COUNT
+} pool_t;
+
+TAILQ_HEAD(watch_queue, watch);
+
+typedef struct share {
+    sender_kind_t kind;
+    uint64_t id; /* of the user; 0 for the other shares */
+    bool admin;
+    bool removed; /* the last roster did not list the user */
+    char name[LIMIT_USER_NAME_BYTES + 1];
+    size_t held[POOL_COUNT];
+    /* questions.c: its watches that wait to ask, and its place among the shares that have some. */
+    struct watch_queue asking;
+    TAILQ_ENTRY(share) in_asking;
+    uint64_t ask_ms; /* not before this time */
+} share_t;
+
+typedef struct shares shares_t;
+
+/* All pools have the size 0 until shares_resize. DRAX_ENOMEM. */
+int shares_new(shares_t **out);
+void shares_destroy(shares_t **self);
+void shares_resize(shares_t *self, pool_t pool, size_t size);
+
+/* Replaces the users by those of `roster` (roster.h), which is shared. DRAX_EPROTO, DRAX_ENOMEM:
+ * the users stay as they were. */
+int shares_users_set(shares_t *self, payload_t *roster);
+/* The share that `sender` draws on; never NULL. Unless it holds something, it is valid only until
+ * the next shares_users_set. */
+share_t *shares_find(shares_t *self, const sender_t *sender);
+bool share_is_strangers(const share_t *share);
+
+/* May `share` take `amount` more of `pool`? */
+bool shares_allow(const shares_t *self, const share_t *share, pool_t pool, size_t amount);
+/* Counts `amount` as held, whether it is allowed or not. */
+void shares_take(shares_t *self, share_t *share, pool_t pool, size_t amount);
+/* Gives back what was taken. */
+void shares_give(shares_t *self, share_t *share, pool_t pool, size_t amount);
+
+pool_use_t shares_use(const shares_t *self, const share_t *share, pool_t pool);
+/* The share that holds the most of `pool`. */
+const share_t *shares_largest(const shares_t *self, pool_t pool);
+
+#endif
