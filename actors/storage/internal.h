@@ -5,6 +5,8 @@
  *   recover.c   the state that a start goes on from
  *   write.c     the write queue, the journal, segments ahead, compaction
  *   apply.c     committed entries into the state, results, expiry, flushing, clearing
+ *   sizes.c     how large buffers and caches may become
+ *   space.c     the disk reserve and the quota
  *   query.c     reads, parked until they are safe
  *   snapshot.c  snapshots, sent and received
  *   backup.c    snapshots for clients
@@ -19,6 +21,8 @@
 #define DRAX_ACTORS_STORAGE_INTERNAL_H
 
 #include "actors/storage/damage.h"
+#include "actors/storage/sizes.h"
+#include "actors/storage/space.h"
 #include "actors/storage/storage_actor.h"
 #include "actors/storage/watch.h"
 #include "broker/error.h"
@@ -118,6 +122,8 @@ typedef struct audit_span {
 
 struct storage_actor {
     storage_options_t options;
+    storage_sizes_t sizes;
+    space_t space;
     const post_t *post;
     const log_t *log;
     char home[LIMIT_PATH_BYTES];

@@ -39,6 +39,7 @@ int storage_detail_set(char *detail, size_t size, const char *what, int rc) {
 
 void storage_state_set(storage_actor_t *self) {
     state_history_keep(self->state, self->options.keep_bytes, self->options.keep_revisions);
+    state_heads_limit(self->state, self->sizes.heads);
     state_audit_set(self->state, storage_audit_command, self);
     state_busy_set(self->state, self->options.busy, self->options.hint);
     if (self->options.bury_keys)

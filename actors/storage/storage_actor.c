@@ -198,6 +198,8 @@ static uint64_t storage_deadline(const void *hint, uint64_t now_ms) {
         at = earlier(at, self->scrub.at_ms);
     if (self->reserve_retry_ms > now_ms)
         at = earlier(at, self->reserve_retry_ms);
+    if (self->space.check_ms > now_ms)
+        at = earlier(at, self->space.check_ms);
     return at;
 }
 
@@ -244,8 +246,10 @@ const actor_ops_t storage_actor_ops = {
 /* ---- life ---- */
 
 static int leveldb_open(void *hint, kv_t **out, const char *directory, bool create) {
-    (void) hint;
-    return kv_leveldb_open(out, directory, create);
+    const storage_sizes_t *own = &((const storage_actor_t *) hint)->sizes;
+    kv_leveldb_sizes_t sizes = {
+        .buffer = own->buffer, .many_buffer = own->many_buffer, .cache = own->values};
+    return kv_leveldb_open_sized(out, directory, create, fs_posix(), &sizes);
 }
 
 static int leveldb_cut(void *hint, const char *directory) {
@@ -264,6 +268,7 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
     if (!self->options.kv_open) {
         self->options.kv_open = leveldb_open;
         self->options.kv_cut = leveldb_cut;
+        self->options.kv_hint = self;
     }
     if (!self->options.keep_bytes)
         self->options.keep_bytes = JOURNAL_KEEP_BYTES;
@@ -275,6 +280,8 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
         self->options.flush_ms = STATE_FLUSH_MS;
     if (!self->options.digest_step)
         self->options.digest_step = STORAGE_DIGEST_STEP;
+    self->sizes = storage_sizes(options->memory_bytes, space_limit(options));
+    space_open(&self->space, &self->options);
     self->post = options->post;
     self->log = options->log;
     snprintf(self->home, sizeof self->home, "%s", options->home);

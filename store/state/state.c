@@ -321,6 +321,15 @@ void state_detail(state_t *self, char *out, size_t size) {
     kv_detail(self->kv, out, size);
 }
 
+uint64_t state_disk_bytes(const state_t *self) {
+    return kv_bytes(self->kv);
+}
+
+void state_heads_limit(state_t *self, size_t bytes) {
+    self->heads.limit = bytes;
+    heads_expect(&self->heads, self->meta.keys);
+}
+
 size_t state_overlay_bytes(const state_t *self) {
     return overlay_bytes(self->overlay);
 }

@@ -126,6 +126,10 @@ void state_release(state_t *self);
 /* Is it to be done soon, as much was read? Says so once. Not thread-safe. */
 bool state_release_due(state_t *self);
 size_t state_overlay_bytes(const state_t *self); /* not yet frozen */
+/* The bytes that the state takes on disk, as kv_bytes. */
+uint64_t state_disk_bytes(const state_t *self);
+/* Bounds the memory of the cache of record headers (heads.h). */
+void state_heads_limit(state_t *self, size_t bytes);
 /* A sentence on the last DRAX_ECORRUPT, as kv_detail. */
 void state_detail(state_t *self, char *out, size_t size);
 
