@@ -66,7 +66,7 @@ def wait_until(predicate, timeout, what="the condition", interval=0.02):
         time.sleep(interval)
 
 
-PORTS_KEPT = range(27200, 27240)  # for homes that have been there (tests/compat)
+PORTS_KEPT = range(27200, 27350)  # for homes that have been there (tests/compat)
 PORTS_GIVEN = set(PORTS_KEPT)  # who was given one may not have bound it yet, or be down between two lives
 
 

@@ -1,25 +1,45 @@
-# What is released stays: tests with what release 0.1.0 wrote, offered and was.
+# What is released stays: tests with what releases 0.1.0 and 0.2.0 wrote, offered and were.
 set(tests ${CMAKE_SOURCE_DIR}/tests)
 set(released ${CMAKE_CURRENT_BINARY_DIR}/released)
 
-# drax_compat_test(MODULE SECONDS): what it takes alone.
-function(drax_compat_test module seconds)
-  add_test(NAME compat_${module} COMMAND ${DRAX_PYTHON} -B -m unittest -v ${module}
+# drax_compat_test(NAME SECONDS TOP TESTS...): SECONDS is what it takes alone, TOP is where the
+# earlier release is built, and TESTS are modules or classes.
+function(drax_compat_test name seconds top)
+  add_test(NAME compat_${name} COMMAND ${DRAX_PYTHON} -B -m unittest -v ${ARGN}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set(environment DRAX_BIN=${CMAKE_BINARY_DIR}/bin DRAX_RELEASED=${released}/build/bin
+  set(environment DRAX_BIN=${CMAKE_BINARY_DIR}/bin DRAX_RELEASED=${top}/build/bin
       PYTHONPATH=${tests}/cluster:${tests}/docs:${tests}/chaos)
-  set_tests_properties(compat_${module} PROPERTIES COST ${seconds} TIMEOUT 900
+  set_tests_properties(compat_${name} PROPERTIES COST ${seconds} TIMEOUT 900
                        ENVIRONMENT "${environment}")
 endfunction()
 
-drax_compat_test(test_homes 30)
-drax_compat_test(test_surface 30)
+drax_compat_test(test_homes 30 ${released} test_homes)
+drax_compat_test(test_surface 30 ${released} test_surface)
+
+add_test(NAME compat_v2 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/v2/check-v2.sh ${CMAKE_BINARY_DIR})
+set_tests_properties(compat_v2 PROPERTIES COST 60 TIMEOUT 900)
 
 add_executable(test_headers test_headers.c)
 target_link_libraries(test_headers PRIVATE drax_options drax_node)
 add_test(NAME compat_test_headers COMMAND test_headers)
 
-# ---- its programs, built by the first test that needs them ----
+# ---- the programs of release 0.2.0, built by the first test that needs them ----
+
+# The archive: git archive --format=tar --prefix=drax-0.2.0/ b39963d CMakeLists.txt broker store
+# actors cli include packaging docs/examples | xz -9e
+set(released_v2 ${released}/0.2.0)
+add_test(NAME compat_v2_released COMMAND ${CMAKE_COMMAND} -DTOP=${released_v2}
+         -DARCHIVE=${CMAKE_CURRENT_SOURCE_DIR}/drax-0.2.0.tar.xz "-DGENERATOR=${CMAKE_GENERATOR}"
+         -P ${CMAKE_CURRENT_SOURCE_DIR}/v2/build.cmake)
+set_tests_properties(compat_v2_released PROPERTIES FIXTURES_SETUP released_v2 COST 1000
+                     TIMEOUT 3600)
+
+drax_compat_test(v2_rolling 300 ${released_v2} test_rolling.Rolling)
+drax_compat_test(v2_mixed 60 ${released_v2} test_rolling.Mixed)
+set_tests_properties(compat_v2_rolling compat_v2_mixed PROPERTIES FIXTURES_REQUIRED released_v2)
+set_tests_properties(compat_v2_rolling PROPERTIES RUN_SERIAL ON)
+
+# ---- the programs of release 0.1.0, likewise ----
 
 # The archive: git archive --format=tar --prefix=drax-0.1.0/ f9901d5 CMakeLists.txt README.md broker
 # store actors cli include docs/examples tests/{support,embed,libkv,cluster} | xz -9e
@@ -29,8 +49,10 @@ add_test(NAME compat_released COMMAND ${CMAKE_COMMAND} -DARCHIVE=${archive} -DTO
          -P ${CMAKE_CURRENT_SOURCE_DIR}/released/build.cmake)
 set_tests_properties(compat_released PROPERTIES FIXTURES_SETUP released COST 1000 TIMEOUT 3600)
 
-drax_compat_test(test_rolling 300)
-set_tests_properties(compat_test_rolling PROPERTIES FIXTURES_REQUIRED released RUN_SERIAL ON)
+drax_compat_test(test_rolling 300 ${released} test_rolling.Rolling)
+drax_compat_test(test_finish 30 ${released} test_rolling.Finish)
+set_tests_properties(compat_test_rolling compat_test_finish PROPERTIES FIXTURES_REQUIRED released)
+set_tests_properties(compat_test_rolling PROPERTIES RUN_SERIAL ON)
 
 # drax_released_test(NAME SECONDS BIN COMMAND...): a test of that release, with the programs in BIN.
 function(drax_released_test name seconds bin)

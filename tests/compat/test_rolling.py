@@ -1,10 +1,14 @@
-"""Release 0.1.0 and the present one in one cluster, whose nodes change one by one, there and back.
+"""An earlier release and the present one in one cluster, whose nodes are upgraded and downgraded.
 
 No request of a client fails meanwhile, whichever release the client is of, and nothing that was
-acknowledged is lost. DRAX_COMPAT_ROUNDS says how often the cluster goes there and back."""
+acknowledged is lost. DRAX_COMPAT_ROUNDS says how often the cluster goes there and back.
+
+DRAX_RELEASED is the folder of the earlier release's programs. Rolling works with every release,
+Finish needs 0.1.0, and Mixed needs 0.2.0."""
 
 from __future__ import annotations
 
+import itertools
 import json
 import os
 import subprocess
@@ -13,13 +17,16 @@ import unittest
 from typing import Any
 
 from harness import BIN, Cluster, Node, cli_run, environment, wait_until
+from wire import NoAnswer, RpcError
 from workload import LoadTestCase
 
-RELEASED = os.environ.get("DRAX_RELEASED", "")  # the folder of release 0.1.0's programs
+RELEASED = os.environ.get("DRAX_RELEASED", "")
 ROUNDS = int(os.environ.get("DRAX_COMPAT_ROUNDS", "1"))
 WRITES_BETWEEN = 50
 RECORDS = 300  # of an import
 PATIENCE = "--timeout=30s"  # as an import has by itself
+LARGE = os.urandom(200_000)  # a value that has a file of its own
+TREE_KEYS = 3000  # enough for a delete_tree to leave a range tombstone
 
 
 class Member(Node):
@@ -94,6 +101,10 @@ class RollingTestCase(LoadTestCase):
         member.bin = folder
         member.start()
 
+    def finish(self) -> tuple[int, bytes]:
+        code, out, _ = cli_run(PATIENCE, "upgrade", "finish", endpoints=self.members[1].addr)
+        return code, out
+
 
 class Rolling(RollingTestCase):
     clients: list[Client]
@@ -151,10 +162,6 @@ class Rolling(RollingTestCase):
 
 
 class Finish(RollingTestCase):
-    def finish(self) -> tuple[int, bytes]:
-        code, out, _ = cli_run(PATIENCE, "upgrade", "finish", endpoints=self.members[1].addr)
-        return code, out
-
     def restored(self) -> int:
         """How the old release takes a snapshot of the present one."""
         top = self.directory()
@@ -196,6 +203,94 @@ class Finish(RollingTestCase):
         first.bin = BIN
         first.start()
         self.assertEqual(first.call("get", "key")["value"], b"2")
+
+
+class Mixed(RollingTestCase):
+    """Until the upgrade is finished, every entry must do what it did in release 0.2.0."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.loaded = self.members
+        self.sequence = itertools.count(1)
+
+    def write(self, member: Member, method: str, *params: Any, **options: Any) -> Any:
+        """Sent twice with the same sequence number, so the second answer is a stored one."""
+        options.update(client="mixed", seq=next(self.sequence))
+
+        def attempt() -> Any:
+            try:
+                return member.call(method, *params, **options)
+            except RpcError as error:
+                if error.code not in ("UNAVAILABLE", "TIMEOUT"):
+                    raise
+            except NoAnswer:
+                pass
+            return None
+
+        result = wait_until(attempt, 60, f"an answer to {method}")
+        self.assertEqual(wait_until(attempt, 60, f"a second answer to {method}"), result)
+        return result
+
+    def trees_delete(self, member: Member) -> None:
+        """Once as a request of its own, and once in a txn."""
+        for in_txn in False, True:
+            for first in range(0, TREE_KEYS, 1000):
+                puts = [["put", [f"tree/{n:04}", "x"]] for n in range(first, first + 1000)]
+                self.write(member, "txn", [], puts, [])
+            self.write(member, "put", "tree/large", LARGE)
+            if in_txn:
+                deletion = ["delete_tree", ["tree"]]
+                (result,) = self.write(member, "txn", [], [deletion], [])["results"]
+            else:
+                result = self.write(member, "delete_tree", "tree")
+            self.assertEqual(result["deleted"], TREE_KEYS + 1)
+        self.write(member, "put", "tree/0007", "written again")
+
+    def large_values_read(self, member: Member) -> None:
+        """In a txn that writes, and in one that does not."""
+        self.write(member, "put", "large", LARGE)
+        compares = [["large", "value", "=", LARGE], ["large", "index", ">", 0]]
+        reads = [["get", ["large"]], ["range", ["tree/", "tree0", {"keys_only": True}]]]
+        for operations in reads, [*reads, ["delete", ["large"]]]:
+            value, tree = self.write(member, "txn", compares, operations, [])["results"][:2]
+            self.assertEqual((value["value"], tree["count"]), (LARGE, 1))
+
+    def lock_pass(self, member: Member) -> None:
+        """From a holder to a waiter, with a key on the lock's lease."""
+        holder = self.write(member, "lock", "lock", ttl_ms=60_000, value=LARGE)
+        fence = ["lock", holder["token"]]
+        self.write(member, "put", "fenced", LARGE, lease=holder["lease"], fence=fence)
+        with member.client() as waiter:
+            waiting = waiter.send("lock", "lock", {"ttl_ms": 60_000, "value": "next"})
+            waiter.call("put", "behind the waiter", "")
+            self.write(member, "unlock", *fence)
+            self.write(member, "unlock", "lock", waiter.answer(waiting)["token"])
+        self.assertFalse(member.call("exists", "fenced")["exists"])
+
+    def exercise(self) -> None:
+        """Through each node, and then all nodes must have the same state."""
+        for member in self.members:
+            self.write(member, "put", "expiring", LARGE, ttl_ms=1)
+            self.trees_delete(member)
+            self.large_values_read(member)
+            self.lock_pass(member)
+        wait_until(self.digests_agree, 30, "equal digests at an equal applied index")
+        # A node whose state differed would have replaced it, and have the right digest by now.
+        for member in self.members:
+            self.assertEqual([line for line in member.log if "differ" in line], [])
+
+    def test_there_and_back_and_finished(self) -> None:
+        self.start(RELEASED, RELEASED, RELEASED)
+        self.exercise()
+        for folder in BIN, RELEASED, BIN:
+            for member in self.members:
+                self.change(member, folder)
+                if any(each.bin == RELEASED for each in self.members):
+                    self.assertNotEqual(self.finish()[1], b"2\n")
+                self.exercise()
+        self.assertEqual({member.status()["level"] for member in self.members}, {1})
+        self.assertEqual(self.finish(), (0, b"2\n"))
+        self.exercise()
 
 
 if __name__ == "__main__":
