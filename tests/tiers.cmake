@@ -10,32 +10,37 @@ set(check
   bindings
   "chaos_.*"
   cluster_bench_compare
-  cluster_test_counter
   "cluster_test_watch_(Compacted|Credit|FirstPairs|Limits)"
-  "compat_(released|test_rolling).*"
+  "compat_(released.*|test_finish|v2.*)"
   "fuzz_.*"
   "monitor_test_(doctor|page|prometheus)"
   sim_mutants
   "sim_seeds_.*"
   "sweep_.*"
   "test_journal_(faults|memory)"
-  "test_libkv_node[23]"
   "threads_.*"
 )
 
+# These take too long for every change, or repeat what a test of an earlier tier covers.
 set(release
-  "cluster_test_(large_deletion|maxima)"
+  chaos_test_mixed
+  "cluster_test_(counter|large_deletion|maxima)"
+  "compat_(test|v2)_rolling"
+  "compat_released_(cli|node|protocol_flood|protocol_hostile|protocol_time|snapshot)"
   "compat_released_(counter|watch|watch_faults)"
   "compat_released_(client_)?cli_(bench|lock|shell|watch)"
   "compat_released_(cluster|examples|lease|lock|membership|readme|txn|libkv_node2)"
+  sim_seeds_b
   sweep_storage_all
+  "test_libkv_node[23]"
+  "threads_test_(snapshot|watch_faults)"
 )
 
 # These take their numbers from the environment: ./run release runs them again, with larger ones.
 set(more
   "chaos_test_(expensive|kills|mixed|partition|power)"
   "cluster_test_(counter|protocol_flood|watch_faults)"
-  compat_test_rolling
+  "compat_(test|v2)_rolling"
   sweep_node
 )
 
@@ -73,6 +78,7 @@ foreach(folder ${CMAKE_CURRENT_SOURCE_DIR} ${folders})
     set(limits "")
     if(test MATCHES "^(${more})$")
       list(APPEND labels release)
+      list(REMOVE_DUPLICATES labels)
       string(CONCAT limits "if(DEFINED ENV{DRAX_RELEASE})\n"
         "  set_tests_properties(${test} PROPERTIES TIMEOUT 0)\nendif()\n")
     endif()

@@ -74,8 +74,8 @@ endforeach()
 add_test(NAME sim_shrink COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_sim_shrink.py $<TARGET_FILE:drax_sim>)
 set_tests_properties(sim_shrink PROPERTIES TIMEOUT 300)
 
-# Two thousand seeds by two processes, and a few others for the quickest tier.
+# Seeds with sanitizers, one test for each tier (tests/tiers.cmake).
 add_test(NAME sim_seeds COMMAND nice $<TARGET_FILE:drax_sim> --seeds 2001 200)
-add_test(NAME sim_seeds_a COMMAND nice $<TARGET_FILE:drax_sim> --seeds 1 1000)
-add_test(NAME sim_seeds_b COMMAND nice $<TARGET_FILE:drax_sim> --seeds 1001 1000)
+add_test(NAME sim_seeds_a COMMAND nice $<TARGET_FILE:drax_sim> --seeds 1 500)
+add_test(NAME sim_seeds_b COMMAND nice $<TARGET_FILE:drax_sim> --seeds 501 1500)
 set_tests_properties(sim_seeds sim_seeds_a sim_seeds_b PROPERTIES TIMEOUT 1800 COST 100)

@@ -3,10 +3,10 @@
 #   cmake -DARCHIVE=FILE -DTOP=FOLDER -DGENERATOR=NAME -P build.cmake
 file(ARCHIVE_EXTRACT INPUT ${ARCHIVE} DESTINATION ${TOP})
 
-# No warnings, because newer compilers may have new ones. No link-time optimization: it is slow.
+# No warnings, because newer compilers may have new ones. No optimization, to build quickly.
 execute_process(COMMAND_ERROR_IS_FATAL ANY
   COMMAND ${CMAKE_COMMAND} -G ${GENERATOR} -S ${TOP}/drax-0.2.0 -B ${TOP}/build
-  -DCMAKE_BUILD_TYPE=Release -DCMAKE_C_FLAGS=-w -DCMAKE_INTERPROCEDURAL_OPTIMIZATION=OFF)
+  -DCMAKE_BUILD_TYPE=None -DCMAKE_C_FLAGS=-w -DCMAKE_INTERPROCEDURAL_OPTIMIZATION=OFF)
 cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
 execute_process(COMMAND_ERROR_IS_FATAL ANY COMMAND ${CMAKE_COMMAND} --build ${TOP}/build
   --parallel ${cores} --target draxd drax_cli)
