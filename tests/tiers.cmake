@@ -38,7 +38,7 @@ set(release
 
 # These take their numbers from the environment: ./run release runs them again, with larger ones.
 set(more
-  "chaos_test_(expensive|kills|mixed|partition|power)"
+  "chaos_test_(kills|mixed|partition|power)"
   "cluster_test_(counter|protocol_flood|watch_faults)"
   "compat_(test|v2)_rolling"
   sweep_node
