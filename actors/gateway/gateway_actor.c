@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "actors/gateway/internal.h"
+#include "actors/gateway/space.h"
 #include "broker/limits.h"
 
 /* ---- time ---- */
@@ -171,6 +172,8 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     (*envelope)->came_us = stats_now_us(self->options.stats);
     const rpc_error_t *objection =
         rc ? &error : gateway_objection(self, &request.sender, request.method);
+    if (!objection) /* so the request was decoded */
+        objection = gateway_space_objection(&self->raft, &request);
     now_set(self, now_ms);
     if (rc == DRAX_EAGAIN) { /* not for an answer */
         if (request.credit)
