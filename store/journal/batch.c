@@ -91,7 +91,7 @@ static void batch_place(batch_t *self, bool slack) {
     for (size_t i = 0; i < self->count; i++) {
         pending_t *item = &self->items[i];
         uint64_t size = record_size(item->record.length);
-        if (offset + size + keep > self->capacities[self->segment_count - 1]) {
+        if (item->seals || offset + size + keep > self->capacities[self->segment_count - 1]) {
             uint64_t capacity = HEADER_BYTES + size + JOURNAL_SLACK_BYTES;
             if (capacity < self->journal->segment_bytes)
                 capacity = self->journal->segment_bytes;

@@ -70,8 +70,9 @@ struct journal {
     uint64_t salt;
     bool dead;
     bool damaged; /* a read has found damage */
-    bool salvage; /* as the options say */
-    uint64_t reached;
+    bool salvage, repair; /* as the options say; a repair is a salvage as well */
+    uint64_t reached, reached_term;
+    uint64_t damaged_upto;
 
     segment_t **segments;
     size_t segment_count, segment_capacity;
@@ -141,6 +142,7 @@ int log_time_at(journal_t *self, uint64_t index, uint64_t *time_ms);
 typedef struct pending {
     record_t record;
     const uint8_t *body;
+    bool seals;     /* it goes to a new segment, even if the last one has room */
     size_t segment; /* 0: the last one; 1 ...: new ones, in order */
     uint64_t offset;
 } pending_t;

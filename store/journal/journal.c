@@ -197,7 +197,9 @@ static int journal_new(journal_t **out, const fs_t *fs, const char *directory,
         self->segment_bytes = JOURNAL_SEGMENT_MIN_BYTES;
     self->segment_bytes &= ~(uint64_t) (RECORD_ALIGN - 1);
     self->salt = options ? options->salt : 0;
-    self->salvage = options && options->salvage;
+    self->repair = options && options->repair;
+    self->salvage = self->repair || (options && options->salvage);
+    self->reached_term = options ? options->reached_term : 0;
     self->reached = options ? options->reached : 0;
     self->directory = strdup(directory);
     if (!self->directory || journal_log_reserve(self, NULL, 1) != 0)
@@ -246,6 +248,10 @@ bool journal_dead(const journal_t *self) {
 
 bool journal_damaged(const journal_t *self) {
     return self->damaged;
+}
+
+uint64_t journal_damaged_upto(const journal_t *self) {
+    return self->damaged_upto;
 }
 
 uint64_t journal_salt(const journal_t *self) {

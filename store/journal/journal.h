@@ -32,6 +32,10 @@ typedef struct journal_options {
      * needed, and damage there does no harm. */
     bool salvage;
     uint64_t reached;
+    /* As `salvage`, but for a member that goes on with the journal (repair.c). `reached_term` is
+     * the term of the entry `reached`. DRAX_ECORRUPT: neither that nor any entry is left. */
+    bool repair;
+    uint64_t reached_term;
 } journal_options_t;
 
 /* Opens the journal in `directory`, which must exist; an empty one is a new journal (first_index 1,
@@ -86,6 +90,11 @@ int journal_rest(journal_t *self);
 bool journal_dead(const journal_t *self);
 /* Has a read found damage since the journal was opened? */
 bool journal_damaged(const journal_t *self);
+/* After a repair: the files are free of damage once the log is compacted up to this index; 0: they
+ * are already. */
+uint64_t journal_damaged_upto(const journal_t *self);
+/* Removes the copies that repairs have kept of what they cut off. */
+int journal_damaged_remove(journal_t *self);
 uint64_t journal_salt(const journal_t *self); /* as it was made: tells it from any other */
 /* Position up to which all is synced; it only grows. */
 uint64_t journal_synced(const journal_t *self);

@@ -10,6 +10,22 @@
 
 #include "store/journal/recovery.h"
 
+/* A segment is useless without its header, whose checksum tells which bit is wrong if only one is.
+ */
+static void header_correct(recovery_t *self) {
+    header_t header;
+    if (header_decode(&header, self->data) != HEADER_BAD)
+        return;
+    for (unsigned bit = 0; bit < 8 * HEADER_BYTES; bit++) {
+        self->data[bit / 8] ^= (uint8_t) (1U << bit % 8);
+        if (header_decode(&header, self->data) == HEADER_GOOD) {
+            self->passed = true;
+            return;
+        }
+        self->data[bit / 8] ^= (uint8_t) (1U << bit % 8);
+    }
+}
+
 int recovery_load(recovery_t *self, uint64_t sequence, fs_file_t **file) {
     journal_t *journal = self->journal;
     char path[LIMIT_PATH_BYTES];
@@ -28,6 +44,8 @@ int recovery_load(recovery_t *self, uint64_t sequence, fs_file_t **file) {
         rc = journal->fs.pread(*file, self->data, (size_t) self->size, 0, &got);
     if (rc == 0 && (got != self->size || self->size < HEADER_BYTES))
         rc = recovery_corrupt(self, sequence, got, "the file is too short");
+    if (rc == 0 && journal->repair)
+        header_correct(self);
     return rc;
 }
 

@@ -45,6 +45,7 @@ static int sequences_check(recovery_t *self);
 static int tail_judge(recovery_t *self, size_t walked);
 static int tail_drop(recovery_t *self, size_t walked);
 static int tail_confirm(recovery_t *self);
+static int repair_record(recovery_t *self);
 
 int journal_recover(journal_t *self, char *detail, size_t detail_size) {
     recovery_t recovery = {.journal = self, .detail = detail, .detail_size = detail_size};
@@ -56,15 +57,16 @@ int journal_recover(journal_t *self, char *detail, size_t detail_size) {
         rc = salvage_begin(&recovery);
     if (rc == 0)
         rc = sequences_check(&recovery);
-    if (rc == 0 && recovery.count > 0) {
+    if (rc == 0 && recovery.count > 0)
         rc = recovery_walk(&recovery, &walked);
-        if (rc == 0 && walked > 0)
-            rc = self->salvage ? tail_drop(&recovery, walked) : tail_judge(&recovery, walked);
-        if (rc == 0 && walked > 0)
-            rc = tail_confirm(&recovery);
-    }
-    if (rc == 0 && walked == 0)
-        rc = journal_create(self);
+    if (rc == 0 && self->repair)
+        rc = repair_set_aside(&recovery, walked);
+    if (rc == 0 && walked > 0)
+        rc = self->salvage ? tail_drop(&recovery, walked) : tail_judge(&recovery, walked);
+    if (rc == 0)
+        rc = walked > 0 ? tail_confirm(&recovery) : journal_create(self);
+    if (rc == 0 && self->repair)
+        rc = repair_record(&recovery);
     free(recovery.sequences);
     free(recovery.data);
     return rc;
@@ -82,6 +84,17 @@ static int journal_create(journal_t *self) {
     self->segments[self->segment_count++] = segment;
     rc = batch_header_write(self);
     return rc == 0 ? journal_sync(self) : rc;
+}
+
+/* Records where the repaired journal begins, in a new segment if the last one holds damage. */
+static int repair_record(recovery_t *self) {
+    journal_t *journal = self->journal;
+    pending_t item = {.record = {.kind = RECORD_COMPACT, .index = journal->segments[0]->sequence},
+                      .seals = self->passed};
+    int rc = batch_write(journal, &item, 1, true);
+    if (rc == 0)
+        rc = journal_sync(journal);
+    return rc ? rc : repair_finish(self);
 }
 
 /* ---- which files there are ---- */

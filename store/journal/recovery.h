@@ -3,6 +3,7 @@
  *   recovery.c  which files there are, and the judgement of what lies behind the end
  *   walk.c      from the oldest header to the end
  *   salvage.c   the same of a damaged journal, for who wants all that can be read
+ *   repair.c    what a member needs beyond that to go on with it
  *   load.c      the files, and what is said of them
  */
 #ifndef DRAX_STORE_JOURNAL_RECOVERY_INTERNAL_H
@@ -24,6 +25,7 @@ typedef struct recovery {
     bool sealed;        /* the last record taken is a SEAL */
     bool headless;      /* the chain ended before a SEAL whose next segment has no header */
     uint64_t seal_prev;
+    bool passed; /* the walk passed over damage */
 } recovery_t;
 
 /* ---- load.c ---- */
@@ -47,6 +49,13 @@ int salvage_begin(recovery_t *self);
 bool salvage_resume(recovery_t *self, segment_t *segment);
 /* What the walk of segment `*walked` ended with, `rc`, is an end: gives what it means to it. */
 int salvage_walked(recovery_t *self, size_t *walked, int rc);
+
+/* ---- repair.c ---- */
+
+/* After the walk, and before anything is cut: keeps what lies behind the end. */
+int repair_set_aside(recovery_t *self, size_t walked);
+/* Once the journal's new beginning is durable: removes the segments before it. */
+int repair_finish(recovery_t *self);
 
 /* ---- walk.c ---- */
 

@@ -1,7 +1,7 @@
 /* salvage.c: opens a journal that is damaged, for who wants all of it that can be read.
  *
- * What was synced is gone then, and nobody may go on from such a journal as a member of a cluster:
- * this is for a copy that is read once. The state has all entries up to `reached`. So damage costs
+ * What was synced may be gone then. So this is for a copy that is read once, or for a member that
+ * accounts for the loss (repair.c). The state has all entries up to `reached`. So damage costs
  * nothing before the last segment that goes on from there, where the walk begins, nor if a whole
  * entry behind it still does. At any other damage the walk ends.
  *
@@ -36,6 +36,22 @@ int salvage_begin(recovery_t *self) {
     return 0;
 }
 
+/* The log begins again at the entry `record`. A member must know the term of the entry before its
+ * log: either the state tells it, or the log begins one entry later. */
+static void resume_at(journal_t *journal, segment_t *segment, uint64_t offset,
+                      const record_t *record) {
+    bool behind = journal->repair && record->index <= journal->reached;
+    const record_t begin = {
+        .kind = RECORD_RESET,
+        .index = behind ? record->index : record->index - 1,
+        .term = journal->repair && !behind ? journal->reached_term : record->term,
+    };
+    log_apply(journal, segment, offset, &begin);
+    journal->time_ms = record->time_ms;
+    segment->end = behind ? offset + record_size(record->length) : offset;
+    journal->chain = behind ? record->checksum : record->prev;
+}
+
 bool salvage_resume(recovery_t *self, segment_t *segment) {
     journal_t *journal = self->journal;
     if (journal->last_index >= journal->reached)
@@ -48,11 +64,8 @@ bool salvage_resume(recovery_t *self, segment_t *segment) {
             record.kind != RECORD_ENTRY || record.index <= journal->last_index ||
             record.index > journal->reached + 1 || !record_valid(&record, bytes, journal->salt))
             continue;
-        const record_t begin = {
-            .kind = RECORD_RESET, .index = record.index - 1, .term = record.term};
-        log_apply(journal, segment, offset, &begin);
-        segment->end = offset;
-        journal->chain = record.prev;
+        resume_at(journal, segment, offset, &record);
+        self->passed = true;
         return true;
     }
     return false;

@@ -81,6 +81,11 @@ static int header_take(recovery_t *self, size_t i, segment_t *segment) {
         if (header.prev != journal->chain || header.base != before->base + before->capacity)
             return recovery_corrupt(self, segment->sequence, 0,
                                     "the segment does not continue the one before");
+        if (self->passed) { /* the records that set these may have been passed over */
+            journal->term = header.term;
+            journal->vote = header.vote;
+            journal->first_sequence = header.first_sequence;
+        }
         if (!header_agrees(journal, &header))
             return recovery_corrupt(self, segment->sequence, 0,
                                     "the header does not tell of the log before it");
