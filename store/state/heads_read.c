@@ -62,7 +62,6 @@ static void reading_end(state_t *self) {
     self->reading.release = true;
 }
 
-/* A large value's record has no head that could be read: it is shown as empty. */
 static void head_read(state_t *self, slice_t pair_key, slice_t key, slice_t value) {
     record_t record;
     found_t at;

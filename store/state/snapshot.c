@@ -29,6 +29,8 @@ struct state_snapshot {
     graves_t graves; /* what they hold does not travel */
     sum_t sum;       /* of what is in the chunks */
     bool unsound;
+    bool checks_derived;
+    uint64_t derived; /* then: the sum of the hashes of the derived records that are there */
     uint64_t chunk_count;
     payload_t *previous;
     bool previous_last;
@@ -107,11 +109,43 @@ static int history_settle(state_snapshot_t *self, slice_t *value) {
     return rc;
 }
 
+/* A pair that does not travel: it counts for the check of derived records. */
+static void pair_check(state_snapshot_t *self, slice_t key, slice_t value) {
+    if (key.data[0] != PREFIX_USER)
+        self->derived += record_hash_plain(key, value);
+    else if (sum_add_buried(&self->sum, key, value))
+        self->unsound = true;
+}
+
+/* Checks such pairs until one travels, or `*left` bytes of them are read. True: none is next. */
+static bool local_check(state_snapshot_t *self, size_t *left) {
+    for (kv_iterator_t *at = self->at; kv_iterator_valid(at); kv_iterator_next(at)) {
+        slice_t key = kv_iterator_key(at), value = kv_iterator_value(at);
+        bool buried = key.data[0] == PREFIX_USER && graves_hold(&self->graves, key, value);
+        if (key.data[0] == PREFIX_META || key.data[0] == PREFIX_GRAVE)
+            continue;
+        if (!buried && !sum_kind_derived(key.data[0]))
+            break;
+        if (!*left)
+            return false;
+        pair_check(self, key, value);
+        *left -= key.size + value.size < *left ? key.size + value.size : *left;
+    }
+    return true;
+}
+
+/* Moves on to the next pair that travels. False: there is none, or none for this chunk. */
+static bool pair_find(state_snapshot_t *self, size_t *left) {
+    if (self->checks_derived && !local_check(self, left))
+        return false;
+    derived_skip(&self->graves, self->at);
+    return kv_iterator_valid(self->at);
+}
+
 /* Adds pairs until there is no room for the next one; at least one. */
 static int pairs_add(state_snapshot_t *self, size_t bytes) {
     bool any = false;
-    for (derived_skip(&self->graves, self->at); kv_iterator_valid(self->at);
-         derived_skip(&self->graves, self->at)) {
+    for (size_t left = bytes; pair_find(self, &left);) {
         slice_t key = kv_iterator_key(self->at), value = kv_iterator_value(self->at);
         int rc = key.data[0] == PREFIX_HISTORY ? history_settle(self, &value) : 0;
         if (rc)
@@ -236,6 +270,14 @@ void state_snapshot_close(state_t *self, state_snapshot_t **snapshot) {
 
 bool state_snapshot_sound(const state_snapshot_t *self) {
     return !self->previous_last || (!self->unsound && sum_agrees(&self->sum, &self->meta));
+}
+
+void state_snapshot_check_derived(state_snapshot_t *self) {
+    self->checks_derived = true;
+}
+
+bool state_snapshot_derived_sound(const state_snapshot_t *self) {
+    return self->derived == self->sum.derived;
 }
 
 uint64_t state_snapshot_index(const state_snapshot_t *self) {

@@ -149,6 +149,10 @@ int state_thaw(state_t *self, int write_code) {
     return 0;
 }
 
+void state_touch(state_t *self) {
+    self->cleared = true;
+}
+
 void state_release(state_t *self) {
     kv_release(self->kv);
 }

@@ -12,8 +12,8 @@
  *  3. digest is the sum over all records of a 64-bit hash of (key, record): order-independent, kept
  * at every change, equal on all nodes at equal applied index.
  *
- * Errors: DRAX_EIO, DRAX_ECORRUPT from the kv store mean that the state cannot go on: the process
- * ends.
+ * Errors: DRAX_EIO, DRAX_ECORRUPT from the kv store while it changes mean that the state cannot go
+ * on: it has to be opened again, and perhaps rebuilt (state_rebuild). A failed read harms nothing.
  */
 #ifndef DRAX_STORE_STATE_H
 #define DRAX_STORE_STATE_H
@@ -120,6 +120,8 @@ int state_clock_block(state_t *self, buffer_t *out);
 int state_freeze(state_t *self);
 int state_flush_write(state_t *self);
 int state_thaw(state_t *self, int write_code);
+/* The next freeze takes place even if no entry was applied since the last one. */
+void state_touch(state_t *self);
 /* Memory that reads and flushes left behind goes back to the system. Touches only kv, so it may run
  * on another thread, in place of a flush. */
 void state_release(state_t *self);
@@ -142,6 +144,7 @@ uint64_t state_index_of_revision(const state_t *self, uint64_t revision);
 uint64_t state_digest(const state_t *self);
 uint64_t state_time_ms(const state_t *self); /* stamp of the last applied entry */
 uint64_t state_keys(const state_t *self);
+bool state_has_key(state_t *self, slice_t key); /* false also if that cannot be read */
 bool state_has_expiries(const state_t *self);
 const config_t *state_config(const state_t *self);
 /* The last boot of a gateway of `node` that proposed a block; 0: none. */
@@ -229,6 +232,10 @@ int state_snapshot_read(state_snapshot_t *self, uint64_t chunk, size_t bytes, pa
                         bool *last);
 /* After the last chunk: was all that they hold what the state says of itself? */
 bool state_snapshot_sound(const state_snapshot_t *self);
+/* Before the first chunk: the derived records, which do not travel, are read as well. */
+void state_snapshot_check_derived(state_snapshot_t *self);
+/* After the last chunk of such a snapshot: are they exactly those that the others call for? */
+bool state_snapshot_derived_sound(const state_snapshot_t *self);
 void state_snapshot_close(state_t *self, state_snapshot_t **snapshot);
 
 /* Receiving: chunks go, in order, into an empty kv. DRAX_ECORRUPT: checksum, order or digest is
@@ -253,5 +260,44 @@ uint64_t state_staging_revision(const state_staging_t *self);
 int state_staging_finish(state_staging_t **self, kv_t **kv);
 /* Gives the kv back as it is, to be closed and removed. */
 void state_staging_abort(state_staging_t **self, kv_t **kv);
+
+/* ---- rebuilding ---- */
+
+typedef enum {
+    STATE_LOSE_NOTHING, /* the copy must have the same digest */
+    STATE_LOSE_NAMED,   /* it may lack records that cannot be read, but show no wrong ones */
+    STATE_LOSE_ANYTHING
+} state_tolerance_t;
+
+/* Something that a copy leaves out. Everything is borrowed for the call. */
+typedef struct state_loss {
+    const char *text; /* a sentence that names it */
+    bool keys;        /* users' keys: those between `after` and `before` (size 0: no bound) ... */
+    bool single;      /* ... or only the key `after` */
+    slice_t after, before;
+} state_loss_t;
+
+typedef struct state_rebuild {
+    void *hint;
+    /* Called once, first, with the state's applied index and members (0 and none if unreadable). */
+    state_tolerance_t (*tolerance)(void *hint, uint64_t applied, const config_t *config);
+    void (*lost)(void *hint, const state_loss_t *loss);
+    void (*busy)(void *hint); /* now and then; may be NULL */
+    struct {
+        uint64_t index, term, time_ms;
+        const config_t *config;
+    } last; /* of the log: STATE_LOSE_ANYTHING takes it for a position that cannot be read */
+} state_rebuild_t;
+
+typedef struct state_rebuilt {
+    bool whole; /* no replicated record is missing, whatever `lost` has heard */
+    uint64_t keys_lost;
+} state_rebuilt_t;
+
+/* Copies the state in `from` into the empty store `to`, and makes all derived records again. Both
+ * are borrowed, and nobody else may write to them meanwhile. The copy is consistent in itself:
+ * digest, counts, leases and locks. DRAX_ECORRUPT: more is lost than is tolerated. After any error
+ * `to` holds no state. */
+int state_rebuild(kv_t *from, kv_t *to, const state_rebuild_t *options, state_rebuilt_t *out);
 
 #endif

@@ -4,32 +4,65 @@
 #include "broker/error.h"
 #include "store/state/internal.h"
 
-/* The record derived from a replicated one, if any, goes to the batch under `key`. */
-static void derived_put(kv_batch_t *batch, const record_key_t *key) {
+/* A record that follows from a replicated one is counted, and goes to the batch if there is one. */
+static void derived_add(sum_t *self, kv_batch_t *batch, const record_key_t *key, slice_t value) {
+    self->derived += record_hash_plain(record_key(key), value);
     if (batch)
-        kv_batch_put(batch, record_key(key), (slice_t){NULL, 0});
+        kv_batch_put(batch, record_key(key), value);
+}
+
+static void derived_put(sum_t *self, kv_batch_t *batch, const record_key_t *key) {
+    derived_add(self, batch, key, (slice_t){NULL, 0});
+}
+
+static void user_derive(sum_t *self, kv_batch_t *batch, slice_t user_key, const record_t *record) {
+    record_key_t key;
+    if (record->due_ms) {
+        record_key_due(&key, record->due_ms, user_key);
+        derived_put(self, batch, &key);
+    }
+    if (record->lease) {
+        record_key_lease_key(&key, record->lease, user_key);
+        derived_put(self, batch, &key);
+    }
+}
+
+static void queue_derive(sum_t *self, kv_batch_t *batch, uint64_t number, const waiter_t *waiter) {
+    record_key_t key;
+    uint8_t waiting[16];
+    record_key_next(&key, waiter->key, number);
+    derived_put(self, batch, &key);
+    if (!waiter->client.size)
+        return;
+    be64_write(waiting, number);
+    be64_write(waiting + 8, waiter->arguments);
+    record_key_waiting(&key, waiter->client, waiter->seq);
+    derived_add(self, batch, &key, (slice_t){waiting, sizeof waiting});
+}
+
+static bool user_parse(slice_t key, slice_t value, slice_t *user_key, record_t *record) {
+    return record_key_user_parse(key, user_key) == 0 && user_key->size &&
+           user_key->size <= LIMIT_KEY_BYTES && record_parse(value, record) == 0;
 }
 
 static int user_add(sum_t *self, kv_batch_t *batch, slice_t key, slice_t value) {
     record_t record;
     slice_t user_key;
-    if (record_key_user_parse(key, &user_key) || !user_key.size ||
-        user_key.size > LIMIT_KEY_BYTES || record_parse(value, &record) ||
-        record.hash != record_hash(&record, key))
+    if (!user_parse(key, value, &user_key, &record) || record.hash != record_hash(&record, key))
         return DRAX_ECORRUPT;
     self->digest += record.hash;
     self->keys++;
-    if (record.due_ms) {
-        record_key_t due;
-        record_key_due(&due, record.due_ms, user_key);
-        derived_put(batch, &due);
-        self->expiring++;
-    }
-    if (record.lease) {
-        record_key_t under;
-        record_key_lease_key(&under, record.lease, user_key);
-        derived_put(batch, &under);
-    }
+    self->expiring += record.due_ms != 0;
+    user_derive(self, batch, user_key, &record);
+    return 0;
+}
+
+int sum_add_buried(sum_t *self, slice_t key, slice_t value) {
+    record_t record;
+    slice_t user_key;
+    if (!user_parse(key, value, &user_key, &record))
+        return DRAX_ECORRUPT;
+    user_derive(self, NULL, user_key, &record);
     return 0;
 }
 
@@ -40,7 +73,7 @@ static int lease_add(sum_t *self, kv_batch_t *batch, slice_t key, slice_t value)
         return DRAX_ECORRUPT;
     record_key_t due;
     record_key_lease_due(&due, lease.due_ms, id);
-    derived_put(batch, &due);
+    derived_put(self, batch, &due);
     self->digest += record_hash_plain(key, value);
     self->leases++;
     return 0;
@@ -57,7 +90,7 @@ static int session_head_add(sum_t *self, kv_batch_t *batch, slice_t client, slic
     self->session.apart_mask = 0;
     record_key_t used;
     record_key_used(&used, session.used_ms, client);
-    derived_put(batch, &used);
+    derived_put(self, batch, &used);
     self->digest += record_hash_plain(key, value);
     return 0;
 }
@@ -128,8 +161,7 @@ static int waiter_take(sum_t *self, kv_batch_t *batch, slice_t key, slice_t valu
     self->digest += record_hash_plain(key, value);
     if (waiter.lease)
         return 0;
-    if (batch)
-        waiter_derive(batch, number, &waiter);
+    queue_derive(self, batch, number, &waiter);
     self->waiters++;
     return 0;
 }
@@ -173,4 +205,18 @@ bool sum_agrees(const sum_t *self, const meta_t *meta) {
     return self->digest == meta->digest && self->keys == meta->keys &&
            self->expiring == meta->expiring && self->leases == meta->leases &&
            self->locks == meta->locks && self->waiters == meta->waiters;
+}
+
+void sum_adopt(const sum_t *self, meta_t *meta) {
+    meta->digest = self->digest;
+    meta->keys = self->keys;
+    meta->expiring = self->expiring;
+    meta->leases = self->leases;
+    meta->locks = self->locks;
+    meta->waiters = self->waiters;
+}
+
+bool sum_kind_derived(uint8_t kind) {
+    return kind == PREFIX_LEASE_DUE || kind == PREFIX_NEXT || kind == PREFIX_WAITING ||
+           kind == PREFIX_DUE || kind == PREFIX_USED || kind == PREFIX_LEASE_KEY;
 }

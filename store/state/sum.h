@@ -12,6 +12,7 @@
 
 typedef struct sum {
     uint64_t digest, keys, expiring, leases, locks, waiters;
+    uint64_t derived; /* the sum of the hashes of the derived records that these call for */
     struct {
         uint8_t client[RECORD_CLIENT_BYTES];
         size_t client_size; /* 0: none yet */
@@ -25,7 +26,13 @@ typedef struct sum {
 /* Adds the next record in the order of keys, of any replicated kind but history. What follows from
  * it goes to `derived`, unless that is NULL. DRAX_ECORRUPT: there can be no such record. */
 int sum_add(sum_t *self, kv_batch_t *derived, slice_t key, slice_t value);
+/* Adds only the derived records of a deleted key, which stay as long as its own record does. */
+int sum_add_buried(sum_t *self, slice_t key, slice_t value);
+/* Is this the first byte of a derived record's key? */
+bool sum_kind_derived(uint8_t kind);
 /* After all of them: is it what the state says of itself? */
 bool sum_agrees(const sum_t *self, const meta_t *meta);
+/* Makes it so. */
+void sum_adopt(const sum_t *self, meta_t *meta);
 
 #endif

@@ -1,0 +1,421 @@
+/* rebuild.c: copies what can be read of a damaged state into an empty store (state_rebuild).
+ *
+ * Only replicated records and history are read. Derived records are made again (sum.h), and the
+ * records of deleted keys stay behind. Where a record is lost, those that depend on it are adjusted:
+ *
+ *   a lease                 its keys are left out
+ *   a key                   its lease counts one key less
+ *   any part of a lock      the lock is free, and nobody waits for it
+ *   any session or answer   all sessions are left out
+ *   any part of history     all of history is left out
+ *
+ * Owns: these rules. Must not know: where the two stores are, and what becomes of them. The source
+ * is read with one iterator only, because a store that LevelDB has repaired cannot be asked by key.
+ *
+ * Invariant: the meta record is written last, so an unfinished copy is not a state (staging.c).
+ */
+#include <stdio.h>
+
+#include "broker/error.h"
+#include "store/state/internal.h"
+#include "store/state/sum.h"
+
+#define BATCH_BYTES (4U << 20)
+#define BUSY_PAIRS 4096U
+#define SHOWN_KEY_BYTES 120U
+#define SHOWN_BYTES (4 * SHOWN_KEY_BYTES + 8)
+
+/* What the copy has found of a lease so far. */
+typedef struct lease_facts {
+    uint64_t keys;
+    bool lock_record, lock_key, lock_waiter;
+} lease_facts_t;
+
+typedef struct rebuild {
+    const state_rebuild_t *options;
+    kv_iterator_t *at;
+    kv_t *to;
+    kv_batch_t *batch;
+    size_t batch_bytes;
+    meta_t meta;
+    bool meta_read;
+    state_tolerance_t tolerance;
+    graves_t graves;
+    overlay_t *known; /* lease_facts_t by the pair key of a lease; nothing by that of a held lock */
+    sum_t sum;
+    buffer_t record;
+    uint8_t kind;   /* of the pairs that are being read */
+    bool gap;       /* some of them cannot be */
+    bool explained; /* a loss of replicated records was named */
+} rebuild_t;
+
+typedef int visit_fn(rebuild_t *self, slice_t key, slice_t value);
+
+/* ---- naming what is lost ---- */
+
+static void key_show(char out[SHOWN_BYTES], slice_t key) {
+    size_t size = 0;
+    for (size_t i = 0; i < key.size && i < SHOWN_KEY_BYTES; i++) {
+        bool plain = key.data[i] >= ' ' && key.data[i] <= '~' && key.data[i] != '\\';
+        size += (size_t) snprintf(out + size, 5, plain ? "%c" : "\\x%02x", key.data[i]);
+    }
+    (void) snprintf(out + size, 4, "%s", key.size > SHOWN_KEY_BYTES ? "..." : "");
+}
+
+/* The user's key in a pair key; size 0 if the pair is of another kind. */
+static slice_t user_key_of(slice_t pair_key) {
+    slice_t key;
+    return pair_key.size && record_key_user_parse(pair_key, &key) == 0 ? key : (slice_t){NULL, 0};
+}
+
+static void loss_report(rebuild_t *self, const state_loss_t *loss) {
+    self->explained = true;
+    if (self->tolerance != STATE_LOSE_NOTHING)
+        self->options->lost(self->options->hint, loss);
+}
+
+static void key_lose(rebuild_t *self, slice_t pair_key, const char *why) {
+    char shown[SHOWN_BYTES];
+    char text[SHOWN_BYTES + LIMIT_PATH_BYTES];
+    slice_t key = user_key_of(pair_key);
+    key_show(shown, key);
+    (void) snprintf(text, sizeof text, "the key '%s' is left out: %s", shown, why);
+    loss_report(self, &(state_loss_t){.text = text, .keys = true, .single = true, .after = key});
+}
+
+static void range_lose(rebuild_t *self, const kv_damage_t *damage) {
+    char after[SHOWN_BYTES];
+    char before[SHOWN_BYTES];
+    char text[2 * SHOWN_BYTES + LIMIT_PATH_BYTES];
+    state_loss_t loss = {.text = text,
+                         .keys = true,
+                         .after = user_key_of(damage->after),
+                         .before = user_key_of(damage->before)};
+    key_show(after, loss.after);
+    key_show(before, loss.before);
+    (void) snprintf(text, sizeof text, "any keys after '%s'%s%s%s are left out: %s", after,
+                    loss.before.size ? " and before '" : "", before, loss.before.size ? "'" : "",
+                    damage->detail);
+    loss_report(self, &loss);
+}
+
+static void records_lose(rebuild_t *self, const char *text) {
+    loss_report(self, &(state_loss_t){.text = text});
+}
+
+static bool damage_touches(const kv_damage_t *damage, uint8_t kind) {
+    if (damage->key.size)
+        return damage->key.data[0] == kind;
+    return (!damage->after.size || damage->after.data[0] <= kind) &&
+           (!damage->before.size || damage->before.data[0] >= kind);
+}
+
+static void damage_hear(void *hint, const kv_damage_t *damage) {
+    rebuild_t *self = hint;
+    if (!damage_touches(damage, self->kind))
+        return;
+    self->gap = true;
+    if (self->kind == PREFIX_USER && damage->key.size)
+        key_lose(self, damage->key, damage->detail);
+    else if (self->kind == PREFIX_USER)
+        range_lose(self, damage);
+}
+
+/* ---- reading and writing ---- */
+
+/* Visits the readable pairs of one kind. Afterwards `gap` tells whether there may be others. */
+static int kind_walk(rebuild_t *self, uint8_t kind, visit_fn *visit) {
+    kv_iterator_t *at = self->at;
+    self->kind = kind;
+    self->gap = false;
+    kv_iterator_seek(at, (slice_t){&kind, 1});
+    for (size_t count = 1; kv_iterator_valid(at) && kv_iterator_key(at).data[0] == kind; count++) {
+        int rc = visit(self, kv_iterator_key(at), kv_iterator_value(at));
+        if (rc)
+            return rc;
+        if (self->options->busy &&
+            (count % BUSY_PAIRS == 0 || kv_iterator_value(at).size > KV_HEAD_BYTES))
+            self->options->busy(self->options->hint);
+        kv_iterator_next(at);
+    }
+    return kv_iterator_error(at);
+}
+
+/* The same, and `loss` is reported if some pairs cannot be read. */
+static int kind_copy(rebuild_t *self, uint8_t kind, visit_fn *visit, const char *loss) {
+    int rc = kind_walk(self, kind, visit);
+    if (rc == 0 && self->gap)
+        records_lose(self, loss);
+    return rc;
+}
+
+static int batch_flush(rebuild_t *self) {
+    int rc = kv_write(self->to, self->batch, true);
+    kv_batch_destroy(&self->batch);
+    self->batch_bytes = 0;
+    self->batch = rc ? NULL : kv_batch_new(self->to);
+    return rc || self->batch ? rc : DRAX_ENOMEM;
+}
+
+static int pair_put(rebuild_t *self, slice_t key, slice_t value) {
+    kv_batch_put(self->batch, key, value);
+    self->batch_bytes += 2 * key.size + value.size; /* derived records repeat the key */
+    return self->batch_bytes < BATCH_BYTES ? 0 : batch_flush(self);
+}
+
+static int record_put(rebuild_t *self, slice_t key, slice_t value) {
+    int rc = sum_add(&self->sum, self->batch, key, value);
+    return rc ? rc : pair_put(self, key, value);
+}
+
+static int pair_pass(rebuild_t *self, slice_t key, slice_t value) {
+    (void) self;
+    (void) key;
+    (void) value;
+    return 0;
+}
+
+/* ---- leases and locks ---- */
+
+static bool facts_find(const rebuild_t *self, uint64_t lease, lease_facts_t *out) {
+    record_key_t key;
+    record_key_lease(&key, lease);
+    const overlay_node_t *node = overlay_find(self->known, record_key(&key));
+    *out = (lease_facts_t){0};
+    if (node)
+        memcpy(out, overlay_node_value(node).data, sizeof *out);
+    return node != NULL;
+}
+
+static int facts_save(rebuild_t *self, uint64_t lease, const lease_facts_t *facts) {
+    record_key_t name;
+    record_key_lease(&name, lease);
+    slice_t key = record_key(&name);
+    uint8_t *room = overlay_put(self->known, overlay_find(self->known, key), key, sizeof *facts);
+    if (room)
+        memcpy(room, facts, sizeof *facts);
+    return room ? 0 : DRAX_ENOMEM;
+}
+
+static int lease_note(rebuild_t *self, slice_t key, slice_t value) {
+    uint64_t id;
+    (void) value;
+    int rc = record_key_lease_parse(key, &id);
+    if (rc == 0 && id > self->meta.granted)
+        self->meta.granted = id;
+    return rc ? rc : facts_save(self, id, &(lease_facts_t){0});
+}
+
+static int lock_note(rebuild_t *self, slice_t key, slice_t value) {
+    uint64_t id;
+    lease_facts_t facts;
+    (void) value;
+    int rc = record_key_lock_parse(key, &id);
+    if (rc || !facts_find(self, id, &facts))
+        return rc;
+    facts.lock_record = true;
+    return facts_save(self, id, &facts);
+}
+
+static int lease_copy(rebuild_t *self, slice_t key, slice_t value) {
+    uint64_t id;
+    lease_t lease;
+    lease_facts_t facts;
+    uint8_t bytes[LEASE_BYTES];
+    if (record_key_lease_parse(key, &id) || lease_parse(value, &lease))
+        return DRAX_ECORRUPT;
+    (void) facts_find(self, id, &facts);
+    lease.keys = facts.keys;
+    lease.lock = facts.lock_key;
+    return record_put(self, key, (slice_t){bytes, lease_write(&lease, bytes)});
+}
+
+static int lock_copy(rebuild_t *self, slice_t key, slice_t value) {
+    uint64_t id;
+    lock_t lock;
+    lease_facts_t facts;
+    if (record_key_lock_parse(key, &id) || lock_parse(value, &lock))
+        return DRAX_ECORRUPT;
+    if (!facts_find(self, id, &facts) || !facts.lock_key)
+        return 0;
+    if (!facts.lock_waiter)
+        lock.waiter = 0;
+    buffer_reset(&self->record);
+    lock_write(&lock, &self->record);
+    if (self->record.failed)
+        return DRAX_ENOMEM;
+    return record_put(self, key, (slice_t){self->record.data, self->record.size});
+}
+
+static int waiter_copy(rebuild_t *self, slice_t key, slice_t value) {
+    uint64_t number;
+    waiter_t waiter;
+    lease_facts_t facts;
+    record_key_t lock;
+    if (record_key_waiter_parse(key, &number) || waiter_parse(value, &waiter))
+        return DRAX_ECORRUPT;
+    if (number > self->meta.queued)
+        self->meta.queued = number;
+    record_key_user(&lock, waiter.key);
+    if (!overlay_find(self->known, record_key(&lock)))
+        return 0;
+    int rc = 0;
+    if (waiter.lease && facts_find(self, waiter.lease, &facts)) {
+        facts.lock_waiter = true;
+        rc = facts_save(self, waiter.lease, &facts);
+    }
+    return rc ? rc : record_put(self, key, value);
+}
+
+/* ---- keys ---- */
+
+/* Counts the key for its lease. DRAX_ENOTFOUND: the lease, or the record of its lock, is lost. */
+static int lease_key_note(rebuild_t *self, slice_t key, const record_t *record) {
+    lease_facts_t facts;
+    if (!facts_find(self, record->lease, &facts) || (record->locked && !facts.lock_record))
+        return DRAX_ENOTFOUND;
+    facts.keys++;
+    facts.lock_key |= record->locked;
+    if (record->locked && !overlay_put(self->known, NULL, key, 0))
+        return DRAX_ENOMEM;
+    return facts_save(self, record->lease, &facts);
+}
+
+static int user_copy(rebuild_t *self, slice_t key, slice_t value) {
+    record_t record;
+    if (self->gap && self->tolerance == STATE_LOSE_NOTHING)
+        return DRAX_ECORRUPT; /* the rest would be copied in vain */
+    if (graves_hold(&self->graves, key, value))
+        return 0;
+    if (record_parse(value, &record) || record.hash != record_hash(&record, key)) {
+        key_lose(self, key, "its checksum is wrong");
+        return 0;
+    }
+    if (record.index > self->meta.revision)
+        self->meta.revision = record.index;
+    int rc = record.lease ? lease_key_note(self, key, &record) : 0;
+    if (rc != DRAX_ENOTFOUND)
+        return rc ? rc : record_put(self, key, value);
+    key_lose(self, key, "its lease or its lock is lost");
+    return 0;
+}
+
+bool state_has_key(state_t *self, slice_t key) {
+    user_t user;
+    return key.size <= LIMIT_KEY_BYTES && user_load(self, key, &user) == 0 && user.exists;
+}
+
+/* ---- the whole ---- */
+
+static int meta_visit(rebuild_t *self, slice_t key, slice_t value) {
+    (void) key;
+    self->meta_read = true;
+    return meta_decode(&self->meta, value);
+}
+
+static int meta_load(rebuild_t *self) {
+    const state_rebuild_t *options = self->options;
+    int rc = kind_walk(self, PREFIX_META, meta_visit);
+    if (rc)
+        return rc;
+    self->tolerance = options->tolerance(options->hint, self->meta.applied, &self->meta.config);
+    if (self->meta_read)
+        return 0;
+    if (self->tolerance != STATE_LOSE_ANYTHING || !self->gap)
+        return DRAX_ECORRUPT;
+    self->meta = (meta_t){.applied = options->last.index,
+                          .term = options->last.term,
+                          .time_ms = options->last.time_ms,
+                          .config = *options->last.config};
+    records_lose(self, "the state's position in the log is lost: unless the node was stopped "
+                       "cleanly, the writes of its last seconds are left out");
+    return 0;
+}
+
+static int graves_read(rebuild_t *self) {
+    self->kind = PREFIX_GRAVE;
+    self->gap = false;
+    int rc = graves_load(&self->graves, self->at);
+    if (rc || !self->gap || (self->meta_read && !self->meta.graves))
+        return rc;
+    records_lose(self, "the list of recent large deletions is damaged: their keys may be back");
+    return self->tolerance == STATE_LOSE_ANYTHING ? 0 : DRAX_ECORRUPT;
+}
+
+/* In this order, each kind finds the facts that it depends on. */
+static int linked_copy(rebuild_t *self) {
+    int rc = kind_walk(self, PREFIX_LEASE, lease_note);
+    if (rc == 0)
+        rc = kind_walk(self, PREFIX_LOCK, lock_note);
+    if (rc == 0)
+        rc = kind_walk(self, PREFIX_USER, user_copy);
+    if (rc == 0)
+        rc = kind_copy(self, PREFIX_WAITER, waiter_copy,
+                       "some requests that wait for a lock may be left out");
+    if (rc == 0)
+        rc = kind_copy(self, PREFIX_LOCK, lock_copy, "some locks may be left out");
+    return rc ? rc : kind_copy(self, PREFIX_LEASE, lease_copy, "some leases may be left out");
+}
+
+static int others_copy(rebuild_t *self) {
+    int rc = kind_copy(self, PREFIX_PRINCIPAL, record_put, "some users may be left out");
+    if (rc == 0)
+        rc = kind_copy(self, PREFIX_ORIGIN, record_put,
+                       "the writes of the node's last seconds may be left out");
+    if (rc == 0)
+        rc = kind_copy(self, PREFIX_SESSION, pair_pass,
+                       "the stored answers are left out: a repeated request may be applied again");
+    if (rc == 0 && !self->gap)
+        rc = kind_walk(self, PREFIX_SESSION, record_put);
+    if (rc == 0)
+        rc = kind_walk(self, PREFIX_HISTORY, pair_pass);
+    if (rc == 0 && !self->gap && self->meta_read)
+        rc = kind_walk(self, PREFIX_HISTORY, pair_put);
+    return rc;
+}
+
+static int meta_write(rebuild_t *self, state_rebuilt_t *out) {
+    static const uint8_t key[] = {PREFIX_META};
+    meta_t *meta = &self->meta;
+    out->whole = self->meta_read && sum_agrees(&self->sum, meta);
+    out->keys_lost = meta->keys > self->sum.keys ? meta->keys - self->sum.keys : 0;
+    bool named = self->tolerance == STATE_LOSE_NAMED && self->explained;
+    if (!out->whole && !named && self->tolerance != STATE_LOSE_ANYTHING)
+        return DRAX_ECORRUPT;
+    sum_adopt(&self->sum, meta);
+    meta->graves = false;
+    buffer_reset(&self->record);
+    meta_encode(meta, &self->record);
+    if (self->record.failed)
+        return DRAX_ENOMEM;
+    kv_batch_put(self->batch, (slice_t){key, sizeof key},
+                 (slice_t){self->record.data, self->record.size});
+    return batch_flush(self);
+}
+
+static int rebuild_run(rebuild_t *self, state_rebuilt_t *out) {
+    kv_iterator_skip_damage(self->at, damage_hear, self);
+    int rc = meta_load(self);
+    if (rc == 0)
+        rc = graves_read(self);
+    if (rc == 0)
+        rc = linked_copy(self);
+    if (rc == 0)
+        rc = others_copy(self);
+    return rc ? rc : meta_write(self, out);
+}
+
+int state_rebuild(kv_t *from, kv_t *to, const state_rebuild_t *options, state_rebuilt_t *out) {
+    rebuild_t self = {.options = options,
+                      .at = kv_iterator_new(from, NULL),
+                      .to = to,
+                      .batch = kv_batch_new(to),
+                      .known = overlay_new()};
+    int rc = self.at && self.batch && self.known ? rebuild_run(&self, out) : DRAX_ENOMEM;
+    kv_iterator_destroy(&self.at);
+    kv_batch_destroy(&self.batch);
+    overlay_destroy(&self.known);
+    graves_free(&self.graves);
+    buffer_free(&self.record);
+    return rc;
+}
