@@ -7,6 +7,8 @@
  * So does one whose records are not what its digest says, once a majority agrees without it. Where
  * none has a majority, every node says so.
  *
+ * A DIGEST of storage with index 0 tells of damage in the state, which `status` then reports.
+ *
  * Must not know: what a digest is made of.
  *
  * Invariants
@@ -66,9 +68,41 @@ static void agreed_compare(raft_actor_t *self, const message_digest_t *agreed, u
     raft_actor_local(self, ACTOR_STORAGE, &out);
 }
 
+static const char *const damage_texts[DAMAGE_KINDS] = {
+    [DAMAGE_UNSOUND] = "this node's state is damaged: its records do not add up to its digest. It "
+                       "is replaced as soon as another node leads; a node without healthy peers "
+                       "needs its last backup",
+    [DAMAGE_UNREADABLE] = "a part of this node's state is damaged, and reads of that part fail. It "
+                          "is restored as soon as a healthy node leads. Without one, restore a "
+                          "backup, or save the rest with drax-cli snapshot save --home",
+    [DAMAGE_STALLED] = "this node's state is damaged, and it cannot apply writes. It is restored "
+                       "as soon as a healthy node leads. Without one, restore a backup, or save "
+                       "the rest with drax-cli snapshot save --home",
+    [DAMAGE_STATE_LOST] = "this node's state is damaged or missing, and it serves no reads. It is "
+                          "restored as soon as a healthy node leads. Without one, restore a "
+                          "backup, or save the rest with drax-cli snapshot save --home",
+    [DAMAGE_DATA_LOST] = "data was damaged on this node's disk, and no other node had a copy. "
+                         "Reads of the lost keys fail. The node's log names them, and says how to "
+                         "accept the loss; or restore a backup",
+};
+
+/* `status` has room for one problem, and the others need an operator more urgently. */
+static void damage_tell(raft_actor_t *self) {
+    const char *text = damage_texts[self->digests.damage];
+    if (!text)
+        raft_actor_problem_end(self, RAFT_PROBLEM_DAMAGE);
+    else if (self->problem == RAFT_PROBLEM_NONE || self->problem == RAFT_PROBLEM_DAMAGE)
+        raft_actor_problem(self, RAFT_PROBLEM_DAMAGE, "%s", text);
+}
+
 void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest, uint64_t now_ms) {
     digests_t *digests = &self->digests;
-    if (!digest->index) { /* another sum: who lacks the log's begin gets no state from here */
+    if (!digest->index) {
+        digests->damage = digest->digest < DAMAGE_KINDS ? digest->digest : DAMAGE_NONE;
+        damage_tell(self);
+        if (digests->damage != DAMAGE_UNSOUND)
+            return;
+        /* Another sum: who lacks the log's begin gets no state from here. */
         if (!digests->unsound_ms)
             digests->unsound_ms = now_ms;
         digests->told_count = 0; /* its own word is among them */
@@ -117,6 +151,7 @@ static message_digest_t round_judge(raft_actor_t *self) {
 void raft_digests_turn(raft_actor_t *self, uint64_t now_ms) {
     digests_t *digests = &self->digests;
     const config_t *config = raft_config_committed(self->core);
+    damage_tell(self);
     if (raft_role(self->core) != RAFT_LEADER || !config || config->level < LEVEL_DIGESTS) {
         digests->asked = 0;
         return;

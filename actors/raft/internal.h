@@ -110,6 +110,7 @@ typedef enum {
     RAFT_PROBLEM_COPY,   /* that copy is this node's */
     RAFT_PROBLEM_REMOVED,
     RAFT_PROBLEM_DISPUTE, /* no majority has the same state */
+    RAFT_PROBLEM_DAMAGE,  /* this node's state is damaged */
     RAFT_PROBLEM_SECOND   /* it has a cluster of its own, and is to be in another */
 } raft_problem_t;
 
@@ -132,6 +133,7 @@ typedef struct digests {
     uint64_t last;       /* the newest index */
     uint64_t wanted;     /* by the leader */
     uint64_t unsound_ms; /* since when its state is known to be damaged; 0: it is not */
+    damage_kind_t damage; /* as storage told last */
     /* The leader's: */
     uint64_t asked; /* about this index; 0: none */
     uint64_t round_ms;

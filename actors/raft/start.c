@@ -186,6 +186,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
                               .boot = self->options.boot + ++self->cores,
                               .seed = raft_actor_random(self),
                               .doubt_ms = self->options.doubt_ms,
+                              .memory_bytes = self->options.memory_bytes,
                               .thrifty = true};
     raft_boot_t boot = {.term = opened->term,
                         .vote = opened->vote,

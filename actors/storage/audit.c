@@ -46,5 +46,9 @@ int storage_admit(storage_actor_t *self, const request_t *request, refusal_t *ou
     int rc = state_admit(self->state, request, out);
     if (rc == STATE_REFUSED && out->code == RPC_PERMISSION_DENIED)
         storage_audit(self, true, out->text);
-    return rc;
+    if (rc || !storage_lost_touched(self, request))
+        return rc;
+    *out = (refusal_t){RPC_UNAVAILABLE, "the request reads keys that were damaged on this node's "
+                                        "disk, and no other node has them"};
+    return STATE_REFUSED;
 }

@@ -54,6 +54,6 @@ int storage_backup_answer(storage_actor_t *self, const request_t *request, uint6
         rpc_failure(out, RPC_UNAVAILABLE, error_text(rc));
         return 0;
     default:
-        return rc;
+        return storage_read_failed(self, rc, out);
     }
 }

@@ -127,7 +127,7 @@ static damage_kind_t worst_damage(const storage_actor_t *self) {
         return DAMAGE_STALLED;
     if (self->damage.found != DAMAGE_NONE)
         return self->damage.found;
-    return self->damage.lost_keys.size ? DAMAGE_DATA_LOST : DAMAGE_NONE;
+    return self->damage.data_lost ? DAMAGE_DATA_LOST : DAMAGE_NONE;
 }
 
 void storage_damage_tell(storage_actor_t *self) {

@@ -37,8 +37,9 @@ typedef struct damage {
     uint64_t snapshot_least; /* a snapshot with a lower index would stall again */
     uint64_t ask_pause_ms;   /* added to the time between two requests for a snapshot */
     bool log_damaged;        /* the log was damaged or lost entries, and is not whole again yet */
-    uint64_t log_upto;       /* entries up to here share a segment with damage; 0: none do */
-    buffer_t lost_keys;      /* ranges that a rebuild left out (lost_keys.c) */
+    uint64_t forgot_ms;      /* when the history in its damaged part was given up; 0: not yet */
+    bool data_lost;          /* a rebuild left something out, and nobody has accepted that yet */
+    buffer_t lost_keys;      /* the key ranges among it (lost_keys.c) */
 } damage_t;
 
 /* At a start, once the current state directory is known. */

@@ -12,6 +12,8 @@
  *   backup.c    snapshots for clients
  *   loss.c      what the disk has lost of what it had synced
  *   damage.c    what is done about damage, and how it is reported
+ *   rebuild.c   a copy of what can be read of a damaged state;  lost_keys.c   what it lacks
+ *   log_repair.c   a damaged journal
  *   scrub.c     reading the whole state, to find damage
  *   watch.c     changes, present and past, for the gateway's watches
  *   audit.c     who may read; lines about refusals and administrators
@@ -68,6 +70,9 @@
 #define STORAGE_DIGEST_STEP 64u
 /* How often raft is told that a snapshot is wanted. */
 #define STORAGE_ASK_MS 1000u
+/* A damaged node that still serves asks less often each time, because a leader that asks hands over
+ * its leadership, and all nodes may be damaged. */
+#define STORAGE_ASK_PAUSE_MOST_MS 30000u
 /* Free space at which flushing to a disk that was full is tried again. */
 #define STORAGE_ROOM_BYTES (24u << 20)
 
@@ -253,17 +258,39 @@ uint64_t storage_snapshot_revision(const storage_actor_t *self, uint64_t session
 void storage_snapshot_fetch(storage_actor_t *self, const message_t *message, uint64_t now_ms);
 void storage_snapshot_chunk(storage_actor_t *self, message_t *message);
 int storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms);
+/* When raft is next told that a snapshot is wanted; UINT64_MAX: none is. */
+uint64_t storage_ask_ms(const storage_actor_t *self);
 void storage_snapshots_clear(storage_actor_t *self);
 /* Ends all that are being sent; their receivers begin again. */
 void storage_sessions_close(storage_actor_t *self);
 uint64_t storage_snapshot_pin(const storage_actor_t *self);
 
 /* scrub.c */
-/* The state's records are another sum than its digest. */
-void storage_unsound_tell(storage_actor_t *self, int why);
 void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms);
 /* Before the state is closed. */
 void storage_scrub_close(storage_actor_t *self);
+
+/* rebuild.c */
+/* Puts a copy of the state, which is closed, in its place. DRAX_EAGAIN: that is not possible, and
+ * nothing has changed. Other errors are those of the file system. */
+int storage_state_rebuild(storage_actor_t *self);
+
+/* lost_keys.c */
+void storage_lost_add(buffer_t *ranges, const state_loss_t *loss);
+/* Writes the ranges into the state directory `number`, which is kept from then on. */
+int storage_lost_save(storage_actor_t *self, uint64_t number, const buffer_t *ranges);
+/* Adds those of the state directory `number` to the actor's. DRAX_ENOTFOUND: it is not kept. */
+int storage_lost_load(storage_actor_t *self, uint64_t number);
+/* Could the answer to this read depend on a key that is lost? */
+bool storage_lost_touched(storage_actor_t *self, const request_t *request);
+
+/* log_repair.c */
+/* Opens the journal, and repairs it if it is damaged. Errors and `detail` as of journal_open. */
+int storage_log_open(storage_actor_t *self, char *detail, size_t detail_size);
+/* Once the state has been recovered. Errors of the journal. */
+int storage_log_recovered(storage_actor_t *self);
+/* Ends a repair as soon as that is possible. */
+void storage_log_repair_turn(storage_actor_t *self);
 
 /* backup.c */
 /* Appends to `out` the outcome of a request for a chunk. Not 0: storage cannot go on. */
@@ -309,12 +336,12 @@ void storage_state_set(storage_actor_t *self);
 /* The state directory that CURRENT names; `create`: there is none yet. */
 int storage_state_open(storage_actor_t *self, bool create, char *detail, size_t detail_size);
 /* How far the state reaches, whatever the journal says; 0: there is none that can be used. */
-uint64_t storage_state_reached(storage_actor_t *self);
+uint64_t storage_state_reached(storage_actor_t *self, uint64_t *term);
 /* Opens the state, whatever became of it, so that the journal goes on from it; or leaves an empty
  * one (`state_lost`) that nothing is applied to or read from until a snapshot takes its place.
  * `detail` is empty, and gets a sentence on failure: DRAX_ECORRUPT, … */
 int storage_state_recover(storage_actor_t *self, char *detail, size_t detail_size);
-/* Ends this life of storage; the next one does not open the state. */
+/* Restarts storage, which then does not open the state. */
 void storage_state_differs(storage_actor_t *self, const message_digest_t *others);
 
 /* audit.c */

@@ -98,7 +98,7 @@ int storage_loss_find(storage_actor_t *self, bool used) {
     sync_mark_t was;
     bool noted = sync_note_last(self->synced, &was);
     bool same_boot = noted && was.machine && was.machine == self->options.machine;
-    self->doubted = used && !made && !same_boot;
+    self->doubted = used && (!made || self->damage.log_damaged) && !same_boot;
     if (noted) {
         copy_tell(self, &was);
         rc = note_take(self, &was);

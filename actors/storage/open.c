@@ -38,54 +38,72 @@ static void note_open(storage_actor_t *self) {
         self->commit = self->settle_floor;
 }
 
-struct stale_search {
-    const storage_actor_t *self;
-    char found[LIMIT_PATH_BYTES];
-};
+typedef struct state_search {
+    uint64_t after;
+    uint64_t found; /* the lowest number of a state directory beyond `after`; 0: none */
+} state_search_t;
 
-static int stale_visit(void *hint, const char *name) {
-    struct stale_search *search = hint;
+static int state_visit(void *hint, const char *name) {
+    state_search_t *search = hint;
     unsigned long long number;
     char end;
-    if (sscanf(name, "%8llu%c", &number, &end) != 1 || number == search->self->current.number)
-        return 0;
-    home_state_path(search->found, search->self->home, number);
-    return 1;
+    if (sscanf(name, "%8llu%c", &number, &end) == 1 && number > search->after &&
+        (!search->found || number < search->found))
+        search->found = number;
+    return 0;
 }
 
-/* Removes state directories that are not in force: staged or replaced before a crash. */
-static int stale_states_remove(storage_actor_t *self) {
+/* Moves `*number` on to the next state directory; 0: there is none. */
+static int state_next(const storage_actor_t *self, uint64_t *number) {
     const fs_t *fs = self->options.fs;
     char states[LIMIT_PATH_BYTES];
+    state_search_t search = {.after = *number};
     home_states_path(states, self->home);
-    for (;;) {
-        struct stale_search search = {.self = self};
-        int rc = fs->list(fs->self, states, stale_visit, &search);
-        if (rc != 1)
+    int rc = fs->list(fs->self, states, state_visit, &search);
+    *number = search.found;
+    return rc;
+}
+
+/* Removes state directories that are not in force: staged or replaced before a crash. One stays if
+ * it has the only copy of data that a rebuild left out. */
+static int stale_states_remove(storage_actor_t *self) {
+    const fs_t *fs = self->options.fs;
+    char path[LIMIT_PATH_BYTES];
+    for (uint64_t number = 0;;) {
+        int rc = state_next(self, &number);
+        if (rc || !number)
             return rc;
-        rc = fs->remove_tree(fs->self, search.found);
+        if (number == self->current.number)
+            continue;
+        home_state_path(path, self->home, number);
+        rc = storage_lost_load(self, number);
+        if (rc == DRAX_ENOTFOUND)
+            rc = fs->remove_tree(fs->self, path);
         if (rc)
             return rc;
     }
 }
 
-static int log_open(storage_actor_t *self, char *detail, size_t detail_size) {
-    char path[LIMIT_PATH_BYTES];
-    home_journal_path(path, self->home);
-    journal_options_t options = {.segment_bytes = self->options.segment_bytes,
-                                 .salt = self->options.seed};
-    int rc = journal_open(&self->journal, self->options.fs, path, &options, detail, detail_size);
-    if (rc != DRAX_ECORRUPT || !self->options.salvage)
-        return rc;
-    log_warning(self->log, "the journal is damaged: %s", detail);
-    options.salvage = true;
-    options.reached = storage_state_reached(self);
-    return journal_open(&self->journal, self->options.fs, path, &options, detail, detail_size);
+/* Without a readable CURRENT, the state directory is still known if there is only one. */
+static int current_guess(storage_actor_t *self) {
+    uint64_t only = 0;
+    int rc = state_next(self, &only);
+    uint64_t second = only;
+    if (rc || !only || state_next(self, &second) || second)
+        return DRAX_ECORRUPT;
+    self->current = (home_current_t){.number = only};
+    return home_current_save(self->options.fs, self->home, &self->current);
 }
 
-int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
+/* Loads the files identity and state/CURRENT. `*repair` says what was repaired, if anything. */
+static int names_load(storage_actor_t *self, const char **repair, char *detail,
+                      size_t detail_size) {
     const fs_t *fs = self->options.fs;
     int rc = home_identity_load(fs, self->home, &self->identity);
+    if (rc == DRAX_ECORRUPT && home_file_correct(fs, self->home, "identity")) {
+        *repair = "one bit of the file identity was wrong";
+        rc = home_identity_load(fs, self->home, &self->identity);
+    }
     if (rc == DRAX_ENOTFOUND)
         return 0; /* a new home, or one whose making was cut short: FORMAT makes it */
     if (rc)
@@ -94,13 +112,30 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
     if (self->vacant)
         return 0;
     rc = home_current_load(fs, self->home, &self->current);
+    if (rc == DRAX_ECORRUPT) {
+        *repair = "the file state/CURRENT was written again";
+        rc = home_file_correct(fs, self->home, "state/CURRENT")
+                 ? home_current_load(fs, self->home, &self->current)
+                 : current_guess(self);
+    }
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot read the file state/CURRENT",
                                   rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc);
+    return 0;
+}
+
+int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
+    const char *repair = NULL;
+    int rc = names_load(self, &repair, detail, detail_size);
+    if (rc || !self->identity.cluster)
+        return rc;
+    storage_damage_open(self);
+    if (repair)
+        storage_repaired(self, repair);
     rc = stale_states_remove(self);
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot remove an old state", rc);
-    rc = log_open(self, detail, detail_size);
+    rc = storage_log_open(self, detail, detail_size);
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot open the journal", rc);
     if (detail[0])
@@ -110,6 +145,8 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot write to the journal", rc);
     rc = storage_state_recover(self, detail, detail_size);
+    if (rc == 0)
+        rc = storage_log_recovered(self);
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot open the home", rc);
     self->formatted = true;
@@ -120,6 +157,7 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
     self->settle_ms = UINT64_MAX; /* counted from the first turn */
     note_open(self);
     storage_loss_tell(self);
+    self->damage.log_damaged |= self->mark.lost_index != 0;
     return 0;
 }
 
@@ -147,6 +185,8 @@ static bool tail_unused(storage_actor_t *self, size_t *configs) {
 bool storage_home_unused(storage_actor_t *self) {
     if (!self->formatted || self->identity.restored || self->state_lost || self->mark.lost_index)
         return false;
+    if (self->damage.log_damaged)
+        return false; /* what it lost may have been written by a client */
     if (self->identity.hint.count > 1)
         return false; /* it joined, though its log may end where the founder was still alone */
     const state_t *state = self->state;
@@ -341,6 +381,7 @@ void storage_open_receive(storage_actor_t *self) {
     self->leader = false;
     self->opened = self->formatted;
     self->opened_ms = self->now_ms;
+    self->damage.told = DAMAGE_NONE;
     if (self->formatted) {
         int rc = journal_sync(self->journal);
         if (rc) {

@@ -9,6 +9,9 @@
  *   gone -------------------------------+------------------------+-- it has all --> made anew
  *                                                                `-- it has not --> lost
  *
+ * Before a state counts as lost, and when the last run has asked for it (damage.h), it is rebuilt
+ * from what can be read of it (rebuild.c).
+ *
  * And a journal whose end the disk lost (loss.c) goes on from the state, if that has more.
  *
  * A node whose state is lost has its whole log, and its vote. So it goes on acknowledging and
@@ -113,20 +116,25 @@ static int state_cut(storage_actor_t *self, sentence_t detail) {
         return rc;
     detail.text[0] = '\0';
     rc = storage_state_open(self, false, detail.text, detail.size);
-    if (rc == 0)
-        log_warning(self->log, "the state was damaged: it goes on from an earlier flush index=%llu",
-                    (unsigned long long) state_applied(self->state));
-    return rc;
+    if (rc)
+        return rc;
+    if (!storage_loss_possible(self)) /* after a power loss it is no fault of the disk */
+        storage_repaired(self, "the state's last flushes are made again from the journal");
+    log_warning(self->log, "the state was damaged: it goes on from an earlier flush index=%llu",
+                (unsigned long long) state_applied(self->state));
+    return 0;
 }
 
-uint64_t storage_state_reached(storage_actor_t *self) {
+uint64_t storage_state_reached(storage_actor_t *self, uint64_t *term) {
     char text[LIMIT_PATH_BYTES] = "";
+    *term = 0;
     if (home_differs(self->options.fs, self->home, self->current.number))
         return 0;
     int rc = storage_state_open(self, false, text, sizeof text);
     if (rc == DRAX_ECORRUPT)
         rc = state_cut(self, (sentence_t){text, sizeof text});
     uint64_t reached = rc ? 0 : state_applied(self->state);
+    *term = rc ? 0 : state_applied_term(self->state);
     state_close(&self->state);
     return reached;
 }
@@ -143,6 +151,8 @@ static int state_renew(storage_actor_t *self, sentence_t detail) {
         rc = home_current_save(fs, self->home, &self->current);
     if (rc)
         return rc;
+    self->damage.rebuilt = true;
+    storage_state_repaired(self, "the state was replaced");
     log_warning(self->log, "the state could not be used: it is made again from the journal");
     (void) fs->remove_tree(fs->self, path); /* again at the next start */
     return 0;
@@ -158,6 +168,7 @@ static int state_await(storage_actor_t *self, const char *reason) {
     if (rc)
         return rc;
     self->state_lost = true;
+    (void) storage_damage_note(self, HOME_STEP_FOUND);
     log_error(self->log,
               "the state is lost (%s): waiting for the leader's; a node that was alone needs a "
               "new home, of a saved snapshot: drax-cli snapshot restore FILE HOME",
@@ -192,7 +203,49 @@ void storage_state_differs(storage_actor_t *self, const message_digest_t *others
         "takes its place",
         (unsigned long long) others->index);
     int rc = home_differs_save(self->options.fs, self->home, self->current.number);
-    self->fatal = rc ? rc : DRAX_ECORRUPT;
+    self->fatal = rc ? rc : STORAGE_RESTART;
+}
+
+/* Rebuilds the state from its own records, and opens the copy. DRAX_EAGAIN: that is not possible,
+ * and the state is closed. */
+static int copy_open(storage_actor_t *self, sentence_t detail) {
+    state_close(&self->state);
+    int rc = storage_state_rebuild(self);
+    if (rc)
+        return rc;
+    detail.text[0] = '\0';
+    rc = storage_state_open(self, false, detail.text, detail.size);
+    return rc ? rc : state_check(self, detail);
+}
+
+/* The state is open. Takes the step that the note of its damage asks for (damage.h). */
+static int step_take(storage_actor_t *self, sentence_t detail) {
+    home_step_t step = self->damage.note.step;
+    if (step == HOME_STEP_NONE)
+        return 0;
+    if (step != HOME_STEP_STALL && journal_first_index(self->journal) == 1)
+        return state_renew(self, detail);
+    if (step == HOME_STEP_REBUILD) {
+        int rc = copy_open(self, detail);
+        if (rc != DRAX_EAGAIN)
+            return rc;
+        rc = storage_state_open(self, false, detail.text, detail.size);
+        if (rc)
+            return rc;
+    }
+    if (step == HOME_STEP_FOUND)
+        self->damage.found = DAMAGE_UNREADABLE;
+    else
+        storage_stall(self);
+    return 0;
+}
+
+/* The state does not open (`rc`). Only if the journal lacks entries are its remains needed. */
+static int remains_open(storage_actor_t *self, int rc, sentence_t detail) {
+    if (journal_first_index(self->journal) == 1 && !self->mark.lost_index)
+        return rc;
+    int copied = copy_open(self, detail);
+    return copied == DRAX_EAGAIN ? rc : copied;
 }
 
 int storage_state_recover(storage_actor_t *self, char *text, size_t size) {
@@ -206,6 +259,10 @@ int storage_state_recover(storage_actor_t *self, char *text, size_t size) {
         rc = state_cut(self, detail);
     if (rc == 0)
         rc = state_check(self, detail);
+    if (rc == 0)
+        rc = step_take(self, detail);
+    else if (!self->state && (rc == DRAX_ECORRUPT || rc == DRAX_ENOTFOUND))
+        rc = remains_open(self, rc, detail);
     bool lost = rc == DRAX_ECOMPACTED || rc == DRAX_ENOTFOUND;
     if (lost || (rc == DRAX_ECORRUPT && !self->state))
         rc = state_replace(self, rc, detail);

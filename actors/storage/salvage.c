@@ -1,8 +1,8 @@
 /* salvage.c: see salvage.h.
  *
  * A storage actor without neighbours applies its journal to the end, flushes, and reads a snapshot
- * as for a client. When the state cannot be read as a whole, it is set aside, and the journal makes
- * it up if it has all.
+ * as for a client. When the state proves damaged, the actor restarts as in a node (damage.h). It makes
+ * the state again from the journal if that has all entries, or else from what can be read.
  */
 #include "actors/storage/salvage.h"
 
@@ -46,6 +46,11 @@ static int journal_apply(storage_actor_t *self) {
     int rc = 0;
     self->opened = true;
     self->commit = journal_last_index(self->journal);
+    if (self->damage.stalled && self->damage.stall_index < self->commit) {
+        self->commit = self->damage.stall_index;
+        log_warning(self->log, "the entries after %llu cannot be applied, and are left out",
+                    (unsigned long long) self->commit);
+    }
     while (rc == 0 && state_applied(self->state) < self->commit) {
         rc = storage_apply_turn(self, now_ms);
         if (rc == 0)
@@ -86,8 +91,19 @@ static void salvaged_set(const storage_actor_t *self, salvaged_t *out) {
     out->term = state_applied_term(self->state);
 }
 
-/* `again`: the state proved damaged, and is set aside. */
-static int home_read(const storage_options_t *options, taker_t *taker, salvaged_t *out, bool *again,
+/* STORAGE_RESTART: the state proved damaged, and the next start repairs it. */
+static int state_give(storage_actor_t *self, taker_t *taker) {
+    int rc = journal_apply(self);
+    if (rc)
+        return rc == DRAX_ECORRUPT ? storage_turn_failed(self) : rc;
+    rc = chunks_give(self, taker);
+    if (taker->failed || (rc != DRAX_ECORRUPT && rc != DRAX_EUNSOUND && rc != DRAX_EIO))
+        return rc;
+    bool tried = self->damage.rebuilt || self->damage.stalled;
+    return tried ? DRAX_ECORRUPT : storage_rebuild_order(self);
+}
+
+static int home_read(const storage_options_t *options, taker_t *taker, salvaged_t *out,
                      char *detail, size_t detail_size) {
     storage_actor_t *self;
     int rc = storage_actor_new(&self, options, detail, detail_size);
@@ -101,15 +117,10 @@ static int home_read(const storage_options_t *options, taker_t *taker, salvaged_
         storage_actor_destroy(&self);
         return DRAX_ECORRUPT;
     }
-    rc = journal_apply(self);
-    if (rc == 0)
-        rc = chunks_give(self, taker);
+    rc = state_give(self, taker);
     salvaged_set(self, out);
-    *again = !taker->failed && (rc == DRAX_ECORRUPT || rc == DRAX_EUNSOUND);
-    if (*again && home_differs_save(options->fs, self->home, self->current.number) != 0)
-        *again = false;
     storage_actor_destroy(&self);
-    return rc == DRAX_EUNSOUND ? DRAX_ECORRUPT : rc;
+    return rc;
 }
 
 int storage_salvage(const char *home, const log_t *log,
@@ -127,12 +138,10 @@ int storage_salvage(const char *home, const log_t *log,
                                        .workers = WORKER_INLINE,
                                        .salvage = true};
     taker_t taker = {.chunk = chunk, .hint = hint};
-    bool again = false;
-    int rc = home_read(&options, &taker, out, &again, detail, detail_size);
-    if (again) {
-        log_warning(log, "the state cannot be read as a whole: the journal has to make it up");
-        detail[0] = '\0';
-        rc = home_read(&options, &taker, out, &again, detail, detail_size);
+    for (;;) {
+        int rc = home_read(&options, &taker, out, detail, detail_size);
+        if (rc != STORAGE_RESTART)
+            return rc;
+        log_warning(log, "the state cannot be read as a whole: it has to be made again");
     }
-    return rc;
 }

@@ -2,8 +2,8 @@
  * nodes still have it.
  *
  * A pass is a snapshot that goes to nobody: LevelDB checks what it reads, and the snapshot adds up
- * all records. LevelDB keeps what is overwritten meanwhile. So a pass takes minutes, and the time
- * until the next one is long.
+ * all records, the derived ones too. LevelDB keeps what is overwritten meanwhile. So a pass takes
+ * minutes, and the time until the next one is long.
  *
  * Owns: when it reads, and what it says. Must not know: what a record is.
  */
@@ -11,15 +11,9 @@
 
 #define SCRUB_FIRST_MS 3600000u /* after a start */
 #define SCRUB_AGAIN_MS 604800000u
+#define SCRUB_DAMAGED_MS 60000u /* what cannot be read may have been overwritten since */
 #define SCRUB_STEP_MS 20u
 #define SCRUB_BYTES 262144u /* in a step */
-
-/* No receiver would take a snapshot: raft has another node lead, and the state replaced. */
-void storage_unsound_tell(storage_actor_t *self, int why) {
-    message_t message = {.kind = MESSAGE_DIGEST};
-    log_error(self->log, "this node's state is damaged: %s", error_text(why));
-    self->post->local(self->post->self, ACTOR_RAFT, &message);
-}
 
 void storage_scrub_close(storage_actor_t *self) {
     if (self->scrub.snapshot)
@@ -31,8 +25,10 @@ static int step(storage_actor_t *self, bool *last) {
     scrub_t *scrub = &self->scrub;
     payload_t *chunk;
     int rc = scrub->snapshot ? 0 : state_snapshot_open(self->state, &scrub->snapshot);
-    if (rc == 0)
-        rc = state_snapshot_read(scrub->snapshot, scrub->chunk, SCRUB_BYTES, &chunk, last);
+    if (rc)
+        return rc;
+    state_snapshot_check_derived(scrub->snapshot);
+    rc = state_snapshot_read(scrub->snapshot, scrub->chunk, SCRUB_BYTES, &chunk, last);
     if (rc)
         return rc;
     payload_unref(&chunk);
@@ -40,9 +36,27 @@ static int step(storage_actor_t *self, bool *last) {
     return *last && !state_snapshot_sound(scrub->snapshot) ? DRAX_EUNSOUND : 0;
 }
 
+/* A pass has read all replicated records, and they are right. */
+static void pass_judge(storage_actor_t *self) {
+    if (!state_snapshot_derived_sound(self->scrub.snapshot)) {
+        log_error(self->log, "this node's state is damaged: a derived record is stale or missing");
+        self->fatal = storage_rebuild_order(self);
+    } else if (self->damage.found == DAMAGE_UNREADABLE) {
+        storage_state_repaired(self, "the whole state can be read again");
+    }
+}
+
+static uint64_t pause_of(const storage_actor_t *self) {
+    uint64_t pause_ms = self->options.scrub_ms ? self->options.scrub_ms : SCRUB_AGAIN_MS;
+    bool soon = self->damage.found == DAMAGE_UNREADABLE && pause_ms > SCRUB_DAMAGED_MS;
+    return soon ? SCRUB_DAMAGED_MS : pause_ms;
+}
+
 void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms) {
     scrub_t *scrub = &self->scrub;
-    uint64_t pause_ms = self->options.scrub_ms ? self->options.scrub_ms : SCRUB_AGAIN_MS;
+    uint64_t pause_ms = pause_of(self);
+    if (scrub->at_ms > now_ms + pause_ms && !scrub->snapshot)
+        scrub->at_ms = now_ms + pause_ms;
     if (!self->state || self->state_lost || self->stopping || now_ms < scrub->at_ms)
         return;
     if (!scrub->at_ms || !state_flushed(self->state)) {
@@ -52,10 +66,12 @@ void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms) {
     bool last = false;
     int rc = step(self, &last);
     scrub->at_ms = now_ms + (rc || last ? pause_ms : SCRUB_STEP_MS);
-    if (rc == DRAX_EUNSOUND || rc == DRAX_ECORRUPT)
-        storage_unsound_tell(self, rc);
+    if (rc == DRAX_EUNSOUND || rc == DRAX_ECORRUPT || rc == DRAX_EIO)
+        storage_damage_found(self, rc);
     else if (rc)
         log_error(self->log, "the state cannot be read as a whole: %s", error_text(rc));
+    else if (last)
+        pass_judge(self);
     if (rc || last)
         storage_scrub_close(self);
 }

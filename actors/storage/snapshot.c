@@ -15,7 +15,8 @@
 
 /* History in a snapshot may name any entry that the journal had when it was opened. */
 uint64_t storage_snapshot_pin(const storage_actor_t *self) {
-    uint64_t pin = UINT64_MAX;
+    /* The journal must go on from a snapshot that is to replace a damaged state. */
+    uint64_t pin = self->staging.active && storage_state_wanted(self) ? 0 : UINT64_MAX;
     for (size_t i = 0; i < SNAPSHOT_SESSIONS; i++) {
         const snapshot_session_t *session = &self->sessions[i];
         if (session->id && session->pin < pin)
@@ -93,7 +94,7 @@ int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
                                  &out->payload, &out->last);
     if (rc || state_snapshot_sound(session->snapshot))
         return rc;
-    storage_unsound_tell(self, DRAX_EUNSOUND);
+    storage_damage_found(self, DRAX_EUNSOUND);
     payload_unref(&out->payload);
     return DRAX_EUNSOUND;
 }
@@ -121,7 +122,7 @@ void storage_snapshot_fetch(storage_actor_t *self, const message_t *message, uin
     if (out.snapshot.code == 0)
         out.snapshot.code = members_tell(self, &out);
     if (out.snapshot.code == DRAX_EIO || out.snapshot.code == DRAX_ECORRUPT)
-        self->fatal = out.snapshot.code;
+        storage_damage_found(self, out.snapshot.code);
     if (out.snapshot.code) {
         out.snapshot.session = message->snapshot.session;
         log_warning(self->log, "no snapshot chunk for peer=%llu chunk=%llu: %s",
@@ -227,8 +228,9 @@ static bool in_journal(const storage_actor_t *self, const message_snapshot_t *sn
 /* Is the snapshot of no use: applied already, or in the log, whose later entries it would take
  * away? */
 static bool superseded(const storage_actor_t *self, const message_snapshot_t *snapshot) {
-    if (self->state_lost) /* then it must only reach to where the log begins */
-        return snapshot->index + 1 < journal_first_index(self->journal);
+    if (storage_state_wanted(self)) /* then it must only reach to where the log begins */
+        return snapshot->index + 1 < journal_first_index(self->journal) ||
+               snapshot->index < self->damage.snapshot_least;
     return snapshot->index <= state_applied(self->state) || in_journal(self, snapshot);
 }
 
@@ -286,6 +288,8 @@ static int install(storage_actor_t *self) {
         rc = journal_reset(self->journal, meta->index, meta->snapshot_term);
     if (rc)
         return rc;
+    if (storage_state_wanted(self))
+        storage_state_repaired(self, "the state was replaced by the leader's");
     self->state_lost = false;
     char path[LIMIT_PATH_BYTES];
     home_state_path(path, self->home, old_number);
@@ -297,10 +301,19 @@ static int install(storage_actor_t *self) {
     return 0;
 }
 
+uint64_t storage_ask_ms(const storage_actor_t *self) {
+    if (!storage_state_wanted(self) || !self->opened)
+        return UINT64_MAX;
+    return self->state_asked_ms + STORAGE_ASK_MS + self->damage.ask_pause_ms;
+}
+
 /* Raft knows who leads; a pull that is under way goes on. */
 static void state_ask(storage_actor_t *self, uint64_t now_ms) {
-    if (!self->state_lost || !self->opened || now_ms < self->state_asked_ms + STORAGE_ASK_MS)
+    damage_t *damage = &self->damage;
+    if (now_ms < storage_ask_ms(self))
         return;
+    if (!self->state_lost && !damage->stalled && damage->ask_pause_ms < STORAGE_ASK_PAUSE_MOST_MS)
+        damage->ask_pause_ms += damage->ask_pause_ms / 2 + STORAGE_ASK_MS / 4;
     self->state_asked_ms = now_ms;
     message_t message = {.kind = MESSAGE_SNAPSHOT_FETCH};
     self->post->local(self->post->self, ACTOR_RAFT, &message);
@@ -320,6 +333,9 @@ int storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms) {
         staging_drop(self);
         return 0;
     }
+    /* A state that has served may be ahead of the snapshot. After a start, reads wait for the log
+     * to be applied again, and the other actors know that they have to ask again. */
+    bool restart = storage_state_wanted(self) && !self->state_lost;
     int rc = install(self);
     if (rc) {
         log_error(self->log, "cannot install a snapshot: %s", error_text(rc));
@@ -329,6 +345,8 @@ int storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms) {
     message_clear(&self->staging.chunk);
     memset(&self->staging, 0, sizeof self->staging);
     self->install_due = false;
+    if (restart)
+        return STORAGE_RESTART;
     /* The log begins anew: what raft wrote before this does not fit it any more. */
     self->opened = false;
     storage_writes_clear(self);

@@ -94,6 +94,8 @@ static void settle_turn(storage_actor_t *self, uint64_t now_ms) {
         journal_last_index(self->journal); /* a new leader may have cut the journal's end */
     uint64_t wanted = self->settle_index < last ? self->settle_index : last;
     uint64_t applied = state_applied(self->state);
+    if (self->damage.stalled && wanted > self->damage.stall_index)
+        wanted = self->damage.stall_index;
     if (applied >= wanted || (applied >= self->settle_floor && now_ms >= self->settle_ms))
         self->settle_ms = 0;
 }
@@ -105,7 +107,8 @@ static bool status_news(const storage_actor_t *self) {
 }
 
 static void status_turn(storage_actor_t *self, uint64_t now_ms) {
-    if (now_ms < self->status_ms || !storage_settled(self) || !status_news(self))
+    bool known = storage_settled(self) || self->state_lost; /* `status` must be able to say so */
+    if (now_ms < self->status_ms || !known || !status_news(self))
         return;
     self->status_ms = now_ms + STORAGE_STATUS_MS;
     self->status_applied = self->state ? state_applied(self->state) : 0;
@@ -114,6 +117,16 @@ static void status_turn(storage_actor_t *self, uint64_t now_ms) {
     storage_batch_stamp(self, &message);
     message.batch.seq = self->status_first;
     self->post->local(self->post->self, ACTOR_GATEWAY, &message);
+}
+
+/* The work that changes the state, apart from applying entries. */
+static void upkeep_turn(storage_actor_t *self, uint64_t now_ms) {
+    storage_expire_turn(self, now_ms);
+    storage_tally_turn(self);
+    storage_clear_turn(self, now_ms);
+    storage_flush_turn(self, now_ms);
+    storage_scrub_turn(self, now_ms);
+    storage_log_repair_turn(self);
 }
 
 static int turn(storage_actor_t *self, uint64_t now_ms) {
@@ -141,12 +154,10 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
         rc = storage_view_turn(self, now_ms);
     if (rc)
         return rc;
-    storage_expire_turn(self, now_ms);
-    storage_tally_turn(self);
-    storage_clear_turn(self, now_ms);
-    storage_flush_turn(self, now_ms);
+    if (!self->damage.stalled)
+        upkeep_turn(self, now_ms);
     storage_reserve_turn(self, now_ms);
-    storage_scrub_turn(self, now_ms);
+    storage_damage_tell(self);
     if (self->written_changed || (self->written_ms && now_ms >= self->written_ms))
         storage_written_send(self);
     status_turn(self, now_ms);
@@ -156,13 +167,7 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
 static int storage_turn(void *hint, uint64_t now_ms) {
     storage_actor_t *self = hint;
     int rc = turn(self, now_ms);
-    if (rc != DRAX_ECORRUPT || !self->state)
-        return rc;
-    char detail[LIMIT_PATH_BYTES + 128] = "";
-    state_detail(self->state, detail, sizeof detail);
-    if (detail[0])
-        log_error(self->log, "%s", detail);
-    return rc;
+    return rc == DRAX_ECORRUPT && self->state ? storage_turn_failed(self) : rc;
 }
 
 static uint64_t earlier(uint64_t a, uint64_t b) {
@@ -173,8 +178,8 @@ static uint64_t storage_deadline(const void *hint, uint64_t now_ms) {
     const storage_actor_t *self = hint;
     if (self->busy)
         return now_ms;
-    uint64_t at = UINT64_MAX;
-    if (self->dirty_ms && !self->flushing)
+    uint64_t at = storage_ask_ms(self);
+    if (self->dirty_ms && !self->flushing && !self->damage.stalled)
         at = earlier(at, storage_flush_ms(self));
     if (self->release_ms && !self->flushing)
         at = earlier(at, self->release_ms);
@@ -186,9 +191,7 @@ static uint64_t storage_deadline(const void *hint, uint64_t now_ms) {
         at = earlier(at, self->written_ms);
     if (storage_gateway_awaited_ms(self, now_ms))
         at = earlier(at, storage_gateway_awaited_ms(self, now_ms));
-    if (self->state_lost)
-        at = self->opened ? earlier(at, self->state_asked_ms + STORAGE_ASK_MS) : at;
-    else if (self->settle_ms)
+    if (self->settle_ms && !self->state_lost)
         at = earlier(at, self->settle_ms);
     else if (self->state && status_news(self))
         at = earlier(at, self->status_ms);
@@ -214,7 +217,7 @@ static void storage_stop(void *hint, uint64_t now_ms) {
 static bool storage_stopped(const void *hint) {
     const storage_actor_t *self = hint;
     bool clean = !self->dirty_ms && !self->flushing;
-    return self->stopping && (clean || self->flush_no_space) && !self->reserve;
+    return self->stopping && (clean || self->flush_no_space || self->damage.stalled) && !self->reserve;
 }
 
 static bool storage_ready(const void *hint) {
@@ -230,6 +233,7 @@ static void storage_figures(void *hint, uint64_t now_ms) {
     figure_set(&figures->applied, whole ? state_applied(self->state) : 0);
     figure_set(&figures->revision, whole ? state_revision(self->state) : 0);
     figure_set(&figures->keys, whole ? state_keys(self->state) : 0);
+    figure_set(&figures->repaired_s, self->damage.note.repaired_s);
 }
 
 const actor_ops_t storage_actor_ops = {
@@ -324,6 +328,7 @@ void storage_actor_destroy(storage_actor_t **self_p) {
     commit_note_close(&self->note);
     sync_note_close(&self->synced);
     journal_close(&self->journal);
+    buffer_free(&self->damage.lost_keys);
     buffer_free(&self->scratch);
     buffer_free(&self->outcome);
     free(self);

@@ -1,6 +1,6 @@
 /* borrow.c: see borrow.h.
  *
- *   identity, synced, state/CURRENT, state/DIFFERS        copied
+ *   identity, keyed, synced, state/CURRENT, state/DIFFERS copied
  *   journal/N.seg                                         copied
  *   state/N/CURRENT, MANIFEST-N, N.log                    copied
  *   state/N/N.ldb, state/N/large/N.val                    links
@@ -227,6 +227,8 @@ static int all_borrow(borrow_t *self) {
         rc = state_borrow(self);
     if (rc == 0)
         rc = small_copy(self, "synced");
+    if (rc == 0)
+        rc = small_copy(self, "keyed");
     return rc ? rc : identity_borrow(self);
 }
 

@@ -171,8 +171,9 @@ static bool damage(machine_t *machine, const fault_t *fault) {
     bool done = fault->kind == FAULT_FLIP  ? disk_flip(machine->disk, &world->damage)
                 : fault->kind == FAULT_CUT ? disk_cut(machine->disk, &world->damage)
                                            : disk_spoil(machine->disk);
-    machine->lost = done;
-    machine->heals = done && fault->kind == FAULT_SPOIL;
+    machine->lost = machine->heals = done;
+    if (done && fault->kind != FAULT_SPOIL) /* its log may end early from now on */
+        checks_forgotten(world->checks, machine->slot);
     return done;
 }
 

@@ -61,7 +61,8 @@ static void configs_learn(machine_t *self, const config_t *configs, size_t count
 /* Has it all again that its disk had? */
 static bool healed(const machine_t *self, const raft_t *core) {
     const struct storage_actor *storage = world_storage(self->world, self->slot);
-    return storage && !storage->state_lost && core && raft_loss(core) == RAFT_LOSS_NONE;
+    return storage && !storage_state_wanted(storage) && !storage->damage.log_damaged && core &&
+           raft_loss(core) == RAFT_LOSS_NONE;
 }
 
 void operator_learn(process_t *raft) {

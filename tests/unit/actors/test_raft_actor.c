@@ -1515,7 +1515,7 @@ static void a_damaged_state_is_replaced_when_others_agree(void **state) {
     follows(f, "own:1");
     turn(f);
     digest_told(f, 64, 5);
-    digest_told(f, 0, 0);
+    digest_told(f, 0, DAMAGE_UNSOUND);
     fake_post_skip(&f->post);
     digest_asked(f, 64, 64, 5); /* that may still rest on its own word */
     assert_int_equal(fake_post_waiting(&f->post, MESSAGE_DIGEST), 0);

@@ -1,0 +1,162 @@
+/* lost_keys.c: the key ranges that a rebuild had to leave out, on a node that has no peers.
+ *
+ * A read must not report such a key as absent, so it gets UNAVAILABLE until the key is written
+ * again or the operator accepts the loss. The ranges are in the file LOST of the damaged state
+ * directory. That file keeps the directory from being removed, and removing it accepts the loss.
+ *
+ *   LOST  = range*
+ *   range = start:bin end:bin     msgpack; without `end`, and to the last key if `end` is empty
+ *
+ * Owns: that file, and which reads touch a range. Must not know: why the keys were lost.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "actors/storage/internal.h"
+#include "broker/pack/unpack.h"
+
+#define LOST_NAME "LOST"
+#define LOST_BYTES (64U << 10) /* beyond, one range takes all further keys */
+#define LOST_FILE_BYTES (LOST_BYTES + 4 * LIMIT_KEY_BYTES)
+
+/* From `start` up to, but without, `end`. An empty `end` is no bound. */
+typedef struct key_range {
+    slice_t start, end;
+} key_range_t;
+
+static const slice_t unbounded = {NULL, 0};
+
+/* The first key after `key`. */
+static slice_t successor(slice_t key, uint8_t scratch[LIMIT_KEY_BYTES + 1]) {
+    if (key.size)
+        memcpy(scratch, key.data, key.size);
+    scratch[key.size] = 0;
+    return (slice_t){scratch, key.size + 1};
+}
+
+/* ---- the file ---- */
+
+void storage_lost_add(buffer_t *ranges, const state_loss_t *loss) {
+    uint8_t scratch[LIMIT_KEY_BYTES + 1];
+    if (ranges->size > LOST_BYTES || loss->after.size > LIMIT_KEY_BYTES)
+        return;
+    slice_t next = successor(loss->after, scratch);
+    key_range_t range =
+        loss->single ? (key_range_t){loss->after, next} : (key_range_t){next, loss->before};
+    pack_bin(ranges, range.start.data, range.start.size);
+    pack_bin(ranges, range.end.data, range.end.size);
+    if (ranges->size <= LOST_BYTES)
+        return;
+    pack_bin(ranges, range.start.data, range.start.size); /* losses come in the order of keys */
+    pack_bin(ranges, NULL, 0);
+}
+
+int storage_lost_save(storage_actor_t *self, uint64_t number, const buffer_t *ranges) {
+    char path[LIMIT_PATH_BYTES];
+    home_state_path(path, self->home, number);
+    if (ranges->failed)
+        return DRAX_ENOMEM;
+    return fs_replace(self->options.fs, path, LOST_NAME, ranges->data, ranges->size);
+}
+
+int storage_lost_load(storage_actor_t *self, uint64_t number) {
+    char directory[LIMIT_PATH_BYTES];
+    char path[LIMIT_PATH_BYTES + sizeof LOST_NAME];
+    size_t size = 0;
+    home_state_path(directory, self->home, number);
+    (void) snprintf(path, sizeof path, "%s/" LOST_NAME, directory);
+    uint8_t *bytes = malloc(LOST_FILE_BYTES);
+    int rc = bytes ? fs_load(self->options.fs, path, bytes, LOST_FILE_BYTES, &size) : DRAX_ENOMEM;
+    if (rc == 0) {
+        buffer_append(&self->damage.lost_keys, bytes, size);
+        self->damage.data_lost = true;
+        log_error(self->log,
+                  "damaged data was left out of the state; the damaged copy is in state/%08llu. To "
+                  "accept the loss, remove that directory and restart the node",
+                  (unsigned long long) number);
+    }
+    free(bytes);
+    return self->damage.lost_keys.failed ? DRAX_ENOMEM : rc;
+}
+
+/* ---- reads ---- */
+
+static bool starts_before(slice_t start, slice_t end) {
+    return !end.size || kv_key_compare(start, end) < 0;
+}
+
+/* Does a lost range share a key with `wanted`? One lost key counts until it is written again. */
+static bool range_is_lost(storage_actor_t *self, key_range_t wanted) {
+    const buffer_t *ranges = &self->damage.lost_keys;
+    unpack_t in = unpack_begin((slice_t){ranges->data, ranges->size});
+    while (in.rest.size) {
+        key_range_t lost = {.start = unpack_bin(&in)};
+        lost.end = unpack_bin(&in);
+        if (in.code)
+            return true;
+        if (!starts_before(wanted.start, lost.end) || !starts_before(lost.start, wanted.end))
+            continue;
+        bool single = lost.end.size == lost.start.size + 1 && !lost.end.data[lost.start.size] &&
+                      memcmp(lost.start.data, lost.end.data, lost.start.size) == 0;
+        if (!single || !state_has_key(self->state, lost.start))
+            return true;
+    }
+    return false;
+}
+
+static bool key_is_lost(storage_actor_t *self, slice_t key) {
+    uint8_t scratch[LIMIT_KEY_BYTES + 1];
+    return range_is_lost(self, (key_range_t){key, successor(key, scratch)}) &&
+           !state_has_key(self->state, key);
+}
+
+static bool directory_is_lost(storage_actor_t *self, slice_t directory) {
+    uint8_t start[LIMIT_KEY_BYTES + 1];
+    uint8_t end[LIMIT_KEY_BYTES + 1];
+    slice_t prefix = rpc_directory_prefix(directory, start);
+    if (!prefix.size)
+        return range_is_lost(self, (key_range_t){prefix, unbounded});
+    memcpy(end, prefix.data, prefix.size);
+    end[prefix.size - 1]++; /* it is a slash */
+    return range_is_lost(self, (key_range_t){prefix, {end, prefix.size}});
+}
+
+static bool operation_is_lost(storage_actor_t *self, const request_t *request) {
+    switch (request->method) {
+    case METHOD_GET:
+    case METHOD_EXISTS:
+    case METHOD_WATCH:
+        return key_is_lost(self, request->key);
+    case METHOD_LIST:
+    case METHOD_WATCH_TREE:
+        return directory_is_lost(self, request->key);
+    case METHOD_RANGE:
+        return range_is_lost(self, (key_range_t){request->key, request->end});
+    default:
+        return false;
+    }
+}
+
+static bool branch_is_lost(storage_actor_t *self, slice_t operations) {
+    txn_list_t at;
+    request_t operation;
+    (void) txn_list_open(&at, operations);
+    while (txn_operation_next(&at, &operation) == 1)
+        if (operation_is_lost(self, &operation))
+            return true;
+    return false;
+}
+
+bool storage_lost_touched(storage_actor_t *self, const request_t *request) {
+    txn_list_t at;
+    compare_t compare;
+    if (!self->damage.lost_keys.size)
+        return false;
+    if (request->method != METHOD_TXN)
+        return operation_is_lost(self, request);
+    (void) txn_list_open(&at, request->compares);
+    while (txn_compare_next(&at, &compare) == 1)
+        if (key_is_lost(self, compare.key))
+            return true;
+    return branch_is_lost(self, request->then) || branch_is_lost(self, request->otherwise);
+}

@@ -1,0 +1,142 @@
+/* rebuild.c: replaces a damaged state by a copy of what can be read of it (state_rebuild).
+ *
+ * A node with peers takes only a copy with the same digest, which is what a wrong derived record or
+ * damaged history leaves. A node without peers has nowhere else to get its data. It also takes a
+ * copy that lacks the unreadable records, and keeps the damaged directory (lost_keys.c).
+ *
+ * Owns: how much may be lost, and the order of the steps on disk. Must not know: what records are.
+ *
+ * Invariant: the copy counts once CURRENT names it. Until then the next start removes it.
+ */
+#include "actors/storage/internal.h"
+#include "store/home/keyed.h"
+
+typedef struct rebuild {
+    storage_actor_t *storage;
+    bool remains; /* the source may lack whole batches, and nobody can name their keys */
+    buffer_t ranges;
+} rebuild_t;
+
+/* Does an entry after `applied` name another member? An unreadable one might. */
+static bool log_adds_members(storage_actor_t *self, uint64_t applied) {
+    bool adds = false;
+    for (uint64_t at = applied + 1; !adds && at <= journal_last_index(self->journal);) {
+        entries_t entries = {0};
+        adds = journal_read(self->journal, at, STORAGE_APPLY_BYTES, &entries) != 0;
+        for (size_t i = 0; i < entries.count; i++)
+            adds = adds || (entries.items[i].config && entries.items[i].config->count > 1);
+        at += entries.count;
+        entries_clear(&entries);
+    }
+    return adds;
+}
+
+static state_tolerance_t tolerance_choose(void *hint, uint64_t applied, const config_t *config) {
+    const rebuild_t *rebuild = hint;
+    storage_actor_t *self = rebuild->storage;
+    if (self->options.salvage)
+        return STATE_LOSE_ANYTHING;
+    bool alone = config->count == 1 && config_member(config, self->identity.node) &&
+                 !log_adds_members(self, applied);
+    return alone && !rebuild->remains ? STATE_LOSE_NAMED : STATE_LOSE_NOTHING;
+}
+
+static void loss_hear(void *hint, const state_loss_t *loss) {
+    rebuild_t *rebuild = hint;
+    log_warning(rebuild->storage->log, "%s", loss->text);
+    if (loss->keys)
+        storage_lost_add(&rebuild->ranges, loss);
+}
+
+static void busy_pass(void *hint) {
+    const storage_options_t *options = &((rebuild_t *) hint)->storage->options;
+    if (options->busy)
+        options->busy(options->hint);
+}
+
+static void directory_remove(storage_actor_t *self, uint64_t number) {
+    char path[LIMIT_PATH_BYTES];
+    home_state_path(path, self->home, number);
+    (void) self->options.fs->remove_tree(self->options.fs->self, path); /* or the next start does */
+}
+
+static int source_open(rebuild_t *rebuild, kv_t **out) {
+    storage_actor_t *self = rebuild->storage;
+    const storage_options_t *options = &self->options;
+    char path[LIMIT_PATH_BYTES];
+    char scratch[LIMIT_PATH_BYTES];
+    home_state_path(path, self->home, self->current.number);
+    int rc = options->kv_open(options->kv_hint, out, path, false);
+    rebuild->remains = (rc == DRAX_ECORRUPT || rc == DRAX_ENOTFOUND) && options->kv_remains;
+    if (!rebuild->remains)
+        return rc;
+    home_state_path(scratch, self->home, self->current.number + 2);
+    return options->kv_remains(options->kv_hint, out, path, scratch);
+}
+
+static int state_copy(rebuild_t *rebuild, state_rebuilt_t *out) {
+    storage_actor_t *self = rebuild->storage;
+    uint64_t last = journal_last_index(self->journal);
+    /* A restore replaces the members, and keeps only whether clients must authenticate. */
+    const config_t config = {.level = LEVEL_LAST,
+                             .keyed = self->options.salvage && home_keyed(self->home),
+                             .count = 1,
+                             .members = {{1, MEMBER_VOTER, "lost:1", "lost:2"}}};
+    const state_rebuild_t options = {.hint = rebuild,
+                                     .tolerance = tolerance_choose,
+                                     .lost = loss_hear,
+                                     .busy = busy_pass,
+                                     .last = {last, journal_term_at(self->journal, last),
+                                              journal_time_ms(self->journal), &config}};
+    char path[LIMIT_PATH_BYTES];
+    kv_t *from = NULL;
+    kv_t *to = NULL;
+    home_state_path(path, self->home, self->current.number + 1);
+    int rc = source_open(rebuild, &from);
+    if (rc == 0)
+        rc = self->options.kv_open(self->options.kv_hint, &to, path, true);
+    if (rc == 0)
+        rc = state_rebuild(from, to, &options, out);
+    kv_close(&from);
+    kv_close(&to);
+    directory_remove(self, self->current.number + 2);
+    return rc;
+}
+
+/* The copy is in force, and the directory before it is the damaged one. */
+static int copy_report(storage_actor_t *self, const state_rebuilt_t *copy) {
+    uint64_t damaged = self->current.number - 1;
+    self->damage.rebuilt = true;
+    if (copy->whole) {
+        directory_remove(self, damaged);
+        log_warning(self->log, "the state was rebuilt from its own records, and lacks nothing");
+        storage_state_repaired(self, "the state was rebuilt");
+        return 0;
+    }
+    log_warning(self->log, "the state was rebuilt without what cannot be read keys_lost=%llu",
+                (unsigned long long) copy->keys_lost);
+    (void) storage_damage_note(self, HOME_STEP_NONE);
+    return self->options.salvage ? 0 : storage_lost_load(self, damaged);
+}
+
+int storage_state_rebuild(storage_actor_t *self) {
+    rebuild_t rebuild = {.storage = self};
+    state_rebuilt_t copy = {0};
+    home_current_t next = self->current;
+    next.number++;
+    int rc = state_copy(&rebuild, &copy);
+    if (rc == 0 && !copy.whole)
+        rc = storage_lost_save(self, self->current.number, &rebuild.ranges);
+    buffer_free(&rebuild.ranges);
+    if (rc) {
+        log_warning(self->log, "the state cannot be rebuilt from its own records: %s",
+                    error_text(rc));
+        directory_remove(self, next.number);
+        return DRAX_EAGAIN;
+    }
+    rc = home_current_save(self->options.fs, self->home, &next);
+    if (rc)
+        return rc;
+    self->current = next;
+    return copy_report(self, &copy);
+}
