@@ -79,6 +79,11 @@ static int entry_apply(storage_actor_t *self, const entry_t *entry, uint64_t now
     return rc;
 }
 
+/* The overlay is bounded: beyond that, entries wait in the journal until a flush has begun. */
+static bool overlay_full(const storage_actor_t *self) {
+    return state_overlay_bytes(self->state) > self->sizes.overlay;
+}
+
 /* From the journal, for what is not in the tail (after a restart, or a tail that was full). */
 static int apply_from_journal(storage_actor_t *self, uint64_t upto, size_t *budget,
                               uint64_t now_ms) {
@@ -88,7 +93,7 @@ static int apply_from_journal(storage_actor_t *self, uint64_t upto, size_t *budg
     if (rc)
         log_error(self->log, "journal read failed while applying: %s", error_text(rc));
     for (size_t i = 0; i < entries.count && rc == 0; i++) {
-        if (entries.items[i].index > upto)
+        if (entries.items[i].index > upto || overlay_full(self))
             break;
         size_t size = entry_size(&entries.items[i]);
         *budget -= size < *budget ? size : *budget;
@@ -102,7 +107,7 @@ static int apply_from_tail(storage_actor_t *self, uint64_t upto, size_t *budget,
     tail_t *tail = &self->tail;
     for (size_t done = 0; tail->count && *budget && done < STORAGE_APPLY_ENTRIES; done++) {
         entry_t *entry = &tail->items[tail->head];
-        if (entry->index != state_applied(self->state) + 1 || entry->index > upto)
+        if (entry->index != state_applied(self->state) + 1 || entry->index > upto || overlay_full(self))
             break;
         size_t size = entry_size(entry);
         int rc = entry_apply(self, entry, now_ms);
@@ -145,9 +150,10 @@ int storage_apply_turn(storage_actor_t *self, uint64_t now_ms) {
     size_t budget = STORAGE_APPLY_BYTES;
     if (self->note)
         commit_note_put(self->note, upto); /* before anybody can see what it comes to */
+    if (self->damage.stalled && upto > self->damage.stall_index)
+        upto = self->damage.stall_index;
     while (budget && state_applied(self->state) < upto) {
-        /* The overlay is bounded: apply waits for the flush when it cannot keep up. */
-        if (self->flushing && state_overlay_bytes(self->state) > STATE_OVERLAY_MAX_BYTES)
+        if (overlay_full(self))
             return 0;
         uint64_t before = state_applied(self->state);
         tail_drop_applied(self);
@@ -251,6 +257,7 @@ static void flush_done(worker_job_t *job) {
         self->fatal = self->flush_code ? self->flush_code : rc;
     } else {
         self->flush_retry_ms = 0;
+        self->space.frozen_bytes = 0;
         self->release_ms = self->now_ms + STATE_RELEASE_MS;
         /* After a failure the flush was of an older overlay: what came since is still to go. */
         if (!self->dirty_ms && state_flushed(self->state) < state_applied(self->state))
@@ -263,21 +270,15 @@ static void flush_done(worker_job_t *job) {
 /* After a flush that found the disk full, the next try opens LevelDB again, which itself needs
  * room: a try that failed there would leave nothing to read from. */
 static bool flush_has_room(storage_actor_t *self, uint64_t now_ms) {
-    if (!self->flush_no_space)
+    if (!self->flush_no_space) {
+        space_release(&self->space);
         return true;
-    uint64_t room = 0;
-    const fs_t *fs = self->options.fs;
-    int rc = fs->space(fs->self, self->home, &room);
-    uint64_t wanted = STORAGE_ROOM_BYTES + 2 * (uint64_t) state_overlay_bytes(self->state);
-    if (rc == 0 && room >= wanted)
+    }
+    uint64_t reopen_bytes = self->sizes.buffer + self->sizes.buffer / 2;
+    if (space_release_all(&self->space, reopen_bytes + 2 * self->space.frozen_bytes))
         return true;
     self->flush_retry_ms = now_ms + STORAGE_RETRY_MS;
     return false;
-}
-
-size_t storage_flush_bytes(uint64_t keys) {
-    uint64_t bytes = keys > STATE_FEW_KEYS ? keys * STATE_FLUSH_BYTES_A_KEY : STATE_FLUSH_BYTES;
-    return bytes < STATE_FLUSH_MOST_BYTES ? (size_t) bytes : STATE_FLUSH_MOST_BYTES;
 }
 
 /* How much of a flush's usual size, and so of its time, the next one takes: of one after a pause as
@@ -293,13 +294,13 @@ static uint64_t flush_part(const storage_actor_t *self, uint64_t whole) {
 }
 
 static size_t flush_bytes(const storage_actor_t *self) {
-    return (size_t) flush_part(self, storage_flush_bytes(state_keys(self->state)));
+    return (size_t) flush_part(self, storage_sizes_flush(&self->sizes, state_keys(self->state)));
 }
 
 uint64_t storage_flush_ms(const storage_actor_t *self) {
     if (self->flush_retry_ms)
         return self->flush_retry_ms;
-    return self->dirty_ms + self->options.flush_ms * flush_bytes(self) / STATE_FLUSH_BYTES;
+    return self->dirty_ms + self->options.flush_ms * flush_bytes(self) / self->sizes.flush;
 }
 
 void storage_dirty(storage_actor_t *self, uint64_t now_ms) {
@@ -314,7 +315,7 @@ void storage_clear_turn(storage_actor_t *self, uint64_t now_ms) {
         return;
     self->clear_ms = 0;
     if (!self->state || !state_clears(self->state) || self->state_lost || self->stopping ||
-        state_overlay_bytes(self->state) > STATE_FLUSH_MOST_BYTES) /* the flush comes first */
+        state_overlay_bytes(self->state) > self->sizes.flush_most) /* the flush comes first */
         return;
     int rc = state_clear(self->state, STORAGE_CLEAR_RECORDS);
     if (rc) {
@@ -367,9 +368,9 @@ static void release_turn(storage_actor_t *self, uint64_t now_ms) {
 /* Applied entries that a start would have to apply again. */
 static bool replay_long(const storage_actor_t *self) {
     uint64_t bytes = journal_bytes_from(self->journal, state_flushed(self->state) + 1);
-    return bytes >= STATE_FLUSH_LOG_BYTES &&
-           bytes - journal_bytes_from(self->journal, state_applied(self->state) + 1) >=
-               STATE_FLUSH_LOG_BYTES;
+    uint64_t most = space_history_bytes(&self->space, STATE_FLUSH_LOG_BYTES);
+    return bytes >= most &&
+           bytes - journal_bytes_from(self->journal, state_applied(self->state) + 1) >= most;
 }
 
 void storage_flush_turn(storage_actor_t *self, uint64_t now_ms) {
@@ -387,12 +388,17 @@ void storage_flush_turn(storage_actor_t *self, uint64_t now_ms) {
     }
     if (!flush_has_room(self, now_ms))
         return;
+    self->busy |= overlay_full(self); /* entries may have waited for this flush */
     int rc = storage_history_settle(self);
+    if (!self->space.frozen_bytes) /* a flush that failed is repeated as it was */
+        self->space.frozen_bytes = state_overlay_bytes(self->state);
     if (rc == 0)
         rc = state_freeze(self->state);
     self->dirty_ms = 0;
-    if (rc == DRAX_EAGAIN)
+    if (rc == DRAX_EAGAIN) {
+        self->space.frozen_bytes = 0;
         return;
+    }
     if (rc) {
         self->fatal = rc;
         return;

@@ -40,14 +40,14 @@ static bool tail_grow(tail_t *self) {
 
 /* Takes the entry over when it continues the run and there is room; else it will be read back from
  * the journal when its turn comes. */
-static void tail_push(tail_t *self, entry_t *entry) {
+static void tail_push(tail_t *self, entry_t *entry, size_t most_bytes) {
     if (self->count) {
         const entry_t *last = &self->items[(self->head + self->count - 1) % self->capacity];
         if (last->index + 1 != entry->index)
             return;
     }
     size_t size = entry_size(entry);
-    if (self->bytes + size > STORAGE_TAIL_BYTES && self->count)
+    if (self->bytes + size > most_bytes && self->count)
         return;
     if (self->count == self->capacity && !tail_grow(self))
         return;
@@ -122,13 +122,19 @@ static int write_append(storage_actor_t *self, message_write_t *write) {
     if (from)
         tail_truncate(&self->tail, from);
     for (size_t i = 0; i < entries->count; i++)
-        tail_push(&self->tail, &entries->items[i]);
+        tail_push(&self->tail, &entries->items[i], self->sizes.tail);
     return 0;
 }
 
 bool storage_no_space(const storage_actor_t *self) {
-    return self->write_blocked || self->flush_no_space ||
+    return self->write_blocked || self->flush_no_space || space_low(&self->space) ||
            (self->journal && journal_no_space(self->journal));
+}
+
+/* Whether a small write could still be logged and applied. */
+static bool reserve_left(const storage_actor_t *self) {
+    return !self->write_blocked &&
+           !(self->flush_no_space && state_overlay_bytes(self->state) > self->sizes.overlay);
 }
 
 void storage_written_send(storage_actor_t *self) {
@@ -141,6 +147,7 @@ void storage_written_send(storage_actor_t *self) {
                                      .first_index = journal_first_index(self->journal),
                                      .applied = state_applied(self->state),
                                      .no_space = storage_no_space(self),
+                                     .reserve_left = reserve_left(self),
                                      .ack = self->acked}};
     self->acked.to = 0;
     self->post->local(self->post->self, ACTOR_RAFT, &message);
@@ -263,6 +270,48 @@ void storage_fetch(storage_actor_t *self, const message_t *message) {
     self->post->local(self->post->self, ACTOR_RAFT, &out);
 }
 
+/* ---- disk space ---- */
+
+static void space_figures_set(const storage_actor_t *self, uint64_t unflushed_bytes) {
+    if (!self->options.stats)
+        return;
+    stats_storage_t *figures = &self->options.stats->storage;
+    figure_set(&figures->reserve_bytes, self->space.held_bytes);
+    figure_set(&figures->quota_bytes, self->options.quota_bytes);
+    figure_set(&figures->quota_used_bytes, self->space.state_bytes + unflushed_bytes);
+}
+
+static bool space_check_due(const storage_actor_t *self, uint64_t now_ms) {
+    const space_t *space = &self->space;
+    return space->check_ms == UINT64_MAX || now_ms >= space->check_ms ||
+           journal_synced(self->journal) - space->check_synced >= SPACE_CHECK_BYTES;
+}
+
+static void space_turn(storage_actor_t *self, uint64_t now_ms) {
+    space_t *space = &self->space;
+    if (!self->journal || !space_limit(&self->options) || !space_check_due(self, now_ms))
+        return;
+    space->check_ms = now_ms + SPACE_CHECK_MS;
+    space->check_synced = journal_synced(self->journal);
+    if (!self->state)
+        return;
+    bool was_low = space_low(space);
+    uint64_t unflushed_bytes = state_overlay_bytes(self->state) + space->frozen_bytes;
+    space->state_bytes = state_disk_bytes(self->state);
+    space_check(space, unflushed_bytes);
+    uint64_t history_bytes = space_history_bytes(space, self->options.keep_bytes);
+    state_history_keep(self->state, history_bytes, self->options.keep_revisions);
+    if (history_bytes < self->options.keep_bytes && journal_rest(self->journal) != 0)
+        self->fatal = DRAX_EIO;
+    if (!self->flushing && !self->reserve) /* they may be using what was released for them */
+        space_replenish(space);
+    space_figures_set(self, unflushed_bytes);
+    if (space_low(space) != was_low)
+        self->status_applied = UINT64_MAX; /* the gateway is told again */
+    /* A new raft core knows nothing of the reserve, so it is told for as long as that matters. */
+    self->written_changed |= was_low || storage_no_space(self);
+}
+
 /* ---- segments ahead ---- */
 
 static void reserve_run(worker_job_t *job) {
@@ -290,23 +339,29 @@ static void reserve_done(worker_job_t *job) {
 }
 
 void storage_reserve_turn(storage_actor_t *self, uint64_t now_ms) {
+    space_turn(self, now_ms);
     if (!self->journal || self->reserve || now_ms < self->reserve_retry_ms)
         return;
     self->reserve = journal_reserve_begin(self->journal);
     if (!self->reserve)
         return;
+    space_release(&self->space);
     self->reserve_job = (worker_job_t){.run = reserve_run, .done = reserve_done};
     worker_submit(self->reserver, &self->reserve_job);
 }
 
 /* ---- compaction ---- */
 
+static uint64_t keep_bytes(const storage_actor_t *self) {
+    return space_history_bytes(&self->space, self->options.keep_bytes);
+}
+
 /* The greatest index with at least `keep_bytes` of entries from it on; 0: none. */
 static uint64_t index_by_bytes(const storage_actor_t *self, uint64_t low, uint64_t high) {
     uint64_t found = 0;
     while (low <= high && low) {
         uint64_t middle = low + (high - low) / 2;
-        if (journal_bytes_from(self->journal, middle) >= self->options.keep_bytes) {
+        if (journal_bytes_from(self->journal, middle) >= keep_bytes(self)) {
             found = middle;
             low = middle + 1;
         } else {
@@ -320,7 +375,7 @@ static uint64_t index_by_bytes(const storage_actor_t *self, uint64_t low, uint64
  * nothing) is let go: what history needs of it is copied, a part with each flush. */
 int storage_history_settle(storage_actor_t *self) {
     uint64_t first = journal_first_index(self->journal);
-    if (journal_bytes_from(self->journal, first) < 2 * self->options.keep_bytes)
+    if (journal_bytes_from(self->journal, first) < 2 * keep_bytes(self))
         return 0;
     uint64_t oldest = index_by_bytes(self, first, state_flushed(self->state));
     history_source_t source = {self, storage_entry_find};

@@ -36,7 +36,7 @@ typedef struct {
     log_t log;
     uint64_t now_ms;
     uint64_t seq; /* of the last WRITE of this OPEN */
-    uint64_t keep_bytes, chunk_bytes;
+    uint64_t keep_bytes, chunk_bytes, memory_bytes;
     bool join; /* --peer was given */
 } fixture_t;
 
@@ -71,6 +71,7 @@ static int start(fixture_t *f) {
                                  .join = f->join,
                                  .segment_bytes = SEGMENT_BYTES,
                                  .keep_bytes = f->keep_bytes,
+                                 .memory_bytes = f->memory_bytes,
                                  .chunk_bytes = f->chunk_bytes};
     return storage_actor_new(&f->storage, &options, detail, sizeof detail);
 }
@@ -1172,13 +1173,42 @@ static void a_peer_has_one_session(void **state) {
     assert_int_equal(chunk_fetched(f, 9, of_9, 2)->snapshot.code, DRAX_ENOTFOUND);
 }
 
+/* A backlog of committed entries, while the next flush has to wait. */
+static void the_overlay_and_the_tail_stay_within_their_sizes(void **state) {
+    fixture_t *f = *state;
+    const uint64_t count = 40, entry_bytes = 101000;
+    f->memory_bytes = 8u << 20;
+    restart(f);
+    format(f);
+    f->storage->flush_retry_ms = f->now_ms + STORAGE_RETRY_MS;
+    for (uint64_t index = 1; index <= count; index++) {
+        char command[128];
+        snprintf(command, sizeof command, "[0, 1, \"put\", [\"k%u\", \"large\"*20000]]",
+                 (unsigned) index);
+        entry_t entry = block_entry(index, 1, NODE, index, index - 1, command);
+        write_comes(f, &entry, 1, index);
+    }
+    for (int i = 0; i < 8; i++) {
+        turn(f);
+        assert_true(f->storage->tail.bytes <= f->memory_bytes / 16);
+        assert_true(state_applied(f->storage->state) * entry_bytes <= f->memory_bytes / 6);
+    }
+    for (int i = 0; i < 20; i++) {
+        fake_post_skip(&f->post);
+        turns_until(f, f->now_ms + 100);
+    }
+    assert_int_equal(state_applied(f->storage->state), count);
+}
+
 static void flushes_of_many_keys_are_larger(void **state) {
     (void) state;
-    assert_int_equal(storage_flush_bytes(0), STATE_FLUSH_BYTES);
-    assert_int_equal(storage_flush_bytes(STATE_FEW_KEYS), STATE_FLUSH_BYTES);
-    assert_true(storage_flush_bytes(STATE_FEW_KEYS + 1) > STATE_FLUSH_BYTES);
-    assert_true(storage_flush_bytes(2 * STATE_FEW_KEYS) > storage_flush_bytes(STATE_FEW_KEYS + 1));
-    assert_int_equal(storage_flush_bytes(LIMIT_INTEGER), STATE_FLUSH_MOST_BYTES);
+    const storage_sizes_t sizes = storage_sizes(0, 0);
+    assert_int_equal(storage_sizes_flush(&sizes, 0), STATE_FLUSH_BYTES);
+    assert_int_equal(storage_sizes_flush(&sizes, STATE_FEW_KEYS), STATE_FLUSH_BYTES);
+    assert_true(storage_sizes_flush(&sizes, STATE_FEW_KEYS + 1) > STATE_FLUSH_BYTES);
+    assert_true(storage_sizes_flush(&sizes, 2 * STATE_FEW_KEYS) >
+                storage_sizes_flush(&sizes, STATE_FEW_KEYS + 1));
+    assert_int_equal(storage_sizes_flush(&sizes, LIMIT_INTEGER), STATE_FLUSH_MOST_BYTES);
 }
 
 /* Nodes begin a load at the same time; the first of two flushes in the middle of what is usual, so
@@ -1320,6 +1350,7 @@ int main(void) {
         T(a_damaged_chunk_is_refused),
         T(a_wrong_sum_is_found_in_time),
         T(chunks_are_as_large_as_told),
+        T(the_overlay_and_the_tail_stay_within_their_sizes),
         T(flushes_of_many_keys_are_larger),
         T(nodes_flush_one_after_the_other),
         T(memory_goes_back_after_a_flush),

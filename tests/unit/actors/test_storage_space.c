@@ -1,0 +1,199 @@
+/* test_storage_space.c: the disk reserve on a small volume in memory, the quota, and the sizes that
+ * follow from the limits. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "actors/storage/sizes.h"
+#include "actors/storage/space.h"
+#include "broker/error.h"
+#include "store/state/heads.h"
+#include "tests/support/fs_faulty.h"
+#include "tests/unit/actors/fake_post.h"
+
+#define MIB ((uint64_t) 1 << 20)
+#define UNIT_BYTES ((uint64_t) 64 << 10)
+#define VOLUME_BYTES (12 * UNIT_BYTES)
+#define RESTART_BYTES (2 * UNIT_BYTES)
+#define RESERVE_BYTES (3 * UNIT_BYTES) /* of an empty state */
+
+typedef struct {
+    fs_faulty_t *disk;
+    log_t log;
+    storage_options_t options;
+    space_t space;
+} fixture_t;
+
+static int setup(void **state) {
+    fixture_t *f = calloc(1, sizeof *f);
+    if (!f)
+        return -1;
+    *state = f;
+    f->disk = fs_faulty_new(1);
+    fs_faulty_limit(f->disk, VOLUME_BYTES);
+    f->log = (log_t){LOG_LEVEL_ERROR, "storage", log_nothing, NULL};
+    f->options = (storage_options_t){
+        .home = ".", .fs = fs_faulty_fs(f->disk), .log = &f->log, .volume_bytes = VOLUME_BYTES};
+    space_open(&f->space, &f->options);
+    space_replenish(&f->space);
+    return 0;
+}
+
+static int teardown(void **state) {
+    fixture_t *f = *state;
+    fs_faulty_destroy(&f->disk);
+    free(f);
+    return 0;
+}
+
+static int64_t file_bytes(const fixture_t *f) {
+    return fs_faulty_size(f->disk, "./reserve");
+}
+
+/* Another program takes all the space that is free. */
+static void volume_fill(const fixture_t *f) {
+    fs_faulty_limit(f->disk, fs_faulty_used(f->disk));
+}
+
+static bool low(fixture_t *f, uint64_t unflushed_bytes) {
+    space_check(&f->space, unflushed_bytes);
+    return space_low(&f->space);
+}
+
+/* ---- the reserve ---- */
+
+static void the_reserve_follows_the_state(void **state) {
+    fixture_t *f = *state;
+    assert_int_equal(file_bytes(f), RESERVE_BYTES);
+    f->space.state_bytes = 4 * UNIT_BYTES;
+    space_replenish(&f->space);
+    assert_true(f->space.held_bytes >= RESERVE_BYTES + 2 * UNIT_BYTES);
+    f->space.state_bytes = 0;
+    space_replenish(&f->space);
+    assert_int_equal(file_bytes(f), RESERVE_BYTES);
+}
+
+static void a_full_volume_releases_nothing_until_the_node_writes(void **state) {
+    fixture_t *f = *state;
+    space_release(&f->space);
+    assert_false(low(f, 0));
+    volume_fill(f);
+    assert_true(low(f, 0));
+    space_replenish(&f->space);
+    assert_int_equal(file_bytes(f), RESERVE_BYTES);
+    space_release(&f->space);
+    space_replenish(&f->space);
+    assert_int_equal(file_bytes(f), RESTART_BYTES);
+    assert_true(low(f, 0));
+
+    fs_faulty_limit(f->disk, VOLUME_BYTES);
+    assert_false(low(f, 0));
+    space_replenish(&f->space);
+    assert_int_equal(file_bytes(f), RESERVE_BYTES);
+}
+
+static void every_start_on_a_full_volume_finds_room(void **state) {
+    fixture_t *f = *state;
+    space_open(&f->space, &f->options);
+    assert_int_equal(file_bytes(f), RESERVE_BYTES); /* there is room without it */
+    for (int start = 0; start < 3; start++) {
+        volume_fill(f);
+        space_open(&f->space, &f->options);
+        assert_int_equal(file_bytes(f), 0);
+        space_replenish(&f->space);
+        assert_int_equal(file_bytes(f), RESTART_BYTES);
+    }
+}
+
+static void the_restart_space_is_released_only_if_that_is_enough(void **state) {
+    fixture_t *f = *state;
+    volume_fill(f);
+    assert_false(space_release_all(&f->space, RESERVE_BYTES + 1));
+    assert_int_equal(file_bytes(f), RESERVE_BYTES);
+    assert_true(space_release_all(&f->space, RESERVE_BYTES));
+    assert_int_equal(file_bytes(f), 0);
+}
+
+static void unflushed_writes_count_and_history_gives_way(void **state) {
+    fixture_t *f = *state;
+    const uint64_t surplus = VOLUME_BYTES - RESERVE_BYTES;
+    assert_false(low(f, surplus - 1));
+    assert_true(low(f, surplus));
+    assert_int_equal(space_history_bytes(&f->space, JOURNAL_KEEP_BYTES), SPACE_HISTORY_LEAST_BYTES);
+    assert_true(low(f, surplus - 1)); /* it takes more to end the condition */
+    assert_false(low(f, surplus - UNIT_BYTES));
+    fs_faulty_limit(f->disk, 1024 * MIB);
+    assert_false(low(f, 0));
+    assert_int_equal(space_history_bytes(&f->space, JOURNAL_KEEP_BYTES), JOURNAL_KEEP_BYTES);
+}
+
+static void a_file_that_cannot_grow_is_tried_again(void **state) {
+    fixture_t *f = *state;
+    assert_true(space_release_all(&f->space, 0));
+    fs_faulty_fail(f->disk, 5, 1, DRAX_ENOSPC);
+    space_replenish(&f->space);
+    assert_true(fs_faulty_failed(f->disk));
+    assert_int_equal(f->space.held_bytes, file_bytes(f));
+    space_replenish(&f->space);
+    assert_int_equal(file_bytes(f), RESERVE_BYTES);
+}
+
+static void the_quota_counts_the_state_and_unflushed_writes(void **state) {
+    fixture_t *f = *state;
+    f->options.quota_bytes = 1000;
+    f->space.state_bytes = 900;
+    assert_false(low(f, 99));
+    assert_true(low(f, 100));
+    assert_false(low(f, 0));
+}
+
+/* ---- sizes ---- */
+
+static void without_limits_the_sizes_are_the_constants(void **state) {
+    (void) state;
+    storage_sizes_t sizes = storage_sizes(0, 0);
+    assert_int_equal(sizes.overlay, STATE_OVERLAY_MAX_BYTES);
+    assert_int_equal(sizes.values, STATE_CACHE_BYTES);
+    assert_int_equal(sizes.buffer, STATE_BUFFER_BYTES);
+    assert_int_equal(sizes.many_buffer, STATE_MANY_BUFFER_BYTES);
+    assert_true(sizes.heads >= HEADS_BYTES);
+}
+
+/* Two overlays, a batch that has just doubled, and two write buffers that a batch has overfilled. */
+static void the_sizes_fit_in_every_memory_limit(void **state) {
+    (void) state;
+    for (uint64_t memory = 30 * MIB; memory <= LIMIT_STORAGE_BYTES; memory += MIB) {
+        storage_sizes_t sizes = storage_sizes(memory, 0);
+        uint64_t writes = 6 * (uint64_t) sizes.overlay + 2 * (uint64_t) sizes.many_buffer;
+        assert_true(writes + sizes.tail + sizes.heads + sizes.values <= memory / 8 * 7);
+        assert_true(sizes.flush <= sizes.flush_most && sizes.flush_most < sizes.overlay);
+    }
+}
+
+static void a_small_volume_gets_small_flushes(void **state) {
+    (void) state;
+    storage_sizes_t sizes = storage_sizes(0, 128 * MIB);
+    assert_true(sizes.overlay <= 4 * MIB && sizes.many_buffer <= 4 * MIB);
+}
+
+#define T(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        T(the_reserve_follows_the_state),
+        T(a_full_volume_releases_nothing_until_the_node_writes),
+        T(every_start_on_a_full_volume_finds_room),
+        T(the_restart_space_is_released_only_if_that_is_enough),
+        T(unflushed_writes_count_and_history_gives_way),
+        T(a_file_that_cannot_grow_is_tried_again),
+        T(the_quota_counts_the_state_and_unflushed_writes),
+        cmocka_unit_test(without_limits_the_sizes_are_the_constants),
+        cmocka_unit_test(the_sizes_fit_in_every_memory_limit),
+        cmocka_unit_test(a_small_volume_gets_small_flushes),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
