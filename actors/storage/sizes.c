@@ -9,6 +9,9 @@
 #define FIXED_BYTES (768u << 20)
 /* LevelDB needs free space for several flushes at once when it compacts them. */
 #define FLUSHES_ON_DISK 64u
+/* The journal takes up to three segments even if it keeps no history. */
+#define SEGMENTS_ON_DISK 32u
+#define SEGMENT_LEAST_BYTES (4u << 20)
 
 static uint64_t smaller(uint64_t a, uint64_t b) {
     return a < b ? a : b;
@@ -19,9 +22,18 @@ static size_t bounded(uint64_t bytes, uint64_t most) {
     return (size_t) (bytes < LEAST_BYTES ? LEAST_BYTES : smaller(bytes, most));
 }
 
+/* A power of two, so that it stays the same if the size of the volume changes a little. */
+static size_t segment_bytes(uint64_t disk_bytes) {
+    size_t bytes = JOURNAL_SEGMENT_BYTES;
+    while (bytes > SEGMENT_LEAST_BYTES && bytes > disk_bytes / SEGMENTS_ON_DISK)
+        bytes /= 2;
+    return bytes;
+}
+
 storage_sizes_t storage_sizes(uint64_t memory_bytes, uint64_t disk_bytes) {
     uint64_t memory = memory_bytes ? memory_bytes : LIMIT_STORAGE_BYTES;
-    uint64_t disk_part = (disk_bytes ? disk_bytes : UINT64_MAX) / FLUSHES_ON_DISK;
+    uint64_t disk = disk_bytes ? disk_bytes : UINT64_MAX;
+    uint64_t disk_part = disk / FLUSHES_ON_DISK;
     uint64_t surplus = memory > FIXED_BYTES ? memory - FIXED_BYTES : 0;
     uint64_t flush = smaller(memory / 24, disk_part);
     return (storage_sizes_t){
@@ -33,6 +45,7 @@ storage_sizes_t storage_sizes(uint64_t memory_bytes, uint64_t disk_bytes) {
         .values = bounded(memory / 10, STATE_CACHE_BYTES),
         .buffer = bounded(flush, STATE_BUFFER_BYTES),
         .many_buffer = bounded(smaller(flush + surplus / 8, disk_part), STATE_MANY_BUFFER_BYTES),
+        .segment = segment_bytes(disk),
     };
 }
 

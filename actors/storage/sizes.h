@@ -25,6 +25,7 @@ typedef struct storage_sizes {
     size_t values;      /* the cache of values */
     size_t buffer;      /* LevelDB's write buffer, */
     size_t many_buffer; /* and its size in a large database */
+    size_t segment;     /* a file of the journal */
 } storage_sizes_t;
 
 /* `memory_bytes`: what the actor may use. `disk_bytes`: the size of the volume, or the quota if

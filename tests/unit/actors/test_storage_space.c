@@ -160,6 +160,7 @@ static void without_limits_the_sizes_are_the_constants(void **state) {
     assert_int_equal(sizes.values, STATE_CACHE_BYTES);
     assert_int_equal(sizes.buffer, STATE_BUFFER_BYTES);
     assert_int_equal(sizes.many_buffer, STATE_MANY_BUFFER_BYTES);
+    assert_int_equal(sizes.segment, JOURNAL_SEGMENT_BYTES);
     assert_true(sizes.heads >= HEADS_BYTES);
 }
 
@@ -174,10 +175,11 @@ static void the_sizes_fit_in_every_memory_limit(void **state) {
     }
 }
 
-static void a_small_volume_gets_small_flushes(void **state) {
+static void a_small_volume_gets_small_flushes_and_segments(void **state) {
     (void) state;
     storage_sizes_t sizes = storage_sizes(0, 128 * MIB);
     assert_true(sizes.overlay <= 4 * MIB && sizes.many_buffer <= 4 * MIB);
+    assert_int_equal(sizes.segment, 4 * MIB);
 }
 
 #define T(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
@@ -193,7 +195,7 @@ int main(void) {
         T(the_quota_counts_the_state_and_unflushed_writes),
         cmocka_unit_test(without_limits_the_sizes_are_the_constants),
         cmocka_unit_test(the_sizes_fit_in_every_memory_limit),
-        cmocka_unit_test(a_small_volume_gets_small_flushes),
+        cmocka_unit_test(a_small_volume_gets_small_flushes_and_segments),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

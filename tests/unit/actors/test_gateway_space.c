@@ -1,0 +1,87 @@
+/* test_gateway_space.c: which writes a gateway lets into the log while the cluster is full. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "actors/gateway/space.h"
+#include "tests/support/text_msgpack.h"
+#include "tests/unit/actors/gateway_fixture.h"
+
+#define PUT "[0, 1, \"put\", [\"k\", \"v\"]]"
+
+static bool adds_data(const char *text) {
+    buffer_t bytes = {0};
+    request_t request;
+    rpc_error_t error;
+    text_msgpack(&bytes, text);
+    assert_int_equal(request_decode((slice_t){bytes.data, bytes.size}, &request, &error), 0);
+    bool adds = request_adds_data(&request);
+    buffer_free(&bytes);
+    return adds;
+}
+
+static void writes_that_add_data(void **state) {
+    (void) state;
+    assert_true(adds_data(PUT));
+    assert_true(adds_data("[0, 1, \"atomic_put\", [\"k\", \"v\", 1]]"));
+    assert_true(adds_data("[0, 1, \"lease_grant\", [5000]]"));
+    assert_true(adds_data("[0, 1, \"lock\", [\"k\", {\"ttl_ms\": 5000}]]"));
+    assert_true(adds_data("[0, 1, \"txn\", [[], [[\"delete\", [\"a\"]], "
+                          "[\"put\", [\"k\", \"v\"]]], []]]"));
+    assert_true(adds_data("[0, 1, \"txn\", [[], [], [[\"put\", [\"k\", \"v\"]]]]]"));
+}
+
+static void requests_that_add_none(void **state) {
+    (void) state;
+    assert_false(adds_data("[0, 1, \"get\", [\"k\"]]"));
+    assert_false(adds_data("[0, 1, \"snapshot\", [0, 0]]"));
+    assert_false(adds_data("[0, 1, \"member_remove\", [3]]"));
+    assert_false(adds_data("[0, 1, \"delete\", [\"k\"]]"));
+    assert_false(adds_data("[0, 1, \"atomic_delete\", [\"k\", 1]]"));
+    assert_false(adds_data("[0, 1, \"delete_tree\", [\"d\"]]"));
+    assert_false(adds_data("[0, 1, \"lease_keepalive\", [1]]"));
+    assert_false(adds_data("[0, 1, \"lease_revoke\", [1]]"));
+    assert_false(adds_data("[0, 1, \"unlock\", [\"k\", 1]]"));
+    assert_false(adds_data("[0, 1, \"user_remove\", [\"ann\"]]"));
+    assert_false(adds_data("[0, 1, \"txn\", [[], [[\"delete\", [\"a\"]]], [[\"get\", [\"a\"]]]]]"));
+}
+
+static void full_comes(fixture_t *f) {
+    message_t message = {.kind = MESSAGE_RAFT_STATUS,
+                         .raft_status = {.cluster = 99,
+                                         .node = GATEWAY_NODE,
+                                         .role = RAFT_LEADER,
+                                         .leader = GATEWAY_NODE,
+                                         .term = 1,
+                                         .cluster_full = true}};
+    message_comes(f, ACTOR_RAFT, &message);
+}
+
+static void a_full_cluster_takes_deletes_only(void **state) {
+    fixture_t *f = *state;
+    full_comes(f);
+    client_sends(f, 'A', PUT);
+    client_sends(f, 'B', "[0, 2, \"delete\", [\"k\"]]");
+    turn(f);
+    error_expected(f, 'A', 1, "UNAVAILABLE");
+    propose_expected(f, 1, 0, 1);
+    result_comes_simple(f, 1);
+
+    status_comes(f, GATEWAY_NODE, 1); /* there is space again */
+    client_sends(f, 'A', PUT);
+    turn_at(f, f->now_ms + 20);
+    propose_expected(f, 2, 1, 1);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(writes_that_add_data),
+        cmocka_unit_test(requests_that_add_none),
+        cmocka_unit_test_setup_teardown(a_full_cluster_takes_deletes_only, fixture_new,
+                                        fixture_destroy),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
