@@ -504,7 +504,7 @@ void handle_timeout_now(raft_t *self, const message_t *message);
 uint64_t memory_cache_bytes(const raft_t *self);
 uint64_t memory_inflight_bytes(const raft_t *self); /* to each peer */
 /* Whether a leader holds so many bytes of entries that it must refuse proposals for now. */
-bool memory_full(const raft_t *self);
+bool memory_full(const raft_t *self, uint64_t uncommitted_bytes);
 
 /* space.c */
 /* Whether the peer has room, as far as is known. */

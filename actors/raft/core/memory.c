@@ -25,7 +25,7 @@ uint64_t memory_inflight_bytes(const raft_t *self) {
 /* Followers can commit entries that the leader's own disk has not written yet, so the uncommitted
  * bytes alone do not bound the memory. The log holds more than its cache only if they are not
  * durable. */
-bool memory_full(const raft_t *self) {
-    return backlog_bytes(&self->backlog) > share(self, 2, LIMIT_UNCOMMITTED_BYTES) ||
+bool memory_full(const raft_t *self, uint64_t uncommitted_bytes) {
+    return uncommitted_bytes > share(self, 2, LIMIT_UNCOMMITTED_BYTES) ||
            self->log.bytes > self->log.bytes_max + share(self, 4, LIMIT_UNCOMMITTED_BYTES);
 }

@@ -35,7 +35,8 @@ int leader_refuses(const raft_t *self, const payload_t *payload) {
     bool lacks = space_lacks(self);
     if (lacks && !self->reserve_left)
         return DRAX_ENOSPC;
-    if ((self->no_space && !lacks) || self->transfer_to || memory_full(self))
+    if ((self->no_space && !lacks) || self->transfer_to ||
+        memory_full(self, backlog_bytes(&self->backlog)))
         return DRAX_EAGAIN;
     return 0;
 }
