@@ -48,8 +48,6 @@
 #define STORAGE_QUESTIONS 16u
 /* History copied out of a log that is too long, with one flush. */
 #define STORAGE_SETTLE_BYTES (4u << 20)
-/* Entries kept in memory between their write and their apply. */
-#define STORAGE_TAIL_BYTES (32u << 20)
 /* A read whose index never came is forgotten; its gateway has given up long before. */
 #define STORAGE_QUERY_MS 10000u
 #define STORAGE_RETRY_MS 250u
@@ -73,8 +71,6 @@
 /* A damaged node that still serves asks less often each time, because a leader that asks hands over
  * its leadership, and all nodes may be damaged. */
 #define STORAGE_ASK_PAUSE_MOST_MS 30000u
-/* Free space at which flushing to a disk that was full is tried again. */
-#define STORAGE_ROOM_BYTES (24u << 20)
 
 typedef struct write_item {
     message_t message; /* WRITE */
@@ -224,9 +220,6 @@ int storage_apply_turn(storage_actor_t *self, uint64_t now_ms);
 uint64_t storage_gateway_awaited_ms(const storage_actor_t *self, uint64_t now_ms);
 void storage_expire_turn(storage_actor_t *self, uint64_t now_ms);
 void storage_flush_turn(storage_actor_t *self, uint64_t now_ms);
-/* How large the overlay becomes before it is flushed: larger when there are many keys, so that a
- * flush meets more in each table that LevelDB then merges it with. */
-size_t storage_flush_bytes(uint64_t keys);
 /* Takes away what large deletions left. */
 void storage_clear_turn(storage_actor_t *self, uint64_t now_ms);
 /* Counts ahead what is about to be deleted. */

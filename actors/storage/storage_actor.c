@@ -285,6 +285,8 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
     if (!self->options.digest_step)
         self->options.digest_step = STORAGE_DIGEST_STEP;
     self->sizes = storage_sizes(options->memory_bytes, space_limit(options));
+    if (!self->options.segment_bytes)
+        self->options.segment_bytes = self->sizes.segment;
     space_open(&self->space, &self->options);
     self->post = options->post;
     self->log = options->log;
