@@ -9,7 +9,7 @@
 set(check
   bindings
   "chaos_.*"
-  cluster_bench_compare
+  "cluster_bench_(compare|storage)"
   "cluster_test_watch_(Compacted|Credit|FirstPairs|Limits)"
   "compat_(released.*|test_finish|v2.*)"
   "fuzz_.*"

@@ -3,3 +3,10 @@ add_test(NAME cluster_bench_compare COMMAND ${DRAX_PYTHON} -B -m unittest -v tes
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 set_tests_properties(cluster_bench_compare PROPERTIES TIMEOUT 600 COST 30
                      ENVIRONMENT "DRAX_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/../cluster")
+
+add_test(NAME cluster_bench_storage COMMAND ${DRAX_PYTHON} -B -m unittest -v test_storage
+         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+set(environment DRAX_BIN=${CMAKE_BINARY_DIR}/bin
+    PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster:${CMAKE_SOURCE_DIR}/tests/chaos)
+set_tests_properties(cluster_bench_storage PROPERTIES TIMEOUT 600 COST 30
+                     ENVIRONMENT "${environment}")

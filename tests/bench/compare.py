@@ -21,6 +21,7 @@ import sys
 import time
 
 import report
+import storage_report
 from kernel import network_enter
 from measure import Measure
 from peers import Etcd, ZooKeeper, packages_missing
@@ -96,7 +97,7 @@ def measured(rows, measure, setting):
 def document_write(found):
     found = {row.name: found[row.name] for row in ROWS if row.name in found}
     KEPT.write_text(json.dumps(found, indent=1) + "\n", encoding="utf-8")
-    (DOCS / "PERFORMANCE.md").write_text(report.markdown(found), encoding="utf-8")
+    (DOCS / "PERFORMANCE.md").write_text(report.markdown(found) + storage_report.section(), encoding="utf-8")
     (DOCS / "performance.svg").write_text(plot_svg(found), encoding="utf-8")
 
 

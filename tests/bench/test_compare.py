@@ -9,6 +9,7 @@ import xml.etree.ElementTree
 
 import kernel
 import report
+import storage_report
 from against import judged
 from measure import Measure
 from plot import plot_svg
@@ -103,7 +104,7 @@ class TestDocument(unittest.TestCase):
 
     def test_the_page_is_of_the_figures_kept(self):
         found = json.loads((DOCS / "performance.json").read_text(encoding="utf-8"))
-        self.assertEqual((DOCS / "PERFORMANCE.md").read_text(encoding="utf-8"), report.markdown(found))
+        self.assertEqual((DOCS / "PERFORMANCE.md").read_text(encoding="utf-8"), report.markdown(found) + storage_report.section())
         self.assertEqual((DOCS / "performance.svg").read_text(encoding="utf-8"), plot_svg(found))
 
 

@@ -1,0 +1,78 @@
+"""What deleted keys, long reads and mass expiry cost in Drax, and in etcd where a goal names it.
+
+    storage.py [--etcd PROGRAM] [--rows NAME,...] [--scale FACTOR] [--write]
+
+It prints a table in Markdown. The goals and the titles in it hold for a scale of 1. Above that,
+only Drax is measured. A row that fails is reported and makes the exit code 1. --write keeps the
+figures in docs/performance-storage.json and renews docs/PERFORMANCE.md.
+"""
+
+import argparse
+import datetime
+import json
+import subprocess
+import sys
+import time
+
+import compare
+import report
+import storage_report
+from storage_rows import ROWS, Figures, Plan
+from wire import NoAnswer, RpcError
+
+
+def arguments_parse() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("--etcd", help="etcd's program; without it, Drax is measured alone")
+    parser.add_argument("--rows", default=",".join(ROWS), help="default: %(default)s")
+    parser.add_argument("--scale", type=float, default=1, help="multiplies the amount of data")
+    parser.add_argument("--write", action="store_true", help="renew the figures kept in docs/")
+    arguments = parser.parse_args()
+    if not set(arguments.rows.split(",")) <= set(ROWS):
+        parser.error(f"the rows are {', '.join(ROWS)}")
+    if arguments.write and arguments.scale not in (1, 10):
+        parser.error("only the figures of the scales 1 and 10 are kept")
+    return arguments
+
+
+def setting(plan: Plan) -> str:
+    text = f"Measured {datetime.date.today()} on {report.machine()}"
+    if plan.etcd:  # its first line is "etcd Version: 3.5.16"
+        version = subprocess.check_output([plan.etcd, "--version"], text=True).split()[2]
+        text += f", against etcd {version}"
+    return text + "."
+
+
+def keep(plan: Plan, figures: Figures) -> None:
+    """Beside the figures of other rows that are kept already."""
+    kept, scale = storage_report.kept_read(), f"{plan.scale:g}"
+    figures = kept.get(scale, {}).get("figures", {}) | figures
+    kept[scale] = {"setting": setting(plan), "figures": figures}
+    storage_report.KEPT.write_text(json.dumps(kept, indent=1) + "\n", encoding="utf-8")
+    compare.document_write(json.loads(compare.KEPT.read_text(encoding="utf-8")))
+
+
+def main() -> int:
+    arguments = arguments_parse()
+    plan = Plan(arguments.scale, arguments.etcd if arguments.scale <= 1 else None)
+    figures: Figures = {}
+    failed = False
+    for name in arguments.rows.split(","):
+        begin = time.monotonic()
+        try:
+            figures |= ROWS[name](plan)
+            print(f"{name}: took {time.monotonic() - begin:.0f} s", file=sys.stderr)
+        except (AssertionError, OSError, NoAnswer, RpcError) as problem:
+            print(f"{name}: failed: {problem!r}", file=sys.stderr)
+            failed = True
+    if arguments.write:
+        keep(plan, figures)
+    print(f"{setting(plan)} The scale is {plan.scale:g}.\n")
+    print(storage_report.figures_table(figures, {}))
+    return int(failed)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

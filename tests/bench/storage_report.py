@@ -1,0 +1,110 @@
+"""The storage benchmarks' goals, and their section of docs/PERFORMANCE.md.
+
+The figures are kept in docs/performance-storage.json as {scale: {"setting": text, "figures": ...}}.
+"""
+
+import json
+import pathlib
+from typing import Any, NamedTuple
+
+from report import number, table
+
+KEPT = pathlib.Path(__file__).resolve().parents[2] / "docs/performance-storage.json"
+MIB = 1 << 20
+RATIO, SECONDS, BYTES = "ratio", "seconds", "bytes"
+
+
+class Line(NamedTuple):
+    title: str
+    unit: str  # of the goals; RATIO is Drax's time divided by etcd's
+    must: float
+    aim: float
+
+
+LINES = {
+    "queue_at_once": Line("head of a queue right after 200,000 jobs", RATIO, 1, 0.5),
+    "queue_at_rest": Line("the same once the servers are idle", RATIO, 1, 0.5),
+    "pages_counted": Line("200,000 keys in `range` pages of 500", RATIO, 1, 0.3),
+    "pages_uncounted": Line("the same with `count: false`", RATIO, 0.3, 0.1),
+    "heavy": Line("a put beside another client's heaviest reads, p99", SECONDS, 0.05, 0.01),
+    "leases": Line("20,000 leases due together: the last is late by", SECONDS, 0.5, 0.1),
+    "ttl": Line("200,000 keys with a TTL due together: the last is late by", SECONDS, 2, 0.5),
+    "space": Line("size of the state a minute after deleting 290 MiB", BYTES, 30 * MIB, 5 * MIB),
+}
+
+METHOD = """\
+<!-- not run: it takes long -->
+```sh
+./run bench storage --write               # about 5 minutes; --rows NAME,... measures some rows
+./run bench storage --scale 10 --write    # Drax alone, with ten times the data
+```
+
+The first command unpacks Debian 13's etcd 3.5.16 into `build/`, without installing it. Each row
+starts three new servers on loopback with default settings, and clients ask the leader. Both stores
+get the same requests from the same Python program, which does not decode the pairs in an answer.
+Values have 256 bytes unless a row says otherwise.
+
+- **`queue`**: jobs pass through a queue that holds 50 at a time. The figure is the median time of a
+  `range` with `limit: 1`. etcd is compacted first, which is not timed.
+- **`pages`**: one client reads all keys, page after page. The figure is the median of three rounds.
+  etcd has no option to leave the count out.
+- **`heavy`**: one client keeps 200 reads outstanding for 5 s, while another sends 150 puts a second
+  to the same node. The figure is the worst of six kinds of read: counts of 100,000 keys,
+  `keys_only` over 1,000 values of 60 kB, pages of 1 MiB, txns of 1,024 ranges, gets of 100 values
+  of 1 MB, and txns that compare 1,024 such values.
+- **`leases`, `ttl`**: every TTL is chosen to end at the same moment, and each lease has one key.
+  The figure is the time from that moment until no key is left, polled every 20 ms.
+- **`space`**: 75,000 random values of 4,000 bytes are removed by one `delete_tree`, and nothing is
+  written afterwards. The figure is the largest `state/` folder of the three nodes.
+"""
+
+
+def shown(value: float, unit: str) -> str:
+    if unit == RATIO:
+        return f"{value:.2g}x"
+    if unit == BYTES:
+        return str(number(value / MIB, "MiB"))
+    return str(number(value, "s") if value >= 1 else number(value * 1e6, "us"))
+
+
+def cells(line: Line, figures: dict[str, float], tenfold: float | None) -> list[str]:
+    unit = BYTES if line.unit == BYTES else SECONDS
+    drax, etcd = figures["drax"], figures.get("etcd")
+    judged = drax if line.unit != RATIO else drax / etcd if etcd else None
+    reached = "-"
+    if judged is not None:
+        reached = "aim" if judged <= line.aim else "must" if judged <= line.must else "**no**"
+    return [
+        line.title,
+        shown(drax, unit),
+        shown(etcd, unit) if etcd else "-",
+        shown(drax / etcd, RATIO) if etcd else "-",
+        shown(line.must, line.unit),
+        shown(line.aim, line.unit),
+        reached,
+        f"{shown(tenfold, unit)} ({tenfold / drax:.1f}x)" if tenfold else "-",
+    ]
+
+
+def figures_table(figures: dict[str, Any], tenfold: dict[str, Any]) -> str:
+    heads = ["work", "drax", "etcd", "to etcd", "must", "aim", "reached", "drax at 10x the data"]
+    rows = [
+        cells(line, figures[name], tenfold.get(name, {}).get("drax"))
+        for name, line in LINES.items()
+        if name in figures
+    ]
+    return "\n".join(table(heads, rows))
+
+
+def kept_read() -> dict[str, Any]:
+    return json.loads(KEPT.read_text(encoding="utf-8")) if KEPT.exists() else {}
+
+
+def section() -> str:
+    """With the figures that are kept."""
+    kept = kept_read()
+    parts = ["## Storage"]
+    if "1" in kept:
+        parts.append(kept["1"]["setting"])
+        parts.append(figures_table(kept["1"]["figures"], kept.get("10", {}).get("figures", {})))
+    return "\n" + "\n\n".join([*parts, METHOD])
