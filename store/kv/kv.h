@@ -43,6 +43,7 @@ typedef struct kv_leveldb_sizes {
     uint64_t many_tables; /* … so many bytes of tables; with more … */
     size_t many_buffer;   /* … this */
     size_t cache;         /* bytes of values that were read last */
+    uint64_t slow_ns;     /* an iterator that takes so long to move has met a run of tombstones */
 } kv_leveldb_sizes_t;
 
 /* As kv_leveldb_open, with large values in files of `fs` (copied), and with other sizes. */
@@ -103,7 +104,7 @@ typedef struct kv_damage {
 typedef void kv_damage_fn(void *hint, const kv_damage_t *damage);
 /* From now on kv_iterator_seek and kv_iterator_next go on behind a damaged table block or large
  * value, and call `report` for each. A pair whose newest version may have been lost is reported
- * instead of shown. Unless the iterator has a snapshot, nobody may write to the store meanwhile. */
+ * instead of shown. */
 void kv_iterator_skip_damage(kv_iterator_t *self, kv_damage_fn *report, void *hint);
 
 void kv_iterator_seek(kv_iterator_t *self, slice_t key);        /* first key >= `key` */

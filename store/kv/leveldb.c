@@ -95,6 +95,7 @@ static void store_close(kv_t *kv) {
     leveldb_readoptions_destroy(self->get_options);
     leveldb_writeoptions_destroy(self->write_options);
     leveldb_writeoptions_destroy(self->sync_options);
+    cursors_free(&self->cursors);
     pthread_rwlock_destroy(&self->lock);
     pthread_mutex_destroy(&self->write_lock);
     free(self->directory);
@@ -166,10 +167,10 @@ static kv_snapshot_t *store_snapshot_new(kv_t *kv) {
     pthread_rwlock_rdlock(&self->lock);
     if (self->db) {
         large_view_open(self->large, &snapshot->large);
-        snapshot->view = leveldb_create_snapshot(self->db);
+        snapshot->pairs = cursors_snapshot(&self->cursors, self->db);
     }
     pthread_rwlock_unlock(&self->lock);
-    if (!snapshot->view) {
+    if (!snapshot->pairs.view) {
         free(snapshot);
         return NULL;
     }
@@ -178,7 +179,7 @@ static kv_snapshot_t *store_snapshot_new(kv_t *kv) {
 
 static void store_snapshot_destroy(kv_t *kv, kv_snapshot_t *snapshot) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
-    leveldb_release_snapshot(self->db, snapshot->view);
+    leveldb_release_snapshot(self->db, snapshot->pairs.view);
     large_view_close(self->large, &snapshot->large);
     free(snapshot);
 }
@@ -258,6 +259,7 @@ int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const 
     self->kv.backend = &leveldb_backend;
     pthread_rwlock_init(&self->lock, NULL);
     pthread_mutex_init(&self->write_lock, NULL);
+    cursors_init(&self->cursors, self->sizes.slow_ns);
     options_make(self, create);
     self->buffer_bytes = kv_leveldb_buffer_wanted(self);
     rc = kv_leveldb_database_recover(self);

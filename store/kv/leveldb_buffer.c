@@ -27,6 +27,7 @@ void kv_leveldb_sizes_set(kv_leveldb_t *self, const kv_leveldb_sizes_t *sizes) {
         .many_tables = sizes->many_tables ? sizes->many_tables : STATE_MANY_TABLE_BYTES,
         .many_buffer = sizes->many_buffer ? sizes->many_buffer : STATE_MANY_BUFFER_BYTES,
         .cache = sizes->cache ? sizes->cache : STATE_CACHE_BYTES,
+        .slow_ns = sizes->slow_ns ? sizes->slow_ns : CURSOR_SLOW_NS,
     };
 }
 

@@ -2,6 +2,7 @@
  *
  *   leveldb.c           open and close, single reads, snapshots
  *   leveldb_buffer.c    how large the write buffer is
+ *   leveldb_cursor.c    jumping over runs of tombstones
  *   leveldb_env.cc      how its files are read, written and removed
  *   leveldb_iterator.c  iterators
  *   leveldb_write.c     batches, and opening the database again after one that failed
@@ -14,6 +15,7 @@
 #include <time.h>
 
 #include "store/kv/backend.h"
+#include "store/kv/leveldb_cursor.h"
 #include "store/kv/value_cache.h"
 #include "store/large/large.h"
 
@@ -36,16 +38,23 @@ typedef struct kv_leveldb {
     bool write_failed;          /* so the database must be opened again */
     time_t released;            /* when memory was last given back; guarded by `write_lock` */
     large_t *large;             /* it also keeps the list of open iterators and snapshots */
+    cursors_t cursors;
 } kv_leveldb_t;
 
 struct kv_snapshot {
-    const leveldb_snapshot_t *view;
+    cursor_snapshot_t pairs;
     large_view_t large;
 };
 
 /* LevelDB takes no NULL, not for nothing either. */
 static inline const char *kv_leveldb_chars(slice_t bytes) {
     return bytes.size ? (const char *) bytes.data : "";
+}
+
+static inline uint64_t kv_leveldb_now_ns(void) {
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t) now.tv_sec * 1000000000u + (uint64_t) now.tv_nsec;
 }
 
 /* ---- leveldb.c ---- */

@@ -26,8 +26,7 @@ static_assert(KV_HEAD_BYTES == LARGE_HEAD_BYTES, "a head is what a file can veri
 typedef struct iterator {
     kv_iterator_t kv;
     kv_leveldb_t *store;
-    leveldb_readoptions_t *options;
-    leveldb_iterator_t *at;
+    cursor_t cursor;
     large_view_t view;
     bool spares_large;
     buffer_t large; /* the last large value */
@@ -40,6 +39,7 @@ typedef struct iterator {
     void *report_hint;
     bool near_damage;
     buffer_t sound_key; /* the last key before the damage */
+    buffer_t renew_key;
 } iterator_t;
 
 static const kv_backend_t iterator_backend;
@@ -51,19 +51,14 @@ kv_iterator_t *kv_leveldb_iterator_new(kv_t *kv, kv_snapshot_t *snapshot) {
         return NULL;
     iterator->kv.backend = &iterator_backend;
     iterator->store = self;
-    iterator->options = leveldb_readoptions_create();
-    leveldb_readoptions_set_verify_checksums(iterator->options, 1);
-    leveldb_readoptions_set_fill_cache(iterator->options, 0);
-    if (snapshot)
-        leveldb_readoptions_set_snapshot(iterator->options, snapshot->view);
     pthread_rwlock_rdlock(&self->lock);
     if (self->db) {
         large_view_open(self->large, &iterator->view);
-        iterator->at = leveldb_create_iterator(self->db, iterator->options);
+        cursor_open(&iterator->cursor, &self->cursors, self->db,
+                    snapshot ? &snapshot->pairs : NULL);
     }
     pthread_rwlock_unlock(&self->lock);
-    if (!iterator->at) {
-        leveldb_readoptions_destroy(iterator->options);
+    if (!iterator->cursor.at) {
         free(iterator);
         return NULL;
     }
@@ -72,31 +67,25 @@ kv_iterator_t *kv_leveldb_iterator_new(kv_t *kv, kv_snapshot_t *snapshot) {
 
 static void iterator_destroy(kv_iterator_t *kv) {
     iterator_t *self = (iterator_t *) kv;
-    leveldb_iter_destroy(self->at);
+    cursor_close(&self->cursor);
     large_view_close(self->store->large, &self->view);
-    leveldb_readoptions_destroy(self->options);
     buffer_free(&self->large);
     buffer_free(&self->sound_key);
+    buffer_free(&self->renew_key);
     free(self);
 }
 
 static int database_error(const iterator_t *self) {
     char *text = NULL;
-    leveldb_iter_get_error(self->at, &text);
+    leveldb_iter_get_error(self->cursor.at, &text);
     return kv_leveldb_failure(self->store, text);
-}
-
-static slice_t database_key(const iterator_t *self) {
-    slice_t key;
-    key.data = (const uint8_t *) leveldb_iter_key(self->at, &key.size);
-    return key;
 }
 
 /* Shows the pair that LevelDB stands at: a reference's place is taken by what it stands for. */
 static void pair_load(iterator_t *self, bool whole) {
     large_reference_t reference = {0};
-    self->key = database_key(self);
-    self->value.data = (const uint8_t *) leveldb_iter_value(self->at, &self->value.size);
+    self->key = cursor_key(&self->cursor);
+    self->value = cursor_value(&self->cursor);
     self->size = self->value.size;
     if (!large_reference_is(self->value))
         return;
@@ -113,7 +102,7 @@ static void pair_load(iterator_t *self, bool whole) {
 /* Invariant 2. */
 static bool database_valid(iterator_t *self) {
     self->failed = database_error(self);
-    return !self->failed && leveldb_iter_valid(self->at);
+    return !self->failed && cursor_valid(&self->cursor);
 }
 
 /* After each move. */
@@ -135,23 +124,23 @@ static void damage_report(const iterator_t *self, kv_damage_t damage) {
 /* LevelDB's iterator never forgets an error. Only a new one, at the same key, can tell whether the
  * damage is behind it. */
 static void database_renew(iterator_t *self) {
-    leveldb_iterator_t *fresh = leveldb_create_iterator(self->store->db, self->options);
-    slice_t key = database_key(self);
-    leveldb_iter_seek(fresh, kv_leveldb_chars(key), key.size);
-    leveldb_iter_destroy(self->at);
-    self->at = fresh;
+    slice_t key = gaps_bound(&self->renew_key, cursor_key(&self->cursor), false);
+    if (self->renew_key.failed)
+        return;
+    cursor_renew(&self->cursor);
+    cursor_seek(&self->cursor, key);
 }
 
 /* Notes where damaged blocks begin, and reports them where they end. */
 static void damage_track(iterator_t *self) {
     bool damaged = database_error(self) != 0;
     self->near_damage = self->near_damage || damaged;
-    if (damaged && leveldb_iter_valid(self->at)) {
+    if (damaged && cursor_valid(&self->cursor)) {
         database_renew(self);
-        if (leveldb_iter_valid(self->at) && database_error(self))
+        if (cursor_valid(&self->cursor) && database_error(self))
             return;
     }
-    slice_t key = leveldb_iter_valid(self->at) ? database_key(self) : (slice_t){NULL, 0};
+    slice_t key = cursor_valid(&self->cursor) ? cursor_key(&self->cursor) : (slice_t){NULL, 0};
     slice_t after = {self->sound_key.data, self->sound_key.size};
     if (self->near_damage)
         damage_report(self, (kv_damage_t){.after = after, .before = key});
@@ -164,23 +153,23 @@ static void damage_track(iterator_t *self) {
 static int pair_confirm(const iterator_t *self) {
     char *text = NULL;
     size_t size;
-    slice_t key = database_key(self);
-    leveldb_free(
-        leveldb_get(self->store->db, self->options, kv_leveldb_chars(key), key.size, &size, &text));
+    slice_t key = cursor_key(&self->cursor);
+    leveldb_free(leveldb_get(self->store->db, self->cursor.options, kv_leveldb_chars(key), key.size,
+                             &size, &text));
     return kv_leveldb_failure(self->store, text);
 }
 
 /* Moves on to the first pair that can be read. */
 static void damage_skip(iterator_t *self) {
-    for (;; leveldb_iter_next(self->at)) {
+    for (;; cursor_next(&self->cursor)) {
         damage_track(self);
-        self->valid = leveldb_iter_valid(self->at);
+        self->valid = cursor_valid(&self->cursor);
         self->failed = self->valid && self->near_damage ? pair_confirm(self) : 0;
         if (self->valid && !self->failed)
             pair_load(self, !self->spares_large);
         if (!self->failed || self->failed == DRAX_ENOMEM)
             return;
-        damage_report(self, (kv_damage_t){.key = database_key(self)});
+        damage_report(self, (kv_damage_t){.key = cursor_key(&self->cursor)});
     }
 }
 
@@ -205,43 +194,39 @@ static void iterator_spare_large(kv_iterator_t *kv) {
 
 static void iterator_seek(kv_iterator_t *kv, slice_t key) {
     iterator_t *self = (iterator_t *) kv;
-    leveldb_iter_seek(self->at, kv_leveldb_chars(key), key.size);
+    cursor_seek(&self->cursor, key);
     forward_settle(self);
 }
 
 static void iterator_find(kv_iterator_t *kv, slice_t key) {
     iterator_t *self = (iterator_t *) kv;
-    leveldb_iter_seek(self->at, kv_leveldb_chars(key), key.size);
-    self->valid = database_valid(self) && kv_key_compare(database_key(self), key) == 0;
+    cursor_seek(&self->cursor, key);
+    self->valid = database_valid(self) && kv_key_compare(cursor_key(&self->cursor), key) == 0;
     if (self->valid)
         pair_load(self, !self->spares_large);
 }
 
 static void iterator_seek_before(kv_iterator_t *kv, slice_t key) {
     iterator_t *self = (iterator_t *) kv;
-    leveldb_iter_seek(self->at, kv_leveldb_chars(key), key.size);
-    if (leveldb_iter_valid(self->at))
-        leveldb_iter_prev(self->at);
-    else if (database_error(self) == 0)
-        leveldb_iter_seek_to_last(self->at);
+    cursor_seek_before(&self->cursor, key);
     iterator_settle(self);
 }
 
 static void iterator_seek_last(kv_iterator_t *kv) {
     iterator_t *self = (iterator_t *) kv;
-    leveldb_iter_seek_to_last(self->at);
+    cursor_seek_last(&self->cursor);
     iterator_settle(self);
 }
 
 static void iterator_next(kv_iterator_t *kv) {
     iterator_t *self = (iterator_t *) kv;
-    leveldb_iter_next(self->at);
+    cursor_next(&self->cursor);
     forward_settle(self);
 }
 
 static void iterator_prev(kv_iterator_t *kv) {
     iterator_t *self = (iterator_t *) kv;
-    leveldb_iter_prev(self->at);
+    cursor_prev(&self->cursor);
     iterator_settle(self);
 }
 

@@ -137,7 +137,9 @@ static int batch_write(kv_leveldb_t *self, batch_ops_t *batch, bool sync) {
     /* Only a writer ever changes `db`, so `lock` is not needed here: readers must not wait behind a
      * write that stalls. */
     char *text = NULL;
+    cursors_write_begin(&self->cursors, batch->ops);
     leveldb_write(self->db, sync ? self->sync_options : self->write_options, batch->ops, &text);
+    cursors_write_end(&self->cursors);
     rc = kv_leveldb_failure(self, text);
     if (rc) {
         self->write_failed = true;
@@ -157,6 +159,7 @@ static int database_reopen(kv_leveldb_t *self) {
     if (self->db)
         leveldb_close(self->db);
     value_cache_clear(self->values); /* the write that failed may count from now on */
+    cursors_forget(&self->cursors);
     return kv_leveldb_database_recover(self);
 }
 

@@ -7,6 +7,15 @@
 
 #include "broker/error.h"
 
+/* A shorter run of tombstones is cheaper to step over than to remember. */
+#define RUN_LEAST 16u
+
+/* The tombstones that one move has passed. */
+typedef struct run {
+    slice_t first, last; /* in the direction of the walk; borrowed from their nodes */
+    size_t count;
+} run_t;
+
 /* True when `a` comes before `b` in the direction of the walk. */
 static bool comes_first(const merge_t *self, slice_t a, slice_t b) {
     int order = kv_key_compare(a, b);
@@ -38,8 +47,54 @@ static bool out_of_bounds(const merge_t *self, slice_t key) {
     return kv_key_compare(key, self->high) > 0;
 }
 
+static void layers_seek(merge_t *self, slice_t key) {
+    for (int i = 0; i < MERGE_LAYERS; i++) {
+        overlay_t *layer = self->layers[i];
+        self->nodes[i] =
+            layer ? (self->reverse ? overlay_seek_before : overlay_seek)(layer, key) : NULL;
+    }
+}
+
+/* Moves all to the far end of the gap. kv is often beyond it already. */
+static void gap_pass(merge_t *self, const gap_t *gap) {
+    layers_seek(self, self->reverse ? gap->low : gap->high);
+    if (!kv_iterator_valid(self->kv))
+        return;
+    slice_t key = kv_iterator_key(self->kv);
+    if (self->reverse && kv_key_compare(key, gap->low) >= 0)
+        kv_iterator_seek_before(self->kv, gap->low);
+    else if (!self->reverse && kv_key_compare(key, gap->high) < 0)
+        kv_iterator_seek(self->kv, gap->high);
+}
+
+/* Moves past the tombstone at `key`, and past the gap that it lies in, if any. Among keys of another
+ * kind the walk may miss live ones, so nothing is known of those. */
+static void tombstone_pass(merge_t *self, run_t *run) {
+    const gap_t *gap = NULL;
+    if (self->layers[0] && self->key.size && self->key.data[0] == self->kind) {
+        gap = gaps_find(overlay_gaps(self->layers[0]), self->key, false);
+        if (!run->count)
+            run->first = self->key;
+        run->last = self->key;
+        run->count++;
+    }
+    if (gap)
+        gap_pass(self, gap);
+    else
+        key_pass(self);
+}
+
+static void run_note(const merge_t *self, const run_t *run) {
+    buffer_t above = {0};
+    gap_t gap = {.low = self->reverse ? run->last : run->first,
+                 .high = gaps_bound(&above, self->reverse ? run->first : run->last, true)};
+    if (!above.failed)
+        gaps_add(overlay_gaps(self->layers[0]), &gap);
+    buffer_free(&above);
+}
+
 /* Finds the next pair from where all stand, skipping what was deleted. */
-static int pair_find(merge_t *self) {
+static int tombstones_skip(merge_t *self, run_t *run) {
     for (;;) {
         bool deleted = false;
         self->valid = kv_iterator_valid(self->kv);
@@ -66,22 +121,32 @@ static int pair_find(merge_t *self) {
         self->valid = self->valid && !out_of_bounds(self, self->key);
         if (!self->valid || !deleted)
             return 0;
-        key_pass(self);
+        tombstone_pass(self, run);
     }
+}
+
+static int pair_find(merge_t *self) {
+    run_t run = {0};
+    int rc = tombstones_skip(self, &run);
+    if (rc == 0 && run.count >= RUN_LEAST)
+        run_note(self, &run);
+    return rc;
 }
 
 int merge_seek(merge_t *self, slice_t key) {
     self->reverse = false;
-    for (int i = 0; i < MERGE_LAYERS; i++)
-        self->nodes[i] = self->layers[i] ? overlay_seek(self->layers[i], key) : NULL;
+    self->kind = key.size ? key.data[0] : 0;
+    layers_seek(self, key);
     kv_iterator_seek(self->kv, key);
     return pair_find(self);
 }
 
 int merge_seek_before(merge_t *self, slice_t key) {
     self->reverse = true;
-    for (int i = 0; i < MERGE_LAYERS; i++)
-        self->nodes[i] = self->layers[i] ? overlay_seek_before(self->layers[i], key) : NULL;
+    self->kind = key.size ? key.data[0] : 0;
+    if (key.size == 1 && self->kind) /* `key` is the end of all that begin with the byte before */
+        self->kind--;
+    layers_seek(self, key);
     kv_iterator_seek_before(self->kv, key);
     return pair_find(self);
 }

@@ -4,6 +4,9 @@
  * first of them; tombstones hide what lies below. A walk is complete among the keys that begin with
  * the same byte as the one sought (overlay.h). While it is open the active overlay must not change.
  * The frozen one and kv may be merged by a flush meanwhile: the answers stay the same.
+ *
+ * A walk that steps over a long run of tombstones notes it with the active overlay (overlay_gaps),
+ * and later walks jump over it. So an overlay must always be walked over the same pairs below it.
  */
 #ifndef DRAX_STORE_MERGE_H
 #define DRAX_STORE_MERGE_H
@@ -19,6 +22,7 @@ typedef struct merge {
     slice_t low, high; /* the bounds; size 0: none */
     bool prefixed;     /* keys that begin with `high` are within the bounds as well */
     bool reverse;
+    uint8_t kind; /* the first byte of the keys among which it is complete */
     bool valid;
     slice_t key, value; /* of the pair the walk stands at, when `valid` */
     size_t size;        /* of the whole value, even if `value` is only its head */

@@ -70,6 +70,7 @@ struct overlay {
     bool recording; /* between begin and its end */
     change_t *changes;
     size_t change_count, change_capacity;
+    gaps_t gaps;
 };
 
 static int node_compare(const overlay_node_t *a, const overlay_node_t *b) {
@@ -298,6 +299,7 @@ uint8_t *overlay_put(overlay_t *self, overlay_node_t *node, slice_t key, size_t 
     if (!node)
         return NULL;
     node->deleted = false;
+    gaps_fill(&self->gaps, overlay_node_key(node));
     return node->bytes + node->key_size;
 }
 
@@ -340,6 +342,7 @@ void overlay_commit(overlay_t *self) {
 void overlay_rollback(overlay_t *self) {
     for (size_t i = self->change_count; i > 0; i--) {
         const change_t *change = &self->changes[i - 1];
+        gaps_fill(&self->gaps, overlay_node_key(change->is));
         node_remove(self, change->is);
         node_free(self, change->is);
         if (change->was)
@@ -360,6 +363,7 @@ void overlay_destroy(overlay_t **self) {
     *self = NULL;
     if (!overlay)
         return;
+    gaps_clear(&overlay->gaps);
     free(overlay->changes);
     free(overlay->buckets);
     arena_free(&overlay->arena);
@@ -372,6 +376,10 @@ size_t overlay_bytes(const overlay_t *self) {
 
 size_t overlay_count(const overlay_t *self) {
     return self->count;
+}
+
+gaps_t *overlay_gaps(overlay_t *self) {
+    return &self->gaps;
 }
 
 slice_t overlay_node_key(const overlay_node_t *self) {

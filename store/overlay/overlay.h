@@ -7,6 +7,7 @@
 #ifndef DRAX_STORE_OVERLAY_H
 #define DRAX_STORE_OVERLAY_H
 
+#include "store/kv/gaps.h"
 #include "store/kv/kv.h"
 
 typedef struct overlay overlay_t;
@@ -48,6 +49,10 @@ overlay_node_t *overlay_seek(overlay_t *self, slice_t key);        /* first >= k
 overlay_node_t *overlay_seek_before(overlay_t *self, slice_t key); /* last < key */
 overlay_node_t *overlay_next(overlay_node_t *node);
 overlay_node_t *overlay_prev(overlay_node_t *node);
+
+/* Intervals in which neither this overlay nor any layer below it shows a key. Walks add them
+ * (merge.h); the overlay splits them when a key may come back. */
+gaps_t *overlay_gaps(overlay_t *self);
 
 typedef struct overlay_sorted {
     uint64_t chunk; /* of the sorting */

@@ -158,8 +158,9 @@ static void stores_agree(void **unused) {
         temp_dir_make(&dir);
         pair_t pair = {.seed = seed};
         size_t large_bytes = seed % 2 ? 3 : STATE_LARGE_BYTES; /* values have up to 4 */
-        assert_int_equal(kv_leveldb_open_sized(&pair.stores[0], dir.path, true, fs_posix(),
-                                               &(kv_leveldb_sizes_t){.large = large_bytes}),
+        /* With `slow_ns` 1, every move leaves a gap for later ones to jump over. */
+        kv_leveldb_sizes_t sizes = {.large = large_bytes, .slow_ns = seed > 2};
+        assert_int_equal(kv_leveldb_open_sized(&pair.stores[0], dir.path, true, fs_posix(), &sizes),
                          0);
         assert_int_equal(kv_memory_open(&pair.stores[1]), 0);
         for (int step = 0; step < 4000; step++) {

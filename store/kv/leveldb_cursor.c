@@ -1,0 +1,287 @@
+/* leveldb_cursor.c: see leveldb_cursor.h. */
+#include "store/kv/leveldb_cursor.h"
+
+#include "store/kv/leveldb_internal.h"
+
+static const slice_t no_key = {NULL, 0};
+
+/* ---- what all cursors share ---- */
+
+void cursors_init(cursors_t *self, uint64_t slow_ns) {
+    self->slow_ns = slow_ns;
+    pthread_mutex_init(&self->lock, NULL);
+}
+
+void cursors_free(cursors_t *self) {
+    gaps_clear(&self->gaps);
+    pthread_mutex_destroy(&self->lock);
+}
+
+void cursors_forget(cursors_t *self) {
+    pthread_mutex_lock(&self->lock);
+    gaps_clear(&self->gaps);
+    self->any = false;
+    pthread_mutex_unlock(&self->lock);
+}
+
+static void put_fill(void *cursors, const char *key, size_t key_size, const char *value,
+                     size_t value_size) {
+    (void) value;
+    (void) value_size;
+    gaps_fill(&((cursors_t *) cursors)->gaps, (slice_t){(const uint8_t *) key, key_size});
+}
+
+/* The lock is taken for each key, so that readers do not wait for a whole batch. */
+static void put_lock_and_fill(void *cursors, const char *key, size_t key_size, const char *value,
+                              size_t value_size) {
+    cursors_t *self = cursors;
+    pthread_mutex_lock(&self->lock);
+    put_fill(self, key, key_size, value, value_size);
+    pthread_mutex_unlock(&self->lock);
+}
+
+static void delete_ignore(void *cursors, const char *key, size_t key_size) {
+    (void) cursors;
+    (void) key;
+    (void) key_size;
+}
+
+void cursors_write_begin(cursors_t *self, const leveldb_writebatch_t *batch) {
+    pthread_mutex_lock(&self->lock);
+    self->writing = batch;
+    pthread_mutex_unlock(&self->lock);
+    if (self->any)
+        leveldb_writebatch_iterate(batch, self, put_lock_and_fill, delete_ignore);
+}
+
+void cursors_write_end(cursors_t *self) {
+    pthread_mutex_lock(&self->lock);
+    self->writing = NULL;
+    self->written = ++self->version;
+    pthread_mutex_unlock(&self->lock);
+}
+
+cursor_snapshot_t cursors_snapshot(cursors_t *self, leveldb_t *db) {
+    pthread_mutex_lock(&self->lock);
+    if (self->writing) /* invariant 1: it may become visible between any two snapshots */
+        self->version++;
+    cursor_snapshot_t snapshot = {leveldb_create_snapshot(db), self->version};
+    pthread_mutex_unlock(&self->lock);
+    return snapshot;
+}
+
+/* ---- one cursor ---- */
+
+void cursor_open(cursor_t *self, cursors_t *shared, leveldb_t *db,
+                 const cursor_snapshot_t *snapshot) {
+    *self = (cursor_t){.shared = shared, .db = db, .options = leveldb_readoptions_create()};
+    if (!snapshot) {
+        self->own = cursors_snapshot(shared, db);
+        snapshot = &self->own;
+    }
+    self->version = snapshot->version;
+    leveldb_readoptions_set_verify_checksums(self->options, 1);
+    leveldb_readoptions_set_fill_cache(self->options, 0);
+    leveldb_readoptions_set_snapshot(self->options, snapshot->view);
+    self->at = leveldb_create_iterator(db, self->options);
+}
+
+void cursor_renew(cursor_t *self) {
+    leveldb_iter_destroy(self->at);
+    self->at = leveldb_create_iterator(self->db, self->options);
+}
+
+void cursor_close(cursor_t *self) {
+    leveldb_iter_destroy(self->at);
+    leveldb_readoptions_destroy(self->options);
+    if (self->own.view)
+        leveldb_release_snapshot(self->db, self->own.view);
+    buffer_free(&self->low);
+    buffer_free(&self->high);
+}
+
+bool cursor_valid(const cursor_t *self) {
+    return !self->ended && leveldb_iter_valid(self->at);
+}
+
+slice_t cursor_key(const cursor_t *self) {
+    slice_t key;
+    key.data = (const uint8_t *) leveldb_iter_key(self->at, &key.size);
+    return key;
+}
+
+slice_t cursor_value(const cursor_t *self) {
+    slice_t value;
+    value.data = (const uint8_t *) leveldb_iter_value(self->at, &value.size);
+    return value;
+}
+
+/* ---- the gap at hand ---- */
+
+static slice_t bytes_of(const buffer_t *buffer) {
+    return (slice_t){buffer->data, buffer->size};
+}
+
+static bool bounds_kept(const cursor_t *self) {
+    return !self->low.failed && !self->high.failed;
+}
+
+/* Takes the gap that gaps_find gives, if it holds for this cursor. `key` may be one of its bounds. */
+static bool gap_take(cursor_t *self, slice_t key, bool or_ends) {
+    cursors_t *shared = self->shared;
+    if (!shared->any)
+        return false;
+    pthread_mutex_lock(&shared->lock);
+    const gap_t *gap = gaps_find(&shared->gaps, key, or_ends);
+    bool holds = gap && gap->since <= self->version;
+    if (holds) {
+        gaps_bound(&self->low, gap->low, false);
+        gaps_bound(&self->high, gap->high, false);
+    }
+    pthread_mutex_unlock(&shared->lock);
+    return holds && bounds_kept(self);
+}
+
+static bool has_failed(const cursor_t *self) {
+    char *text = NULL;
+    leveldb_iter_get_error(self->at, &text);
+    return kv_leveldb_error(text) != 0;
+}
+
+/* Invariant 2. A cursor that has met damage may have missed keys. */
+static void gap_offer(const cursor_t *self) {
+    cursors_t *shared = self->shared;
+    if (has_failed(self) || !bounds_kept(self))
+        return;
+    pthread_mutex_lock(&shared->lock);
+    if (self->version >= shared->written) {
+        gaps_add(&shared->gaps,
+                 &(gap_t){bytes_of(&self->low), bytes_of(&self->high), self->version});
+        shared->any = true;
+        if (shared->writing)
+            leveldb_writebatch_iterate(shared->writing, shared, put_fill, delete_ignore);
+    }
+    pthread_mutex_unlock(&shared->lock);
+}
+
+/* The gap ends where the cursor stands. False: that cannot be noted, as is so for the empty key. */
+static bool high_set(cursor_t *self) {
+    bool valid = cursor_valid(self);
+    slice_t high = gaps_bound(&self->high, valid ? cursor_key(self) : no_key, false);
+    return !self->high.failed && (high.size || !valid);
+}
+
+/* ---- moves ---- */
+
+static bool slow_since(const cursor_t *self, uint64_t began_ns) {
+    return kv_leveldb_now_ns() - began_ns >= self->shared->slow_ns;
+}
+
+static void plain_seek(cursor_t *self, slice_t key) {
+    self->ended = false;
+    leveldb_iter_seek(self->at, kv_leveldb_chars(key), key.size);
+}
+
+static bool stands_at(const cursor_t *self, slice_t key) {
+    return cursor_valid(self) && kv_key_compare(cursor_key(self), key) == 0;
+}
+
+static void high_seek(cursor_t *self) {
+    self->ended = true;
+    if (self->high.size)
+        plain_seek(self, bytes_of(&self->high));
+}
+
+/* One pair back, also from beyond the last. If the move that began at `began_ns` is slow by then,
+ * the interval between the two pairs is a gap. */
+static void step_back(cursor_t *self, uint64_t began_ns) {
+    bool noted = high_set(self);
+    if (cursor_valid(self))
+        leveldb_iter_prev(self->at);
+    else
+        cursor_seek_last(self);
+    if (!noted || !slow_since(self, began_ns))
+        return;
+    bool valid = cursor_valid(self);
+    gaps_bound(&self->low, valid ? cursor_key(self) : no_key, valid);
+    gap_offer(self);
+}
+
+/* After a move upwards that began outside any gap. Going back finds where the run begins, which
+ * may be far below the key that was sought, and shows whether the move was slow only by chance. */
+static void run_measure(cursor_t *self, uint64_t began_ns) {
+    if (!slow_since(self, began_ns) || has_failed(self) || !high_set(self))
+        return;
+    step_back(self, kv_leveldb_now_ns());
+    if (has_failed(self)) /* of a block that the caller has not asked for */
+        cursor_renew(self);
+    high_seek(self);
+}
+
+/* Over the gap at hand, which grows if more tombstones follow it. */
+static void gap_jump(cursor_t *self) {
+    uint64_t began_ns = kv_leveldb_now_ns();
+    high_seek(self);
+    if (self->ended || stands_at(self, bytes_of(&self->high)))
+        return;
+    if (slow_since(self, began_ns) && high_set(self))
+        gap_offer(self);
+}
+
+void cursor_seek(cursor_t *self, slice_t key) {
+    if (gap_take(self, key, false)) {
+        gap_jump(self);
+        return;
+    }
+    uint64_t began_ns = kv_leveldb_now_ns();
+    plain_seek(self, key);
+    if (!stands_at(self, key))
+        run_measure(self, began_ns);
+}
+
+void cursor_next(cursor_t *self) {
+    if (self->shared->any) {
+        slice_t above = gaps_bound(&self->low, cursor_key(self), true);
+        if (!self->low.failed && gap_take(self, above, false)) {
+            gap_jump(self);
+            return;
+        }
+    }
+    uint64_t began_ns = kv_leveldb_now_ns();
+    leveldb_iter_next(self->at);
+    run_measure(self, began_ns);
+}
+
+/* To the pair just below the gap at hand. A seek goes upwards, so this is quick only if it names
+ * that pair exactly. False: the pair has been deleted since, and the cursor stands elsewhere. */
+static bool gap_jump_back(cursor_t *self) {
+    slice_t below = bytes_of(&self->low);
+    self->ended = below.size == 0;
+    if (self->ended)
+        return true;
+    below.size--; /* every gap here begins just above a key */
+    plain_seek(self, below);
+    return stands_at(self, below);
+}
+
+void cursor_seek_before(cursor_t *self, slice_t key) {
+    if (gap_take(self, key, true) && gap_jump_back(self))
+        return;
+    uint64_t began_ns = kv_leveldb_now_ns();
+    plain_seek(self, key);
+    step_back(self, began_ns);
+}
+
+void cursor_seek_last(cursor_t *self) {
+    self->ended = false;
+    leveldb_iter_seek_to_last(self->at);
+}
+
+void cursor_prev(cursor_t *self) {
+    if (gap_take(self, cursor_key(self), true)) {
+        if (gap_jump_back(self))
+            return;
+        high_seek(self); /* the gap ends at the pair where the cursor stood */
+    }
+    step_back(self, kv_leveldb_now_ns());
+}

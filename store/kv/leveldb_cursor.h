@@ -1,0 +1,84 @@
+/* leveldb_cursor.h: moves of a LevelDB iterator that jump over runs of tombstones.
+ *
+ * LevelDB steps over any number of tombstones within one call, and takes no upper bound. It does
+ * not say how many there were either, so a run shows only as a slow move. The interval that a slow
+ * move crossed is kept as a gap (gaps.h) for all cursors of the database. The clock decides only
+ * which gaps are kept, never what a cursor finds.
+ *
+ * Owns: the gaps of one database. Must not know: large values. A cursor belongs to one thread;
+ * everything else is thread-safe.
+ *
+ * Invariants
+ *  1. Versions grow in the order in which snapshots were made. Two snapshots with the
+ *     same version see the same pairs.
+ *  2. A gap holds for each version from its `since` on, because a batch splits the gaps before it
+ *     is written. A cursor may add a gap only if no batch has ended since its snapshot was made, and
+ *     the batch under way then splits that gap too.
+ */
+#ifndef DRAX_STORE_KV_LEVELDB_CURSOR_H
+#define DRAX_STORE_KV_LEVELDB_CURSOR_H
+
+#include <leveldb/c.h>
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "store/kv/gaps.h"
+
+/* About 1,000 tombstones take so long, and an ordinary seek takes less. */
+#define CURSOR_SLOW_NS 100000u
+
+typedef struct cursors {
+    uint64_t slow_ns;
+    atomic_bool any;      /* false: there are no gaps, so a move need not take the lock */
+    pthread_mutex_t lock; /* guards what follows */
+    gaps_t gaps;
+    uint64_t version;
+    uint64_t written;                    /* the version when the last batch ended */
+    const leveldb_writebatch_t *writing; /* NULL: no batch is under way */
+} cursors_t;
+
+/* `self` is all zeros. A move that takes `slow_ns` or longer leaves a gap. */
+void cursors_init(cursors_t *self, uint64_t slow_ns);
+void cursors_free(cursors_t *self);
+/* Drops all gaps. */
+void cursors_forget(cursors_t *self);
+/* Around each write that may add a key, one at a time. `batch` is borrowed in between. */
+void cursors_write_begin(cursors_t *self, const leveldb_writebatch_t *batch);
+void cursors_write_end(cursors_t *self);
+
+typedef struct cursor_snapshot {
+    const leveldb_snapshot_t *view; /* its owner releases it */
+    uint64_t version;
+} cursor_snapshot_t;
+
+cursor_snapshot_t cursors_snapshot(cursors_t *self, leveldb_t *db);
+
+typedef struct cursor {
+    cursors_t *shared;
+    leveldb_t *db;
+    leveldb_readoptions_t *options;
+    cursor_snapshot_t own; /* unless it was given one */
+    leveldb_iterator_t *at;
+    uint64_t version;
+    bool ended;         /* it is past the first or last pair, wherever `at` stands */
+    buffer_t low, high; /* bounds of the gap at hand */
+} cursor_t;
+
+/* `snapshot` must outlive the cursor; NULL: it shows the present. */
+void cursor_open(cursor_t *self, cursors_t *shared, leveldb_t *db,
+                 const cursor_snapshot_t *snapshot);
+/* Replaces `at`, which never forgets an error. The cursor stands nowhere afterwards. */
+void cursor_renew(cursor_t *self);
+void cursor_close(cursor_t *self);
+
+/* As the moves of kv.h. Errors are those of `at`. */
+void cursor_seek(cursor_t *self, slice_t key);
+void cursor_seek_before(cursor_t *self, slice_t key);
+void cursor_seek_last(cursor_t *self);
+void cursor_next(cursor_t *self);
+void cursor_prev(cursor_t *self);
+bool cursor_valid(const cursor_t *self);
+slice_t cursor_key(const cursor_t *self);
+slice_t cursor_value(const cursor_t *self);
+
+#endif

@@ -1,0 +1,280 @@
+/* test_tombstones.c: a run of deleted keys is paid for once, in the overlay and in LevelDB, and
+ * jumping over it never hides a key. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <limits.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/error.h"
+#include "store/overlay/merge.h"
+#include "tests/support/kv_helper.h"
+#include "tests/support/message_random.h"
+
+#define KEY_BYTES 16
+#define RUN 50000u
+#define MODEL_KEYS 3000u
+
+static slice_t slice(const char *text) {
+    return (slice_t){(const uint8_t *) text, strlen(text)};
+}
+
+static slice_t key_of(size_t number, char text[KEY_BYTES]) {
+    (void) snprintf(text, KEY_BYTES, "k%07u", (unsigned) number);
+    return slice(text);
+}
+
+static void key_assert(slice_t key, size_t number) {
+    char text[KEY_BYTES];
+    assert_int_equal(kv_key_compare(key, key_of(number, text)), 0);
+}
+
+/* Puts or deletes the keys from `first` to before `end`. */
+static void keys_write(kv_t *kv, size_t first, size_t end, bool live) {
+    char text[KEY_BYTES];
+    kv_batch_t *batch = kv_batch_new(kv);
+    for (size_t i = first; i < end; i++) {
+        if (live)
+            kv_batch_put(batch, key_of(i, text), slice("value"));
+        else
+            kv_batch_delete(batch, key_of(i, text));
+    }
+    assert_int_equal(kv_write(kv, batch, false), 0);
+    kv_batch_destroy(&batch);
+}
+
+/* ---- the overlay ---- */
+
+static void overlay_mark(overlay_t *overlay, size_t number, bool live) {
+    char text[KEY_BYTES];
+    slice_t key = key_of(number, text);
+    if (live)
+        assert_non_null(overlay_put(overlay, overlay_find(overlay, key), key, 0));
+    else
+        assert_int_equal(overlay_delete(overlay, overlay_find(overlay, key), key), 0);
+}
+
+/* Each tombstone hides a pair in kv, so the moves of kv count the steps of the walk. */
+static void the_head_of_a_busy_queue_takes_few_steps(void **unused) {
+    (void) unused;
+    const size_t jobs = 4000;
+    long moves_left = LONG_MAX;
+    kv_t *kv;
+    merge_t walk;
+    assert_int_equal(kv_memory_open(&kv), 0);
+    keys_write(kv, 0, jobs + 1, true);
+    kv = kv_faulty_new(kv, &moves_left, DRAX_EIO);
+    overlay_t *overlay = overlay_new();
+    for (size_t done = 1; done <= jobs; done++) {
+        char text[KEY_BYTES];
+        overlay_mark(overlay, done - 1, false);
+        assert_int_equal(merge_open(&walk, overlay, NULL, kv), 0);
+        assert_int_equal(merge_seek(&walk, slice("k")), 0);
+        key_assert(walk.key, done);
+        assert_int_equal(merge_seek_before(&walk, key_of(done, text)), 0);
+        assert_false(walk.valid);
+        merge_close(&walk);
+    }
+    assert_in_range(LONG_MAX - moves_left, jobs, 40 * jobs);
+    overlay_destroy(&overlay);
+    kv_close(&kv);
+}
+
+static void a_walk_ends_at_its_bound(void **unused) {
+    (void) unused;
+    char text[KEY_BYTES];
+    long moves_left = -1;
+    kv_t *kv;
+    merge_t walk;
+    assert_int_equal(kv_memory_open(&kv), 0);
+    keys_write(kv, 0, 300, true);
+    kv = kv_faulty_new(kv, &moves_left, DRAX_EIO);
+    overlay_t *overlay = overlay_new();
+    for (size_t i = 1; i < 299; i++)
+        overlay_mark(overlay, i, i == 109);
+    assert_int_equal(merge_open(&walk, overlay, NULL, kv), 0);
+    merge_bound_prefix(&walk, slice("k000010"));
+    moves_left = 30;
+    assert_int_equal(merge_seek(&walk, slice("k000010")), 0);
+    key_assert(walk.key, 109);
+    assert_int_equal(merge_next(&walk), 0);
+    assert_false(walk.valid);
+    assert_int_equal(merge_seek_before(&walk, key_of(109, text)), 0);
+    assert_false(walk.valid);
+    merge_bound(&walk, slice(""), key_of(109, text));
+    assert_int_equal(merge_seek(&walk, slice("k0000108")), 0);
+    assert_false(walk.valid);
+    merge_close(&walk);
+    overlay_destroy(&overlay);
+    kv_close(&kv);
+}
+
+static void walk_assert(merge_t *walk, const bool *live, size_t from, bool up) {
+    char text[KEY_BYTES];
+    size_t seen = 0;
+    assert_int_equal((up ? merge_seek : merge_seek_before)(walk, key_of(from, text)), 0);
+    for (size_t i = up ? from : from - 1; i < MODEL_KEYS && seen < 3; i = up ? i + 1 : i - 1) {
+        if (!live[i])
+            continue;
+        assert_true(walk->valid);
+        key_assert(walk->key, i);
+        assert_int_equal(merge_next(walk), 0);
+        seen++;
+    }
+    assert_true(seen == 3 || !walk->valid);
+}
+
+/* With more runs than there is room for gaps, and with changes that are taken back. */
+static void jumps_match_a_model(void **unused) {
+    (void) unused;
+    static bool live[MODEL_KEYS], before[MODEL_KEYS];
+    uint64_t seed = 1;
+    kv_t *kv;
+    merge_t walk;
+    assert_int_equal(kv_memory_open(&kv), 0);
+    keys_write(kv, 0, MODEL_KEYS, true);
+    memset(live, true, sizeof live);
+    overlay_t *overlay = overlay_new();
+    for (unsigned step = 0; step < 4000; step++) {
+        size_t first = random_next(&seed) % MODEL_KEYS;
+        bool put = random_next(&seed) % 3;
+        memcpy(before, live, sizeof live);
+        overlay_begin(overlay);
+        for (size_t i = first; i < MODEL_KEYS && i < first + (put ? 1 : 60); i++) {
+            overlay_mark(overlay, i, put);
+            live[i] = put;
+        }
+        assert_int_equal(merge_open(&walk, overlay, NULL, kv), 0);
+        walk_assert(&walk, live, first, step % 2);
+        walk_assert(&walk, live, random_next(&seed) % MODEL_KEYS, random_next(&seed) % 2);
+        merge_close(&walk);
+        if (step % 5) {
+            overlay_commit(overlay);
+        } else {
+            overlay_rollback(overlay);
+            memcpy(live, before, sizeof live);
+        }
+    }
+    overlay_destroy(&overlay);
+    kv_close(&kv);
+}
+
+/* ---- LevelDB ---- */
+
+/* Iterators do not cache blocks, so this counts the tables that they go over. */
+static uint64_t bytes_read(void) {
+    char line[64] = "";
+    FILE *file = fopen("/proc/self/io", "re");
+    if (!file)
+        skip();
+    assert_non_null(fgets(line, sizeof line, file));
+    (void) fclose(file);
+    return strtoull(line + strlen("rchar:"), NULL, 10);
+}
+
+static kv_t *store_open(const temp_dir_t *dir, uint64_t slow_ns) {
+    kv_t *kv;
+    kv_leveldb_sizes_t sizes = {.slow_ns = slow_ns};
+    assert_int_equal(kv_leveldb_open_sized(&kv, dir->path, true, fs_posix(), &sizes), 0);
+    return kv;
+}
+
+/* Every kind of move next to the run between keys 0 and RUN. */
+static void moves_make(kv_t *kv, size_t missing) {
+    char text[KEY_BYTES];
+    buffer_t value = {0};
+    assert_int_equal(kv_peek(kv, key_of(missing, text), &value, NULL), DRAX_ENOTFOUND);
+    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    kv_iterator_seek(at, key_of(0, text));
+    kv_iterator_next(at);
+    key_assert(kv_iterator_key(at), RUN);
+    kv_iterator_prev(at);
+    key_assert(kv_iterator_key(at), 0);
+    kv_iterator_seek_before(at, key_of(missing, text));
+    key_assert(kv_iterator_key(at), 0);
+    kv_iterator_destroy(&at);
+}
+
+static void a_run_in_the_tables_is_read_once(void **unused) {
+    (void) unused;
+    temp_dir_t dir;
+    temp_dir_make(&dir);
+    kv_t *kv = store_open(&dir, 1);
+    keys_write(kv, 0, RUN + 1, true);
+    keys_write(kv, 1, RUN, false);
+    kv_close(&kv); /* opening it again moves the log into a table */
+    kv = store_open(&dir, 1);
+    moves_make(kv, RUN / 2);
+    keys_write(kv, RUN + 1, RUN + 2, true);
+    uint64_t before = bytes_read();
+    for (size_t i = 10; i > 0; i--)
+        moves_make(kv, i);
+    assert_in_range(bytes_read() - before, 0, kv_bytes(kv) / 2);
+    kv_close(&kv);
+    temp_dir_remove(&dir);
+}
+
+typedef struct mover {
+    kv_t *kv;
+    atomic_bool stopping;
+    atomic_uint misses;
+} mover_t;
+
+/* There is always exactly one key. */
+static void *mover_run(void *hint) {
+    mover_t *self = hint;
+    while (!self->stopping) {
+        kv_iterator_t *at = kv_iterator_new(self->kv, NULL);
+        kv_iterator_seek(at, slice("k"));
+        self->misses += !kv_iterator_valid(at);
+        kv_iterator_seek_before(at, slice("l"));
+        self->misses += !kv_iterator_valid(at);
+        kv_iterator_destroy(&at);
+    }
+    return NULL;
+}
+
+static void gaps_found_during_a_write_hide_nothing(void **unused) {
+    (void) unused;
+    char text[KEY_BYTES];
+    temp_dir_t dir;
+    pthread_t threads[2];
+    uint64_t seed = 1;
+    temp_dir_make(&dir);
+    mover_t mover = {.kv = store_open(&dir, 1)};
+    keys_write(mover.kv, 0, 1, true);
+    for (size_t i = 0; i < 2; i++)
+        assert_int_equal(pthread_create(&threads[i], NULL, mover_run, &mover), 0);
+    for (size_t step = 0, number = 0; step < 300; step++) {
+        kv_batch_t *batch = kv_batch_new(mover.kv);
+        kv_batch_delete(batch, key_of(number, text));
+        number = random_next(&seed) % 100;
+        kv_batch_put(batch, key_of(number, text), slice("value"));
+        assert_int_equal(kv_write(mover.kv, batch, true), 0);
+        kv_batch_destroy(&batch);
+    }
+    mover.stopping = true;
+    for (size_t i = 0; i < 2; i++)
+        assert_int_equal(pthread_join(threads[i], NULL), 0);
+    assert_int_equal(mover.misses, 0);
+    kv_close(&mover.kv);
+    temp_dir_remove(&dir);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_head_of_a_busy_queue_takes_few_steps),
+        cmocka_unit_test(a_walk_ends_at_its_bound),
+        cmocka_unit_test(jumps_match_a_model),
+        cmocka_unit_test(a_run_in_the_tables_is_read_once),
+        cmocka_unit_test(gaps_found_during_a_write_hide_nothing),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
