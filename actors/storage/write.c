@@ -379,8 +379,9 @@ int storage_history_settle(storage_actor_t *self) {
         return 0;
     uint64_t oldest = index_by_bytes(self, first, state_flushed(self->state));
     history_source_t source = {self, storage_entry_find};
-    return oldest ? state_history_settle(self->state, oldest - 1, STORAGE_SETTLE_BYTES, &source)
-                  : 0;
+    size_t bytes =
+        self->sizes.flush < STORAGE_SETTLE_BYTES ? self->sizes.flush : STORAGE_SETTLE_BYTES;
+    return oldest ? state_history_settle(self->state, oldest - 1, bytes, &source) : 0;
 }
 
 /* The log reaches back `keep_revisions` or `keep_bytes`, whichever is less, and as far as history
