@@ -10,7 +10,7 @@
  *   any part of history     all of history is left out
  *
  * Owns: these rules. Must not know: where the two stores are, and what becomes of them. The source
- * is read with one iterator only, because a store that LevelDB has repaired cannot be asked by key.
+ * is read with iterators only, because a store that LevelDB has repaired cannot be asked by key.
  *
  * Invariant: the meta record is written last, so an unfinished copy is not a state (staging.c).
  */
@@ -33,8 +33,7 @@ typedef struct lease_facts {
 
 typedef struct rebuild {
     const state_rebuild_t *options;
-    kv_iterator_t *at;
-    kv_t *to;
+    kv_t *from, *to;
     kv_batch_t *batch;
     size_t batch_bytes;
     meta_t meta;
@@ -123,22 +122,45 @@ static void damage_hear(void *hint, const kv_damage_t *damage) {
 
 /* ---- reading and writing ---- */
 
-/* Visits the readable pairs of one kind. Afterwards `gap` tells whether there may be others. */
-static int kind_walk(rebuild_t *self, uint8_t kind, visit_fn *visit) {
-    kv_iterator_t *at = self->at;
+/* An iterator for the pairs of one kind, which reports the damage among them. NULL: no memory. */
+static kv_iterator_t *kind_begin(rebuild_t *self, uint8_t kind) {
+    kv_iterator_t *at = kv_iterator_new(self->from, NULL);
     self->kind = kind;
     self->gap = false;
+    if (at)
+        kv_iterator_skip_damage(at, damage_hear, self);
+    return at;
+}
+
+/* A gap is reported where it ends, which may be far behind the last pair of the kind. */
+static void kind_end(kv_iterator_t **at) {
+    static const uint8_t beyond[] = {UINT8_MAX};
+    kv_iterator_seek(*at, (slice_t){beyond, sizeof beyond});
+    kv_iterator_destroy(at);
+}
+
+static int pairs_visit(rebuild_t *self, kv_iterator_t *at, visit_fn *visit) {
+    uint8_t kind = self->kind;
     kv_iterator_seek(at, (slice_t){&kind, 1});
     for (size_t count = 1; kv_iterator_valid(at) && kv_iterator_key(at).data[0] == kind; count++) {
         int rc = visit(self, kv_iterator_key(at), kv_iterator_value(at));
         if (rc)
             return rc;
-        if (self->options->busy &&
-            (count % BUSY_PAIRS == 0 || kv_iterator_value(at).size > KV_HEAD_BYTES))
+        if (count % BUSY_PAIRS == 0 || kv_iterator_value(at).size > KV_HEAD_BYTES)
             self->options->busy(self->options->hint);
         kv_iterator_next(at);
     }
     return kv_iterator_error(at);
+}
+
+/* Visits the readable pairs of one kind. Afterwards `gap` tells whether there may be others. */
+static int kind_walk(rebuild_t *self, uint8_t kind, visit_fn *visit) {
+    kv_iterator_t *at = kind_begin(self, kind);
+    if (!at)
+        return DRAX_ENOMEM;
+    int rc = pairs_visit(self, at, visit);
+    kind_end(&at);
+    return rc;
 }
 
 /* The same, and `loss` is reported if some pairs cannot be read. */
@@ -333,9 +355,11 @@ static int meta_load(rebuild_t *self) {
 }
 
 static int graves_read(rebuild_t *self) {
-    self->kind = PREFIX_GRAVE;
-    self->gap = false;
-    int rc = graves_load(&self->graves, self->at);
+    kv_iterator_t *at = kind_begin(self, PREFIX_GRAVE);
+    if (!at)
+        return DRAX_ENOMEM;
+    int rc = graves_load(&self->graves, at);
+    kind_end(&at);
     if (rc || !self->gap || (self->meta_read && !self->meta.graves))
         return rc;
     records_lose(self, "the list of recent large deletions is damaged: their keys may be back");
@@ -394,7 +418,6 @@ static int meta_write(rebuild_t *self, state_rebuilt_t *out) {
 }
 
 static int rebuild_run(rebuild_t *self, state_rebuilt_t *out) {
-    kv_iterator_skip_damage(self->at, damage_hear, self);
     int rc = meta_load(self);
     if (rc == 0)
         rc = graves_read(self);
@@ -407,12 +430,11 @@ static int rebuild_run(rebuild_t *self, state_rebuilt_t *out) {
 
 int state_rebuild(kv_t *from, kv_t *to, const state_rebuild_t *options, state_rebuilt_t *out) {
     rebuild_t self = {.options = options,
-                      .at = kv_iterator_new(from, NULL),
+                      .from = from,
                       .to = to,
                       .batch = kv_batch_new(to),
                       .known = overlay_new()};
-    int rc = self.at && self.batch && self.known ? rebuild_run(&self, out) : DRAX_ENOMEM;
-    kv_iterator_destroy(&self.at);
+    int rc = self.batch && self.known ? rebuild_run(&self, out) : DRAX_ENOMEM;
     kv_batch_destroy(&self.batch);
     overlay_destroy(&self.known);
     graves_free(&self.graves);

@@ -282,7 +282,7 @@ typedef struct state_rebuild {
     /* Called once, first, with the state's applied index and members (0 and none if unreadable). */
     state_tolerance_t (*tolerance)(void *hint, uint64_t applied, const config_t *config);
     void (*lost)(void *hint, const state_loss_t *loss);
-    void (*busy)(void *hint); /* now and then; may be NULL */
+    void (*busy)(void *hint); /* now and then */
     struct {
         uint64_t index, term, time_ms;
         const config_t *config;
