@@ -41,6 +41,8 @@ void checks_started(checks_t *self, unsigned slot, actor_t actor) {
         at->applied = 0;
         at->settled = false;
         at->settle_ms = 0;
+        /* Until the damage is gone, each start may pass over more of the journal. */
+        at->journal_lost |= world_storage(self->world, slot)->damage.log_damaged;
         check_disk_started(self, slot);
     } else if (actor == ACTOR_GATEWAY) {
         at->asked_boot = 0;
