@@ -42,6 +42,7 @@ set(more
   "cluster_test_(counter|protocol_flood|watch_faults)"
   "compat_(test|v2)_rolling"
   sweep_node
+  test_storage_damage
 )
 
 # These have threads of Drax in one process: ./run check runs them with the thread sanitizer, too

@@ -97,7 +97,8 @@ class Burst:
 
     def flood(self, requests: Iterable[Request], connections: int = 3, window: int = 4) -> None:
         """Keeps `window` requests outstanding on each of several new connections, until the
-        requests run out or `seconds` have passed. Then it waits for the remaining answers."""
+        requests run out or `seconds` have passed. Then it waits for the remaining answers.
+        If answers overtake each other, an outcome may be counted for another of the methods."""
         deadline = time.monotonic() + self.seconds
         source = iter(requests)
         outstanding = {socket: collections.deque[str]() for socket in self.connect(connections)}
