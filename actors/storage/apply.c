@@ -107,7 +107,8 @@ static int apply_from_tail(storage_actor_t *self, uint64_t upto, size_t *budget,
     tail_t *tail = &self->tail;
     for (size_t done = 0; tail->count && *budget && done < STORAGE_APPLY_ENTRIES; done++) {
         entry_t *entry = &tail->items[tail->head];
-        if (entry->index != state_applied(self->state) + 1 || entry->index > upto || overlay_full(self))
+        if (entry->index != state_applied(self->state) + 1 || entry->index > upto ||
+            overlay_full(self))
             break;
         size_t size = entry_size(entry);
         int rc = entry_apply(self, entry, now_ms);
