@@ -29,7 +29,8 @@
     X(ESILENT, -20, "the learner is not heard of")                                                 \
     X(ESNAPSHOT, -21, "the learner waits for a snapshot")                                          \
     X(EBEHIND, -22, "the learner does not keep up with the log")                                   \
-    X(EVACATED, -23, "the home was given up")
+    X(EVACATED, -23, "the home was given up")                                                      \
+    X(EBUDGET, -24, "the work budget is used up")
 
 enum {
 #define X(name, code, text) DRAX_##name = (code),

@@ -26,6 +26,13 @@
 #define LIMIT_ENVELOPE_FRAMES 32u /* frames before the payload */
 #define LIMIT_ENVELOPE_BYTES 4096u
 
+/* ---- from cluster version 2 on (docs/internals/work.md); part of what an entry does ---- */
+#define LIMIT_KEY_COST_BYTES 256u          /* visiting a key costs as much as reading so much */
+#define LIMIT_ENTRY_COST_BYTES (8u << 20)  /* a command that starts below this is not limited */
+#define LIMIT_LATE_COST_BYTES (64u << 10)  /* of each later one, until twice that is spent */
+#define LIMIT_ANSWERS_BYTES (512u << 20)   /* stored answers of transactions, of all users */
+#define LIMIT_WAITERS_BYTES (128u << 20)   /* keys and values of requests that wait for locks */
+
 /* ---- users (docs/SECURITY.md) ---- */
 #define LIMIT_USERS 2048u
 #define LIMIT_USER_NAME_BYTES 64u

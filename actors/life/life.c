@@ -206,17 +206,18 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
     if (rc)
         return rc;
     self->actor = self->storage;
-    worker_t *flusher = storage_actor_flusher(self->storage);
-    worker_t *reserver = storage_actor_reserver(self->storage);
-    rc = loop_add(self->loop, NULL, worker_fd(flusher), worker_read, flusher);
-    return rc ? rc : loop_add(self->loop, NULL, worker_fd(reserver), worker_read, reserver);
+    for (unsigned i = 0; rc == 0 && i < STORAGE_WORKERS; i++) {
+        worker_t *worker = storage_actor_worker(self->storage, i);
+        rc = loop_add(self->loop, NULL, worker_fd(worker), worker_read, worker);
+    }
+    return rc;
 }
 
 /* Its home is empty now. */
 static int storage_begin_again(life_t *self) {
     char detail[LIMIT_PATH_BYTES + 128];
-    loop_remove(self->loop, NULL, worker_fd(storage_actor_flusher(self->storage)));
-    loop_remove(self->loop, NULL, worker_fd(storage_actor_reserver(self->storage)));
+    for (unsigned i = 0; i < STORAGE_WORKERS; i++)
+        loop_remove(self->loop, NULL, worker_fd(storage_actor_worker(self->storage, i)));
     storage_actor_destroy(&self->storage);
     self->boot++;
     int rc = storage_make(self, detail, sizeof detail);

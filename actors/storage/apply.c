@@ -84,6 +84,18 @@ static bool overlay_full(const storage_actor_t *self) {
     return state_overlay_bytes(self->state) > self->sizes.overlay;
 }
 
+/* Takes the entry's size, and the work that it caused, from what is left of the turn. */
+static int entry_spend(storage_actor_t *self, const entry_t *entry, size_t *budget,
+                       uint64_t now_ms) {
+    uint64_t effort = state_effort(self->state);
+    int rc = entry_apply(self, entry, now_ms);
+    effort = state_effort(self->state) - effort;
+    uint64_t spent =
+        entry_size(entry) + effort / (STORAGE_APPLY_EFFORT_BYTES / STORAGE_APPLY_BYTES);
+    *budget -= spent < *budget ? (size_t) spent : *budget;
+    return rc;
+}
+
 /* From the journal, for what is not in the tail (after a restart, or a tail that was full). */
 static int apply_from_journal(storage_actor_t *self, uint64_t upto, size_t *budget,
                               uint64_t now_ms) {
@@ -93,11 +105,9 @@ static int apply_from_journal(storage_actor_t *self, uint64_t upto, size_t *budg
     if (rc)
         log_error(self->log, "journal read failed while applying: %s", error_text(rc));
     for (size_t i = 0; i < entries.count && rc == 0; i++) {
-        if (entries.items[i].index > upto || overlay_full(self))
+        if (entries.items[i].index > upto || !*budget || overlay_full(self))
             break;
-        size_t size = entry_size(&entries.items[i]);
-        *budget -= size < *budget ? size : *budget;
-        rc = entry_apply(self, &entries.items[i], now_ms);
+        rc = entry_spend(self, &entries.items[i], budget, now_ms);
     }
     entries_clear(&entries);
     return rc;
@@ -111,9 +121,8 @@ static int apply_from_tail(storage_actor_t *self, uint64_t upto, size_t *budget,
             overlay_full(self))
             break;
         size_t size = entry_size(entry);
-        int rc = entry_apply(self, entry, now_ms);
+        int rc = entry_spend(self, entry, budget, now_ms);
         tail->bytes -= size;
-        *budget -= size < *budget ? size : *budget;
         entry_clear(entry);
         tail->head = (tail->head + 1) % tail->capacity;
         tail->count--;
@@ -380,7 +389,8 @@ void storage_flush_turn(storage_actor_t *self, uint64_t now_ms) {
     bool due =
         self->dirty_ms && (self->flush_retry_ms || now_ms >= storage_flush_ms(self) ||
                            state_overlay_bytes(self->state) >= flush_bytes(self) ||
-                           replay_long(self) || storage_view_wants_flush(self) || self->stopping);
+                           replay_long(self) || storage_view_wants_flush(self) || self->stopping ||
+                           state_flushed(self->state) < self->scans.flush_index);
     if (!due) {
         if (state_release_due(self->state))
             self->release_ms = now_ms;

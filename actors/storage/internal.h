@@ -8,6 +8,7 @@
  *   sizes.c     how large buffers and caches may become
  *   space.c     the disk reserve and the quota
  *   query.c     reads, parked until they are safe
+ *   scan.c      reads that visit many keys: in slices, or on the thread of reader.c
  *   snapshot.c  snapshots, sent and received
  *   backup.c    snapshots for clients
  *   loss.c      what the disk has lost of what it had synced
@@ -25,6 +26,7 @@
 #include "actors/storage/damage.h"
 #include "actors/storage/sizes.h"
 #include "actors/storage/space.h"
+#include "actors/storage/reader.h"
 #include "actors/storage/storage_actor.h"
 #include "actors/storage/watch.h"
 #include "broker/error.h"
@@ -39,6 +41,11 @@
 #define STORAGE_APPLY_BYTES (2u << 20)
 #define STORAGE_APPLY_ENTRIES 256u
 #define STORAGE_ANSWER_BYTES (4u << 20)
+/* Effort (budget.h) of the entries that one turn applies, of the reads of single keys that it
+ * answers, and of one attempt at a scan. 1 MiB of effort takes about a millisecond. */
+#define STORAGE_APPLY_EFFORT_BYTES (8u << 20)
+#define STORAGE_QUERY_EFFORT_BYTES (8u << 20)
+#define STORAGE_SLICE_BYTES (12u << 20)
 /* A larger batch of answers takes its buffer along; a smaller one is copied, and leaves it. */
 #define STORAGE_COPY_BYTES (256u << 10)
 /* Past changes: for one question at most so much of the log is read, so far ahead; and so many
@@ -111,6 +118,14 @@ typedef struct staging {
     message_t chunk; /* at work */
     int code;
 } staging_t;
+
+typedef struct storage_scans {
+    scan_queue_t waiting;
+    scan_queue_t long_ones; /* they need the reader */
+    reader_t reader;
+    uint64_t flush_index;  /* the next long one waits for a flush of this index; 0: none does */
+    size_t answered_bytes; /* since there last were no scans */
+} storage_scans_t;
 
 typedef struct scrub {
     state_snapshot_t *snapshot; /* NULL: no pass is under way */
@@ -187,6 +202,7 @@ struct storage_actor {
     journal_reserve_t *reserve;
     uint64_t reserve_retry_ms;
 
+    storage_scans_t scans;
     storage_watch_t watch;
 
     scrub_t scrub;
@@ -238,7 +254,17 @@ void storage_queries_clear(storage_actor_t *self);
 /* The batch that batch_count_begin began in self->scratch, as one ANSWER with the `seq` of its
  * query; nothing when `count` is 0. */
 int storage_answer_send(storage_actor_t *self, uint64_t seq, size_t count);
+/* The same for answers from an earlier state, whose `applied` and `digest` are in `as`, with
+ * `seq`. */
+int storage_answer_send_as(storage_actor_t *self, const message_batch_t *as, size_t count);
+/* Adds the answer to one query to that batch, unless it takes more than about `effort`: then it
+ * returns what state_query_slice did. 1: it is answered later, from a view. */
+int storage_query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, uint64_t effort);
 void storage_batch_stamp(const storage_actor_t *self, message_t *message);
+
+/* scan.c */
+int storage_scan_turn(storage_actor_t *self, uint64_t now_ms);
+uint64_t storage_scan_deadline(const storage_actor_t *self, uint64_t now_ms);
 
 /* snapshot.c */
 /* Reads a chunk of the snapshot that `wanted` names, or of a new one (session 0), whose receiver is
@@ -303,10 +329,11 @@ void storage_synced(storage_actor_t *self);
 /* As raft sees it by now. */
 void storage_doubted(storage_actor_t *self, bool doubted);
 
-/* storage_actor.c */
 /* False while a node that starts again may not have applied what it had before: answers without a
  * quorum wait, so that the revision does not go back. */
-bool storage_settled(const storage_actor_t *self);
+static inline bool storage_settled(const storage_actor_t *self) {
+    return !self->settle_ms;
+}
 
 /* open.c */
 /* Opens all that there is; an empty home stays as it is. `detail`, empty so far, gets a sentence.

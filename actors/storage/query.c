@@ -29,6 +29,9 @@ void storage_queries_clear(storage_actor_t *self) {
         self->queries = next;
     }
     self->queries_last = &self->queries;
+    scan_queue_clear(&self->scans.waiting);
+    scan_queue_clear(&self->scans.long_ones);
+    reader_reset(&self->scans.reader);
     self->ready_id = 0;
     self->ready_index = 0;
 }
@@ -67,12 +70,20 @@ static bool query_safe(const storage_actor_t *self, const query_item_t *item) {
 }
 
 int storage_answer_send(storage_actor_t *self, uint64_t seq, size_t count) {
+    return storage_answer_send_as(self, &(message_batch_t){.seq = seq}, count);
+}
+
+int storage_answer_send_as(storage_actor_t *self, const message_batch_t *as, size_t count) {
     if (!count)
         return 0;
     buffer_t *batch = &self->scratch;
     batch_count_end(batch, count);
-    message_t message = {.kind = MESSAGE_ANSWER, .batch = {.seq = seq}};
+    message_t message = {.kind = MESSAGE_ANSWER, .batch = {.seq = as->seq}};
     storage_batch_stamp(self, &message);
+    if (as->applied) {
+        message.batch.applied = as->applied;
+        message.batch.digest = as->digest;
+    }
     message.batch.payload = batch->failed || batch->size > STORAGE_COPY_BYTES
                                 ? buffer_take(batch)
                                 : payload_copy(batch->data, batch->size);
@@ -83,15 +94,16 @@ int storage_answer_send(storage_actor_t *self, uint64_t seq, size_t count) {
 }
 
 /* Would this deletion hold nobody up? */
-static int deletion_weigh(storage_actor_t *self, const request_t *request, buffer_t *out) {
+static int deletion_weigh(storage_actor_t *self, const request_t *request, uint64_t effort,
+                          buffer_t *out) {
     const deletion_t deletion = {.lease = request->lease, .directory = request->key};
     refusal_t refusal;
     int rc = state_admit(self->state, request, &refusal);
     bool ready = rc == STATE_REFUSED; /* the log will say so */
     if (rc == 0)
-        rc = state_weigh(self->state, &deletion, &ready);
-    pack_bool(out, ready);
-    return rc < 0 ? rc : 0;
+        rc = state_weigh(self->state, &deletion, effort, &ready);
+    pack_bool(out, ready || rc < 0); /* damage is dealt with when the entry is applied */
+    return rc < 0 ? storage_read_failed(self, rc, NULL) : 0;
 }
 
 static void backup_tell(storage_actor_t *self, const sender_t *sender) {
@@ -104,50 +116,58 @@ static void backup_tell(storage_actor_t *self, const sender_t *sender) {
 }
 
 /* Appends the outcome. DRAX_ETOOLARGE: it needs a view. */
-static int read_answer(storage_actor_t *self, const request_t *request, uint64_t now_ms,
+static int read_answer(storage_actor_t *self, const request_t *request, uint64_t effort,
                        buffer_t *out) {
+    uint64_t now_ms = self->now_ms;
     if (request->method == METHOD_HISTORY || request->method == METHOD_HISTORY_TREE)
         return storage_history_answer(self, request, out);
     if (request->method == METHOD_SNAPSHOT && (request->snapshot || request->chunk))
         return storage_backup_answer(self, request, now_ms, out);
     if (request->method == METHOD_SNAPSHOT)
         backup_tell(self, &request->sender);
-    return state_query(self->state, request, storage_time_ms(self, now_ms), out);
+    return state_query_slice(self->state, request, storage_time_ms(self, now_ms), effort, out);
 }
 
 /* Likewise. Of what the gateway serves itself it asks whether the user may, and hears its name. */
-static int request_answer(storage_actor_t *self, const request_t *request, uint64_t now_ms,
+static int request_answer(storage_actor_t *self, const request_t *request, uint64_t effort,
                           buffer_t *out) {
     refusal_t refusal;
     if (request->method == METHOD_DELETE_TREE || request->method == METHOD_LEASE_REVOKE)
-        return deletion_weigh(self, request, out);
+        return deletion_weigh(self, request, effort, out);
     int rc = storage_admit(self, request, &refusal);
     if (rc == STATE_REFUSED)
         rpc_failure(out, refusal.code, refusal.text);
     if (rc)
         return rc < 0 ? rc : 0;
-    if (method_kind(request->method) == METHOD_KIND_READ || request->sender.kind != SENDER_USER)
-        return read_answer(self, request, now_ms, out);
+    if (request_kind(request) == METHOD_KIND_READ || request->sender.kind != SENDER_USER)
+        return read_answer(self, request, effort, out);
     slice_t name = state_sender_name(self->state, &request->sender);
     pack_key(out, name.data, name.size);
     return 0;
 }
 
-/* 1: it is answered later. */
-static int query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, uint64_t now_ms) {
-    request_t request;
-    rpc_error_t error;
+/* As storage_query_answer. `request` is NULL if the query could not be decoded. */
+static int decoded_answer(storage_actor_t *self, uint64_t token, const request_t *request,
+                          uint64_t effort) {
     int rc = 0;
     buffer_t *out = &self->scratch;
-    size_t before = out->size, at = batch_add_begin(out, token);
-    if (query_decode(bytes, &request, &error) == 0)
-        rc = request_answer(self, &request, now_ms, out);
+    size_t before = out->size, at = batch_add_begin(out, token), begin = out->size;
+    if (request)
+        rc = request_answer(self, request, effort, out);
     else
         rpc_failure(out, RPC_INVALID_ARGUMENT, "not a read");
     if (rc == DRAX_ETOOLARGE) {
         out->size = before;
-        rc = storage_view_wait(self, token, &request, now_ms);
+        rc = storage_view_wait(self, token, request, self->now_ms);
         return rc ? rc : 1;
+    }
+    if (rc == DRAX_EAGAIN || rc == DRAX_EBUDGET) {
+        out->size = before;
+        return rc;
+    }
+    if (rc) {
+        out->size = begin;
+        rc = storage_read_failed(self, rc, out);
     }
     if (rc) {
         log_error(self->log, "query failed: %s", error_text(rc));
@@ -157,6 +177,53 @@ static int query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, ui
     return out->failed ? DRAX_ENOMEM : 0;
 }
 
+int storage_query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, uint64_t effort) {
+    request_t request;
+    rpc_error_t error;
+    bool decoded = query_decode(bytes, &request, &error) == 0;
+    return decoded_answer(self, token, decoded ? &request : NULL, effort);
+}
+
+/* Does it visit more than one key? */
+static bool is_scan(const request_t *request) {
+    switch (request->method) {
+    case METHOD_WATCH_TREE:
+        return !request->from;
+    case METHOD_LIST:
+    case METHOD_RANGE:
+    case METHOD_TXN:
+    case METHOD_LEASE_LIST:
+    case METHOD_HISTORY:
+    case METHOD_HISTORY_TREE:
+    case METHOD_DELETE_TREE:
+    case METHOD_LEASE_REVOKE:
+        return true;
+    default:
+        return false;
+    }
+}
+
+/* 1: it is answered later. */
+static int query_answer(storage_actor_t *self, const query_item_t *item, uint64_t token,
+                        slice_t bytes) {
+    request_t request;
+    rpc_error_t error;
+    bool decoded = query_decode(bytes, &request, &error) == 0;
+    if (!decoded || !is_scan(&request))
+        return decoded_answer(self, token, decoded ? &request : NULL, UINT64_MAX);
+    const message_batch_t *batch = &item->message.batch;
+    scan_t *scan = scan_new(&(scan_t){.user = state_sender_id(self->state, &request.sender),
+                                      .token = token,
+                                      .seq = batch->seq,
+                                      .small = batch->small,
+                                      .payload = batch->payload,
+                                      .query = bytes,
+                                      .deadline_ms = item->received_ms + LIMIT_REQUEST_TIMEOUT_MS});
+    if (scan) /* else the gateway's deadline answers it */
+        scan_queue_add(&self->scans.waiting, &scan);
+    return 1;
+}
+
 static bool item_open(query_item_t *item) {
     if (!item->begun)
         item->begun = batch_open(&item->cursor, payload_slice(item->message.batch.payload)) == 0;
@@ -164,7 +231,8 @@ static bool item_open(query_item_t *item) {
 }
 
 /* Answers what is left of one query message, as far as the budget goes. 1: there is more of it. */
-static int item_answer(storage_actor_t *self, query_item_t *item, size_t *budget, uint64_t now_ms) {
+static int item_answer(storage_actor_t *self, query_item_t *item, size_t *budget,
+                       uint64_t until_effort) {
     if (!item_open(item))
         return 0;
     uint64_t seq = item->message.batch.seq;
@@ -172,7 +240,8 @@ static int item_answer(storage_actor_t *self, query_item_t *item, size_t *budget
     int rc = 0;
     batch_count_begin(&self->scratch);
     size_t head = self->scratch.size;
-    while (rc >= 0 && self->scratch.size - head < *budget) {
+    while (rc >= 0 && self->scratch.size - head < *budget &&
+           state_effort(self->state) < until_effort) {
         uint64_t token;
         slice_t bytes;
         int more = batch_next(&item->cursor, &token, &bytes);
@@ -180,12 +249,13 @@ static int item_answer(storage_actor_t *self, query_item_t *item, size_t *budget
             *budget -= self->scratch.size - head;
             return storage_answer_send(self, seq, count);
         }
-        rc = query_answer(self, token, bytes, now_ms);
+        rc = query_answer(self, item, token, bytes);
         count += rc == 0;
     }
     if (rc < 0)
         return rc;
-    *budget = 0;
+    size_t bytes = self->scratch.size - head;
+    *budget -= bytes < *budget ? bytes : *budget;
     rc = storage_answer_send(self, seq, count);
     return rc ? rc : 1;
 }
@@ -220,17 +290,20 @@ static int small_hand_back(storage_actor_t *self) {
 
 int storage_query_turn(storage_actor_t *self, uint64_t now_ms) {
     size_t budget = STORAGE_ANSWER_BYTES;
+    uint64_t until_effort =
+        self->state ? state_effort(self->state) + STORAGE_QUERY_EFFORT_BYTES : 0;
     query_item_t **at = &self->queries;
     while (*at) {
         query_item_t *item = *at;
         bool keep = !query_safe(self, item) && now_ms < item->received_ms + STORAGE_QUERY_MS;
+        bool over = false;
         if (query_safe(self, item)) {
-            int rc = item_answer(self, item, &budget, now_ms);
+            int rc = item_answer(self, item, &budget, until_effort);
             if (rc < 0)
                 return rc;
-            keep = rc == 1;
+            keep = over = rc == 1;
         }
-        if (keep && !budget) {
+        if (over) {
             query_last(self, at);
         } else if (keep) {
             at = &item->next;
@@ -238,7 +311,7 @@ int storage_query_turn(storage_actor_t *self, uint64_t now_ms) {
             *at = item->next;
             query_free(item);
         }
-        if (!budget) {
+        if (over || !budget) {
             self->busy = true;
             break;
         }

@@ -42,6 +42,8 @@ int storage_detail_set(char *detail, size_t size, const char *what, int rc) {
 
 void storage_state_set(storage_actor_t *self) {
     state_history_keep(self->state, self->options.keep_bytes, self->options.keep_revisions);
+    if (self->options.memory_bytes) /* a revision is copied several times on its way to a watch */
+        state_history_bound(self->state, self->options.memory_bytes / 24);
     state_heads_limit(self->state, self->sizes.heads);
     state_audit_set(self->state, storage_audit_command, self);
     state_busy_set(self->state, self->options.busy, self->options.hint);

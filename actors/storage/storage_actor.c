@@ -81,10 +81,6 @@ static void storage_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
     }
 }
 
-bool storage_settled(const storage_actor_t *self) {
-    return !self->settle_ms;
-}
-
 static void settle_turn(storage_actor_t *self, uint64_t now_ms) {
     if (!self->settle_ms || self->state_lost)
         return;
@@ -149,6 +145,8 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
     if (rc == 0)
         rc = storage_query_turn(self, now_ms);
     if (rc == 0)
+        rc = storage_scan_turn(self, now_ms);
+    if (rc == 0)
         rc = storage_history_turn(self, now_ms);
     if (rc == 0 && self->state)
         rc = storage_view_turn(self, now_ms);
@@ -178,7 +176,7 @@ static uint64_t storage_deadline(const void *hint, uint64_t now_ms) {
     const storage_actor_t *self = hint;
     if (self->busy)
         return now_ms;
-    uint64_t at = storage_ask_ms(self);
+    uint64_t at = earlier(storage_ask_ms(self), storage_scan_deadline(self, now_ms));
     if (self->dirty_ms && !self->flushing && !self->damage.stalled)
         at = earlier(at, storage_flush_ms(self));
     if (self->release_ms && !self->flushing)
@@ -288,6 +286,8 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
     if (!self->options.segment_bytes)
         self->options.segment_bytes = self->sizes.segment;
     space_open(&self->space, &self->options);
+    if (!self->options.slice_bytes)
+        self->options.slice_bytes = STORAGE_SLICE_BYTES;
     self->post = options->post;
     self->log = options->log;
     snprintf(self->home, sizeof self->home, "%s", options->home);
@@ -299,6 +299,8 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
     int rc = worker_new(&self->flusher, options->workers);
     if (rc == 0)
         rc = worker_new(&self->reserver, options->workers);
+    if (rc == 0)
+        rc = worker_new(&self->scans.reader.worker, options->workers);
     if (rc == 0)
         rc = storage_home_open(self, detail, detail_size);
     bool vacates = rc == 0 && options->join && storage_home_unused(self);
@@ -318,6 +320,8 @@ void storage_actor_destroy(storage_actor_t **self_p) {
     storage_actor_t *self = *self_p;
     if (!self)
         return;
+    reader_reset(&self->scans.reader);
+    worker_destroy(&self->scans.reader.worker);
     worker_destroy(&self->flusher);
     worker_destroy(&self->reserver);
     if (self->state)
@@ -337,10 +341,8 @@ void storage_actor_destroy(storage_actor_t **self_p) {
     *self_p = NULL;
 }
 
-worker_t *storage_actor_flusher(storage_actor_t *self) {
-    return self->flusher;
-}
-
-worker_t *storage_actor_reserver(storage_actor_t *self) {
-    return self->reserver;
+worker_t *storage_actor_worker(storage_actor_t *self, unsigned number) {
+    worker_t *const workers[STORAGE_WORKERS] = {self->flusher, self->reserver,
+                                                self->scans.reader.worker};
+    return workers[number];
 }

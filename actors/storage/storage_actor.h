@@ -46,6 +46,7 @@ typedef struct storage_options {
      * STATE_FLUSH_MS, STORAGE_DIGEST_STEP, as state_bury_set has it, and as scrub.c */
     uint64_t segment_bytes, keep_bytes, keep_revisions, chunk_bytes, flush_ms, digest_step;
     uint64_t bury_keys, scrub_ms;
+    uint64_t slice_bytes; /* effort of one attempt at a scan; 0: STORAGE_SLICE_BYTES */
     uint64_t memory_bytes; /* that this actor may use; 0: there is no limit */
     uint64_t volume_bytes; /* the size of the home's file system; 0: no reserve is kept (space.h) */
     uint64_t quota_bytes;  /* that the state may take on disk; 0: there is no quota */
@@ -63,9 +64,9 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
                       size_t detail_size);
 void storage_actor_destroy(storage_actor_t **self);
 
-/* For the loop: workers to watch (worker_fd, worker_collect). */
-worker_t *storage_actor_flusher(storage_actor_t *self);
-worker_t *storage_actor_reserver(storage_actor_t *self);
+/* For the loop: workers to watch, by a number below STORAGE_WORKERS (worker_fd, worker_collect). */
+#define STORAGE_WORKERS 3u
+worker_t *storage_actor_worker(storage_actor_t *self, unsigned number);
 
 extern const actor_ops_t storage_actor_ops;
 

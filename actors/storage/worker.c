@@ -17,7 +17,8 @@ struct worker {
     worker_mode_t mode;
     pthread_t thread;
     pthread_mutex_t lock;
-    pthread_cond_t wake;
+    pthread_cond_t wake, idle;
+    bool running;  /* a job is being run; guarded by lock */
     bool stopping; /* guarded by lock, as are the queues */
     queue_t waiting, finished;
     int fd;
@@ -50,9 +51,12 @@ static void *worker_main(void *hint) {
             pthread_cond_wait(&self->wake, &self->lock);
             continue;
         }
+        self->running = true;
         pthread_mutex_unlock(&self->lock);
         job->run(job);
         pthread_mutex_lock(&self->lock);
+        self->running = false;
+        pthread_cond_signal(&self->idle);
         queue_push(&self->finished, job);
         (void) eventfd_write(self->fd, 1); /* cannot fail: the counter never comes near its limit */
     }
@@ -71,6 +75,7 @@ int worker_new(worker_t **out, worker_mode_t mode) {
     self->fd = -1;
     pthread_mutex_init(&self->lock, NULL);
     pthread_cond_init(&self->wake, NULL);
+    pthread_cond_init(&self->idle, NULL);
     if (mode == WORKER_THREAD) {
         self->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
         if (self->fd < 0 || !thread_start(&self->thread, worker_main, self)) {
@@ -100,6 +105,7 @@ void worker_destroy(worker_t **self_p) {
     if (self->fd >= 0)
         close(self->fd);
     pthread_cond_destroy(&self->wake);
+    pthread_cond_destroy(&self->idle);
     pthread_mutex_destroy(&self->lock);
     free(self);
     *self_p = NULL;
@@ -115,6 +121,16 @@ void worker_submit(worker_t *self, worker_job_t *job) {
     queue_push(&self->waiting, job);
     pthread_cond_signal(&self->wake);
     pthread_mutex_unlock(&self->lock);
+}
+
+void worker_wait(worker_t *self) {
+    while (worker_step(self))
+        continue;
+    pthread_mutex_lock(&self->lock);
+    while (self->running || self->waiting.first)
+        pthread_cond_wait(&self->idle, &self->lock);
+    pthread_mutex_unlock(&self->lock);
+    worker_collect(self);
 }
 
 bool worker_waiting(const worker_t *self) {

@@ -31,6 +31,8 @@ void worker_destroy(worker_t **self);
 void worker_submit(worker_t *self, worker_job_t *job);
 /* Calls `done` of each finished job. */
 void worker_collect(worker_t *self);
+/* Waits until all jobs have run, and collects them. */
+void worker_wait(worker_t *self);
 /* WORKER_DEFERRED: runs the oldest job that waits, to be collected as any. False: none waits. */
 bool worker_step(worker_t *self);
 bool worker_waiting(const worker_t *self); /* WORKER_DEFERRED: would it run one? */

@@ -16,6 +16,7 @@
 #include "broker/address.h"
 #include "broker/error.h"
 #include "broker/limits.h"
+#include "broker/message/message.h"
 #include "broker/pack/unpack.h"
 #include "broker/rpc/internal.h"
 
@@ -268,9 +269,9 @@ static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_e
     case PARAM_COMPARES:
         return rpc_compares_decode(rest, &out->compares, error);
     case PARAM_THEN:
-        return rpc_operations_decode(rest, "then", &out->then, error);
+        return rpc_operations_decode(rest, "then", &out->then, out, error);
     case PARAM_ELSE:
-        return rpc_operations_decode(rest, "else", &out->otherwise, error);
+        return rpc_operations_decode(rest, "else", &out->otherwise, out, error);
     case PARAM_SNAPSHOT:
     case PARAM_CHUNK:
         wanted = "a snapshot and its chunk are integers from 0 to 2^53-1";
@@ -311,6 +312,8 @@ static int options_decode(slice_t *rest, size_t count, request_t *out, rpc_error
             return rpc_invalid(error, wanted);
     }
     out->reads_alone = seen & (OPTION_AS | OPTION_LIVES);
+    if (seen & OPTION_COUNT)
+        out->level = LEVEL_BOUNDS;
     return options_check(out, error);
 }
 
@@ -321,6 +324,13 @@ static int fence_decode(slice_t *rest, request_t *out) {
     out->has_fence = true;
     int rc = rpc_bytes_decode(rest, 1, LIMIT_KEY_BYTES, &out->fence_key);
     return rc == 0 ? uint_decode(rest, 0, LIMIT_INTEGER, &out->fence_token) : rc;
+}
+
+static int count_decode(slice_t *rest, request_t *out) {
+    bool count = true;
+    int rc = bool_decode(rest, &count);
+    out->uncounted = !count;
+    return rc;
 }
 
 static int option_decode(unsigned option, slice_t *rest, request_t *out, const char **wanted) {
@@ -340,6 +350,9 @@ static int option_decode(unsigned option, slice_t *rest, request_t *out, const c
     case OPTION_COUNT_ONLY:
         *wanted = "count_only is true or false";
         return bool_decode(rest, &out->count_only);
+    case OPTION_COUNT:
+        *wanted = "count is true or false";
+        return count_decode(rest, out);
     case OPTION_REVERSE:
         *wanted = "reverse is true or false";
         return bool_decode(rest, &out->reverse);
@@ -400,6 +413,8 @@ static int options_check(const request_t *out, rpc_error_t *error) {
         return rpc_invalid(error, "ttl_ms and lease exclude each other");
     if ((out->client.size != 0) != (out->seq != 0))
         return rpc_invalid(error, "client and seq go together");
+    if (out->uncounted && out->count_only)
+        return rpc_invalid(error, "count_only and count: false exclude each other");
     if (out->method == METHOD_LOCK && out->ttl_ms == 0)
         return rpc_invalid(error, "a lock needs ttl_ms");
     if (out->method == METHOD_USER_REKEY && !out->public_keys.size)

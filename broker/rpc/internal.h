@@ -53,6 +53,7 @@ typedef enum {
     OPTION_WRITE = 1 << 18,
     OPTION_AS = 1 << 19,
     OPTION_LIVES = 1 << 20,
+    OPTION_COUNT = 1 << 21,
     OPTIONS_NONE = 0,
     OPTIONS_WATCH = OPTION_FROM | OPTION_WAIT_MS,
     OPTIONS_ONCE = OPTION_CLIENT | OPTION_SEQ,
@@ -78,7 +79,9 @@ int rpc_bytes_decode(slice_t *rest, size_t min, size_t max, slice_t *out);
 int rpc_invalid(rpc_error_t *error, const char *text);
 /* Reads a list of compares, or of operations, and checks each; *out is the list with its head. */
 int rpc_compares_decode(slice_t *rest, slice_t *out, rpc_error_t *error);
-int rpc_operations_decode(slice_t *rest, const char *branch, slice_t *out, rpc_error_t *error);
+/* `txn` also learns whether the operations write, and which cluster version they need. */
+int rpc_operations_decode(slice_t *rest, const char *branch, slice_t *out, request_t *txn,
+                          rpc_error_t *error);
 /* Reads a list of public keys, or of directories; *out is the list without its head. DRAX_EPROTO. */
 int rpc_public_keys_decode(slice_t *rest, slice_t *out);
 int rpc_directories_decode(slice_t *rest, slice_t *out);

@@ -26,7 +26,8 @@ static const method_spec_t methods[METHOD_END] = {
     [METHOD_LIST] = {"list", READ, {PARAM_DIRECTORY},
         OPTION_KEYS_ONLY | OPTION_LIMIT | OPTION_AFTER | OPTION_STALE | OPTION_AS | OPTION_LIVES},
     [METHOD_RANGE] = {"range", READ, {PARAM_START, PARAM_END},
-        OPTION_LIMIT | OPTION_REVERSE | OPTION_KEYS_ONLY | OPTION_COUNT_ONLY | OPTION_STALE},
+        OPTION_LIMIT | OPTION_REVERSE | OPTION_KEYS_ONLY | OPTION_COUNT_ONLY | OPTION_STALE |
+        OPTION_COUNT},
     [METHOD_DELETE_TREE] = {"delete_tree", WRITE, {PARAM_DIRECTORY}, OPTIONS_WRITE},
     [METHOD_ATOMIC_PUT] = {"atomic_put", WRITE, {PARAM_KEY, PARAM_VALUE, PARAM_PREVIOUS},
         OPTIONS_PUT},
@@ -81,7 +82,7 @@ static const struct {
     {"value", OPTION_VALUE},           {"admin", OPTION_ADMIN},
     {"keys", OPTION_KEYS},             {"read", OPTION_READ},
     {"write", OPTION_WRITE},           {"as", OPTION_AS},
-    {"lives", OPTION_LIVES},
+    {"lives", OPTION_LIVES},           {"count", OPTION_COUNT},
 };
 /* clang-format on */
 
@@ -110,6 +111,11 @@ const method_spec_t *method_spec(method_t method) {
 
 method_kind_t method_kind(method_t method) {
     return method_spec(method)->kind;
+}
+
+method_kind_t request_kind(const request_t *request) {
+    bool reads = request->method == METHOD_TXN && !request->txn_writes;
+    return reads ? METHOD_KIND_READ : method_kind(request->method);
 }
 
 bool method_changes_user(method_t method) {

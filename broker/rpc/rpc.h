@@ -111,6 +111,9 @@ typedef struct request {
     bool has_previous; /* previous was given and is not nil */
     uint64_t previous;
     bool stale, keys_only, count_only, reverse, lives;
+    bool uncounted; /* range: `count` is false */
+    bool txn_writes; /* txn: one of its branches has a write */
+    unsigned level;  /* the cluster version from which on the log may hold it */
     uint64_t limit; /* 0: none */
     bool reads_alone; /* an option was named, if only as nil, that no entry of the log may have */
     bool has_after;
@@ -140,6 +143,9 @@ typedef struct request {
     sender_t sender;                   /* from command_decode */
     uint64_t known; /* from query_decode: the gateway has the value of this index; 0: of none */
 } request_t;
+
+/* As method_kind, except that a transaction without a write in either branch is a read. */
+method_kind_t request_kind(const request_t *request);
 
 /* Why a request was refused: a code of the protocol and a sentence. Static or in-struct storage. */
 typedef struct rpc_error {

@@ -169,7 +169,8 @@ int rpc_compares_decode(slice_t *rest, slice_t *out, rpc_error_t *error) {
     return 0;
 }
 
-int rpc_operations_decode(slice_t *rest, const char *branch, slice_t *out, rpc_error_t *error) {
+int rpc_operations_decode(slice_t *rest, const char *branch, slice_t *out, request_t *txn,
+                          rpc_error_t *error) {
     txn_list_t list;
     request_t operation;
     if (txn_list_open(&list, *rest) != 0 || list.left > LIMIT_TXN_OPERATIONS)
@@ -178,6 +179,8 @@ int rpc_operations_decode(slice_t *rest, const char *branch, slice_t *out, rpc_e
         int rc = operation_decode(&list.rest, &operation, error);
         if (rc)
             return place_tell(error, branch, at, rc);
+        txn->txn_writes |= method_kind(operation.method) == METHOD_KIND_WRITE;
+        txn->level = operation.level > txn->level ? operation.level : txn->level;
     }
     list_take(rest, list.rest, out);
     return 0;

@@ -29,7 +29,8 @@ void meta_encode(const meta_t *self, buffer_t *out) {
     buffer_t config = {0};
     if (self->config.index && codec_config_encode(&config, &self->config))
         config.failed = true;
-    size_add(out, self->graves         ? META_FORMAT_GRAVES
+    uint32_t with_graves = self->numbered_graves ? META_FORMAT_NUMBERED : META_FORMAT_GRAVES;
+    size_add(out, self->graves         ? with_graves
                   : self->config.level ? META_FORMAT_LEVEL
                                        : META_FORMAT);
     number_add(out, self->applied);
@@ -73,9 +74,10 @@ int meta_decode(meta_t *out, slice_t bytes) {
     if (bytes.size < HEAD_BYTES + 4)
         return DRAX_ECORRUPT;
     uint32_t format = be32_read(bytes.data);
-    if (format < META_FORMAT || format > META_FORMAT_GRAVES)
+    if (format < META_FORMAT || format > META_FORMAT_NUMBERED)
         return DRAX_EVERSION;
-    out->graves = format == META_FORMAT_GRAVES;
+    out->graves = format >= META_FORMAT_GRAVES;
+    out->numbered_graves = format == META_FORMAT_NUMBERED;
     uint64_t *const fields[] = {&out->applied, &out->term,  &out->revision, &out->time_ms,
                                 &out->digest,  &out->keys,  &out->expiring, &out->leases,
                                 &out->granted, &out->locks, &out->waiters,  &out->queued};

@@ -38,6 +38,16 @@ static void key_add_client(record_key_t *out, slice_t client) {
     key_add(out, client);
 }
 
+void record_key_copy(record_key_t *out, slice_t key) {
+    memmove(out->bytes, key.data, key.size);
+    out->size = key.size;
+}
+
+void record_key_after(record_key_t *out, slice_t key) {
+    record_key_copy(out, key);
+    out->bytes[out->size++] = 0;
+}
+
 void record_key_user(record_key_t *out, slice_t key) {
     key_begin(out, PREFIX_USER);
     key_add(out, key);
@@ -92,10 +102,12 @@ void record_key_used(record_key_t *out, uint64_t used_ms, slice_t client) {
     key_add_client(out, client);
 }
 
-void record_key_grave(record_key_t *out, uint64_t revision, uint64_t lease) {
+void record_key_grave(record_key_t *out, uint64_t revision, uint64_t lease, uint64_t number) {
     key_begin(out, PREFIX_GRAVE);
     key_add_number(out, revision);
     key_add_number(out, lease);
+    if (number)
+        key_add_number(out, number);
 }
 
 int record_key_user_parse(slice_t key, slice_t *user_key) {
@@ -183,9 +195,10 @@ int record_key_used_parse(slice_t key, uint64_t *used_ms, slice_t *client) {
     return 0;
 }
 
-int record_key_grave_parse(slice_t key, uint64_t *revision, uint64_t *lease) {
-    if (key.size != 17 || key.data[0] != PREFIX_GRAVE)
+int record_key_grave_parse(slice_t key, uint64_t *revision, uint64_t *lease, uint64_t *number) {
+    if ((key.size != 17 && key.size != 25) || key.data[0] != PREFIX_GRAVE)
         return DRAX_ECORRUPT;
+    *number = key.size == 25 ? be64_read(key.data + 17) : 0;
     *revision = be64_read(key.data + 1);
     *lease = be64_read(key.data + 9);
     return 0;

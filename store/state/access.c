@@ -144,6 +144,7 @@ static int keep(state_t *self, slice_t name, const principal_t *is) {
         principal_write(is, &self->record);
     self->author = &principal_anybody;
     self->access_changed = true;
+    usage_users_changed(&self->usage);
     principals_remove(&self->principals, name);
     if (!is)
         return state_pair_clear(self, record_key(&key));
@@ -199,5 +200,7 @@ int access_apply(state_t *self, const request_t *request, outcome_t *out) {
     rpc_success(&self->outcome);
     access_pack(&self->outcome, &is);
     deed_tell(self, request);
-    return keep(self, request->key, request->method == METHOD_USER_REMOVE ? NULL : &is);
+    bool removes = request->method == METHOD_USER_REMOVE;
+    int rc = keep(self, request->key, removes ? NULL : &is);
+    return rc == 0 && removes && state_bounded(self) ? waiters_deny(self) : rc;
 }

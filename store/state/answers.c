@@ -54,9 +54,16 @@ int answer_find(state_t *self, slice_t client, uint64_t seq, answer_t *out) {
     int rc = page_load(self, client, seq / ANSWERS_PAGE, &key, &at);
     if (rc == 0)
         rc = page_find(at.value, seq % ANSWERS_PAGE, out, &above);
-    if (rc == 0 && out->code == ANSWER_APART)
-        rc = outcome_load(self, client, seq, out, &key, &at);
     return rc;
+}
+
+int answer_outcome_load(state_t *self, slice_t client, uint64_t seq, answer_t *answer) {
+    record_key_t key;
+    found_t at;
+    int rc = budget_spend(&self->budget, LIMIT_KEY_COST_BYTES);
+    if (rc == 0)
+        rc = outcome_load(self, client, seq, answer, &key, &at);
+    return rc ? rc : budget_spend(&self->budget, answer->outcome.size);
 }
 
 int answer_add(state_t *self, slice_t client, uint64_t seq, const answer_t *answer,
@@ -85,7 +92,7 @@ int answer_add(state_t *self, slice_t client, uint64_t seq, const answer_t *answ
         rc = state_pair_set(self, record_key(&key), answer->outcome);
     }
     self->meta.digest += answer_hash(answer, client, seq);
-    return rc;
+    return rc ? rc : usage_answer_change(self, client, answer->outcome.size, 1);
 }
 
 static int page_lowest(slice_t page, unsigned *lowest) {
@@ -161,6 +168,8 @@ int answer_drop(state_t *self, slice_t client, uint64_t seq, uint64_t *next) {
         return rc;
     self->meta.digest -= answer_hash(&answer, client, seq);
     if (answer.code == ANSWER_APART)
+        rc = usage_answer_change(self, client, answer.outcome.size, -1);
+    if (rc == 0 && answer.code == ANSWER_APART)
         rc = state_pair_delete(self, &at, record_key(&key));
     *next = page * ANSWERS_PAGE + above;
     return rc || above < ANSWERS_PAGE ? rc : lowest_find(self, client, page, next);

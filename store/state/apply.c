@@ -31,6 +31,8 @@ int state_apply(state_t *self, const entry_t *entry, state_applied_t *out) {
     meta_mark(&self->meta, entry->index);
     if (entry->time_ms > self->meta.time_ms)
         self->meta.time_ms = entry->time_ms;
+    budget_begin(&self->budget, UINT64_MAX);
+    self->entry_overlay_bytes = overlay_bytes(self->overlay);
     int rc = entry_apply(self, entry, out);
     if (rc == 0)
         rc = session_sweep(self);
@@ -146,6 +148,7 @@ static int block_apply(state_t *self, block_t *block) {
         uint64_t waits;
         buffer_reset(&self->outcome);
         rc = command_apply(self, command, block, &waits);
+        budget_command_end(&self->budget);
         if (rc == 0)
             rc = history_command(self);
         if (rc == 0 && self->outcome.failed)
@@ -240,15 +243,42 @@ static int method_apply(state_t *self, const request_t *request, outcome_t *out)
     }
 }
 
+static int budget_refuse(state_t *self, rpc_code_t code, outcome_t *out) {
+    buffer_reset(&self->outcome);
+    *out = (outcome_t){.code = code, .text = "too much was asked for at once; send it again"};
+    return 0;
+}
+
+/* A request that exceeds the budget is taken back. A transaction does that by itself, and a change
+ * of users costs nothing. */
+static int budgeted_apply(state_t *self, const request_t *request, outcome_t *out) {
+    bool undoable = budget_limited(&self->budget) && request->method != METHOD_TXN &&
+                    !method_changes_user(request->method);
+    int rc = state_bounded(self) ? usage_prepare(self, request) : 0;
+    if (rc == 0 && undoable) {
+        savepoint_t before = changes_begin(self);
+        rc = method_apply(self, request, out);
+        if (rc == 0)
+            changes_keep(self);
+        else
+            changes_undo(self, &before);
+    } else if (rc == 0) {
+        rc = method_apply(self, request, out);
+    }
+    return rc == DRAX_EBUDGET ? budget_refuse(self, RPC_UNAVAILABLE, out) : rc;
+}
+
 /* Once, when the request says who asks. */
 static int request_serve(state_t *self, const request_t *request, outcome_t *out) {
     session_use_t use;
     if (!request->client.size)
-        return method_apply(self, request, out);
+        return budgeted_apply(self, request, out);
     int rc = session_begin(self, request, &use, out);
+    if (rc == DRAX_EBUDGET) /* it was applied before, but its stored answer does not fit now */
+        return budget_refuse(self, RPC_TIMEOUT, out);
     if (rc)
         return rc < 0 ? rc : 0;
-    rc = method_apply(self, request, out);
+    rc = budgeted_apply(self, request, out);
     if (rc || out->waits || out->code == RPC_UNAVAILABLE) /* not applied, or not yet */
         return rc;
     return session_end(self, &use, out);
@@ -266,7 +296,7 @@ static int request_refuse(state_t *self, const request_t *request, const refusal
     if (refusal->code == RPC_PERMISSION_DENIED)
         state_audit(self, true, refusal->text);
     if (rc)
-        return rc < 0 ? rc : 0;
+        return rc < 0 && rc != DRAX_EBUDGET ? rc : 0;
     return session_end(self, &use, out);
 }
 
@@ -283,6 +313,8 @@ static int sender_serve(state_t *self, request_t *request, outcome_t *out) {
     int rc = request->client.size ? owned_name(self, request, self->client) : 0;
     if (rc)
         return rc;
+    if (state_bounded(self))
+        budget_command_begin(&self->budget);
     return refused ? request_refuse(self, request, &refusal, out)
                    : request_serve(self, request, out);
 }

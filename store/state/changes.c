@@ -11,6 +11,7 @@ savepoint_t changes_begin(state_t *self) {
     assert(!self->changing);
     self->changing = true;
     overlay_begin(self->overlay);
+    usage_each(&self->usage, overlay_begin);
     const meta_t *meta = &self->meta;
     return (savepoint_t){
         .revision = meta->revision,
@@ -47,11 +48,24 @@ void changes_keep(state_t *self) {
         head_keep(self, node);
     self->changing = false;
     overlay_commit(self->overlay);
+    usage_each(&self->usage, overlay_commit);
+}
+
+/* What was remembered about the key while it was changed does not hold any more. */
+static void key_forget(state_t *self, slice_t pair_key) {
+    if (pair_key.data[0] != PREFIX_USER)
+        return;
+    counts_forget_key(&self->counts, pair_key);
+    graves_written(&self->graves, pair_key);
 }
 
 void changes_undo(state_t *self, const savepoint_t *before) {
+    const overlay_node_t *node;
+    for (size_t i = 0; (node = overlay_changed(self->overlay, i)); i++)
+        key_forget(self, overlay_node_key(node));
     self->changing = false;
     overlay_rollback(self->overlay);
+    usage_each(&self->usage, overlay_rollback);
     meta_t *meta = &self->meta;
     meta->revision = before->revision;
     meta->digest = before->digest;
@@ -64,7 +78,10 @@ void changes_undo(state_t *self, const savepoint_t *before) {
     memcpy(self->dues, before->dues, sizeof self->dues);
     self->settled.size = before->settled_size;
     self->settled_count = before->settled_count;
-    while (self->graves.count > before->graves)
-        graves_remove(&self->graves, self->graves.items[self->graves.count - 1]);
+    while (self->graves.count > before->graves) {
+        grave_t *grave = self->graves.items[self->graves.count - 1];
+        grave_counts_forget(self, grave);
+        graves_remove(&self->graves, grave);
+    }
     history_rewind(&self->history, &before->history);
 }

@@ -26,7 +26,7 @@ static int held_gather(state_t *self, grave_t *grave, size_t most, merge_t *walk
         if (grave->lease)
             rc = lease_pair_find(users, walk->key);
         if (rc == 0 && graves_hold(&self->graves, at->key, at->value))
-            rc = user_gather(self, at);
+            rc = user_gather(self, at->key, at->value);
         if (rc == 0)
             rc = merge_next(walk);
     }
@@ -49,25 +49,14 @@ static int pairs_gather(state_t *self, grave_t *grave, size_t most, bool *more) 
     return rc == 0 && self->pairs.failed ? DRAX_ENOMEM : rc;
 }
 
-static int pairs_clear(state_t *self) {
-    user_t user;
-    int rc = 0;
-    for (size_t at = 0; rc == 0 && at < self->pairs.size;) {
-        rc = user_gathered(self, &at, &user);
-        if (rc == 0)
-            rc = user_erase(self, &user);
-    }
-    return rc;
-}
-
 static int grave_clear(state_t *self, grave_t *grave, size_t most) {
     bool more;
     int rc = pairs_gather(self, grave, most, &more);
     if (rc == 0)
-        rc = pairs_clear(self);
+        rc = users_erase(self);
     if (rc == 0 && !more) {
         record_key_t key;
-        record_key_grave(&key, grave->revision, grave->lease);
+        grave_key(grave, &key);
         graves_remove(&self->graves, grave);
         rc = state_pair_clear(self, record_key(&key));
     }

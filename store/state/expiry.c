@@ -109,7 +109,7 @@ static int due_gather(state_t *self, due_kind_t kind, uint64_t time_ms, size_t m
  */
 static int key_add(state_t *self, slice_t key, size_t *count) {
     user_t user;
-    int rc = user_load(self, key, &user);
+    int rc = user_head_load(self, key, &user);
     if (rc)
         return rc;
     if (user.buried) {
@@ -214,7 +214,7 @@ int state_clock_block(state_t *self, buffer_t *out) {
 
 static int key_expire(state_t *self, const expire_item_t *item) {
     user_t user;
-    int rc = user_load(self, item->key, &user);
+    int rc = user_head_load(self, item->key, &user);
     if (rc)
         return rc;
     if (!user.exists || user.record.index != item->mark || !user.record.due_ms ||
@@ -236,6 +236,8 @@ static int lease_expire(state_t *self, const expire_item_t *item) {
 int expiry_apply(state_t *self, expire_t *command, outcome_t *out) {
     expire_item_t item;
     while (expire_next(command, &item) == 1) {
+        if (item.lease && state_bounded(self) && budget_spent(&self->budget))
+            continue; /* it stays due, and a later entry ends it */
         int rc = item.lease ? lease_expire(self, &item) : key_expire(self, &item);
         if (rc)
             return rc;

@@ -8,6 +8,7 @@
 
 #include "broker/error.h"
 
+#define GAP_RECORDS 64u         /* a walk remembers a run of at least so many deleted keys */
 #define SINCE_BYTES (16u << 20) /* more is not remembered: walks then go over all that is gone */
 
 /* ---- the list ---- */
@@ -27,11 +28,24 @@ grave_t *graves_add(graves_t *self, uint64_t revision, uint64_t lease, slice_t p
         return NULL;
     grave->revision = revision;
     grave->lease = lease;
+    for (size_t i = self->count; !lease && i-- > 0 && items[i]->revision == revision;)
+        grave->number += !items[i]->lease;
     grave->prefix.size = prefix.size;
     memcpy(grave->prefix.bytes, prefix.data, prefix.size);
     grave->next = grave->prefix;
     items[self->count++] = grave;
     return grave;
+}
+
+void grave_key(const grave_t *grave, record_key_t *out) {
+    record_key_grave(out, grave->revision, grave->lease, grave->number);
+}
+
+bool graves_numbered(const graves_t *self) {
+    for (size_t i = 0; i < self->count; i++)
+        if (self->items[i]->number)
+            return true;
+    return false;
 }
 
 void graves_remove(graves_t *self, grave_t *grave) {
@@ -40,21 +54,26 @@ void graves_remove(graves_t *self, grave_t *grave) {
         at++;
     grave_free(grave);
     memmove(self->items + at, self->items + at + 1, (--self->count - at) * sizeof(void *));
+    gaps_clear(&self->gaps); /* the deletion may have been taken back */
 }
 
 void graves_free(graves_t *self) {
     for (size_t i = 0; i < self->count; i++)
         grave_free(self->items[i]);
     free(self->items);
+    gaps_clear(&self->gaps);
     *self = (graves_t){0};
 }
 
 static int grave_read(graves_t *self, slice_t key, slice_t value) {
-    uint64_t revision, lease;
-    if (record_key_grave_parse(key, &revision, &lease) || !value.size ||
+    uint64_t revision, lease, number;
+    if (record_key_grave_parse(key, &revision, &lease, &number) || !value.size ||
         value.size >= RECORD_KEY_BYTES)
         return DRAX_ECORRUPT;
-    return graves_add(self, revision, lease, value) ? 0 : DRAX_ENOMEM;
+    grave_t *grave = graves_add(self, revision, lease, value);
+    if (grave)
+        grave->number = number;
+    return grave ? 0 : DRAX_ENOMEM;
 }
 
 int graves_load(graves_t *self, kv_iterator_t *at) {
@@ -104,6 +123,7 @@ int lease_pair_find(merge_t *users, slice_t under) {
 }
 
 void graves_written(graves_t *self, slice_t pair_key) {
+    gaps_fill(&self->gaps, pair_key);
     for (size_t i = 0; i < self->count; i++) {
         grave_t *grave = self->items[i];
         if (!grave->since || !in_directory(grave, pair_key))
@@ -141,15 +161,37 @@ static int grave_pass(const grave_t *grave, merge_t *walk) {
     return merge_seek_before(walk, record_key(&target));
 }
 
+static int gap_pass(const gap_t *gap, merge_t *walk) {
+    return walk->reverse ? merge_seek_before(walk, gap->low) : merge_seek(walk, gap->high);
+}
+
+/* The grave that holds the record where the walk stands; NULL also at a damaged record: who reads
+ * it finds out. */
+static const grave_t *grave_at(const graves_t *self, const merge_t *walk) {
+    record_t record;
+    bool user = self->count && walk->valid && walk->key.data[0] == PREFIX_USER;
+    return user && record_parse(walk->value, &record) == 0 ? graves_of(self, walk->key, &record)
+                                                           : NULL;
+}
+
 static int held_pass(graves_t *self, merge_t *walk, int rc) {
-    while (rc == 0 && self->count && walk->valid && walk->key.data[0] == PREFIX_USER) {
-        record_t record;
-        const grave_t *grave =
-            record_parse(walk->value, &record) == 0 ? graves_of(self, walk->key, &record) : NULL;
-        if (!grave)
-            break; /* also at a damaged record: who reads it finds out */
-        self->passed++;
-        rc = grave_pass(grave, walk);
+    record_key_t first, last;
+    size_t passed = 0;
+    for (const grave_t *grave; rc == 0 && (grave = grave_at(self, walk)); passed++) {
+        const gap_t *gap = gaps_find(&self->gaps, walk->key, false);
+        if (!passed)
+            record_key_copy(&first, walk->key);
+        record_key_copy(&last, walk->key);
+        uint64_t step = gap || grave->since ? EFFORT_WALK_BYTES : LIMIT_KEY_COST_BYTES;
+        rc = budget_effort(self->budget, step + walk->key.size + walk->value.size);
+        if (rc == 0)
+            rc = gap ? gap_pass(gap, walk) : grave_pass(grave, walk);
+    }
+    self->passed += passed;
+    if (passed >= GAP_RECORDS) {
+        record_key_t *low = walk->reverse ? &last : &first, *high = walk->reverse ? &first : &last;
+        record_key_after(high, record_key(high));
+        gaps_add(&self->gaps, &(gap_t){.low = record_key(low), .high = record_key(high)});
     }
     return rc;
 }

@@ -10,12 +10,15 @@
 #ifndef DRAX_STORE_STATE_GRAVES_H
 #define DRAX_STORE_STATE_GRAVES_H
 
+#include "store/kv/gaps.h"
 #include "store/overlay/merge.h"
 #include "store/record/record.h"
+#include "store/state/budget.h"
 
 typedef struct grave {
     uint64_t revision;   /* at which its keys went */
     uint64_t lease;      /* that they were on; 0: they were in a directory */
+    uint64_t number;     /* tells apart the directories that one transaction deleted */
     record_key_t prefix; /* of the pairs to be cleared: users' keys, or those under the lease */
     record_key_t next;   /* clearing goes on here */
     overlay_t *since;    /* pairs written in the directory since then, so that walks find them among
@@ -25,11 +28,17 @@ typedef struct grave {
 typedef struct graves {
     grave_t **items;
     size_t count;
-    size_t passed; /* records that walks went over in vain since the last clearing */
+    size_t passed;    /* records that walks went over in vain since the last clearing */
+    gaps_t gaps;      /* where walks did that */
+    budget_t *budget; /* that walks spend their effort from; borrowed. NULL: there are no walks */
 } graves_t;
 
 /* `prefix` begins with the kind of pair. NULL: out of memory. */
 grave_t *graves_add(graves_t *self, uint64_t revision, uint64_t lease, slice_t prefix);
+/* The key of its record. */
+void grave_key(const grave_t *grave, record_key_t *out);
+/* Has one of them a number? */
+bool graves_numbered(const graves_t *self);
 void graves_remove(graves_t *self, grave_t *grave);
 void graves_free(graves_t *self);
 /* Those whose records the iterator finds. DRAX_ECORRUPT, DRAX_ENOMEM, … */
@@ -44,7 +53,8 @@ int lease_pair_find(merge_t *users, slice_t under);
 /* The user's key was written. */
 void graves_written(graves_t *self, slice_t pair_key);
 
-/* As merge_seek, merge_seek_before and merge_next, among users' keys that exist. */
+/* As merge_seek, merge_seek_before and merge_next, among users' keys that exist. Also
+ * DRAX_EBUDGET, in a read that may be interrupted. */
 int graves_seek(graves_t *self, merge_t *walk, slice_t key);
 int graves_seek_before(graves_t *self, merge_t *walk, slice_t key);
 int graves_next(graves_t *self, merge_t *walk);

@@ -6,7 +6,8 @@
  * those in memory: so no record names an entry that is gone, nor does one after a crash.
  *
  * A block whose commands change very much leaves several. One revision that alone is more than
- * JOURNAL_KEEP_BYTES, as clients are told of it, leaves none, and takes all before it along.
+ * state_history_bound allows, as clients are told of it, leaves none, and takes all before it
+ * along.
  *
  * Invariants
  *  1. The newest record always stays: its total is where the next one goes on.
@@ -76,7 +77,6 @@ int history_store(state_t *self) {
 }
 
 void history_block(state_t *self, slice_t payload) {
-    self->history.most = JOURNAL_KEEP_BYTES;
     self->history_apart = false;
     history_begin(&self->history, self->meta.applied + 1, payload);
 }
@@ -119,6 +119,10 @@ uint64_t state_history_index(const state_t *self) {
 void state_history_keep(state_t *self, uint64_t bytes, uint64_t revisions) {
     self->keep_bytes = bytes;
     self->keep_revisions = revisions;
+}
+
+void state_history_bound(state_t *self, uint64_t bytes) {
+    self->history.most = bytes < JOURNAL_KEEP_BYTES ? bytes : JOURNAL_KEEP_BYTES;
 }
 
 static int oldest_read(merge_t *walk, uint64_t from, history_reader_t *out) {
@@ -382,7 +386,7 @@ static int from_seek(merge_t *walk, uint64_t from, history_reader_t *record) {
 }
 
 static int records_take(merge_t *walk, const history_query_t *query, const history_source_t *source,
-                        buffer_t *out, history_page_t *page) {
+                        budget_t *budget, buffer_t *out, history_page_t *page) {
     history_reader_t record;
     size_t scanned = 0;
     int rc = from_seek(walk, query->from, &record);
@@ -394,6 +398,7 @@ static int records_take(merge_t *walk, const history_query_t *query, const histo
             return rc;
         history_payload(&record, payload);
         scanned += payload.size + record.rest.size;
+        (void) budget_effort(budget, LIMIT_KEY_COST_BYTES + payload.size + record.rest.size);
         rc = record_take(&record, query, out, page);
         if (rc)
             return rc < 0 ? rc : 0;
@@ -417,7 +422,7 @@ int state_history(state_t *self, const history_query_t *query, const history_sou
     int rc = state_walk(self, &walk);
     if (rc)
         return rc;
-    rc = records_take(&walk, query, source, out, page);
+    rc = records_take(&walk, query, source, &self->budget, out, page);
     merge_close(&walk);
     return rc == 0 && out->failed ? DRAX_ENOMEM : rc;
 }

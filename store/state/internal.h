@@ -16,6 +16,8 @@
  *   access.c           the methods about users;  access_read.c;  principals.c   users in memory
  *   history.c    what changed, for watches
  *   expiry.c           what is due
+ *   budget.c           what an entry or a read may cost;  usage.c   users' shares of the pools
+ *   read.c             starting and interrupting a read;  counts.c   how many keys a range has
  *   query.c            reads;  query_watch.c   the begin of a watch;  page.c   pairs in an answer
  *   query_leases.c     the list of leases
  *   snapshot.c   sending what is flushed;  staging.c   receiving it;  sum.c   what both check
@@ -34,11 +36,14 @@
 #include "store/record/history.h"
 #include "store/record/meta.h"
 #include "store/record/record.h"
+#include "store/state/budget.h"
+#include "store/state/counts.h"
 #include "store/state/graves.h"
 #include "store/state/heads.h"
 #include "store/state/principals.h"
 #include "store/state/state.h"
 #include "store/state/tally.h"
+#include "store/state/usage.h"
 
 /* What is due: keys by their ttl, and leases. */
 typedef enum { DUE_KEY, DUE_LEASE, DUE_KINDS } due_kind_t;
@@ -74,6 +79,11 @@ struct state {
     uint64_t wall_s;          /* of its block */
     const principal_t *author; /* of what is changed now; never NULL */
     bool changing;            /* between changes_begin and its end */
+
+    budget_t budget;
+    size_t entry_overlay_bytes; /* the size of the overlay before the entry being applied */
+    counts_t counts;
+    usage_t usage;
 
     principals_t principals;
     bool access_changed;                 /* by the entry being applied */
@@ -127,6 +137,11 @@ struct state {
     buffer_t waiter; /* the record that waiter_load found */
 };
 
+/* Do the budget of an entry and the users' shares apply? */
+static inline bool state_bounded(const state_t *self) {
+    return self->meta.config.level >= LEVEL_BOUNDS;
+}
+
 /* ---- single pairs (state.c) ---- */
 
 /* Where a key was found. `node` is its node in the active overlay, if any: for overlay_put. `value`
@@ -150,7 +165,11 @@ int state_pair_clear(state_t *self, slice_t key);
 void state_digest_swap(state_t *self, slice_t key, slice_t was, slice_t is);
 /* Writes a record of such a kind, new in the digest. */
 int state_record_put(state_t *self, const record_key_t *key, const buffer_t *record);
-int state_walk(state_t *self, merge_t *out); /* merge_open over the whole state */
+/* Opens a walk over the whole state. It shows only the head of a large value (merge_whole). */
+int state_walk(state_t *self, merge_t *out);
+/* The same with merge_bound, and with merge_bound_prefix. */
+int state_walk_range(state_t *self, merge_t *out, slice_t start, slice_t end);
+int state_walk_prefix(state_t *self, merge_t *out, slice_t prefix);
 
 /* The origin of `node`, or NULL; borrowed until the next one is added. */
 origin_t *state_origin(const state_t *self, uint64_t node);
@@ -180,9 +199,13 @@ typedef struct user {
     record_t record; /* when it exists, or is buried */
 } user_t;
 
-/* `key` is as the client gave it. 0 (see `exists`), or an error. */
+/* `key` is as the client gave it. 0 (see `exists`), or an error. The key and its value count
+ * against the budget (DRAX_EBUDGET). */
 int user_load(state_t *self, slice_t key, user_t *out);
-/* The same, but `record.value` may be missing. */
+/* The same, but `record.value` may be cut after its first `bytes`, and then only these count. */
+#define USER_START_BYTES 4000u /* for more, the whole value is read */
+int user_start_load(state_t *self, slice_t key, size_t bytes, user_t *out);
+/* The same, but `record.value` may be missing, and nothing counts. */
 int user_head_load(state_t *self, slice_t key, user_t *out);
 /* The same, but only where the record has the index `known`. */
 int user_known_load(state_t *self, slice_t key, uint64_t known, user_t *out);
@@ -197,21 +220,31 @@ typedef struct life {
 int user_put(state_t *self, user_t *user, slice_t value, life_t life);
 /* `type`: HISTORY_DELETE or HISTORY_EXPIRE. */
 int user_delete(state_t *self, user_t *user, history_type_t type);
-/* Adds the user's key where the walk stands to self->pairs, to be changed when the walk is closed. */
-int user_gather(state_t *self, const merge_t *walk);
+/* Adds a user's pair, without its value, to self->pairs, to be changed when the walk is closed. */
+int user_gather(state_t *self, slice_t pair_key, slice_t bytes);
 /* Reads the one at `*at` there, and goes on to the next. */
 int user_gathered(const state_t *self, size_t *at, user_t *out);
 /* Takes away what is left of a key that is buried. */
 int user_erase(state_t *self, const user_t *user);
+/* The same for all that were gathered. */
+int users_erase(state_t *self);
 
 /* ---- many keys that go at once (bury.c) ---- */
 
 #define BURY_KEYS 1024u /* fewer are deleted one by one */
 
-/* All that the tally has counted, which is complete, goes; `*keys`: so many. */
-int tally_bury(state_t *self, const tally_t *tally, history_type_t type, uint64_t *keys);
+typedef struct gone {
+    uint64_t keys, key_bytes;
+} gone_t;
+
+/* Would deleting so many keys one by one take too much time or memory? Nodes may differ in this. */
+bool bury_wanted(const state_t *self, uint64_t keys, uint64_t key_bytes);
+/* All that the tally has counted, which is complete, goes. */
+int tally_bury(state_t *self, const tally_t *tally, history_type_t type);
 /* All keys of the lease go. */
-int lease_bury(state_t *self, uint64_t id, history_type_t type);
+int lease_bury(state_t *self, uint64_t id, history_type_t type, gone_t *out);
+/* The grave comes or is taken back: what was counted of its keys does not hold any more. */
+void grave_counts_forget(state_t *self, const grave_t *grave);
 
 /* ---- adding up ahead (weigh.c) ---- */
 
@@ -268,7 +301,10 @@ void changes_undo(state_t *self, const savepoint_t *before);
 
 /* ---- transactions (txn.c) ---- */
 
+/* DRAX_EBUDGET: it was taken back. */
 int txn_apply(state_t *self, const request_t *request, outcome_t *out);
+/* As query_answer, of a transaction without writes. */
+int txn_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out);
 
 /* ---- reads (query.c) ---- */
 
@@ -306,6 +342,9 @@ typedef struct session_use {
  * it is to be applied, and then session_end keeps its answer. */
 int session_begin(state_t *self, const request_t *request, session_use_t *use, outcome_t *out);
 int session_end(state_t *self, session_use_t *use, const outcome_t *outcome);
+/* For a read with client and seq: sets a refusal in `out` if the seq belongs to another request, or
+ * is too old to tell. Changes nothing. */
+int session_check(state_t *self, const request_t *request, outcome_t *out);
 /* Has this request been answered, or does it wait? */
 int session_knows(state_t *self, slice_t client, uint64_t seq, bool *known);
 /* Hash of what the request asks for, however it was encoded. */
@@ -317,8 +356,10 @@ int session_sweep(state_t *self);
 
 /* ---- the answers of a session (answers.c) ---- */
 
-/* `out->outcome` is borrowed until the next lookup. DRAX_ENOTFOUND: none is kept. */
+/* Without an outcome that stands apart. DRAX_ENOTFOUND: none is kept. */
 int answer_find(state_t *self, slice_t client, uint64_t seq, answer_t *out);
+/* Reads that outcome, which is borrowed until the next lookup. DRAX_EBUDGET. */
+int answer_outcome_load(state_t *self, slice_t client, uint64_t seq, answer_t *answer);
 /* Keeps an answer where none is; no higher seq than `highest` was ever kept before. */
 int answer_add(state_t *self, slice_t client, uint64_t seq, const answer_t *answer,
                uint64_t highest);
@@ -391,6 +432,8 @@ int waiter_find(state_t *self, slice_t client, uint64_t seq, uint64_t *number, u
 /* A new gateway of `node` has come: those of earlier ones go, unless their clients can ask for them
  * again. */
 int waiters_drop(state_t *self, uint64_t node);
+/* Ends those whose public key belongs to no user any more. */
+int waiters_deny(state_t *self);
 int waits_apply(state_t *self, wait_list_t *command, outcome_t *out);
 /* The records that follow from one that waits. */
 void waiter_derive(kv_batch_t *batch, uint64_t number, const waiter_t *waiter);

@@ -88,9 +88,11 @@ int lease_move(state_t *self, slice_t user_key, uint64_t from, uint64_t to) {
  * size and its bytes; `from` then is behind the last of them. */
 static int keys_gather(state_t *self, uint64_t id, record_key_t *from, size_t *count) {
     merge_t walk;
+    record_key_t prefix;
     *count = 0;
     buffer_reset(&self->pairs);
-    int rc = state_walk(self, &walk);
+    record_key_lease_key(&prefix, id, (slice_t){NULL, 0});
+    int rc = state_walk_prefix(self, &walk, record_key(&prefix));
     if (rc)
         return rc;
     for (rc = merge_seek(&walk, record_key(from)); rc == 0 && walk.valid && *count < END_BATCH;
@@ -111,7 +113,8 @@ static int keys_gather(state_t *self, uint64_t id, record_key_t *from, size_t *c
     return rc == 0 && self->pairs.failed ? DRAX_ENOMEM : rc;
 }
 
-static int gathered_end(state_t *self, uint64_t id, size_t count, history_type_t type) {
+static int gathered_end(state_t *self, uint64_t id, size_t count, history_type_t type,
+                        gone_t *gone) {
     const uint8_t *at = self->pairs.data;
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < count; i++) {
@@ -120,8 +123,10 @@ static int gathered_end(state_t *self, uint64_t id, size_t count, history_type_t
         rc = user_head_load(self, key, &user);
         if (rc == 0 && (!(user.exists || user.buried) || user.record.lease != id))
             rc = DRAX_ECORRUPT;
-        if (rc == 0 && user.exists)
+        if (rc == 0 && user.exists) {
+            *gone = (gone_t){gone->keys + 1, gone->key_bytes + key.size};
             rc = user_delete(self, &user, type);
+        }
         at += 4 + key.size;
     }
     return rc;
@@ -130,17 +135,22 @@ static int gathered_end(state_t *self, uint64_t id, size_t count, history_type_t
 /* All keys of the lease go. Those that were buried already stay for whoever clears them. */
 static int keys_end(state_t *self, const lease_use_t *use, history_type_t type) {
     record_key_t from;
-    size_t count = use->lease.keys ? END_BATCH : 0;
-    int rc = 0;
-    if (use->lease.keys >= self->bury_keys)
-        return lease_bury(self, use->id, type);
+    gone_t gone = {0};
+    uint64_t keys = use->lease.keys;
+    bool buries = bury_wanted(self, keys, keys * LIMIT_KEY_BYTES);
+    size_t count = keys && !buries ? END_BATCH : 0;
+    int rc = budget_cost(&self->budget, keys * LIMIT_KEY_COST_BYTES);
+    if (rc == 0 && buries)
+        rc = lease_bury(self, use->id, type, &gone);
     record_key_lease_key(&from, use->id, (slice_t){NULL, 0});
     while (rc == 0 && count == END_BATCH) {
         rc = keys_gather(self, use->id, &from, &count);
         if (rc == 0)
-            rc = gathered_end(self, use->id, count, type);
+            rc = gathered_end(self, use->id, count, type, &gone);
     }
-    return rc;
+    if (rc == 0 && gone.keys != keys)
+        rc = DRAX_ECORRUPT; /* a record under the lease is missing */
+    return rc ? rc : budget_cost(&self->budget, gone.key_bytes);
 }
 
 int lease_end(state_t *self, const lease_use_t *use, history_type_t type) {

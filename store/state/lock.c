@@ -21,7 +21,7 @@ int write_guard(state_t *self, const request_t *request, rpc_code_t *code) {
     user_t user;
     if (!request->has_fence)
         return 0;
-    int rc = user_load(self, request->fence_key, &user);
+    int rc = user_head_load(self, request->fence_key, &user);
     if (rc == 0 &&
         (!user.exists || !user.record.locked || user.record.lease != request->fence_token))
         *code = RPC_LOCK_LOST;
@@ -33,7 +33,7 @@ int lock_apply(state_t *self, const request_t *request, outcome_t *out) {
     int rc = write_guard(self, request, &out->code);
     if (rc || out->code)
         return rc;
-    rc = user_load(self, request->key, &user);
+    rc = user_head_load(self, request->key, &user);
     if (rc)
         return rc;
     if (user.exists && user.record.locked) {
@@ -51,8 +51,11 @@ int lock_apply(state_t *self, const request_t *request, outcome_t *out) {
 
 /* ---- holding ---- */
 
-/* Copies what the key holds, so that it can be written again. */
-static int value_keep(state_t *self, const user_t *user, slice_t *out) {
+/* Loads the key and copies what it holds, so that it can be written again. */
+static int value_keep(state_t *self, slice_t key, user_t *user, slice_t *out) {
+    int rc = user_load(self, key, user);
+    if (rc)
+        return rc;
     buffer_reset(&self->kept);
     if (user->exists)
         buffer_append(&self->kept, user->record.value.data, user->record.value.size);
@@ -67,9 +70,8 @@ static int lock_take(state_t *self, slice_t key, const grant_t *grant, uint64_t 
     slice_t value = grant->value;
     int rc = lease_make(self, grant->ttl_ms, true, token);
     if (rc == 0)
-        rc = user_load(self, key, &user);
-    if (rc == 0 && grant->taken && !grant->has_value)
-        rc = value_keep(self, &user, &value);
+        rc = grant->taken && !grant->has_value ? value_keep(self, key, &user, &value)
+                                               : user_head_load(self, key, &user);
     if (rc)
         return rc;
     lock_t lock = {.waiter = grant->waiter, .taken = grant->taken, .key = key};
@@ -90,7 +92,11 @@ static int heir_find(state_t *self, slice_t key, uint64_t *next) {
         waiter_t waiter;
         int rc = waiter_first(self, key, next);
         if (rc == 0 && *next)
+            rc = budget_spend(&self->budget, LIMIT_KEY_COST_BYTES);
+        if (rc == 0 && *next)
             rc = waiter_load(self, *next, &waiter);
+        if (rc == 0 && *next)
+            rc = budget_spend(&self->budget, waiter.value.size);
         if (rc || !*next)
             return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
         const principal_t *who = principals_find(&self->principals, &waiter.sender);
@@ -152,7 +158,7 @@ int lock_end(state_t *self, uint64_t lease, history_type_t type) {
     if (rc == 0)
         rc = heir_find(self, lock.key, &next);
     if (rc == 0)
-        rc = user_load(self, lock.key, &user);
+        rc = user_head_load(self, lock.key, &user);
     if (rc)
         return rc;
     if (next)
@@ -161,7 +167,7 @@ int lock_end(state_t *self, uint64_t lease, history_type_t type) {
         return 0; /* its holder deleted it */
     if (!lock.taken)
         return user_delete(self, &user, type);
-    rc = value_keep(self, &user, &value);
+    rc = value_keep(self, lock.key, &user, &value);
     return rc ? rc : user_put(self, &user, value, (life_t){0});
 }
 
@@ -178,7 +184,7 @@ int unlock_apply(state_t *self, const request_t *request, outcome_t *out) {
     lease_use_t use;
     int rc = write_guard(self, request, &out->code);
     if (rc == 0 && out->code == RPC_OK)
-        rc = user_load(self, request->key, &user);
+        rc = user_head_load(self, request->key, &user);
     if (rc || out->code)
         return rc;
     if (!user.exists || !user.record.locked || user.record.lease != request->token) {

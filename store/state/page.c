@@ -24,14 +24,21 @@ static int life_write(const page_t *self, const record_t *record) {
     return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
 }
 
+static size_t pair_bytes(const page_t *self, slice_t key, size_t value_size) {
+    return key.size + (self->keys_only ? 0 : value_size);
+}
+
+static bool page_has_room(page_t *self, size_t size) {
+    self->full = self->full || (self->limit && self->count == self->limit) ||
+                 (self->count && self->pairs->size + size > LIMIT_PAGE_BYTES);
+    return !self->full;
+}
+
 int page_add(page_t *self, slice_t key, slice_t bytes) {
     record_t record;
     if (record_parse(bytes, &record))
         return DRAX_ECORRUPT;
-    size_t size = key.size + (self->keys_only ? 0 : record.value.size);
-    self->full = self->full || (self->limit && self->count == self->limit) ||
-                 (self->count && self->pairs->size + size > LIMIT_PAGE_BYTES);
-    if (self->full)
+    if (!page_has_room(self, pair_bytes(self, key, record.value.size)))
         return 0;
     self->count++;
     bool mortal = self->lives && (record.due_ms || record.lease);
@@ -54,19 +61,37 @@ void page_write(const page_t *self, buffer_t *out) {
     buffer_append(out, self->pairs->data, self->pairs->size);
 }
 
-int page_key_take(state_t *state) {
-    if (state->keys_left == 0)
-        return DRAX_ETOOLARGE;
-    state->keys_left--;
-    return 0;
+int page_keys_take(state_t *state, uint64_t keys) {
+    bool excessive = keys > state->keys_left;
+    keys = excessive ? state->keys_left : keys;
+    state->keys_left -= keys;
+    int rc = budget_cost(&state->budget, keys * LIMIT_KEY_COST_BYTES);
+    return rc == 0 && excessive ? DRAX_ETOOLARGE : rc;
 }
 
-int page_fill(page_t *self, state_t *state, merge_t *walk, slice_t prefix) {
+/* Adds the pair where the walk stands. A large value is read only if it goes into the page. */
+static int pair_take(page_t *self, state_t *state, merge_t *walk) {
+    record_t record;
+    int rc = page_keys_take(state, 1);
+    if (rc == 0)
+        rc = budget_effort(&state->budget, LIMIT_KEY_COST_BYTES + walk->value.size);
+    if (rc == 0)
+        rc = record_parse(walk->value, &record);
+    if (rc)
+        return rc;
+    size_t size = pair_bytes(self, walk->key, record.value.size + walk->size - walk->value.size);
+    if (!page_has_room(self, size))
+        return 0;
+    rc = budget_spend(&state->budget, size);
+    if (rc == 0 && !self->keys_only)
+        rc = merge_whole(walk);
+    return rc ? rc : page_add(self, walk->key, walk->value);
+}
+
+int page_fill(page_t *self, state_t *state, merge_t *walk) {
     int rc = 0;
-    while (rc == 0 && walk->valid && key_prefixed(walk->key, prefix) && !self->full) {
-        rc = page_key_take(state);
-        if (rc == 0)
-            rc = page_add(self, walk->key, walk->value);
+    while (rc == 0 && walk->valid && !self->full) {
+        rc = pair_take(self, state, walk);
         if (rc == 0 && !self->full)
             rc = graves_next(&state->graves, walk);
     }

@@ -26,11 +26,11 @@ page_t page_begin(state_t *self, const request_t *request);
 int page_add(page_t *self, slice_t key, slice_t bytes);
 /* `"pairs": [...]`, into a map that the caller has begun. */
 void page_write(const page_t *self, buffer_t *out);
-/* One more key is gone over. DRAX_ETOOLARGE: too many (keys_left). */
-int page_key_take(state_t *state);
-/* Adds what lies in the directory from where the walk stands on, until the page is full. `prefix`
- * is that of the stored keys. DRAX_ETOOLARGE as well. */
-int page_fill(page_t *self, state_t *state, merge_t *walk, slice_t prefix);
+/* So many more keys are gone over. DRAX_ETOOLARGE: too many (keys_left). DRAX_EBUDGET. */
+int page_keys_take(state_t *state, uint64_t keys);
+/* Adds the pairs from where the walk stands on, until the page is full or the walk reaches its
+ * bound. DRAX_ETOOLARGE and DRAX_EBUDGET as well. */
+int page_fill(page_t *self, state_t *state, merge_t *walk);
 /* `"ttl_ms": N`, likewise into a map. */
 void ttl_write(uint64_t due_ms, uint64_t time_ms, buffer_t *out);
 

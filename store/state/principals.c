@@ -54,6 +54,11 @@ const principal_t *principals_find(principals_t *self, const sender_t *sender) {
     return found ? found->principal : NULL;
 }
 
+uint64_t principals_id(principals_t *self, const sender_t *sender) {
+    const principal_t *who = principals_find(self, sender);
+    return who ? who->id : 0;
+}
+
 static held_principal_t *held_find(principals_t *self, slice_t name) {
     held_principal_t wanted = {.principal.name = name};
     return RB_FIND(by_name, &self->by_name, &wanted);

@@ -37,6 +37,8 @@ void principals_free(principals_t *self);
 const principal_t *principals_named(principals_t *self, slice_t name);
 const principal_t *principals_after(principals_t *self, slice_t name);
 const principal_t *principals_find(principals_t *self, const sender_t *sender);
+/* The id of the sender's user; 0 if there is none. */
+uint64_t principals_id(principals_t *self, const sender_t *sender);
 
 /* A lease that was made without keys is everybody's. */
 bool principal_owns(const principal_t *self, const lease_t *lease);

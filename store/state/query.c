@@ -13,13 +13,6 @@ static int list_answer(state_t *self, const request_t *request, uint64_t time_ms
 static int range_answer(state_t *self, const request_t *request, buffer_t *out);
 static void members_answer(state_t *self, buffer_t *out);
 
-int state_query(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
-    if (self->failed)
-        return self->failed;
-    self->keys_left = UINT64_MAX;
-    return query_answer(self, request, time_ms, out);
-}
-
 int query_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
     int rc = 0;
     switch (request->method) {
@@ -129,7 +122,7 @@ static int lease_answer(state_t *self, const request_t *request, uint64_t time_m
 
 static int exists_answer(state_t *self, const request_t *request, buffer_t *out) {
     user_t user;
-    int rc = user_load(self, request->key, &user);
+    int rc = user_start_load(self, request->key, 0, &user);
     if (rc)
         return rc;
     rpc_success(out);
@@ -148,7 +141,7 @@ static int list_fill(state_t *self, merge_t *walk, slice_t prefix, const request
                      page_t *page, bool *any) {
     record_key_t from;
     int rc = graves_seek(&self->graves, walk, prefix);
-    *any = rc == 0 && walk->valid && key_prefixed(walk->key, prefix);
+    *any = rc == 0 && walk->valid;
     if (rc || !*any)
         return rc;
     if (request->has_after) {
@@ -157,7 +150,7 @@ static int list_fill(state_t *self, merge_t *walk, slice_t prefix, const request
         if (kv_key_compare(record_key(&from), prefix) > 0)
             rc = graves_seek(&self->graves, walk, record_key(&from));
     }
-    return rc ? rc : page_fill(page, self, walk, prefix);
+    return rc ? rc : page_fill(page, self, walk);
 }
 
 static int list_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
@@ -170,14 +163,14 @@ static int list_answer(state_t *self, const request_t *request, uint64_t time_ms
     page.time_ms = time_ms;
     merge_t walk;
     bool any;
-    int rc = state_walk(self, &walk);
+    int rc = state_walk_prefix(self, &walk, record_key(&prefix));
     if (rc)
         return rc;
     rc = list_fill(self, &walk, record_key(&prefix), request, &page, &any);
     merge_close(&walk);
     if (rc == 0 && !any && directory.size) {
         user_t user; /* the key that bears the directory's name */
-        rc = user_load(self, (slice_t){directory.data, directory.size - 1}, &user);
+        rc = user_head_load(self, (slice_t){directory.data, directory.size - 1}, &user);
         any = rc == 0 && user.exists;
     }
     if (rc)
@@ -195,49 +188,57 @@ static int list_answer(state_t *self, const request_t *request, uint64_t time_ms
     return 0;
 }
 
-/* Walks the whole range, upwards or downwards; the page takes what it has room for. */
-static int range_fill(state_t *self, merge_t *walk, const request_t *request, page_t *page,
+/* Counts the keys of the range, of which the page has gone over `seen` already. */
+static int range_count(state_t *self, merge_t *walk, count_query_t *range, uint64_t seen,
+                       uint64_t *count) {
+    uint64_t room = budget_room(&self->budget) / LIMIT_KEY_COST_BYTES;
+    range->most = seen + (room < self->keys_left ? room : self->keys_left);
+    range->store_keys = self->meta.keys;
+    int rc = counts_get(&self->counts, range, &self->graves, walk, &self->budget, count);
+    /* How far beyond `most` it has counted differs between nodes. */
+    return rc ? rc : page_keys_take(self, (*count > range->most ? range->most + 1 : *count) - seen);
+}
+
+static int range_read(state_t *self, const request_t *request, count_query_t *range, page_t *page,
                       uint64_t *count) {
-    record_key_t start, end;
-    record_key_user(&start, request->key);
-    record_key_user(&end, request->end);
-    if (!request->end.size)
-        end.bytes[0]++; /* past all users' keys */
-    if (kv_key_compare(record_key(&start), record_key(&end)) >= 0)
-        return 0;
-    int rc = request->reverse ? graves_seek_before(&self->graves, walk, record_key(&end))
-                              : graves_seek(&self->graves, walk, record_key(&start));
-    while (rc == 0 && walk->valid) {
-        bool beyond = request->reverse ? kv_key_compare(walk->key, record_key(&start)) < 0
-                                       : kv_key_compare(walk->key, record_key(&end)) >= 0;
-        if (beyond)
-            break;
-        ++*count;
-        rc = page_key_take(self);
-        if (rc == 0 && !request->count_only && !page->full)
-            rc = page_add(page, walk->key, walk->value);
+    merge_t walk;
+    int rc = state_walk_range(self, &walk, range->start, range->end);
+    if (rc)
+        return rc;
+    if (!request->count_only) {
+        rc = request->reverse ? graves_seek_before(&self->graves, &walk, range->end)
+                              : graves_seek(&self->graves, &walk, range->start);
         if (rc == 0)
-            rc = graves_next(&self->graves, walk);
+            rc = page_fill(page, self, &walk);
     }
+    *count = page->count;
+    if (rc == 0 && !request->uncounted && (request->count_only || page->full))
+        rc = range_count(self, &walk, range, page->count + page->full, count);
+    merge_close(&walk);
     return rc;
 }
 
 static int range_answer(state_t *self, const request_t *request, buffer_t *out) {
     page_t page = page_begin(self, request);
     uint64_t count = 0;
-    merge_t walk;
-    int rc = state_walk(self, &walk);
-    if (rc)
-        return rc;
-    rc = range_fill(self, &walk, request, &page, &count);
-    merge_close(&walk);
+    record_key_t start, end;
+    record_key_user(&start, request->key);
+    record_key_user(&end, request->end);
+    if (!request->end.size)
+        end.bytes[0]++; /* past all users' keys */
+    count_query_t range = {.start = record_key(&start), .end = record_key(&end)};
+    int rc = kv_key_compare(range.start, range.end) < 0
+                 ? range_read(self, request, &range, &page, &count)
+                 : 0;
     if (rc)
         return rc;
     rpc_success(out);
-    pack_map(out, 4);
+    pack_map(out, request->uncounted ? 3 : 4);
     page_write(&page, out);
-    pack_str(out, "count");
-    pack_uint(out, count);
+    if (!request->uncounted) {
+        pack_str(out, "count");
+        pack_uint(out, count);
+    }
     pack_str(out, "more");
     pack_bool(out, page.full);
     revision_write(self, out);

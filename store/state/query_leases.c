@@ -31,7 +31,7 @@ int leases_answer(state_t *self, const request_t *request, uint64_t time_ms, buf
     size_t count = 0;
     record_key_lease(&first, request->from);
     buffer_reset(&self->pairs);
-    int rc = state_walk(self, &walk);
+    int rc = state_walk_prefix(self, &walk, (slice_t){first.bytes, 1});
     if (rc)
         return rc;
     rc = merge_seek(&walk, record_key(&first));
@@ -40,6 +40,7 @@ int leases_answer(state_t *self, const request_t *request, uint64_t time_ms, buf
         if (rc == 0)
             rc = merge_next(&walk);
     }
+    (void) budget_effort(&self->budget, count * LIMIT_KEY_COST_BYTES);
     if (rc == 0) {
         rpc_success(out);
         pack_map(out, 2);

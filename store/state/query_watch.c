@@ -28,12 +28,12 @@ static int tree_fill(state_t *self, const request_t *request, page_t *page) {
     record_key_t prefix;
     merge_t walk;
     record_key_user(&prefix, rpc_directory_prefix(request->key, scratch));
-    int rc = state_walk(self, &walk);
+    int rc = state_walk_prefix(self, &walk, record_key(&prefix));
     if (rc)
         return rc;
     rc = graves_seek(&self->graves, &walk, record_key(&prefix));
     if (rc == 0)
-        rc = page_fill(page, self, &walk, record_key(&prefix));
+        rc = page_fill(page, self, &walk);
     merge_close(&walk);
     return rc;
 }

@@ -185,3 +185,7 @@ slice_t state_sender_name(state_t *self, const sender_t *sender) {
     const principal_t *who = principals_find(&self->principals, sender);
     return who ? who->name : principal_anybody.name;
 }
+
+uint64_t state_sender_id(state_t *self, const sender_t *sender) {
+    return principals_id(&self->principals, sender);
+}

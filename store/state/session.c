@@ -80,7 +80,8 @@ static uint64_t arguments_hash(const request_t *request, uint64_t seed) {
     uint64_t flags = (uint64_t) request->has_previous | (uint64_t) request->has_fence << 1 |
                      (uint64_t) request->has_after << 2 | (uint64_t) request->keys_only << 3 |
                      (uint64_t) request->count_only << 4 | (uint64_t) request->reverse << 5 |
-                     (uint64_t) request->has_value << 6 | (uint64_t) request->has_wait << 7;
+                     (uint64_t) request->has_value << 6 | (uint64_t) request->has_wait << 7 |
+                     (uint64_t) request->uncounted << 8;
     const uint64_t numbers[HASHED_NUMBERS] = {
         request->method, flags,          request->previous,    request->ttl_ms,
         request->lease,  request->limit, request->fence_token,
@@ -179,20 +180,23 @@ static int refuse(outcome_t *out, const char *text) {
     return 1;
 }
 
-static void answer_repeat(state_t *self, const session_use_t *use, const answer_t *answer,
-                          outcome_t *out) {
+static int answer_repeat(state_t *self, const session_use_t *use, answer_t *answer,
+                         outcome_t *out) {
     if (answer->arguments != use->arguments) {
         refuse(out, OTHER_REQUEST_TEXT);
-        return;
+        return 0;
     }
     *out = (outcome_t){.code = (rpc_code_t) answer->code,
                        .index = answer->index,
                        .revision = answer->revision,
                        .number = answer->number};
-    if (answer->code == ANSWER_APART) {
-        *out = (outcome_t){.written = true};
+    if (answer->code != ANSWER_APART)
+        return 0;
+    *out = (outcome_t){.written = true};
+    int rc = answer_outcome_load(self, use->client, use->seq, answer);
+    if (rc == 0)
         buffer_append(&self->outcome, answer->outcome.data, answer->outcome.size);
-    }
+    return rc;
 }
 
 /* A session that is asked for an old answer is in use, too. */
@@ -216,7 +220,11 @@ static int waiting_join(state_t *self, const session_use_t *use, outcome_t *out)
     return 1;
 }
 
-int session_begin(state_t *self, const request_t *request, session_use_t *use, outcome_t *out) {
+#define SEQ_ANSWERED 2
+
+/* As session_begin, but changes nothing. SEQ_ANSWERED: `answer` is kept under this seq. */
+static int seq_find(state_t *self, const request_t *request, session_use_t *use, answer_t *answer,
+                    outcome_t *out) {
     *use = (session_use_t){.client = request->client, .seq = request->seq};
     use->arguments = session_arguments(request);
     int rc = waiting_join(self, use, out);
@@ -227,20 +235,35 @@ int session_begin(state_t *self, const request_t *request, session_use_t *use, o
         return rc;
     const session_t *session = &use->session;
     if (session->count && use->seq >= session->low && use->seq <= session->high) {
-        answer_t answer;
-        rc = answer_find(self, use->client, use->seq, &answer);
+        rc = answer_find(self, use->client, use->seq, answer);
         if (rc == DRAX_ENOTFOUND)
             return 0;
-        if (rc)
-            return rc;
-        answer_repeat(self, use, &answer, out);
-        rc = session_touch(self, use);
-        return rc ? rc : 1;
+        return rc ? rc : SEQ_ANSWERED;
     }
     if (use->seq <= session->floor ||
         (session->count == SESSION_ANSWERS && use->seq < session->low))
         return refuse(out, "seq is older than the answers kept for this client");
     return 0;
+}
+
+int session_begin(state_t *self, const request_t *request, session_use_t *use, outcome_t *out) {
+    answer_t answer;
+    int rc = seq_find(self, request, use, &answer, out);
+    if (rc != SEQ_ANSWERED)
+        return rc;
+    rc = answer_repeat(self, use, &answer, out);
+    if (rc == 0)
+        rc = session_touch(self, use);
+    return rc ? rc : 1;
+}
+
+int session_check(state_t *self, const request_t *request, outcome_t *out) {
+    session_use_t use;
+    answer_t answer;
+    int rc = seq_find(self, request, &use, &answer, out);
+    if (rc == SEQ_ANSWERED && answer.arguments != use.arguments)
+        refuse(out, OTHER_REQUEST_TEXT);
+    return rc < 0 ? rc : 0;
 }
 
 int session_knows(state_t *self, slice_t client, uint64_t seq, bool *known) {

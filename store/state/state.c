@@ -37,6 +37,7 @@ int state_lookup(state_t *self, slice_t key, found_t *out) {
     if (rc != DRAX_EAGAIN)
         return rc;
     rc = kv_get(self->kv, key, &self->scratch);
+    (void) budget_effort(&self->budget, EFFORT_LOOKUP_BYTES + self->scratch.size);
     if (rc == 0)
         out->value = (slice_t){self->scratch.data, self->scratch.size};
     return rc;
@@ -81,7 +82,25 @@ int state_record_put(state_t *self, const record_key_t *key, const buffer_t *rec
 }
 
 int state_walk(state_t *self, merge_t *out) {
-    return merge_open(out, self->overlay, self->frozen, self->kv);
+    (void) budget_effort(&self->budget, EFFORT_WALK_BYTES);
+    int rc = merge_open(out, self->overlay, self->frozen, self->kv);
+    if (rc == 0)
+        merge_heads_only(out);
+    return rc;
+}
+
+int state_walk_range(state_t *self, merge_t *out, slice_t start, slice_t end) {
+    int rc = state_walk(self, out);
+    if (rc == 0)
+        merge_bound(out, start, end);
+    return rc;
+}
+
+int state_walk_prefix(state_t *self, merge_t *out, slice_t prefix) {
+    int rc = state_walk(self, out);
+    if (rc == 0)
+        merge_bound_prefix(out, prefix);
+    return rc;
 }
 
 /* ---- flush ---- */
@@ -100,6 +119,7 @@ int state_freeze(state_t *self) {
             return DRAX_ENOMEM;
         buffer_reset(&self->frozen_meta);
         self->meta.graves = self->graves.count > 0;
+        self->meta.numbered_graves = graves_numbered(&self->graves);
         meta_encode(&self->meta, &self->frozen_meta);
         if (self->frozen_meta.failed) {
             overlay_destroy(&fresh);
@@ -234,6 +254,9 @@ int state_open(state_t **out, kv_t **kv) {
     *kv = NULL;
     self->flushed_names = UINT64_MAX;
     self->bury_keys = BURY_KEYS;
+    self->history.most = JOURNAL_KEEP_BYTES;
+    self->graves.budget = &self->budget;
+    budget_begin(&self->budget, UINT64_MAX);
     self->author = &principal_anybody;
     state_history_keep(self, JOURNAL_KEEP_BYTES, JOURNAL_KEEP_REVISIONS);
     self->overlay = overlay_new();
@@ -258,6 +281,8 @@ void state_close(state_t **self) {
     heads_free(&state->heads);
     principals_free(&state->principals);
     graves_free(&state->graves);
+    counts_free(&state->counts);
+    usage_free(&state->usage);
     tally_destroy(&state->tally);
     buffer_free(&state->scratch);
     buffer_free(&state->outcome);
@@ -303,8 +328,8 @@ uint64_t state_gateway_boot(const state_t *self, uint64_t node) {
 /* ---- accessors ---- */
 
 void state_busy_set(state_t *self, void (*busy)(void *hint), void *hint) {
-    self->busy = busy;
-    self->busy_hint = hint;
+    self->budget.busy = self->busy = busy;
+    self->budget.busy_hint = self->busy_hint = hint;
 }
 
 void state_audit_set(state_t *self, state_audit_fn *audit, void *hint) {

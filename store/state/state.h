@@ -18,6 +18,8 @@
 #ifndef DRAX_STORE_STATE_H
 #define DRAX_STORE_STATE_H
 
+#include <stdatomic.h>
+
 #include "broker/message/message.h"
 #include "broker/rpc/rpc.h"
 #include "store/kv/kv.h"
@@ -68,16 +70,30 @@ typedef struct refusal {
 int state_admit(state_t *self, const request_t *request, refusal_t *out);
 /* Borrowed until the next apply; size 0: it has none. */
 slice_t state_sender_name(state_t *self, const sender_t *sender);
+/* The same for all keys of one user; 0: it is no user. */
+uint64_t state_sender_id(state_t *self, const sender_t *sender);
 /* Hears of commands that were denied, and of changes of users, with the gateway that proposed them. */
 typedef void state_audit_fn(void *hint, uint64_t node, uint64_t boot, bool refusal,
                             const char *line);
 void state_audit_set(state_t *self, state_audit_fn *audit, void *hint);
 
-/* Answers a read request (method kind READ) from the present state, as outcome bytes appended to
+/* Answers a read request (request_kind READ) from the present state, as outcome bytes appended to
  * `out`. `time_ms` is cluster time now, for ttl_ms in the answer. DRAX_ETOOLARGE: a watch
  * whose pairs do not fit in its answer, or a snapshot; it needs a view, and nothing was appended.
  */
 int state_query(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out);
+
+/* The same, but it is interrupted after about `effort` (budget.h), and then appends nothing.
+ * DRAX_EAGAIN: the next call continues its work. DRAX_EBUDGET: the next call would start over. */
+int state_query_slice(state_t *self, const request_t *request, uint64_t time_ms, uint64_t effort,
+                      buffer_t *out);
+/* The effort of all entries and reads since the state was opened. */
+uint64_t state_effort(const state_t *self);
+/* What is flushed now, as kv_snapshot_open gives it. state_open makes a second state of that, which
+ * another thread may query while this one goes on. */
+int state_pin(state_t *self, kv_t **out);
+/* Queries end with DRAX_EBUDGET soon after `*stop`, which is borrowed, has become true. */
+void state_stop_set(state_t *self, const atomic_bool *stop);
 
 /* What the last entry applied changed, to be read with history_next until the next apply; `entry`
  * is that entry. Only when it did (state_applied_t's `changed`). DRAX_ECOMPACTED: it is too much to
@@ -96,8 +112,9 @@ int state_clear(state_t *self, size_t most);
 
 /* Whoever deletes a large directory, or ends a lease with many keys, may have them counted ahead, a
  * part at a time, so that the deletion itself takes no longer than any other write. `ready`: it
- * would not. Else the command of weigh_write, applied on each node, begins to count there. */
-int state_weigh(state_t *self, const deletion_t *deletion, bool *ready);
+ * would not, as a look of about `effort` shows. Else the command of weigh_write, applied on each
+ * node, begins to count there. */
+int state_weigh(state_t *self, const deletion_t *deletion, uint64_t effort, bool *ready);
 bool state_tallies(const state_t *self); /* is there something to count? */
 int state_tally(state_t *self);          /* a part of it. Errors as of state_apply */
 
@@ -155,6 +172,9 @@ uint64_t state_gateway_boot(const state_t *self, uint64_t node);
 /* How much is kept: so many bytes of changes or so many revisions, whichever is less. From the
  * start JOURNAL_KEEP_BYTES and JOURNAL_KEEP_REVISIONS. */
 void state_history_keep(state_t *self, uint64_t bytes, uint64_t revisions);
+/* A revision with more than `bytes` of changes is not kept, and ends history up to there. At most
+ * JOURNAL_KEEP_BYTES, as from the start. */
+void state_history_bound(state_t *self, uint64_t bytes);
 /* The first revision whose changes are kept: revision + 1 when none are. */
 uint64_t state_history_first(const state_t *self);
 /* The first log entry that history names, here or in what is flushed, which is where a start would

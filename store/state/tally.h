@@ -7,6 +7,7 @@
 #ifndef DRAX_STORE_STATE_TALLY_H
 #define DRAX_STORE_STATE_TALLY_H
 
+#include "store/record/history.h"
 #include "store/record/record.h"
 
 /* Keys that follow each other on the same lease. */
@@ -31,11 +32,16 @@ typedef struct tally {
     bool whole;
     range_t *ranges;
     size_t count, capacity;
-    size_t due;         /* ranges that are to be counted anew */
-    uint64_t told;      /* bytes of all changes, as clients are told of them */
-    bool lost;          /* that is more than history keeps: `changes` are not gathered */
-    uint64_t wanted_ms; /* cluster time when it was last asked for */
+    size_t due;               /* ranges that are to be counted anew */
+    uint64_t keys, key_bytes; /* of all ranges */
+    bool lost;                /* that is more than history keeps: `changes` are not gathered */
+    uint64_t wanted_ms;       /* cluster time when it was last asked for */
 } tally_t;
+
+/* Bytes of all changes, as clients are told of them. */
+static inline uint64_t tally_told(const tally_t *self) {
+    return self->keys * HISTORY_EVENT_BYTES + self->key_bytes;
+}
 
 /* A range has up to so many times the keys from which on a deletion is a large one. */
 #define TALLY_RANGE_SHARE 2u

@@ -16,10 +16,6 @@ static void run_add(buffer_t *runs, const record_t *record) {
         buffer_append(runs, &one, sizeof one);
 }
 
-static uint64_t range_told(const range_t *range) {
-    return range->keys * HISTORY_EVENT_BYTES + range->key_bytes;
-}
-
 static void key_add(const tally_t *self, range_t *range, slice_t pair_key, const record_t *record) {
     slice_t key = {pair_key.data + 1, pair_key.size - 1};
     range->digest += record->hash;
@@ -37,6 +33,8 @@ static int pair_add(state_t *state, tally_t *self, range_t *range, const merge_t
     const merge_t *at = self->lease ? users : walk;
     record_t record;
     int rc = self->lease ? lease_pair_find(users, walk->key) : 0;
+    if (rc == 0)
+        rc = budget_effort(&state->budget, LIMIT_KEY_COST_BYTES + at->key.size + at->value.size);
     if (rc == 0)
         rc = record_parse(at->value, &record);
     if (rc)
@@ -75,7 +73,7 @@ static int range_read(state_t *state, tally_t *self, range_t *range, const slice
 
 static int range_walk(state_t *state, tally_t *self, range_t *range, const slice_t *end) {
     merge_t walk, users = {0}; /* the second for a lease alone */
-    int rc = state_walk(state, &walk);
+    int rc = state_walk_prefix(state, &walk, record_key(&self->prefix));
     if (rc)
         return rc;
     rc = self->lease ? state_walk(state, &users) : 0;
@@ -88,13 +86,15 @@ static int range_walk(state_t *state, tally_t *self, range_t *range, const slice
 }
 
 static int range_count(state_t *state, tally_t *self, range_t *range, const slice_t *end) {
-    self->told -= range_told(range);
+    self->keys -= range->keys;
+    self->key_bytes -= range->key_bytes;
     range->digest = range->keys = range->expiring = range->key_bytes = 0;
     buffer_reset(&range->changes);
     buffer_reset(&range->runs);
     int rc = range_walk(state, self, range, end);
     range->counted = true;
-    self->told += range_told(range);
+    self->keys += range->keys;
+    self->key_bytes += range->key_bytes;
     return rc == 0 && (range->changes.failed || range->runs.failed) ? DRAX_ENOMEM : rc;
 }
 
@@ -134,8 +134,8 @@ static int range_again(state_t *state, tally_t *self) {
 }
 
 /* History keeps all changes of a revision or none. */
-static void changes_judge(tally_t *self) {
-    bool lost = self->told > JOURNAL_KEEP_BYTES;
+static void changes_judge(const state_t *state, tally_t *self) {
+    bool lost = tally_told(self) > state->history.most;
     if (lost == self->lost)
         return;
     self->lost = lost;
@@ -149,9 +149,7 @@ static void changes_judge(tally_t *self) {
 
 int tally_step(state_t *state, tally_t *self) {
     int rc = self->due ? range_again(state, self) : range_append(state, self);
-    changes_judge(self);
-    if (state->busy)
-        state->busy(state->busy_hint);
+    changes_judge(state, self);
     return rc;
 }
 

@@ -1,8 +1,9 @@
 /* tree.c: deleting a directory, with all that is in it, at one revision.
  *
  * A small one goes key by key; of a larger one the keys are counted, if they have not been already
- * (weigh.c), and their records stay until they are cleared away (clear.c). A transaction, which has
- * to be able to take it back and goes over a limited number of keys, deletes them all.
+ * (weigh.c), and their records stay until they are cleared away (clear.c). Each node chooses
+ * between the two by itself, so both must have the same outcome and the same cost: tree_judge
+ * decides these.
  */
 #include <stdlib.h>
 
@@ -10,33 +11,18 @@
 #include "store/state/internal.h"
 #include "store/state/page.h"
 
+/* A transaction looks for locks in steps of so many keys, and only in steps within its limit. */
+#define LOCK_STEP_KEYS 1024u
+#define NO_LOCK UINT64_MAX
+
 /* Deletes all keys that begin with `prefix`, locked ones only if their lease is one of `tokens`. */
 typedef struct tree {
-    slice_t prefix;
-    uint64_t tokens[2]; /* 0: none */
-    uint64_t deleted;   /* how many */
-    bool unlocked[2];   /* the locked key of that token was among them */
+    record_key_t prefix;      /* of their pairs */
+    uint64_t tokens[2];       /* 0: none */
+    uint64_t keys, key_bytes; /* all of them, or enough to refuse the deletion */
+    uint64_t first_lock;      /* how many keys come before the first one that has to stay */
+    bool unlocked[2];         /* the locked key of that token was among them */
 } tree_t;
-
-/* Gathers up to `most` keys from `from` on that begin with `prefix`. */
-static int tree_gather(state_t *self, slice_t prefix, slice_t from, size_t most, size_t *count) {
-    merge_t walk;
-    int rc = state_walk(self, &walk);
-    if (rc)
-        return rc;
-    *count = 0;
-    buffer_reset(&self->pairs);
-    for (rc = graves_seek(&self->graves, &walk, from);
-         rc == 0 && walk.valid && *count < most && key_prefixed(walk.key, prefix);
-         rc = graves_next(&self->graves, &walk)) {
-        rc = user_gather(self, &walk);
-        if (rc)
-            break;
-        ++*count;
-    }
-    merge_close(&walk);
-    return rc == 0 && self->pairs.failed ? DRAX_ENOMEM : rc;
-}
 
 /* May the tree's deletion take a key with it that is the lock of this lease? */
 static bool tree_takes(tree_t *tree, uint64_t lease) {
@@ -49,49 +35,74 @@ static bool tree_takes(tree_t *tree, uint64_t lease) {
     return false;
 }
 
-/* Before a change: would one of the gathered keys have to stay? Then DRAX_EINUSE. */
-static int gathered_check(state_t *self, tree_t *tree) {
-    user_t user;
-    for (size_t at = 0; at < self->pairs.size;) {
-        int rc = user_gathered(self, &at, &user);
-        if (rc || (user.record.locked && !tree_takes(tree, user.record.lease)))
-            return rc ? rc : DRAX_EINUSE;
-    }
-    return 0;
+static void tree_add(tree_t *tree, const run_t *run) {
+    if (run->locked && !tree_takes(tree, run->lease) && tree->first_lock == NO_LOCK)
+        tree->first_lock = tree->keys;
+    tree->keys += run->keys;
 }
 
-/* Deletes the gathered keys; `user` is left at the last one. */
-static int gathered_delete(state_t *self, user_t *user) {
-    int rc = 0;
+static uint64_t keys_cost(uint64_t keys, uint64_t key_bytes) {
+    return keys * LIMIT_KEY_COST_BYTES + key_bytes;
+}
+
+/* Is it refused, however many keys are still to be found? */
+static bool keys_excessive(const state_t *self, uint64_t keys, uint64_t key_bytes) {
+    return keys > self->keys_left || keys_cost(keys, key_bytes) > budget_room(&self->budget);
+}
+
+/* Before a change. DRAX_EINUSE: a key has to stay. DRAX_ETOOLARGE, DRAX_EBUDGET. */
+static int tree_judge(state_t *self, const tree_t *tree) {
+    uint64_t cost = keys_cost(tree->keys, tree->key_bytes), room = budget_room(&self->budget);
+    if (cost > room)
+        return budget_cost(&self->budget, room + 1);
+    if (tree->keys > self->keys_left) {
+        (void) budget_cost(&self->budget, keys_cost(self->keys_left, 0)); /* less than `cost` */
+        bool seen = tree->first_lock / LOCK_STEP_KEYS < self->keys_left / LOCK_STEP_KEYS;
+        return seen ? DRAX_EINUSE : DRAX_ETOOLARGE;
+    }
+    self->keys_left -= tree->keys;
+    (void) budget_cost(&self->budget, cost);
+    return tree->first_lock == NO_LOCK ? 0 : DRAX_EINUSE;
+}
+
+/* ---- of a small one ---- */
+
+/* Gathers its keys and adds them up. `*large`: it stopped, as they are better buried. */
+static int tree_gather(state_t *self, tree_t *tree, bool *large) {
+    slice_t prefix = record_key(&tree->prefix);
+    merge_t walk;
+    int rc = state_walk_prefix(self, &walk, prefix);
+    if (rc)
+        return rc;
+    buffer_reset(&self->pairs);
+    rc = graves_seek(&self->graves, &walk, prefix);
+    while (rc == 0 && walk.valid && key_prefixed(walk.key, prefix) && !*large) {
+        record_t record;
+        rc = record_parse(walk.value, &record);
+        if (rc)
+            break;
+        tree_add(tree, &(run_t){.lease = record.lease, .keys = 1, .locked = record.locked});
+        tree->key_bytes += walk.key.size - 1;
+        *large = bury_wanted(self, tree->keys, tree->key_bytes);
+        (void) budget_effort(&self->budget, keys_cost(1, walk.key.size) + walk.value.size);
+        rc = user_gather(self, walk.key, walk.value);
+        if (rc || keys_excessive(self, tree->keys, tree->key_bytes))
+            break;
+        rc = graves_next(&self->graves, &walk);
+    }
+    merge_close(&walk);
+    return rc == 0 && self->pairs.failed ? DRAX_ENOMEM : rc;
+}
+
+static int gathered_delete(state_t *self, const tree_t *tree) {
+    user_t user;
+    int rc = tree_judge(self, tree);
     for (size_t at = 0; rc == 0 && at < self->pairs.size;) {
-        rc = user_gathered(self, &at, user);
+        rc = user_gathered(self, &at, &user);
         if (rc == 0)
-            rc = user_delete(self, user, HISTORY_DELETE);
+            rc = user_delete(self, &user, HISTORY_DELETE);
     }
     return rc;
-}
-
-/* Within a transaction: DRAX_EINUSE with a part of the tree gone, or DRAX_ETOOLARGE. */
-static int keys_delete(state_t *self, tree_t *tree) {
-    record_key_t first;
-    user_t user;
-    size_t count = 0;
-    record_key_user(&first, tree->prefix);
-    user.key = first;
-    do {
-        int rc = tree_gather(self, record_key(&first), record_key(&user.key), BURY_KEYS, &count);
-        if (rc == 0 && count > self->keys_left)
-            rc = DRAX_ETOOLARGE;
-        if (rc == 0)
-            rc = gathered_check(self, tree);
-        if (rc == 0)
-            rc = gathered_delete(self, &user);
-        if (rc)
-            return rc;
-        self->keys_left -= count;
-        tree->deleted += count;
-    } while (count == BURY_KEYS);
-    return 0;
 }
 
 /* ---- of a large one ---- */
@@ -116,36 +127,66 @@ static int runs_end(state_t *self, const buffer_t *runs) {
     return rc;
 }
 
-/* Gathers the runs of all ranges. DRAX_EINUSE: a key has to stay. */
+/* Gathers the runs of all ranges, and adds them up. */
 static int runs_gather(const tally_t *tally, tree_t *tree, buffer_t *out) {
+    tree->keys = tree->key_bytes = 0;
+    tree->first_lock = NO_LOCK;
     for (size_t i = 0; i < tally->count; i++) {
         const buffer_t *runs = &tally->ranges[i].runs;
         const run_t *items = (const run_t *) (const void *) runs->data;
         for (size_t j = 0; j < runs->size / sizeof *items; j++)
-            if (items[j].locked && !tree_takes(tree, items[j].lease))
-                return DRAX_EINUSE;
+            tree_add(tree, &items[j]);
+        tree->key_bytes += tally->ranges[i].key_bytes;
         buffer_append(out, runs->data, runs->size);
     }
     return out->failed ? DRAX_ENOMEM : 0;
 }
 
+/* Is it a key of the directory that the current command has written? */
+static bool written_within(const state_t *self, const overlay_node_t *node, slice_t prefix) {
+    slice_t key = overlay_node_key(node);
+    record_t record;
+    return !overlay_node_deleted(node) && key_prefixed(key, prefix) &&
+           overlay_find(self->overlay, key) == node &&
+           record_parse(overlay_node_value(node), &record) == 0 &&
+           record.index == self->change_revision;
+}
+
+/* The grave of a directory holds records of earlier revisions alone, because a transaction may
+ * write there again after the deletion. So what it wrote before the deletion is erased at once. */
+static int written_erase(state_t *self, slice_t prefix) {
+    const overlay_node_t *node;
+    int rc = 0;
+    buffer_reset(&self->pairs);
+    for (size_t i = 0; rc == 0 && (node = overlay_changed(self->overlay, i)); i++)
+        if (written_within(self, node, prefix))
+            rc = user_gather(self, overlay_node_key(node), overlay_node_value(node));
+    if (rc == 0 && self->pairs.failed)
+        rc = DRAX_ENOMEM;
+    return rc ? rc : users_erase(self);
+}
+
 static int tallied_bury(state_t *self, tree_t *tree, const tally_t *tally) {
-    uint64_t deleted = 0;
     buffer_t runs = {0};
     int rc = runs_gather(tally, tree, &runs);
-    if (rc == 0 && runs.size) {
-        rc = tally_bury(self, tally, HISTORY_DELETE, &deleted);
-        if (rc == 0)
-            rc = runs_end(self, &runs);
-    }
+    if (rc == 0)
+        rc = tree_judge(self, tree);
+    if (rc == 0 && tree->keys)
+        rc = tally_bury(self, tally, HISTORY_DELETE);
+    if (rc == 0 && tree->keys)
+        rc = written_erase(self, record_key(&tree->prefix));
+    if (rc == 0 && tree->keys)
+        rc = runs_end(self, &runs);
     buffer_free(&runs);
-    tree->deleted = deleted;
     return rc;
 }
 
 /* Counts what the tally, which it ends, lacks. */
 static int tree_bury(state_t *self, tree_t *tree, tally_t *tally) {
-    int rc = tally ? tally_finish(self, tally) : DRAX_ENOMEM;
+    int rc = tally ? 0 : DRAX_ENOMEM;
+    while (rc == 0 && !tally_complete(tally) &&
+           (tally->due || !keys_excessive(self, tally->keys, tally->key_bytes)))
+        rc = tally_step(self, tally);
     if (rc == 0)
         rc = tallied_bury(self, tree, tally);
     tally_destroy(&tally);
@@ -155,29 +196,22 @@ static int tree_bury(state_t *self, tree_t *tree, tally_t *tally) {
 /* ---- the method ---- */
 
 static int tree_apply(state_t *self, tree_t *tree) {
-    record_key_t prefix;
-    user_t user;
-    if (self->changing)
-        return keys_delete(self, tree);
-    record_key_user(&prefix, tree->prefix);
-    size_t count = 0;
-    tally_t *tally = tally_take(self, record_key(&prefix));
+    slice_t prefix = record_key(&tree->prefix);
+    bool large = false;
+    tally_t *tally = tally_take(self, prefix);
     if (tally)
         return tree_bury(self, tree, tally);
-    int rc = tree_gather(self, record_key(&prefix), record_key(&prefix), self->bury_keys, &count);
-    if (rc == 0 && count == self->bury_keys)
-        return tree_bury(self, tree, tally_new(0, record_key(&prefix), self->meta.time_ms));
-    if (rc == 0)
-        rc = gathered_check(self, tree);
-    if (rc == 0)
-        rc = gathered_delete(self, &user);
-    tree->deleted = count;
-    return rc;
+    int rc = tree_gather(self, tree, &large);
+    if (rc)
+        return rc;
+    return large ? tree_bury(self, tree, tally_new(0, prefix, self->meta.time_ms))
+                 : gathered_delete(self, tree);
 }
 
 int tree_delete(state_t *self, const request_t *request, outcome_t *out) {
     uint8_t scratch[LIMIT_KEY_BYTES + 1];
-    tree_t tree = {.prefix = rpc_directory_prefix(request->key, scratch)};
+    tree_t tree = {.first_lock = NO_LOCK};
+    record_key_user(&tree.prefix, rpc_directory_prefix(request->key, scratch));
     tree.tokens[0] = request->has_fence ? request->fence_token : 0;
     tree.tokens[1] = self->fence_token == tree.tokens[0] ? 0 : self->fence_token;
     int rc = tree_apply(self, &tree);
@@ -190,8 +224,8 @@ int tree_delete(state_t *self, const request_t *request, outcome_t *out) {
     }
     if (rc)
         return rc;
-    out->code = tree.deleted ? RPC_OK : RPC_KEY_NOT_FOUND;
-    out->number = tree.deleted;
+    out->code = tree.keys ? RPC_OK : RPC_KEY_NOT_FOUND;
+    out->number = tree.keys;
     out->revision = self->meta.revision;
     return 0;
 }

@@ -12,8 +12,12 @@
  */
 #include "store/state/internal.h"
 
+#include <assert.h>
+
 #include "broker/error.h"
 #include "broker/pack/unpack.h"
+
+#define WRITE_RESULT_BYTES 48u /* at most, of an operation that returns no key and no value */
 
 /* ---- compares ---- */
 
@@ -60,7 +64,8 @@ static int compares_check(state_t *self, slice_t compares, bool *hold) {
         return rc;
     while (*hold && (rc = txn_compare_next(&list, &compare)) == 1) {
         user_t user;
-        rc = user_load(self, compare.key, &user);
+        size_t bytes = compare.target == COMPARE_VALUE ? compare.value.size + 1 : 0;
+        rc = user_start_load(self, compare.key, bytes, &user); /* they decide the order */
         if (rc)
             return rc;
         *hold = compare_holds(&compare, &user);
@@ -70,9 +75,10 @@ static int compares_check(state_t *self, slice_t compares, bool *hold) {
 
 /* ---- operations ---- */
 
-static int operation_apply(state_t *self, const request_t *operation, buffer_t *out) {
+static int operation_apply(state_t *self, const request_t *operation, uint64_t time_ms,
+                           buffer_t *out) {
     if (method_kind(operation->method) == METHOD_KIND_READ)
-        return query_answer(self, operation, self->meta.time_ms, out);
+        return query_answer(self, operation, time_ms, out);
     outcome_t outcome = {.code = RPC_OK};
     int rc = write_apply(self, operation, &outcome);
     if (rc == 0)
@@ -89,14 +95,15 @@ static bool outcome_success(const buffer_t *outcome, slice_t *map) {
 
 /* Applies one list after the other operation; `*kept` is false after a refusal, which then stands
  * in self->operation. Results go to `out`. */
-static int operations_apply(state_t *self, txn_list_t *list, buffer_t *out, bool *kept) {
+static int operations_apply(state_t *self, txn_list_t *list, uint64_t time_ms, buffer_t *out,
+                            bool *kept) {
     request_t operation;
     int rc;
     *kept = true;
     while ((rc = txn_operation_next(list, &operation)) == 1) {
         slice_t result;
         buffer_reset(&self->operation);
-        rc = operation_apply(self, &operation, &self->operation);
+        rc = operation_apply(self, &operation, time_ms, &self->operation);
         if (rc == 0 && self->operation.failed)
             rc = DRAX_ENOMEM;
         if (rc == 0 && out->size + self->operation.size > LIMIT_TXN_ANSWER_BYTES)
@@ -116,18 +123,13 @@ static int operations_apply(state_t *self, txn_list_t *list, buffer_t *out, bool
     return rc;
 }
 
-int txn_apply(state_t *self, const request_t *request, outcome_t *out) {
+/* Writes the whole answer to self->outcome. `*kept` is false when that is a refusal. */
+static int branch_apply(state_t *self, const request_t *request, uint64_t time_ms, bool *kept,
+                        size_t *operations) {
     buffer_t *answer = &self->outcome;
     txn_list_t list;
-    bool hold, kept;
-    if (self->results.size > LIMIT_BLOCK_ANSWER_BYTES) {
-        *out = (outcome_t){.code = RPC_UNAVAILABLE, .text = "too much was asked for at once"};
-        return 0;
-    }
-    int rc = write_guard(self, request, &out->code);
-    if (rc || out->code)
-        return rc;
-    rc = compares_check(self, request->compares, &hold);
+    bool hold;
+    int rc = compares_check(self, request->compares, &hold);
     if (rc == 0)
         rc = txn_list_open(&list, hold ? request->then : request->otherwise);
     if (rc)
@@ -138,20 +140,81 @@ int txn_apply(state_t *self, const request_t *request, outcome_t *out) {
     pack_bool(answer, hold);
     pack_str(answer, "results");
     pack_array(answer, list.left);
-    savepoint_t before = changes_begin(self);
+    *operations = list.left;
     self->keys_left = LIMIT_TXN_KEYS;
-    rc = operations_apply(self, &list, answer, &kept);
+    rc = operations_apply(self, &list, time_ms, answer, kept);
     if (rc)
         return rc;
-    if (kept) {
-        changes_keep(self);
+    if (*kept) {
         pack_str(answer, "revision");
         pack_uint(answer, self->meta.revision);
     } else {
-        changes_undo(self, &before);
         buffer_reset(answer);
         buffer_append(answer, self->operation.data, self->operation.size);
     }
-    out->written = true;
     return answer->failed ? DRAX_ENOMEM : 0;
+}
+
+/* Can the answer be stored for a repetition? It always can if it only confirms writes: then it is
+ * no larger than what the client had to send. */
+static bool answer_storable(state_t *self, const request_t *request, size_t operations) {
+    return !request->client.size || !state_bounded(self) ||
+           self->outcome.size <= USAGE_SMALL_ANSWER_BYTES + operations * WRITE_RESULT_BYTES ||
+           usage_answer_fits(self, request->client);
+}
+
+int txn_apply(state_t *self, const request_t *request, outcome_t *out) {
+    size_t operations = 0;
+    bool kept = false;
+    if (self->results.size > LIMIT_BLOCK_ANSWER_BYTES) {
+        *out = (outcome_t){.code = RPC_UNAVAILABLE, .text = "too much was asked for at once"};
+        return 0;
+    }
+    int rc = write_guard(self, request, &out->code);
+    if (rc || out->code)
+        return rc;
+    savepoint_t before = changes_begin(self);
+    rc = branch_apply(self, request, self->meta.time_ms, &kept, &operations);
+    out->written = true;
+    if (rc == 0 && kept && !answer_storable(self, request, operations)) {
+        kept = false;
+        buffer_reset(&self->outcome);
+        *out = (outcome_t){.code = RPC_UNAVAILABLE,
+                           .text = "too many large answers are stored for this user's retries; "
+                                   "read large values outside of transactions that write"};
+    }
+    if (rc == 0 && kept)
+        changes_keep(self);
+    else
+        changes_undo(self, &before);
+    return rc;
+}
+
+/* ---- as a read ---- */
+
+/* What a write would be refused for: its seq, and its fence. */
+static int txn_guard(state_t *self, const request_t *request, outcome_t *out) {
+    request_t owned = *request;
+    self->author = principals_find(&self->principals, &request->sender);
+    int rc = owned.client.size && self->author ? owned_name(self, &owned, self->client) : 0;
+    self->author = &principal_anybody;
+    if (rc == 0 && owned.client.size)
+        rc = session_check(self, &owned, out);
+    return rc || out->code ? rc : write_guard(self, request, &out->code);
+}
+
+int txn_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
+    outcome_t refusal = {.code = RPC_OK};
+    size_t operations;
+    bool kept;
+    assert(!request->txn_writes);
+    buffer_reset(&self->outcome);
+    int rc = txn_guard(self, request, &refusal);
+    if (rc == 0 && refusal.code)
+        outcome_write(&refusal, request, &self->outcome);
+    else if (rc == 0)
+        rc = branch_apply(self, request, time_ms, &kept, &operations);
+    if (rc == 0)
+        buffer_append(out, self->outcome.data, self->outcome.size);
+    return rc == 0 && (out->failed || self->outcome.failed) ? DRAX_ENOMEM : rc;
 }

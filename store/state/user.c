@@ -7,6 +7,8 @@
  */
 #include "store/state/internal.h"
 
+#include <assert.h>
+
 #include "broker/error.h"
 
 /* A record was found: is it the key's, or what is left of one? */
@@ -20,15 +22,20 @@ int user_load(state_t *self, slice_t key, user_t *out) {
     record_key_user(&out->key, key);
     out->given = key;
     out->exists = out->buried = false;
-    int rc = state_lookup(self, record_key(&out->key), &out->at);
+    int rc = budget_spend(&self->budget, LIMIT_KEY_COST_BYTES);
+    if (rc == 0)
+        rc = state_lookup(self, record_key(&out->key), &out->at);
     if (rc == 0)
         rc = record_parse(out->at.value, &out->record);
     if (rc == 0)
         user_judge(self, out);
+    if (out->exists)
+        rc = budget_cost(&self->budget, out->record.value.size);
     return rc == DRAX_ENOTFOUND ? 0 : rc;
 }
 
-int user_head_load(state_t *self, slice_t key, user_t *out) {
+/* `by_heads`: the header is enough. */
+static int user_peek(state_t *self, slice_t key, bool by_heads, user_t *out) {
     record_key_user(&out->key, key);
     out->given = key;
     out->exists = out->buried = false;
@@ -37,20 +44,34 @@ int user_head_load(state_t *self, slice_t key, user_t *out) {
     if (rc == 0)
         value = out->at.value;
     if (rc == DRAX_EAGAIN) {
-        rc = heads_find(&self->heads, key, &out->record);
+        rc = by_heads ? heads_find(&self->heads, key, &out->record) : DRAX_EAGAIN;
         if (rc == 0)
             user_judge(self, out);
         if (rc != DRAX_EAGAIN)
             return 0;
-        rc = kv_peek(self->kv, pair_key, &self->scratch);
+        rc = kv_peek(self->kv, pair_key, &self->scratch, NULL);
         value = (slice_t){self->scratch.data, self->scratch.size};
-        state_heads_missed(self, key);
+        (void) budget_effort(&self->budget, EFFORT_WALK_BYTES + value.size);
+        if (by_heads)
+            state_heads_missed(self, key);
     }
     if (rc == 0)
         rc = record_parse(value, &out->record);
     if (rc == 0)
         user_judge(self, out);
     return rc == DRAX_ENOTFOUND ? 0 : rc;
+}
+
+int user_head_load(state_t *self, slice_t key, user_t *out) {
+    return user_peek(self, key, true, out);
+}
+
+int user_start_load(state_t *self, slice_t key, size_t bytes, user_t *out) {
+    static_assert(USER_START_BYTES + RECORD_HEADER_BYTES <= KV_HEAD_BYTES, "a peek has them");
+    if (bytes > USER_START_BYTES)
+        return user_load(self, key, out);
+    int rc = budget_spend(&self->budget, LIMIT_KEY_COST_BYTES + bytes);
+    return rc ? rc : user_peek(self, key, bytes == 0, out);
 }
 
 int user_known_load(state_t *self, slice_t key, uint64_t known, user_t *out) {
@@ -97,22 +118,34 @@ int user_erase(state_t *self, const user_t *user) {
     int rc = derived_clear(self, user);
     if (rc)
         return rc;
-    heads_remove(&self->heads, user_key(user));
+    if (!self->changing) /* see changes_keep */
+        heads_remove(&self->heads, user_key(user));
     return state_pair_delete(self, &user->at, record_key(&user->key));
 }
 
-int user_gather(state_t *self, const merge_t *walk) {
+int users_erase(state_t *self) {
+    user_t user;
+    int rc = 0;
+    for (size_t at = 0; rc == 0 && at < self->pairs.size;) {
+        rc = user_gathered(self, &at, &user);
+        if (rc == 0)
+            rc = user_erase(self, &user);
+    }
+    return rc;
+}
+
+int user_gather(state_t *self, slice_t pair_key, slice_t bytes) {
     record_t record;
-    int rc = record_parse(walk->value, &record);
+    int rc = record_parse(bytes, &record);
     if (rc)
         return rc;
-    size_t header_size = walk->value.size - record.value.size;
+    size_t header_size = bytes.size - record.value.size;
     uint8_t sizes[8];
-    be32_write(sizes, (uint32_t) walk->key.size);
+    be32_write(sizes, (uint32_t) pair_key.size);
     be32_write(sizes + 4, (uint32_t) header_size);
     buffer_append(&self->pairs, sizes, sizeof sizes);
-    buffer_append(&self->pairs, walk->key.data, walk->key.size);
-    buffer_append(&self->pairs, walk->value.data, header_size);
+    buffer_append(&self->pairs, pair_key.data, pair_key.size);
+    buffer_append(&self->pairs, bytes.data, header_size);
     return 0;
 }
 
@@ -173,6 +206,8 @@ int user_put(state_t *self, user_t *user, slice_t value, life_t life) {
         memcpy(room + size, value.data, value.size);
     if (!self->changing) /* see changes_keep */
         heads_put(&self->heads, user_key(user), &record);
+    if (!user->exists)
+        counts_change(&self->counts, key, 1);
     if (self->graves.count)
         graves_written(&self->graves, key);
     if (self->tally)
@@ -197,6 +232,8 @@ int user_delete(state_t *self, user_t *user, history_type_t type) {
         return rc;
     if (!self->changing)
         heads_remove(&self->heads, user_key(user));
+    if (user->exists)
+        counts_change(&self->counts, record_key(&user->key), -1);
     if (self->tally)
         tally_touch(self->tally, record_key(&user->key), user->record.lease, 0);
     user_changed(self, user, type, (slice_t){NULL, 0});

@@ -43,6 +43,8 @@ static int derived_add(state_t *self, uint64_t number, const waiter_t *waiter) {
     uint8_t waiting[WAITING_BYTES];
     record_key_next(&key, waiter->key, number);
     int rc = state_pair_set(self, record_key(&key), (slice_t){NULL, 0});
+    if (rc == 0)
+        rc = usage_waiter_change(self, waiter, 1);
     if (rc || !waiter->client.size)
         return rc;
     waiting_write(waiter, number, waiting);
@@ -54,6 +56,8 @@ static int derived_remove(state_t *self, uint64_t number, const waiter_t *waiter
     record_key_t key;
     record_key_next(&key, waiter->key, number);
     int rc = state_pair_clear(self, record_key(&key));
+    if (rc == 0)
+        rc = usage_waiter_change(self, waiter, -1);
     if (rc || !waiter->client.size)
         return rc;
     record_key_waiting(&key, waiter->client, waiter->seq);
@@ -94,6 +98,11 @@ int waiter_add(state_t *self, const request_t *request, outcome_t *out) {
         *out = (outcome_t){.code = RPC_UNAVAILABLE, .text = "too many requests wait for locks"};
         return 0;
     }
+    if (state_bounded(self) && !usage_waiter_fits(self, &request->sender)) {
+        *out = (outcome_t){.code = RPC_UNAVAILABLE,
+                           .text = "too many requests of this user wait for locks"};
+        return 0;
+    }
     waiter_t waiter = {.node = self->block_node,
                        .ttl_ms = request->ttl_ms,
                        .arguments = request->client.size ? session_arguments(request) : 0,
@@ -122,7 +131,7 @@ int waiter_first(state_t *self, slice_t key, uint64_t *number) {
     *number = 0;
     if (!self->meta.waiters)
         return 0;
-    int rc = state_walk(self, &walk);
+    int rc = state_walk_prefix(self, &walk, (slice_t){from.bytes, from.size - sizeof *number});
     if (rc)
         return rc;
     rc = merge_seek(&walk, record_key(&from));
@@ -193,13 +202,14 @@ int waiter_find(state_t *self, slice_t client, uint64_t seq, uint64_t *number,
 
 static const outcome_t given_up = {.code = RPC_CANNOT_LOCK};
 
-/* Gathers the numbers of those that wait in gateways of `node`, and that nobody can ask for again.
- */
-static int dead_gather(state_t *self, uint64_t node) {
+typedef bool waiter_test_fn(state_t *self, const waiter_t *waiter, uint64_t node);
+
+/* Gathers the numbers of those that wait and pass the test. */
+static int waiters_gather(state_t *self, waiter_test_fn *test, uint64_t node) {
     static const uint8_t first[] = {PREFIX_WAITER};
     merge_t walk;
     buffer_reset(&self->pairs);
-    int rc = state_walk(self, &walk);
+    int rc = state_walk_prefix(self, &walk, (slice_t){first, sizeof first});
     if (rc)
         return rc;
     for (rc = merge_seek(&walk, (slice_t){first, sizeof first}); rc == 0 && walk.valid;
@@ -209,10 +219,13 @@ static int dead_gather(state_t *self, uint64_t node) {
         uint8_t bytes[8];
         if (record_key_waiter_parse(walk.key, &number))
             break;
-        rc = waiter_parse(walk.value, &waiter);
+        (void) budget_effort(&self->budget, LIMIT_KEY_COST_BYTES + walk.size);
+        rc = merge_whole(&walk);
+        if (rc == 0)
+            rc = waiter_parse(walk.value, &waiter);
         if (rc)
             break;
-        if (waiter.lease || waiter.node != node || waiter.client.size)
+        if (waiter.lease || !test(self, &waiter, node))
             continue;
         be64_write(bytes, number);
         buffer_append(&self->pairs, bytes, sizeof bytes);
@@ -221,17 +234,38 @@ static int dead_gather(state_t *self, uint64_t node) {
     return rc == 0 && self->pairs.failed ? DRAX_ENOMEM : rc;
 }
 
-int waiters_drop(state_t *self, uint64_t node) {
-    int rc = self->meta.waiters ? dead_gather(self, node) : 0;
+static int waiters_end(state_t *self, waiter_test_fn *test, uint64_t node,
+                       const outcome_t *outcome) {
+    int rc = self->meta.waiters ? waiters_gather(self, test, node) : 0;
     size_t size = self->meta.waiters ? self->pairs.size : 0;
     for (size_t at = 0; rc == 0 && at < size; at += 8) {
         waiter_t waiter;
         uint64_t number = be64_read(self->pairs.data + at);
         rc = waiter_load(self, number, &waiter);
         if (rc == 0)
-            rc = waiter_settle(self, number, &waiter, &given_up);
+            rc = waiter_settle(self, number, &waiter, outcome);
     }
     return rc;
+}
+
+/* It waits in a gateway of `node`, and nobody can ask for it again. */
+static bool waiter_dead(state_t *self, const waiter_t *waiter, uint64_t node) {
+    (void) self;
+    return waiter->node == node && !waiter->client.size;
+}
+
+int waiters_drop(state_t *self, uint64_t node) {
+    return waiters_end(self, waiter_dead, node, &given_up);
+}
+
+static bool waiter_unowned(state_t *self, const waiter_t *waiter, uint64_t node) {
+    (void) node;
+    return !principals_find(&self->principals, &waiter->sender);
+}
+
+int waiters_deny(state_t *self) {
+    static const outcome_t denied = {.code = RPC_PERMISSION_DENIED};
+    return waiters_end(self, waiter_unowned, 0, &denied);
 }
 
 static int waiter_resume(state_t *self, uint64_t number, const waiter_t *waiter) {

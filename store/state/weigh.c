@@ -47,7 +47,7 @@ int weigh_apply(state_t *self, const deletion_t *deletion) {
     return 0;
 }
 
-int state_weigh(state_t *self, const deletion_t *deletion, bool *ready) {
+int state_weigh(state_t *self, const deletion_t *deletion, uint64_t effort, bool *ready) {
     record_key_t prefix;
     int rc = lease_judge(self, deletion, ready);
     if (rc || *ready)
@@ -59,10 +59,12 @@ int state_weigh(state_t *self, const deletion_t *deletion, bool *ready) {
         return 0;
     }
     tally_t *look = tally_new(deletion->lease, record_key(&prefix), self->meta.time_ms);
+    budget_begin(&self->budget, effort);
     rc = look ? tally_step(self, look) : DRAX_ENOMEM;
+    budget_begin(&self->budget, UINT64_MAX);
     *ready = rc == 0 && tally_complete(look);
     tally_destroy(&look);
-    return rc;
+    return rc == DRAX_EBUDGET ? 0 : rc;
 }
 
 bool state_tallies(const state_t *self) {

@@ -14,6 +14,7 @@
 #define PROCESS_WAIT_MAX_MS 1000u /* as the loop's */
 #define PROCESS_HOME "."
 #define PROCESS_FLUSH_MS 300u /* more flushes to crash in than in production */
+#define PROCESS_SLICE_BYTES 40000u /* likewise: some scans continue later, or on the reader */
 #define PROCESS_BURY_KEYS 3u  /* likewise: deletions whose keys are cleared away later */
 #define PROCESS_HOT_BYTES 1u  /* likewise: values of which a gateway has a copy */
 #define PROCESS_SCRUB_MS 2000u
@@ -71,26 +72,26 @@ void process_deliver(process_t *self, letter_t *letter, uint64_t arrive_us) {
 
 /* ---- storage's workers ---- */
 
-static worker_t *worker_of(process_t *self, unsigned which) {
-    return which ? storage_actor_reserver(self->storage) : storage_actor_flusher(self->storage);
+static worker_t *worker_of(process_t *self, uint64_t which) {
+    return storage_actor_worker(self->storage, (unsigned) which);
 }
 
 static void job_collect(void *hint, uint64_t argument) {
     process_t *self = hint;
-    if (!self->alive || argument / 2 != self->life)
+    if (!self->alive || argument / STORAGE_WORKERS != self->life)
         return;
-    self->job_planned[argument % 2] = false;
+    self->job_planned[argument % STORAGE_WORKERS] = false;
     self->deadline_us = self->world->now_us; /* the loop wakes up for it */
-    worker_collect(worker_of(self, argument % 2));
+    worker_collect(worker_of(self, argument % STORAGE_WORKERS));
     process_plan(self);
 }
 
 static void job_run(void *hint, uint64_t argument) {
     process_t *self = hint;
-    if (!self->alive || argument / 2 != self->life)
+    if (!self->alive || argument / STORAGE_WORKERS != self->life)
         return;
     (void) disk_took_us(self->machine->disk);
-    (void) worker_step(worker_of(self, argument % 2));
+    (void) worker_step(worker_of(self, argument % STORAGE_WORKERS));
     uint64_t took_us = disk_took_us(self->machine->disk);
     if (machine_stopped_within(self->machine))
         return;
@@ -99,12 +100,12 @@ static void job_run(void *hint, uint64_t argument) {
 }
 
 static void jobs_plan(process_t *self) {
-    for (unsigned which = 0; which < 2; which++) {
+    for (unsigned which = 0; which < STORAGE_WORKERS; which++) {
         if (self->job_planned[which] || !worker_waiting(worker_of(self, which)))
             continue;
         self->job_planned[which] = true;
         world_event(self->world, world_soon(self->world, 20, 400), job_run, self,
-                    2 * self->life + which);
+                    STORAGE_WORKERS * self->life + which);
     }
 }
 
@@ -279,6 +280,7 @@ static int storage_make(process_t *self, char *detail, size_t detail_size) {
                                  .chunk_bytes = shape->chunk_bytes,
                                  .flush_ms = PROCESS_FLUSH_MS,
                                  .bury_keys = PROCESS_BURY_KEYS,
+                                 .slice_bytes = PROCESS_SLICE_BYTES,
                                  .scrub_ms = hours ? PROCESS_SCRUB_HOURS_MS : PROCESS_SCRUB_MS,
                                  .digest_step = PROCESS_DIGEST_STEP};
     int rc = storage_actor_new(&self->storage, &options, detail, detail_size);

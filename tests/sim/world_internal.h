@@ -80,7 +80,7 @@ typedef struct process {
     uint64_t pauses_us;   /* all such times, the present one to its end */
     uint64_t took_us;     /* so far in this turn */
     bool stopping;        /* SIGTERM was sent */
-    bool job_planned[2];  /* of storage's flusher and reserver */
+    bool job_planned[STORAGE_WORKERS];
 
     uint32_t backoff_ms; /* as the supervisor counts */
     uint64_t ready_us;   /* 0: not ready yet */

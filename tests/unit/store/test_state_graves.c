@@ -179,7 +179,7 @@ static void weigh(pair_t *self) {
     deletion_t deletion = {.directory = {(const uint8_t *) directory, strlen(directory)}};
     if (roll(self, 2))
         deletion = (deletion_t){.lease = lease_random(self)};
-    assert_int_equal(state_weigh(self->burying.state, &deletion, &ready), 0);
+    assert_int_equal(state_weigh(self->burying.state, &deletion, UINT64_MAX, &ready), 0);
     nothing_apply(&self->burying, &deletion);
     nothing_apply(&self->twin, NULL);
 }

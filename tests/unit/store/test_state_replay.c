@@ -503,10 +503,15 @@ static void failed_reads_stop_the_state(void **unused) {
     }
 }
 
+/* `exists` has to ask the store about such a key. */
+#define FORTY_BYTES "0123456789012345678901234567890123456789"
+#define TOO_LONG_FOR_HEADS FORTY_BYTES FORTY_BYTES FORTY_BYTES FORTY_BYTES
+
 static void failed_queries_say_so(void **unused) {
     static const char *const queries[] = {
         "[0, 1, \"get\", [\"nothing\"]]",
-        "[0, 1, \"exists\", [\"nothing\"]]",
+        "[0, 1, \"txn\", [[[\"a\", \"value\", \"=\", \"\"]], [], []]]",
+        "[0, 1, \"exists\", [\"" TOO_LONG_FOR_HEADS "\"]]",
         "[0, 1, \"list\", [\"\"]]",
         "[0, 1, \"list\", [\"nothing\"]]",
         "[0, 1, \"range\", [\"\", \"\"]]",

@@ -1,0 +1,177 @@
+/* scan.c: serves the reads that visit many keys, so that they hold up neither writes nor other
+ * reads.
+ *
+ *   waiting -- one slice of effort is enough ------------------------------------> answered
+ *      ^  |--- it is not, but the work is kept (a count): back to the end of the queue
+ *      |  `--- it is not: long -- the state is flushed --> on the reader's thread --> answered
+ *
+ * Owns: when each scan runs, and where. query.c has decided that it is safe to answer them from the
+ * present state or any later one.
+ *
+ * Invariant: an answer names the index of the state that it came from, because the gateway compares
+ * that with the read index (held.c).
+ */
+#include "actors/storage/internal.h"
+
+#define TURN_EFFORT_BYTES (2u << 20) /* no further scan is started in a turn beyond this */
+
+/* The answers of one ANSWER message, which are gathered in self->scratch. */
+typedef struct answers {
+    uint64_t seq;
+    size_t count;
+} answers_t;
+
+static int answers_send(storage_actor_t *self, answers_t *answers) {
+    self->scans.answered_bytes += answers->count ? self->scratch.size : 0;
+    int rc = storage_answer_send(self, answers->seq, answers->count);
+    answers->count = 0;
+    batch_count_begin(&self->scratch);
+    return rc;
+}
+
+/* ---- on the actor's thread ---- */
+
+/* A node that cannot flush has to answer long scans here, whatever they cost. */
+static bool can_flush(const storage_actor_t *self) {
+    return !self->flush_no_space && !self->damage.stalled;
+}
+
+static int scan_run(storage_actor_t *self, scan_t **scan, answers_t *answers, uint64_t effort) {
+    int rc = (*scan)->seq == answers->seq ? 0 : answers_send(self, answers);
+    answers->seq = (*scan)->seq;
+    if (rc == 0)
+        rc = storage_query_answer(self, (*scan)->token, (*scan)->query, effort);
+    answers->count += rc == 0;
+    if (rc == DRAX_EAGAIN) {
+        scan_queue_add(&self->scans.waiting, scan);
+    } else if (rc == DRAX_EBUDGET) {
+        (*scan)->applied = state_applied(self->state);
+        scan_queue_add(&self->scans.long_ones, scan);
+    } else if (rc < 0) {
+        return rc;
+    }
+    return 0;
+}
+
+/* Answers are larger than the gateway reckoned: it asks again, for as much as it has room for. */
+static bool hands_back(const storage_actor_t *self, const scan_t *scan) {
+    return scan->small && self->scans.answered_bytes > STORAGE_ANSWER_BYTES;
+}
+
+static int scan_hand_back(storage_actor_t *self, const scan_t *scan, answers_t *answers) {
+    int rc = scan->seq == answers->seq ? 0 : answers_send(self, answers);
+    *answers = (answers_t){scan->seq, answers->count + 1};
+    batch_add(&self->scratch, scan->token, (slice_t){NULL, 0});
+    return rc;
+}
+
+static int waiting_serve(storage_actor_t *self, answers_t *answers, uint64_t now_ms) {
+    uint64_t until = state_effort(self->state) + TURN_EFFORT_BYTES;
+    int rc = 0;
+    while (rc == 0 && self->scans.waiting.first && state_effort(self->state) < until &&
+           self->scratch.size < STORAGE_ANSWER_BYTES) {
+        scan_t *scan = scan_queue_take(&self->scans.waiting);
+        if (now_ms < scan->deadline_ms)
+            rc = hands_back(self, scan) ? scan_hand_back(self, scan, answers)
+                                        : scan_run(self, &scan, answers, self->options.slice_bytes);
+        scan_destroy(&scan);
+    }
+    return rc;
+}
+
+/* ---- on the reader's thread ---- */
+
+/* Starts the next long scan if it can, and drops those that nobody waits for any more. */
+static int long_start(storage_actor_t *self, answers_t *answers, uint64_t now_ms) {
+    storage_scans_t *scans = &self->scans;
+    int rc = 0;
+    for (const scan_t *next; rc == 0 && (next = scan_queue_first(&scans->long_ones)) != NULL;) {
+        bool dropped = now_ms >= next->deadline_ms, returned = hands_back(self, next);
+        bool flushed = state_flushed(self->state) >= next->applied;
+        if (!dropped && !returned && (scans->reader.scan || (!flushed && can_flush(self))))
+            break;
+        scan_t *scan = scan_queue_take(&scans->long_ones);
+        if (!dropped && returned)
+            rc = scan_hand_back(self, scan, answers);
+        else if (!dropped && flushed)
+            rc = reader_start(&scans->reader, self->state, &scan, storage_time_ms(self, now_ms));
+        else if (!dropped)
+            rc = scan_run(self, &scan, answers, UINT64_MAX);
+        scan_destroy(&scan);
+        if (!dropped && !returned)
+            break;
+    }
+    return rc;
+}
+
+/* The reader's outcome into self->scratch. 1: the scan needs a view, and is answered later. The
+ * sender may have lost its rights before the flush that the reader saw, so they are checked
+ * again. */
+static int long_answer(storage_actor_t *self, const reader_t *reader) {
+    request_t request;
+    rpc_error_t error;
+    refusal_t refusal;
+    buffer_t *out = &self->scratch;
+    int rc = query_decode(reader->scan->query, &request, &error);
+    if (rc == 0 && reader->code == DRAX_ETOOLARGE)
+        return storage_view_wait(self, reader->scan->token, &request, self->now_ms) ? DRAX_ENOMEM
+                                                                                    : 1;
+    size_t at = batch_add_begin(out, reader->scan->token);
+    if (rc == 0)
+        rc = storage_admit(self, &request, &refusal);
+    if (rc == STATE_REFUSED)
+        rpc_failure(out, refusal.code, refusal.text);
+    else if (rc == 0 && reader->code == 0)
+        buffer_append(out, reader->outcome.data, reader->outcome.size);
+    else if (rc || reader->code != DRAX_EBUDGET) /* one that was stopped is handed back */
+        rc = storage_read_failed(self, rc ? rc : reader->code, out);
+    batch_add_end(out, at);
+    return rc < 0 ? rc : 0;
+}
+
+static int long_finish(storage_actor_t *self, uint64_t now_ms) {
+    reader_t *reader = &self->scans.reader;
+    if (reader->scan && now_ms >= reader->scan->deadline_ms)
+        reader_stop(reader);
+    if (!reader->finished)
+        return 0;
+    batch_count_begin(&self->scratch);
+    int rc = long_answer(self, reader);
+    message_batch_t stamp = {
+        .seq = reader->scan->seq, .applied = reader->applied, .digest = reader->digest};
+    self->scans.answered_bytes += reader->outcome.size;
+    reader_reset(reader);
+    return rc ? rc < 0 ? rc : 0 : storage_answer_send_as(self, &stamp, 1);
+}
+
+/* ---- the turn ---- */
+
+int storage_scan_turn(storage_actor_t *self, uint64_t now_ms) {
+    storage_scans_t *scans = &self->scans;
+    answers_t answers = {0};
+    scans->flush_index = 0;
+    if (!scans->waiting.first && !scans->long_ones.first && !scans->reader.scan) {
+        scans->answered_bytes = 0;
+        return 0;
+    }
+    if (!self->state || self->state_lost)
+        return 0;
+    int rc = long_finish(self, now_ms);
+    batch_count_begin(&self->scratch);
+    if (rc == 0)
+        rc = waiting_serve(self, &answers, now_ms);
+    if (rc == 0)
+        rc = long_start(self, &answers, now_ms);
+    const scan_t *next = scans->reader.scan ? NULL : scan_queue_first(&scans->long_ones);
+    scans->flush_index = next ? next->applied : 0;
+    self->busy |= scans->waiting.first || scans->reader.finished || (next && !can_flush(self));
+    return rc ? rc : answers_send(self, &answers);
+}
+
+uint64_t storage_scan_deadline(const storage_actor_t *self, uint64_t now_ms) {
+    const storage_scans_t *scans = &self->scans;
+    if (scans->flush_index && state_flushed(self->state) >= scans->flush_index)
+        return now_ms;
+    const scan_t *running = scans->reader.scan;
+    return running && running->deadline_ms > now_ms ? running->deadline_ms : UINT64_MAX;
+}

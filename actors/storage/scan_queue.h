@@ -1,0 +1,44 @@
+/* scan_queue.h: reads that visit many keys ("scans"), waiting for their turn.
+ *
+ * Users take turns, and the scans of one user are served in order. So a user's scan waits for at
+ * most one scan of each other user, however many those have sent.
+ *
+ * Owns: the scans in it. Must not know: what a scan asks for.
+ */
+#ifndef DRAX_ACTORS_STORAGE_SCAN_QUEUE_H
+#define DRAX_ACTORS_STORAGE_SCAN_QUEUE_H
+
+#include <bsd/sys/queue.h>
+#include <stdbool.h>
+
+#include "broker/pack/payload.h"
+
+typedef struct scan {
+    uint64_t user;       /* as state_sender_id gives it */
+    uint64_t token, seq; /* of the query, and of the QUERY message that it came in */
+    bool small;          /* as in that message */
+    payload_t *payload;  /* of that message; shared */
+    slice_t query;       /* within `payload` */
+    uint64_t deadline_ms;
+    uint64_t applied; /* a long one: it must be answered from this index or a later one */
+    TAILQ_ENTRY(scan) link;
+} scan_t;
+
+/* All zero: an empty one. */
+typedef struct scan_queue {
+    struct scan_lane *first, *last; /* one for each user who has scans */
+} scan_queue_t;
+
+/* A copy of `spec` that shares its payload. NULL: out of memory. */
+scan_t *scan_new(const scan_t *spec);
+void scan_destroy(scan_t **self);
+
+/* Takes `scan` over. Without memory it is dropped, and the gateway's deadline answers it. */
+void scan_queue_add(scan_queue_t *self, scan_t **scan);
+/* The scan whose turn it is, borrowed; NULL: there is none. */
+const scan_t *scan_queue_first(const scan_queue_t *self);
+/* Gives that scan to the caller. Its user's next one comes after those of all other users. */
+scan_t *scan_queue_take(scan_queue_t *self);
+void scan_queue_clear(scan_queue_t *self);
+
+#endif

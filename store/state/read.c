@@ -1,0 +1,41 @@
+/* read.c: how a read is started and interrupted, and the read-only states for long reads.
+ *
+ * Invariant: a read changes caches and scratch buffers alone, so it can be interrupted anywhere and
+ * started again.
+ */
+#include "store/state/internal.h"
+
+#include "broker/error.h"
+
+int state_query(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
+    if (self->failed)
+        return self->failed;
+    self->keys_left = UINT64_MAX;
+    return request->method == METHOD_TXN ? txn_answer(self, request, time_ms, out)
+                                         : query_answer(self, request, time_ms, out);
+}
+
+int state_query_slice(state_t *self, const request_t *request, uint64_t time_ms, uint64_t effort,
+                      buffer_t *out) {
+    uint64_t learned = self->counts.learned;
+    size_t size = out->size;
+    budget_begin(&self->budget, effort);
+    int rc = state_query(self, request, time_ms, out);
+    budget_begin(&self->budget, UINT64_MAX);
+    if (rc != DRAX_EBUDGET)
+        return rc;
+    out->size = size;
+    return self->counts.learned > learned ? DRAX_EAGAIN : DRAX_EBUDGET;
+}
+
+uint64_t state_effort(const state_t *self) {
+    return self->budget.effort;
+}
+
+int state_pin(state_t *self, kv_t **out) {
+    return kv_snapshot_open(out, self->kv);
+}
+
+void state_stop_set(state_t *self, const atomic_bool *stop) {
+    self->budget.stop = stop;
+}

@@ -1,0 +1,143 @@
+/* usage.c: see usage.h. */
+#include "store/state/usage.h"
+
+#include <assert.h>
+
+#include "broker/error.h"
+#include "store/state/internal.h"
+
+#define OWNER_NOBODY 0u      /* everybody, while authentication is disabled */
+#define OWNER_ALL UINT64_MAX /* the sum over all owners */
+/* Of stored answers every user has at least this much, even if others have taken the whole pool. */
+#define ANSWERS_LEAST_BYTES (1u << 20)
+
+typedef struct held {
+    uint64_t count, bytes;
+} held_t;
+
+static slice_t owner_key(const uint64_t *owner) {
+    return (slice_t){(const uint8_t *) owner, sizeof *owner};
+}
+
+static held_t held_get(overlay_t *sums, uint64_t owner) {
+    held_t held = {0};
+    const overlay_node_t *node = overlay_find(sums, owner_key(&owner));
+    if (node)
+        memcpy(&held, overlay_node_value(node).data, sizeof held);
+    return held;
+}
+
+static int held_change(overlay_t *sums, uint64_t owner, size_t bytes, int change) {
+    const uint64_t owners[] = {owner, OWNER_ALL};
+    for (size_t i = 0; sums && i < 2; i++) {
+        held_t held = held_get(sums, owners[i]);
+        assert(change > 0 || (held.count > 0 && held.bytes >= bytes));
+        held = change > 0 ? (held_t){held.count + 1, held.bytes + bytes}
+                          : (held_t){held.count - 1, held.bytes - bytes};
+        slice_t key = owner_key(&owners[i]);
+        uint8_t *room = overlay_put(sums, overlay_find(sums, key), key, sizeof held);
+        if (!room)
+            return DRAX_ENOMEM;
+        memcpy(room, &held, sizeof held);
+    }
+    return 0;
+}
+
+static bool share_left(uint64_t own, uint64_t all, uint64_t pool) {
+    return own + all < pool;
+}
+
+/* ---- stored answers ---- */
+
+static uint64_t client_owner(slice_t client) {
+    bool owned = client.size == RECORD_CLIENT_BYTES;
+    return owned ? be64_read(client.data + LIMIT_CLIENT_ID_BYTES + 1) : OWNER_NOBODY;
+}
+
+int usage_answer_change(state_t *state, slice_t client, size_t size, int change) {
+    if (size <= USAGE_SMALL_ANSWER_BYTES)
+        return 0;
+    return held_change(state->usage.answers, client_owner(client), size, change);
+}
+
+bool usage_answer_fits(state_t *state, slice_t client) {
+    overlay_t *sums = state->usage.answers;
+    uint64_t own = held_get(sums, client_owner(client)).bytes;
+    return own < ANSWERS_LEAST_BYTES ||
+           share_left(own, held_get(sums, OWNER_ALL).bytes, LIMIT_ANSWERS_BYTES);
+}
+
+static int answer_count(state_t *state, merge_t *walk) {
+    slice_t client;
+    session_part_t part;
+    uint64_t seq;
+    int rc = record_key_session_parse(walk->key, &client, &part, &seq);
+    if (rc || part != SESSION_PART_OUTCOME)
+        return rc;
+    return usage_answer_change(state, client, walk->size, 1);
+}
+
+/* ---- waiters ---- */
+
+int usage_waiter_change(state_t *state, const waiter_t *waiter, int change) {
+    return held_change(state->usage.waiters, principals_id(&state->principals, &waiter->sender),
+                       waiter->key.size + waiter->value.size, change);
+}
+
+bool usage_waiter_fits(state_t *state, const sender_t *sender) {
+    uint64_t owner = principals_id(&state->principals, sender);
+    held_t own = held_get(state->usage.waiters, owner);
+    held_t all = held_get(state->usage.waiters, OWNER_ALL);
+    return share_left(own.bytes, all.bytes, LIMIT_WAITERS_BYTES) &&
+           (owner == OWNER_NOBODY || share_left(own.count, all.count, LIMIT_WAITERS));
+}
+
+static int waiter_count(state_t *state, merge_t *walk) {
+    waiter_t waiter;
+    int rc = merge_whole(walk);
+    if (rc == 0)
+        rc = waiter_parse(walk->value, &waiter);
+    return rc || waiter.lease ? rc : usage_waiter_change(state, &waiter, 1);
+}
+
+void usage_users_changed(usage_t *self) {
+    overlay_destroy(&self->waiters);
+}
+
+/* ---- adding up ---- */
+
+static int sums_make(state_t *state, overlay_t **sums, uint8_t prefix,
+                     int (*count)(state_t *, merge_t *)) {
+    merge_t walk;
+    if (*sums)
+        return 0;
+    *sums = overlay_new();
+    int rc = *sums ? state_walk(state, &walk) : DRAX_ENOMEM;
+    if (rc)
+        return rc;
+    rc = merge_seek(&walk, (slice_t){&prefix, 1});
+    while (rc == 0 && walk.valid && walk.key.data[0] == prefix) {
+        (void) budget_effort(&state->budget, LIMIT_KEY_COST_BYTES + walk.value.size);
+        rc = count(state, &walk);
+        if (rc == 0)
+            rc = merge_next(&walk);
+    }
+    merge_close(&walk);
+    return rc;
+}
+
+int usage_prepare(state_t *state, const request_t *request) {
+    assert(!state->changing);
+    if (request->method == METHOD_LOCK)
+        return sums_make(state, &state->usage.waiters, PREFIX_WAITER, waiter_count);
+    if (request->method == METHOD_TXN && request->client.size)
+        return sums_make(state, &state->usage.answers, PREFIX_SESSION, answer_count);
+    return 0;
+}
+
+void usage_each(usage_t *self, void (*call)(overlay_t *overlay)) {
+    if (self->answers)
+        call(self->answers);
+    if (self->waiters)
+        call(self->waiters);
+}
