@@ -13,6 +13,8 @@ static block_item_t *block_open_new(gateway_actor_t *self, uint64_t now_ms) {
     if (!block)
         return NULL;
     block->deadline_ms = now_ms + LIMIT_REQUEST_TIMEOUT_MS;
+    block->late_ms = UINT64_MAX;
+    block->number = ++self->block_count;
     block->taken_ms = self->taken_ms;
     block->wall_s = self->options.wall_s ? self->options.wall_s() : 0;
     *self->blocks_last = block;
@@ -34,25 +36,61 @@ static bool token_push(block_item_t *block, uint64_t token) {
     return true;
 }
 
-void gateway_write(gateway_actor_t *self, uint64_t token, slice_t command, uint64_t now_ms) {
-    block_item_t *block = self->open;
-    if (block && (block->count >= LIMIT_BLOCK_COMMANDS ||
-                  block->commands.size + command.size > LIMIT_BLOCK_BYTES))
-        block = NULL;
-    if (!block)
-        block = block_open_new(self, now_ms);
-    if (!block || !token_push(block, token)) {
-        gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
-        return;
-    }
-    block_add(&block->commands, command);
+static bool open_takes(const gateway_actor_t *self, size_t size) {
+    const block_item_t *block = self->open;
+    return block && block->count < LIMIT_BLOCK_COMMANDS && block->bytes + size <= LIMIT_BLOCK_BYTES;
 }
 
-void gateway_write_late(gateway_actor_t *self, uint64_t token, slice_t command,
-                        uint64_t received_ms) {
-    if (self->open && self->open->deadline_ms > received_ms + LIMIT_REQUEST_TIMEOUT_MS)
-        self->open = NULL;
-    gateway_write(self, token, command, received_ms);
+/* The block that the command went into. NULL: it was refused for want of memory. */
+static block_item_t *command_add(gateway_actor_t *self, uint64_t token, slice_t command,
+                                 uint64_t now_ms) {
+    block_item_t *block =
+        open_takes(self, command.size) ? self->open : block_open_new(self, now_ms);
+    if (!block || !token_push(block, token)) {
+        gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
+        return NULL;
+    }
+    block_add(&block->commands, command);
+    self->block_bytes += block->commands.size - block->bytes;
+    block->bytes = block->commands.size;
+    return block;
+}
+
+void gateway_write(gateway_actor_t *self, uint64_t token, slice_t command, uint64_t now_ms) {
+    (void) command_add(self, token, command, now_ms);
+}
+
+void gateway_client_write(gateway_actor_t *self, pending_t *pending, slice_t command, bool paced) {
+    uint64_t token = pendings_token(self->pendings, pending);
+    block_item_t *block = command_add(self, token, command, self->now_ms);
+    if (!block)
+        return;
+    pending->account->last_block = block->number;
+    self->paced_blocks += paced && !block->paced;
+    block->paced |= paced;
+    if (pending->deadline_ms + GATEWAY_LATE_MS < block->deadline_ms &&
+        pending->deadline_ms < block->late_ms)
+        block->late_ms = pending->deadline_ms;
+}
+
+/* Raft holds the blocks of all gateways at once, and has less memory than a gateway. */
+static size_t proposed_most_bytes(const gateway_actor_t *self) {
+    uint64_t share = self->options.memory_bytes / 24;
+    return share && share < LIMIT_PROPOSED_BYTES ? (size_t) share : LIMIT_PROPOSED_BYTES;
+}
+
+bool gateway_blocks_take_paced(const gateway_actor_t *self, size_t size) {
+    size_t most =
+        self->raft.way_ms < GATEWAY_FAR_MS ? GATEWAY_PACED_BLOCKS : GATEWAY_FAR_PACED_BLOCKS;
+    return self->paced_blocks < most || (open_takes(self, size) && self->open->paced);
+}
+
+bool gateway_blocks_full(const gateway_actor_t *self) {
+    return self->block_bytes >= proposed_most_bytes(self);
+}
+
+bool gateway_blocks_done(const gateway_actor_t *self, uint64_t number) {
+    return !self->blocks || self->blocks->number > number;
 }
 
 static void block_free(block_item_t *block) {
@@ -73,6 +111,8 @@ static void block_remove(gateway_actor_t *self, block_item_t *block) {
         self->blocks_last = at;
     if (self->open == block)
         self->open = NULL;
+    self->block_bytes -= block->bytes;
+    self->paced_blocks -= block->paced;
     block_free(block);
 }
 
@@ -91,12 +131,26 @@ static bool block_asks(const block_item_t *block) {
     return false;
 }
 
+#define NO_RESULT_TEXT "no result in time; the write may still be applied"
+
+/* Answers the commands that had waited before they entered the block, and whose time is over. */
+static void late_give_up(gateway_actor_t *self, block_item_t *block, uint64_t now_ms) {
+    block->late_ms = UINT64_MAX;
+    for (size_t i = 0; i < block->count; i++) {
+        const pending_t *pending = pendings_find(self->pendings, block->tokens[i]);
+        if (pending && pending->deadline_ms <= now_ms)
+            gateway_fail(self, block->tokens[i], RPC_TIMEOUT, NO_RESULT_TEXT);
+        else if (pending && pending->deadline_ms < block->late_ms)
+            block->late_ms = pending->deadline_ms;
+    }
+}
+
 /* The answer to a block that cannot be waited for any longer (invariant 2). */
 static void block_give_up(gateway_actor_t *self, block_item_t *block) {
     if (block_asks(block))
         gateway_locks_unheard(self);
     if (block->exposed)
-        block_fail(self, block, RPC_TIMEOUT, "no result in time; the write may still be applied");
+        block_fail(self, block, RPC_TIMEOUT, NO_RESULT_TEXT);
     else
         block_fail(self, block, RPC_UNAVAILABLE, gateway_unreached(self));
 }
@@ -106,7 +160,9 @@ static void block_give_up(gateway_actor_t *self, block_item_t *block) {
 static int block_build(gateway_actor_t *self, block_item_t *block, uint64_t prev) {
     if (block->payload && block->prev == prev)
         return 0;
-    payload_unref(&block->payload);
+    slice_t commands = {block->commands.data, block->bytes}, old = payload_slice(block->payload);
+    if (block->payload)
+        commands.data = old.data + old.size - block->bytes;
     buffer_reset(&self->scratch);
     if (self->dated)
         block_begin_dated(&self->scratch, self->raft.node, self->block_boot, block->seq, prev,
@@ -114,10 +170,15 @@ static int block_build(gateway_actor_t *self, block_item_t *block, uint64_t prev
     else
         block_begin(&self->scratch, self->raft.node, self->block_boot, block->seq, prev,
                     block->count);
-    buffer_append(&self->scratch, block->commands.data, block->commands.size);
+    buffer_append(&self->scratch, commands.data, commands.size);
+    payload_t *payload = buffer_take(&self->scratch);
+    if (!payload)
+        return DRAX_ENOMEM;
+    payload_unref(&block->payload);
+    buffer_free(&block->commands);
+    block->payload = payload;
     block->prev = prev;
-    block->payload = buffer_take(&self->scratch);
-    return block->payload ? 0 : DRAX_ENOMEM;
+    return 0;
 }
 
 static bool block_propose(gateway_actor_t *self, block_item_t *block, uint64_t prev,
@@ -169,7 +230,7 @@ static void block_boot_renew(gateway_actor_t *self, uint64_t above) {
     self->confirmed = 0;
     for (block_item_t *block = self->blocks, *next; block; block = next) {
         next = block->next;
-        payload_unref(&block->payload);
+        block->prev = UINT64_MAX; /* so that it is built again */
         if (block->exposed)
             block_fail(self, block, RPC_TIMEOUT, "an earlier life of the gateway came in between");
     }
@@ -209,19 +270,26 @@ static uint64_t repeat_ms(const gateway_actor_t *self) {
     return block->proposed_ms + GATEWAY_REPEAT_MS;
 }
 
-/* The block whose time is over first: one that waited before it was opened has less than those
- * before it. NULL: there is none. */
-static block_item_t *first_due(const gateway_actor_t *self) {
-    block_item_t *first = self->blocks;
-    for (block_item_t *block = first; block; block = block->next)
-        if (block->deadline_ms < first->deadline_ms)
-            first = block;
-    return first;
+static void blocks_expire(gateway_actor_t *self, uint64_t now_ms) {
+    for (block_item_t *block = self->blocks, *next; block; block = next) {
+        next = block->next;
+        bool late = now_ms >= block->late_ms, stuck = !block->exposed && !leader_reachable(self);
+        if (now_ms >= block->deadline_ms || (late && stuck))
+            block_give_up(self, block);
+        else if (late)
+            late_give_up(self, block, now_ms);
+    }
+}
+
+static uint64_t first_due_ms(const gateway_actor_t *self) {
+    uint64_t at = self->blocks->deadline_ms;
+    for (const block_item_t *block = self->blocks; block; block = block->next)
+        at = block->late_ms < at ? block->late_ms : at;
+    return at;
 }
 
 bool gateway_blocks_turn(gateway_actor_t *self, uint64_t now_ms) {
-    for (block_item_t *due; (due = first_due(self)) && now_ms >= due->deadline_ms;)
-        block_give_up(self, due);
+    blocks_expire(self, now_ms);
     if (now_ms >= repeat_ms(self))
         gateway_blocks_again(self);
     if (now_ms < self->propose_ms || !leader_reachable(self)) {
@@ -242,12 +310,12 @@ bool gateway_blocks_turn(gateway_actor_t *self, uint64_t now_ms) {
             self->open = NULL;
         }
         if (!block->proposed) {
-            if (under_way_bytes >= LIMIT_PROPOSED_BYTES ||
+            if (under_way_bytes >= proposed_most_bytes(self) ||
                 !block_propose(self, block, prev, now_ms))
                 return left;
             left = true;
         }
-        under_way_bytes += block->commands.size;
+        under_way_bytes += block->bytes;
         prev = block->seq;
     }
     return left;
@@ -345,13 +413,13 @@ uint64_t gateway_blocks_deadline(const gateway_actor_t *self) {
     const block_item_t *block = self->blocks;
     if (!block)
         return UINT64_MAX;
-    uint64_t at = first_due(self)->deadline_ms;
+    uint64_t at = first_due_ms(self);
     if (repeat_ms(self) < at)
         at = repeat_ms(self);
     size_t under_way_bytes = 0;
     for (; block && block->proposed; block = block->next)
-        under_way_bytes += block->commands.size;
-    if (!block || !leader_reachable(self) || under_way_bytes >= LIMIT_PROPOSED_BYTES)
+        under_way_bytes += block->bytes;
+    if (!block || !leader_reachable(self) || under_way_bytes >= proposed_most_bytes(self))
         return at;
     uint64_t propose_ms = self->propose_ms;
     uint64_t until_ms = block == self->open ? open_until(self) : 0;

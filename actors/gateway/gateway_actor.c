@@ -81,7 +81,7 @@ static void unsent_turn(gateway_actor_t *self) {
 /* ---- requests ---- */
 
 static pending_kind_t kind_of(const request_t *request) {
-    switch (method_kind(request->method)) {
+    switch (request_kind(request)) {
     case METHOD_KIND_READ:
         return request->stale ? PENDING_STALE : PENDING_READ;
     case METHOD_KIND_WRITE:
@@ -153,10 +153,10 @@ static void request_serve(gateway_actor_t *self, envelope_t **envelope, const re
         gateway_lock_begin(self, token, request, now_ms);
     if (kind == PENDING_ADMIN)
         gateway_deed_tell(self, request, (slice_t){NULL, 0});
-    if (read)
+    if (kind == PENDING_WRITE || request->method == METHOD_TXN)
+        gateway_order(self, token, payload, now_ms);
+    else if (read)
         gateway_read(self, token);
-    else if (kind == PENDING_WRITE)
-        gateway_weigh(self, token, request->method, payload, now_ms);
     else
         gateway_admin(self, token, request);
 }
@@ -171,7 +171,7 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     (*envelope)->method = request.method;
     (*envelope)->came_us = stats_now_us(self->options.stats);
     const rpc_error_t *objection =
-        rc ? &error : gateway_objection(self, &request.sender, request.method);
+        rc ? &error : gateway_objection(self, &request);
     if (!objection) /* so the request was decoded */
         objection = gateway_space_objection(&self->raft, &request);
     now_set(self, now_ms);
@@ -212,9 +212,11 @@ void gateway_learn(gateway_actor_t *self, const message_batch_t *batch) {
 
 /* Not before the level is committed: without it the release before may come back, and must be able
  * to read what is in the log. Then for good, also while a later membership is not committed. */
-static bool level_dates(const message_raft_status_t *status, const config_t *members) {
-    return status->cluster && members->level >= LEVEL_DATED_BLOCKS &&
-           members->index <= status->commit;
+static void level_learn(gateway_actor_t *self, const message_raft_status_t *status) {
+    const config_t *members = &self->members;
+    if (status->cluster && members->index <= status->commit && members->level > self->level)
+        self->level = (unsigned) members->level;
+    self->dated = self->level >= LEVEL_DATED_BLOCKS;
 }
 
 /* Blocks that the leader had not taken when it told first were for another one. */
@@ -234,7 +236,7 @@ static void raft_status(gateway_actor_t *self, const message_t *message) {
     config_assign(&self->members, message_config(message));
     self->raft_ms = self->now_ms;
     self->raft_known = true;
-    self->dated = self->dated || level_dates(status, &self->members);
+    level_learn(self, status);
     if (!changed || !status->leader)
         return;
     /* A new leader may not have what was sent to the old one: the same again, in order. */
@@ -328,7 +330,7 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
         if (!self->scratch.failed)
             gateway_write(self, GATEWAY_NO_TOKEN, (slice_t){self->scratch.data, self->scratch.size},
                           now_ms);
-    gateway_weigh_turn(self, now_ms);
+    gateway_order_turn(self);
     bool block_left = gateway_blocks_turn(self, now_ms);
     gateway_reads_turn(self, block_left, now_ms);
     unsent_turn(self);
@@ -344,8 +346,8 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
 static uint64_t gateway_deadline(const void *hint, uint64_t now_ms) {
     const gateway_actor_t *self = hint;
     uint64_t at = gateway_blocks_deadline(self);
-    uint64_t weighed = gateway_weigh_deadline(self);
-    at = weighed < at ? weighed : at;
+    uint64_t ordered = gateway_order_deadline(self);
+    at = ordered < at ? ordered : at;
     uint64_t reads = gateway_reads_deadline(self);
     at = reads < at ? reads : at;
     uint64_t watches = gateway_watches_deadline(self);
@@ -433,7 +435,7 @@ int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
     self->post = options->post;
     self->log = options->log;
     self->blocks_last = &self->blocks;
-    self->weighed_last = &self->weighed;
+    TAILQ_INIT(&self->lanes);
     self->raft.role = RAFT_LEARNER;
     TAILQ_INIT(&self->watch.queue);
     SLIST_INIT(&self->watch.touched);
@@ -463,7 +465,7 @@ void gateway_actor_destroy(gateway_actor_t **self_p) {
     if (!self)
         return;
     gateway_blocks_free(self);
-    gateway_weigh_free(self);
+    gateway_order_free(self);
     gateway_held_end(self);
     hot_destroy(&self->hot);
     watches_destroy(&self->watch.table);

@@ -72,7 +72,7 @@ static void answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
         get_answer(self, pending, token, outcome);
     else if (pending && (pending->method == METHOD_WATCH || pending->method == METHOD_WATCH_TREE))
         gateway_watch_answer(self, token, outcome);
-    else if (!pending || method_kind(pending->method) == METHOD_KIND_READ)
+    else if (!pending || pending->txn_read || method_kind(pending->method) == METHOD_KIND_READ)
         gateway_answer(self, token, outcome);
     else if (!gateway_vetted(self, token, outcome))
         gateway_read(self, token);

@@ -1,8 +1,9 @@
 /* internal.h: the gateway actor's insides, shared by its files:
  *
  *   gateway_actor.c  life, requests in, messages, turns
+ *   order.c          when a write may enter a block
+ *   weigh.c          deletions that may be large
  *   blocks.c         writes: blocks, proposed in order until their results come
- *   weigh.c          deletions that may be large, and what waits behind them
  *   reads.c          reads: queries to storage, read indexes from raft
  *   held.c           what storage answers; on a quiet gateway held until the read index is known
  *   gets.c           gets of large values, which storage leaves out where there is a copy
@@ -81,6 +82,12 @@
 #define GATEWAY_WEIGH_MS 3000u
 #define GATEWAY_WEIGH_AGAIN_MS 10u
 #define GATEWAY_ANNOUNCE_MS 1000u
+/* Blocks without a result that hold commands whose cost depends on the data (order.c); and where
+ * results come from afar, so that most of these blocks are still on the network. */
+#define GATEWAY_PACED_BLOCKS 2u
+#define GATEWAY_FAR_PACED_BLOCKS 8u
+/* A command that waited for less than this before it entered its block has the block's deadline. */
+#define GATEWAY_LATE_MS 250u
 /* Of a command of the gateway's own. */
 #define GATEWAY_NO_TOKEN UINT64_MAX
 /* `ping` and `status` wait this long for a node that is just starting. */
@@ -91,7 +98,11 @@ typedef struct block_item {
     uint64_t seq;       /* 0: never proposed */
     uint64_t prev;      /* as in `payload` */
     payload_t *payload; /* the block, built for its first proposal and whenever `prev` changes */
-    buffer_t commands;
+    buffer_t commands;  /* until there is a payload; then they are its last `bytes` bytes */
+    size_t bytes;
+    uint64_t number; /* counts the blocks of this life of the gateway, from 1 */
+    bool paced;      /* it holds a command whose cost depends on the data */
+    uint64_t late_ms; /* the earliest deadline of a command that has its own; UINT64_MAX: none */
     uint64_t *tokens;
     size_t count, capacity;
     uint64_t deadline_ms, proposed_ms;
@@ -145,6 +156,13 @@ typedef struct gateway_locks {
     uint64_t look_ms;       /* when to look for those that are gone */
 } gateway_locks_t;
 
+/* A deletion that waits until its keys are counted. */
+typedef struct weighing {
+    uint64_t token;
+    const payload_t *command; /* borrowed */
+    uint64_t ask_ms, announce_ms, over_ms;
+} weighing_t;
+
 struct gateway_actor {
     gateway_options_t options;
     const post_t *post;
@@ -175,7 +193,11 @@ struct gateway_actor {
     block_item_t *open;                  /* the last of them while it takes commands */
     uint64_t seq, confirmed;
     uint64_t propose_ms; /* not before, after a refusal */
-    struct weighed *weighed, **weighed_last;
+    uint64_t block_count;
+    size_t block_bytes, paced_blocks; /* of `blocks` */
+    TAILQ_HEAD(lanes, lane) lanes;    /* connections with requests that wait in order.c */
+    bool crowded;                     /* one of these waited for room in the last turn */
+    unsigned level;                   /* the highest cluster version known to be committed */
 
     gateway_watches_t watch;
     gateway_locks_t locks;
@@ -212,10 +234,14 @@ uint64_t gateway_wait_end(const request_t *request, uint64_t now_ms);
 
 /* blocks.c */
 void gateway_write(gateway_actor_t *self, uint64_t token, slice_t command, uint64_t now_ms);
-/* The same for a command that came at `received_ms`; after the last one self->open is to be closed.
- */
-void gateway_write_late(gateway_actor_t *self, uint64_t token, slice_t command,
-                        uint64_t received_ms);
+/* The same for a client's request, which may have waited. `paced`: its cost depends on the data. */
+void gateway_client_write(gateway_actor_t *self, pending_t *pending, slice_t command, bool paced);
+/* May another such command of `size` bytes be written now? */
+bool gateway_blocks_take_paced(const gateway_actor_t *self, size_t size);
+/* Do the blocks hold as many bytes as may be proposed at a time? */
+bool gateway_blocks_full(const gateway_actor_t *self);
+/* Are all blocks up to that `number` answered? */
+bool gateway_blocks_done(const gateway_actor_t *self, uint64_t number);
 /* True: a block left. */
 bool gateway_blocks_turn(gateway_actor_t *self, uint64_t now_ms);
 void gateway_blocks_again(gateway_actor_t *self);
@@ -225,13 +251,21 @@ void gateway_refused(gateway_actor_t *self, const message_propose_t *refused, ui
 uint64_t gateway_blocks_deadline(const gateway_actor_t *self);
 void gateway_blocks_free(gateway_actor_t *self);
 
+/* order.c */
+/* A write, or a txn without writes, that came at `received_ms`. It goes on now or when it may. */
+void gateway_order(gateway_actor_t *self, uint64_t token, slice_t command, uint64_t received_ms);
+void gateway_order_turn(gateway_actor_t *self);
+uint64_t gateway_order_deadline(const gateway_actor_t *self);
+void gateway_order_free(gateway_actor_t *self);
+
 /* weigh.c */
-/* A write, which goes on at once if it is no deletion of a directory and behind none. */
-void gateway_weigh(gateway_actor_t *self, uint64_t token, method_t method, slice_t command,
-                   uint64_t now_ms);
-void gateway_weigh_turn(gateway_actor_t *self, uint64_t now_ms);
-uint64_t gateway_weigh_deadline(const gateway_actor_t *self);
-void gateway_weigh_free(gateway_actor_t *self);
+/* Asks storage whether the deletion is large. `command` is borrowed as long as `weighing` is
+ * used. */
+void gateway_weigh_begin(gateway_actor_t *self, weighing_t *weighing, uint64_t token,
+                         const payload_t *command, uint64_t received_ms);
+/* Does it still wait for its keys to be counted? Then ask again at gateway_weigh_deadline. */
+bool gateway_weigh_waits(gateway_actor_t *self, weighing_t *weighing, pending_t *pending);
+uint64_t gateway_weigh_deadline(const weighing_t *weighing);
 
 /* locks.c */
 int gateway_locks_init(gateway_locks_t *self);
@@ -287,9 +321,8 @@ void gateway_query_add(gateway_actor_t *self, pending_t *pending, buffer_t *quer
 bool gateway_get_answer(gateway_actor_t *self, const pending_t *pending, slice_t outcome);
 
 /* senders.c */
-/* What can be told without the state against a request of `sender`; NULL: nothing. */
-const rpc_error_t *gateway_objection(const gateway_actor_t *self, const sender_t *sender,
-                                     method_t method);
+/* What can be told without the state against a request; NULL: nothing. */
+const rpc_error_t *gateway_objection(const gateway_actor_t *self, const request_t *request);
 /* The payload with its sender, borrowed until the next call; size 0: no memory. */
 slice_t gateway_command(gateway_actor_t *self, const sender_t *sender, slice_t payload);
 /* Storage has said whether the user may have what the gateway serves itself. False: ask again. */

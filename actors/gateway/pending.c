@@ -89,7 +89,7 @@ static void unsent_free(unsent_t *item) {
 
 void account_settle(pendings_t *self, account_t *account) {
     if (account->requests || account->unsent || account->waits || account->watch_count ||
-        account->weighed || account->gone)
+        account->lane || account->gone)
         return;
     zhashx_delete(self->accounts, account);
     shares_give(self->shares, account->share, POOL_ACCOUNTS, 1);
@@ -239,6 +239,7 @@ void pendings_close(pendings_t *self, pending_t *pending, envelope_t **envelope,
     self->kinds[pending->kind]--;
     if (pending->reading)
         pendings_reading_end(self, pending);
+    pending->account->txn_reads -= pending->txn_read;
     shares_give(self->shares, pending->share, POOL_REQUESTS, 1);
     shares_give(self->shares, pending->share, POOL_REQUEST_BYTES, pending->bytes);
     pending->account->bytes -= pending->bytes;

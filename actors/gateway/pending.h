@@ -42,8 +42,9 @@ typedef struct account {
     uint32_t grouped;           /* grouping.c */
     LIST_HEAD(, watch) watches; /* watches.h */
     uint32_t watch_count;
-    uint32_t weighed; /* writes that wait for a deletion (weigh.c) */
-    bool held_up;     /* by one */
+    struct lane *lane;   /* its requests that wait in order.c; NULL: none does */
+    uint64_t last_block; /* the number of the block that holds its latest write */
+    uint32_t txn_reads;  /* its txns without writes that have started and have no answer yet */
     bool gone; /* the client is: its watches are to be forgotten */
     struct account *gone_next;
     uint64_t connection; /* as in its envelopes, and so the next two */
@@ -67,6 +68,7 @@ typedef enum { WEIGHT_UNKNOWN, WEIGHT_READY, WEIGHT_LARGE } weight_t;
 typedef struct pending {
     pending_kind_t kind;
     weight_t weight;
+    bool txn_read; /* it counts in its account's txn_reads */
     bool reading; /* it is with storage */
     uint32_t answer_bytes; /* and then, about so much comes back */
     uint32_t generation;

@@ -9,8 +9,7 @@
  */
 #include "actors/gateway/internal.h"
 
-const rpc_error_t *gateway_objection(const gateway_actor_t *self, const sender_t *sender,
-                                     method_t method) {
+const rpc_error_t *gateway_objection(const gateway_actor_t *self, const request_t *request) {
     static const rpc_error_t keys_on = {RPC_UNAVAILABLE, RPC_KEYS_ON_TEXT};
     static const rpc_error_t starts = {RPC_UNAVAILABLE, "the node is starting"};
     static const rpc_error_t no_key = {
@@ -18,7 +17,14 @@ const rpc_error_t *gateway_objection(const gateway_actor_t *self, const sender_t
         "this node has no key: make one with drax-cli key new FILE, and give all nodes --key FILE"};
     static const rpc_error_t old = {RPC_INVALID_ARGUMENT,
                                     "users and keys wait for drax-cli upgrade finish"};
+    static const rpc_error_t early = {
+        RPC_INVALID_ARGUMENT,
+        "a txn that writes takes the option count only after drax-cli upgrade finish"};
     const gateway_keys_t *keys = self->options.keys;
+    const sender_t *sender = &request->sender;
+    method_t method = request->method;
+    if (request->txn_writes && request->level > self->level)
+        return self->members.count && self->members.level < request->level ? &early : &starts;
     if (method == METHOD_KEY_ON || method_changes_user(method)) {
         if (!keys->file)
             return &no_key;

@@ -79,6 +79,9 @@ static void read_judge(history_t *self, operation_t *operation) {
     const reply_t *reply = &operation->reply;
     const model_t *model = replay_model(self->replay);
     uint64_t floor = operation->request.stale ? operation->floor_stale : operation->floor_revision;
+    if (reply->code == RPC_INVALID_ARGUMENT &&
+        replay_refuses_read(self->replay, &operation->request))
+        return;
     if (!(reply->fields & REPLY_REVISION)) {
         if (!read_fits(self, operation, floor))
             history_violated(self, "exact answers", operation,
@@ -146,7 +149,7 @@ static bool rights_judge(history_t *self, const operation_t *operation) {
 void judge_answer(history_t *self, operation_t *operation, uint64_t memory) {
     if (operation->station.memory != memory)
         operation->floor_stale = 0;
-    switch (method_kind(operation->request.method)) {
+    switch (request_kind(&operation->request)) {
     case METHOD_KIND_WRITE:
         write_judge(self, operation);
         break;

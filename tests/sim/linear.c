@@ -125,7 +125,7 @@ static bool idle_fits(search_t *self, const linear_op_t *op) {
     reply_t expected;
     if ((op->reply.fields & REPLY_REVISION) && op->reply.revision != model_revision(self->model))
         return false;
-    if (method_kind(op->request.method) == METHOD_KIND_READ) {
+    if (request_kind(&op->request) == METHOD_KIND_READ) {
         model_read(self->model, &op->request, model_revision(self->model), &op->reply, &expected);
         return reply_differs(&expected, &op->reply) == NULL;
     }
@@ -385,7 +385,7 @@ static void open_build(search_t *self) {
     for (uint32_t i = 0; i < self->count; i++) {
         const linear_op_t *op = &self->ops[i];
         if (op->returned == LINEAR_OPEN && !op->expiry &&
-            method_kind(op->request.method) == METHOD_KIND_WRITE)
+            request_kind(&op->request) == METHOD_KIND_WRITE)
             self->open[self->open_count++] = i;
     }
     qsort_r(self->open, self->open_count, sizeof *self->open, open_order, (void *) self->ops);

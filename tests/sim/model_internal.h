@@ -107,6 +107,8 @@ rpc_code_t model_write_do(model_t *self, const request_t *request, payload_t *ow
 void model_read_now(const model_t *self, const request_t *request, reply_t *out);
 
 /* model_txn.c */
+/* As model_read, of one without writes. */
+void model_txn_read(const model_t *self, const request_t *request, uint64_t revision, reply_t *out);
 rpc_code_t model_txn(model_t *self, const request_t *request, payload_t *owner, reply_t *out);
 
 /* model_lock.c */

@@ -91,11 +91,11 @@ static void range_read(const model_t *self, const request_t *request, uint64_t r
     page_t page = page_begin(request, got, out);
     size_t low = model_seek(self, request->key);
     size_t high = request->end.size ? model_seek(self, request->end) : self->key_count;
-    out->fields |= REPLY_COUNT;
+    out->fields |= request->uncounted ? 0 : REPLY_COUNT;
     for (size_t i = low; i < high; i++) {
         const model_key_t *key = self->keys[request->reverse ? high - 1 - (i - low) : i];
         const version_t *version = model_at(key, revision);
-        out->count += version != NULL;
+        out->count += version && !request->uncounted;
         if (version && !request->count_only)
             page_add(&page, key, version);
     }
@@ -121,6 +121,9 @@ static void read_at(const model_t *self, const request_t *request, uint64_t revi
         break;
     case METHOD_RANGE:
         range_read(self, request, revision, got, out);
+        break;
+    case METHOD_TXN:
+        model_txn_read(self, request, revision, out);
         break;
     case METHOD_MEMBER_LIST:
         out->fields = REPLY_MEMBERS | REPLY_REVISION;

@@ -169,6 +169,10 @@ static void era_end(replay_t *self) {
         (era_t){self->applied, model_revision(self->model), *model_accounts(self->model)};
 }
 
+bool replay_refuses_read(const replay_t *self, const request_t *request) {
+    return request->client.size && sessions_refuse_read(self->sessions, request);
+}
+
 bool replay_ever(const replay_t *self, const request_t *request, bool permitted, uint64_t index,
                  uint64_t revision) {
     const accounts_t *accounts = model_accounts(self->model);
@@ -233,7 +237,7 @@ static void command_apply(replay_t *self, slice_t command, bool internal, payloa
     if (internal && expire_open(&expire, command) == 0)
         expiry_apply(self, &expire);
     else if (command_decode(command, &request, &error) == 0 &&
-             method_kind(request.method) == METHOD_KIND_WRITE)
+             request_kind(&request) == METHOD_KIND_WRITE)
         request_apply(self, &request, owner);
     else if (wait_open(&waits, command) == 0)
         waits_apply(self, &waits);

@@ -32,6 +32,9 @@ const model_t *replay_model(const replay_t *self);
 /* The store's revision once the entry at `index` (0 .. applied) is applied. */
 uint64_t replay_revision_at(const replay_t *self, uint64_t index);
 
+/* Is a txn without writes refused for its seq now? */
+bool replay_refuses_read(const replay_t *self, const request_t *request);
+
 /* Was the request `permitted`, or not, at some time when the log had come to `index` and the store
  * to `revision`, or further? */
 bool replay_ever(const replay_t *self, const request_t *request, bool permitted, uint64_t index,

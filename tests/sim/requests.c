@@ -311,6 +311,7 @@ void requests_read(requests_t *self, stream_t *random, uint32_t msgid, request_t
         page_pick(random, out);
         out->reverse = stream_chance(random, 300);
         out->count_only = stream_chance(random, 100);
+        out->uncounted = !out->count_only && msgid % 4 == 0;
     } else if (draw == 98) {
         *out = (request_t){
             .msgid = msgid, .method = METHOD_LEASE_GET, .lease = lease_pick(self, random)};
@@ -340,7 +341,7 @@ static void options_encode(const request_t *request, buffer_t *out) {
     const size_t flag_count = sizeof flags / sizeof *flags;
     const size_t number_count = sizeof numbers / sizeof *numbers;
     size_t count = (size_t) request->has_after + (request->client.size != 0) + waits +
-                   request->has_fence + request->has_value;
+                   request->uncounted + request->has_fence + request->has_value;
     for (size_t i = 0; i < flag_count; i++)
         count += flags[i].number != 0;
     for (size_t i = 0; i < number_count; i++)
@@ -359,6 +360,10 @@ static void options_encode(const request_t *request, buffer_t *out) {
             pack_str(out, numbers[i].name);
             pack_uint(out, numbers[i].number);
         }
+    }
+    if (request->uncounted) {
+        pack_str(out, "count");
+        pack_bool(out, false);
     }
     if (request->has_after) {
         pack_str(out, "after");

@@ -167,6 +167,21 @@ bool sessions_begin(sessions_t *self, const request_t *request, uint64_t time_ms
     return forgotten;
 }
 
+bool sessions_refuse_read(const sessions_t *self, const request_t *request) {
+    reply_t unused;
+    uint64_t waiter;
+    bool found;
+    if (waiting_join(self, request, &unused, &waiter))
+        return true;
+    size_t at = client_seek(self, request->client, &found);
+    if (!found)
+        return false;
+    const client_t *client = &self->clients[at];
+    size_t place = kept_seek(client, request->seq);
+    return (place < client->count && client->kept[place].seq == request->seq) ||
+           request->seq <= client->floor || (client->count == KEPT_ANSWERS && place == 0);
+}
+
 static void lowest_forget(client_t *client) {
     client->floor = client->kept[0].seq;
     client->count--;

@@ -20,6 +20,8 @@ void sessions_free(sessions_t **self);
  * sessions_keep or sessions_wait follows. */
 bool sessions_begin(sessions_t *self, const request_t *request, uint64_t time_ms, reply_t *out,
                     uint64_t *waiter);
+/* Does another request have the seq of this read, or is it too old to tell? Changes nothing. */
+bool sessions_refuse_read(const sessions_t *self, const request_t *request);
 void sessions_wait(sessions_t *self, const request_t *request, uint64_t waiter);
 /* What waits under this number, if it is of a session, has its answer. */
 void sessions_settle(sessions_t *self, uint64_t waiter, uint64_t time_ms, const reply_t *answer);

@@ -66,7 +66,7 @@ static bool counts(const history_t *self, const operation_t *operation) {
     method_t method = operation->request.method;
     if (operation->wrong || method_changes_user(method))
         return false;
-    method_kind_t kind = method_kind(method);
+    method_kind_t kind = request_kind(&operation->request);
     if (method == METHOD_MEMBER_LIST || method == METHOD_WATCH || method == METHOD_WATCH_TREE ||
         leases_only(self, operation))
         return false;
@@ -84,6 +84,8 @@ static linear_op_t linear_of(const history_t *self, const operation_t *operation
                       .reply = operation->reply};
     if (operation->state != OPERATION_ANSWERED || operation->reply.code == RPC_TIMEOUT)
         op.returned = LINEAR_OPEN;
+    if (request_kind(&op.request) == METHOD_KIND_READ)
+        op.request.client.size = 0; /* each attempt is a read of its own */
     const replayed_t *replayed = replay_find(self->replay, operation->request.msgid);
     if (!replayed)
         return op;

@@ -1,0 +1,215 @@
+/* order.c: when a write may enter a block.
+ *
+ * Most writes enter at once. A write waits here
+ *   - while its cost depends on the data (a txn, for example) and GATEWAY_PACED_BLOCKS blocks with
+ *     such writes have no result yet. The budget bounds the work of one entry, and this bounds how
+ *     many expensive entries stand before anybody's put;
+ *   - while the blocks hold as many bytes as may be proposed, and its connection has sent much;
+ *   - while it is a deletion whose keys are being counted (weigh.c);
+ *   - behind an earlier request of its connection, because these are applied in the order sent.
+ *
+ * A txn without writes is a read, but it keeps its place among the writes of its connection: it
+ * starts when the earlier ones have their results, and the later ones wait for its answer.
+ *
+ * Connections take turns, and those of users who have few requests open go first.
+ *
+ * Invariants
+ *  1. What waits here is in no log yet, so it may be refused with UNAVAILABLE.
+ *  2. A connection has a lane if and only if it has something that waits.
+ */
+#include <assert.h>
+#include <stdlib.h>
+
+#include "actors/gateway/internal.h"
+#include "actors/gateway/space.h"
+
+#define WAIT_MS 3500u           /* then it is refused: too little of its time would be left */
+#define LIGHT_BYTES (64u << 10) /* of a connection's open requests; such a one needs no room */
+#define LIGHT_REQUESTS 64u      /* that a user has open; the connections of such a one go first */
+
+typedef struct waiting {
+    uint64_t token, received_ms;
+    payload_t *command; /* NULL: it is a read */
+    bool deletion;
+    weighing_t weighing;
+    STAILQ_ENTRY(waiting) link;
+} waiting_t;
+
+typedef struct lane {
+    account_t *account;
+    STAILQ_HEAD(, waiting) items;
+    TAILQ_ENTRY(lane) link;
+} lane_t;
+
+/* Can it take much more work than its own size? */
+static bool method_paced(method_t method) {
+    return method == METHOD_TXN || method == METHOD_DELETE_TREE || method == METHOD_LEASE_REVOKE ||
+           method == METHOD_LOCK || method == METHOD_UNLOCK;
+}
+
+static bool needs_room(const pending_t *pending) {
+    return pending->kind == PENDING_WRITE &&
+           (method_paced(pending->method) || pending->account->bytes > LIGHT_BYTES);
+}
+
+static bool has_room(const gateway_actor_t *self, const pending_t *pending) {
+    return (!method_paced(pending->method) || gateway_blocks_take_paced(self, pending->bytes)) &&
+           (pending->account->bytes <= LIGHT_BYTES || !gateway_blocks_full(self));
+}
+
+/* Are the earlier requests of its connection out of its way? */
+static bool in_order(const gateway_actor_t *self, const pending_t *pending) {
+    const account_t *account = pending->account;
+    return pending->kind == PENDING_WRITE ? account->txn_reads == 0
+                                          : gateway_blocks_done(self, account->last_block);
+}
+
+static void request_release(gateway_actor_t *self, pending_t *pending, slice_t command) {
+    uint64_t token = pendings_token(self->pendings, pending);
+    if (pending->kind == PENDING_WRITE) {
+        gateway_client_write(self, pending, command, method_paced(pending->method));
+        return;
+    }
+    pending->txn_read = true;
+    pending->account->txn_reads++;
+    gateway_read(self, token);
+}
+
+/* ---- arriving ---- */
+
+static void item_free(waiting_t *item) {
+    if (item)
+        payload_unref(&item->command);
+    free(item);
+}
+
+static lane_t *lane_of(gateway_actor_t *self, account_t *account) {
+    if (account->lane)
+        return account->lane;
+    lane_t *lane = malloc(sizeof *lane);
+    if (!lane)
+        return NULL;
+    lane->account = account;
+    STAILQ_INIT(&lane->items);
+    TAILQ_INSERT_TAIL(&self->lanes, lane, link);
+    account->lane = lane;
+    return lane;
+}
+
+void gateway_order(gateway_actor_t *self, uint64_t token, slice_t command, uint64_t received_ms) {
+    pending_t *pending = pendings_find(self->pendings, token);
+    bool write = pending->kind == PENDING_WRITE;
+    bool deletion = pending->method == METHOD_DELETE_TREE || pending->method == METHOD_LEASE_REVOKE;
+    bool crowded = needs_room(pending) && (self->crowded || !has_room(self, pending));
+    if (!pending->account->lane && !deletion && !crowded && in_order(self, pending)) {
+        request_release(self, pending, command);
+        return;
+    }
+    waiting_t *item = malloc(sizeof *item);
+    if (item)
+        *item = (waiting_t){.token = token,
+                            .received_ms = received_ms,
+                            .command = write ? payload_copy(command.data, command.size) : NULL,
+                            .deletion = deletion};
+    lane_t *lane = item && (item->command || !write) ? lane_of(self, pending->account) : NULL;
+    if (!lane) {
+        item_free(item);
+        gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
+        return;
+    }
+    STAILQ_INSERT_TAIL(&lane->items, item, link);
+    if (deletion)
+        gateway_weigh_begin(self, &item->weighing, token, item->command, received_ms);
+}
+
+/* ---- leaving ---- */
+
+/* The disks may have filled while it waited. */
+static const rpc_error_t *space_objection(const gateway_actor_t *self, const waiting_t *item) {
+    request_t request;
+    rpc_error_t error;
+    bool decoded = self->raft.cluster_full && item->command &&
+                   command_decode(payload_slice(item->command), &request, &error) == 0;
+    return decoded ? gateway_space_objection(&self->raft, &request) : NULL;
+}
+
+/* True: the item is done with. */
+static bool item_advance(gateway_actor_t *self, waiting_t *item) {
+    pending_t *pending = pendings_find(self->pendings, item->token);
+    if (!pending)
+        return true; /* it was cancelled, or its time is over */
+    if (self->now_ms >= item->received_ms + WAIT_MS) {
+        gateway_fail(self, item->token, RPC_UNAVAILABLE, gateway_unreached(self));
+        return true;
+    }
+    if (item->deletion && gateway_weigh_waits(self, &item->weighing, pending))
+        return false;
+    item->deletion = false;
+    if (!in_order(self, pending))
+        return false;
+    if (needs_room(pending) && !has_room(self, pending)) {
+        self->crowded = true;
+        return false;
+    }
+    const rpc_error_t *objection = space_objection(self, item);
+    if (objection)
+        gateway_fail(self, item->token, objection->code, objection->text);
+    else
+        request_release(self, pending, payload_slice(item->command));
+    return true;
+}
+
+/* Drops the first item. False: that was the last one, and the lane is freed. */
+static bool lane_shift(gateway_actor_t *self, lane_t *lane) {
+    waiting_t *item = STAILQ_FIRST(&lane->items);
+    STAILQ_REMOVE_HEAD(&lane->items, link);
+    item_free(item);
+    if (!STAILQ_EMPTY(&lane->items))
+        return true;
+    account_t *account = lane->account;
+    assert(account->lane == lane);
+    account->lane = NULL;
+    free(lane);
+    account_settle(self->pendings, account);
+    return false;
+}
+
+/* Lanes take turns until each is empty or has to wait. Those that got least stay in front. */
+static void lanes_advance(gateway_actor_t *self, size_t most_requests) {
+    struct lanes waiting = TAILQ_HEAD_INITIALIZER(waiting);
+    for (lane_t *lane; (lane = TAILQ_FIRST(&self->lanes)) != NULL;) {
+        TAILQ_REMOVE(&self->lanes, lane, link);
+        if (lane->account->share->held[POOL_REQUESTS] > most_requests ||
+            !item_advance(self, STAILQ_FIRST(&lane->items)))
+            TAILQ_INSERT_TAIL(&waiting, lane, link);
+        else if (lane_shift(self, lane))
+            TAILQ_INSERT_TAIL(&self->lanes, lane, link);
+    }
+    TAILQ_CONCAT(&self->lanes, &waiting, link);
+}
+
+void gateway_order_turn(gateway_actor_t *self) {
+    self->crowded = false;
+    lanes_advance(self, LIGHT_REQUESTS);
+    lanes_advance(self, SIZE_MAX);
+}
+
+uint64_t gateway_order_deadline(const gateway_actor_t *self) {
+    uint64_t at = UINT64_MAX;
+    const lane_t *lane;
+    TAILQ_FOREACH(lane, &self->lanes, link) {
+        const waiting_t *item = STAILQ_FIRST(&lane->items);
+        uint64_t next_ms =
+            item->deletion ? gateway_weigh_deadline(&item->weighing) : item->received_ms + WAIT_MS;
+        at = next_ms < at ? next_ms : at;
+    }
+    return at;
+}
+
+void gateway_order_free(gateway_actor_t *self) {
+    for (lane_t *lane; (lane = TAILQ_FIRST(&self->lanes)) != NULL;) {
+        TAILQ_REMOVE(&self->lanes, lane, link);
+        while (lane_shift(self, lane))
+            continue;
+    }
+}
