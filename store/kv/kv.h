@@ -36,6 +36,12 @@ int kv_leveldb_open(kv_t **out, const char *directory, bool create);
  * DRAX_ECORRUPT: there is no way back. With 0 it may still be one that does not open. */
 int kv_leveldb_cut(const fs_t *fs, const char *directory);
 
+/* For a store whose CURRENT or MANIFEST file is damaged: opens whatever its tables and logs hold,
+ * to be read with iterators only. Old versions of keys may appear, so the caller must verify the
+ * result. Nothing in `directory` is changed; `scratch` is an empty directory, which the caller
+ * removes after kv_close. */
+int kv_leveldb_open_remains(kv_t **out, const char *directory, const char *scratch, const fs_t *fs);
+
 /* 0: as in production (limits.h). */
 typedef struct kv_leveldb_sizes {
     size_t large;         /* a value beyond this has a file of its own */
@@ -44,11 +50,15 @@ typedef struct kv_leveldb_sizes {
     size_t many_buffer;   /* … this */
     size_t cache;         /* bytes of values that were read last */
     uint64_t slow_ns;     /* an iterator that takes so long to move has met a run of tombstones */
+    bool no_upkeep;       /* no thread compacts the store or removes its spare files */
 } kv_leveldb_sizes_t;
 
 /* As kv_leveldb_open, with large values in files of `fs` (copied), and with other sizes. */
 int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const fs_t *fs,
                           const kv_leveldb_sizes_t *sizes);
+/* One round of the compaction that a store opened without `no_upkeep` runs by itself after
+ * deletions. DRAX_ENOSPC: there is too little room, and the store is as usable as before. */
+int kv_leveldb_compact(kv_t *kv);
 int kv_memory_open(kv_t **out);
 /* A read-only store that shows `kv` as it is now, and may be read on any thread. It counts as an
  * open snapshot of `kv` (see kv_write) and must be closed first. It makes no batches. DRAX_ENOMEM. */
@@ -104,7 +114,8 @@ typedef struct kv_damage {
 typedef void kv_damage_fn(void *hint, const kv_damage_t *damage);
 /* From now on kv_iterator_seek and kv_iterator_next go on behind a damaged table block or large
  * value, and call `report` for each. A pair whose newest version may have been lost is reported
- * instead of shown. */
+ * instead of shown. Damaged blocks are reported once the iterator is past them, or at the next seek;
+ * `after` may be the key that was sought. */
 void kv_iterator_skip_damage(kv_iterator_t *self, kv_damage_fn *report, void *hint);
 
 void kv_iterator_seek(kv_iterator_t *self, slice_t key);        /* first key >= `key` */

@@ -18,7 +18,6 @@
  */
 #include "store/kv/leveldb_internal.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,35 +32,6 @@
 #define TABLE_BYTES (8u << 20)
 #define BLOOM_BITS 10
 #define OPEN_FILES 2010
-
-/* LevelDB tells its errors as text alone: "<class>: <context>: <strerror>", the last in the words of
- * the process's locale. */
-static bool text_has(const char *text, int error) {
-    return strstr(text, strerror(error)) != NULL;
-}
-
-int kv_leveldb_error(char *text) {
-    int code = DRAX_EIO;
-    if (!text)
-        return 0;
-    if (text_has(text, ENOSPC) || text_has(text, EDQUOT))
-        code = DRAX_ENOSPC;
-    else if (strncmp(text, "Corruption", 10) == 0)
-        code = DRAX_ECORRUPT;
-    else if (strstr(text, "/LOCK: ") &&
-             (text_has(text, EAGAIN) || strstr(text, "already held by process")))
-        code = DRAX_EINUSE;
-    else if (strstr(text, "does not exist (create_if_missing is false)"))
-        code = DRAX_ENOTFOUND;
-    leveldb_free(text);
-    return code;
-}
-
-int kv_leveldb_failure(const kv_leveldb_t *self, char *text) {
-    if (text)
-        large_detail_note(self->large, self->directory, text);
-    return kv_leveldb_error(text);
-}
 
 /* ---- open and close ---- */
 
@@ -84,6 +54,7 @@ int kv_leveldb_database_recover(kv_leveldb_t *self) {
 
 static void store_close(kv_t *kv) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
+    kv_leveldb_upkeep_stop(self);
     large_close(&self->large);
     if (self->db)
         leveldb_close(self->db);
@@ -207,21 +178,20 @@ static const kv_backend_t leveldb_backend = {
     .bytes = store_bytes,
 };
 
-static int large_files_open(kv_leveldb_t *self) {
+static int large_files_open(kv_leveldb_t *self, const char *parent) {
     char path[LIMIT_PATH_BYTES];
-    int length = snprintf(path, sizeof path, "%s/" LARGE_NAME, self->directory);
+    int length = snprintf(path, sizeof path, "%s/" LARGE_NAME, parent);
     return (unsigned) length < sizeof path
                ? large_open(&self->large, &self->fs, path, self->sizes.large)
                : DRAX_EINVAL;
 }
 
-static void options_make(kv_leveldb_t *self, bool create) {
+static void options_make(kv_leveldb_t *self) {
     self->cache = leveldb_cache_create_lru(CACHE_BYTES);
     self->bloom = leveldb_filterpolicy_create_bloom(BLOOM_BITS);
-    self->env = leveldb_env_new();
+    self->env = leveldb_env_new(kv_leveldb_may_grow, self);
     self->options = leveldb_options_create();
     leveldb_options_set_env(self->options, self->env);
-    leveldb_options_set_create_if_missing(self->options, create);
     leveldb_options_set_paranoid_checks(self->options, 1);
     leveldb_options_set_cache(self->options, self->cache);
     leveldb_options_set_filter_policy(self->options, self->bloom);
@@ -239,8 +209,8 @@ int kv_leveldb_open(kv_t **out, const char *directory, bool create) {
     return kv_leveldb_open_sized(out, directory, create, fs_posix(), &(kv_leveldb_sizes_t){0});
 }
 
-int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const fs_t *fs,
-                          const kv_leveldb_sizes_t *sizes) {
+int kv_leveldb_new(kv_leveldb_t **out, const char *directory, const char *large_parent,
+                   const fs_t *fs, const kv_leveldb_sizes_t *sizes) {
     *out = NULL;
     kv_leveldb_t *self = calloc(1, sizeof *self);
     if (!self)
@@ -249,7 +219,7 @@ int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const 
     kv_leveldb_sizes_set(self, sizes);
     self->directory = strdup(directory);
     self->values = value_cache_new(self->sizes.cache);
-    int rc = self->directory && self->values ? large_files_open(self) : DRAX_ENOMEM;
+    int rc = self->directory && self->values ? large_files_open(self, large_parent) : DRAX_ENOMEM;
     if (rc) {
         value_cache_destroy(&self->values);
         free(self->directory);
@@ -260,14 +230,28 @@ int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const 
     pthread_rwlock_init(&self->lock, NULL);
     pthread_mutex_init(&self->write_lock, NULL);
     cursors_init(&self->cursors, self->sizes.slow_ns);
-    options_make(self, create);
+    options_make(self);
     self->buffer_bytes = kv_leveldb_buffer_wanted(self);
+    *out = self;
+    return 0;
+}
+
+int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const fs_t *fs,
+                          const kv_leveldb_sizes_t *sizes) {
+    kv_leveldb_t *self;
+    *out = NULL;
+    int rc = kv_leveldb_new(&self, directory, directory, fs, sizes);
+    if (rc)
+        return rc;
+    leveldb_options_set_create_if_missing(self->options, create);
     rc = kv_leveldb_database_recover(self);
+    leveldb_options_set_create_if_missing(self->options, 0); /* for opening it again */
+    if (rc == 0 && !sizes->no_upkeep)
+        rc = kv_leveldb_upkeep_start(self);
     if (rc) {
         store_close(&self->kv);
         return rc;
     }
-    leveldb_options_set_create_if_missing(self->options, 0); /* for opening it again */
     *out = &self->kv;
     return 0;
 }

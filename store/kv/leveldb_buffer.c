@@ -28,6 +28,7 @@ void kv_leveldb_sizes_set(kv_leveldb_t *self, const kv_leveldb_sizes_t *sizes) {
         .many_buffer = sizes->many_buffer ? sizes->many_buffer : STATE_MANY_BUFFER_BYTES,
         .cache = sizes->cache ? sizes->cache : STATE_CACHE_BYTES,
         .slow_ns = sizes->slow_ns ? sizes->slow_ns : CURSOR_SLOW_NS,
+        .no_upkeep = sizes->no_upkeep,
     };
 }
 
@@ -53,9 +54,7 @@ size_t kv_leveldb_buffer_wanted(const kv_leveldb_t *self) {
 }
 
 static bool room_enough(const kv_leveldb_t *self) {
-    uint64_t room = 0;
-    return self->fs.space(self->fs.self, self->directory, &room) == 0 &&
-           room >= (uint64_t) ROOM_BUFFERS * self->sizes.many_buffer;
+    return kv_leveldb_room(self) >= (uint64_t) ROOM_BUFFERS * self->sizes.many_buffer;
 }
 
 void kv_leveldb_buffer_fit(kv_leveldb_t *self) {

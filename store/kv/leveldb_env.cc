@@ -43,6 +43,7 @@ constexpr rlim_t kDescriptorsShare = 32;
 constexpr rlim_t kDescriptorsMax = 1000;
 /* To give space back takes less than to fill it: so many pieces at a time. */
 constexpr uint64_t kPiecesCut = 4;
+constexpr off_t kFooterBytes = 48;
 
 uint64_t now_us() {
     auto now = std::chrono::steady_clock::now().time_since_epoch();
@@ -54,8 +55,19 @@ bool ends_with(const std::string &text, const std::string &end) {
     return text.size() >= end.size() && std::equal(end.rbegin(), end.rend(), text.rbegin());
 }
 
-bool is_table_or_log(const std::string &path) {
-    return ends_with(path, ".ldb") || ends_with(path, ".log");
+/* What the files of one environment have in common. */
+struct Shared {
+    bool (*may_grow)(void *hint) = nullptr;
+    void *hint = nullptr;
+    std::atomic<bool> paced{false}, aborted{false};
+    std::atomic<int64_t> table_bytes{0}, log_bytes{0};
+};
+
+/* Where the file's bytes are counted; nullptr: it is neither a table nor a log. */
+std::atomic<int64_t> *bytes_counter(Shared *shared, const std::string &path) {
+    if (ends_with(path, ".ldb"))
+        return &shared->table_bytes;
+    return ends_with(path, ".log") ? &shared->log_bytes : nullptr;
 }
 
 leveldb::Status error_status(const std::string &path, int error) {
@@ -67,10 +79,35 @@ int table_open(const std::string &path) {
     return open(path.c_str(), O_RDONLY | O_CLOEXEC);
 }
 
+/* A table's footer has no checksum, and LevelDB allocates whatever size it finds there. It begins
+ * with four varints: the offsets and sizes of two blocks. */
+bool footer_plausible(int fd) {
+    struct stat found;
+    uint8_t footer[kFooterBytes];
+    if (fstat(fd, &found) != 0 || found.st_size < kFooterBytes ||
+        pread(fd, footer, kFooterBytes, found.st_size - kFooterBytes) != kFooterBytes)
+        return true; /* LevelDB's own read will tell what is wrong */
+    const uint8_t *at = footer;
+    for (int i = 0; i < 4; i++) {
+        uint64_t number = 0;
+        unsigned shift = 0;
+        for (bool more = true; more; shift += 7, at++) {
+            if (shift > 56)
+                return false;
+            number |= static_cast<uint64_t>(*at & 0x7f) << shift;
+            more = *at & 0x80;
+        }
+        if (number > static_cast<uint64_t>(found.st_size))
+            return false;
+    }
+    return true;
+}
+
 class Table final : public leveldb::RandomAccessFile {
   public:
     /* Takes `fd`. `left`: how many may still be kept. */
-    Table(const std::string &path, int fd, std::atomic<int> *left) : path_(path), left_(left) {
+    Table(const std::string &path, int fd, std::atomic<int> *left, const Shared *shared)
+        : path_(path), left_(left), shared_(shared) {
         if (left_->fetch_sub(1) > 0) {
             fd_ = fd;
             return;
@@ -89,6 +126,8 @@ class Table final : public leveldb::RandomAccessFile {
     leveldb::Status Read(uint64_t offset, size_t size, leveldb::Slice *result,
                          char *scratch) const override {
         *result = leveldb::Slice();
+        if (shared_->aborted)
+            return error_status(path_, ECANCELED);
         int fd = fd_ >= 0 ? fd_ : table_open(path_);
         if (fd < 0)
             return error_status(path_, errno);
@@ -108,6 +147,7 @@ class Table final : public leveldb::RandomAccessFile {
   private:
     const std::string path_;
     std::atomic<int> *const left_;
+    const Shared *const shared_;
     int fd_ = -1; /* -1: opened for each read */
 };
 
@@ -115,16 +155,19 @@ class Table final : public leveldb::RandomAccessFile {
 class Growing final : public leveldb::WritableFile {
   public:
     /* Takes `file`. */
-    Growing(leveldb::WritableFile *file, bool table, const std::atomic<bool> *paced,
-            std::atomic<int64_t> *bytes)
-        : file_(file), table_(table), paced_(paced), bytes_(bytes) {
+    Growing(leveldb::WritableFile *file, const std::string &path, Shared *shared)
+        : file_(file), path_(path), table_(ends_with(path, ".ldb")), shared_(shared),
+          bytes_(bytes_counter(shared, path)) {
     }
 
     leveldb::Status Append(const leveldb::Slice &data) override {
+        if (table_ && !MayGrow(data.size()))
+            return error_status(path_, shared_->aborted ? ECANCELED : ENOSPC);
         leveldb::Status status = file_->Append(data);
         unsynced_ += data.size();
         *bytes_ += static_cast<int64_t>(data.size());
-        return status.ok() && *paced_ && unsynced_ >= pace_piece_bytes(sync_us_) ? Sync() : status;
+        return status.ok() && shared_->paced && unsynced_ >= pace_piece_bytes(sync_us_) ? Sync()
+                                                                                        : status;
     }
 
     /* LevelDB asks for it after each block of a table, which nobody reads before it is synced. */
@@ -145,11 +188,20 @@ class Growing final : public leveldb::WritableFile {
     }
 
   private:
+    bool MayGrow(size_t size) {
+        unasked_ += size;
+        if (unasked_ < PACE_PIECE_BYTES)
+            return true;
+        unasked_ = 0;
+        return !shared_->aborted && shared_->may_grow(shared_->hint);
+    }
+
     const std::unique_ptr<leveldb::WritableFile> file_;
+    const std::string path_;
     const bool table_;
-    const std::atomic<bool> *const paced_;
+    const Shared *const shared_;
     std::atomic<int64_t> *const bytes_;
-    uint64_t unsynced_ = 0, sync_us_ = 0;
+    uint64_t unsynced_ = 0, unasked_ = 0, sync_us_ = 0;
 };
 
 /* Gives back the space of a file that has no name any more, but for the last piece. */
@@ -169,80 +221,100 @@ void file_shrink(int fd) {
 
 class Environment final : public leveldb::EnvWrapper {
   public:
-    explicit Environment(int descriptors)
+    Environment(int descriptors, bool (*may_grow)(void *hint), void *hint)
         : leveldb::EnvWrapper(leveldb::Env::Default()), left_(descriptors) {
+        shared_.may_grow = may_grow;
+        shared_.hint = hint;
     }
 
-    void Pace(bool paced) {
-        paced_ = paced;
+    Shared *shared() {
+        return &shared_;
     }
 
     void Count(const std::string &directory) {
         std::vector<std::string> names;
-        int64_t bytes = 0;
         (void) GetChildren(directory, &names);
+        shared_.table_bytes = shared_.log_bytes = 0;
         for (const std::string &name : names)
-            bytes += CountedSize(std::string(directory).append("/").append(name));
-        bytes_ = bytes;
-    }
-
-    uint64_t Bytes() const {
-        return static_cast<uint64_t>(std::max<int64_t>(bytes_, 0));
+            Add(name, Size(std::string(directory).append("/").append(name)));
     }
 
     leveldb::Status NewRandomAccessFile(const std::string &path,
                                         leveldb::RandomAccessFile **result) override {
         int fd = table_open(path);
-        *result = fd < 0 ? nullptr : new Table(path, fd, &left_);
-        return fd < 0 ? error_status(path, errno) : leveldb::Status::OK();
+        *result = nullptr;
+        if (fd < 0)
+            return error_status(path, errno);
+        if (!footer_plausible(fd)) {
+            close(fd);
+            return leveldb::Status::Corruption(path, "the footer points beyond the table");
+        }
+        *result = new Table(path, fd, &left_, &shared_);
+        return leveldb::Status::OK();
     }
 
     leveldb::Status NewWritableFile(const std::string &path,
                                     leveldb::WritableFile **result) override {
         leveldb::Status status = leveldb::EnvWrapper::NewWritableFile(path, result);
-        bool table = ends_with(path, ".ldb");
-        if (status.ok() && is_table_or_log(path))
-            *result = new Growing(*result, table, &paced_, &bytes_);
+        if (status.ok() && bytes_counter(&shared_, path))
+            *result = new Growing(*result, path, &shared_);
         return status;
     }
 
     /* LevelDB does not hold its lock meanwhile. */
     leveldb::Status RemoveFile(const std::string &path) override {
-        int fd = paced_ ? open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;
-        int64_t size = CountedSize(path);
+        int fd =
+            shared_.paced ? open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;
+        int64_t size = Size(path);
         leveldb::Status status = leveldb::EnvWrapper::RemoveFile(path);
         if (fd >= 0) {
             file_shrink(fd);
             close(fd);
         }
         if (status.ok())
-            bytes_ -= size;
+            Add(path, -size);
         return status;
     }
 
   private:
-    int64_t CountedSize(const std::string &path) {
+    int64_t Size(const std::string &path) {
         uint64_t size = 0;
-        bool counted = is_table_or_log(path) && GetFileSize(path, &size).ok();
-        return counted ? static_cast<int64_t>(size) : 0;
+        return GetFileSize(path, &size).ok() ? static_cast<int64_t>(size) : 0;
     }
 
-    std::atomic<int64_t> bytes_{0};
+    void Add(const std::string &path, int64_t bytes) {
+        if (std::atomic<int64_t> *counter = bytes_counter(&shared_, path))
+            *counter += bytes;
+    }
+
     std::atomic<int> left_;
-    std::atomic<bool> paced_{false};
+    Shared shared_;
 };
+
+Shared *shared_of(const leveldb_env_t *env) {
+    return static_cast<Environment *>(env->rep)->shared();
+}
+
+uint64_t bytes_of(const std::atomic<int64_t> &counter) {
+    return static_cast<uint64_t>(std::max<int64_t>(counter, 0));
+}
 
 } // namespace
 
-leveldb_env_t *leveldb_env_new() {
+leveldb_env_t *leveldb_env_new(bool (*may_grow)(void *hint), void *hint) {
     struct rlimit limit = {0, 0};
     (void) getrlimit(RLIMIT_NOFILE, &limit);
     rlim_t descriptors = std::min(limit.rlim_cur / kDescriptorsShare, kDescriptorsMax);
-    return new leveldb_env_t{new Environment(static_cast<int>(descriptors)), false};
+    return new leveldb_env_t{new Environment(static_cast<int>(descriptors), may_grow, hint), false};
 }
 
 void leveldb_env_pace(leveldb_env_t *self, bool paced) {
-    static_cast<Environment *>(self->rep)->Pace(paced);
+    shared_of(self)->paced = paced;
+}
+
+void leveldb_env_abort(leveldb_env_t *self) {
+    shared_of(self)->aborted = true;
+    leveldb_env_pace(self, false);
 }
 
 void leveldb_env_count(leveldb_env_t *self, const char *directory) {
@@ -250,5 +322,9 @@ void leveldb_env_count(leveldb_env_t *self, const char *directory) {
 }
 
 uint64_t leveldb_env_bytes(const leveldb_env_t *self) {
-    return static_cast<const Environment *>(self->rep)->Bytes();
+    return bytes_of(shared_of(self)->table_bytes) + leveldb_env_log_bytes(self);
+}
+
+uint64_t leveldb_env_log_bytes(const leveldb_env_t *self) {
+    return bytes_of(shared_of(self)->log_bytes);
 }

@@ -2,9 +2,13 @@
  *
  *   leveldb.c           open and close, single reads, snapshots
  *   leveldb_buffer.c    how large the write buffer is
+ *   leveldb_compact.c   a round of compaction;  leveldb_survey.c   where it is needed
  *   leveldb_cursor.c    jumping over runs of tombstones
  *   leveldb_env.cc      how its files are read, written and removed
+ *   leveldb_error.c     its errors as codes
  *   leveldb_iterator.c  iterators
+ *   leveldb_remains.c   reading a database that does not open
+ *   leveldb_upkeep.c    the thread that runs the rounds of compaction
  *   leveldb_write.c     batches, and opening the database again after one that failed
  */
 #ifndef DRAX_STORE_KV_LEVELDB_INTERNAL_H
@@ -18,6 +22,27 @@
 #include "store/kv/leveldb_cursor.h"
 #include "store/kv/value_cache.h"
 #include "store/large/large.h"
+
+/* When LevelDB may write tables. */
+typedef enum { GROWTH_FREE, GROWTH_WHILE_ROOM, GROWTH_NONE } growth_t;
+
+/* Of leveldb_upkeep.c. Times are monotonic; UINT64_MAX: never. */
+typedef struct upkeep {
+    bool running;
+    pthread_t thread;
+    atomic_bool stopping;
+    pthread_mutex_t lock; /* guards what follows; may be taken while `write_lock` is held */
+    pthread_cond_t wake;
+    uint64_t deletions; /* since the last round became due */
+    uint64_t wanted_ms; /* since when a round is wanted */
+    uint64_t busy_ms;   /* of the last large batch */
+    uint64_t rest_ms;   /* no round begins before this */
+    uint64_t mark;      /* the round waits for views from before it (large_mark); 0: not yet due */
+    uint64_t room_wanted; /* free bytes that the round waits for */
+    bool flush;           /* the write buffer may hold tombstones */
+    bool followed;        /* the next round only follows up the last one */
+    uint64_t tidy_ms;     /* when the files of large values are looked at */
+} upkeep_t;
 
 typedef struct kv_leveldb {
     kv_t kv;
@@ -39,6 +64,8 @@ typedef struct kv_leveldb {
     time_t released;            /* when memory was last given back; guarded by `write_lock` */
     large_t *large;             /* it also keeps the list of open iterators and snapshots */
     cursors_t cursors;
+    upkeep_t upkeep;
+    _Atomic growth_t growth;
 } kv_leveldb_t;
 
 struct kv_snapshot {
@@ -57,12 +84,18 @@ static inline uint64_t kv_leveldb_now_ns(void) {
     return (uint64_t) now.tv_sec * 1000000000u + (uint64_t) now.tv_nsec;
 }
 
-/* ---- leveldb.c ---- */
+/* ---- leveldb_error.c ---- */
 
 /* The code for what LevelDB said; 0 for NULL. Frees the text. */
 int kv_leveldb_error(char *text);
 /* The same, and the text is kept for kv_detail: it may name a damaged table. */
 int kv_leveldb_failure(const kv_leveldb_t *self, char *text);
+
+/* ---- leveldb.c ---- */
+
+/* A store whose database is not open yet, with its large values under `large_parent`. */
+int kv_leveldb_new(kv_leveldb_t **out, const char *directory, const char *large_parent,
+                   const fs_t *fs, const kv_leveldb_sizes_t *sizes);
 /* Opens the database, with a write buffer of `buffer_bytes`. `lock` is held for writing, or nobody
  * knows the store yet. */
 int kv_leveldb_database_open(kv_leveldb_t *self);
@@ -77,6 +110,27 @@ size_t kv_leveldb_buffer_wanted(const kv_leveldb_t *self);
 /* Opens the database again when there are more tables than its buffer is for; not while anything is
  * viewed, or there is little room. `write_lock` is held, and the database open. */
 void kv_leveldb_buffer_fit(kv_leveldb_t *self);
+
+/* ---- leveldb_compact.c ---- */
+
+/* Less waste than this is not worth a round. */
+uint64_t kv_leveldb_worth_bytes(const kv_leveldb_t *self);
+/* Free bytes on the disk; 0 if that is not known. */
+uint64_t kv_leveldb_room(const kv_leveldb_t *self);
+/* As leveldb_env_new's `may_grow`. */
+bool kv_leveldb_may_grow(void *store);
+/* `flush`: the write buffer may hold tombstones. `*compacted`: there was enough waste to begin.
+ * No lock is held. DRAX_ENOSPC; DRAX_EAGAIN as of kv_write; errors of the disk. */
+int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *compacted);
+
+/* ---- leveldb_upkeep.c ---- */
+
+int kv_leveldb_upkeep_start(kv_leveldb_t *store); /* DRAX_ENOMEM */
+/* Breaks off a round under way. The database can only be closed afterwards. */
+void kv_leveldb_upkeep_stop(kv_leveldb_t *store);
+/* A batch was written, with so many deletions and bytes; `large`: with new large values.
+ * `write_lock` is held. */
+void kv_leveldb_upkeep_note(kv_leveldb_t *store, uint64_t deletions, uint64_t bytes, bool large);
 
 /* ---- leveldb_iterator.c, leveldb_write.c: as in kv_backend_t ---- */
 

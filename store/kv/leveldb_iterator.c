@@ -131,6 +131,15 @@ static void database_renew(iterator_t *self) {
     cursor_seek(&self->cursor, key);
 }
 
+/* Reports the damaged blocks before `key`, if there were any. */
+static void damage_end(iterator_t *self, slice_t key) {
+    slice_t after = {self->sound_key.data, self->sound_key.size};
+    if (self->near_damage)
+        damage_report(self, (kv_damage_t){.after = after, .before = key});
+    self->near_damage = false;
+    gaps_bound(&self->sound_key, key, false);
+}
+
 /* Notes where damaged blocks begin, and reports them where they end. */
 static void damage_track(iterator_t *self) {
     bool damaged = database_error(self) != 0;
@@ -140,13 +149,7 @@ static void damage_track(iterator_t *self) {
         if (cursor_valid(&self->cursor) && database_error(self))
             return;
     }
-    slice_t key = cursor_valid(&self->cursor) ? cursor_key(&self->cursor) : (slice_t){NULL, 0};
-    slice_t after = {self->sound_key.data, self->sound_key.size};
-    if (self->near_damage)
-        damage_report(self, (kv_damage_t){.after = after, .before = key});
-    self->near_damage = false;
-    buffer_reset(&self->sound_key);
-    buffer_append(&self->sound_key, key.data, key.size);
+    damage_end(self, cursor_valid(&self->cursor) ? cursor_key(&self->cursor) : (slice_t){NULL, 0});
 }
 
 /* Invariant 3. */
@@ -194,6 +197,11 @@ static void iterator_spare_large(kv_iterator_t *kv) {
 
 static void iterator_seek(kv_iterator_t *kv, slice_t key) {
     iterator_t *self = (iterator_t *) kv;
+    if (self->report) {
+        damage_end(self, (slice_t){NULL, 0});
+        gaps_bound(&self->sound_key, key, false);
+        cursor_renew(&self->cursor);
+    }
     cursor_seek(&self->cursor, key);
     forward_settle(self);
 }

@@ -25,6 +25,7 @@ typedef struct batch {
     leveldb_writebatch_t *ops;
     large_batch_t large;
     int failed; /* of large_changed */
+    uint64_t deletions, bytes;
 } batch_ops_t;
 
 static const kv_backend_t batch_backend;
@@ -48,12 +49,15 @@ static void batch_put(kv_batch_t *kv, slice_t key, slice_t value) {
             return; /* the batch will not be written */
         value = (slice_t){reference, sizeof reference};
     }
+    self->bytes += key.size + value.size;
     leveldb_writebatch_put(self->ops, kv_leveldb_chars(key), key.size, kv_leveldb_chars(value),
                            value.size);
 }
 
 static void batch_delete(kv_batch_t *kv, slice_t key) {
-    leveldb_writebatch_delete(((batch_ops_t *) kv)->ops, kv_leveldb_chars(key), key.size);
+    batch_ops_t *self = (batch_ops_t *) kv;
+    self->deletions++;
+    leveldb_writebatch_delete(self->ops, kv_leveldb_chars(key), key.size);
 }
 
 static void batch_destroy(kv_batch_t *kv) {
@@ -148,7 +152,9 @@ static int batch_write(kv_leveldb_t *self, batch_ops_t *batch, bool sync) {
     }
     if (value_cache_written(self->values))
         leveldb_writebatch_iterate(batch->ops, self->values, put_tell, delete_tell);
+    bool large = batch->large.count > 0;
     batch_settle(batch);
+    kv_leveldb_upkeep_note(self, batch->deletions, batch->bytes, large);
     return 0;
 }
 
@@ -163,17 +169,21 @@ static int database_reopen(kv_leveldb_t *self) {
     return kv_leveldb_database_recover(self);
 }
 
+static int write_ready(kv_leveldb_t *self) {
+    if (!self->write_failed)
+        return 0;
+    pthread_rwlock_wrlock(&self->lock);
+    int rc = database_reopen(self);
+    self->write_failed = rc != 0;
+    pthread_rwlock_unlock(&self->lock);
+    return rc;
+}
+
 int kv_leveldb_write(kv_t *kv, kv_batch_t *kv_batch, bool sync) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     batch_ops_t *batch = (batch_ops_t *) kv_batch;
-    int rc = 0;
     pthread_mutex_lock(&self->write_lock);
-    if (self->write_failed) {
-        pthread_rwlock_wrlock(&self->lock);
-        rc = database_reopen(self);
-        self->write_failed = rc != 0;
-        pthread_rwlock_unlock(&self->lock);
-    }
+    int rc = write_ready(self);
     if (rc == 0)
         rc = batch_write(self, batch, sync);
     batch_spend(batch);

@@ -71,7 +71,7 @@ struct large {
     pthread_mutex_t lock; /* guards what follows; not held while files are written */
     bool ready;           /* the directory is there, durably */
     uint64_t next;        /* number of the next file */
-    uint64_t epoch;       /* counts what was retired */
+    uint64_t epoch;       /* counts what was retired, and marks */
     large_view_t views;   /* the list's head, a ring */
     large_list_t old;
     uint64_t old_bytes;

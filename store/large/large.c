@@ -130,6 +130,27 @@ void large_reclaim(large_t *self) {
     large_bytes_count(self);
 }
 
+bool large_untidy(large_t *self) {
+    pthread_mutex_lock(&self->lock);
+    bool untidy = self->retired.count || self->old.count;
+    pthread_mutex_unlock(&self->lock);
+    return untidy;
+}
+
+bool large_tidy(large_t *self) {
+    large_reclaim(self);
+    pthread_mutex_lock(&self->lock);
+    large_list_t old = self->old; /* removed without the lock, which readers need */
+    self->old = (large_list_t){0};
+    self->old_bytes = 0;
+    pthread_mutex_unlock(&self->lock);
+    for (size_t i = 0; i < old.count; i++)
+        large_remove(self, old.items[i].number, LARGE_OLD);
+    free(old.items);
+    large_bytes_count(self);
+    return large_untidy(self);
+}
+
 void large_view_open(large_t *self, large_view_t *view) {
     pthread_mutex_lock(&self->lock);
     view->epoch = self->epoch;
@@ -150,6 +171,20 @@ void large_view_close(large_t *self, large_view_t *view) {
 bool large_viewed(large_t *self) {
     pthread_mutex_lock(&self->lock);
     bool viewed = self->views.next != &self->views;
+    pthread_mutex_unlock(&self->lock);
+    return viewed;
+}
+
+uint64_t large_mark(large_t *self) {
+    pthread_mutex_lock(&self->lock);
+    uint64_t mark = ++self->epoch;
+    pthread_mutex_unlock(&self->lock);
+    return mark;
+}
+
+bool large_viewed_before(large_t *self, uint64_t mark) {
+    pthread_mutex_lock(&self->lock);
+    bool viewed = self->views.next != &self->views && self->views.next->epoch < mark;
     pthread_mutex_unlock(&self->lock);
     return viewed;
 }

@@ -65,11 +65,19 @@ bool large_any(const large_t *self);
  * has to be called before the next batch. */
 int large_changed(large_t *self, const large_batch_t *batch, slice_t key, slice_t record);
 void large_reclaim(large_t *self);
+/* Are there files that are not needed, but wait for a view or to be written over? */
+bool large_untidy(large_t *self);
+/* As large_reclaim, for when no new files come: it also removes those that were kept to be written
+ * over. Returns large_untidy. */
+bool large_tidy(large_t *self);
 
 /* To be opened before the store is looked at. */
 void large_view_open(large_t *self, large_view_t *view);
 void large_view_close(large_t *self, large_view_t *view);
 bool large_viewed(large_t *self); /* is any open? */
+/* A moment, never 0, and whether a view from before it is still open. */
+uint64_t large_mark(large_t *self);
+bool large_viewed_before(large_t *self, uint64_t mark);
 
 /* Appends the value that `record`, a reference, stands for. DRAX_ECORRUPT: it is damaged, or the
  * file is gone or another's because the key was written meanwhile; then the store has another

@@ -1,0 +1,230 @@
+/* leveldb_compact.c: one round of compaction, which gives back the space of deleted pairs.
+ *
+ * LevelDB compacts only to make room for new writes, so a deleted range can keep its space for
+ * ever. A round surveys the tables (leveldb_survey.h) and compacts the wasteful cells, a piece at
+ * a time. Batches and reads go on meanwhile.
+ *
+ * Owns nothing beyond a call. Must not know when a round is due (leveldb_upkeep.c).
+ *
+ * Invariants
+ *  1. While a round uses the database it holds a view, so the database is not opened again.
+ *  2. A round never fills the disk. How much a compaction will write cannot be known ahead, so it
+ *     is stopped when no more room is left than opening the database needs. LevelDB refuses all
+ *     writes after that, so the round opens it again, which also removes the unfinished tables.
+ */
+#include "broker/error.h"
+#include "store/kv/leveldb_env.h"
+#include "store/kv/leveldb_internal.h"
+#include "store/kv/leveldb_survey.h"
+
+#define PIECE_BYTES (32u << 20)        /* of tables, compacted by one call */
+#define WORTH_LEAST_BYTES (256u << 10) /* less waste than this is left alone, … */
+#define WORTH_SHARE 1024u              /* … as is less than one part in so many of the store */
+#define LOG_SHARE 16u                  /* the same for what a flush of the write buffer frees */
+#define ROOM_SPARE_BYTES (4u << 20)
+
+static uint64_t share_of_store(const kv_leveldb_t *self, unsigned parts) {
+    uint64_t share = leveldb_env_bytes(self->env) / parts;
+    return share > WORTH_LEAST_BYTES ? share : WORTH_LEAST_BYTES;
+}
+
+uint64_t kv_leveldb_worth_bytes(const kv_leveldb_t *self) {
+    return share_of_store(self, WORTH_SHARE);
+}
+
+/* ---- room ---- */
+
+uint64_t kv_leveldb_room(const kv_leveldb_t *self) {
+    uint64_t room = 0;
+    return self->fs.space(self->fs.self, self->directory, &room) == 0 ? room : 0;
+}
+
+/* Opening the database and flushing its write buffer both turn the log into a table. */
+static bool log_fits(const kv_leveldb_t *self) {
+    uint64_t log_bytes = leveldb_env_log_bytes(self->env);
+    return kv_leveldb_room(self) >= log_bytes + log_bytes / 4 + ROOM_SPARE_BYTES;
+}
+
+bool kv_leveldb_may_grow(void *store) {
+    const kv_leveldb_t *self = store;
+    growth_t growth = self->growth;
+    return growth == GROWTH_FREE || (growth == GROWTH_WHILE_ROOM && log_fits(self));
+}
+
+/* ---- the database ---- */
+
+/* Invariant 1. */
+static int database_hold(kv_leveldb_t *self, large_view_t *view) {
+    pthread_mutex_lock(&self->write_lock);
+    int rc = self->write_failed ? DRAX_EAGAIN : 0;
+    if (rc == 0)
+        large_view_open(self->large, view);
+    pthread_mutex_unlock(&self->write_lock);
+    return rc;
+}
+
+/* Invariant 2. After a failure, any write opens the database again, even an empty one. */
+static void database_restore(kv_leveldb_t *self) {
+    pthread_mutex_lock(&self->write_lock);
+    bool failed = self->write_failed;
+    pthread_mutex_unlock(&self->write_lock);
+    kv_batch_t *empty = failed && !self->upkeep.stopping ? kv_batch_new(&self->kv) : NULL;
+    if (empty)
+        (void) kv_write(&self->kv, empty, true); /* else the next round or batch tries again */
+    kv_batch_destroy(&empty);
+}
+
+/* `write_lock` is held. */
+static int database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch) {
+    char *text = NULL;
+    if (self->write_failed)
+        return DRAX_EAGAIN;
+    leveldb_write(self->db, self->sync_options, batch, &text);
+    int rc = kv_leveldb_failure(self, text);
+    self->write_failed = rc != 0;
+    return rc;
+}
+
+/* Flushes the write buffer, and then compacts from `first` to `last` inclusive. Only the next write
+ * tells whether that failed. */
+static int range_compact(kv_leveldb_t *self, slice_t first, slice_t last) {
+    leveldb_compact_range(self->db, kv_leveldb_chars(first), first.size, kv_leveldb_chars(last),
+                          last.size);
+    leveldb_writebatch_t *empty = leveldb_writebatch_create();
+    pthread_mutex_lock(&self->write_lock);
+    int rc = database_write(self, empty);
+    pthread_mutex_unlock(&self->write_lock);
+    leveldb_writebatch_destroy(empty);
+    return rc;
+}
+
+/* LevelDB also removes the tables that readers kept from being removed earlier. */
+static int buffer_flush(kv_leveldb_t *self) {
+    const slice_t none = {NULL, 0};
+    return log_fits(self) ? range_compact(self, none, none) : DRAX_ENOSPC;
+}
+
+/* ---- pieces ---- */
+
+/* Adds to the batch a write that leaves the key as it is. */
+static int key_touch(const kv_leveldb_t *self, leveldb_writebatch_t *batch, slice_t key) {
+    char *text = NULL;
+    size_t size = 0;
+    const char *chars = kv_leveldb_chars(key);
+    char *record = leveldb_get(self->db, self->get_options, chars, key.size, &size, &text);
+    if (record)
+        leveldb_writebatch_put(batch, chars, key.size, record, size);
+    else
+        leveldb_writebatch_delete(batch, chars, key.size);
+    leveldb_free(record);
+    return kv_leveldb_failure(self, text);
+}
+
+/* LevelDB rewrites a table of the deepest level only if a key comes down into it. Each table that
+ * reaches into a cell spans the cell's first key, so that key is written again. */
+static int cells_touch(kv_leveldb_t *self, const survey_t *survey, size_t first, size_t end) {
+    leveldb_writebatch_t *batch = leveldb_writebatch_create();
+    pthread_mutex_lock(&self->write_lock);
+    int rc = 0;
+    for (size_t cell = first; rc == 0 && cell < end; cell++)
+        rc = key_touch(self, batch, survey_first(survey, cell));
+    if (rc == 0)
+        rc = database_write(self, batch);
+    pthread_mutex_unlock(&self->write_lock);
+    leveldb_writebatch_destroy(batch);
+    return rc;
+}
+
+/* A key just below `key`, which would take the table that begins there into the compaction. */
+static slice_t key_below(buffer_t *out, slice_t key) {
+    buffer_append(out, key.data, key.size);
+    if (out->size && out->data[out->size - 1] == 0) {
+        out->size--;
+    } else if (out->size) {
+        out->data[out->size - 1]--;
+        buffer_append(out, "\xff\xff", 2);
+    }
+    return out->failed ? key : (slice_t){out->data, out->size};
+}
+
+static int piece_compact(kv_leveldb_t *self, const survey_t *survey, size_t first, size_t end) {
+    buffer_t last = {0};
+    int rc = log_fits(self) ? cells_touch(self, survey, first, end) : DRAX_ENOSPC;
+    if (rc)
+        return rc;
+    self->growth = GROWTH_WHILE_ROOM;
+    rc = range_compact(self, survey_first(survey, first),
+                       key_below(&last, survey_end(survey, end - 1)));
+    self->growth = GROWTH_FREE;
+    buffer_free(&last);
+    return rc;
+}
+
+/* The waste is looked at again for each piece: an earlier one may have taken it along. */
+static int pieces_compact(kv_leveldb_t *self, const survey_t *survey) {
+    int rc = 0;
+    for (size_t first = 0; rc == 0 && first < survey->count && !self->upkeep.stopping;) {
+        size_t end = first;
+        uint64_t bytes = 0;
+        while (end < survey->count && bytes < PIECE_BYTES && survey_waste(survey, self->db, end))
+            bytes += survey_bytes(survey, self->db, end++);
+        if (end > first)
+            rc = piece_compact(self, survey, first, end);
+        first = end > first ? end : first + 1;
+    }
+    return rc;
+}
+
+/* ---- the round ---- */
+
+/* What only a flush of the write buffer would free: the log, and tables that are no longer used. */
+static int leftovers_free(kv_leveldb_t *self) {
+    survey_t survey = {0};
+    int rc = survey_list(&survey, self->db);
+    if (rc == 0 &&
+        leveldb_env_bytes(self->env) >= survey.table_bytes + share_of_store(self, LOG_SHARE))
+        rc = buffer_flush(self);
+    survey_free(&survey);
+    return rc;
+}
+
+static int waste_free(kv_leveldb_t *self, bool *compacted) {
+    survey_t survey = {0};
+    uint64_t waste = 0;
+    int rc = survey_list(&survey, self->db);
+    if (rc == 0)
+        rc = survey_measure(&survey, self->db);
+    for (size_t cell = 0; rc == 0 && cell < survey.count; cell++)
+        waste += survey_waste(&survey, self->db, cell);
+    *compacted = rc == 0 && waste >= kv_leveldb_worth_bytes(self);
+    if (*compacted)
+        rc = buffer_flush(self);
+    if (*compacted && rc == 0)
+        rc = pieces_compact(self, &survey);
+    survey_free(&survey);
+    return rc;
+}
+
+int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *compacted) {
+    large_view_t view;
+    *compacted = false;
+    if (leveldb_env_bytes(self->env) < WORTH_LEAST_BYTES)
+        return 0;
+    if (!log_fits(self))
+        return DRAX_ENOSPC;
+    database_restore(self);
+    int rc = database_hold(self, &view);
+    if (rc)
+        return rc;
+    rc = flush ? leftovers_free(self) : 0;
+    if (rc == 0)
+        rc = waste_free(self, compacted);
+    large_view_close(self->large, &view);
+    database_restore(self);
+    return rc;
+}
+
+int kv_leveldb_compact(kv_t *kv) {
+    bool compacted;
+    return kv_leveldb_round((kv_leveldb_t *) kv, true, &compacted);
+}

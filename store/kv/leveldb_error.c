@@ -1,0 +1,35 @@
+/* leveldb_error.c: LevelDB's error texts as codes. Owns nothing. */
+#include <errno.h>
+#include <string.h>
+
+#include "broker/error.h"
+#include "store/kv/leveldb_internal.h"
+
+/* LevelDB tells its errors as text alone: "<class>: <context>: <strerror>", the last in the words of
+ * the process's locale. */
+static bool text_has(const char *text, int error) {
+    return strstr(text, strerror(error)) != NULL;
+}
+
+int kv_leveldb_error(char *text) {
+    int code = DRAX_EIO;
+    if (!text)
+        return 0;
+    if (text_has(text, ENOSPC) || text_has(text, EDQUOT))
+        code = DRAX_ENOSPC;
+    else if (strncmp(text, "Corruption", 10) == 0)
+        code = DRAX_ECORRUPT;
+    else if (strstr(text, "/LOCK: ") &&
+             (text_has(text, EAGAIN) || strstr(text, "already held by process")))
+        code = DRAX_EINUSE;
+    else if (strstr(text, "does not exist (create_if_missing is false)"))
+        code = DRAX_ENOTFOUND;
+    leveldb_free(text);
+    return code;
+}
+
+int kv_leveldb_failure(const kv_leveldb_t *self, char *text) {
+    if (text)
+        large_detail_note(self->large, self->directory, text);
+    return kv_leveldb_error(text);
+}

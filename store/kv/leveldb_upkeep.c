@@ -1,0 +1,184 @@
+/* leveldb_upkeep.c: the thread that gives space back without being asked.
+ *
+ * It runs a round of compaction (leveldb_compact.c) after the store is opened, and after enough
+ * deletions. It also removes the files of large values that no later batch came to remove.
+ *
+ * Owns: the thread, and when each job is due. Must not know how the jobs are done.
+ *
+ * Invariants
+ *  1. A round begins only when the views from before it became due are closed, because LevelDB
+ *     keeps whatever a view can see.
+ *  2. A round that has compacted is followed by another, which removes the tables that readers
+ *     were still using.
+ */
+#include "broker/error.h"
+#include "broker/thread.h"
+#include "store/kv/leveldb_env.h"
+#include "store/kv/leveldb_internal.h"
+
+#define NEVER UINT64_MAX
+#define ROUND_SOON_MS 1000u   /* after the deletions, unless … */
+#define BUSY_BYTES (1u << 20) /* … batches of this size keep coming; … */
+#define ROUND_LATE_MS 30000u  /* … then after this long */
+#define REST_LEAST_MS 5000u   /* between two rounds; or … */
+#define REST_FACTOR 10u       /* … so many times what the last one took, up to ROUND_LATE_MS */
+#define RETRY_MS 500u
+#define ROOM_MORE_BYTES (8u << 20) /* that make it worth trying again on a full disk */
+#define TIDY_MS 4000u              /* after the last large value: longer than between two flushes */
+
+static uint64_t now_ms(void) {
+    return kv_leveldb_now_ns() / 1000000u;
+}
+
+static uint64_t lesser(uint64_t a, uint64_t b) {
+    return a < b ? a : b;
+}
+
+static uint64_t greater(uint64_t a, uint64_t b) {
+    return a > b ? a : b;
+}
+
+/* ---- jobs: `lock` is held, but not while they run ---- */
+
+static uint64_t round_due_ms(const upkeep_t *self) {
+    if (self->wanted_ms == NEVER)
+        return NEVER;
+    uint64_t calm_ms = greater(self->wanted_ms, self->busy_ms) + ROUND_SOON_MS;
+    return greater(self->rest_ms, lesser(calm_ms, self->wanted_ms + ROUND_LATE_MS));
+}
+
+static void round_want(upkeep_t *self, uint64_t at_ms) {
+    self->wanted_ms = lesser(self->wanted_ms, at_ms);
+}
+
+/* Invariant 1; and after a round that found the disk full, there must be more room or more waste. */
+static bool round_may_begin(kv_leveldb_t *store) {
+    upkeep_t *self = &store->upkeep;
+    if (!self->mark) {
+        self->mark = large_mark(store->large);
+        self->deletions = 0;
+    }
+    return !large_viewed_before(store->large, self->mark) &&
+           (!self->room_wanted || kv_leveldb_room(store) >= self->room_wanted);
+}
+
+static bool deletions_matter(const kv_leveldb_t *store) {
+    return store->upkeep.deletions * store->sizes.large >= kv_leveldb_worth_bytes(store);
+}
+
+static void round_run(kv_leveldb_t *store) {
+    upkeep_t *self = &store->upkeep;
+    uint64_t began_ms = now_ms(), bytes = leveldb_env_bytes(store->env);
+    bool flush = self->flush, compacted;
+    self->mark = self->room_wanted = 0;
+    self->wanted_ms = deletions_matter(store) ? began_ms : NEVER;
+    pthread_mutex_unlock(&self->lock);
+    int rc = kv_leveldb_round(store, flush, &compacted);
+    uint64_t room = rc == DRAX_ENOSPC ? kv_leveldb_room(store) : 0, ended_ms = now_ms();
+    pthread_mutex_lock(&self->lock);
+    self->rest_ms =
+        ended_ms + lesser(REST_LEAST_MS + (ended_ms - began_ms) * REST_FACTOR, ROUND_LATE_MS);
+    /* Invariant 2. Waste that a compaction does not free must not keep the rounds going. */
+    bool again =
+        compacted && (!self->followed || leveldb_env_bytes(store->env) < bytes - bytes / 8);
+    if (again || rc == DRAX_ENOSPC || rc == DRAX_EAGAIN)
+        round_want(self, ended_ms);
+    if (rc == DRAX_ENOSPC && !self->deletions)
+        self->room_wanted = room + ROOM_MORE_BYTES;
+    self->followed = again;
+    self->flush = self->flush || compacted;
+}
+
+static void tidy_run(kv_leveldb_t *store) {
+    upkeep_t *self = &store->upkeep;
+    self->tidy_ms = NEVER;
+    pthread_mutex_unlock(&self->lock);
+    pthread_mutex_lock(&store->write_lock);
+    bool more = large_tidy(store->large);
+    pthread_mutex_unlock(&store->write_lock);
+    pthread_mutex_lock(&self->lock);
+    if (more)
+        self->tidy_ms = lesser(self->tidy_ms, now_ms() + TIDY_MS);
+}
+
+/* ---- the thread ---- */
+
+static void wake_wait(upkeep_t *self, uint64_t until_ms) {
+    struct timespec until = {(time_t) (until_ms / 1000), (long) (until_ms % 1000) * 1000000};
+    if (until_ms == NEVER)
+        pthread_cond_wait(&self->wake, &self->lock);
+    else
+        pthread_cond_timedwait(&self->wake, &self->lock, &until);
+}
+
+static void *upkeep_main(void *hint) {
+    kv_leveldb_t *store = hint;
+    upkeep_t *self = &store->upkeep;
+    pthread_mutex_lock(&self->lock);
+    while (!self->stopping) {
+        uint64_t at_ms = now_ms(), round_ms = round_due_ms(self);
+        if (at_ms >= self->tidy_ms)
+            tidy_run(store);
+        else if (at_ms < round_ms)
+            wake_wait(self, lesser(round_ms, self->tidy_ms));
+        else if (round_may_begin(store))
+            round_run(store);
+        else
+            self->rest_ms = at_ms + RETRY_MS;
+    }
+    pthread_mutex_unlock(&self->lock);
+    return NULL;
+}
+
+int kv_leveldb_upkeep_start(kv_leveldb_t *store) {
+    upkeep_t *self = &store->upkeep;
+    pthread_condattr_t monotonic;
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init(&self->wake, &monotonic);
+    pthread_condattr_destroy(&monotonic);
+    pthread_mutex_init(&self->lock, NULL);
+    self->wanted_ms = now_ms();
+    self->tidy_ms = NEVER;
+    self->running = thread_start(&self->thread, upkeep_main, store);
+    if (self->running)
+        return 0;
+    pthread_cond_destroy(&self->wake);
+    pthread_mutex_destroy(&self->lock);
+    return DRAX_ENOMEM;
+}
+
+void kv_leveldb_upkeep_stop(kv_leveldb_t *store) {
+    upkeep_t *self = &store->upkeep;
+    if (!self->running)
+        return;
+    pthread_mutex_lock(&self->lock);
+    self->stopping = true;
+    pthread_cond_signal(&self->wake);
+    pthread_mutex_unlock(&self->lock);
+    leveldb_env_abort(store->env);
+    pthread_join(self->thread, NULL);
+    pthread_cond_destroy(&self->wake);
+    pthread_mutex_destroy(&self->lock);
+}
+
+void kv_leveldb_upkeep_note(kv_leveldb_t *store, uint64_t deletions, uint64_t bytes, bool large) {
+    upkeep_t *self = &store->upkeep;
+    if (!self->running)
+        return;
+    uint64_t at_ms = now_ms();
+    pthread_mutex_lock(&self->lock);
+    self->deletions += deletions;
+    if (bytes >= BUSY_BYTES)
+        self->busy_ms = at_ms;
+    if (deletions && deletions_matter(store)) {
+        round_want(self, at_ms);
+        self->flush = true;
+        self->followed = false;
+        self->room_wanted = 0;
+    }
+    if (large_untidy(store->large))
+        self->tidy_ms = lesser(large ? NEVER : self->tidy_ms, at_ms + TIDY_MS);
+    pthread_cond_signal(&self->wake);
+    pthread_mutex_unlock(&self->lock);
+}

@@ -1,0 +1,207 @@
+/* test_kv_compact.c: deleted pairs give their space back, also on a disk that is nearly full. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <dirent.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broker/error.h"
+#include "broker/limits.h"
+#include "tests/support/kv_helper.h"
+
+#define MIB ((uint64_t) 1 << 20)
+#define KEY_BYTES 16
+#define VALUE_BYTES 4000u
+#define KEYS 3000u /* 12 MB */
+#define PATIENCE_MS 60000
+
+typedef struct bench {
+    temp_dir_t dir;
+    kv_t *kv;
+    _Atomic uint64_t capacity; /* of the disk */
+    _Atomic uint64_t least_room;
+} bench_t;
+
+static bench_t bench;
+
+static uint64_t directory_bytes(const char *path) {
+    uint64_t bytes = 0;
+    struct stat found;
+    DIR *files = opendir(path);
+    for (const struct dirent *file; files && (file = readdir(files));)
+        if (fstatat(dirfd(files), file->d_name, &found, 0) == 0 && S_ISREG(found.st_mode))
+            bytes += (uint64_t) found.st_size;
+    if (files)
+        closedir(files);
+    return bytes;
+}
+
+static uint64_t disk_bytes(void) {
+    char large[sizeof bench.dir.path + 8];
+    (void) snprintf(large, sizeof large, "%s/large", bench.dir.path);
+    return directory_bytes(bench.dir.path) + directory_bytes(large);
+}
+
+static int disk_space(void *self, const char *path, uint64_t *bytes) {
+    (void) self;
+    (void) path;
+    uint64_t used = disk_bytes();
+    *bytes = bench.capacity > used ? bench.capacity - used : 0;
+    if (*bytes < bench.least_room)
+        bench.least_room = *bytes;
+    return 0;
+}
+
+/* A store that is open is closed first. */
+static void store_open(bool upkeep) {
+    fs_t fs = *fs_posix();
+    fs.space = disk_space;
+    kv_leveldb_sizes_t sizes = {.no_upkeep = !upkeep};
+    kv_close(&bench.kv);
+    assert_int_equal(kv_leveldb_open_sized(&bench.kv, bench.dir.path, true, &fs, &sizes), 0);
+}
+
+static int bench_setup(void **unused) {
+    (void) unused;
+    temp_dir_make(&bench.dir);
+    bench.capacity = bench.least_room = UINT64_MAX;
+    store_open(false);
+    return 0;
+}
+
+static int bench_teardown(void **unused) {
+    (void) unused;
+    kv_close(&bench.kv);
+    temp_dir_remove(&bench.dir);
+    return 0;
+}
+
+/* With bytes that LevelDB escapes when it lists its tables. */
+static slice_t key_of(unsigned number, char text[KEY_BYTES]) {
+    int size = snprintf(text, KEY_BYTES, "k\n'\xfe%07u", number);
+    return (slice_t){(const uint8_t *) text, (size_t) size};
+}
+
+/* Puts values of `size` under the keys from `first` to before `end`, or deletes them (size 0), but
+ * for each `spared`-th one (0: none). */
+static void keys_write(unsigned first, unsigned end, size_t size, unsigned spared) {
+    static const uint8_t value[2 * STATE_LARGE_BYTES];
+    char text[KEY_BYTES];
+    kv_batch_t *batch = kv_batch_new(bench.kv);
+    for (unsigned i = first; i < end; i++) {
+        if (size)
+            kv_batch_put(batch, key_of(i, text), (slice_t){value, size});
+        else if (!spared || i % spared)
+            kv_batch_delete(batch, key_of(i, text));
+    }
+    assert_int_equal(kv_write(bench.kv, batch, false), 0);
+    kv_batch_destroy(&batch);
+}
+
+static unsigned keys_count(kv_t *kv) {
+    unsigned count = 0;
+    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    for (kv_iterator_seek(at, (slice_t){NULL, 0}); kv_iterator_valid(at); kv_iterator_next(at))
+        count++;
+    assert_int_equal(kv_iterator_error(at), 0);
+    kv_iterator_destroy(&at);
+    return count;
+}
+
+static void shrinking_await(uint64_t bytes) {
+    for (int waited_ms = 0; disk_bytes() > bytes; waited_ms += 20) {
+        assert_true(waited_ms < PATIENCE_MS);
+        usleep(20000);
+    }
+}
+
+/* Values and tombstones reach the deepest level in one table, which LevelDB would never rewrite. */
+static void a_deleted_range_is_given_back(void **unused) {
+    (void) unused;
+    keys_write(0, KEYS, VALUE_BYTES, 0);
+    keys_write(1, KEYS, 0, 0);
+    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_in_range(disk_bytes(), 0, MIB / 4);
+    assert_in_range(kv_bytes(bench.kv), VALUE_BYTES, disk_bytes());
+    assert_int_equal(keys_count(bench.kv), 1);
+}
+
+static void scattered_deletions_are_given_back(void **unused) {
+    (void) unused;
+    keys_write(0, KEYS, VALUE_BYTES, 0);
+    store_open(false);
+    keys_write(0, KEYS, 0, 10);
+    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_in_range(disk_bytes(), 0, 2 * MIB);
+    assert_int_equal(keys_count(bench.kv), KEYS / 10);
+}
+
+static void live_tables_are_left_alone(void **unused) {
+    (void) unused;
+    keys_write(0, KEYS, VALUE_BYTES, 0);
+    store_open(false);
+    keys_write(0, KEYS / 10, 0, 0);
+    uint64_t before = disk_bytes();
+    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_int_equal(disk_bytes(), before);
+}
+
+static void a_compaction_does_not_fill_the_disk(void **unused) {
+    (void) unused;
+    keys_write(0, KEYS, VALUE_BYTES, 0);
+    store_open(false);
+    keys_write(0, KEYS, 0, 2);
+    uint64_t before = disk_bytes();
+    bench.capacity = before + 6 * MIB; /* the half that stays does not fit beside the spare room */
+    assert_int_equal(kv_leveldb_compact(bench.kv), DRAX_ENOSPC);
+    assert_in_range(bench.least_room, 3 * MIB, 5 * MIB);
+    assert_in_range(disk_bytes(), 0, before + MIB);
+    assert_int_equal(keys_count(bench.kv), KEYS / 2);
+    keys_write(0, KEYS, 0, 10);
+    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_in_range(disk_bytes(), 0, 2 * MIB);
+    assert_int_equal(keys_count(bench.kv), KEYS / 10);
+}
+
+/* As after a restart right after the deletion, or an upgrade. */
+static void old_tombstones_are_found_without_a_write(void **unused) {
+    (void) unused;
+    keys_write(0, KEYS, VALUE_BYTES, 0);
+    store_open(false);
+    keys_write(0, KEYS, 0, 0);
+    store_open(true);
+    shrinking_await(MIB / 4);
+}
+
+static void space_comes_back_when_the_last_reader_is_done(void **unused) {
+    (void) unused;
+    kv_t *then;
+    store_open(true);
+    keys_write(0, KEYS / 3, VALUE_BYTES, 0);
+    keys_write(KEYS, KEYS + 10, 2 * (size_t) STATE_LARGE_BYTES, 0);
+    assert_int_equal(kv_snapshot_open(&then, bench.kv), 0);
+    keys_write(0, KEYS + 10, 0, 0);
+    assert_int_equal(keys_count(then), KEYS / 3 + 10);
+    kv_close(&then);
+    shrinking_await(MIB / 4);
+}
+
+int main(void) {
+#define BENCH_TEST(name) cmocka_unit_test_setup_teardown(name, bench_setup, bench_teardown)
+    const struct CMUnitTest tests[] = {
+        BENCH_TEST(a_deleted_range_is_given_back),
+        BENCH_TEST(scattered_deletions_are_given_back),
+        BENCH_TEST(live_tables_are_left_alone),
+        BENCH_TEST(a_compaction_does_not_fill_the_disk),
+        BENCH_TEST(old_tombstones_are_found_without_a_write),
+        BENCH_TEST(space_comes_back_when_the_last_reader_is_done),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
