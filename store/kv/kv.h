@@ -36,11 +36,17 @@ int kv_leveldb_open(kv_t **out, const char *directory, bool create);
  * DRAX_ECORRUPT: there is no way back. With 0 it may still be one that does not open. */
 int kv_leveldb_cut(const fs_t *fs, const char *directory);
 
+<<<<<<< ours
 /* For a store whose CURRENT or MANIFEST file is damaged: opens whatever its tables and logs hold,
  * to be read with iterators only. Old versions of keys may appear, so the caller must verify the
  * result. Nothing in `directory` is changed; `scratch` is an empty directory, which the caller
  * removes after kv_close. */
 int kv_leveldb_open_remains(kv_t **out, const char *directory, const char *scratch, const fs_t *fs);
+=======
+/* To be tried before a cut, because it loses nothing: corrects each record of LevelDB's logs and
+ * manifest in which a single bit is wrong, and the file CURRENT. Errors of the file system. */
+int kv_leveldb_correct(const fs_t *fs, const char *directory);
+>>>>>>> theirs
 
 /* 0: as in production (limits.h). */
 typedef struct kv_leveldb_sizes {

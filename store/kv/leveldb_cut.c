@@ -61,14 +61,18 @@ static void crc_prepare(uint32_t table[256]) {
     }
 }
 
-static bool crc_fits(const walk_t *self, const uint8_t *part, size_t size) {
+/* The bits in which the CRC of a part differs from the one in its head. */
+static uint32_t crc_difference(const walk_t *self, const uint8_t *part, size_t size) {
     uint32_t crc = UINT32_MAX;
     for (size_t i = 6; i < PART_HEAD_BYTES + size; i++)
         crc = self->crc_table[(crc ^ part[i]) & 0xff] ^ crc >> 8;
-    crc = ~crc;
-    crc = (crc >> 15 | crc << 17) + CRC_MASK;
-    return part[0] == (crc & 0xff) && part[1] == (crc >> 8 & 0xff) &&
-           part[2] == (crc >> 16 & 0xff) && part[3] == crc >> 24;
+    uint32_t stored = part[0] | part[1] << 8 | part[2] << 16 | (uint32_t) part[3] << 24;
+    stored -= CRC_MASK;
+    return ~crc ^ (stored << 15 | stored >> 17);
+}
+
+static bool crc_fits(const walk_t *self, const uint8_t *part, size_t size) {
+    return crc_difference(self, part, size) == 0;
 }
 
 /* One part. 1: a record is complete. 0: it goes on. DRAX_ECORRUPT: the part does not follow. */
@@ -277,5 +281,133 @@ int kv_leveldb_cut(const fs_t *fs, const char *directory) {
     buffer_free(&walk->record);
     free(walk);
     free(logs.numbers);
+    return rc;
+}
+
+/* ---- one wrong bit ---- */
+
+#define SECTOR_BYTES 512U
+
+static size_t part_length(const uint8_t *part) {
+    return part[4] | (size_t) part[5] << 8;
+}
+
+static bool part_whole(const walk_t *self, const uint8_t *part, size_t room) {
+    return PART_HEAD_BYTES + part_length(part) <= room && crc_fits(self, part, part_length(part));
+}
+
+static void bit_flip(uint8_t *bytes, size_t bit) {
+    bytes[bit / 8] ^= (uint8_t) (1U << bit % 8);
+}
+
+/* A write that a power loss tore has sectors of zeros, and its CRC tells nothing. */
+static bool part_torn(const walk_t *self, size_t offset, size_t size) {
+    static const uint8_t zeros[SECTOR_BYTES];
+    size_t end = offset + PART_HEAD_BYTES + part_length(self->block + offset);
+    for (size_t at = offset; at < end; at += SECTOR_BYTES - at % SECTOR_BYTES) {
+        size_t count = SECTOR_BYTES - at % SECTOR_BYTES;
+        if (memcmp(self->block + at, zeros, count < size - at ? count : size - at) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Corrects the part at `offset` of a block of `size` bytes, if one bit of it is wrong. A bit that is
+ * n bits from the end changes the CRC by 1 shifted through the CRC's register n times. */
+static bool part_correct(walk_t *self, size_t offset, size_t size) {
+    uint8_t *part = self->block + offset;
+    for (size_t bit = 0; bit < (size_t) 8 * PART_HEAD_BYTES; bit++) {
+        bit_flip(part, bit);
+        if (part_whole(self, part, size - offset))
+            return true;
+        bit_flip(part, bit);
+    }
+    size_t length = part_length(part);
+    if (PART_HEAD_BYTES + length > size - offset || part_torn(self, offset, size))
+        return false;
+    uint32_t difference = crc_difference(self, part, length);
+    uint32_t change = 1;
+    for (size_t bit = 8 * length; bit-- > 0;) {
+        change = change >> 1 ^ (change & 1 ? CRC_POLYNOMIAL : 0);
+        if (change == difference) {
+            bit_flip(part + PART_HEAD_BYTES, bit);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* True: a part of the block was corrected. */
+static bool block_correct(walk_t *self, size_t size) {
+    bool corrected = false;
+    for (size_t offset = 0; offset + PART_HEAD_BYTES <= size;
+         offset += PART_HEAD_BYTES + part_length(self->block + offset)) {
+        if (part_whole(self, self->block + offset, size - offset))
+            continue;
+        if (!part_correct(self, offset, size))
+            break;
+        corrected = true;
+    }
+    return corrected;
+}
+
+typedef struct correction {
+    const fs_t *fs;
+    const char *directory;
+    walk_t walk;
+    unsigned manifests;
+    char current[32]; /* what CURRENT says if it names the last of them */
+} correction_t;
+
+static int file_correct(void *hint, const char *name) {
+    correction_t *self = hint;
+    const fs_t *fs = self->fs;
+    const char *ending = strrchr(name, '.');
+    char path[PATH_BYTES];
+    fs_file_t *file = NULL;
+    size_t size = BLOCK_BYTES;
+    if (ending ? strcmp(ending, ".log") != 0 : strncmp(name, "MANIFEST-", 9) != 0)
+        return 0;
+    if (!ending) {
+        self->manifests++;
+        (void) snprintf(self->current, sizeof self->current, "%.30s\n", name);
+    }
+    (void) snprintf(path, sizeof path, "%s/%s", self->directory, name);
+    int rc = fs->open(fs->self, path, false, &file);
+    for (uint64_t at = 0; rc == 0 && size == BLOCK_BYTES; at += BLOCK_BYTES) {
+        rc = fs->pread(file, self->walk.block, BLOCK_BYTES, at, &size);
+        if (rc || !block_correct(&self->walk, size))
+            continue;
+        rc = fs->pwritev(file, &(struct iovec){self->walk.block, size}, 1, at);
+        if (rc == 0)
+            rc = fs->sync(file);
+    }
+    fs->close(&file);
+    return rc;
+}
+
+/* CURRENT has no checksum, but there is nothing else to name if there is only one manifest. */
+static int current_correct(const correction_t *self) {
+    char path[PATH_BYTES];
+    char text[sizeof self->current] = "";
+    size_t size;
+    (void) snprintf(path, sizeof path, "%s/CURRENT", self->directory);
+    if (self->manifests != 1 || (fs_load(self->fs, path, text, sizeof text - 1, &size) == 0 &&
+                                 strcmp(text, self->current) == 0))
+        return 0;
+    return fs_replace(self->fs, self->directory, "CURRENT", self->current, strlen(self->current));
+}
+
+int kv_leveldb_correct(const fs_t *fs, const char *directory) {
+    correction_t *self = calloc(1, sizeof *self);
+    if (!self)
+        return DRAX_ENOMEM;
+    self->fs = fs;
+    self->directory = directory;
+    crc_prepare(self->walk.crc_table);
+    int rc = fs->list(fs->self, directory, file_correct, self);
+    if (rc == 0)
+        rc = current_correct(self);
+    free(self);
     return rc;
 }
