@@ -76,7 +76,7 @@ int kv_lookup(kv_t *self, slice_t key, bool whole, buffer_t *value, size_t *size
     return rc;
 }
 
-int(kv_peek)(kv_t *self, slice_t key, buffer_t *value, size_t *size) {
+int kv_peek(kv_t *self, slice_t key, buffer_t *value, size_t *size) {
     return kv_lookup(self, key, false, value, size);
 }
 

@@ -36,17 +36,15 @@ int kv_leveldb_open(kv_t **out, const char *directory, bool create);
  * DRAX_ECORRUPT: there is no way back. With 0 it may still be one that does not open. */
 int kv_leveldb_cut(const fs_t *fs, const char *directory);
 
-<<<<<<< ours
 /* For a store whose CURRENT or MANIFEST file is damaged: opens whatever its tables and logs hold,
  * to be read with iterators only. Old versions of keys may appear, so the caller must verify the
  * result. Nothing in `directory` is changed; `scratch` is an empty directory, which the caller
  * removes after kv_close. */
 int kv_leveldb_open_remains(kv_t **out, const char *directory, const char *scratch, const fs_t *fs);
-=======
+
 /* To be tried before a cut, because it loses nothing: corrects each record of LevelDB's logs and
  * manifest in which a single bit is wrong, and the file CURRENT. Errors of the file system. */
 int kv_leveldb_correct(const fs_t *fs, const char *directory);
->>>>>>> theirs
 
 /* 0: as in production (limits.h). */
 typedef struct kv_leveldb_sizes {
@@ -80,9 +78,6 @@ int kv_get(kv_t *self, slice_t key, buffer_t *value);
  * takes longer itself, most of all when there is no such key. Of a large value it gives only the
  * head; `*size`, unless NULL, is the size of the whole value. */
 int kv_peek(kv_t *self, slice_t key, buffer_t *value, size_t *size);
-/* Until all callers pass `size`. */
-#define KV_PEEK_SIZED(self, key, value, size, ...) (kv_peek)(self, key, value, size)
-#define kv_peek(...) KV_PEEK_SIZED(__VA_ARGS__, NULL, NULL)
 
 kv_batch_t *kv_batch_new(kv_t *self);
 void kv_batch_put(kv_batch_t *self, slice_t key, slice_t value);
