@@ -1,5 +1,6 @@
 #include "actors/draxd/memory.h"
 
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,10 @@
 #define LOOK_LEAST_MS 10u
 #define LOOK_MOST_MS 1000u
 #define GROUP_BYTES 512
+/* A process that may have less than TIGHT_BYTES maps each allocation of MAPPED_BYTES or more by
+ * itself. That is slower, but the memory goes back to the kernel as soon as it is freed. */
+#define TIGHT_BYTES (512u << 20)
+#define MAPPED_BYTES (256 << 10)
 /* A node needs this much for small requests. Raft has an eighth of the limit, and holds at least
  * four entries at a time under load, each with a request of the largest size. */
 #define LEAST_BYTES (48u << 20)
@@ -33,6 +38,8 @@ static uint64_t touched(void) {
 }
 
 memory_t memory_allow(uint64_t bytes, const log_t *log) {
+    if (bytes < TIGHT_BYTES)
+        (void) mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES);
     uint64_t present = touched();
     return (memory_t){.log = log, .most = present ? present + bytes : UINT64_MAX};
 }
@@ -41,12 +48,13 @@ void memory_turn(memory_t *self, uint64_t now_ms) {
     if (self->most == UINT64_MAX || now_ms < self->next_ms)
         return;
     uint64_t present = self->present = touched();
-    if (present > self->most) {
+    uint64_t most = self->most + self->lent;
+    if (present > most) {
         log_error(self->log, "this process has %llu MiB of memory, and may have %llu: it ends",
-                  (unsigned long long) (present >> 20), (unsigned long long) (self->most >> 20));
+                  (unsigned long long) (present >> 20), (unsigned long long) (most >> 20));
         _exit(EXIT_SOFTWARE); /* without waiting for anybody: more comes in meanwhile */
     }
-    uint64_t wait_ms = (self->most - present) / BYTES_A_MS;
+    uint64_t wait_ms = (most - present) / BYTES_A_MS;
     wait_ms = wait_ms < LOOK_LEAST_MS ? LOOK_LEAST_MS : wait_ms;
     self->next_ms = now_ms + (wait_ms > LOOK_MOST_MS ? LOOK_MOST_MS : wait_ms);
 }
@@ -65,6 +73,20 @@ uint64_t memory_share(actor_t actor, uint64_t node_bytes) {
                                                : 2);
     uint64_t most = actor == ACTOR_STORAGE ? LIMIT_STORAGE_BYTES : LIMIT_ACTOR_BYTES;
     return share < most ? share : most;
+}
+
+uint64_t memory_loan(actor_t borrower, uint64_t node_bytes, const stats_t *stats) {
+    uint64_t shares = 0, used = 0;
+    for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++) {
+        if (actor == borrower)
+            continue;
+        shares += memory_share(actor, node_bytes);
+        used += figure_get(&stats->actors[actor].memory_bytes);
+    }
+    /* Not all of it, because their figures are up to a second old. */
+    uint64_t unused = shares > used ? (shares - used) / 4 * 3 : 0;
+    uint64_t most = memory_share(borrower, UINT64_MAX) - memory_share(borrower, node_bytes);
+    return unused < most ? unused : most;
 }
 
 uint64_t memory_least(uint64_t max_request_bytes) {

@@ -13,10 +13,12 @@
 
 #include "broker/log.h"
 #include "broker/message/message.h"
+#include "broker/stats/stats.h"
 
 typedef struct memory {
     const log_t *log;
     uint64_t most;    /* bytes that are the process's own; UINT64_MAX: the kernel does not tell */
+    uint64_t lent;    /* bytes that it may have beyond that for now; the owner sets it */
     uint64_t present; /* when it last looked */
     uint64_t next_ms;
 } memory_t;
@@ -31,6 +33,11 @@ uint64_t memory_deadline(const memory_t *self);
 
 /* The share of an actor in what its node may have. */
 uint64_t memory_share(actor_t actor, uint64_t node_bytes);
+/* What an actor may have beyond its share for now: most of what the other two leave unused, as
+ * `stats` tells. An actor sizes its own buffers from its share, but not ZeroMQ's, which takes up to
+ * 80 KB for each connection and reads messages before the actor can refuse them. With the loan an
+ * actor never has more than it would have without a limit. */
+uint64_t memory_loan(actor_t borrower, uint64_t node_bytes, const stats_t *stats);
 /* The smallest limit under which a node that takes requests of `max_request_bytes` can work. */
 uint64_t memory_least(uint64_t max_request_bytes);
 /* The lowest limit of the control groups that this process is in, of version 1 or 2; UINT64_MAX:

@@ -16,11 +16,13 @@ typedef struct run {
     settings_t *settings;
     life_t *life;
     stats_actor_t *figures; /* NULL: nothing is counted */
+    const stats_t *stats;   /* of all actors; likewise */
+    actor_t actor;
     zap_t *zap;
     int signal_fd;
     notify_t notify;
     watchdog_t watchdog;
-    uint64_t memory_bytes;
+    uint64_t node_bytes, memory_bytes; /* the node's memory limit, and this actor's share */
     memory_t memory;
     placement_t *placement; /* NULL: nothing to choose */
 } run_t;
@@ -49,10 +51,12 @@ static int memory_look(void *hint, uint64_t now_ms) {
     run_t *self = hint;
     if (now_ms < memory_deadline(&self->memory))
         return 0;
+    if (self->stats)
+        self->memory.lent = memory_loan(self->actor, self->node_bytes, self->stats);
     memory_turn(&self->memory, now_ms);
     if (self->figures) {
         figure_set(&self->figures->memory_bytes, self->memory.present);
-        figure_set(&self->figures->memory_most_bytes, self->memory.most);
+        figure_set(&self->figures->memory_most_bytes, self->memory.most + self->memory.lent);
     }
     return 0;
 }
@@ -105,6 +109,7 @@ static int run_life(run_t *self, actor_t actor, void *context, const log_t *log)
                               .busy = busy,
                               .hint = self};
     self->figures = options.stats ? &options.stats->actors[actor] : NULL;
+    self->stats = options.stats;
     int rc = life_new(&self->life, &options, detail, sizeof detail);
     if (rc == 0)
         rc = loop_add(life_loop(self->life), NULL, self->signal_fd, signal_read, self);
@@ -129,13 +134,15 @@ int run_actor(actor_t actor, settings_t *settings, const log_t *log) {
     if (!process_parent_tie())
         return EXIT_SOFTWARE;
     run_t self = {.settings = settings,
+                  .actor = actor,
+                  .node_bytes = memory_group_limit(""),
                   .signal_fd = process_signals(SIGHUP),
                   .notify = notify_open(),
                   .watchdog = watchdog_asked()};
     pid_keep();
     process_name_set(log->actor);
     process_files_raise();
-    self.memory_bytes = memory_share(actor, memory_group_limit(""));
+    self.memory_bytes = memory_share(actor, self.node_bytes);
     self.memory = memory_allow(self.memory_bytes, log);
     if (actor != ACTOR_STORAGE) /* a large page would be touched with the first byte of a frame */
         (void) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);

@@ -66,6 +66,26 @@ static void test_shares(void **state) {
                     node);
 }
 
+static void test_loans(void **state) {
+    static stats_t stats;
+    const uint64_t node = 160 * MIB; /* storage 100, gateway 30, raft 20 */
+    (void) state;
+    figure_set(&stats.actors[ACTOR_STORAGE].memory_bytes, 70 * MIB);
+    figure_set(&stats.actors[ACTOR_RAFT].memory_bytes, 10 * MIB);
+    assert_true(memory_loan(ACTOR_GATEWAY, node, &stats) == 30 * MIB);
+    figure_set(&stats.actors[ACTOR_GATEWAY].memory_bytes, 56 * MIB); /* it is not lent twice */
+    assert_true(memory_loan(ACTOR_RAFT, node, &stats) == 3 * MIB);
+    assert_true(memory_loan(ACTOR_STORAGE, node, &stats) == 0);
+    assert_true(memory_loan(ACTOR_GATEWAY, UINT64_MAX, &stats) == 0);
+}
+
+static void test_the_least_limit_grows_with_the_largest_request(void **state) {
+    (void) state;
+    assert_true(memory_least(LIMIT_REQUEST_DEFAULT_BYTES) == 96 * MIB);
+    assert_true(memory_share(ACTOR_RAFT, memory_least(LIMIT_REQUEST_MAX_BYTES)) >=
+                4 * (uint64_t) LIMIT_ENTRY_BYTES);
+}
+
 /* How a process ends that may have 64 MiB, maps `mapped` of them and touches `used`. */
 static int end_of(size_t mapped, size_t used) {
     int status;
@@ -94,6 +114,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_group_limits),
         cmocka_unit_test(test_shares),
+        cmocka_unit_test(test_loans),
+        cmocka_unit_test(test_the_least_limit_grows_with_the_largest_request),
         cmocka_unit_test(test_only_touched_memory_counts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
