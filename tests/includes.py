@@ -23,7 +23,7 @@ SHOWS = {
     "store/fs": "fs pace",
     "store/journal": "commit_note journal sync_note",
     "store/large": "large",
-    "store/kv": "kv",
+    "store/kv": "kv gaps",
     "store/overlay": "merge",
     "store/record": "history meta principal record",
     "store/state": "state users",

@@ -49,7 +49,11 @@ static bool may_read(const account_t *account, const shares_t *shares) {
            shares_allow(shares, account->share, POOL_READ_BYTES, 1);
 }
 
-static uint32_t answer_expected(const admission_t *self, const account_t *account) {
+static uint32_t answer_expected(const admission_t *self, const pending_t *pending) {
+    const account_t *account = pending->account;
+    bool small = account->window && account->answer_bytes <= ADMISSION_SMALL_BYTES;
+    if (self->wary && pending->method == METHOD_TXN && !pending->unchecked)
+        return small ? ADMISSION_GUESS_BYTES : ADMISSION_BYTES; /* it may read many values */
     uint32_t guess = self->wary ? ADMISSION_GUESS_BYTES : ADMISSION_SMALL_BYTES;
     return account->window ? (uint32_t) account->answer_bytes : guess;
 }
@@ -73,7 +77,7 @@ pending_t *admission_next(admission_t *self, pendings_t *pendings) {
         if (account->queue_head < account->queue_count || !may)
             list_append(self, account);
         if (pending) {
-            pendings_reading_begin(pendings, pending, answer_expected(self, account));
+            pendings_reading_begin(pendings, pending, answer_expected(self, pending));
             return pending;
         }
         if (account->waits && !seen)

@@ -22,46 +22,76 @@ static size_t response_make(gateway_actor_t *self, const envelope_t *envelope, u
     return size;
 }
 
-static void response_send(gateway_actor_t *self, account_t *account, envelope_t *envelope) {
-    slice_t response = {self->response.data, self->response.failed ? 0 : self->response.size};
+int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope,
+                 buffer_t *message) {
+    slice_t bytes = {message->data, message->failed ? 0 : message->size};
     payload_t *kept = NULL;
-    if (response.size > GATEWAY_COPY_BYTES) {
-        kept = buffer_take(&self->response);
-        response = payload_slice(kept);
+    if (bytes.size > GATEWAY_COPY_BYTES) {
+        kept = buffer_take(message);
+        bytes = payload_slice(kept);
     }
-    if (!response.size) { /* out of memory */
-        free(envelope);
-        return;
-    }
-    self->moved_bytes += response.size;
+    if (!bytes.size)
+        return DRAX_ENOMEM;
+    envelope->user = account ? account->share->id : 0;
     /* Behind answers that wait already, so that they keep their order. */
     int rc = account && account->unsent
                  ? DRAX_EAGAIN
-                 : self->options.respond(self->options.hint, envelope, response, kept);
+                 : self->options.respond(self->options.hint, envelope, bytes, kept);
     if (rc == DRAX_EAGAIN && account) {
         if (!kept)
-            kept = payload_copy(response.data, response.size);
-        bool told = account->overflowed;
-        if (kept && account_keep(self->pendings, account, &envelope, &kept) != 0 && !told)
-            log_warning(self->log, "a client does not read its answers: some are dropped");
+            kept = payload_copy(bytes.data, bytes.size);
+        envelope_t *copy = kept ? envelope_copy(envelope) : NULL;
+        rc = copy ? account_keep(self->pendings, account, &copy, &kept) : DRAX_ENOMEM;
     } else if (rc && account) {
         gateway_client_gone(self, account);
     }
     payload_unref(&kept);
+    return rc == DRAX_EAGAIN ? DRAX_ETOOLARGE : rc;
+}
+
+/* Instead of a large answer for which there is no room, the client gets an error if it takes that
+ * at once. It then asks again without waiting for its own timeout. */
+static void no_room_tell(gateway_actor_t *self, const envelope_t *envelope, uint32_t msgid) {
+    buffer_t outcome = {0};
+    bool read = method_kind(envelope->method) == METHOD_KIND_READ;
+    rpc_failure(&outcome, read ? RPC_UNAVAILABLE : RPC_TIMEOUT,
+                "the answer was dropped, because too many answers are waiting to be read");
+    buffer_reset(&self->response);
+    rpc_response(&self->response, msgid, (slice_t){outcome.data, outcome.size});
+    if (!outcome.failed && !self->response.failed)
+        (void) self->options.respond(self->options.hint, envelope,
+                                     (slice_t){self->response.data, self->response.size}, NULL);
+    buffer_free(&outcome);
+}
+
+static bool response_send(gateway_actor_t *self, account_t *account, envelope_t *envelope,
+                          uint32_t msgid) {
+    size_t size = self->response.size;
+    self->moved_bytes += size;
+    int rc = gateway_send(self, account, envelope, &self->response);
+    if (rc == DRAX_ETOOLARGE && self->now_ms >= self->dropped_ms) {
+        self->dropped_ms = self->now_ms + GATEWAY_WARN_MS;
+        log_warning(self->log, "a client does not read its answers: some are dropped user=%s",
+                    shares_find(self->shares, &envelope->sender)->name);
+    }
+    if (rc == DRAX_ETOOLARGE && size > GATEWAY_SMALL_BYTES && envelope->method != METHOD_UNKNOWN)
+        no_room_tell(self, envelope, msgid);
     free(envelope);
+    return rc == 0;
 }
 
 void gateway_respond(gateway_actor_t *self, account_t *account, envelope_t *envelope,
                      uint32_t msgid, slice_t outcome) {
     (void) response_make(self, envelope, msgid, &outcome, 1);
-    response_send(self, account, envelope);
+    (void) response_send(self, account, envelope, msgid);
 }
 
-void gateway_answer_parts(gateway_actor_t *self, uint64_t token, const slice_t *parts,
+bool gateway_answer_parts(gateway_actor_t *self, uint64_t token, const slice_t *parts,
                           size_t count) {
     pending_t *pending = pendings_find(self->pendings, token);
     if (!pending)
-        return;
+        return false;
+    uint32_t msgid = pending->msgid;
     envelope_t *envelope;
     account_t *account;
     size_t size = response_make(self, pending->envelope, pending->msgid, parts, count);
@@ -70,12 +100,13 @@ void gateway_answer_parts(gateway_actor_t *self, uint64_t token, const slice_t *
     if (pending->lock)
         waits_close(self->locks.waits, &pending->lock);
     pendings_close(self->pendings, pending, &envelope, &account);
-    response_send(self, account, envelope);
+    bool sent = response_send(self, account, envelope, msgid);
     account_settle(self->pendings, account);
+    return sent;
 }
 
-void gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
-    gateway_answer_parts(self, token, &outcome, 1);
+bool gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
+    return gateway_answer_parts(self, token, &outcome, 1);
 }
 
 void gateway_forget(gateway_actor_t *self, uint64_t token) {

@@ -13,6 +13,7 @@ typedef struct envelope {
     uint64_t came_us;    /* for the figures, and so the next; set by the gateway */
     method_t method;
     sender_t sender;
+    uint64_t user;    /* the id of the sender's user, or 0; set by the gateway before it sends */
     uint32_t size;    /* of bytes */
     uint32_t id_size; /* of the routing id, which begins at bytes + 2 */
     uint8_t bytes[];

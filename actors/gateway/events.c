@@ -2,7 +2,7 @@
  *
  * A LIVE watch has heard all changes up to `live`, the revision of the last CHANGES; its `next`
  * only counts when it lies beyond (a watch from a revision to come). One that cannot be told
- * something (no credit, or its client does not take what was sent) falls BEHIND at that revision,
+ * something (no credit, no room, or its client does not take what was sent) falls BEHIND there,
  * and nothing is kept for it: when it can be told again, the changes are asked for (HISTORY), and
  * it is LIVE again once an answer (PAST) reaches `live`. So a slow watch costs nothing, and nothing
  * is left out or said twice.
@@ -41,46 +41,42 @@ static void event_begin(buffer_t *out, const watch_t *watch, size_t fields) {
 
 /* Sends what stands in watch.note to the client of `watch`. False: it cannot be taken now. */
 static bool note_send(gateway_actor_t *self, watch_t *watch) {
-    buffer_t *note = &self->watch.note;
-    account_t *account = watch->account;
-    if (note->failed || account->gone)
+    if (watch->account->gone)
         return false;
-    int rc = account->unsent ? DRAX_EAGAIN
-                             : self->options.respond(self->options.hint, watch->envelope,
-                                                     (slice_t){note->data, note->size}, NULL);
-    if (rc == 0)
-        return true;
-    if (rc != DRAX_EAGAIN) {
-        gateway_client_gone(self, account);
-        return false;
-    }
-    payload_t *kept = payload_copy(note->data, note->size);
-    envelope_t *envelope = kept ? envelope_copy(watch->envelope) : NULL;
-    rc = envelope ? account_keep(self->pendings, account, &envelope, &kept) : DRAX_ENOMEM;
-    payload_unref(&kept);
+    int rc = gateway_send(self, watch->account, watch->envelope, &self->watch.note);
+    if (rc == DRAX_ETOOLARGE || rc == DRAX_ENOMEM)
+        watch->share->ask_ms = self->now_ms + GATEWAY_NO_ROOM_MS;
     return rc == 0;
 }
 
-static void poll_answer(gateway_actor_t *self, watch_t *watch, slice_t events, size_t count,
+/* False: the answer cannot be taken now, and the poll goes on. */
+static bool poll_answer(gateway_actor_t *self, watch_t *watch, slice_t events, size_t count,
                         uint64_t next) {
-    buffer_t outcome = {0};
-    rpc_success(&outcome);
-    pack_map(&outcome, 3);
-    events_add(&outcome, events, count);
-    named_add(&outcome, "next", next);
-    named_add(&outcome, "revision", self->revision);
-    gateway_watch_end(self, watch, &outcome);
-    buffer_free(&outcome);
+    buffer_t *note = &self->watch.note, success = {0};
+    rpc_success(&success);
+    slice_t head = {success.data, success.size};
+    buffer_reset(note);
+    rpc_response(note, watch->msgid, head);
+    pack_map(note, 3);
+    events_add(note, events, count);
+    named_add(note, "next", next);
+    named_add(note, "revision", self->revision);
+    note->failed = note->failed || success.failed;
+    bool sent = note_send(self, watch);
+    if (sent) {
+        stats_answered(self->options.stats, watch->envelope->method, head, watch->envelope->came_us);
+        gateway_watch_end(self, watch, NULL);
+    }
+    buffer_free(&success);
+    return sent;
 }
 
 /* Tells `watch` of events, after which it goes on at `next`. A poll ends with that. False: it
  * cannot be told now, and nothing has changed. */
 static bool events_tell(gateway_actor_t *self, watch_t *watch, slice_t events, size_t count,
                         uint64_t next) {
-    if (watch->poll) {
-        poll_answer(self, watch, events, count, next);
-        return true;
-    }
+    if (watch->poll)
+        return poll_answer(self, watch, events, count, next);
     if (!watch->credit || watch->account->unsent)
         return false;
     event_begin(&self->watch.note, watch, 2);
@@ -100,7 +96,8 @@ static void watch_idle(gateway_actor_t *self, watch_t *watch) {
     static const slice_t none = {NULL, 0};
     uint64_t next = gateway_watch_next(self, watch);
     if (watch->poll) {
-        poll_answer(self, watch, none, 0, next);
+        if (!poll_answer(self, watch, none, 0, next))
+            gateway_watch_end(self, watch, NULL);
         return;
     }
     watches_due_set(self->watch.table, watch, self->now_ms + LIMIT_WATCH_IDLE_MS);
@@ -120,7 +117,10 @@ static void compacted_tell(gateway_actor_t *self, watch_t *watch, uint64_t first
         event_begin(&self->watch.note, watch, 2);
         named_add(&self->watch.note, "compacted", first);
         events_add(&self->watch.note, (slice_t){NULL, 0}, 0);
-        (void) note_send(self, watch);
+        if (!note_send(self, watch)) {
+            gateway_watch_ask(self, watch); /* storage will say the same again */
+            return;
+        }
     }
     gateway_watch_end(self, watch, &outcome);
     buffer_free(&outcome);
@@ -159,6 +159,18 @@ static void watch_fall_behind(gateway_actor_t *self, watch_t *watch, uint64_t re
     gateway_watch_ask(self, watch);
 }
 
+/* Counts a copy of events that is about to be made. One change may concern thousands of watches, so
+ * a turn copies no more than may wait for clients. False: the watch must fall behind instead, and
+ * is served from history at the pace of its client. */
+static bool copy_allowed(gateway_actor_t *self, size_t size) {
+    if (size <= GATEWAY_SMALL_BYTES)
+        return true;
+    if (self->watch.copied_bytes >= shares_size(self->shares, POOL_UNSENT_BYTES))
+        return false;
+    self->watch.copied_bytes += size;
+    return true;
+}
+
 /* Gives a group's events to its live watches, which then go on at `next`. */
 static void group_tell(gateway_actor_t *self, watch_group_t *group, uint64_t next) {
     slice_t events = {group->events.data, group->events.size};
@@ -169,7 +181,8 @@ static void group_tell(gateway_actor_t *self, watch_group_t *group, uint64_t nex
         if (watch->state != WATCH_LIVE || watch->next > group->event_last)
             continue;
         bool whole = watch->next <= group->event_first && !group->events.failed;
-        if (!whole || !events_tell(self, watch, events, group->event_count, next))
+        if (!whole || !copy_allowed(self, events.size) ||
+            !events_tell(self, watch, events, group->event_count, next))
             watch_fall_behind(self, watch, group->event_first);
     }
     buffer_reset(&group->events);
@@ -191,6 +204,8 @@ static void group_visit(void *hint, watch_group_t *group) {
     if (!group->event_count++)
         group->event_first = visit->revision;
     group->event_last = visit->revision;
+    if (!copy_allowed(self, visit->event.size))
+        group->events.failed = true;
     buffer_append(&group->events, visit->event.data, visit->event.size);
 }
 
@@ -215,6 +230,11 @@ static void live_jump(gateway_actor_t *self, uint64_t revision) {
 void gateway_changes(gateway_actor_t *self, const message_batch_t *changes) {
     batch_t batch;
     struct visit visit = {.self = self};
+    self->watch.heard_bytes += payload_size(changes->payload);
+    if (self->watch.heard_bytes >= PAST_HEARD_BYTES) {
+        gateway_storage_notify(self, PAST_HEARD, self->watch.heard_bytes);
+        self->watch.heard_bytes = 0;
+    }
     if (!self->watch.subscribed || batch_open(&batch, payload_slice(changes->payload)) != 0)
         return;
     if (!self->watch.live_known || changes->seq != self->watch.live || !batch.count)
@@ -244,13 +264,14 @@ static void pairs_take(gateway_actor_t *self, watch_t *watch, const past_answer_
     pack_str(&self->watch.note, "more");
     pack_bool(&self->watch.note, answer->more);
     if (!note_send(self, watch)) {
-        compacted_tell(self, watch, self->watch.live + 1); /* it has to begin anew */
+        gateway_storage_notify(self, PAST_END, watch->view); /* the page is lost */
+        compacted_tell(self, watch, self->watch.live + 1);   /* it has to begin anew */
         return;
     }
     watch->credit--;
     watches_due_set(self->watch.table, watch, self->now_ms + LIMIT_WATCH_IDLE_MS);
     if (!answer->more)
-        watch->view = 0;
+        watches_view_end(self->watch.table, watch);
     gateway_watch_ask(self, watch);
 }
 
@@ -271,8 +292,10 @@ static void past_take(gateway_actor_t *self, watch_t *watch, const past_answer_t
     bool poll = watch->poll;
     if (answer->count) {
         bool told = events_tell(self, watch, answer->events, answer->count, answer->next);
+        if (!told)
+            gateway_watch_ask(self, watch); /* or, without credit, when it can hear it */
         if (poll || !told)
-            return; /* a stream that cannot hear it asks again when it can */
+            return;
     } else if (answer->next > watch->next) {
         watch->next = answer->next;
     }
@@ -299,6 +322,17 @@ void gateway_history_first(gateway_actor_t *self, uint64_t first) {
     }
 }
 
+/* Those that ask are refused by storage. The others would stay until their client has read. */
+void gateway_events_strangers_end(gateway_actor_t *self) {
+    static const char why[] = "no user has the key of this connection any more";
+    watch_t *next;
+    for (watch_t *watch = watches_first(self->watch.table); watch; watch = next) {
+        next = watches_next(self->watch.table, watch);
+        if (share_is_strangers(watch->account->share) && !watch->asked && !watch->queued)
+            denied_tell(self, watch, (slice_t){(const uint8_t *) why, sizeof why - 1});
+    }
+}
+
 void gateway_past(gateway_actor_t *self, const message_batch_t *answers) {
     batch_t batch;
     uint64_t token;
@@ -308,8 +342,7 @@ void gateway_past(gateway_actor_t *self, const message_batch_t *answers) {
     while (batch_next(&batch, &token, &bytes) == 1) {
         past_answer_t answer;
         watch_t *watch = watches_find(self->watch.table, token);
-        if (self->watch.asked)
-            self->watch.asked--;
+        gateway_question_end(self, token);
         if (watch && watch->asked && past_answer_read(&answer, bytes) == 0)
             past_take(self, watch, &answer);
     }
@@ -329,6 +362,7 @@ static bool due_wait(gateway_actor_t *self, watch_t *watch) {
 
 void gateway_events_turn(gateway_actor_t *self) {
     watch_t *watch;
+    self->watch.copied_bytes = 0;
     while ((watch = watches_first_due(self->watch.table)) != NULL && watch->due_ms <= self->now_ms)
         if (!due_wait(self, watch))
             watch_idle(self, watch);

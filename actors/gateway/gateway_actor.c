@@ -101,7 +101,7 @@ static void request_local(gateway_actor_t *self, envelope_t **envelope, const re
                               now_ms + GATEWAY_LOCAL_MS, &token) == 0)
         return;
     buffer_t outcome = {0};
-    gateway_local(self, request->method, request->sender.kind, &outcome);
+    gateway_local(self, request->method, &request->sender, &outcome);
     answer_at_once(self, envelope, request->msgid, &outcome);
     buffer_free(&outcome);
 }
@@ -134,26 +134,33 @@ static void request_lock_cancel(gateway_actor_t *self, envelope_t **envelope,
 static void request_serve(gateway_actor_t *self, envelope_t **envelope, const request_t *request,
                           slice_t payload, uint64_t now_ms) {
     pending_kind_t kind = kind_of(request);
+    bool ordered = kind == PENDING_WRITE || request->method == METHOD_TXN;
+    bool unchecked = ordered && gateway_write_needs_check(self, *envelope);
+    if (unchecked)
+        kind = PENDING_READ;
     bool read = kind == PENDING_READ || kind == PENDING_STALE;
     payload = gateway_command(self, &request->sender, payload);
     payload_t *kept = read && payload.size ? payload_copy(payload.data, payload.size) : NULL;
+    size_t size = payload.size + ((*envelope)->size > GATEWAY_SMALL_BYTES ? (*envelope)->size : 0);
     uint64_t token = 0;
     int rc = !payload.size || (read && !kept)
                  ? DRAX_ENOMEM
-                 : pendings_open(self->pendings, envelope, kind, request, kept, payload.size,
+                 : pendings_open(self->pendings, envelope, kind, request, kept, size,
                                  now_ms + LIMIT_REQUEST_TIMEOUT_MS, &token);
     payload_unref(&kept);
     if (rc) {
         refuse(self, envelope, request->msgid, RPC_UNAVAILABLE, "too many requests are waiting");
         return;
     }
+    if (unchecked)
+        pendings_uncheck(self->pendings, pendings_find(self->pendings, token));
     if (is_watch(request->method))
         gateway_watch_begin(self, request);
     if (request->method == METHOD_LOCK)
         gateway_lock_begin(self, token, request, now_ms);
     if (kind == PENDING_ADMIN)
         gateway_deed_tell(self, request, (slice_t){NULL, 0});
-    if (kind == PENDING_WRITE || request->method == METHOD_TXN)
+    if (ordered && !unchecked)
         gateway_order(self, token, payload, now_ms);
     else if (read)
         gateway_read(self, token);
@@ -248,9 +255,13 @@ static void raft_status(gateway_actor_t *self, const message_t *message) {
 static void store_status(gateway_actor_t *self, const message_batch_t *status) {
     self->store_known = true;
     gateway_history_first(self, status->seq);
-    int rc = payload_size(status->payload) ? pendings_users_set(self->pendings, status->payload) : 0;
+    if (!payload_size(status->payload))
+        return;
+    int rc = pendings_users_set(self->pendings, status->payload);
     if (rc)
         log_warning(self->log, "cannot update the list of users: %s", error_text(rc));
+    else if (status->applied >= self->applied) /* else a key may be missing because it is newer */
+        gateway_events_strangers_end(self);
 }
 
 static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
@@ -325,6 +336,7 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     gateway_actor_t *self = hint;
     now_set(self, now_ms);
     gateway_local_turn(self);
+    gateway_strangers_turn(self);
     gateway_locks_turn(self, now_ms);
     while (gateway_locks_command(self, &self->scratch))
         if (!self->scratch.failed)
@@ -437,19 +449,17 @@ int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
     self->blocks_last = &self->blocks;
     TAILQ_INIT(&self->lanes);
     self->raft.role = RAFT_LEARNER;
-    TAILQ_INIT(&self->watch.queue);
+    TAILQ_INIT(&self->watch.asking);
     SLIST_INIT(&self->watch.touched);
     int rc = pendings_new(&self->pendings, options->boot);
     if (rc == 0) {
         self->shares = pendings_shares(self->pendings);
-        shares_resize(self->shares, POOL_READ_BYTES, ADMISSION_ALL_BYTES);
+        gateway_pools_size(self);
     }
-    if (rc == 0 && options->memory_bytes)
-        pendings_bound(self->pendings, options->memory_bytes / GATEWAY_MEMORY_PARTS);
     if (rc == 0)
         rc = hot_new(&self->hot, hot_bytes(options));
     if (rc == 0)
-        rc = watches_new(&self->watch.table, options->boot);
+        rc = watches_new(&self->watch.table, self->shares, options->boot);
     if (rc == 0)
         rc = gateway_locks_init(&self->locks);
     if (rc) {

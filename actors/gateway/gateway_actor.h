@@ -19,7 +19,8 @@
  *  1. Every request gets exactly one answer.
  *  2. UNAVAILABLE is said of a write only if none of its proposals can have reached a log; such a
  * block is then never proposed again. Otherwise TIMEOUT.
- *  3. Pending requests, bytes and answers not taken are bounded, per connection and in all.
+ *  3. Pending requests, bytes and answers not taken are bounded, per connection, per user and
+ * in all (shares.h).
  */
 #ifndef DRAX_ACTORS_GATEWAY_ACTOR_H
 #define DRAX_ACTORS_GATEWAY_ACTOR_H
@@ -28,6 +29,7 @@
 #include "actors/gateway/envelope.h"
 #include "broker/keys/keys.h"
 #include "broker/log.h"
+#include "broker/message/share.h"
 #include "broker/stats/stats.h"
 
 typedef struct gateway_actor gateway_actor_t;
@@ -69,6 +71,11 @@ void gateway_actor_destroy(gateway_actor_t **self);
 /* One message of a client; takes `*envelope` over. */
 void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t payload,
                            uint64_t now_ms);
+
+/* The id of the user who has the sender's key, as far as the gateway knows; 0 if there is none. */
+uint64_t gateway_actor_user(gateway_actor_t *self, const sender_t *sender);
+/* For `status`: how many connections there are, and which sender has the most. */
+void gateway_actor_connections(gateway_actor_t *self, const sender_t *largest, pool_use_t use);
 
 extern const actor_ops_t gateway_actor_ops;
 

@@ -23,6 +23,10 @@ static bool key_read(const gateway_actor_t *self, const pending_t *pending, slic
 void gateway_query_add(gateway_actor_t *self, pending_t *pending, buffer_t *queries) {
     uint64_t token = pendings_token(self->pendings, pending);
     slice_t command = payload_slice(pending->request), key, value;
+    if (pending->unchecked) {
+        gateway_check_query_add(pending, token, queries);
+        return;
+    }
     uint64_t index = key_read(self, pending, &key) ? hot_find(self->hot, key, &value) : 0;
     if (!index) {
         batch_add(queries, token, command);

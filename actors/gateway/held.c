@@ -66,13 +66,17 @@ static void answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
     pending_t *pending = pendings_find(self->pendings, token);
     if (outcome.size == 0)
         read_returned(self, pending, token);
-    else if (pending && pending->kind == PENDING_WRITE)
+    else if (!pending)
+        gateway_watch_orphan(self, outcome);
+    else if (pending->unchecked)
+        gateway_check_answer(self, token, outcome);
+    else if (pending->kind == PENDING_WRITE)
         deletion_answer(pending, outcome);
-    else if (pending && pending->method == METHOD_GET)
+    else if (pending->method == METHOD_GET)
         get_answer(self, pending, token, outcome);
-    else if (pending && (pending->method == METHOD_WATCH || pending->method == METHOD_WATCH_TREE))
+    else if (pending->method == METHOD_WATCH || pending->method == METHOD_WATCH_TREE)
         gateway_watch_answer(self, token, outcome);
-    else if (!pending || pending->txn_read || method_kind(pending->method) == METHOD_KIND_READ)
+    else if (pending->txn_read || method_kind(pending->method) == METHOD_KIND_READ)
         gateway_answer(self, token, outcome);
     else if (!gateway_vetted(self, token, outcome))
         gateway_read(self, token);

@@ -12,8 +12,11 @@
  *   locks.c          requests that wait for a lock
  *   senders.c        who asks: told to the state, or asked of it
  *   local.c          ping, status and the membership methods
+ *   strangers.c      writes from keys that belong to no known user
+ *   pools.c          the sizes of the pools that users share, and their report
  *   answers.c        how a request ends
- *   pending.c, admission.c, grouping.c, hot.c, watches.c, waits.c: tables, which know no actor
+ *   pending.c, admission.c, grouping.c, hot.c, shares.c, watches.c, waits.c: tables, which know no
+ *                    actor
  *
  * A file calls those below it, and its own, never one above: tests/circles.py.
  */
@@ -30,14 +33,13 @@
 #include "broker/error.h"
 #include "broker/message/block.h"
 #include "broker/message/message.h"
+#include "broker/message/past.h"
 #include "broker/pack/unpack.h"
 
 /* A block without a result is repeated after this long where a leader of release 0.1.0 does not tell
  * what it has not taken; a read; and what was refused. */
-/* Of the memory it may have: requests take one, answers that wait two (here and with ZeroMQ). */
-#define GATEWAY_MEMORY_PARTS 4u
-/* Copies of large values take this share of it at the most: half of the part that is left. */
-#define GATEWAY_HOT_SHARE (2u * GATEWAY_MEMORY_PARTS)
+/* Copies of large values take this part of the gateway's memory at the most. */
+#define GATEWAY_HOT_SHARE 16u
 #define GATEWAY_REPEAT_MS 1000u
 #define GATEWAY_READ_REPEAT_MS 250u
 #define GATEWAY_REFUSED_MS 20u
@@ -60,6 +62,7 @@
 /* To move so many bytes is as much load as a request. */
 #define GATEWAY_LOAD_BYTES (32u << 10)
 #define GATEWAY_UNSENT_RETRY_MS 5u
+#define GATEWAY_WARN_MS 10000u
 #define GATEWAY_STOP_MS 2000u
 /* A turn comes every second. After a longer silence this process stood still, and for as long again
  * what clients send may be as old as that. */
@@ -68,6 +71,10 @@
 #define GATEWAY_BOOT_STEP (1u << 24)
 /* Questions about past changes that are with storage at a time. */
 #define GATEWAY_QUESTIONS 32u
+/* A user's watches pause so long when there is no room for what they are told. */
+#define GATEWAY_NO_ROOM_MS 50u
+/* Up to this size, what is sent to a client or comes with a request counts as small. */
+#define GATEWAY_SMALL_BYTES 512u
 /* Without watches, changes are still wanted for this long: pollers come back. */
 #define GATEWAY_LINGER_MS 5000u
 /* What became of those that wait is asked this often, in commands of up to so many. */
@@ -126,6 +133,11 @@ typedef struct held_reads {
     uint64_t index;
 } held_reads_t;
 
+typedef struct asked {
+    uint64_t watch;
+    share_t *share; /* that it counts against, also after the watch has ended */
+} asked_t;
+
 typedef struct gateway_watches {
     watches_t *table;
     bool subscribed;          /* storage is to tell changes */
@@ -133,12 +145,15 @@ typedef struct gateway_watches {
     uint64_t live;            /* the revision up to which it told all */
     uint64_t history_first;   /* the first revision that it keeps, as last told */
     uint64_t unsubscribe_ms;  /* when there are no watches */
-    struct watch_queue queue; /* of those that want to ask for past changes */
-    unsigned asked;           /* questions that are with storage */
+    TAILQ_HEAD(, share) asking; /* shares with watches that want to ask for past changes */
+    asked_t asked[GATEWAY_QUESTIONS + SHARE_RESERVE(GATEWAY_QUESTIONS)]; /* with storage */
+    size_t asked_count;
+    size_t copied_bytes; /* of large events, in this turn */
+    size_t heard_bytes;  /* of CHANGES that were not acknowledged yet */
     SLIST_HEAD(, watch_group) touched;
     account_t *gone;    /* linked by gone_next */
     buffer_t questions; /* for the next HISTORY */
-    size_t ended_views; /* among them */
+    size_t notices;     /* among them, those that get no answer */
     buffer_t note;      /* the notification being made */
 } gateway_watches_t;
 
@@ -172,7 +187,11 @@ struct gateway_actor {
     uint64_t paused_ms, pause_over_ms; /* cluster time before a pause, and until when it counts */
     pendings_t *pendings;
     shares_t *shares; /* those of `pendings` */
+    pool_use_t connections; /* as last reported, and who had the most */
+    sender_t connections_holder;
     size_t moved_bytes, turn_bytes; /* of requests and responses: since the last turn, and in it */
+    uint64_t dropped_ms;            /* the log does not tell of dropped answers again before */
+    bool admitted;                  /* an account has become so since the last turn */
     bool stopping;
     uint64_t stop_ms;
     bool stop_over;
@@ -215,14 +234,20 @@ struct gateway_actor {
 };
 
 /* answers.c */
+/* Sends `message`, or keeps it until the client takes it; its memory may be taken over. `account`
+ * may be NULL. DRAX_ETOOLARGE: there is no room to keep it. DRAX_ENOTFOUND: the client is gone.
+ * DRAX_ENOMEM. */
+int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope,
+                 buffer_t *message);
 /* Sends a response; takes the envelope over. */
 void gateway_respond(gateway_actor_t *self, account_t *account, envelope_t *envelope,
                      uint32_t msgid, slice_t outcome);
 /* Drops a pending request that will be answered otherwise; its account stays. */
 void gateway_forget(gateway_actor_t *self, uint64_t token);
-void gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
+/* False: the outcome did not reach the client. */
+bool gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
 /* The same for an outcome in `count` parts, of which the first has its error. */
-void gateway_answer_parts(gateway_actor_t *self, uint64_t token, const slice_t *parts,
+bool gateway_answer_parts(gateway_actor_t *self, uint64_t token, const slice_t *parts,
                           size_t count);
 void gateway_fail(gateway_actor_t *self, uint64_t token, rpc_code_t code, const char *text);
 /* Why no leader took a request in time. */
@@ -327,11 +352,27 @@ const rpc_error_t *gateway_objection(const gateway_actor_t *self, const request_
 slice_t gateway_command(gateway_actor_t *self, const sender_t *sender, slice_t payload);
 /* Storage has said whether the user may have what the gateway serves itself. False: ask again. */
 bool gateway_vetted(gateway_actor_t *self, uint64_t token, slice_t outcome);
+/* Adds the query whether a write's key is a user's (strangers.c), and takes storage's answer. */
+void gateway_check_query_add(const pending_t *pending, uint64_t token, buffer_t *queries);
+void gateway_check_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
 /* A line for the log. `name`: of a user. */
 void gateway_deed_tell(const gateway_actor_t *self, const request_t *request, slice_t name);
 
+/* strangers.c */
+/* Must a write in this envelope wait until storage has confirmed that a user has its key? */
+bool gateway_write_needs_check(gateway_actor_t *self, const envelope_t *envelope);
+/* Lets the writes go on whose key storage has confirmed. */
+void gateway_strangers_turn(gateway_actor_t *self);
+
+/* pools.c */
+/* Sizes all pools from options.memory_bytes. */
+void gateway_pools_size(gateway_actor_t *self);
+/* Appends the list `pools` of `status`. */
+void gateway_pools_pack(const gateway_actor_t *self, buffer_t *out);
+
 /* local.c */
-void gateway_local(gateway_actor_t *self, method_t method, sender_kind_t asker, buffer_t *outcome);
+void gateway_local(gateway_actor_t *self, method_t method, const sender_t *asker,
+                   buffer_t *outcome);
 void gateway_local_answer(gateway_actor_t *self, uint64_t token);
 /* Answers those that waited, once raft and storage have told what there is to tell. */
 void gateway_local_turn(gateway_actor_t *self);
@@ -343,6 +384,12 @@ void gateway_admin_result(gateway_actor_t *self, const message_t *message);
 /* Before the read that a watch begins with. */
 void gateway_watch_begin(gateway_actor_t *self, const request_t *request);
 void gateway_watch_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
+/* Storage has answered a request that is gone. If the answer has opened a view, closes it. */
+void gateway_watch_orphan(gateway_actor_t *self, slice_t outcome);
+/* Tells storage something that needs no answer, with the next questions: PAST_END, PAST_HEARD. */
+void gateway_storage_notify(gateway_actor_t *self, past_kind_t kind, uint64_t number);
+/* The question of the watch `id` is not with storage any more. */
+void gateway_question_end(gateway_actor_t *self, uint64_t id);
 void gateway_credit(gateway_actor_t *self, const envelope_t *envelope, const request_t *request);
 void gateway_watch_cancel(gateway_actor_t *self, const envelope_t *envelope,
                           const request_t *request);
@@ -363,6 +410,8 @@ uint64_t gateway_watches_deadline(const gateway_actor_t *self);
 void gateway_changes(gateway_actor_t *self, const message_batch_t *changes);
 void gateway_past(gateway_actor_t *self, const message_batch_t *answers);
 void gateway_history_first(gateway_actor_t *self, uint64_t first);
+/* Ends the watches of keys that no user has any more. */
+void gateway_events_strangers_end(gateway_actor_t *self);
 /* Tells watches for which nothing came about where they are; before gateway_watches_turn. */
 void gateway_events_turn(gateway_actor_t *self);
 /* Tells all of them where they are, before the node stops: who goes on elsewhere, or later, goes on

@@ -48,9 +48,10 @@ static void keys_pack(const gateway_keys_t *keys, sender_kind_t asker, buffer_t 
     pack_text(out, "warning", keys->warning);
 }
 
-static void status_pack(const gateway_actor_t *self, sender_kind_t asker, buffer_t *out) {
+static void status_pack(const gateway_actor_t *self, const sender_t *sender, buffer_t *out) {
+    sender_kind_t asker = sender->kind;
     const message_raft_status_t *raft = &self->raft;
-    pack_map(out, 27);
+    pack_map(out, 28);
     pack_named(out, "cluster", raft->cluster);
     pack_named(out, "node", raft->node);
     pack_str(out, "addr"); /* where it is now; the members' are in the log, and may be older */
@@ -92,6 +93,11 @@ static void status_pack(const gateway_actor_t *self, sender_kind_t asker, buffer
     pack_text(out, "home", asker == SENDER_USER ? NULL : self->options.home);
     pack_str(out, "vitals");
     stats_vitals_pack(self->options.stats, out);
+    pack_str(out, "pools"); /* it names users, so it is for administrators */
+    if (shares_find(self->shares, sender)->admin)
+        gateway_pools_pack(self, out);
+    else
+        pack_nil(out);
 }
 
 /* A gateway that just started knows nothing, and what it said then would seem to go back: a lower
@@ -115,7 +121,7 @@ void gateway_local_turn(gateway_actor_t *self) {
 void gateway_local_answer(gateway_actor_t *self, uint64_t token) {
     buffer_t outcome = {0};
     const pending_t *pending = pendings_find(self->pendings, token);
-    gateway_local(self, pending->method, pending->envelope->sender.kind, &outcome);
+    gateway_local(self, pending->method, &pending->envelope->sender, &outcome);
     if (outcome.failed)
         gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
     else
@@ -123,7 +129,8 @@ void gateway_local_answer(gateway_actor_t *self, uint64_t token) {
     buffer_free(&outcome);
 }
 
-void gateway_local(gateway_actor_t *self, method_t method, sender_kind_t asker, buffer_t *outcome) {
+void gateway_local(gateway_actor_t *self, method_t method, const sender_t *asker,
+                   buffer_t *outcome) {
     rpc_success(outcome);
     if (method == METHOD_STATUS) {
         status_pack(self, asker, outcome);

@@ -142,6 +142,10 @@ static bool item_advance(gateway_actor_t *self, waiting_t *item) {
         gateway_fail(self, item->token, RPC_UNAVAILABLE, gateway_unreached(self));
         return true;
     }
+    if (pending->share->removed) {
+        gateway_fail(self, item->token, RPC_UNAVAILABLE, "the user was removed meanwhile");
+        return true;
+    }
     if (item->deletion && gateway_weigh_waits(self, &item->weighing, pending))
         return false;
     item->deletion = false;

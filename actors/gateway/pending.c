@@ -19,6 +19,7 @@ struct pendings {
     uint32_t generation;     /* of a slot's first use */
     uint32_t oldest, newest; /* index + 1 */
     size_t kinds[PENDING_LOCAL + 1];
+    size_t unchecked;   /* of all accounts */
     size_t reading;     /* of all accounts */
     zhashx_t *accounts; /* by routing id */
     account_t *unsent;
@@ -230,6 +231,40 @@ pending_t *pendings_find(pendings_t *self, uint64_t token) {
     return pending->kind != PENDING_FREE && pending->generation == token >> 22 ? pending : NULL;
 }
 
+void pendings_uncheck(pendings_t *self, pending_t *pending) {
+    pending->unchecked = true;
+    pending->account->unchecked++;
+    self->unchecked++;
+}
+
+static void unchecked_end(pendings_t *self, pending_t *pending) {
+    pending->account->unchecked -= pending->unchecked;
+    self->unchecked -= pending->unchecked;
+    pending->unchecked = false;
+    if (!pending->account->unchecked)
+        pending->account->admitted = false;
+}
+
+bool pendings_has_unchecked(pendings_t *self, const envelope_t *envelope) {
+    account_t *account = self->unchecked ? pendings_account(self, envelope) : NULL;
+    bool has = account && account->unchecked;
+    if (account)
+        account_settle(self, account);
+    return has;
+}
+
+uint64_t pendings_checked(pendings_t *self, pending_t *pending, bool write) {
+    assert(pending->unchecked);
+    unchecked_end(self, pending);
+    pendings_turn_into(self, pending, write ? PENDING_WRITE : PENDING_READ);
+    if (write) {
+        age_remove(self, pending);
+        payload_unref(&pending->request);
+    }
+    pending->generation = (pending->generation + 1) & 0x7fffffffu;
+    return pendings_token(self, pending);
+}
+
 void pendings_close(pendings_t *self, pending_t *pending, envelope_t **envelope,
                     account_t **account) {
     *envelope = pending->envelope;
@@ -237,6 +272,7 @@ void pendings_close(pendings_t *self, pending_t *pending, envelope_t **envelope,
     if (pending->kind != PENDING_WRITE)
         age_remove(self, pending);
     self->kinds[pending->kind]--;
+    unchecked_end(self, pending);
     if (pending->reading)
         pendings_reading_end(self, pending);
     pending->account->txn_reads -= pending->txn_read;
@@ -271,6 +307,11 @@ size_t pendings_count(const pendings_t *self) {
 }
 
 void pendings_reading_begin(pendings_t *self, pending_t *pending, uint32_t answer_bytes) {
+    /* One huge answer uses up its user's share, but leaves room for the other users. */
+    pool_use_t use = shares_use(self->shares, pending->share, POOL_READ_BYTES);
+    size_t half = use.used < use.size ? (use.size - use.used + 1) / 2 : 0;
+    if (pending->share->kind != SENDER_ANYBODY && answer_bytes > half)
+        answer_bytes = (uint32_t) half;
     pending->reading = true;
     pending->answer_bytes = answer_bytes;
     shares_take(self->shares, pending->share, POOL_READ_BYTES, answer_bytes);
@@ -314,6 +355,8 @@ int pendings_new(pendings_t **out, uint64_t seed) {
     self->generation = (uint32_t) seed & 0x7fffffffu;
     shares_resize(self->shares, POOL_ACCOUNTS, LIMIT_CLIENT_CONNECTIONS);
     shares_resize(self->shares, POOL_REQUESTS, LIMIT_GATEWAY_PENDING);
+    shares_resize(self->shares, POOL_WATCHES, LIMIT_GATEWAY_WATCHES);
+    shares_resize(self->shares, POOL_WATCH_BYTES, LIMIT_GATEWAY_WATCH_BYTES);
     pendings_bound(self, LIMIT_GATEWAY_PENDING_BYTES);
     *out = self;
     return 0;

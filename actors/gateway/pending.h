@@ -45,6 +45,8 @@ typedef struct account {
     struct lane *lane;   /* its requests that wait in order.c; NULL: none does */
     uint64_t last_block; /* the number of the block that holds its latest write */
     uint32_t txn_reads;  /* its txns without writes that have started and have no answer yet */
+    uint32_t unchecked; /* writes that wait for a check of their key (strangers.c) */
+    bool admitted;      /* storage has confirmed the key for those */
     bool gone; /* the client is: its watches are to be forgotten */
     struct account *gone_next;
     uint64_t connection; /* as in its envelopes, and so the next two */
@@ -69,6 +71,7 @@ typedef struct pending {
     pending_kind_t kind;
     weight_t weight;
     bool txn_read; /* it counts in its account's txn_reads */
+    bool unchecked; /* a write that is a read until its key is known to be a user's */
     bool reading; /* it is with storage */
     uint32_t answer_bytes; /* and then, about so much comes back */
     uint32_t generation;
@@ -104,6 +107,13 @@ int pendings_open(pendings_t *self, envelope_t **envelope, pending_kind_t kind,
                   uint64_t *token);
 /* It goes on as another kind, and is not with storage. Neither kind is that of a write. */
 void pendings_turn_into(pendings_t *self, pending_t *pending, pending_kind_t kind);
+/* Marks a read that was just opened as a write or txn whose key is to be checked first. */
+void pendings_uncheck(pendings_t *self, pending_t *pending);
+/* Does the envelope's connection have such a request? */
+bool pendings_has_unchecked(pendings_t *self, const envelope_t *envelope);
+/* Turns such a request into what it was, and returns its new token. The old token, under which
+ * storage may still answer, names nothing any more. */
+uint64_t pendings_checked(pendings_t *self, pending_t *pending, bool write);
 /* NULL: no such request (answered already). */
 pending_t *pendings_find(pendings_t *self, uint64_t token);
 uint64_t pendings_token(const pendings_t *self, const pending_t *pending);

@@ -92,3 +92,26 @@ bool gateway_vetted(gateway_actor_t *self, uint64_t token, slice_t outcome) {
         admitted(self, pending, token, name);
     return !again;
 }
+
+/* Storage answers a user's ping with the name of the user, or with a refusal. */
+void gateway_check_query_add(const pending_t *pending, uint64_t token, buffer_t *queries) {
+    size_t start = batch_add_begin(queries, token);
+    sender_write(queries, &pending->account->sender);
+    pack_array(queries, 4);
+    pack_uint(queries, RPC_REQUEST);
+    pack_uint(queries, 0);
+    pack_str(queries, method_name(METHOD_PING));
+    pack_array(queries, 0);
+    batch_add_end(queries, start);
+}
+
+void gateway_check_answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
+    unpack_t in = unpack_begin(outcome);
+    (void) unpack_str(&in);
+    if (in.code) {
+        gateway_answer(self, token, outcome);
+        return;
+    }
+    pendings_find(self->pendings, token)->account->admitted = true;
+    self->admitted = true;
+}

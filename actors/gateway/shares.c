@@ -27,6 +27,10 @@ struct shares {
 
 /* ---- pools ---- */
 
+size_t shares_size(const shares_t *self, pool_t pool) {
+    return self->size[pool];
+}
+
 pool_use_t shares_use(const shares_t *self, const share_t *share, pool_t pool) {
     return (pool_use_t){self->size[pool], self->used[pool], share->held[pool]};
 }

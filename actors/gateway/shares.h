@@ -28,6 +28,7 @@ typedef enum {
     POOL_WATCHES,
     POOL_WATCH_BYTES,
     POOL_QUESTIONS, /* about past changes, that are with storage */
+    POOL_VIEWS,     /* only counted here: storage applies the rule (storage/view.c) */
     POOL_COUNT
 } pool_t;
 
@@ -40,7 +41,7 @@ typedef struct share {
     bool removed; /* the last roster did not list the user */
     char name[LIMIT_USER_NAME_BYTES + 1];
     size_t held[POOL_COUNT];
-    /* questions.c: its watches that wait to ask, and its place among the shares that have some. */
+    /* watch.c: its watches that wait to ask, and its place among the shares that have some. */
     struct watch_queue asking;
     TAILQ_ENTRY(share) in_asking;
     uint64_t ask_ms; /* not before this time */
@@ -68,6 +69,7 @@ void shares_take(shares_t *self, share_t *share, pool_t pool, size_t amount);
 /* Gives back what was taken. */
 void shares_give(shares_t *self, share_t *share, pool_t pool, size_t amount);
 
+size_t shares_size(const shares_t *self, pool_t pool);
 pool_use_t shares_use(const shares_t *self, const share_t *share, pool_t pool);
 /* The share that holds the most of `pool`. */
 const share_t *shares_largest(const shares_t *self, pool_t pool);

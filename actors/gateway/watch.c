@@ -6,6 +6,7 @@
  *
  *   request -- read --> BEHIND <--> LIVE --> end: cancel, COMPACTED, a poll's answer, client gone
  */
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -52,8 +53,9 @@ typedef struct beginning {
     slice_t rest;
 } beginning_t;
 
-/* Reads `nil, {"next": N, "view": N, ...`. False: a refusal. */
+/* Reads `nil, {"next": N, "view": N, ...`. False: a refusal, or the answer to another method. */
 static bool outcome_read(slice_t outcome, beginning_t *out) {
+    static const slice_t names[] = {{(const uint8_t *) "next", 4}, {(const uint8_t *) "view", 4}};
     item_t item;
     uint64_t numbers[2];
     if (unpack_item(&outcome, &item) != 0 || item.type != ITEM_NIL ||
@@ -61,7 +63,8 @@ static bool outcome_read(slice_t outcome, beginning_t *out) {
         return false;
     out->fields = item.count - 2;
     for (int i = 0; i < 2; i++) {
-        if (unpack_item(&outcome, &item) != 0 || unpack_item(&outcome, &item) != 0 ||
+        if (unpack_item(&outcome, &item) != 0 || item.type != ITEM_STR ||
+            slice_compare(item.bytes, names[i]) != 0 || unpack_item(&outcome, &item) != 0 ||
             item.type != ITEM_UINT)
             return false;
         numbers[i] = item.number;
@@ -70,6 +73,12 @@ static bool outcome_read(slice_t outcome, beginning_t *out) {
     out->view = numbers[1];
     out->rest = outcome;
     return true;
+}
+
+void gateway_watch_orphan(gateway_actor_t *self, slice_t outcome) {
+    beginning_t beginning;
+    if (outcome_read(outcome, &beginning) && beginning.view)
+        gateway_storage_notify(self, PAST_END, beginning.view);
 }
 
 /* The answer to a stream's request: what storage said, and which watch it is. */
@@ -118,6 +127,7 @@ void gateway_watch_answer(gateway_actor_t *self, uint64_t token, slice_t outcome
     }
     watch_t *watch = self->stopping ? NULL : watch_open(self, pending, &request, &beginning);
     if (!watch) {
+        gateway_watch_orphan(self, outcome);
         gateway_fail(self, token, RPC_UNAVAILABLE, "too many watches");
         return;
     }
@@ -130,7 +140,10 @@ void gateway_watch_answer(gateway_actor_t *self, uint64_t token, slice_t outcome
             gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
             return;
         }
-        gateway_answer(self, token, (slice_t){self->watch.note.data, self->watch.note.size});
+        if (!gateway_answer(self, token, (slice_t){self->watch.note.data, self->watch.note.size})) {
+            gateway_watch_end(self, watch, NULL); /* its client does not know of it */
+            return;
+        }
     }
     if (self->watch.live_known && watch->next > self->watch.live && !watch->view)
         watches_state_set(self->watch.table, watch, WATCH_LIVE);
@@ -145,12 +158,43 @@ uint64_t gateway_watch_next(const gateway_actor_t *self, const watch_t *watch) {
     return follows ? self->watch.live + 1 : watch->next;
 }
 
+static void queue_add(gateway_actor_t *self, watch_t *watch) {
+    if (TAILQ_EMPTY(&watch->share->asking))
+        TAILQ_INSERT_TAIL(&self->watch.asking, watch->share, in_asking);
+    TAILQ_INSERT_TAIL(&watch->share->asking, watch, in_queue);
+    watch->queued = true;
+}
+
+/* Its user goes behind the other users, so that they take turns. */
+static void queue_remove(gateway_actor_t *self, watch_t *watch) {
+    TAILQ_REMOVE(&watch->share->asking, watch, in_queue);
+    TAILQ_REMOVE(&self->watch.asking, watch->share, in_asking);
+    if (!TAILQ_EMPTY(&watch->share->asking))
+        TAILQ_INSERT_TAIL(&self->watch.asking, watch->share, in_asking);
+    watch->queued = false;
+}
+
+/* The watch that may ask first, which may be later than now; NULL: none may. */
+static watch_t *queue_first(const gateway_actor_t *self) {
+    const share_t *share, *first = NULL;
+    if (!self->watch.live_known)
+        return NULL;
+    TAILQ_FOREACH(share, &self->watch.asking, in_asking) {
+        if (!shares_allow(self->shares, share, POOL_QUESTIONS, 1))
+            continue;
+        if (share->ask_ms <= self->now_ms)
+            return TAILQ_FIRST(&share->asking);
+        if (!first || share->ask_ms < first->ask_ms)
+            first = share;
+    }
+    return first ? TAILQ_FIRST(&first->asking) : NULL;
+}
+
 void gateway_watch_ask(gateway_actor_t *self, watch_t *watch) {
     if (watch->state != WATCH_BEHIND || watch->asked || watch->queued || !watch->credit ||
         watch->account->unsent || watch->account->gone || !self->watch.live_known)
         return;
-    watch->queued = true;
-    TAILQ_INSERT_TAIL(&self->watch.queue, watch, in_queue);
+    queue_add(self, watch);
 }
 
 /* False: there is no memory for that. */
@@ -168,11 +212,11 @@ static bool questions_send(gateway_actor_t *self, size_t count) {
     return true;
 }
 
-static void question_put(gateway_actor_t *self, const watch_t *watch,
-                         const past_question_t *question, buffer_t *scratch) {
+static void question_put(gateway_actor_t *self, uint64_t token, const past_question_t *question,
+                         buffer_t *scratch) {
     buffer_reset(scratch);
     past_question_write(scratch, question);
-    batch_add(&self->watch.questions, watch->id, (slice_t){scratch->data, scratch->size});
+    batch_add(&self->watch.questions, token, (slice_t){scratch->data, scratch->size});
     self->watch.questions.failed = self->watch.questions.failed || scratch->failed;
 }
 
@@ -185,38 +229,59 @@ static void question_add(gateway_actor_t *self, const watch_t *watch, buffer_t *
         question.kind = PAST_PAGE;
         question.from = watch->view;
     }
-    question_put(self, watch, &question, scratch);
+    question_put(self, watch->id, &question, scratch);
 }
 
-/* What could not be asked is asked next turn, before the others. */
-static void questions_take_back(gateway_actor_t *self, watch_t *const *watches, size_t count) {
-    while (count-- > 0) {
-        watches[count]->asked = false;
-        watches[count]->queued = true;
-        self->watch.asked--;
-        TAILQ_INSERT_HEAD(&self->watch.queue, watches[count], in_queue);
+void gateway_storage_notify(gateway_actor_t *self, past_kind_t kind, uint64_t number) {
+    past_question_t question = {.kind = kind, .from = number};
+    buffer_t bytes = {0};
+    question_put(self, 0, &question, &bytes);
+    self->watch.notices++;
+    buffer_free(&bytes);
+}
+
+static void question_begin(gateway_actor_t *self, watch_t *watch) {
+    assert(self->watch.asked_count < sizeof self->watch.asked / sizeof self->watch.asked[0]);
+    queue_remove(self, watch);
+    watch->asked = true;
+    self->watch.asked[self->watch.asked_count++] = (asked_t){watch->id, watch->share};
+    shares_take(self->shares, watch->share, POOL_QUESTIONS, 1);
+}
+
+void gateway_question_end(gateway_actor_t *self, uint64_t id) {
+    for (size_t i = 0; i < self->watch.asked_count; i++) {
+        if (self->watch.asked[i].watch != id)
+            continue;
+        shares_give(self->shares, self->watch.asked[i].share, POOL_QUESTIONS, 1);
+        self->watch.asked[i] = self->watch.asked[--self->watch.asked_count];
+        return;
+    }
+}
+
+/* What could not be asked is asked again later. */
+static void questions_take_back(gateway_actor_t *self, size_t first) {
+    while (self->watch.asked_count > first) {
+        watch_t *watch = watches_find(self->watch.table, self->watch.asked[first].watch);
+        gateway_question_end(self, watch->id);
+        watch->asked = false;
+        queue_add(self, watch);
     }
 }
 
 /* So many questions are with storage at a time that their answers stay small in all. */
 static void questions_turn(gateway_actor_t *self) {
-    watch_t *watch, *asked[GATEWAY_QUESTIONS];
-    size_t count = 0, ended = self->watch.ended_views;
+    size_t before = self->watch.asked_count;
     buffer_t bytes = {0};
-    while (self->watch.live_known && self->watch.asked < GATEWAY_QUESTIONS &&
-           (watch = TAILQ_FIRST(&self->watch.queue)) != NULL) {
-        TAILQ_REMOVE(&self->watch.queue, watch, in_queue);
-        watch->queued = false;
+    for (watch_t *watch; (watch = queue_first(self)) && watch->share->ask_ms <= self->now_ms;) {
         question_add(self, watch, &bytes);
-        watch->asked = true;
-        self->watch.asked++;
-        asked[count++] = watch;
+        question_begin(self, watch);
     }
     buffer_free(&bytes);
-    if (count + ended && !questions_send(self, count + ended))
-        questions_take_back(self, asked, count);
+    size_t count = self->watch.asked_count - before + self->watch.notices;
+    if (count && !questions_send(self, count))
+        questions_take_back(self, before);
     buffer_reset(&self->watch.questions);
-    self->watch.ended_views = 0;
+    self->watch.notices = 0;
 }
 
 /* Storage came anew: what was asked is forgotten there, and where it is will be told. */
@@ -228,8 +293,9 @@ void gateway_watches_again(gateway_actor_t *self) {
         watch->asked = false;
     }
     bool wanted = self->watch.subscribed;
-    self->watch.asked = 0;
-    self->watch.ended_views = 0;
+    while (self->watch.asked_count)
+        gateway_question_end(self, self->watch.asked[0].watch);
+    self->watch.notices = self->watch.heard_bytes = 0;
     buffer_reset(&self->watch.questions);
     self->watch.subscribed = false;
     self->watch.live_known = false;
@@ -265,21 +331,12 @@ void gateway_watch_cancel(gateway_actor_t *self, const envelope_t *envelope,
 
 /* ---- ending ---- */
 
-/* Storage need not keep it any longer: told with the next questions. */
-static void view_end(gateway_actor_t *self, const watch_t *watch) {
-    past_question_t question = {.kind = PAST_END, .from = watch->view};
-    buffer_t bytes = {0};
-    question_put(self, watch, &question, &bytes);
-    self->watch.ended_views++;
-    buffer_free(&bytes);
-}
-
 void gateway_watch_end(gateway_actor_t *self, watch_t *watch, const buffer_t *outcome) {
     account_t *account = watch->account;
     if (watch->queued)
-        TAILQ_REMOVE(&self->watch.queue, watch, in_queue);
+        queue_remove(self, watch);
     if (watch->view)
-        view_end(self, watch);
+        gateway_storage_notify(self, PAST_END, watch->view);
     if (watch->poll && outcome && !outcome->failed && !account->gone) {
         envelope_t *envelope = watch->envelope;
         watch->envelope = NULL;
@@ -341,11 +398,9 @@ void gateway_watches_turn(gateway_actor_t *self) {
 }
 
 uint64_t gateway_watches_deadline(const gateway_actor_t *self) {
-    bool unasked = self->watch.live_known && self->watch.asked < GATEWAY_QUESTIONS &&
-                   !TAILQ_EMPTY(&self->watch.queue);
-    if (unasked)
-        return self->now_ms;
-    const watch_t *watch = watches_first_due(self->watch.table);
+    const watch_t *asking = queue_first(self), *watch = watches_first_due(self->watch.table);
+    if (asking && asking->share->ask_ms < watch->due_ms)
+        return asking->share->ask_ms > self->now_ms ? asking->share->ask_ms : self->now_ms;
     if (watch)
         return watch->due_ms;
     return self->watch.subscribed ? self->watch.unsubscribe_ms : UINT64_MAX;

@@ -23,7 +23,8 @@ struct watches {
     watch_group_t **slots; /* a power of two */
     size_t slot_count, group_count;
     uint64_t hash_seed, last_id;
-    size_t count, live, bytes;
+    size_t count, live;
+    shares_t *shares;
 };
 
 static int id_compare(const watch_t *a, const watch_t *b) {
@@ -140,8 +141,9 @@ void watches_match(watches_t *self, slice_t key, void (*visit)(void *hint, watch
 watch_t *watches_open(watches_t *self, const watch_spec_t *spec, account_t *account,
                       envelope_t **envelope) {
     size_t bytes = sizeof(watch_t) + sizeof(watch_group_t) + spec->key.size + (*envelope)->size;
-    if (account->watch_count >= LIMIT_CLIENT_WATCHES || self->count >= LIMIT_GATEWAY_WATCHES ||
-        self->bytes + bytes > LIMIT_GATEWAY_WATCH_BYTES)
+    if (account->watch_count >= LIMIT_CLIENT_WATCHES ||
+        !shares_allow(self->shares, account->share, POOL_WATCHES, 1) ||
+        !shares_allow(self->shares, account->share, POOL_WATCH_BYTES, bytes))
         return NULL;
     watch_t *watch = calloc(1, sizeof *watch);
     watch_group_t *group = watch ? group_make(self, spec->tree, spec->key) : NULL;
@@ -167,7 +169,10 @@ watch_t *watches_open(watches_t *self, const watch_spec_t *spec, account_t *acco
     LIST_INSERT_HEAD(&account->watches, watch, in_account);
     account->watch_count++;
     self->count++;
-    self->bytes += bytes;
+    watch->share = account->share;
+    shares_take(self->shares, watch->share, POOL_WATCHES, 1);
+    shares_take(self->shares, watch->share, POOL_WATCH_BYTES, bytes);
+    shares_take(self->shares, watch->share, POOL_VIEWS, watch->view != 0);
     return watch;
 }
 
@@ -179,7 +184,9 @@ void watches_close(watches_t *self, watch_t *watch) {
     LIST_REMOVE(watch, in_account);
     watch->account->watch_count--;
     self->count--;
-    self->bytes -= watch->bytes;
+    shares_give(self->shares, watch->share, POOL_WATCHES, 1);
+    shares_give(self->shares, watch->share, POOL_WATCH_BYTES, watch->bytes);
+    watches_view_end(self, watch);
     group_settle(self, watch->group);
     free(watch->envelope);
     free(watch);
@@ -220,6 +227,11 @@ void watches_state_set(watches_t *self, watch_t *watch, watch_state_t state) {
     }
 }
 
+void watches_view_end(watches_t *self, watch_t *watch) {
+    shares_give(self->shares, watch->share, POOL_VIEWS, watch->view != 0);
+    watch->view = 0;
+}
+
 void watches_due_set(watches_t *self, watch_t *watch, uint64_t due_ms) {
     RB_REMOVE(due_tree, &self->by_due, watch);
     watch->due_ms = due_ms;
@@ -239,7 +251,7 @@ void watches_events_given(watches_t *self, watch_group_t *group) {
 
 /* ---- life ---- */
 
-int watches_new(watches_t **out, uint64_t seed) {
+int watches_new(watches_t **out, shares_t *shares, uint64_t seed) {
     *out = NULL;
     watches_t *self = calloc(1, sizeof *self);
     if (!self)
@@ -249,6 +261,7 @@ int watches_new(watches_t **out, uint64_t seed) {
         free(self);
         return DRAX_ENOMEM;
     }
+    self->shares = shares;
     self->slot_count = SLOTS_FIRST;
     self->last_id = seed & (LIMIT_INTEGER >> 1); /* ids stay below LIMIT_INTEGER */
     self->hash_seed = (seed ^ 0xcbf29ce484222325u) * HASH_PRIME;

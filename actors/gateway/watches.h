@@ -1,7 +1,7 @@
 /* watches.h: the watches of a gateway, and which of them a key concerns.
  *
  * Owns: watches, found by id, by key and by when something is due for them; their memory is
- * bounded (limits.h). Must not know: messages, answers.
+ * bounded (shares.h). Must not know: messages, answers.
  *
  * Watches of the same key or the same directory form a group, so a change costs as many look-ups
  * as its key has slashes, however many watches there are.
@@ -33,6 +33,7 @@ typedef struct watch {
     uint64_t due_ms;    /* when it is to hear something at the latest */
     envelope_t *envelope;
     account_t *account;
+    share_t *share; /* that it counts against */
     watch_group_t *group;
     size_t bytes;
     RB_ENTRY(watch) by_id, by_due;
@@ -58,8 +59,8 @@ struct watch_group {
 
 typedef struct watches watches_t;
 
-/* `seed`: ids count from it, and hashes are mixed with it. DRAX_ENOMEM. */
-int watches_new(watches_t **out, uint64_t seed);
+/* `seed`: ids count from it, and hashes are mixed with it. `shares` is borrowed. DRAX_ENOMEM. */
+int watches_new(watches_t **out, shares_t *shares, uint64_t seed);
 void watches_destroy(watches_t **self);
 
 typedef struct watch_spec {
@@ -83,6 +84,8 @@ watch_t *watches_first(watches_t *self);
 watch_t *watches_next(watches_t *self, watch_t *watch);
 
 void watches_state_set(watches_t *self, watch_t *watch, watch_state_t state);
+/* It does not use its view any more, if it had one. */
+void watches_view_end(watches_t *self, watch_t *watch);
 /* Changes when something is due for it. */
 void watches_due_set(watches_t *self, watch_t *watch, uint64_t due_ms);
 watch_t *watches_first_due(watches_t *self); /* NULL: there are none */

@@ -5,15 +5,22 @@
  * pages come from a view of that (state/view.c), one for each question. Snapshots for clients wait
  * for their flush in the same queue (backup.c).
  *
+ * Users share the views (broker/message/share.h). A query that has to wait for a view holds up
+ * neither the queries of other users nor snapshots.
+ *
  *   query -- too large --> waits -- flushed --> view: answer with page 1, page 2 … last page
  */
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "actors/storage/internal.h"
+#include "store/state/users.h"
 
 /* A view that nobody asked about for so long is closed; its watch then ends. */
 #define VIEW_IDLE_MS 600000u
+/* After so long it is closed already if a watch waits whose user has no more views than its own. */
+#define VIEW_STALLED_MS 3000u
 
 /* ---- waiting for a flush ---- */
 
@@ -38,26 +45,67 @@ int storage_view_wait(storage_actor_t *self, uint64_t token, const request_t *re
 }
 
 bool storage_view_wants_flush(const storage_actor_t *self) {
-    return self->watch.waits && state_flushed(self->state) < self->watch.waits->applied;
+    for (const view_wait_t *wait = self->watch.waits; wait; wait = wait->next)
+        if (state_flushed(self->state) < wait->applied)
+            return true;
+    return false;
 }
 
-static view_slot_t *slot_free(storage_actor_t *self, uint64_t now_ms) {
-    for (size_t i = 0; i < STORAGE_VIEWS; i++) {
-        view_slot_t *slot = &self->watch.views[i];
-        if (slot->id && now_ms > slot->used_ms + VIEW_IDLE_MS)
-            storage_view_close(self, slot->id);
-        if (!slot->id)
-            return slot;
-    }
-    return NULL;
-}
-
-static void wait_drop(storage_actor_t *self) {
-    view_wait_t *wait = self->watch.waits;
-    self->watch.waits = wait->next;
+static void wait_drop(storage_actor_t *self, view_wait_t **at) {
+    view_wait_t *wait = *at;
+    *at = wait->next;
     if (!wait->next)
-        self->watch.waits_last = &self->watch.waits;
+        self->watch.waits_last = at;
     free(wait);
+}
+
+/* ---- sharing the views ---- */
+
+static pool_use_t views_use(const storage_actor_t *self, sender_kind_t kind, uint64_t user) {
+    pool_use_t use = {.size = PAST_VIEWS};
+    for (size_t i = 0; i < STORAGE_VIEWS; i++) {
+        const view_slot_t *slot = &self->watch.views[i];
+        use.used += slot->id != 0;
+        use.held += slot->id && slot->kind == kind && slot->user == user;
+    }
+    return use;
+}
+
+/* Closes the view that has stalled longest, among those of users who have at least `held`. */
+static void stalled_close(storage_actor_t *self, size_t held, uint64_t now_ms) {
+    const view_slot_t *oldest = NULL;
+    for (size_t i = 0; i < STORAGE_VIEWS; i++) {
+        const view_slot_t *slot = &self->watch.views[i];
+        if (slot->id && now_ms >= slot->used_ms + VIEW_STALLED_MS &&
+            (!oldest || slot->used_ms < oldest->used_ms) &&
+            views_use(self, slot->kind, slot->user).held >= held)
+            oldest = slot;
+    }
+    if (oldest)
+        storage_view_close(self, oldest->id);
+}
+
+/* A free slot that `sender` may take, with its owner filled in; NULL: it has to wait. */
+static view_slot_t *slot_free(storage_actor_t *self, const sender_t *sender, uint64_t now_ms) {
+    uint64_t user = state_user_id(self->state, sender);
+    pool_use_t use = views_use(self, sender->kind, user);
+    if (!share_allows(sender->kind, use, 1)) {
+        stalled_close(self, use.held, now_ms);
+        if (!share_allows(sender->kind, views_use(self, sender->kind, user), 1))
+            return NULL;
+    }
+    view_slot_t *slot = self->watch.views;
+    while (slot->id)
+        slot++;
+    assert(slot < self->watch.views + STORAGE_VIEWS);
+    *slot = (view_slot_t){.kind = sender->kind, .user = user};
+    return slot;
+}
+
+static void idle_close(storage_actor_t *self, uint64_t now_ms) {
+    for (size_t i = 0; i < STORAGE_VIEWS; i++)
+        if (self->watch.views[i].id && now_ms > self->watch.views[i].used_ms + VIEW_IDLE_MS)
+            storage_view_close(self, self->watch.views[i].id);
 }
 
 /* ---- pages ---- */
@@ -83,24 +131,26 @@ static void first_pack(buffer_t *out, const view_slot_t *slot, const buffer_t *p
     pack_bool(out, more);
 }
 
-static int first_answer(storage_actor_t *self, view_slot_t *slot, uint64_t token, uint64_t now_ms) {
-    view_wait_t *wait = self->watch.waits;
-    size_t count;
-    bool more;
-    int rc = state_view_open(self->state, (slice_t){wait->prefix, wait->prefix_size}, &slot->view);
-    if (rc)
-        return rc;
+static int first_answer(storage_actor_t *self, const view_wait_t *wait, view_slot_t *slot,
+                        uint64_t now_ms) {
+    size_t count = 0;
+    bool more = false;
     slot->id = ++self->watch.view_count;
     slot->used_ms = now_ms;
     buffer_reset(&self->watch.events);
-    rc = state_view_page(slot->view, &self->watch.events, &count, &more);
+    buffer_reset(&self->outcome);
+    int rc = state_view_open(self->state, (slice_t){wait->prefix, wait->prefix_size}, &slot->view);
+    if (rc == 0)
+        rc = state_view_page(slot->view, &self->watch.events, &count, &more);
+    if (rc == 0)
+        first_pack(&self->outcome, slot, &self->watch.events, count, more);
+    if (rc || !more)
+        storage_view_close(self, slot->id);
+    if (rc)
+        rc = storage_read_failed(self, rc, &self->outcome);
     if (rc)
         return rc;
-    buffer_reset(&self->outcome);
-    first_pack(&self->outcome, slot, &self->watch.events, count, more);
-    batch_add(&self->scratch, token, (slice_t){self->outcome.data, self->outcome.size});
-    if (!more)
-        storage_view_close(self, slot->id);
+    batch_add(&self->scratch, wait->token, (slice_t){self->outcome.data, self->outcome.size});
     return self->outcome.failed || self->scratch.failed ? DRAX_ENOMEM : 0;
 }
 
@@ -124,7 +174,7 @@ static int wait_answer(storage_actor_t *self, const view_wait_t *wait, view_slot
     int rc = storage_admit(self, &request, &refusal);
     if (rc == 0)
         return wait->backup ? backup_answer(self, wait->token, now_ms)
-                            : first_answer(self, slot, wait->token, now_ms);
+                            : first_answer(self, wait, slot, now_ms);
     if (rc < 0)
         return rc;
     buffer_reset(&self->outcome);
@@ -136,23 +186,30 @@ static int wait_answer(storage_actor_t *self, const view_wait_t *wait, view_slot
 int storage_view_turn(storage_actor_t *self, uint64_t now_ms) {
     size_t count = 0;
     batch_count_begin(&self->scratch);
-    while (self->watch.waits && self->scratch.size < STORAGE_ANSWER_BYTES) {
-        view_wait_t *wait = self->watch.waits;
-        if (now_ms > wait->since_ms + STORAGE_QUERY_MS) {
-            wait_drop(self); /* the gateway gave up long ago */
+    idle_close(self, now_ms);
+    view_wait_t **at = &self->watch.waits;
+    while (*at && self->scratch.size < STORAGE_ANSWER_BYTES) {
+        view_wait_t *wait = *at;
+        if (now_ms > wait->since_ms + LIMIT_REQUEST_TIMEOUT_MS) {
+            wait_drop(self, at); /* the gateway has given up */
             continue;
         }
-        view_slot_t *slot = wait->backup ? NULL : slot_free(self, now_ms);
-        if ((!wait->backup && !slot) || state_flushed(self->state) < wait->applied)
+        if (state_flushed(self->state) < wait->applied)
             break;
+        view_slot_t *slot = wait->backup ? NULL : slot_free(self, &wait->sender, now_ms);
+        if (!wait->backup && !slot) {
+            at = &wait->next;
+            continue;
+        }
         int rc = wait_answer(self, wait, slot, now_ms);
         if (rc) {
             log_error(self->log, "cannot open a view or snapshot: %s", error_text(rc));
             return rc;
         }
-        wait_drop(self);
+        wait_drop(self, at);
         count++;
     }
+    self->busy = self->busy || self->scratch.size >= STORAGE_ANSWER_BYTES;
     return storage_answer_send(self, 0, count);
 }
 
@@ -171,11 +228,16 @@ int storage_view_page(storage_actor_t *self, uint64_t id, past_answer_t *out, ui
     slot->used_ms = now_ms;
     buffer_t *pairs = &self->watch.events;
     int rc = state_view_page(slot->view, pairs, &out->count, &out->more);
+    if (rc) {
+        storage_view_close(self, id);
+        *out = (past_answer_t){.compacted = state_history_first(self->state)};
+        return storage_read_failed(self, rc, NULL);
+    }
     out->next = state_view_revision(slot->view) + 1;
     out->events = (slice_t){pairs->data, pairs->size};
     if (!out->more)
         storage_view_close(self, id);
-    return rc;
+    return 0;
 }
 
 /* ---- ending ---- */
@@ -196,5 +258,5 @@ void storage_views_close(storage_actor_t *self) {
 void storage_views_clear(storage_actor_t *self) {
     storage_views_close(self);
     while (self->watch.waits)
-        wait_drop(self);
+        wait_drop(self, &self->watch.waits);
 }

@@ -2,13 +2,25 @@
  * subscribed, and past ones when it asks (past.h).
  *
  * Invariant: CHANGES of one subscription follow each other without a gap; where one would be (a
- * snapshot was installed), an empty one says where storage is now. So it does when users changed.
+ * snapshot was installed), an empty one says where storage is now. So it does when users changed,
+ * and when the gateway has no room for the changes: its watches then ask at their own pace.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "actors/storage/internal.h"
 #include "store/state/users.h"
+
+/* CHANGES that the gateway has not worked through take this part of storage's memory at most. The
+ * gateway has about a third as much memory. */
+#define CHANGES_PARTS 32u
+/* Changes are left out for no longer than this at a time. */
+#define SKIP_MS 1000u
+
+static size_t unheard_most_bytes(const storage_actor_t *self) {
+    uint64_t memory_bytes = self->options.memory_bytes;
+    return (memory_bytes ? memory_bytes : LIMIT_STORAGE_BYTES) / CHANGES_PARTS;
+}
 
 /* ---- as they come about ---- */
 
@@ -25,6 +37,8 @@ static int changes_send(storage_actor_t *self) {
     buffer_reset(&watch->changes);
     watch->count = 0;
     watch->told = message.batch.revision;
+    watch->skipping = false;
+    watch->unheard_bytes += payload_size(message.batch.payload);
     if (!message.batch.payload)
         return DRAX_ENOMEM;
     self->post->local(self->post->self, ACTOR_GATEWAY, &message);
@@ -33,6 +47,7 @@ static int changes_send(storage_actor_t *self) {
 
 void storage_subscribe(storage_actor_t *self, bool on) {
     self->watch.subscribed = on;
+    self->watch.skipping = false;
     self->watch.count = 0;
     buffer_reset(&self->watch.changes);
     if (on && changes_send(self))
@@ -43,7 +58,7 @@ int storage_changed(storage_actor_t *self, const entry_t *entry) {
     storage_watch_t *watch = &self->watch;
     history_reader_t reader;
     history_change_t change;
-    if (!watch->subscribed)
+    if (!watch->subscribed || watch->skipping)
         return 0;
     int rc = state_changes(self->state, entry, &reader);
     if (rc == DRAX_ECOMPACTED) { /* a gap: watches ask for what is in it */
@@ -57,6 +72,13 @@ int storage_changed(storage_actor_t *self, const entry_t *entry) {
                   (slice_t){self->outcome.data, self->outcome.size});
         watch->count++;
         rc = self->outcome.failed || watch->changes.failed ? DRAX_ENOMEM : 0;
+        if (watch->unheard_bytes + watch->changes.size > unheard_most_bytes(self)) {
+            watch->skipping = true;
+            watch->skip_ms = self->now_ms;
+            watch->count = 0;
+            buffer_free(&watch->changes);
+            break;
+        }
     }
     return rc;
 }
@@ -81,7 +103,10 @@ static int users_tell(storage_actor_t *self) {
 }
 
 int storage_changes_turn(storage_actor_t *self) {
-    int rc = self->watch.count ? changes_send(self) : 0;
+    if (self->watch.skipping && self->now_ms >= self->watch.skip_ms + SKIP_MS)
+        self->watch.unheard_bytes = 0; /* an acknowledgement may have been lost */
+    bool gap = self->watch.skipping && self->watch.unheard_bytes < PAST_HEARD_BYTES;
+    int rc = self->watch.count || gap ? changes_send(self) : 0;
     return rc ? rc : users_tell(self);
 }
 
@@ -125,10 +150,12 @@ static int changes_find(storage_actor_t *self, const past_question_t *question,
                              .scan_bytes = STORAGE_SCAN_BYTES};
     buffer_t *events = &self->watch.events;
     int rc = state_history(self->state, &query, &source, events, &page);
-    if (rc == DRAX_ECOMPACTED)
+    if (rc == DRAX_ECOMPACTED) {
         out->compacted = state_history_first(self->state);
-    else if (rc)
-        return rc;
+    } else if (rc) {
+        out->compacted = state_revision(self->state) + 1;
+        return storage_read_failed(self, rc, NULL);
+    }
     out->next = page.next;
     out->count = page.count;
     out->events = (slice_t){events->data, events->size};
@@ -196,6 +223,12 @@ static int question_answer(storage_actor_t *self, uint64_t token, slice_t bytes,
         storage_view_close(self, question.from);
         return 1;
     }
+    if (question.kind == PAST_HEARD) {
+        size_t *unheard = &self->watch.unheard_bytes;
+        *unheard -= question.from < *unheard ? question.from : *unheard;
+        self->busy = self->busy || self->watch.skipping; /* the gap can be told now */
+        return 1;
+    }
     buffer_reset(&self->watch.events);
     refusal_t refusal;
     rc = question_serve(self, &question, &refusal, &answer, now_ms);
@@ -261,6 +294,8 @@ int storage_history_turn(storage_actor_t *self, uint64_t now_ms) {
 
 void storage_watch_clear(storage_actor_t *self) {
     self->watch.subscribed = false;
+    self->watch.skipping = false;
+    self->watch.unheard_bytes = 0;
     self->watch.users_told = 0;
     self->watch.count = 0;
     buffer_free(&self->watch.changes);

@@ -5,10 +5,11 @@
 #include "actors/storage/storage_actor.h"
 #include "broker/message/block.h"
 #include "broker/message/past.h"
+#include "broker/message/share.h"
 #include "store/state/state.h"
 
 /* Watches whose first pairs are being read in pages; others wait. */
-#define STORAGE_VIEWS 16u
+#define STORAGE_VIEWS (PAST_VIEWS + SHARE_RESERVE(PAST_VIEWS))
 
 typedef struct question_item {
     payload_t *payload; /* of HISTORY */
@@ -31,6 +32,8 @@ typedef struct view_slot {
     uint64_t id; /* 0: free */
     state_view_t *view;
     uint64_t used_ms;
+    sender_kind_t kind; /* of its sender, and its user's id: whose share it counts against */
+    uint64_t user;
 } view_slot_t;
 
 /* What the gateway's watches want. */
@@ -39,6 +42,9 @@ typedef struct storage_watch {
     uint64_t told;    /* the revision up to which CHANGES went out */
     buffer_t changes; /* since then: batch elements */
     size_t count;
+    size_t unheard_bytes; /* of CHANGES that the gateway has not acknowledged */
+    bool skipping;        /* changes were left out, and the gateway was not told of the gap yet */
+    uint64_t skip_ms;     /* since when */
     question_item_t *questions, **questions_last;
     entries_t run;   /* of the journal, read ahead */
     buffer_t events; /* of the answer being made */

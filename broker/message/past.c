@@ -17,7 +17,7 @@ int past_question_read(past_question_t *out, slice_t bytes) {
     out->sender = sender_take(&bytes);
     unpack_t in = unpack_begin(bytes);
     unpack_arity(&in, 3);
-    out->kind = (past_kind_t) unpack_uint(&in, PAST_END);
+    out->kind = (past_kind_t) unpack_uint(&in, PAST_HEARD);
     out->key = unpack_bin(&in);
     size_t slash = out->key.size && out->key.data[out->key.size - 1] == '/';
     if (out->key.size > LIMIT_KEY_BYTES + slash)

@@ -10,14 +10,19 @@
  * The next page of the view `from` (storage/view.c): pairs instead of events, `more` when there is
  * another page, `next` as for a watch that has them all; `compacted` when the view is gone.
  * `denied` is a str: why the sender (sender.h) may not read that any more.
- * The end of a view is not answered.
+ * The end of a view is not answered. Nor is PAST_HEARD, by which the gateway acknowledges `from`
+ * more bytes of CHANGES, each time it has worked through PAST_HEARD_BYTES.
  */
 #ifndef DRAX_BROKER_PAST_H
 #define DRAX_BROKER_PAST_H
 
 #include "broker/message/sender.h"
 
-typedef enum { PAST_KEY, PAST_TREE, PAST_PAGE, PAST_END } past_kind_t;
+/* Views that storage keeps open at a time. Users share them (share.h). */
+#define PAST_VIEWS 16u
+#define PAST_HEARD_BYTES (512u << 10)
+
+typedef enum { PAST_KEY, PAST_TREE, PAST_PAGE, PAST_END, PAST_HEARD } past_kind_t;
 
 typedef struct past_question {
     past_kind_t kind;

@@ -17,6 +17,11 @@ static void write_judge(history_t *self, operation_t *operation) {
                              "UNAVAILABLE, and it is committed at %llu", U(replayed->index));
         return;
     }
+    /* The write of a key that no user has is refused without the log. A ping needs only a user. */
+    const request_t ping = {.method = METHOD_PING, .sender = operation->request.sender};
+    if (!replayed && reply->code == RPC_PERMISSION_DENIED &&
+        replay_ever(self->replay, &ping, false, operation->floor_index, 0))
+        return;
     if (!replayed) {
         history_violated(self, "durable before acknowledged", operation,
                          "answered with %s, and not committed", rpc_code_name(reply->code));

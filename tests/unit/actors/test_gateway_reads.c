@@ -416,7 +416,7 @@ static void ping_and_status_need_nobody(void **state) {
                     "\", \"no_space\": false, \"loss\": \"none\", \"problem\": nil, "
                     "\"digest\": \"0000000000000000\", \"level\": 0, \"upgrade_due\": true, "
                     "\"keys\": \"none\", \"key_file\": nil, \"server_keys\": [], \"warning\": nil, "
-                    "\"home\": nil, \"vitals\": nil}]");
+                    "\"home\": nil, \"vitals\": nil, \"pools\": []}]");
 }
 
 static void ping_is_answered_once_the_node_is_known(void **state) {
@@ -554,7 +554,7 @@ static void status_tells_what_is_known(void **state) {
                     "\"loss\": \"none\", \"problem\": nil, "
                     "\"digest\": \"0000000000abcdef\", \"level\": 0, \"upgrade_due\": true, "
                     "\"keys\": \"none\", \"key_file\": nil, \"server_keys\": [], \"warning\": nil, "
-                    "\"home\": nil, \"vitals\": nil}]");
+                    "\"home\": nil, \"vitals\": nil, \"pools\": []}]");
     client_sends(f, 'A', "[0, 10, \"ping\", []]");
     answer_expected(
         f, 'A', "[1, 10, nil, {\"version\": \"" DRAX_VERSION "\", \"node\": 7, \"revision\": 30}]");

@@ -26,7 +26,7 @@ static int setup(void **state) {
         return -1;
     *state = f;
     int rc = pendings_new(&f->pendings, SEED);
-    return rc ? rc : watches_new(&f->watches, SEED);
+    return rc ? rc : watches_new(&f->watches, pendings_shares(f->pendings), SEED);
 }
 
 static int teardown(void **state) {

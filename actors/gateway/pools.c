@@ -1,0 +1,107 @@
+/* pools.c: how large the gateway's pools are, and what `status` reports about them.
+ *
+ * Under a memory limit a pool gets a fraction of the gateway's memory. The fractions add up to more
+ * than one, because a single user fills only half of each pool.
+ */
+#include "actors/gateway/internal.h"
+#include "broker/limits.h"
+#include "broker/message/past.h"
+
+typedef struct pool_spec {
+    const char *name; /* in `status`; NULL: not reported, because any heavy load fills it */
+    size_t least, most;
+    size_t bytes_per_unit; /* the pool gets one unit for so many bytes of the gateway's memory */
+} pool_spec_t;
+
+/* The lower bounds let a single user reach the documented limits of one connection. */
+static const pool_spec_t POOLS[POOL_COUNT] = {
+    [POOL_ACCOUNTS] = {"active_connections", LIMIT_CLIENT_CONNECTIONS, LIMIT_CLIENT_CONNECTIONS, 1},
+    [POOL_REQUESTS] = {"requests", 2 * (size_t) LIMIT_CLIENT_PENDING, LIMIT_GATEWAY_PENDING, 1536},
+    [POOL_REQUEST_BYTES] = {"request_bytes", 1, LIMIT_GATEWAY_PENDING_BYTES, 6},
+    [POOL_READ_BYTES] = {NULL, 1, ADMISSION_ALL_BYTES, 12},
+    [POOL_UNSENT_BYTES] = {"answer_bytes", 1, LIMIT_GATEWAY_PENDING_BYTES, 6},
+    [POOL_WATCHES] = {"watches", LIMIT_GATEWAY_WATCHES, LIMIT_GATEWAY_WATCHES, 1},
+    [POOL_WATCH_BYTES] = {"watch_bytes", 16U << 20, LIMIT_GATEWAY_WATCH_BYTES, 3},
+    [POOL_QUESTIONS] = {NULL, 4, GATEWAY_QUESTIONS, 6U << 20},
+    [POOL_VIEWS] = {"large_watches", PAST_VIEWS, PAST_VIEWS, 1},
+};
+
+/* A pool is reported once this part of it is used, and as full when a user has less room than the
+ * second part. */
+#define REPORTED_PARTS 4U
+#define FULL_PARTS 16U
+
+/* ---- sizes ---- */
+
+static size_t pool_size(const pool_spec_t *spec, uint64_t memory_bytes) {
+    if (!memory_bytes || memory_bytes >= LIMIT_ACTOR_BYTES)
+        return spec->most;
+    size_t size = memory_bytes / spec->bytes_per_unit;
+    size = size < spec->least ? spec->least : size;
+    return size < spec->most ? size : spec->most;
+}
+
+void gateway_pools_size(gateway_actor_t *self) {
+    for (pool_t pool = 0; pool < POOL_COUNT; pool++)
+        shares_resize(self->shares, pool, pool_size(&POOLS[pool], self->options.memory_bytes));
+}
+
+/* ---- connections, which are counted outside ---- */
+
+uint64_t gateway_actor_user(gateway_actor_t *self, const sender_t *sender) {
+    return shares_find(self->shares, sender)->id;
+}
+
+void gateway_actor_connections(gateway_actor_t *self, const sender_t *largest, pool_use_t use) {
+    self->connections = use;
+    self->connections_holder = *largest;
+}
+
+/* ---- status ---- */
+
+typedef struct report {
+    const char *name;
+    const share_t *largest;
+    pool_use_t use;
+} report_t;
+
+static void number_pack(buffer_t *out, const char *name, size_t value) {
+    pack_str(out, name);
+    pack_uint(out, value);
+}
+
+static void report_pack(const report_t *report, buffer_t *out) {
+    pool_use_t soon = report->use;
+    soon.used += soon.size / FULL_PARTS;
+    soon.held += soon.size / FULL_PARTS;
+    pack_map(out, 6);
+    pack_str(out, "pool");
+    pack_str(out, report->name);
+    number_pack(out, "size", report->use.size);
+    number_pack(out, "used", report->use.used);
+    pack_str(out, "user");
+    pack_str(out, report->largest->name);
+    number_pack(out, "held", report->use.held);
+    pack_str(out, "full");
+    pack_bool(out, !share_allows(report->largest->kind, soon, 1));
+}
+
+static bool is_reported(const report_t *report) {
+    return report->name && report->use.used &&
+           report->use.used >= report->use.size / REPORTED_PARTS;
+}
+
+void gateway_pools_pack(const gateway_actor_t *self, buffer_t *out) {
+    report_t reports[POOL_COUNT + 1] = {
+        {"connections", shares_find(self->shares, &self->connections_holder), self->connections}};
+    size_t count = is_reported(&reports[0]);
+    for (pool_t pool = 0; pool < POOL_COUNT; pool++) {
+        const share_t *largest = shares_largest(self->shares, pool);
+        reports[count] =
+            (report_t){POOLS[pool].name, largest, shares_use(self->shares, largest, pool)};
+        count += is_reported(&reports[count]);
+    }
+    pack_array(out, count);
+    for (size_t i = 0; i < count; i++)
+        report_pack(&reports[i], out);
+}

@@ -1,0 +1,46 @@
+/* strangers.c: writes from keys that the gateway's roster gives to no user.
+ *
+ * Such a write is not proposed, because every node would have to sync it only to refuse it. But the
+ * roster may be out of date: the user may just have been added through another node. So the write
+ * waits as a linearizable read that asks storage whether the key is known (senders.c). Then it
+ * either gets storage's refusal or goes on as a write. A txn without writes takes the same way,
+ * because it keeps its place among the writes.
+ *
+ * Invariant: the writes of a connection keep their order. While one of them waits here, all later
+ * ones wait too, and they go on together.
+ */
+#include "actors/gateway/internal.h"
+#include "broker/limits.h"
+
+bool gateway_write_needs_check(gateway_actor_t *self, const envelope_t *envelope) {
+    if (envelope->sender.kind != SENDER_USER)
+        return false;
+    if (share_is_strangers(shares_find(self->shares, &envelope->sender)))
+        return true;
+    return pendings_has_unchecked(self->pendings, envelope);
+}
+
+static void write_release(gateway_actor_t *self, pending_t *pending) {
+    request_t request;
+    rpc_error_t error;
+    payload_t *command = payload_ref(pending->request);
+    bool read = command_decode(payload_slice(command), &request, &error) == 0 &&
+                request_kind(&request) == METHOD_KIND_READ;
+    uint64_t token = pendings_checked(self->pendings, pending, !read);
+    if (pending->lock)
+        pending->lock->token = token;
+    gateway_order(self, token, payload_slice(command),
+                  pending->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS);
+    payload_unref(&command);
+}
+
+void gateway_strangers_turn(gateway_actor_t *self) {
+    pending_t *next = NULL;
+    for (pending_t *pending = pendings_oldest(self->pendings); pending && self->admitted;
+         pending = next) {
+        next = pendings_newer(self->pendings, pending);
+        if (pending->unchecked && pending->account->admitted)
+            write_release(self, pending);
+    }
+    self->admitted = false;
+}
