@@ -241,6 +241,7 @@ int clients_receive(clients_t *self, envelope_t **envelope, slice_t *payload) {
         return DRAX_ENOMEM;
     (*envelope)->connection = connection;
     (*envelope)->sender = sender;
+    (*envelope)->user = 0;
     (*envelope)->size = size;
     (*envelope)->id_size = id_size;
     memcpy((*envelope)->bytes, self->envelope, size);
@@ -254,8 +255,12 @@ static uint32_t socket_inode(int fd) {
     return fstat(fd, &status) == 0 && S_ISSOCK(status.st_mode) ? (uint32_t) status.st_ino : 0;
 }
 
+int clients_descriptor(const clients_t *self) {
+    return zmq_msg_get(&self->frame, ZMQ_SRCFD);
+}
+
 uint64_t clients_line(const clients_t *self) {
-    int fd = zmq_msg_get(&self->frame, ZMQ_SRCFD);
+    int fd = clients_descriptor(self);
     return fd < 0 ? 0 : (uint64_t) fd << 32 | socket_inode(fd);
 }
 
@@ -279,10 +284,9 @@ static int envelope_send(clients_t *self, const envelope_t *envelope) {
 
 int clients_send(clients_t *self, const envelope_t *envelope, slice_t payload, payload_t *holder) {
     zmq_msg_t message;
-    slice_t id = {envelope->bytes + 2, envelope->id_size};
     if (self->zap && !asker_there(self, envelope))
         return DRAX_ENOTFOUND;
-    int rc = outgoing_message(self->outgoing, id, payload, holder, &message);
+    int rc = outgoing_message(self->outgoing, envelope, payload, holder, &message);
     if (rc)
         return DRAX_EAGAIN; /* also without memory */
     rc = envelope_send(self, envelope);

@@ -40,6 +40,8 @@ void clients_bound(clients_t *self, size_t bytes);
  * DRAX_ENOMEM: dropped. */
 int clients_receive(clients_t *self, envelope_t **envelope, slice_t *payload);
 
+/* The descriptor on which the last message came, which is ZeroMQ's; -1 within the process. */
+int clients_descriptor(const clients_t *self);
 /* Names the connection of the last message; 0 for one within the process. ZeroMQ tells that a client
  * is gone only to who sends it something, so the name is that of the kernel's socket. */
 uint64_t clients_line(const clients_t *self);

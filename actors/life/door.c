@@ -84,12 +84,26 @@ static unsigned free_count(rlim_t end, unsigned enough) {
     return count;
 }
 
+bool door_descriptors_left(unsigned count) {
+    return free_count(descriptors_end(), count) >= count;
+}
+
+size_t door_descriptors(const door_t *self) {
+    size_t end = descriptors_end();
+    return self->most && self->most < end ? self->most : end;
+}
+
+unsigned door_margin(const door_t *self) {
+    size_t eighth = door_descriptors(self) / 8;
+    return eighth < DOOR_LEAST ? (unsigned) eighth : DOOR_LEAST;
+}
+
 /* The lowest free number is always given out first: as long as the one with `wanted` above it is
  * free, none of those is taken. */
-static bool are_few(bool shut) {
-    rlim_t end = descriptors_end();
-    unsigned wanted = end / 8 < DOOR_LEAST ? (unsigned) (end / 8) : DOOR_LEAST;
-    if (shut)
+static bool are_few(const door_t *self) {
+    rlim_t end = door_descriptors(self);
+    unsigned wanted = door_margin(self);
+    if (self->shut)
         wanted += wanted / 4; /* it does not open for every single one */
     return fcntl((int) (end - wanted), F_GETFD) >= 0 && free_count(end, wanted) < wanted;
 }
@@ -126,17 +140,27 @@ static void waiting_dismiss(door_t *self) {
         (void) pthread_join(thread, NULL);
 }
 
+static void change_tell(door_t *self, uint64_t now_ms) {
+    if (self->warned)
+        log_info(self->log, "new connections are taken again");
+    self->warned = self->shut && now_ms >= self->warn_ms;
+    if (!self->warned)
+        return;
+    self->warn_ms = now_ms + DOOR_WARN_MS;
+    log_warning(self->log, "%s: no new connections are taken",
+                door_descriptors(self) < descriptors_end()
+                    ? "the memory limit allows no more connections"
+                    : "few descriptors are left");
+}
+
 void door_turn(door_t *self, uint64_t now_ms) {
     if (self->listener < 0 || now_ms < self->next_ms)
         return;
     self->next_ms = now_ms + DOOR_LOOK_MS;
-    bool shut = are_few(self->shut);
+    bool shut = are_few(self);
     if (shut != self->shut && shut_set(self, shut)) {
         self->shut = shut;
-        if (shut)
-            log_warning(self->log, "few descriptors are left: no new connections are taken");
-        else
-            log_info(self->log, "new connections are taken again");
+        change_tell(self, now_ms);
     }
     if (self->shut)
         waiting_dismiss(self);

@@ -10,18 +10,23 @@
 #define DRAX_ACTORS_DOOR_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "broker/log.h"
 
 #define DOOR_LEAST 64u    /* it is shut with fewer free descriptors, or an eighth of the limit */
 #define DOOR_LOOK_MS 100u /* between two looks */
+#define DOOR_WARN_MS 10000u
 
 typedef struct door {
     int listener; /* ZeroMQ's; -1: there is none */
     int spare;    /* a descriptor to send somebody away with; -1: it is in use */
     const log_t *log;
+    size_t most; /* descriptors that the process may use, if fewer than its limit; 0: all */
     bool shut;
+    bool warned;      /* the log says that it is shut */
+    uint64_t warn_ms; /* and does not say so again before */
     uint64_t next_ms;
 } door_t;
 
@@ -30,5 +35,11 @@ void door_open(door_t *self, void *socket, const log_t *log);
 /* To be called every turn. */
 void door_turn(door_t *self, uint64_t now_ms);
 void door_close(door_t *self);
+
+/* How many descriptors the process may use, and with how few of them free the door is shut. */
+size_t door_descriptors(const door_t *self);
+unsigned door_margin(const door_t *self);
+/* Can the process still open `count` descriptors? */
+bool door_descriptors_left(unsigned count);
 
 #endif

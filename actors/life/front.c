@@ -7,11 +7,28 @@
 #include <unistd.h>
 
 #include "actors/life/clients.h"
+#include "actors/life/crowd.h"
 #include "actors/life/door.h"
+#include "actors/life/pressure.h"
 #include "broker/error.h"
 #include "broker/keys/local.h"
 
 #define FRONT_LOOK_MS 1000u
+/* A turn takes no more requests once they have so many bytes. */
+#define FRONT_TURN_BYTES (8u << 20)
+/* What ZeroMQ needs for one connection, and descriptors for all else. */
+#define FRONT_CONNECTION_BYTES (40u << 10)
+#define FRONT_OTHER_DESCRIPTORS 128u
+/* Parts of the gateway's memory: for answers in ZeroMQ's queues, and for unfinished requests. */
+#define FRONT_OUTGOING_PARTS 6u
+#define FRONT_UPLOAD_PARTS 3u
+/* The local socket is hidden while fewer descriptors than this are free. */
+#define FRONT_LOCAL_DESCRIPTORS 4u
+/* After connections were closed, ZeroMQ has freed their descriptors within so long. */
+#define FRONT_CLOSED_MS 10u
+/* The connections are counted again after a millisecond for each so many of them. */
+#define FRONT_COUNTED_PER_MS 64u
+#define FRONT_CROWDED_MS 10000u /* `status` reports too many connections for so long */
 
 typedef struct entrance {
     front_t *front;
@@ -25,6 +42,11 @@ struct front {
     gateway_actor_t *gateway;
     entrance_t port, local;
     door_t door; /* of the port */
+    crowd_t *crowd;
+    pressure_t pressure;
+    uint64_t count_ms;   /* the connections are not counted again before */
+    uint64_t crowded_ms; /* until when they are reported; 0: they are not */
+    uint64_t warn_ms;    /* the log says nothing of closed connections before */
     bool local_shut;
     uint64_t look_ms;
     gateway_keys_t keys;
@@ -36,14 +58,18 @@ struct front {
 
 static int clients_read(void *hint, uint64_t now_ms) {
     entrance_t *self = hint;
-    for (unsigned i = 0; i < LIMIT_TURN_MESSAGES; i++) {
+    size_t bytes = 0;
+    for (unsigned i = 0; i < LIMIT_TURN_MESSAGES && bytes < FRONT_TURN_BYTES; i++) {
         envelope_t *envelope;
         slice_t payload;
         int rc = clients_receive(self->clients, &envelope, &payload);
         if (rc == DRAX_EAGAIN)
             return 0;
-        if (rc == 0)
-            gateway_actor_request(self->front->gateway, &envelope, payload, now_ms);
+        if (rc)
+            continue;
+        bytes += payload.size;
+        crowd_heard(self->front->crowd, clients_descriptor(self->clients), envelope, payload.size);
+        gateway_actor_request(self->front->gateway, &envelope, payload, now_ms);
     }
     return LOOP_MORE;
 }
@@ -94,12 +120,115 @@ const gateway_keys_t *front_keys(const front_t *self) {
     return &self->keys;
 }
 
+/* ---- too many connections, or too much on them ---- */
+
+static bool memory_limited(const front_t *self) {
+    return self->options->memory_bytes && self->options->memory_bytes < LIMIT_ACTOR_BYTES;
+}
+
+static uint64_t connection_user(void *hint, const sender_t *sender, uint64_t connection) {
+    front_t *self = hint;
+    if (!self->guard->on || !zap_client_there(self->options->zap, connection))
+        return 0;
+    return sender->kind == SENDER_NODE ? UINT64_MAX : gateway_actor_user(self->gateway, sender);
+}
+
+static crowd_census_t connections_count(front_t *self) {
+    if (self->guard->on)
+        zap_clients_look(self->options->zap);
+    return crowd_count(self->crowd, self->door.listener);
+}
+
+static void closed_tell(front_t *self, size_t count, const char *why, uint64_t now_ms) {
+    if (!count || now_ms < self->warn_ms)
+        return;
+    self->warn_ms = now_ms + DOOR_WARN_MS;
+    log_warning(self->options->log, "closed %zu connections, because %s", count, why);
+}
+
+static void uploads_turn(front_t *self, uint64_t now_ms) {
+    if (!pressure_rises(&self->pressure, now_ms))
+        return;
+    (void) connections_count(self);
+    size_t bytes = self->options->memory_bytes / FRONT_UPLOAD_PARTS;
+    closed_tell(self, crowd_close_uploads(self->crowd, bytes),
+                "too many large requests arrive at the same time", now_ms);
+}
+
+static void crowd_report(front_t *self, crowd_census_t census, uint64_t now_ms) {
+    if (self->guard->on && census.holder.kind == SENDER_ANYBODY)
+        census.holder.kind = SENDER_USER; /* with a key that nobody has */
+    pool_use_t use = {census.connections, census.connections, census.held};
+    gateway_actor_connections(self->gateway, &census.holder, use);
+    self->crowded_ms = now_ms + FRONT_CROWDED_MS;
+}
+
+/* While the door is shut. With authentication, connections are closed until it opens again for the
+ * other users. Without it, only until the local administrator can connect. */
+static void crowd_turn(front_t *self, uint64_t now_ms) {
+    if (self->crowded_ms && now_ms >= self->crowded_ms) {
+        gateway_actor_connections(self->gateway, &(sender_t){0}, (pool_use_t){0});
+        self->crowded_ms = 0;
+    }
+    if (!self->door.shut || now_ms < self->count_ms)
+        return;
+    crowd_census_t census = connections_count(self);
+    self->count_ms = now_ms + DOOR_LOOK_MS + census.connections / FRONT_COUNTED_PER_MS;
+    crowd_report(self, census, now_ms);
+    size_t most = door_descriptors(&self->door), margin = door_margin(&self->door);
+    size_t wanted = census.descriptors + (self->guard->on ? 2 * margin + most / 32 : margin / 2);
+    if (!self->local.clients || wanted <= most)
+        return;
+    size_t closed = crowd_close_idle(self->crowd, wanted - most);
+    closed_tell(self, closed, "there are too many; drax-cli doctor names their user", now_ms);
+    if (closed)
+        self->door.next_ms = now_ms + FRONT_CLOSED_MS;
+}
+
+/* Somebody connects: the door must not wait for its next look. */
+static int door_knocked(void *hint, uint64_t now_ms) {
+    front_t *self = hint;
+    if (!self->door.shut)
+        self->door.next_ms = now_ms;
+    return 0;
+}
+
+static int front_idle(void *hint, uint64_t now_ms) {
+    (void) hint;
+    (void) now_ms;
+    return 0; /* front_turn does the work; this is here for its deadline */
+}
+
+static uint64_t front_deadline(const void *hint, uint64_t now_ms) {
+    const front_t *self = hint;
+    (void) now_ms;
+    bool door_first = self->door.shut && self->door.next_ms < self->pressure.wake_ms;
+    return door_first ? self->door.next_ms : self->pressure.wake_ms;
+}
+
 /* ---- listening ---- */
+
+static int door_join(front_t *self, void *socket) {
+    door_open(&self->door, socket, self->options->log);
+    if (memory_limited(self))
+        self->door.most =
+            FRONT_OTHER_DESCRIPTORS + self->options->memory_bytes / FRONT_CONNECTION_BYTES;
+    if (self->door.listener < 0)
+        return 0;
+    return loop_add_bell(self->loop, self->door.listener, door_knocked, self);
+}
+
+static void door_leave(front_t *self) {
+    if (self->door.listener >= 0)
+        loop_remove(self->loop, NULL, self->door.listener);
+    door_close(&self->door);
+    self->door.shut = false;
+}
 
 static int entrance_join(front_t *self, entrance_t *entrance) {
     entrance->front = self;
-    if (self->options->memory_bytes)
-        clients_bound(entrance->clients, self->options->memory_bytes / 4);
+    if (memory_limited(self))
+        clients_bound(entrance->clients, self->options->memory_bytes / FRONT_OUTGOING_PARTS);
     return loop_add(self->loop, clients_socket(entrance->clients), -1, clients_read, entrance);
 }
 
@@ -112,7 +241,7 @@ static void entrance_close(front_t *self, entrance_t *entrance) {
 int front_listen(front_t *self, char *detail, size_t detail_size) {
     const life_options_t *options = self->options;
     const char *address = options->unbound ? NULL : options->settings->addr;
-    door_close(&self->door);
+    door_leave(self);
     entrance_close(self, &self->port);
     keys_tell(self);
     int rc = address && self->guard->on
@@ -121,8 +250,8 @@ int front_listen(front_t *self, char *detail, size_t detail_size) {
                  : clients_new(&self->port.clients, options->context, address, detail, detail_size);
     if (rc)
         return rc;
-    door_open(&self->door, address ? clients_socket(self->port.clients) : NULL, options->log);
-    return entrance_join(self, &self->port);
+    rc = door_join(self, address ? clients_socket(self->port.clients) : NULL);
+    return rc ? rc : entrance_join(self, &self->port);
 }
 
 static int local_listen(front_t *self, char *detail, size_t detail_size) {
@@ -144,18 +273,23 @@ static int local_listen(front_t *self, char *detail, size_t detail_size) {
  * socket gets none, and keeps those that it has. */
 static void local_follow_door(front_t *self) {
     char hidden[sizeof self->local_path + 8];
-    if (self->local_shut == self->door.shut)
+    bool shut = self->door.shut && !door_descriptors_left(FRONT_LOCAL_DESCRIPTORS);
+    if (self->local_shut == shut)
         return;
-    self->local_shut = self->door.shut;
+    self->local_shut = shut;
     snprintf(hidden, sizeof hidden, "%s.shut", self->local_path);
     (void) (self->local_shut ? rename(self->local_path, hidden) : rename(hidden, self->local_path));
 }
 
 void front_turn(front_t *self, uint64_t now_ms) {
+    bool looks = now_ms >= self->door.next_ms;
     door_turn(&self->door, now_ms);
+    if (looks && self->local.clients)
+        local_follow_door(self);
+    crowd_turn(self, now_ms);
+    uploads_turn(self, now_ms);
     if (!self->local.clients)
         return;
-    local_follow_door(self);
     keys_tell(self);
     clients_polled(self->port.clients);
     if (now_ms >= self->look_ms) {
@@ -178,7 +312,12 @@ int front_new(front_t **out, const life_options_t *options, const guard_t *guard
     door_open(&self->door, NULL, options->log);
     snprintf(self->local_path, sizeof self->local_path, "%s/" LOCAL_SOCKET, options->home);
     (void) unlink(self->local_path); /* clients would take it for that of a node with a key */
-    int rc = front_listen(self, detail, detail_size);
+    pressure_open(&self->pressure, options->memory_bytes);
+    int rc = crowd_new(&self->crowd, connection_user, self);
+    if (rc == 0)
+        rc = loop_each_turn(loop, front_idle, front_deadline, self);
+    if (rc == 0)
+        rc = front_listen(self, detail, detail_size);
     if (rc == 0 && guard->keys.node.count)
         rc = local_listen(self, detail, detail_size);
     if (rc == 0 && inproc)
@@ -203,8 +342,10 @@ void front_destroy(front_t **self_p) {
     if (!self)
         return;
     (void) unlink(self->local_path);
-    door_close(&self->door);
+    door_leave(self);
     entrance_close(self, &self->port);
     entrance_close(self, &self->local);
+    pressure_close(&self->pressure);
+    crowd_destroy(&self->crowd);
     free(self);
 }

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/gateway/envelope.h"
 #include "broker/error.h"
+#include "broker/message/share.h"
 
 /* Clients are forgotten, when nothing is under way to them, each time this many have come. */
 #define SWEEP_CLIENTS 64u
@@ -17,9 +17,12 @@ struct outgoing {
     zhashx_t *clients; /* client_t by itself */
     size_t sweep_at;
     size_t bytes_most;
+    size_t counted_bytes; /* smaller messages are not counted */
 };
 
+/* A connection, by its routing id; or a user, by its id and its kind of sender. */
 typedef struct client {
+    bool is_user;
     outgoing_t *outgoing;
     atomic_uint refs; /* of `clients` and of each message */
     atomic_size_t bytes;
@@ -27,7 +30,7 @@ typedef struct client {
 } client_t;
 
 typedef struct letter {
-    client_t *client;
+    client_t *client, *user;
     payload_t *bytes;
     atomic_size_t size; /* written last and read first: this hands it from thread to thread */
 } letter_t;
@@ -58,6 +61,8 @@ static void letter_release(void *data, void *hint) {
     size_t size = atomic_load(&self->size);
     atomic_fetch_sub(&self->client->bytes, size);
     atomic_fetch_sub(&self->client->outgoing->bytes, size);
+    atomic_fetch_sub(&self->user->bytes, size);
+    client_unref(self->user);
     client_unref(self->client);
     letter_free(self);
 }
@@ -71,6 +76,8 @@ static size_t client_hash(const void *key) {
 
 static int client_compare(const void *a, const void *b) {
     const client_t *one = a, *other = b;
+    if (one->is_user != other->is_user)
+        return one->is_user ? 1 : -1;
     return routing_id_compare(one->id.data, one->id.size, other->id.data, other->id.size);
 }
 
@@ -85,16 +92,15 @@ static void sweep(outgoing_t *self) {
     self->sweep_at = 2 * zhashx_size(self->clients) + SWEEP_CLIENTS;
 }
 
-static client_t *client_get(outgoing_t *self, slice_t id) {
-    client_t key = {.id = id};
+static client_t *client_get(outgoing_t *self, bool is_user, slice_t id) {
+    client_t key = {.is_user = is_user, .id = id};
     client_t *client = zhashx_lookup(self->clients, &key);
     if (client)
         return client;
-    if (zhashx_size(self->clients) >= self->sweep_at)
-        sweep(self);
     client = malloc(sizeof *client + id.size);
     if (!client)
         return NULL;
+    client->is_user = is_user;
     client->outgoing = self;
     client->id = (slice_t){memcpy(client + 1, id.data, id.size), id.size};
     atomic_init(&client->refs, 1);
@@ -109,9 +115,20 @@ static client_t *client_get(outgoing_t *self, slice_t id) {
 
 /* ---- messages ---- */
 
-static bool fits(atomic_size_t *under_way, size_t size, size_t most) {
-    size_t bytes = atomic_load(under_way);
-    return bytes == 0 || bytes + size <= most;
+/* What a message of `size` bytes counts as; 0: it has to wait. None counts as more than a quarter of
+ * the pool, so that it leaves room for other users; of the very large ones a user has only one. */
+static size_t charge(outgoing_t *self, sender_kind_t kind, client_t *client, client_t *user,
+                     size_t size) {
+    size_t own = atomic_load(&client->bytes), quarter = self->bytes_most / 4;
+    pool_use_t use = {self->bytes_most, atomic_load(&self->bytes), atomic_load(&user->bytes)};
+    if (own == 0 && size < OUTGOING_LARGE_BYTES)
+        return size;
+    if (own != 0 && own + size > OUTGOING_CLIENT_BYTES)
+        return 0;
+    if (size > 2 * quarter && use.held >= quarter)
+        return 0;
+    size = size < quarter ? size : quarter;
+    return share_allows(kind, use, size) ? size : 0;
 }
 
 static int plain_message(slice_t payload, zmq_msg_t *out) {
@@ -122,31 +139,38 @@ static int plain_message(slice_t payload, zmq_msg_t *out) {
     return 0;
 }
 
-int outgoing_message(outgoing_t *self, slice_t id, slice_t payload, payload_t *holder,
+int outgoing_message(outgoing_t *self, const envelope_t *to, slice_t payload, payload_t *holder,
                      zmq_msg_t *out) {
-    if (payload.size < OUTGOING_LARGE_BYTES)
+    if (payload.size < self->counted_bytes)
         return plain_message(payload, out);
-    client_t *client = client_get(self, id);
-    if (!client)
+    if (zhashx_size(self->clients) >= self->sweep_at)
+        sweep(self);
+    const uint64_t user_id[] = {to->sender.kind, to->user};
+    client_t *client = client_get(self, false, (slice_t){to->bytes + 2, to->id_size});
+    client_t *user = client_get(self, true, (slice_t){(const uint8_t *) user_id, sizeof user_id});
+    if (!client || !user)
         return DRAX_ENOMEM;
-    if (!fits(&client->bytes, payload.size, OUTGOING_CLIENT_BYTES) ||
-        !fits(&self->bytes, payload.size, self->bytes_most))
+    size_t size = charge(self, to->sender.kind, client, user, payload.size);
+    if (!size)
         return DRAX_EAGAIN;
     letter_t *letter = malloc(sizeof *letter);
     if (!letter)
         return DRAX_ENOMEM;
     letter->client = client;
+    letter->user = user;
     letter->bytes = holder ? payload_ref(holder) : payload_copy(payload.data, payload.size);
     /* ZeroMQ takes the bytes as writable, and does not write to them. */
     void *data = (void *) (uintptr_t) payload_data(letter->bytes);
-    atomic_store(&letter->size, payload.size);
+    atomic_store(&letter->size, size);
     if (!data || zmq_msg_init_data(out, data, payload.size, letter_release, letter) != 0) {
         letter_free(letter);
         return DRAX_ENOMEM;
     }
     atomic_fetch_add(&client->refs, 1);
-    atomic_fetch_add(&client->bytes, payload.size);
-    atomic_fetch_add(&self->bytes, payload.size);
+    atomic_fetch_add(&user->refs, 1);
+    atomic_fetch_add(&client->bytes, size);
+    atomic_fetch_add(&user->bytes, size);
+    atomic_fetch_add(&self->bytes, size);
     return 0;
 }
 
@@ -159,7 +183,7 @@ int outgoing_new(outgoing_t **out) {
         return DRAX_ENOMEM;
     atomic_init(&self->refs, 1);
     self->sweep_at = SWEEP_CLIENTS;
-    self->bytes_most = OUTGOING_ALL_BYTES;
+    outgoing_bound(self, OUTGOING_ALL_BYTES);
     self->clients = zhashx_new();
     if (!self->clients) {
         outgoing_destroy(out);
@@ -174,6 +198,8 @@ int outgoing_new(outgoing_t **out) {
 
 void outgoing_bound(outgoing_t *self, size_t bytes) {
     self->bytes_most = bytes;
+    self->counted_bytes =
+        bytes < OUTGOING_ALL_BYTES ? OUTGOING_COUNTED_BYTES : OUTGOING_LARGE_BYTES;
 }
 
 void outgoing_destroy(outgoing_t **self_p) {

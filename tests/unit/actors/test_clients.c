@@ -347,8 +347,8 @@ static void what_has_a_holder_is_shared_until_it_has_left(void **state) {
     zmq_msg_t message;
     payload_t *holder = payload_wrap(bytes, sizeof bytes, release_count, &released);
     assert_int_equal(outgoing_new(&outgoing), 0);
-    slice_t id = {bytes, 1};
-    assert_int_equal(outgoing_message(outgoing, id, payload_slice(holder), holder, &message), 0);
+    const envelope_t to = {0};
+    assert_int_equal(outgoing_message(outgoing, &to, payload_slice(holder), holder, &message), 0);
     assert_ptr_equal(zmq_msg_data(&message), bytes);
     payload_unref(&holder);
     assert_int_equal(released, 0);

@@ -1,0 +1,91 @@
+"""Under a memory limit, one user's largest loads do not end the gateway, and a second user's small
+puts succeed. The node is only told the limit (memory_limit.c)."""
+
+import os
+import time
+import unittest
+from collections.abc import Callable
+
+from harness import put_until_done
+from keyed import KeyedTestCase, key_give
+from watching import Watcher
+from wire import Client, request_pack
+
+LIMIT_BYTES = int(os.environ.get("DRAX_GATEWAY_LIMIT_MIB", "512")) << 20
+TIMEOUT_S = 60
+LOAD_S = 2
+CONNECTIONS = 200
+LARGE = bytes(1_500_000)
+
+
+class GatewayMemory(KeyedTestCase):
+    count = 0
+
+    def setUp(self) -> None:
+        super().setUp()
+        env = {
+            "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
+            "DRAX_MEMORY_LIMIT_BYTES": str(LIMIT_BYTES),
+            "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=4:verify_asan_link_order=0",
+        }
+        self.first = key_give(self.node(start=False, env=env), self.key_file).start()
+        put_until_done(self.first, "app/large", LARGE, TIMEOUT_S)
+        self.gateway = self.first.pid_of("gateway")
+        self.heavy = self.user(write=["app"])
+        self.other = self.connect(self.user(write=["other"]))
+
+    def other_is_served(self, seconds: float) -> None:
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            self.other.call("put", "other/k", "v")
+        self.assertEqual(self.first.pid_of("gateway"), self.gateway)
+
+    def each_connection(self, act: Callable[[Client], object], **options: int) -> None:
+        clients = [self.connect(self.heavy, **options) for _ in range(CONNECTIONS)]
+        for client in clients:
+            client.call("ping")
+        for client in clients:
+            act(client)
+
+    def test_every_watch_and_poll_hears_a_large_change(self) -> None:
+        start = {"from": self.first.call("put", "app/config", "")["index"] + 1}
+        watchers = [Watcher(self.first.addr, **self.heavy.keys) for _ in range(CONNECTIONS)]
+        polls = []
+        for watcher in watchers:
+            self.addCleanup(watcher.close)
+            polls.append(watcher.send("watch", "app/config", wait_ms=600000, **start))
+            for _ in range(4):
+                watcher.watch("watch", "app/config", **start)
+        value = LARGE[:200_000]
+        self.first.call("put", "app/config", value)
+        self.other_is_served(0.2)
+        for watcher, poll in zip(watchers, polls):
+            self.assertEqual(watcher.answer(poll, TIMEOUT_S)["events"][0]["value"], value)
+            for _ in range(4):
+                while not (events := watcher.note(TIMEOUT_S)["events"]):
+                    pass
+                self.assertEqual(events[0]["value"], value)
+        self.other_is_served(0)
+
+    def test_many_connections_send_large_requests(self) -> None:
+        put = request_pack(1, "put", ["app/large", LARGE])
+
+        def send(client: Client) -> None:
+            client.socket.send(put, copy=False)
+
+        self.each_connection(send)
+        self.other_is_served(LOAD_S)
+
+    def test_many_connections_do_not_read_their_answers(self) -> None:
+        def ask(client: Client) -> None:
+            for _ in range(8):
+                client.send("get", "app/large")
+
+        self.first.call("put", "other/large", LARGE)
+        self.each_connection(ask, RCVHWM=1, RCVBUF=4096)
+        self.other_is_served(LOAD_S)
+        self.assertEqual(self.other.call("get", "other/large")["value"], LARGE)
+
+
+if __name__ == "__main__":
+    unittest.main()
