@@ -91,6 +91,8 @@ void doctor_judge(doctor_t *self) {
                     "read the nodes' logs");
     for (size_t i = 0; (member = doctor_member(self->report, i)); i++)
         doctor_member_judge(self, member);
+    for (size_t i = 0; (member = doctor_member(self->report, i)); i++)
+        doctor_pools_judge(self, member);
     if (tally.voters && tally.voters % 2 == 0)
         doctor_find(self, "voters", NULL,
                     "an even number: %zu voters survive no more failures than %zu. Add a node, or "

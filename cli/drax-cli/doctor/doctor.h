@@ -24,6 +24,8 @@ typedef struct doctor {
 void doctor_judge(doctor_t *self);
 /* Those about one member (member.c). */
 void doctor_member_judge(doctor_t *self, const json_t *member);
+/* Those about the pools that users share at one member (pools.c). */
+void doctor_pools_judge(doctor_t *self, const json_t *member);
 
 /* Adds one, and lends it; `member` may be NULL (findings.c, and so the rest). */
 json_t *doctor_find(doctor_t *self, const char *kind, const json_t *member, const char *format, ...)

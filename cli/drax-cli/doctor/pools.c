@@ -1,0 +1,52 @@
+/* pools.c: findings about the pools that the users of a node share. Only administrators are told
+ * about them in `status`. */
+#include <string.h>
+
+#include "cli/drax-cli/doctor/doctor.h"
+
+/* Was the pool full in the first report too? A moment's burst is no finding. */
+static bool was_full(const doctor_t *self, const json_t *member, const char *name) {
+    const json_t *before = NULL;
+    for (size_t i = 0; (before = doctor_member(self->before, i)); i++)
+        if (survey_number(before, "id") == survey_number(member, "id"))
+            break;
+    const json_t *pools = survey_field(before, "status.pools");
+    for (size_t i = 0; i < json_array_size(pools); i++)
+        if (survey_is(json_array_get(pools, i), "pool", name))
+            return survey_number(json_array_get(pools, i), "full") != 0;
+    return false;
+}
+
+static void pool_find(doctor_t *self, const json_t *member, const json_t *pool) {
+    const char *user = survey_text(pool, "user"), *name = survey_text(pool, "pool");
+    long long held = survey_number(pool, "held"), size = survey_number(pool, "size");
+    if (strcmp(user, "@anybody") == 0)
+        doctor_find(self, "pool", member,
+                    "clients hold %lld of its %lld %s and are refused more. Look for a client that "
+                    "leaks them; with authentication enabled, each user has its own share",
+                    held, size, name);
+    else if (strcmp(user, "@unknown") == 0)
+        doctor_find(self, "pool", member,
+                    "clients that have sent no request, or whose key no user has, hold %lld of its "
+                    "%lld %s. Find them by their addresses (ss -tn), and stop them",
+                    held, size, name);
+    else if (user[0] == '@')
+        doctor_find(self, "pool", member,
+                    "the administrator %s holds %lld of its %lld %s and is refused more. Look for "
+                    "a client that leaks them",
+                    user, held, size, name);
+    else
+        doctor_find(self, "pool", member,
+                    "user %s holds %lld of its %lld %s and is refused more. Fix that client, or "
+                    "end its load: drax-cli user remove %s",
+                    user, held, size, name, user);
+}
+
+void doctor_pools_judge(doctor_t *self, const json_t *member) {
+    const json_t *pools = survey_field(member, "status.pools");
+    for (size_t i = 0; i < json_array_size(pools); i++) {
+        const json_t *pool = json_array_get(pools, i);
+        if (survey_number(pool, "full") && was_full(self, member, survey_text(pool, "pool")))
+            pool_find(self, member, pool);
+    }
+}
