@@ -107,11 +107,12 @@ static int page_lowest(slice_t page, unsigned *lowest) {
 
 /* The lowest answer in the pages beyond `page`, however far; *seq 0: there is none. */
 static int lowest_seek(state_t *self, slice_t client, uint64_t page, uint64_t *seq) {
-    record_key_t key;
+    record_key_t key, prefix;
     merge_t walk;
+    record_key_session(&prefix, client);
     record_key_answers(&key, client, page + 1);
     *seq = 0;
-    int rc = state_walk(self, &walk);
+    int rc = state_walk_prefix(self, &walk, record_key(&prefix));
     if (rc)
         return rc;
     rc = merge_seek(&walk, record_key(&key));
@@ -150,7 +151,9 @@ static int page_leave(state_t *self, const record_key_t *key, const found_t *at,
     return at->node ? 0 : state_pair_put(self, at, record_key(key), at->value);
 }
 
-int answer_drop(state_t *self, slice_t client, uint64_t seq, uint64_t *next) {
+int answer_drop(state_t *self, slice_t client, const session_t *session, uint64_t *next,
+                size_t *bytes) {
+    const uint64_t seq = session->low;
     record_key_t key;
     found_t at;
     answer_t answer;
@@ -171,6 +174,7 @@ int answer_drop(state_t *self, slice_t client, uint64_t seq, uint64_t *next) {
         rc = usage_answer_change(self, client, answer.outcome.size, -1);
     if (rc == 0 && answer.code == ANSWER_APART)
         rc = state_pair_delete(self, &at, record_key(&key));
-    *next = page * ANSWERS_PAGE + above;
-    return rc || above < ANSWERS_PAGE ? rc : lowest_find(self, client, page, next);
+    *bytes = answer.code == ANSWER_APART ? answer.outcome.size : 0;
+    *next = above < ANSWERS_PAGE ? page * ANSWERS_PAGE + above : 0;
+    return rc || *next || session->count == 1 ? rc : lowest_find(self, client, page, next);
 }

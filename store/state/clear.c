@@ -13,9 +13,8 @@
 /* Gathers what the grave holds of the next `most` pairs. `*more`: there are pairs behind them. */
 static int held_gather(state_t *self, grave_t *grave, size_t most, merge_t *walk, merge_t *users,
                        bool *more) {
-    slice_t prefix = record_key(&grave->prefix);
     int rc = merge_seek(walk, record_key(&grave->next));
-    while (rc == 0 && walk->valid && key_prefixed(walk->key, prefix)) {
+    while (rc == 0 && walk->valid) {
         const merge_t *at = grave->lease ? users : walk;
         if (most-- == 0 || self->pairs.size > CLEAR_BYTES) {
             *more = true;
@@ -37,7 +36,7 @@ static int pairs_gather(state_t *self, grave_t *grave, size_t most, bool *more) 
     merge_t walk, users = {0}; /* the second for a lease alone */
     *more = false;
     buffer_reset(&self->pairs);
-    int rc = state_walk(self, &walk);
+    int rc = state_walk_prefix(self, &walk, record_key(&grave->prefix));
     if (rc)
         return rc;
     rc = grave->lease ? state_walk(self, &users) : 0;
@@ -73,8 +72,7 @@ int state_clear(state_t *self, size_t most) {
         self->failed = grave_clear(self, self->graves.items[0], now);
         self->cleared = true;
         most -= now;
-        if (most && self->busy)
-            self->busy(self->busy_hint);
+        (void) budget_effort(&self->budget, (uint64_t) now * EFFORT_LOOKUP_BYTES);
     }
     return self->failed;
 }

@@ -31,7 +31,9 @@ int expiry_remove(state_t *self, due_kind_t kind, uint64_t due_ms, const record_
 
 /* Stands the walk at the first due record of a kind; `valid` is false when there is nothing. */
 static int due_seek(const state_t *self, merge_t *walk, due_kind_t kind) {
-    uint8_t from[9] = {kind == DUE_KEY ? PREFIX_DUE : PREFIX_LEASE_DUE};
+    static const uint8_t prefixes[] = {[DUE_KEY] = PREFIX_DUE, [DUE_LEASE] = PREFIX_LEASE_DUE};
+    uint8_t from[9] = {prefixes[kind]};
+    merge_bound_prefix(walk, (slice_t){&prefixes[kind], 1});
     be64_write(from + 1, self->dues[kind].first_ms);
     return merge_seek(walk, (slice_t){from, sizeof from});
 }
@@ -163,6 +165,7 @@ static int items_add(state_t *self, due_kind_t kind, size_t bound, items_t *item
     for (size_t i = 0; rc == 0 && i < gathered && items->cost < bound; i++) {
         slice_t bytes = {at + 4, be32_read(at)};
         items->cost += kind == DUE_KEY;
+        (void) budget_effort(&self->budget, EFFORT_LOOKUP_BYTES);
         rc = kind == DUE_KEY ? key_add(self, bytes, &items->count)
                              : lease_add(self, be64_read(bytes.data), items);
         at += 4 + bytes.size;

@@ -31,10 +31,15 @@ static void named_set(state_t *self, const history_reader_t *record) {
     self->named.index = record ? record->index : 0;
 }
 
+static int history_walk(state_t *self, merge_t *out) {
+    static const uint8_t prefix[] = {PREFIX_HISTORY};
+    return state_walk_prefix(self, out, (slice_t){prefix, sizeof prefix});
+}
+
 /* The record the walk stands at. DRAX_ENOTFOUND: it is past them. */
 static int record_read(merge_t *walk, history_reader_t *out) {
     uint64_t first;
-    if (!walk->valid || walk->key.data[0] != PREFIX_HISTORY)
+    if (!walk->valid)
         return DRAX_ENOTFOUND;
     int rc = history_key_parse(walk->key, &first);
     if (rc == 0)
@@ -160,7 +165,7 @@ int history_load(state_t *self) {
     static const uint8_t end[] = {PREFIX_HISTORY + 1};
     history_reader_t record;
     merge_t walk;
-    int rc = state_walk(self, &walk);
+    int rc = history_walk(self, &walk);
     if (rc)
         return rc;
     rc = merge_seek_before(&walk, (slice_t){end, sizeof end});
@@ -190,7 +195,7 @@ static int outlived_gather(state_t *self, uint64_t limit, uint64_t *count,
     merge_t walk;
     *count = 0;
     buffer_reset(&self->pairs);
-    int rc = state_walk(self, &walk);
+    int rc = history_walk(self, &walk);
     if (rc)
         return rc;
     rc = oldest_read(&walk, self->oldest.first, oldest);
@@ -199,6 +204,7 @@ static int outlived_gather(state_t *self, uint64_t limit, uint64_t *count,
         be64_write(first, oldest->first);
         buffer_append(&self->pairs, first, sizeof first);
         ++*count;
+        (void) budget_effort(&self->budget, LIMIT_KEY_COST_BYTES + walk.size);
         rc = merge_next(&walk);
         if (rc == 0)
             rc = record_read(&walk, oldest);
@@ -246,7 +252,7 @@ static int named_copy(state_t *self, const history_source_t *source, history_wri
     history_reader_t record;
     slice_t payload;
     merge_t walk;
-    int rc = state_walk(self, &walk);
+    int rc = history_walk(self, &walk);
     if (rc)
         return rc;
     rc = oldest_read(&walk, self->named.first, &record);
@@ -265,7 +271,7 @@ static int named_copy(state_t *self, const history_source_t *source, history_wri
 static int named_next(state_t *self, uint64_t from) {
     history_reader_t record = {.index = 0};
     merge_t walk;
-    int rc = state_walk(self, &walk);
+    int rc = history_walk(self, &walk);
     if (rc)
         return rc;
     rc = oldest_read(&walk, from, &record);
@@ -304,7 +310,7 @@ int state_history_settle(state_t *self, uint64_t upto, size_t bytes,
 static int unreadable_gather(state_t *self, uint64_t first, history_reader_t *oldest) {
     merge_t walk;
     buffer_reset(&self->pairs);
-    int rc = state_walk(self, &walk);
+    int rc = history_walk(self, &walk);
     if (rc)
         return rc;
     rc = oldest_read(&walk, self->oldest.first, oldest);
@@ -312,6 +318,7 @@ static int unreadable_gather(state_t *self, uint64_t first, history_reader_t *ol
         uint8_t revision[8];
         be64_write(revision, oldest->first);
         buffer_append(&self->pairs, revision, sizeof revision);
+        (void) budget_effort(&self->budget, LIMIT_KEY_COST_BYTES + walk.size);
         rc = merge_next(&walk);
         if (rc == 0)
             rc = record_read(&walk, oldest);
@@ -419,7 +426,7 @@ int state_history(state_t *self, const history_query_t *query, const history_sou
     if (query->from < state_history_first(self))
         return DRAX_ECOMPACTED;
     merge_t walk;
-    int rc = state_walk(self, &walk);
+    int rc = history_walk(self, &walk);
     if (rc)
         return rc;
     rc = records_take(&walk, query, source, &self->budget, out, page);

@@ -363,8 +363,10 @@ int answer_outcome_load(state_t *self, slice_t client, uint64_t seq, answer_t *a
 /* Keeps an answer where none is; no higher seq than `highest` was ever kept before. */
 int answer_add(state_t *self, slice_t client, uint64_t seq, const answer_t *answer,
                uint64_t highest);
-/* Forgets the lowest answer, which is that of `seq`; *next is the lowest after it, 0: none. */
-int answer_drop(state_t *self, slice_t client, uint64_t seq, uint64_t *next);
+/* Forgets the session's lowest answer; *next is the lowest after it, 0: none. `*bytes`: the size of
+ * its outcome, if that stood apart. */
+int answer_drop(state_t *self, slice_t client, const session_t *session, uint64_t *next,
+                size_t *bytes);
 
 /* ---- leases (lease.c) ---- */
 

@@ -10,12 +10,12 @@
 /* Is there a record of this kind under a bare name? Shorter names come first. */
 static int bare_look(state_t *self, uint8_t prefix, bool *found) {
     merge_t walk;
-    int rc = state_walk(self, &walk);
+    int rc = state_walk_prefix(self, &walk, (slice_t){&prefix, 1});
     if (rc)
         return rc;
     rc = merge_seek(&walk, (slice_t){&prefix, 1});
-    *found |= rc == 0 && walk.valid && walk.key.size > 1 && walk.key.data[0] == prefix &&
-              walk.key.data[1] <= LIMIT_CLIENT_ID_BYTES;
+    *found |=
+        rc == 0 && walk.valid && walk.key.size > 1 && walk.key.data[1] <= LIMIT_CLIENT_ID_BYTES;
     merge_close(&walk);
     return rc;
 }

@@ -23,6 +23,7 @@
 #include "store/hash.h"
 
 #define STEP_MS 60000u
+#define SWEEP_BYTES (4u << 20) /* of outcomes that one entry forgets: each is read for the digest */
 #define OTHER_REQUEST_TEXT "this client used this seq for another request"
 #define HASHED_NUMBERS 7u
 
@@ -152,10 +153,10 @@ static int session_save(state_t *self, slice_t client, const found_t *at, const 
     return rc;
 }
 
-/* Forgets the lowest answer. */
-static int lowest_drop(state_t *self, slice_t client, session_t *session) {
+/* Forgets the lowest answer. `*bytes`: as of answer_drop. */
+static int lowest_drop(state_t *self, slice_t client, session_t *session, size_t *bytes) {
     uint64_t next;
-    int rc = answer_drop(self, client, session->low, &next);
+    int rc = answer_drop(self, client, session, &next, bytes);
     if (rc)
         return rc;
     session->count--;
@@ -308,7 +309,8 @@ int session_end(state_t *self, session_use_t *use, const outcome_t *outcome) {
         session.high = use->seq;
     session.count++;
     if (session.count > SESSION_ANSWERS) {
-        rc = lowest_drop(self, use->client, &session);
+        size_t bytes;
+        rc = lowest_drop(self, use->client, &session, &bytes);
         if (rc)
             return rc;
     }
@@ -326,49 +328,76 @@ int session_settle(state_t *self, const waiter_t *waiter, const outcome_t *outco
 
 /* ---- forgetting ---- */
 
-/* The client longest unused; `client` has size 0 when there is none. Its bytes go to `scratch`. */
-static int oldest_find(state_t *self, uint8_t *scratch, slice_t *client, uint64_t *used_ms) {
-    static const uint8_t first[] = {PREFIX_USED};
+/* What one entry may still forget. */
+typedef struct sweep {
+    size_t clients, answers;
+    size_t bytes; /* of outcomes; the answer that uses them up is the last */
+} sweep_t;
+
+/* Gathers the clients that have been idle longest into self->pairs, each as its size and bytes. The
+ * search begins where the last one found its first client. */
+static int idle_gather(state_t *self, size_t most) {
+    static const uint8_t prefix[] = {PREFIX_USED};
+    const uint64_t idle_ms = STEP_MS + SESSION_IDLE_MS;
+    uint8_t from[9] = {PREFIX_USED};
     merge_t walk;
-    *client = (slice_t){scratch, 0};
-    int rc = state_walk(self, &walk);
+    be64_write(from + 1, self->sweep_ms > idle_ms ? self->sweep_ms - idle_ms : 0);
+    buffer_reset(&self->pairs);
+    int rc = state_walk_prefix(self, &walk, (slice_t){prefix, sizeof prefix});
     if (rc)
         return rc;
-    rc = merge_seek(&walk, (slice_t){first, sizeof first});
-    if (rc == 0 && walk.valid && walk.key.data[0] == PREFIX_USED) {
-        slice_t found;
-        rc = record_key_used_parse(walk.key, used_ms, &found);
-        if (rc == 0) {
-            memcpy(scratch, found.data, found.size);
-            client->size = found.size;
-        }
+    self->sweep_ms = UINT64_MAX;
+    for (rc = merge_seek(&walk, (slice_t){from, sizeof from}); rc == 0 && walk.valid;
+         rc = merge_next(&walk)) {
+        slice_t client;
+        uint64_t used_ms;
+        rc = record_key_used_parse(walk.key, &used_ms, &client);
+        if (rc == 0 && self->sweep_ms == UINT64_MAX)
+            self->sweep_ms = used_ms + idle_ms;
+        if (rc || self->meta.time_ms < used_ms + idle_ms)
+            break;
+        buffer_append(&self->pairs, &(uint8_t){(uint8_t) client.size}, 1);
+        buffer_append(&self->pairs, client.data, client.size);
+        if (--most == 0)
+            break;
     }
     merge_close(&walk);
-    return rc;
+    return rc == 0 && self->pairs.failed ? DRAX_ENOMEM : rc;
+}
+
+static bool sweep_goes_on(const sweep_t *sweep) {
+    return sweep->answers && sweep->bytes;
+}
+
+/* Forgets the client's answers from the lowest on, and with the last one the client. */
+static int idle_forget(state_t *self, slice_t client, sweep_t *sweep) {
+    found_t at;
+    session_t was;
+    bool exists;
+    int rc = session_load(self, client, &at, &was, &exists);
+    if (rc == 0 && !exists)
+        rc = DRAX_ECORRUPT; /* a used record without its session */
+    session_t session = was;
+    for (; rc == 0 && session.count && sweep_goes_on(sweep); sweep->answers--) {
+        size_t bytes = 0;
+        rc = lowest_drop(self, client, &session, &bytes);
+        sweep->bytes -= bytes < sweep->bytes ? bytes : sweep->bytes;
+        (void) budget_effort(&self->budget, EFFORT_LOOKUP_BYTES + bytes);
+    }
+    return rc ? rc : session_save(self, client, &at, &was, session.count ? &session : NULL);
 }
 
 int session_sweep(state_t *self) {
     if (self->meta.time_ms < self->sweep_ms)
         return 0;
-    uint8_t scratch[RECORD_CLIENT_BYTES];
-    slice_t client;
-    uint64_t used_ms = 0;
-    int rc = oldest_find(self, scratch, &client, &used_ms);
-    if (rc)
-        return rc;
-    self->sweep_ms = client.size ? used_ms + STEP_MS + SESSION_IDLE_MS : UINT64_MAX;
-    if (self->meta.time_ms < self->sweep_ms)
-        return 0;
-    found_t at;
-    session_t was;
-    bool exists;
-    rc = session_load(self, client, &at, &was, &exists);
-    if (rc == 0 && !exists)
-        rc = DRAX_ECORRUPT; /* a used record without its session */
-    session_t session = was;
-    for (size_t i = 0; rc == 0 && i < SESSION_SWEEP && session.count; i++)
-        rc = lowest_drop(self, client, &session);
-    if (rc)
-        return rc;
-    return session_save(self, client, &at, &was, session.count ? &session : NULL);
+    sweep_t sweep = {1, SESSION_SWEEP, SIZE_MAX};
+    if (state_bounded(self)) /* as many as an entry can add, so that forgetting keeps up */
+        sweep = (sweep_t){LIMIT_BLOCK_COMMANDS, LIMIT_BLOCK_COMMANDS, SWEEP_BYTES};
+    int rc = idle_gather(self, sweep.clients);
+    for (size_t at = 0; rc == 0 && at < self->pairs.size && sweep_goes_on(&sweep);) {
+        slice_t client = {self->pairs.data + at + 1, self->pairs.data[at]};
+        rc = idle_forget(self, client, &sweep);
+        at += 1 + client.size;
+    }
+    return rc;
 }

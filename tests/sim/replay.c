@@ -34,6 +34,7 @@ struct replay {
     model_t *model;
     sessions_t *sessions;
     uint64_t applied, time_ms;
+    uint64_t level;      /* the cluster version */
     uint64_t *revisions; /* by index, from 0 */
     size_t revision_capacity;
     gateway_blocks_t *blocks;
@@ -295,7 +296,9 @@ void replay_entry(replay_t *self, const entry_t *entry) {
         self->time_ms = entry->time_ms;
     if (entry->kind == ENTRY_BLOCK)
         block_apply(self, entry);
-    sessions_sweep(self->sessions, self->time_ms);
+    if (entry->kind == ENTRY_CONFIG && entry->config)
+        self->level = entry->config->level;
+    sessions_sweep(self->sessions, self->time_ms, self->level >= LEVEL_BOUNDS);
     self->revisions = array_room(self->revisions, &self->revision_capacity, self->applied + 1,
                                  sizeof *self->revisions);
     self->revisions[self->applied] = model_revision(self->model);

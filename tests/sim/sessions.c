@@ -9,6 +9,7 @@
 #define SILENT_MS 3600000u
 #define KEPT_ANSWERS 1024u
 #define SWEPT_ANSWERS 64u
+#define SWEPT_MANY_ANSWERS 4096u
 
 typedef struct kept {
     uint64_t seq;
@@ -235,22 +236,31 @@ void sessions_settle(sessions_t *self, uint64_t waiter, uint64_t time_ms, const 
         answer_keep(self, name, time_ms, &kept);
 }
 
-void sessions_sweep(sessions_t *self, uint64_t time_ms) {
+/* Takes up to `*answers` from the client that has been silent longest. False: none is silent for
+ * long enough. */
+static bool silent_forget(sessions_t *self, uint64_t time_ms, size_t *answers) {
     if (time_ms < self->sweep_ms)
-        return;
+        return false;
     size_t oldest = 0;
     for (size_t i = 1; i < self->count; i++)
         if (self->clients[i].used_ms < self->clients[oldest].used_ms)
             oldest = i;
     client_t *client = self->count ? &self->clients[oldest] : NULL;
     self->sweep_ms = client ? client->used_ms + MINUTE_MS + SILENT_MS : UINT64_MAX;
-    if (time_ms < self->sweep_ms)
-        return;
-    for (size_t i = 0; i < SWEPT_ANSWERS && client->count; i++)
+    if (!client || time_ms < self->sweep_ms)
+        return false;
+    for (; *answers && client->count; --*answers)
         lowest_forget(client);
     if (client->count)
-        return;
+        return true;
     free(client->kept);
     self->count--;
     memmove(client, client + 1, (self->count - oldest) * sizeof *client);
+    return true;
+}
+
+void sessions_sweep(sessions_t *self, uint64_t time_ms, bool many) {
+    size_t answers = many ? SWEPT_MANY_ANSWERS : SWEPT_ANSWERS;
+    while (silent_forget(self, time_ms, &answers) && many && answers)
+        continue;
 }

@@ -28,7 +28,9 @@ void sessions_settle(sessions_t *self, uint64_t waiter, uint64_t time_ms, const 
 void sessions_keep(sessions_t *self, const request_t *request, uint64_t time_ms,
                    const reply_t *answer);
 /* After each entry of the log: the client that has been silent longest loses its lowest 64 answers
- * once it has been silent for an hour, counted in whole minutes. */
-void sessions_sweep(sessions_t *self, uint64_t time_ms);
+ * once it has been silent for an hour, counted in whole minutes. With `many` (cluster version 2),
+ * such clients lose 4,096 answers in all. Simulated answers are too small to reach the limit of
+ * 4 MiB that also holds then. */
+void sessions_sweep(sessions_t *self, uint64_t time_ms, bool many);
 
 #endif

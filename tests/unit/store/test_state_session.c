@@ -177,13 +177,76 @@ static void half_forgotten_sessions_are_safe(void **state) {
     assert_int_equal(state_revision(world->state), 100);
 }
 
+static void version_raise(world_t *world) {
+    config_t config = {.level = LEVEL_BOUNDS};
+    entry_t entry = {.index = state_applied(world->state) + 1,
+                     .term = 1,
+                     .time_ms = world->time_ms,
+                     .kind = ENTRY_CONFIG,
+                     .config = &config};
+    state_applied_t applied;
+    assert_int_equal(state_apply(world->state, &entry, &applied), 0);
+}
+
+/* Asks with a read, which neither uses the session nor gives the sweep another entry. */
+static bool client_known(world_t *world, unsigned number) {
+    char request[128];
+    snprintf(request, sizeof request,
+             "[0, 1, \"txn\", [[], [], [], {\"client\": \"c%05u\", \"seq\": 1}]]", number);
+    return strcmp(world_query(world, request), "INVALID_ARGUMENT") == 0;
+}
+
+static void an_entry_forgets_as_many_clients_as_one_can_add(void **state) {
+    world_t *world = *state;
+    const unsigned clients = LIMIT_BLOCK_COMMANDS + 3;
+    for (unsigned i = 0; i < clients; i++) {
+        char client[16];
+        snprintf(client, sizeof client, "c%05u", i);
+        put_with(world, client, 1);
+    }
+    world_flush(world);
+    world->time_ms += HOUR_MS + 120000;
+    world_apply(world, "nil"); /* before cluster version 2: one client */
+    assert_false(client_known(world, 0));
+    assert_true(client_known(world, 1));
+    version_raise(world);
+    assert_false(client_known(world, LIMIT_BLOCK_COMMANDS));
+    assert_true(client_known(world, LIMIT_BLOCK_COMMANDS + 1));
+    world_apply(world, "nil");
+    assert_false(client_known(world, clients - 1));
+}
+
+static void an_entry_forgets_few_large_answers(void **state) {
+    world_t *world = *state;
+    static char command[(256u << 10) + 64];
+    version_raise(world);
+    snprintf(command, sizeof command, "[0, 1, \"put\", [\"large\", \"%0*d\"]]", 256 << 10, 0);
+    world_apply(world, command);
+    for (unsigned i = 0; i < 18; i++) {
+        snprintf(command, sizeof command,
+                 "[0, 1, \"txn\", [[], [[\"get\", [\"large\"]], [\"put\", [\"k\", \"v\"]]], [], "
+                 "{\"client\": \"c%05u\", \"seq\": 1}]]",
+                 i);
+        world_apply(world, command);
+    }
+    world->time_ms += HOUR_MS + 120000;
+    world_apply(world, "nil");
+    assert_false(client_known(world, 15));
+    assert_true(client_known(world, 16));
+}
+
 int main(void) {
 #define WORLD_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
     const struct CMUnitTest tests[] = {
-        WORLD_TEST(repetitions_get_the_first_answer), WORLD_TEST(other_arguments_are_refused),
-        WORLD_TEST(the_last_answers_are_kept),        WORLD_TEST(gaps_do_not_cost_answers),
-        WORLD_TEST(clients_are_told_apart),           WORLD_TEST(idle_clients_are_forgotten),
+        WORLD_TEST(repetitions_get_the_first_answer),
+        WORLD_TEST(other_arguments_are_refused),
+        WORLD_TEST(the_last_answers_are_kept),
+        WORLD_TEST(gaps_do_not_cost_answers),
+        WORLD_TEST(clients_are_told_apart),
+        WORLD_TEST(idle_clients_are_forgotten),
         WORLD_TEST(half_forgotten_sessions_are_safe),
+        WORLD_TEST(an_entry_forgets_as_many_clients_as_one_can_add),
+        WORLD_TEST(an_entry_forgets_few_large_answers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
