@@ -28,8 +28,9 @@ set_property(TEST chaos_test_slow_disk APPEND PROPERTY
              ENVIRONMENT "DRAX_SLOW_DISK_SHIM=$<TARGET_FILE:drax_slow_disk>")
 
 drax_chaos_test(test_expensive 60)
+drax_chaos_test(test_gateway_memory 12)
 add_library(drax_memory_limit SHARED memory_limit.c)
 target_link_libraries(drax_memory_limit PRIVATE drax_options ${CMAKE_DL_LIBS})
-set_property(TEST chaos_test_expensive APPEND PROPERTY ENVIRONMENT
+set_property(TEST chaos_test_expensive chaos_test_gateway_memory APPEND PROPERTY ENVIRONMENT
              "DRAX_MEMORY_LIMIT_SHIM=$<TARGET_FILE:drax_memory_limit>"
              "DRAX_SANITIZED=$<BOOL:${DRAX_SANITIZE}>")
