@@ -30,7 +30,8 @@ void storage_damage_open(storage_actor_t *self) {
 static void damage_log(storage_actor_t *self, int rc) {
     char detail[LIMIT_PATH_BYTES + 128] = "";
     state_detail(self->state, detail, sizeof detail);
-    log_error(self->log, "this node's state is damaged: %s", detail[0] ? detail : error_text(rc));
+    const char *reason = rc == DRAX_ECORRUPT ? "its records contradict each other" : error_text(rc);
+    log_error(self->log, "this node's state is damaged: %s", detail[0] ? detail : reason);
 }
 
 int storage_rebuild_order(storage_actor_t *self) {

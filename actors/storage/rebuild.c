@@ -71,7 +71,8 @@ static int source_open(rebuild_t *rebuild, kv_t **out) {
     if (!rebuild->remains)
         return rc;
     home_state_path(scratch, self->home, self->current.number + 2);
-    return options->kv_remains(options->kv_hint, out, path, scratch);
+    rc = options->fs->mkdir(options->fs->self, scratch);
+    return rc ? rc : options->kv_remains(options->kv_hint, out, path, scratch);
 }
 
 static int state_copy(rebuild_t *rebuild, state_rebuilt_t *out) {

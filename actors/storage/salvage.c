@@ -27,11 +27,17 @@ static uint64_t nobody_boot(void *self, actor_t neighbour) {
 /* ---- the home ---- */
 
 static int kv_borrowed_open(void *hint, kv_t **out, const char *directory, bool create) {
-    return kv_leveldb_open_sized(out, directory, create, hint, &(kv_leveldb_sizes_t){0});
+    const kv_leveldb_sizes_t sizes = {.no_upkeep = true};
+    return kv_leveldb_open_sized(out, directory, create, hint, &sizes);
+}
+
+static int kv_borrowed_remains(void *hint, kv_t **out, const char *directory, const char *scratch) {
+    return kv_leveldb_open_remains(out, directory, scratch, hint);
 }
 
 static int kv_borrowed_cut(void *hint, const char *directory) {
-    return kv_leveldb_cut(hint, directory);
+    int rc = kv_leveldb_correct(hint, directory);
+    return rc ? rc : kv_leveldb_cut(hint, directory);
 }
 
 static int flush_turn(storage_actor_t *self, uint64_t now_ms) {
@@ -134,6 +140,7 @@ int storage_salvage(const char *home, const log_t *log,
                                        .log = log,
                                        .kv_open = kv_borrowed_open,
                                        .kv_cut = kv_borrowed_cut,
+                                       .kv_remains = kv_borrowed_remains,
                                        .kv_hint = &fs,
                                        .workers = WORKER_INLINE,
                                        .salvage = true};

@@ -254,9 +254,15 @@ static int leveldb_open(void *hint, kv_t **out, const char *directory, bool crea
     return kv_leveldb_open_sized(out, directory, create, fs_posix(), &sizes);
 }
 
+static int leveldb_remains(void *hint, kv_t **out, const char *directory, const char *scratch) {
+    (void) hint;
+    return kv_leveldb_open_remains(out, directory, scratch, fs_posix());
+}
+
 static int leveldb_cut(void *hint, const char *directory) {
     (void) hint;
-    return kv_leveldb_cut(fs_posix(), directory);
+    int rc = kv_leveldb_correct(fs_posix(), directory);
+    return rc ? rc : kv_leveldb_cut(fs_posix(), directory);
 }
 
 int storage_actor_new(storage_actor_t **out, const storage_options_t *options, char *detail,
@@ -270,6 +276,7 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
     if (!self->options.kv_open) {
         self->options.kv_open = leveldb_open;
         self->options.kv_cut = leveldb_cut;
+        self->options.kv_remains = leveldb_remains;
         self->options.kv_hint = self;
     }
     if (!self->options.keep_bytes)
