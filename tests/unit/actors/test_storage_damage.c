@@ -1,0 +1,787 @@
+/* test_storage_damage.c: sweeps over a storage actor with real LevelDB files and a compacted log.
+ *
+ * One sweep restarts at every step of a large deletion. The other flips bits in every file of a data
+ * directory: of a member with a healthy leader, of a node that is alone, and of one that is salvaged.
+ * The test plays raft's part, and the leader is a second storage actor. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <fcntl.h>
+#include <glob.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "actors/storage/internal.h"
+#include "actors/storage/salvage.h"
+#include "store/record/record.h"
+#include "tests/support/kv_helper.h"
+#include "tests/support/text_msgpack.h"
+#include "tests/unit/actors/fake_post.h"
+
+#define NODE 5U
+#define KEYS 300U
+#define LARGE_BYTES 70000
+#define SCRUB_MS 20000U
+#define FLIPS 3U /* in each file; DRAX_TEST_FLIPS asks for more */
+#define RESTARTS_MOST 3U
+#define PATH_BYTES 512U
+
+typedef struct node {
+    temp_dir_t home;
+    fake_post_t post;
+    storage_actor_t *storage;
+    const entries_t *entries; /* the cluster's log, all of it committed */
+    uint64_t now_ms, seq;
+    uint64_t last; /* of its own log */
+    unsigned restarts;
+} node_t;
+
+static const log_t quiet = {LOG_LEVEL_ERROR, "storage", log_nothing, NULL};
+static fs_t unsynced; /* no test here cuts the power, and syncs would take most of the time */
+static char damage_text[PATH_BYTES + 64]; /* what the sweep is at, for a failure's message */
+
+#define EXPECT(condition)                                                                          \
+    do {                                                                                           \
+        if (!(condition))                                                                          \
+            fail_msg("%s: not %s", damage_text, #condition);                                       \
+    } while (0)
+
+/* ---- the cluster's log ---- */
+
+static void log_push(entries_t *log, entry_t entry) {
+    entry.index = entry.time_ms = log->count + 1;
+    entry.term = 1;
+    assert_int_equal(entries_push(log, &entry), 0);
+    entry_clear(&entry);
+}
+
+static void log_members(entries_t *log, size_t count) {
+    config_t *config = calloc(1, sizeof *config);
+    *config = (config_t){.index = log->count + 1, .level = LEVEL_LAST, .count = count};
+    for (size_t i = 0; i < count; i++)
+        config->members[i] = (member_t){NODE + i, MEMBER_VOTER, "host:1", "host:2"};
+    log_push(log, (entry_t){.kind = ENTRY_CONFIG, .config = config});
+}
+
+__attribute__((format(printf, 2, 3))) static void log_command(entries_t *log, const char *format,
+                                                              ...) {
+    static char text[LARGE_BYTES + 256];
+    buffer_t block = {0};
+    buffer_t command = {0};
+    va_list arguments;
+    va_start(arguments, format);
+    (void) vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    text_msgpack(&command, text);
+    block_begin(&block, NODE, 1000, log->count, log->count - 1, 1);
+    block_add(&block, (slice_t){command.data, command.size});
+    log_push(log, (entry_t){.kind = ENTRY_BLOCK, .payload = buffer_take(&block)});
+    buffer_free(&block);
+    buffer_free(&command);
+}
+
+/* Keys d/000 and on: every third is on lease 1, and every third has a time to live. */
+static void log_keys(entries_t *log, size_t members) {
+    static const char *const options[] = {"{}", "{\"lease\": 1}", "{\"ttl_ms\": 86400000}"};
+    log_members(log, members);
+    log_command(log, "[0, 1, \"lease_grant\", [86400000]]");
+    for (unsigned i = 0; i < KEYS; i++)
+        log_command(log, "[0, 1, \"put\", [\"d/%03u\", \"value %03u.%040u\", %s]]", i, i, 0U,
+                    options[i % 3]);
+}
+
+/* Records of all other kinds. */
+static void log_others(entries_t *log) {
+    log_command(log, "[0, 1, \"put\", [\"large\", \"%0*u\"]]", LARGE_BYTES, 0U);
+    for (unsigned seq = 1; seq <= 3; seq++)
+        log_command(
+            log,
+            "[0, 1, \"lock\", [\"a\", {\"ttl_ms\": 86400000, \"client\": \"c\", \"seq\": %u}]]",
+            seq);
+}
+
+/* ---- a node ---- */
+
+static void receive(node_t *node, actor_t from, message_t *message) {
+    message->actor = from;
+    message->from_boot = node->post.boots[from];
+    storage_actor_ops.receive(node->storage, message, node->now_ms);
+}
+
+static void node_open(node_t *node) {
+    fake_post_skip(&node->post);
+    receive(node, ACTOR_RAFT, &(message_t){.kind = MESSAGE_OPEN});
+    node->last = fake_post_find(&node->post, MESSAGE_OPENED)->opened.last_index;
+    node->seq = 0;
+}
+
+static void node_start(node_t *node) {
+    char detail[PATH_BYTES];
+    const storage_options_t options = {.home = node->home.path,
+                                       .fs = &unsynced,
+                                       .post = &node->post.post,
+                                       .log = &quiet,
+                                       .seed = 3,
+                                       .machine = 1,
+                                       .segment_bytes = 8192,
+                                       .keep_bytes = 16384,
+                                       .bury_keys = 16,
+                                       .scrub_ms = SCRUB_MS};
+    if (storage_actor_new(&node->storage, &options, detail, sizeof detail))
+        fail_msg("%s: %s", damage_text, detail);
+    node_open(node);
+}
+
+static void node_restart(node_t *node) {
+    storage_actor_destroy(&node->storage);
+    node_start(node);
+}
+
+static void node_init(node_t *node, const entries_t *entries) {
+    *node = (node_t){.entries = entries, .now_ms = 100000};
+    temp_dir_make(&node->home);
+    fake_post_init(&node->post, ACTOR_STORAGE);
+}
+
+static void node_make(node_t *node, const entries_t *entries) {
+    node_init(node, entries);
+    node_start(node);
+    receive(node, ACTOR_RAFT,
+            &(message_t){.kind = MESSAGE_FORMAT, .format = {.cluster = 77, .node = NODE}});
+    node_open(node);
+}
+
+static void node_clear(node_t *node) {
+    storage_actor_destroy(&node->storage);
+    fake_post_clear(&node->post);
+    temp_dir_remove(&node->home);
+}
+
+/* False: storage has restarted. It must never end. */
+static bool turn(node_t *node) {
+    int rc = storage_actor_ops.turn(node->storage, node->now_ms);
+    if (rc == 0)
+        return true;
+    EXPECT(rc == STORAGE_RESTART);
+    EXPECT(++node->restarts <= RESTARTS_MOST);
+    node_restart(node);
+    return false;
+}
+
+/* The node gets the entries that it lacks, and takes a turn. */
+static void replicate(node_t *node) {
+    uint64_t commit = node->entries->count;
+    message_t message = {
+        .kind = MESSAGE_WRITE,
+        .write = {.seq = ++node->seq, .has_hard_state = true, .term = 1, .commit = commit}};
+    for (; node->last < commit; node->last++) {
+        entry_t entry;
+        assert_int_equal(entry_copy(&entry, &node->entries->items[node->last]), 0);
+        assert_int_equal(entries_push(&message.write.entries, &entry), 0);
+        entry_clear(&entry);
+    }
+    receive(node, ACTOR_RAFT, &message);
+    receive(node, ACTOR_RAFT, &(message_t){.kind = MESSAGE_CLOCK});
+    (void) turn(node);
+}
+
+static void flush(node_t *node) {
+    node->now_ms += 2 * (uint64_t) STATE_FLUSH_MS;
+    (void) turn(node);
+}
+
+static void snapshot_pull(node_t *node, node_t *leader) {
+    message_snapshot_t wanted = {.peer = NODE};
+    for (bool last = false; !last; wanted.chunk++) {
+        receive(leader, ACTOR_RAFT,
+                &(message_t){.kind = MESSAGE_SNAPSHOT_FETCH, .snapshot = wanted});
+        message_t *chunk = fake_post_find(&leader->post, MESSAGE_SNAPSHOT_CHUNK);
+        EXPECT(chunk->snapshot.code == 0);
+        wanted.session = chunk->snapshot.session;
+        last = chunk->snapshot.last;
+        receive(node, ACTOR_RAFT, chunk);
+    }
+    if (turn(node))
+        node_open(node);
+}
+
+/* Long enough for a repair and a scrub after it. `leader` may be NULL. */
+static void run(node_t *node, node_t *leader) {
+    for (unsigned round = 0; round < 12; round++) {
+        replicate(node);
+        if (leader && fake_post_find(&node->post, MESSAGE_SNAPSHOT_FETCH))
+            snapshot_pull(node, leader);
+        flush(node);
+    }
+}
+
+/* The outcome's code of a stale read; a value, if there is one, must contain `expected`. */
+static rpc_code_t read_key(node_t *node, const char *key, const char *expected) {
+    char text[128];
+    buffer_t batch = {0};
+    buffer_t request = {0};
+    (void) snprintf(text, sizeof text, "[0, 1, \"get\", [\"%s\", {\"stale\": true}]]", key);
+    text_msgpack(&request, text);
+    batch_begin(&batch, 1);
+    batch_add(&batch, 42, (slice_t){request.data, request.size});
+    receive(node, ACTOR_GATEWAY,
+            &(message_t){.kind = MESSAGE_QUERY, .batch = {.payload = buffer_take(&batch)}});
+    buffer_free(&batch);
+    buffer_free(&request);
+    const message_t *answer = turn(node) ? fake_post_find(&node->post, MESSAGE_ANSWER) : NULL;
+    if (!answer)
+        return RPC_UNAVAILABLE;
+    batch_t cursor;
+    uint64_t token;
+    slice_t outcome;
+    assert_int_equal(batch_open(&cursor, payload_slice(answer->batch.payload)), 0);
+    assert_int_equal(batch_next(&cursor, &token, &outcome), 1);
+    rpc_code_t code = rpc_outcome_code(outcome);
+    EXPECT(code != RPC_OK || memmem(outcome.data, outcome.size, expected, strlen(expected)));
+    return code;
+}
+
+/* How many of the keys can be read. No read of the others says that they do not exist. */
+static unsigned keys_readable(node_t *node) {
+    unsigned count = 0;
+    for (unsigned i = 0; i < KEYS; i++) {
+        char key[16];
+        char value[16];
+        (void) snprintf(key, sizeof key, "d/%03u", i);
+        (void) snprintf(value, sizeof value, "value %03u.", i);
+        rpc_code_t code = read_key(node, key, value);
+        EXPECT(code == RPC_OK || code == RPC_UNAVAILABLE);
+        count += code == RPC_OK;
+    }
+    return count;
+}
+
+static void same_state_expect(const node_t *node, const node_t *other) {
+    EXPECT(!storage_state_wanted(node->storage) && !node->storage->damage.log_damaged);
+    EXPECT(state_applied(node->storage->state) == node->entries->count);
+    EXPECT(state_digest(node->storage->state) == state_digest(other->storage->state));
+}
+
+/* ---- a large deletion ---- */
+
+/* Restarts after `steps` turns of clearing. False: there were not so many. */
+static bool deletion_restart(const char *deletion, unsigned steps, bool flushed) {
+    entries_t log = {0};
+    node_t node;
+    node_t reference;
+    node_make(&node, &log);
+    log_keys(&log, 1);
+    replicate(&node);
+    flush(&node);
+    log_command(&log, "%s", deletion);
+    replicate(&node);
+    for (unsigned i = 0; i < steps; i++) {
+        node.now_ms += 1;
+        (void) turn(&node);
+    }
+    bool clearing = state_clears(node.storage->state);
+    if (flushed) { /* without the step of clearing that a turn would take first */
+        storage_flush_turn(node.storage, node.now_ms + 2 * (uint64_t) STATE_FLUSH_MS);
+        assert_int_equal(state_flushed(node.storage->state), log.count);
+    }
+    node_restart(&node);
+    for (unsigned i = KEYS - 3; i < KEYS; i++)
+        log_command(&log, "[0, 1, \"put\", [\"d/%03u\", \"again\"]]", i);
+    log_command(&log, "[0, 1, \"put\", [\"other\", \"v\", {\"lease\": 1}]]");
+    log_command(&log, "[0, 1, \"lease_revoke\", [1]]");
+    run(&node, NULL);
+    node_make(&reference, &log);
+    run(&reference, NULL);
+    same_state_expect(&node, &reference);
+    EXPECT(node.restarts == 0); /* a rebuild would hide a stale derived record */
+    node_clear(&node);
+    node_clear(&reference);
+    entries_clear(&log);
+    return clearing;
+}
+
+static void a_restart_at_any_step_of_a_large_deletion_changes_nothing(void **state) {
+    static const char *const deletions[] = {"[0, 1, \"delete_tree\", [\"d\"]]",
+                                            "[0, 1, \"lease_revoke\", [1]]"};
+    (void) state;
+    for (size_t i = 0; i < 2 * sizeof deletions / sizeof *deletions; i++) {
+        unsigned steps = 0;
+        do
+            (void) snprintf(damage_text, sizeof damage_text, "case %zu, step %u", i, steps);
+        while (deletion_restart(deletions[i / 2], steps++, i % 2));
+    }
+}
+
+/* ---- salvage ---- */
+
+static int chunk_stage(void *hint, uint64_t number, slice_t bytes) {
+    state_staging_t **staging = hint;
+    kv_t *kv = NULL;
+    if (number == 0) {
+        state_staging_abort(staging, &kv);
+        kv_close(&kv);
+        assert_int_equal(kv_memory_open(&kv), 0);
+        assert_int_equal(state_staging_open(staging, &kv), 0);
+    }
+    return state_staging_add(*staging, number, bytes, state_chunk_last(bytes));
+}
+
+/* Salvages the node's directory, and returns how many keys that has saved. The result must be a
+ * state in which all leases and locks can end, and then only the keys without a lease are left. */
+static uint64_t salvage(const node_t *node) {
+    char detail[PATH_BYTES] = "";
+    state_staging_t *staging = NULL;
+    salvaged_t saved;
+    kv_t *kv;
+    state_t *restored;
+    if (storage_salvage(node->home.path, &quiet, chunk_stage, &staging, &saved, detail,
+                        sizeof detail))
+        fail_msg("%s: %s", damage_text, detail);
+    EXPECT(state_staging_finish(&staging, &kv) == 0);
+    assert_int_equal(state_open(&restored, &kv), 0);
+    uint64_t keys = state_keys(restored);
+    for (unsigned lease = 1; lease <= 4; lease++) {
+        char text[64];
+        buffer_t block = {0};
+        buffer_t command = {0};
+        state_applied_t applied;
+        (void) snprintf(text, sizeof text, "[0, 1, \"lease_revoke\", [%u]]", lease);
+        text_msgpack(&command, text);
+        block_begin(&block, NODE + 1, 1, lease, lease - 1, 1);
+        block_add(&block, (slice_t){command.data, command.size});
+        entry_t entry = {.index = state_applied(restored) + 1, .term = 1, .kind = ENTRY_BLOCK};
+        entry.payload = buffer_take(&block);
+        EXPECT(state_apply(restored, &entry, &applied) == 0);
+        entry_clear(&entry);
+        buffer_free(&block);
+        buffer_free(&command);
+    }
+    EXPECT(state_keys(restored) <= 2 * KEYS / 3 + 1);
+    state_close(&restored);
+    return keys;
+}
+
+/* ---- data directories to damage ---- */
+
+/* A stopped node whose log is compacted, with a table, and with a flush in LevelDB's own log. */
+static void original_make(node_t *node, entries_t *log, size_t members) {
+    node_make(node, log);
+    log_keys(log, members);
+    log_others(log);
+    run(node, NULL);
+    node_restart(node);
+    for (unsigned i = 0; i < 12; i++) {
+        log_command(log, "[0, 1, \"delete\", [\"%01000u\"]]", i);
+        replicate(node);
+        if (i % 4 == 0)
+            flush(node);
+    }
+    assert_true(journal_first_index(node->storage->journal) > KEYS);
+    storage_actor_destroy(&node->storage);
+}
+
+static glob_t paths_find(const node_t *node) {
+    static const char *const patterns[] = {"*", "*/*", "*/*/*", "*/*/*/*"};
+    glob_t found;
+    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++) {
+        char pattern[PATH_BYTES];
+        (void) snprintf(pattern, sizeof pattern, "%s/%s", node->home.path, patterns[i]);
+        assert_int_equal(glob(pattern, GLOB_MARK | (i ? GLOB_APPEND : 0), NULL, &found), 0);
+    }
+    return found;
+}
+
+/* Without the zeros at its end. Empty for a directory, and for the disk reserve, which has no data. */
+static size_t file_read(const char *path, uint8_t **bytes, size_t *size) {
+    struct stat status;
+    assert_int_equal(stat(path, &status), 0);
+    bool data = S_ISREG(status.st_mode) && !strstr(path, "/reserve");
+    *bytes = malloc(data ? (size_t) status.st_size + 1 : 1);
+    *size = 0;
+    if (data)
+        assert_int_equal(fs_load(fs_posix(), path, *bytes, (size_t) status.st_size + 1, size), 0);
+    size_t used = *size;
+    while (used && !(*bytes)[used - 1])
+        used--;
+    return used;
+}
+
+/* Makes `node` a stopped copy of `original`, with one bit flipped in the file `damaged`. */
+static void copy_make(node_t *node, const node_t *original, const char *damaged, size_t bit) {
+    glob_t paths = paths_find(original);
+    node_init(node, original->entries);
+    for (size_t i = 0; i < paths.gl_pathc; i++) {
+        char path[2 * PATH_BYTES];
+        uint8_t *bytes;
+        size_t size;
+        (void) snprintf(path, sizeof path, "%s%s", node->home.path,
+                        paths.gl_pathv[i] + strlen(original->home.path));
+        (void) file_read(paths.gl_pathv[i], &bytes, &size);
+        if (strcmp(paths.gl_pathv[i], damaged) == 0)
+            bytes[bit / 8] ^= (uint8_t) (1U << bit % 8);
+        if (path[strlen(path) - 1] == '/') {
+            assert_int_equal(mkdir(path, 0700), 0);
+        } else {
+            int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+            assert_int_equal(write(fd, bytes, size), size);
+            close(fd);
+        }
+        free(bytes);
+    }
+    globfree(&paths);
+}
+
+typedef void check_fn(node_t *node, node_t *healthy, const char *damaged);
+
+/* Checks a copy of a data directory for each of some bits, spread over each of its files. */
+static void flips_sweep(size_t members, check_fn *check) {
+    const char *wanted = getenv("DRAX_TEST_FLIPS");
+    size_t flips = wanted ? strtoul(wanted, NULL, 10) : FLIPS;
+    entries_t log = {0};
+    node_t original;
+    node_t healthy;
+    original_make(&original, &log, members);
+    copy_make(&healthy, &original, "", 0);
+    node_start(&healthy);
+    run(&healthy, NULL);
+    glob_t paths = paths_find(&original);
+    for (size_t i = 0; i < paths.gl_pathc; i++) {
+        uint8_t *bytes;
+        size_t size;
+        size_t bits = 8 * file_read(paths.gl_pathv[i], &bytes, &size);
+        free(bytes);
+        for (size_t flip = 0; bits && flip < flips; flip++) {
+            node_t node;
+            size_t bit = (flip * (bits - 1) / (flips - 1) + 83 * (flip % (flips - 1))) % bits;
+            (void) snprintf(damage_text, sizeof damage_text, "%s, bit %zu", paths.gl_pathv[i], bit);
+            copy_make(&node, &original, paths.gl_pathv[i], bit);
+            check(&node, &healthy, paths.gl_pathv[i]);
+            node_clear(&node);
+        }
+    }
+    globfree(&paths);
+    node_clear(&healthy);
+    node_clear(&original);
+    entries_clear(&log);
+}
+
+/* ---- flipped bits ---- */
+
+static void member_check(node_t *node, node_t *leader, const char *damaged) {
+    node_start(node);
+    EXPECT(!node->storage->state_lost ||
+           (!strstr(damaged, ".log") && !strstr(damaged, "MANIFEST")));
+    /* What it acknowledged and lacks now must count when it votes. */
+    EXPECT(node->last == node->entries->count ||
+           node->storage->mark.lost_index == node->entries->count);
+    run(node, leader);
+    EXPECT(keys_readable(node) == KEYS);
+    same_state_expect(node, leader);
+    node_restart(node);
+    run(node, NULL);
+    same_state_expect(node, leader);
+    EXPECT(!journal_damaged_upto(node->storage->journal));
+}
+
+static void a_member_heals_from_a_flipped_bit_in_any_file(void **state) {
+    (void) state;
+    flips_sweep(3, member_check);
+}
+
+static void alone_check(node_t *node, node_t *healthy, const char *damaged) {
+    node_start(node);
+    run(node, NULL);
+    unsigned readable = keys_readable(node);
+    if (readable == KEYS && !storage_state_wanted(node->storage) &&
+        !node->storage->damage.data_lost) {
+        same_state_expect(node, healthy);
+        return;
+    }
+    EXPECT(node->storage->damage.told != DAMAGE_NONE);
+    EXPECT(strstr(damaged, ".ldb") || strstr(damaged, ".val")); /* all else can be made again */
+}
+
+static void a_node_that_is_alone_never_answers_wrongly(void **state) {
+    (void) state;
+    flips_sweep(1, alone_check);
+}
+
+static void salvage_check(node_t *node, node_t *healthy, const char *damaged) {
+    uint64_t all = state_keys(healthy->storage->state);
+    uint64_t saved = salvage(node);
+    EXPECT(saved <= all);
+    EXPECT(strstr(damaged, ".ldb") || saved >= all - (strstr(damaged, ".val") != NULL));
+}
+
+static void salvage_saves_a_consistent_state_whatever_is_damaged(void **state) {
+    (void) state;
+    flips_sweep(3, salvage_check);
+}
+
+/* ---- derived records ---- */
+
+/* Adds the pair `key` to the state of a stopped node, or deletes the first pair of its kind. */
+static void record_spoil(const node_t *node, slice_t key, bool add) {
+    char path[LIMIT_PATH_BYTES];
+    kv_t *kv;
+    home_state_path(path, node->home.path, 1);
+    assert_int_equal(kv_leveldb_open(&kv, path, false), 0);
+    kv_batch_t *batch = kv_batch_new(kv);
+    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    kv_iterator_seek(at, (slice_t){key.data, 1});
+    assert_int_equal(kv_iterator_key(at).data[0], key.data[0]);
+    if (add)
+        kv_batch_put(batch, key, (slice_t){NULL, 0});
+    else
+        kv_batch_delete(batch, kv_iterator_key(at));
+    kv_iterator_destroy(&at);
+    assert_int_equal(kv_write(kv, batch, true), 0);
+    kv_batch_destroy(&batch);
+    kv_close(&kv);
+}
+
+static void the_scrub_has_a_wrong_derived_record_made_again(void **state) {
+    entries_t log = {0};
+    node_t original;
+    node_t healthy;
+    (void) state;
+    original_make(&original, &log, 3);
+    copy_make(&healthy, &original, "", 0);
+    node_start(&healthy);
+    run(&healthy, NULL);
+    assert_int_equal(healthy.restarts, 0);
+    for (const char *kind = "ddnnppttuuxx"; *kind; kind++) {
+        node_t node;
+        uint8_t key[18] = {(uint8_t) *kind, 0x7f};
+        (void) snprintf(damage_text, sizeof damage_text, "kind %s", kind);
+        copy_make(&node, &original, "", 0);
+        record_spoil(&node, (slice_t){key, sizeof key}, kind[0] == kind[1]);
+        node_start(&node);
+        run(&node, NULL);
+        same_state_expect(&node, &healthy);
+        EXPECT(node.restarts == 1);
+        node_clear(&node);
+    }
+    node_clear(&healthy);
+    node_clear(&original);
+    entries_clear(&log);
+}
+
+/* Release 0.2.0 could leave a key in the list of a lease that it is not on any more. */
+static void a_stale_derived_record_does_not_stop_an_entry(void **state) {
+    entries_t log = {0};
+    node_t original;
+    node_t nodes[3];
+    record_key_t stale;
+    (void) state;
+    (void) snprintf(damage_text, sizeof damage_text, "a stale key of a lease");
+    original_make(&original, &log, 3);
+    record_key_lease_key(&stale, 1, (slice_t){(const uint8_t *) "d/000", 5});
+    log_command(&log, "[0, 1, \"lease_revoke\", [1]]");
+    for (size_t i = 0; i < 3; i++) {
+        copy_make(&nodes[i], &original, "", 0);
+        if (i)
+            record_spoil(&nodes[i], record_key(&stale), true);
+        node_start(&nodes[i]);
+        replicate(&nodes[i]);
+        assert_int_equal(nodes[i].restarts, i > 0);
+        if (i < 2)
+            run(&nodes[i], NULL);
+    }
+    same_state_expect(&nodes[1], &nodes[0]);
+    storage_actor_destroy(&nodes[2].storage);
+    assert_int_equal(salvage(&nodes[2]), state_keys(nodes[0].storage->state));
+    for (size_t i = 0; i < 3; i++)
+        node_clear(&nodes[i]);
+    node_clear(&original);
+    entries_clear(&log);
+}
+
+/* ---- an entry that needs damaged data ---- */
+
+/* Makes `node` a running copy of `original`, in whose table the value of d/150 is damaged. */
+static void value_damage(node_t *node, const node_t *original) {
+    char pattern[PATH_BYTES];
+    glob_t tables;
+    uint8_t *bytes;
+    size_t size;
+    (void) snprintf(pattern, sizeof pattern, "%s/state/*/*.ldb", original->home.path);
+    assert_int_equal(glob(pattern, 0, NULL, &tables), 0);
+    (void) file_read(tables.gl_pathv[0], &bytes, &size);
+    const uint8_t *at = bytes + size - 10;
+    for (; memcmp(at, "value 150.", 10) != 0; at--)
+        assert_true(at > bytes); /* the last one: history comes first */
+    copy_make(node, original, tables.gl_pathv[0], 8 * (size_t) (at - bytes));
+    free(bytes);
+    globfree(&tables);
+    node_start(node);
+    (void) snprintf(damage_text, sizeof damage_text, "a damaged value");
+}
+
+static void a_member_keeps_its_damaged_state_until_it_has_another(void **state) {
+    entries_t log = {0};
+    node_t original;
+    node_t leader;
+    node_t node;
+    (void) state;
+    original_make(&original, &log, 3);
+    copy_make(&leader, &original, "", 0);
+    value_damage(&node, &original);
+    log_command(&log, "[0, 1, \"put\", [\"d/150\", \"value 150.\"]]");
+    run(&node, NULL);
+    assert_int_equal(node.storage->damage.told, DAMAGE_STALLED);
+    assert_int_equal(node.storage->current.number, 1);
+    assert_int_equal(state_applied(node.storage->state), log.count - 1);
+    assert_in_range(keys_readable(&node), KEYS / 2, KEYS - 1);
+    node_start(&leader);
+    run(&leader, NULL);
+    run(&node, &leader);
+    same_state_expect(&node, &leader);
+    node_clear(&node);
+    node_clear(&leader);
+    node_clear(&original);
+    entries_clear(&log);
+}
+
+static void a_node_that_is_alone_goes_on_without_what_it_cannot_read(void **state) {
+    entries_t log = {0};
+    node_t original;
+    node_t node;
+    (void) state;
+    original_make(&original, &log, 1);
+    value_damage(&node, &original);
+    run(&node, NULL);
+    unsigned readable = keys_readable(&node);
+    assert_int_equal(node.storage->damage.told, DAMAGE_UNREADABLE);
+    log_command(&log, "[0, 1, \"put\", [\"d/150\", \"value 150.\"]]");
+    for (int life = 0; life < 2; life++) {
+        run(&node, NULL);
+        assert_int_equal(node.storage->damage.told, DAMAGE_DATA_LOST);
+        assert_int_equal(read_key(&node, "d/150", "value 150."), RPC_OK);
+        assert_int_equal(read_key(&node, "never", ""), RPC_KEY_NOT_FOUND);
+        assert_int_equal(keys_readable(&node), readable + 1);
+        node_restart(&node);
+    }
+    assert_int_equal(node.restarts, 1);
+    node_clear(&node);
+    node_clear(&original);
+    entries_clear(&log);
+}
+
+/* ---- other ways ---- */
+
+/* Writes `size` bytes of nonsense at `offset` of the first file that matches `name`. */
+static void file_spoil(const node_t *node, const char *name, off_t offset, size_t size) {
+    char pattern[PATH_BYTES];
+    char nonsense[64];
+    glob_t found;
+    (void) snprintf(pattern, sizeof pattern, "%s/%s", node->home.path, name);
+    assert_int_equal(glob(pattern, 0, NULL, &found), 0);
+    memset(nonsense, '?', sizeof nonsense);
+    int fd = open(found.gl_pathv[0], O_WRONLY | O_CLOEXEC);
+    assert_int_equal(pwrite(fd, nonsense, size, offset), size);
+    close(fd);
+    globfree(&found);
+}
+
+static void files_that_only_name_others_are_made_again(void **state) {
+    static const char *const names[] = {"state/*/MANIFEST-*", "state/*/CURRENT", "state/CURRENT",
+                                        "synced", "commit"};
+    entries_t log = {0};
+    node_t original;
+    (void) state;
+    original_make(&original, &log, 1);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        node_t node;
+        (void) snprintf(damage_text, sizeof damage_text, "%s", names[i]);
+        copy_make(&node, &original, "", 0);
+        file_spoil(&node, names[i], 0, 16);
+        node_start(&node);
+        run(&node, NULL);
+        EXPECT(keys_readable(&node) == KEYS && node.storage->damage.told == DAMAGE_NONE);
+        node_clear(&node);
+    }
+    node_clear(&original);
+    entries_clear(&log);
+}
+
+static void a_log_that_is_damaged_while_the_node_runs_is_repaired(void **state) {
+    entries_t log = {0};
+    node_t node;
+    (void) state;
+    (void) snprintf(damage_text, sizeof damage_text, "an old entry");
+    original_make(&node, &log, 3);
+    node_start(&node);
+    run(&node, NULL);
+    uint64_t first = journal_first_index(node.storage->journal);
+    file_spoil(&node, "journal/*.seg", 200, 8);
+    receive(&node, ACTOR_RAFT,
+            &(message_t){.kind = MESSAGE_FETCH,
+                         .fetch = {.peer = NODE + 1, .from = first, .max_bytes = 100000}});
+    assert_false(turn(&node));
+    assert_true(journal_first_index(node.storage->journal) > first);
+    assert_int_equal(node.last, log.count);
+    node_clear(&node);
+    entries_clear(&log);
+}
+
+/* A bug could make an entry fail on any state. */
+static void a_failure_that_no_rebuild_ends_is_not_a_loop(void **state) {
+    entries_t log = {0};
+    node_t node;
+    (void) state;
+    (void) snprintf(damage_text, sizeof damage_text, "a lasting failure");
+    original_make(&node, &log, 3);
+    node_start(&node);
+    for (int life = 0; life < 2; life++) {
+        replicate(&node);
+        node.storage->fatal = DRAX_ECORRUPT;
+        assert_false(turn(&node));
+    }
+    log_command(&log, "[0, 1, \"put\", [\"later\", \"v\"]]");
+    run(&node, NULL);
+    assert_int_equal(node.restarts, 2);
+    assert_int_equal(node.storage->damage.told, DAMAGE_STALLED);
+    assert_int_equal(state_applied(node.storage->state), log.count - 1);
+    assert_int_equal(node.last, log.count); /* it still counts for the quorum */
+    assert_int_equal(keys_readable(&node), KEYS);
+    node_clear(&node);
+    entries_clear(&log);
+}
+
+static int file_sync_skip(fs_file_t *file) {
+    (void) file;
+    return 0;
+}
+
+static int directory_sync_skip(void *self, const char *path) {
+    (void) self;
+    (void) path;
+    return 0;
+}
+
+int main(void) {
+    unsynced = *fs_posix();
+    unsynced.sync = file_sync_skip;
+    unsynced.sync_dir = directory_sync_skip;
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_restart_at_any_step_of_a_large_deletion_changes_nothing),
+        cmocka_unit_test(the_scrub_has_a_wrong_derived_record_made_again),
+        cmocka_unit_test(a_stale_derived_record_does_not_stop_an_entry),
+        cmocka_unit_test(a_member_keeps_its_damaged_state_until_it_has_another),
+        cmocka_unit_test(a_node_that_is_alone_goes_on_without_what_it_cannot_read),
+        cmocka_unit_test(files_that_only_name_others_are_made_again),
+        cmocka_unit_test(a_log_that_is_damaged_while_the_node_runs_is_repaired),
+        cmocka_unit_test(a_failure_that_no_rebuild_ends_is_not_a_loop),
+        cmocka_unit_test(a_member_heals_from_a_flipped_bit_in_any_file),
+        cmocka_unit_test(a_node_that_is_alone_never_answers_wrongly),
+        cmocka_unit_test(salvage_saves_a_consistent_state_whatever_is_damaged),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
