@@ -197,6 +197,8 @@ DRAX_API void drax_options_limit_set(drax_options_t *self, uint64_t limit);
 DRAX_API void drax_options_keys_only_set(drax_options_t *self, bool keys_only);
 /* range: true gives the count and no pairs. */
 DRAX_API void drax_options_count_only_set(drax_options_t *self, bool count_only);
+/* range: false leaves the count out, which saves counting the keys beyond the page. */
+DRAX_API void drax_options_count_set(drax_options_t *self, bool count);
 /* range: true gives the last keys first. */
 DRAX_API void drax_options_reverse_set(drax_options_t *self, bool reverse);
 /* history; watch and watch_tree as a request: the changes from this revision on. */
@@ -235,7 +237,7 @@ DRAX_API int drax_list(drax_t *self, const void *directory, size_t directory_siz
                        const drax_options_t *options, drax_result_t **out);
 
 /* pairs, count, more, revision: start <= key < end; an empty `end` means to the last key. Options:
- * limit, reverse, keys_only, count_only, stale. */
+ * limit, reverse, keys_only, count, count_only, stale. */
 DRAX_API int drax_range(drax_t *self, const void *start, size_t start_size, const void *end,
                         size_t end_size, const drax_options_t *options, drax_result_t **out);
 

@@ -46,6 +46,10 @@ void drax_options_keys_only_set(drax_options_t *self, bool keys_only) {
     self->keys_only = keys_only;
 }
 
+void drax_options_count_set(drax_options_t *self, bool count) {
+    self->uncounted = !count;
+}
+
 void drax_options_count_only_set(drax_options_t *self, bool count_only) {
     self->count_only = count_only;
 }
@@ -116,7 +120,8 @@ size_t options_count(const drax_options_t *self) {
         self->ttl_ms != 0, self->limit != 0, self->from != 0,        self->lease != 0,
         self->has_wait,    self->has_value,  self->fence_token != 0, self->stale,
         self->keys_only,   self->count_only, self->reverse,          self->after != NULL,
-        self->admin,       self->read.count, self->write.count,      self->public_keys.count};
+        self->admin,       self->read.count, self->write.count,      self->public_keys.count,
+        self->uncounted};
     size_t count = 0;
     for (size_t i = 0; i < sizeof set / sizeof *set; i++)
         count += set[i];
@@ -170,6 +175,10 @@ void options_pack(buffer_t *out, const drax_options_t *self) {
     flag_pack(out, "stale", self->stale);
     flag_pack(out, "keys_only", self->keys_only);
     flag_pack(out, "count_only", self->count_only);
+    if (self->uncounted) {
+        pack_str(out, "count");
+        pack_bool(out, false);
+    }
     flag_pack(out, "reverse", self->reverse);
     flag_pack(out, "admin", self->admin);
     strings_pack(out, "keys", &self->public_keys);

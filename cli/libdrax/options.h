@@ -25,7 +25,7 @@ struct drax_options {
     uint64_t fence_token; /* 0: none */
     uint8_t *fence_key;   /* owned */
     size_t fence_key_size;
-    bool stale, keys_only, count_only, reverse;
+    bool stale, keys_only, count_only, uncounted, reverse;
     uint8_t *after; /* owned; NULL: none */
     size_t after_size;
     bool admin;

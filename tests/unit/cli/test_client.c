@@ -63,7 +63,8 @@ static gateway_action_t options_check(gateway_t *self, const request_t *request,
     bool ok = request->limit == 5 && request->keys_only && request->stale && request->has_after &&
               request->after.size == 3 && memcmp(request->after.data, "d/b", 3) == 0;
     if (request->method == METHOD_RANGE)
-        ok = request->reverse && request->count_only && request->end.size == 1;
+        ok = request->reverse && request->count_only != request->uncounted &&
+             request->end.size == 1;
     else if (request->method == METHOD_PUT)
         ok = request->ttl_ms == 1500;
     else if (request->method == METHOD_ATOMIC_PUT)
@@ -100,6 +101,9 @@ static void test_options(void **state) {
     assert_int_equal(drax_range(drax, "a", 1, "b", 1, range, &result), 0);
     assert_int_equal(drax_result_count(result), 9);
     drax_result_destroy(&result);
+    drax_options_count_only_set(range, false);
+    drax_options_count_set(range, false);
+    assert_int_equal(drax_range(drax, "a", 1, "b", 1, range, NULL), 0);
     drax_options_ttl_set(put, 1500);
     assert_int_equal(drax_put(drax, "a", 1, "b", 1, put, NULL), 0);
     assert_int_equal(drax_atomic_put(drax, "a", 1, "b", 1, 0, NULL, NULL), 0);
