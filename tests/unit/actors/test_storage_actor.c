@@ -1308,6 +1308,101 @@ static void used_segments_go_at_rest(void **state) {
     assert_false(used_segment_there(f));
 }
 
+/* ---- reads that visit many keys ---- */
+
+#define SCAN_KEYS 1000u
+
+/* Entry 1 puts SCAN_KEYS keys. */
+static void scan_keys_put(fixture_t *f) {
+    char put[64];
+    buffer_t text = {0};
+    format(f);
+    buffer_append(&text, "[0, 1, \"txn\", [[], [", 20);
+    for (unsigned i = 0; i < SCAN_KEYS; i++)
+        buffer_append(&text, put,
+                      (size_t) snprintf(put, sizeof put, "%s[\"put\", [\"d/%04u\", \"\"]]",
+                                        i ? ", " : "", i));
+    buffer_append(&text, "], []]]", 8);
+    entry_t entry = block_entry(1, 1, NODE, 1, 0, (const char *) text.data);
+    buffer_free(&text);
+    write_comes(f, &entry, 1, 1);
+    turn(f);
+    fake_post_skip(&f->post);
+}
+
+/* `count` times, with the tokens from `token` on. */
+static void scans_come(fixture_t *f, message_batch_t head, sender_kind_t sender, const char *text,
+                       uint64_t token, size_t count) {
+    buffer_t batch = {0}, request = {0};
+    sender_write(&request, &(sender_t){.kind = sender});
+    text_msgpack(&request, text);
+    batch_begin(&batch, count);
+    for (size_t i = 0; i < count; i++)
+        batch_add(&batch, token + i, (slice_t){request.data, request.size});
+    message_t message = {.kind = MESSAGE_QUERY, .batch = head};
+    message.batch.payload = buffer_take(&batch);
+    buffer_free(&request);
+    comes(f, ACTOR_GATEWAY, &message);
+}
+
+#define LIST_ALL "[0, 1, \"list\", [\"d\", {\"stale\": true}]]"
+
+static void scans_end_a_turn_and_users_take_turns(void **state) {
+    fixture_t *f = *state;
+    batch_t batch;
+    uint64_t token;
+    slice_t outcome;
+    scan_keys_put(f);
+    scans_come(f, (message_batch_t){0}, SENDER_ANYBODY, LIST_ALL, 100, 200);
+    scans_come(f, (message_batch_t){0}, SENDER_LOCAL, LIST_ALL, 7, 1);
+    query_comes(f, 0, 42);
+    turn(f);
+    answer_expected(f, 42, "KEY_NOT_FOUND");
+    message_t *answers = fake_post_find(&f->post, MESSAGE_ANSWER);
+    assert_int_equal(batch_open(&batch, payload_slice(answers->batch.payload)), 0);
+    assert_in_range(batch.count, 2, 10);
+    assert_int_equal(batch_next(&batch, &token, &outcome) + batch_next(&batch, &token, &outcome), 2);
+    assert_int_equal(token, 7);
+    assert_int_equal(storage_actor_ops.deadline(f->storage, f->now_ms), f->now_ms);
+}
+
+static void a_long_read_runs_beside_writes_and_names_what_it_saw(void **state) {
+    fixture_t *f = *state;
+    worker_t **reader = &f->storage->scans.reader.worker;
+    worker_destroy(reader);
+    assert_int_equal(worker_new(reader, WORKER_DEFERRED), 0);
+    f->storage->options.slice_bytes = SCAN_KEYS * LIMIT_KEY_COST_BYTES / 2;
+    scan_keys_put(f);
+    scans_come(f, (message_batch_t){.seq = 3}, SENDER_ANYBODY, "[0, 1, \"list\", [\"\"]]", 7, 1);
+    turn(f); /* it is flushed at once */
+    turn(f);
+    put_comes(f, 2, 2, "later", 2);
+    turn(f);
+    result_expected(f, MESSAGE_RESULT, 2);
+    assert_null(fake_post_find(&f->post, MESSAGE_ANSWER));
+    assert_true(worker_step(*reader));
+    worker_collect(*reader);
+    turn(f);
+    message_t *answer = fake_post_find(&f->post, MESSAGE_ANSWER);
+    assert_non_null(answer);
+    assert_int_equal(answer->batch.seq, 3);
+    assert_int_equal(answer->batch.applied, 1);
+    assert_true(bytes_contain(payload_slice(answer->batch.payload), "d/0999"));
+    assert_false(bytes_contain(payload_slice(answer->batch.payload), "later"));
+}
+
+static void expensive_entries_end_a_turn(void **state) {
+    fixture_t *f = *state;
+    scan_keys_put(f);
+    for (uint64_t index = 2; index <= 200; index++) {
+        entry_t entry = block_entry(index, 1, NODE, index, index - 1,
+                                    "[0, 1, \"txn\", [[], [[\"list\", [\"d\"]]], []]]");
+        write_comes(f, &entry, 1, index);
+    }
+    turn(f);
+    assert_in_range(state_applied(f->storage->state), 2, 50);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -1357,6 +1452,9 @@ int main(void) {
         T(a_peer_has_one_session),
         T(clearing_pauses_for_requests),
         T(used_segments_go_at_rest),
+        T(scans_end_a_turn_and_users_take_turns),
+        T(a_long_read_runs_beside_writes_and_names_what_it_saw),
+        T(expensive_entries_end_a_turn),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

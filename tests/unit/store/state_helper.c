@@ -133,6 +133,23 @@ void world_close(world_t *self) {
     buffer_free(&self->bytes);
     buffer_free(&self->text);
     buffer_free(&self->settled);
+    buffer_free(&self->commands);
+}
+
+int world_bounded_setup(void **state) {
+    static world_t world;
+    kv_t *kv;
+    if (kv_memory_open(&kv) != 0)
+        return -1;
+    world_open(&world, kv);
+    world_level(&world, LEVEL_BOUNDS, false);
+    *state = &world;
+    return 0;
+}
+
+int world_bounded_teardown(void **state) {
+    world_close(*state);
+    return 0;
 }
 
 void world_flush(world_t *self) {
@@ -161,6 +178,7 @@ const char *world_apply(world_t *self, const char *command) {
     buffer_t block = {0};
     state_applied_t applied;
     buffer_reset(&self->bytes);
+    sender_write(&self->bytes, &self->sender);
     text_msgpack(&self->bytes, command);
     if (self->taken_ms)
         block_begin_dated(&block, WORLD_NODE, 1, self->seq + 1, self->seq, self->taken_ms, 0, 1);
@@ -189,11 +207,79 @@ const char *world_apply(world_t *self, const char *command) {
     return (const char *) self->text.data;
 }
 
+void world_level(world_t *self, unsigned level, bool keyed) {
+    config_t config = {.level = level, .keyed = keyed, .count = 1};
+    config.members[0] = (member_t){WORLD_NODE, MEMBER_VOTER, "h:1", "h:2"};
+    entry_t entry = {.index = state_applied(self->state) + 1, .term = 1, .kind = ENTRY_CONFIG};
+    state_applied_t applied;
+    entry.config = &config;
+    int rc = state_apply(self->state, &entry, &applied);
+    assert(rc == 0);
+}
+
+void world_add(world_t *self, const char *command, size_t count) {
+    buffer_reset(&self->bytes);
+    sender_write(&self->bytes, &self->sender);
+    text_msgpack(&self->bytes, command);
+    for (size_t i = 0; i < count; i++)
+        block_add(&self->commands, (slice_t){self->bytes.data, self->bytes.size});
+    self->command_count += count;
+}
+
+static void codes_text(buffer_t *out, const buffer_t *results) {
+    batch_t batch;
+    uint64_t token;
+    slice_t outcome;
+    const char *last = NULL;
+    size_t run = 0;
+    int rc = batch_open(&batch, (slice_t){results->data, results->size});
+    assert(rc == 0);
+    buffer_reset(out);
+    for (; batch_next(&batch, &token, &outcome) == 1; run++) {
+        rpc_code_t code = token ? RPC_OK : rpc_outcome_code(outcome);
+        const char *name = token ? "waits" : code ? rpc_code_name(code) : "OK";
+        if (last && strcmp(name, last) != 0) {
+            print(out, "%s*%zu ", last, run);
+            run = 0;
+        }
+        last = name;
+    }
+    print(out, "%s*%zu", last, run);
+    buffer_append(out, "", 1);
+}
+
+const char *world_commit(world_t *self) {
+    buffer_t block = {0};
+    state_applied_t applied;
+    block_begin(&block, WORLD_NODE, 1, self->seq + 1, self->seq, self->command_count);
+    buffer_append(&block, self->commands.data, self->commands.size);
+    self->seq++;
+    int rc = world_block(self, &block, &applied);
+    assert(rc == 0 && !applied.skipped && applied.results);
+    buffer_free(&block);
+    buffer_reset(&self->commands);
+    self->command_count = 0;
+    codes_text(&self->text, applied.results);
+    settled_text(&self->settled, &applied);
+    return (const char *) self->text.data;
+}
+
+void world_fill(world_t *self, const char *prefix, unsigned count, const char *rest) {
+    char command[4400];
+    for (unsigned i = 0; i < count; i++) {
+        snprintf(command, sizeof command, "[0, 1, \"put\", [\"%s%06u\", %s]]", prefix, i, rest);
+        world_add(self, command, 1);
+        if (self->command_count == 200 || i + 1 == count)
+            world_commit(self);
+    }
+}
+
 const char *world_query(world_t *self, const char *request_text) {
     request_t request;
     rpc_error_t error;
     buffer_t out = {0};
     buffer_reset(&self->bytes);
+    sender_write(&self->bytes, &self->sender);
     text_msgpack(&self->bytes, request_text);
     int rc = query_decode((slice_t){self->bytes.data, self->bytes.size}, &request, &error);
     assert(rc == 0);

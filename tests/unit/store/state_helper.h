@@ -15,16 +15,31 @@ typedef struct world {
     buffer_t text;    /* of the last answer */
     entries_t *log;   /* when not NULL: keeps every entry applied */
     buffer_t settled; /* of the last entry */
+    sender_t sender;  /* of the next commands and queries */
+    buffer_t commands; /* from world_add */
+    size_t command_count;
 } world_t;
 
 void world_open(world_t *self, kv_t *kv); /* takes kv over */
 void world_close(world_t *self);
+/* For cmocka: a world in memory, of the present cluster version. */
+int world_bounded_setup(void **state);
+int world_bounded_teardown(void **state);
 /* Freeze, write, thaw; asserts that all is well. */
 void world_flush(world_t *self);
 
 /* Applies one command, in a block of WORLD_NODE; its outcome as text, until the next call: "waits
  * 3" when it waits, as number 3. */
 const char *world_apply(world_t *self, const char *command);
+/* Applies a membership of that cluster version. */
+void world_level(world_t *self, unsigned level, bool keyed);
+/* Adds `count` copies of a command to the block that world_commit applies. */
+void world_add(world_t *self, const char *command, size_t count);
+/* Applies that block. Returns the codes of its outcomes, each with how often it came in a row,
+ * until the next call: "OK*2 UNAVAILABLE*1 waits*3". */
+const char *world_commit(world_t *self);
+/* Puts `count` keys: `prefix` and six digits. `rest` is the text of the value, and of options. */
+void world_fill(world_t *self, const char *prefix, unsigned count, const char *rest);
 /* What requests that waited came to in the last entry applied: "3 {token: 1, …}; 4 CANNOT_LOCK; ".
  */
 const char *world_settled(const world_t *self);

@@ -1,0 +1,163 @@
+/* test_gateway_order.c: when a write enters a block, and where a txn without writes goes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "actors/gateway/internal.h"
+#include "tests/unit/actors/gateway_fixture.h"
+
+#define PUT "[0, 2, \"put\", [\"k\", \"v\"]]"
+#define TXN "[0, 3, \"txn\", [[], [[\"delete\", [\"k\"]]], []]]"
+#define READ_TXN "[0, 4, \"txn\", [[], [[\"get\", [\"k\"]]], []]]"
+#define UNCOUNTED "[\"range\", [\"\", \"\", {\"count\": false}]]"
+
+static void sent_alone(fixture_t *f, char client, const char *request) {
+    client_sends(f, client, request);
+    turn(f);
+    turn_at(f, f->now_ms + GATEWAY_GATHER_MS);
+}
+
+/* Client A has as many blocks with transactions under way as there may be. */
+static void paced_blocks_fill(fixture_t *f) {
+    status_comes(f, 5, 1);
+    for (unsigned seq = 1; seq <= GATEWAY_PACED_BLOCKS; seq++) {
+        sent_alone(f, 'A', TXN);
+        propose_expected(f, seq, seq - 1, 1);
+    }
+}
+
+static void a_put_passes_the_transactions_of_another_client(void **state) {
+    fixture_t *f = *state;
+    paced_blocks_fill(f);
+    sent_alone(f, 'A', TXN);
+    sent_alone(f, 'A', PUT); /* behind its own transaction */
+    nothing_expected(f);
+    sent_alone(f, 'B', PUT);
+    propose_expected(f, 3, 2, 1);
+    result_comes_simple(f, 1);
+    turn(f);
+    propose_expected(f, 4, 3, 2);
+}
+
+static void connections_take_turns(void **state) {
+    fixture_t *f = *state;
+    block_t block;
+    slice_t command;
+    paced_blocks_fill(f);
+    for (unsigned i = 0; i < 5; i++)
+        client_sends(f, 'A', TXN);
+    client_sends(f, 'B', "[0, 9, \"unlock\", [\"k\", 1]]");
+    result_comes_simple(f, 1);
+    turn(f);
+    const message_t *proposal = propose_expected(f, 3, 2, 6);
+    assert_int_equal(block_open(&block, payload_slice(proposal->propose.payload)), 0);
+    assert_int_equal(block_next(&block, &command) + block_next(&block, &command), 2);
+    assert_int_equal(command.data[2], 9);
+}
+
+static void what_waits_too_long_is_refused(void **state) {
+    fixture_t *f = *state;
+    paced_blocks_fill(f);
+    sent_alone(f, 'B', TXN);
+    turn_at(f, f->now_ms + 3500);
+    error_expected(f, 'B', 3, "UNAVAILABLE");
+    no_answer_expected(f);
+}
+
+static void a_write_that_waited_does_not_shorten_the_time_of_others(void **state) {
+    fixture_t *f = *state;
+    paced_blocks_fill(f);
+    uint64_t sent_ms = f->now_ms;
+    sent_alone(f, 'B', TXN);
+    f->now_ms += 2000;
+    result_comes_simple(f, 1);
+    result_comes_simple(f, 2);
+    f->answer_at = f->answer_count;
+    sent_alone(f, 'C', PUT);
+    propose_expected(f, 3, 2, 2);
+    turn_at(f, sent_ms + LIMIT_REQUEST_TIMEOUT_MS);
+    error_expected(f, 'B', 3, "TIMEOUT");
+    no_answer_expected(f);
+}
+
+static void a_put_passes_the_large_writes_of_another_client(void **state) {
+    fixture_t *f = *state;
+    status_comes(f, 5, 1);
+    for (size_t i = 0; i < LIMIT_PROPOSED_BYTES / 4000 + 1000; i++)
+        client_sends(f, 'A', "[0, 1, \"put\", [\"k\", \"v\"*4000]]");
+    sent_alone(f, 'B', PUT);
+    assert_in_range(f->gateway->block_bytes, LIMIT_PROPOSED_BYTES, LIMIT_PROPOSED_BYTES + 5000);
+    const block_item_t *last = f->gateway->blocks;
+    while (last->next)
+        last = last->next;
+    assert_int_equal(pendings_find(f->gateway->pendings, last->tokens[last->count - 1])->msgid, 2);
+}
+
+/* Skips the request for a read index. */
+static uint64_t read_expected(fixture_t *f) {
+    fake_post_expect(&f->post, MESSAGE_READ);
+    return query_token(fake_post_expect(&f->post, MESSAGE_QUERY));
+}
+
+static void a_txn_without_writes_keeps_its_place_among_writes(void **state) {
+    fixture_t *f = *state;
+    status_comes(f, 5, 1);
+    client_sends(f, 'A', PUT);
+    client_sends(f, 'A', READ_TXN);
+    client_sends(f, 'A', PUT);
+    turn(f);
+    propose_expected(f, 1, 0, 1);
+    assert_null(fake_post_find(&f->post, MESSAGE_QUERY));
+    fake_post_skip(&f->post);
+    result_comes_simple(f, 1);
+    answer_expected(f, 'A', "[1, 2, nil, {\"revision\": 1}]");
+    turn(f);
+    uint64_t token = read_expected(f);
+    nothing_expected(f);
+    answer_comes(f, token, "nil {\"succeeded\": true}");
+    answer_expected(f, 'A', "[1, 4, nil, {\"succeeded\": true}]");
+    turn(f);
+    propose_expected(f, 2, 1, 1);
+}
+
+static void level_comes(fixture_t *f, unsigned level, uint64_t commit) {
+    message_t message = {.kind = MESSAGE_RAFT_STATUS,
+                         .raft_status = {.cluster = 99, .node = GATEWAY_NODE, .leader = 5}};
+    message.raft_status.commit = commit;
+    message.config = config_copy(&(config_t){.index = 7, .level = level, .count = 1});
+    message_comes(f, ACTOR_RAFT, &message);
+}
+
+/* A node of release 0.2.0 would refuse the entry, and its state would differ from then on. */
+static void the_option_count_enters_the_log_only_after_the_upgrade(void **state) {
+    fixture_t *f = *state;
+    const char *writes = "[0, 3, \"txn\", [[], [[\"delete\", [\"k\"]]], [" UNCOUNTED "]]]";
+    level_comes(f, LEVEL_BOUNDS - 1, 7);
+    sent_alone(f, 'A', writes);
+    error_expected(f, 'A', 3, "INVALID_ARGUMENT");
+    level_comes(f, LEVEL_BOUNDS, 6);
+    sent_alone(f, 'A', writes);
+    error_expected(f, 'A', 3, "UNAVAILABLE");
+    sent_alone(f, 'B', "[0, 4, \"txn\", [[], [" UNCOUNTED "], []]]");
+    (void) read_expected(f);
+    level_comes(f, LEVEL_BOUNDS, 7);
+    sent_alone(f, 'A', writes);
+    assert_non_null(fake_post_find(&f->post, MESSAGE_PROPOSE));
+}
+
+int main(void) {
+#define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)
+    const struct CMUnitTest tests[] = {
+        TEST(a_put_passes_the_transactions_of_another_client),
+        TEST(connections_take_turns),
+        TEST(what_waits_too_long_is_refused),
+        TEST(a_write_that_waited_does_not_shorten_the_time_of_others),
+        TEST(a_put_passes_the_large_writes_of_another_client),
+        TEST(a_txn_without_writes_keeps_its_place_among_writes),
+        TEST(the_option_count_enters_the_log_only_after_the_upgrade),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
