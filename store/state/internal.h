@@ -96,8 +96,6 @@ struct state {
     uint64_t bury_keys; /* so many that go at once are buried */
     tally_t *tally;     /* of a directory that is about to be deleted; NULL: none */
     bool cleared;       /* records were cleared away since the last flush */
-    void (*busy)(void *hint);
-    void *busy_hint;
 
     heads_t heads; /* of records in kv, unless a layer above it knows of the key */
     /* Of heads, from kv. Invariants: heads_read.c. */

@@ -328,8 +328,8 @@ uint64_t state_gateway_boot(const state_t *self, uint64_t node) {
 /* ---- accessors ---- */
 
 void state_busy_set(state_t *self, void (*busy)(void *hint), void *hint) {
-    self->budget.busy = self->busy = busy;
-    self->budget.busy_hint = self->busy_hint = hint;
+    self->budget.busy = busy;
+    self->budget.busy_hint = hint;
 }
 
 void state_audit_set(state_t *self, state_audit_fn *audit, void *hint) {
