@@ -1361,7 +1361,8 @@ static void scans_end_a_turn_and_users_take_turns(void **state) {
     message_t *answers = fake_post_find(&f->post, MESSAGE_ANSWER);
     assert_int_equal(batch_open(&batch, payload_slice(answers->batch.payload)), 0);
     assert_in_range(batch.count, 2, 10);
-    assert_int_equal(batch_next(&batch, &token, &outcome) + batch_next(&batch, &token, &outcome), 2);
+    assert_int_equal(batch_next(&batch, &token, &outcome), 1);
+    assert_int_equal(batch_next(&batch, &token, &outcome), 1);
     assert_int_equal(token, 7);
     assert_int_equal(storage_actor_ops.deadline(f->storage, f->now_ms), f->now_ms);
 }
