@@ -267,7 +267,7 @@ static void flush_done(worker_job_t *job) {
         self->fatal = self->flush_code ? self->flush_code : rc;
     } else {
         self->flush_retry_ms = 0;
-        self->space.frozen_bytes = 0;
+        space_flushed(&self->space);
         self->release_ms = self->now_ms + STATE_RELEASE_MS;
         /* After a failure the flush was of an older overlay: what came since is still to go. */
         if (!self->dirty_ms && state_flushed(self->state) < state_applied(self->state))
@@ -407,7 +407,7 @@ void storage_flush_turn(storage_actor_t *self, uint64_t now_ms) {
         rc = state_freeze(self->state);
     self->dirty_ms = 0;
     if (rc == DRAX_EAGAIN) {
-        self->space.frozen_bytes = 0;
+        space_flushed(&self->space);
         return;
     }
     if (rc) {

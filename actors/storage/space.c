@@ -129,12 +129,27 @@ bool space_release_all(space_t *self, uint64_t bytes) {
 
 /* ---- low on space ---- */
 
+void space_flushed(space_t *self) {
+    self->flushed_bytes += self->frozen_bytes;
+    self->frozen_bytes = 0;
+}
+
+void space_measure(space_t *self, uint64_t bytes, uint64_t now_ms) {
+    bool recent = self->steady_ms && now_ms < self->steady_ms + SPACE_TRANSIENT_MS;
+    self->transient_bytes = recent ? beyond(bytes, self->state_bytes + self->flushed_bytes) : 0;
+    self->state_bytes = bytes - self->transient_bytes;
+    self->flushed_bytes = 0;
+    if (!self->transient_bytes)
+        self->steady_ms = now_ms;
+}
+
 static void disk_check(space_t *self, uint64_t unflushed_bytes) {
     uint64_t available = 0;
     if (!self->options->volume_bytes || !available_read(self, &available))
         return;
     uint64_t reserve = restart_bytes(self) + working_bytes(self);
-    self->surplus_bytes = beyond(available, reserve + unflushed_bytes);
+    uint64_t in_use = smaller(self->transient_bytes, working_bytes(self));
+    self->surplus_bytes = beyond(available, reserve - in_use + unflushed_bytes);
     /* It takes a little more to end the condition, so that it does not change with every flush. */
     bool low = self->surplus_bytes <= (self->disk_low ? unit_bytes(self) / 4 : 0);
     if (low && !self->disk_low)

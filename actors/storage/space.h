@@ -26,18 +26,23 @@
 /* Free space is checked this often, and after this many bytes were appended to the journal. */
 #define SPACE_CHECK_MS 500u
 #define SPACE_CHECK_BYTES (1u << 20)
+/* Growth that no flush explains is taken for a running compaction for this long. */
+#define SPACE_TRANSIENT_MS 5000u
 /* The history of watches shrinks as the volume fills, down to this size. */
 #define SPACE_HISTORY_LEAST_BYTES (1u << 20)
 
 typedef struct space {
     const storage_options_t *options;
     char path[LIMIT_PATH_BYTES];
-    uint64_t held_bytes;    /* the size of the file */
-    uint64_t state_bytes;   /* on disk, as last told */
-    uint64_t frozen_bytes;  /* of the overlay that is being flushed; the actor sets it */
-    uint64_t surplus_bytes; /* beyond the reserve, as last checked; UINT64_MAX: not known */
-    uint64_t check_ms;      /* when the next check is due; UINT64_MAX: never */
-    uint64_t check_synced;  /* journal_synced at the last check */
+    uint64_t held_bytes;      /* the size of the file */
+    uint64_t state_bytes;     /* on disk, without `transient_bytes` */
+    uint64_t transient_bytes; /* written by a compaction that has not removed its input yet */
+    uint64_t steady_ms;       /* when there last were no transient bytes */
+    uint64_t frozen_bytes;    /* of the overlay that is being flushed; the actor sets it */
+    uint64_t flushed_bytes;   /* since the state was last measured */
+    uint64_t surplus_bytes;   /* beyond the reserve, as last checked; UINT64_MAX: not known */
+    uint64_t check_ms;        /* when the next check is due; UINT64_MAX: never */
+    uint64_t check_synced;    /* journal_synced at the last check */
     bool disk_low, over_quota;
 } space_t;
 
@@ -48,6 +53,11 @@ uint64_t space_limit(const storage_options_t *options);
  * reserve. `options` is borrowed for the life of `self`. */
 void space_open(space_t *self, const storage_options_t *options);
 
+/* The flush of `frozen_bytes` has ended, or was not needed. */
+void space_flushed(space_t *self);
+/* The state's files take `bytes` now. The output of a running compaction counts neither against the
+ * quota nor as used space, because writes would otherwise be refused now and then too early. */
+void space_measure(space_t *self, uint64_t bytes, uint64_t now_ms);
 /* Decides whether the node is low on space. `unflushed_bytes` will be added to the state soon. */
 void space_check(space_t *self, uint64_t unflushed_bytes);
 bool space_low(const space_t *self);

@@ -297,7 +297,7 @@ static void space_turn(storage_actor_t *self, uint64_t now_ms) {
         return;
     bool was_low = space_low(space);
     uint64_t unflushed_bytes = state_overlay_bytes(self->state) + space->frozen_bytes;
-    space->state_bytes = state_disk_bytes(self->state);
+    space_measure(space, state_disk_bytes(self->state), now_ms);
     space_check(space, unflushed_bytes);
     uint64_t history_bytes = space_history_bytes(space, self->options.keep_bytes);
     state_history_keep(self->state, history_bytes, self->options.keep_revisions);

@@ -151,6 +151,21 @@ static void the_quota_counts_the_state_and_unflushed_writes(void **state) {
     assert_false(low(f, 0));
 }
 
+static void a_running_compaction_does_not_count(void **state) {
+    fixture_t *f = *state;
+    f->options.quota_bytes = 1000;
+    space_measure(&f->space, 600, 1);
+    f->space.frozen_bytes = 100;
+    space_flushed(&f->space);
+    space_measure(&f->space, 1200, 2);
+    assert_int_equal(f->space.state_bytes, 700);
+    assert_false(low(f, 0));
+    space_measure(&f->space, 1200, 1 + SPACE_TRANSIENT_MS); /* it stays: a snapshot, for example */
+    assert_true(low(f, 0));
+    space_measure(&f->space, 900, 2 + SPACE_TRANSIENT_MS);
+    assert_false(low(f, 0));
+}
+
 /* ---- sizes ---- */
 
 static void without_limits_the_sizes_are_the_constants(void **state) {
@@ -193,6 +208,7 @@ int main(void) {
         T(unflushed_writes_count_and_history_gives_way),
         T(a_file_that_cannot_grow_is_tried_again),
         T(the_quota_counts_the_state_and_unflushed_writes),
+        T(a_running_compaction_does_not_count),
         cmocka_unit_test(without_limits_the_sizes_are_the_constants),
         cmocka_unit_test(the_sizes_fit_in_every_memory_limit),
         cmocka_unit_test(a_small_volume_gets_small_flushes_and_segments),
