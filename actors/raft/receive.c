@@ -66,7 +66,7 @@ static void state_wanted(raft_actor_t *self, uint64_t now_ms) {
     if (!leader)
         return;
     if (leader == self->node) {
-        (void) raft_transfer(self->core, 0);
+        raft_pull_source_elect(self);
     } else if (leader != self->pull.from) {
         raft_pull_begin(self, leader, now_ms);
     }
