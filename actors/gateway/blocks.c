@@ -41,6 +41,13 @@ static bool open_takes(const gateway_actor_t *self, size_t size) {
     return block && block->count < LIMIT_BLOCK_COMMANDS && block->bytes + size <= LIMIT_BLOCK_BYTES;
 }
 
+/* Does it have paced commands already, and room for another one? */
+static bool open_takes_paced(const gateway_actor_t *self, size_t size) {
+    const block_item_t *block = self->open;
+    return open_takes(self, size) && block->paced && block->paced < GATEWAY_PACED_COMMANDS &&
+           block->paced_bytes + size <= GATEWAY_PACED_BYTES;
+}
+
 /* The block that the command went into. NULL: it was refused for want of memory. */
 static block_item_t *command_add(gateway_actor_t *self, uint64_t token, slice_t command,
                                  uint64_t now_ms) {
@@ -62,12 +69,15 @@ void gateway_write(gateway_actor_t *self, uint64_t token, slice_t command, uint6
 
 void gateway_client_write(gateway_actor_t *self, pending_t *pending, slice_t command, bool paced) {
     uint64_t token = pendings_token(self->pendings, pending);
+    if (paced && self->open && self->open->paced && !open_takes_paced(self, command.size))
+        self->open = NULL;
     block_item_t *block = command_add(self, token, command, self->now_ms);
     if (!block)
         return;
     pending->account->last_block = block->number;
     self->paced_blocks += paced && !block->paced;
-    block->paced |= paced;
+    block->paced += paced;
+    block->paced_bytes += paced ? command.size : 0;
     if (pending->deadline_ms + GATEWAY_LATE_MS < block->deadline_ms &&
         pending->deadline_ms < block->late_ms)
         block->late_ms = pending->deadline_ms;
@@ -82,7 +92,7 @@ static size_t proposed_most_bytes(const gateway_actor_t *self) {
 bool gateway_blocks_take_paced(const gateway_actor_t *self, size_t size) {
     size_t most =
         self->raft.way_ms < GATEWAY_FAR_MS ? GATEWAY_PACED_BLOCKS : GATEWAY_FAR_PACED_BLOCKS;
-    return self->paced_blocks < most || (open_takes(self, size) && self->open->paced);
+    return self->paced_blocks < most || open_takes_paced(self, size);
 }
 
 bool gateway_blocks_full(const gateway_actor_t *self) {
@@ -112,7 +122,7 @@ static void block_remove(gateway_actor_t *self, block_item_t *block) {
     if (self->open == block)
         self->open = NULL;
     self->block_bytes -= block->bytes;
-    self->paced_blocks -= block->paced;
+    self->paced_blocks -= block->paced != 0;
     block_free(block);
 }
 

@@ -93,6 +93,10 @@
  * results come from afar, so that most of these blocks are still on the network. */
 #define GATEWAY_PACED_BLOCKS 2u
 #define GATEWAY_FAR_PACED_BLOCKS 8u
+/* A block takes so many of these commands, of so many bytes, or one larger command. Then ordinary
+ * ones stay within the budget of their entry. */
+#define GATEWAY_PACED_COMMANDS 256u
+#define GATEWAY_PACED_BYTES (128u << 10)
 /* A command that waited for less than this before it entered its block has the block's deadline. */
 #define GATEWAY_LATE_MS 250u
 /* Of a command of the gateway's own. */
@@ -108,7 +112,7 @@ typedef struct block_item {
     buffer_t commands;  /* until there is a payload; then they are its last `bytes` bytes */
     size_t bytes;
     uint64_t number; /* counts the blocks of this life of the gateway, from 1 */
-    bool paced;      /* it holds a command whose cost depends on the data */
+    size_t paced, paced_bytes; /* commands whose cost depends on the data */
     uint64_t late_ms; /* the earliest deadline of a command that has its own; UINT64_MAX: none */
     uint64_t *tokens;
     size_t count, capacity;

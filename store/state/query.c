@@ -14,7 +14,10 @@ static int range_answer(state_t *self, const request_t *request, buffer_t *out);
 static void members_answer(state_t *self, buffer_t *out);
 
 int query_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
-    int rc = 0;
+    bool scans = request->method == METHOD_LIST || request->method == METHOD_RANGE;
+    int rc = budget_cost(&self->budget, scans ? COST_SCAN_BYTES : 0);
+    if (rc)
+        return rc;
     switch (request->method) {
     case METHOD_GET:
         rc = get_answer(self, request, time_ms, out);

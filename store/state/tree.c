@@ -214,7 +214,9 @@ int tree_delete(state_t *self, const request_t *request, outcome_t *out) {
     record_key_user(&tree.prefix, rpc_directory_prefix(request->key, scratch));
     tree.tokens[0] = request->has_fence ? request->fence_token : 0;
     tree.tokens[1] = self->fence_token == tree.tokens[0] ? 0 : self->fence_token;
-    int rc = tree_apply(self, &tree);
+    int rc = budget_cost(&self->budget, COST_SCAN_BYTES);
+    if (rc == 0)
+        rc = tree_apply(self, &tree);
     for (int i = 0; rc == 0 && i < 2; i++)
         if (tree.unlocked[i])
             rc = lock_let_go(self, tree.tokens[i]);

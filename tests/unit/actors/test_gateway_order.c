@@ -42,6 +42,18 @@ static void a_put_passes_the_transactions_of_another_client(void **state) {
     propose_expected(f, 4, 3, 2);
 }
 
+static void a_flood_of_transactions_goes_into_later_entries(void **state) {
+    fixture_t *f = *state;
+    status_comes(f, 5, 1);
+    for (unsigned i = 0; i < 1000; i++)
+        client_sends(f, 'A', TXN);
+    turn(f);
+    propose_expected(f, 1, 0, GATEWAY_PACED_COMMANDS);
+    propose_expected(f, 2, 1, GATEWAY_PACED_COMMANDS);
+    nothing_expected(f);
+    no_answer_expected(f);
+}
+
 static void connections_take_turns(void **state) {
     fixture_t *f = *state;
     block_t block;
@@ -152,6 +164,7 @@ int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)
     const struct CMUnitTest tests[] = {
         TEST(a_put_passes_the_transactions_of_another_client),
+        TEST(a_flood_of_transactions_goes_into_later_entries),
         TEST(connections_take_turns),
         TEST(what_waits_too_long_is_refused),
         TEST(a_write_that_waited_does_not_shorten_the_time_of_others),

@@ -58,6 +58,12 @@ static void refusals_cost_a_bounded_effort_too(void **state) {
     assert_in_range(state_effort(world->state) - effort, 8u << 20, 24u << 20);
 }
 
+static void scans_that_find_nothing_count(void **state) {
+    world_t *world = *state;
+    world_add(world, CALL("delete_tree", "\"d\""), 2000);
+    assert_string_equal(world_commit(world), "KEY_NOT_FOUND*1024 UNAVAILABLE*976");
+}
+
 /* Each lock writes the key's value again, and history keeps a copy of it. */
 static void locks_of_large_values_count(void **state) {
     world_t *world = *state;
@@ -220,6 +226,7 @@ int main(void) {
         TEST(requests_beyond_the_budget_are_refused_and_change_nothing),
         TEST(a_request_always_fits_on_its_own),
         TEST(refusals_cost_a_bounded_effort_too),
+        TEST(scans_that_find_nothing_count),
         TEST(locks_of_large_values_count),
         TEST(stored_answers_count_when_they_are_given_again),
         TEST(an_older_cluster_applies_everything_and_feeds_the_watchdog),
