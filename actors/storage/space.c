@@ -36,13 +36,16 @@ static uint64_t working_bytes(const space_t *self) {
 
 /* LevelDB's log holds up to a write buffer and a flush. Both are larger in a large database. */
 static uint64_t restart_bytes(const space_t *self) {
-    return 2 * unit_bytes(self) + smaller(self->state_bytes / 16, RESTART_MOST_BYTES);
+    return 2 * unit_bytes(self) + smaller(self->state_bytes / 8, RESTART_MOST_BYTES);
 }
 
-/* The size that the file should have if it and the free space come to `available` bytes. */
+/* The size that the file should have if it and the free space come to `available` bytes. They
+ * go in turn to the file and to the free space: half the restart space to each, the other half to
+ * the file, and then the working space to the free space and to the file. */
 static uint64_t target_bytes(const space_t *self, uint64_t available) {
-    uint64_t restart = restart_bytes(self), working = working_bytes(self);
-    return smaller(available, restart) + smaller(beyond(available, restart + working), working);
+    uint64_t restart = restart_bytes(self), half = restart / 2, working = working_bytes(self);
+    return smaller(available, half) + smaller(beyond(available, restart), restart - half) +
+           smaller(beyond(available, restart + working), working);
 }
 
 uint64_t space_limit(const storage_options_t *options) {
@@ -110,6 +113,8 @@ void space_replenish(space_t *self) {
         file_resize(self, smaller(target, self->held_bytes + GROWTH_MOST_BYTES));
     else if (self->held_bytes > whole + step) /* the state has shrunk */
         file_shrink(self, whole);
+    else if (self->held_bytes <= restart_bytes(self)) /* the working space is released already */
+        file_shrink(self, target);
 }
 
 void space_release(space_t *self) {

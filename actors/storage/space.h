@@ -7,8 +7,9 @@
  * The reserve has two parts, and both grow with the state:
  *   working space  for the log of deletes, for flushes, and for LevelDB's compactions. It is
  *                  released when the node is about to write and the volume has less free space.
- *   restart space  for opening LevelDB, which writes its log to a table. It is released only for
- *                  that purpose, and is taken back afterwards.
+ *   restart space  for opening LevelDB, which writes its log to a table. It is released for that
+ *                  purpose, and is taken back afterwards. If the working space is used up, half of
+ *                  it is released too, because the compaction that frees space needs room to start.
  *
  * A node is low on space if the free space and the file together are less than both parts, or if
  * the state has reached its quota. Raft is told, and once a quorum is low the gateways refuse the

@@ -295,6 +295,8 @@ static void space_turn(storage_actor_t *self, uint64_t now_ms) {
     space->check_synced = journal_synced(self->journal);
     if (!self->state)
         return;
+    if (!self->flushing && !self->flush_no_space) /* a snapshot may have replaced a failed flush */
+        space_flushed(space);
     bool was_low = space_low(space);
     uint64_t unflushed_bytes = state_overlay_bytes(self->state) + space->frozen_bytes;
     space_measure(space, state_disk_bytes(self->state), now_ms);

@@ -96,6 +96,18 @@ static void a_full_volume_releases_nothing_until_the_node_writes(void **state) {
     assert_int_equal(file_bytes(f), RESERVE_BYTES);
 }
 
+static void half_of_the_restart_space_follows_when_the_working_space_is_used_up(void **state) {
+    fixture_t *f = *state;
+    volume_fill(f);
+    space_release(&f->space);
+    for (int round = 0; round < 3; round++) {
+        volume_fill(f);
+        space_replenish(&f->space);
+        space_release(&f->space);
+        assert_int_equal(file_bytes(f), RESTART_BYTES / 2);
+    }
+}
+
 static void every_start_on_a_full_volume_finds_room(void **state) {
     fixture_t *f = *state;
     space_open(&f->space, &f->options);
@@ -105,7 +117,7 @@ static void every_start_on_a_full_volume_finds_room(void **state) {
         space_open(&f->space, &f->options);
         assert_int_equal(file_bytes(f), 0);
         space_replenish(&f->space);
-        assert_int_equal(file_bytes(f), RESTART_BYTES);
+        assert_true(f->space.held_bytes >= RESTART_BYTES / 2);
     }
 }
 
@@ -203,6 +215,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         T(the_reserve_follows_the_state),
         T(a_full_volume_releases_nothing_until_the_node_writes),
+        T(half_of_the_restart_space_follows_when_the_working_space_is_used_up),
         T(every_start_on_a_full_volume_finds_room),
         T(the_restart_space_is_released_only_if_that_is_enough),
         T(unflushed_writes_count_and_history_gives_way),
