@@ -64,7 +64,8 @@ static bool poll_answer(gateway_actor_t *self, watch_t *watch, slice_t events, s
     note->failed = note->failed || success.failed;
     bool sent = note_send(self, watch);
     if (sent) {
-        stats_answered(self->options.stats, watch->envelope->method, head, watch->envelope->came_us);
+        stats_answered(self->options.stats, watch->envelope->method, head,
+                       watch->envelope->came_us);
         gateway_watch_end(self, watch, NULL);
     }
     buffer_free(&success);

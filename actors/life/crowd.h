@@ -1,8 +1,8 @@
 /* crowd.h: the connections to the client port, and which of them are closed under pressure.
  *
  * ZeroMQ accepts every connection and reads every frame that has begun, and it can be told neither
- * to pause a connection nor to close it. So when descriptors or memory run out, the gateway asks the
- * kernel about its sockets, and shuts down those of the user who has the most. Their clients
+ * to pause a connection nor to close it. So when descriptors or memory run out, the gateway asks
+ * the kernel about its sockets, and shuts down those of the user who has the most. Their clients
  * connect again and repeat their requests.
  *
  * Owns: who last sent on each descriptor. A connection that has sent no request yet belongs to no

@@ -174,8 +174,10 @@ static void crowd_turn(front_t *self, uint64_t now_ms) {
         return;
     crowd_census_t census = connections_count(self);
     self->count_ms = now_ms + DOOR_LOOK_MS + census.connections / FRONT_COUNTED_PER_MS;
-    crowd_report(self, census, now_ms);
     size_t most = door_descriptors(&self->door), margin = door_margin(&self->door);
+    if (census.connections < most / 4)
+        return; /* something else has taken the descriptors, for example a host program */
+    crowd_report(self, census, now_ms);
     size_t wanted = census.descriptors + (self->guard->on ? 2 * margin + most / 32 : margin / 2);
     if (!self->local.clients || wanted <= most)
         return;

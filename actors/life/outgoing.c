@@ -10,13 +10,15 @@
 
 /* Clients are forgotten, when nothing is under way to them, each time this many have come. */
 #define SWEEP_CLIENTS 64u
+/* A connection gets this part of the pool at most, so that a few stalled ones do not fill it. */
+#define CLIENT_PARTS 16u
 
 struct outgoing {
     atomic_uint refs; /* of its owner and of each client */
     atomic_size_t bytes;
     zhashx_t *clients; /* client_t by itself */
     size_t sweep_at;
-    size_t bytes_most;
+    size_t bytes_most, client_bytes; /* for all, and for one connection */
     size_t counted_bytes; /* smaller messages are not counted */
 };
 
@@ -115,15 +117,15 @@ static client_t *client_get(outgoing_t *self, bool is_user, slice_t id) {
 
 /* ---- messages ---- */
 
-/* What a message of `size` bytes counts as; 0: it has to wait. None counts as more than a quarter of
- * the pool, so that it leaves room for other users; of the very large ones a user has only one. */
+/* What a message of `size` bytes counts as; 0: it has to wait. None counts as more than a quarter
+ * of the pool, so that it leaves room for other users. Of very large ones a user has only one. */
 static size_t charge(outgoing_t *self, sender_kind_t kind, client_t *client, client_t *user,
                      size_t size) {
     size_t own = atomic_load(&client->bytes), quarter = self->bytes_most / 4;
     pool_use_t use = {self->bytes_most, atomic_load(&self->bytes), atomic_load(&user->bytes)};
     if (own == 0 && size < OUTGOING_LARGE_BYTES)
         return size;
-    if (own != 0 && own + size > OUTGOING_CLIENT_BYTES)
+    if (own != 0 && own + size > self->client_bytes)
         return 0;
     if (size > 2 * quarter && use.held >= quarter)
         return 0;
@@ -198,6 +200,8 @@ int outgoing_new(outgoing_t **out) {
 
 void outgoing_bound(outgoing_t *self, size_t bytes) {
     self->bytes_most = bytes;
+    size_t part = bytes / CLIENT_PARTS;
+    self->client_bytes = part < OUTGOING_CLIENT_BYTES ? part : OUTGOING_CLIENT_BYTES;
     self->counted_bytes =
         bytes < OUTGOING_ALL_BYTES ? OUTGOING_COUNTED_BYTES : OUTGOING_LARGE_BYTES;
 }
