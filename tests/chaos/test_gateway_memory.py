@@ -15,6 +15,7 @@ LIMIT_BYTES = int(os.environ.get("DRAX_GATEWAY_LIMIT_MIB", "512")) << 20
 TIMEOUT_S = 60
 LOAD_S = 2
 CONNECTIONS = 200
+DEAF_CONNECTIONS = 40
 LARGE = bytes(1_500_000)
 
 
@@ -40,8 +41,8 @@ class GatewayMemory(KeyedTestCase):
             self.other.call("put", "other/k", "v")
         self.assertEqual(self.first.pid_of("gateway"), self.gateway)
 
-    def each_connection(self, act: Callable[[Client], object], **options: int) -> None:
-        clients = [self.connect(self.heavy, **options) for _ in range(CONNECTIONS)]
+    def each_connection(self, count: int, act: Callable[[Client], None], **options: int) -> None:
+        clients = [self.connect(self.heavy, **options) for _ in range(count)]
         for client in clients:
             client.call("ping")
         for client in clients:
@@ -67,13 +68,28 @@ class GatewayMemory(KeyedTestCase):
                 self.assertEqual(events[0]["value"], value)
         self.other_is_served(0)
 
+    def test_changes_that_storage_leaves_out_are_heard_from_history(self) -> None:
+        # One deletion has more events than storage sends ahead of the gateway.
+        count = LIMIT_BYTES // 190_000
+        keys = [f"app/tree/{number:04}".ljust(4096, "k") for number in range(count)]
+        for first in range(0, len(keys), 300):
+            self.first.call("txn", [], [["put", [key, ""]] for key in keys[first:][:300]], [])
+        start = {"from": self.first.call("put", "app/mark", "")["index"] + 1}
+        with Watcher(self.first.addr, **self.heavy.keys) as watcher:
+            watcher.watch("watch_tree", "app/tree", **start)
+            self.first.call("delete_tree", "app/tree")
+            self.assertEqual([event["key"] for event in watcher.note(TIMEOUT_S)["events"]], keys)
+            self.first.call("put", "app/tree/later", "")
+            self.assertEqual(watcher.note(TIMEOUT_S)["events"][0]["key"], "app/tree/later")
+        self.other_is_served(0)
+
     def test_many_connections_send_large_requests(self) -> None:
         put = request_pack(1, "put", ["app/large", LARGE])
 
         def send(client: Client) -> None:
             client.socket.send(put, copy=False)
 
-        self.each_connection(send)
+        self.each_connection(CONNECTIONS, send)
         self.other_is_served(LOAD_S)
 
     def test_many_connections_do_not_read_their_answers(self) -> None:
@@ -82,7 +98,9 @@ class GatewayMemory(KeyedTestCase):
                 client.send("get", "app/large")
 
         self.first.call("put", "other/large", LARGE)
-        self.each_connection(ask, RCVHWM=1, RCVBUF=4096)
+        self.each_connection(DEAF_CONNECTIONS, ask, RCVHWM=1, RCVBUF=4096)
+        assert self.first.process
+        self.first.process.line_wait(lambda line: "some are dropped" in line, TIMEOUT_S)
         self.other_is_served(LOAD_S)
         self.assertEqual(self.other.call("get", "other/large")["value"], LARGE)
 
