@@ -80,7 +80,9 @@ void doctor_judge(doctor_t *self) {
     tally_t tally = tally_make(self->report);
     bool lost = !tally.led && 2 * tally.answering <= tally.voters;
     const json_t *member;
-    if (lost)
+    if (!doctor_member(self->report, 0) && survey_field(self->report, "status.problem"))
+        doctor_find(self, "problem", NULL, "%s", survey_text(self->report, "status.problem"));
+    else if (lost)
         doctor_find(self, "majority", NULL,
                     "nothing can be written: that takes %zu of %zu voters. Bring those back that "
                     "are named below",
