@@ -42,7 +42,7 @@ class GatewayMemory(KeyedTestCase):
         self.assertEqual(self.first.pid_of("gateway"), self.gateway)
 
     def each_connection(self, count: int, act: Callable[[Client], None], **options: int) -> None:
-        clients = [self.connect(self.heavy, **options) for _ in range(count)]
+        clients = [self.connect(self.heavy, None, **options) for _ in range(count)]
         for client in clients:
             client.call("ping")
         for client in clients:

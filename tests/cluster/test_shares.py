@@ -57,7 +57,7 @@ class Views(KeyedTestCase):
             self.first.call("put", f"large/{page}", bytes(1 << 20))
         user = self.user(read=["large"])
         for _ in range(VIEWS + 1):
-            self.connect(user, **DEAF).send("watch_tree", "large")
+            self.connect(user, None, **DEAF).send("watch_tree", "large")
         wait_until(lambda: pool(self.first, "large_watches").get("held") == VIEWS // 2, TIMEOUT_S)
         cli("snapshot", "save", os.path.join(self.folder, "saved"), endpoints=self.first.home)
         with Watcher(self.first.addr, **self.user(read=["large"]).keys) as other:
