@@ -62,6 +62,11 @@ class Run(NamedTuple):
     outcomes: collections.Counter[tuple[str, str]]
 
 
+class Peak(NamedTuple):
+    size: int  # bytes of memory
+    moment: float
+
+
 class Generator:
     """Runs bursts in several threads, round after round. A round has each kind once."""
 
@@ -100,15 +105,15 @@ class Meter:
 
     def __init__(self, nodes: list[Node]) -> None:
         self.pids = {node.name: node.actors() for node in nodes}
-        self.peaks: dict[str, collections.Counter[str]] = {
-            name: collections.Counter() for name in self.pids
-        }
+        self.peaks: dict[str, dict[str, Peak]] = {name: {} for name in self.pids}
         self.ended: dict[str, float] = {}
 
     def sample(self) -> None:
         for name, pids in self.pids.items():
             sizes = {actor: private_bytes(pid) for actor, pid in pids.items()}
-            self.peaks[name] |= collections.Counter({**sizes, "total": sum(sizes.values())})
+            for part, size in {**sizes, "total": sum(sizes.values())}.items():
+                now = Peak(size, time.monotonic())
+                self.peaks[name][part] = max(now, self.peaks[name].get(part, now))
             for actor in sizes:
                 if not sizes[actor]:
                     self.ended.setdefault(f"{actor} of {name}", time.monotonic())
@@ -169,8 +174,11 @@ def puts_report(puts: list[Put], generator: Generator) -> None:
 def nodes_report(nodes: list[Node], meter: Meter, generator: Generator) -> None:
     for node in nodes:
         peaks = meter.peaks[node.name]
-        memory = ", ".join(f"{part} {peaks[part] // MIB}" for part in (*ACTORS, "total"))
+        memory = ", ".join(f"{part} {peaks[part].size // MIB}" for part in (*ACTORS, "total"))
         print(f"{node.name}: peak memory in MiB: {memory}; disk {disk_bytes(node) // MIB} MiB")
+    for actor in ACTORS:
+        peak = max(peaks[actor] for peaks in meter.peaks.values())
+        print(f"{actor}: at most {peak.size // MIB} MiB (during {generator.kinds_at(peak.moment)})")
     for actor, moment in meter.ended.items():
         print(f"{actor} ended (during {generator.kinds_at(moment)})")
 
@@ -260,7 +268,7 @@ class Expensive(KeyedTestCase):
         self.assertEqual(list(meter.ended), [], "actors ended")
         self.assertEqual(sum(put.error is not None for put in puts), 0, "puts failed")
         for node in self.nodes:
-            self.assertLessEqual(meter.peaks[node.name]["total"], LIMIT_BYTES)
+            self.assertLessEqual(meter.peaks[node.name]["total"].size, LIMIT_BYTES)
             self.assertLessEqual(disk_bytes(node), DISK_BYTES)
         self.generator_check(generator.runs)
         wait_until(self.digests_agree, 60, "the same applied index on all nodes")
