@@ -24,6 +24,7 @@ typedef struct kv_backend {
     void (*spare_large)(kv_iterator_t *self); /* NULL: none are read from elsewhere */
     size_t (*size)(const kv_iterator_t *self); /* NULL with `spare_large` */
     int (*whole)(kv_iterator_t *self);         /* NULL with `spare_large` */
+    void (*limit)(kv_iterator_t *self, const kv_limit_t *limit); /* NULL: it would save nothing */
     /* NULL: nothing is ever damaged. */
     void (*skip_damage)(kv_iterator_t *self, kv_damage_fn *report, void *hint);
     /* As `seek`, but it need not read the value of another key. NULL: `seek` is as good. */

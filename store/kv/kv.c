@@ -105,6 +105,11 @@ void kv_iterator_spare_large(kv_iterator_t *self) {
         self->backend->spare_large(self);
 }
 
+void kv_iterator_limit(kv_iterator_t *self, const kv_limit_t *limit) {
+    if (self->backend->limit)
+        self->backend->limit(self, limit);
+}
+
 void kv_iterator_skip_damage(kv_iterator_t *self, kv_damage_fn *report, void *hint) {
     if (self->backend->skip_damage)
         self->backend->skip_damage(self, report, hint);

@@ -106,6 +106,24 @@ void kv_iterator_destroy(kv_iterator_t **self);
  * first KV_HEAD_BYTES. Other values are still shown whole, whatever their size. */
 void kv_iterator_spare_large(kv_iterator_t *self);
 
+/* Where a scan upwards ends: before `key` or, if `prefix`, after all keys that begin with it. A key
+ * of size 0: nowhere. */
+typedef struct kv_limit {
+    slice_t key;
+    bool prefix;
+} kv_limit_t;
+
+static inline bool kv_limit_passed(const kv_limit_t *self, slice_t key) {
+    if (!self->prefix)
+        return self->key.size && kv_key_compare(key, self->key) >= 0;
+    key.size = key.size < self->key.size ? key.size : self->key.size;
+    return kv_key_compare(key, self->key) > 0;
+}
+
+/* From now on a move upwards may end as invalid instead of at a key that is past the limit, where
+ * that is cheaper. The limit's key is borrowed. */
+void kv_iterator_limit(kv_iterator_t *self, const kv_limit_t *limit);
+
 /* What an iterator had to leave out. Everything is borrowed for the call. */
 typedef struct kv_damage {
     slice_t key;           /* the value of this key cannot be read; if the size is 0, then … */

@@ -220,6 +220,9 @@ static void run_measure(cursor_t *self, uint64_t began_ns) {
 
 /* Over the gap at hand, which grows if more tombstones follow it. */
 static void gap_jump(cursor_t *self) {
+    self->ended = kv_limit_passed(&self->limit, bytes_of(&self->high));
+    if (self->ended)
+        return;
     uint64_t began_ns = kv_leveldb_now_ns();
     high_seek(self);
     if (self->ended || stands_at(self, bytes_of(&self->high)))
@@ -237,6 +240,12 @@ void cursor_seek(cursor_t *self, slice_t key) {
     plain_seek(self, key);
     if (!stands_at(self, key))
         run_measure(self, began_ns);
+}
+
+void cursor_find(cursor_t *self, slice_t key) {
+    self->ended = gap_take(self, key, false);
+    if (!self->ended)
+        cursor_seek(self, key);
 }
 
 void cursor_next(cursor_t *self) {

@@ -61,6 +61,7 @@ typedef struct cursor {
     leveldb_iterator_t *at;
     uint64_t version;
     bool ended;         /* it is past the first or last pair, wherever `at` stands */
+    kv_limit_t limit;   /* its owner sets it, as kv_iterator_limit does */
     buffer_t low, high; /* bounds of the gap at hand */
 } cursor_t;
 
@@ -73,6 +74,7 @@ void cursor_close(cursor_t *self);
 
 /* As the moves of kv.h. Errors are those of `at`. */
 void cursor_seek(cursor_t *self, slice_t key);
+void cursor_find(cursor_t *self, slice_t key); /* as a seek, but may end if there is no such key */
 void cursor_seek_before(cursor_t *self, slice_t key);
 void cursor_seek_last(cursor_t *self);
 void cursor_next(cursor_t *self);

@@ -191,6 +191,10 @@ static void forward_settle(iterator_t *self) {
         iterator_settle(self);
 }
 
+static void iterator_limit(kv_iterator_t *kv, const kv_limit_t *limit) {
+    ((iterator_t *) kv)->cursor.limit = *limit;
+}
+
 static void iterator_spare_large(kv_iterator_t *kv) {
     ((iterator_t *) kv)->spares_large = true;
 }
@@ -208,7 +212,7 @@ static void iterator_seek(kv_iterator_t *kv, slice_t key) {
 
 static void iterator_find(kv_iterator_t *kv, slice_t key) {
     iterator_t *self = (iterator_t *) kv;
-    cursor_seek(&self->cursor, key);
+    cursor_find(&self->cursor, key);
     self->valid = database_valid(self) && kv_key_compare(cursor_key(&self->cursor), key) == 0;
     if (self->valid)
         pair_load(self, !self->spares_large);
@@ -272,6 +276,7 @@ static const kv_backend_t iterator_backend = {
     .size = iterator_size,
     .whole = iterator_whole,
     .skip_damage = iterator_skip_damage,
+    .limit = iterator_limit,
     .find = iterator_find,
     .seek = iterator_seek,
     .seek_before = iterator_seek_before,

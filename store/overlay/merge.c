@@ -30,21 +30,12 @@ static void key_pass(merge_t *self) {
         if (node && kv_key_compare(overlay_node_key(node), self->key) == 0)
             self->nodes[i] = self->reverse ? overlay_prev(node) : overlay_next(node);
     }
-    if (kv_iterator_valid(self->kv) && kv_key_compare(kv_iterator_key(self->kv), self->key) == 0) {
-        if (self->reverse)
-            kv_iterator_prev(self->kv);
-        else
-            kv_iterator_next(self->kv);
-    }
+    if (self->kv.valid && kv_key_compare(self->kv.key, self->key) == 0)
+        memo_walk_step(&self->kv, self->reverse);
 }
 
 static bool out_of_bounds(const merge_t *self, slice_t key) {
-    if (self->reverse)
-        return kv_key_compare(key, self->low) < 0;
-    if (!self->prefixed)
-        return self->high.size && kv_key_compare(key, self->high) >= 0;
-    key.size = key.size < self->high.size ? key.size : self->high.size;
-    return kv_key_compare(key, self->high) > 0;
+    return self->reverse ? kv_key_compare(key, self->low) < 0 : kv_limit_passed(&self->high, key);
 }
 
 static void layers_seek(merge_t *self, slice_t key) {
@@ -57,14 +48,10 @@ static void layers_seek(merge_t *self, slice_t key) {
 
 /* Moves all to the far end of the gap. kv is often beyond it already. */
 static void gap_pass(merge_t *self, const gap_t *gap) {
-    layers_seek(self, self->reverse ? gap->low : gap->high);
-    if (!kv_iterator_valid(self->kv))
-        return;
-    slice_t key = kv_iterator_key(self->kv);
-    if (self->reverse && kv_key_compare(key, gap->low) >= 0)
-        kv_iterator_seek_before(self->kv, gap->low);
-    else if (!self->reverse && kv_key_compare(key, gap->high) < 0)
-        kv_iterator_seek(self->kv, gap->high);
+    slice_t end = self->reverse ? gap->low : gap->high;
+    layers_seek(self, end);
+    if (self->kv.valid && (kv_key_compare(self->kv.key, end) < 0) != self->reverse)
+        memo_walk_seek(&self->kv, end, self->reverse);
 }
 
 /* Moves past the tombstone at `key`, and past the gap that it lies in, if any. Among keys of another
@@ -97,16 +84,12 @@ static void run_note(const merge_t *self, const run_t *run) {
 static int tombstones_skip(merge_t *self, run_t *run) {
     for (;;) {
         bool deleted = false;
-        self->valid = kv_iterator_valid(self->kv);
-        if (self->valid) {
-            self->key = kv_iterator_key(self->kv);
-            self->value = kv_iterator_value(self->kv);
-            self->size = kv_iterator_size(self->kv);
-        } else {
-            int rc = kv_iterator_error(self->kv);
-            if (rc)
-                return rc;
-        }
+        self->valid = self->kv.valid;
+        if (self->kv.error)
+            return self->kv.error;
+        self->key = self->kv.key;
+        self->value = self->kv.value;
+        self->size = self->kv.size;
         /* From the oldest layer to the newest, so that the newest wins among equals. */
         for (int i = MERGE_LAYERS - 1; i >= 0; i--) {
             const overlay_node_t *node = self->nodes[i];
@@ -137,7 +120,7 @@ int merge_seek(merge_t *self, slice_t key) {
     self->reverse = false;
     self->kind = key.size ? key.data[0] : 0;
     layers_seek(self, key);
-    kv_iterator_seek(self->kv, key);
+    memo_walk_seek(&self->kv, key, false);
     return pair_find(self);
 }
 
@@ -147,7 +130,7 @@ int merge_seek_before(merge_t *self, slice_t key) {
     if (key.size == 1 && self->kind) /* `key` is the end of all that begin with the byte before */
         self->kind--;
     layers_seek(self, key);
-    kv_iterator_seek_before(self->kv, key);
+    memo_walk_seek(&self->kv, key, true);
     return pair_find(self);
 }
 
@@ -170,33 +153,39 @@ int merge_find(merge_t *self, slice_t key) {
     return rc || stands_at(self, key) ? rc : DRAX_ENOTFOUND;
 }
 
-void merge_bound(merge_t *self, slice_t low, slice_t high) {
+static void bounds_set(merge_t *self, slice_t low, kv_limit_t high) {
     self->low = low;
     self->high = high;
-    self->prefixed = false;
+    kv_iterator_limit(self->kv.kv, &high);
+}
+
+void merge_bound(merge_t *self, slice_t low, slice_t high) {
+    bounds_set(self, low, (kv_limit_t){high, false});
 }
 
 void merge_bound_prefix(merge_t *self, slice_t prefix) {
-    merge_bound(self, prefix, prefix);
-    self->prefixed = true;
+    bounds_set(self, prefix, (kv_limit_t){prefix, true});
 }
 
 void merge_heads_only(merge_t *self) {
-    kv_iterator_spare_large(self->kv);
+    memo_walk_heads_only(&self->kv, self->layers[0], self->layers[1]);
 }
 
 int merge_whole(merge_t *self) {
-    int rc = self->value.size < self->size ? kv_iterator_whole(self->kv, &self->value) : 0;
-    self->valid = self->valid && rc == 0;
+    memo_walk_bypass(&self->kv);
+    if (self->value.size == self->size)
+        return 0;
+    int rc = memo_walk_whole(&self->kv);
+    self->valid = rc == 0;
+    self->value = self->kv.value;
     return rc;
 }
 
 int merge_open(merge_t *self, overlay_t *overlay, overlay_t *frozen, kv_t *kv) {
     *self = (merge_t){.layers = {overlay, frozen}};
-    self->kv = kv_iterator_new(kv, NULL);
-    return self->kv ? 0 : DRAX_ENOMEM;
+    return memo_walk_open(&self->kv, kv);
 }
 
 void merge_close(merge_t *self) {
-    kv_iterator_destroy(&self->kv);
+    memo_walk_close(&self->kv);
 }

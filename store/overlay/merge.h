@@ -11,6 +11,7 @@
 #ifndef DRAX_STORE_MERGE_H
 #define DRAX_STORE_MERGE_H
 
+#include "store/overlay/memo.h"
 #include "store/overlay/overlay.h"
 
 #define MERGE_LAYERS 2
@@ -18,9 +19,9 @@
 typedef struct merge {
     overlay_t *layers[MERGE_LAYERS];     /* newest first; NULL: none */
     overlay_node_t *nodes[MERGE_LAYERS]; /* where each layer stands; NULL: at its end */
-    kv_iterator_t *kv;
-    slice_t low, high; /* the bounds; size 0: none */
-    bool prefixed;     /* keys that begin with `high` are within the bounds as well */
+    memo_walk_t kv;
+    slice_t low; /* size 0: none */
+    kv_limit_t high;
     bool reverse;
     uint8_t kind; /* the first byte of the keys among which it is complete */
     bool valid;
@@ -36,7 +37,7 @@ void merge_close(merge_t *self);
 void merge_bound(merge_t *self, slice_t low, slice_t high);
 /* The same for the keys that begin with `prefix`. */
 void merge_bound_prefix(merge_t *self, slice_t prefix);
-/* From now on `value` may be only the head of a large value (KV_HEAD_BYTES). */
+/* From now on `value` may be cut, but never to less than its first MEMO_HEAD_BYTES. */
 void merge_heads_only(merge_t *self);
 /* Makes `value` whole; slices into the head are no longer valid. 0, or the error of the kv store. */
 int merge_whole(merge_t *self);

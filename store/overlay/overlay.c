@@ -71,6 +71,7 @@ struct overlay {
     change_t *changes;
     size_t change_count, change_capacity;
     gaps_t gaps;
+    overlay_memo_t memo;
 };
 
 static int node_compare(const overlay_node_t *a, const overlay_node_t *b) {
@@ -358,9 +359,7 @@ overlay_t *overlay_new(void) {
     return self;
 }
 
-void overlay_destroy(overlay_t **self) {
-    overlay_t *overlay = *self;
-    *self = NULL;
+static void overlay_free(overlay_t *overlay) {
     if (!overlay)
         return;
     gaps_clear(&overlay->gaps);
@@ -368,6 +367,13 @@ void overlay_destroy(overlay_t **self) {
     free(overlay->buckets);
     arena_free(&overlay->arena);
     free(overlay);
+}
+
+void overlay_destroy(overlay_t **self) {
+    if (*self)
+        overlay_free((*self)->memo.moves);
+    overlay_free(*self);
+    *self = NULL;
 }
 
 size_t overlay_bytes(const overlay_t *self) {
@@ -380,6 +386,10 @@ size_t overlay_count(const overlay_t *self) {
 
 gaps_t *overlay_gaps(overlay_t *self) {
     return &self->gaps;
+}
+
+overlay_memo_t *overlay_memo(overlay_t *self) {
+    return &self->memo;
 }
 
 slice_t overlay_node_key(const overlay_node_t *self) {

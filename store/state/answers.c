@@ -120,8 +120,10 @@ static int lowest_seek(state_t *self, slice_t client, uint64_t page, uint64_t *s
     session_part_t part;
     if (rc == 0 && walk.valid && record_key_session_parse(walk.key, &owner, &part, &page) == 0 &&
         part == SESSION_PART_ANSWERS && kv_key_compare(owner, client) == 0) {
-        unsigned lowest;
-        rc = page_lowest(walk.value, &lowest);
+        unsigned lowest = 0;
+        rc = merge_whole(&walk);
+        if (rc == 0)
+            rc = page_lowest(walk.value, &lowest);
         *seq = page * ANSWERS_PAGE + lowest;
     }
     merge_close(&walk);

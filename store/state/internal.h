@@ -51,6 +51,8 @@ typedef enum { DUE_KEY, DUE_LEASE, DUE_KINDS } due_kind_t;
 typedef struct due {
     bool known; /* first_ms is right, 0 when none is due ever; else it is not too late */
     uint64_t first_ms;
+    bool marked;    /* the last search left a mark (due_marks), and … */
+    size_t earlier; /* … so many due records are before it */
 } due_t;
 
 struct state {
@@ -68,6 +70,7 @@ struct state {
     size_t origin_count, origin_capacity;
 
     due_t dues[DUE_KINDS];
+    record_key_t due_marks[DUE_KINDS];
     uint64_t sweep_ms; /* no session is idle before this */
 
     uint64_t change_revision; /* what the command being applied changes is made at */
@@ -163,8 +166,10 @@ int state_pair_clear(state_t *self, slice_t key);
 void state_digest_swap(state_t *self, slice_t key, slice_t was, slice_t is);
 /* Writes a record of such a kind, new in the digest. */
 int state_record_put(state_t *self, const record_key_t *key, const buffer_t *record);
-/* Opens a walk over the whole state. It shows only the head of a large value (merge_whole). */
+/* Opens a walk over the whole state. It may show only the head of a value (merge_heads_only). */
 int state_walk(state_t *self, merge_t *out);
+_Static_assert(RECORD_HEADER_BYTES <= MEMO_HEAD_BYTES && LEASE_BYTES <= MEMO_HEAD_BYTES,
+               "a walk shows these whole");
 /* The same with merge_bound, and with merge_bound_prefix. */
 int state_walk_range(state_t *self, merge_t *out, slice_t start, slice_t end);
 int state_walk_prefix(state_t *self, merge_t *out, slice_t prefix);

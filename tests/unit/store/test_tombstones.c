@@ -221,6 +221,30 @@ static void a_run_in_the_tables_is_read_once(void **unused) {
     temp_dir_remove(&dir);
 }
 
+static void a_bounded_walk_within_a_run_reads_nothing(void **unused) {
+    (void) unused;
+    temp_dir_t dir;
+    merge_t walk;
+    temp_dir_make(&dir);
+    kv_t *kv = store_open(&dir, 1);
+    keys_write(kv, 0, 2001, true);
+    keys_write(kv, 1, 2000, false);
+    kv_close(&kv);
+    kv = store_open(&dir, 1);
+    uint64_t before = 0;
+    for (size_t i = 0; i < 100; i++) {
+        assert_int_equal(merge_open(&walk, NULL, NULL, kv), 0);
+        merge_bound_prefix(&walk, slice("k0001"));
+        assert_int_equal(merge_seek(&walk, slice("k0001")), 0);
+        assert_false(walk.valid);
+        merge_close(&walk);
+        before = i ? before : bytes_read();
+    }
+    assert_in_range(bytes_read() - before, 0, 1000);
+    kv_close(&kv);
+    temp_dir_remove(&dir);
+}
+
 typedef struct mover {
     kv_t *kv;
     atomic_bool stopping;
@@ -274,6 +298,7 @@ int main(void) {
         cmocka_unit_test(a_walk_ends_at_its_bound),
         cmocka_unit_test(jumps_match_a_model),
         cmocka_unit_test(a_run_in_the_tables_is_read_once),
+        cmocka_unit_test(a_bounded_walk_within_a_run_reads_nothing),
         cmocka_unit_test(gaps_found_during_a_write_hide_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
