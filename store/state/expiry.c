@@ -7,6 +7,9 @@
  * Invariant: while dues[kind].known, first_ms is the time of the first due record of that kind, 0
  * when there is none. While it is not known, no record is before first_ms: a search begins there,
  * and does not go over those that were removed long ago.
+ *
+ * Many records may have the same time. So a search also marks where it ended, and counts the records
+ * before that mark. When they are all gone, the next search resumes at the mark.
  */
 #include "store/state/internal.h"
 
@@ -14,11 +17,20 @@
 #include "broker/message/block.h"
 
 #define LEASE_WAITS_MS 200u /* at the most, or it would end too late */
+/* From cluster version 2 a command holds more, so that mass expiry takes fewer round trips; … */
+#define BATCH_FACTOR 4u
+#define BATCH_BYTES (256u << 10) /* … beyond EXPIRY_BATCH only with keys of so many bytes in all */
+
+static bool before_mark(const state_t *self, due_kind_t kind, const record_key_t *key) {
+    return self->dues[kind].marked &&
+           kv_key_compare(record_key(key), record_key(&self->due_marks[kind])) < 0;
+}
 
 int expiry_add(state_t *self, due_kind_t kind, uint64_t due_ms, const record_key_t *key) {
     due_t *due = &self->dues[kind];
     if (due_ms < due->first_ms || (due->known && due->first_ms == 0))
         due->first_ms = due_ms;
+    due->earlier += before_mark(self, kind, key);
     return state_pair_set(self, record_key(key), (slice_t){NULL, 0});
 }
 
@@ -26,16 +38,23 @@ int expiry_remove(state_t *self, due_kind_t kind, uint64_t due_ms, const record_
     due_t *due = &self->dues[kind];
     if (due_ms == due->first_ms)
         due->known = false;
+    if (before_mark(self, kind, key)) {
+        due->marked = due->earlier > 0; /* else a derived record is missing */
+        due->earlier--;
+    }
     return state_pair_clear(self, record_key(key));
 }
 
 /* Stands the walk at the first due record of a kind; `valid` is false when there is nothing. */
 static int due_seek(const state_t *self, merge_t *walk, due_kind_t kind) {
     static const uint8_t prefixes[] = {[DUE_KEY] = PREFIX_DUE, [DUE_LEASE] = PREFIX_LEASE_DUE};
+    const due_t *due = &self->dues[kind];
     uint8_t from[9] = {prefixes[kind]};
     merge_bound_prefix(walk, (slice_t){&prefixes[kind], 1});
-    be64_write(from + 1, self->dues[kind].first_ms);
-    return merge_seek(walk, (slice_t){from, sizeof from});
+    be64_write(from + 1, due->first_ms);
+    slice_t start = {from, sizeof from}, mark = record_key(&self->due_marks[kind]);
+    bool resumes = due->marked && !due->earlier && kv_key_compare(mark, start) > 0;
+    return merge_seek(walk, resumes ? mark : start);
 }
 
 /* The due record the walk stands at: its key, or its lease; `*due_ms` 0 when it is past them. */
@@ -80,6 +99,16 @@ int state_next_expiry(state_t *self, uint64_t *due_ms) {
 
 /* ---- the block ---- */
 
+static void mark_set(state_t *self, due_kind_t kind, const merge_t *walk, size_t earlier) {
+    record_key_t *mark = &self->due_marks[kind];
+    self->dues[kind].marked = walk->valid && walk->key.size <= sizeof mark->bytes;
+    self->dues[kind].earlier = earlier;
+    if (!self->dues[kind].marked)
+        return;
+    memcpy(mark->bytes, walk->key.data, walk->key.size);
+    mark->size = walk->key.size;
+}
+
 /* Gathers up to `max` due records of a kind into self->pairs, each as size and bytes of its key, or
  * of its lease's number. */
 static int due_gather(state_t *self, due_kind_t kind, uint64_t time_ms, size_t max, size_t *count) {
@@ -93,7 +122,8 @@ static int due_gather(state_t *self, due_kind_t kind, uint64_t time_ms, size_t m
         uint64_t due_ms;
         expire_item_t item;
         rc = due_read(&walk, kind, &due_ms, &item);
-        if (rc || due_ms == 0 || due_ms > time_ms)
+        if (rc || due_ms == 0 || due_ms > time_ms ||
+            (*count >= EXPIRY_BATCH && self->pairs.size > BATCH_BYTES))
             break;
         uint8_t size[4], number[8];
         be64_write(number, item.lease);
@@ -103,6 +133,8 @@ static int due_gather(state_t *self, due_kind_t kind, uint64_t time_ms, size_t m
         buffer_append(&self->pairs, bytes.data, bytes.size);
         ++*count;
     }
+    if (rc == 0)
+        mark_set(self, kind, &walk, *count);
     merge_close(&walk);
     return rc == 0 && self->pairs.failed ? DRAX_ENOMEM : rc;
 }
@@ -186,11 +218,12 @@ static int block_wrap(buffer_t *out, const buffer_t *command, uint64_t wall_s) {
 int state_expire_block(state_t *self, uint64_t time_ms, uint64_t wall_s, buffer_t *out,
                        size_t *count) {
     items_t items = {.time_ms = time_ms};
+    size_t batch = state_bounded(self) ? BATCH_FACTOR * EXPIRY_BATCH : EXPIRY_BATCH;
     buffer_reset(&self->operation);
     /* Half of it for leases at first, so that neither kind keeps the other waiting. */
-    int rc = items_add(self, DUE_LEASE, EXPIRY_BATCH / 2, &items);
-    if (rc == 0 && items.cost < EXPIRY_BATCH)
-        rc = items_add(self, DUE_KEY, EXPIRY_BATCH, &items);
+    int rc = items_add(self, DUE_LEASE, batch / 2, &items);
+    if (rc == 0 && items.cost < batch)
+        rc = items_add(self, DUE_KEY, batch, &items);
     *count = items.count;
     if (rc)
         return rc;

@@ -177,17 +177,6 @@ static void half_forgotten_sessions_are_safe(void **state) {
     assert_int_equal(state_revision(world->state), 100);
 }
 
-static void version_raise(world_t *world) {
-    config_t config = {.level = LEVEL_BOUNDS};
-    entry_t entry = {.index = state_applied(world->state) + 1,
-                     .term = 1,
-                     .time_ms = world->time_ms,
-                     .kind = ENTRY_CONFIG,
-                     .config = &config};
-    state_applied_t applied;
-    assert_int_equal(state_apply(world->state, &entry, &applied), 0);
-}
-
 /* Asks with a read, which neither uses the session nor gives the sweep another entry. */
 static bool client_known(world_t *world, unsigned number) {
     char request[128];
@@ -209,7 +198,7 @@ static void an_entry_forgets_as_many_clients_as_one_can_add(void **state) {
     world_apply(world, "nil"); /* before cluster version 2: one client */
     assert_false(client_known(world, 0));
     assert_true(client_known(world, 1));
-    version_raise(world);
+    world_level(world, LEVEL_BOUNDS, false);
     assert_false(client_known(world, LIMIT_BLOCK_COMMANDS));
     assert_true(client_known(world, LIMIT_BLOCK_COMMANDS + 1));
     world_apply(world, "nil");
@@ -219,7 +208,7 @@ static void an_entry_forgets_as_many_clients_as_one_can_add(void **state) {
 static void an_entry_forgets_few_large_answers(void **state) {
     world_t *world = *state;
     static char command[(256u << 10) + 64];
-    version_raise(world);
+    world_level(world, LEVEL_BOUNDS, false);
     snprintf(command, sizeof command, "[0, 1, \"put\", [\"large\", \"%0*d\"]]", 256 << 10, 0);
     world_apply(world, command);
     for (unsigned i = 0; i < 18; i++) {

@@ -1,0 +1,86 @@
+/* test_state_expiry.c: many keys that are due together are each looked at once. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <limits.h>
+#include <stdio.h>
+
+#include "broker/error.h"
+#include "tests/support/kv_helper.h"
+#include "tests/unit/store/state_helper.h"
+
+#define KEYS 10000u
+#define BATCH (4 * EXPIRY_BATCH)
+#define DUE_MS 1005u
+
+static world_t world;
+static long calls_left; /* of the kv store */
+
+static void key_put(const char *directory, unsigned number) {
+    char command[96];
+    (void) snprintf(command, sizeof command,
+                    "[0, 1, \"put\", [\"%s/%05u\", \"v\", {\"ttl_ms\": 5}]]", directory, number);
+    world_apply(&world, command);
+}
+
+static int world_setup(void **unused) {
+    (void) unused;
+    kv_t *kv;
+    calls_left = LONG_MAX;
+    assert_int_equal(kv_memory_open(&kv), 0);
+    world_open(&world, kv_faulty_new(kv, &calls_left, DRAX_EIO));
+    world.time_ms = DUE_MS - 5;
+    world_level(&world, LEVEL_BOUNDS, false);
+    for (unsigned i = 0; i < KEYS; i++)
+        key_put("m", i);
+    world_flush(&world);
+    return 0;
+}
+
+static int world_teardown(void **unused) {
+    (void) unused;
+    world_close(&world);
+    return 0;
+}
+
+static void the_search_resumes_where_it_ended(void **unused) {
+    (void) unused;
+    uint64_t due_ms;
+    long before = calls_left;
+    assert_int_equal(world_expire(&world, DUE_MS), BATCH);
+    assert_int_equal(world_expire(&world, DUE_MS), BATCH);
+    assert_int_equal(state_next_expiry(world.state, &due_ms), 0);
+    assert_int_equal(due_ms, DUE_MS);
+    assert_in_range(before - calls_left, 2 * BATCH, 2 * BATCH + 100);
+}
+
+/* As when a proposal is lost, and keys come and go before the next one. */
+static void keys_before_the_mark_are_not_missed(void **unused) {
+    (void) unused;
+    buffer_t block = {0};
+    size_t count;
+    assert_int_equal(state_expire_block(world.state, DUE_MS, 0, &block, &count), 0);
+    buffer_free(&block);
+    key_put("a", 0);
+    for (unsigned i = 0; i < BATCH; i++) {
+        char command[64];
+        (void) snprintf(command, sizeof command, "[0, 1, \"delete\", [\"m/%05u\"]]", i);
+        world_apply(&world, command);
+    }
+    while (world_expire(&world, DUE_MS))
+        continue;
+    assert_int_equal(state_keys(world.state), 0);
+}
+
+int main(void) {
+#define WORLD_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
+    const struct CMUnitTest tests[] = {
+        WORLD_TEST(the_search_resumes_where_it_ended),
+        WORLD_TEST(keys_before_the_mark_are_not_missed),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
