@@ -20,8 +20,9 @@
 #define ROUND_SOON_MS 1000u   /* after the deletions, unless … */
 #define BUSY_BYTES (1u << 20) /* … batches of this size keep coming; … */
 #define ROUND_LATE_MS 30000u  /* … then after this long */
-#define REST_LEAST_MS 5000u   /* between two rounds; or … */
-#define REST_FACTOR 10u       /* … so many times what the last one took, up to ROUND_LATE_MS */
+#define REST_LEAST_MS 5000u   /* between two rounds, and up to ROUND_LATE_MS … */
+#define REST_FACTOR 10u       /* … so many times what the last one took, unless … */
+#define FRUITFUL_SHARE 8u     /* … it freed one part in so many of the store */
 #define RETRY_MS 500u
 #define ROOM_MORE_BYTES (8u << 20) /* that make it worth trying again on a full disk */
 #define TIDY_MS 4000u              /* after the last large value: longer than between two flushes */
@@ -76,11 +77,11 @@ static void round_run(kv_leveldb_t *store) {
     int rc = kv_leveldb_round(store, flush, &compacted);
     uint64_t room = rc == DRAX_ENOSPC ? kv_leveldb_room(store) : 0, ended_ms = now_ms();
     pthread_mutex_lock(&self->lock);
-    self->rest_ms =
-        ended_ms + lesser(REST_LEAST_MS + (ended_ms - began_ms) * REST_FACTOR, ROUND_LATE_MS);
-    /* Invariant 2. Waste that a compaction does not free must not keep the rounds going. */
-    bool again =
-        compacted && (!self->followed || leveldb_env_bytes(store->env) < bytes - bytes / 8);
+    /* Waste that a compaction does not free must not keep the rounds going. */
+    bool fruitful = leveldb_env_bytes(store->env) < bytes - bytes / FRUITFUL_SHARE;
+    bool again = compacted && (fruitful || !self->followed); /* invariant 2 */
+    uint64_t rest_ms = REST_LEAST_MS + (fruitful ? 0 : (ended_ms - began_ms) * REST_FACTOR);
+    self->rest_ms = ended_ms + lesser(rest_ms, ROUND_LATE_MS);
     if (again || rc == DRAX_ENOSPC || rc == DRAX_EAGAIN)
         round_want(self, ended_ms);
     if (rc == DRAX_ENOSPC && !self->deletions)
