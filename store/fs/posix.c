@@ -298,7 +298,8 @@ static int posix_space(void *self, const char *path, uint64_t *bytes) {
     struct statvfs status;
     if (statvfs(path, &status) != 0)
         return errno_code();
-    *bytes = (uint64_t) status.f_bavail * status.f_frsize;
+    /* A file system without a size, as some of FUSE are, is never full. */
+    *bytes = status.f_blocks ? (uint64_t) status.f_bavail * status.f_frsize : UINT64_MAX;
     return 0;
 }
 
