@@ -227,6 +227,9 @@ static int tail_judge(recovery_t *self, size_t walked) {
         return recovery_corrupt(self, last->sequence, last->end,
                                 self->reason ? self->reason
                                              : "a record that was synced reads as zeros");
+    /* Only now: the record that made this segment needless may lie behind damage. */
+    if (journal->first_sequence < self->sequences[0])
+        return recovery_corrupt(self, journal->first_sequence, 0, "the segment is missing");
     return tail_cut(self, walked, zero_to, written);
 }
 

@@ -234,7 +234,5 @@ int recovery_walk(recovery_t *self, size_t *walked) {
         self->reason = "the next segment has no header";
         self->headless = true;
     }
-    if (journal->first_sequence < self->sequences[0] && !journal->salvage)
-        return recovery_corrupt(self, journal->first_sequence, 0, "the segment is missing");
     return 0;
 }
