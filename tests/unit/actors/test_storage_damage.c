@@ -402,7 +402,7 @@ static size_t file_read(const char *path, uint8_t **bytes, size_t *size) {
     struct stat status;
     assert_int_equal(stat(path, &status), 0);
     bool data = S_ISREG(status.st_mode) && !strstr(path, "/reserve");
-    *bytes = malloc(data ? (size_t) status.st_size + 1 : 1);
+    *bytes = calloc(data ? (size_t) status.st_size + 1 : 1, 1);
     *size = 0;
     if (data)
         assert_int_equal(fs_load(fs_posix(), path, *bytes, (size_t) status.st_size + 1, size), 0);
