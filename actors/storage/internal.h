@@ -104,6 +104,7 @@ typedef struct snapshot_session {
     uint64_t peer;
     state_snapshot_t *snapshot;
     uint64_t pin; /* the journal keeps what is after it */
+    bool complete; /* the last chunk was read; it may be asked for again */
     uint64_t used_ms;
 } snapshot_session_t;
 

@@ -11,6 +11,8 @@
 
 #include "actors/storage/internal.h"
 
+#define COMPLETE_IDLE_MS 1000u
+
 /* ---- sending ---- */
 
 /* History in a snapshot may name any entry that the journal had when it was opened. */
@@ -92,6 +94,7 @@ int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
     out->time_ms = state_snapshot_time_ms(session->snapshot);
     int rc = state_snapshot_read(session->snapshot, wanted->chunk, self->options.chunk_bytes,
                                  &out->payload, &out->last);
+    session->complete = rc == 0 && out->last;
     if (rc || state_snapshot_sound(session->snapshot))
         return rc;
     storage_damage_found(self, DRAX_EUNSOUND);
@@ -320,10 +323,16 @@ static void state_ask(storage_actor_t *self, uint64_t now_ms) {
     self->post->local(self->post->self, ACTOR_RAFT, &message);
 }
 
+/* A session's view keeps deleted data on the disk, so it ends early when space is short. */
+static uint64_t session_end_ms(const storage_actor_t *self, const snapshot_session_t *session) {
+    bool early = session->complete && space_low(&self->space);
+    return session->used_ms + (early ? COMPLETE_IDLE_MS : SNAPSHOT_IDLE_MS);
+}
+
 int storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms) {
     state_ask(self, now_ms);
     for (size_t i = 0; i < SNAPSHOT_SESSIONS; i++)
-        if (self->sessions[i].id && now_ms > self->sessions[i].used_ms + SNAPSHOT_IDLE_MS)
+        if (self->sessions[i].id && now_ms > session_end_ms(self, &self->sessions[i]))
             session_close(self, &self->sessions[i]);
     if (!self->install_due || self->flushing)
         return 0;
