@@ -1,0 +1,158 @@
+"""Flipped bits in the data directory of a real node, whose log cannot make up for them."""
+
+from __future__ import annotations
+
+import functools
+import json
+import os
+import pathlib
+import random
+
+from harness import START_TIMEOUT_S, Node, cli_run, put_until_done, wait_until
+from test_salvage import SalvageTestCase
+from wire import NoAnswer, RpcError
+
+KEYS = 2000
+SMALL_KEY = "key/1000"
+SMALL = b"the small value that is damaged"
+LARGE = random.Random(1).randbytes(100_000)
+
+
+def files(node: Node, pattern: str) -> list[pathlib.Path]:
+    return sorted(pathlib.Path(node.home).glob(pattern))
+
+
+def flip(node: Node, pattern: str, text: bytes) -> None:
+    """Flips one bit in the last `text` of each file that holds it."""
+    hits = 0
+    for path in files(node, pattern):
+        at = path.read_bytes().rfind(text)
+        if at >= 0:
+            with path.open("r+b") as file:
+                file.seek(at)
+                file.write(bytes([text[0] ^ 1]))
+            hits += 1
+    assert hits, f"{text[:40]!r} is in no file {pattern}"
+
+
+def value(node: Node, key: str) -> bytes | None:
+    """None if the node cannot tell at the moment."""
+    try:
+        found: bytes = node.call("get", key, timeout=1)["value"]
+        return found
+    except (NoAnswer, RpcError) as error:
+        assert getattr(error, "code", "TIMEOUT") in ("UNAVAILABLE", "TIMEOUT"), error
+        return None
+
+
+def log_wait(node: Node, text: str) -> None:
+    assert node.process
+    node.process.line_wait(lambda line: text in line, START_TIMEOUT_S)
+
+
+def findings(node: Node) -> set[str]:
+    _, out, _ = cli_run("doctor", "--json", endpoints=node.addr)
+    return {json.loads(line)["finding"] for line in out.splitlines()}
+
+
+class DamageTestCase(SalvageTestCase):
+    def first_node(self) -> Node:
+        """A running node with the keys. It is restored, so its log lacks the entries that wrote
+        them, as after a compaction."""
+        source = self.node("source")
+        with source.client() as client:
+            for first in range(0, KEYS, 500):
+                puts = [["put", [f"key/{at:04}", "v" * 50]] for at in range(first, first + 500)]
+                client.call("txn", [], puts, [])
+            client.call("put", SMALL_KEY, SMALL)
+            client.call("put", "large", LARGE)
+        source.stop()
+        return self.restored(self.saved(source.home)[0])
+
+    def no_actor_ended(self, node: Node) -> None:
+        self.assertEqual([line for line in node.log if "starting it again" in line], [])
+
+
+class WithPeers(DamageTestCase):
+    def setUp(self) -> None:
+        super().setUp()
+        first = self.first_node()
+        self.members = [first] + [self.node(name, peers=[first.addr]) for name in "bc"]
+        wait_until(
+            lambda: [member["role"] for member in first.status()["members"]] == ["voter"] * 3,
+            START_TIMEOUT_S,
+            "three voters",
+        )
+
+    def heals(self, node: Node, how: str) -> None:
+        for key, expected in ((SMALL_KEY, SMALL), ("large", LARGE)):
+            found = wait_until(functools.partial(value, node, key), START_TIMEOUT_S, key)
+            self.assertEqual(found, expected)
+        log_wait(node, f"repaired: {how}")
+        put_until_done(node, "after", how, START_TIMEOUT_S)
+        wait_until(lambda: not node.status()["problem"], START_TIMEOUT_S, "no problem")
+        self.no_actor_ended(node)
+
+    def test_a_follower_restores_a_table_and_its_log(self) -> None:
+        node = self.members[2]
+        for text in ("an old entry", "a later one"):
+            node.call("put", "entry", text)
+        node.restart().stop()  # a start makes a table of LevelDB's log
+        flip(node, "journal/*.seg", b"an old entry")
+        self.heals(node.start(), "the journal is whole again")
+        node.stop()
+        flip(node, "state/*/*.ldb", SMALL)
+        self.heals(node.start(), "the state was replaced")
+        self.assertIn("repaired", findings(node))
+
+    def test_a_leader_restores_a_large_value_while_it_runs(self) -> None:
+        (node,) = [each for each in self.members if each.status()["role"] == "leader"]
+        flip(node, "state/*/large/*.val", LARGE[-100:])
+        self.heals(node, "the state was replaced")
+
+    def test_nodes_that_are_all_damaged_keep_their_data_and_serve_the_rest(self) -> None:
+        for node in self.members:
+            flip(node, "state/*/large/*.val", LARGE[-100:])
+        before = [files(node, "state/*/large/*.val") for node in self.members]
+        for node in self.members:
+            self.assertIsNone(value(node, "large"))
+        for node in self.members:
+            log_wait(node, "reads of that part fail")
+            put_until_done(node, "after", "v", START_TIMEOUT_S)
+            read = functools.partial(value, node, SMALL_KEY)
+            self.assertEqual(wait_until(read, START_TIMEOUT_S, "a read"), SMALL)
+            self.no_actor_ended(node)
+        self.assertEqual([files(node, "state/*/large/*.val") for node in self.members], before)
+
+
+class Alone(DamageTestCase):
+    def test_a_node_serves_what_it_can_and_the_rest_can_be_saved(self) -> None:
+        node = self.first_node()
+        node.restart().stop()
+        flip(node, "state/*/*.ldb", SMALL)
+        flip(node, "state/*/large/*.val", LARGE[-100:])
+
+        saved, _ = self.saved(node.home, "the key 'large' is left out")
+        left = self.keys(self.restored(saved))
+        self.assertNotIn(SMALL_KEY, left)
+        self.assertGreater(len(left), KEYS - 100)
+
+        node.start()
+        self.assertIn("damaged", str(self.fails("UNAVAILABLE", node.call, "get", SMALL_KEY)))
+        self.assertEqual(value(node, "key/0001"), b"v" * 50)
+        wait_until(lambda: node.status()["problem"], START_TIMEOUT_S, "a problem")
+
+        # This write cannot be applied until the state is rebuilt without the damaged block.
+        put_until_done(node, SMALL_KEY, "new", START_TIMEOUT_S)
+        self.assertEqual(value(node, SMALL_KEY), b"new")
+        self.assertEqual(value(node, "key/0001"), b"v" * 50)
+        self.fails("UNAVAILABLE", node.call, "get", "large")
+        self.assertIn("problem", findings(node))
+
+        node.stop()
+        (kept,) = files(node, "state/*/LOST")
+        os.rename(kept.parent, os.path.join(self.directory(), "damaged"))
+        node.start()
+        self.assertEqual(self.keys(node), left | {SMALL_KEY})
+        self.assertIsNone(node.status()["problem"])
+        self.no_actor_ended(node)
