@@ -55,7 +55,7 @@ void raft_pull_begin(raft_actor_t *self, uint64_t from, uint64_t now_ms) {
     ask(self, now_ms);
 }
 
-/* The target is drawn at random, because two damaged nodes could always be each other's best one. */
+/* The target is random, because two damaged nodes could always be each other's best choice. */
 void raft_pull_source_elect(raft_actor_t *self) {
     uint64_t voters[RAFT_PLACES];
     size_t count = 0;

@@ -121,6 +121,10 @@ bool storage_state_wanted(const storage_actor_t *self) {
     return self->state_lost || self->damage.stalled || self->damage.found != DAMAGE_NONE;
 }
 
+bool storage_state_overdue(const storage_actor_t *self, uint64_t now_ms) {
+    return self->state_lost && self->opened && now_ms >= self->opened_ms + STORAGE_SETTLE_MS;
+}
+
 static damage_kind_t worst_damage(const storage_actor_t *self) {
     if (self->state_lost)
         return DAMAGE_STATE_LOST;

@@ -47,7 +47,7 @@ void storage_damage_open(storage_actor_t *self);
 /* Saves the next step for the current state directory. Errors of the file system. */
 int storage_damage_note(storage_actor_t *self, home_step_t step);
 
-/* The state has damage that does not stop the node. `rc` is DRAX_EUNSOUND or the error of a read. */
+/* The state has damage that does not stop the node. `rc`: DRAX_EUNSOUND, or a read's error. */
 void storage_damage_found(storage_actor_t *self, int rc);
 /* A read failed with `rc`. If that means damage, it is noted, an UNAVAILABLE outcome is appended to
  * `out` (which may be NULL), and the result is 0. Any other `rc` is returned as it is. */
@@ -65,6 +65,9 @@ void storage_repaired(storage_actor_t *self, const char *how);
 void storage_state_repaired(storage_actor_t *self, const char *how);
 /* Is the state damaged or lost, so that a snapshot is to replace it? */
 bool storage_state_wanted(const storage_actor_t *self);
+/* Is the state lost, and has no snapshot come within STORAGE_SETTLE_MS? Then the gateway answers
+ * `status`, with revision 0, because nobody would see the problem otherwise. */
+bool storage_state_overdue(const storage_actor_t *self, uint64_t now_ms);
 /* Tells raft what is wrong, if that has changed. */
 void storage_damage_tell(storage_actor_t *self);
 

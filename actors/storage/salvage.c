@@ -1,8 +1,8 @@
 /* salvage.c: see salvage.h.
  *
  * A storage actor without neighbours applies its journal to the end, flushes, and reads a snapshot
- * as for a client. When the state proves damaged, the actor restarts as in a node (damage.h). It makes
- * the state again from the journal if that has all entries, or else from what can be read.
+ * as for a client. When the state proves damaged, the actor restarts as in a node (damage.h). It
+ * makes the state again from the journal if that has all entries, or else from what can be read.
  */
 #include "actors/storage/salvage.h"
 

@@ -103,7 +103,7 @@ static bool status_news(const storage_actor_t *self) {
 }
 
 static void status_turn(storage_actor_t *self, uint64_t now_ms) {
-    bool known = storage_settled(self) || self->state_lost; /* `status` must be able to say so */
+    bool known = storage_settled(self) || storage_state_overdue(self, now_ms);
     if (now_ms < self->status_ms || !known || !status_news(self))
         return;
     self->status_ms = now_ms + STORAGE_STATUS_MS;
@@ -191,7 +191,7 @@ static uint64_t storage_deadline(const void *hint, uint64_t now_ms) {
         at = earlier(at, storage_gateway_awaited_ms(self, now_ms));
     if (self->settle_ms && !self->state_lost)
         at = earlier(at, self->settle_ms);
-    else if (self->state && status_news(self))
+    else if (self->state && !self->state_lost && status_news(self))
         at = earlier(at, self->status_ms);
     if (self->opened && self->leader && self->state && state_has_expiries(self->state))
         at = earlier(at, now_ms + 50);
@@ -215,7 +215,8 @@ static void storage_stop(void *hint, uint64_t now_ms) {
 static bool storage_stopped(const void *hint) {
     const storage_actor_t *self = hint;
     bool clean = !self->dirty_ms && !self->flushing;
-    return self->stopping && (clean || self->flush_no_space || self->damage.stalled) && !self->reserve;
+    bool stuck = self->flush_no_space || self->damage.stalled;
+    return self->stopping && (clean || stuck) && !self->reserve;
 }
 
 static bool storage_ready(const void *hint) {

@@ -1,7 +1,7 @@
 /* rebuild.c: copies what can be read of a damaged state into an empty store (state_rebuild).
  *
  * Only replicated records and history are read. Derived records are made again (sum.h), and the
- * records of deleted keys stay behind. Where a record is lost, those that depend on it are adjusted:
+ * records of deleted keys stay behind. If a record is lost, those that depend on it change:
  *
  *   a lease                 its keys are left out
  *   a key                   its lease counts one key less

@@ -26,6 +26,9 @@ static void settle_note(slot_checks_t *at, const struct storage_actor *storage) 
     if (at->settled || !storage->state)
         return;
     at->forgetful = at->forgetful || !storage->note || storage_loss_possible(storage);
+    bool blank = storage_state_overdue(storage, storage->now_ms); /* it has nothing to show */
+    at->lapses += blank && !at->blank;
+    at->blank = blank;
     if (!storage_settled(storage)) {
         at->settle_ms = storage->settle_ms;
         return;

@@ -1,8 +1,8 @@
 /* test_storage_damage.c: sweeps over a storage actor with real LevelDB files and a compacted log.
  *
- * One sweep restarts at every step of a large deletion. The other flips bits in every file of a data
- * directory: of a member with a healthy leader, of a node that is alone, and of one that is salvaged.
- * The test plays raft's part, and the leader is a second storage actor. */
+ * One sweep restarts at every step of a large deletion. The other flips bits in every file of a
+ * data directory: of a member with a healthy leader, of a node that is alone, and of one that is
+ * salvaged. The test plays raft's part, and the leader is a second storage actor. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -397,7 +397,7 @@ static glob_t paths_find(const node_t *node) {
     return found;
 }
 
-/* Without the zeros at its end. Empty for a directory, and for the disk reserve, which has no data. */
+/* Returns the size without the zeros at the end. A directory and the disk reserve are empty. */
 static size_t file_read(const char *path, uint8_t **bytes, size_t *size) {
     struct stat status;
     assert_int_equal(stat(path, &status), 0);

@@ -277,6 +277,7 @@ static void a_state_that_nothing_makes_up_comes_from_the_leader(void **state) {
         assert_int_equal(start(&f), 0);
         assert_non_null(strstr(f.failed, "the state ends at 5"));
         assert_non_null(strstr(f.failed, "saved snapshot"));
+        storage_actor_ops.neighbour(f.storage, ACTOR_GATEWAY, f.now_ms);
         const message_opened_t *opened = open_now(&f);
         assert_int_equal(opened->first_index, 9);
         assert_int_equal(opened->last_index, 9);
@@ -284,7 +285,9 @@ static void a_state_that_nothing_makes_up_comes_from_the_leader(void **state) {
         turn(&f);
         assert_int_equal(state_applied(f.storage->state), 0);
         assert_int_equal(fake_post_waiting(&f.post, MESSAGE_SNAPSHOT_FETCH), 1);
+        assert_int_equal(fake_post_waiting(&f.post, MESSAGE_STORE_STATUS), 0);
         silence_expected(&f);
+        assert_int_equal(fake_post_waiting(&f.post, MESSAGE_STORE_STATUS), 1); /* for `problem` */
         assert_int_equal(chunk_pull(&f, &leader, 0, 0).code, DRAX_EEXIST); /* too old */
         if (life == 0)
             (void) stop(&f);
