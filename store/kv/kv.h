@@ -65,7 +65,8 @@ int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const 
 int kv_leveldb_compact(kv_t *kv);
 int kv_memory_open(kv_t **out);
 /* A read-only store that shows `kv` as it is now, and may be read on any thread. It counts as an
- * open snapshot of `kv` (see kv_write) and must be closed first. It makes no batches. DRAX_ENOMEM. */
+ * open snapshot of `kv` (see kv_write) and must be closed first. It makes no batches.
+ * DRAX_ENOMEM. */
 int kv_snapshot_open(kv_t **out, kv_t *kv);
 
 void kv_close(kv_t **self);
@@ -133,8 +134,8 @@ typedef struct kv_damage {
 typedef void kv_damage_fn(void *hint, const kv_damage_t *damage);
 /* From now on kv_iterator_seek and kv_iterator_next go on behind a damaged table block or large
  * value, and call `report` for each. A pair whose newest version may have been lost is reported
- * instead of shown. Damaged blocks are reported once the iterator is past them, or at the next seek;
- * `after` may be the key that was sought. */
+ * instead of shown. Damaged blocks are reported once the iterator is past them, or at the next
+ * seek; `after` may be the key that was sought. */
 void kv_iterator_skip_damage(kv_iterator_t *self, kv_damage_fn *report, void *hint);
 
 void kv_iterator_seek(kv_iterator_t *self, slice_t key);        /* first key >= `key` */

@@ -42,7 +42,11 @@ int kv_leveldb_database_open(kv_leveldb_t *self) {
     leveldb_options_set_write_buffer_size(self->options, self->buffer_bytes);
     leveldb_env_pace(self->env, false); /* readers wait for this */
     leveldb_env_count(self->env, self->directory);
+    self->stopped = false;
+    bool grows = self->growth != GROWTH_NONE;
+    self->growth = grows ? GROWTH_FREE : GROWTH_NONE;
     self->db = leveldb_open(self->options, self->directory, &text);
+    self->growth = grows ? kv_leveldb_growth_usual(self) : GROWTH_NONE;
     leveldb_env_pace(self->env, true);
     return kv_leveldb_error(text);
 }

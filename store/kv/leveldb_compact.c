@@ -8,11 +8,13 @@
  *
  * Invariants
  *  1. While a round uses the database it holds a view, so the database is not opened again.
- *  2. A round never fills the disk. How much a compaction will write cannot be known ahead, so it
- *     is stopped when no more room is left than opening the database needs. LevelDB refuses all
- *     writes after that, so the round opens it again, which also removes the unfinished tables.
+ *  2. No compaction fills the disk, be it a round's or LevelDB's own. How much it will write cannot
+ *     be known ahead, so it is stopped when no more room is left than opening the database needs.
+ *     LevelDB refuses all writes after that, so the next round or batch opens it again, which also
+ *     removes the unfinished tables.
  */
 #include "broker/error.h"
+#include "store/fs/pace.h"
 #include "store/kv/leveldb_env.h"
 #include "store/kv/leveldb_internal.h"
 #include "store/kv/leveldb_survey.h"
@@ -40,15 +42,29 @@ uint64_t kv_leveldb_room(const kv_leveldb_t *self) {
 }
 
 /* Opening the database and flushing its write buffer both turn the log into a table. */
-static bool log_fits(const kv_leveldb_t *self) {
+static uint64_t log_room(const kv_leveldb_t *self) {
     uint64_t log_bytes = leveldb_env_log_bytes(self->env);
-    return kv_leveldb_room(self) >= log_bytes + log_bytes / 4 + ROOM_SPARE_BYTES;
+    return log_bytes + log_bytes / 4 + ROOM_SPARE_BYTES;
+}
+
+static bool log_fits(const kv_leveldb_t *self) {
+    return kv_leveldb_room(self) >= log_room(self);
 }
 
 bool kv_leveldb_may_grow(void *store) {
-    const kv_leveldb_t *self = store;
+    kv_leveldb_t *self = store;
     growth_t growth = self->growth;
-    return growth == GROWTH_FREE || (growth == GROWTH_WHILE_ROOM && log_fits(self));
+    if (growth == GROWTH_FREE || growth == GROWTH_NONE)
+        return growth == GROWTH_FREE;
+    uint64_t room = 0;
+    uint64_t kept = growth == GROWTH_FOR_LOG ? ROOM_SPARE_BYTES : log_room(self);
+    /* The log must still fit after the next piece and the file system's own blocks. If the
+     * room is not known, the write itself will tell. */
+    if (self->fs.space(self->fs.self, self->directory, &room) != 0 ||
+        room >= kept + 2 * (uint64_t) PACE_PIECE_BYTES)
+        return true;
+    self->stopped = true;
+    return false;
 }
 
 /* ---- the database ---- */
@@ -85,11 +101,8 @@ static int database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch) {
     return rc;
 }
 
-/* Flushes the write buffer, and then compacts from `first` to `last` inclusive. Only the next write
- * tells whether that failed. */
-static int range_compact(kv_leveldb_t *self, slice_t first, slice_t last) {
-    leveldb_compact_range(self->db, kv_leveldb_chars(first), first.size, kv_leveldb_chars(last),
-                          last.size);
+/* Only a write tells whether a compaction has failed. */
+static int database_probe(kv_leveldb_t *self) {
     leveldb_writebatch_t *empty = leveldb_writebatch_create();
     pthread_mutex_lock(&self->write_lock);
     int rc = database_write(self, empty);
@@ -98,10 +111,22 @@ static int range_compact(kv_leveldb_t *self, slice_t first, slice_t last) {
     return rc;
 }
 
+/* Flushes the write buffer, and then compacts from `first` to `last` inclusive. */
+static int range_compact(kv_leveldb_t *self, slice_t first, slice_t last) {
+    leveldb_compact_range(self->db, kv_leveldb_chars(first), first.size, kv_leveldb_chars(last),
+                          last.size);
+    return database_probe(self);
+}
+
 /* LevelDB also removes the tables that readers kept from being removed earlier. */
 static int buffer_flush(kv_leveldb_t *self) {
     const slice_t none = {NULL, 0};
-    return log_fits(self) ? range_compact(self, none, none) : DRAX_ENOSPC;
+    if (!log_fits(self))
+        return DRAX_ENOSPC;
+    self->growth = GROWTH_FOR_LOG;
+    int rc = range_compact(self, none, none);
+    self->growth = kv_leveldb_growth_usual(self);
+    return rc;
 }
 
 /* ---- pieces ---- */
@@ -155,7 +180,7 @@ static int piece_compact(kv_leveldb_t *self, const survey_t *survey, size_t firs
     self->growth = GROWTH_WHILE_ROOM;
     rc = range_compact(self, survey_first(survey, first),
                        key_below(&last, survey_end(survey, end - 1)));
-    self->growth = GROWTH_FREE;
+    self->growth = kv_leveldb_growth_usual(self);
     buffer_free(&last);
     return rc;
 }
@@ -212,6 +237,8 @@ int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *compacted) {
         return 0;
     if (!log_fits(self))
         return DRAX_ENOSPC;
+    if (self->stopped) /* in one of LevelDB's own compactions */
+        (void) database_probe(self);
     database_restore(self);
     int rc = database_hold(self, &view);
     if (rc)

@@ -126,7 +126,8 @@ static bool bounds_kept(const cursor_t *self) {
     return !self->low.failed && !self->high.failed;
 }
 
-/* Takes the gap that gaps_find gives, if it holds for this cursor. `key` may be one of its bounds. */
+/* Takes the gap that gaps_find gives, if it holds for this cursor. `key` may be one of its
+ * bounds. */
 static bool gap_take(cursor_t *self, slice_t key, bool or_ends) {
     cursors_t *shared = self->shared;
     if (!shared->any)

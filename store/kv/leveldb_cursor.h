@@ -12,8 +12,8 @@
  *  1. Versions grow in the order in which snapshots were made. Two snapshots with the
  *     same version see the same pairs.
  *  2. A gap holds for each version from its `since` on, because a batch splits the gaps before it
- *     is written. A cursor may add a gap only if no batch has ended since its snapshot was made, and
- *     the batch under way then splits that gap too.
+ *     is written. A cursor may add a gap only if no batch has ended since its snapshot was made,
+ *     and the batch under way then splits that gap too.
  */
 #ifndef DRAX_STORE_KV_LEVELDB_CURSOR_H
 #define DRAX_STORE_KV_LEVELDB_CURSOR_H

@@ -312,8 +312,8 @@ static bool part_torn(const walk_t *self, size_t offset, size_t size) {
     return false;
 }
 
-/* Corrects the part at `offset` of a block of `size` bytes, if one bit of it is wrong. A bit that is
- * n bits from the end changes the CRC by 1 shifted through the CRC's register n times. */
+/* Corrects the part at `offset` of a block of `size` bytes, if one bit of it is wrong. A bit that
+ * is n bits from the end changes the CRC by 1 shifted through the CRC's register n times. */
 static bool part_correct(walk_t *self, size_t offset, size_t size) {
     uint8_t *part = self->block + offset;
     for (size_t bit = 0; bit < (size_t) 8 * PART_HEAD_BYTES; bit++) {

@@ -5,8 +5,8 @@
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
 
-/* LevelDB tells its errors as text alone: "<class>: <context>: <strerror>", the last in the words of
- * the process's locale. */
+/* LevelDB tells its errors as text alone: "<class>: <context>: <strerror>", the last in the words
+ * of the process's locale. */
 static bool text_has(const char *text, int error) {
     return strstr(text, strerror(error)) != NULL;
 }

@@ -24,7 +24,12 @@
 #include "store/large/large.h"
 
 /* When LevelDB may write tables. */
-typedef enum { GROWTH_FREE, GROWTH_WHILE_ROOM, GROWTH_NONE } growth_t;
+typedef enum {
+    GROWTH_FREE,       /* while the database is being opened */
+    GROWTH_WHILE_ROOM, /* as long as there is room left to open it again */
+    GROWTH_FOR_LOG,    /* the same, while the log is being turned into a table */
+    GROWTH_NONE
+} growth_t;
 
 /* Of leveldb_upkeep.c. Times are monotonic; UINT64_MAX: never. */
 typedef struct upkeep {
@@ -66,7 +71,13 @@ typedef struct kv_leveldb {
     cursors_t cursors;
     upkeep_t upkeep;
     _Atomic growth_t growth;
+    atomic_bool stopped; /* a table was refused for lack of room since the database was opened */
 } kv_leveldb_t;
+
+/* LevelDB's own compactions are stopped only if there is an upkeep thread to recover from that. */
+static inline growth_t kv_leveldb_growth_usual(const kv_leveldb_t *self) {
+    return self->sizes.no_upkeep ? GROWTH_FREE : GROWTH_WHILE_ROOM;
+}
 
 struct kv_snapshot {
     cursor_snapshot_t pairs;

@@ -27,7 +27,8 @@ typedef struct survey {
 
 /* Lists the cells, which reads nothing from the disk. DRAX_ENOMEM. */
 int survey_list(survey_t *self, leveldb_t *db);
-/* Reads the live pairs of each cell, or a sample of them in a large database. DRAX_ECORRUPT, DRAX_EIO. */
+/* Reads the live pairs of each cell, or a sample of them in a large database. DRAX_ECORRUPT,
+ * DRAX_EIO. */
 int survey_measure(survey_t *self, leveldb_t *db);
 void survey_free(survey_t *self);
 

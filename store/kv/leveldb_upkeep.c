@@ -52,7 +52,8 @@ static void round_want(upkeep_t *self, uint64_t at_ms) {
     self->wanted_ms = lesser(self->wanted_ms, at_ms);
 }
 
-/* Invariant 1; and after a round that found the disk full, there must be more room or more waste. */
+/* Invariant 1; and after a round that found the disk full, there must be more room or more
+ * waste. */
 static bool round_may_begin(kv_leveldb_t *store) {
     upkeep_t *self = &store->upkeep;
     if (!self->mark) {

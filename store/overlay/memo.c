@@ -1,7 +1,7 @@
 /* memo.c: see memo.h. The memo is an overlay that serves as a hash table.
  *
- *   move = "<" key | ">" key                   the last pair below the key; the first at or above it
- *   pair = size:u64 key_size:u32 key head      where that move ends
+ *   move = "<" key | ">" key   the last pair below the key; the first at or above it
+ *   pair = size:u64 key_size:u32 key head   where that move ends
  */
 #include "store/overlay/memo.h"
 

@@ -54,8 +54,8 @@ static void gap_pass(merge_t *self, const gap_t *gap) {
         memo_walk_seek(&self->kv, end, self->reverse);
 }
 
-/* Moves past the tombstone at `key`, and past the gap that it lies in, if any. Among keys of another
- * kind the walk may miss live ones, so nothing is known of those. */
+/* Moves past the tombstone at `key`, and past the gap that it lies in, if any. Among keys of
+ * another kind the walk may miss live ones, so nothing is known of those. */
 static void tombstone_pass(merge_t *self, run_t *run) {
     const gap_t *gap = NULL;
     if (self->layers[0] && self->key.size && self->key.data[0] == self->kind) {

@@ -32,14 +32,16 @@ typedef struct merge {
 /* DRAX_ENOMEM. The walk stands nowhere at first. */
 int merge_open(merge_t *self, overlay_t *overlay, overlay_t *frozen, kv_t *kv);
 void merge_close(merge_t *self);
-/* From now on a walk upwards ends before the first key >= `high`, and one downwards before the first
- * key < `low`, without going over the deleted keys beyond. Size 0: no bound. Both are borrowed. */
+/* From now on a walk upwards ends before the first key >= `high`, and one downwards before the
+ * first key < `low`, without going over the deleted keys beyond. Size 0: no bound. Both are
+ * borrowed. */
 void merge_bound(merge_t *self, slice_t low, slice_t high);
 /* The same for the keys that begin with `prefix`. */
 void merge_bound_prefix(merge_t *self, slice_t prefix);
 /* From now on `value` may be cut, but never to less than its first MEMO_HEAD_BYTES. */
 void merge_heads_only(merge_t *self);
-/* Makes `value` whole; slices into the head are no longer valid. 0, or the error of the kv store. */
+/* Makes `value` whole; slices into the head are no longer valid. 0, or the error of the kv
+ * store. */
 int merge_whole(merge_t *self);
 
 /* Each returns 0, with `valid` telling whether there is a pair, or the error of the kv store. */

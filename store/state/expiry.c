@@ -8,8 +8,8 @@
  * when there is none. While it is not known, no record is before first_ms: a search begins there,
  * and does not go over those that were removed long ago.
  *
- * Many records may have the same time. So a search also marks where it ended, and counts the records
- * before that mark. When they are all gone, the next search resumes at the mark.
+ * Many records may have the same time. So a search also marks where it ended, and counts the
+ * records before that mark. When they are all gone, the next search resumes at the mark.
  */
 #include "store/state/internal.h"
 

@@ -170,6 +170,21 @@ static void a_compaction_does_not_fill_the_disk(void **unused) {
     assert_int_equal(keys_count(bench.kv), KEYS / 10);
 }
 
+/* Each opening turns the log into a table of level 0, and LevelDB merges them at the fourth. */
+static void leveldbs_own_compaction_does_not_fill_the_disk(void **unused) {
+    (void) unused;
+    for (int table = 0; table < 4; table++) {
+        store_open(false);
+        keys_write(0, KEYS, VALUE_BYTES, 0);
+    }
+    bench.capacity = disk_bytes() + 7 * MIB;
+    store_open(true);
+    for (int waited_ms = 0; bench.least_room > 5 * MIB && waited_ms < PATIENCE_MS; waited_ms += 10)
+        (void) usleep(10000);
+    assert_in_range(bench.least_room, 3 * MIB, 5 * MIB);
+    assert_int_equal(keys_count(bench.kv), KEYS);
+}
+
 /* As after a restart right after the deletion, or an upgrade. */
 static void old_tombstones_are_found_without_a_write(void **unused) {
     (void) unused;
@@ -200,6 +215,7 @@ int main(void) {
         BENCH_TEST(scattered_deletions_are_given_back),
         BENCH_TEST(live_tables_are_left_alone),
         BENCH_TEST(a_compaction_does_not_fill_the_disk),
+        BENCH_TEST(leveldbs_own_compaction_does_not_fill_the_disk),
         BENCH_TEST(old_tombstones_are_found_without_a_write),
         BENCH_TEST(space_comes_back_when_the_last_reader_is_done),
     };
