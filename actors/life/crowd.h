@@ -15,7 +15,7 @@
 #include "broker/message/share.h"
 
 /* A connection is not closed for its descriptor until it has been silent for so long. */
-#define CROWD_IDLE_MS 1000U
+#define CROWD_IDLE_MS 400U
 /* A connection is not closed for its unfinished request while that has fewer bytes than this. */
 #define CROWD_SMALL_BYTES (32U << 10)
 

@@ -46,6 +46,7 @@ struct front {
     pressure_t pressure;
     uint64_t count_ms;   /* the connections are not counted again before */
     uint64_t crowded_ms; /* until when they are reported; 0: they are not */
+    sender_t holder;     /* of the most of them */
     uint64_t warn_ms;    /* the log says nothing of closed connections before */
     bool local_shut;
     uint64_t look_ms;
@@ -155,11 +156,16 @@ static void uploads_turn(front_t *self, uint64_t now_ms) {
                 "too many large requests arrive at the same time", now_ms);
 }
 
+/* A user's connections that were closed come back without a request, and so without a name. While
+ * the port stays crowded, the report goes on naming that user. */
 static void crowd_report(front_t *self, crowd_census_t census, uint64_t now_ms) {
-    if (self->guard->on && census.holder.kind == SENDER_ANYBODY)
-        census.holder.kind = SENDER_USER; /* with a key that nobody has */
+    bool named = census.holder.kind != SENDER_ANYBODY;
+    if (named || !self->crowded_ms)
+        self->holder = census.holder;
+    if (self->guard->on && self->holder.kind == SENDER_ANYBODY)
+        self->holder.kind = SENDER_USER; /* with a key that nobody has */
     pool_use_t use = {census.connections, census.connections, census.held};
-    gateway_actor_connections(self->gateway, &census.holder, use);
+    gateway_actor_connections(self->gateway, &self->holder, use);
     self->crowded_ms = now_ms + FRONT_CROWDED_MS;
 }
 
