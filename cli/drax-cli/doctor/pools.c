@@ -4,13 +4,21 @@
 
 #include "cli/drax-cli/doctor/doctor.h"
 
+/* The pools of the member `member_id`. The node that was asked first may have answered at its local
+ * socket, while its port is too crowded to answer. */
+static const json_t *pools_of(const json_t *report, long long member_id) {
+    if (survey_number(report, "status.node") == member_id)
+        return survey_field(report, "status.pools");
+    const json_t *member = NULL;
+    for (size_t i = 0; (member = doctor_member(report, i)); i++)
+        if (survey_number(member, "id") == member_id)
+            return survey_field(member, "status.pools");
+    return NULL;
+}
+
 /* Was the pool full in the first report too? A moment's burst is no finding. */
 static bool was_full(const doctor_t *self, const json_t *member, const char *name) {
-    const json_t *before = NULL;
-    for (size_t i = 0; (before = doctor_member(self->before, i)); i++)
-        if (survey_number(before, "id") == survey_number(member, "id"))
-            break;
-    const json_t *pools = survey_field(before, "status.pools");
+    const json_t *pools = pools_of(self->before, survey_number(member, "id"));
     for (size_t i = 0; i < json_array_size(pools); i++)
         if (survey_is(json_array_get(pools, i), "pool", name))
             return survey_number(json_array_get(pools, i), "full") != 0;
@@ -43,7 +51,7 @@ static void pool_find(doctor_t *self, const json_t *member, const json_t *pool) 
 }
 
 void doctor_pools_judge(doctor_t *self, const json_t *member) {
-    const json_t *pools = survey_field(member, "status.pools");
+    const json_t *pools = pools_of(self->report, survey_number(member, "id"));
     for (size_t i = 0; i < json_array_size(pools); i++) {
         const json_t *pool = json_array_get(pools, i);
         if (survey_number(pool, "full") && was_full(self, member, survey_text(pool, "pool")))
