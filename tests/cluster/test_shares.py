@@ -7,10 +7,10 @@ import socket
 import unittest
 from typing import Any
 
-from harness import Node, cli_run, wait_until
+from harness import DraxTestCase, Node, cli_run, put_until_done, wait_until
 from keyed import KeyedTestCase, User, cli, key_give
 from watching import Watcher
-from wire import Client, NoAnswer
+from wire import Client, NoAnswer, RpcError
 
 TIMEOUT_S = 30
 CONNECTION_PENDING = 8192
@@ -68,6 +68,23 @@ class Views(KeyedTestCase):
         wait_until(lambda: not pool(self.first, "large_watches"), TIMEOUT_S, "the end of its views")
 
 
+class ViewsWithoutKeys(DraxTestCase):
+    def test_a_stalled_watch_makes_room(self) -> None:
+        node = self.node()
+        for page in range(PAGES):
+            put_until_done(node, f"large/{page}", bytes(1 << 20), TIMEOUT_S)
+        for _ in range(VIEWS):
+            self.client(node, **DEAF).send("watch_tree", "large")
+        wait_until(lambda: pool(node, "large_watches").get("used") == VIEWS, TIMEOUT_S)
+
+        def begins() -> bool:
+            with Watcher(node.addr) as watcher, contextlib.suppress(RpcError):
+                return bool(watcher.watch("watch_tree", "large")["more"])
+            return False
+
+        wait_until(begins, TIMEOUT_S, "that another large watch begins")
+
+
 class Strangers(KeyedTestCase):
     count = 3
 
@@ -76,10 +93,10 @@ class Strangers(KeyedTestCase):
         client = self.connect(user)
         client.call("put", "app/k", "v")
         self.first.call("user_remove", user.name)
-        before = self.first.status()["commit"]
+        before = self.first.status()["applied"]
         for _ in range(20):
             self.assertIn("no user has the key", self.denied(client, "put", "app/k", "w"))
-        self.assertLess(self.first.status()["commit"], before + 5)  # an election adds one
+        self.assertLess(self.first.status()["applied"], before + 5)  # an election adds one
 
     def test_a_new_user_writes_at_once_and_in_order_at_every_node(self) -> None:
         for node in self.all.nodes * 5:
