@@ -28,6 +28,8 @@ set_property(TEST chaos_test_slow_disk APPEND PROPERTY
              ENVIRONMENT "DRAX_SLOW_DISK_SHIM=$<TARGET_FILE:drax_slow_disk>")
 
 drax_chaos_test(test_expensive 60)
+# It keeps every CPU busy, and a put fails if other tests delay it for 4.5 s.
+set_tests_properties(chaos_test_expensive PROPERTIES RUN_SERIAL ON)
 drax_chaos_test(test_gateway_memory 12)
 add_library(drax_memory_limit SHARED memory_limit.c)
 target_link_libraries(drax_memory_limit PRIVATE drax_options ${CMAKE_DL_LIBS})
