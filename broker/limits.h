@@ -135,11 +135,11 @@
 #define SNAPSHOT_SESSIONS 4u
 #define SNAPSHOT_IDLE_MS 30000u
 #define EXPIRY_SLACK_MS 100u /* expiries are proposed this long after they are due */
-#define EXPIRY_BATCH 1000u   /* keys in one expiry command */
+#define EXPIRY_BATCH 1000u   /* keys in one expiry command; four times that from version 2 */
 
 #define SESSION_ANSWERS 1024u    /* exactly once: answers kept for one client */
 #define SESSION_IDLE_MS 3600000u /* a client not heard of for longer may be forgotten */
-#define SESSION_SWEEP 64u        /* answers forgotten in one entry at most */
+#define SESSION_SWEEP 64u        /* answers forgotten in one entry, before cluster version 2 */
 
 /* ---- supervision ---- */
 #define SUPERVISOR_BACKOFF_MIN_MS 100u

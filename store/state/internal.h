@@ -440,8 +440,6 @@ int waiters_drop(state_t *self, uint64_t node);
 /* Ends those whose public key belongs to no user any more. */
 int waiters_deny(state_t *self);
 int waits_apply(state_t *self, wait_list_t *command, outcome_t *out);
-/* The records that follow from one that waits. */
-void waiter_derive(kv_batch_t *batch, uint64_t number, const waiter_t *waiter);
 
 /* ---- expiries (expiry.c) ---- */
 

@@ -32,7 +32,6 @@ int waiter_load(state_t *self, uint64_t number, waiter_t *out) {
     return waiter_parse((slice_t){self->waiter.data, self->waiter.size}, out);
 }
 
-/* What is derived from a waiter, for a store of any kind. */
 static void waiting_write(const waiter_t *waiter, uint64_t number, uint8_t out[WAITING_BYTES]) {
     be64_write(out, number);
     be64_write(out + 8, waiter->arguments);
@@ -62,18 +61,6 @@ static int derived_remove(state_t *self, uint64_t number, const waiter_t *waiter
         return rc;
     record_key_waiting(&key, waiter->client, waiter->seq);
     return state_pair_clear(self, record_key(&key));
-}
-
-void waiter_derive(kv_batch_t *batch, uint64_t number, const waiter_t *waiter) {
-    record_key_t key;
-    uint8_t waiting[WAITING_BYTES];
-    record_key_next(&key, waiter->key, number);
-    kv_batch_put(batch, record_key(&key), (slice_t){NULL, 0});
-    if (!waiter->client.size)
-        return;
-    waiting_write(waiter, number, waiting);
-    record_key_waiting(&key, waiter->client, waiter->seq);
-    kv_batch_put(batch, record_key(&key), (slice_t){waiting, sizeof waiting});
 }
 
 /* The record that stands in self->waiter becomes `is`; NULL: it goes. */
