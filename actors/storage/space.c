@@ -27,10 +27,11 @@ static uint64_t unit_bytes(const space_t *self) {
     return smaller(JOURNAL_SEGMENT_BYTES, self->options->volume_bytes / UNITS_IN_VOLUME);
 }
 
-/* A segment of the journal, and the output of a compaction while its input is still there. */
+/* A segment of the journal, and the output of a compaction while its input is still there. One
+ * compaction can rewrite a small state completely. */
 static uint64_t working_bytes(const space_t *self) {
     uint64_t unit = unit_bytes(self);
-    uint64_t compaction = smaller(self->state_bytes / 2, 4 * unit + self->state_bytes / 4);
+    uint64_t compaction = smaller(self->state_bytes, 4 * unit + self->state_bytes / 4);
     return unit + smaller(compaction, WORKING_MOST_BYTES);
 }
 
