@@ -71,6 +71,8 @@ static void keys_before_the_mark_are_not_missed(void **unused) {
         (void) snprintf(command, sizeof command, "[0, 1, \"delete\", [\"m/%05u\"]]", i);
         world_apply(&world, command);
     }
+    assert_int_equal(world_expire(&world, DUE_MS), BATCH);
+    assert_string_equal(world_query(&world, "[0, 1, \"get\", [\"a/00000\"]]"), "KEY_NOT_FOUND");
     while (world_expire(&world, DUE_MS))
         continue;
     assert_int_equal(state_keys(world.state), 0);
