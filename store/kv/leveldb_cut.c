@@ -66,7 +66,8 @@ static uint32_t crc_difference(const walk_t *self, const uint8_t *part, size_t s
     uint32_t crc = UINT32_MAX;
     for (size_t i = 6; i < PART_HEAD_BYTES + size; i++)
         crc = self->crc_table[(crc ^ part[i]) & 0xff] ^ crc >> 8;
-    uint32_t stored = part[0] | part[1] << 8 | part[2] << 16 | (uint32_t) part[3] << 24;
+    uint32_t stored = (uint32_t) part[0] | (uint32_t) part[1] << 8 | (uint32_t) part[2] << 16 |
+                      (uint32_t) part[3] << 24;
     stored -= CRC_MASK;
     return ~crc ^ (stored << 15 | stored >> 17);
 }
