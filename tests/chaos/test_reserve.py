@@ -1,0 +1,101 @@
+"""The way out of a full disk: reads, deletes, backups and restarts work out of the reserve, and
+writes resume by themselves once a delete has freed space."""
+
+import itertools
+import os
+import subprocess
+import unittest
+
+import disk
+from arena import Arena
+from harness import CLI, DraxTestCase, Node, put_until_done, wait_until
+from wire import RpcError
+
+DISK_BYTES = 160 << 20
+VALUE = os.urandom(4000)
+BATCH_KEYS = 100
+RESUMED_S = 60
+
+
+def setUpModule() -> None:
+    disk.enter()
+
+
+class Reserve(DraxTestCase):
+    def arena_start(self, count: int) -> Arena:
+        arena = Arena(count, disks=DISK_BYTES)
+        self.nodes += arena.nodes
+        self.addCleanup(arena.close)
+        return arena.start()
+
+    def write(self, node: Node, batches: int | None = None) -> None:
+        """Adds keys below data/: this many batches, or until they are refused for lack of space."""
+        with node.client() as client:
+            for batch in itertools.islice(itertools.count(), batches):
+                puts = [["put", [f"data/{batch}/{key}", VALUE]] for key in range(BATCH_KEYS)]
+                try:
+                    client.call("txn", [], puts, [])
+                except RpcError as error:
+                    self.assertIn(error.code, ("UNAVAILABLE", "TIMEOUT"))
+                    if "space" in error.text:
+                        return
+
+    def reserve_check(self, node: Node, batch: int) -> None:
+        """What must work on a full disk."""
+        self.assertEqual(node.call("get", f"data/{batch}/0")["value"], VALUE)
+        node.call("delete", f"data/{batch}/0")
+        node.call("txn", [], [["delete", [f"data/{batch}/1"]]], [])
+        backup = os.path.join(self.directory(), "backup")
+        subprocess.run([CLI, "--endpoints", node.addr, "snapshot", "save", backup],
+                       check=True, capture_output=True)
+
+    def way_out_check(self, arena: Arena) -> None:
+        arena.nodes[0].call("delete_tree", "data")
+        for node in arena.nodes:
+            put_until_done(node, "again", "v", RESUMED_S)
+        wait_until(lambda: not any(node.status()["no_space"] for node in arena.nodes), RESUMED_S,
+                   "space on all nodes")
+
+    def test_three_nodes_that_filled_their_disks(self) -> None:
+        arena = self.arena_start(3)
+        assert arena.cluster
+        self.write(arena.cluster.followers()[0])
+        for node in arena.nodes:
+            node.crash()
+        for node in arena.nodes:
+            node.start(wait=False)
+        arena.cluster.leader()
+        for batch, node in enumerate(arena.nodes):
+            self.reserve_check(node, batch)
+        self.way_out_check(arena)
+
+    def test_one_node_whose_disk_another_program_filled(self) -> None:
+        arena = self.arena_start(1)
+        node = arena.nodes[0]
+        self.write(node, batches=40)
+        lease = node.call("lease_grant", 60000)["lease"]
+        node.restart()  # so that no flush is under way, for which the reserve would be released
+        arena.disk(node).fill()
+        wait_until(lambda: node.status()["no_space"], RESUMED_S, "a full disk")
+        self.fails("UNAVAILABLE", node.call, "put", "more", "v")
+        node.call("lease_keepalive", lease)
+        node.crash()
+        node.start()
+        self.reserve_check(node, 0)
+        self.way_out_check(arena)
+
+    def test_restarts_while_another_program_takes_all_that_is_released(self) -> None:
+        arena = self.arena_start(1)
+        node = arena.nodes[0]
+        self.write(node, batches=10)
+        for batch, end in enumerate((node.crash, node.stop, node.crash)):
+            end()
+            arena.disk(node).fill()
+            node.start()
+            self.reserve_check(node, batch)
+        arena.disk(node).drain()
+        put_until_done(node, "again", "v", RESUMED_S)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,80 @@
+"""Nodes under a small memory limit: heavy writes end no actor, and a limit that is too small is
+refused at startup."""
+
+import collections
+import os
+import subprocess
+import unittest
+from collections.abc import Callable
+
+from arena import in_parallel
+from harness import DraxTestCase, Node, put_until_done, wait_until
+from wire import RpcError
+
+MIB = 1 << 20
+# The address sanitizer adds shadow memory and red zones, and delays the reuse of freed memory.
+LIMIT_BYTES = 128 * MIB * (4 if os.environ.get("DRAX_SANITIZED") == "1" else 1)
+WRITTEN_BYTES = 20 * MIB  # through each node, of each size of value
+PIPELINE = 4
+CAUGHT_UP_S = 60
+
+
+def limited(limit_bytes: int) -> dict[str, str]:
+    """The environment that tells a node its memory limit."""
+    return {
+        "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
+        "DRAX_MEMORY_LIMIT_BYTES": str(limit_bytes),
+        "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=16:verify_asan_link_order=0",
+    }
+
+
+def writer(value_bytes: int, keys: int) -> Callable[[Node], None]:
+    """Writes new keys through a node, `keys` in each txn, as fast as the node takes them."""
+    value = os.urandom(value_bytes)
+
+    def write(node: Node) -> None:
+        pending: collections.deque[int] = collections.deque()
+        with node.client() as client:
+            for batch in range(WRITTEN_BYTES // (value_bytes * keys)):
+                prefix = f"{node.name}/{value_bytes}/{batch}"
+                puts = [["put", [f"{prefix}/{key}", value]] for key in range(keys)]
+                pending.append(client.send("txn", [], puts, []))
+                if len(pending) > PIPELINE:
+                    try:
+                        client.answer(pending.popleft())
+                    except RpcError as error:
+                        assert error.code in ("UNAVAILABLE", "TIMEOUT"), error
+    return write
+
+
+class SmallMemory(DraxTestCase):
+    def test_heavy_writes_and_a_snapshot_end_no_actor(self) -> None:
+        def flags(number: int) -> dict[str, list[str]]:
+            return {"flags": ["--actors", "threads"] if number == 1 else []}
+        cluster = self.cluster(3, env=limited(LIMIT_BYTES), each=flags)
+        *writing, lagging = cluster.nodes
+        lagging.stop()
+        cluster.leader(among=writing)
+        for value_bytes, keys in ((1000, 500), (30_000, 30), (1_500_000, 1)):
+            in_parallel(writer(value_bytes, keys), writing)
+        lagging.start()
+        in_parallel(writer(10_000, 50), writing)
+        put_until_done(writing[0], "last", "v", CAUGHT_UP_S)
+        revision = writing[0].status()["revision"]
+        wait_until(lambda: lagging.status()["revision"] >= revision, CAUGHT_UP_S, "the snapshot")
+        self.assertTrue(any("sending a snapshot" in line for node in writing for line in node.log))
+        for node in cluster.nodes:
+            self.assertEqual([line for line in node.log if "MiB of memory" in line], [])
+
+    def test_a_limit_that_is_too_small_is_refused_in_one_sentence(self) -> None:
+        for limit, flags, needed in ((64, [], 96), (512, ["--max-request", "16MiB"], 560)):
+            node = self.node(start=False, flags=flags)
+            ended = subprocess.run(node.argv(), env=os.environ | limited(limit * MIB), timeout=30,
+                                   capture_output=True, text=True, check=False)
+            self.assertEqual(ended.returncode, 78)
+            self.assertRegex(ended.stderr, rf"\Adraxd: .* {limit} MiB is too small.* {needed} MiB"
+                                           r".*--max-request \d+\.\n\Z")
+
+
+if __name__ == "__main__":
+    unittest.main()
