@@ -20,6 +20,7 @@ drax_chaos_test(test_hang 40)
 drax_chaos_test(test_slow_disk 60)
 drax_chaos_test(test_same_line 15)
 drax_chaos_test(test_lossy_line 25)
+drax_chaos_test(test_reserve 20)
 drax_chaos_test(test_salvage 10)
 
 add_library(drax_slow_disk SHARED slow_disk.c)
@@ -31,8 +32,10 @@ drax_chaos_test(test_expensive 60)
 # It keeps every CPU busy, and a put fails if other tests delay it for 4.5 s.
 set_tests_properties(chaos_test_expensive PROPERTIES RUN_SERIAL ON)
 drax_chaos_test(test_gateway_memory 12)
+drax_chaos_test(test_small_memory 15)
 add_library(drax_memory_limit SHARED memory_limit.c)
 target_link_libraries(drax_memory_limit PRIVATE drax_options ${CMAKE_DL_LIBS})
-set_property(TEST chaos_test_expensive chaos_test_gateway_memory APPEND PROPERTY ENVIRONMENT
+set_property(TEST chaos_test_expensive chaos_test_gateway_memory chaos_test_small_memory
+             APPEND PROPERTY ENVIRONMENT
              "DRAX_MEMORY_LIMIT_SHIM=$<TARGET_FILE:drax_memory_limit>"
              "DRAX_SANITIZED=$<BOOL:${DRAX_SANITIZE}>")
