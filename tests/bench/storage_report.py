@@ -49,9 +49,9 @@ Values have 256 bytes unless a row says otherwise.
 - **`pages`**: one client reads all keys, page after page. The figure is the median of three rounds.
   etcd has no option to leave the count out.
 - **`heavy`**: one client keeps 200 reads outstanding for 5 s, while another sends 150 puts a second
-  to the same node. The figure is the worst of six kinds of read: counts of 100,000 keys,
-  `keys_only` over 1,000 values of 60 kB, pages of 1 MiB, txns of 1,024 ranges, gets of 100 values
-  of 1 MB, and txns that compare 1,024 such values.
+  to the same node. The figure is the worst of seven kinds of read: counts of 100,000 keys,
+  `keys_only` over these keys and over 1,000 values of 60 kB, pages of 1 MiB, txns of 1,024 ranges,
+  gets of 100 values of 1 MB, and txns that compare 1,024 such values.
 - **`leases`, `ttl`**: every TTL is chosen to end at the same moment, and each lease has one key.
   The figure is the time from that moment until no key is left, polled every 20 ms.
 - **`space`**: 75,000 random values of 4,000 bytes are removed by one `delete_tree`, and nothing is

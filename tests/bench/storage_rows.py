@@ -164,7 +164,8 @@ def heavy_reads(small: list[bytes], large: list[bytes]) -> dict[str, list[Reques
     compares = [[key, "value", "!=", ""] for key in itertools.islice(itertools.cycle(large), 1024)]
     return {
         "counts": [request("range", "small/", "small0", count_only=True)],
-        "keys_only": [request("range", "medium/", "medium0", keys_only=True)],
+        "keys of small values": [request("range", "small/", "small0", keys_only=True)],
+        "keys of 60 kB values": [request("range", "medium/", "medium0", keys_only=True)],
         "full pages": [request("range", key, "small0") for key in small[::5000]],
         "txns of ranges": [request("txn", [], [[m, [*p, {"limit": 1}]] for m, p in ranges], [])],
         "large gets": [request("get", key) for key in large],
