@@ -238,7 +238,7 @@ static void command_apply(replay_t *self, slice_t command, bool internal, payloa
     if (internal && expire_open(&expire, command) == 0)
         expiry_apply(self, &expire);
     else if (command_decode(command, &request, &error) == 0 &&
-             request_kind(&request) == METHOD_KIND_WRITE)
+             method_kind(request.method) == METHOD_KIND_WRITE)
         request_apply(self, &request, owner);
     else if (wait_open(&waits, command) == 0)
         waits_apply(self, &waits);

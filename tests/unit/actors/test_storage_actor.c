@@ -1341,6 +1341,7 @@ static void scans_come(fixture_t *f, message_batch_t head, sender_kind_t sender,
         batch_add(&batch, token + i, (slice_t){request.data, request.size});
     message_t message = {.kind = MESSAGE_QUERY, .batch = head};
     message.batch.payload = buffer_take(&batch);
+    buffer_free(&batch);
     buffer_free(&request);
     comes(f, ACTOR_GATEWAY, &message);
 }
