@@ -152,6 +152,8 @@ uint64_t storage_gateway_awaited_ms(const storage_actor_t *self, uint64_t now_ms
 }
 
 int storage_apply_turn(storage_actor_t *self, uint64_t now_ms) {
+    uint32_t behind = self->behind;
+    self->behind = 0;
     if (!self->opened || self->install_due || self->state_lost ||
         storage_gateway_awaited_ms(self, now_ms))
         return 0;
@@ -177,8 +179,10 @@ int storage_apply_turn(storage_actor_t *self, uint64_t now_ms) {
         if (in_tail)
             break; /* one portion a turn */
     }
-    if (state_applied(self->state) < upto)
+    if (state_applied(self->state) < upto) {
         self->busy = true;
+        self->behind = behind + 1;
+    }
     return 0;
 }
 

@@ -45,7 +45,9 @@
  * answers, and of one attempt at a scan. 1 MiB of effort takes about a millisecond. */
 #define STORAGE_APPLY_EFFORT_BYTES (8u << 20)
 #define STORAGE_QUERY_EFFORT_BYTES (8u << 20)
-#define STORAGE_SLICE_BYTES (12u << 20)
+#define STORAGE_SLICE_BYTES (4u << 20)
+/* While entries wait to be applied, scans and history are served in one of so many turns. */
+#define STORAGE_BEHIND_TURNS 4u
 /* A larger batch of answers takes its buffer along; a smaller one is copied, and leaves it. */
 #define STORAGE_COPY_BYTES (256u << 10)
 /* Past changes: for one question at most so much of the log is read, so far ahead; and so many
@@ -187,6 +189,7 @@ struct storage_actor {
     query_item_t *queries, **queries_last;
     uint64_t ready_id, ready_index;
     bool busy;         /* more to do at once */
+    uint32_t behind;   /* turns in a row that left committed entries to be applied */
     uint64_t asked_ms; /* when the last write or query came */
     uint64_t clear_ms; /* when clearing goes on; 0: it does not pause */
 

@@ -65,6 +65,12 @@ static int scan_hand_back(storage_actor_t *self, const scan_t *scan, answers_t *
     return rc;
 }
 
+/* A failed attempt is wasted, so attempts are short while others have failed. */
+static uint64_t slice_of(const storage_actor_t *self) {
+    bool crowded = self->scans.long_ones.first || self->scans.reader.scan;
+    return self->options.slice_bytes / (crowded ? 4 : 1);
+}
+
 static int waiting_serve(storage_actor_t *self, answers_t *answers, uint64_t now_ms) {
     uint64_t until = state_effort(self->state) + TURN_EFFORT_BYTES;
     int rc = 0;
@@ -73,7 +79,7 @@ static int waiting_serve(storage_actor_t *self, answers_t *answers, uint64_t now
         scan_t *scan = scan_queue_take(&self->scans.waiting);
         if (now_ms < scan->deadline_ms)
             rc = hands_back(self, scan) ? scan_hand_back(self, scan, answers)
-                                        : scan_run(self, &scan, answers, self->options.slice_bytes);
+                                        : scan_run(self, &scan, answers, slice_of(self));
         scan_destroy(&scan);
     }
     return rc;

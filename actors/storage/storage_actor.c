@@ -144,9 +144,11 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
     settle_turn(self, now_ms);
     if (rc == 0)
         rc = storage_query_turn(self, now_ms);
-    if (rc == 0)
+    /* The leader does not wait for this node, so its reads must not make it fall behind. */
+    bool long_reads = self->behind % STORAGE_BEHIND_TURNS == 0;
+    if (rc == 0 && long_reads)
         rc = storage_scan_turn(self, now_ms);
-    if (rc == 0)
+    if (rc == 0 && long_reads)
         rc = storage_history_turn(self, now_ms);
     if (rc == 0 && self->state)
         rc = storage_view_turn(self, now_ms);

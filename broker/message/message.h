@@ -190,7 +190,7 @@ typedef enum {
     MESSAGE_ANSWER,       /* `batch`: answers with tokens */
     MESSAGE_RESULT,       /* `batch`: one answer a command of block `seq` */
     MESSAGE_SKIPPED,      /* `batch`: block(s) came out of order; resend after `seq` */
-    MESSAGE_STORE_STATUS, /* `batch` without payload */
+    MESSAGE_STORE_STATUS, /* `batch`, with no payload or a roster (roster.h) */
     /* gateway -> storage, for watches (past.h) */
     MESSAGE_SUBSCRIBE, /* `subscribe` */
     MESSAGE_HISTORY,   /* `batch`: questions about past changes, with tokens */

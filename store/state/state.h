@@ -123,7 +123,8 @@ int state_next_expiry(state_t *self, uint64_t *due_ms);
 /* Appends to `out` a block (node, boot, seq, prev 0) with an EXPIRE command for up to EXPIRY_BATCH
  * keys that are due at `time_ms`, each with its revision; `count` is how many. If all that is due is
  * a lease whose keys are to be counted first, the command is that of weigh_write, or there is none
- * (count 0) while that goes on. `wall_s` as in block.h. */
+ * (count 0) while that goes on. From cluster version 2 on, a block takes four times as many keys.
+ * `wall_s` as in block.h. */
 int state_expire_block(state_t *self, uint64_t time_ms, uint64_t wall_s, buffer_t *out,
                        size_t *count);
 /* A block with an EXPIRE command of no keys: only its stamp matters (keeps cluster time in the

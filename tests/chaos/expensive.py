@@ -288,8 +288,9 @@ def full_lease(burst: Burst) -> None:
     burst.flood(puts(keys("leased", LEASE_KEYS), SMALL, lambda: {"lease": lease}))
     uses = [request("lease_get", lease), request("lease_keepalive", lease)]
     burst.flood(repeat(burst, uses, 600), window=200)
-    if burst.random.random() < 0.5:  # otherwise it expires
-        burst.call("lease_revoke", lease)
+    if burst.random.random() < 0.5:  # the full lease is left to expire
+        lease = burst.call("lease_grant", 5000).get("lease", 1)
+    burst.call("lease_revoke", lease)
 
 
 @kind
