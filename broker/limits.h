@@ -134,7 +134,7 @@
 #define SNAPSHOT_CHUNK_BYTES (256u << 10)
 #define SNAPSHOT_SESSIONS 4u
 #define SNAPSHOT_IDLE_MS 30000u
-#define EXPIRY_SLACK_MS 100u /* expiries are proposed this long after they are due */
+#define EXPIRY_SLACK_MS 50u  /* expiries are proposed this long after they are due */
 #define EXPIRY_BATCH 1000u   /* keys in one expiry command; four times that from version 2 */
 
 #define SESSION_ANSWERS 1024u    /* exactly once: answers kept for one client */

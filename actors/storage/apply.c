@@ -214,6 +214,9 @@ void storage_expire_turn(storage_actor_t *self, uint64_t now_ms) {
     size_t count = 0;
     buffer_reset(&self->scratch);
     int rc = state_next_expiry(self->state, &due_ms);
+    self->expire_ms = due_ms + EXPIRY_SLACK_MS > time_ms
+                          ? now_ms + (due_ms + EXPIRY_SLACK_MS - time_ms)
+                          : now_ms;
     if (rc == 0 && due_ms && due_ms + EXPIRY_SLACK_MS <= time_ms)
         rc = state_expire_block(self->state, time_ms - EXPIRY_SLACK_MS,
                                 self->options.wall_s ? self->options.wall_s() : 0, &self->scratch,

@@ -185,6 +185,7 @@ struct storage_actor {
     bool leader;
     bool proposing; /* an expiry or clock block is under way */
     uint64_t proposed_ms;
+    uint64_t expire_ms; /* when the next expiry is to be proposed, if that is still to come */
 
     query_item_t *queries, **queries_last;
     uint64_t ready_id, ready_index;

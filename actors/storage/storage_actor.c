@@ -197,6 +197,8 @@ static uint64_t storage_deadline(const void *hint, uint64_t now_ms) {
         at = earlier(at, self->status_ms);
     if (self->opened && self->leader && self->state && state_has_expiries(self->state))
         at = earlier(at, now_ms + 50);
+    if (self->expire_ms > now_ms)
+        at = earlier(at, self->expire_ms);
     if (self->scrub.at_ms > now_ms && self->state && !self->state_lost)
         at = earlier(at, self->scrub.at_ms);
     if (self->reserve_retry_ms > now_ms)
