@@ -98,7 +98,8 @@ static void damage_tell(raft_actor_t *self) {
 void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest, uint64_t now_ms) {
     digests_t *digests = &self->digests;
     if (!digest->index) {
-        digests->damage = digest->digest < DAMAGE_KINDS ? digest->digest : DAMAGE_NONE;
+        digests->damage =
+            digest->digest < DAMAGE_KINDS ? (damage_kind_t) digest->digest : DAMAGE_NONE;
         damage_tell(self);
         if (digests->damage != DAMAGE_UNSOUND)
             return;
