@@ -19,7 +19,7 @@ struct outgoing {
     zhashx_t *clients; /* client_t by itself */
     size_t sweep_at;
     size_t bytes_most, client_bytes; /* for all, and for one connection */
-    size_t counted_bytes; /* smaller messages are not counted */
+    size_t counted_bytes;            /* smaller messages are not counted */
 };
 
 /* A connection, by its routing id; or a user, by its id and its kind of sender. */

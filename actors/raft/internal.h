@@ -86,7 +86,7 @@ typedef struct push {
 typedef enum { READS_PARKED, READS_HELD, READS_END } raft_reads_t;
 
 /* Of a peer's address: whether somebody is reached there, and when it last spoke from there. */
-#define RAFT_PLACES (2u * LIMIT_MEMBERS)
+#define RAFT_PLACES ((size_t) 2 * LIMIT_MEMBERS)
 typedef struct place {
     uint64_t id;
     bool up;
@@ -130,9 +130,9 @@ typedef struct told_digest {
 typedef struct digests {
     message_digest_t kept[DIGESTS_KEPT]; /* this node's, in a ring */
     size_t next;
-    uint64_t last;       /* the newest index */
-    uint64_t wanted;     /* by the leader */
-    uint64_t unsound_ms; /* since when its state is known to be damaged; 0: it is not */
+    uint64_t last;        /* the newest index */
+    uint64_t wanted;      /* by the leader */
+    uint64_t unsound_ms;  /* since when its state is known to be damaged; 0: it is not */
     damage_kind_t damage; /* as storage told last */
     /* The leader's: */
     uint64_t asked; /* about this index; 0: none */

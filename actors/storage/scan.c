@@ -116,7 +116,7 @@ static int long_start(storage_actor_t *self, answers_t *answers, uint64_t now_ms
 static int long_answer(storage_actor_t *self, const reader_t *reader) {
     request_t request;
     rpc_error_t error;
-    refusal_t refusal;
+    refusal_t refusal = {0};
     buffer_t *out = &self->scratch;
     int rc = query_decode(reader->scan->query, &request, &error);
     if (rc == 0 && reader->code == DRAX_ETOOLARGE)

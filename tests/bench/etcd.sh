@@ -2,7 +2,7 @@
 # etcd.sh FOLDER: unpacks Debian 13's etcd-server (3.5.16) into FOLDER, unless it is there already.
 #
 # The package comes from the Debian mirror that this machine's apt uses. apt keeps its lists for
-# that in a temporary folder, so nothing is installed and the machine's configuration stays as it is.
+# that in a temporary folder, so nothing is installed and apt's configuration is unchanged.
 set -euo pipefail
 out=$(realpath -m "$1")
 [ ! -x "$out/usr/bin/etcd" ] || exit 0

@@ -288,7 +288,7 @@ static void a_state_that_nothing_makes_up_comes_from_the_leader(void **state) {
         assert_int_equal(fake_post_waiting(&f.post, MESSAGE_STORE_STATUS), 0);
         silence_expected(&f);
         assert_int_equal(fake_post_waiting(&f.post, MESSAGE_STORE_STATUS), 1); /* for `problem` */
-        assert_int_equal(chunk_pull(&f, &leader, 0, 0).code, DRAX_EEXIST); /* too old */
+        assert_int_equal(chunk_pull(&f, &leader, 0, 0).code, DRAX_EEXIST);     /* too old */
         if (life == 0)
             (void) stop(&f);
     }

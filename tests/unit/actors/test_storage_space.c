@@ -191,7 +191,7 @@ static void without_limits_the_sizes_are_the_constants(void **state) {
     assert_true(sizes.heads >= HEADS_BYTES);
 }
 
-/* Two overlays, a batch that has just doubled, and two write buffers that a batch has overfilled. */
+/* Two overlays, a batch that has just doubled, and two write buffers that are overfilled. */
 static void the_sizes_fit_in_every_memory_limit(void **state) {
     (void) state;
     for (uint64_t memory = 30 * MIB; memory <= LIMIT_STORAGE_BYTES; memory += MIB) {
