@@ -324,6 +324,10 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
         return storage_actor_new(out, options, detail, detail_size);
     if (rc)
         return rc;
+    if (self->state) { /* the reserve is taken back before a flush or a stop can postpone that */
+        space_measure(&self->space, state_disk_bytes(self->state), 0);
+        space_replenish(&self->space);
+    }
     *out = self;
     return 0;
 }

@@ -104,7 +104,7 @@ static void stored_answers_are_bounded_and_never_dropped_early(void **state) {
     assert_string_equal(txn_once(world, "w", 17), "OK*1");
     as_user(world, 3);
     assert_string_equal(txn_once(world, "large", 1), "OK*1");
-    world->time_ms += 2 * SESSION_IDLE_MS;
+    world->time_ms += (uint64_t) 2 * SESSION_IDLE_MS;
     for (unsigned i = 0; i < 20; i++)
         world_apply(world, CALL("put", "\"w\", \"\""));
     as_user(world, 1);
