@@ -305,9 +305,24 @@ static bool stood_still(const raft_t *self) {
            self->now_ms > self->heartbeat_due_ms + RAFT_STILL_MS;
 }
 
+/* Could another voter do better than this leader, whose write is late? An expensive entry delays
+ * the writes of all nodes alike, and an election would only add to that. After a long stall the
+ * leader gives up anyway, because the others may lack entries that only its disk can supply. */
+static bool stall_is_own(const raft_t *self) {
+    uint64_t timeout_ms = self->options.election_timeout_ms, late = 0;
+    if (!raft_disk_stalled(self) || config_voters(log_config(&self->log)) == 1)
+        return false;
+    for (size_t i = 0; i < self->write_count; i++)
+        if (self->now_ms - self->writes[i].since_ms > timeout_ms / 2)
+            late = self->writes[i].last;
+    for (size_t i = 0; i < self->peer_count; i++)
+        if (raft_voter(self, self->peers[i].id) && self->peers[i].match >= late)
+            return true;
+    return self->now_ms - self->writes[0].since_ms > RAFT_SHARED_STALL_TIMEOUTS * timeout_ms;
+}
+
 void leader_tick(raft_t *self) {
-    bool alone = config_voters(log_config(&self->log)) == 1; /* nobody could do better */
-    if (!quorum_active(self) || (raft_disk_stalled(self) && !alone) || stood_still(self)) {
+    if (!quorum_active(self) || stall_is_own(self) || stood_still(self)) {
         raft_abdicate(self);
         become_follower(self, self->term, 0);
         return;
