@@ -60,6 +60,10 @@
 /* A read whose index never came is forgotten; its gateway has given up long before. */
 #define STORAGE_QUERY_MS 10000u
 #define STORAGE_RETRY_MS 250u
+/* Entries that were fetched for a follower stay for one to two such periods, while the journal is
+ * no larger than this multiple of what it usually keeps. */
+#define STORAGE_FETCHED_MS 3000u
+#define STORAGE_FETCHED_KEEP_FACTOR 8u
 /* So much later raft hears of a write that was acknowledged from here. */
 #define STORAGE_WRITTEN_MS 5u
 /* The gateway is waited for with the first entries, and the results in them, after an OPEN. */
@@ -139,10 +143,15 @@ typedef struct audit_span {
     uint64_t end_ms, written, left_out;
 } audit_span_t;
 
+typedef struct storage_fetched {
+    uint64_t period, index; /* index 0: none */
+} storage_fetched_t;
+
 struct storage_actor {
     storage_options_t options;
     storage_sizes_t sizes;
     space_t space;
+    storage_fetched_t fetched[2];
     const post_t *post;
     const log_t *log;
     char home[LIMIT_PATH_BYTES];

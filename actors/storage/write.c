@@ -251,6 +251,14 @@ int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
 
 /* ---- entries for a peer that is behind ---- */
 
+/* Keeps the lowest index that was fetched in this period, and in the one before it. */
+static void fetched_note(storage_actor_t *self, uint64_t index) {
+    uint64_t period = self->now_ms / STORAGE_FETCHED_MS;
+    storage_fetched_t *fetched = &self->fetched[period % 2];
+    if (!fetched->index || fetched->period != period || index < fetched->index)
+        *fetched = (storage_fetched_t){period, index};
+}
+
 void storage_fetch(storage_actor_t *self, const message_t *message) {
     if (!self->opened)
         return;
@@ -260,6 +268,8 @@ void storage_fetch(storage_actor_t *self, const message_t *message) {
                                .max_bytes = message->fetch.max_bytes}};
     out.fetch.code = journal_read(self->journal, message->fetch.from, message->fetch.max_bytes,
                                   &out.fetch.entries);
+    if (out.fetch.code == 0)
+        fetched_note(self, message->fetch.from);
     while (out.fetch.entries.count > LIMIT_APPEND_ENTRIES) /* they will be one APPEND */
         entry_clear(&out.fetch.entries.items[--out.fetch.entries.count]);
     if (out.fetch.code == DRAX_ECORRUPT || out.fetch.code == DRAX_EIO) {
@@ -358,12 +368,13 @@ static uint64_t keep_bytes(const storage_actor_t *self) {
     return space_history_bytes(&self->space, self->options.keep_bytes);
 }
 
-/* The greatest index with at least `keep_bytes` of entries from it on; 0: none. */
-static uint64_t index_by_bytes(const storage_actor_t *self, uint64_t low, uint64_t high) {
+/* The greatest index with at least `bytes` of entries from it on; 0: none. */
+static uint64_t index_by_bytes(const storage_actor_t *self, uint64_t low, uint64_t high,
+                               uint64_t bytes) {
     uint64_t found = 0;
     while (low <= high && low) {
         uint64_t middle = low + (high - low) / 2;
-        if (journal_bytes_from(self->journal, middle) >= keep_bytes(self)) {
+        if (journal_bytes_from(self->journal, middle) >= bytes) {
             found = middle;
             low = middle + 1;
         } else {
@@ -379,7 +390,7 @@ int storage_history_settle(storage_actor_t *self) {
     uint64_t first = journal_first_index(self->journal);
     if (journal_bytes_from(self->journal, first) < 2 * keep_bytes(self))
         return 0;
-    uint64_t oldest = index_by_bytes(self, first, state_flushed(self->state));
+    uint64_t oldest = index_by_bytes(self, first, state_flushed(self->state), keep_bytes(self));
     history_source_t source = {self, storage_entry_find};
     size_t bytes =
         self->sizes.flush < STORAGE_SETTLE_BYTES ? self->sizes.flush : STORAGE_SETTLE_BYTES;
@@ -389,11 +400,25 @@ int storage_history_settle(storage_actor_t *self) {
 /* The log reaches back `keep_revisions` or `keep_bytes`, whichever is less, and as far as history
  * needs it; nothing goes that is not in the flushed state, or that a snapshot under way needs to be
  * followed by. */
+/* The last index that may go while followers catch up from the journal. Otherwise a follower that
+ * is a second behind a burst of large writes would need a snapshot, which takes far longer. */
+static uint64_t follower_pin(const storage_actor_t *self, uint64_t first, uint64_t flushed) {
+    uint64_t pin = UINT64_MAX, period = self->now_ms / STORAGE_FETCHED_MS;
+    for (size_t i = 0; i < 2; i++) {
+        const storage_fetched_t *fetched = &self->fetched[i];
+        if (fetched->index && fetched->period + 1 >= period && fetched->index - 1 < pin)
+            pin = fetched->index - 1;
+    }
+    uint64_t most = STORAGE_FETCHED_KEEP_FACTOR * self->options.keep_bytes;
+    uint64_t oldest = index_by_bytes(self, first, flushed, space_history_bytes(&self->space, most));
+    return oldest > pin ? oldest - 1 : pin;
+}
+
 int storage_compact(storage_actor_t *self) {
     uint64_t first = journal_first_index(self->journal);
     uint64_t flushed = state_flushed(self->state);
     uint64_t revision = state_revision(self->state);
-    uint64_t oldest = index_by_bytes(self, first, flushed); /* stays */
+    uint64_t oldest = index_by_bytes(self, first, flushed, keep_bytes(self)); /* stays */
     uint64_t upto = oldest ? oldest - 1 : 0;
     uint64_t keep = self->options.keep_revisions;
     if (revision > keep) {
@@ -405,6 +430,8 @@ int storage_compact(storage_actor_t *self) {
     upto = upto > history ? history : upto;
     upto = upto > flushed ? flushed : upto;
     upto = upto > pin ? pin : upto;
+    uint64_t followed = follower_pin(self, first, flushed);
+    upto = upto > followed ? followed : upto;
     if (upto < first)
         return 0;
     int rc = journal_compact(self->journal, upto);

@@ -671,13 +671,13 @@ static void a_leader_proposes_what_is_due(void **state) {
     clock_comes(f, 6150, false);
     turn(f);
     assert_null(fake_post_find(&f->post, MESSAGE_PROPOSE));
-    clock_comes(f, 6100, true); /* due, but not for long enough; a stamp is proposed */
+    clock_comes(f, 6050, true); /* due, but not for long enough; a stamp is proposed */
     turn(f);
     message_t *propose = fake_post_find(&f->post, MESSAGE_PROPOSE);
     assert_non_null(propose);
     assert_false(bytes_contain(payload_slice(propose->propose.payload), "k"));
     f->now_ms += 500;
-    clock_comes(f, 6101, true);
+    clock_comes(f, 6051, true);
     turn(f);
     propose = fake_post_find(&f->post, MESSAGE_PROPOSE);
     assert_non_null(propose);
@@ -752,6 +752,29 @@ static void the_journal_keeps_as_much_as_it_is_told(void **state) {
     assert_int_equal(first_index_after(f, 0), 1); /* the default is far more */
     assert_int_equal(first_index_after(f, 300000), 4);
     assert_int_equal(first_index_after(f, 1), 7);
+}
+
+static void the_journal_keeps_what_a_follower_is_fetching(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    for (uint64_t i = 1; i <= 6; i++) {
+        entry_t entry = large_entry(i, 1, i);
+        write_comes(f, &entry, 1, i);
+        turn(f);
+    }
+    f->keep_bytes = 300000;
+    restart(f);
+    (void) open_now(f);
+    for (uint64_t index = 7; index <= 8; index++) {
+        put_comes(f, index, index, "last", index);
+        turn(f);
+        message_t fetch = {.kind = MESSAGE_FETCH, .fetch = {.peer = 8, .from = 2, .max_bytes = 1}};
+        if (index == 7)
+            storage_actor_ops.receive(f->storage, &fetch, f->now_ms);
+        turns_until(f, f->now_ms + FLUSHED_MS);
+        assert_int_equal(open_now(f)->first_index, index == 7 ? 2 : 4);
+        turns_until(f, f->now_ms + 6000); /* the follower has stopped fetching */
+    }
 }
 
 static void a_write_that_waits_is_given_up_with_its_raft(void **state) {
@@ -1429,6 +1452,7 @@ int main(void) {
         T(a_leader_proposes_what_is_due),
         T(writes_wait_for_space),
         T(the_journal_keeps_as_much_as_it_is_told),
+        T(the_journal_keeps_what_a_follower_is_fetching),
         T(a_write_that_waits_is_given_up_with_its_raft),
         T(a_commit_does_not_overtake_a_write_that_waits),
         T(a_flush_waits_for_space),
