@@ -28,14 +28,12 @@ target_link_libraries(drax_slow_disk PRIVATE drax_options ${CMAKE_DL_LIBS})
 set_property(TEST chaos_test_slow_disk APPEND PROPERTY
              ENVIRONMENT "DRAX_SLOW_DISK_SHIM=$<TARGET_FILE:drax_slow_disk>")
 
-drax_chaos_test(test_expensive 60)
-# It keeps every CPU busy, and a put fails if other tests delay it for 4.5 s.
-set_tests_properties(chaos_test_expensive PROPERTIES RUN_SERIAL ON)
+# test_expensive needs the optimized build and the whole machine: see `./run expensive`.
 drax_chaos_test(test_gateway_memory 12)
 drax_chaos_test(test_small_memory 15)
 add_library(drax_memory_limit SHARED memory_limit.c)
 target_link_libraries(drax_memory_limit PRIVATE drax_options ${CMAKE_DL_LIBS})
-set_property(TEST chaos_test_expensive chaos_test_gateway_memory chaos_test_small_memory
+set_property(TEST chaos_test_gateway_memory chaos_test_small_memory
              APPEND PROPERTY ENVIRONMENT
              "DRAX_MEMORY_LIMIT_SHIM=$<TARGET_FILE:drax_memory_limit>"
              "DRAX_SANITIZED=$<BOOL:${DRAX_SANITIZE}>")

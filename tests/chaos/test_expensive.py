@@ -41,8 +41,7 @@ SHIM = os.environ["DRAX_MEMORY_LIMIT_SHIM"]
 PROTOCOL = pathlib.Path(__file__).resolve().parents[2] / "docs/PROTOCOL.md"
 
 MIB = 1 << 20
-# The address sanitizer adds shadow memory and red zones, and delays the reuse of freed memory.
-LIMIT_BYTES = 512 * MIB * (4 if os.environ.get("DRAX_SANITIZED") == "1" else 1)
+LIMIT_BYTES = 512 * MIB
 DISK_BYTES = 2048 * MIB  # of one node
 PARALLEL_BURSTS = 3
 BURST_S = min(10.0, max(1.0, SECONDS * PARALLEL_BURSTS / len(KINDS)))
@@ -195,12 +194,7 @@ class Expensive(KeyedTestCase):
     def setUp(self) -> None:
         super().setUp()
         self.assertEqual(set(KINDS) - set(expensive.KINDS), set(), "unknown kinds")
-        sanitizer = "exitcode=99:quarantine_size_mb=16:malloc_context_size=10"
-        env = {
-            "LD_PRELOAD": SHIM,
-            "DRAX_MEMORY_LIMIT_BYTES": str(LIMIT_BYTES),
-            "ASAN_OPTIONS": sanitizer + ":verify_asan_link_order=0",
-        }
+        env = {"LD_PRELOAD": SHIM, "DRAX_MEMORY_LIMIT_BYTES": str(LIMIT_BYTES)}
         self.all = Cluster(3, env=env)
         self.addCleanup(self.all.close)
         self.nodes += [key_give(node, self.key_file) for node in self.all.nodes]
