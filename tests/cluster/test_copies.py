@@ -21,7 +21,7 @@ class Copies(DraxTestCase):
         original.stop()
         copy = self.copy_of(original)
         original.start()
-        put_until_done(cluster.nodes[0], "before", "1", 15)
+        put_until_done(original, "before", "1", 15)  # so the leader has heard from it again
         copy.start(wait=False)
         told = wait_until(lambda: copy.status()["problem"], 30, "the copy says what it is")
         self.assertIn("copy", told)
