@@ -3,6 +3,8 @@
 
 #include "store/kv/leveldb_internal.h"
 
+#define VERY_SLOW_FACTOR 50u /* a move that takes so many times `slow_ns` is not slow by chance */
+
 static const slice_t no_key = {NULL, 0};
 
 /* ---- what all cursors share ---- */
@@ -219,6 +221,19 @@ static void run_measure(cursor_t *self, uint64_t began_ns) {
     high_seek(self);
 }
 
+/* After a very slow seek, notes the gap from `key` upwards. That saves run_measure's walk back,
+ * which takes several times as long. False: nothing was noted, for example because an earlier seek
+ * has ended at this pair, so that the whole run is worth measuring. */
+static bool seek_note(cursor_t *self, slice_t key, uint64_t began_ns) {
+    if (kv_leveldb_now_ns() - began_ns < VERY_SLOW_FACTOR * self->shared->slow_ns ||
+        !cursor_valid(self) || gap_take(self, cursor_key(self), true))
+        return false;
+    gaps_bound(&self->low, key, false);
+    if (high_set(self))
+        gap_offer(self);
+    return true;
+}
+
 /* Over the gap at hand, which grows if more tombstones follow it. */
 static void gap_jump(cursor_t *self) {
     self->ended = kv_limit_passed(&self->limit, bytes_of(&self->high));
@@ -239,7 +254,7 @@ void cursor_seek(cursor_t *self, slice_t key) {
     }
     uint64_t began_ns = kv_leveldb_now_ns();
     plain_seek(self, key);
-    if (!stands_at(self, key))
+    if (!stands_at(self, key) && !seek_note(self, key, began_ns))
         run_measure(self, began_ns);
 }
 
@@ -263,13 +278,15 @@ void cursor_next(cursor_t *self) {
 }
 
 /* To the pair just below the gap at hand. A seek goes upwards, so this is quick only if it names
- * that pair exactly. False: the pair has been deleted since, and the cursor stands elsewhere. */
+ * that pair exactly. False: the pair is not known or has been deleted since, and the cursor may
+ * stand elsewhere. */
 static bool gap_jump_back(cursor_t *self) {
     slice_t below = bytes_of(&self->low);
     self->ended = below.size == 0;
     if (self->ended)
         return true;
-    below.size--; /* every gap here begins just above a key */
+    if (below.data[--below.size] != 0) /* the gap does not begin just above a key */
+        return false;
     plain_seek(self, below);
     return stands_at(self, below);
 }
