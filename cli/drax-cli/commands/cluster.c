@@ -35,7 +35,18 @@ const command_t commands_cluster[] = {
      2,
      {{0}},
      member_add_run},
-    {"member remove", "ID", "Removes a member", "", 1, 1, {{0}}, member_remove_run},
+    {"member remove",
+     "ID [--force]",
+     "Removes a member",
+     "The removal of a voter is refused if the remaining voters that are up would not\n"
+     "form a quorum. Remove dead members first.\n"
+     "\n"
+     "  --force   skip this check. The cluster then stops serving until a quorum of\n"
+     "            the remaining voters is up, and the removal cannot be undone\n",
+     1,
+     1,
+     {{"force", FLAG_SWITCH}},
+     member_remove_run},
     {"member promote", "ID", "Makes a learner a voter", "", 1, 1, {{0}}, member_promote_run},
     {"leader", "", "Prints the leader: id and addr", "", 0, 0, {{0}}, leader_run},
     {"leader transfer",
@@ -182,12 +193,27 @@ static int member_add_run(cli_t *cli) {
     return field_finish(cli, error, &result, "id");
 }
 
+static int member_remove_forced(drax_t *drax, uint64_t id, drax_result_t **out) {
+    drax_request_t *request = drax_request_new("member_remove", DRAX_ONCE);
+    *out = NULL;
+    if (!request)
+        return DRAX_ERR_NO_MEMORY;
+    drax_request_uint_add(request, id);
+    drax_request_map_add(request, 1);
+    drax_request_text_add(request, "force");
+    drax_request_bool_add(request, true);
+    int error = drax_request_call(drax, request, NULL, out);
+    drax_request_destroy(&request);
+    return error;
+}
+
 static int member_remove_run(cli_t *cli) {
     drax_result_t *result;
     uint64_t id;
     if (!cli_id(cli, 0, &id))
         return EXIT_USAGE;
-    int error = drax_member_remove(cli->drax, id, NULL, &result);
+    int error = cli->given[0] ? member_remove_forced(cli->drax, id, &result)
+                              : drax_member_remove(cli->drax, id, NULL, &result);
     return field_finish(cli, error, &result, NULL);
 }
 
