@@ -1,4 +1,4 @@
-# What goes with the programs: completion and alert rules, and manual pages where lowdown is there.
+# Installs shell completion and alert rules, and manual pages if lowdown is available.
 set(data ${CMAKE_INSTALL_DATADIR})
 install(FILES completion/drax-cli.bash DESTINATION ${data}/bash-completion/completions
         RENAME drax-cli)
@@ -22,6 +22,7 @@ function(drax_manual target name section summary)
   install(FILES ${page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
 endfunction()
 
-drax_manual(drax_cli drax-cli 1 "use and look after a Drax cluster" CLI.md)
-drax_manual(draxd draxd 8 "a node of a Drax cluster" INSTALL.md OPERATING.md SECURITY.md)
-drax_manual(drax_web drax-web 8 "metrics, health checks and the page of a Drax node" MONITORING.md)
+drax_manual(drax_cli drax-cli 1 "use and administer a Drax cluster" CLI.md)
+drax_manual(draxd draxd 8 "a node of a Drax cluster" INSTALL.md OPERATING.md RECOVERY.md
+            SECURITY.md)
+drax_manual(drax_web drax-web 8 "metrics, health checks and web UI of a Drax node" MONITORING.md)

@@ -2,14 +2,16 @@
 
 A block is fenced, and its language says what becomes of it:
 
-    console   commands behind "$ " (more lines of one behind "> "), each before what it prints
+    console   commands behind "$ " (more lines of one behind "> "), each before what it prints.
+              Behind a prompt such as "m1# ", a command runs on a simulated machine (machines.py)
     sh        commands that must succeed, whatever they print
     c python  saved under the name in the first line's comment; a command of the page runs it
     text      nothing to run: a drawing, a grammar, a part of a file
     msgpack   messages with their bytes, which tests/unit/broker/test_wire.c checks
 
 A comment before a block says what is different: `<!-- not run: REASON -->`, or, with other commands
-on lines of their own, `<!-- run as, REASON:`. `<!-- first:` has commands that prepare the block.
+on lines of their own, `<!-- run as, REASON:`. `<!-- first:` has commands that prepare the block;
+they may have the prompts of machines.
 
 In what a command prints, `...` stands for any text within a line, or on its own for any lines.
 """
@@ -41,8 +43,18 @@ FENCE = re.compile(
     re.M,
 )
 NAME = re.compile(r"\W*([\w.]+)")
+PROMPT = re.compile(r"\$ |(?P<machines>m\d(?:,m\d)*)# ")
 PORT = re.compile(r"(?<=:)2[34]\d\d\b")
 COMMAND_TIMEOUT_S = 60
+
+
+@dataclasses.dataclass
+class Step:
+    """A command of a transcript, the machines that its prompt names, and what it prints."""
+
+    machines: list[str]
+    command: str
+    shown: str = ""
 
 
 @dataclasses.dataclass
@@ -56,19 +68,20 @@ class Block:
     reason: str | None
     commands: str | None
 
-    def steps(self) -> list[tuple[str, str]]:
-        """The commands of a transcript, each with what it prints."""
-        found: list[tuple[str, str]] = []
-        for line in self.text.splitlines(keepends=True):
-            if line.startswith("$ "):
-                found.append((line[2:], ""))
-            elif line.startswith("> ") and found and not found[-1][1]:
-                found[-1] = (found[-1][0] + line[2:], "")
-            elif found:
-                found[-1] = (found[-1][0], found[-1][1] + line)
-            else:
-                raise AssertionError(f"line {self.line}: a transcript begins with a command")
-        return found
+
+def transcript_steps(text: str) -> list[Step]:
+    """The commands of a transcript, in order."""
+    steps: list[Step] = []
+    for line in text.splitlines(keepends=True):
+        if prompt := PROMPT.match(line):
+            steps.append(Step(re.findall(r"m\d", prompt["machines"] or ""), line[prompt.end() :]))
+        elif not steps:
+            raise AssertionError(f"a transcript begins with a command, not with: {line}")
+        elif line.startswith("> ") and not steps[-1].shown:
+            steps[-1].command += line[2:]
+        else:
+            steps[-1].shown += line
+    return steps
 
 
 def page_blocks(text: str) -> list[Block]:
@@ -198,7 +211,7 @@ class Shell:
         )
         os.close(codes)
         atexit.register(self.close)
-        self.run("trap 'kill -9 $(jobs -p)' EXIT")
+        self.run("trap 'kill -9 $(jobs -p) 0' EXIT")  # 0: its process group, with the machines
 
     def moved(self, text: str) -> str:
         """A page's text with the ports of this shell."""

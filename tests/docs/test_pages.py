@@ -5,17 +5,22 @@ from __future__ import annotations
 import pathlib
 import re
 import subprocess
+import time
 import unittest
 
 from harness import CLI, DRAXD, sanitizer_check
 from installed import BUILD, SOURCE, Installed
-from pages import FILES, LANGUAGES, RUN, Block, Shell, block_file, page_blocks
+from machines import Machines, commands_install
+from pages import FILES, LANGUAGES, PROMPT, RUN, Shell, Step
+from pages import block_file, page_blocks, transcript_steps
 
 PAGES = {
     name: SOURCE / name
     for name in (
         "README.md",
         "docs/OPERATING.md",
+        "docs/RECOVERY.md",
+        "docs/SECURITY.md",
         "docs/MONITORING.md",
         "docs/CLI.md",
         "docs/EMBEDDING.md",
@@ -24,13 +29,35 @@ PAGES = {
     )
 }
 NOT_RUN_MOST = 3
+# Commands that only look at a cluster that may still be settling. An operator would repeat them.
+REPEATABLE = re.compile(r"journalctl|curl|drax-cli (-o table )?(status|member list|health)")
+SETTLE_TIMEOUT_S = 30
 
 
 def page_text(name: str) -> str:
     return PAGES[name].read_text(encoding="utf-8")
 
 
+def step_difference(shell: Shell, step: Step) -> str | None:
+    """Runs a command, and says how the result differs from the page, if it does."""
+    if step.machines:
+        code, printed = Machines(shell).run(step.machines, step.command)
+    else:
+        code, printed = shell.run(step.command)
+    known_ids = dict(shell.ids.present)
+    failed = step.machines and code != 0
+    if not failed and shell.ids.output_matches(step.command, step.shown, printed):
+        return None
+    shell.ids.present = known_ids
+    return f"prints, with exit code {code},\n{printed}\nand the page says\n{step.shown}"
+
+
 class TestPages(Installed):
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        commands_install(cls.top / "usr/bin")
+
     def page_check(self, name: str) -> None:
         """Every block of a page, in order, in one shell, with the sources' `docs` and `build`."""
         directory = self.top / pathlib.Path(name).stem
@@ -41,7 +68,9 @@ class TestPages(Installed):
         files: set[str] = set()
         for block in page_blocks(page_text(name)):
             where = f"{name}:{block.line}"
-            if block.commands:
+            if block.commands and PROMPT.match(block.commands):
+                self.preparation_check(shell, block.commands, where)
+            elif block.commands:
                 self.script_check(shell, block.commands, where)
             if block.reason:
                 form = "run in another form" if block.commands else "not run"
@@ -50,7 +79,8 @@ class TestPages(Installed):
                 files.add(block_file(block))
                 shell.save(block_file(block), block.text)
             elif block.language in RUN:
-                self.block_check(shell, block, where)
+                check = self.script_check if block.language == "sh" else self.transcript_check
+                check(shell, block.text, where)
                 files -= set(re.findall(r"[\w.]+", block.text))
         self.assertEqual(files, set(), "programs that no command runs")
         for log in directory.rglob("*.log"):
@@ -58,15 +88,20 @@ class TestPages(Installed):
                 str(log), log.read_text(encoding="utf-8", errors="replace").splitlines()
             )
 
-    def block_check(self, shell: Shell, block: Block, where: str) -> None:
-        if block.language == "sh":
-            self.script_check(shell, block.text, where)
-            return
-        for command, shown in block.steps():
-            code, printed = shell.run(command)
-            if not shell.ids.output_matches(command, shown, printed):
-                why = f"prints, with exit code {code},\n{printed}\nand the page says\n{shown}"
-                self.fail(f"{where}: $ {command}{why}")
+    def transcript_check(self, shell: Shell, transcript: str, where: str) -> None:
+        for step in transcript_steps(transcript):
+            repeatable = step.machines and REPEATABLE.match(step.command)
+            deadline = time.monotonic() + (SETTLE_TIMEOUT_S if repeatable else 0)
+            while difference := step_difference(shell, step):
+                if time.monotonic() >= deadline:
+                    self.fail(f"{where}: {step.command}{difference}")
+                time.sleep(0.05)
+
+    def preparation_check(self, shell: Shell, transcript: str, where: str) -> None:
+        """Hidden commands on machines must succeed, whatever they print."""
+        for step in transcript_steps(transcript):
+            code, printed = Machines(shell).run(step.machines, step.command)
+            self.assertEqual(code, 0, f"{where}: {step.command}{printed}")
 
     def script_check(self, shell: Shell, script: str, where: str) -> None:
         code, printed = shell.run(script)
@@ -77,6 +112,12 @@ class TestPages(Installed):
 
     def test_operating(self) -> None:
         self.page_check("docs/OPERATING.md")
+
+    def test_recovery(self) -> None:
+        self.page_check("docs/RECOVERY.md")
+
+    def test_security(self) -> None:
+        self.page_check("docs/SECURITY.md")
 
     def test_monitoring(self) -> None:
         self.page_check("docs/MONITORING.md")
@@ -136,18 +177,19 @@ class TestWords(unittest.TestCase):
             self.assertIn("\n" + row, page_text("docs/PERFORMANCE.md"))
 
     def test_log_lines_are_those_of_the_sources(self) -> None:
-        """The first column of the table of log lines, `...` for what differs."""
-        table = page_text("docs/OPERATING.md").split("| log line |", 1)[1].split("\n\n", 1)[0]
-        lines = re.findall(r"^\| `([^`]+)`", table, re.M)
+        """The first column of the tables of log lines, `...` for what differs."""
+        tables = re.findall(r"^\| log line \|.*?\n$", page_text("docs/OPERATING.md"), re.M | re.S)
+        cells = re.findall(r"^\| (`.*?) \|", "".join(tables), re.M)
+        lines = re.findall(r"`([^`]+)`", "".join(cells))
         self.assertGreater(len(lines), 8)
         texts = [
             re.sub(r'"\s*"', "", path.read_text(encoding="utf-8"))
             for folder in ("actors", "store", "broker")
             for path in (SOURCE / folder).rglob("*.c")
         ]
-        for line in lines:
-            pattern = ".*".join(map(re.escape, line.split("...")))
-            self.assertTrue(any(re.search(pattern, text) for text in texts), line)
+        source = "\n".join(texts)
+        patterns = {line: ".*".join(map(re.escape, line.strip(".").split("..."))) for line in lines}
+        self.assertEqual([line for line in lines if not re.search(patterns[line], source)], [])
 
 
 if __name__ == "__main__":

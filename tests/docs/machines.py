@@ -1,0 +1,81 @@
+"""Simulated machines m1 to m9 with the Debian package installed, for the operators' pages.
+
+A command behind a prompt such as "m1# " runs on that machine. Behind "m1,m2,m3# " it runs on all
+three at once, as if in three terminals. The nodes are real draxd processes, started with the
+package's configuration file and the command line of its unit.
+
+Invariants:
+1. Nothing outside the page's temporary directory is touched. A machine is a directory there, and
+   every absolute path in a command is moved into it. machine.sh replaces systemctl and the other
+   system commands. tests/package tests the real units under a real systemd.
+2. Machine mN has the loopback address 127.0.0.1N.
+"""
+
+from __future__ import annotations
+
+import pathlib
+import re
+import shlex
+
+from installed import SOURCE
+from pages import Shell
+
+SIMULATED = ("systemctl", "journalctl", "runuser", "chown", "scp", "lose-machine")
+DIRECTORIES = ("etc/drax", "var/lib/drax", "var/backups/drax", "root", "run")
+ABSOLUTE_PATH = re.compile(r"""(?<![^\s<>='"])/(?!dev/null)""")
+
+
+def commands_install(directory: pathlib.Path) -> None:
+    """`directory` must come before the system's directories in the PATH of every page."""
+    for name in SIMULATED:
+        (directory / name).symlink_to(SOURCE / "tests/docs/machine.sh")
+
+
+class Machines:
+    """The machines of one page. Each is installed when a command first names it."""
+
+    def __init__(self, shell: Shell) -> None:
+        self.shell = shell
+        self.top = shell.directory
+
+    def install(self, name: str) -> None:
+        """As the package does, except that the node is not started."""
+        root = self.top / name
+        for directory in DIRECTORIES:
+            (root / directory).mkdir(parents=True)
+        settings = (SOURCE / "packaging/drax.conf").read_text(encoding="utf-8")
+        (root / "etc/drax/drax.conf").write_text(self.moved(name, settings), encoding="utf-8")
+        code, printed = self.shell.run(self.script(name, "drax-cli key new /etc/drax/drax.key"))
+        assert code == 0, printed
+
+    def moved(self, name: str, text: str) -> str:
+        """A page's text with the paths of machine `name`, and addresses in place of host names."""
+        text = ABSOLUTE_PATH.sub(f"{self.top / name}/", text)
+        return re.sub(r"\bm(\d):(?=\d)", r"127.0.0.1\1:", text)
+
+    def moved_back(self, text: str) -> str:
+        text = re.sub(rf"{re.escape(str(self.top))}/m\d", "", text)
+        return re.sub(r"\b127\.0\.0\.1(\d):", r"m\1:", text)
+
+    def script(self, name: str, command: str) -> str:
+        """A subshell that runs `command` in root's home directory on machine `name`."""
+        root = self.top / name
+        variables = {
+            "MACHINE": root,
+            "MACHINE_IP": f"127.0.0.1{name[1]}",
+            "MACHINE_PORT": 2380 + self.shell.shift,
+            "MACHINE_UNIT": SOURCE / "packaging/systemd/drax.service",
+            "HOME": root / "root",
+            "DRAX_ENDPOINTS": root / "var/lib/drax",  # or drax-cli would try the real one
+        }
+        words = " ".join(f"{key}={shlex.quote(str(value))}" for key, value in variables.items())
+        return f"(export {words}; cd || exit\n{self.moved(name, command)}\n)"
+
+    def run(self, names: list[str], command: str) -> tuple[int, str]:
+        """(exit code, what it printed). The code is 0 only if it is 0 on every machine."""
+        for name in {*names, *re.findall(r"\bm\d\b", command)}:
+            if not (self.top / name).exists():
+                self.install(name)
+        starts = "".join(f"{self.script(name, command)} & {name}=$!\n" for name in names)
+        code, printed = self.shell.run(starts + " && ".join(f"wait ${name}" for name in names))
+        return code, self.moved_back(printed)
