@@ -1,4 +1,4 @@
-# Three nodes in Kubernetes, from the image of the Containerfile:
+# Three nodes in Kubernetes, using the image built from the Containerfile:
 #
 #   drax-cli key new drax.key && kubectl create secret generic drax --from-file drax.key
 #   kubectl apply -f statefulset.yml
@@ -8,7 +8,7 @@ kind: Service
 metadata: {name: drax}
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # none is ready before it has found the others
+  publishNotReadyAddresses: true # the nodes must find each other before they can be ready
   selector: {app: drax}
   ports:
     - {name: clients, port: 2380}
@@ -41,7 +41,7 @@ spec:
           whenUnsatisfiable: DoNotSchedule
           labelSelector: {matchLabels: {app: drax}}
       initContainers:
-        - name: key # a secret is root's and its group's; a key file must be the node's alone
+        - name: key # copies the secret, because only the node's user may be able to read it
           image: drax
           imagePullPolicy: IfNotPresent
           command: [install, -m, "0600", /secret/drax.key, /key/drax.key]
@@ -52,7 +52,7 @@ spec:
         - name: drax
           image: drax
           imagePullPolicy: IfNotPresent
-          args: # names, since a pod has another address at each start
+          args: # host names, because a pod gets a new IP address each time it starts
             - --key=/key/drax.key
             - --addr=0.0.0.0:2380
             - --advertise=$(POD).drax:2380
@@ -62,7 +62,7 @@ spec:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
           resources:
             requests: {cpu: 250m, memory: 512Mi}
-            limits: {memory: 512Mi} # the actors share it out
+            limits: {memory: 512Mi} # the node sizes its caches and queues to fit
           livenessProbe: {httpGet: {path: /livez, port: 2382}, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /readyz, port: 2382}, periodSeconds: 2}
           securityContext:

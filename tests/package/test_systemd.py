@@ -124,7 +124,7 @@ class ThreeMachines(unittest.TestCase):
         self.machines[2].run("systemctl stop drax")
         before = self.machines[0].run(PID)
         said = self.machines[0].run("dpkg -i /newer/drax-server*.deb")
-        self.assertIn("left running as it is, since the others would be no majority", said)
+        self.assertIn("not restarted, because the cluster would lose its quorum", said)
         self.assertEqual(self.machines[0].run(PID), before)
 
     def purge(self) -> None:
