@@ -1,4 +1,4 @@
-"""docs/COMING.md: both columns of its table are run, one on etcd and one on Drax."""
+"""docs/MIGRATING.md: both columns of its table are run, one on etcd and one on Drax."""
 
 import base64
 import json
@@ -12,22 +12,22 @@ from harness import BIN, DraxTestCase, Process, environment, ports_find, wait_un
 from installed import SOURCE
 from wire import key_bytes
 
-PAGE = (SOURCE / "docs/COMING.md").read_text(encoding="utf-8")
+PAGE = (SOURCE / "docs/MIGRATING.md").read_text(encoding="utf-8")
 ROWS = re.findall(r"^\| (.+?) \| `(.+)` \| `(.+)` \|$", PAGE.replace(r"\|", "|"), re.M)
-ENDLESS = ("watch", "be elected")
+ENDLESS = ("watch a prefix", "campaign in an election")
 # What both print. The other rows show in what the stores hold.
 PRINTED = {
-    "read": r"^blue\n$",
-    "read as JSON": r'"value": ?"(blue|Ymx1ZQ==)"',
-    "list": r"^app/color\sblue\sapp/id\s7\s$",
-    "list names": r"^app/color\s+app/id\s+$",
-    "count": r"^2\n$",
-    "watch": r"app/color\sblue",
-    "renew it": "600",
-    "lock": "mine",
-    "be elected": r"\d",
-    "see the members": "127.0.0.1",
-    "see their state": "LEADER",
+    "read a key": r"^blue\n$",
+    "read a key as JSON": r'"value": ?"(blue|Ymx1ZQ==)"',
+    "list keys and values": r"^app/color\sblue\sapp/id\s7\s$",
+    "list keys only": r"^app/color\s+app/id\s+$",
+    "count keys": r"^2\n$",
+    "watch a prefix": r"app/color\sblue",
+    "renew the lease": "600",
+    "run a command under a lock": "mine",
+    "campaign in an election": r"\d",
+    "list the members": "127.0.0.1",
+    "show the status of all members": "LEADER",
     "check health": r"\bhealthy",
 }
 
@@ -94,7 +94,7 @@ class Coming(DraxTestCase):
                     printed = self.typed(program, rest, leases.get(program, ""), until)
                     if what in PRINTED:
                         self.assertRegex(printed, PRINTED[what])
-                    if what == "take a lease":
+                    if what == "grant a lease":
                         leases[program] = printed.removeprefix("lease").split()[0]
                 self.same_check()
         self.assertEqual(self.typed("drax-cli", "snapshot check backup"), "ok\n")
