@@ -7,6 +7,7 @@ import re
 import subprocess
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import CLI, DRAXD, sanitizer_check
 from installed import BUILD, SOURCE, Installed
@@ -110,17 +111,14 @@ class TestPages(Installed):
     def test_readme(self) -> None:
         self.page_check("README.md")
 
-    def test_operating(self) -> None:
-        self.page_check("docs/OPERATING.md")
-
-    def test_recovery(self) -> None:
-        self.page_check("docs/RECOVERY.md")
-
-    def test_security(self) -> None:
-        self.page_check("docs/SECURITY.md")
-
-    def test_monitoring(self) -> None:
-        self.page_check("docs/MONITORING.md")
+    def test_pages_for_operators(self) -> None:
+        """They run at the same time, because they spend most of it waiting for nodes."""
+        names = [f"docs/{page}.md" for page in ("OPERATING", "RECOVERY", "SECURITY", "MONITORING")]
+        pool = ThreadPoolExecutor(len(names))
+        self.addCleanup(pool.shutdown)
+        for name, check in [(name, pool.submit(self.page_check, name)) for name in names]:
+            with self.subTest(name):
+                check.result()
 
     def test_cli(self) -> None:
         self.page_check("docs/CLI.md")
