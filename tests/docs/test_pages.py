@@ -19,6 +19,7 @@ PAGES = {
     name: SOURCE / name
     for name in (
         "README.md",
+        "docs/TUTORIAL.md",
         "docs/OPERATING.md",
         "docs/RECOVERY.md",
         "docs/SECURITY.md",
@@ -110,6 +111,9 @@ class TestPages(Installed):
 
     def test_readme(self) -> None:
         self.page_check("README.md")
+
+    def test_tutorial(self) -> None:
+        self.page_check("docs/TUTORIAL.md")
 
     def test_pages_for_operators(self) -> None:
         """They run at the same time, because they spend most of it waiting for nodes."""
