@@ -3,7 +3,9 @@
  *   storage_actor.c     life, messages, turns
  *   open.c      opening and making what the home holds, and telling raft of it
  *   recover.c   the state that a start goes on from
- *   write.c     the write queue, the journal, segments ahead, compaction
+ *   write.c     the write queue, the journal
+ *   retention.c   old entries: reading them for followers, and dropping them
+ *   reserve.c   checks of free disk space; segments ahead
  *   apply.c     committed entries into the state, results, expiry, flushing, clearing
  *   sizes.c     how large buffers and caches may become
  *   space.c     the disk reserve and the quota
@@ -235,12 +237,16 @@ struct storage_actor {
 void storage_write_receive(storage_actor_t *self, message_t *message);
 int storage_write_turn(storage_actor_t *self, uint64_t now_ms);
 void storage_writes_clear(storage_actor_t *self);
-void storage_fetch(storage_actor_t *self, const message_t *message);
 void storage_written_send(storage_actor_t *self);
-void storage_reserve_turn(storage_actor_t *self, uint64_t now_ms);
+bool storage_no_space(const storage_actor_t *self);
+
+/* retention.c */
+void storage_fetch(storage_actor_t *self, const message_t *message);
 int storage_compact(storage_actor_t *self);
 int storage_history_settle(storage_actor_t *self);
-bool storage_no_space(const storage_actor_t *self);
+
+/* reserve.c */
+void storage_reserve_turn(storage_actor_t *self, uint64_t now_ms);
 
 void tail_clear(tail_t *self);
 

@@ -1,0 +1,86 @@
+/* reserve.c: disk space that storage takes before it needs it. This file decides when the reserve
+ * of space.h is checked and refilled, and has a worker create the next journal segment.
+ */
+#include "actors/storage/internal.h"
+
+/* ---- disk space ---- */
+
+static void space_figures_set(const storage_actor_t *self, uint64_t unflushed_bytes) {
+    if (!self->options.stats)
+        return;
+    stats_storage_t *figures = &self->options.stats->storage;
+    figure_set(&figures->reserve_bytes, self->space.held_bytes);
+    figure_set(&figures->quota_bytes, self->options.quota_bytes);
+    figure_set(&figures->quota_used_bytes, self->space.state_bytes + unflushed_bytes);
+}
+
+static bool space_check_due(const storage_actor_t *self, uint64_t now_ms) {
+    const space_t *space = &self->space;
+    return space->check_ms == UINT64_MAX || now_ms >= space->check_ms ||
+           journal_synced(self->journal) - space->check_synced >= SPACE_CHECK_BYTES;
+}
+
+static void space_turn(storage_actor_t *self, uint64_t now_ms) {
+    space_t *space = &self->space;
+    if (!self->journal || !space_limit(&self->options) || !space_check_due(self, now_ms))
+        return;
+    space->check_ms = now_ms + SPACE_CHECK_MS;
+    space->check_synced = journal_synced(self->journal);
+    if (!self->state)
+        return;
+    if (!self->flushing && !self->flush_no_space) /* a snapshot may have replaced a failed flush */
+        space_flushed(space);
+    bool was_low = space_low(space);
+    uint64_t unflushed_bytes = state_overlay_bytes(self->state) + space->frozen_bytes;
+    space_measure(space, state_disk_bytes(self->state), now_ms);
+    space_check(space, unflushed_bytes);
+    uint64_t history_bytes = space_history_bytes(space, self->options.keep_bytes);
+    state_history_keep(self->state, history_bytes, self->options.keep_revisions);
+    if (history_bytes < self->options.keep_bytes && journal_rest(self->journal) != 0)
+        self->fatal = DRAX_EIO;
+    if (!self->flushing && !self->reserve) /* they may be using what was released for them */
+        space_replenish(space);
+    space_figures_set(self, unflushed_bytes);
+    if (space_low(space) != was_low)
+        self->status_applied = UINT64_MAX; /* the gateway is told again */
+    /* A new raft core knows nothing of the reserve, so it is told for as long as that matters. */
+    self->written_changed |= was_low || storage_no_space(self);
+}
+
+/* ---- segments ahead ---- */
+
+static void reserve_run(worker_job_t *job) {
+    storage_actor_t *self =
+        (storage_actor_t *) (void *) ((char *) job - offsetof(storage_actor_t, reserve_job));
+    journal_reserve_run(self->reserve);
+}
+
+static void reserve_done(worker_job_t *job) {
+    storage_actor_t *self =
+        (storage_actor_t *) (void *) ((char *) job - offsetof(storage_actor_t, reserve_job));
+    bool before = storage_no_space(self);
+    int rc = journal_reserve_end(self->journal, &self->reserve);
+    if (rc == DRAX_ENOSPC) {
+        if (!before)
+            log_error(self->log,
+                      "no space left for the next journal segment: new writes are refused");
+        self->reserve_retry_ms = self->now_ms + STORAGE_RETRY_MS;
+    } else if (rc) {
+        log_error(self->log, "cannot make the next journal segment: %s", error_text(rc));
+        self->fatal = rc;
+    }
+    if (storage_no_space(self) != before)
+        self->written_changed = true;
+}
+
+void storage_reserve_turn(storage_actor_t *self, uint64_t now_ms) {
+    space_turn(self, now_ms);
+    if (!self->journal || self->reserve || now_ms < self->reserve_retry_ms)
+        return;
+    self->reserve = journal_reserve_begin(self->journal);
+    if (!self->reserve)
+        return;
+    space_release(&self->space);
+    self->reserve_job = (worker_job_t){.run = reserve_run, .done = reserve_done};
+    worker_submit(self->reserver, &self->reserve_job);
+}

@@ -1,0 +1,120 @@
+/* retention.c: the old end of the log. Followers that are behind read from it, and compaction drops
+ * the entries that nobody needs any more.
+ *
+ * Invariant: an entry is dropped only after its effects are in the flushed state.
+ */
+#include "actors/storage/internal.h"
+
+/* ---- entries for a peer that is behind ---- */
+
+/* Keeps the lowest index that was fetched in this period, and in the one before it. */
+static void fetched_note(storage_actor_t *self, uint64_t index) {
+    uint64_t period = self->now_ms / STORAGE_FETCHED_MS;
+    storage_fetched_t *fetched = &self->fetched[period % 2];
+    if (!fetched->index || fetched->period != period || index < fetched->index)
+        *fetched = (storage_fetched_t){period, index};
+}
+
+void storage_fetch(storage_actor_t *self, const message_t *message) {
+    if (!self->opened)
+        return;
+    message_t out = {.kind = MESSAGE_FETCHED,
+                     .fetch = {.peer = message->fetch.peer,
+                               .from = message->fetch.from,
+                               .max_bytes = message->fetch.max_bytes}};
+    out.fetch.code = journal_read(self->journal, message->fetch.from, message->fetch.max_bytes,
+                                  &out.fetch.entries);
+    if (out.fetch.code == 0)
+        fetched_note(self, message->fetch.from);
+    while (out.fetch.entries.count > LIMIT_APPEND_ENTRIES) /* they will be one APPEND */
+        entry_clear(&out.fetch.entries.items[--out.fetch.entries.count]);
+    if (out.fetch.code == DRAX_ECORRUPT || out.fetch.code == DRAX_EIO) {
+        log_error(self->log, "journal read failed from=%llu: %s",
+                  (unsigned long long) message->fetch.from, error_text(out.fetch.code));
+        self->fatal = out.fetch.code;
+    }
+    self->post->local(self->post->self, ACTOR_RAFT, &out);
+}
+
+/* ---- compaction ---- */
+
+static uint64_t keep_bytes(const storage_actor_t *self) {
+    return space_history_bytes(&self->space, self->options.keep_bytes);
+}
+
+/* The greatest index with at least `bytes` of entries from it on; 0: none. */
+static uint64_t index_by_bytes(const storage_actor_t *self, uint64_t low, uint64_t high,
+                               uint64_t bytes) {
+    uint64_t found = 0;
+    while (low <= high && low) {
+        uint64_t middle = low + (high - low) / 2;
+        if (journal_bytes_from(self->journal, middle) >= bytes) {
+            found = middle;
+            low = middle + 1;
+        } else {
+            high = middle - 1;
+        }
+    }
+    return found;
+}
+
+/* A log that is far longer than it has to be for anything but history (much was logged that changed
+ * nothing) is let go: what history needs of it is copied, a part with each flush. */
+int storage_history_settle(storage_actor_t *self) {
+    uint64_t first = journal_first_index(self->journal);
+    if (journal_bytes_from(self->journal, first) < 2 * keep_bytes(self))
+        return 0;
+    uint64_t oldest = index_by_bytes(self, first, state_flushed(self->state), keep_bytes(self));
+    history_source_t source = {self, storage_entry_find};
+    size_t bytes =
+        self->sizes.flush < STORAGE_SETTLE_BYTES ? self->sizes.flush : STORAGE_SETTLE_BYTES;
+    return oldest ? state_history_settle(self->state, oldest - 1, bytes, &source) : 0;
+}
+
+/* The last index that may go while followers catch up from the journal. Otherwise a follower that
+ * is a second behind a burst of large writes would need a snapshot, which takes far longer. */
+static uint64_t follower_pin(const storage_actor_t *self, uint64_t first, uint64_t flushed) {
+    uint64_t pin = UINT64_MAX, period = self->now_ms / STORAGE_FETCHED_MS;
+    for (size_t i = 0; i < 2; i++) {
+        const storage_fetched_t *fetched = &self->fetched[i];
+        if (fetched->index && fetched->period + 1 >= period && fetched->index - 1 < pin)
+            pin = fetched->index - 1;
+    }
+    uint64_t most = STORAGE_FETCHED_KEEP_FACTOR * self->options.keep_bytes;
+    uint64_t oldest = index_by_bytes(self, first, flushed, space_history_bytes(&self->space, most));
+    return oldest > pin ? oldest - 1 : pin;
+}
+
+/* The log reaches back `keep_revisions` or `keep_bytes`, whichever is less, and as far as history
+ * needs it; nothing goes that is not in the flushed state, or that a snapshot under way needs to be
+ * followed by. */
+int storage_compact(storage_actor_t *self) {
+    uint64_t first = journal_first_index(self->journal);
+    uint64_t flushed = state_flushed(self->state);
+    uint64_t revision = state_revision(self->state);
+    uint64_t oldest = index_by_bytes(self, first, flushed, keep_bytes(self)); /* stays */
+    uint64_t upto = oldest ? oldest - 1 : 0;
+    uint64_t keep = self->options.keep_revisions;
+    if (revision > keep) {
+        uint64_t index = state_index_of_revision(self->state, revision - keep);
+        upto = index > upto ? index : upto;
+    }
+    uint64_t pin = storage_snapshot_pin(self);
+    uint64_t history = state_history_index(self->state) - 1;
+    upto = upto > history ? history : upto;
+    upto = upto > flushed ? flushed : upto;
+    upto = upto > pin ? pin : upto;
+    uint64_t followed = follower_pin(self, first, flushed);
+    upto = upto > followed ? followed : upto;
+    if (upto < first)
+        return 0;
+    int rc = journal_compact(self->journal, upto);
+    if (rc)
+        log_error(self->log, "journal compaction failed: %s", error_text(rc));
+    if (journal_first_index(self->journal) != first) {
+        log_debug(self->log, "journal compacted first_index=%llu",
+                  (unsigned long long) journal_first_index(self->journal));
+        self->written_changed = true;
+    }
+    return rc;
+}
