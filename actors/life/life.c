@@ -136,6 +136,8 @@ static int life_turn(void *hint, uint64_t now_ms) {
     figures_turn(self, now_ms);
     if (!self->told_ready && self->ops->ready(self->actor)) {
         self->told_ready = true;
+        if (self->options.stats) /* of threads, the supervisor hears only when all are ready */
+            figure_set(&self->options.stats->actors[self->options.actor].running, 1);
         self->options.ready(self->options.hint);
     }
     return self->ops->stopped(self->actor) ? LOOP_DONE : 0;
@@ -269,6 +271,7 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
                                  .seed = random_seed(),
                                  .max_request_bytes = self->options.settings->max_request_bytes,
                                  .memory_bytes = self->options.memory_bytes,
+                                 .ready_as_learner = self->options.inproc != NULL,
                                  .addr = self->options.settings->advertise,
                                  .raft_addr = self->options.settings->raft_advertise,
                                  .peers = self->peers,

@@ -140,6 +140,10 @@ int raft_member_add(raft_t *self, uint64_t id, const char *addr, const char *raf
                     uint64_t *index);
 int raft_member_remove(raft_t *self, uint64_t id, uint64_t *index);
 int raft_member_promote(raft_t *self, uint64_t id, uint64_t *index);
+/* Leader only: would a quorum of live voters remain without member `id`? A voter counts as live if
+ * it was heard after `since_ms` and has the log up to `index`. Returns 0 if so, or if `id` is not
+ * one of several voters; otherwise the id of a remaining voter that is not live. */
+uint64_t raft_quorum_lacks(const raft_t *self, uint64_t id, uint64_t since_ms, uint64_t index);
 /* The member has other addresses from now on; 0 also when they are those that it has. Errors as
  * above; DRAX_EEXIST: one of them belongs to another member. */
 int raft_member_move(raft_t *self, uint64_t id, const char *addr, const char *raft_addr);
