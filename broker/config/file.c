@@ -42,7 +42,7 @@ static int line_read(reader_t *self, const char *name, const char *value) {
     if (setting < 0)
         return file_fail(self, "has an unknown name", name);
     if (self->seen[setting] && setting != SETTING_PEER)
-        return file_fail(self, "sets again what is set above", name);
+        return file_fail(self, "repeats an earlier setting", name);
     self->seen[setting] = true;
     char where[LIMIT_PATH_BYTES + 64];
     snprintf(where, sizeof where, "%s:%u: %s", self->path, self->at.line, name);

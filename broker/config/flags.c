@@ -33,11 +33,13 @@ static int ready_fd_set(loading_t *self, const char *value);
 static int command_set(loading_t *self, const char *word, bool *has_command);
 
 int flags_read(loading_t *self, int argc, char *const *argv) {
-    struct option options[SETTING_COUNT + 5] = {{0}};
+    struct option options[SETTING_COUNT + 6] = {{0}};
     size_t count = 0;
     for (setting_t setting = 0; setting < SETTING_COUNT; setting++)
         options[count++] = (struct option){setting_name(setting), required_argument, NULL,
                                            FLAG_FIRST + (int) setting};
+    options[count++] = /* an alias for --home */
+        (struct option){"data-dir", required_argument, NULL, FLAG_FIRST + SETTING_HOME};
     options[count++] = (struct option){"config", required_argument, NULL, FLAG_CONFIG};
     options[count++] = (struct option){"ready-fd", required_argument, NULL, FLAG_READY_FD};
     options[count++] = (struct option){"help", no_argument, NULL, FLAG_HELP};
@@ -60,64 +62,77 @@ int flags_read(loading_t *self, int argc, char *const *argv) {
     for (int i = optind; !rc && i < argc; i++) /* after -- */
         rc = command_set(self, argv[i], &has_command);
     if (!rc && self->settings->command == SETTINGS_ACCEPT_LOSS && !self->settings->lost_index)
-        rc = loading_fail(self, DRAX_EUSAGE, "accept-loss: expected the number of an entry");
+        rc = loading_fail(self, DRAX_EUSAGE, "accept-loss: expected the index of a log entry");
     return rc;
 }
 
 const char *settings_help(void) {
     return "Usage: draxd [run|storage|raft|gateway|actors|accept-loss INDEX] [FLAG]...\n"
-           "Runs a node of a Drax cluster, or one of its actors.\n"
+           "Runs a node of Drax, a replicated key/value store.\n"
            "\n"
            "Commands:\n"
-           "  run       a whole node: the three actors below, kept alive (default)\n"
-           "  storage   the storage actor alone: raft log and state\n"
-           "  raft      the raft actor alone: consensus with the peers\n"
-           "  gateway   the gateway actor alone: clients\n"
-           "  actors    all three as threads, without a supervisor\n"
-           "  accept-loss INDEX   give up entries that the disk of a stopped node lost\n"
+           "  run       run a complete node: start the three actors below, and restart any\n"
+           "            that fails (default)\n"
+           "  storage   run only the storage actor (write-ahead log and state)\n"
+           "  raft      run only the raft actor (consensus with the peers)\n"
+           "  gateway   run only the gateway actor (client connections)\n"
+           "  actors    run all three actors as threads, without a supervisor\n"
+           "  accept-loss INDEX\n"
+           "            accept that the disk of a stopped node has lost log entries\n"
            "\n"
-           "Flags, each with its environment variable and its default:\n"
-           "  --home DIR                  DRAX_HOME            all state of the node\n"
-           "                                                   (/var/lib/drax as root, else\n"
-           "                                                   ~/.local/share/drax)\n"
-           "  --addr HOST:PORT            DRAX_ADDR            where clients connect\n"
-           "                                                   (its entry in --peer, else\n"
-           "                                                   127.0.0.1:2380)\n"
-           "  --raft-addr HOST:PORT       DRAX_RAFT_ADDR       where peers connect (host of\n"
-           "                                                   --addr, its port + 1)\n"
-           "  --advertise HOST:PORT       DRAX_ADVERTISE       what clients are told to\n"
-           "                                                   connect to (--addr)\n"
-           "  --raft-advertise HOST:PORT  DRAX_RAFT_ADVERTISE  what peers are told to\n"
-           "                                                   connect to (--raft-addr)\n"
-           "  --peer HOST:PORT[,...]      DRAX_PEER            --addr of all nodes, the same\n"
-           "                                                   for each; or of some, to join\n"
-           "                                                   them (none: a cluster of one)\n"
-           "  --key FILE                  DRAX_KEY             the cluster's keys, from\n"
-           "                                                   drax-cli key new (none: all\n"
-           "                                                   who connect may do anything)\n"
-           "  --http HOST:PORT            DRAX_HTTP            where metrics, health checks\n"
-           "                                                   and the page are (nowhere)\n"
-           "  --http-host NAME[,...]      DRAX_HTTP_HOST       names under which browsers\n"
-           "                                                   get the page (localhost)\n"
-           "  --actors processes|threads  DRAX_ACTORS          threads answer sooner, and\n"
-           "                                                   end together (processes)\n"
-           "  --config FILE               DRAX_CONFIG          ZPL file with the same names\n"
-           "                                                   (none)\n"
-           "  --max-request BYTES         DRAX_MAX_REQUEST     largest request (1572864)\n"
-           "  --quota BYTES               DRAX_QUOTA           size of the state at which\n"
-           "                                                   writes that add data are\n"
-           "                                                   refused, e.g. 8GiB (none)\n"
-           "  --log-level LEVEL           DRAX_LOG_LEVEL       error, warning, info or debug\n"
-           "                                                   (info)\n"
-           "  --ready-fd N                                     write a newline to descriptor\n"
-           "                                                   N and close it when ready\n"
-           "  --help                                           print this text and exit\n"
-           "  --version                                        print the version and exit\n"
+           "Flags, each with its environment variable:\n"
+           "  --home DIR                    DRAX_HOME\n"
+           "      The data directory. Default: /var/lib/drax for root, and\n"
+           "      ~/.local/share/drax for other users.\n"
+           "  --data-dir DIR\n"
+           "      An alias for --home on the command line.\n"
+           "  --addr HOST:PORT              DRAX_ADDR\n"
+           "      The address to listen on for clients. Default: this node's entry in\n"
+           "      --peer, or else 127.0.0.1:2380.\n"
+           "  --raft-addr HOST:PORT         DRAX_RAFT_ADDR\n"
+           "      The address to listen on for peers. Default: --addr with its port + 1.\n"
+           "  --advertise HOST:PORT         DRAX_ADVERTISE\n"
+           "      The address that clients are told to connect to. Default: --addr.\n"
+           "  --raft-advertise HOST:PORT    DRAX_RAFT_ADVERTISE\n"
+           "      The address that peers are told to connect to. Default: --raft-addr.\n"
+           "  --peer HOST:PORT[,...]        DRAX_PEER\n"
+           "      To bootstrap a cluster, list the --addr of every node, and give all nodes\n"
+           "      the same list. To join a cluster, list one or more of its members.\n"
+           "      Default: none, which starts a single-node cluster.\n"
+           "  --key FILE                    DRAX_KEY\n"
+           "      The cluster secret file for encryption and authentication, created by\n"
+           "      drax-cli key new. Without it, anyone who can connect has full access.\n"
+           "  --http HOST:PORT              DRAX_HTTP\n"
+           "      The address for metrics, health checks and the web UI. Default: off.\n"
+           "  --http-host NAME[,...]        DRAX_HTTP_HOST\n"
+           "      The host names that browsers may use for the web UI. Default: localhost.\n"
+           "  --actors processes|threads    DRAX_ACTORS\n"
+           "      How the actors run. Threads have lower latency, but if one fails, all\n"
+           "      three stop. Default: processes.\n"
+           "  --config FILE                 DRAX_CONFIG\n"
+           "      A configuration file in ZPL format, with lines such as home = DIR.\n"
+           "  --max-request BYTES           DRAX_MAX_REQUEST\n"
+           "      The maximum size of a request. Default: 1572864.\n"
+           "  --quota BYTES                 DRAX_QUOTA\n"
+           "      Refuse writes that add data when the state reaches this size, for example\n"
+           "      8GiB. Default: no quota.\n"
+           "  --log-level LEVEL             DRAX_LOG_LEVEL\n"
+           "      One of error, warning, info or debug. Default: info.\n"
+           "  --ready-fd N\n"
+           "      When the node is ready, write a newline to file descriptor N and close it.\n"
+           "  --help\n"
+           "      Print this text and exit.\n"
+           "  --version\n"
+           "      Print the version and exit.\n"
            "\n"
            "A flag overrides its environment variable, which overrides the file.\n"
-           "Exit status: 0 stopped as asked; 64 a bad flag; 69 a port or the home is in use;\n"
-           "78 a bad environment variable, configuration file or key file, or a memory\n"
-           "limit that is too small.\n";
+           "\n"
+           "Exit codes:\n"
+           "   0  stopped on request\n"
+           "  64  invalid flag\n"
+           "  69  a port or the data directory is in use\n"
+           "  78  invalid environment variable, configuration file or cluster secret file,\n"
+           "      or the memory limit is too small\n";
 }
 
 const char *settings_version(void) {
@@ -178,7 +193,7 @@ static int lost_index_set(loading_t *self, const char *word, const char *shown) 
     unsigned long long index = strtoull(word, &end, 10);
     if (word[0] < '1' || word[0] > '9' || *end || errno)
         return loading_fail(self, DRAX_EUSAGE,
-                            "accept-loss: expected the number of an entry, not '%s'", shown);
+                            "accept-loss: expected the index of a log entry, not '%s'", shown);
     self->settings->lost_index = index;
     return 0;
 }
@@ -195,7 +210,7 @@ static int command_set(loading_t *self, const char *word, bool *has_command) {
     if (self->settings->command == SETTINGS_ACCEPT_LOSS && !self->settings->lost_index)
         return lost_index_set(self, word, shown);
     if (*has_command)
-        return loading_fail(self, DRAX_EUSAGE, "surplus word '%s'", shown);
+        return loading_fail(self, DRAX_EUSAGE, "unexpected argument '%s'", shown);
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
         if (strcmp(word, commands[i].word) != 0)
             continue;

@@ -145,6 +145,18 @@ static void test_every_flag(void **state) {
     close(open_fd);
 }
 
+static void test_data_dir_is_an_alias_for_home(void **state) {
+    fixture_t *fixture = *state;
+    assert_int_equal(LOAD(fixture, "--data-dir", "/d"), 0);
+    assert_string_equal(fixture->settings.home, "/d");
+    /* Both names set one setting, so the last flag wins. */
+    assert_int_equal(LOAD(fixture, "--home", "/h", "--data-dir=/d"), 0);
+    assert_string_equal(fixture->settings.home, "/d");
+    assert_int_equal(LOAD(fixture, "--data-dir", "/d", "--home", "/h"), 0);
+    assert_string_equal(fixture->settings.home, "/h");
+    assert_int_equal(LOAD(fixture, "--data-dir="), DRAX_EUSAGE);
+}
+
 static void test_every_variable(void **state) {
     fixture_t *fixture = *state;
     settings_t *settings = &fixture->settings;
@@ -262,11 +274,11 @@ static void test_bad_flags(void **state) {
         {{"--ready-fd=1000000"}, "--ready-fd: "},
         {{"--ready-fd= 3"}, "--ready-fd: "},
         {{"nonsense"}, "unknown command 'nonsense'"},
-        {{"run", "raft"}, "surplus word 'raft'"},
-        {{"accept-loss"}, "accept-loss: expected the number of an entry"},
-        {{"accept-loss", "0"}, "accept-loss: expected the number of an entry, not '0'"},
-        {{"accept-loss", "7", "8"}, "surplus word '8'"},
-        {{"--", "raft", "x"}, "surplus word 'x'"},
+        {{"run", "raft"}, "unexpected argument 'raft'"},
+        {{"accept-loss"}, "accept-loss: expected the index of a log entry"},
+        {{"accept-loss", "0"}, "accept-loss: expected the index of a log entry, not '0'"},
+        {{"accept-loss", "7", "8"}, "unexpected argument '8'"},
+        {{"--", "raft", "x"}, "unexpected argument 'x'"},
         {{"--addr=h:65535"}, "leaves no port above it"},
         {{"--addr=0.0.0.0:1"}, "set --advertise"},
         {{"--addr=*:1"}, "set --advertise"},
@@ -318,7 +330,7 @@ static void test_bad_files(void **state) {
         {"addr = 'a:1' b\n", ":1: the line has a quote"},
         {"node\n    addr = a:1\n", ":1: the line has an unknown name: 'node'"},
         {"addr = \u201ca:1\u201d\n", ":1: the line has curly quotes"},
-        {"addr = a:1\naddr = a:2\n", ":2: the line sets again what is set above: 'addr'"},
+        {"addr = a:1\naddr = a:2\n", ":2: the line repeats an earlier setting: 'addr'"},
         {"home = /a\x1b[2J\n", ":1: home: expected printable text"},
         {"\x7f"
          "ELF\x01\x02\n",
@@ -520,6 +532,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(test_defaults),
         TEST(test_every_flag),
+        TEST(test_data_dir_is_an_alias_for_home),
         TEST(test_every_variable),
         TEST(test_every_name_in_a_file),
         TEST(test_precedence),
