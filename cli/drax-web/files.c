@@ -40,5 +40,5 @@ void files_serve(exchange_t *exchange) {
         return;
     }
     exchange->status = MHD_HTTP_NOT_FOUND;
-    fputs("There are /, /metrics, /livez and /readyz.\n", exchange->body);
+    fputs("Not found. The available paths are /, /metrics, /livez and /readyz.\n", exchange->body);
 }

@@ -13,8 +13,8 @@
 #define CALL_TIMEOUT_MS 1000u
 
 static const char help[] =
-    "drax-web serves the metrics, the health checks and the page of a Drax node.\n"
-    "It is not started by hand, but by: draxd --http HOST:PORT\n";
+    "drax-web serves the metrics, health checks and web UI of a Drax node.\n"
+    "Do not start it directly. draxd starts it when you give --http HOST:PORT.\n";
 
 static int listener_bind(const struct addrinfo *place) {
     const int on = 1;
@@ -77,7 +77,7 @@ static int serve(web_t *self, const sigset_t *ends) {
     }
     log_info(&log, "serving http://%s/", self->settings.http);
     if (!self->settings.key[0] && !address_loopback(self->settings.http))
-        log_warning(&log, "without --key, whoever reaches %s can read all keys",
+        log_warning(&log, "the node has no --key, so anyone who can reach %s can read all keys",
                     self->settings.http);
     if (write(self->settings.ready_fd, "\n", 1) == 1)
         (void) sigwait(ends, &number);
@@ -94,7 +94,7 @@ int main(int argc, char **argv) {
     if (self.settings.command == SETTINGS_VERSION)
         return puts("drax-web (Drax) " DRAX_VERSION) < 0;
     if (rc || !self.stats || !self.settings.http[0]) {
-        fprintf(stderr, "%sThat must be draxd " DRAX_VERSION ".\n", help);
+        fprintf(stderr, "%sIt must be started by draxd " DRAX_VERSION ".\n", help);
         return EX_USAGE;
     }
     sigset_t ends;

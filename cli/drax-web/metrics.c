@@ -76,35 +76,38 @@ static void server_write(sheet_t *self, const stats_t *stats) {
     char labels[LABELS_BYTES];
     bool running = figure_get(&stats->actors[ACTOR_RAFT].running);
     uint64_t leader = running ? figure_get(&raft->leader) : 0, node = figure_get(&raft->node);
-    family(self, GAUGE, "server_version", "1, with the release as a label.");
+    family(self, GAUGE, "server_version",
+           "Always 1. The label is the release that this node runs.");
     sample(self, "server_version=\"" DRAX_VERSION "\"", 1);
-    family(self, GAUGE, "server_id", "1, with the ids of the member and its cluster as labels.");
+    family(self, GAUGE, "server_id", "Always 1. The labels are the member id and the cluster id.");
     snprintf(labels, sizeof labels, "server_id=\"%" PRIu64 "\",cluster_id=\"%" PRIu64 "\"", node,
              figure_get(&raft->cluster));
     sample(self, labels, 1);
-    single(self, GAUGE, "server_has_leader", leader != 0, "1 while this node knows a leader.");
-    single(self, GAUGE, "server_is_leader", leader && leader == node, "1 while this node leads.");
+    single(self, GAUGE, "server_has_leader", leader != 0,
+           "1 if this node knows a leader, otherwise 0.");
+    single(self, GAUGE, "server_is_leader", leader && leader == node,
+           "1 if this node is the leader, otherwise 0.");
     single(self, COUNTER, "server_leader_changes_seen", figure_get(&raft->leader_changes),
-           "Terms in which this node has known a leader.");
-    single(self, GAUGE, "server_term", figure_get(&raft->term), "The present term.");
-    single(self, GAUGE, "server_voters", figure_get(&raft->voters), "Members that vote.");
+           "Number of Raft terms in which this node has seen a leader.");
+    single(self, GAUGE, "server_term", figure_get(&raft->term), "Current Raft term.");
+    single(self, GAUGE, "server_voters", figure_get(&raft->voters), "Number of voting members.");
     single(self, GAUGE, "server_has_problem", figure_get(&raft->problem),
-           "1 while its status names a problem.");
+           "1 if the status of this node reports a problem, otherwise 0.");
     single(self, GAUGE, "server_no_space", figure_get(&raft->no_space),
-           "1 while it has no space left but its reserve, or has reached its quota.");
+           "1 if the disk is full except for the reserve, or the quota is reached, otherwise 0.");
 }
 
 static void proposals_write(sheet_t *self, const stats_t *stats) {
     const stats_gateway_t *gateway = &stats->gateway;
     single(self, COUNTER, "server_proposals_committed", figure_get(&stats->raft.commit),
-           "Log entries that are committed. One entry may hold many writes.");
+           "Number of committed log entries. One entry can contain many writes.");
     single(self, COUNTER, "server_proposals_applied", figure_get(&stats->storage.applied),
-           "Log entries that this node has applied.");
+           "Number of log entries that this node has applied.");
     single(self, COUNTER, "server_proposals_failed",
            answers_sum(gateway, RPC_UNAVAILABLE, true) + answers_sum(gateway, RPC_TIMEOUT, true),
-           "Writes that were answered UNAVAILABLE or TIMEOUT.");
+           "Number of writes that failed with UNAVAILABLE or TIMEOUT.");
     single(self, GAUGE, "server_proposals_pending", figure_get(&gateway->writes_pending),
-           "Writes that wait for their answer.");
+           "Number of writes that are waiting for a response.");
 }
 
 /* The home is the working directory. */
@@ -123,24 +126,25 @@ static uint64_t state_bytes(void) {
 
 static void storage_write(sheet_t *self, const stats_t *stats) {
     const stats_storage_t *storage = &stats->storage;
-    family(self, HISTOGRAM, "disk_wal_fsync_duration_seconds", "Syncs of the journal.");
+    family(self, HISTOGRAM, "disk_wal_fsync_duration_seconds", "Latency of write-ahead log syncs.");
     histogram(self, "", &storage->syncs);
     family(self, HISTOGRAM, "disk_backend_commit_duration_seconds",
-           "Flushes of the state to LevelDB, which no request waits for.");
+           "Latency of state flushes to LevelDB. Requests do not wait for these flushes.");
     histogram(self, "", &storage->flushes);
-    single(self, GAUGE, "mvcc_db_total_size_in_bytes", state_bytes(), "The state on the disk.");
+    single(self, GAUGE, "mvcc_db_total_size_in_bytes", state_bytes(), "Size of the state on disk.");
     single(self, GAUGE, "disk_size_bytes", figure_get(&storage->disk_bytes),
-           "The file system of the home.");
+           "Size of the file system that contains the data directory.");
     single(self, GAUGE, "disk_free_bytes", figure_get(&storage->disk_free_bytes),
-           "What is free of it.");
+           "Free space on the file system that contains the data directory.");
     single(self, GAUGE, "disk_reserve_bytes", figure_get(&storage->reserve_bytes),
            "Disk space that the node holds in reserve for deletes and restarts.");
     single(self, GAUGE, "server_quota_backend_bytes", figure_get(&storage->quota_bytes),
            "The size quota of the state; 0 if there is none.");
     single(self, GAUGE, "server_quota_used_bytes", figure_get(&storage->quota_used_bytes),
            "The size of the state that counts against the quota.");
-    single(self, GAUGE, "keys", figure_get(&storage->keys), "Keys in the store.");
-    single(self, GAUGE, "revision", figure_get(&storage->revision), "The revision of the store.");
+    single(self, GAUGE, "keys", figure_get(&storage->keys), "Number of keys in the store.");
+    single(self, GAUGE, "revision", figure_get(&storage->revision),
+           "Current revision of the store.");
 }
 
 static void peers_write(sheet_t *self, const stats_raft_t *raft, kind_t kind) {
@@ -157,16 +161,17 @@ static void peers_write(sheet_t *self, const stats_raft_t *raft, kind_t kind) {
 
 static void network_write(sheet_t *self, const stats_raft_t *raft) {
     family(self, HISTOGRAM, "network_peer_round_trip_time_seconds",
-           "Heartbeats to a peer and back, while this node leads.");
+           "Round-trip time of heartbeats to a peer, measured while this node is the leader.");
     peers_write(self, raft, HISTOGRAM);
-    family(self, GAUGE, "network_active_peers", "1 while this node is connected to the peer.");
+    family(self, GAUGE, "network_active_peers",
+           "1 if this node is connected to the peer, otherwise 0.");
     peers_write(self, raft, GAUGE);
 }
 
 /* Of what never happened nothing is said, but for the two methods that everybody looks for. */
 static void requests_write(sheet_t *self, const stats_gateway_t *gateway) {
     char labels[LABELS_BYTES];
-    family(self, COUNTER, "requests", "Requests that this node has answered.");
+    family(self, COUNTER, "requests", "Number of requests that this node has answered.");
     for (method_t method = 0; method < METHOD_END; method++)
         for (rpc_code_t code = 0; code < RPC_CODE_END; code++) {
             uint64_t count = figure_get(&gateway->methods[method].answers[code]);
@@ -176,7 +181,8 @@ static void requests_write(sheet_t *self, const stats_gateway_t *gateway) {
                      rpc_code_name(code));
             sample(self, labels, count);
         }
-    family(self, HISTOGRAM, "request_duration_seconds", "From a request to its answer.");
+    family(self, HISTOGRAM, "request_duration_seconds",
+           "Time from receiving a request to answering it.");
     for (method_t method = 0; method < METHOD_END; method++) {
         const timing_t *took = &gateway->methods[method].took;
         snprintf(labels, sizeof labels, "method=\"%s\"", method_name(method));
@@ -186,10 +192,12 @@ static void requests_write(sheet_t *self, const stats_gateway_t *gateway) {
 }
 
 static void clients_write(sheet_t *self, const stats_gateway_t *gateway) {
-    single(self, GAUGE, "watches", figure_get(&gateway->watches), "Watches at this node.");
+    single(self, GAUGE, "watches", figure_get(&gateway->watches),
+           "Number of active watches on this node.");
     single(self, GAUGE, "locks_waiting", figure_get(&gateway->locks_waiting),
-           "Requests at this node that wait for a lock.");
-    family(self, COUNTER, "refused", "Requests that were not tried.");
+           "Number of requests on this node that are waiting for a lock.");
+    family(self, COUNTER, "refused",
+           "Number of requests that were refused without being executed.");
     sample(self, "reason=\"invalid\"", figure_get(&gateway->refused[RPC_INVALID_ARGUMENT]));
     sample(self, "reason=\"unknown_method\"", figure_get(&gateway->refused[RPC_UNKNOWN_METHOD]));
     sample(self, "reason=\"too_large\"", figure_get(&gateway->refused[RPC_TOO_LARGE]));
@@ -204,14 +212,16 @@ static void actor_sample(const sheet_t *self, actor_t actor, const figure_t *fig
 }
 
 static void actors_write(sheet_t *self, const stats_actor_t *actors) {
-    family(self, COUNTER, "actor_restarts", "Processes of the node that were started again.");
+    family(self, COUNTER, "actor_restarts",
+           "Number of times that a process of this node was restarted.");
     actor_sample(self, ACTOR_NONE, &actors[ACTOR_NONE].restarts);
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++)
         actor_sample(self, actor, &actors[actor].restarts);
-    family(self, GAUGE, "actor_memory_bytes", "Memory that is the process's own.");
+    family(self, GAUGE, "actor_memory_bytes", "Private memory that the process uses.");
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++)
         actor_sample(self, actor, &actors[actor].memory_bytes);
-    family(self, GAUGE, "actor_memory_limit_bytes", "With more it is started again.");
+    family(self, GAUGE, "actor_memory_limit_bytes",
+           "Memory limit of the process. The process is restarted if it uses more.");
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++)
         actor_sample(self, actor, &actors[actor].memory_most_bytes);
 }

@@ -69,11 +69,11 @@ static void dispatch(exchange_t *exchange, const char *method) {
         route++;
     if (!reads(method)) {
         exchange->status = MHD_HTTP_METHOD_NOT_ALLOWED;
-        fputs("Nothing is changed over HTTP: use drax-cli.\n", exchange->body);
+        fputs("The HTTP interface is read-only. Use drax-cli to make changes.\n", exchange->body);
     } else if (!route->any_host && !host_allowed(exchange)) {
         exchange->status = MHD_HTTP_MISDIRECTED_REQUEST;
-        fputs("The page is not shown under this host name. Use the node's IP address, or name the "
-              "host in its --http-host.\n",
+        fputs("The web UI is not served under this host name. Use the node's IP address, or name "
+              "the host in the node's --http-host.\n",
               exchange->body);
     } else {
         route->serve(exchange);

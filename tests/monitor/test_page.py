@@ -126,19 +126,20 @@ class Page(DraxTestCase):
         took = time.monotonic() - begin
         print(f"shown after {took:.2f} s")
         self.assertLess(took, 2)
-        self.shows("#headline", "1 of 3 members is out")
+        self.shows("#headline", "1 of 3 members is unavailable")
         self.looks_check("killed")
 
     def test_the_end_of_its_own_node_is_shown(self) -> None:
         self.all.nodes[0].crash()
-        self.shows("#headline", "This node does not answer")
+        self.shows("#headline", "This node is not responding")
         self.shows("#picture g.unreachable text", "down", self.all.nodes[0].addr)
         self.all.nodes[0].start()
         self.shows("#headline", "All 3 members are up")
 
     def step_shows(self) -> None:
         """It asks until it has 200 rows. An answer has up to 200, and fewer when its time is up."""
-        (said,) = wait_until(lambda: re.findall(r"^The first (\d+)$", self.texts("#count")[0]), 30)
+        pattern = r"^Showing the first (\d+)$"
+        (said,) = wait_until(lambda: re.findall(pattern, self.texts("#count")[0]), 30)
         self.assertIn(int(said), range(200, 400))
 
     def test_100000_keys_by_level_and_by_search(self) -> None:

@@ -32,8 +32,8 @@ export async function clusterFollow() {
 function show({ failure, status, members }) {
   byId("live").classList.toggle("old", Boolean(failure));
   if (failure) {
-    verdictShow("bad", "This node does not answer",
-      "Below is what it said last. The page of another node may know more.");
+    verdictShow("bad", "This node is not responding",
+      "This is its last known status. Try the web UI of another node.");
     pictureDraw(without);
     return;
   }
@@ -42,7 +42,7 @@ function show({ failure, status, members }) {
     .sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0)).at(0);
   const best = leader?.status ?? status;
   verdictShow(...verdict(members, leader));
-  patch(byId("here"), `seen from ${status.addr}`);
+  patch(byId("here"), `connected to ${status.addr}`);
   patch(byId("notes"), ...members.flatMap(notes));
   patch(byId("facts"), ...facts({
     Keys: best.vitals ? count(best.vitals.keys) : "–",
@@ -59,21 +59,22 @@ function show({ failure, status, members }) {
 function verdict(members, leader) {
   const voters = members.filter((member) => member.role === "voter");
   const needed = Math.floor(voters.length / 2) + 1;
-  const doctor = "drax-cli doctor says what to do.";
+  const doctor = "Run drax-cli doctor for advice.";
   if (voters.filter((member) => member.status).length < needed) {
-    return ["bad", "No majority", `Writes need ${needed} of ${voters.length} voters. ${doctor}`];
+    return ["bad", "No quorum", `Writes need ${needed} of ${voters.length} voters. ${doctor}`];
   }
-  if (!leader) return ["bad", "No leader", `Writes wait for an election. If it lasts, ${doctor}`];
+  if (!leader) return ["bad", "No leader", `Writes are waiting for an election. ${doctor}`];
   const out = members.filter(({ status }) => !status?.leader || status.no_space);
   const spare = voters.filter((member) => !out.includes(member)).length - needed;
   if (out.length) {
-    const next = spare > 0 ? `The cluster serves, and can lose ${spare} more.`
-      : spare === 0 ? "The cluster serves, but cannot lose another voter." : doctor;
+    const next = spare > 0 ? `The cluster is available, and can lose ${spare} more of its voters.`
+      : spare === 0 ? "The cluster is available, but cannot lose another voter." : doctor;
     const verb = out.length === 1 ? "is" : "are";
-    return ["warn", `${out.length} of ${members.length} members ${verb} out`, next];
+    return ["warn", `${out.length} of ${members.length} members ${verb} unavailable`, next];
   }
   return ["good", members.length > 1 ? `All ${members.length} members are up` : "The node is up",
-    spare ? `The cluster can lose ${spare} and go on.` : "Three voters would survive a failure."];
+    spare ? `The cluster can lose ${spare} of its voters and stay available.`
+      : "A cluster needs at least three voters to tolerate a failure."];
 }
 
 /** @param {string} tone @param {string} headline @param {string} meaning */
@@ -94,7 +95,7 @@ function notes({ addr, status }) {
 function card(member, commit) {
   const { status } = member;
   const role = roleOf(member);
-  const why = member.error === "PERMISSION_DENIED" ? "Its keys do not fit." : "It does not answer.";
+  const why = member.error === "PERMISSION_DENIED" ? "Authentication failed." : "Not responding.";
   return html("li", { class: `card ${role}` },
     html("h2", {}, html("span", {}, member.addr), html("span", { class: "badge" }, role)),
     html("small", {}, `${member.role} ${member.id}`),

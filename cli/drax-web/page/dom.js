@@ -53,9 +53,9 @@ export function facts(named) {
 
 /** @type {Record<number, string>} */
 const FAILURES = {
-  400: "That is too long for a key.",
-  403: "The user web may not read this.",
-  404: "There is no such key now.",
+  400: "The key is too long.",
+  403: "The user web does not have permission to read this.",
+  404: "This key does not exist.",
 };
 
 /**
@@ -63,7 +63,7 @@ const FAILURES = {
  * @param {string} url @returns {Promise<any>}
  */
 export async function ask(url, timeoutMs = 5000) {
-  const failure = "This node does not answer.";
+  const failure = "This node is not responding.";
   try {
     const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) });
     return response.ok ? await response.json() : { failure: FAILURES[response.status] ?? failure };

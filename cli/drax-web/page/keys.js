@@ -109,10 +109,11 @@ function summary({ failure, grants }) {
   const rows = list.childElementCount;
   if (failure) return [failure];
   if (grants) {
-    return ["This page shows only what the user web may read. To show a directory to all who " +
-      "reach the page:", html("code", {}, "drax-cli user grant web --read DIR")];
+    return ["The web UI shows only the keys that the user web can read. To show a directory to " +
+      "everyone who can reach the web UI, run:",
+      html("code", {}, "drax-cli user grant web --read DIR")];
   }
-  if (listing.todo.length) return [`The first ${count(rows)}`];
+  if (listing.todo.length) return [`Showing the first ${count(rows)}`];
   if (listing.find) return [`${count(rows)} found`];
   if (rows || listing.dir) return [`${count(rows)} here`];
   return ["The store is empty. Try:", html("code", {}, "drax-cli put greeting hello")];

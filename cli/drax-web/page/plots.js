@@ -10,10 +10,10 @@ import { count, duration } from "./text.js";
 const STEP_MS = 1000;
 const SPAN_MOST_MS = 120000;
 const PLOTS = [
-  { title: "Writes a second", format: count },
-  { title: "Write latency, mean", format: duration },
-  { title: "Reads a second", format: count },
-  { title: "Read latency, mean", format: duration },
+  { title: "Writes per second", format: count },
+  { title: "Mean write latency", format: duration },
+  { title: "Reads per second", format: count },
+  { title: "Mean read latency", format: duration },
 ];
 
 /** @type {Sample[]} */

@@ -29,10 +29,11 @@ function parts(value) {
   const controls = decoded?.match(/(?![\t\r\n])\p{Cc}/gu)?.length ?? 0;
   const text = controls > CONTROLS_MOST ? null : decoded;
   const bytes = text === null ? head.slice(0, DUMP_BYTES) : head;
-  const rest = `The first ${size(bytes.length)} of ${size(value.size)}. drax-cli get prints all.`;
+  const rest = `Showing the first ${size(bytes.length)} of ${size(value.size)}. ` +
+    "Use drax-cli get for the whole value.";
   return [
     html("dl", {}, ...facts({
-      Kind: !value.size ? "empty" : text === null ? "not text" : "text",
+      Kind: !value.size ? "empty" : text === null ? "binary" : "text",
       Size: size(value.size),
       "Changed at revision": count(value.index),
       ...value.ttl_ms && { "Expires in": duration(value.ttl_ms) },
