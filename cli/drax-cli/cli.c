@@ -72,10 +72,12 @@ int cli_key_fail(cli_t *cli, int error, const char *key) {
         return cli_call_fail(cli, error);
     if (strchr(key, '*'))
         return cli_fail(EXIT_NOT,
-                        "KEY_NOT_FOUND: %s: a * is part of the name; say --prefix, or keys PATTERN",
+                        "KEY_NOT_FOUND: %s: * is not a wildcard here; use --prefix, or the command "
+                        "keys PATTERN",
                         key);
     if (of_keys && key[strlen(key) - 1] == '/')
-        return cli_fail(EXIT_NOT, "KEY_NOT_FOUND: %s: for all below it say --prefix", key);
+        return cli_fail(EXIT_NOT, "KEY_NOT_FOUND: %s: use --prefix for all keys in this directory",
+                        key);
     if (of_keys && cli->argument_count > 1)
         return cli_fail(EXIT_NOT, "KEY_NOT_FOUND: there is no key %s", key);
     return cli_call_fail(cli, error);
@@ -119,7 +121,7 @@ const char *cli_argument(const cli_t *cli, size_t at, size_t *size) {
 bool cli_id(const cli_t *cli, size_t at, uint64_t *out) {
     if (format_number_parse(cli->arguments[at], out) && *out > 0)
         return true;
-    cli_fail(EXIT_USAGE, "'%s' is not the id of a member", cli->arguments[at]);
+    cli_fail(EXIT_USAGE, "'%s' is not a member id", cli->arguments[at]);
     return false;
 }
 

@@ -1,4 +1,4 @@
-/* habits.c: the words of etcdctl, redis-cli and consul kv (docs/COMING.md).
+/* habits.c: the words of etcdctl, redis-cli and consul kv (docs/MIGRATING.md).
  *
  * A word that means the same here is taken. For one that means something else, or nothing, there is
  * a line that says what to type. Names are separated by |.
@@ -57,6 +57,7 @@ static const struct {
     {"watch|history", "rev", "from"},
     {"elect", "listen|l", "observe"},
     {"status|health", "cluster", "all"},
+    {"snapshot save", "data-dir", "home"},
 };
 
 static const advice_t command_advice[] = {
@@ -64,7 +65,7 @@ static const advice_t command_advice[] = {
     {"pexpire|expireat|pexpireat|getex", "expire KEY DURATION, as in expire KEY 1500ms"},
     {"pttl", "ttl KEY -o json"},
     {"mset|msetnx|multi|exec|eval|getset|getdel|rename|renamenx|mv|move",
-     "txn, which does several things in one step: see help txn"},
+     "txn, which runs several operations atomically; see help txn"},
     {"copy|cp", "get --raw FROM | drax-cli put TO -"},
     {"append|setrange|update|incrbyfloat", "get KEY --index, then cas KEY VALUE --index N"},
     {"strlen|getrange", "get --raw KEY | wc -c, or | head -c N"},
@@ -72,44 +73,44 @@ static const advice_t command_advice[] = {
     {"scan|randomkey|find|search", "keys 'PATTERN*'"},
     {"flushall|flushdb", "rmtree /, which deletes every key"},
     {"rmdir|deltree", "rmtree DIR"},
-    {"mkdir|select|cd", "put DIR/KEY VALUE: a directory is there as soon as a key is in it"},
+    {"mkdir|select|cd", "put DIR/KEY VALUE: a directory exists as soon as it contains a key"},
     {"hset|hmset|sadd|zadd|lpush|rpush|xadd", "put KEY/FIELD VALUE: collections are directories"},
     {"hget|hmget|hexists|sismember", "get KEY/FIELD"},
     {"hdel|srem|zrem|lpop|rpop", "del KEY/FIELD"},
     {"hgetall|hkeys|hvals|smembers|lrange|zrange|tree", "ls KEY"},
     {"hlen|llen|scard|zcard", "count KEY"},
     {"hincrby", "incr KEY/FIELD N"},
-    {"publish", "put KEY VALUE, which reaches all who watch KEY"},
+    {"publish", "put KEY VALUE, which notifies every client that watches KEY"},
     {"subscribe|psubscribe|monitor", "watch KEY, or watch --tree DIR (/ is everything)"},
     {"save|bgsave|dump", "snapshot save FILE"},
     {"restore", "snapshot restore FILE HOME"},
     {"make-mirror|migrate", "export --full | drax-cli --endpoints OTHER import"},
     {"compact|compaction|defrag|alarm",
-     "doctor: space is given back, and alarms end, by themselves"},
+     "doctor: Drax reclaims space and clears alarms automatically"},
     {"check", "bench mixed --prefill for speed, doctor for health"},
-    {"auth", "key on to require keys, --endpoints ./NAME.drax to log in"},
+    {"auth", "key on to enable authentication, or --endpoints ./NAME.drax to log in"},
     {"role|acl|user grant-role|user revoke-role", "user grant NAME --read DIR, or user revoke"},
-    {"user passwd", "user rekey NAME: users have keys, not passwords"},
-    {"member update",
-     "member list, after starting the node at its new address: it tells the others"},
+    {"user passwd", "user rekey NAME: users have credentials files, not passwords"},
+    {"member update", "member list, after starting the node at its new address: the node announces "
+                      "the change itself"},
     {"catalog|services", "put services/NAME/ID ADDRESS --ttl 30s, and ls services"},
     {"session", "lease grant DURATION, or lock KEY COMMAND"},
     {"operator|endpoint|cluster|config", "status --all"},
 };
 
 static const advice_t flag_advice[] = {
-    {"h|p|host|port", "name the node with --endpoints HOST:PORT"},
+    {"h|p|host|port", "select the node with --endpoints HOST:PORT"},
     {"a|user|password|pass|token|cacert|cert|key|tls|ca-file|insecure-transport",
-     "log in with --endpoints ./NAME.drax, a file from user add NAME"},
+     "log in with --endpoints ./NAME.drax, the credentials file that user add NAME writes"},
     {"rev|revision", "history KEY prints earlier values"},
-    {"from-key", "ls --start KEY lists from a key on"},
-    {"count-only", "count --prefix PREFIX counts"},
-    {"prev-kv", "history KEY prints what was there; txn reads and writes in one step"},
-    {"sort-by|order", "keys come in the order of their bytes: pipe them to sort or tac"},
-    {"consistency", "reads are linearizable, unless you say --stale"},
+    {"from-key", "ls --start KEY lists the keys starting at KEY"},
+    {"count-only", "count --prefix PREFIX counts keys"},
+    {"prev-kv", "history KEY prints earlier values; txn reads and writes atomically"},
+    {"sort-by|order", "keys are listed in byte order; pipe them to sort or tac"},
+    {"consistency", "reads are linearizable unless you use --stale"},
     {"cas|modify-index", "type cas KEY VALUE --index N, or cad KEY --index N"},
     {"acquire|release|session", "type lock KEY COMMAND"},
-    {"r|rf|recursive|recurse", "ls DIR and rmtree DIR take all below DIR"},
+    {"r|rf|recursive|recurse", "ls DIR and rmtree DIR are always recursive"},
     {"scan|pattern", "type keys 'PATTERN*'"},
     {"x|file", "put KEY - <FILE reads the value from standard input"},
     {"pipe|i|interactive", "shell reads commands, and txn JSON, from standard input"},
@@ -117,26 +118,27 @@ static const advice_t flag_advice[] = {
     {"ex|px|expire", "type put KEY VALUE --ttl DURATION"},
     {"ignore-value|ignore-lease", "expire KEY DURATION and persist KEY leave the value as it is"},
     {"data-dir", "type snapshot restore FILE HOME"},
-    {"peer-urls|learner", "start the new node with draxd --peer HOST:PORT: it joins by itself"},
+    {"peer-urls|learner",
+     "start the new node with draxd --peer HOST:PORT, and it joins automatically"},
     {"type", "type watch KEY, or watch --prefix PREFIX"},
     {"flags", "a key has a value and no flags"},
-    {"separator", "ls DIR --keys lists all below DIR"},
-    {"n", "there is one space of keys, and a lock has one holder: use several names"},
-    {"l|no-raw|csv", "-o table and -o json say more"},
-    {"debug|verbose", "doctor says what is wrong"},
-    {"datacenter|namespace", "there is one space of keys: give each use a directory"},
+    {"separator", "ls DIR --keys lists all keys under DIR"},
+    {"n", "there is only one keyspace, and a lock has only one holder; use several names"},
+    {"l|no-raw|csv", "-o table and -o json show more details"},
+    {"debug|verbose", "use doctor to diagnose problems"},
+    {"datacenter|namespace", "there is only one keyspace; give each application its own directory"},
 };
 
 static const advice_t surplus_advice[] = {
-    {"put|cas|expire|lease grant", "put quotes around what has blanks"},
-    {"watch", "for several keys say --prefix, and pipe the lines to a command"},
-    {"ls|count", "put quotes around a name with blanks or *"},
+    {"put|cas|expire|lease grant", "put quotes around an argument that contains spaces"},
+    {"watch", "use --prefix to watch several keys, and pipe the output to run a command"},
+    {"ls|count", "put quotes around a name that contains spaces or *"},
 };
 
 static const advice_t set_option_advice[] = {
-    {"ex|px|exat|pxat|keepttl", "for a time to live say --ttl 10s"},
-    {"nx", "cas KEY VALUE --create writes only what is new"},
-    {"xx", "cas KEY VALUE --index N writes only what is there"},
+    {"ex|px|exat|pxat|keepttl", "use --ttl 10s to set a time to live"},
+    {"nx", "cas KEY VALUE --create writes only if the key does not exist"},
+    {"xx", "cas KEY VALUE --index N writes only if the key exists with that index"},
 };
 
 static bool among(const char *names, const char *word, size_t size) {
@@ -201,7 +203,9 @@ const char *habit_arguments_advice(const cli_t *cli) {
     const char *name = cli->command->name, *advice = NULL;
     bool put = strcmp(name, "put") == 0;
     if (cli->argument_count < cli->command->min)
-        return put && cli->argument_count ? "- as VALUE reads standard input, '' is empty" : NULL;
+        return put && cli->argument_count
+                   ? "use - as VALUE to read standard input, or '' for an empty value"
+                   : NULL;
     if (put)
         advice = advice_find(set_option_advice, COUNT(set_option_advice), cli->arguments[2], "");
     return advice ? advice : advice_find(surplus_advice, COUNT(surplus_advice), name, "");

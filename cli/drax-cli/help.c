@@ -82,7 +82,8 @@ int help_print(const char *first, const char *second) {
     if (command)
         command_help_print(command);
     if (family) {
-        printf("%sCommands (drax-cli help %s COMMAND tells more):\n", command ? "\n" : "", first);
+        printf("%sCommands (for details, run drax-cli help %s COMMAND):\n", command ? "\n" : "",
+               first);
         family_print(first, true);
     }
     return EXIT_OK;
@@ -90,29 +91,37 @@ int help_print(const char *first, const char *second) {
 
 static void program_help_print(void) {
     printf("Usage: drax-cli [FLAG]... COMMAND [ARGUMENT]...\n"
-           "Talks to a Drax cluster.\n"
+           "The command-line client for Drax, a replicated key/value store.\n"
            "\n"
-           "Commands (drax-cli help COMMAND tells more, and the flags of its own):\n");
+           "Commands (for details and command flags, run drax-cli help COMMAND):\n");
     const command_t *command;
     for (size_t i = 0; (command = cli_command(i)); i++)
         summary_print(command);
-    printf("  help [COMMAND]             Prints this text, or that of a command\n"
+    printf("  help [COMMAND]             Prints this text, or the help for a command\n"
            "\n"
-           "Flags, before or after the command's own arguments:\n"
-           "  --endpoints HOST:PORT[,...]   nodes to ask; a silent one is skipped\n"
-           "  --endpoints ./FILE | /HOME    a user's credentials, or the home of a node\n"
-           "                                (default: DRAX_ENDPOINTS; ~/.config/drax/\n"
-           "                                default.drax; the home of a node with a key;\n"
-           "                                127.0.0.1:2380)\n"
-           "  --timeout DURATION            how long to try: 500ms, 1m30s, 1d (default 5s)\n"
+           "Global flags, before or after the command's arguments:\n"
+           "  --endpoints HOST:PORT[,...]   nodes to contact; unresponsive ones are skipped\n"
+           "  --endpoints ./FILE | /HOME    a credentials file, or a node's data directory\n"
+           "                                (default: the first of DRAX_ENDPOINTS,\n"
+           "                                ~/.config/drax/default.drax, the data directory\n"
+           "                                of a local node with --key, 127.0.0.1:2380)\n"
+           "  --timeout DURATION            how long to retry: 500ms, 1m30s, 1d (default 5s)\n"
            "  -o, --output FORMAT           plain, json or table (default plain)\n"
-           "  -h, --help                    print this text, or that of the command\n"
+           "  -h, --help                    print this text, or the help for the command\n"
            "  --version                     print the version\n"
-           "  --                            end the flags: what follows are arguments\n"
+           "  --                            treat all remaining words as arguments\n"
            "\n"
-           "Exit codes: 0 ok; 1 not found or comparison failed; 64 usage; 69 unavailable;\n"
-           "71 no memory or sockets; 74 file or output error; 75 timed out: a write may have\n"
-           "been done; 76 answer not understood; 77 denied; 78 configuration.\n");
+           "Exit codes:\n"
+           "   0  success\n"
+           "   1  not found, a comparison failed, or a lock was not acquired\n"
+           "  64  invalid usage\n"
+           "  69  cluster unavailable; nothing was changed\n"
+           "  71  out of memory or sockets\n"
+           "  74  file or output error\n"
+           "  75  timed out; a write may have been applied\n"
+           "  76  invalid response from the server\n"
+           "  77  permission denied\n"
+           "  78  invalid configuration\n");
 }
 
 /* A long usage goes on below where it began, and never breaks within brackets. */
@@ -137,5 +146,6 @@ void command_help_print(const command_t *command) {
     printf("\n%s.\n", command->summary);
     if (command->help[0])
         printf("\n%s", command->help);
-    printf("\ndrax-cli --help lists the flags of all commands.\n");
+    printf("\n"
+           "Run drax-cli --help for the global flags.\n");
 }

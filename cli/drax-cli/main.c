@@ -40,7 +40,7 @@ static int parse_end(const cli_t *cli, parse_t parse) {
 static int nameless_run(const cli_t *cli, char **words) {
     if (!words[0])
         return cli_fail(EXIT_USAGE, "no command given; see drax-cli --help%s",
-                        cli->inside ? "" : ", or drax-cli shell for a prompt");
+                        cli->inside ? "" : ", or run drax-cli shell for an interactive prompt");
     const char *second = words[1] ? words[1] : "";
     if (strcasecmp(words[0], "help") == 0)
         return help_print(words[1], words[1] ? words[2] : NULL);

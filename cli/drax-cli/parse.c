@@ -131,7 +131,7 @@ static parse_t flag_take(cli_t *cli, size_t at, const char *value) {
     if (flag->kind != FLAG_TEXT)
         return flag->kind == FLAG_SWITCH ? PARSE_ON : number_take(flag, value, &cli->number[at]);
     if (cli->text_count == CLI_TEXTS) {
-        cli_fail(EXIT_USAGE, "--%s is given too often", flag->name);
+        cli_fail(EXIT_USAGE, "--%s is given too many times", flag->name);
         return PARSE_BAD;
     }
     cli->texts[cli->text_count].flag = at;

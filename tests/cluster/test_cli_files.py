@@ -53,7 +53,7 @@ class Saved(Typist):
             (b"\x1f\x8b\x08", "zcat"),
             (b"[", "cut off"),
             (b"[]\n", "the list is empty"),
-            (b'{"key": "k", "value": "v", "ttl": 5}', '"ttl" means nothing'),
+            (b'{"key": "k", "value": "v", "ttl": 5}', 'unknown field "ttl"'),
         ):
             self.refused("import", why, stdin=form)
         self.refused("shell", "UTF-16", 74, "put k value".encode("utf-16")[:-3])

@@ -6,7 +6,7 @@ import socket
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import CLI, environment, ports_find
+from harness import CLI, cli_run, environment, ports_find
 from typist import Typist
 
 
@@ -47,6 +47,14 @@ class AsTyped(Typist):
 
 
 class TheirWords(Typist):
+    def test_data_dir_is_an_alias_for_home(self) -> None:
+        """The directory is read, and found to be in use by the running node."""
+        file = f"{self.directory()}/saved"
+        for flag in "--home", "--data-dir":
+            code, _, err = cli_run("snapshot", "save", file, flag, self.server.home)
+            self.assertEqual(code, 69, err)
+            self.assertIn("is in use", err)
+
     def test_prefixes(self) -> None:
         self.fill("ao", "ap", "app/x", "apple", "aq")
         for line in "get --prefix app", "ls app --prefix", "kv get -recurse app":
@@ -94,7 +102,7 @@ class TheirWords(Typist):
         self.assertEqual(sorted(int(n) for out, _ in runs for n in out.split()), [*range(1, 61)])
         self.refused(f"incr n {2**63 - 1}", "64 bits")
         self.fill("word")
-        self.refused("incr word", "no whole number")
+        self.refused("incr word", "not a 64-bit integer")
 
     def test_more_leases_than_a_page(self) -> None:
         sent = [self.c.send("lease_grant", 600000) for _ in range(1100)]
@@ -127,7 +135,7 @@ class TheirWords(Typist):
             ("-h localhost get k", "--endpoints"),
             ("--user root:secret get k", "user add"),
             ("kv put -cas -modify-index=5 k v", "cas KEY VALUE"),
-            ("defrag", "by themselves"),
+            ("defrag", "automatically"),
         ):
             self.refused(line, why)
 
@@ -142,7 +150,7 @@ class Causes(Typist):
             addr = f"127.0.0.1:{other.getsockname()[1]}"
             for timeout in "1s", "5s":
                 line = f"--endpoints {addr} --timeout {timeout} get k"
-                self.refused(line, f"{addr}: cannot connect, though the port is open", 69)
+                self.refused(line, f"{addr}: cannot connect, although the port is open", 69)
 
     def test_a_limit_and_its_flag(self) -> None:
         self.refused("put k -", "--max-request", stdin=bytes(1600000))

@@ -38,7 +38,7 @@ int bench_run(const cli_t *cli, const bench_plan_t *plan, bench_result_t *out) {
     bench_t *self = calloc(1, sizeof *self);
     if (interrupt_fd < 0 || !self) {
         free(self);
-        return cli_fail(EXIT_SYSTEM, "no descriptor or memory left");
+        return cli_fail(EXIT_SYSTEM, "out of file descriptors or memory");
     }
     self->plan = *plan;
     self->result = out;

@@ -37,12 +37,14 @@ static int backup_run(cli_t *cli);
 const command_t commands_backup[] = {
     {"backup",
      "DIR [--keep N]",
-     "Saves today's snapshot, unless somebody has",
-     "For a timer on each node: one of them makes the day's backup (UTC), checks it,\n"
-     "and prints its name. It never writes into the last 20% of a disk. The key\n" BACKUP_RECORD
-     " says where the last one is.\n"
+     "Saves today's backup, unless it already exists",
+     "Run this from a timer on every node. One of the nodes saves the backup for the\n"
+     "day (UTC), verifies it, and prints its file name. The command never writes into\n"
+     "the last 20% of a disk. The location of the latest backup is stored in the "
+     "key\n" BACKUP_RECORD ".\n"
      "\n"
-     "  --keep N   backups in DIR; older ones are removed (default 14)\n",
+     "  --keep N   number of backups to keep in DIR; older ones are removed\n"
+     "             (default 14)\n",
      1,
      1,
      {{"keep", FLAG_NUMBER}},
@@ -98,8 +100,8 @@ static bool backup_due(const backup_t *self, int *code) {
     if (error != 0)
         *code = cli_call_fail(self->cli, error);
     else if (made)
-        *code = cli_fail(EXIT_OK, "today's backup is made: %s on %s", survey_text(record, "file"),
-                         survey_text(record, "host"));
+        *code = cli_fail(EXIT_OK, "today's backup already exists: %s on %s",
+                         survey_text(record, "file"), survey_text(record, "host"));
     json_decref(record);
     return error == 0 && !made;
 }
@@ -147,7 +149,7 @@ static int backup_lock_and_make(const backup_t *self) {
     if (error == 0)
         error = drax_lock_take(lock, 0);
     if (error == DRAX_ERR_CANNOT_LOCK)
-        code = cli_fail(EXIT_OK, "somebody else is making today's backup");
+        code = cli_fail(EXIT_OK, "another process is saving today's backup");
     else if (error != 0)
         code = cli_call_fail(self->cli, error);
     else if (backup_due(self, &code))
@@ -163,7 +165,7 @@ static int backup_run(cli_t *cli) {
     const char *folder = cli->arguments[0];
     json_t *status;
     if (self.keep == 0)
-        return cli_fail(EXIT_USAGE, "--keep is 1 or more");
+        return cli_fail(EXIT_USAGE, "--keep must be at least 1");
     if ((mkdir(folder, 0700) != 0 && errno != EEXIST) || !realpath(folder, self.folder))
         return cli_fail(EXIT_IO, "%s: %s", folder, strerror(errno));
     int code = EXIT_OK, error = survey_status(cli->drax, &status);
@@ -174,6 +176,7 @@ static int backup_run(cli_t *cli) {
         !survey_number(status, "revision") && json_array_size(survey_field(status, "members")) == 1;
     json_decref(status);
     if (unused) /* and it stays so: only such a node may still join others with its home */
-        return cli_fail(EXIT_OK, "no key was written yet: there is nothing to back up");
+        return cli_fail(EXIT_OK,
+                        "there is nothing to back up, because no key has been written yet");
     return backup_due(&self, &code) ? backup_lock_and_make(&self) : code;
 }

@@ -20,24 +20,24 @@ static int lock_run(cli_t *cli);
         "key-size", FLAG_NUMBER                                                                    \
     }
 #define LOAD_HELP                                                                                  \
-    "  --clients N       clients that work at the same time (default 1)\n"                         \
+    "  --clients N       number of concurrent clients (default 1)\n"                               \
     "  --pipeline N      operations that each client keeps in flight (default 1)\n"                \
     "  --connections N   connections that the clients share, spread over the\n"                    \
     "                    endpoints; each has at most 512 operations in flight\n"                   \
     "                    (default 1)\n"                                                            \
-    "  --rate N          begin so many operations a second, and count latencies from\n"            \
-    "                    when each was due (default: as many as the cluster takes)\n"              \
-    "  --duration D      begin operations for so long (default 10s, without --count)\n"            \
-    "  --count N         begin so many operations\n"                                               \
-    "  --key-size N      bytes of a key (default 16)\n"
-#define KEYS_HELP "  --keys N          keys to choose from (default 100000)\n"
-#define VALUE_HELP "  --value-size N    bytes of a value (default 256)\n"
-#define PREFILL_HELP "  --prefill         first write every key once\n"
+    "  --rate N          start N operations per second, and measure each latency from\n"           \
+    "                    the scheduled start (default: as fast as possible)\n"                     \
+    "  --duration D      how long to run (default 10s, unless --count is given)\n"                 \
+    "  --count N         total number of operations\n"                                             \
+    "  --key-size N      key size in bytes (default 16)\n"
+#define KEYS_HELP "  --keys N          number of distinct keys (default 100000)\n"
+#define VALUE_HELP "  --value-size N    value size in bytes (default 256)\n"
+#define PREFILL_HELP "  --prefill         write every key once before measuring\n"
 
 const command_t commands_bench[] = {
     {"bench put",
      "[FLAG...]",
-     "Measures writes, of keys under bench/",
+     "Measures writes to keys under bench/",
      LOAD_HELP KEYS_HELP VALUE_HELP PREFILL_HELP,
      0,
      0,
@@ -47,7 +47,7 @@ const command_t commands_bench[] = {
      "[FLAG...]",
      "Measures reads; a missing key is an error",
      LOAD_HELP KEYS_HELP VALUE_HELP PREFILL_HELP
-     "  --stale           read what the asked node has, without a quorum\n",
+     "  --stale           read from one node's local state, without a quorum\n",
      0,
      0,
      {LOAD_FLAGS,
@@ -60,8 +60,8 @@ const command_t commands_bench[] = {
      "[FLAG...]",
      "Measures reads and writes together",
      LOAD_HELP KEYS_HELP VALUE_HELP PREFILL_HELP
-     "  --reads N         reads among 100 operations (default 90)\n"
-     "  --stale           read what the asked node has, without a quorum\n",
+     "  --reads N         percentage of operations that are reads (default 90)\n"
+     "  --stale           read from one node's local state, without a quorum\n",
      0,
      0,
      {LOAD_FLAGS,
@@ -73,16 +73,16 @@ const command_t commands_bench[] = {
      mixed_run},
     {"bench watch",
      "[FLAG...]",
-     "Measures how soon watchers hear of a write",
-     LOAD_HELP VALUE_HELP
-     "  --watchers N      watches, spread over the connections (default 100)\n",
+     "Measures how fast writes reach watchers",
+     LOAD_HELP VALUE_HELP "  --watchers N      number of watches, spread over the connections\n"
+                          "                    (default 100)\n",
      0,
      0,
      {LOAD_FLAGS, {"value-size", FLAG_NUMBER}, {"watchers", FLAG_NUMBER}},
      watch_run},
     {"bench lock",
      "[FLAG...]",
-     "Measures taking a lock and giving it back",
+     "Measures acquiring and releasing a lock",
      LOAD_HELP KEYS_HELP,
      0,
      0,
@@ -144,7 +144,7 @@ static bool plan_read(const cli_t *cli, bench_work_t work, bench_plan_t *out) {
         return true;
     cli_fail(EXIT_USAGE,
              "%" PRIu64
-             " operations in flight on a connection are more than %u: more --connections",
+             " operations in flight per connection exceed the limit of %u; raise --connections",
              lane, BENCH_LANE_OPERATIONS);
     return false;
 }

@@ -19,16 +19,23 @@ static int expire_run(cli_t *cli);
 static int ttl_run(cli_t *cli);
 
 #define STEP_HELP                                                                                  \
-    "Prints the new number. A missing key counts as 0; a time to live or a lease\n"                \
-    "stays. Of many at once, none is lost.\n"
-#define LIFE_HELP "The key is written again with its value, and leaves its lease.\n"
+    "Prints the new number. A missing key counts as 0. The key keeps its TTL or\n"                 \
+    "lease. Concurrent updates are safe: none of them is lost.\n"
+#define LIFE_HELP "The key is rewritten with the same value, and is detached from its lease.\n"
 
 const command_t commands_change[] = {
-    {"incr", "KEY [N]", "Adds 1, or N, to a number", STEP_HELP, 1, 2, {{0}}, incr_run},
-    {"decr", "KEY [N]", "Takes 1, or N, from a number", STEP_HELP, 1, 2, {{0}}, incr_run},
-    {"ttl", "KEY", "Prints the seconds that a key has left, or -1", "", 1, 1, {{0}}, ttl_run},
-    {"expire", "KEY DURATION", "Gives a key a time to live", LIFE_HELP, 2, 2, {{0}}, expire_run},
-    {"persist", "KEY", "Lets a key stay", LIFE_HELP, 1, 1, {{0}}, expire_run},
+    {"incr", "KEY [N]", "Increments a number by 1, or by N", STEP_HELP, 1, 2, {{0}}, incr_run},
+    {"decr", "KEY [N]", "Decrements a number by 1, or by N", STEP_HELP, 1, 2, {{0}}, incr_run},
+    {"ttl", "KEY", "Prints a key's remaining TTL in seconds, or -1", "", 1, 1, {{0}}, ttl_run},
+    {"expire",
+     "KEY DURATION",
+     "Sets a key's time to live (TTL)",
+     LIFE_HELP,
+     2,
+     2,
+     {{0}},
+     expire_run},
+    {"persist", "KEY", "Removes a key's TTL", LIFE_HELP, 1, 1, {{0}}, expire_run},
     {0}};
 
 typedef struct change {
@@ -58,7 +65,7 @@ static int change_write(change_t *self, const drax_result_t *old) {
     long long before = 0;
     if (self->counts) {
         if (old && !integer_parse(value, size, &before))
-            return cli_fail(EXIT_USAGE, "the value of %s is no whole number of 64 bits", key);
+            return cli_fail(EXIT_USAGE, "the value of %s is not a 64-bit integer", key);
         if (__builtin_add_overflow(before, self->step, &self->number))
             return cli_fail(EXIT_USAGE, "the result would not fit in 64 bits");
         size = (size_t) snprintf(digits, sizeof digits, "%lld", self->number);
@@ -97,16 +104,16 @@ static int change_make(change_t *self) {
         code = change_try(self);
     }
     drax_options_destroy(&self->options);
-    return code != AGAIN
-               ? code
-               : cli_fail(EXIT_NOT, "KEY_MODIFIED: others were first each time: not done");
+    return code != AGAIN ? code
+                         : cli_fail(EXIT_NOT, "KEY_MODIFIED: nothing was written, because other "
+                                              "clients changed the key during every attempt");
 }
 
 static int incr_run(cli_t *cli) {
     change_t change = {.cli = cli, .counts = true};
     const char *step = cli->argument_count > 1 ? cli->arguments[1] : "1";
     if (!integer_parse(step, strlen(step), &change.step) || change.step == LLONG_MIN)
-        return cli_fail(EXIT_USAGE, "'%s' is no whole number of 64 bits", step);
+        return cli_fail(EXIT_USAGE, "'%s' is not a 64-bit integer", step);
     if (strcmp(cli->command->name, "decr") == 0)
         change.step = -change.step;
     int code = change_make(&change);
@@ -118,8 +125,8 @@ static int expire_run(cli_t *cli) {
     if (cli->argument_count > 1 &&
         (!format_duration_parse(cli->arguments[1], &change.ttl_ms) || !change.ttl_ms))
         return cli_fail(EXIT_USAGE,
-                        "'%s' is no duration such as " CLI_DURATIONS
-                        "; del ends a key now, persist lets it stay",
+                        "'%s' is not a duration such as " CLI_DURATIONS
+                        "; use del to delete a key now, or persist to remove its TTL",
                         cli->arguments[1]);
     int code = change_make(&change);
     if (code == EXIT_OK && cli->output == OUTPUT_JSON)

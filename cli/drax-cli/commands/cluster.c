@@ -29,8 +29,9 @@ const command_t commands_cluster[] = {
     {"member add",
      "ADDR RAFT_ADDR",
      "Adds a member and prints its id",
-     "ADDR and RAFT_ADDR, both HOST:PORT, are what the new node advertises. A node\n"
-     "that is started with --peer joins by itself and does not need this command.\n",
+     "ADDR and RAFT_ADDR are the HOST:PORT addresses that the new node advertises to\n"
+     "clients and to peers. A node that is started with --peer joins automatically and\n"
+     "does not need this command.\n",
      2,
      2,
      {{0}},
@@ -47,35 +48,37 @@ const command_t commands_cluster[] = {
      1,
      {{"force", FLAG_SWITCH}},
      member_remove_run},
-    {"member promote", "ID", "Makes a learner a voter", "", 1, 1, {{0}}, member_promote_run},
-    {"leader", "", "Prints the leader: id and addr", "", 0, 0, {{0}}, leader_run},
+    {"member promote", "ID", "Promotes a learner to a voter", "", 1, 1, {{0}}, member_promote_run},
+    {"leader", "", "Prints the leader's id and address", "", 0, 0, {{0}}, leader_run},
     {"leader transfer",
      "[ID]",
-     "Hands leadership over; prints the new leader's id",
-     "Without ID, the leader chooses the member.\n",
+     "Transfers leadership; prints the new leader's id",
+     "Without ID, the current leader chooses the transfer target.\n",
      0,
      1,
      {{0}},
      leader_transfer_run},
     {"upgrade finish",
      "",
-     "Ends an upgrade, once all nodes run the new release",
-     "From then on the cluster uses what the release has brought, and the release\n"
-     "before cannot come back. Prints the cluster's level. `status` says whether this\n"
-     "is due.\n",
+     "Finishes an upgrade and enables new features",
+     "Run this after all nodes run the new release. It raises the cluster version,\n"
+     "which enables the new features, and prints that version. Afterwards you cannot\n"
+     "downgrade to the previous release. The field upgrade_due of `status` shows\n"
+     "whether this command is needed.\n",
      0,
      0,
      {{0}},
      upgrade_finish_run},
     {"status",
      "[--all]",
-     "Prints the status of a node, or of all",
-     "-o plain prints what the node that answers says, a line for each name: name,\n"
-     "tab, value. The lines of the members are member, id, role, addr, raft_addr, and\n"
-     "from the leader what a learner waits for.\n"
-     "-o table asks every member at its advertised address, and prints a row for each.\n"
+     "Prints the status of one node, or of all",
+     "With -o plain, prints the status of the node that answers, one field per line:\n"
+     "name, tab, value. Each member has a line with the word member, its id, role,\n"
+     "addr and raft_addr. The leader also reports what each learner is waiting for.\n"
+     "With -o table, queries every member at its advertised address and prints one row\n"
+     "per member.\n"
      "\n"
-     "  --all   ask every member in the other formats too, a line for each\n",
+     "  --all   query every member in the other formats too, one line per member\n",
      0,
      0,
      {{"all", FLAG_SWITCH}},

@@ -17,9 +17,9 @@ static int complete_run(cli_t *cli);
 const command_t commands_complete[] = {
     {"complete",
      "WORD...",
-     "Prints what the last word may become, for shells",
-     "The words are those of a command line, after --. Ends with 1 where the name of a\n"
-     "file belongs.\n",
+     "Prints completions for bash and zsh",
+     "Give the words of a command line after --. Prints the possible completions of\n"
+     "the last word. The exit code is 1 if that word should be a file name.\n",
      1,
      SIZE_MAX,
      {{0}},

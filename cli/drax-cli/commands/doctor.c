@@ -16,10 +16,11 @@ static int doctor_run(cli_t *cli);
 const command_t commands_doctor[] = {
     {"doctor",
      "",
-     "Says what is wrong with the cluster, and what to do",
-     "Asks every member twice, and changes nothing. Prints a line for each finding,\n"
-     "and ends with 1 if there is any. It looks at ports in both directions, keys,\n"
-     "disks, memory, clocks, lag, digests, releases, voters, and the last backup.\n",
+     "Diagnoses cluster problems and suggests fixes",
+     "Queries every member twice and changes nothing. Prints one line per finding, and\n"
+     "exits with code 1 if there are any. It checks ports in both directions,\n"
+     "authentication, disks, memory, clocks, replication lag, state digests, releases,\n"
+     "the number of voters, and the age of the last backup.\n",
      0,
      0,
      {{0}},
@@ -69,8 +70,8 @@ static int newcomer_examine(const cli_t *cli, const json_t *status, doctor_t *do
     char *peers = strdup(survey_text(status, "peers"));
     drax_t *member = NULL;
     doctor_find(doctor, "joining", status,
-                "it is in no cluster yet. Start all of %s with the same list and key file; its log "
-                "says what it waits for",
+                "the node has not joined a cluster yet. Start all of %s with the same --peer list "
+                "and cluster secret file. The node's log shows what it is waiting for",
                 survey_text(status, "peers"));
     for (char *rest = peers; rest && !member;)
         member = peer_open(survey_keys(cli->drax, status), strsep(&rest, ","));
@@ -87,7 +88,8 @@ static void failure_find(const cli_t *cli, int error, doctor_t *doctor) {
         doctor_find(doctor, "key", NULL, "%s", detail);
     else
         doctor_find(doctor, "down", NULL,
-                    "%s. Start every node that has its home, or name another with --endpoints",
+                    "%s. Start every node that still has its data directory, or try another node "
+                    "with --endpoints",
                     detail[0] ? detail : drax_error_text(error));
 }
 

@@ -140,7 +140,7 @@ static bool editor_open(edit_t *self) {
     (void) el_set(self->editor, EL_BIND, "\t", "drax-complete", NULL);
     /* A key while a line is edited: as a signal it would be lost unless it came within a read. */
     (void) el_set(self->editor, EL_SETTY, "-d", "-intr", "intr=", NULL);
-    (void) el_set(self->editor, EL_ADDFN, "drax-drop", "Drop the line", drop);
+    (void) el_set(self->editor, EL_ADDFN, "drax-drop", "Discard the line", drop);
     (void) el_set(self->editor, EL_BIND, "^C", "drax-drop", NULL);
     (void) history(self->history, &event, H_SETSIZE, HISTORY_LINES);
     (void) history(self->history, &event, H_SETUNIQUE, 1);
@@ -186,11 +186,12 @@ static edit_result_t script_line(edit_t *self, const char **out) {
     self->lines++;
     if (ferror(self->script) || (size > 0 && strlen(self->line) < (size_t) size)) {
         cli_fail(EXIT_IO, "line %zu cannot be read: %s", self->lines,
-                 ferror(self->script) ? text_file_problem(errno) : "it has a NUL byte");
+                 ferror(self->script) ? text_file_problem(errno) : "it contains a NUL byte");
         return EDIT_FAILED;
     }
     if (size > 0 && !format_utf8(self->line, (size_t) size))
-        cli_fail(EXIT_OK, "warning: line %zu is not in UTF-8, and is taken as it is", self->lines);
+        cli_fail(EXIT_OK, "warning: line %zu is not valid UTF-8; its bytes are used unchanged",
+                 self->lines);
     return size < 0 ? EDIT_END : EDIT_LINE;
 }
 

@@ -15,12 +15,12 @@ static int export_run(cli_t *cli);
 const command_t commands_export[] = {
     {"export",
      "[DIR] [FILE] [--progress] [--full]",
-     "Writes keys to a file of JSON lines",
-     "Without DIR, every key is written; without FILE, or with -, to standard output.\n"
-     "The lines are sorted by key, and are what import reads.\n"
+     "Exports keys to a file as JSON lines",
+     "Without DIR, exports every key. Without FILE, or with -, writes to standard\n"
+     "output. The lines are sorted by key, in the format that import reads.\n"
      "\n"
-     "  --full       keep what is left of times to live and of leases, and leave locks\n"
-     "               out; without it, all would stay for ever once they are imported\n"
+     "  --full       include the remaining time of TTLs and leases, and skip locks.\n"
+     "               Without this flag, the keys never expire after an import\n"
      "  --progress   show progress on standard error even if it is not a terminal\n",
      0,
      2,
@@ -79,21 +79,23 @@ static int export_begin(exporting_t *self, const drax_result_t **page) {
     /* An empty store has an empty export; a directory that is not there is an error. */
     if (!directory[0] || strcmp(directory, "/") == 0)
         return EXIT_OK;
-    return cli_fail(EXIT_NOT, "KEY_NOT_FOUND: there is nothing under %s; export / FILE writes all",
-                    directory);
+    return cli_fail(
+        EXIT_NOT, "KEY_NOT_FOUND: there is nothing under %s; use export / FILE to export all keys",
+        directory);
 }
 
 static void export_tell(exporting_t *self) {
     progress_end(&self->progress, self->keys);
     if (self->cli->given[FULL] && self->locks)
-        cli_fail(EXIT_OK, "left out as held locks: %" PRIu64, self->locks);
+        cli_fail(EXIT_OK, "keys skipped because they are held locks: %" PRIu64, self->locks);
     else if (!self->cli->given[FULL] && (self->mortal || self->locks))
         cli_fail(EXIT_OK,
-                 "warning: %" PRIu64 " of them had a time to live and %" PRIu64 " held locks; once "
-                 "imported they stay for ever, unless you export --full",
+                 "warning: %" PRIu64 " of them had a time to live and %" PRIu64
+                 " held locks; after an import they never expire, unless you use export --full",
                  self->mortal, self->locks);
     else if (!self->pages.lives)
-        cli_fail(EXIT_OK, "warning: this older node does not tell which keys were mortal or locks");
+        cli_fail(EXIT_OK, "warning: this node runs an older release that does not report which "
+                          "keys have a TTL or are locks");
 }
 
 static int export_to(exporting_t *self, const char *name, const drax_result_t *page) {

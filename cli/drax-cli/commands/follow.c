@@ -14,7 +14,7 @@ bool follow_open(follow_t *self, cli_t *cli) {
     if (self->interrupt_fd >= 0 && drax_fd(cli->drax) >= 0)
         return true;
     follow_close(self);
-    follow_end(self, cli_fail(EXIT_SYSTEM, "no descriptor left"));
+    follow_end(self, cli_fail(EXIT_SYSTEM, "out of file descriptors"));
     return false;
 }
 
@@ -43,7 +43,7 @@ static void round_run(follow_t *self, uint64_t deadline_ms) {
     else if (items[0].revents)
         follow_end(self, self->code); /* as asked */
     else if (drax_process(self->cli->drax) < 0)
-        follow_end(self, cli_fail(EXIT_SYSTEM, "the client cannot go on"));
+        follow_end(self, cli_fail(EXIT_SYSTEM, "the client cannot continue"));
 }
 
 void follow_run(follow_t *self) {

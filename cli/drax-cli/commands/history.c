@@ -13,12 +13,13 @@ const command_t commands_history[] = {
     {"history",
      "KEY | --tree DIR [--from REV]",
      "Prints who changed a key or directory, and when",
-     "Prints the changes that are still kept, oldest first: those among the store's\n"
-     "last 100,000 revisions, or 64 MiB. A line is time (UTC), user, type, index, key,\n"
-     "value, with tabs between; - is not known. Exit code 1: there is none.\n"
+     "Prints the retained changes, oldest first. The store retains its last 100,000\n"
+     "revisions, up to 64 MiB. Each line has these tab-separated fields: time (UTC),\n"
+     "user, type, index, key and value. A - means that the field is unknown. The exit\n"
+     "code is 1 if no change is retained.\n"
      "\n"
-     "  --tree       of every key under a directory\n"
-     "  --from REV   begin with this revision\n",
+     "  --tree       show the changes of every key under a directory\n"
+     "  --from REV   start at this revision\n",
      1,
      1,
      {{"tree", FLAG_SWITCH}, {"from", FLAG_NUMBER}},
@@ -54,7 +55,8 @@ static void change_print(rows_t *rows, const drax_field_t *change) {
 static int page_print(history_t *self, const drax_field_t *page) {
     const drax_field_t *changes = drax_field_find(page, "events");
     if (self->count && number_of(page, "first") > self->next)
-        return cli_fail(EXIT_NOT, "COMPACTED: changes were forgotten faster than they were read");
+        return cli_fail(EXIT_NOT,
+                        "COMPACTED: the history was compacted faster than it could be read");
     self->first = number_of(page, "first");
     self->next = number_of(page, "next");
     self->last = self->last ? self->last : number_of(page, "revision");
@@ -93,7 +95,8 @@ static int history_run(cli_t *cli) {
         code = page_ask(&self, options);
     while (code == EXIT_OK && self.next && self.next <= self.last);
     if (code == EXIT_OK && !self.count)
-        code = cli_fail(EXIT_NOT, "no change of it is kept; history begins at revision %" PRIu64,
+        code = cli_fail(EXIT_NOT,
+                        "no changes were found; the retained history starts at revision %" PRIu64,
                         self.first);
     drax_options_destroy(&options);
     return rows_end(&self.rows, code);

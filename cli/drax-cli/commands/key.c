@@ -5,9 +5,10 @@
 
 #define DETAIL_BYTES 1024
 #define STEPS_HELP                                                                                 \
-    "A pair is changed in three steps: key add, key swap, key drop. After each, copy\n"            \
-    "FILE to all nodes and send them SIGHUP. Before a server pair is swapped, all\n"               \
-    "credentials need it: key refresh.\n"
+    "Rotate the node or server key pair of the cluster secret file in three steps:\n"              \
+    "key add, key swap, key drop. After each step, copy FILE to all nodes and send\n"              \
+    "them SIGHUP. Before you swap the server pair, update all credentials files with\n"            \
+    "key refresh.\n"
 
 static int new_run(cli_t *cli);
 static int on_run(cli_t *cli);
@@ -19,24 +20,26 @@ static int refresh_run(cli_t *cli);
 const command_t commands_key[] = {
     {"key new",
      "FILE",
-     "Makes the key file of a cluster",
-     "Every node gets a copy, and --key FILE. Whoever can read it may do everything.\n",
+     "Creates a cluster secret file",
+     "Copy the file to every node and start each node with --key FILE. Anyone who can\n"
+     "read the file has full access to the cluster.\n",
      1,
      1,
      {{0}},
      new_run},
     {"key on",
      "",
-     "Switches keys on in a cluster that ran without",
-     "All nodes must run with the same --key, and all clients have their credentials\n"
-     "(user add). It cannot be taken back.\n",
+     "Enables encryption and authentication",
+     "Use this for a cluster that has run unencrypted so far. First start all nodes\n"
+     "with the same --key, and give all clients their credentials (see user add).\n"
+     "This command cannot be undone.\n",
      0,
      0,
      {{0}},
      on_run},
     {"key add",
      "node|server FILE",
-     "Adds a new pair to a key file, as the second",
+     "Rotates secrets, step 1: adds a second pair",
      STEPS_HELP,
      2,
      2,
@@ -44,7 +47,7 @@ const command_t commands_key[] = {
      add_run},
     {"key swap",
      "node|server FILE",
-     "Makes the second pair the first, which serves",
+     "Rotates secrets, step 2: activates the new pair",
      STEPS_HELP,
      2,
      2,
@@ -52,7 +55,7 @@ const command_t commands_key[] = {
      swap_run},
     {"key drop",
      "node|server FILE",
-     "Takes the second pair out of a key file",
+     "Rotates secrets, step 3: removes the old pair",
      STEPS_HELP,
      2,
      2,
@@ -60,9 +63,10 @@ const command_t commands_key[] = {
      drop_run},
     {"key refresh",
      "[FILE...]",
-     "Writes the cluster's server keys into credentials",
-     "Without FILE, into those that --endpoints names. Their line `plain` goes.\n"
-     "Programs that run with the file notice it when they need to.\n",
+     "Updates the server keys in credentials files",
+     "Writes the cluster's current public server keys into each FILE, or into the file\n"
+     "that --endpoints names. It also removes the line `plain`, which allows\n"
+     "unencrypted connections. Running programs reload the file when they need to.\n",
      0,
      SIZE_MAX,
      {{0}},
@@ -83,7 +87,8 @@ static int step_run(const cli_t *cli, drax_key_step_t step) {
     char detail[DETAIL_BYTES];
     bool node = strcmp(cli->arguments[0], "node") == 0;
     if (!node && strcmp(cli->arguments[0], "server") != 0)
-        return cli_fail(EXIT_USAGE, "the pair is node or server, not '%s'", cli->arguments[0]);
+        return cli_fail(EXIT_USAGE, "the key pair must be node or server, not '%s'",
+                        cli->arguments[0]);
     int error = drax_key_change(cli->arguments[1], node ? DRAX_PAIR_NODE : DRAX_PAIR_SERVER, step,
                                 detail, sizeof detail);
     return cli_file_fail(error, detail);
@@ -104,7 +109,7 @@ static int drop_run(cli_t *cli) {
 static int file_refresh(cli_t *cli, const char *file) {
     char detail[DETAIL_BYTES];
     if (!file)
-        return cli_fail(EXIT_USAGE, "no credentials are in use: name their FILE");
+        return cli_fail(EXIT_USAGE, "no credentials file is in use; give one as FILE");
     return cli_file_fail(drax_credentials_refresh(cli->drax, file, detail, sizeof detail), detail);
 }
 

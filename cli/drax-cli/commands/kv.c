@@ -36,10 +36,11 @@ const command_t commands_kv[] = {
     {"del",
      "KEY [KEY...] [--prefix]",
      "Deletes keys",
-     "One that is missing is named, and makes the exit code 1; the others are deleted.\n"
+     "If a key is missing, the command reports it, deletes the other keys, and exits\n"
+     "with code 1.\n"
      "\n"
-     "  --prefix   delete all keys that begin with KEY, and print how many; in one\n"
-     "             step where KEY ends in a slash, else 256 at a time\n",
+     "  --prefix   delete all keys that begin with KEY, and print how many. This is\n"
+     "             atomic if KEY ends in a slash; otherwise it deletes 256 at a time\n",
      1,
      SIZE_MAX,
      {{"prefix", FLAG_SWITCH}},
@@ -47,7 +48,8 @@ const command_t commands_kv[] = {
     {"rmtree",
      "DIR",
      "Deletes every key under a directory",
-     "Prints how many there were. The key DIR itself stays. / is the whole store.\n",
+     "Prints the number of deleted keys. The key DIR itself is not deleted.\n"
+     "The directory / is the whole store.\n",
      1,
      1,
      {{0}},
@@ -55,7 +57,8 @@ const command_t commands_kv[] = {
     {"cas",
      "KEY VALUE --index N | --create",
      "Writes a key if its index is N, or if it is new",
-     "Prints the new index. With - as VALUE, the value is read from standard input.\n"
+     "Compare-and-swap. Prints the new index. With - as VALUE, the value is read from\n"
+     "standard input.\n"
      "\n"
      "  --index N   the index that the key must have\n"
      "  --create    the key must not exist\n",
@@ -109,8 +112,10 @@ static const char *value_argument(const cli_t *cli, size_t at, size_t *size, cha
     if (strcmp(value, "-") == 0)
         value = *input = input_read(cli->script ? cli->script : stdin, size);
     else if (value[0] == '@' && access(value + 1, R_OK) == 0)
-        cli_fail(EXIT_OK, "warning: the value is the text %s; for that file say - <%s", value,
-                 value + 1);
+        cli_fail(
+            EXIT_OK,
+            "warning: the value is the literal text %s; to store the file's contents, use - <%s",
+            value, value + 1);
     return value;
 }
 
@@ -155,7 +160,7 @@ static int cas_run(cli_t *cli) {
         return cli_fail(EXIT_USAGE, "cas needs either --index N or --create");
     if (cli->given[0] && cli->number[0] == 0)
         return cli_fail(EXIT_USAGE,
-                        "--index is 1 or more; --create is for a key that is not there");
+                        "--index must be at least 1; use --create for a key that does not exist");
     const char *value = value_argument(cli, 1, &value_size, &input);
     if (!value)
         return EXIT_IO;
@@ -180,7 +185,7 @@ static int cad_run(cli_t *cli) {
     size_t size;
     const char *key = cli_argument(cli, 0, &size);
     if (!cli->given[0] || cli->number[0] == 0)
-        return cli_fail(EXIT_USAGE, "cad needs --index N, 1 or more");
+        return cli_fail(EXIT_USAGE, "cad needs --index N, where N is at least 1");
     drax_result_t *result;
     int error = drax_atomic_delete(cli->drax, key, size, cli->number[0], NULL, &result);
     return silent_print(cli, error, &result);
@@ -242,7 +247,8 @@ static int prefix_delete(cli_t *cli, const char *prefix) {
 static int named_delete(cli_t *cli, int (*each)(cli_t *cli, const char *name)) {
     for (size_t i = 0; i < cli->argument_count; i++)
         if (!cli->arguments[i][0])
-            return cli_fail(EXIT_USAGE, "the name is empty; to delete every key, type rmtree /");
+            return cli_fail(EXIT_USAGE,
+                            "the directory name is empty; to delete every key, use rmtree /");
     return cli_each(cli, each);
 }
 

@@ -21,9 +21,9 @@ static int revoke_run(cli_t *cli);
 const command_t commands_lease[] = {
     {"lease grant",
      "DURATION",
-     "Makes a lease and prints its number",
-     "The lease ends after DURATION unless it is renewed. Keys written with its number\n"
-     "(put --lease) are deleted when it ends.\n",
+     "Creates a lease and prints its id",
+     "The lease expires after DURATION unless it is renewed. Keys that are attached to\n"
+     "it (put --lease) are deleted when it ends.\n",
      1,
      1,
      {{0}},
@@ -33,29 +33,23 @@ const command_t commands_lease[] = {
      "Renews a lease for its full duration",
      "Prints that duration in milliseconds.\n"
      "\n"
-     "  --forever   renew it again and again, until SIGINT, as lease keep-alive does\n"
-     "  --once      do not\n",
+     "  --forever   keep renewing until SIGINT, like etcdctl lease keep-alive\n"
+     "  --once      renew only once\n",
      1,
      1,
      {{"forever", FLAG_SWITCH}, {"once", FLAG_SWITCH}},
      keepalive_run},
     {"lease list",
      "",
-     "Lists the leases, also those of locks",
-     "A line is its number, the milliseconds left and granted, and how many keys it\nhas. For administrators.\n",
+     "Lists all leases, including those of locks",
+     "Each line has the lease id, the remaining and the granted time in milliseconds,\n"
+     "and the number of attached keys. Only administrators can list leases.\n",
      0,
      0,
      {{0}},
      list_run},
-    {"lease get",
-     "LEASE",
-     "Prints how many milliseconds a lease has left",
-     "",
-     1,
-     1,
-     {{0}},
-     get_run},
-    {"lease revoke", "LEASE", "Ends a lease and deletes its keys", "", 1, 1, {{0}}, revoke_run},
+    {"lease get", "LEASE", "Prints a lease's remaining milliseconds", "", 1, 1, {{0}}, get_run},
+    {"lease revoke", "LEASE", "Revokes a lease and deletes its keys", "", 1, 1, {{0}}, revoke_run},
     {0}};
 
 typedef enum { PRINT_NOTHING, PRINT_LEASE, PRINT_TTL } print_t;
@@ -76,7 +70,7 @@ static int result_print(cli_t *cli, int error, drax_result_t **result, print_t p
 static int grant_run(cli_t *cli) {
     uint64_t ttl_ms;
     if (!format_duration_parse(cli->arguments[0], &ttl_ms) || ttl_ms == 0)
-        return cli_fail(EXIT_USAGE, "'%s' is no duration such as " CLI_DURATIONS,
+        return cli_fail(EXIT_USAGE, "'%s' is not a duration such as " CLI_DURATIONS,
                         cli->arguments[0]);
     drax_result_t *result;
     int error = drax_lease_grant(cli->drax, ttl_ms, NULL, &result);
@@ -89,7 +83,7 @@ typedef int lease_call_fn(drax_t *drax, uint64_t lease, const drax_options_t *op
 static int lease_call(cli_t *cli, lease_call_fn *call, print_t print) {
     uint64_t lease;
     if (!format_number_parse(cli->arguments[0], &lease) || lease == 0)
-        return cli_fail(EXIT_USAGE, "'%s' is no number of a lease", cli->arguments[0]);
+        return cli_fail(EXIT_USAGE, "'%s' is not a lease id", cli->arguments[0]);
     drax_result_t *result;
     int error = call(cli->drax, lease, NULL, &result);
     return result_print(cli, error, &result, print);

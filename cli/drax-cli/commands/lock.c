@@ -28,19 +28,19 @@ static int elect_run(cli_t *cli);
 
 #define WAIT_HELP                                                                                  \
     "  --wait DURATION   give up after this time, with exit code 1; 0 tries once\n"                \
-    "                    (default: wait as long as it takes)\n"
+    "                    (default: wait indefinitely)\n"
 
 const command_t commands_lock[] = {
     {"lock",
      "KEY [--ttl DURATION] [--wait DURATION] [-- COMMAND...]",
      "Holds a lock while a command runs",
-     "Waits for the lock, runs COMMAND, and ends with its exit code. COMMAND finds the\n"
-     "key and the token of the lock in DRAX_LOCK_KEY and DRAX_LOCK_TOKEN. If the lock\n"
-     "is lost meanwhile, COMMAND is ended and the exit code is 1. Without COMMAND,\n"
+     "Waits for the lock, runs COMMAND, and exits with COMMAND's exit code. COMMAND\n"
+     "gets the lock's key and fencing token in DRAX_LOCK_KEY and DRAX_LOCK_TOKEN. If\n"
+     "the lock is lost, COMMAND is terminated and the exit code is 1. Without COMMAND,\n"
      "prints the token and holds the lock until SIGINT.\n"
      "\n"
-     "  --ttl DURATION    end the lock when its holder was not heard of for so long\n"
-     "                    (default 10s)\n" WAIT_HELP,
+     "  --ttl DURATION    release the lock if its holder does not renew it within\n"
+     "                    this time (default 10s)\n" WAIT_HELP,
      1,
      SIZE_MAX,
      {{"ttl", FLAG_DURATION}, {"wait", FLAG_WAIT}},
@@ -48,13 +48,15 @@ const command_t commands_lock[] = {
     {"elect",
      "KEY VALUE [--ttl DURATION] [--wait DURATION] [-- COMMAND...] | KEY --observe",
      "Waits to be elected, then runs a command",
-     "Whoever holds the lock KEY is elected. KEY has VALUE until the holder resigns,\n"
-     "by SIGINT or at the end of COMMAND. COMMAND is run as by lock.\n"
+     "The client that holds the lock KEY is elected. KEY contains VALUE until the\n"
+     "holder resigns, on SIGINT or when COMMAND exits. COMMAND runs as it does with\n"
+     "the lock command.\n"
      "\n"
-     "  --observe         do not stand: print who is elected, then every change, until\n"
-     "                    SIGINT; a line is elected or vacant, tab, index, tab, VALUE\n"
-     "  --ttl DURATION    end the term when its holder was not heard of for so long\n"
-     "                    (default 10s)\n" WAIT_HELP,
+     "  --observe         do not campaign; print the current holder and every change\n"
+     "                    until SIGINT. Each line has three tab-separated fields:\n"
+     "                    elected or vacant, the index, and VALUE\n"
+     "  --ttl DURATION    release the lock if its holder does not renew it within\n"
+     "                    this time (default 10s)\n" WAIT_HELP,
      1,
      SIZE_MAX,
      {{"ttl", FLAG_DURATION}, {"wait", FLAG_WAIT}, {"observe", FLAG_SWITCH}},
@@ -205,7 +207,7 @@ static int take_and_hold(cli_t *cli, const char *value, size_t value_size, const
         return cli_fail(cli_error_exit(error), "%s", drax_error_text(error));
     self.signal_fd = interrupt_open(SIGCHLD);
     if (self.signal_fd < 0 || drax_fd(cli->drax) < 0)
-        self.code = cli_fail(EXIT_SYSTEM, "no descriptor left");
+        self.code = cli_fail(EXIT_SYSTEM, "out of file descriptors");
     else
         take(&self, cli->given[1] ? cli->number[1] : DRAX_FOREVER);
     if (self.signal)
@@ -224,7 +226,9 @@ static int lock_run(cli_t *cli) {
 static int elect_run(cli_t *cli) {
     bool observe = cli->given[2];
     if (observe != (cli->argument_count == 1) || (observe && (cli->given[0] || cli->given[1])))
-        return cli_fail(EXIT_USAGE, "elect takes KEY VALUE to stand, or KEY --observe alone");
+        return cli_fail(
+            EXIT_USAGE,
+            "use elect KEY VALUE to campaign, or elect KEY --observe without other arguments");
     if (observe)
         return cli_observe(cli);
     size_t size;

@@ -19,11 +19,11 @@ enum { KEYS, LIMIT, PREFIX, VALUES, STALE, GET_INDEX, GET_RAW, LS_START = GET_IN
     }
 #define LIST_USAGE "[--keys] [--limit N] [--prefix] [--values] [--stale]"
 #define LIST_HELP                                                                                  \
-    "  --prefix      all keys that begin with the argument\n"                                      \
-    "  --keys        print the keys alone\n"                                                       \
-    "  --values      print the values alone\n"                                                     \
+    "  --prefix      select all keys that begin with the argument\n"                               \
+    "  --keys        print only the keys\n"                                                        \
+    "  --values      print only the values\n"                                                      \
     "  --limit N     list at most N keys\n"                                                        \
-    "  --stale       what the node has, without asking the cluster\n"
+    "  --stale       read from one node's local state, which may be out of date\n"
 
 static int get_run(cli_t *cli);
 static int ls_run(cli_t *cli);
@@ -35,48 +35,49 @@ const command_t commands_read[] = {
     {"get",
      "KEY [KEY...] [--index] [--raw] " LIST_USAGE,
      "Prints the value of a key",
-     "The value is printed as it is, followed by a newline; a terminal gets \\xHH for\n"
-     "control characters. Several keys are printed as by ls.\n"
+     "Prints the value unchanged, followed by a newline. On a terminal, control\n"
+     "characters are shown as \\xHH. Several keys are printed in the format of ls.\n"
      "\n"
-     "  --index       print the index of the last change first, then a tab; the value\n"
-     "                is then escaped as by ls\n"
-     "  --raw         add no newline\n" LIST_HELP,
+     "  --index       first print the index of the last change and a tab; the value\n"
+     "                is then escaped as in ls\n"
+     "  --raw         do not add a newline\n" LIST_HELP,
      1,
      SIZE_MAX,
      {LIST_FLAGS, {"index", FLAG_SWITCH}, {"raw", FLAG_SWITCH}},
      get_run},
     {"ls",
      "[DIR] " LIST_USAGE " [--start KEY] [--before KEY]",
-     "Lists the keys under a directory, or all",
-     "Prints a line for each key: key, tab, value. In both, a tab, newline, backslash\n"
-     "or byte that is not UTF-8 becomes \\t, \\n, \\\\ or \\xHH.\n"
-     "\n" LIST_HELP "  --start KEY   begin with this key\n"
-     "  --before KEY  end before this one\n",
+     "Lists the keys under a directory, or all keys",
+     "Prints one line per key: key, tab, value. In keys and values, a tab, newline,\n"
+     "backslash or byte that is not UTF-8 is escaped as \\t, \\n, \\\\ or \\xHH.\n"
+     "\n" LIST_HELP "  --start KEY   start at this key\n"
+     "  --before KEY  stop before this key\n",
      0,
      1,
      {LIST_FLAGS, {"start", FLAG_TEXT}, {"before", FLAG_TEXT}},
      ls_run},
     {"keys",
      "[PATTERN]",
-     "Lists the names that fit a pattern",
-     "PATTERN has *, ? and [...] as in a shell, where it needs quotes; * also stands\n"
-     "for slashes. A PATTERN without them is the beginning of the names.\n",
+     "Lists the keys that match a pattern",
+     "PATTERN may contain the shell wildcards *, ? and [...], so quote it. A * also\n"
+     "matches slashes. A PATTERN without wildcards is treated as a prefix.\n",
      0,
      1,
      {{0}},
      keys_run},
     {"count",
      "[DIR] [--prefix]",
-     "Counts the keys under a directory, or all",
-     "  --prefix   all keys that begin with the argument\n",
+     "Counts the keys under a directory, or all keys",
+     "  --prefix   count all keys that begin with the argument\n",
      0,
      1,
      {{"prefix", FLAG_SWITCH}},
      count_run},
     {"exists",
      "KEY [KEY...]",
-     "Prints true (exit 0) or false (exit 1)",
-     "A line for each key; the exit code is 0 when all are there.\n",
+     "Checks whether keys exist",
+     "Prints true or false for each key. The exit code is 0 if all of the keys exist,\n"
+     "and 1 otherwise.\n",
      1,
      SIZE_MAX,
      {{0}},
@@ -167,7 +168,7 @@ static int listing_print(sheet_t *self, pages_t *pages, const char *pattern) {
 
 static int flagged_print(cli_t *cli, pages_t *pages, bool index_first) {
     if (cli->given[KEYS] && cli->given[VALUES])
-        return cli_fail(EXIT_USAGE, "say either --keys or --values");
+        return cli_fail(EXIT_USAGE, "--keys and --values cannot be used together");
     sheet_t sheet = sheet_begin(cli, index_first, !cli->given[VALUES], !cli->given[KEYS]);
     pages->drax = cli->drax;
     pages->keys_only = cli->given[KEYS];
@@ -255,9 +256,10 @@ static int get_run(cli_t *cli) {
     bool lists = cli->given[PREFIX] || cli->given[KEYS];
     if (cli->given[GET_RAW] &&
         (lists || cli->argument_count > 1 || cli->given[GET_INDEX] || cli->output != OUTPUT_PLAIN))
-        return cli_fail(EXIT_USAGE, "--raw prints one value, and nothing beside it");
+        return cli_fail(EXIT_USAGE, "--raw prints a single value and nothing else");
     if (lists ? cli->argument_count > 1 : cli->given[LIMIT])
-        return cli_fail(EXIT_USAGE, "list with get --prefix PREFIX, or ls --start A --before B");
+        return cli_fail(EXIT_USAGE,
+                        "to list keys, use get --prefix PREFIX, or ls --start A --before B");
     if (lists)
         return flagged_print(cli, &(pages_t){.prefix = cli->arguments[0]}, cli->given[GET_INDEX]);
     drax_options_t *options = cli_options();
@@ -265,7 +267,8 @@ static int get_run(cli_t *cli) {
         return EXIT_SYSTEM;
     drax_options_stale_set(options, cli->given[STALE]);
     int code = range_meant(cli, options)
-                   ? cli_fail(EXIT_USAGE, "neither is a key; a range is ls --start %s --before %s",
+                   ? cli_fail(EXIT_USAGE,
+                              "neither key exists; to list a range, use ls --start %s --before %s",
                               cli->arguments[0], cli->arguments[1])
                    : keys_get(cli, options);
     drax_options_destroy(&options);

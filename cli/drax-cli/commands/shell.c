@@ -15,11 +15,11 @@ static int shell_run(cli_t *cli);
 const command_t commands_shell[] = {
     {"shell",
      "[FILE]",
-     "Reads commands, with history and completion",
-     "Words are quoted as in a shell, and # begins a comment. An open quote goes on in\n"
-     "the next line. exit, or the end of input, ends the shell with the exit code of\n"
-     "the last command. The history is kept in DRAX_HISTORY, by default\n"
-     "~/.drax_history; an empty DRAX_HISTORY keeps none.\n",
+     "Runs commands interactively, or from a file",
+     "Quote words as in a Unix shell; a quoted word can span lines. A # starts a\n"
+     "comment. The command exit, or the end of input, ends the shell with the exit\n"
+     "code of the last command. The history is saved in the file that DRAX_HISTORY\n"
+     "names (default ~/.drax_history). Set DRAX_HISTORY to empty to save no history.\n",
      0,
      1,
      {{0}},
@@ -116,7 +116,7 @@ static int commands_run(cli_t *cli, FILE *script) {
 static int shell_run(cli_t *cli) {
     input_t input;
     if (cli->inside)
-        return cli_fail(EXIT_USAGE, "this is a shell already");
+        return cli_fail(EXIT_USAGE, "cannot start a shell inside a shell");
     if (cli->argument_count == 0 && isatty(STDIN_FILENO))
         return commands_run(cli, NULL);
     int code = input_open(&input, cli);

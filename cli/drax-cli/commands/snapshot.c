@@ -31,22 +31,25 @@ static int restore_run(cli_t *cli);
 const command_t commands_snapshot[] = {
     {"snapshot save",
      "FILE [--home DIR]",
-     "Saves all that the cluster holds to a file",
-     "The snapshot holds keys and their remaining times, leases, locks, and the\n"
-     "answers kept for clients, all of one revision, which is printed. Every write\n"
-     "acknowledged before the command began is in it. The cluster goes on working\n"
-     "meanwhile. FILE is replaced once the snapshot is complete and checked.\n"
+     "Saves a snapshot of the cluster to a file",
+     "The snapshot contains the keys with their remaining TTLs, the leases, the locks,\n"
+     "and the responses stored for client retries. All are from one revision, which is\n"
+     "printed. It includes every write that was acknowledged before the command\n"
+     "started. The cluster keeps serving during the save. FILE is replaced only after\n"
+     "the snapshot is complete and verified.\n"
      "\n"
-     "  --home DIR   save what the stopped node in DIR holds, for a cluster that lost\n"
-     "               its majority for good. DIR stays as it is. Of several homes, take\n"
-     "               the one with the highest term, then index, which are printed\n",
+     "  --home DIR   read the data directory of a stopped node instead, to recover a\n"
+     "               cluster that has permanently lost quorum. DIR is not modified.\n"
+     "               The term and index are printed too: of several directories, use\n"
+     "               the one with the highest term, then the highest index.\n"
+     "               --data-dir is an alias\n",
      1,
      1,
      {{"home", FLAG_TEXT}},
      save_run},
     {"snapshot check",
      "FILE",
-     "Prints ok, if a saved snapshot is whole",
+     "Verifies a snapshot file and prints ok",
      "",
      1,
      1,
@@ -54,17 +57,18 @@ const command_t commands_snapshot[] = {
      check_run},
     {"snapshot restore",
      "FILE HOME [ADDR [RAFT-ADDR]] [--skip N]",
-     "Makes a node's home from a saved snapshot",
-     "HOME must not hold a node yet. `draxd --home HOME --addr ADDR` then starts a\n"
-     "cluster of one with all that was saved. Restore one node only, and let the\n"
-     "others join it with empty homes: each restored home is a cluster of its own.\n"
-     "ADDR and RAFT-ADDR are what draxd takes, with the same defaults.\n"
+     "Creates a data directory from a snapshot",
+     "HOME is the new data directory, and must not contain a node's data. Afterwards,\n"
+     "`draxd --home HOME --addr ADDR` starts a single-node cluster with the saved\n"
+     "data. Restore only one node, and let the others join it with empty data\n"
+     "directories, because each restored directory becomes a separate cluster. ADDR\n"
+     "and RAFT-ADDR are draxd's --addr and --raft-addr, with the same defaults.\n"
      "\n"
-     "The new cluster's revision is printed. It is 1,000,000,000 above the snapshot's,\n"
-     "so that no client sees it go back even if the old cluster went on after the\n"
-     "save. Watches that ask for earlier changes end with COMPACTED.\n"
+     "Prints the new cluster's revision. It is 1,000,000,000 above the snapshot's, so\n"
+     "that no client sees the revision decrease even if the old cluster accepted\n"
+     "writes after the save. Watches that ask for earlier changes end with COMPACTED.\n"
      "\n"
-     "  --skip N   add N instead; 0 keeps the history in the snapshot\n",
+     "  --skip N   add N to the revision instead; 0 keeps the snapshot's history\n",
      2,
      4,
      {{"skip", FLAG_NUMBER}},
@@ -153,10 +157,10 @@ static int chunks_save(save_t *self) {
 static int write_fail(const save_t *self, const char *part) {
     if (!self->crowded)
         return cli_fail(EXIT_IO, "%s: %s", part, strerror(errno));
-    return cli_fail(
-        EXIT_IO,
-        "%s would reach into the last %u%% of its disk: make space there, or choose another directory",
-        part, self->spared_percent);
+    return cli_fail(EXIT_IO,
+                    "%s would use the last %u%% of its disk; free some space there, or choose "
+                    "another directory",
+                    part, self->spared_percent);
 }
 
 /* So that the file has its name after a loss of power, too. Not every file system can. */
@@ -250,7 +254,8 @@ static int restore_run(cli_t *cli) {
     if (error != 0)
         return cli_fail(restore_exit(error), "%s", detail[0] ? detail : drax_error_text(error));
     if (isatty(STDERR_FILENO)) /* programs read the new node's log, which says it as well */
-        fputs("drax-cli: a new cluster of one node; let the others join it with empty homes\n",
+        fputs("drax-cli: restored a new single-node cluster; let the other nodes join it with "
+              "empty data directories\n",
               stderr);
     return revision_print(cli, revision);
 }

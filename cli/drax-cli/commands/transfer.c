@@ -26,13 +26,15 @@ static int import_run(cli_t *cli);
 const command_t commands_transfer[] = {
     {"import",
      "[FILE] [--progress]",
-     "Writes the keys of a file of JSON lines",
-     "A line is {\"key\": ..., \"value\": ...}; a key or value that is not UTF-8 is\n"
-     "{\"base64\": \"...\"}. Without FILE, or with -, standard input is read. The last of\n"
-     "several lines with one key counts. When a write is not acknowledged, the error\n"
-     "names the first such line; the file can safely be imported again. A write is\n"
-     "tried for 30 s, or as --timeout says. What `etcdctl get -w json` and\n"
-     "`consul kv export` print is read as well.\n"
+     "Imports keys from a file of JSON lines",
+     "Each line is {\"key\": ..., \"value\": ...}. A key or value that is not UTF-8 is\n"
+     "written as {\"base64\": \"...\"}. The output of `etcdctl get -w json` and of\n"
+     "`consul kv export` is accepted too. Without FILE, or with -, reads standard\n"
+     "input. If several lines have the same key, the last one wins.\n"
+     "\n"
+     "Each write is retried for 30 s, or for the time given with --timeout. If a write\n"
+     "is not acknowledged, the error names the first such line, and it is safe to\n"
+     "import the file again.\n"
      "\n"
      "  --progress   show progress on standard error even if it is not a terminal\n",
      0,
@@ -164,10 +166,12 @@ static int import_tell(import_t *self, const records_t *records) {
                         self->failed_line, self->failure, self->acknowledged);
     progress_end(&self->progress, self->acknowledged);
     if (records->leased)
-        cli_fail(EXIT_OK, "warning: %" PRIu64 " of them had a lease in etcd, and stay here",
+        cli_fail(EXIT_OK,
+                 "warning: %" PRIu64 " of them had a lease in etcd, but will not expire in Drax",
                  records->leased);
     if (records->flagged)
-        cli_fail(EXIT_OK, "warning: %" PRIu64 " of them had flags in Consul, and have none here",
+        cli_fail(EXIT_OK,
+                 "warning: %" PRIu64 " of them had flags in Consul, which were not imported",
                  records->flagged);
     return EXIT_OK;
 }

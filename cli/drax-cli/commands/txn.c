@@ -21,15 +21,15 @@ static int txn_run(cli_t *cli);
 const command_t commands_txn[] = {
     {"txn",
      "[FILE]",
-     "Compares keys, then reads and writes, in one step",
-     "FILE, or standard input, holds one JSON object:\n"
+     "Runs an atomic transaction",
+     "FILE, or standard input, contains one JSON object:\n"
      "  {\"compares\": [[\"k\", \"exists\", \"=\", false]],\n"
      "   \"then\": [[\"put\", [\"k\", \"v\"]]],\n"
      "   \"else\": [[\"get\", [\"k\"]]]}\n"
-     "A compare is key, target, operator, operand. The targets are index, version,\n"
-     "value and exists; the operators =, !=, < and >. When all hold, the operations of\n"
-     "then are done, else those of else. Prints the result as JSON; the exit code is 1\n"
-     "when a compare did not hold.\n",
+     "Each comparison is [key, target, operator, operand]. The targets are index,\n"
+     "version, value and exists. The operators are =, !=, < and >. If all comparisons\n"
+     "are true, the operations in \"then\" run; otherwise those in \"else\" run. Prints\n"
+     "the result as JSON. The exit code is 1 if a comparison was false.\n",
      0,
      1,
      {{0}},
@@ -85,14 +85,14 @@ static bool json_add(drax_request_t *request, const json_t *json) {
 
 static int list_add(drax_request_t *request, const char *name, const json_t *list) {
     if (list && !json_is_array(list))
-        return cli_fail(EXIT_USAGE, "\"%s\" is a list, in [ ]; see drax-cli txn --help", name);
+        return cli_fail(EXIT_USAGE, "\"%s\" must be a list in [ ]; see drax-cli txn --help", name);
     drax_request_array_add(request, json_array_size(list));
     for (size_t i = 0; i < json_array_size(list); i++)
         if (!json_add(request, json_array_get(list, i)))
-            return cli_fail(
-                EXIT_USAGE,
-                "%s[%zu]: a fraction, a negative number or bad base64; a value stands in quotes",
-                name, i);
+            return cli_fail(EXIT_USAGE,
+                            "%s[%zu]: found a fraction, a negative number or invalid base64; put "
+                            "values in quotes",
+                            name, i);
     return EXIT_OK;
 }
 
@@ -106,7 +106,7 @@ static int request_fill(drax_request_t *request, json_t *txn) {
     }
     if (code != EXIT_OK || json_object_size(txn) == 0)
         return code;
-    return cli_fail(EXIT_USAGE, "\"%s\" is no part of " TXN_FORM,
+    return cli_fail(EXIT_USAGE, "\"%s\" is not a field of " TXN_FORM,
                     json_object_iter_key(json_object_iter(txn)));
 }
 
@@ -138,8 +138,9 @@ static int txn_fail(cli_t *cli, int error) {
     if (cli_error_exit(error) != EXIT_NOT)
         return cli_call_fail(cli, error);
     return cli_fail(
-        EXIT_NOT, "%s: an operation was refused, so nothing was done%s", drax_error_name(error),
-        error == DRAX_ERR_KEY_NOT_FOUND ? "; compare with exists before a get or delete" : "");
+        EXIT_NOT, "%s: an operation failed, so the transaction changed nothing%s",
+        drax_error_name(error),
+        error == DRAX_ERR_KEY_NOT_FOUND ? "; add an exists comparison before a get or delete" : "");
 }
 
 static int txn_run(cli_t *cli) {

@@ -18,13 +18,15 @@
         "public-key", FLAG_TEXT                                                                    \
     }
 #define RIGHTS_HELP                                                                                \
-    "  --read DIR         the key DIR and all under DIR/; / is everything\n"                       \
-    "  --write DIR        to read and to write them\n"                                             \
-    "  --admin            everything, also members, snapshots and users\n"                         \
-    "  --public-key KEY   a key that was made elsewhere, in hexadecimal or Z85\n"
-#define FILE_HELP "  --file FILE        instead of NAME.drax\n"
+    "  --read DIR         read access to the key DIR and all keys under DIR/; the\n"               \
+    "                     directory / is the whole store\n"                                        \
+    "  --write DIR        read and write access to the same keys\n"                                \
+    "  --admin            full access, including members, snapshots and users\n"                   \
+    "  --public-key KEY   a public key generated elsewhere, in hexadecimal or Z85\n"
+#define FILE_HELP "  --file FILE        write the credentials to FILE instead of NAME.drax\n"
 #define LINES_HELP                                                                                 \
-    "A line is the name, and admin, read DIR, write DIR, key KEY or none, with tabs.\n"
+    "Each line has the user name and one of: admin, read DIR, write DIR, key KEY or\n"             \
+    "none. The fields are separated by tabs.\n"
 
 typedef int user_call_fn(drax_t *self, const char *name, const drax_options_t *options,
                          drax_result_t **out);
@@ -39,11 +41,11 @@ static int rekey_run(cli_t *cli);
 static int remove_run(cli_t *cli);
 
 const command_t commands_user[] = {
-    {"whoami", "", "Prints who you are, and what you may", LINES_HELP, 0, 0, {{0}}, whoami_run},
-    {"user list", "", "Lists the users, and what they may", LINES_HELP, 0, 0, {{0}}, list_run},
+    {"whoami", "", "Prints your user name and permissions", LINES_HELP, 0, 0, {{0}}, whoami_run},
+    {"user list", "", "Lists the users and their permissions", LINES_HELP, 0, 0, {{0}}, list_run},
     {"user get",
      "NAME",
-     "Prints what a user may, and its public keys",
+     "Prints a user's permissions and public keys",
      LINES_HELP,
      1,
      1,
@@ -51,16 +53,18 @@ const command_t commands_user[] = {
      get_run},
     {"user add",
      "NAME " RIGHTS_USAGE " [--file FILE]",
-     "Adds a user, and writes its credentials",
-     "Prints the name of the file, which is given wherever endpoints are. With\n"
-     "--public-key none is written.\n\n" RIGHTS_HELP FILE_HELP,
+     "Adds a user and writes its credentials file",
+     "Prints the name of the credentials file. Clients give that file in place of the\n"
+     "endpoints, for example --endpoints ./NAME.drax. With --public-key, no file is\n"
+     "written.\n"
+     "\n" RIGHTS_HELP FILE_HELP,
      1,
      1,
      {RIGHTS_FLAGS, {"file", FLAG_TEXT}},
      add_run},
     {"user grant",
      "NAME " RIGHTS_USAGE,
-     "Gives a user more",
+     "Grants permissions to a user",
      RIGHTS_HELP,
      1,
      1,
@@ -68,23 +72,26 @@ const command_t commands_user[] = {
      grant_run},
     {"user revoke",
      "NAME [DIR...] " RIGHTS_USAGE,
-     "Takes grants or keys away from a user",
-     "It is refused where a wider grant would still cover DIR.\n"
+     "Revokes a user's permissions or public keys",
+     "The command is refused if a wider grant would still cover DIR.\n"
      "\n"
-     "  --read DIR         all grants there and below, as DIR alone\n"
-     "  --write DIR        writing there and below; reading stays\n"
-     "  --admin            being an administrator\n"
-     "  --public-key KEY   one of its keys\n",
+     "  --read DIR         revoke all grants on DIR and below, like DIR without a flag\n"
+     "  --write DIR        revoke write access on DIR and below, but keep read access\n"
+     "  --admin            revoke administrator access\n"
+     "  --public-key KEY   revoke one of the user's public keys\n",
      1,
      SIZE_MAX,
      {RIGHTS_FLAGS},
      revoke_run},
     {"user rekey",
      "NAME [--keep] [--public-key KEY]... [--file FILE]",
-     "Gives a user new credentials",
-     "Its other keys count no longer. A file that is there is kept as FILE.old.\n\n"
-     "  --keep             the other keys stay, until user revoke --public-key\n"
-     "  --public-key KEY   a key that was made elsewhere; no file is written\n" FILE_HELP,
+     "Rotates a user's credentials",
+     "The user's previous credentials stop working. An existing credentials file is\n"
+     "kept as FILE.old.\n"
+     "\n"
+     "  --keep             keep the previous credentials valid until you run\n"
+     "                     user revoke --public-key\n"
+     "  --public-key KEY   use a public key generated elsewhere; no file is written\n" FILE_HELP,
      1,
      1,
      {{"keep", FLAG_SWITCH}, {"public-key", FLAG_TEXT}, {"file", FLAG_TEXT}},
@@ -220,8 +227,8 @@ static int change(cli_t *cli, user_call_fn *call, const char *public_key) {
 static int rights_change(cli_t *cli, user_call_fn *call) {
     if (cli->text_count || cli->argument_count > 1 || flag_value(cli, "admin"))
         return change(cli, call, NULL);
-    return cli_fail(EXIT_USAGE, "name what it is about; usage: drax-cli %s %s", cli->command->name,
-                    cli->command->usage);
+    return cli_fail(EXIT_USAGE, "give at least one permission or public key; usage: drax-cli %s %s",
+                    cli->command->name, cli->command->usage);
 }
 
 /* The page needs no keys, so its user comes about with its first grant. */
@@ -263,13 +270,15 @@ static path_t file_path(const cli_t *cli, const char *suffix) {
 static int credentials_give(cli_t *cli, user_call_fn *call, const char *file) {
     char public_key[DRAX_PUBLIC_KEY_BYTES], detail[1024];
     if (strchr(cli->arguments[0], '/'))
-        return cli_fail(EXIT_USAGE, "a user's name has no slash; --file says where its file goes");
+        return cli_fail(EXIT_USAGE, "a user name cannot contain a slash; use --file to choose "
+                                    "where the credentials are written");
     int error = drax_credentials_new(cli->drax, file, public_key, detail, sizeof detail);
     if (error != 0)
         return cli_file_fail(error, detail);
     int code = change(cli, call, public_key);
     if (code == EXIT_TIMEOUT || code == EXIT_SYSTEM || code == EXIT_PROTOCOL)
-        return cli_fail(code, "%s is kept: it may count", file);
+        return cli_fail(
+            code, "%s was kept, because the cluster may have accepted these credentials", file);
     if (code != EXIT_OK)
         (void) unlink(file);
     return code;
@@ -283,13 +292,15 @@ static int file_print(const cli_t *cli, int code) {
 
 static int elsewhere_change(cli_t *cli, user_call_fn *call) {
     if (flag_value(cli, "file"))
-        return cli_fail(EXIT_USAGE, "with --public-key no file is written: leave --file out");
+        return cli_fail(EXIT_USAGE,
+                        "--file cannot be used with --public-key, because no file is written");
     return change(cli, call, NULL);
 }
 
 static int add_run(cli_t *cli) {
     if (strcmp(cli->arguments[0], WEB_USER) == 0)
-        cli_fail(EXIT_OK, "warning: a node with --http shows to all what this user may read");
+        cli_fail(EXIT_OK, "warning: the web UI (--http) shows everything that this user can read "
+                          "to anyone who reaches it");
     if (flag_value(cli, "public-key"))
         return elsewhere_change(cli, drax_user_add);
     return file_print(cli, credentials_give(cli, drax_user_add, file_path(cli, "").text));
@@ -305,6 +316,7 @@ static int rekey_run(cli_t *cli) {
     if (code != EXIT_OK)
         return code;
     if ((rename(file.text, old.text) != 0 && errno != ENOENT) || rename(fresh.text, file.text) != 0)
-        return cli_fail(EXIT_IO, "the new credentials stay in %s: %s", fresh.text, strerror(errno));
+        return cli_fail(EXIT_IO, "the new credentials remain in %s: %s", fresh.text,
+                        strerror(errno));
     return file_print(cli, EXIT_OK);
 }

@@ -15,14 +15,15 @@ const command_t commands_watch[] = {
     {"watch",
      "KEY | --tree DIR [--from REV] [--prefix]",
      "Prints every change of a key or directory",
-     "Prints what is there, with the type current, then each change as it comes, with\n"
-     "the type put, delete or expire, until SIGINT. A line is type, index, key, value,\n"
-     "with tabs between. Should the node be lost before all that is there is printed,\n"
-     "a line of the type restart says that the lines before it no longer count.\n"
+     "Prints the existing keys with the type current. Then prints each change with the\n"
+     "type put, delete or expire, until SIGINT. Each line has these tab-separated\n"
+     "fields: type, index, key and value. If the connection to the node is lost while\n"
+     "the existing keys are being printed, a line with the type restart tells you to\n"
+     "discard the lines before it.\n"
      "\n"
      "  --tree       watch every key under a directory\n"
      "  --prefix     watch every key that begins with KEY\n"
-     "  --from REV   begin with the changes of this revision instead\n",
+     "  --from REV   start with the changes of this revision, not the existing keys\n",
      1,
      1,
      {{"tree", FLAG_SWITCH}, {"from", FLAG_NUMBER}, {"prefix", FLAG_SWITCH}},
@@ -77,10 +78,10 @@ static bool event_json_print(const drax_watch_t *watch, const drax_event_t *even
 
 static void watch_lost(follow_t *self, drax_watch_t *watch, int error) {
     if (error == DRAX_ERR_COMPACTED)
-        follow_end(self,
-                   cli_fail(EXIT_NOT,
-                            "COMPACTED: the changes before revision %" PRIu64 " are no longer kept",
-                            drax_watch_compacted(watch)));
+        follow_end(self, cli_fail(EXIT_NOT,
+                                  "COMPACTED: the changes before revision %" PRIu64
+                                  " are no longer retained",
+                                  drax_watch_compacted(watch)));
     else if (error == DRAX_ERR_PERMISSION_DENIED)
         follow_end(self, cli_call_fail(self->cli, error));
     else

@@ -58,11 +58,12 @@ static json_t *rescue_commands(const json_t *status) {
 }
 
 static void rescue_tell(doctor_t *self, const json_t *member) {
-    json_t *finding = doctor_find(
-        self, "rescue", member,
-        "only if the other homes are lost for good: of the nodes that answer, this one has the "
-        "newest log. Stop all nodes and run the following there, as root. Then start it as before, "
-        "and the others with empty homes and --peer");
+    json_t *finding =
+        doctor_find(self, "rescue", member,
+                    "do this only if the data of the other nodes is permanently lost. Of the nodes "
+                    "that respond, this one has the newest log. Stop all nodes and run the "
+                    "following commands on this node as root. Then start it as before, and start "
+                    "the others with empty data directories and --peer");
     if (json_object_set_new(finding, "commands", rescue_commands(survey_field(member, "status"))))
         self->incomplete = true;
 }
@@ -71,8 +72,8 @@ static void backup_judge(doctor_t *self) {
     long long age_h = (self->now_s - survey_number(self->backup, "time")) / 3600;
     if (self->backup && age_h >= BACKUP_STALE_H)
         doctor_find(self, "backup", NULL,
-                    "the last backup is %lld hours old (%s on %s). See why with journalctl -u "
-                    "drax-backup, or run drax-cli backup DIR",
+                    "the last backup is %lld hours old (%s on %s). Check journalctl -u drax-backup "
+                    "for the cause, or run drax-cli backup DIR",
                     age_h, survey_text(self->backup, "file"), survey_text(self->backup, "host"));
 }
 
@@ -84,26 +85,26 @@ void doctor_judge(doctor_t *self) {
         doctor_find(self, "problem", NULL, "%s", survey_text(self->report, "status.problem"));
     else if (lost)
         doctor_find(self, "majority", NULL,
-                    "nothing can be written: that takes %zu of %zu voters. Bring those back that "
-                    "are named below",
+                    "the cluster has lost quorum and cannot accept writes: it needs %zu of %zu "
+                    "voters. Bring back the members listed below",
                     tally.voters / 2 + 1, tally.voters);
     else if (!tally.led)
         doctor_find(self, "leader", NULL,
-                    "nothing can be written: no leader is elected. Mend what is named below, and "
-                    "read the nodes' logs");
+                    "the cluster has no leader and cannot accept writes. Fix the problems listed "
+                    "below, and check the nodes' logs");
     for (size_t i = 0; (member = doctor_member(self->report, i)); i++)
         doctor_member_judge(self, member);
     for (size_t i = 0; (member = doctor_member(self->report, i)); i++)
         doctor_pools_judge(self, member);
     if (tally.voters && tally.voters % 2 == 0)
         doctor_find(self, "voters", NULL,
-                    "an even number: %zu voters survive no more failures than %zu. Add a node, or "
-                    "remove one with drax-cli member remove ID",
+                    "the number of voters is even: %zu voters tolerate no more failures than %zu. "
+                    "Add a node, or remove one with drax-cli member remove ID",
                     tally.voters, tally.voters - 1);
     if (tally.led && tally.upgrade_due)
         doctor_find(self, "level", NULL,
-                    "all nodes run the new release. Once the old one need not come back: drax-cli "
-                    "upgrade finish");
+                    "all nodes run the new release, but its new features are still off. When you "
+                    "are sure that you will not downgrade, run drax-cli upgrade finish");
     backup_judge(self);
     if (lost && tally.newest)
         rescue_tell(self, tally.newest);

@@ -33,20 +33,21 @@ static bool reached_by_any(const doctor_t *self, const json_t *member) {
 static void silence_judge(doctor_t *self, const json_t *member) {
     if (survey_is(member, "error", "PERMISSION_DENIED"))
         doctor_find(self, "key", member,
-                    "its keys do not fit. Give it the key file of the other nodes, and restart it");
+                    "authentication with the node failed. Give it the same cluster secret file as "
+                    "the other nodes, and restart it");
     else if (survey_is(member, "error", drax_error_name(DRAX_ERR_IN_USE)))
         doctor_find(self, "home", member,
-                    "another node answers there: member %lld has lost its home. Mount its disk, or "
-                    "let the new node join with --peer",
+                    "a different node responds at this address, so member %lld has lost its data "
+                    "directory. Mount its disk, or let the new node join with --peer",
                     survey_number(member, "id"));
     else if (reached_by_any(self, member))
         doctor_find(self, "port", member,
-                    "it runs, but does not answer at this port. Open the port and check "
-                    "--advertise; else the node hangs: read its log");
+                    "the node is running but does not respond on this port. Open the port and "
+                    "check --advertise. If both are correct, the node may be hung: check its log");
     else
         doctor_find(self, "down", member,
-                    "it does not answer. Start it, and open its two ports; if it is gone for good: "
-                    "drax-cli member remove %lld",
+                    "the node does not respond. Start it, and open its client and raft ports. If "
+                    "it is permanently lost, run drax-cli member remove %lld",
                     survey_number(member, "id"));
 }
 
@@ -58,7 +59,8 @@ static void ports_judge(doctor_t *self, const json_t *member) {
             doctor_find(self, "port", member,
                         "%s cannot connect to its raft port %s. Open that port, and check %s",
                         survey_text(other, "addr"), survey_text(member, "raft_addr"),
-                        keys ? "that both have the same key file" : "--raft-advertise");
+                        keys ? "that both nodes have the same cluster secret file"
+                             : "--raft-advertise");
     }
 }
 
@@ -69,8 +71,8 @@ static void words_judge(doctor_t *self, const json_t *member) {
         doctor_find(self, "problem", member, "%s", survey_text(member, "status.problem"));
     if (survey_is(member, "status.loss", "known"))
         doctor_find(self, "loss", member,
-                    "its disk lost what it had synced. A leader sends that again; if none can, its "
-                    "log says what to give draxd accept-loss");
+                    "its disk lost data that had been synced. The leader sends that data again. If "
+                    "no leader can, the node's log shows how to run draxd accept-loss");
     if (survey_field(member, "status.warning"))
         doctor_find(self, "plain", member, "%s", survey_text(member, "status.warning"));
 }
@@ -80,8 +82,8 @@ static void repair_judge(doctor_t *self, const json_t *member) {
     long long ago_s = survey_number(member, "status.vitals.time_ms") / 1000 - repaired_s;
     if (repaired_s && ago_s < REPAIR_RECENT_S)
         doctor_find(self, "repaired", member,
-                    "it found damaged data on its disk and repaired it %lld minutes ago. Its log "
-                    "names the damage. Test the disk, and replace it if this happens again",
+                    "the node found damaged data on its disk and repaired it %lld minutes ago. Its "
+                    "log has the details. Test the disk, and replace it if this happens again",
                     ago_s / 60);
 }
 
@@ -105,12 +107,12 @@ static void space_judge(doctor_t *self, const json_t *member) {
     bool over_quota = quota_judge(self, member);
     if (survey_number(member, "status.no_space") && !over_quota)
         doctor_find(self, "space", member,
-                    "its disk is full. Delete keys, or make space outside of its home: it goes on "
-                    "by itself");
+                    "its disk is full. Delete keys, or free space outside the data directory. The "
+                    "node then resumes automatically");
     else if (left < size / FREE_LEAST_PARTS && left < FREE_ENOUGH_BYTES)
         doctor_find(self, "space", member,
-                    "its disk is nearly full: %lld MB of %lld are free. Make space outside of its "
-                    "home",
+                    "its disk is nearly full: %lld MB of %lld are free. Free space outside the "
+                    "data directory",
                     left / 1000000, size / 1000000);
 }
 
@@ -118,13 +120,13 @@ static void machine_judge(doctor_t *self, const json_t *member) {
     const json_t *vitals = survey_field(member, "status.vitals");
     if (survey_number(vitals, "sync_us") > SYNC_SLOW_US)
         doctor_find(self, "disk", member,
-                    "its disk is slow: a sync takes %lld ms. Put its home on an SSD that nothing "
-                    "else keeps busy",
+                    "its disk is slow: a sync takes %lld ms. Move the data directory to an SSD "
+                    "that has no other load",
                     survey_number(vitals, "sync_us") / 1000);
     if (survey_number(vitals, "memory_percent") > MEMORY_HIGH_PERCENT)
         doctor_find(self, "memory", member,
-                    "one of its processes has %lld%% of the memory at which it is restarted. Raise "
-                    "the node's limit, or keep fewer keys",
+                    "one of its processes uses %lld%% of its memory limit, and is restarted if it "
+                    "exceeds the limit. Raise the node's memory limit, or store fewer keys",
                     survey_number(vitals, "memory_percent"));
 }
 
@@ -143,8 +145,8 @@ static void lag_judge(doctor_t *self, const json_t *member) {
     long long applied = survey_number(member, "status.applied");
     if (applied < commit_highest(self->before))
         doctor_find(self, "lag", member,
-                    "it lags %lld entries behind. Unless it has just come back, look at its disk "
-                    "and at its line to the leader",
+                    "the node is %lld entries behind. Unless it has just restarted or reconnected, "
+                    "check its disk and its network link to the leader",
                     commit_highest(self->report) - applied);
 }
 
@@ -172,8 +174,8 @@ static void clock_judge(doctor_t *self, const json_t *member) {
     }
     if (survey_field(member, "status.vitals") && 2 * differing > clocks)
         doctor_find(self, "clock", member,
-                    "its clock is %.0f s %s, and so are the times in its log and in history. Let "
-                    "NTP set it",
+                    "its clock is %.0f s %s, which makes the times in its log and in the key "
+                    "history wrong. Synchronize the clock with NTP",
                     (double) llabs(off_ms) / 1000, off_ms > 0 ? "ahead" : "behind");
 }
 
@@ -185,7 +187,7 @@ static void release_judge(doctor_t *self, const json_t *member) {
             newest = survey_text(other, "status.version");
     if (!survey_is(member, "status.version", newest))
         doctor_find(self, "release", member,
-                    "it runs the older release %s. Install %s there, and restart it",
+                    "the node runs the older release %s. Install %s there, and restart the node",
                     survey_text(member, "status.version"), newest);
 }
 
@@ -201,10 +203,11 @@ static void digest_judge(doctor_t *self, const json_t *member) {
         different += !equal;
     }
     if (different >= same)
-        doctor_find(self, "digest", member,
-                    "its state differs from another member's at entry %lld. A majority replaces it "
-                    "by itself; test the machine's memory and disk",
-                    survey_number(member, "status.applied"));
+        doctor_find(
+            self, "digest", member,
+            "its state differs from another member's at entry %lld. If a majority agrees on a "
+            "state, that state replaces it automatically. Test the machine's memory and disk",
+            survey_number(member, "status.applied"));
 }
 
 void doctor_member_judge(doctor_t *self, const json_t *member) {

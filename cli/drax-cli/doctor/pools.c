@@ -34,10 +34,11 @@ static void pool_find(doctor_t *self, const json_t *member, const json_t *pool) 
                     "leaks them; with authentication enabled, each user has its own share",
                     held, size, name);
     else if (strcmp(user, "@unknown") == 0)
-        doctor_find(self, "pool", member,
-                    "clients that have sent no request, or whose key no user has, hold %lld of its "
-                    "%lld %s. Find them by their addresses (ss -tn), and stop them",
-                    held, size, name);
+        doctor_find(
+            self, "pool", member,
+            "clients that have sent no request, or whose public key belongs to no user, hold %lld "
+            "of its %lld %s. Find them by their addresses (ss -tn), and stop them",
+            held, size, name);
     else if (user[0] == '@')
         doctor_find(self, "pool", member,
                     "the administrator %s holds %lld of its %lld %s and is refused more. Look for "

@@ -42,8 +42,10 @@ static size_t object_read(void *out, size_t room, void *hint) {
     int byte = self->value_bytes++ ? byte_take(self) : '{';
     (void) room;
     if (self->value_bytes >> 20 >= OBJECT_MIB_MOST)
-        return refuse(self, "an object of over %u MiB; jq -c '.kvs[]' cuts etcd's into lines",
-                      OBJECT_MIB_MOST);
+        return refuse(
+            self,
+            "an object is larger than %u MiB; split an etcd export into lines with jq -c '.kvs[]'",
+            OBJECT_MIB_MOST);
     *(char *) out = (char) byte;
     return byte != EOF;
 }
@@ -70,9 +72,9 @@ static void stranger_refuse(records_t *self, int byte) {
     for (size_t i = 1; i + 1 < sizeof head && (byte = byte_take(self)) > '\n'; i++)
         head[i] = (char) byte;
     if (strcmp(head, "DRAXSNAP") == 0)
-        refuse(self, "not JSON, but a snapshot: snapshot restore reads it");
+        refuse(self, "not JSON, but a snapshot; use snapshot restore");
     else if (strncmp(head, "\x1f\x8b", 2) == 0)
-        refuse(self, "not JSON, but compressed: pipe it through zcat");
+        refuse(self, "not JSON, but compressed data; pipe it through zcat");
     else
         refuse(self, "not JSON: an object begins with {, not with '%s'", head);
 }
@@ -90,10 +92,10 @@ static void error_tell(records_t *self, const json_error_t *error) {
 /* An empty list alone is most often the export of a prefix that was mistyped. */
 static void end_check(records_t *self) {
     if (self->in_array) {
-        refuse(self, "the file is cut off: its ] is missing");
+        refuse(self, "the file is cut off: the closing ] is missing");
     } else if (self->array_line && !self->value_bytes) {
         self->line = self->array_line;
-        refuse(self, "the list is empty: there is nothing in the file");
+        refuse(self, "the list is empty, so the file contains no keys");
     }
 }
 
@@ -136,7 +138,7 @@ static bool base64_take(records_t *self, const json_t *record, const char *name,
     const json_t *field = json_object_get(record, name);
     const char *text = !field || json_is_null(field) ? "" : json_string_value(field);
     *out = text ? format_base64_decode(text, json_string_length(field), size) : NULL;
-    return *out || refuse(self, "the %s is not in base64, as etcd and Consul write it", name);
+    return *out || refuse(self, "the %s is not base64, which etcd and Consul exports use", name);
 }
 
 static bool is_set(const json_t *number) {
@@ -147,15 +149,14 @@ static bool own_take(records_t *self, json_t *record, imported_t *out) {
     const json_t *ttl = json_object_get(record, "ttl_ms"), *field;
     const char *name;
     if (!json_object_get(record, "key") || !json_object_get(record, "value"))
-        return refuse(self,
-                      "not " RECORD_FORM "; of other objects jq -c 'to_entries[]' makes such");
+        return refuse(self, "not " RECORD_FORM "; convert other objects with jq -c 'to_entries[]'");
     json_object_foreach(record, name, field) {
         if (strcmp(name, "key") != 0 && strcmp(name, "value") != 0 && field != ttl &&
             strcmp(name, "index") != 0 && strcmp(name, "revision") != 0)
-            return refuse(self, "not " RECORD_FORM ": \"%s\" means nothing here", name);
+            return refuse(self, "not " RECORD_FORM ": unknown field \"%s\"", name);
     }
     if (ttl && (!records_number(ttl, &out->ttl_ms) || !out->ttl_ms))
-        return refuse(self, "ttl_ms is a whole number from 1 on");
+        return refuse(self, "ttl_ms must be a positive integer");
     return bytes_take(self, record, "key", &out->key, &out->key_size) &&
            bytes_take(self, record, "value", &out->value, &out->value_size);
 }
@@ -165,7 +166,7 @@ static bool record_take(records_t *self, json_t *record, imported_t *out) {
     const json_t *flags = json_object_get(record, api ? "Flags" : "flags");
     if (json_object_get(record, "mod_revision") || json_object_get(self->answer, "kvs")) {
         if (!json_object_get(record, "key"))
-            return refuse(self, "a record of etcd's without a key");
+            return refuse(self, "an etcd record has no key");
         self->leased += is_set(json_object_get(record, "lease"));
         return base64_take(self, record, "key", &out->key, &out->key_size) &&
                base64_take(self, record, "value", &out->value, &out->value_size);
