@@ -69,8 +69,8 @@ static bool names_wait(void) {
     static bool told;
     struct pollfd signals = {.fd = process_signals(0), .events = POLLIN};
     if (!told)
-        log_warning(&log, "none of --peer is this machine, as far as names and networks tell now: "
-                          "waiting (--addr says where to listen)");
+        log_warning(&log, "waiting: no --peer entry resolves to an address of this machine yet "
+                          "(use --addr to choose where to listen)");
     told = true;
     bool stopped = poll(&signals, 1, NAMES_RETRY_MS) > 0;
     close(signals.fd);

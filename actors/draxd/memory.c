@@ -50,7 +50,8 @@ void memory_turn(memory_t *self, uint64_t now_ms) {
     uint64_t present = self->present = touched();
     uint64_t most = self->most + self->lent;
     if (present > most) {
-        log_error(self->log, "this process has %llu MiB of memory, and may have %llu: it ends",
+        log_error(self->log,
+                  "this process uses %llu MiB of memory, but its limit is %llu MiB, so it ends",
                   (unsigned long long) (present >> 20), (unsigned long long) (most >> 20));
         _exit(EXIT_SOFTWARE); /* without waiting for anybody: more comes in meanwhile */
     }

@@ -21,7 +21,7 @@ int process_home(const settings_t *settings, const log_t *log) {
         return EXIT_CANTCREAT;
     }
     if (chdir(settings->home) != 0) {
-        log_error(log, "cannot use the home %s: %s", settings->home, strerror(errno));
+        log_error(log, "cannot use the data directory %s: %s", settings->home, strerror(errno));
         return EXIT_CANTCREAT;
     }
     return 0;

@@ -155,7 +155,7 @@ int run_actor(actor_t actor, settings_t *settings, const log_t *log) {
     void *context = self.signal_fd < 0 ? NULL : life_context_new();
     bool guards = settings->key[0] && actor != ACTOR_STORAGE;
     if (!context || (guards && zap_new(&self.zap, context) != 0)) {
-        log_error(log, "cannot start: no descriptor or memory left");
+        log_error(log, "cannot start: out of file descriptors or memory");
         return EXIT_SOFTWARE;
     }
     int rc = run_life(&self, actor, context, log);

@@ -168,7 +168,7 @@ int threads_run(settings_t *settings, const log_t *log) {
     if (code)
         return code;
     if (!threads_open(&self) || !strands_start(&self) || loop_run(self.loop) != LOOP_DONE) {
-        log_error(log, "cannot go on: no descriptor, thread or memory left");
+        log_error(log, "cannot go on: out of file descriptors, threads or memory");
         _exit(EXIT_SOFTWARE); /* threads may be running */
     }
     threads_close(&self);

@@ -71,7 +71,7 @@ static bool response_send(gateway_actor_t *self, account_t *account, envelope_t 
     int rc = gateway_send(self, account, envelope, &self->response);
     if (rc == DRAX_ETOOLARGE && self->now_ms >= self->dropped_ms) {
         self->dropped_ms = self->now_ms + GATEWAY_WARN_MS;
-        log_warning(self->log, "a client does not read its answers: some are dropped user=%s",
+        log_warning(self->log, "a client is not reading its responses, so some are dropped user=%s",
                     shares_find(self->shares, &envelope->sender)->name);
     }
     if (rc == DRAX_ETOOLARGE && size > GATEWAY_SMALL_BYTES && envelope->method != METHOD_UNKNOWN)
@@ -129,8 +129,8 @@ void gateway_fail(gateway_actor_t *self, uint64_t token, rpc_code_t code, const 
 const char *gateway_unreached(const gateway_actor_t *self) {
     const message_raft_status_t *raft = &self->raft;
     if (raft->leader)
-        return "too busy: it was not served in time";
-    return raft->problem[0] ? raft->problem : "no leader with a majority was reached in time";
+        return "the node is too busy and did not serve the request in time";
+    return raft->problem[0] ? raft->problem : "no leader with a quorum was reached in time";
 }
 
 void gateway_client_gone(gateway_actor_t *self, account_t *account) {

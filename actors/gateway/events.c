@@ -325,7 +325,8 @@ void gateway_history_first(gateway_actor_t *self, uint64_t first) {
 
 /* Those that ask are refused by storage. The others would stay until their client has read. */
 void gateway_events_strangers_end(gateway_actor_t *self) {
-    static const char why[] = "no user has the key of this connection any more";
+    static const char why[] =
+        "the credentials of this connection were revoked: no user has the key any more";
     watch_t *next;
     for (watch_t *watch = watches_first(self->watch.table); watch; watch = next) {
         next = watches_next(self->watch.table, watch);

@@ -144,7 +144,8 @@ static void roll_here_heard(gateway_actor_t *self, uint64_t waiter) {
     for (lock_item_t *item = waits_of_waiter(self->locks.waits, waiter); item; item = next) {
         next = waits_of_waiter_next(item);
         if (item->gone_ms)
-            gateway_fail(self, item->token, RPC_TIMEOUT, "it waits on another connection");
+            gateway_fail(self, item->token, RPC_TIMEOUT,
+                         "the lock request is now waiting on another connection");
     }
 }
 
@@ -179,7 +180,7 @@ static void waiter_answer(gateway_actor_t *self, uint64_t waiter, slice_t outcom
         if (outcome.size)
             gateway_answer(self, item->token, outcome);
         else /* it was granted, or cancelled, and that was told while storage did not live */
-            gateway_fail(self, item->token, RPC_TIMEOUT, "the lock is not waited for any more");
+            gateway_fail(self, item->token, RPC_TIMEOUT, "the lock request is no longer waiting");
     }
 }
 

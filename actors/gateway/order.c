@@ -143,7 +143,8 @@ static bool item_advance(gateway_actor_t *self, waiting_t *item) {
         return true;
     }
     if (pending->share->removed) {
-        gateway_fail(self, item->token, RPC_UNAVAILABLE, "the user was removed meanwhile");
+        gateway_fail(self, item->token, RPC_UNAVAILABLE,
+                     "the user was removed while the request was waiting");
         return true;
     }
     if (item->deletion && gateway_weigh_waits(self, &item->weighing, pending))

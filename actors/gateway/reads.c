@@ -55,7 +55,8 @@ static void reads_expire(gateway_actor_t *self, uint64_t now_ms) {
          pending && now_ms >= pending->deadline_ms; pending = pendings_oldest(self->pendings)) {
         uint64_t token = pendings_token(self->pendings, pending);
         if (pending->kind == PENDING_ADMIN)
-            gateway_fail(self, token, RPC_TIMEOUT, "no result in time; it may still come about");
+            gateway_fail(self, token, RPC_TIMEOUT,
+                         "no result in time; the request may still take effect");
         else if (pending->kind == PENDING_LOCAL)
             gateway_local_answer(self, token);
         else

@@ -13,13 +13,14 @@ const rpc_error_t *gateway_objection(const gateway_actor_t *self, const request_
     static const rpc_error_t keys_on = {RPC_UNAVAILABLE, RPC_KEYS_ON_TEXT};
     static const rpc_error_t starts = {RPC_UNAVAILABLE, "the node is starting"};
     static const rpc_error_t no_key = {
+        RPC_INVALID_ARGUMENT, "this node has no cluster secret file: create one with drax-cli key "
+                              "new FILE, and start all nodes with --key FILE"};
+    static const rpc_error_t old = {
         RPC_INVALID_ARGUMENT,
-        "this node has no key: make one with drax-cli key new FILE, and give all nodes --key FILE"};
-    static const rpc_error_t old = {RPC_INVALID_ARGUMENT,
-                                    "users and keys wait for drax-cli upgrade finish"};
+        "users and authentication are available only after drax-cli upgrade finish"};
     static const rpc_error_t early = {
         RPC_INVALID_ARGUMENT,
-        "a txn that writes takes the option count only after drax-cli upgrade finish"};
+        "a txn that writes accepts the option count only after drax-cli upgrade finish"};
     const gateway_keys_t *keys = self->options.keys;
     const sender_t *sender = &request->sender;
     method_t method = request->method;

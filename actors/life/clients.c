@@ -96,7 +96,8 @@ int clients_new(clients_t **out, void *context, const char *address, char *detai
     self->socket = zmq_socket(context, ZMQ_ROUTER);
     int rc = self->socket ? options_set(self->socket, address) : DRAX_EIO;
     if (rc)
-        snprintf(detail, detail_size, "cannot make a socket for clients: %s", zmq_strerror(errno));
+        snprintf(detail, detail_size, "cannot create a socket for clients: %s",
+                 zmq_strerror(errno));
     else if (address)
         rc = tcp_bind(self->socket, address, detail, detail_size);
     if (rc) {
@@ -119,7 +120,7 @@ int clients_new_keyed(clients_t **out, void *context, const char *address, zap_t
                    option_set(socket, ZMQ_HANDSHAKE_IVL, CLIENTS_KEYED_HANDSHAKE_MS) == 0 &&
                    zap_clients_guard(zap, socket, &keys->server.items[0]) == 0;
     if (!guarded)
-        snprintf(detail, detail_size, "cannot use keys: %s", zmq_strerror(errno));
+        snprintf(detail, detail_size, "cannot enable encryption: %s", zmq_strerror(errno));
     rc = guarded ? tcp_bind(socket, address, detail, detail_size) : DRAX_EIO;
     if (rc)
         clients_destroy(out);

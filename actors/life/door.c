@@ -142,15 +142,15 @@ static void waiting_dismiss(door_t *self) {
 
 static void change_tell(door_t *self, uint64_t now_ms) {
     if (self->warned)
-        log_info(self->log, "new connections are taken again");
+        log_info(self->log, "accepting new connections again");
     self->warned = self->shut && now_ms >= self->warn_ms;
     if (!self->warned)
         return;
     self->warn_ms = now_ms + DOOR_WARN_MS;
-    log_warning(self->log, "%s: no new connections are taken",
+    log_warning(self->log, "%s: not accepting new connections",
                 door_descriptors(self) < descriptors_end()
                     ? "the memory limit allows no more connections"
-                    : "few descriptors are left");
+                    : "few file descriptors are left");
 }
 
 void door_turn(door_t *self, uint64_t now_ms) {

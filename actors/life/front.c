@@ -107,13 +107,13 @@ static void plain_warn(front_t *self) {
     bool off = guard_off(self->guard);
     if (self->guard->on || self->options->unbound || (address_loopback(open) && !off))
         return;
-    snprintf(
-        self->warning, sizeof self->warning,
-        "%s is plain: whoever reaches it can read, change and delete everything. %s "
-        "(SECURITY.md)",
-        address_loopback(open) ? settings->addr : open,
-        off ? "Once all nodes have --key, say drax-cli key on"
-            : "Give all nodes --key FILE, from drax-cli key new FILE, then say drax-cli key on");
+    snprintf(self->warning, sizeof self->warning,
+             "%s is unencrypted and has no authentication: anyone who can reach it can read, "
+             "change and delete everything. %s (see SECURITY.md)",
+             address_loopback(open) ? settings->addr : open,
+             off ? "When all nodes have --key, run drax-cli key on"
+                 : "Run drax-cli key new FILE, start all nodes with --key FILE, then run drax-cli "
+                   "key on");
     log_warning(self->options->log, "%s", self->warning);
 }
 

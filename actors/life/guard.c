@@ -23,14 +23,15 @@ void guard_reload(guard_t *self) {
     if (!self->keys.node.count)
         return;
     if (keys_load(&keys, self->settings->key, detail, sizeof detail) != 0) {
-        log_error(self->log, "the keys stay as they are: %s", detail);
+        log_error(self->log,
+                  "cannot reload the cluster secrets, so the current ones stay in use: %s", detail);
         return;
     }
     const pair_t *serves = &self->keys.server.items[0];
     self->node_changes += self->on && memcmp(&keys.node, &self->keys.node, sizeof keys.node) != 0;
     self->server_changes += self->on && memcmp(keys.server.items, serves, sizeof *serves) != 0;
     self->keys = keys;
-    log_info(self->log, "keys read again node=%.8s server=%.8s pairs=%zu",
+    log_info(self->log, "cluster secrets reloaded node=%.8s server=%.8s pairs=%zu",
              curve_hex(&keys.node.items[0].public_key).text, curve_hex(&serves->public_key).text,
              keys.node.count + keys.server.count);
 }
@@ -39,7 +40,7 @@ static void on_set(guard_t *self) {
     self->on = true;
     self->node_changes++;
     self->server_changes++;
-    log_info(self->log, "keys are on");
+    log_info(self->log, "encryption and authentication are enabled");
 }
 
 int guard_switch(guard_t *self, bool at_once) {
@@ -48,7 +49,8 @@ int guard_switch(guard_t *self, bool at_once) {
         return 0;
     int rc = home_keyed(home) ? 0 : home_keyed_save(home);
     if (!self->keys.node.count) {
-        log_error(self->log, "the cluster has keys on: start this node with --key FILE");
+        log_error(self->log,
+                  "the cluster requires authentication: start this node with --key FILE");
         return DRAX_ECONFIG;
     }
     if (rc == 0 && at_once)

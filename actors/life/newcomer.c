@@ -121,8 +121,8 @@ static bool majority_gone(newcomer_t *self, const rpc_node_t *node) {
     if (2 * gone < config_voters(&node->members) || !gone)
         return false;
     say(self,
-        "cluster %llu has lost its majority: the homes of %s are empty; mount their disks, or see "
-        "OPERATING.md, \"A majority lost for good\"",
+        "cluster %llu has lost quorum: the data directories of %s are empty; mount their disks, or "
+        "see RECOVERY.md",
         (unsigned long long) node->cluster, names);
     return true;
 }
@@ -161,13 +161,14 @@ static bool addresses_meet(const member_t *a, const member_t *b) {
 static bool list_differs(newcomer_t *self, size_t peer) {
     const rpc_node_t *node = &self->peers[peer].node;
     if (!node->lists) {
-        say(self, "waiting: %s runs release 0.1.0, which founds no cluster by a list",
+        say(self,
+            "waiting: %s runs release 0.1.0, which cannot bootstrap a cluster from a --peer list",
             name_of(self, peer));
         return true;
     }
     if (strcmp(node->peers, self->list) != 0) {
-        say(self, "waiting: %s has another list, %s; this node has %s", name_of(self, peer),
-            node->peers[0] ? node->peers : "none", self->list);
+        say(self, "waiting: %s has a different --peer list, %s; this node has %s",
+            name_of(self, peer), node->peers[0] ? node->peers : "none", self->list);
         return true;
     }
     for (size_t i = 0; i < peer; i++) {
@@ -193,7 +194,9 @@ static bool list_agrees(newcomer_t *self) {
                                       used ? "," : "", name_of(self, i));
     }
     if (used)
-        say(self, "waiting for %s: no other node has a cluster, and to found one all must be there",
+        say(self,
+            "waiting for %s: no other node is in a cluster yet, and all nodes must be up to "
+            "bootstrap one",
             missing);
     return there == self->settings->peer_count;
 }
@@ -244,13 +247,13 @@ static void founding_turn(newcomer_t *self, uint64_t id) {
         return;
     if (all_silent(self))
         say(self,
-            "waiting: no answer from --peer %s: is a node running there, is that its --addr and "
-            "not its raft port, and is the port open?",
+            "waiting: no answer from --peer %s: check that a node is running there, that this is "
+            "its --addr and not its raft port, and that the port is open",
             self->list);
     else if (own == self->settings->peer_count)
         say(self,
-            "waiting: no node of %s has a cluster; to found one, each needs the same list with "
-            "all of them in it",
+            "waiting: no node of %s is in a cluster; to bootstrap one, give every node the same "
+            "--peer list, which includes all of them",
             self->list);
     else if (list_agrees(self) && own == 0)
         found(self, id);
@@ -298,7 +301,7 @@ bool newcomer_ask(newcomer_t *self, size_t peer, buffer_t *request) {
     asked->msgid = ++self->msgid;
     asked->adds = raft_actor_wants_join(self->raft, &id) && adds_next(self, peer);
     if (asked->adds) {
-        log_debug(self->log, "asking to be let into the cluster peer=%s", name_of(self, peer));
+        log_debug(self->log, "asking to join the cluster peer=%s", name_of(self, peer));
         self->door = (peer + 1) % settings->peer_count;
         rpc_member_add(request, asked->msgid, id, settings->advertise, settings->raft_advertise);
     } else {
@@ -339,7 +342,7 @@ bool newcomer_hear(newcomer_t *self, size_t peer, slice_t payload) {
     if (rc == 0)
         raft_actor_joined(self->raft, cluster, &members);
     else if (!self->stuck)
-        say(self, "not let into the cluster yet: %s", text[0] ? text : error_text(rc));
+        say(self, "cannot join the cluster yet: %s", text[0] ? text : error_text(rc));
     return true;
 }
 

@@ -28,11 +28,10 @@ static void other_cluster(reunion_t *self, size_t peer, uint64_t own, uint64_t o
     if (self->warned == other)
         return;
     self->warned = other;
-    log_warning(
-        self->log,
-        "this node is of cluster %llu and stays there, but --peer %s is of cluster %llu: to "
-        "join that one, begin with an empty home",
-        (unsigned long long) own, self->settings->peers[peer], (unsigned long long) other);
+    log_warning(self->log,
+                "this node stays in cluster %llu, although --peer %s is in cluster %llu: to join "
+                "that cluster, start with an empty data directory",
+                (unsigned long long) own, self->settings->peers[peer], (unsigned long long) other);
 }
 
 bool reunion_hear(reunion_t *self, size_t peer, slice_t payload, uint64_t now_ms) {

@@ -374,7 +374,7 @@ static void threads_start(drax_node_t *self) {
         part->has_thread = thread_start(&part->thread, part_main, part);
         if (!part->has_thread) {
             part->state = PART_ENDED;
-            node_fail(self, DRAX_ERR_SYSTEM, "no thread to be had");
+            node_fail(self, DRAX_ERR_SYSTEM, "cannot create a thread");
         }
     }
     pthread_mutex_unlock(&self->lock);

@@ -9,14 +9,14 @@ static void span_turn(storage_actor_t *self, audit_span_t *span, const char *wha
     if (self->now_ms < span->end_ms)
         return;
     if (span->left_out)
-        log_warning(self->log, "%llu more %s were left out", (unsigned long long) span->left_out,
+        log_warning(self->log, "%llu more %s were not logged", (unsigned long long) span->left_out,
                     what);
     *span = (audit_span_t){.end_ms = self->now_ms + AUDIT_SPAN_MS};
 }
 
 void storage_audit_turn(storage_actor_t *self) {
     span_turn(self, &self->refusals, "refusals");
-    span_turn(self, &self->deeds, "deeds of administrators");
+    span_turn(self, &self->deeds, "administrative actions");
 }
 
 static bool has_room(audit_span_t *span, uint64_t most) {

@@ -41,10 +41,11 @@ int storage_backup_answer(storage_actor_t *self, const request_t *request, uint6
         return 0;
     case DRAX_ENOTFOUND:
         rpc_failure(out, RPC_INVALID_ARGUMENT,
-                    "no such snapshot; it was begun at another node, or is no longer kept");
+                    "no such snapshot; it was started on another node, or has expired");
         return 0;
     case DRAX_EINVAL:
-        rpc_failure(out, RPC_INVALID_ARGUMENT, "the chunks of a snapshot come in order, from 0");
+        rpc_failure(out, RPC_INVALID_ARGUMENT,
+                    "request the chunks of a snapshot in order, starting at 0");
         return 0;
     case DRAX_EUNSOUND:
         rpc_failure(out, RPC_UNAVAILABLE, "this node's state is damaged; ask another node");

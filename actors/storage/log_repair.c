@@ -17,7 +17,7 @@ int storage_log_open(storage_actor_t *self, char *detail, size_t detail_size) {
     int rc = journal_open(&self->journal, self->options.fs, path, &options, detail, detail_size);
     if (rc != DRAX_ECORRUPT)
         return rc;
-    log_warning(self->log, "the journal is damaged: %s", detail);
+    log_warning(self->log, "the write-ahead log is damaged: %s", detail);
     options.salvage = self->options.salvage;
     options.repair = self->damage.log_damaged = !options.salvage;
     options.reached = storage_state_reached(self, &options.reached_term);
@@ -65,5 +65,5 @@ void storage_log_repair_turn(storage_actor_t *self) {
     if (state_config(self->state)->count > 1) /* else what was cut off may be the only copy */
         (void) journal_damaged_remove(self->journal);
     self->damage.log_damaged = false;
-    storage_repaired(self, "the journal is whole again");
+    storage_repaired(self, "the write-ahead log was repaired");
 }

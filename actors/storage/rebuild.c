@@ -110,11 +110,12 @@ static int copy_report(storage_actor_t *self, const state_rebuilt_t *copy) {
     self->damage.rebuilt = true;
     if (copy->whole) {
         directory_remove(self, damaged);
-        log_warning(self->log, "the state was rebuilt from its own records, and lacks nothing");
+        log_warning(self->log, "the state was rebuilt from its own records, and no data was lost");
         storage_state_repaired(self, "the state was rebuilt");
         return 0;
     }
-    log_warning(self->log, "the state was rebuilt without what cannot be read keys_lost=%llu",
+    log_warning(self->log,
+                "the state was rebuilt without the records that cannot be read keys_lost=%llu",
                 (unsigned long long) copy->keys_lost);
     (void) storage_damage_note(self, HOME_STEP_NONE);
     return self->options.salvage ? 0 : storage_lost_load(self, damaged);

@@ -67,7 +67,8 @@ int storage_state_open(storage_actor_t *self, bool create, char *detail, size_t 
 
 /* What the state has is all there is. */
 static int state_alone(storage_actor_t *self) {
-    log_warning(self->log, "the journal does not go on from the state, which ends at %llu",
+    log_warning(self->log,
+                "the write-ahead log does not continue from the state, which ends at %llu",
                 (unsigned long long) state_applied(self->state));
     return journal_reset(self->journal, state_applied(self->state),
                          state_applied_term(self->state));
@@ -82,7 +83,7 @@ static int state_check(storage_actor_t *self, sentence_t detail) {
         if (self->options.salvage && applied)
             return state_alone(self);
         (void) snprintf(detail.text, detail.size,
-                        "the state ends at %llu and the journal begins at %llu",
+                        "the state ends at %llu and the write-ahead log begins at %llu",
                         (unsigned long long) applied, (unsigned long long) first);
         return DRAX_ECOMPACTED;
     }
@@ -94,15 +95,17 @@ static int state_check(storage_actor_t *self, sentence_t detail) {
         return journal_reset(self->journal, applied, term);
     }
     if (last && storage_loss_possible(self)) {
-        log_warning(self->log, "the journal has lost its end: it goes on from the state at %llu",
-                    (unsigned long long) applied);
+        log_warning(
+            self->log,
+            "the write-ahead log has lost its last entries: continuing from the state at %llu",
+            (unsigned long long) applied);
         return journal_reset(self->journal, applied, term);
     }
     if (self->options.salvage)
         return state_alone(self);
     (void) snprintf(detail.text, detail.size,
-                    "the journal ends at %llu (term %llu at the state's index) but the state is at "
-                    "%llu of term %llu: the journal has lost entries",
+                    "the write-ahead log ends at %llu (term %llu at the state's index) but the "
+                    "state is at %llu of term %llu: the log has lost entries",
                     (unsigned long long) last,
                     (unsigned long long) journal_term_at(self->journal, applied),
                     (unsigned long long) applied, (unsigned long long) term);
@@ -121,8 +124,8 @@ static int state_cut(storage_actor_t *self, sentence_t detail) {
     if (rc)
         return rc;
     if (!storage_loss_possible(self)) /* after a power loss it is no fault of the disk */
-        storage_repaired(self, "the state's last flushes are made again from the journal");
-    log_warning(self->log, "the state was damaged: it goes on from an earlier flush index=%llu",
+        storage_repaired(self, "the state's last flushes are rebuilt from the write-ahead log");
+    log_warning(self->log, "the state was damaged: continuing from an earlier flush index=%llu",
                 (unsigned long long) state_applied(self->state));
     return 0;
 }
@@ -155,7 +158,7 @@ static int state_renew(storage_actor_t *self, sentence_t detail) {
         return rc;
     self->damage.rebuilt = true;
     storage_state_repaired(self, "the state was replaced");
-    log_warning(self->log, "the state could not be used: it is made again from the journal");
+    log_warning(self->log, "the state is unusable: it is rebuilt from the write-ahead log");
     (void) fs->remove_tree(fs->self, path); /* again at the next start */
     return 0;
 }
@@ -171,10 +174,11 @@ static int state_await(storage_actor_t *self, const char *reason) {
         return rc;
     self->state_lost = true;
     (void) storage_damage_note(self, HOME_STEP_FOUND);
-    log_error(self->log,
-              "the state is lost (%s): waiting for the leader's; a node that was alone needs a "
-              "new home, of a saved snapshot: drax-cli snapshot restore FILE HOME",
-              reason);
+    log_error(
+        self->log,
+        "the state is lost (%s): waiting for a snapshot from the leader. In a single-node cluster, "
+        "restore a saved snapshot into a new data directory: drax-cli snapshot restore FILE HOME",
+        reason);
     return 0;
 }
 
@@ -194,16 +198,17 @@ static int history_check(storage_actor_t *self) {
     uint64_t first = journal_first_index(self->journal);
     if (state_history_index(self->state) >= first)
         return 0;
-    log_warning(self->log, "the journal lacks a part of the history: watches cannot go back to it");
+    log_warning(
+        self->log,
+        "the write-ahead log lacks part of the history: watches cannot start from those revisions");
     return state_history_forget(self->state, first);
 }
 
 void storage_state_differs(storage_actor_t *self, const message_digest_t *others) {
-    log_error(
-        self->log,
-        "the state differs from that of a majority at index=%llu: it is set aside, and theirs "
-        "takes its place",
-        (unsigned long long) others->index);
+    log_error(self->log,
+              "the state differs from that of a majority at index=%llu: it is set aside and "
+              "replaced with the majority's state",
+              (unsigned long long) others->index);
     int rc = home_differs_save(self->options.fs, self->home, self->current.number);
     self->fatal = rc ? rc : STORAGE_RESTART;
 }

@@ -116,10 +116,10 @@ static int home_read(const storage_options_t *options, taker_t *taker, salvaged_
     if (rc)
         return rc;
     if (self->state_lost) {
-        snprintf(
-            detail, detail_size,
-            "the state cannot be used, and the journal begins at entry %llu: it lacks the rest",
-            (unsigned long long) journal_first_index(self->journal));
+        snprintf(detail, detail_size,
+                 "the state is unusable and cannot be rebuilt, because the write-ahead log only "
+                 "begins at entry %llu",
+                 (unsigned long long) journal_first_index(self->journal));
         storage_actor_destroy(&self);
         return DRAX_ECORRUPT;
     }
@@ -149,6 +149,6 @@ int storage_salvage(const char *home, const log_t *log,
         int rc = home_read(&options, &taker, out, detail, detail_size);
         if (rc != STORAGE_RESTART)
             return rc;
-        log_warning(log, "the state cannot be read as a whole: it has to be made again");
+        log_warning(log, "parts of the state cannot be read, so it must be rebuilt");
     }
 }

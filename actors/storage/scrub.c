@@ -69,7 +69,7 @@ void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms) {
     if (rc == DRAX_EUNSOUND || rc == DRAX_ECORRUPT || rc == DRAX_EIO)
         storage_damage_found(self, rc);
     else if (rc)
-        log_error(self->log, "the state cannot be read as a whole: %s", error_text(rc));
+        log_error(self->log, "parts of the state cannot be read: %s", error_text(rc));
     else if (last)
         pass_judge(self);
     if (rc || last)

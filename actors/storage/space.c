@@ -160,11 +160,11 @@ static void disk_check(space_t *self, uint64_t unflushed_bytes) {
     bool low = self->surplus_bytes <= (self->disk_low ? unit_bytes(self) / 4 : 0);
     if (low && !self->disk_low)
         log_error(self->options->log,
-                  "no space left but the reserve: delete keys or make room on the volume "
+                  "no space left except the reserve: delete keys or free space on the volume "
                   "available_bytes=%llu reserve_bytes=%llu",
                   (unsigned long long) available, (unsigned long long) reserve);
     if (!low && self->disk_low)
-        log_info(self->options->log, "there is space beyond the reserve again");
+        log_info(self->options->log, "disk space is available again");
     self->disk_low = low;
 }
 

@@ -244,8 +244,8 @@ static int advertise_default(loading_t *self) {
     if (self->origins[SETTING_ADVERTISE] == ORIGIN_DEFAULT) {
         if (address_wildcard(settings->addr))
             return loading_fail(self, loading_code(self, SETTING_ADDR),
-                                "addr %s is every interface of this machine: set --advertise to "
-                                "the address that others connect to",
+                                "addr %s listens on every interface: set --advertise to the "
+                                "address that clients should connect to",
                                 settings->addr);
         strcpy(settings->advertise, settings->addr);
     }
@@ -258,8 +258,8 @@ static int advertise_default(loading_t *self) {
     if (address_with_port(settings->raft_advertise, settings->advertise,
                           address_port(settings->raft_addr)))
         return loading_fail(self, loading_code(self, SETTING_RAFT_ADDR),
-                            "raft-addr %s is every interface of this machine: set "
-                            "--raft-advertise",
+                            "raft-addr %s listens on every interface: set --raft-advertise to the "
+                            "address that peers should connect to",
                             settings->raft_addr);
     return 0;
 }

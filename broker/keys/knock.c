@@ -72,13 +72,15 @@ void knock_end(knock_t *self) {
 const char *knock_advice(knock_verdict_t verdict) {
     switch (verdict) {
     case KNOCK_KEYS_NEEDED:
-        return "takes keys: this node needs a copy of the cluster's key file, and --key FILE";
+        return "requires authentication: copy the cluster secret file to this node, and start it "
+               "with --key FILE";
     case KNOCK_KEYS_OFF:
-        return "has no keys on, and this node has: give both the same --key, and say drax-cli key "
-               "on there";
+        return "does not have authentication enabled, but this node does: give both the same "
+               "--key, and run drax-cli key on there";
     case KNOCK_KEYS_OTHER:
-        return "has other keys than this node: --key must name a copy of the same file on both";
+        return "has different cluster secrets than this node: --key must name a copy of the same "
+               "file on both";
     default:
-        return "ends the handshake";
+        return "closed the connection during the handshake";
     }
 }

@@ -8,7 +8,7 @@
 #include "broker/keys/keys.h"
 #include "broker/text/zpl.h"
 
-#define NO_KEY "has no whole key: 40 characters of Z85, in quotes"
+#define NO_KEY "has an invalid key: expected 40 characters of Z85, in quotes"
 
 /* What a file of either kind holds. */
 typedef struct content {
@@ -22,26 +22,26 @@ typedef struct content {
 
 static const char *pair_take(pairs_t *pairs, const char *value) {
     if (pairs->count == KEYS_AT_ONCE)
-        return "is the third of its name";
+        return "adds a third key pair of this kind, but only two are allowed";
     pair_t *pair = &pairs->items[pairs->count++];
     size_t size = strcspn(value, " ");
     const char *secret = value + size + strspn(value + size, " ");
     if (!keys_text_parse(&pair->public_key, value, size) ||
         !keys_text_parse(&pair->secret_key, secret, strlen(secret)))
-        return "has no whole pair: two keys of 40 characters, in quotes";
-    return pair_whole(pair) ? NULL : "has two keys that do not belong together";
+        return "has an invalid key pair: expected two keys of 40 characters, in quotes";
+    return pair_whole(pair) ? NULL : "has a public key and a secret key that do not match";
 }
 
 static const char *key_take(curve_key_t *keys, size_t *count, size_t most, const char *value) {
     if (*count == most)
-        return "is one too many of its name";
+        return "repeats a setting too many times";
     return keys_text_parse(&keys[(*count)++], value, strlen(value)) ? NULL : NO_KEY;
 }
 
 /* Blanks after commas are left out. */
 static const char *endpoints_take(credentials_t *self, const char *value) {
     if (self->endpoints[0])
-        return "is one too many of its name";
+        return "repeats a setting too many times";
     if (strlen(value) >= sizeof self->endpoints)
         return "is too long";
     size_t size = 0;
@@ -66,9 +66,9 @@ static const char *line_take(content_t *self, const char *name, const char *valu
     if (strcmp(name, "endpoints") == 0)
         return endpoints_take(&self->credentials, value);
     if (strcmp(name, "plain") != 0)
-        return "has a name that no file of keys has";
+        return "has an unknown name";
     ticket->plain = strcmp(value, "yes") == 0;
-    return ticket->plain || strcmp(value, "no") == 0 ? NULL : "says neither yes nor no";
+    return ticket->plain || strcmp(value, "no") == 0 ? NULL : "must have the value yes or no";
 }
 
 /* ---- files ---- */
@@ -91,18 +91,20 @@ static int content_load(content_t *self, const char *path, char *detail, size_t 
 
 static const char *keys_problem(const content_t *self) {
     if (self->public_count || self->secret_count)
-        return "it has a user's credentials, not the cluster's keys (drax-cli key new)";
+        return "this file contains a user's credentials, not the cluster secrets (drax-cli key "
+               "new)";
     if (!self->keys.node.count || !self->keys.server.count)
-        return "a key file has a line 'node' and a line 'server' (drax-cli key new)";
+        return "a cluster secret file needs a 'node' line and a 'server' line (drax-cli key new)";
     if (self->mode & (S_IRWXG | S_IRWXO))
-        return "it is readable or writable by others than its owner: chmod 600 it";
+        return "users other than its owner can read or write this file: run chmod 600 on it";
     return NULL;
 }
 
 static const char *credentials_problem(const content_t *self) {
     const ticket_t *ticket = &self->credentials.ticket;
     if (!self->public_count || !self->secret_count || !ticket->server_count)
-        return "credentials have a public-key, a secret-key and a server-key (drax-cli user add)";
+        return "a credentials file needs a public-key, a secret-key and a server-key (drax-cli "
+               "user add)";
     return pair_whole(&ticket->own) ? NULL : "its public-key does not belong to its secret-key";
 }
 

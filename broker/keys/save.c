@@ -24,7 +24,7 @@ static void pairs_print(FILE *out, const char *name, const pairs_t *pairs) {
 
 static void keys_print(FILE *out, const void *content) {
     const keys_t *keys = content;
-    fputs("# The keys of a Drax cluster. Whoever reads this file may do everything there.\n", out);
+    fputs("# The secrets of a Drax cluster. Anyone who can read this file has full access.\n", out);
     pairs_print(out, "node", &keys->node);
     pairs_print(out, "server", &keys->server);
 }
@@ -32,7 +32,8 @@ static void keys_print(FILE *out, const void *content) {
 static void credentials_print(FILE *out, const void *content) {
     const credentials_t *credentials = content;
     const ticket_t *ticket = &credentials->ticket;
-    fputs("# Credentials for a Drax cluster. Whoever reads this file is that user.\n", out);
+    fputs("# Credentials for a Drax cluster. Anyone who can read this file can act as this user.\n",
+          out);
     fprintf(out, "endpoints = \"%s\"\n", credentials->endpoints);
     fprintf(out, "public-key = \"%s\"\n", keys_z85(&ticket->own.public_key).text);
     fprintf(out, "secret-key = \"%s\"\n", keys_z85(&ticket->own.secret_key).text);

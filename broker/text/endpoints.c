@@ -48,9 +48,9 @@ static const char *address_add(cleaning_t *self, char *word) {
     bool scheme = scheme_skip(&word);
     const char *colon = strchr(strchr(word, ']') ? strchr(word, ']') : word, ':');
     if (strpbrk(word, "/@"))
-        return "leave out all but host and port";
+        return "give only the host and port";
     if (colon && strchr(colon + 1, ':'))
-        return "an IPv6 address stands in brackets, as in [::1]:" TEXT_PORT;
+        return "put an IPv6 address in brackets, as in [::1]:" TEXT_PORT;
     if (!word[strspn(word, "0123456789")] || (colon == word && !self->guess))
         return "name the host too: 127.0.0.1 is this machine";
     if (!colon && !self->guess)
@@ -82,5 +82,5 @@ const char *text_endpoints_clean(char *out, size_t size, const char *text, bool 
     /* Such a word may be anything: a file, a command, a slip. In m1,m2,m3 it is a host. */
     if (self.words && (self.ports || !listed))
         return "if that is a host, add its port, as in :" TEXT_PORT;
-    return self.count ? NULL : "name a node";
+    return self.count ? NULL : "give the address of at least one node";
 }

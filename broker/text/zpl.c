@@ -73,7 +73,7 @@ static const char *line_cut(zpl_t *self, char *name) {
     self->value = rest; /* empty when there is nothing but a name */
     if (*rest == '=') {
         if (value_cut(rest + 1, &self->value))
-            return "has a quote without its pair, or text after it";
+            return "has a quote that is not closed, or text after the closing quote";
         if (strncmp(self->value, "\u201c", 3) == 0 || strncmp(self->value, "\u2018", 3) == 0)
             return "has curly quotes; type straight ones";
     } else if (*rest == '#' || *rest == '\0') {

@@ -108,7 +108,7 @@ int drax_thread_start(drax_t *self, drax_thread_t what) {
     client_enter(self);
     int error = client_refusal(self);
     if (error == 0)
-        error = detail_set(self, threads_start(self, what), "no thread to be had");
+        error = detail_set(self, threads_start(self, what), "cannot create a thread");
     client_exit(self);
     return error;
 }

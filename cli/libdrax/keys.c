@@ -29,11 +29,11 @@ int drax_key_new(const char *file, char *detail, size_t detail_size) {
 /* NULL, or why not. */
 static const char *step_take(pairs_t *pairs, drax_key_step_t step) {
     if (step == DRAX_KEY_ADD && pairs->count == KEYS_AT_ONCE)
-        return "it has two such pairs: drop the second one first";
+        return "the file already has two key pairs of this kind; drop the second one first";
     if (step == DRAX_KEY_ADD)
-        return pair_draw(&pairs->items[pairs->count++]) ? NULL : "no pair can be made";
+        return pair_draw(&pairs->items[pairs->count++]) ? NULL : "cannot generate a key pair";
     if (pairs->count < KEYS_AT_ONCE)
-        return "it has one such pair only: add another one first";
+        return "the file has only one key pair of this kind; add another one first";
     if (step == DRAX_KEY_SWAP)
         *pairs = (pairs_t){KEYS_AT_ONCE, {pairs->items[1], pairs->items[0]}};
     else
@@ -94,9 +94,9 @@ static int cluster_ask(drax_t *self, credentials_t *out, char *detail, size_t de
         drax_error_detail(self, detail, detail_size);
     if (error != 0 || out->ticket.server_count)
         return error;
-    snprintf(
-        detail, detail_size,
-        "the node has no key: make one with drax-cli key new FILE, and give all nodes --key FILE");
+    snprintf(detail, detail_size,
+             "the node has no cluster secret file: create one with drax-cli key new FILE, and "
+             "start all nodes with --key FILE");
     return DRAX_ERR_INVALID_ARGUMENT;
 }
 
@@ -107,7 +107,7 @@ int drax_credentials_new(drax_t *self, const char *file, char public_key[DRAX_PU
     if (error != 0)
         return error;
     if (!pair_draw(&credentials.ticket.own))
-        return refuse(file, "no pair can be made", detail, detail_size);
+        return refuse(file, "cannot generate a key pair", detail, detail_size);
     memcpy(public_key, curve_hex(&credentials.ticket.own.public_key).text, DRAX_PUBLIC_KEY_BYTES);
     return file_error(credentials_save(&credentials, file, false, detail, detail_size));
 }
@@ -116,15 +116,15 @@ int drax_credentials_refresh(drax_t *self, const char *file, char *detail, size_
     credentials_t credentials, told;
     int error = file_error(credentials_load(&credentials, file, detail, detail_size));
     if (error == 0 && credentials.of_node)
-        return refuse(file, "it is the cluster's key file, not a user's credentials", detail,
+        return refuse(file, "this is the cluster secret file, not a user's credentials", detail,
                       detail_size);
     if (error == 0)
         error = cluster_ask(self, &told, detail, detail_size);
     if (error != 0)
         return error;
     if (told.ticket.plain) /* then anybody may have said it */
-        return refuse(file, "the cluster's keys are not on yet: drax-cli key on", detail,
-                      detail_size);
+        return refuse(file, "authentication is not enabled in the cluster yet; run drax-cli key on",
+                      detail, detail_size);
     told.ticket.own = credentials.ticket.own;
     credentials.ticket = told.ticket;
     return file_error(credentials_save(&credentials, file, true, detail, detail_size));

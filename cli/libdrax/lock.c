@@ -100,7 +100,7 @@ static int lock_ask(drax_lock_t *self, uint64_t wait_ms) {
 
 static int take_begin(drax_lock_t *self, uint64_t wait_ms) {
     if (self->state != LOCK_FREE && self->state != LOCK_GONE)
-        return detail_set(self->client, DRAX_ERR_USAGE, "the lock is held or asked for already");
+        return detail_set(self->client, DRAX_ERR_USAGE, "the lock is already held or requested");
     int error = client_refusal(self->client);
     if (error == 0 && self->seq == 0 && getrandom(&self->id, sizeof self->id, 0) != sizeof self->id)
         error = DRAX_ERR_SYSTEM;
@@ -416,7 +416,7 @@ void locks_turn(drax_t *self, uint64_t now_ms) {
         if (lock->state != LOCK_HELD && lock->state != LOCK_CONFIRMING)
             continue;
         if (!lock_valid(lock, now_ms))
-            lock_gone(lock, DRAX_ERR_LOCK_LOST, "it could not be renewed in time");
+            lock_gone(lock, DRAX_ERR_LOCK_LOST, "the lock could not be renewed in time");
         else if (!lock->call && now_ms >= lock->renew_ms && !self->closing)
             renew(lock);
     }
@@ -499,7 +499,7 @@ void locks_disown(drax_t *self) {
         lock->state = had ? LOCK_GONE : LOCK_FREE;
         lock->lost_due = false;
         lock->seq = 0;
-        snprintf(lock->detail, sizeof lock->detail, "the lock is the parent process's");
+        snprintf(lock->detail, sizeof lock->detail, "the lock belongs to the parent process");
         call_forget(lock);
         call_destroy(&lock->taking);
     }

@@ -86,12 +86,13 @@ static bool network_readable(drax_t *self) {
 
 static const char *refusal_text(knock_verdict_t verdict) {
     if (verdict == KNOCK_KEYS_NEEDED)
-        return "the node takes keys, and no key was given: name a credentials file (drax-cli user "
-               "add) in place of the address";
+        return "the node requires authentication, and no key was given: use a credentials file "
+               "(drax-cli user add) in place of the address";
     if (verdict == KNOCK_KEYS_OFF)
-        return "the node has no keys on, so nothing shows that it is of the credentials' cluster";
-    return "wrong server key: the credentials are of another cluster, or from before a change of "
-           "its keys, or this is a raft port";
+        return "the node does not have authentication enabled, so the client cannot verify that it "
+               "belongs to the cluster of these credentials";
+    return "wrong server key: the credentials are for another cluster or predate a rotation of the "
+           "cluster secrets, or this is a raft port";
 }
 
 /* That tells more than an endpoint that is down. When all say so, nobody waits for its deadline. */
@@ -121,10 +122,11 @@ static void connection_down(drax_t *self, connection_t *connection, uint64_t now
     size_t current = self->current;
     connection_lost(self, connection,
                     ready                  ? "connection lost"
-                    : connection->nameless ? "no such host name is known"
+                    : connection->nameless ? "no such host name"
                     : !self->target.local  ? "cannot connect"
-                    : connection->refused  ? "its socket is for root and the node's own user"
-                                           : "no node with --key runs in this home",
+                    : connection->refused
+                        ? "the local socket is only for root and the node's own user"
+                        : "no node with --key is running in this data directory",
                     now_ms);
     if (connection->promising)
         self->current = current;
@@ -176,9 +178,9 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
     /* It may have been an answer that its call waits for, or an event that its watch would miss: on
      * a new connection both are asked for again. */
     if (kind == ANSWER_NO_MEMORY)
-        return "no memory for what it sent";
+        return "out of memory while reading the response";
     if (kind == ANSWER_MALFORMED)
-        return "what it sends is not an answer of Drax";
+        return "the response is not in the Drax protocol";
     self->trouble[0] = '\0';
     connection->heard = true;
     if (kind == ANSWER_EVENT) {
@@ -200,7 +202,7 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
         call_refused(call, answer.error, answer.detail, now_ms);
     } else if (answer.error == DRAX_ERR_PERMISSION_DENIED) {
         if (key_outdated(self, connection))
-            return "its key was changed";
+            return "the credentials have changed";
         call_deny(call, answer.detail);
     } else {
         if (answer.error == 0 && call->needs_majority)
@@ -250,15 +252,16 @@ static const char *silence_text(const call_t *call, uint64_t now_ms) {
     if (call->on->heard || call->on->pulse.moved_ms || strstr(call->on->address, "://"))
         return "no answer";
     if (call->needs_majority && now_ms - call->sent_ms <= LIMIT_REQUEST_TIMEOUT_MS)
-        return "no answer: the node is slow or has no majority, or this is its raft port";
-    return "no answer: probably a node's raft port; clients use its --addr, by default one lower";
+        return "no answer: the node is slow or has no quorum, or this is its raft port";
+    return "no answer: this is probably a node's raft port; clients use its --addr, whose port is "
+           "one lower by default";
 }
 
 static const char *opening_text(const connection_t *connection) {
     if (connection->pulse.fd < 0)
         return "cannot connect in time";
-    return "cannot connect, though the port is open: it is a node's --http port or another "
-           "program's, or the node is frozen";
+    return "cannot connect, although the port is open: it is a node's --http port or belongs to "
+           "another program, or the node is hung";
 }
 
 void router_call_expire(drax_t *self, call_t *call, uint64_t now_ms) {
@@ -284,7 +287,7 @@ static void timers_run(drax_t *self, uint64_t now_ms) {
     }
     connection_t *mute = watches_mute(self, now_ms);
     if (mute)
-        connection_lost(self, mute, "a watch fell silent", now_ms);
+        connection_lost(self, mute, "a watch stopped responding", now_ms);
     for (size_t i = 0; i < self->connection_count; i++) {
         connection_t *connection = &self->connections[i];
         if (connection->state == CONNECTION_OPENING &&
@@ -293,7 +296,7 @@ static void timers_run(drax_t *self, uint64_t now_ms) {
         if (connection->state != CONNECTION_READY)
             continue;
         if (!pulse_look(&connection->pulse, now_ms)) {
-            connection_lost(self, connection, "it fell silent", now_ms);
+            connection_lost(self, connection, "the node stopped responding", now_ms);
             continue;
         }
         const call_t *call = self->pending.first;
@@ -337,7 +340,7 @@ static bool connection_begin(drax_t *self, connection_t *connection, uint64_t no
     if (rc == DRAX_ENOTFOUND)
         calls_end(self);
     else if (rc != 0)
-        connection_lost(self, connection, "no socket for it", now_ms);
+        connection_lost(self, connection, "cannot create a socket", now_ms);
     return rc != DRAX_ENOTFOUND;
 }
 
@@ -358,7 +361,7 @@ static void connections_compare(drax_t *self, uint64_t now_ms) {
         connection_t *connection = &self->connections[i];
         if (better && connection == self->scout.suspect &&
             !connection_irreplaceable(self, connection))
-            connection_lost(self, connection, "it does not serve", now_ms);
+            connection_lost(self, connection, "the node is not serving requests", now_ms);
         if (connection->state == CONNECTION_IDLE && now_ms >= connection->retry_ms &&
             scout_searches(self, now_ms))
             (void) connection_begin(self, connection, now_ms);

@@ -64,7 +64,7 @@ static int addresses_open(target_t *self, const char *list, char *detail, size_t
     bool plain = addresses_valid(list);
     const char *advice = plain ? NULL : text_endpoints_clean(clean, sizeof clean, list, true);
     if (!plain && !self->path && (access(list, F_OK) == 0 || ends(list, ".drax")))
-        advice = "the name of a file begins with ./";
+        advice = "a file name begins with ./";
     if (plain || (!advice && addresses_valid(clean))) {
         self->addresses = strdup(plain ? list : clean);
         return self->addresses ? 0 : DRAX_ERR_NO_MEMORY;
@@ -86,8 +86,8 @@ static int socket_look(const char *home) {
 static int home_open(target_t *self, char *detail, size_t detail_size) {
     char endpoint[ENDPOINT_BYTES];
     if (socket_look(self->path) == EACCES) {
-        snprintf(detail, detail_size, "%s: a home's socket is for root and the node's own user",
-                 self->path);
+        snprintf(detail, detail_size,
+                 "%s: the local socket is only for root and the node's own user", self->path);
         return DRAX_ERR_USAGE;
     }
     self->local = true;

@@ -148,7 +148,8 @@ static void asked(drax_t *client, call_t *call) {
         if (call->error != 0) {
             watch_end(self, call->error, call->detail, call->compacted);
         } else if (next == 0 || id == 0) {
-            watch_end(self, DRAX_ERR_PROTOCOL, "a watch without its number or next", 0);
+            watch_end(self, DRAX_ERR_PROTOCOL,
+                      "the response to a watch lacks the field watch or next", 0);
         } else {
             stream_begin(self, call->answered_by, id);
             self->heard_ms = client_now_ms();

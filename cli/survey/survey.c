@@ -58,7 +58,7 @@ static void *line_ask(void *hint) {
     if (error != 0) {
         member_fail(self->member, error, detail);
     } else if (survey_number(status, "node") != survey_number(self->member, "id")) {
-        member_fail(self->member, DRAX_ERR_IN_USE, "another node answers at its address");
+        member_fail(self->member, DRAX_ERR_IN_USE, "a different node responds at this address");
     } else {
         json_object_set(self->member, "status", status);
         json_object_set(self->member, "asked_ms", asked);
@@ -98,7 +98,8 @@ static void members_ask(survey_t *self, json_t *members, const char *keys, uint6
         line->threaded = line_aim(line, keys, survey_text(line->member, "addr")) &&
                          pthread_create(&line->thread, NULL, line_ask, line) == 0;
         if (!line->threaded)
-            member_fail(line->member, DRAX_ERR_SYSTEM, "no memory or thread to ask it with");
+            member_fail(line->member, DRAX_ERR_SYSTEM,
+                        "cannot query the node: out of memory or threads");
     }
     for (size_t i = 0; i < count; i++)
         if (self->lines[i].threaded)

@@ -28,10 +28,10 @@ static const char *header_objection(const header_t *header) {
     if (header->first_sequence == 0 || header->first_sequence > header->sequence)
         return "the header says that its own segment is not needed";
     if (header->base > JOURNAL_NUMBER_MAX || header->durable > header->base)
-        return "the header claims what came after it to be synced";
+        return "the header claims that later data was synced";
     if (header->last_index > JOURNAL_NUMBER_MAX || header->last_term > JOURNAL_NUMBER_MAX ||
         header->last_time_ms > JOURNAL_NUMBER_MAX)
-        return "the header tells of an impossible log";
+        return "the header describes an impossible log";
     return NULL;
 }
 
@@ -67,7 +67,7 @@ static int header_take(recovery_t *self, size_t i, segment_t *segment) {
         return 1; /* the file of a segment that was dropped, not begun anew */
     if (header.capacity != self->size)
         return recovery_corrupt(self, segment->sequence, self->size,
-                                "the file does not have the size that its header says");
+                                "the file size does not match its header");
     if (header.sequence != segment->sequence || header.capacity % RECORD_ALIGN != 0)
         return recovery_corrupt(self, segment->sequence, 0,
                                 "the header belongs to another segment");
@@ -88,7 +88,7 @@ static int header_take(recovery_t *self, size_t i, segment_t *segment) {
         }
         if (!header_agrees(journal, &header))
             return recovery_corrupt(self, segment->sequence, 0,
-                                    "the header does not tell of the log before it");
+                                    "the header does not match the log before it");
     }
     segment->base = header.base;
     segment->capacity = header.capacity;
@@ -120,7 +120,7 @@ static const char *entry_objection(const journal_t *journal, const record_t *rec
 static const char *record_objection(const journal_t *journal, const segment_t *segment,
                                     uint64_t offset, const record_t *record, const uint8_t *body) {
     if (record->durable > segment->base + offset)
-        return "the record claims what came after it to be synced";
+        return "the record claims that later data was synced";
     if (record->index > JOURNAL_NUMBER_MAX || record->term > JOURNAL_NUMBER_MAX ||
         record->time_ms > JOURNAL_NUMBER_MAX)
         return "the record holds an impossible number";

@@ -123,7 +123,7 @@ static int header_read(const fs_t *fs, fs_file_t *file, buffer_t *key, large_ref
     if (got < sizeof header)
         return damaged(reason, "the file is too short for a header");
     if (memcmp(header, magic, MAGIC_BYTES) != 0)
-        return damaged(reason, "the file does not begin as a large value's");
+        return damaged(reason, "the file does not start with the header of a large value");
     if (be32_read(header + 8) != VERSION)
         return damaged(reason, "the file is of another version of the format");
     size_t key_size = be32_read(header + 12);
@@ -157,7 +157,7 @@ int large_file_key(const fs_t *fs, const char *path, uint64_t number, buffer_t *
     if (rc == 0)
         rc = fs->size(file, size);
     fs->close(&file);
-    return rc == 0 && found.number != number ? damaged(reason, "the header is that of another file")
+    return rc == 0 && found.number != number ? damaged(reason, "the header belongs to another file")
                                              : rc;
 }
 
@@ -225,7 +225,7 @@ static int file_read(const fs_t *fs, const char *path, slice_t key,
     if (rc == 0 && (slice_compare((slice_t){own.data, own.size}, key) != 0 ||
                     found.number != reference->number || found.size != reference->size ||
                     found.checksum != reference->checksum))
-        rc = damaged(reason, "the header is not that of the value referred to");
+        rc = damaged(reason, "the header does not match the value that refers to it");
     if (rc == 0)
         rc = (whole ? value_read : head_read)(fs, file, key, reference, value, reason);
     fs->close(&file);

@@ -44,7 +44,7 @@ def key_give(node: Node, key_file: str) -> Node:
 
 def keys_reload(node: Node) -> None:
     def count() -> int:
-        return sum("keys read again" in line for line in node.log)
+        return sum("cluster secrets reloaded" in line for line in node.log)
     before = count()
     node.kill("supervisor", signal.SIGHUP)
     wait_until(lambda: count() == before + len(ACTORS), 30, "that all actors read the keys")

@@ -99,7 +99,7 @@ class WithPeers(DamageTestCase):
             node.call("put", "entry", text)
         node.restart().stop()  # a start makes a table of LevelDB's log
         flip(node, "journal/*.seg", b"an old entry")
-        self.heals(node.start(), "the journal is whole again")
+        self.heals(node.start(), "the write-ahead log was repaired")
         node.stop()
         flip(node, "state/*/*.ldb", SMALL)
         self.heals(node.start(), "the state was replaced")

@@ -87,7 +87,7 @@ class Founding(DraxTestCase):
         os.rename(late.home, volume)
         late.start(wait=False)
         nodes[1].start(wait=False)
-        self.process(late).line_wait(lambda line: "not let into" in line or "waiting" in line, 20)
+        self.process(late).line_wait(lambda line: "cannot join" in line or "waiting" in line, 20)
         late.crash()
         shutil.rmtree(late.home)
         os.rename(volume, late.home)
@@ -104,7 +104,7 @@ class Founding(DraxTestCase):
         for node in nodes:
             node.start(wait=False)
         for node in nodes[1:]:
-            told = self.process(node).line_wait(lambda line: "lost its majority" in line, 20)
+            told = self.process(node).line_wait(lambda line: "has lost quorum" in line, 20)
             self.assertIn(str(*cluster), told)
             self.assertIn(nodes[1].addr, told)
             self.assertIn(nodes[2].addr, told)
@@ -127,7 +127,7 @@ class Founding(DraxTestCase):
         nodes[1].peers.append("127.0.0.1:1")
         for node in nodes:
             node.start(wait=False)
-        differs = f"{nodes[1].addr} has another list"
+        differs = f"{nodes[1].addr} has a different --peer list"
         self.process(nodes[0]).line_wait(lambda line: differs in line, 20)
         nodes[1].stop()
         nodes[1].peers.pop()

@@ -48,14 +48,14 @@ class HostTest(DraxTestCase):
         gateway = node.pid_of("gateway")
         before = cpu_seconds(gateway)
         many = [self.client(node) for _ in range(DESCRIPTORS)]
-        node.process.line_wait(lambda line: "no new connections are taken" in line, TIMEOUT_S)
+        node.process.line_wait(lambda line: "not accepting new connections" in line, TIMEOUT_S)
         time.sleep(HUNG_S)
         self.assertLess(cpu_seconds(gateway) - before, HUNG_S / 4)
         client.call("put", "k", "w")
         self.assertEqual(node.pid_of("gateway"), gateway)
         for other in many:
             other.close()
-        node.process.line_wait(lambda line: "connections are taken again" in line, TIMEOUT_S)
+        node.process.line_wait(lambda line: "accepting new connections again" in line, TIMEOUT_S)
         put_until_done(node, "k", "x", 5)
 
     def test_announced_frames(self) -> None:

@@ -117,7 +117,7 @@ class SwitchingOn(KeyedTestCase):
             writer.join(60)
             path.write_text(path.read_text().replace('plain = "yes"', ""))
             node.restart()
-            self.assertIn("has no keys on", writer.say("get app/a"))
+            self.assertIn("does not have authentication enabled", writer.say("get app/a"))
 
     def test_a_node_that_missed_it_follows(self) -> None:
         cluster = self.prepared()

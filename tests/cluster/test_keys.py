@@ -65,7 +65,8 @@ class Clients(KeyedTestCase):
         self.assertIn("no key was given", self.refusal(self.first.addr))
         self.assertIn("wrong server key", self.refusal(self.changed(path, "server-key", public)))
         self.assertIn("does not belong", self.refusal(self.changed(path, "secret-key", secret)))
-        self.assertIn("has no keys on", self.refusal(f"{path},{self.node().addr}"))
+        refusal = self.refusal(f"{path},{self.node().addr}")
+        self.assertIn("does not have authentication enabled", refusal)
         self.first.call("user_remove", name)
         self.assertIn("no user has the key", self.refusal(path))
 
@@ -174,8 +175,8 @@ class Nodes(KeyedTestCase):
 
     def test_a_node_without_the_file_does_not_join(self) -> None:
         for flags, why in (
-            ([], "takes keys"),
-            (["--key", self.key_new("other.key")], "has other keys"),
+            ([], "requires authentication"),
+            (["--key", self.key_new("other.key")], "has different cluster secrets"),
         ):
             node = self.node(peers=[self.first.addr], flags=flags, start=False).start(wait=False)
             self.assertIn(why, node.process.line_wait(lambda line: "not joining" in line, 30))
@@ -209,7 +210,8 @@ class Nodes(KeyedTestCase):
             if key:
                 key_give(node, key)
             node.start(wait=False).process.line_wait(lambda line: "ready" in line, 60)
-            self.assertEqual(any(f"{node.addr} is plain" in line for line in node.log), warned)
+            warning = f"{node.addr} is unencrypted"
+            self.assertEqual(any(warning in line for line in node.log), warned)
 
     def start_refusal(self, node: Node) -> str:
         process = node.start(wait=False).process

@@ -205,15 +205,15 @@ class OneHome(SalvageTestCase):
 
     def test_its_state_is_gone(self) -> None:
         shutil.rmtree(os.path.join(self.one.home, "state", "00000001"))
-        self.whole_check("made again from the journal")
+        self.whole_check("rebuilt from the write-ahead log")
 
     def test_its_state_is_damaged(self) -> None:
         self.flip("state/*/*.ldb", b"early/100")
-        self.whole_check("made again from the journal")
+        self.whole_check("rebuilt from the write-ahead log")
 
     def test_a_large_value_is_gone(self) -> None:
         self.path("state/*/large/*.val").unlink()
-        self.whole_check("made again from the journal")
+        self.whole_check("rebuilt from the write-ahead log")
 
     def test_all_but_its_journal_is_gone(self) -> None:
         shutil.rmtree(os.path.join(self.one.home, "state"))
@@ -222,13 +222,14 @@ class OneHome(SalvageTestCase):
 
     def test_its_journal_is_gone(self) -> None:
         shutil.rmtree(os.path.join(self.one.home, "journal"))
-        path, _ = self.saved(self.one.home, "the journal does not go on from the state")
+        path, _ = self.saved(self.one.home, "the write-ahead log does not continue from the state")
         flushed = {key for key in self.all if not key.startswith("late")}
         self.assertLessEqual(flushed, self.keys(self.restored(path)))
 
     def test_damage_within_the_journal(self) -> None:
         self.flip("journal/*1.seg", b"late value 100;")
-        path, _ = self.saved(self.one.home, f"the journal is damaged: {self.one.home}/journal/")
+        warning = f"the write-ahead log is damaged: {self.one.home}/journal/"
+        path, _ = self.saved(self.one.home, warning)
         found = self.keys(self.restored(path))
         late = {f"late/{number}" for number in range(100)}
         self.assertEqual(found, {key for key in self.all if not key.startswith("late")} | late)
@@ -236,7 +237,7 @@ class OneHome(SalvageTestCase):
     def test_damage_before_the_state(self) -> None:
         """The state has what is damaged in the journal."""
         self.flip("journal/*1.seg", b"early/100")
-        self.whole_check("the journal is damaged: ")
+        self.whole_check("the write-ahead log is damaged: ")
 
     def test_refusals(self) -> None:
         self.assertEqual(self.refused("/nonexistent/home")[0], 74)

@@ -135,7 +135,7 @@ static void lists_must_agree(void **state) {
     is_new(f, 1, 7, OWN, LIST);
     is_new(f, 2, 6, OWN, "a:1,c:1");
     assert_null(founded(f));
-    assert_non_null(strstr(f->said, "c:1 has another list, a:1,c:1"));
+    assert_non_null(strstr(f->said, "c:1 has a different --peer list, a:1,c:1"));
     answers(f, 2, "{\"cluster\": 0, \"node\": 6, \"members\": []}");
     assert_non_null(strstr(f->said, "c:1 runs release 0.1.0"));
 }
@@ -190,7 +190,7 @@ static void a_lost_majority_is_told_of(void **state) {
     is_new(f, 0, OWN, 0, LIST);
     assert_null(strstr(f->said, "majority"));
     is_new(f, 2, 6, 0, LIST);
-    assert_non_null(strstr(f->said, "cluster 44 has lost its majority: the homes of a:1,c:1"));
+    assert_non_null(strstr(f->said, "cluster 44 has lost quorum: the data directories of a:1,c:1"));
     assert_null(founded(f));
 }
 

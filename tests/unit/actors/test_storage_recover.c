@@ -208,7 +208,7 @@ static void a_lost_state_is_made_again(void **state) {
         uint64_t digest = stop(&f);
         remove_below(&f, lost[i]);
         restart_expected(&f, 0, digest);
-        assert_non_null(strstr(f.warned, "made again from the journal"));
+        assert_non_null(strstr(f.warned, "rebuilt from the write-ahead log"));
         puts_flush(&f, 2);
         digest = stop(&f);
         restart_expected(&f, 7, digest);

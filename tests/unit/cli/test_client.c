@@ -278,7 +278,7 @@ static void test_garbage(void **state) {
         int error = drax_get(drax, kind, 1, NULL, NULL);
         assert_true(error == DRAX_ERR_UNAVAILABLE || error == DRAX_ERR_TIMEOUT);
         drax_error_detail(drax, detail, sizeof detail);
-        assert_non_null(strstr(detail, "not an answer of Drax"));
+        assert_non_null(strstr(detail, "not in the Drax protocol"));
     }
     assert_int_equal(drax_get(drax, "g", 1, NULL, NULL), DRAX_ERR_TIMEOUT);
     assert_int_equal(drax_get(drax, "gg", 2, NULL, NULL), DRAX_ERR_TIMEOUT);

@@ -107,7 +107,7 @@ static void test_records_refused(void **state) {
         record_t record;
         const char *reason;
     } cases[] = {
-        {{.kind = RECORD_ENTRY, .index = 6, .durable = 1u << 20}, "came after it"},
+        {{.kind = RECORD_ENTRY, .index = 6, .durable = 1u << 20}, "later data was synced"},
         {{.kind = RECORD_ENTRY, .index = 7, .term = 1}, "does not follow"},
         {{.kind = RECORD_ENTRY, .index = 5, .term = 1}, "does not follow"},
         {{.kind = RECORD_ENTRY, .index = 6, .term = 1, .entry_kind = 9}, "unknown kind"},
@@ -271,7 +271,7 @@ static void test_headers_refused(void **state) {
                               &header.last_index, &header.last_term, &header.last_time_ms};
         *fields[field] += 1;
         header_forge(&self, SEGMENT_2, header);
-        refused(&self, SEGMENT_2, "does not tell of the log before it");
+        refused(&self, SEGMENT_2, "does not match the log before it");
     }
 
     const struct {
@@ -281,8 +281,8 @@ static void test_headers_refused(void **state) {
         /* It once made the opening look for a segment beyond the last one. */
         {{.first_sequence = 1}, "its own segment is not needed"},
         {{.first_sequence = UINT64_MAX}, "its own segment is not needed"},
-        {{.base = IMPOSSIBLE}, "after it to be synced"},
-        {{.durable = 1}, "after it to be synced"},
+        {{.base = IMPOSSIBLE}, "later data was synced"},
+        {{.durable = 1}, "later data was synced"},
         {{.last_index = IMPOSSIBLE}, "an impossible log"},
         {{.last_term = IMPOSSIBLE}, "an impossible log"},
         {{.last_time_ms = IMPOSSIBLE}, "an impossible log"},
