@@ -131,7 +131,7 @@ class Engine:
             raise Closed("the client is closed")
         if self._inherited:
             self._inherited = False
-            self._listeners_end("it was begun by the parent process")
+            self._listeners_end("the call was started by the parent process")
         return self._out[0]
 
     def error(self, code: int) -> Error:

@@ -37,7 +37,7 @@ class _Claim(Listener):
             if self._out[0]:
                 call.submit()
             else:
-                call.end(LockLost("the client is closed, or is the parent process's"))
+                call.end(LockLost("the client is closed, or belongs to the parent process"))
             return call
 
     def ask(self, function: Any) -> int:
@@ -92,7 +92,7 @@ def acquire(self: Locking, *, timeout: float | None = None) -> Steps[bool]:
     try:
         with self._engine.mutex:
             if self._claim and not self._claim.over.is_set:
-                raise Usage("this lock is held or waited for: make one for each thread or task")
+                raise Usage("this lock is already held or requested: use one per thread or task")
             if self._claim:
                 self._claim.give_up()
             claim = self._claim = _Claim(self._store, *self._terms)
@@ -125,7 +125,7 @@ def wait_lost(self: Locking, timeout: float | None = None) -> Steps[bool]:
 
 def enter(self: Locking) -> Steps[None]:
     if not (yield from acquire(self)):
-        raise CannotLock(f"somebody else holds {self.key!r}")
+        raise CannotLock(f"another client holds {self.key!r}")
 
 
 def leave(self: Locking, failure: BaseException | None) -> Steps[None]:
