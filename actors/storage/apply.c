@@ -279,7 +279,7 @@ static void flush_done(worker_job_t *job) {
         /* After a failure the flush was of an older overlay: what came since is still to go. */
         if (!self->dirty_ms && state_flushed(self->state) < state_applied(self->state))
             self->dirty_ms = self->now_ms;
-        if (storage_compact(self) != 0)
+        if (storage_compact(self, storage_snapshot_pin(self)) != 0)
             self->fatal = DRAX_EIO;
     }
 }
@@ -407,7 +407,7 @@ void storage_flush_turn(storage_actor_t *self, uint64_t now_ms) {
     if (!flush_has_room(self, now_ms))
         return;
     self->busy |= overlay_full(self); /* entries may have waited for this flush */
-    int rc = storage_history_settle(self);
+    int rc = storage_history_settle(self, &(history_source_t){self, storage_entry_find});
     if (!self->space.frozen_bytes) /* a flush that failed is repeated as it was */
         self->space.frozen_bytes = state_overlay_bytes(self->state);
     if (rc == 0)

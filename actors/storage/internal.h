@@ -242,8 +242,9 @@ bool storage_no_space(const storage_actor_t *self);
 
 /* retention.c */
 void storage_fetch(storage_actor_t *self, const message_t *message);
-int storage_compact(storage_actor_t *self);
-int storage_history_settle(storage_actor_t *self);
+/* `pin`: the last index that may go, because snapshots under way need the entries after it. */
+int storage_compact(storage_actor_t *self, uint64_t pin);
+int storage_history_settle(storage_actor_t *self, const history_source_t *source);
 
 /* reserve.c */
 void storage_reserve_turn(storage_actor_t *self, uint64_t now_ms);

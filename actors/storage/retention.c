@@ -60,15 +60,14 @@ static uint64_t index_by_bytes(const storage_actor_t *self, uint64_t low, uint64
 
 /* A log that is far longer than it has to be for anything but history (much was logged that changed
  * nothing) is let go: what history needs of it is copied, a part with each flush. */
-int storage_history_settle(storage_actor_t *self) {
+int storage_history_settle(storage_actor_t *self, const history_source_t *source) {
     uint64_t first = journal_first_index(self->journal);
     if (journal_bytes_from(self->journal, first) < 2 * keep_bytes(self))
         return 0;
     uint64_t oldest = index_by_bytes(self, first, state_flushed(self->state), keep_bytes(self));
-    history_source_t source = {self, storage_entry_find};
     size_t bytes =
         self->sizes.flush < STORAGE_SETTLE_BYTES ? self->sizes.flush : STORAGE_SETTLE_BYTES;
-    return oldest ? state_history_settle(self->state, oldest - 1, bytes, &source) : 0;
+    return oldest ? state_history_settle(self->state, oldest - 1, bytes, source) : 0;
 }
 
 /* The last index that may go while followers catch up from the journal. Otherwise a follower that
@@ -86,9 +85,8 @@ static uint64_t follower_pin(const storage_actor_t *self, uint64_t first, uint64
 }
 
 /* The log reaches back `keep_revisions` or `keep_bytes`, whichever is less, and as far as history
- * needs it; nothing goes that is not in the flushed state, or that a snapshot under way needs to be
- * followed by. */
-int storage_compact(storage_actor_t *self) {
+ * needs it; nothing goes that is not in the flushed state, or that lies above `pin`. */
+int storage_compact(storage_actor_t *self, uint64_t pin) {
     uint64_t first = journal_first_index(self->journal);
     uint64_t flushed = state_flushed(self->state);
     uint64_t revision = state_revision(self->state);
@@ -99,7 +97,6 @@ int storage_compact(storage_actor_t *self) {
         uint64_t index = state_index_of_revision(self->state, revision - keep);
         upto = index > upto ? index : upto;
     }
-    uint64_t pin = storage_snapshot_pin(self);
     uint64_t history = state_history_index(self->state) - 1;
     upto = upto > history ? history : upto;
     upto = upto > flushed ? flushed : upto;
