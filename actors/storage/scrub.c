@@ -17,7 +17,7 @@
 
 void storage_scrub_close(storage_actor_t *self) {
     if (self->scrub.snapshot)
-        state_snapshot_close(self->state, &self->scrub.snapshot);
+        state_snapshot_close(&self->scrub.snapshot);
     self->scrub.chunk = 0;
 }
 

@@ -27,8 +27,8 @@ uint64_t storage_snapshot_pin(const storage_actor_t *self) {
     return pin;
 }
 
-static void session_close(storage_actor_t *self, snapshot_session_t *session) {
-    state_snapshot_close(self->state, &session->snapshot);
+static void session_close(snapshot_session_t *session) {
+    state_snapshot_close(&session->snapshot);
     memset(session, 0, sizeof *session);
 }
 
@@ -58,7 +58,7 @@ static int session_open(storage_actor_t *self, uint64_t peer, snapshot_session_t
         return DRAX_EAGAIN;
     snapshot_session_t *session = session_place(self, peer);
     if (session->id)
-        session_close(self, session);
+        session_close(session);
     history_source_t source = {self, storage_entry_find};
     int rc = state_snapshot_open(self->state, &session->snapshot);
     if (rc)
@@ -138,7 +138,7 @@ void storage_snapshot_fetch(storage_actor_t *self, const message_t *message, uin
 void storage_sessions_close(storage_actor_t *self) {
     for (size_t i = 0; i < SNAPSHOT_SESSIONS; i++)
         if (self->sessions[i].id)
-            session_close(self, &self->sessions[i]);
+            session_close(&self->sessions[i]);
     reader_release(&self->scans.reader);
     storage_scrub_close(self);
     storage_views_close(self);
@@ -333,7 +333,7 @@ int storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms) {
     state_ask(self, now_ms);
     for (size_t i = 0; i < SNAPSHOT_SESSIONS; i++)
         if (self->sessions[i].id && now_ms > session_end_ms(self, &self->sessions[i]))
-            session_close(self, &self->sessions[i]);
+            session_close(&self->sessions[i]);
     if (!self->install_due || self->flushing)
         return 0;
     if (superseded(self, &self->staging.chunk.snapshot)) { /* entries came first, of a new leader */

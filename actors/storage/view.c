@@ -246,7 +246,7 @@ void storage_view_close(storage_actor_t *self, uint64_t id) {
     view_slot_t *slot = slot_find(self, id);
     if (!slot)
         return;
-    state_view_close(self->state, &slot->view);
+    state_view_close(&slot->view);
     memset(slot, 0, sizeof *slot);
 }
 

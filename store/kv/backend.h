@@ -17,9 +17,7 @@ typedef struct kv_backend {
     void (*batch_delete)(kv_batch_t *self, slice_t key);
     void (*batch_destroy)(kv_batch_t *self);
     int (*write)(kv_t *self, kv_batch_t *batch, bool sync);
-    kv_snapshot_t *(*snapshot_new)(kv_t *self);
-    void (*snapshot_destroy)(kv_t *self, kv_snapshot_t *snapshot);
-    kv_iterator_t *(*iterator_new)(kv_t *self, kv_snapshot_t *snapshot);
+    kv_iterator_t *(*iterator_new)(kv_t *self);
     void (*iterator_destroy)(kv_iterator_t *self);
     void (*spare_large)(kv_iterator_t *self); /* NULL: none are read from elsewhere */
     size_t (*size)(const kv_iterator_t *self); /* NULL with `spare_large` */
@@ -43,6 +41,8 @@ typedef struct kv_backend {
     uint64_t (*bytes)(kv_t *self);                      /* NULL: it takes no space */
 } kv_backend_t;
 
+/* The backend's `find`, or its `seek`. */
+void kv_iterator_find(kv_iterator_t *self, slice_t key);
 /* Reads one value with an iterator: all of it if `whole`, else as kv_peek does. */
 int kv_lookup(kv_t *self, slice_t key, bool whole, buffer_t *value, size_t *size);
 

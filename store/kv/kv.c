@@ -54,14 +54,18 @@ void kv_batch_destroy(kv_batch_t **self) {
     *self = NULL;
 }
 
+void kv_iterator_find(kv_iterator_t *self, slice_t key) {
+    (self->backend->find ? self->backend->find : self->backend->seek)(self, key);
+}
+
 int kv_lookup(kv_t *self, slice_t key, bool whole, buffer_t *value, size_t *size) {
     buffer_reset(value);
-    kv_iterator_t *at = kv_iterator_new(self, NULL);
+    kv_iterator_t *at = kv_iterator_new(self);
     if (!at)
         return DRAX_ENOMEM;
     if (!whole)
         kv_iterator_spare_large(at);
-    (at->backend->find ? at->backend->find : at->backend->seek)(at, key);
+    kv_iterator_find(at, key);
     int rc = kv_iterator_valid(at) ? 0 : kv_iterator_error(at);
     if (rc == 0 && kv_iterator_valid(at) && kv_key_compare(kv_iterator_key(at), key) == 0) {
         slice_t found = kv_iterator_value(at);
@@ -80,18 +84,8 @@ int kv_peek(kv_t *self, slice_t key, buffer_t *value, size_t *size) {
     return kv_lookup(self, key, false, value, size);
 }
 
-kv_snapshot_t *kv_snapshot_new(kv_t *self) {
-    return self->backend->snapshot_new(self);
-}
-
-void kv_snapshot_destroy(kv_t *self, kv_snapshot_t **snapshot) {
-    if (*snapshot)
-        self->backend->snapshot_destroy(self, *snapshot);
-    *snapshot = NULL;
-}
-
-kv_iterator_t *kv_iterator_new(kv_t *self, kv_snapshot_t *snapshot) {
-    return self->backend->iterator_new(self, snapshot);
+kv_iterator_t *kv_iterator_new(kv_t *self) {
+    return self->backend->iterator_new(self);
 }
 
 void kv_iterator_destroy(kv_iterator_t **self) {

@@ -15,7 +15,6 @@
 
 typedef struct kv kv_t;
 typedef struct kv_iterator kv_iterator_t;
-typedef struct kv_snapshot kv_snapshot_t;
 typedef struct kv_batch kv_batch_t;
 
 /* The head of a large value: so many of its first bytes can be read without reading the rest. */
@@ -64,9 +63,11 @@ int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const 
  * deletions. DRAX_ENOSPC: there is too little room, and the store is as usable as before. */
 int kv_leveldb_compact(kv_t *kv);
 int kv_memory_open(kv_t **out);
-/* A read-only store that shows `kv` as it is now, and may be read on any thread. It counts as an
- * open snapshot of `kv` (see kv_write) and must be closed first. It makes no batches.
- * DRAX_ENOMEM. */
+/* Whether a store of kv_memory_open has an open iterator. */
+bool kv_memory_viewed(kv_t *kv);
+/* A read-only store that shows `kv` as it is now, and may be read on any one thread at a time. It
+ * counts as an open iterator of `kv` (see kv_write) and must be closed first. It makes no batches,
+ * and its iterators do not skip damage. DRAX_ENOMEM. */
 int kv_snapshot_open(kv_t **out, kv_t *kv);
 
 void kv_close(kv_t **self);
@@ -95,13 +96,9 @@ uint64_t kv_bytes(kv_t *self);
 /* A sentence on the last DRAX_ECORRUPT, where there is more to tell; else empty. */
 void kv_detail(kv_t *self, char *out, size_t size);
 
-/* A consistent view. NULL when out of memory. */
-kv_snapshot_t *kv_snapshot_new(kv_t *self);
-void kv_snapshot_destroy(kv_t *self, kv_snapshot_t **snapshot);
-
-/* Iterates `snapshot` (NULL: the present). Not positioned at first. Keys and values are borrowed
- * until the next move. kv_iterator_error must be read after the iterator became invalid. */
-kv_iterator_t *kv_iterator_new(kv_t *self, kv_snapshot_t *snapshot);
+/* Iterates the store as it is now. Not positioned at first. Keys and values are borrowed until the
+ * next move. kv_iterator_error must be read after the iterator became invalid. */
+kv_iterator_t *kv_iterator_new(kv_t *self);
 void kv_iterator_destroy(kv_iterator_t **self);
 /* From now on large values, which would have to be read from files of their own, are cut to their
  * first KV_HEAD_BYTES. Other values are still shown whole, whatever their size. */
@@ -134,7 +131,7 @@ typedef struct kv_damage {
 typedef void kv_damage_fn(void *hint, const kv_damage_t *damage);
 /* From now on kv_iterator_seek and kv_iterator_next go on behind a damaged table block or large
  * value, and call `report` for each. A pair whose newest version may have been lost is reported
- * instead of shown. Damaged blocks are reported once the iterator is past them, or at the next
+ * instead of shown. Nothing may be written to the store meanwhile. Damaged blocks are reported once the iterator is past them, or at the next
  * seek; `after` may be the key that was sought. */
 void kv_iterator_skip_damage(kv_iterator_t *self, kv_damage_fn *report, void *hint);
 

@@ -134,31 +134,6 @@ static int store_get(kv_t *kv, slice_t key, buffer_t *value) {
     return rc == 0 && value->failed ? DRAX_ENOMEM : rc;
 }
 
-static kv_snapshot_t *store_snapshot_new(kv_t *kv) {
-    kv_leveldb_t *self = (kv_leveldb_t *) kv;
-    kv_snapshot_t *snapshot = calloc(1, sizeof *snapshot);
-    if (!snapshot)
-        return NULL;
-    pthread_rwlock_rdlock(&self->lock);
-    if (self->db) {
-        large_view_open(self->large, &snapshot->large);
-        snapshot->pairs = cursors_snapshot(&self->cursors, self->db);
-    }
-    pthread_rwlock_unlock(&self->lock);
-    if (!snapshot->pairs.view) {
-        free(snapshot);
-        return NULL;
-    }
-    return snapshot;
-}
-
-static void store_snapshot_destroy(kv_t *kv, kv_snapshot_t *snapshot) {
-    kv_leveldb_t *self = (kv_leveldb_t *) kv;
-    leveldb_release_snapshot(self->db, snapshot->pairs.view);
-    large_view_close(self->large, &snapshot->large);
-    free(snapshot);
-}
-
 static void store_detail(kv_t *kv, char *out, size_t size) {
     large_detail(((kv_leveldb_t *) kv)->large, out, size);
 }
@@ -174,8 +149,6 @@ static const kv_backend_t leveldb_backend = {
     .get = store_get,
     .batch_new = kv_leveldb_batch_new,
     .write = kv_leveldb_write,
-    .snapshot_new = store_snapshot_new,
-    .snapshot_destroy = store_snapshot_destroy,
     .iterator_new = kv_leveldb_iterator_new,
     .release = kv_leveldb_release,
     .detail = store_detail,

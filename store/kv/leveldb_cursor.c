@@ -63,41 +63,33 @@ void cursors_write_end(cursors_t *self) {
     pthread_mutex_unlock(&self->lock);
 }
 
-cursor_snapshot_t cursors_snapshot(cursors_t *self, leveldb_t *db) {
-    pthread_mutex_lock(&self->lock);
-    if (self->writing) /* invariant 1: it may become visible between any two snapshots */
-        self->version++;
-    cursor_snapshot_t snapshot = {leveldb_create_snapshot(db), self->version};
-    pthread_mutex_unlock(&self->lock);
-    return snapshot;
-}
-
 /* ---- one cursor ---- */
 
-void cursor_open(cursor_t *self, cursors_t *shared, leveldb_t *db,
-                 const cursor_snapshot_t *snapshot) {
+static void iterator_make(cursor_t *self) {
+    cursors_t *shared = self->shared;
+    pthread_mutex_lock(&shared->lock);
+    if (shared->writing) /* invariant 1: it may become visible between any two iterators */
+        shared->version++;
+    self->version = shared->version;
+    self->at = leveldb_create_iterator(self->db, self->options);
+    pthread_mutex_unlock(&shared->lock);
+}
+
+void cursor_open(cursor_t *self, cursors_t *shared, leveldb_t *db) {
     *self = (cursor_t){.shared = shared, .db = db, .options = leveldb_readoptions_create()};
-    if (!snapshot) {
-        self->own = cursors_snapshot(shared, db);
-        snapshot = &self->own;
-    }
-    self->version = snapshot->version;
     leveldb_readoptions_set_verify_checksums(self->options, 1);
     leveldb_readoptions_set_fill_cache(self->options, 0);
-    leveldb_readoptions_set_snapshot(self->options, snapshot->view);
-    self->at = leveldb_create_iterator(db, self->options);
+    iterator_make(self);
 }
 
 void cursor_renew(cursor_t *self) {
     leveldb_iter_destroy(self->at);
-    self->at = leveldb_create_iterator(self->db, self->options);
+    iterator_make(self);
 }
 
 void cursor_close(cursor_t *self) {
     leveldb_iter_destroy(self->at);
     leveldb_readoptions_destroy(self->options);
-    if (self->own.view)
-        leveldb_release_snapshot(self->db, self->own.view);
     buffer_free(&self->low);
     buffer_free(&self->high);
 }

@@ -5,14 +5,19 @@
  * move crossed is kept as a gap (gaps.h) for all cursors of the database. The clock decides only
  * which gaps are kept, never what a cursor finds.
  *
+ * Nothing here or elsewhere may hold a snapshot of LevelDB. While one is held, a compaction can put
+ * a tombstone and the value that it deletes into two tables of one level. LevelDB 1.23 may later
+ * compact only the first table and drop the tombstone, so that the deleted key returns (LevelDB's
+ * issue 887). An iterator also shows one moment, but it keeps old tables instead of old versions.
+ *
  * Owns: the gaps of one database. Must not know: large values. A cursor belongs to one thread;
  * everything else is thread-safe.
  *
  * Invariants
- *  1. Versions grow in the order in which snapshots were made. Two snapshots with the
- *     same version see the same pairs.
+ *  1. Versions grow in the order in which iterators were made. Two iterators with the same
+ *     version see the same pairs.
  *  2. A gap holds for each version from its `since` on, because a batch splits the gaps before it
- *     is written. A cursor may add a gap only if no batch has ended since its snapshot was made,
+ *     is written. A cursor may add a gap only if no batch has ended since its iterator was made,
  *     and the batch under way then splits that gap too.
  */
 #ifndef DRAX_STORE_KV_LEVELDB_CURSOR_H
@@ -46,18 +51,10 @@ void cursors_forget(cursors_t *self);
 void cursors_write_begin(cursors_t *self, const leveldb_writebatch_t *batch);
 void cursors_write_end(cursors_t *self);
 
-typedef struct cursor_snapshot {
-    const leveldb_snapshot_t *view; /* its owner releases it */
-    uint64_t version;
-} cursor_snapshot_t;
-
-cursor_snapshot_t cursors_snapshot(cursors_t *self, leveldb_t *db);
-
 typedef struct cursor {
     cursors_t *shared;
     leveldb_t *db;
     leveldb_readoptions_t *options;
-    cursor_snapshot_t own; /* unless it was given one */
     leveldb_iterator_t *at;
     uint64_t version;
     bool ended;         /* it is past the first or last pair, wherever `at` stands */
@@ -65,10 +62,10 @@ typedef struct cursor {
     buffer_t low, high; /* bounds of the gap at hand */
 } cursor_t;
 
-/* `snapshot` must outlive the cursor; NULL: it shows the present. */
-void cursor_open(cursor_t *self, cursors_t *shared, leveldb_t *db,
-                 const cursor_snapshot_t *snapshot);
-/* Replaces `at`, which never forgets an error. The cursor stands nowhere afterwards. */
+/* It shows the database as it is now. */
+void cursor_open(cursor_t *self, cursors_t *shared, leveldb_t *db);
+/* Replaces `at`, which never forgets an error, with an iterator of the database as it is now. The
+ * cursor stands nowhere afterwards. */
 void cursor_renew(cursor_t *self);
 void cursor_close(cursor_t *self);
 

@@ -67,7 +67,7 @@ typedef struct kv_leveldb {
     pthread_mutex_t write_lock; /* one writer at a time; guards `write_failed` */
     bool write_failed;          /* so the database must be opened again */
     time_t released;            /* when memory was last given back; guarded by `write_lock` */
-    large_t *large;             /* it also keeps the list of open iterators and snapshots */
+    large_t *large;             /* it also keeps the list of open iterators */
     cursors_t cursors;
     upkeep_t upkeep;
     _Atomic growth_t growth;
@@ -78,11 +78,6 @@ typedef struct kv_leveldb {
 static inline growth_t kv_leveldb_growth_usual(const kv_leveldb_t *self) {
     return self->sizes.no_upkeep ? GROWTH_FREE : GROWTH_WHILE_ROOM;
 }
-
-struct kv_snapshot {
-    cursor_snapshot_t pairs;
-    large_view_t large;
-};
 
 /* LevelDB takes no NULL, not for nothing either. */
 static inline const char *kv_leveldb_chars(slice_t bytes) {
@@ -145,7 +140,7 @@ void kv_leveldb_upkeep_note(kv_leveldb_t *store, uint64_t deletions, uint64_t by
 
 /* ---- leveldb_iterator.c, leveldb_write.c: as in kv_backend_t ---- */
 
-kv_iterator_t *kv_leveldb_iterator_new(kv_t *kv, kv_snapshot_t *snapshot);
+kv_iterator_t *kv_leveldb_iterator_new(kv_t *kv);
 kv_batch_t *kv_leveldb_batch_new(kv_t *kv);
 int kv_leveldb_write(kv_t *kv, kv_batch_t *kv_batch, bool sync);
 void kv_leveldb_release(kv_t *kv);

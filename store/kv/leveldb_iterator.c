@@ -44,7 +44,7 @@ typedef struct iterator {
 
 static const kv_backend_t iterator_backend;
 
-kv_iterator_t *kv_leveldb_iterator_new(kv_t *kv, kv_snapshot_t *snapshot) {
+kv_iterator_t *kv_leveldb_iterator_new(kv_t *kv) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     iterator_t *iterator = calloc(1, sizeof *iterator);
     if (!iterator)
@@ -54,8 +54,7 @@ kv_iterator_t *kv_leveldb_iterator_new(kv_t *kv, kv_snapshot_t *snapshot) {
     pthread_rwlock_rdlock(&self->lock);
     if (self->db) {
         large_view_open(self->large, &iterator->view);
-        cursor_open(&iterator->cursor, &self->cursors, self->db,
-                    snapshot ? &snapshot->pairs : NULL);
+        cursor_open(&iterator->cursor, &self->cursors, self->db);
     }
     pthread_rwlock_unlock(&self->lock);
     if (!iterator->cursor.at) {

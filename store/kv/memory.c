@@ -2,7 +2,7 @@
  * simulator.
  *
  * Owns: every version of every key, in a tree sorted by key and then by falling sequence number. A
- * view (snapshot or iterator) is a sequence number: it sees, of each key, the newest version that
+ * view (an iterator) is a sequence number: it sees, of each key, the newest version that
  * is not above its own. Must not know what the keys mean.
  *
  * Invariants
@@ -48,10 +48,6 @@ typedef struct batch_list {
     struct version_list list;
     bool failed;
 } batch_list_t;
-
-struct kv_snapshot {
-    uint64_t seq;
-};
 
 typedef struct iterator {
     kv_iterator_t kv;
@@ -219,27 +215,21 @@ static void view_close(store_t *self) {
     pthread_mutex_unlock(&self->lock);
 }
 
-static kv_snapshot_t *store_snapshot_new(kv_t *kv) {
-    kv_snapshot_t *snapshot = calloc(1, sizeof *snapshot);
-    if (snapshot)
-        snapshot->seq = view_open((store_t *) kv);
-    return snapshot;
+bool kv_memory_viewed(kv_t *kv) {
+    store_t *self = (store_t *) kv;
+    pthread_mutex_lock(&self->lock);
+    bool viewed = self->views > 0;
+    pthread_mutex_unlock(&self->lock);
+    return viewed;
 }
 
-static void store_snapshot_destroy(kv_t *kv, kv_snapshot_t *snapshot) {
-    view_close((store_t *) kv);
-    free(snapshot);
-}
-
-static kv_iterator_t *store_iterator_new(kv_t *kv, kv_snapshot_t *snapshot) {
+static kv_iterator_t *store_iterator_new(kv_t *kv) {
     iterator_t *iterator = calloc(1, sizeof *iterator);
     if (!iterator)
         return NULL;
     iterator->kv.backend = kv->backend;
     iterator->store = (store_t *) kv;
     iterator->seq = view_open(iterator->store);
-    if (snapshot)
-        iterator->seq = snapshot->seq;
     return &iterator->kv;
 }
 
@@ -331,8 +321,6 @@ static const kv_backend_t memory_backend = {
     .batch_delete = store_batch_delete,
     .batch_destroy = store_batch_destroy,
     .write = store_write,
-    .snapshot_new = store_snapshot_new,
-    .snapshot_destroy = store_snapshot_destroy,
     .iterator_new = store_iterator_new,
     .iterator_destroy = store_iterator_destroy,
     .seek = store_seek,

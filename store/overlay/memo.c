@@ -14,7 +14,7 @@
 #define PAIR_FIXED_BYTES 12u
 
 int memo_walk_open(memo_walk_t *self, kv_t *kv) {
-    *self = (memo_walk_t){.kv = kv_iterator_new(kv, NULL)};
+    *self = (memo_walk_t){.kv = kv_iterator_new(kv)};
     return self->kv ? 0 : DRAX_ENOMEM;
 }
 

@@ -94,7 +94,7 @@ void state_heads_turn(state_t *self) {
     if (!self->reading.going || due < READ_LEAST)
         return;
     self->reading.due = 0;
-    kv_iterator_t *at = kv_iterator_new(self->kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(self->kv);
     if (at)
         heads_read(self, at, due < READ_MOST ? due : READ_MOST);
     kv_iterator_destroy(&at);

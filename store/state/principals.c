@@ -139,7 +139,7 @@ void principals_free(principals_t *self) {
 
 int principals_load(principals_t *self, kv_t *kv) {
     static const uint8_t first[] = {PREFIX_PRINCIPAL};
-    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(kv);
     if (!at)
         return DRAX_ENOMEM;
     int rc = 0;

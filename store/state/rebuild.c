@@ -124,7 +124,7 @@ static void damage_hear(void *hint, const kv_damage_t *damage) {
 
 /* An iterator for the pairs of one kind, which reports the damage among them. NULL: no memory. */
 static kv_iterator_t *kind_begin(rebuild_t *self, uint8_t kind) {
-    kv_iterator_t *at = kv_iterator_new(self->from, NULL);
+    kv_iterator_t *at = kv_iterator_new(self->from);
     self->kind = kind;
     self->gap = false;
     if (at)

@@ -22,7 +22,6 @@
 #include "store/state/sum.h"
 
 struct state_snapshot {
-    kv_snapshot_t *view;
     kv_iterator_t *at;
     meta_t meta;
     buffer_t meta_bytes;
@@ -233,15 +232,13 @@ int state_snapshot_open(state_t *self, state_snapshot_t **out) {
     if (!snapshot)
         return DRAX_ENOMEM;
     int rc = DRAX_ENOMEM;
-    snapshot->view = kv_snapshot_new(self->kv);
-    if (snapshot->view)
-        snapshot->at = kv_iterator_new(self->kv, snapshot->view);
+    snapshot->at = kv_iterator_new(self->kv);
     if (snapshot->at)
         rc = meta_load(snapshot);
     if (rc == 0)
         rc = graves_load(&snapshot->graves, snapshot->at);
     if (rc) {
-        state_snapshot_close(self, &snapshot);
+        state_snapshot_close(&snapshot);
         return rc;
     }
     kv_iterator_seek(snapshot->at, (slice_t){first, sizeof first});
@@ -253,13 +250,12 @@ void state_snapshot_history(state_snapshot_t *self, const history_source_t *sour
     self->source = *source;
 }
 
-void state_snapshot_close(state_t *self, state_snapshot_t **snapshot) {
+void state_snapshot_close(state_snapshot_t **snapshot) {
     state_snapshot_t *old = *snapshot;
     *snapshot = NULL;
     if (!old)
         return;
     kv_iterator_destroy(&old->at);
-    kv_snapshot_destroy(self->kv, &old->view);
     payload_unref(&old->previous);
     buffer_free(&old->meta_bytes);
     buffer_free(&old->chunk);

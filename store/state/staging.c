@@ -67,7 +67,7 @@ static int history_add_pair(state_staging_t *self, kv_batch_t *batch, slice_t ke
 static int history_trim(state_staging_t *self, kv_batch_t *batch) {
     uint8_t key[HISTORY_KEY_BYTES];
     history_key(key, 0);
-    kv_iterator_t *at = self->history_lost ? kv_iterator_new(self->kv, NULL) : NULL;
+    kv_iterator_t *at = self->history_lost ? kv_iterator_new(self->kv) : NULL;
     if (!at)
         return self->history_lost ? DRAX_ENOMEM : 0;
     int rc = 0;
@@ -215,7 +215,7 @@ int state_staging_open(state_staging_t **out, kv_t **kv) {
     *out = self;
     if (!self->kv)
         return 0;
-    kv_iterator_t *at = kv_iterator_new(self->kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(self->kv);
     int rc = DRAX_ENOMEM;
     if (at) {
         kv_iterator_seek_last(at);

@@ -182,7 +182,7 @@ void state_release(state_t *self) {
 static int origins_load(state_t *self) {
     record_key_t first;
     record_key_origin(&first, 0);
-    kv_iterator_t *at = kv_iterator_new(self->kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(self->kv);
     if (!at)
         return DRAX_ENOMEM;
     int rc = 0;
@@ -205,7 +205,7 @@ static int origins_load(state_t *self) {
 }
 
 static int state_graves_load(state_t *self) {
-    kv_iterator_t *at = kv_iterator_new(self->kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(self->kv);
     int rc = at ? graves_load(&self->graves, at) : DRAX_ENOMEM;
     kv_iterator_destroy(&at);
     return rc;
@@ -214,7 +214,7 @@ static int state_graves_load(state_t *self) {
 /* A store without a meta record is a new state, but only if nothing else is in it: a snapshot that
  * was never completed looks like that. */
 static int empty_check(state_t *self) {
-    kv_iterator_t *at = kv_iterator_new(self->kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(self->kv);
     if (!at)
         return DRAX_ENOMEM;
     kv_iterator_seek_last(at);

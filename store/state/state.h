@@ -227,7 +227,7 @@ int state_history_forget(state_t *self, uint64_t first);
  * DRAX_ENOTFOUND: nothing was ever flushed. */
 typedef struct state_view state_view_t;
 int state_view_open(state_t *self, slice_t prefix, state_view_t **out);
-void state_view_close(state_t *self, state_view_t **view);
+void state_view_close(state_view_t **view);
 uint64_t state_view_revision(const state_view_t *self);
 /* Writes the next page of pairs, as `list` gives them, to `out`, which is empty. */
 int state_view_page(state_view_t *self, buffer_t *out, size_t *count, bool *more);
@@ -257,7 +257,7 @@ bool state_snapshot_sound(const state_snapshot_t *self);
 void state_snapshot_check_derived(state_snapshot_t *self);
 /* After the last chunk of such a snapshot: are they exactly those that the others call for? */
 bool state_snapshot_derived_sound(const state_snapshot_t *self);
-void state_snapshot_close(state_t *self, state_snapshot_t **snapshot);
+void state_snapshot_close(state_snapshot_t **snapshot);
 
 /* Receiving: chunks go, in order, into an empty kv. DRAX_ECORRUPT: checksum, order or digest is
  * wrong; an error sticks. Until it is finished the kv is not a state: state_open refuses it. */

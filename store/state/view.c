@@ -7,7 +7,6 @@
 #include "store/state/page.h"
 
 struct state_view {
-    kv_snapshot_t *snapshot;
     kv_iterator_t *at; /* the first pair that is on no page yet */
     uint64_t revision;
     record_key_t prefix;
@@ -36,15 +35,13 @@ int state_view_open(state_t *self, slice_t prefix, state_view_t **out) {
         return DRAX_ENOMEM;
     record_key_user(&view->prefix, prefix);
     int rc = DRAX_ENOMEM;
-    view->snapshot = kv_snapshot_new(self->kv);
-    if (view->snapshot)
-        view->at = kv_iterator_new(self->kv, view->snapshot);
+    view->at = kv_iterator_new(self->kv);
     if (view->at)
         rc = revision_load(view);
     if (rc == 0)
         rc = graves_load(&view->graves, view->at);
     if (rc) {
-        state_view_close(self, &view);
+        state_view_close(&view);
         return rc;
     }
     kv_iterator_seek(view->at, record_key(&view->prefix));
@@ -52,13 +49,12 @@ int state_view_open(state_t *self, slice_t prefix, state_view_t **out) {
     return 0;
 }
 
-void state_view_close(state_t *self, state_view_t **view) {
+void state_view_close(state_view_t **view) {
     state_view_t *old = *view;
     *view = NULL;
     if (!old)
         return;
     kv_iterator_destroy(&old->at);
-    kv_snapshot_destroy(self->kv, &old->snapshot);
     graves_free(&old->graves);
     free(old);
 }

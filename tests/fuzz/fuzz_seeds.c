@@ -161,7 +161,7 @@ static void snapshot_write(const char *top) {
     }
     seed_write(top, "snapshot", 0, (slice_t){out.data, out.size});
     buffer_free(&out);
-    state_snapshot_close(state, &snapshot);
+    state_snapshot_close(&snapshot);
     state_close(&state);
 }
 

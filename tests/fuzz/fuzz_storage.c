@@ -96,7 +96,7 @@ static payload_t *snapshot_chunk(void) {
         state_snapshot_open(state, &snapshot) ||
         state_snapshot_read(snapshot, 0, SNAPSHOT_CHUNK_BYTES, &chunk, &last) || !last)
         abort();
-    state_snapshot_close(state, &snapshot);
+    state_snapshot_close(&snapshot);
     state_close(&state);
     return payload_ref(chunk);
 }

@@ -51,7 +51,7 @@ uint64_t checks_memory(const checks_t *self, unsigned slot) {
 static uint64_t history_named(const state_t *state) {
     static const uint8_t prefix[] = {PREFIX_HISTORY};
     uint64_t first, named = 0;
-    kv_iterator_t *at = kv_iterator_new(state->kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(state->kv);
     for (kv_iterator_seek(at, (slice_t){prefix, 1}); !named && kv_iterator_valid(at);
          kv_iterator_next(at)) {
         history_reader_t record;

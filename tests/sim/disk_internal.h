@@ -12,7 +12,6 @@ typedef struct disk_store {
     char path[DISK_PATH_BYTES]; /* "": free */
     kv_t *memory;
     size_t opened;
-    size_t snapshots;
     bool spoiled;
     bool torn;   /* half a batch is there: only disk_kv_cut takes it away */
     bool broken; /* a write failed: to be opened again before the next */

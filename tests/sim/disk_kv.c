@@ -1,8 +1,8 @@
 /* disk_kv.c: the ordered stores of a disk: kv_memory, kept from one opening to the next.
  *
- * A handle passes everything on to the store in memory but opening, writing and snapshots; batches
+ * A handle passes everything on to the store in memory but opening and writing; batches
  * and iterators are those of kv_memory itself. After a write that failed the store behaves as
- * LevelDB under kv/leveldb_write.c: the next write opens it again, and cannot while snapshots are
+ * LevelDB under kv/leveldb_write.c: the next write opens it again, and cannot while iterators are
  * open. Where the power was lost within a write, the store may have to be cut back before it opens.
  */
 #include <assert.h>
@@ -50,7 +50,7 @@ static int handle_write(kv_t *kv, kv_batch_t *batch, bool sync) {
     disk_store_t *store = self->store;
     bool stopping;
     assert(sync); /* else this disk would have to know what of it is lost */
-    if (store->broken && store->snapshots)
+    if (store->broken && kv_memory_viewed(store->memory))
         return DRAX_EAGAIN;
     int rc = disk_call(self->disk, &stopping);
     if (rc)
@@ -75,20 +75,8 @@ static int handle_write(kv_t *kv, kv_batch_t *batch, bool sync) {
     return rc;
 }
 
-static kv_snapshot_t *handle_snapshot_new(kv_t *kv) {
-    kv_snapshot_t *snapshot = kv_snapshot_new(memory_of(kv));
-    if (snapshot)
-        ((handle_t *) kv)->store->snapshots++;
-    return snapshot;
-}
-
-static void handle_snapshot_destroy(kv_t *kv, kv_snapshot_t *snapshot) {
-    ((handle_t *) kv)->store->snapshots--;
-    kv_snapshot_destroy(memory_of(kv), &snapshot);
-}
-
-static kv_iterator_t *handle_iterator_new(kv_t *kv, kv_snapshot_t *snapshot) {
-    return kv_iterator_new(memory_of(kv), snapshot);
+static kv_iterator_t *handle_iterator_new(kv_t *kv) {
+    return kv_iterator_new(memory_of(kv));
 }
 
 static uint64_t handle_bytes(kv_t *kv) {
@@ -111,8 +99,6 @@ static const kv_backend_t handle_backend = {
     .get = handle_get,
     .batch_new = handle_batch_new,
     .write = handle_write,
-    .snapshot_new = handle_snapshot_new,
-    .snapshot_destroy = handle_snapshot_destroy,
     .iterator_new = handle_iterator_new,
     .bytes = handle_bytes,
 };
@@ -220,7 +206,7 @@ static void store_copy(disk_store_t *self, const disk_store_t *from) {
     if (kv_memory_open(&self->memory) != 0)
         abort();
     kv_batch_t *batch = kv_batch_new(self->memory);
-    kv_iterator_t *at = kv_iterator_new(from->memory, NULL);
+    kv_iterator_t *at = kv_iterator_new(from->memory);
     for (kv_iterator_seek(at, (slice_t){NULL, 0}); kv_iterator_valid(at); kv_iterator_next(at))
         kv_batch_put(batch, kv_iterator_key(at), kv_iterator_value(at));
     if (kv_write(self->memory, batch, true) != 0)

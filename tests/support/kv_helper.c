@@ -66,21 +66,13 @@ static int faulty_write(kv_t *kv, kv_batch_t *batch, bool sync) {
     return rc ? rc : kv_write(self->inner, batch, sync);
 }
 
-static kv_snapshot_t *faulty_snapshot_new(kv_t *kv) {
-    return kv_snapshot_new(((faulty_t *) kv)->inner);
-}
-
-static void faulty_snapshot_destroy(kv_t *kv, kv_snapshot_t *snapshot) {
-    kv_snapshot_destroy(((faulty_t *) kv)->inner, &snapshot);
-}
-
-static kv_iterator_t *faulty_iterator_new(kv_t *kv, kv_snapshot_t *snapshot) {
+static kv_iterator_t *faulty_iterator_new(kv_t *kv) {
     faulty_t *self = (faulty_t *) kv;
     faulty_iterator_t *iterator = calloc(1, sizeof *iterator);
     assert(iterator);
     iterator->kv.backend = kv->backend;
     iterator->store = self;
-    iterator->inner = kv_iterator_new(self->inner, snapshot);
+    iterator->inner = kv_iterator_new(self->inner);
     return &iterator->kv;
 }
 
@@ -157,14 +149,12 @@ static void faulty_release(kv_t *kv) {
     kv_release(self->inner);
 }
 
-/* Batches and snapshots are those of the inner store, so their calls never come here. */
+/* Batches are those of the inner store, so their calls never come here. */
 static const kv_backend_t faulty_backend = {
     .close = faulty_close,
     .get = faulty_get,
     .batch_new = faulty_batch_new,
     .write = faulty_write,
-    .snapshot_new = faulty_snapshot_new,
-    .snapshot_destroy = faulty_snapshot_destroy,
     .iterator_new = faulty_iterator_new,
     .iterator_destroy = faulty_iterator_destroy,
     .seek = faulty_seek,

@@ -89,7 +89,7 @@ static bool chunks_keep(sweep_shared_t *shared, state_t *state) {
         memcpy(shared->chunks[at], payload_data(chunk), payload_size(chunk));
         payload_unref(&chunk);
     }
-    state_snapshot_close(state, &snapshot);
+    state_snapshot_close(&snapshot);
     return last;
 }
 

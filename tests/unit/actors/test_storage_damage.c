@@ -533,7 +533,7 @@ static void record_spoil(const node_t *node, slice_t key, bool add) {
     home_state_path(path, node->home.path, 1);
     assert_int_equal(kv_leveldb_open(&kv, path, false), 0);
     kv_batch_t *batch = kv_batch_new(kv);
-    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(kv);
     kv_iterator_seek(at, (slice_t){key.data, 1});
     assert_int_equal(kv_iterator_key(at).data[0], key.data[0]);
     if (add)

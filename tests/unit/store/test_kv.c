@@ -53,7 +53,7 @@ static int get_assert(kv_t *kv, const char *key, const char *want) {
 
 typedef struct pair {
     kv_t *stores[2];
-    kv_snapshot_t *snapshots[PAIR_VIEWS][2];
+    kv_t *snapshots[PAIR_VIEWS][2];
     kv_iterator_t *iterators[PAIR_VIEWS][2];
     uint64_t seed;
 } pair_t;
@@ -107,7 +107,7 @@ static void random_get(pair_t *pair) {
 static void view_close(pair_t *pair, size_t view) {
     for (int i = 0; i < 2; i++) {
         kv_iterator_destroy(&pair->iterators[view][i]);
-        kv_snapshot_destroy(pair->stores[i], &pair->snapshots[view][i]);
+        kv_close(&pair->snapshots[view][i]);
     }
 }
 
@@ -116,8 +116,9 @@ static void view_open(pair_t *pair, size_t view) {
     view_close(pair, view);
     for (int i = 0; i < 2; i++) {
         if (snapshot)
-            pair->snapshots[view][i] = kv_snapshot_new(pair->stores[i]);
-        pair->iterators[view][i] = kv_iterator_new(pair->stores[i], pair->snapshots[view][i]);
+            assert_int_equal(kv_snapshot_open(&pair->snapshots[view][i], pair->stores[i]), 0);
+        pair->iterators[view][i] =
+            kv_iterator_new(snapshot ? pair->snapshots[view][i] : pair->stores[i]);
         assert_false(kv_iterator_valid(pair->iterators[view][i]));
     }
 }
@@ -190,7 +191,7 @@ static void seek_before_at_the_ends(void **unused) {
     kv_t *kv;
     assert_int_equal(kv_memory_open(&kv), 0);
     assert_int_equal(put(kv, "b", "1"), 0);
-    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(kv);
     kv_iterator_seek_before(at, slice("b"));
     assert_false(kv_iterator_valid(at));
     kv_iterator_seek_before(at, slice("c"));
@@ -277,7 +278,7 @@ static void leveldb_damage_is_found(void **unused) {
     buffer_t value = {0};
     assert_int_equal(kv_peek(kv, slice("key"), &value, NULL), DRAX_ECORRUPT);
     buffer_free(&value);
-    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(kv);
     kv_iterator_seek(at, slice("a"));
     assert_false(kv_iterator_valid(at));
     assert_int_equal(kv_iterator_error(at), DRAX_ECORRUPT);
@@ -337,10 +338,10 @@ static void leveldb_damage_is_not_stepped_over(void **unused) {
         buffer_free(&value);
     }
     assert_in_range(damaged, 2, KEYS / 2);
-    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(kv);
     kv_iterator_seek(at, slice("a"));
     int before = keys_until_damage(at, 0, 1);
-    at = kv_iterator_new(kv, NULL);
+    at = kv_iterator_new(kv);
     kv_iterator_seek_last(at);
     int behind = keys_until_damage(at, KEYS - 1, -1);
     assert_true(before > 0 && behind > 0);
@@ -418,7 +419,7 @@ static void leveldb_heals_after_failed_writes(void **unused) {
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &was), 0);
     signal(SIGXFSZ, SIG_DFL);
 
-    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(kv);
     assert_non_null(at);
     assert_int_equal(put(kv, "after", "2"), DRAX_EAGAIN); /* a view is open */
     kv_iterator_destroy(&at);

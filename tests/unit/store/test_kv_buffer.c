@@ -126,7 +126,7 @@ static uint64_t log_most(fixture_t *self) {
 
 /* As long as somebody looks on, the store cannot be opened again. */
 static void filled_while_viewed(fixture_t *self) {
-    kv_iterator_t *at = kv_iterator_new(self->kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(self->kv);
     assert_non_null(at);
     assert_true(log_most(self) <= LOG_MOST);
     kv_release(self->kv);

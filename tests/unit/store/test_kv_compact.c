@@ -107,7 +107,7 @@ static void keys_write(unsigned first, unsigned end, size_t size, unsigned spare
 
 static unsigned keys_count(kv_t *kv) {
     unsigned count = 0;
-    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(kv);
     for (kv_iterator_seek(at, (slice_t){NULL, 0}); kv_iterator_valid(at); kv_iterator_next(at))
         count++;
     assert_int_equal(kv_iterator_error(at), 0);

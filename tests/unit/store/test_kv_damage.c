@@ -85,7 +85,7 @@ static void loss_count(void *hint, const kv_damage_t *damage) {
 
 static losses_t all_read(kv_t *kv) {
     losses_t losses = {0};
-    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(kv);
     kv_iterator_skip_damage(at, loss_count, &losses);
     for (kv_iterator_seek(at, (slice_t){NULL, 0}); kv_iterator_valid(at); kv_iterator_next(at)) {
         assert_int_equal(kv_iterator_value(at).data[0], 2);

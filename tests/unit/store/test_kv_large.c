@@ -154,7 +154,7 @@ static void a_walk_may_spare_large_values(void **unused) {
     assert_int_equal(files_count(&dir, path, sizeof path), 1);
     assert_int_equal(put(kv, "b", 'b', size), 0);
     byte_flip(path, 2 * (off_t) KV_HEAD_BYTES);
-    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(kv);
     assert_non_null(at);
     kv_iterator_seek(at, slice("a"));
     assert_false(kv_iterator_valid(at));
@@ -250,8 +250,9 @@ static void views_outlive_changes(void **unused) {
     kv_t *kv = store_open(&dir, true);
     assert_int_equal(put(kv, "a", 'a', LARGE), 0);
     assert_int_equal(put(kv, "b", 'b', LARGE), 0);
-    kv_snapshot_t *snapshot = kv_snapshot_new(kv);
-    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    kv_t *snapshot;
+    assert_int_equal(kv_snapshot_open(&snapshot, kv), 0);
+    kv_iterator_t *at = kv_iterator_new(kv);
     assert_int_equal(put(kv, "a", 'x', LARGE), 0);
     assert_int_equal(key_delete(kv, "b"), 0);
     kv_iterator_seek(at, slice("a"));
@@ -261,13 +262,13 @@ static void views_outlive_changes(void **unused) {
     kv_iterator_destroy(&at);
     assert_int_equal(put(kv, "a", 'y', LARGE), 0);
     assert_int_equal(files_count(&dir, NULL, 0), 4); /* the snapshot is older than all changes */
-    at = kv_iterator_new(kv, snapshot);
+    at = kv_iterator_new(snapshot);
     kv_iterator_seek_last(at);
     filled_assert(kv_iterator_value(at), 'b', LARGE);
     kv_iterator_prev(at);
     filled_assert(kv_iterator_value(at), 'a', LARGE);
     kv_iterator_destroy(&at);
-    kv_snapshot_destroy(kv, &snapshot);
+    kv_close(&snapshot);
     assert_int_equal(put(kv, "other", 'o', 1), 0);
     assert_int_equal(files_count(&dir, NULL, 0), 1);
     assert_int_equal(get_assert(kv, "a", 'y', LARGE), 0);
@@ -281,7 +282,7 @@ static void damage_assert(kv_t *kv, const char *path, const char *reason) {
     assert_int_equal(get_assert(kv, "key", 0, 0), DRAX_ECORRUPT);
     kv_detail(kv, detail, sizeof detail);
     assert_string_equal(detail, wanted);
-    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(kv);
     kv_iterator_seek(at, slice("a"));
     assert_true(kv_iterator_valid(at)); /* another pair */
     kv_iterator_next(at);
@@ -344,7 +345,7 @@ static void many_need_few_descriptors(void **unused) {
     kv_close(&kv);
     kv = store_open(&dir, false);
     assert_int_equal(files_count(&dir, NULL, 0), MANY);
-    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(kv);
     kv_iterator_seek(at, slice("key"));
     for (int i = 0; i < MANY; i++, kv_iterator_next(at)) {
         assert_true(kv_iterator_valid(at));
@@ -426,7 +427,7 @@ static void a_full_disk_refuses_and_heals(void **unused) {
         assert_int_equal(fs_faulty_used(disk), used); /* nothing half done is left */
     }
     assert_int_equal(get_assert(kv, "key", 'a', LARGE), 0);
-    kv_iterator_t *at = kv_iterator_new(kv, NULL); /* the database needs not be opened again */
+    kv_iterator_t *at = kv_iterator_new(kv); /* the database needs not be opened again */
     fs_faulty_limit(disk, 0);
     assert_int_equal(put(kv, "key", 'b', LARGE), 0);
     kv_iterator_destroy(&at);

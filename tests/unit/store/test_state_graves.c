@@ -245,7 +245,7 @@ static void snapshot_same(pair_t *self) {
         assert_int_equal(state_staging_add(staging, i, payload_slice(chunk), last), 0);
         payload_unref(&chunk);
     }
-    state_snapshot_close(self->burying.state, &snapshot);
+    state_snapshot_close(&snapshot);
     assert_int_equal(state_staging_finish(&staging, &kv), 0);
     world_open(&copy, kv);
     copy.time_ms = self->twin.time_ms;
@@ -256,7 +256,7 @@ static void snapshot_same(pair_t *self) {
 
 static size_t pairs_count(state_t *state) {
     size_t count = 0;
-    kv_iterator_t *at = kv_iterator_new(state->kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(state->kv);
     assert_non_null(at);
     for (kv_iterator_seek(at, (slice_t){(const uint8_t *) "", 1}); kv_iterator_valid(at);
          kv_iterator_next(at))

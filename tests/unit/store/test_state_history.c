@@ -379,7 +379,7 @@ static void snapshot_take(world_t *world, uint64_t gone, world_t *out) {
         assert_int_equal(state_staging_add(staging, chunk, payload_slice(payload), last), 0);
         payload_unref(&payload);
     }
-    state_snapshot_close(world->state, &snapshot);
+    state_snapshot_close(&snapshot);
     assert_int_equal(state_staging_finish(&staging, &kv), 0);
     world_open(out, kv);
     out->seq = world->seq;

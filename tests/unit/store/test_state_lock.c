@@ -698,7 +698,7 @@ static void snapshot_send(state_t *from, state_t **to) {
         assert_int_equal(state_staging_add(staging, i, payload_slice(chunk), last), 0);
         payload_unref(&chunk);
     }
-    state_snapshot_close(from, &snapshot);
+    state_snapshot_close(&snapshot);
     assert_int_equal(state_staging_finish(&staging, &kv), 0);
     assert_int_equal(state_open(to, &kv), 0);
 }

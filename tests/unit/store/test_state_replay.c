@@ -392,7 +392,7 @@ static void digest_check(state_t *state) {
         assert_int_equal(state_staging_add(staging, i, payload_slice(chunk), last), 0);
         payload_unref(&chunk);
     }
-    state_snapshot_close(state, &snapshot);
+    state_snapshot_close(&snapshot);
     assert_int_equal(state_staging_finish(&staging, &kv), 0);
     kv_close(&kv);
 }

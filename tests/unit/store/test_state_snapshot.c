@@ -71,7 +71,7 @@ static size_t chunks_take(world_t *world, payload_t **chunks) {
         world_apply(world, "[0, 1, \"delete\", [\"key5\"]]");
         world_flush(world);
     }
-    state_snapshot_close(world->state, &snapshot);
+    state_snapshot_close(&snapshot);
     return count;
 }
 
@@ -225,7 +225,7 @@ static void chunks_fit_into_messages(void **unused) {
         assert_int_equal(state_staging_add(staging, i, payload_slice(chunk), last), 0);
         payload_unref(&chunk);
     }
-    state_snapshot_close(sender.state, &snapshot);
+    state_snapshot_close(&snapshot);
     assert_int_equal(state_staging_finish(&staging, &staged), 0);
     world_open(&receiver, staged);
     assert_true(state_digest(receiver.state) == state_digest(sender.state));
@@ -262,7 +262,7 @@ static void chunks_come_in_order(void **unused) {
     assert_int_equal(state_snapshot_read(snapshot, 1, 1000, &second, &last), 0);
     assert_true(last);
     payload_unref(&second);
-    state_snapshot_close(world.state, &snapshot);
+    state_snapshot_close(&snapshot);
     world_close(&world);
 }
 
@@ -367,7 +367,7 @@ static void a_wrong_sum_is_told(void **unused) {
             payload_unref(&chunk);
         }
         assert_int_equal(state_snapshot_sound(snapshot), !wrong);
-        state_snapshot_close(sender.state, &snapshot);
+        state_snapshot_close(&snapshot);
         world_close(&sender);
     }
 }
@@ -445,7 +445,7 @@ static void failures_are_told(void **unused) {
             payload_unref(&chunk);
         }
         assert_int_equal(rc, DRAX_EIO);
-        state_snapshot_close(world.state, &snapshot);
+        state_snapshot_close(&snapshot);
     }
     for (long allowed = 0; allowed < (long) count; allowed++) {
         long left = allowed;

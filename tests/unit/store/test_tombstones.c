@@ -191,7 +191,7 @@ static void moves_make(kv_t *kv, size_t missing) {
     char text[KEY_BYTES];
     buffer_t value = {0};
     assert_int_equal(kv_peek(kv, key_of(missing, text), &value, NULL), DRAX_ENOTFOUND);
-    kv_iterator_t *at = kv_iterator_new(kv, NULL);
+    kv_iterator_t *at = kv_iterator_new(kv);
     kv_iterator_seek(at, key_of(0, text));
     kv_iterator_next(at);
     key_assert(kv_iterator_key(at), RUN);
@@ -255,7 +255,7 @@ typedef struct mover {
 static void *mover_run(void *hint) {
     mover_t *self = hint;
     while (!self->stopping) {
-        kv_iterator_t *at = kv_iterator_new(self->kv, NULL);
+        kv_iterator_t *at = kv_iterator_new(self->kv);
         kv_iterator_seek(at, slice("k"));
         self->misses += !kv_iterator_valid(at);
         kv_iterator_seek_before(at, slice("l"));
