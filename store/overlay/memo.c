@@ -13,12 +13,19 @@
 #define MEMO_BYTES (4u << 20) /* about 25,000 moves; then it begins again */
 #define PAIR_FIXED_BYTES 12u
 
-int memo_walk_open(memo_walk_t *self, kv_t *kv) {
-    *self = (memo_walk_t){.kv = kv_iterator_new(kv)};
+int memo_walk_open(memo_walk_t *self, kv_t *kv, kv_iterator_t **spare) {
+    *self = (memo_walk_t){.kv = spare && *spare ? *spare : kv_iterator_new(kv), .spare = spare};
+    if (spare)
+        *spare = NULL;
     return self->kv ? 0 : DRAX_ENOMEM;
 }
 
 void memo_walk_close(memo_walk_t *self) {
+    if (self->kv && self->spare && !*self->spare && !self->error) {
+        kv_iterator_limit(self->kv, &(kv_limit_t){0});
+        *self->spare = self->kv;
+        self->kv = NULL;
+    }
     kv_iterator_destroy(&self->kv);
     buffer_free(&self->move);
     buffer_free(&self->pair);

@@ -20,10 +20,11 @@
 
 typedef struct memo_walk {
     kv_iterator_t *kv;
-    overlay_memo_t *memo; /* NULL: none is used */
-    unsigned near_long;   /* so many more moves are kept */
-    bool recalled;        /* the pair is from the memo, and `kv` stands elsewhere */
-    buffer_t move, pair;  /* the memo's key and value for the last move */
+    kv_iterator_t **spare; /* where `kv` goes when the walk is closed; NULL: it is destroyed */
+    overlay_memo_t *memo;  /* NULL: none is used */
+    unsigned near_long;    /* so many more moves are kept */
+    bool recalled;         /* the pair is from the memo, and `kv` stands elsewhere */
+    buffer_t move, pair;   /* the memo's key and value for the last move */
     /* Where it stands. `value` may be only the head of `size` bytes. */
     bool valid;
     int error; /* why it is not valid; 0: it is at the end */
@@ -31,8 +32,8 @@ typedef struct memo_walk {
     size_t size;
 } memo_walk_t;
 
-/* DRAX_ENOMEM. */
-int memo_walk_open(memo_walk_t *self, kv_t *kv);
+/* `spare` is as in merge_open. DRAX_ENOMEM. */
+int memo_walk_open(memo_walk_t *self, kv_t *kv, kv_iterator_t **spare);
 void memo_walk_close(memo_walk_t *self);
 /* From now on it shows heads, and uses the memo of `overlay` (NULL: none). `frozen` is the overlay
  * below that, if any. */

@@ -181,9 +181,10 @@ int merge_whole(merge_t *self) {
     return rc;
 }
 
-int merge_open(merge_t *self, overlay_t *overlay, overlay_t *frozen, kv_t *kv) {
+int merge_open(merge_t *self, overlay_t *overlay, overlay_t *frozen, kv_t *kv,
+               kv_iterator_t **spare) {
     *self = (merge_t){.layers = {overlay, frozen}};
-    return memo_walk_open(&self->kv, kv);
+    return memo_walk_open(&self->kv, kv, spare);
 }
 
 void merge_close(merge_t *self) {

@@ -33,9 +33,12 @@ int state_apply(state_t *self, const entry_t *entry, state_applied_t *out) {
         self->meta.time_ms = entry->time_ms;
     budget_begin(&self->budget, UINT64_MAX);
     self->entry_overlay_bytes = overlay_bytes(self->overlay);
+    self->applying = true;
     int rc = entry_apply(self, entry, out);
     if (rc == 0)
         rc = session_sweep(self);
+    self->applying = false;
+    kv_iterator_destroy(&self->spare);
     if (rc) {
         self->failed = rc;
         return rc;

@@ -220,8 +220,8 @@ int state_expire_block(state_t *self, uint64_t time_ms, uint64_t wall_s, buffer_
     items_t items = {.time_ms = time_ms};
     size_t batch = state_bounded(self) ? BATCH_FACTOR * EXPIRY_BATCH : EXPIRY_BATCH;
     buffer_reset(&self->operation);
-    /* Half of it for leases at first, so that neither kind keeps the other waiting. */
-    int rc = items_add(self, DUE_LEASE, batch / 2, &items);
+    /* Leases get only half of it if keys may be due too, so that neither kind has to wait. */
+    int rc = items_add(self, DUE_LEASE, self->meta.expiring ? batch / 2 : batch, &items);
     if (rc == 0 && items.cost < batch)
         rc = items_add(self, DUE_KEY, batch, &items);
     *count = items.count;

@@ -95,6 +95,9 @@ struct state {
     state_audit_fn *audit;
     void *audit_hint;
 
+    bool applying;        /* within state_apply */
+    kv_iterator_t *spare; /* for the next walk of this entry; NULL: none */
+
     graves_t graves;    /* what lies in them does not exist */
     uint64_t bury_keys; /* so many that go at once are buried */
     tally_t *tally;     /* of a directory that is about to be deleted; NULL: none */

@@ -83,7 +83,8 @@ int state_record_put(state_t *self, const record_key_t *key, const buffer_t *rec
 
 int state_walk(state_t *self, merge_t *out) {
     (void) budget_effort(&self->budget, EFFORT_WALK_BYTES);
-    int rc = merge_open(out, self->overlay, self->frozen, self->kv);
+    int rc = merge_open(out, self->overlay, self->frozen, self->kv,
+                        self->applying ? &self->spare : NULL);
     if (rc == 0)
         merge_heads_only(out);
     return rc;

@@ -26,7 +26,7 @@ typedef struct faulty {
     kv_t *inner;
     long *calls_left;
     int code;
-    unsigned releases;
+    unsigned releases, iterators;
 } faulty_t;
 
 typedef struct faulty_iterator {
@@ -72,6 +72,7 @@ static kv_iterator_t *faulty_iterator_new(kv_t *kv) {
     assert(iterator);
     iterator->kv.backend = kv->backend;
     iterator->store = self;
+    self->iterators++;
     iterator->inner = kv_iterator_new(self->inner);
     return &iterator->kv;
 }
@@ -179,6 +180,10 @@ kv_t *kv_faulty_new(kv_t *inner, long *calls_left, int code) {
     *self =
         (faulty_t){.kv = {&faulty_backend}, .inner = inner, .calls_left = calls_left, .code = code};
     return &self->kv;
+}
+
+unsigned kv_faulty_iterators(const kv_t *kv) {
+    return ((const faulty_t *) kv)->iterators;
 }
 
 unsigned kv_faulty_releases(const kv_t *kv) {

@@ -14,6 +14,8 @@ void temp_dir_remove(temp_dir_t *self);
 /* Passes everything on to `inner` (taken over) until `*calls_left` calls that can fail were made;
  * the next ones all fail with `code`. A negative *calls_left never fails. */
 kv_t *kv_faulty_new(kv_t *inner, long *calls_left, int code);
+/* How many iterators such a store has made. */
+unsigned kv_faulty_iterators(const kv_t *kv);
 /* How often such a store was to give memory back. */
 unsigned kv_faulty_releases(const kv_t *kv);
 

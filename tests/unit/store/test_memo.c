@@ -87,7 +87,7 @@ static int world_teardown(void **unused) {
 static void walk_assert(size_t from, bool up, size_t whole) {
     char text[KEY_BYTES];
     merge_t walk;
-    assert_int_equal(merge_open(&walk, world.overlay, world.frozen, world.kv), 0);
+    assert_int_equal(merge_open(&walk, world.overlay, world.frozen, world.kv, NULL), 0);
     merge_heads_only(&walk);
     assert_int_equal((up ? merge_seek : merge_seek_before)(&walk, key_of(from, text)), 0);
     for (size_t i = up ? from : from - 1; i < KEYS; i = up ? i + 1 : i - 1) {

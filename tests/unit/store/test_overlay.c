@@ -147,7 +147,7 @@ static void pair_assert(const merge_t *walk, size_t i, int number) {
 static void walks_assert(const world_t *world, size_t from) {
     char key[16];
     merge_t walk;
-    assert_int_equal(merge_open(&walk, world->overlay, world->frozen, world->kv), 0);
+    assert_int_equal(merge_open(&walk, world->overlay, world->frozen, world->kv, NULL), 0);
     assert_int_equal(merge_seek(&walk, key_of(from, key)), 0);
     for (size_t i = from; i < KEYS; i++) {
         if (!world->model[i])
@@ -220,7 +220,7 @@ static void merge_tells_errors(void **unused) {
     for (calls = 0; calls < 5;) {
         long allowed = calls, steps = 0;
         merge_t walk;
-        assert_int_equal(merge_open(&walk, overlay, NULL, kv), 0);
+        assert_int_equal(merge_open(&walk, overlay, NULL, kv, NULL), 0);
         int rc = merge_seek(&walk, slice("k"));
         for (; rc == 0 && walk.valid; rc = merge_next(&walk))
             steps++;

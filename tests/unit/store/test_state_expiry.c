@@ -18,7 +18,8 @@
 #define DUE_MS 1005u
 
 static world_t world;
-static long calls_left; /* of the kv store */
+static kv_t *faulty;    /* the world owns it */
+static long calls_left; /* of that store */
 
 static void key_put(const char *directory, unsigned number) {
     char command[96];
@@ -32,7 +33,8 @@ static int world_setup(void **unused) {
     kv_t *kv;
     calls_left = LONG_MAX;
     assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&world, kv_faulty_new(kv, &calls_left, DRAX_EIO));
+    faulty = kv_faulty_new(kv, &calls_left, DRAX_EIO);
+    world_open(&world, faulty);
     world.time_ms = DUE_MS - 5;
     world_level(&world, LEVEL_BOUNDS, false);
     for (unsigned i = 0; i < KEYS; i++)
@@ -56,6 +58,25 @@ static void the_search_resumes_where_it_ended(void **unused) {
     assert_int_equal(state_next_expiry(world.state, &due_ms), 0);
     assert_int_equal(due_ms, DUE_MS);
     assert_in_range(before - calls_left, 2 * BATCH, 2 * BATCH + 100);
+}
+
+/* An iterator for each lease would read the same table blocks again and again. */
+static void leases_that_end_together_share_an_iterator(void **unused) {
+    (void) unused;
+    char command[96];
+    while (world_expire(&world, DUE_MS))
+        continue;
+    for (unsigned lease = 1; lease <= BATCH / 2; lease++) {
+        world_apply(&world, "[0, 1, \"lease_grant\", [5]]");
+        (void) snprintf(command, sizeof command,
+                        "[0, 1, \"put\", [\"%u\", \"v\", {\"lease\": %u}]]", lease, lease);
+        world_apply(&world, command);
+    }
+    world_flush(&world);
+    unsigned before = kv_faulty_iterators(faulty);
+    assert_int_equal(world_expire(&world, 2 * (uint64_t) DUE_MS), BATCH / 2);
+    assert_int_equal(state_keys(world.state), 0);
+    assert_in_range(kv_faulty_iterators(faulty) - before, 1, 10);
 }
 
 /* As when a proposal is lost, and keys come and go before the next one. */
@@ -82,6 +103,7 @@ int main(void) {
 #define WORLD_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
     const struct CMUnitTest tests[] = {
         WORLD_TEST(the_search_resumes_where_it_ended),
+        WORLD_TEST(leases_that_end_together_share_an_iterator),
         WORLD_TEST(keys_before_the_mark_are_not_missed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
