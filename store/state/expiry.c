@@ -192,7 +192,8 @@ static int lease_add(state_t *self, uint64_t id, items_t *items) {
  * waits. */
 static int items_add(state_t *self, due_kind_t kind, size_t bound, items_t *items) {
     size_t gathered = 0;
-    int rc = due_gather(self, kind, items->time_ms, bound - items->cost, &gathered);
+    size_t usual_cost = kind == DUE_LEASE ? 2 : 1; /* a lease usually has a key */
+    int rc = due_gather(self, kind, items->time_ms, (bound - items->cost) / usual_cost, &gathered);
     const uint8_t *at = self->pairs.data;
     for (size_t i = 0; rc == 0 && i < gathered && items->cost < bound; i++) {
         slice_t bytes = {at + 4, be32_read(at)};
