@@ -184,6 +184,7 @@ void gateway_admin(gateway_actor_t *self, uint64_t token, const request_t *reque
     message.admin.token = token;
     message.admin.op = admin_op(request->method);
     message.admin.id = member_id(request);
+    message.admin.force = request->force;
     if ((request->addr.size && !text_copy(message.admin.addr, request->addr)) ||
         (request->raft_addr.size && !text_copy(message.admin.raft_addr, request->raft_addr))) {
         gateway_fail(self, token, RPC_INVALID_ARGUMENT, "the address is too long");
@@ -196,7 +197,15 @@ void gateway_admin(gateway_actor_t *self, uint64_t token, const request_t *reque
     self->post->local(self->post->self, ACTOR_RAFT, &message);
 }
 
-static const char *admin_refusal(const message_admin_t *admin, char text[LIMIT_PROBLEM_BYTES]) {
+static const char *admin_refusal(const message_t *result, char text[LIMIT_PROBLEM_BYTES]) {
+    const message_admin_t *admin = &result->admin;
+    if (admin->op == ADMIN_REMOVE && config_voters(message_config(result)) > 1) {
+        snprintf(text, LIMIT_PROBLEM_BYTES,
+                 "no quorum would remain, because member %llu is down or behind; bring it back or "
+                 "remove it first, or use force",
+                 (unsigned long long) admin->id);
+        return text;
+    }
     if (admin->op == ADMIN_KEY_ON) {
         snprintf(text, LIMIT_PROBLEM_BYTES,
                  "not possible: member %llu is away, has no --key, or another file than the leader",
@@ -208,7 +217,8 @@ static const char *admin_refusal(const message_admin_t *admin, char text[LIMIT_P
     return "not possible: the last voter, or a full membership";
 }
 
-static void admin_fail(gateway_actor_t *self, uint64_t token, const message_admin_t *admin) {
+static void admin_fail(gateway_actor_t *self, uint64_t token, const message_t *result) {
+    const message_admin_t *admin = &result->admin;
     char text[LIMIT_PROBLEM_BYTES];
     switch (admin->code) {
     case DRAX_ENOTFOUND:
@@ -219,7 +229,7 @@ static void admin_fail(gateway_actor_t *self, uint64_t token, const message_admi
         gateway_fail(self, token, RPC_INVALID_ARGUMENT, "the address belongs to an active member");
         break;
     case DRAX_EINVAL:
-        gateway_fail(self, token, RPC_INVALID_ARGUMENT, admin_refusal(admin, text));
+        gateway_fail(self, token, RPC_INVALID_ARGUMENT, admin_refusal(result, text));
         break;
     case DRAX_ESILENT:
     case DRAX_ESNAPSHOT:
@@ -240,7 +250,7 @@ void gateway_admin_result(gateway_actor_t *self, const message_t *message) {
     if (!pending || pending->kind != PENDING_ADMIN)
         return;
     if (admin->code) {
-        admin_fail(self, admin->token, admin);
+        admin_fail(self, admin->token, message);
         return;
     }
     buffer_t outcome = {0};

@@ -9,15 +9,23 @@ static void result_send(raft_actor_t *self, const message_admin_t *admin, uint64
                         int code) {
     message_t out = {.kind = MESSAGE_ADMIN_RESULT, .cluster = self->cluster, .admin = *admin};
     out.admin.code = code;
-    if (self->core) {
-        out.admin.leader = raft_leader(self->core);
-        if (message_config_set(&out, raft_config(self->core)))
-            return;
-    }
+    out.admin.leader = self->core ? raft_leader(self->core) : 0;
+    if (self->core && message_config_set(&out, raft_config(self->core)))
+        return;
     if (origin)
         raft_actor_peer(self, origin, &out);
     else
         raft_actor_local(self, ACTOR_GATEWAY, &out);
+}
+
+/* A removal takes effect as soon as it is in the log. If the remaining voters cannot commit it,
+ * nothing can undo it either. So a quorum of them must first answer, after the request arrived: a
+ * voter that died a moment earlier still looks alive by every timeout. */
+static int removal_begin(raft_actor_t *self, admin_request_t *request) {
+    uint64_t id = request->admin.id;
+    if (!request->admin.force)
+        request->lacking = raft_quorum_lacks(self->core, id, request->asked_ms, request->commit);
+    return request->lacking ? DRAX_EINVAL : raft_member_remove(self->core, id, &request->index);
 }
 
 static int request_begin(raft_actor_t *self, admin_request_t *request) {
@@ -27,7 +35,7 @@ static int request_begin(raft_actor_t *self, admin_request_t *request) {
         return raft_member_add(self->core, admin->id, admin->addr, admin->raft_addr,
                                &request->index);
     case ADMIN_REMOVE:
-        return raft_member_remove(self->core, admin->id, &request->index);
+        return removal_begin(self, request);
     case ADMIN_PROMOTE:
         return raft_member_promote(self->core, admin->id, &request->index);
     case ADMIN_TRANSFER:
@@ -66,15 +74,15 @@ static bool request_done(const raft_actor_t *self, const admin_request_t *reques
 /* A node is ready as soon as it hears the leader, which may hear of it only a little later. */
 static bool member_awaited(const admin_request_t *request, int code, uint64_t now_ms) {
     admin_op_t op = request->admin.op;
-    return (op == ADMIN_UPGRADE || op == ADMIN_KEY_ON) && code == DRAX_EINVAL &&
-           now_ms < request->deadline_ms - RAFT_ADMIN_MS + RAFT_ADMIN_HEAR_MS;
+    return (op == ADMIN_UPGRADE || op == ADMIN_KEY_ON || request->lacking) && code == DRAX_EINVAL &&
+           now_ms < request->asked_ms + RAFT_ADMIN_HEAR_MS;
 }
 
 /* 1: not decided yet; else the request's code. */
 static int request_progress(raft_actor_t *self, admin_request_t *request, uint64_t now_ms) {
     if (request_done(self, request))
         return 0;
-    if (now_ms >= request->deadline_ms)
+    if (now_ms >= request->asked_ms + RAFT_ADMIN_MS)
         return request->index ? DRAX_ETIMEDOUT : DRAX_EPENDING;
     if (request->index)
         return 1;
@@ -82,6 +90,21 @@ static int request_progress(raft_actor_t *self, admin_request_t *request, uint64
     if (rc)
         request->index = 0;
     return rc == DRAX_EPENDING || rc == 0 || member_awaited(request, rc, now_ms) ? 1 : rc;
+}
+
+static void request_end(raft_actor_t *self, admin_request_t *request, int code) {
+    message_admin_t *admin = &request->admin;
+    if (code == DRAX_EINVAL && request->lacking) {
+        log_warning(self->log,
+                    "not removing member %llu: no quorum would remain, because member %llu is "
+                    "down or behind",
+                    (unsigned long long) admin->id, (unsigned long long) request->lacking);
+        admin->id = request->lacking;
+    } else {
+        log_info(self->log, "membership request op=%d id=%llu: %s", (int) admin->op,
+                 (unsigned long long) admin->id, error_text(code));
+    }
+    result_send(self, admin, request->origin, code);
 }
 
 void raft_admin_turn(raft_actor_t *self, uint64_t now_ms) {
@@ -92,9 +115,7 @@ void raft_admin_turn(raft_actor_t *self, uint64_t now_ms) {
             i++;
             continue;
         }
-        log_info(self->log, "membership request op=%d id=%llu: %s", (int) request->admin.op,
-                 (unsigned long long) request->admin.id, error_text(rc));
-        result_send(self, &request->admin, request->origin, rc);
+        request_end(self, request, rc);
         self->admins[i] = self->admins[--self->admin_count];
     }
 }
@@ -148,8 +169,10 @@ void raft_admin_receive(raft_actor_t *self, const message_t *message, uint64_t n
         return;
     }
     admin_request_t *request = &self->admins[self->admin_count++];
-    *request = (admin_request_t){.admin = message->admin, .origin = origin};
-    request->deadline_ms = now_ms + RAFT_ADMIN_MS;
+    *request = (admin_request_t){.admin = message->admin,
+                                 .origin = origin,
+                                 .asked_ms = now_ms,
+                                 .commit = raft_commit(self->core)};
     while (request->admin.op == ADMIN_ADD && request->admin.id == 0)
         request->admin.id = raft_actor_random(self) & UINT32_MAX;
     raft_admin_turn(self, now_ms);

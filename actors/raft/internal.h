@@ -56,7 +56,8 @@ typedef struct admin_request {
     message_admin_t admin;
     uint64_t origin; /* node it came from; 0: this node's gateway */
     uint64_t index;  /* of the entry that decides it; 0: not begun (a change is pending) */
-    uint64_t deadline_ms;
+    uint64_t asked_ms, commit; /* when it arrived, and the commit index at that time */
+    uint64_t lacking;          /* the voter that a removal waits for; 0: none */
 } admin_request_t;
 
 /* A snapshot on its way here (pull.c). */

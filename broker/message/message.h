@@ -347,7 +347,8 @@ typedef enum {
 } admin_op_t;
 
 /* ADMIN, ADMIN_RESULT. `token` names the request at its gateway (echoed). config, in a result: the
- * membership by then. */
+ * membership by then. If REMOVE or KEY_ON is refused with DRAX_EINVAL because a member is missing,
+ * `id` in the result is that member. */
 typedef struct {
     uint64_t token;
     admin_op_t op;
@@ -355,7 +356,10 @@ typedef struct {
     char addr[LIMIT_ADDR_BYTES];
     char raft_addr[LIMIT_ADDR_BYTES];
     int code; /* result: 0 or a DRAX_E… */
-    uint64_t leader;
+    union {
+        uint64_t leader; /* result */
+        uint64_t force;  /* REMOVE: 1 skips the quorum check. Releases without the check ignore it */
+    };
 } message_admin_t;
 
 /* MEMBERS has a config alone: the sender's latest membership. It says where to connect to, nothing

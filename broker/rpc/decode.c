@@ -392,6 +392,9 @@ static int option_decode(unsigned option, slice_t *rest, request_t *out, const c
         *wanted = "wait_ms is an integer from 0 to 2^53-1";
         out->has_wait = true;
         return uint_decode(rest, 0, LIMIT_INTEGER, &out->wait_ms);
+    case OPTION_FORCE:
+        *wanted = "force is true or false";
+        return bool_decode(rest, &out->force);
     case OPTION_ADMIN:
         *wanted = "admin is true or false";
         return bool_decode(rest, &out->admin);

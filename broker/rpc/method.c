@@ -47,7 +47,7 @@ static const method_spec_t methods[METHOD_END] = {
     [METHOD_SNAPSHOT] = {"snapshot", READ, {PARAM_SNAPSHOT, PARAM_CHUNK}, OPTIONS_NONE},
     [METHOD_MEMBER_ADD] = {"member_add", ADMIN, {PARAM_ADDR, PARAM_RAFT_ADDR},
         OPTIONS_ONCE | OPTION_ID},
-    [METHOD_MEMBER_REMOVE] = {"member_remove", ADMIN, {PARAM_ID}, OPTIONS_ONCE},
+    [METHOD_MEMBER_REMOVE] = {"member_remove", ADMIN, {PARAM_ID}, OPTIONS_ONCE | OPTION_FORCE},
     [METHOD_MEMBER_PROMOTE] = {"member_promote", ADMIN, {PARAM_ID}, OPTIONS_ONCE},
     [METHOD_LEADER_TRANSFER] = {"leader_transfer", ADMIN, {PARAM_ID_OR_NIL}, OPTIONS_ONCE},
     [METHOD_UPGRADE_FINISH] = {"upgrade_finish", ADMIN, {PARAM_NONE}, OPTIONS_ONCE},
@@ -83,6 +83,7 @@ static const struct {
     {"keys", OPTION_KEYS},             {"read", OPTION_READ},
     {"write", OPTION_WRITE},           {"as", OPTION_AS},
     {"lives", OPTION_LIVES},           {"count", OPTION_COUNT},
+    {"force", OPTION_FORCE},
 };
 /* clang-format on */
 

@@ -126,6 +126,7 @@ typedef struct request {
     slice_t fence_key;
     uint64_t fence_token;
     uint64_t id; /* member id; 0: none */
+    bool force;  /* member_remove */
     slice_t addr, raft_addr;
     bool has_value; /* lock */
     uint64_t token; /* unlock */

@@ -48,6 +48,29 @@ class Membership(DraxTestCase):
         self.fails("INVALID_ARGUMENT", third.call, "member_remove", 4294967295)
         self.fails("INVALID_ARGUMENT", third.call, "member_promote", 4294967295)
 
+    def test_a_removal_that_leaves_no_quorum_is_refused(self):
+        cluster = self.cluster(3)
+        leader = cluster.leader()
+        live, dead = cluster.followers()
+        live_id, dead_id = self.id_of(live), self.id_of(dead)
+        dead.crash()  # the leader has heard from it a moment ago
+        refusal = self.fails("INVALID_ARGUMENT", live.call, "member_remove", live_id)
+        self.assertIn(f"member {dead_id} is down", str(refusal))
+        put_until_done(live, "still", "serving", 10)
+        self.assertEqual(len(leader.call("member_remove", dead_id)["members"]), 2)
+        self.assertEqual(len(leader.call("member_remove", live_id)["members"]), 1)
+
+    def test_a_forced_removal_completes_when_the_quorum_is_back(self):
+        cluster = self.cluster(3)
+        leader = cluster.leader()
+        live, dead = cluster.followers()
+        live_id = self.id_of(live)
+        dead.crash()
+        self.fails("TIMEOUT", live.call, "member_remove", live_id, force=True)
+        dead.start()
+        put_until_done(leader, "serving", "again", 15)
+        self.assertEqual(self.roles(leader), ["voter"] * 2)
+
     def move(self, node):
         """Start it again at other ports."""
         node.stop()

@@ -243,6 +243,26 @@ static void test_member_limits(void **state) {
     raft_destroy(&core);
 }
 
+static void test_quorum_after_a_removal(void **state) {
+    (void) state;
+    raft_t *core = core_leader(4);
+    const uint64_t last = CORE_LAST + 1, since_ms = raft_deadline_ms(core);
+    raft_tick(core, since_ms);
+    for (uint64_t id = 2; id <= 3; id++)
+        core_acknowledge(core, id, last);
+    assert_int_not_equal(raft_quorum_lacks(core, 4, since_ms, last), 0); /* heard too early */
+    raft_tick(core, since_ms + 1);
+    core_acknowledge(core, 2, last);
+    core_acknowledge(core, 4, last - 1); /* up, but behind */
+    assert_int_equal(raft_quorum_lacks(core, 4, since_ms, last), 0);
+    assert_int_not_equal(raft_quorum_lacks(core, 2, since_ms, last), 0);
+    assert_int_not_equal(raft_quorum_lacks(core, 1, since_ms, last), 0); /* the leader itself */
+    core_acknowledge(core, 3, last);
+    for (uint64_t id = 1; id <= 5; id++) /* 5 is no member */
+        assert_int_equal(raft_quorum_lacks(core, id, since_ms, last), 0);
+    raft_destroy(&core);
+}
+
 static void test_member_moves(void **state) {
     (void) state;
     raft_t *core = core_single();
@@ -406,6 +426,7 @@ int main(void) {
         cmocka_unit_test(test_not_leader),
         cmocka_unit_test(test_payload_is_shared_and_bounded),
         cmocka_unit_test(test_member_limits),
+        cmocka_unit_test(test_quorum_after_a_removal),
         cmocka_unit_test(test_member_moves),
         cmocka_unit_test(test_cluster_time_has_an_end),
         cmocka_unit_test(test_cluster_time_never_goes_back),

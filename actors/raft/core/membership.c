@@ -168,6 +168,32 @@ int raft_member_remove(raft_t *self, uint64_t id, uint64_t *index) {
     return change_append(self, config, index);
 }
 
+static bool voter_live(const raft_t *self, uint64_t id, uint64_t since_ms, uint64_t index) {
+    if (id == self->options.id)
+        return true;
+    const progress_t *peer = peer_get(self, id);
+    return peer_heard(self, id, self->options.election_timeout_ms) && peer->heard_ms > since_ms &&
+           peer->match >= index;
+}
+
+uint64_t raft_quorum_lacks(const raft_t *self, uint64_t id, uint64_t since_ms, uint64_t index) {
+    if (self->role != RAFT_LEADER || !raft_voter(self, id))
+        return 0;
+    const config_t *config = log_config(&self->log);
+    uint64_t lacking = 0;
+    size_t live = 0;
+    for (size_t i = 0; i < config->count; i++) {
+        const member_t *member = &config->members[i];
+        if (member->role != MEMBER_VOTER || member->id == id)
+            continue;
+        if (voter_live(self, member->id, since_ms, index))
+            live++;
+        else
+            lacking = member->id;
+    }
+    return live > (config_voters(config) - 1) / 2 ? 0 : lacking;
+}
+
 int raft_upgrade(raft_t *self, uint64_t *index) {
     if (self->role != RAFT_LEADER)
         return DRAX_ENOTLEADER;
