@@ -42,6 +42,11 @@ void notify_turn(notify_t *self) {
     }
 }
 
+void notify_starting(const notify_t *self) {
+    if (self->fd >= 0)
+        (void) tell(self, "EXTEND_TIMEOUT_USEC=30000000");
+}
+
 void notify_beat(const notify_t *self) {
     if (self->fd >= 0)
         (void) tell(self, WATCHDOG_BEAT);

@@ -26,6 +26,8 @@ notify_t notify_open(void);
 void notify_state(notify_t *self, const char *state);
 /* To be called every turn. */
 void notify_turn(notify_t *self);
+/* Asks for 30 s more to start. Dropped when there is no room, so it must be repeated. */
+void notify_starting(const notify_t *self);
 /* A sign of life, which is dropped when there is no room: the next one serves as well. */
 void notify_beat(const notify_t *self);
 

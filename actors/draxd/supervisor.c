@@ -17,6 +17,8 @@
 #include "store/home/keyed.h"
 
 #define CHILDREN 4
+/* How often a node that is still starting asks its service manager for more time. */
+#define STARTING_NOTIFY_MS 2000u
 
 typedef struct child {
     actor_t actor;
@@ -43,6 +45,7 @@ typedef struct supervisor {
     notify_t notify;     /* the service manager, if there is one … */
     watchdog_t watchdog; /* … and the beats it asks for of this process */
     uint64_t turn_ms;    /* when this loop last began a turn */
+    uint64_t extend_ms;  /* when to ask for more time to start */
     bool announced;
     bool stopping;
     int exit_code;
@@ -91,10 +94,20 @@ static bool child_awaited(const child_t *child) {
     return !child->ready && (child->actor != CHILD_WEB || !child->start_ms);
 }
 
-static void announce(supervisor_t *self) {
+/* A new node can take hours to catch up, and a restart would begin its snapshot again. */
+static void start_extend(supervisor_t *self, uint64_t now_ms) {
+    if (now_ms < self->extend_ms)
+        return;
+    self->extend_ms = now_ms + STARTING_NOTIFY_MS;
+    notify_starting(&self->notify);
+}
+
+static void announce(supervisor_t *self, uint64_t now_ms) {
     for (int i = 0; i < self->count; i++)
-        if (child_awaited(&self->children[i]))
+        if (child_awaited(&self->children[i])) {
+            start_extend(self, now_ms);
             return;
+        }
     self->announced = true;
     /* Whoever started the node waits for this line, whatever the log level. */
     log_t always = *self->log;
@@ -280,7 +293,7 @@ static int supervise(supervisor_t *self) {
                 return self->exit_code;
         } else {
             if (!self->announced)
-                announce(self);
+                announce(self, now_ms);
             hung_kill(self, now_ms);
             for (int i = 0; i < self->count; i++)
                 if (!self->children[i].pid && now_ms >= self->children[i].start_ms)
@@ -295,7 +308,8 @@ int supervisor_run(settings_t *settings, const log_t *log) {
                          .log = log,
                          .program_fd = child_program_open(),
                          .notify = notify_open(),
-                         .watchdog = watchdog_asked()};
+                         .watchdog = watchdog_asked(),
+                         .extend_ms = loop_now_ms() + STARTING_NOTIFY_MS};
     static const actor_t order[CHILDREN] = {CHILD_WEB, ACTOR_STORAGE, ACTOR_RAFT, ACTOR_GATEWAY};
     static const actor_t threads[] = {CHILD_WEB, CHILD_ACTORS};
     self.count = settings->threads ? 2 : CHILDREN;

@@ -335,6 +335,7 @@ static void gateway_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
 static int gateway_turn(void *hint, uint64_t now_ms) {
     gateway_actor_t *self = hint;
     now_set(self, now_ms);
+    gateway_readiness_turn(self, now_ms);
     gateway_local_turn(self);
     gateway_strangers_turn(self);
     gateway_locks_turn(self, now_ms);
@@ -366,6 +367,8 @@ static uint64_t gateway_deadline(const void *hint, uint64_t now_ms) {
     at = watches < at ? watches : at;
     uint64_t locks = gateway_locks_deadline(self);
     at = locks < at ? locks : at;
+    uint64_t readiness = gateway_readiness_deadline(self);
+    at = readiness < at ? readiness : at;
     if (pendings_unsent(self->pendings) && now_ms + GATEWAY_UNSENT_RETRY_MS < at)
         at = now_ms + GATEWAY_UNSENT_RETRY_MS;
     if (self->stopping && self->stop_ms < at)
@@ -394,12 +397,6 @@ static bool gateway_stopped(const void *hint) {
 static size_t gateway_load(const void *hint) {
     const gateway_actor_t *self = hint;
     return pendings_count(self->pendings) + self->turn_bytes / GATEWAY_LOAD_BYTES;
-}
-
-static bool gateway_ready(const void *hint) {
-    const gateway_actor_t *self = hint;
-    return self->raft_known && self->raft.leader &&
-           self->post->boot(self->post->self, ACTOR_STORAGE);
 }
 
 static void gateway_figures(void *hint, uint64_t now_ms) {

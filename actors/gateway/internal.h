@@ -12,6 +12,7 @@
  *   locks.c          requests that wait for a lock
  *   senders.c        who asks: told to the state, or asked of it
  *   local.c          ping, status and the membership methods
+ *   readiness.c      when the node is ready, and what it logs until then
  *   strangers.c      writes from keys that belong to no known user
  *   pools.c          the sizes of the pools that users share, and their report
  *   answers.c        how a request ends
@@ -208,6 +209,8 @@ struct gateway_actor {
     bool store_known;
     uint64_t revision, applied, digest; /* as last told by storage */
     bool no_space;
+    const char *awaited;   /* what the node's start waits for */
+    uint64_t readiness_ms; /* when to log that; 0: no turn yet; UINT64_MAX: the start is over */
 
     uint64_t block_boot;                 /* 0: not chosen yet */
     uint64_t block_node;                 /* for which it was chosen */
@@ -373,6 +376,11 @@ void gateway_strangers_turn(gateway_actor_t *self);
 void gateway_pools_size(gateway_actor_t *self);
 /* Appends the list `pools` of `status`. */
 void gateway_pools_pack(const gateway_actor_t *self, buffer_t *out);
+
+/* readiness.c */
+bool gateway_ready(const void *hint); /* as in actor_ops_t */
+void gateway_readiness_turn(gateway_actor_t *self, uint64_t now_ms);
+uint64_t gateway_readiness_deadline(const gateway_actor_t *self);
 
 /* local.c */
 void gateway_local(gateway_actor_t *self, method_t method, const sender_t *asker,

@@ -53,7 +53,8 @@ uint64_t timing_count(const timing_t *self);
 typedef struct stats_actor {
     figure_t turn_ms; /* by CLOCK_MONOTONIC; 0: it has taken none */
     figure_t memory_bytes, memory_most_bytes;
-    figure_t restarts, running; /* by the supervisor; running: it has told that it is ready */
+    figure_t restarts; /* by the supervisor */
+    figure_t running;  /* it is ready; the supervisor resets this when the actor ends */
 } stats_actor_t;
 
 typedef struct stats_storage {

@@ -39,7 +39,10 @@ static check_t alive_check(const stats_t *stats, actor_t actor) {
 
 static check_t running_check(const stats_t *stats, actor_t actor) {
     bool ok = figure_get(&stats->actors[actor].running) && alive(stats, actor);
-    return (check_t){actor_name(actor), ok, "it is down, or not ready yet"};
+    return (check_t){actor_name(actor), ok,
+                     actor == ACTOR_GATEWAY
+                         ? "it is down, or this node has not yet caught up and become a voter"
+                         : "it is down, or not ready yet"};
 }
 
 void livez_serve(exchange_t *exchange) {

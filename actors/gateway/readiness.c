@@ -1,0 +1,64 @@
+/* readiness.c: when the node is ready, and what it logs until then.
+ *
+ * Rolling updates stop the next node as soon as this one is ready. So a node of draxd is ready only
+ * when the cluster can count on it: it is a voter in a committed membership, has applied the log up
+ * to that membership, and is not recovering from data loss. The `ready addr=` line, --ready-fd,
+ * READY=1 and /readyz all wait for the gateway. An embedded node is ready as soon as it can serve.
+ *
+ * Invariants
+ *  1. Readiness never holds up a request: a learner serves clients too.
+ *  2. No line logged here contains "ready", because scripts search the log for that word.
+ */
+#include "actors/gateway/internal.h"
+
+/* A step of the start that takes less than this is not logged. */
+#define READINESS_QUIET_MS 1000u
+#define READINESS_REPEAT_MS 10000u
+
+/* A full or damaged disk can keep a voter from applying. `status` reports that, and waiting would
+ * not help. */
+static bool membership_reached(const gateway_actor_t *self) {
+    bool stuck = self->no_space || self->raft.no_space || self->raft.problem[0];
+    uint64_t index = self->members.index;
+    return index <= self->applied || (stuck && index <= self->raft.commit);
+}
+
+/* NULL: nothing. */
+static const char *awaited(const gateway_actor_t *self) {
+    const message_raft_status_t *raft = &self->raft;
+    if (!self->raft_known || !self->post->boot(self->post->self, ACTOR_STORAGE))
+        return "the storage and raft actors to start";
+    if (!raft->leader)
+        return "a leader";
+    if (self->options.ready_as_learner)
+        return NULL;
+    if (raft->role == RAFT_LEARNER)
+        return "this learner to catch up with the leader and become a voter";
+    if (raft->loss == RAFT_LOSS_POSSIBLE || raft->loss == RAFT_LOSS_KNOWN)
+        return "the leader to send what this node may have lost, so that it can vote";
+    return membership_reached(self) ? NULL : "the latest membership to be committed and applied";
+}
+
+bool gateway_ready(const void *hint) {
+    return !awaited(hint);
+}
+
+void gateway_readiness_turn(gateway_actor_t *self, uint64_t now_ms) {
+    if (self->readiness_ms == UINT64_MAX)
+        return;
+    const char *what = awaited(self);
+    if (!what) {
+        self->readiness_ms = UINT64_MAX;
+    } else if (what != self->awaited) {
+        self->readiness_ms = now_ms + READINESS_QUIET_MS;
+    } else if (now_ms >= self->readiness_ms) {
+        self->readiness_ms = now_ms + READINESS_REPEAT_MS;
+        log_info(self->log, "waiting for %s: commit=%llu applied=%llu", what,
+                 (unsigned long long) self->raft.commit, (unsigned long long) self->applied);
+    }
+    self->awaited = what;
+}
+
+uint64_t gateway_readiness_deadline(const gateway_actor_t *self) {
+    return self->raft_known && self->readiness_ms ? self->readiness_ms : UINT64_MAX;
+}

@@ -1,0 +1,68 @@
+/* test_gateway_readiness.c: what a node waits for before it reports that it is ready. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "actors/gateway/internal.h"
+#include "tests/unit/actors/gateway_fixture.h"
+
+#define LEADER 5u
+#define PROMOTION 40u /* the index of the entry that makes this node a voter */
+
+static bool ready_with(fixture_t *f, message_raft_status_t status, uint64_t applied) {
+    const config_t members = {.index = PROMOTION};
+    message_t message = {.kind = MESSAGE_RAFT_STATUS, .raft_status = status};
+    assert_int_equal(message_config_set(&message, &members), 0);
+    message_comes(f, ACTOR_RAFT, &message);
+    message = (message_t){.kind = MESSAGE_STORE_STATUS, .batch = {.applied = applied}};
+    message_comes(f, ACTOR_STORAGE, &message);
+    return gateway_actor_ops.ready(f->gateway);
+}
+
+static void a_new_voter_waits_until_it_has_applied_its_promotion(void **state) {
+    message_raft_status_t status = {.leader = LEADER, .role = RAFT_FOLLOWER};
+    assert_false(ready_with(*state, status, PROMOTION - 1));
+    status.commit = PROMOTION;
+    assert_false(ready_with(*state, status, PROMOTION - 1));
+    assert_true(ready_with(*state, status, PROMOTION));
+}
+
+static void a_voter_with_a_full_disk_waits_only_for_the_commit(void **state) {
+    message_raft_status_t status = {.leader = LEADER, .role = RAFT_FOLLOWER, .no_space = true};
+    assert_false(ready_with(*state, status, 0));
+    status.commit = PROMOTION;
+    assert_true(ready_with(*state, status, 0));
+}
+
+static void a_voter_that_recovers_from_data_loss_is_not_ready(void **state) {
+    message_raft_status_t status = {.leader = LEADER, .role = RAFT_FOLLOWER};
+    status.loss = RAFT_LOSS_POSSIBLE;
+    assert_false(ready_with(*state, status, PROMOTION));
+    status.loss = RAFT_LOSS_KNOWN;
+    assert_false(ready_with(*state, status, PROMOTION));
+    status.loss = RAFT_LOSS_NONE;
+    assert_true(ready_with(*state, status, PROMOTION));
+}
+
+static void only_an_embedded_node_is_ready_as_a_learner(void **state) {
+    fixture_t *f = *state;
+    const message_raft_status_t status = {.leader = LEADER, .role = RAFT_LEARNER};
+    assert_false(ready_with(f, status, PROMOTION));
+    f->gateway->options.ready_as_learner = true;
+    assert_true(ready_with(f, status, PROMOTION));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        TEST(a_new_voter_waits_until_it_has_applied_its_promotion),
+        TEST(a_voter_with_a_full_disk_waits_only_for_the_commit),
+        TEST(a_voter_that_recovers_from_data_loss_is_not_ready),
+        TEST(only_an_embedded_node_is_ready_as_a_learner),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
