@@ -37,6 +37,9 @@ typedef struct actor_ops {
     void (*receive)(void *self, message_t *message, uint64_t now_ms);
     /* The connection to a peer came up or broke. NULL: no interest. */
     void (*peer_event)(void *self, uint64_t peer, bool up, uint64_t now_ms);
+    /* If a peer's message is meant for another node: the id of this one, which the sender is then
+     * told. Otherwise, or without an id, 0. NULL: nobody is told. */
+    uint64_t (*misdirected)(const void *self, const message_t *message);
     /* The end of a turn: do the work, send what there is. Not 0: the actor cannot go on. */
     int (*turn)(void *self, uint64_t now_ms);
     /* When the next turn must be, at the latest. */

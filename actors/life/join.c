@@ -18,6 +18,8 @@
 #define JOIN_PAUSE_MS 200u
 #define JOIN_REFUSED_MS 500u
 #define JOIN_LOOKUP_MS 20u
+/* A connection is made again after this time, because the name may lead to another node by now. */
+#define JOIN_RENEW_MS 3000u
 
 typedef struct line {
     join_t *join;
@@ -27,6 +29,7 @@ typedef struct line {
     size_t turn;  /* which of several numbers of a host name is tried */
     void *socket; /* NULL: not open */
     void *monitor;
+    uint64_t opened_ms;
     char endpoint[ENDPOINT_BYTES];
     knock_t knock;
     uint64_t refused_ms;
@@ -127,6 +130,7 @@ static int line_open(line_t *self, uint64_t now_ms) {
     int rc = line_endpoint(self, endpoint, now_ms);
     if (rc)
         return rc;
+    self->opened_ms = now_ms;
     int linger = 0, ipv6 = strchr(endpoint, '[') != NULL;
     int64_t max = (int64_t) LIMIT_REQUEST_MAX_BYTES;
     self->socket = zmq_socket(self->join->context, ZMQ_DEALER);
@@ -200,7 +204,8 @@ static void line_turn(line_t *self, uint64_t now_ms) {
         return;
     bool missed = self->asked;
     bool wanted = join->newcomer || reunion_wants(&join->reunion, self->peer, now_ms);
-    if (missed || !wanted)
+    bool old = self->socket && now_ms - self->opened_ms >= JOIN_RENEW_MS;
+    if (missed || !wanted || old)
         line_close(self);
     if (missed)
         line_miss(self);

@@ -196,12 +196,21 @@ static void hello_receive(mail_t *self, const message_t *message, uint64_t now_m
     }
 }
 
+/* A misdirected message is delivered too: it may show that another cluster calls this node. */
+static void peer_receive(mail_t *self, message_t *message, uint64_t now_ms) {
+    const actor_ops_t *ops = self->options.ops;
+    uint64_t own = ops->misdirected ? ops->misdirected(self->options.self, message) : 0;
+    if (own)
+        link_inbox_identify(self->peer_inbox, own);
+    ops->receive(self->options.self, message, now_ms);
+}
+
 static void deliver(mail_t *self, message_t *message, bool from_peer, uint64_t now_ms) {
     bool known = (unsigned) message->actor < ACTOR_END;
     if (from_peer) {
         message->actor = ACTOR_NONE; /* whatever it says, it is no actor of this node */
         if (message_is_peer(message->kind))
-            self->options.ops->receive(self->options.self, message, now_ms);
+            peer_receive(self, message, now_ms);
     } else if (known && message->kind == MESSAGE_HELLO) {
         hello_receive(self, message, now_ms);
     } else if (known && message->from_boot && message->to_boot == self->options.boot &&

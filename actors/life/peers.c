@@ -14,8 +14,20 @@
  * word. */
 #define PEERS_REFUSED_MS 100u
 #define PEERS_REFUSALS 20u
+/* How often the connections are checked for an answer from a wrong node. */
+#define PEERS_CHECK_MS 100u
+/* After such an answer, how long new connections must be in use without another one. */
+#define PEERS_TRIAL_MS 1000u
 
 typedef enum { WAY_SMALL, WAY_LARGE, WAYS } way_t;
+
+/* Who is at the other end of a peer's connections. */
+typedef enum {
+    END_TRUSTED,
+    END_WRONG,   /* another node has answered */
+    END_RENEWED, /* the connections were made again, and nothing has been sent since */
+    END_ON_TRIAL /* something has been sent */
+} end_t;
 
 typedef struct peer {
     peers_t *peers;
@@ -29,6 +41,8 @@ typedef struct peer {
     bool stands[WAYS];
     bool up; /* as told last */
     bool wanted;
+    end_t end;
+    uint64_t trusted_ms; /* when the trial is over */
     knock_t knock;
     uint64_t refused_ms; /* not 0: then a handshake failed, and it has no outlets */
     uint64_t knock_ms;   /* when to go on after that */
@@ -39,6 +53,7 @@ struct peers {
     peers_options_t options;
     loop_t *loop;
     ticket_t ticket;
+    uint64_t check_ms;
     peer_t *items[2 * LIMIT_MEMBERS];
     size_t count;
 };
@@ -76,6 +91,68 @@ static void ways_close(peer_t *self) {
         way_close(self, way);
 }
 
+static bool ways_stand(const peer_t *self) {
+    return self->stands[WAY_SMALL] && (self->stands[WAY_LARGE] || !self->peers->options.large);
+}
+
+/* As far as is known, the address in use is the right one. */
+static bool peer_reached(const peer_t *self) {
+    return ways_stand(self) && self->end != END_WRONG;
+}
+
+static void ways_renew(peer_t *self, uint64_t now_ms) {
+    ways_close(self);
+    if (self->end != END_TRUSTED)
+        self->end = END_RENEWED;
+    if (ways_open(self))
+        return;
+    ways_close(self);
+    self->refused_ms = self->knock_ms = now_ms; /* so that a later turn tries again */
+}
+
+static void peer_tell(peer_t *self, uint64_t now_ms) {
+    const peers_options_t *options = &self->peers->options;
+    bool up = ways_stand(self) && self->end == END_TRUSTED;
+    if (up == self->up)
+        return;
+    self->up = up;
+    self->lookup_ms = now_ms + PEERS_LOOKUP_MS; /* it may be back at once, where it was */
+    options->event(options->hint, self->id, up, now_ms);
+}
+
+/* ---- who answers ---- */
+
+static void wrong_node_answered(peer_t *self, uint64_t node, uint64_t now_ms) {
+    const peers_options_t *options = &self->peers->options;
+    if (self->end == END_TRUSTED && options->large)
+        log_warning(options->log,
+                    "the address %s of member %llu reaches node %llu instead (%s): connecting "
+                    "again until the member answers",
+                    self->raft_addr, (unsigned long long) self->id, (unsigned long long) node,
+                    self->endpoint);
+    self->end = END_WRONG;
+    self->up = false;
+    self->lookup_ms = now_ms + PEERS_LOOKUP_MS;
+    options->event(options->hint, self->id, false, now_ms); /* even if it was: messages are lost */
+}
+
+static void end_check(peer_t *self, uint64_t now_ms) {
+    for (way_t way = WAY_SMALL; way < WAYS; way++) {
+        uint64_t node = self->outlets[way] ? link_outlet_identified(self->outlets[way]) : 0;
+        if (node && self->end != END_WRONG)
+            wrong_node_answered(self, node, now_ms);
+    }
+    if (self->end == END_WRONG && now_ms >= self->lookup_ms && address_numeric(self->raft_addr))
+        ways_renew(self, now_ms); /* a proxy or a NAT rule may lead elsewhere by now */
+    if (self->end != END_ON_TRIAL || now_ms < self->trusted_ms || !ways_stand(self))
+        return;
+    if (self->peers->options.large)
+        log_info(self->peers->options.log, "the address %s no longer reaches a wrong node",
+                 self->raft_addr);
+    self->end = END_TRUSTED;
+    peer_tell(self, now_ms);
+}
+
 /* ---- handshakes that fail ---- */
 
 static void knock_again(peer_t *self, uint64_t now_ms) {
@@ -110,15 +187,13 @@ static int lookup_read(void *hint, uint64_t now_ms) {
         return 0;
     lookup_close(self);
     self->lookup_ms = now_ms + PEERS_LOOKUP_MS;
-    if (rc || self->up)
+    if (rc || peer_reached(self))
         return 0;
     self->turn++;
-    if (strcmp(endpoint, self->endpoint) == 0)
+    if (strcmp(endpoint, self->endpoint) == 0 && self->end != END_WRONG)
         return 0;
     memcpy(self->endpoint, endpoint, sizeof endpoint);
-    ways_close(self);
-    if (!ways_open(self))
-        self->endpoint[0] = '\0'; /* so that the next lookup tries again */
+    ways_renew(self, now_ms);
     return 0;
 }
 
@@ -129,13 +204,18 @@ static void lookup_open(peer_t *self) {
 }
 
 static bool lookup_wanted(const peer_t *self) {
-    return !self->up && !self->lookup && !address_numeric(self->raft_addr);
+    return !peer_reached(self) && !self->lookup && !address_numeric(self->raft_addr);
 }
 
 static int peers_turn(void *hint, uint64_t now_ms) {
     peers_t *self = hint;
+    bool checks = now_ms >= self->check_ms; /* needs no deadline: an actor that sends has turns */
+    if (checks)
+        self->check_ms = now_ms + PEERS_CHECK_MS;
     for (size_t i = 0; i < self->count; i++) {
         peer_t *peer = self->items[i];
+        if (checks)
+            end_check(peer, now_ms);
         if (peer->refused_ms && now_ms >= peer->knock_ms)
             knock_again(peer, now_ms);
         if (!lookup_wanted(peer) || now_ms < peer->lookup_ms)
@@ -192,16 +272,6 @@ static void peer_open(peers_t *self, const member_t *member) {
 }
 
 /* ---- news ---- */
-
-static void peer_tell(peer_t *self, uint64_t now_ms) {
-    const peers_options_t *options = &self->peers->options;
-    bool up = self->stands[WAY_SMALL] && (self->stands[WAY_LARGE] || !options->large);
-    if (up == self->up)
-        return;
-    self->up = up;
-    self->lookup_ms = now_ms + PEERS_LOOKUP_MS; /* it may be back at once, where it was */
-    options->event(options->hint, self->id, up, now_ms);
-}
 
 /* Silence is noticed on the way for small messages alone. The other one begins anew with it: after
  * a partition TCP would try it again only after as long as that took. */
@@ -299,16 +369,23 @@ static way_t way_of(const message_t *message) {
     }
 }
 
-bool peers_send(peers_t *self, message_t *message) {
-    way_t way = self->options.large ? way_of(message) : WAY_SMALL;
-    bool sent = false;
-    for (size_t i = 0; i < self->count; i++) {
-        link_outlet_t *outlet = self->items[i]->outlets[way];
-        if (self->items[i]->id == message->to) {
-            sent = outlet && link_send(outlet, message) == 0;
-            break;
-        }
+static bool peer_send(peer_t *self, const message_t *message) {
+    bool large = self->peers->options.large;
+    link_outlet_t *outlet = self->outlets[large ? way_of(message) : WAY_SMALL];
+    if (!outlet || link_send(outlet, message) != 0)
+        return false;
+    if (self->end == END_RENEWED) {
+        self->end = END_ON_TRIAL;
+        self->trusted_ms = loop_now_ms() + PEERS_TRIAL_MS;
     }
+    return large || self->end == END_TRUSTED;
+}
+
+bool peers_send(peers_t *self, message_t *message) {
+    size_t at = 0;
+    while (at < self->count && self->items[at]->id != message->to)
+        at++;
+    bool sent = at < self->count && peer_send(self->items[at], message);
     message_clear(message);
     return sent;
 }

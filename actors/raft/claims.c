@@ -48,6 +48,8 @@ void raft_places_watch(raft_actor_t *self, uint64_t now_ms) {
 
 void raft_place_connected(raft_actor_t *self, uint64_t id, bool up, uint64_t now_ms) {
     place_t *place = place_of(self, id, now_ms);
+    if (!up && !place->up)
+        return; /* another attempt has reached the wrong node */
     place->up = up;
     place->since_ms = now_ms;
 }
@@ -99,6 +101,12 @@ bool raft_claim_believed(raft_actor_t *self, uint64_t id, uint64_t boot, uint64_
 
 uint64_t raft_stranger(uint64_t id) {
     return id ^ UINT32_MAX;
+}
+
+uint64_t raft_misdirected(const void *hint, const message_t *message) {
+    const raft_actor_t *self = hint;
+    bool own = message->to == self->node || message->to == raft_stranger(self->node);
+    return own ? 0 : self->node;
 }
 
 static refused_t *refused_find(raft_actor_t *self, uint64_t id, uint64_t boot) {

@@ -297,6 +297,7 @@ void raft_claim_refuse(raft_actor_t *self, uint64_t id, uint64_t boot, const cha
                        uint64_t now_ms);
 /* What the post calls a node that says it is `id`, and is not. */
 uint64_t raft_stranger(uint64_t id);
+uint64_t raft_misdirected(const void *hint, const message_t *message); /* as in actor_ops_t */
 /* Adds those that are refused. */
 void raft_refused_places(const raft_actor_t *self, config_t *places);
 void raft_claims_turn(raft_actor_t *self, uint64_t now_ms);

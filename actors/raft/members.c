@@ -29,9 +29,18 @@ static const config_t *members_known(const raft_actor_t *self) {
     return entered ? config : &self->hint;
 }
 
+/* A member of the log's membership, at its latest known address; NULL: it is none. The log of a
+ * joining node is older than what the node was told. Its addresses may belong to other nodes by
+ * now, for example to this one. */
+static const member_t *member_latest(const raft_actor_t *self, uint64_t id) {
+    const member_t *logged = config_member(raft_config(self->core), id);
+    const member_t *known = config_member(members_known(self), id);
+    return logged && known ? known : logged;
+}
+
 /* Does it say of its teller what the log does not? */
 static bool told_counts(const raft_actor_t *self, const config_t *told, uint64_t teller) {
-    const member_t *known = config_member(raft_config(self->core), teller);
+    const member_t *known = member_latest(self, teller);
     const member_t *there = config_member(told, teller);
     return there && (!known || strcmp(known->raft_addr, there->raft_addr) != 0);
 }
@@ -79,9 +88,11 @@ static void moved_settle(raft_actor_t *self) {
 static void moved_places(const raft_actor_t *self, const config_t *members, config_t *places) {
     config_assign(places, members);
     for (size_t i = 0; i < places->count; i++) {
-        const member_t *moved = config_member(&self->moved, places->members[i].id);
-        if (moved)
-            memcpy(places->members[i].raft_addr, moved->raft_addr, sizeof moved->raft_addr);
+        member_t *place = &places->members[i];
+        const member_t *moved = config_member(&self->moved, place->id);
+        const member_t *there = moved ? moved : member_latest(self, place->id);
+        if (there)
+            memcpy(place->raft_addr, there->raft_addr, sizeof there->raft_addr);
     }
 }
 

@@ -123,6 +123,7 @@ const actor_ops_t raft_actor_ops = {
     .neighbour = raft_neighbour,
     .receive = raft_receive,
     .peer_event = raft_peer_event,
+    .misdirected = raft_misdirected,
     .turn = raft_turn,
     .deadline = raft_deadline,
     .stop = raft_stop,

@@ -2,19 +2,22 @@
  *
  *   inbox (ROUTER)   receives: routing-id header *payload
  *   outlet (DEALER)  sends:    header *payload
+ *   identity         back, to a sender that has reached the wrong node: its id, 8 bytes big-endian
  *
  * Invariants
  *   1. Nothing here waits: each call on a socket is non-blocking, and an interrupted one is
  * repeated.
- *   2. The routing id is dropped unread, and none is ever set: a remote can neither claim a
- *      neighbour's name nor be sent anything by the inbox.
+ *   2. No routing id is ever set or trusted: a remote cannot claim a neighbour's name. The inbox
+ *      sends nothing but an identity, once for each connection.
  *   3. A message is taken from its socket whole, also when it is refused, so the next one starts
  * right.
- *   4. An outlet is never read; what a remote sends into it stays within its receive queue of one.
+ *   4. An outlet is read only for an identity; whatever else a remote sends into it stays within
+ *      its receive queue of one. Releases up to 0.2.0 never read it, and one identity fits there.
  */
 #include "broker/link/link.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,9 +34,21 @@
 #define WRAP_BYTES 8192u
 /* Below this, a copy costs less than sharing the payload with ZeroMQ's I/O thread. */
 #define SHARE_BYTES 1024u
+/* The routing ids that ZeroMQ makes up: a zero byte and a counter. */
+#define ROUTE_BYTES 5u
+/* Connections of which an inbox remembers that it has sent them its identity. */
+#define IDENTIFIED_MAX ((size_t) 8 * LIMIT_MEMBERS)
+
+typedef struct route {
+    uint8_t bytes[ROUTE_BYTES];
+} route_t;
 
 struct link_inbox {
     void *socket;
+    bool routed; /* the last message came by `route` */
+    route_t route;
+    route_t identified[IDENTIFIED_MAX]; /* the most recently used first */
+    size_t identified_count;
     size_t header_bytes_max;
     payload_t *payloads[LIMIT_MESSAGE_FRAMES];
     size_t count; /* of payloads; 0 between calls */
@@ -54,6 +69,7 @@ struct link_outlet {
 
 static int frames_receive(link_inbox_t *self, zmq_msg_t *header);
 static int frame_receive(void *socket, zmq_msg_t *frame);
+static bool bytes_send(void *socket, const void *data, size_t size, int flags);
 static int outgoing_build(link_outlet_t *self);
 static int outgoing_send(link_outlet_t *self);
 static int frame_send(link_outlet_t *self, size_t index);
@@ -78,6 +94,37 @@ int link_receive(link_inbox_t *self, message_t *out) {
         payload_unref(&self->payloads[--self->count]);
     zmq_msg_close(&header);
     return rc;
+}
+
+/* True if the route of the last message was not remembered yet. */
+static bool route_remember(link_inbox_t *self) {
+    size_t at = 0;
+    while (at < self->identified_count &&
+           memcmp(self->identified[at].bytes, self->route.bytes, ROUTE_BYTES) != 0)
+        at++;
+    bool unknown = at == self->identified_count;
+    if (at == IDENTIFIED_MAX)
+        at--;
+    else if (unknown)
+        self->identified_count++;
+    memmove(&self->identified[1], &self->identified[0], at * sizeof(route_t));
+    self->identified[0] = self->route;
+    return unknown;
+}
+
+void link_inbox_identify(link_inbox_t *self, uint64_t id) {
+    assert(id != 0);
+    uint64_t identity = htobe64(id);
+    if (!self->routed || !route_remember(self))
+        return;
+    if (bytes_send(self->socket, self->route.bytes, ROUTE_BYTES, ZMQ_SNDMORE))
+        (void) bytes_send(self->socket, &identity, sizeof identity, 0);
+}
+
+uint64_t link_outlet_identified(link_outlet_t *self) {
+    uint64_t identity = 0;
+    int size = zmq_recv(self->socket, &identity, sizeof identity, ZMQ_DONTWAIT);
+    return size == (int) sizeof identity ? be64toh(identity) : 0;
 }
 
 static int queue_send(link_outlet_t *self, const message_t *message) {
@@ -227,6 +274,9 @@ static int frames_receive(link_inbox_t *self, zmq_msg_t *header) {
         zmq_msg_close(&frame);
         return rc;
     }
+    self->routed = zmq_msg_size(&frame) == ROUTE_BYTES;
+    if (self->routed)
+        memcpy(self->route.bytes, zmq_msg_data(&frame), ROUTE_BYTES);
     bool more = zmq_msg_more(&frame);
     if (more) {
         rc = frame_receive(self->socket, header);
@@ -258,6 +308,13 @@ static int frame_receive(void *socket, zmq_msg_t *frame) {
         if (errno != EINTR)
             return errno_code(errno);
     return 0;
+}
+
+static bool bytes_send(void *socket, const void *data, size_t size, int flags) {
+    while (zmq_send(socket, data, size, flags | ZMQ_DONTWAIT) < 0)
+        if (errno != EINTR)
+            return false;
+    return true;
 }
 
 /* Makes every frame before the first is sent: a message that was begun cannot be taken back. */

@@ -37,6 +37,9 @@ void *link_inbox_socket(link_inbox_t *self); /* for zmq_poll */
  * was malformed or had no room and is gone (count and go on). DRAX_EIO: the context is terminated.
  * On 0 the caller owns `out`, else it holds nothing. */
 int link_receive(link_inbox_t *self, message_t *out);
+/* The message that link_receive has just given was meant for another node: tells its sender that it
+ * has reached node `id` (not 0). Each connection is told once. */
+void link_inbox_identify(link_inbox_t *self, uint64_t id);
 
 /* Connects, in the background and again whenever the connection is lost. DRAX_EINVAL, DRAX_EIO,
  * DRAX_ENOMEM. */
@@ -52,6 +55,9 @@ void link_outlet_destroy(link_outlet_t **self);
  * sent. 0 does not mean that it arrived: for a moment after the connection is lost, also after
  * LINK_DOWN, a message may still be taken and is then discarded. */
 int link_send(link_outlet_t *self, const message_t *message);
+/* The id that the other end has given to link_inbox_identify since the last call; 0: none. Only for
+ * outlets to peers. Does not wait. */
+uint64_t link_outlet_identified(link_outlet_t *self);
 
 /* Connection events of an outlet, as they were seen: poll link_outlet_monitor for input and call
  * link_outlet_event until DRAX_EAGAIN. Outlets of LINK_LOCAL have no monitor (NULL). */

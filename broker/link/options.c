@@ -22,7 +22,7 @@ int link_inbox_options_set(void *socket, link_scope_t scope, const char *endpoin
     const option_t options[] = {
         /* For each connection; when it is full, the sender's queue fills, and then it is told. */
         {ZMQ_RCVHWM, (int) LIMIT_LINK_QUEUE},
-        /* Nothing is sent on it, so nothing may wait to be sent. */
+        /* At most one identity is sent on each connection. */
         {ZMQ_SNDHWM, 1},
         {ZMQ_LINGER, 0},
         /* Every actor of a cluster may come back at the same moment. */
@@ -55,7 +55,7 @@ int link_outlet_options_set(void *socket, link_scope_t scope, const char *endpoi
     const option_t options[] = {
         /* Beyond it, a send is refused: what is queued must not grow with the peer's silence. */
         {ZMQ_SNDHWM, (int) LIMIT_LINK_QUEUE},
-        /* Nothing is received on it (invariant 4). */
+        /* At most one identity is received on it (link.c, invariant 4). */
         {ZMQ_RCVHWM, 1},
         /* Only to a connection that stands, and what is queued goes down with it: a peer that comes
          * back must not wade through stale messages. */

@@ -13,6 +13,7 @@
 
 #include "actors/life/peers.h"
 #include "broker/error.h"
+#include "broker/link/link.h"
 #include "tests/support/name_server.h"
 
 #define PATIENCE_MS 10000
@@ -123,10 +124,56 @@ static void a_name_that_moves_is_followed(void **state) {
     up_wait(f, true, false);
 }
 
+/* ---- an address that was reused ---- */
+
+typedef struct {
+    fixture_t *fixture;
+    link_inbox_t *inbox;
+} squatter_t;
+
+/* The peer is sent a message in every turn, and another node answers whatever reaches it. */
+static int traffic_turn(void *hint, uint64_t now_ms) {
+    squatter_t *squatter = hint;
+    message_t message = {.kind = MESSAGE_TIMEOUT_NOW, .cluster = 9, .from = 7, .to = NAMED};
+    (void) now_ms;
+    (void) peers_send(squatter->fixture->peers, &message);
+    while (link_receive(squatter->inbox, &message) == 0) {
+        link_inbox_identify(squatter->inbox, 99);
+        message_clear(&message);
+    }
+    return 0;
+}
+
+static uint64_t traffic_deadline(const void *hint, uint64_t now_ms) {
+    (void) hint;
+    return now_ms + 20;
+}
+
+static void a_name_is_looked_up_again_when_another_node_answers(void **state) {
+    fixture_t *f = *state;
+    squatter_t squatter = {.fixture = f};
+    char endpoint[64], detail[256];
+    snprintf(endpoint, sizeof endpoint, "tcp://127.0.0.2%s",
+             strrchr(f->config.members[NAMED].raft_addr, ':'));
+    assert_int_equal(
+        link_inbox_new(&squatter.inbox, f->context, LINK_PEER, endpoint, detail, sizeof detail), 0);
+    name_server_set("peer.test", "127.0.0.2");
+    peers_set(f->peers, OWN, &f->config, NULL);
+    up_wait(f, true, true);
+    assert_int_equal(loop_each_turn(f->loop, traffic_turn, traffic_deadline, &squatter), 0);
+    up_wait(f, false, true);
+    name_server_set("peer.test", "127.0.0.1");
+    up_wait(f, true, true);
+    assert_true(zmq_recv(f->inbox, detail, sizeof detail, ZMQ_DONTWAIT) > 0);
+    link_inbox_destroy(&squatter.inbox);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_silent_name_server_holds_up_nobody, setup, teardown),
         cmocka_unit_test_setup_teardown(a_name_that_moves_is_followed, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_name_is_looked_up_again_when_another_node_answers, setup,
+                                        teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -599,6 +599,31 @@ static void test_outlet_ignores_input(void **state) {
     raw_close(fixture, router);
 }
 
+/* A second identity would block the input of a sender that never reads the first. */
+static void test_each_connection_is_told_the_identity_once(void **state) {
+    fixture_t *fixture = *state;
+    char at[ENDPOINT_BYTES], answer[16];
+    link_inbox_t *inbox = inbox_open(fixture, LINK_PEER, "tcp://127.0.0.1:*");
+    inbox_endpoint(inbox, at);
+    for (int connection = 0; connection < 140; connection++) { /* more than are remembered */
+        void *dealer = raw_open(fixture, ZMQ_DEALER);
+        assert_int_equal(zmq_connect(dealer, at), 0);
+        for (int i = 0; i < 2; i++) {
+            message_t message;
+            assert_int_equal(zmq_send(dealer, "x", 1, 0), 1);
+            assert_true(readable(link_inbox_socket(inbox), PATIENCE_MS));
+            assert_int_not_equal(link_receive(inbox, &message), DRAX_EAGAIN);
+            link_inbox_identify(inbox, 0x0102);
+            assert_int_equal(readable(dealer, i == 0 ? PATIENCE_MS : 2), i == 0);
+            if (i == 0)
+                assert_int_equal(zmq_recv(dealer, answer, sizeof answer, 0), 8);
+        }
+        assert_memory_equal(answer, "\0\0\0\0\0\0\1\2", 8);
+        raw_close(fixture, dealer);
+    }
+    inbox_close(fixture, &inbox);
+}
+
 static void test_bind_errors(void **state) {
     fixture_t *fixture = *state;
     char at[ENDPOINT_BYTES], detail[256];
@@ -710,6 +735,7 @@ int main(void) {
         TEST(test_oversized_frame_drops_its_connection_alone),
         TEST(test_plain_tcp_garbage),
         TEST(test_outlet_ignores_input),
+        TEST(test_each_connection_is_told_the_identity_once),
         TEST(test_bind_errors),
         TEST(test_ipv6),
         TEST(test_what_is_up_takes_messages),
