@@ -208,12 +208,13 @@ static const char *admin_refusal(const message_t *result, char text[LIMIT_PROBLE
     }
     if (admin->op == ADMIN_KEY_ON) {
         snprintf(text, LIMIT_PROBLEM_BYTES,
-                 "not possible: member %llu is away, has no --key, or another file than the leader",
+                 "not possible: member %llu is unreachable, has no --key, or has a different "
+                 "cluster secret file than the leader",
                  (unsigned long long) admin->id);
         return text;
     }
     if (admin->op == ADMIN_UPGRADE)
-        return "not possible: a member is away, or runs an earlier release";
+        return "not possible: a member is unreachable or runs an earlier release";
     return "not possible: the last voter, or a full membership";
 }
 
@@ -237,7 +238,7 @@ static void admin_fail(gateway_actor_t *self, uint64_t token, const message_t *r
         gateway_fail(self, token, RPC_INVALID_ARGUMENT, error_text(admin->code));
         break;
     case DRAX_ETIMEDOUT:
-        gateway_fail(self, token, RPC_TIMEOUT, "not decided in time; it may still come about");
+        gateway_fail(self, token, RPC_TIMEOUT, "not committed in time; it may still be applied");
         break;
     default:
         gateway_fail(self, token, RPC_UNAVAILABLE, error_text(admin->code));

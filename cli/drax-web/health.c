@@ -34,7 +34,7 @@ static bool alive(const stats_t *stats, actor_t actor) {
 }
 
 static check_t alive_check(const stats_t *stats, actor_t actor) {
-    return (check_t){actor_name(actor), alive(stats, actor), "it takes no turns"};
+    return (check_t){actor_name(actor), alive(stats, actor), "it is not responding"};
 }
 
 static check_t running_check(const stats_t *stats, actor_t actor) {
@@ -59,7 +59,7 @@ void readyz_serve(exchange_t *exchange) {
         running_check(stats, ACTOR_STORAGE),
         running_check(stats, ACTOR_RAFT),
         running_check(stats, ACTOR_GATEWAY),
-        {"leader", figure_get(&stats->raft.leader) != 0, "this node knows of none"},
+        {"leader", figure_get(&stats->raft.leader) != 0, "this node knows no leader"},
         {"applied", applied || figure_get(&stats->raft.no_space), "this node is seconds behind"},
     };
     checks_tell(exchange, checks, sizeof checks / sizeof *checks);

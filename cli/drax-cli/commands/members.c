@@ -15,10 +15,10 @@ static int version_run(cli_t *cli);
 const command_t commands_health[] = {
     {"health",
      "[--all]",
-     "Prints healthy, if the cluster serves",
-     "Tries a read that needs a majority. doctor looks deeper.\n"
+     "Checks that the cluster serves requests",
+     "Tries a read that needs a quorum, and prints healthy. doctor checks more.\n"
      "\n"
-     "  --all   a line for each member instead; exit code 1 unless all have a leader\n",
+     "  --all   print one line per member; the exit code is 1 unless all have a leader\n",
      0,
      0,
      {{"all", FLAG_SWITCH}},
@@ -26,7 +26,7 @@ const command_t commands_health[] = {
     {"version",
      "",
      "Prints the version of drax-cli",
-     "status tells those of the nodes.\n",
+     "The status command shows the versions of the nodes.\n",
      0,
      0,
      {{0}},
