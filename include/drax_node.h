@@ -61,6 +61,7 @@ DRAX_API void drax_node_options_destroy(drax_node_options_t **self);
  *   key             the cluster's key file (drax_key_new)      none: anybody may do anything
  *   max-request     largest request in bytes                    1572864
  *   quota           size of the state at which writes that add data are refused     none
+ *   election-timeout   how long a leader may be silent, 500ms to 10s               800ms
  *   log-level       error, warning, info or debug               info
  *
  * A name or value that is not right is told by drax_node_start. DRAX_ERR_NO_MEMORY. */

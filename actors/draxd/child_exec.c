@@ -15,7 +15,7 @@
 #include "actors/draxd/threads.h"
 #include "actors/draxd/watchdog.h"
 
-#define ARGV_WORDS 32
+#define ARGV_WORDS 40
 
 int child_program_open(void) {
     const char *path = (const char *) getauxval(AT_EXECFN);
@@ -54,11 +54,13 @@ void child_exec(const child_exec_t *self) {
     const settings_t *settings = self->settings;
     char peers[LIMIT_PEERS_BYTES];
     settings_peers(settings, peers);
-    char max_request[32], quota[32] = "", ready[16], parent[32];
+    char max_request[32], quota[32] = "", election_timeout[16] = "", ready[16], parent[32];
     snprintf(max_request, sizeof max_request, "%llu",
              (unsigned long long) settings->max_request_bytes);
     if (settings->quota_bytes)
         snprintf(quota, sizeof quota, "%llu", (unsigned long long) settings->quota_bytes);
+    if (settings->election_timeout_ms)
+        snprintf(election_timeout, sizeof election_timeout, "%ums", settings->election_timeout_ms);
     snprintf(ready, sizeof ready, "%d", self->ready_fd);
     snprintf(parent, sizeof parent, "%lld", (long long) self->parent);
     /* Everything as flags: they win over the environment and the file. */
@@ -83,12 +85,13 @@ void child_exec(const child_exec_t *self) {
     flag_add(argv, "--peer", peers);
     flag_add(argv, "--key", settings->key);
     flag_add(argv, "--quota", quota);
+    flag_add(argv, "--election-timeout", election_timeout);
     flag_add(argv, "--http", settings->http);
     flag_add(argv, "--http-host", settings->http_host);
     static const char *const variables[] = {
         "NOTIFY_SOCKET",    "WATCHDOG_USEC",  "WATCHDOG_PID", "DRAX_HOME",           "DRAX_ADDR",
         "DRAX_RAFT_ADDR",   "DRAX_ADVERTISE", "DRAX_PEER",    "DRAX_RAFT_ADVERTISE", "DRAX_CONFIG",
-        "DRAX_MAX_REQUEST", "DRAX_LOG_LEVEL", "DRAX_QUOTA"};
+        "DRAX_MAX_REQUEST", "DRAX_LOG_LEVEL", "DRAX_QUOTA",   "DRAX_ELECTION_TIMEOUT"};
     for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
         unsetenv(variables[i]);
     if (setenv(PROCESS_PARENT, parent, 1) != 0 ||

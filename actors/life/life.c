@@ -238,6 +238,7 @@ static int raft_make(life_t *self) {
                                     .memory_bytes = self->options.memory_bytes,
                                     .boot = self->boot,
                                     .seed = random_seed(),
+                                    .election_timeout_ms = settings->election_timeout_ms,
                                     .join = settings->peer_count > 0,
                                     .addr = settings->advertise,
                                     .raft_addr = settings->raft_advertise};

@@ -34,6 +34,8 @@ typedef struct raft_actor_options {
     bool join;             /* --peer was given */
     const char *addr;      /* advertised to clients; borrowed */
     const char *raft_addr; /* advertised to peers; borrowed */
+    /* 0: RAFT_ELECTION_TIMEOUT_MS */
+    uint32_t election_timeout_ms;
 } raft_actor_options_t;
 
 int raft_actor_new(raft_actor_t **out, const raft_actor_options_t *options);

@@ -18,6 +18,8 @@
 
 #define SETTINGS_PEERS_MAX 16
 #define SETTINGS_QUOTA_LEAST_BYTES (16u << 20)
+#define SETTINGS_ELECTION_TIMEOUT_MIN_MS 500u
+#define SETTINGS_ELECTION_TIMEOUT_MAX_MS 10000u
 
 typedef enum {
     SETTINGS_RUN,     /* draxd, draxd run */
@@ -46,6 +48,8 @@ typedef struct settings {
     char http_host[LIMIT_ADDR_BYTES]; /* names under which its page is shown, with commas */
     uint64_t max_request_bytes;
     uint64_t quota_bytes; /* that the state may take on disk; 0: there is no quota */
+    /* 0: RAFT_ELECTION_TIMEOUT_MS */
+    uint32_t election_timeout_ms;
     bool threads;  /* a supervisor starts the actors in one process */
     int log_level; /* log_level_t */
     int ready_fd;  /* -1: none */

@@ -25,6 +25,7 @@ typedef enum {
     SETTING_HTTP_HOST,
     SETTING_ACTORS,
     SETTING_QUOTA,
+    SETTING_ELECTION_TIMEOUT,
     SETTING_COUNT
 } setting_t;
 

@@ -29,6 +29,7 @@ static const char *http_set(settings_t *settings, const char *value);
 static const char *http_host_set(settings_t *settings, const char *value);
 static const char *actors_set(settings_t *settings, const char *value);
 static const char *quota_set(settings_t *settings, const char *value);
+static const char *election_timeout_set(settings_t *settings, const char *value);
 
 static const struct {
     const char *name, *environment;
@@ -48,6 +49,8 @@ static const struct {
     [SETTING_HTTP_HOST] = {"http-host", "DRAX_HTTP_HOST", http_host_set, false},
     [SETTING_ACTORS] = {"actors", "DRAX_ACTORS", actors_set, false},
     [SETTING_QUOTA] = {"quota", "DRAX_QUOTA", quota_set, false},
+    [SETTING_ELECTION_TIMEOUT] = {"election-timeout", "DRAX_ELECTION_TIMEOUT", election_timeout_set,
+                                  false},
 };
 
 int setting_store(loading_t *self, setting_t setting, origin_t origin, const char *where,
@@ -187,6 +190,18 @@ static const char *quota_set(settings_t *settings, const char *value) {
     if (!text_size_parse(value, &bytes) || (bytes && bytes < SETTINGS_QUOTA_LEAST_BYTES))
         return "a size of at least 16MiB, for example 8GiB, or 0 for no quota";
     settings->quota_bytes = bytes;
+    return NULL;
+}
+
+_Static_assert(SETTINGS_ELECTION_TIMEOUT_MIN_MS == 500 && SETTINGS_ELECTION_TIMEOUT_MAX_MS == 10000,
+               "a text below says so");
+
+static const char *election_timeout_set(settings_t *settings, const char *value) {
+    uint64_t ms;
+    if (!text_duration_parse(value, &ms) || ms < SETTINGS_ELECTION_TIMEOUT_MIN_MS ||
+        ms > SETTINGS_ELECTION_TIMEOUT_MAX_MS)
+        return "a duration from 500ms to 10s, for example 1500ms";
+    settings->election_timeout_ms = (uint32_t) ms;
     return NULL;
 }
 

@@ -122,7 +122,7 @@ static void test_every_flag(void **state) {
     assert_int_equal(LOAD(fixture, "raft", "--home", "/h", "--addr=[::1]:1000", "--raft-addr",
                           "b:1001", "--advertise", "c:1", "--raft-advertise=d:2", "--peer", "e:3",
                           "--peer=f:4,g:5", "--max-request", "1024", "--log-level", "debug",
-                          "--quota", "8GiB",
+                          "--quota", "8GiB", "--election-timeout", "1.5s",
                           "--ready-fd", fd),
                      0);
     assert_int_equal(settings->command, SETTINGS_RAFT);
@@ -137,6 +137,7 @@ static void test_every_flag(void **state) {
     assert_string_equal(settings->peers[2], "g:5");
     assert_int_equal(settings->max_request_bytes, 1024);
     assert_int_equal(settings->quota_bytes, 8ull << 30);
+    assert_int_equal(settings->election_timeout_ms, 1500);
     assert_int_equal(settings->log_level, LOG_LEVEL_DEBUG);
     assert_int_equal(settings->ready_fd, open_fd);
     /* The last one counts. */
@@ -268,6 +269,9 @@ static void test_bad_flags(void **state) {
         {{"--max-request=1G"}, "--max-request: "},
         {{"--quota=15MiB"}, "--quota: expected a size of at least 16MiB"},
         {{"--quota=much"}, "--quota: "},
+        {{"--election-timeout=499ms"}, "--election-timeout: expected a duration from 500ms to 10s"},
+        {{"--election-timeout=1000"}, "--election-timeout: "}, /* a number alone is seconds */
+        {{"--election-timeout=soon"}, "--election-timeout: "},
         {{"--log-level=loud"}, "--log-level: "},
         {{"--ready-fd=2"}, "--ready-fd: "},
         {{"--ready-fd=3x"}, "--ready-fd: "},
