@@ -189,6 +189,38 @@ static void messages_and_write_send(raft_actor_t *self, raft_ready_t *ready) {
     self->acked.to = 0;
 }
 
+static const char *refusal_text(raft_refusal_reason_t reason) {
+    switch (reason) {
+    case RAFT_REFUSAL_NONE:
+        break;
+    case RAFT_REFUSAL_NOT_MEMBER:
+        return "the candidate is not a member";
+    case RAFT_REFUSAL_OLD_TERM:
+        return "the candidate's term is out of date";
+    case RAFT_REFUSAL_HAS_LEADER:
+        return "this node has a leader";
+    case RAFT_REFUSAL_VOTED:
+        return "this node has voted for another candidate in this term";
+    case RAFT_REFUSAL_OLD_LOG:
+        return "the candidate's log is behind this node's log";
+    case RAFT_REFUSAL_LOSS:
+        return "this node may have lost entries that the candidate lacks";
+    case RAFT_REFUSAL_WRITING:
+        return "this node's disk is still writing its previous term or vote";
+    case RAFT_REFUSAL_RIVAL:
+        return "this node is a candidate too, and has the higher id";
+    }
+    return "";
+}
+
+static void refusals_log(raft_actor_t *self) {
+    raft_refusal_t refusal;
+    while (raft_refusal_next(self->core, &refusal))
+        log_info(self->log, "refused a %s candidate=%llu term=%llu: %s",
+                 refusal.pre_vote ? "pre-vote" : "vote", (unsigned long long) refusal.candidate,
+                 (unsigned long long) refusal.term, refusal_text(refusal.reason));
+}
+
 void raft_ready_carry_out(raft_actor_t *self, uint64_t now_ms) {
     raft_ready_t *ready = raft_ready(self->core);
     messages_and_write_send(self, ready);
@@ -211,4 +243,5 @@ void raft_ready_carry_out(raft_actor_t *self, uint64_t now_ms) {
         log_info(self->log, "another node is much nearer to the others: handing over");
     if (ready->status_changed)
         raft_status_changed(self);
+    refusals_log(self);
 }

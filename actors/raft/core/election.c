@@ -6,6 +6,12 @@
  *       ^                    |  refused by a majority            | a leader, or a higher term
  *       +--------------------+-----------------------------------+------------------ leader
  *
+ * Slow disks. An election needs two writes in a row, the candidate's and a voter's, and these may
+ * take longer than any fixed timeout. So a candidate waits longer after each failed round
+ * (round_length_ms), and a voter whose vote is still being written lets nobody start the next one.
+ * The timer itself does not grow: lost requests are repeated, and a dead candidate is replaced, as
+ * soon after many failed rounds as after none.
+ *
  * Invariants
  *  1. The term never falls, and a vote never changes within one.
  *  2. A candidate counts its own vote only once that is durable.
@@ -17,6 +23,7 @@
 #include "actors/raft/core/internal.h"
 
 static void campaign(raft_t *self, bool transfer);
+static void votes_request(raft_t *self);
 static void vote_record(raft_t *self, uint64_t id, bool granted);
 
 void election_timer_reset(raft_t *self) {
@@ -31,6 +38,12 @@ void election_hasten(raft_t *self) {
 void election_tick(raft_t *self) {
     if (self->now_ms < self->deadline_ms)
         return;
+    if (self->role == RAFT_CANDIDATE && !self->pre_vote && self->now_ms < self->round_ms) {
+        if (raft_hard_durable(self))
+            votes_request(self);
+        election_timer_reset(self);
+        return;
+    }
     /* In doubt it takes part only above the terms that it heard of, and who had one may be gone. */
     if (self->loss.doubted && self->loss.term > self->term)
         become_follower(self, self->loss.term, 0);
@@ -135,13 +148,27 @@ static void term_begin(raft_t *self, uint64_t term, uint64_t vote) {
 
 static void campaign(raft_t *self, bool transfer) {
     term_begin(self, self->term + 1, self->options.id);
+    self->round_ms = UINT64_MAX; /* the round begins when the requests leave */
     candidate_begin(self, false, transfer);
     votes_request(self);
 }
 
+/* An election timeout, doubled for each failed round, plus the time that this node's own vote took
+ * to write. Every leader appends an entry, so the terms after the log's last one had no leader that
+ * this node heard of. */
+static uint64_t round_length_ms(const raft_t *self) {
+    uint64_t length_ms = self->options.election_timeout_ms, most_ms = RAFT_BACKOFF_MAX * length_ms;
+    for (uint64_t term = raft_last_term(self) + 1; term < self->term && length_ms < most_ms; term++)
+        length_ms *= 2;
+    length_ms += self->now_ms - self->stood_ms;
+    return length_ms < most_ms ? length_ms : most_ms;
+}
+
 void election_written(raft_t *self) {
-    if (self->role == RAFT_CANDIDATE && !self->pre_vote && raft_hard_durable(self))
-        vote_record(self, self->options.id, true);
+    if (self->role != RAFT_CANDIDATE || self->pre_vote || !raft_hard_durable(self))
+        return;
+    self->round_ms = self->now_ms + round_length_ms(self);
+    vote_record(self, self->options.id, true);
 }
 
 static void become_leader(raft_t *self) {
@@ -252,12 +279,35 @@ static bool pre_vote_rival(const raft_t *self, const message_t *message) {
            message->vote.last_term == log_term(&self->log, self->log.last);
 }
 
+static raft_refusal_reason_t pre_vote_refusal(const raft_t *self, const message_t *message) {
+    if (election_in_lease(self))
+        return RAFT_REFUSAL_HAS_LEADER;
+    if (message->term <= self->term)
+        return RAFT_REFUSAL_OLD_TERM;
+    if (!election_log_fresh(self, &message->vote))
+        return RAFT_REFUSAL_OLD_LOG;
+    if (!loss_may_vote(self, message))
+        return RAFT_REFUSAL_LOSS;
+    if (!raft_hard_durable(self) && raft_disk_stalled(self))
+        return RAFT_REFUSAL_WRITING;
+    return pre_vote_rival(self, message) ? RAFT_REFUSAL_RIVAL : RAFT_REFUSAL_NONE;
+}
+
+static raft_refusal_reason_t vote_refusal(const raft_t *self, const message_t *message) {
+    if (self->vote && self->vote != message->from)
+        return RAFT_REFUSAL_VOTED;
+    if (!self->vote && self->leader)
+        return RAFT_REFUSAL_HAS_LEADER;
+    if (!election_log_fresh(self, &message->vote))
+        return RAFT_REFUSAL_OLD_LOG;
+    return loss_may_vote(self, message) ? RAFT_REFUSAL_NONE : RAFT_REFUSAL_LOSS;
+}
+
 void handle_pre_vote(raft_t *self, const message_t *message) {
     loss_voice_hear(self, message->from, message->term - 1, message->vote.last_term,
                     message->vote.last_index);
-    bool granted = message->term > self->term && !election_in_lease(self) &&
-                   loss_may_vote(self, message) && election_log_fresh(self, &message->vote) &&
-                   !pre_vote_rival(self, message);
+    raft_refusal_reason_t refusal = pre_vote_refusal(self, message);
+    bool granted = refusal == RAFT_REFUSAL_NONE;
     if (message->term > self->term && !election_log_fresh(self, &message->vote))
         self->called_ms = self->now_ms;
     message_t answer = message_make(self, MESSAGE_PRE_VOTE_RESULT, message->from);
@@ -266,24 +316,59 @@ void handle_pre_vote(raft_t *self, const message_t *message) {
         answer.term = message->term;
         message_send(self, &answer);
     } else {
+        election_refusal_note(self, message, refusal);
         message_hold(self, &answer);
     }
 }
 
 void handle_vote(raft_t *self, const message_t *message) {
-    bool free = self->vote == message->from || (self->vote == 0 && self->leader == 0);
-    bool granted = free && election_log_fresh(self, &message->vote) && loss_may_vote(self, message);
+    raft_refusal_reason_t refusal = vote_refusal(self, message);
+    bool granted = refusal == RAFT_REFUSAL_NONE;
     if (granted && self->vote == 0) {
         self->vote = message->from;
         self->hard_dirty = true;
-    }
-    if (granted)
         election_timer_reset(self);
-    else if (free && message->vote.transfer)
+    }
+    if (!granted)
+        election_refusal_note(self, message, refusal);
+    if (!self->vote && !self->leader && message->vote.transfer)
         election_hasten(self); /* the leader is gone, and its heir lacks something */
     message_t answer = message_make(self, MESSAGE_VOTE_RESULT, message->from);
     answer.vote_result.granted = granted;
     message_hold(self, &answer);
+}
+
+/* ---- reporting refusals ---- */
+
+/* The candidate's own slot, or else the one with the oldest term. */
+static size_t refusal_slot(const raft_t *self, uint64_t candidate) {
+    size_t oldest = 0;
+    for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
+        if (self->refusals[i].candidate == candidate)
+            return i;
+        if (self->refusals[i].term < self->refusals[oldest].term)
+            oldest = i;
+    }
+    return oldest;
+}
+
+void election_refusal_note(raft_t *self, const message_t *request, raft_refusal_reason_t reason) {
+    assert(reason != RAFT_REFUSAL_NONE);
+    size_t slot = refusal_slot(self, request->from);
+    raft_refusal_t *last = &self->refusals[slot];
+    if (last->candidate == request->from && last->term == request->term && last->reason == reason)
+        return;
+    *last =
+        (raft_refusal_t){request->from, request->term, request->kind == MESSAGE_PRE_VOTE, reason};
+    self->refusals_new |= 1u << slot;
+}
+
+bool raft_refusal_next(raft_t *self, raft_refusal_t *out) {
+    if (!self->refusals_new)
+        return false;
+    *out = self->refusals[__builtin_ctz(self->refusals_new)];
+    self->refusals_new &= self->refusals_new - 1;
+    return true;
 }
 
 /* ---- connections ---- */
@@ -296,6 +381,9 @@ void raft_peer_down(raft_t *self, uint64_t peer) {
         return;
     }
     if (peer == 0 || peer != self->leader)
+        return;
+    /* A silent connection is closed after a second, which must not cut a longer timeout short. */
+    if (election_in_lease(self) && self->now_ms - self->contact_ms >= RAFT_ELECTION_TIMEOUT_MS)
         return;
     become_follower(self, self->term, 0);
     election_hasten(self);

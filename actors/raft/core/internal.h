@@ -43,6 +43,8 @@
 /* Who need not wait for a whole election timeout waits this long, randomly, before it stands. */
 #define RAFT_SOON_MIN_MS 10u
 #define RAFT_SOON_MAX_MS 60u
+/* After failed rounds a candidate waits for votes for up to this many election timeouts. */
+#define RAFT_BACKOFF_MAX 8u
 /* A leader stays for so long at least before it hands over because its disk is full. */
 #define RAFT_FULL_MS 500u
 /* A leader hands over because its disk is slow when it has lost so many races (lag.c) … */
@@ -308,6 +310,7 @@ struct raft {
     bool pre_vote;        /* a candidate that gathers pre-votes */
     bool transfer_vote;   /* a candidate that the old leader asked to stand */
     uint64_t stood_ms;    /* when the candidacy began */
+    uint64_t round_ms;    /* until when a candidate waits for the votes of its term */
     uint64_t deadline_ms; /* election timeout */
     uint64_t contact_ms;  /* when the leader was last heard of */
     uint64_t called_ms;   /* when somebody with an older log last asked for a vote; 0: nobody did */
@@ -322,6 +325,8 @@ struct raft {
         bool granted;
     } votes[LIMIT_MEMBERS];
     size_t vote_count;
+    raft_refusal_t refusals[LIMIT_MEMBERS]; /* the last one for each candidate */
+    uint32_t refusals_new;                  /* a bit for each that was not reported yet */
 
     loss_t loss;
     way_t way;
@@ -396,6 +401,8 @@ void election_written(raft_t *self);
 bool election_eligible(const raft_t *self);
 void become_follower(raft_t *self, uint64_t term, uint64_t leader);
 bool election_log_fresh(const raft_t *self, const message_vote_t *vote);
+/* Records for raft_refusal_next that the PRE_VOTE or VOTE `request` is not granted. */
+void election_refusal_note(raft_t *self, const message_t *request, raft_refusal_reason_t reason);
 void handle_pre_vote(raft_t *self, const message_t *message);
 void handle_pre_vote_result(raft_t *self, const message_t *message);
 void handle_vote(raft_t *self, const message_t *message);

@@ -226,6 +226,28 @@ typedef struct raft_ready {
  * are more, raft_deadline_ms asks for the next ready at once. */
 raft_ready_t *raft_ready(raft_t *self);
 
+typedef enum {
+    RAFT_REFUSAL_NONE,
+    RAFT_REFUSAL_NOT_MEMBER,
+    RAFT_REFUSAL_OLD_TERM,
+    RAFT_REFUSAL_HAS_LEADER,
+    RAFT_REFUSAL_VOTED,
+    RAFT_REFUSAL_OLD_LOG,
+    RAFT_REFUSAL_LOSS,
+    RAFT_REFUSAL_WRITING, /* this node's term or vote has been waiting for its disk for too long */
+    RAFT_REFUSAL_RIVAL    /* this node is a candidate itself, and goes first */
+} raft_refusal_reason_t;
+
+typedef struct raft_refusal {
+    uint64_t candidate, term;
+    bool pre_vote;
+    raft_refusal_reason_t reason;
+} raft_refusal_t;
+
+/* Takes the next vote or pre-vote that this node refused; false if there is none. A refusal that
+ * repeats the previous one for the same candidate is left out. */
+bool raft_refusal_next(raft_t *self, raft_refusal_t *out);
+
 /* ---- accessors ---- */
 
 raft_role_t raft_role(const raft_t *self);

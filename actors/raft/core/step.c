@@ -86,8 +86,12 @@ static bool sender_known(raft_t *self, const message_t *message) {
         return true; /* of an earlier term it must be told of this one, or nobody leads here */
     if (message->kind == MESSAGE_PRE_VOTE || message->kind == MESSAGE_VOTE) {
         uint64_t last_term = log_term(&self->log, self->log.last);
-        return message->vote.last_term > last_term ||
-               (message->vote.last_term == last_term && message->vote.last_index > self->log.last);
+        bool ahead =
+            message->vote.last_term > last_term ||
+            (message->vote.last_term == last_term && message->vote.last_index > self->log.last);
+        if (!ahead)
+            election_refusal_note(self, message, RAFT_REFUSAL_NOT_MEMBER);
+        return ahead;
     }
     /* A peer on its way out still acknowledges its removal. */
     return self->role == RAFT_LEADER && message->term == self->term &&
@@ -108,8 +112,10 @@ static bool term_accept(raft_t *self, const message_t *message) {
         return true;
     if (message->kind == MESSAGE_PRE_VOTE_RESULT && message->vote_result.granted)
         return true;
-    if (message->kind == MESSAGE_VOTE && !message->vote.transfer && election_in_lease(self))
+    if (message->kind == MESSAGE_VOTE && !message->vote.transfer && election_in_lease(self)) {
+        election_refusal_note(self, message, RAFT_REFUSAL_HAS_LEADER);
         return false;
+    }
     /* A refused candidate learns the term it should have stood in, and nothing of who leads there.
      * Terms grow by real votes alone, so two of them do not make each other ask again and again. */
     bool outdated = self->pre_vote && message->kind == MESSAGE_PRE_VOTE_RESULT;
@@ -128,6 +134,7 @@ static void term_refuse(raft_t *self, const message_t *message) {
         answer.append_result.rejected = true;
         answer.append_result.index = 0;
     } else if (message->kind == MESSAGE_VOTE) {
+        election_refusal_note(self, message, RAFT_REFUSAL_OLD_TERM);
         answer = message_make(self, MESSAGE_VOTE_RESULT, message->from);
     } else {
         return;

@@ -1,0 +1,108 @@
+/* test_raft_elections.c: elections on slow disks, the election timeout, and refused votes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "tests/raft/core_helper.h"
+
+#define TIMEOUT_MS ((uint64_t) RAFT_ELECTION_TIMEOUT_MS)
+
+/* Makes node 1 a candidate in its next term. Returns how long it waits for votes that never come,
+ * and checks that it repeats its request meanwhile. */
+static uint64_t round_fail(raft_t *core, uint64_t *now_ms) {
+    message_t grant = core_message(MESSAGE_PRE_VOTE_RESULT, 2, raft_term(core) + 1);
+    grant.vote_result.granted = true;
+    core_step(core, grant);
+    core_write(core);
+    for (uint64_t began_ms = *now_ms;;) {
+        assert_in_range(raft_deadline_ms(core) - *now_ms, TIMEOUT_MS, 2 * TIMEOUT_MS);
+        *now_ms = raft_deadline_ms(core);
+        raft_tick(core, *now_ms);
+        const raft_ready_t *ready = raft_ready(core);
+        if (core_sent(ready, MESSAGE_PRE_VOTE, 2))
+            return *now_ms - began_ms;
+        assert_non_null(core_sent(ready, MESSAGE_VOTE, 2));
+    }
+}
+
+static void rounds_grow_up_to_eight_timeouts(void **state) {
+    (void) state;
+    static const uint64_t timeouts[] = {1, 2, 4, 8, 8, 8};
+    raft_t *core = core_follower(3, CORE_BEGIN_MS);
+    uint64_t now_ms = raft_deadline_ms(core);
+    raft_tick(core, now_ms);
+    for (size_t i = 0; i < sizeof timeouts / sizeof *timeouts; i++)
+        assert_in_range(round_fail(core, &now_ms), timeouts[i] * TIMEOUT_MS,
+                        (timeouts[i] + 2) * TIMEOUT_MS);
+    raft_destroy(&core);
+}
+
+static void only_a_sudden_disconnect_shortens_a_long_timeout(void **state) {
+    (void) state;
+    raft_options_t options = core_options;
+    options.election_timeout_ms = 5000;
+    raft_t *core;
+    assert_int_equal(raft_new(&core, &options, &core_empty, CORE_BEGIN_MS), 0);
+    core_step(core, core_message(MESSAGE_HEARTBEAT, 2, 2));
+    raft_tick(core, CORE_BEGIN_MS + 1200);
+    raft_peer_down(core, 2);
+    assert_int_equal(raft_leader(core), 2);
+
+    core_step(core, core_message(MESSAGE_HEARTBEAT, 2, 2));
+    raft_peer_down(core, 2);
+    assert_int_equal(raft_leader(core), 0);
+    raft_destroy(&core);
+}
+
+static void ask(raft_t *core, message_kind_t kind, uint64_t from, uint64_t term, uint64_t last) {
+    message_t request = core_message(kind, from, term);
+    request.vote.last_index = last;
+    request.vote.last_term = 1;
+    core_step(core, request);
+}
+
+static void refusal_expect(raft_t *core, uint64_t candidate, raft_refusal_reason_t reason) {
+    raft_refusal_t refusal;
+    assert_true(raft_refusal_next(core, &refusal));
+    assert_int_equal(refusal.candidate, candidate);
+    assert_int_equal(refusal.reason, reason);
+}
+
+static void refusals_are_reported_once_with_their_reason(void **state) {
+    (void) state;
+    raft_refusal_t refusal;
+    raft_t *core = core_follower(3, CORE_BEGIN_MS);
+    ask(core, MESSAGE_PRE_VOTE, 2, 2, CORE_LAST - 1);
+    ask(core, MESSAGE_PRE_VOTE, 9, 2, CORE_LAST);
+    refusal_expect(core, 2, RAFT_REFUSAL_OLD_LOG);
+    refusal_expect(core, 9, RAFT_REFUSAL_NOT_MEMBER);
+    ask(core, MESSAGE_PRE_VOTE, 2, 2, CORE_LAST - 1);
+    ask(core, MESSAGE_VOTE, 3, 3, CORE_LAST); /* granted */
+    assert_false(raft_refusal_next(core, &refusal));
+
+    ask(core, MESSAGE_VOTE, 2, 3, CORE_LAST);
+    refusal_expect(core, 2, RAFT_REFUSAL_VOTED);
+    ask(core, MESSAGE_VOTE, 2, 2, CORE_LAST);
+    refusal_expect(core, 2, RAFT_REFUSAL_OLD_TERM);
+    assert_true(raft_ready(core)->write); /* the vote, which stays unwritten */
+    raft_tick(core, CORE_BEGIN_MS + TIMEOUT_MS + 1);
+    ask(core, MESSAGE_PRE_VOTE, 2, 4, CORE_LAST);
+    refusal_expect(core, 2, RAFT_REFUSAL_WRITING);
+    core_step(core, core_message(MESSAGE_HEARTBEAT, 3, 3));
+    ask(core, MESSAGE_VOTE, 2, 4, CORE_LAST);
+    refusal_expect(core, 2, RAFT_REFUSAL_HAS_LEADER);
+    assert_false(raft_refusal_next(core, &refusal));
+    raft_destroy(&core);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(rounds_grow_up_to_eight_timeouts),
+        cmocka_unit_test(only_a_sudden_disconnect_shortens_a_long_timeout),
+        cmocka_unit_test(refusals_are_reported_once_with_their_reason),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
