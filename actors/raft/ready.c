@@ -189,6 +189,24 @@ static void messages_and_write_send(raft_actor_t *self, raft_ready_t *ready) {
     self->acked.to = 0;
 }
 
+static const char *step_down_text(raft_step_down_t reason) {
+    switch (reason) {
+    case RAFT_STEP_DOWN_NONE:
+        break;
+    case RAFT_STEP_DOWN_NO_QUORUM:
+        return "no quorum has answered within the election timeout";
+    case RAFT_STEP_DOWN_PAUSED:
+        return "this node was paused for more than a minute";
+    case RAFT_STEP_DOWN_FULL_DISK:
+        return "this node is out of disk space, and a quorum of the others is not";
+    case RAFT_STEP_DOWN_SLOW_DISK:
+        return "this node's disk is much slower than those of the others";
+    case RAFT_STEP_DOWN_UNDELIVERED:
+        return "the followers receive heartbeats but no entries; check the network's MTU";
+    }
+    return "";
+}
+
 static const char *refusal_text(raft_refusal_reason_t reason) {
     switch (reason) {
     case RAFT_REFUSAL_NONE:
@@ -237,10 +255,8 @@ void raft_ready_carry_out(raft_actor_t *self, uint64_t now_ms) {
                  (unsigned long long) ready->snapshot_from);
         raft_pull_begin(self, ready->snapshot_from, now_ms);
     }
-    if (ready->slow_disk)
-        log_warning(self->log, "this node's disk is slower than the others': handing over");
-    if (ready->long_way)
-        log_info(self->log, "another node is much nearer to the others: handing over");
+    if (ready->step_down != RAFT_STEP_DOWN_NONE)
+        log_warning(self->log, "giving up leadership: %s", step_down_text(ready->step_down));
     if (ready->status_changed)
         raft_status_changed(self);
     refusals_log(self);

@@ -11,7 +11,7 @@ from workload import LoadTestCase
 
 SHIM = os.environ.get("DRAX_SLOW_DISK_SHIM", "")
 SLOW_MS = 150
-HANDED_OVER_S = 30  # eight races, one a second (actors/raft/core/lag.c), and others between them
+HANDED_OVER_S = 30  # eight lost samples, one a second (actors/raft/core/leadership.c)
 STAYS_S = 15
 
 

@@ -46,16 +46,6 @@ class Far(DraxTestCase):
             far = self.far_node("far", [near.addr])
             wait_until(lambda: far.status()["role"] == "follower", 20, "the far node is a voter")
 
-    def test_far_leader_hands_over(self) -> None:
-        near = self.cluster(2)
-        far = self.far_node("far", [near.nodes[0].addr])
-        near.voters_wait(3)
-        heir = far.status()["node"]
-        near.nodes[0].call("leader_transfer", heir)
-        wait_until(lambda: far.status()["role"] == "leader", 10, "the far node leads")
-        wait_until(lambda: near.nodes[0].status()["leader"] not in (heir, None), 40,
-                   "one of the others leads")
-
     def test_learner_that_is_not_there_says_so(self) -> None:
         near = self.node("near")
         port, raft_port = ports_find(2)

@@ -7,8 +7,35 @@
 #include <cmocka.h>
 
 #include "tests/raft/core_helper.h"
+#include "tests/raft/timed.h"
 
+#define SEEDS 10U
 #define TIMEOUT_MS ((uint64_t) RAFT_ELECTION_TIMEOUT_MS)
+
+static void slow_disks_elect_a_leader(void **state) {
+    (void) state;
+    static const uint64_t syncs_ms[] = {500, 900, 2000, 4000};
+    for (uint64_t seed = 1; seed <= SEEDS; seed++)
+        for (unsigned voters = 1; voters <= 5; voters++)
+            for (size_t i = 0; i < sizeof syncs_ms / sizeof *syncs_ms; i++) {
+                timed_t *cluster = timed_new(voters, seed, syncs_ms[i]);
+                timed_leader_await(cluster, 5000 + 12 * syncs_ms[i]);
+                timed_destroy(&cluster);
+            }
+}
+
+/* The nodes with fast disks are one short of a quorum, and time out before the others answer. */
+static void fast_candidates_wait_for_slow_voters(void **state) {
+    (void) state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++)
+        for (unsigned voters = 3; voters <= 5; voters += 2) {
+            timed_t *cluster = timed_new(voters, seed, 3000);
+            for (unsigned id = 1; id <= voters / 2; id++)
+                cluster->disks[id].sync_ms = 0;
+            timed_leader_await(cluster, 40000);
+            timed_destroy(&cluster);
+        }
+}
 
 /* Makes node 1 a candidate in its next term. Returns how long it waits for votes that never come,
  * and checks that it repeats its request meanwhile. */
@@ -100,6 +127,8 @@ static void refusals_are_reported_once_with_their_reason(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(slow_disks_elect_a_leader),
+        cmocka_unit_test(fast_candidates_wait_for_slow_voters),
         cmocka_unit_test(rounds_grow_up_to_eight_timeouts),
         cmocka_unit_test(only_a_sudden_disconnect_shortens_a_long_timeout),
         cmocka_unit_test(refusals_are_reported_once_with_their_reason),

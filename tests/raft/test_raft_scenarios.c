@@ -352,6 +352,7 @@ static void do_work(player_t *self, char **words) {
         sim_node_t *leader = sim_leader(&self->sim);
         if (leader)
             (void) sim_propose(&self->sim, leader, "x");
+        do_settle(self, words);
         sim_run(&self->sim, 20, 20);
     }
 }

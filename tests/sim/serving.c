@@ -15,8 +15,7 @@
  * deletion of a key that is not there.
  *
  * Where some nodes are far and little else happens, a learner in order becomes a voter in time (the
- * check named "learner"), none that is far leads for long while a majority is near ("far leader"),
- * and leadership does not go back and forth ("back and forth").
+ * check named "learner"), and leadership does not go back and forth ("back and forth").
  */
 #include <stdlib.h>
 #include <string.h>
@@ -34,9 +33,7 @@
 #define SERVING_LEARNER_US 5000000u
 /* From when all are there, without further faults, until somebody leads. */
 #define SERVING_FOUNDING_US 5000000u
-#define SERVING_FAR_US 16000000u
-#define SERVING_FAR_TRIED_US 30000000u /* after a hand-over in vain: what OPERATING.md promises */
-/* To one that is near, away from its disk, and once more. */
+/* The first leader, one more because of a disk, and one to spare. */
 #define SERVING_LEADERS_MAX 3u
 #define SERVING_MSGID (WORLD_MSGIDS + 4u * WORLD_SLOTS)
 
@@ -60,8 +57,6 @@ typedef struct serving {
     uint64_t founding_us; /* since when nothing happened to anybody */
     uint64_t founding_events;
     unsigned leader;   /* where some nodes are far; WORLD_SLOTS: none yet */
-    uint64_t tried_us; /* when it last tried to hand over */
-    uint64_t far_us;   /* since when it leads though others are near each other */
     unsigned leaders;  /* so many since anything happened */
     uint64_t events;
     uint32_t requests; /* so far: no two have the same msgid */
@@ -299,16 +294,6 @@ static void founding_judge(serving_t *self) {
     }
 }
 
-static bool too_far(const serving_t *self, unsigned leader) {
-    const world_t *world = self->world;
-    const config_t *config = raft_config(world_raft(world, leader)->core);
-    uint32_t near = self->order.slots & ~world->schedule->far_slots;
-    size_t count = 0;
-    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
-        count += near >> slot & 1;
-    return (world->schedule->far_slots >> leader & 1) && count > config_voters(config) / 2;
-}
-
 static void ways_judge(serving_t *self) {
     world_t *world = self->world;
     unsigned leader = operator_leader(world);
@@ -322,14 +307,6 @@ static void ways_judge(serving_t *self) {
     if (self->leaders > SERVING_LEADERS_MAX)
         world_fail(world, "back and forth", "leadership changes again and again, now to n%u",
                    leader);
-    if (world_raft(world, leader)->core->transfer_to)
-        self->tried_us = world->now_us;
-    uint64_t most_us = self->tried_us > self->far_us ? SERVING_FAR_TRIED_US : SERVING_FAR_US;
-    if (leader != self->leader || !too_far(self, leader))
-        self->far_us = world->now_us;
-    else if (world->now_us - self->far_us >= most_us)
-        world_fail(world, "far leader", "n%u leads though slots %#x are near each other", leader,
-                   self->order.slots & ~world->schedule->far_slots);
     self->leader = leader;
 }
 

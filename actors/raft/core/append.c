@@ -138,9 +138,10 @@ static void heartbeat_answer(raft_t *self, uint64_t to, uint64_t round) {
     message_t answer = message_make(self, MESSAGE_HEARTBEAT_RESULT, to);
     answer.to_boot = levels_with(self->options.levels, self->no_space);
     answer.to_boot |= self->key_mark << LEVELS_REFUSED_SHIFT;
+    if (self->options.levels && self->write_count == 0)
+        answer.to_boot |= LEVELS_IDLE;
     answer.heartbeat_result.round = round;
     answer.heartbeat_result.watched = self->watched;
-    answer.heartbeat_result.way_ms = way_told_ms(self);
     message_hold(self, &answer);
 }
 

@@ -79,8 +79,6 @@ uint64_t commit_for(const raft_t *self, const progress_t *peer) {
 }
 
 void leader_commit_advance(raft_t *self) {
-    if (self->lag.index)
-        lag_tell(self, quorum_value(self, 0, match_of, 0));
     uint64_t index = counted(self, quorum_value(self, self->log.durable, match_of, 0));
     if (index == self->commit)
         return;

@@ -188,9 +188,8 @@ static void become_leader(raft_t *self) {
     self->heartbeat_due_ms = self->now_ms + self->options.heartbeat_ms;
     backlog_reset(&self->backlog);
     self->thrifty = (thrifty_t){0};
-    self->lag = (lag_t){0};
-    self->way.turns = 0;
-    self->way.due_ms = self->now_ms + RAFT_WAY_TURN_MS;
+    self->sample = (sample_t){0};
+    self->commit_ms = self->now_ms;
     peers_sync(self);
     if (leader_append(self, ENTRY_NOOP, NULL, NULL))
         become_follower(self, self->term, 0);

@@ -12,11 +12,11 @@
  * read_index.c  linearizable reads
  * membership.c  one change at a time, automatic promotion
  * place.c       which of two nodes that run under one id is the member
- * transfer.c    leadership transfer
+ * leadership.c  when a leader steps down, and who should lead instead
+ * transfer.c    leadership transfer, and stepping down
  * memory.c      how many bytes of entries may be in memory
- * space.c       full disks: whether writes are taken; full and slow ones, and ways: who should lead
- * lag.c         whether the leader's disk is slower than the others'
- * way.c         whether another one is far nearer to a majority
+ * space.c       full disks: whether writes are taken
+ * way.c         the round-trip time to the leader, or to a quorum
  * loss.c        how a node votes whose disk lost what it had acknowledged
  * log.c         term runs, the entries in memory, memberships by index
  * outbox.c      messages that may leave, and those that wait for a write
@@ -45,28 +45,15 @@
 #define RAFT_SOON_MAX_MS 60u
 /* After failed rounds a candidate waits for votes for up to this many election timeouts. */
 #define RAFT_BACKOFF_MAX 8u
-/* A leader stays for so long at least before it hands over because its disk is full. */
-#define RAFT_FULL_MS 500u
-/* A leader hands over because its disk is slow when it has lost so many races (lag.c) … */
-#define RAFT_LAG_RACES 8u
-/* … in each of which it took so many times as long as a majority of the others … */
-#define RAFT_LAG_TIMES 4u
-/* … whose time counts as this at least. */
-#define RAFT_LAG_MIN_MS 5u
 /* Timed heartbeats in a row by whose answer a learner must have kept up before it is promoted. */
 #define RAFT_PROMOTE_ROUNDS 2u
 /* For how long the shortest way to a peer is remembered (trip.c). */
 #define RAFT_TRIPS_MS 10000u
-/* A follower asks the others how far they are once in this time … */
+/* A follower measures the round-trip time to its leader once in this time. */
 #define RAFT_WAY_ASK_MS 2000u
-/* … and the leader compares the ways once in this. */
-#define RAFT_WAY_TURN_MS 1000u
-/* It hands over when another one has been far nearer so many times on end: twice its way, and this,
- * are less than the leader's own. */
-#define RAFT_WAY_TURNS 10u
-#define RAFT_WAY_MIN_MS 30u
-/* Who was not fit to lead, or too far, is not asked to lead for being near so soon. */
-#define RAFT_WAY_REST_MS 600000u
+/* Set beside the levels in a HEARTBEAT_RESULT if the sender has no write in progress. Release 0.2.0
+ * never sets it, and reads it as part of the highest level, which only has to be high enough. */
+#define LEVELS_IDLE (UINT64_C(1) << 31)
 
 /* ---- log.c ---- */
 
@@ -139,8 +126,7 @@ typedef struct progress {
     uint64_t levels;  /* that it speaks, as its heartbeats' results tell */
     uint64_t key_mark; /* likewise */
     bool no_space;    /* likewise: its disk is full */
-    uint64_t way_ms;  /* likewise: to a majority and back; 0: it does not tell (way.c) */
-    bool quick;       /* it was of the first majority in the last race (lag.c) */
+    uint64_t busy_ms; /* when its log last grew, or it last reported a write in progress */
     uint64_t missed;  /* transfers to it that came to nothing */
     uint64_t refused; /* blocks of it that were not taken, modulo LEVELS_REFUSED_END */
     uint64_t leaving; /* not 0: removed by the configuration of this index */
@@ -179,6 +165,9 @@ bool progress_full(const progress_t *self, uint64_t inflight_most);
 void progress_sent(progress_t *self, uint64_t last, uint64_t bytes, uint64_t now_ms);
 /* The peer holds everything up to `index`. */
 void progress_acknowledged(progress_t *self, uint64_t index, uint64_t now_ms);
+/* Whether the peer is a voter and was heard within an election timeout; and how many are. */
+bool peer_active(const raft_t *self, const progress_t *peer);
+size_t peers_active(const raft_t *self);
 
 /* ---- the core ---- */
 
@@ -233,26 +222,22 @@ typedef struct thrifty {
     uint64_t round_hedge_ms, round_paused_ms;
 } thrifty_t;
 
-/* What lag.c remembers. */
-typedef struct lag {
-    uint64_t index; /* the entry of the race that is under way; 0: none is */
-    uint64_t begun_ms;
-    uint64_t others_ms; /* what it took a majority without this node; 0: they do not have it yet */
-    unsigned lost;
-} lag_t;
+typedef enum { SAMPLE_NONE, SAMPLE_SENT, SAMPLE_ACKNOWLEDGED } sample_state_t;
+
+/* The last entry by which leadership.c compared this node's disk with the others. */
+typedef struct sample {
+    sample_state_t state;
+    uint64_t index, begun_ms;
+    uint64_t others_ms; /* what a quorum without this node took, or has taken so far */
+    unsigned score;
+} sample_t;
 
 /* What way.c remembers. */
 typedef struct way {
-    struct {
-        uint64_t id;
-        trip_t trip;
-    } trips[LIMIT_MEMBERS]; /* of a follower, to the other voters */
-    size_t count;
-    uint64_t asked;    /* number of the last question */
-    uint64_t due_ms;   /* when a follower asks again, or a leader compares */
-    uint64_t disk_ms8; /* eight times what a write has taken of late */
-    uint64_t rest_ms;  /* until then it tells no way */
-    unsigned turns;    /* in which another one was far nearer than this leader */
+    uint64_t leader; /* whom `trip` leads to */
+    trip_t trip;
+    uint64_t asked;  /* number of the last question */
+    uint64_t due_ms; /* when a follower asks again */
 } way_t;
 
 /* A voter, as a node in doubt knows it. */
@@ -349,6 +334,7 @@ struct raft {
     size_t peer_count;
     uint64_t heartbeat_due_ms;
     uint64_t beat_commit; /* the commit index at the last heartbeat */
+    uint64_t commit_ms;   /* when the commit index last rose, or no entry waited */
     uint64_t commit_lent; /* the greatest that commit_for gave in this term */
     uint64_t round;
     pending_read_t *reads;
@@ -358,7 +344,7 @@ struct raft {
     bool transfer_sent;
     backlog_t backlog;
     thrifty_t thrifty;
-    lag_t lag;
+    sample_t sample;
 
     /* gathered for the next ready */
     messages_t outbox;
@@ -367,7 +353,7 @@ struct raft {
     read_states_t reads_safe, reads_failed;
     uint64_t snapshot_from;
     uint64_t commit_reported; /* the last ready's commit_durable */
-    bool slow_disk, long_way;
+    raft_step_down_t step_down;
     raft_seen_t seen;
     raft_fetch_t fetches[RAFT_PROGRESS_MAX];
     size_t fetch_count;
@@ -474,12 +460,22 @@ bool thrifty_round_late(raft_t *self);
 /* When something that waits is due; UINT64_MAX: nothing waits. */
 uint64_t thrifty_deadline_ms(const raft_t *self);
 
-/* lag.c */
-/* The log's last entry goes to everybody and to this node's disk in this turn. */
-void lag_begin(raft_t *self);
-/* While a race is under way: this node's disk has come further, or a majority of the voters without
- * this node, which holds the log up to `others`. */
-void lag_tell(raft_t *self, uint64_t others);
+/* leadership.c */
+typedef struct step_down {
+    raft_step_down_t reason; /* RAFT_STEP_DOWN_NONE: the leader stays */
+    uint64_t target;         /* of an orderly transfer; 0: the leader must step down at once */
+} step_down_t;
+
+/* With each tick of a leader. The caller must carry the result out. */
+step_down_t leadership_judge(raft_t *self);
+/* After each acknowledgement, and once a ready before entries are sent. May make a new entry the
+ * sample, which then has to go to all voters at once. */
+void leadership_measure(raft_t *self);
+/* Whether the leader should append a no-op to serve as the next sample. */
+bool leadership_wants_sample(const raft_t *self);
+/* The best transfer target among the active voters that hold the log up to `index`, or NULL. Space
+ * counts first, then the fewest failed transfers, then the longest log. */
+const progress_t *leadership_target(const raft_t *self, uint64_t index);
 
 /* read_index.c */
 void reads_flush(raft_t *self);   /* gives waiting reads a round */
@@ -499,12 +495,10 @@ void place_live(raft_t *self, progress_t *peer, uint64_t boot);
 bool place_usurped(raft_t *self, progress_t *peer, const message_t *message);
 
 /* transfer.c */
+/* Ends a transfer that takes too long, and does what leadership_judge says. So this node may be a
+ * follower afterwards. */
 void transfer_tick(raft_t *self);
 void transfer_flush(raft_t *self);
-/* Whether it is a voter and was heard of within an election timeout. */
-bool transfer_possible(const raft_t *self, const progress_t *peer);
-/* The active voter that holds most of the log, of those with room if any has; NULL: there is none. */
-progress_t *transfer_candidate(raft_t *self);
 void handle_timeout_now(raft_t *self, const message_t *message);
 
 /* memory.c */
@@ -520,21 +514,11 @@ bool space_left(const raft_t *self, const progress_t *peer);
 bool space_lacks(const raft_t *self);
 /* Follower: its disk is so full that it would not hear what became of a write. */
 bool space_stuck(const raft_t *self);
-void space_tick(raft_t *self);
 
 /* way.c */
-/* Follower: is a TRIP of the number `way.asked` to go to all of `way.trips` now? */
+/* Follower: is a TRIP of the number `way.asked` to go to the leader now? */
 bool way_ask(raft_t *self);
 void way_hear(raft_t *self, uint64_t from, uint64_t number); /* the answer */
-/* What this node tells the leader: its way to a majority and back; 0: nothing. */
-uint64_t way_told_ms(raft_t *self);
-/* A write took so long. */
-void way_written(raft_t *self, uint64_t took_ms);
-/* This node is not to lead for being near in the next time. */
-void way_rest(raft_t *self);
-/* Leader: who should lead instead, as it is far nearer to a majority; 0: nobody. While it is not
- * `possible` to hand over, the time counts all the same. */
-uint64_t way_heir(raft_t *self, bool possible);
 
 /* loss.c */
 void loss_open(raft_t *self, const raft_boot_t *boot);

@@ -49,9 +49,7 @@ void progress_reborn(progress_t *self, uint64_t boot) {
     self->boot = boot;
     self->levels = self->key_mark = 0; /* it may have come back as another release */
     self->no_space = false;
-    self->quick = false;
     self->refused = 0;
-    self->way_ms = 0;
     self->match = 0;
     self->commit_sent = 0;
     self->caught_rounds = 0;
@@ -81,7 +79,7 @@ void progress_sent(progress_t *self, uint64_t last, uint64_t bytes, uint64_t now
 void progress_acknowledged(progress_t *self, uint64_t index, uint64_t now_ms) {
     if (index > self->match) {
         self->match = index;
-        self->progress_ms = now_ms;
+        self->progress_ms = self->busy_ms = now_ms;
         if (self->held < index)
             self->held = index;
     }
@@ -92,4 +90,16 @@ void progress_acknowledged(progress_t *self, uint64_t index, uint64_t now_ms) {
         self->inflight_head = (self->inflight_head + 1) % LIMIT_INFLIGHT_APPENDS;
         self->inflight_count--;
     }
+}
+
+bool peer_active(const raft_t *self, const progress_t *peer) {
+    return self->now_ms - peer->heard_ms < self->options.election_timeout_ms &&
+           raft_voter(self, peer->id);
+}
+
+size_t peers_active(const raft_t *self) {
+    size_t count = 0;
+    for (size_t i = 0; i < self->peer_count; i++)
+        count += peer_active(self, &self->peers[i]);
+    return count;
 }

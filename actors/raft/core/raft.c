@@ -52,10 +52,8 @@ raft_ready_t *raft_ready(raft_t *self) {
     ready->commit_durable = self->commit_reported;
     ready->commit_advanced = self->commit_reported > reported;
     ready->status_changed = status_moved(self);
-    ready->slow_disk = self->slow_disk;
-    self->slow_disk = false;
-    ready->long_way = self->long_way;
-    self->long_way = false;
+    ready->step_down = self->step_down;
+    self->step_down = RAFT_STEP_DOWN_NONE;
     log_evict(&self->log);
     raft_check(self);
     return ready;
@@ -157,12 +155,10 @@ int raft_bootstrap(raft_t *self, const config_t *config) {
 
 /* ---- time ---- */
 
-static void trips_send(raft_t *self) {
-    for (size_t i = 0; i < self->way.count; i++) {
-        message_t message = message_make(self, MESSAGE_TRIP, self->way.trips[i].id);
-        message.trip.number = self->way.asked;
-        message_send(self, &message);
-    }
+static void trip_send(raft_t *self) {
+    message_t message = message_make(self, MESSAGE_TRIP, self->leader);
+    message.trip.number = self->way.asked;
+    message_send(self, &message);
 }
 
 void raft_tick(raft_t *self, uint64_t now_ms) {
@@ -174,7 +170,7 @@ void raft_tick(raft_t *self, uint64_t now_ms) {
     }
     election_tick(self);
     if (way_ask(self))
-        trips_send(self);
+        trip_send(self);
 }
 
 uint64_t raft_deadline_ms(const raft_t *self) {
@@ -232,7 +228,6 @@ void raft_written(raft_t *self, uint64_t seq) {
     while (done < self->write_count && self->writes[done].seq <= seq) {
         if (self->writes[done].last > self->log.durable)
             self->log.durable = self->writes[done].last;
-        way_written(self, self->now_ms - self->writes[done].since_ms);
         done++;
     }
     self->write_count -= done;

@@ -194,6 +194,16 @@ typedef struct raft_fetch {
     uint64_t max_bytes;
 } raft_fetch_t;
 
+/* Why a leader gives up leadership by itself (leadership.c). */
+typedef enum {
+    RAFT_STEP_DOWN_NONE,
+    RAFT_STEP_DOWN_NO_QUORUM,
+    RAFT_STEP_DOWN_PAUSED,
+    RAFT_STEP_DOWN_FULL_DISK,
+    RAFT_STEP_DOWN_SLOW_DISK,
+    RAFT_STEP_DOWN_UNDELIVERED
+} raft_step_down_t;
+
 typedef struct raft_ready {
     message_t *messages; /* to peers (`to`), borrowed: encode or move them before the next event */
     size_t message_count;
@@ -217,8 +227,7 @@ typedef struct raft_ready {
     size_t fetch_count;
     uint64_t snapshot_from; /* not 0: pull a snapshot from this peer, the leader (once per offer) */
     bool status_changed;    /* role, term, leader, configuration, loss or refusals */
-    /* Leadership is handed over, as this node's disk is slow, or another one far nearer (once). */
-    bool slow_disk, long_way;
+    raft_step_down_t step_down; /* this node has stepped down, or has begun a transfer (once) */
 } raft_ready_t;
 
 /* What has gathered since the last call; valid until the next call of any function here but the

@@ -21,6 +21,7 @@ static void leaving_drop(raft_t *self);
 static void offer_send(raft_t *self, progress_t *peer);
 
 void leader_flush(raft_t *self) {
+    leadership_measure(self);
     thrifty_turn(self);
     for (size_t i = 0; i < self->peer_count; i++)
         peer_flush(self, &self->peers[i]);
@@ -280,55 +281,16 @@ void heartbeats_send(raft_t *self) {
         heartbeat_send(self, &self->peers[i]);
 }
 
-static bool quorum_active(const raft_t *self) {
-    const config_t *config = log_config(&self->log);
-    size_t active = 0;
-    for (size_t i = 0; i < config->count; i++) {
-        const member_t *member = &config->members[i];
-        if (member->role != MEMBER_VOTER)
-            continue;
-        if (member->id == self->options.id) {
-            active++;
-            continue;
-        }
-        const progress_t *peer = peer_get(self, member->id);
-        assert(peer);
-        active += self->now_ms - peer->heard_ms < self->options.election_timeout_ms;
-    }
-    return active > config_voters(config) / 2;
-}
-
-/* Its heartbeats are that late. Blocks that learners sent then may be older than what is remembered of
- * clients; they come while it does not lead. Where others vote, it has lost them by then anyway. */
-static bool stood_still(const raft_t *self) {
-    return log_config(&self->log)->count > 1 &&
-           self->now_ms > self->heartbeat_due_ms + RAFT_STILL_MS;
-}
-
-/* Could another voter do better than this leader, whose write is late? An expensive entry delays
- * the writes of all nodes alike, and an election would only add to that. After a long stall the
- * leader gives up anyway, because the others may lack entries that only its disk can supply. */
-static bool stall_is_own(const raft_t *self) {
-    uint64_t timeout_ms = self->options.election_timeout_ms, late = 0;
-    if (!raft_disk_stalled(self) || config_voters(log_config(&self->log)) == 1)
-        return false;
-    for (size_t i = 0; i < self->write_count; i++)
-        if (self->now_ms - self->writes[i].since_ms > timeout_ms / 2)
-            late = self->writes[i].last;
-    for (size_t i = 0; i < self->peer_count; i++)
-        if (raft_voter(self, self->peers[i].id) && self->peers[i].match >= late)
-            return true;
-    return self->now_ms - self->writes[0].since_ms > RAFT_SHARED_STALL_TIMEOUTS * timeout_ms;
-}
-
 void leader_tick(raft_t *self) {
-    if (!quorum_active(self) || stall_is_own(self) || stood_still(self)) {
-        raft_abdicate(self);
-        become_follower(self, self->term, 0);
-        return;
-    }
     transfer_tick(self);
-    space_tick(self);
+    if (self->role != RAFT_LEADER)
+        return;
+    if (leadership_wants_sample(self))
+        (void) leader_append(self, ENTRY_NOOP, NULL, NULL); /* without memory: at the next tick */
+    if (space_lacks(self) != self->space_told) {
+        self->space_told = !self->space_told;
+        heartbeats_send(self);
+    }
     if (self->now_ms < self->heartbeat_due_ms)
         return;
     self->heartbeat_due_ms = self->now_ms + self->options.heartbeat_ms;
@@ -363,9 +325,10 @@ void handle_heartbeat_result(raft_t *self, progress_t *peer, const message_t *me
     }
     trip_end(&peer->trip, peer->round, self->now_ms);
     peer->watched = message->heartbeat_result.watched;
-    peer->levels = levels_alone(message->to_boot);
+    peer->levels = levels_alone(message->to_boot) & ~LEVELS_IDLE;
     peer->key_mark = levels_key_mark(message->to_boot);
-    peer->way_ms = message->heartbeat_result.way_ms;
+    if (!(message->to_boot & LEVELS_IDLE))
+        peer->busy_ms = self->now_ms;
     peer->no_space = message->to_boot & LEVELS_NO_SPACE;
     reads_release(self);
     uint64_t heartbeats_ms = 2 * (uint64_t) self->options.heartbeat_ms;
@@ -404,6 +367,7 @@ void handle_append_result(raft_t *self, progress_t *peer, const message_t *messa
     bool found = result->index + 1 >= peer->next;
     progress_acknowledged(peer, result->index, self->now_ms);
     thrifty_acknowledged(self, peer);
+    leadership_measure(self);
     if (peer->state == PROGRESS_PROBE && found) {
         peer->state = PROGRESS_REPLICATE;
         if (peer->sent >= peer->next)

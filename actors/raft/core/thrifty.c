@@ -14,7 +14,7 @@
  * A slow follower must not be waited for while another is idle: when what was sent is not
  * acknowledged by enough of them after RAFT_HEDGE_MS, everything goes to everybody, and does so for
  * RAFT_HEDGE_PAUSE_MS, beginning with a race. How long this node's own disk takes is not asked here
- * (lag.c).
+ * (leadership.c), but the entry that measures it goes to everybody as well.
  *
  * Nothing is kept from learners but the commit index, nor from a peer that asked
  * (`commit_wanted`), that lacks more than RAFT_THRIFTY_ENTRIES, or while leadership is handed over.
@@ -35,7 +35,6 @@ static void race_begin(raft_t *self) {
     thrifty->arrived = 0;
     for (size_t i = 0; i < self->peer_count; i++)
         self->peers[i].place = 0;
-    lag_begin(self);
 }
 
 void thrifty_turn(raft_t *self) {
@@ -78,9 +77,9 @@ static bool spare(const raft_t *self, const progress_t *peer) {
 
 static bool entries_wait(const raft_t *self, const progress_t *peer) {
     return self->options.thrifty && self->now_ms >= self->thrifty.paused_ms &&
-           peer->next > self->thrifty.race && self->transfer_to == 0 &&
-           peer->next + RAFT_THRIFTY_ENTRIES > self->log.last && raft_voter(self, peer->id) &&
-           raft_voter(self, self->options.id) && spare(self, peer);
+           peer->next > self->thrifty.race && peer->next > self->sample.index &&
+           self->transfer_to == 0 && peer->next + RAFT_THRIFTY_ENTRIES > self->log.last &&
+           raft_voter(self, peer->id) && raft_voter(self, self->options.id) && spare(self, peer);
 }
 
 bool thrifty_waits(raft_t *self, progress_t *peer) {

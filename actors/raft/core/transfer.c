@@ -6,34 +6,12 @@
  */
 #include "actors/raft/core/internal.h"
 
-bool transfer_possible(const raft_t *self, const progress_t *peer) {
-    return raft_voter(self, peer->id) &&
-           self->now_ms - peer->heard_ms < self->options.election_timeout_ms;
-}
-
-static bool better(const raft_t *self, const progress_t *a, const progress_t *b) {
-    bool room = space_left(self, a);
-    if (room != space_left(self, b))
-        return room;
-    return a->missed != b->missed ? a->missed < b->missed : a->match > b->match;
-}
-
-progress_t *transfer_candidate(raft_t *self) {
-    progress_t *best = NULL;
-    for (size_t i = 0; i < self->peer_count; i++) {
-        progress_t *peer = &self->peers[i];
-        if (transfer_possible(self, peer) && (!best || better(self, peer, best)))
-            best = peer;
-    }
-    return best;
-}
-
 int raft_transfer(raft_t *self, uint64_t id) {
     if (self->role != RAFT_LEADER)
         return DRAX_ENOTLEADER;
     if (id == self->options.id)
         return 0;
-    progress_t *heir = id ? peer_find(self, id) : transfer_candidate(self);
+    const progress_t *heir = id ? peer_get(self, id) : leadership_target(self, 0);
     if (!heir || !raft_voter(self, heir->id))
         return DRAX_ENOTFOUND;
     if (self->transfer_to == heir->id)
@@ -45,20 +23,34 @@ int raft_transfer(raft_t *self, uint64_t id) {
 }
 
 void raft_abdicate(raft_t *self) {
-    progress_t *heir = self->role == RAFT_LEADER ? transfer_candidate(self) : NULL;
+    const progress_t *heir = self->role == RAFT_LEADER ? leadership_target(self, 0) : NULL;
     if (!heir)
         return;
     message_t message = message_make(self, MESSAGE_TIMEOUT_NOW, heir->id);
     message_send(self, &message);
 }
 
-void transfer_tick(raft_t *self) {
+static void transfer_expire(raft_t *self) {
     if (!self->transfer_to || self->now_ms < self->transfer_deadline_ms)
         return;
     progress_t *heir = peer_find(self, self->transfer_to);
     if (heir)
         heir->missed++;
     self->transfer_to = 0;
+}
+
+void transfer_tick(raft_t *self) {
+    transfer_expire(self);
+    step_down_t step_down = leadership_judge(self);
+    if (step_down.reason == RAFT_STEP_DOWN_NONE)
+        return;
+    self->step_down = step_down.reason;
+    if (step_down.target) {
+        (void) raft_transfer(self, step_down.target);
+    } else {
+        raft_abdicate(self);
+        become_follower(self, self->term, 0);
+    }
 }
 
 void transfer_flush(raft_t *self) {
