@@ -45,6 +45,8 @@
 #define RAFT_SOON_MAX_MS 60u
 /* After failed rounds a candidate waits for votes for up to this many election timeouts. */
 #define RAFT_BACKOFF_MAX 8u
+/* A peer with more bytes in flight gets no conditional commit (commit_for). */
+#define RAFT_LEND_BYTES (64u << 10)
 /* Timed heartbeats in a row by whose answer a learner must have kept up before it is promoted. */
 #define RAFT_PROMOTE_ROUNDS 2u
 /* For how long the shortest way to a peer is remembered (trip.c). */

@@ -102,8 +102,14 @@ void peer_commit_want(progress_t *peer, uint64_t index) {
         peer->commit_wanted = index;
 }
 
+/* A conditional commit saves one write a round trip, but all reads wait until the entry is really
+ * committed. That takes too long while many bytes are still on their way to the peer. */
+static uint64_t commit_to_send(const raft_t *self, const progress_t *peer) {
+    return peer->inflight_bytes > RAFT_LEND_BYTES ? self->commit : commit_for(self, peer);
+}
+
 bool peer_lacks_commit(const raft_t *self, const progress_t *peer) {
-    return commit_for(self, peer) > peer->commit_sent && peer->next - 1 > peer->commit_sent;
+    return commit_to_send(self, peer) > peer->commit_sent && peer->next - 1 > peer->commit_sent;
 }
 
 void peers_sync(raft_t *self) {
@@ -146,7 +152,7 @@ static void append_send(raft_t *self, progress_t *peer, entries_t *entries) {
     for (size_t i = 0; i < entries->count; i++)
         bytes += entry_size(&entries->items[i]);
     uint64_t prev = peer->next - 1, last = prev + entries->count;
-    uint64_t commit = entries->count ? self->commit : commit_for(self, peer);
+    uint64_t commit = entries->count ? self->commit : commit_to_send(self, peer);
     if (commit > self->commit_lent)
         self->commit_lent = commit;
     message_t message = message_make(self, MESSAGE_APPEND, peer->id);
