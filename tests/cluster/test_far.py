@@ -1,11 +1,13 @@
-"""Nodes that are far from the others."""
+"""Nodes that are far from the others, or silent for a while."""
 
 import contextlib
+import signal
 import threading
+import time
 import unittest
 from collections.abc import Iterator
 
-from harness import DraxTestCase, Node, ports_find, wait_until
+from harness import DraxTestCase, Node, pid_signal, ports_find, wait_until
 from line import Line
 
 FAR_S = 0.3
@@ -45,6 +47,17 @@ class Far(DraxTestCase):
         with self.busy(near):
             far = self.far_node("far", [near.addr])
             wait_until(lambda: far.status()["role"] == "follower", 20, "the far node is a voter")
+
+    def test_longer_election_timeout_outlasts_a_silence(self) -> None:
+        """The silence is longer than the default timeout, and closes the peers' connections."""
+        cluster = self.cluster(3, flags=["--election-timeout", "4s"])
+        leader = cluster.leader()
+        term = leader.status()["term"]
+        pid = leader.kill("raft", signal.SIGSTOP)
+        time.sleep(2)
+        pid_signal(pid, signal.SIGCONT)
+        leader.call("put", "key", "value")
+        self.assertEqual([node.status()["term"] for node in cluster.nodes], [term] * 3)
 
     def test_learner_that_is_not_there_says_so(self) -> None:
         near = self.node("near")
