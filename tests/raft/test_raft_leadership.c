@@ -149,6 +149,19 @@ static void steps_down_if_its_entries_are_lost(void **state) {
         }
 }
 
+/* The old leader has the longest log, and must not use it to overtake a slow election. */
+static void does_not_come_back_while_its_entries_are_lost(void **state) {
+    (void) state;
+    for (uint64_t seed = 0; seed < 8; seed++) {
+        timed_t *cluster = cluster_led(3, seed);
+        for (unsigned id = 2; id <= 3; id++)
+            cluster->disks[id].sync_ms = 200;
+        cluster->loses_entries = 1;
+        work(cluster, 5000, 5000);
+        replaced_check(&cluster);
+    }
+}
+
 /* ---- a narrow link is not a lossy one ---- */
 
 /* Returns how long a leader waits while its followers, with these flags, acknowledge nothing. */
@@ -190,6 +203,7 @@ int main(void) {
         cmocka_unit_test(steps_down_if_its_stall_outlasts_a_shared_one),
         cmocka_unit_test(steps_down_if_a_follower_needs_entries_from_its_stalled_disk),
         cmocka_unit_test(steps_down_if_its_entries_are_lost),
+        cmocka_unit_test(does_not_come_back_while_its_entries_are_lost),
         cmocka_unit_test(waits_longer_for_a_large_entry),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

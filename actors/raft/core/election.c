@@ -320,6 +320,11 @@ void handle_pre_vote(raft_t *self, const message_t *message) {
     }
 }
 
+/* Such a node gave up leadership for a reason, and must not hurry to take it back. */
+static bool led_previous_term(const raft_t *self) {
+    return self->term_start && log_term(&self->log, self->term_start) == self->term - 1;
+}
+
 void handle_vote(raft_t *self, const message_t *message) {
     raft_refusal_reason_t refusal = vote_refusal(self, message);
     bool granted = refusal == RAFT_REFUSAL_NONE;
@@ -330,7 +335,7 @@ void handle_vote(raft_t *self, const message_t *message) {
     }
     if (!granted)
         election_refusal_note(self, message, refusal);
-    if (!self->vote && !self->leader && message->vote.transfer)
+    if (!self->vote && !self->leader && message->vote.transfer && !led_previous_term(self))
         election_hasten(self); /* the leader is gone, and its heir lacks something */
     message_t answer = message_make(self, MESSAGE_VOTE_RESULT, message->from);
     answer.vote_result.granted = granted;
