@@ -61,6 +61,7 @@ void raft_figures_renew(void *hint, uint64_t now_ms) {
     if (self->pull.from) /* it knows that it is behind, and not by how much */
         figure_set(&figures->commit_before, UINT64_MAX);
     figure_set(&figures->voters, config_voters(raft_config(self->core)));
+    figure_set(&figures->quorum_rtt_ms, raft_quorum_way_ms(self->core));
     peers_renew(self, figures, raft_config(self->core));
 }
 

@@ -358,7 +358,7 @@ typedef struct {
     int code; /* result: 0 or a DRAX_E… */
     union {
         uint64_t leader; /* result */
-        uint64_t force;  /* REMOVE: 1 skips the quorum check. Releases without the check ignore it */
+        uint64_t force;  /* REMOVE: 1 skips the quorum check; 0.2.0 ignores it */
     };
 } message_admin_t;
 

@@ -79,6 +79,7 @@ typedef struct stats_raft {
     figure_t leader_changes, led_term;
     figure_t no_space, problem;
     stats_peer_t peers[LIMIT_MEMBERS];
+    figure_t quorum_rtt_ms; /* the shortest recent round-trip time to a quorum; 0: unknown */
 } stats_raft_t;
 
 typedef struct stats_gateway {

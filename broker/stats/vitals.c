@@ -79,6 +79,7 @@ void stats_vitals_pack(const stats_t *self, buffer_t *out) {
         {"keys", figure_get(&self->storage.keys)},
         {"last_term", figure_get(&self->raft.last_term)},
         {"last_index", figure_get(&self->raft.last_index)},
+        {"quorum_rtt_ms", figure_get(&self->raft.quorum_rtt_ms)},
         {"disk_bytes", figure_get(&self->storage.disk_bytes)},
         {"disk_free_bytes", figure_get(&self->storage.disk_free_bytes)},
         {"quota_bytes", figure_get(&self->storage.quota_bytes)},

@@ -1,13 +1,14 @@
 """Nodes that are far from the others, or silent for a while."""
 
 import contextlib
+import re
 import signal
 import threading
 import time
 import unittest
 from collections.abc import Iterator
 
-from harness import DraxTestCase, Node, pid_signal, ports_find, wait_until
+from harness import DraxTestCase, Node, cli_run, pid_signal, ports_find, wait_until
 from line import Line
 
 FAR_S = 0.3
@@ -47,6 +48,20 @@ class Far(DraxTestCase):
         with self.busy(near):
             far = self.far_node("far", [near.addr])
             wait_until(lambda: far.status()["role"] == "follower", 20, "the far node is a voter")
+
+    def test_doctor_advises_on_a_far_leader(self) -> None:
+        near = self.cluster(2)
+        far = self.far_node("far", [near.nodes[0].addr])
+        near.voters_wait(3)
+
+        def advice() -> list[str]:
+            return re.findall(r"drax-cli leader transfer (\d+)",
+                              cli_run("doctor", endpoints=far.addr)[1].decode())
+
+        self.assertEqual(advice(), [])
+        near.nodes[0].call("leader_transfer", far.status()["node"])
+        target = wait_until(advice, 20, "the advice")[0]
+        self.assertIn(int(target), [node.status()["node"] for node in near.nodes])
 
     def test_longer_election_timeout_outlasts_a_silence(self) -> None:
         """The silence is longer than the default timeout, and closes the peers' connections."""

@@ -51,7 +51,7 @@
 #define RAFT_PROMOTE_ROUNDS 2u
 /* For how long the shortest way to a peer is remembered (trip.c). */
 #define RAFT_TRIPS_MS 10000u
-/* A follower measures the round-trip time to its leader once in this time. */
+/* A follower measures the round-trip times to the other voters once in this time. */
 #define RAFT_WAY_ASK_MS 2000u
 /* Set beside the levels in a HEARTBEAT_RESULT if the sender has no write in progress. Release 0.2.0
  * never sets it, and reads it as part of the highest level, which only has to be high enough. */
@@ -236,8 +236,11 @@ typedef struct sample {
 
 /* What way.c remembers. */
 typedef struct way {
-    uint64_t leader; /* whom `trip` leads to */
-    trip_t trip;
+    struct {
+        uint64_t id;
+        trip_t trip;
+    } trips[LIMIT_MEMBERS]; /* of a follower, to the other voters */
+    size_t count;
     uint64_t asked;  /* number of the last question */
     uint64_t due_ms; /* when a follower asks again */
 } way_t;
@@ -518,7 +521,7 @@ bool space_lacks(const raft_t *self);
 bool space_stuck(const raft_t *self);
 
 /* way.c */
-/* Follower: is a TRIP of the number `way.asked` to go to the leader now? */
+/* Follower: is a TRIP of the number `way.asked` to go to all of `way.trips` now? */
 bool way_ask(raft_t *self);
 void way_hear(raft_t *self, uint64_t from, uint64_t number); /* the answer */
 

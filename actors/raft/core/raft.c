@@ -155,10 +155,12 @@ int raft_bootstrap(raft_t *self, const config_t *config) {
 
 /* ---- time ---- */
 
-static void trip_send(raft_t *self) {
-    message_t message = message_make(self, MESSAGE_TRIP, self->leader);
-    message.trip.number = self->way.asked;
-    message_send(self, &message);
+static void trips_send(raft_t *self) {
+    for (size_t i = 0; i < self->way.count; i++) {
+        message_t message = message_make(self, MESSAGE_TRIP, self->way.trips[i].id);
+        message.trip.number = self->way.asked;
+        message_send(self, &message);
+    }
 }
 
 void raft_tick(raft_t *self, uint64_t now_ms) {
@@ -170,7 +172,7 @@ void raft_tick(raft_t *self, uint64_t now_ms) {
     }
     election_tick(self);
     if (way_ask(self))
-        trip_send(self);
+        trips_send(self);
 }
 
 uint64_t raft_deadline_ms(const raft_t *self) {

@@ -285,6 +285,8 @@ uint64_t raft_leader_levels(const raft_t *self);
 uint64_t raft_refused(const raft_t *self);
 /* The shortest way of late to the leader and back, or from the leader to a majority; 0: unknown. */
 uint64_t raft_way_ms(const raft_t *self);
+/* The same from this voter to a quorum, whether it leads or not. */
+uint64_t raft_quorum_way_ms(const raft_t *self);
 /* When the next tick is needed at the latest, in the clock of raft_tick. */
 uint64_t raft_deadline_ms(const raft_t *self);
 

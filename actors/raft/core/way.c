@@ -1,16 +1,27 @@
-/* way.c: the round-trip time that a write through this node needs at least.
+/* way.c: round-trip times to the leader and to a quorum.
  *
- * Owns: a follower's measurement of the round-trip time to its leader, with TRIP messages. A leader
- * times its heartbeats instead. The gateway paces its proposals by the result; no decision of the
- * core depends on it.
+ * Owns: a follower's measurements of the other voters, with TRIP messages. A leader times its
+ * heartbeats instead. The gateway paces its proposals by the result, and `doctor` advises on a
+ * distant leader. No decision of the core depends on it.
  */
 #include <stdlib.h>
 
 #include "actors/raft/core/internal.h"
 
-/* UINT64_MAX if it is not known, or if the peer has not answered for a while. */
-static uint64_t round_trip_ms(const raft_t *self, const trip_t *trip) {
-    if (!trip_shortest_ms(trip) ||
+static const trip_t *trip_to(const raft_t *self, uint64_t id) {
+    for (size_t i = 0; self->role == RAFT_LEADER && i < self->peer_count; i++)
+        if (self->peers[i].id == id)
+            return &self->peers[i].trip;
+    for (size_t i = 0; i < self->way.count; i++)
+        if (self->way.trips[i].id == id)
+            return &self->way.trips[i].trip;
+    return NULL;
+}
+
+/* UINT64_MAX: it is not known, or has not answered for a while. */
+static uint64_t distance_ms(const raft_t *self, uint64_t id) {
+    const trip_t *trip = trip_to(self, id);
+    if (!trip || !trip_shortest_ms(trip) ||
         (trip->number && self->now_ms - trip->left_ms >= self->options.election_timeout_ms))
         return UINT64_MAX;
     return trip_shortest_ms(trip);
@@ -21,39 +32,68 @@ static int ascending(const void *a, const void *b) {
     return x < y ? -1 : x > y ? 1 : 0;
 }
 
-static uint64_t quorum_round_trip_ms(const raft_t *self) {
-    uint64_t times_ms[LIMIT_MEMBERS] = {0};
-    size_t count = raft_voter(self, self->options.id);
-    for (size_t i = 0; i < self->peer_count; i++)
-        if (raft_voter(self, self->peers[i].id))
-            times_ms[count++] = round_trip_ms(self, &self->peers[i].trip);
-    qsort(times_ms, count, sizeof *times_ms, ascending);
-    return times_ms[count / 2];
+/* UINT64_MAX: too few are known. */
+static uint64_t majority_ms(const raft_t *self) {
+    const config_t *config = log_config(&self->log);
+    uint64_t distances[LIMIT_MEMBERS];
+    size_t count = 0;
+    for (size_t i = 0; config && i < config->count; i++) {
+        uint64_t id = config->members[i].id;
+        if (config->members[i].role == MEMBER_VOTER)
+            distances[count++] = id == self->options.id ? 0 : distance_ms(self, id);
+    }
+    qsort(distances, count, sizeof *distances, ascending);
+    return count ? distances[count / 2] : UINT64_MAX;
 }
 
 uint64_t raft_way_ms(const raft_t *self) {
-    uint64_t ms = UINT64_MAX;
-    if (self->role == RAFT_LEADER)
-        ms = quorum_round_trip_ms(self);
-    else if (self->leader == self->way.leader)
-        ms = round_trip_ms(self, &self->way.trip);
+    uint64_t ms = self->role == RAFT_LEADER ? majority_ms(self) : distance_ms(self, self->leader);
     return ms == UINT64_MAX ? 0 : ms;
+}
+
+uint64_t raft_quorum_way_ms(const raft_t *self) {
+    uint64_t ms = majority_ms(self);
+    return ms == UINT64_MAX ? 0 : ms;
+}
+
+/* Releases before do not know of it. */
+static bool way_spoken(const raft_t *self) {
+    return self->log.config_count && self->log.configs[0].level >= LEVEL_WAYS; /* committed */
+}
+
+/* ---- followers ---- */
+
+/* Others than before may be voters. */
+static void trips_sync(way_t *self, const config_t *config, uint64_t own) {
+    way_t before = *self;
+    self->count = 0;
+    for (size_t i = 0; i < config->count; i++) {
+        uint64_t id = config->members[i].id;
+        if (config->members[i].role != MEMBER_VOTER || id == own)
+            continue;
+        size_t at = 0;
+        while (at < before.count && before.trips[at].id != id)
+            at++;
+        self->trips[self->count].id = id;
+        self->trips[self->count++].trip = at < before.count ? before.trips[at].trip : (trip_t){0};
+    }
 }
 
 bool way_ask(raft_t *self) {
     way_t *way = &self->way;
-    bool understood = self->log.config_count && self->log.configs[0].level >= LEVEL_WAYS;
-    if (!self->leader || !understood || (way->leader == self->leader && self->now_ms < way->due_ms))
+    if (self->now_ms < way->due_ms || !self->leader || !way_spoken(self) ||
+        !raft_voter(self, self->options.id))
         return false;
-    if (way->leader != self->leader)
-        way->trip = (trip_t){0};
-    way->leader = self->leader;
     way->due_ms = self->now_ms + RAFT_WAY_ASK_MS;
-    trip_begin(&way->trip, ++way->asked, self->now_ms);
+    way->asked++;
+    trips_sync(way, log_config(&self->log), self->options.id);
+    for (size_t i = 0; i < way->count; i++)
+        trip_begin(&way->trips[i].trip, way->asked, self->now_ms);
     return true;
 }
 
 void way_hear(raft_t *self, uint64_t from, uint64_t number) {
-    if (from == self->way.leader && number <= self->way.asked)
-        trip_end(&self->way.trip, number, self->now_ms);
+    for (size_t i = 0; i < self->way.count; i++)
+        if (self->way.trips[i].id == from && number <= self->way.asked)
+            trip_end(&self->way.trips[i].trip, number, self->now_ms);
 }

@@ -5,6 +5,8 @@
 #include "cli/drax-cli/text/words.h"
 
 #define BACKUP_STALE_H 36
+/* A leader is distant if it needs this much more than twice another voter's time to a quorum. */
+#define DISTANT_MARGIN_MS 30
 
 typedef struct tally {
     size_t voters, answering; /* of those */
@@ -34,6 +36,28 @@ static tally_t tally_make(const json_t *report) {
             tally.newest = member;
     }
     return tally;
+}
+
+static long long quorum_rtt_ms(const json_t *member) {
+    return survey_number(member, "status.vitals.quorum_rtt_ms");
+}
+
+static void distance_judge(doctor_t *self) {
+    const json_t *member, *leader = NULL, *nearest = NULL;
+    for (size_t i = 0; (member = doctor_member(self->report, i)); i++) {
+        if (survey_is(member, "status.role", "leader"))
+            leader = member;
+        else if (quorum_rtt_ms(member) && !survey_number(member, "status.no_space") &&
+                 (!nearest || quorum_rtt_ms(member) < quorum_rtt_ms(nearest)))
+            nearest = member;
+    }
+    if (leader && nearest &&
+        quorum_rtt_ms(leader) >= 2 * quorum_rtt_ms(nearest) + DISTANT_MARGIN_MS)
+        doctor_find(self, "distance", leader,
+                    "the leader needs %lld ms to reach a quorum, but %s needs only %lld ms. For "
+                    "faster writes, run drax-cli leader transfer %lld",
+                    quorum_rtt_ms(leader), survey_text(nearest, "addr"), quorum_rtt_ms(nearest),
+                    survey_number(nearest, "id"));
 }
 
 /* They delete nothing, and each runs only if the one before it has succeeded. */
@@ -105,6 +129,7 @@ void doctor_judge(doctor_t *self) {
         doctor_find(self, "level", NULL,
                     "all nodes run the new release, but its new features are still off. When you "
                     "are sure that you will not downgrade, run drax-cli upgrade finish");
+    distance_judge(self);
     backup_judge(self);
     if (lost && tally.newest)
         rescue_tell(self, tally.newest);
