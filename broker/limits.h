@@ -106,8 +106,6 @@
 #define RAFT_ELECTION_TIMEOUT_MS 800u /* randomized to one to two times this */
 #define RAFT_HEARTBEAT_MS 100u
 #define RAFT_STILL_MS 60000u /* a leader that stood still for longer begins anew */
-/* Election timeouts for which a leader stays when the writes of all voters are stalled. */
-#define RAFT_SHARED_STALL_TIMEOUTS 4u
 #define RAFT_DOUBT_MS 30000u /* who may have forgotten a vote or an entry waits so long for news */
 #define RAFT_THRIFTY_MS 10u      /* so much later those hear whom no majority needs */
 #define RAFT_HEDGE_MS 5u         /* but everybody at once when an entry waits so long … */

@@ -32,7 +32,7 @@
 
 #define LEVEL_DATED_BLOCKS 1u /* blocks tell when they were taken (block.h) */
 #define LEVEL_DIGESTS 1u      /* heartbeats compare the nodes' states */
-#define LEVEL_WAYS 1u         /* followers ask each other how far they are, and tell the leader */
+#define LEVEL_WAYS 1u         /* voters measure their round-trip times to each other */
 #define LEVEL_USERS 1u        /* commands tell their senders (sender.h); keys may be on */
 #define LEVEL_BOUNDS 2u       /* an entry has a work budget, and users share the pools of the state */
 #define LEVEL_LAST 2u         /* that this release knows */
