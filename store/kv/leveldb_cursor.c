@@ -1,6 +1,8 @@
 /* leveldb_cursor.c: see leveldb_cursor.h. */
 #include "store/kv/leveldb_cursor.h"
 
+#include <stdlib.h>
+
 #include "store/kv/leveldb_internal.h"
 
 #define VERY_SLOW_FACTOR 50u /* a move that takes so many times `slow_ns` is not slow by chance */
@@ -82,13 +84,20 @@ void cursor_open(cursor_t *self, cursors_t *shared, leveldb_t *db) {
     iterator_make(self);
 }
 
-void cursor_renew(cursor_t *self) {
+static void iterator_drop(cursor_t *self) {
     leveldb_iter_destroy(self->at);
+    if (self->own)
+        gaps_clear(self->own);
+}
+
+void cursor_renew(cursor_t *self) {
+    iterator_drop(self);
     iterator_make(self);
 }
 
 void cursor_close(cursor_t *self) {
-    leveldb_iter_destroy(self->at);
+    iterator_drop(self);
+    free(self->own);
     leveldb_readoptions_destroy(self->options);
     buffer_free(&self->low);
     buffer_free(&self->high);
@@ -120,21 +129,26 @@ static bool bounds_kept(const cursor_t *self) {
     return !self->low.failed && !self->high.failed;
 }
 
+static bool gap_copy(cursor_t *self, gaps_t *gaps, slice_t key, bool or_ends) {
+    const gap_t *gap = gaps_find(gaps, key, or_ends);
+    if (!gap || gap->since > self->version)
+        return false;
+    gaps_bound(&self->low, gap->low, false);
+    gaps_bound(&self->high, gap->high, false);
+    return true;
+}
+
 /* Takes the gap that gaps_find gives, if it holds for this cursor. `key` may be one of its
  * bounds. */
 static bool gap_take(cursor_t *self, slice_t key, bool or_ends) {
     cursors_t *shared = self->shared;
-    if (!shared->any)
-        return false;
-    pthread_mutex_lock(&shared->lock);
-    const gap_t *gap = gaps_find(&shared->gaps, key, or_ends);
-    bool holds = gap && gap->since <= self->version;
-    if (holds) {
-        gaps_bound(&self->low, gap->low, false);
-        gaps_bound(&self->high, gap->high, false);
+    bool taken = self->own && gap_copy(self, self->own, key, or_ends);
+    if (!taken && shared->any) {
+        pthread_mutex_lock(&shared->lock);
+        taken = gap_copy(self, &shared->gaps, key, or_ends);
+        pthread_mutex_unlock(&shared->lock);
     }
-    pthread_mutex_unlock(&shared->lock);
-    return holds && bounds_kept(self);
+    return taken && bounds_kept(self);
 }
 
 static bool has_failed(const cursor_t *self) {
@@ -143,15 +157,19 @@ static bool has_failed(const cursor_t *self) {
     return kv_leveldb_error(text) != 0;
 }
 
-/* Invariant 2. A cursor that has met damage may have missed keys. */
-static void gap_offer(const cursor_t *self) {
+/* Invariants 2 and 3. A cursor that has met damage may have missed keys. */
+static void gap_offer(cursor_t *self) {
     cursors_t *shared = self->shared;
     if (has_failed(self) || !bounds_kept(self))
         return;
+    const gap_t gap = {bytes_of(&self->low), bytes_of(&self->high), self->version};
+    if (!self->own)
+        self->own = calloc(1, sizeof *self->own);
+    if (self->own)
+        gaps_add(self->own, &gap);
     pthread_mutex_lock(&shared->lock);
     if (self->version >= shared->written) {
-        gaps_add(&shared->gaps,
-                 &(gap_t){bytes_of(&self->low), bytes_of(&self->high), self->version});
+        gaps_add(&shared->gaps, &gap);
         shared->any = true;
         if (shared->writing)
             leveldb_writebatch_iterate(shared->writing, shared, put_fill, delete_ignore);
@@ -257,7 +275,7 @@ void cursor_find(cursor_t *self, slice_t key) {
 }
 
 void cursor_next(cursor_t *self) {
-    if (self->shared->any) {
+    if (self->own || self->shared->any) {
         slice_t above = gaps_bound(&self->low, cursor_key(self), true);
         if (!self->low.failed && gap_take(self, above, false)) {
             gap_jump(self);

@@ -19,6 +19,8 @@
  *  2. A gap holds for each version from its `since` on, because a batch splits the gaps before it
  *     is written. A cursor may add a gap only if no batch has ended since its iterator was made,
  *     and the batch under way then splits that gap too.
+ *  3. A cursor also keeps the gaps that it has found for itself, so it crosses no run twice even if
+ *     it may not share them.
  */
 #ifndef DRAX_STORE_KV_LEVELDB_CURSOR_H
 #define DRAX_STORE_KV_LEVELDB_CURSOR_H
@@ -57,6 +59,7 @@ typedef struct cursor {
     leveldb_readoptions_t *options;
     leveldb_iterator_t *at;
     uint64_t version;
+    gaps_t *own;        /* invariant 3; NULL: none yet */
     bool ended;         /* it is past the first or last pair, wherever `at` stands */
     kv_limit_t limit;   /* its owner sets it, as kv_iterator_limit does */
     buffer_t low, high; /* bounds of the gap at hand */

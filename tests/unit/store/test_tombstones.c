@@ -221,6 +221,36 @@ static void a_run_in_the_tables_is_read_once(void **unused) {
     temp_dir_remove(&dir);
 }
 
+/* It may not share what it learns, because the write could have put a key into the run. */
+static void an_iterator_older_than_a_write_reads_a_run_once(void **unused) {
+    (void) unused;
+    char text[KEY_BYTES];
+    temp_dir_t dir;
+    temp_dir_make(&dir);
+    kv_t *kv = store_open(&dir, 1);
+    keys_write(kv, 0, RUN + 1, true);
+    keys_write(kv, 1, RUN, false);
+    kv_close(&kv);
+    kv = store_open(&dir, 1);
+    kv_iterator_t *at = kv_iterator_new(kv);
+    keys_write(kv, RUN / 2, RUN / 2 + 1, true);
+    uint64_t before = 0;
+    for (size_t i = 0; i < 10; i++) {
+        kv_iterator_seek(at, key_of(1, text));
+        key_assert(kv_iterator_key(at), RUN);
+        before = i ? before : bytes_read();
+    }
+    uint64_t read = bytes_read() - before;
+    kv_iterator_destroy(&at);
+    assert_in_range(read, 0, kv_bytes(kv) / 2);
+    at = kv_iterator_new(kv);
+    kv_iterator_seek(at, key_of(1, text));
+    key_assert(kv_iterator_key(at), RUN / 2);
+    kv_iterator_destroy(&at);
+    kv_close(&kv);
+    temp_dir_remove(&dir);
+}
+
 static void a_bounded_walk_within_a_run_reads_nothing(void **unused) {
     (void) unused;
     temp_dir_t dir;
@@ -298,6 +328,7 @@ int main(void) {
         cmocka_unit_test(a_walk_ends_at_its_bound),
         cmocka_unit_test(jumps_match_a_model),
         cmocka_unit_test(a_run_in_the_tables_is_read_once),
+        cmocka_unit_test(an_iterator_older_than_a_write_reads_a_run_once),
         cmocka_unit_test(a_bounded_walk_within_a_run_reads_nothing),
         cmocka_unit_test(gaps_found_during_a_write_hide_nothing),
     };
