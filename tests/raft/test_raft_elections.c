@@ -84,6 +84,24 @@ static void only_a_sudden_disconnect_shortens_a_long_timeout(void **state) {
     raft_destroy(&core);
 }
 
+/* It may have voted in a later term, of which this leader has not heard. */
+static void a_node_that_may_have_lost_a_vote_waits_out_a_long_timeout(void **state) {
+    (void) state;
+    raft_options_t options = core_options;
+    options.election_timeout_ms = 5000;
+    raft_boot_t boot = core_empty;
+    boot.doubted = true;
+    raft_t *core;
+    assert_int_equal(raft_new(&core, &options, &boot, CORE_BEGIN_MS), 0);
+    raft_tick(core, CORE_BEGIN_MS + 5000 - TIMEOUT_MS - 1);
+    core_step(core, core_message(MESSAGE_HEARTBEAT, 2, 2));
+    assert_int_equal(raft_leader(core), 0);
+    raft_tick(core, CORE_BEGIN_MS + 5000 - TIMEOUT_MS);
+    core_step(core, core_message(MESSAGE_HEARTBEAT, 2, 2));
+    assert_int_equal(raft_leader(core), 2);
+    raft_destroy(&core);
+}
+
 static void ask(raft_t *core, message_kind_t kind, uint64_t from, uint64_t term, uint64_t last) {
     message_t request = core_message(kind, from, term);
     request.vote.last_index = last;
@@ -131,6 +149,7 @@ int main(void) {
         cmocka_unit_test(fast_candidates_wait_for_slow_voters),
         cmocka_unit_test(rounds_grow_up_to_eight_timeouts),
         cmocka_unit_test(only_a_sudden_disconnect_shortens_a_long_timeout),
+        cmocka_unit_test(a_node_that_may_have_lost_a_vote_waits_out_a_long_timeout),
         cmocka_unit_test(refusals_are_reported_once_with_their_reason),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -257,6 +257,7 @@ typedef struct voice {
 typedef struct loss {
     uint64_t lost_term, lost_index; /* the log's end that was lost; 0: none is known */
     bool doubted;
+    uint64_t follows_ms;  /* messages of leaders are dropped until then (loss_open) */
     uint64_t majority_ms; /* since when a majority is seen while in doubt; 0: none is */
     uint64_t term;        /* the greatest heard of while in doubt */
     uint64_t asked_ms;    /* when a leader was last asked how far is committed; 0: never */

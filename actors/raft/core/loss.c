@@ -47,6 +47,11 @@ void loss_open(raft_t *self, const raft_boot_t *boot) {
     self->loss.lost_term = boot->lost_term;
     self->loss.lost_index = boot->lost_index;
     self->loss.doubted = boot->doubted;
+    /* A reboot outlasts the default election timeout, but may not outlast a raised one. A leader of
+     * an earlier term than the one that was lost must have stepped down before it is answered. */
+    uint64_t timeout_ms = self->options.election_timeout_ms;
+    if ((boot->doubted || boot->lost_index) && timeout_ms > RAFT_ELECTION_TIMEOUT_MS)
+        self->loss.follows_ms = self->now_ms + timeout_ms - RAFT_ELECTION_TIMEOUT_MS;
 }
 
 /* ---- what is heard ---- */

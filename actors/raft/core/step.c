@@ -102,6 +102,8 @@ static bool sender_known(raft_t *self, const message_t *message) {
 
 /* True when the message is of this node's term, once that has followed a higher one. */
 static bool term_accept(raft_t *self, const message_t *message) {
+    if (message_from_leader(message) && self->now_ms < self->loss.follows_ms)
+        return false; /* this node may have forgotten a later term */
     if (message->kind == MESSAGE_PRE_VOTE || message->kind == MESSAGE_TRIP)
         return true; /* its term is one nobody has taken yet, or means nothing */
     if (message->term < self->term) {
