@@ -21,9 +21,9 @@ from wire import NoAnswer, RpcError
 
 VOTERS = 5
 CLIENTS = 4
-DELAYS_S = (0, 0, 0, 0.003, 0.02, 0.08)
-OPERATIONS_PER_STEP = 30
-ANSWER_S = 0.5
+DELAYS_S = (0, 0, 0, 0, 0.003, 0.02, 0.08)
+OPERATIONS_PER_STEP = 40
+ANSWER_S = 2
 TIMEOUT_S = 60
 
 
@@ -59,10 +59,10 @@ class Churn(DraxTestCase):
         node.flags = ["--raft-advertise", self.lines[-1].addr]
         return node
 
-    def attempt(self, method: str, *value: bytes) -> None:
+    def attempt(self, node: Node, method: str, *value: bytes) -> None:
         began = time.monotonic()
         try:
-            result = random.choice(self.members[:]).call(method, "key", *value, timeout=ANSWER_S)
+            result = node.call(method, "key", *value, timeout=ANSWER_S)
         except NoAnswer:
             return
         except RpcError as error:
@@ -75,9 +75,10 @@ class Churn(DraxTestCase):
 
     def client_run(self, client: int) -> None:
         for number in itertools.takewhile(lambda _: not self.ending.is_set(), itertools.count()):
-            self.attempt("put", b"%d-%d" % (client, number))
-            self.attempt("get")
-            self.attempt("get")
+            writer, *readers = random.sample(self.members[:], 3)
+            self.attempt(writer, "put", b"%d-%d" % (client, number))
+            for reader in readers:
+                self.attempt(reader, "get")
 
     def traffic_wait(self) -> None:
         for line in self.lines:
@@ -99,13 +100,15 @@ class Churn(DraxTestCase):
         self.traffic_wait()
 
     def pause(self, node: Node) -> None:
-        """It wakes up believing that it still leads, with requests waiting."""
+        """The node is read as soon as it wakes up, when it may think that it still leads."""
+        self.members.remove(node)
+        self.traffic_wait()
         node.kill("raft", signal.SIGSTOP)
-        other = next(member for member in self.members if member is not node)
-        put_until_done(other, "other key", "another node leads", TIMEOUT_S)
+        put_until_done(self.members[0], "other key", "another node leads", TIMEOUT_S)
         self.traffic_wait()
         node.kill("raft", signal.SIGCONT)
-        self.traffic_wait()
+        self.attempt(node, "get")
+        self.members.append(node)
 
     def replace(self, node: Node) -> None:
         first = self.members[0]
