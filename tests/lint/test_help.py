@@ -27,6 +27,7 @@ def last_columns(text: str) -> set[int]:
     """Where the descriptions of flags begin, and the lines that go on with them."""
     rows = re.findall(r"^  --?[a-z].*(?:\n {8,}.*)*", text, re.MULTILINE)
     lines = [line for row in rows for line in row.splitlines()]
+    lines = [line for line in lines if not re.fullmatch(r"  -\S+( \S+)*", line)]  # a flag alone
     return {max(match.end() for match in re.finditer(r" {2,}", line)) for line in lines}
 
 
