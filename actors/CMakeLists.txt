@@ -3,7 +3,7 @@ add_library(drax_raft STATIC ${DRAX_CORE_SOURCES})
 target_link_libraries(drax_raft PUBLIC drax_broker)
 
 file(GLOB DRAX_ACTOR_SOURCES CONFIGURE_DEPENDS gateway/*.c storage/*.c raft/*.c life/*.c)
-add_library(drax_actors STATIC ${DRAX_ACTOR_SOURCES} draxd/placement.c)
+add_library(drax_actors STATIC ${DRAX_ACTOR_SOURCES})
 target_link_libraries(drax_actors PUBLIC drax_raft drax_store drax_broker)
 
 add_executable(draxd

@@ -49,8 +49,6 @@ typedef struct actor_ops {
     bool (*stopped)(const void *self);
     /* True once it can do its part. */
     bool (*ready)(const void *self);
-    /* How many requests it works on; a large one counts as several. NULL: it does not tell. */
-    size_t (*load)(const void *self);
     /* Renews its figures (stats.h). Only for an actor that was given some. */
     void (*figures)(void *self, uint64_t now_ms);
 } actor_ops_t;

@@ -6,7 +6,6 @@
 
 #include "actors/draxd/memory.h"
 #include "actors/draxd/pid.h"
-#include "actors/draxd/placement.h"
 #include "actors/draxd/process.h"
 #include "actors/draxd/watchdog.h"
 #include "actors/life/life.h"
@@ -24,7 +23,6 @@ typedef struct run {
     watchdog_t watchdog;
     uint64_t node_bytes, memory_bytes; /* the node's memory limit, and this actor's share */
     memory_t memory;
-    placement_t *placement; /* NULL: nothing to choose */
 } run_t;
 
 static int signal_read(void *hint, uint64_t now_ms) {
@@ -82,13 +80,6 @@ static uint64_t beat_deadline(const void *hint, uint64_t now_ms) {
     return self->watchdog.interval_ms ? self->watchdog.next_ms : UINT64_MAX;
 }
 
-static int placement_look(void *hint, uint64_t now_ms) {
-    run_t *self = hint;
-    if (self->placement)
-        placement_turn(self->placement, life_load(self->life), now_ms);
-    return 0;
-}
-
 static void ready(void *hint) {
     run_t *self = hint;
     process_ready_fd(self->settings);
@@ -117,16 +108,11 @@ static int run_life(run_t *self, actor_t actor, void *context, const log_t *log)
         rc = loop_each_turn(life_loop(self->life), beat_turn, beat_deadline, self);
     if (rc == 0)
         rc = loop_each_turn(life_loop(self->life), memory_look, memory_look_deadline, self);
-    if (rc == 0)
-        rc = placement_new(&self->placement, actor, self->settings->home);
-    if (rc == 0)
-        rc = loop_each_turn(life_loop(self->life), placement_look, NULL, self);
     if (rc)
         log_error(log, "cannot start: %s", detail[0] ? detail : error_text(rc));
     if (rc == 0)
         rc = life_run(self->life);
     life_destroy(&self->life);
-    placement_destroy(&self->placement);
     return rc;
 }
 

@@ -21,8 +21,6 @@ static int orders_read(void *hint, uint64_t now_ms) {
 static int strand_turn(void *hint, uint64_t now_ms) {
     strand_t *self = hint;
     atomic_store_explicit(&self->turn_ms, now_ms, memory_order_relaxed);
-    if (self->placement && self->options.actor == ACTOR_GATEWAY)
-        placement_turn(self->placement, life_load(self->life), now_ms);
     return 0;
 }
 
@@ -59,8 +57,6 @@ static int strand_live(strand_t *self) {
 static void *strand_main(void *hint) {
     strand_t *self = hint;
     (void) pthread_setname_np(pthread_self(), self->log.actor);
-    if (self->placement)
-        placement_enter(self->placement, self->options.actor);
     int rc = strand_live(self);
     if (rc)
         _exit(process_exit_code(rc));

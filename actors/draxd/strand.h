@@ -9,7 +9,6 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "actors/draxd/placement.h"
 #include "actors/life/life.h"
 
 typedef enum { STRAND_STOP = 1, STRAND_KEYS_RELOAD = 2 } strand_order_t;
@@ -19,7 +18,6 @@ typedef struct strand {
     life_options_t options; /* without its callbacks */
     uint64_t pulse_ms;      /* it takes a turn at least so often; 0: as it likes */
     int owner_bell;
-    placement_t *placement; /* shared by the three, and turned by the gateway; may be NULL */
 
     log_t log;
     pthread_t thread;

@@ -22,7 +22,6 @@ typedef struct threads {
     life_options_t shared; /* what is the same for all */
     strand_t strands[STRANDS];
     link_queue_t *queues[ACTOR_END];
-    placement_t *placement;
     loop_t *loop;
     int signal_fd, bell;
     notify_t notify;
@@ -109,7 +108,6 @@ static bool threads_open(threads_t *self) {
             return false;
     return shared->context &&
            (!self->settings->key[0] || zap_new(&shared->zap, shared->context) == 0) &&
-           placement_new_shared(&self->placement, self->settings->home) == 0 &&
            loop_new(&self->loop) == 0 &&
            loop_add(self->loop, NULL, self->signal_fd, signal_read, self) == 0 &&
            loop_add_bell(self->loop, self->bell, strands_look, self) == 0 &&
@@ -125,7 +123,6 @@ static bool strands_start(threads_t *self) {
         strand->options.memory_bytes = memory_share(stopping_order[i], node_bytes);
         strand->pulse_ms = (self->watchdog.interval_ms + 3) / 4;
         strand->owner_bell = self->bell;
-        strand->placement = self->placement;
         bytes += strand->options.memory_bytes;
     }
     self->memory = memory_allow(bytes, self->shared.log);
@@ -142,7 +139,6 @@ static void threads_close(threads_t *self) {
         link_queue_destroy(&self->queues[stopping_order[i]]);
     (void) zmq_ctx_term(self->shared.context);
     zap_destroy(&self->shared.zap);
-    placement_destroy(&self->placement);
     loop_destroy(&self->loop);
 }
 

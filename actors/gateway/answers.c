@@ -67,7 +67,6 @@ static void no_room_tell(gateway_actor_t *self, const envelope_t *envelope, uint
 static bool response_send(gateway_actor_t *self, account_t *account, envelope_t *envelope,
                           uint32_t msgid) {
     size_t size = self->response.size;
-    self->moved_bytes += size;
     int rc = gateway_send(self, account, envelope, &self->response);
     if (rc == DRAX_ETOOLARGE && self->now_ms >= self->dropped_ms) {
         self->dropped_ms = self->now_ms + GATEWAY_WARN_MS;

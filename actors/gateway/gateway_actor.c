@@ -174,7 +174,6 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     rpc_error_t error;
     int rc = request_decode(payload, &request, &error);
     request.sender = (*envelope)->sender;
-    self->moved_bytes += payload.size;
     (*envelope)->method = request.method;
     (*envelope)->came_us = stats_now_us(self->options.stats);
     const rpc_error_t *objection =
@@ -349,8 +348,6 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     unsent_turn(self);
     gateway_events_turn(self);
     gateway_watches_turn(self);
-    self->turn_bytes = self->moved_bytes;
-    self->moved_bytes = 0;
     if (self->stopping && now_ms >= self->stop_ms)
         self->stop_over = true;
     return 0;
@@ -394,11 +391,6 @@ static bool gateway_stopped(const void *hint) {
     return self->stopping && (drained || self->stop_over);
 }
 
-static size_t gateway_load(const void *hint) {
-    const gateway_actor_t *self = hint;
-    return pendings_count(self->pendings) + self->turn_bytes / GATEWAY_LOAD_BYTES;
-}
-
 static void gateway_figures(void *hint, uint64_t now_ms) {
     gateway_actor_t *self = hint;
     stats_gateway_t *figures = &self->options.stats->gateway;
@@ -420,7 +412,6 @@ const actor_ops_t gateway_actor_ops = {
     .stop = gateway_stop,
     .stopped = gateway_stopped,
     .ready = gateway_ready,
-    .load = gateway_load,
     .figures = gateway_figures,
 };
 

@@ -60,8 +60,6 @@
 #define GATEWAY_HELD_BYTES ADMISSION_BYTES
 /* A larger response takes its buffer along to ZeroMQ; a smaller one is copied, and leaves it. */
 #define GATEWAY_COPY_BYTES (256u << 10)
-/* To move so many bytes is as much load as a request. */
-#define GATEWAY_LOAD_BYTES (32u << 10)
 #define GATEWAY_UNSENT_RETRY_MS 5u
 #define GATEWAY_WARN_MS 10000u
 #define GATEWAY_STOP_MS 2000u
@@ -194,7 +192,6 @@ struct gateway_actor {
     shares_t *shares; /* those of `pendings` */
     pool_use_t connections; /* as last reported, and who had the most */
     sender_t connections_holder;
-    size_t moved_bytes, turn_bytes; /* of requests and responses: since the last turn, and in it */
     uint64_t dropped_ms;            /* the log does not tell of dropped answers again before */
     bool admitted;                  /* an account has become so since the last turn */
     bool stopping;

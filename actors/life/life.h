@@ -58,9 +58,6 @@ void life_stop(life_t *self, uint64_t now_ms);
 /* Reads the key file again; likewise. */
 void life_keys_reload(life_t *self);
 
-/* How many requests its actor works on; 0 for one that does not tell. */
-size_t life_load(const life_t *self);
-
 /* Where clients in the same process connect to the gateway of the embedded node `inproc`. */
 void life_clients_endpoint(char *out, size_t size, const char *inproc);
 

@@ -849,7 +849,7 @@ static void a_gateway_that_stops_does_not_wait_for_ever(void **state) {
     assert_true(gateway_actor_ops.stopped(f->gateway));
 }
 
-/* It is not taken at first. What is so much work counts as load, for one turn. */
+/* It is not taken at first. */
 static void a_large_answer_arrives_whole(void **state) {
     enum { SIZE = 2 * GATEWAY_COPY_BYTES };
     fixture_t *f = *state;
@@ -864,12 +864,10 @@ static void a_large_answer_arrives_whole(void **state) {
     answer_comes(f, query_expected(f, 0), text);
     turn(f);
     no_answer_expected(f);
-    assert_int_equal(gateway_actor_ops.load(f->gateway), SIZE / GATEWAY_LOAD_BYTES);
     f->refusing = 0;
     turn(f);
     snprintf(text, SIZE + 32, "[1, 3, nil, \"%s\"]", value);
     answer_expected(f, 'A', text);
-    assert_int_equal(gateway_actor_ops.load(f->gateway), 0);
     free(text);
     free(value);
 }
