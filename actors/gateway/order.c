@@ -5,6 +5,8 @@
  *     such writes have no result yet. The budget bounds the work of one entry, and this bounds how
  *     many expensive entries stand before anybody's put;
  *   - while the blocks hold as many bytes as may be proposed, and its connection has sent much;
+ *   - while a voter is late with applying entries, if it is one of those two kinds and its
+ *     connection or its user has sent much;
  *   - while it is a deletion whose keys are being counted (weigh.c);
  *   - behind an earlier request of its connection, because these are applied in the order sent.
  *
@@ -53,6 +55,9 @@ static bool needs_room(const pending_t *pending) {
 }
 
 static bool has_room(const gateway_actor_t *self, const pending_t *pending) {
+    if (self->raft.cluster_late && (pending->account->bytes > LIGHT_BYTES ||
+                                    pending->share->held[POOL_REQUESTS] > LIGHT_REQUESTS))
+        return false;
     return (!method_paced(pending->method) || gateway_blocks_take_paced(self, pending->bytes)) &&
            (pending->account->bytes <= LIGHT_BYTES || !gateway_blocks_full(self));
 }

@@ -43,6 +43,7 @@ void raft_status_send(raft_actor_t *self) {
         status->commit = raft_commit(self->core);
         status->time_ms = raft_time_ms(self->core);
         status->cluster_full = raft_cluster_full(self->core);
+        status->cluster_late = raft_cluster_late(self->core);
         status->loss = raft_loss(self->core);
         status->refused = raft_refused(self->core);
         status->way_ms = raft_way_ms(self->core);

@@ -15,6 +15,7 @@
  * leadership.c  when a leader steps down, and who should lead instead
  * transfer.c    leadership transfer, and stepping down
  * memory.c      how many bytes of entries may be in memory
+ * pause.c       a pause of heavy writes, for a voter that is late with applying
  * space.c       full disks: whether writes are taken
  * way.c         the round-trip time to the leader, or to a quorum
  * loss.c        how a node votes whose disk lost what it had acknowledged
@@ -56,6 +57,8 @@
 /* Set beside the levels in a HEARTBEAT_RESULT if the sender has no write in progress. Release 0.2.0
  * never sets it, and reads it as part of the highest level, which only has to be high enough. */
 #define LEVELS_IDLE (UINT64_C(1) << 31)
+/* Likewise, in a HEARTBEAT too: a voter asks heavy writers to pause (pause.c). */
+#define LEVELS_LATE (UINT64_C(1) << 30)
 
 /* ---- log.c ---- */
 
@@ -128,6 +131,7 @@ typedef struct progress {
     uint64_t levels;  /* that it speaks, as its heartbeats' results tell */
     uint64_t key_mark; /* likewise */
     bool no_space;    /* likewise: its disk is full */
+    bool late;        /* likewise: it asks for a pause (pause.c) */
     uint64_t busy_ms; /* when its log last grew, or it last reported a write in progress */
     uint64_t missed;  /* transfers to it that came to nothing */
     uint64_t refused; /* blocks of it that were not taken, modulo LEVELS_REFUSED_END */
@@ -268,11 +272,17 @@ typedef struct loss {
     size_t voice_count;
 } loss_t;
 
+typedef struct pause {
+    bool late;          /* this node's storage */
+    bool told;          /* the leader said that a voter asks for a pause */
+    uint64_t earned_ms; /* by not being late */
+} pause_t;
+
 typedef struct raft_seen {
     raft_role_t role;
     raft_loss_t loss;
     uint64_t term, leader, config_index, refused;
-    bool cluster_full;
+    bool cluster_full, cluster_late;
     bool any;
 } raft_seen_t;
 
@@ -310,6 +320,7 @@ struct raft {
     uint64_t leader_refused; /* blocks of this node, as its last heartbeat said */
     bool reserve_left;    /* as raft_reserve says */
     bool leader_no_space; /* the leader refuses writes */
+    pause_t pause;
     bool yielded;         /* this node, whose disk is full, let its turn to stand pass */
     struct {
         uint64_t id;
@@ -512,6 +523,11 @@ uint64_t memory_cache_bytes(const raft_t *self);
 uint64_t memory_inflight_bytes(const raft_t *self); /* to each peer */
 /* Whether a leader holds so many bytes of entries that it must refuse proposals for now. */
 bool memory_full(const raft_t *self, uint64_t uncommitted_bytes);
+
+/* pause.c */
+void pause_tick(raft_t *self, uint64_t passed_ms);
+/* Whether this node asks for a pause. */
+bool pause_asks(const raft_t *self);
 
 /* space.c */
 /* Whether the peer has room, as far as is known. */
