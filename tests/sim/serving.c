@@ -56,8 +56,8 @@ typedef struct serving {
     uint64_t learners_us; /* since when it is these */
     uint64_t founding_us; /* since when nothing happened to anybody */
     uint64_t founding_events;
-    unsigned leader;   /* where some nodes are far; WORLD_SLOTS: none yet */
-    unsigned leaders;  /* so many since anything happened */
+    unsigned leader;  /* where some nodes are far; WORLD_SLOTS: none yet */
+    unsigned leaders; /* so many since anything happened */
     uint64_t events;
     uint32_t requests; /* so far: no two have the same msgid */
     uint64_t connections[WORLD_SLOTS];
