@@ -89,9 +89,10 @@ void child_exec(const child_exec_t *self) {
     flag_add(argv, "--http", settings->http);
     flag_add(argv, "--http-host", settings->http_host);
     static const char *const variables[] = {
-        "NOTIFY_SOCKET",    "WATCHDOG_USEC",  "WATCHDOG_PID", "DRAX_HOME",           "DRAX_ADDR",
-        "DRAX_RAFT_ADDR",   "DRAX_ADVERTISE", "DRAX_PEER",    "DRAX_RAFT_ADVERTISE", "DRAX_CONFIG",
-        "DRAX_MAX_REQUEST", "DRAX_LOG_LEVEL", "DRAX_QUOTA",   "DRAX_ELECTION_TIMEOUT"};
+        "NOTIFY_SOCKET",       "WATCHDOG_USEC",        "WATCHDOG_PID",     "DRAX_HOME",
+        "DRAX_ADDR",           "DRAX_RAFT_ADDR",       "DRAX_ADVERTISE",   "DRAX_PEER",
+        "DRAX_RAFT_ADVERTISE", "DRAX_CONFIG",          "DRAX_MAX_REQUEST", "DRAX_LOG_LEVEL",
+        "DRAX_QUOTA",          "DRAX_ELECTION_TIMEOUT"};
     for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
         unsetenv(variables[i]);
     if (setenv(PROCESS_PARENT, parent, 1) != 0 ||

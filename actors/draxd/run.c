@@ -138,7 +138,7 @@ int run_actor(actor_t actor, settings_t *settings, const log_t *log) {
     code = process_lock_actor(actor, settings, log);
     if (code)
         return code;
-    void *context = self.signal_fd < 0 ? NULL : life_context_new();
+    void *context = self.signal_fd < 0 ? NULL : life_context_new(actor == ACTOR_GATEWAY);
     bool guards = settings->key[0] && actor != ACTOR_STORAGE;
     if (!context || (guards && zap_new(&self.zap, context) != 0)) {
         log_error(log, "cannot start: out of file descriptors or memory");

@@ -101,7 +101,7 @@ static uint64_t threads_deadline(const void *hint, uint64_t now_ms) {
 
 static bool threads_open(threads_t *self) {
     life_options_t *shared = &self->shared;
-    shared->context = life_context_new();
+    shared->context = life_context_new(true);
     self->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     for (size_t i = 0; i < STRANDS; i++)
         if (link_queue_new(&self->queues[stopping_order[i]]) != 0)

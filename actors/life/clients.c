@@ -40,9 +40,13 @@ static int option_set(void *socket, int option, int value) {
     return zmq_setsockopt(socket, option, &value, sizeof value);
 }
 
-static int options_set(void *socket, const char *address) {
+static int options_set(void *context, void *socket, const char *address) {
     int64_t frame_max = LIMIT_FRAME_BYTES;
     int rc = 0;
+    /* Handshakes and large values of TCP clients must not delay the messages between the actors,
+     * so these clients get the second I/O thread if there is one. */
+    uint64_t io_thread = address && zmq_ctx_get(context, ZMQ_IO_THREADS) > 1 ? 2 : 1;
+    rc |= zmq_setsockopt(socket, ZMQ_AFFINITY, &io_thread, sizeof io_thread);
     /* A client's frame beyond the limit ends its connection before the frame is read. */
     rc |= zmq_setsockopt(socket, ZMQ_MAXMSGSIZE, &frame_max, sizeof frame_max);
     /* A send to a client that is gone, or that reads nothing, says so instead of dropping or
@@ -94,7 +98,7 @@ int clients_new(clients_t **out, void *context, const char *address, char *detai
         return DRAX_ENOMEM;
     }
     self->socket = zmq_socket(context, ZMQ_ROUTER);
-    int rc = self->socket ? options_set(self->socket, address) : DRAX_EIO;
+    int rc = self->socket ? options_set(context, self->socket, address) : DRAX_EIO;
     if (rc)
         snprintf(detail, detail_size, "cannot create a socket for clients: %s",
                  zmq_strerror(errno));
@@ -116,7 +120,7 @@ int clients_new_keyed(clients_t **out, void *context, const char *address, zap_t
     void *socket = (*out)->socket;
     (*out)->zap = zap;
     (*out)->keys = keys;
-    bool guarded = options_set(socket, address) == 0 &&
+    bool guarded = options_set(context, socket, address) == 0 &&
                    option_set(socket, ZMQ_HANDSHAKE_IVL, CLIENTS_KEYED_HANDSHAKE_MS) == 0 &&
                    zap_clients_guard(zap, socket, &keys->server.items[0]) == 0;
     if (!guarded)

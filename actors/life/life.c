@@ -383,10 +383,12 @@ void life_destroy(life_t **self_p) {
     free(self);
 }
 
-void *life_context_new(void) {
+void *life_context_new(bool gateway) {
     void *context = zmq_ctx_new();
-    if (context)
+    if (context) {
         (void) zmq_ctx_set(context, ZMQ_MAX_SOCKETS, LIFE_SOCKETS_MAX);
+        (void) zmq_ctx_set(context, ZMQ_IO_THREADS, gateway ? 2 : 1);
+    }
     return context;
 }
 

@@ -44,8 +44,9 @@ typedef struct life_options {
 int life_new(life_t **out, const life_options_t *options, char *detail, size_t detail_size);
 void life_destroy(life_t **self);
 
-/* A ZeroMQ context with room for the sockets of a node's lives; NULL: no descriptor or memory. */
-void *life_context_new(void);
+/* A ZeroMQ context with room for the sockets of a node's lives; NULL: no descriptor or memory.
+ * One for a `gateway` has a second I/O thread, which serves the clients' TCP connections. */
+void *life_context_new(bool gateway);
 
 loop_t *life_loop(life_t *self);
 

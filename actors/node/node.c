@@ -355,7 +355,7 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
         rc = home_keys_open(&self->settings, &(keys_t){0}, detail, detail_size);
     if (rc)
         return node_error(rc);
-    self->context = life_context_new();
+    self->context = life_context_new(true);
     bool made =
         self->context && (!self->settings.key[0] || zap_new(&self->zap, self->context) == 0);
     for (size_t i = 0; i < NODE_PARTS; i++) {

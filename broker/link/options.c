@@ -117,7 +117,9 @@ static int common_options_set(void *socket, const char *endpoint, int64_t frame_
         /* Addresses in brackets are IPv6, and * is every interface of both. */
         {ZMQ_IPV6, strchr(endpoint, '[') || strstr(endpoint, "//*")},
     };
-    if (OPTIONS_SET(socket, options))
+    const uint64_t first_io_thread = 1; /* a second one is for clients */
+    if (OPTIONS_SET(socket, options) ||
+        zmq_setsockopt(socket, ZMQ_AFFINITY, &first_io_thread, sizeof first_io_thread))
         return -1;
     return zmq_setsockopt(socket, ZMQ_MAXMSGSIZE, &frame_bytes_max, sizeof frame_bytes_max);
 }

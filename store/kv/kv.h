@@ -131,8 +131,8 @@ typedef struct kv_damage {
 typedef void kv_damage_fn(void *hint, const kv_damage_t *damage);
 /* From now on kv_iterator_seek and kv_iterator_next go on behind a damaged table block or large
  * value, and call `report` for each. A pair whose newest version may have been lost is reported
- * instead of shown. Nothing may be written to the store meanwhile. Damaged blocks are reported once the iterator is past them, or at the next
- * seek; `after` may be the key that was sought. */
+ * instead of shown. Nothing may be written to the store meanwhile. Damaged blocks are reported once
+ * the iterator is past them, or at the next seek; `after` may be the key that was sought. */
 void kv_iterator_skip_damage(kv_iterator_t *self, kv_damage_fn *report, void *hint);
 
 void kv_iterator_seek(kv_iterator_t *self, slice_t key);        /* first key >= `key` */

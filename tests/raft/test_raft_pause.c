@@ -53,17 +53,17 @@ static void a_node_that_stays_late_gets_one_pause(void **unused) {
     timed_destroy(&cluster);
 }
 
-static void a_node_that_is_often_late_gets_a_quarter_of_the_time(void **unused) {
+static void a_node_that_is_often_late_gets_only_what_it_has_earned(void **unused) {
     (void) unused;
     timed_t *cluster = cluster_rested();
     raft_t *core = sim_node(&cluster->sim, 1)->core;
     unsigned paused = 0;
-    for (unsigned step = 0; step < 6000; step++) { /* late in every other second */
-        raft_late(core, step / 100 % 2);
+    for (unsigned step = 0; step < 6000; step++) { /* late in three seconds of four */
+        raft_late(core, step / 100 % 4);
         timed_run(cluster, TIMED_STEP_MS);
         paused += raft_cluster_late(core);
     }
-    assert_in_range(paused, 6000 / 10, 6000 / 4 + 300);
+    assert_in_range(paused, 6000 / 4 - 100, 6000 / 2); /* it was late in 6000 * 3 / 4 */
     timed_destroy(&cluster);
 }
 
@@ -71,7 +71,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_node_learns_of_a_late_leader_or_follower),
         cmocka_unit_test(a_node_that_stays_late_gets_one_pause),
-        cmocka_unit_test(a_node_that_is_often_late_gets_a_quarter_of_the_time),
+        cmocka_unit_test(a_node_that_is_often_late_gets_only_what_it_has_earned),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,25 +6,23 @@
  *
  * Owns: who may ask, and for how long. Must not know: when a node is late, and which writes wait.
  *
- * Invariant: a node asks for at most CREDIT_MS in a row, and for at most one part in REFILL_SHARE + 1
- * of a long time. So a node that is always slow does not set the pace of the cluster.
+ * Invariant: a node asks for at most CREDIT_MS in a row, and for at most half of a long time.
+ * So a node that is always slow does not set the pace of the cluster.
  */
 #include "actors/raft/core/internal.h"
 
 #define CREDIT_MS 3000U /* less than a write may wait in a gateway */
-#define REFILL_SHARE 3U /* so many milliseconds without being late earn one of credit */
 
 void raft_late(raft_t *self, bool late) {
     self->pause.late = late;
 }
 
 void pause_tick(raft_t *self, uint64_t passed_ms) {
-    const uint64_t most = (uint64_t) CREDIT_MS * REFILL_SHARE;
-    uint64_t *earned = &self->pause.earned_ms, spent = passed_ms * REFILL_SHARE;
+    uint64_t *earned = &self->pause.earned_ms;
     if (self->pause.late)
-        *earned -= spent < *earned ? spent : *earned;
+        *earned -= passed_ms < *earned ? passed_ms : *earned;
     else
-        *earned = *earned + passed_ms < most ? *earned + passed_ms : most;
+        *earned = *earned + passed_ms < CREDIT_MS ? *earned + passed_ms : CREDIT_MS;
 }
 
 bool pause_asks(const raft_t *self) {

@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "actors/life/clients.h"
+#include "actors/life/life.h"
 #include "actors/life/outgoing.h"
 #include "broker/error.h"
 #include "broker/limits.h"
@@ -48,6 +49,25 @@ static int teardown(void **state) {
     zmq_ctx_term(f->context);
     free(f);
     return 0;
+}
+
+static uint64_t io_threads_of(const char *address) {
+    char detail[256] = "";
+    uint64_t mask = 0;
+    size_t size = sizeof mask;
+    clients_t *clients;
+    void *context = life_context_new(true);
+    assert_int_equal(clients_new(&clients, context, address, detail, sizeof detail), 0);
+    assert_int_equal(zmq_getsockopt(clients_socket(clients), ZMQ_AFFINITY, &mask, &size), 0);
+    clients_destroy(&clients);
+    zmq_ctx_term(context);
+    return mask;
+}
+
+static void tcp_clients_have_an_io_thread_of_their_own(void **unused) {
+    (void) unused;
+    assert_int_equal(io_threads_of("127.0.0.1:*"), 2);
+    assert_int_equal(io_threads_of(NULL), 1);
 }
 
 /* With `option` set to one; 0: with none. */
@@ -360,6 +380,7 @@ static void what_has_a_holder_is_shared_until_it_has_left(void **state) {
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(tcp_clients_have_an_io_thread_of_their_own),
         T(a_req_gets_its_answer),
         T(a_dealer_gets_its_frames_back),
         T(answers_go_to_who_asked),

@@ -1,4 +1,4 @@
-/* test_kv_snapshot.c: a snapshot shows one moment to all its readers, and does not harm the store. */
+/* test_kv_snapshot.c: a snapshot shows one moment to all its readers, and harms nothing. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
