@@ -65,7 +65,7 @@ def puts_run(clients: list[Client]) -> list[Put]:
     numbers = itertools.count(1)
     outstanding: dict[int, tuple[int, float]] = {}
     done: list[Put] = []
-    due, sending = time.monotonic(), True
+    due, sending, failed = time.monotonic(), True, False
     while sending or (outstanding and time.monotonic() < due):
         if sending and time.monotonic() >= due:
             number = next(numbers)
@@ -81,6 +81,9 @@ def puts_run(clients: list[Client]) -> list[Put]:
             number, error, _ = response_unpack(source.recv_multipart()[-1])
             node, sent = outstanding.pop(number)
             done.append(Put(node, sent, time.monotonic() - sent, error and str(error)))
+            if error and not failed:  # a long run need not be waited for
+                print(f"a put through node {node} failed: {error}", file=sys.stderr, flush=True)
+                failed = True
     now = time.monotonic()
     return done + [Put(node, sent, now - sent, "no answer") for node, sent in outstanding.values()]
 
