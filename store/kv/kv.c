@@ -20,6 +20,10 @@ void kv_release(kv_t *self) {
         self->backend->release(self);
 }
 
+uint64_t kv_lost_ns(kv_t *self) {
+    return self->backend->lost_ns ? self->backend->lost_ns(self) : 0;
+}
+
 uint64_t kv_bytes(kv_t *self) {
     return self->backend->bytes ? self->backend->bytes(self) : 0;
 }

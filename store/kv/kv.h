@@ -93,6 +93,9 @@ int kv_write(kv_t *self, kv_batch_t *batch, bool sync);
 void kv_release(kv_t *self);
 /* The bytes that the store takes on disk, large values included. Cheap and thread-safe. */
 uint64_t kv_bytes(kv_t *self);
+/* About how long all iterators have spent in slow moves, such as over tombstones. Cheap and
+ * thread-safe. */
+uint64_t kv_lost_ns(kv_t *self);
 /* A sentence on the last DRAX_ECORRUPT, where there is more to tell; else empty. */
 void kv_detail(kv_t *self, char *out, size_t size);
 

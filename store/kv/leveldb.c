@@ -143,6 +143,10 @@ static uint64_t store_bytes(kv_t *kv) {
     return leveldb_env_bytes(self->env) + large_bytes(self->large);
 }
 
+static uint64_t store_lost_ns(kv_t *kv) {
+    return ((kv_leveldb_t *) kv)->cursors.lost_ns;
+}
+
 /* Batches and iterators have the rest of it themselves. */
 static const kv_backend_t leveldb_backend = {
     .close = store_close,
@@ -153,6 +157,7 @@ static const kv_backend_t leveldb_backend = {
     .release = kv_leveldb_release,
     .detail = store_detail,
     .bytes = store_bytes,
+    .lost_ns = store_lost_ns,
 };
 
 static int large_files_open(kv_leveldb_t *self, const char *parent) {

@@ -186,8 +186,17 @@ static bool high_set(cursor_t *self) {
 
 /* ---- moves ---- */
 
+/* Whether a move has taken `factor` times as long as a slow one. If so, its time counts as lost. */
+static bool slower_since(const cursor_t *self, uint64_t began_ns, uint64_t factor) {
+    uint64_t took_ns = kv_leveldb_now_ns() - began_ns;
+    if (took_ns < factor * self->shared->slow_ns)
+        return false;
+    self->shared->lost_ns += took_ns;
+    return true;
+}
+
 static bool slow_since(const cursor_t *self, uint64_t began_ns) {
-    return kv_leveldb_now_ns() - began_ns >= self->shared->slow_ns;
+    return slower_since(self, began_ns, 1);
 }
 
 static void plain_seek(cursor_t *self, slice_t key) {
@@ -235,8 +244,8 @@ static void run_measure(cursor_t *self, uint64_t began_ns) {
  * which takes several times as long. False: nothing was noted, for example because an earlier seek
  * has ended at this pair, so that the whole run is worth measuring. */
 static bool seek_note(cursor_t *self, slice_t key, uint64_t began_ns) {
-    if (kv_leveldb_now_ns() - began_ns < VERY_SLOW_FACTOR * self->shared->slow_ns ||
-        !cursor_valid(self) || gap_take(self, cursor_key(self), true))
+    if (!slower_since(self, began_ns, VERY_SLOW_FACTOR) || !cursor_valid(self) ||
+        gap_take(self, cursor_key(self), true))
         return false;
     gaps_bound(&self->low, key, false);
     if (high_set(self))

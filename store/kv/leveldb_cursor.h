@@ -3,7 +3,7 @@
  * LevelDB steps over any number of tombstones within one call, and takes no upper bound. It does
  * not say how many there were either, so a run shows only as a slow move. The interval that a slow
  * move crossed is kept as a gap (gaps.h) for all cursors of the database. The clock decides only
- * which gaps are kept, never what a cursor finds.
+ * which gaps are kept and when a turn ends, never what a cursor finds.
  *
  * Nothing here or elsewhere may hold a snapshot of LevelDB. While one is held, a compaction can put
  * a tombstone and the value that it deletes into two tables of one level. LevelDB 1.23 may later
@@ -36,8 +36,9 @@
 
 typedef struct cursors {
     uint64_t slow_ns;
-    atomic_bool any;      /* false: there are no gaps, so a move need not take the lock */
-    pthread_mutex_t lock; /* guards what follows */
+    atomic_bool any;          /* false: there are no gaps, so a move need not take the lock */
+    _Atomic uint64_t lost_ns; /* the time of all slow moves */
+    pthread_mutex_t lock;     /* guards what follows */
     gaps_t gaps;
     uint64_t version;
     uint64_t written;                    /* the version when the last batch ended */

@@ -29,7 +29,7 @@ int state_query_slice(state_t *self, const request_t *request, uint64_t time_ms,
 }
 
 uint64_t state_effort(const state_t *self) {
-    return self->budget.effort;
+    return self->budget.effort + kv_lost_ns(self->kv); /* a byte takes about a nanosecond */
 }
 
 int state_pin(state_t *self, kv_t **out) {

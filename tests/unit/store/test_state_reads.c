@@ -214,6 +214,31 @@ static void only_what_is_asked_for_reads_a_large_value(void **state) {
     assert_int_equal(fs.remove_tree(fs.self, dir.path), 0);
 }
 
+/* Otherwise a turn would serve over a hundred such reads, which takes seconds if their gap cannot
+ * be kept, as during a flush that writes the same keys again. */
+static void crossing_tombstones_counts_as_effort(void **state) {
+    (void) state;
+    temp_dir_t dir;
+    world_t world;
+    kv_t *kv;
+    temp_dir_make(&dir);
+    kv_leveldb_sizes_t sizes = {.no_upkeep = true};
+    assert_int_equal(kv_leveldb_open_sized(&kv, dir.path, true, fs_posix(), &sizes), 0);
+    world_open(&world, kv);
+    kv_batch_t *batch = kv_batch_new(kv);
+    for (unsigned i = 0; i < 100000; i++) {
+        char key[16];
+        int size = snprintf(key, sizeof key, "%cd/%06u", PREFIX_USER, i);
+        kv_batch_delete(batch, (slice_t){(const uint8_t *) key, (size_t) size});
+    }
+    assert_int_equal(kv_write(kv, batch, false), 0);
+    kv_batch_destroy(&batch);
+    uint64_t effort = effort_of(&world, CALL("range", "\"d/\", \"d0\", {\"limit\": 1}"));
+    world_close(&world);
+    temp_dir_remove(&dir);
+    assert_true(effort > 100000); /* no machine takes less than a nanosecond for each */
+}
+
 /* ---- transactions ---- */
 
 #define READ_TXN(options) CALL("txn", "[], [[\"exists\", [\"k\"]]], [], {" options "}")
@@ -244,6 +269,7 @@ int main(void) {
         TEST(counts_stay_exact_through_all_changes),
         TEST(segments_are_joined_when_there_are_too_many),
         cmocka_unit_test(only_what_is_asked_for_reads_a_large_value),
+        cmocka_unit_test(crossing_tombstones_counts_as_effort),
         TEST(a_transaction_without_writes_checks_its_seq_and_fence),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
