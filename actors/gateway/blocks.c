@@ -91,7 +91,7 @@ static size_t proposed_most_bytes(const gateway_actor_t *self) {
 
 bool gateway_blocks_take_paced(const gateway_actor_t *self, size_t size) {
     size_t most =
-        self->raft.way_ms < GATEWAY_FAR_MS ? GATEWAY_PACED_BLOCKS : GATEWAY_FAR_PACED_BLOCKS;
+        self->raft.rtt_ms < GATEWAY_FAR_MS ? GATEWAY_PACED_BLOCKS : GATEWAY_FAR_PACED_BLOCKS;
     return self->paced_blocks < most || open_takes_paced(self, size);
 }
 
@@ -265,7 +265,7 @@ static size_t under_way(const gateway_actor_t *self) {
  * over sooner than a read: so it also waits for a share of what is in hand, for GATEWAY_MIXED_MS. */
 static uint64_t open_until(const gateway_actor_t *self) {
     uint64_t opened_ms = self->open->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS;
-    if (self->raft.way_ms < GATEWAY_FAR_MS && self->open->count < under_way(self))
+    if (self->raft.rtt_ms < GATEWAY_FAR_MS && self->open->count < under_way(self))
         return opened_ms + GATEWAY_GATHER_MS;
     if (self->open->count < gateway_reads_in_hand(self) / GATEWAY_MIXED_SHARE)
         return opened_ms + GATEWAY_MIXED_MS;

@@ -39,7 +39,7 @@ static void ask_again(gateway_actor_t *self, uint64_t index) {
     gateway_held_end(self);
 }
 
-/* What the deletion waits for (weigh.c). */
+/* What the deletion waits for (count_ahead.c). */
 static void deletion_answer(pending_t *pending, slice_t outcome) {
     unpack_t in = unpack_begin(outcome);
     pending->weight = unpack_bool(&in) ? WEIGHT_READY : WEIGHT_LARGE;

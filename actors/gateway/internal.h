@@ -2,7 +2,7 @@
  *
  *   gateway_actor.c  life, requests in, messages, turns
  *   order.c          when a write may enter a block
- *   weigh.c          deletions that may be large
+ *   count_ahead.c          deletions that may be large
  *   blocks.c         writes: blocks, proposed in order until their results come
  *   reads.c          reads: queries to storage, read indexes from raft
  *   held.c           what storage answers; on a quiet gateway held until the read index is known
@@ -85,8 +85,8 @@
 #define GATEWAY_LEADERLESS_MS 3000u
 /* A large deletion waits so long at most until its keys are counted; so often storage is asked
  * whether they are, and the other nodes are told to count. */
-#define GATEWAY_WEIGH_MS 3000u
-#define GATEWAY_WEIGH_AGAIN_MS 10u
+#define GATEWAY_COUNT_AHEAD_MS 3000u
+#define GATEWAY_COUNT_AHEAD_AGAIN_MS 10u
 #define GATEWAY_ANNOUNCE_MS 1000u
 /* Blocks without a result that hold commands whose cost depends on the data (order.c); and where
  * results come from afar, so that most of these blocks are still on the network. */
@@ -175,11 +175,11 @@ typedef struct gateway_locks {
 } gateway_locks_t;
 
 /* A deletion that waits until its keys are counted. */
-typedef struct weighing {
+typedef struct counting {
     uint64_t token;
     const payload_t *command; /* borrowed */
     uint64_t ask_ms, announce_ms, over_ms;
-} weighing_t;
+} counting_t;
 
 struct gateway_actor {
     gateway_options_t options;
@@ -287,14 +287,14 @@ void gateway_order_turn(gateway_actor_t *self);
 uint64_t gateway_order_deadline(const gateway_actor_t *self);
 void gateway_order_free(gateway_actor_t *self);
 
-/* weigh.c */
+/* count_ahead.c */
 /* Asks storage whether the deletion is large. `command` is borrowed as long as `weighing` is
  * used. */
-void gateway_weigh_begin(gateway_actor_t *self, weighing_t *weighing, uint64_t token,
+void gateway_count_ahead_begin(gateway_actor_t *self, counting_t *counting, uint64_t token,
                          const payload_t *command, uint64_t received_ms);
-/* Does it still wait for its keys to be counted? Then ask again at gateway_weigh_deadline. */
-bool gateway_weigh_waits(gateway_actor_t *self, weighing_t *weighing, pending_t *pending);
-uint64_t gateway_weigh_deadline(const weighing_t *weighing);
+/* Does it still wait for its keys to be counted? Then ask again at gateway_count_ahead_deadline. */
+bool gateway_count_ahead_waits(gateway_actor_t *self, counting_t *counting, pending_t *pending);
+uint64_t gateway_count_ahead_deadline(const counting_t *counting);
 
 /* locks.c */
 int gateway_locks_init(gateway_locks_t *self);

@@ -7,7 +7,7 @@
  *   - while the blocks hold as many bytes as may be proposed, and its connection has sent much;
  *   - while a voter is late with applying entries, if it is one of those two kinds and its
  *     connection or its user has sent much;
- *   - while it is a deletion whose keys are being counted (weigh.c);
+ *   - while it is a deletion whose keys are being counted (count_ahead.c);
  *   - behind an earlier request of its connection, because these are applied in the order sent.
  *
  * A txn without writes is a read, but it keeps its place among the writes of its connection: it
@@ -33,7 +33,7 @@ typedef struct waiting {
     uint64_t token, received_ms;
     payload_t *command; /* NULL: it is a read */
     bool deletion;
-    weighing_t weighing;
+    counting_t counting;
     STAILQ_ENTRY(waiting) link;
 } waiting_t;
 
@@ -124,7 +124,7 @@ void gateway_order(gateway_actor_t *self, uint64_t token, slice_t command, uint6
     }
     STAILQ_INSERT_TAIL(&lane->items, item, link);
     if (deletion)
-        gateway_weigh_begin(self, &item->weighing, token, item->command, received_ms);
+        gateway_count_ahead_begin(self, &item->counting, token, item->command, received_ms);
 }
 
 /* ---- leaving ---- */
@@ -152,7 +152,7 @@ static bool item_advance(gateway_actor_t *self, waiting_t *item) {
                      "the user was removed while the request was waiting");
         return true;
     }
-    if (item->deletion && gateway_weigh_waits(self, &item->weighing, pending))
+    if (item->deletion && gateway_count_ahead_waits(self, &item->counting, pending))
         return false;
     item->deletion = false;
     if (!in_order(self, pending))
@@ -209,8 +209,8 @@ uint64_t gateway_order_deadline(const gateway_actor_t *self) {
     const lane_t *lane;
     TAILQ_FOREACH(lane, &self->lanes, link) {
         const waiting_t *item = STAILQ_FIRST(&lane->items);
-        uint64_t next_ms =
-            item->deletion ? gateway_weigh_deadline(&item->weighing) : item->received_ms + WAIT_MS;
+        uint64_t next_ms = item->deletion ? gateway_count_ahead_deadline(&item->counting)
+                                          : item->received_ms + WAIT_MS;
         at = next_ms < at ? next_ms : at;
     }
     return at;

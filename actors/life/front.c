@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "actors/life/acceptor.h"
 #include "actors/life/clients.h"
 #include "actors/life/crowd.h"
-#include "actors/life/door.h"
 #include "actors/life/pressure.h"
 #include "broker/error.h"
 #include "broker/keys/local.h"
@@ -37,11 +37,11 @@ typedef struct entrance {
 
 struct front {
     const life_options_t *options;
-    const guard_t *guard;
+    const security_t *security;
     loop_t *loop;
     gateway_actor_t *gateway;
     entrance_t port, local;
-    door_t door; /* of the port */
+    acceptor_t acceptor; /* of the port */
     crowd_t *crowd;
     pressure_t pressure;
     uint64_t count_ms;   /* the connections are not counted again before */
@@ -92,20 +92,20 @@ uint64_t front_line(void *hint, const envelope_t *envelope) {
 /* ---- what is told of it ---- */
 
 static void keys_tell(front_t *self) {
-    const guard_t *guard = self->guard;
-    self->keys.file = guard->keys.node.count ? guard->settings->key : NULL;
-    self->keys.on = guard->on;
-    self->keys.warning = !guard->on && self->warning[0] ? self->warning : NULL;
-    self->keys.server_count = guard->keys.server.count;
-    for (size_t i = 0; i < guard->keys.server.count; i++)
-        self->keys.servers[i] = guard->keys.server.items[i].public_key;
+    const security_t *security = self->security;
+    self->keys.file = security->keys.node.count ? security->settings->key : NULL;
+    self->keys.on = security->on;
+    self->keys.warning = !security->on && self->warning[0] ? self->warning : NULL;
+    self->keys.server_count = security->keys.server.count;
+    for (size_t i = 0; i < security->keys.server.count; i++)
+        self->keys.servers[i] = security->keys.server.items[i].public_key;
 }
 
 static void plain_warn(front_t *self) {
     const settings_t *settings = self->options->settings;
     const char *open = address_loopback(settings->addr) ? settings->raft_addr : settings->addr;
-    bool off = guard_off(self->guard);
-    if (self->guard->on || self->options->unbound || (address_loopback(open) && !off))
+    bool off = security_off(self->security);
+    if (self->security->on || self->options->unbound || (address_loopback(open) && !off))
         return;
     snprintf(self->warning, sizeof self->warning,
              "%s is unencrypted and has no authentication: anyone who can reach it can read, "
@@ -129,21 +129,21 @@ static bool memory_limited(const front_t *self) {
 
 static uint64_t connection_user(void *hint, const sender_t *sender, uint64_t connection) {
     front_t *self = hint;
-    if (!self->guard->on || !zap_client_there(self->options->zap, connection))
+    if (!self->security->on || !zap_client_there(self->options->zap, connection))
         return 0;
     return sender->kind == SENDER_NODE ? UINT64_MAX : gateway_actor_user(self->gateway, sender);
 }
 
 static crowd_census_t connections_count(front_t *self) {
-    if (self->guard->on)
+    if (self->security->on)
         zap_clients_look(self->options->zap);
-    return crowd_count(self->crowd, self->door.listener);
+    return crowd_count(self->crowd, self->acceptor.listener);
 }
 
 static void closed_tell(front_t *self, size_t count, const char *why, uint64_t now_ms) {
     if (!count || now_ms < self->warn_ms)
         return;
-    self->warn_ms = now_ms + DOOR_WARN_MS;
+    self->warn_ms = now_ms + ACCEPTOR_WARN_MS;
     log_warning(self->options->log, "closed %zu connections, because %s", count, why);
 }
 
@@ -162,7 +162,7 @@ static void crowd_report(front_t *self, crowd_census_t census, uint64_t now_ms) 
     bool named = census.holder.kind != SENDER_ANYBODY;
     if (named || !self->crowded_ms)
         self->holder = census.holder;
-    if (self->guard->on && self->holder.kind == SENDER_ANYBODY)
+    if (self->security->on && self->holder.kind == SENDER_ANYBODY)
         self->holder.kind = SENDER_USER; /* with a key that nobody has */
     pool_use_t use = {census.connections, census.connections, census.held};
     gateway_actor_connections(self->gateway, &self->holder, use);
@@ -176,28 +176,28 @@ static void crowd_turn(front_t *self, uint64_t now_ms) {
         gateway_actor_connections(self->gateway, &(sender_t){0}, (pool_use_t){0});
         self->crowded_ms = 0;
     }
-    if (!self->door.shut || now_ms < self->count_ms)
+    if (!self->acceptor.shut || now_ms < self->count_ms)
         return;
     crowd_census_t census = connections_count(self);
-    self->count_ms = now_ms + DOOR_LOOK_MS + census.connections / FRONT_COUNTED_PER_MS;
-    size_t most = door_descriptors(&self->door), margin = door_margin(&self->door);
+    self->count_ms = now_ms + ACCEPTOR_LOOK_MS + census.connections / FRONT_COUNTED_PER_MS;
+    size_t most = acceptor_descriptors(&self->acceptor), margin = acceptor_margin(&self->acceptor);
     if (census.connections < most / 4)
         return; /* something else has taken the descriptors, for example a host program */
     crowd_report(self, census, now_ms);
-    size_t wanted = census.descriptors + (self->guard->on ? 2 * margin + most / 32 : margin / 2);
+    size_t wanted = census.descriptors + (self->security->on ? 2 * margin + most / 32 : margin / 2);
     if (!self->local.clients || wanted <= most)
         return;
     size_t closed = crowd_close_idle(self->crowd, wanted - most);
     closed_tell(self, closed, "there are too many; drax-cli doctor names their user", now_ms);
     if (closed)
-        self->door.next_ms = now_ms + FRONT_CLOSED_MS;
+        self->acceptor.next_ms = now_ms + FRONT_CLOSED_MS;
 }
 
 /* Somebody connects: the door must not wait for its next look. */
-static int door_knocked(void *hint, uint64_t now_ms) {
+static int acceptor_has_pending(void *hint, uint64_t now_ms) {
     front_t *self = hint;
-    if (!self->door.shut)
-        self->door.next_ms = now_ms;
+    if (!self->acceptor.shut)
+        self->acceptor.next_ms = now_ms;
     return 0;
 }
 
@@ -210,27 +210,27 @@ static int front_idle(void *hint, uint64_t now_ms) {
 static uint64_t front_deadline(const void *hint, uint64_t now_ms) {
     const front_t *self = hint;
     (void) now_ms;
-    bool door_first = self->door.shut && self->door.next_ms < self->pressure.wake_ms;
-    return door_first ? self->door.next_ms : self->pressure.wake_ms;
+    bool acceptor_first = self->acceptor.shut && self->acceptor.next_ms < self->pressure.wake_ms;
+    return acceptor_first ? self->acceptor.next_ms : self->pressure.wake_ms;
 }
 
 /* ---- listening ---- */
 
-static int door_join(front_t *self, void *socket) {
-    door_open(&self->door, socket, self->options->log);
+static int acceptor_join(front_t *self, void *socket) {
+    acceptor_open(&self->acceptor, socket, self->options->log);
     if (memory_limited(self))
-        self->door.most =
+        self->acceptor.most =
             FRONT_OTHER_DESCRIPTORS + self->options->memory_bytes / FRONT_CONNECTION_BYTES;
-    if (self->door.listener < 0)
+    if (self->acceptor.listener < 0)
         return 0;
-    return loop_add_bell(self->loop, self->door.listener, door_knocked, self);
+    return loop_add_bell(self->loop, self->acceptor.listener, acceptor_has_pending, self);
 }
 
-static void door_leave(front_t *self) {
-    if (self->door.listener >= 0)
-        loop_remove(self->loop, NULL, self->door.listener);
-    door_close(&self->door);
-    self->door.shut = false;
+static void acceptor_leave(front_t *self) {
+    if (self->acceptor.listener >= 0)
+        loop_remove(self->loop, NULL, self->acceptor.listener);
+    acceptor_close(&self->acceptor);
+    self->acceptor.shut = false;
 }
 
 static int entrance_join(front_t *self, entrance_t *entrance) {
@@ -249,16 +249,16 @@ static void entrance_close(front_t *self, entrance_t *entrance) {
 int front_listen(front_t *self, char *detail, size_t detail_size) {
     const life_options_t *options = self->options;
     const char *address = options->unbound ? NULL : options->settings->addr;
-    door_leave(self);
+    acceptor_leave(self);
     entrance_close(self, &self->port);
     keys_tell(self);
-    int rc = address && self->guard->on
+    int rc = address && self->security->on
                  ? clients_new_keyed(&self->port.clients, options->context, address, options->zap,
-                                     &self->guard->keys, detail, detail_size)
+                                     &self->security->keys, detail, detail_size)
                  : clients_new(&self->port.clients, options->context, address, detail, detail_size);
     if (rc)
         return rc;
-    rc = door_join(self, address ? clients_socket(self->port.clients) : NULL);
+    rc = acceptor_join(self, address ? clients_socket(self->port.clients) : NULL);
     return rc ? rc : entrance_join(self, &self->port);
 }
 
@@ -279,9 +279,9 @@ static int local_listen(front_t *self, char *detail, size_t detail_size) {
 
 /* ZeroMQ ends the process when it finds no descriptor for an ipc connection. Under another name the
  * socket gets none, and keeps those that it has. */
-static void local_follow_door(front_t *self) {
+static void local_follow_acceptor(front_t *self) {
     char hidden[sizeof self->local_path + 8];
-    bool shut = self->door.shut && !door_descriptors_left(FRONT_LOCAL_DESCRIPTORS);
+    bool shut = self->acceptor.shut && !acceptor_descriptors_left(FRONT_LOCAL_DESCRIPTORS);
     if (self->local_shut == shut)
         return;
     self->local_shut = shut;
@@ -290,10 +290,10 @@ static void local_follow_door(front_t *self) {
 }
 
 void front_turn(front_t *self, uint64_t now_ms) {
-    bool looks = now_ms >= self->door.next_ms;
-    door_turn(&self->door, now_ms);
+    bool looks = now_ms >= self->acceptor.next_ms;
+    acceptor_turn(&self->acceptor, now_ms);
     if (looks && self->local.clients)
-        local_follow_door(self);
+        local_follow_acceptor(self);
     crowd_turn(self, now_ms);
     uploads_turn(self, now_ms);
     if (!self->local.clients)
@@ -308,16 +308,16 @@ void front_turn(front_t *self, uint64_t now_ms) {
 
 /* ---- life ---- */
 
-int front_new(front_t **out, const life_options_t *options, const guard_t *guard, loop_t *loop,
-              const char *inproc, char *detail, size_t detail_size) {
+int front_new(front_t **out, const life_options_t *options, const security_t *security,
+              loop_t *loop, const char *inproc, char *detail, size_t detail_size) {
     front_t *self = calloc(1, sizeof *self);
     *out = self;
     if (!self)
         return DRAX_ENOMEM;
     self->options = options;
-    self->guard = guard;
+    self->security = security;
     self->loop = loop;
-    door_open(&self->door, NULL, options->log);
+    acceptor_open(&self->acceptor, NULL, options->log);
     snprintf(self->local_path, sizeof self->local_path, "%s/" LOCAL_SOCKET, options->home);
     (void) unlink(self->local_path); /* clients would take it for that of a node with a key */
     pressure_open(&self->pressure, options->memory_bytes);
@@ -326,7 +326,7 @@ int front_new(front_t **out, const life_options_t *options, const guard_t *guard
         rc = loop_each_turn(loop, front_idle, front_deadline, self);
     if (rc == 0)
         rc = front_listen(self, detail, detail_size);
-    if (rc == 0 && guard->keys.node.count)
+    if (rc == 0 && security->keys.node.count)
         rc = local_listen(self, detail, detail_size);
     if (rc == 0 && inproc)
         rc = clients_bind_inproc(self->local.clients ? self->local.clients : self->port.clients,
@@ -350,7 +350,7 @@ void front_destroy(front_t **self_p) {
     if (!self)
         return;
     (void) unlink(self->local_path);
-    door_leave(self);
+    acceptor_leave(self);
     entrance_close(self, &self->port);
     entrance_close(self, &self->local);
     pressure_close(&self->pressure);

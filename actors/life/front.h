@@ -8,14 +8,14 @@
 #define DRAX_ACTORS_FRONT_H
 
 #include "actors/gateway/gateway_actor.h"
-#include "actors/life/guard.h"
 #include "actors/life/life.h"
+#include "actors/life/security.h"
 
 typedef struct front front_t;
 
 /* All is borrowed. `inproc`: an endpoint for the host program, or NULL. Errors as of life_new. */
-int front_new(front_t **out, const life_options_t *options, const guard_t *guard, loop_t *loop,
-              const char *inproc, char *detail, size_t detail_size);
+int front_new(front_t **out, const life_options_t *options, const security_t *security,
+              loop_t *loop, const char *inproc, char *detail, size_t detail_size);
 void front_destroy(front_t **self);
 /* Who gets the requests; before the loop runs. */
 void front_attach(front_t *self, gateway_actor_t *gateway);

@@ -8,7 +8,7 @@
 #include "actors/life/reunion.h"
 #include "broker/address.h"
 #include "broker/error.h"
-#include "broker/keys/knock.h"
+#include "broker/keys/handshake.h"
 #include "broker/link/monitor.h"
 #include "broker/lookup.h"
 
@@ -31,9 +31,9 @@ typedef struct line {
     void *monitor;
     uint64_t opened_ms;
     char endpoint[ENDPOINT_BYTES];
-    knock_t knock;
+    handshake_t handshake;
     uint64_t refused_ms;
-    knock_verdict_t told; /* in the log */
+    handshake_verdict_t told; /* in the log */
     bool asked;
     uint64_t deadline_ms; /* for the answer, or until the next request */
 } line_t;
@@ -43,7 +43,7 @@ struct join {
     loop_t *loop;
     raft_actor_t *raft;
     settings_t settings; /* the node's; its peers may be told later */
-    guard_t *guard;
+    security_t *security;
     const log_t *log;
     newcomer_t *newcomer; /* NULL: the node has a cluster */
     reunion_t reunion;    /* … and this asks */
@@ -52,7 +52,7 @@ struct join {
 
 static void line_close(line_t *self) {
     lookup_destroy(&self->lookup);
-    knock_end(&self->knock);
+    handshake_end(&self->handshake);
     if (self->monitor)
         loop_remove(self->join->loop, self->monitor, -1);
     monitor_destroy(&self->monitor, self->socket);
@@ -89,16 +89,16 @@ static int answer_read(void *hint, uint64_t now_ms) {
 
 static int handshake_read(void *hint, uint64_t now_ms) {
     line_t *self = hint;
-    ticket_t ticket = guard_join_ticket(self->join->guard);
+    ticket_t ticket = security_join_ticket(self->join->security);
     int value, event;
     while ((event = monitor_next(self->monitor, &value)) == ZMQ_EVENT_HANDSHAKE_SUCCEEDED)
-        knock_admitted(&self->knock, &ticket);
+        handshake_admitted(&self->handshake, &ticket);
     if (event < 0)
         return 0;
     line_close(self);
     self->join->reunion.peers[self->peer].own = false;
     self->join->reunion.peers[self->peer].asked_ms = 0;
-    knock_refused(&self->knock, self->endpoint);
+    handshake_refused(&self->handshake, self->endpoint);
     self->refused_ms = self->deadline_ms = now_ms;
     return 0;
 }
@@ -126,7 +126,7 @@ static int line_endpoint(line_t *self, char out[ENDPOINT_BYTES], uint64_t now_ms
 
 static int line_open(line_t *self, uint64_t now_ms) {
     char *endpoint = self->endpoint;
-    ticket_t ticket = guard_join_ticket(self->join->guard);
+    ticket_t ticket = security_join_ticket(self->join->security);
     int rc = line_endpoint(self, endpoint, now_ms);
     if (rc)
         return rc;
@@ -140,8 +140,8 @@ static int line_open(line_t *self, uint64_t now_ms) {
     zmq_setsockopt(self->socket, ZMQ_IPV6, &ipv6, sizeof ipv6);
     zmq_setsockopt(self->socket, ZMQ_MAXMSGSIZE, &max, sizeof max);
     self->monitor = monitor_new(self->join->context, self->socket,
-                                ZMQ_EVENT_HANDSHAKE_SUCCEEDED | KNOCK_FAILURES);
-    if (self->monitor && knock_prepare(&self->knock, &ticket, self->socket) == 0 &&
+                                ZMQ_EVENT_HANDSHAKE_SUCCEEDED | HANDSHAKE_FAILURES);
+    if (self->monitor && handshake_prepare(&self->handshake, &ticket, self->socket) == 0 &&
         zmq_connect(self->socket, endpoint) == 0 &&
         loop_add(self->join->loop, self->monitor, -1, handshake_read, self) == 0 &&
         loop_add(self->join->loop, self->socket, -1, answer_read, self) == 0)
@@ -181,26 +181,26 @@ static void line_ask(line_t *self, uint64_t now_ms) {
 /* After a handshake that failed. True: it is worth another at once. */
 static bool line_learn(line_t *self, uint64_t now_ms) {
     join_t *join = self->join;
-    ticket_t ticket = guard_join_ticket(join->guard);
-    int rc = knock_learn(&self->knock, &ticket);
-    self->deadline_ms = now_ms + KNOCK_LOOK_MS;
-    if (rc == 0 || (rc == DRAX_EAGAIN && now_ms < self->refused_ms + KNOCK_PATIENCE_MS))
+    ticket_t ticket = security_join_ticket(join->security);
+    int rc = handshake_learn(&self->handshake, &ticket);
+    self->deadline_ms = now_ms + HANDSHAKE_LOOK_MS;
+    if (rc == 0 || (rc == DRAX_EAGAIN && now_ms < self->refused_ms + HANDSHAKE_PATIENCE_MS))
         return rc == 0;
-    knock_end(&self->knock);
+    handshake_end(&self->handshake);
     self->deadline_ms = now_ms + JOIN_REFUSED_MS;
-    if (join->newcomer && self->knock.verdict && self->knock.verdict != self->told) {
-        self->told = self->knock.verdict;
+    if (join->newcomer && self->handshake.verdict && self->handshake.verdict != self->told) {
+        self->told = self->handshake.verdict;
         log_warning(join->log, "not joining: %s %s", join->settings.peers[self->peer],
-                    knock_advice(self->told));
+                    handshake_advice(self->told));
     }
-    if (!self->knock.verdict) /* else it may well have a cluster */
+    if (!self->handshake.verdict) /* else it may well have a cluster */
         line_miss(self);
     return false;
 }
 
 static void line_turn(line_t *self, uint64_t now_ms) {
     join_t *join = self->join;
-    if (now_ms < self->deadline_ms || (self->knock.greeting.open && !line_learn(self, now_ms)))
+    if (now_ms < self->deadline_ms || (self->handshake.greeting.open && !line_learn(self, now_ms)))
         return;
     bool missed = self->asked;
     bool wanted = join->newcomer || reunion_wants(&join->reunion, self->peer, now_ms);
@@ -245,8 +245,8 @@ static void members_take(join_t *self) {
 static int keys_follow(join_t *self) {
     members_take(self);
     for (size_t i = 0; i < self->settings.peer_count; i++)
-        if (self->lines[i].knock.proved && self->reunion.peers[i].own)
-            return guard_switch(self->guard, true);
+        if (self->lines[i].handshake.proved && self->reunion.peers[i].own)
+            return security_switch(self->security, true);
     return 0;
 }
 
@@ -254,8 +254,9 @@ static int join_turn(void *hint, uint64_t now_ms) {
     join_t *self = hint;
     uint64_t id;
     bool joins = raft_actor_wants_join(self->raft, &id);
-    if (joins && guard_off(self->guard))
-        return guard_switch(self->guard, true); /* its home is a new one, so it is never plain */
+    if (joins && security_off(self->security))
+        return security_switch(self->security,
+                               true); /* its home is a new one, so it is never plain */
     if (self->newcomer && !joins)
         newcomer_end(self);
     if (joins && !self->newcomer) {
@@ -265,7 +266,7 @@ static int join_turn(void *hint, uint64_t now_ms) {
     }
     for (size_t i = 0; i < self->settings.peer_count; i++)
         line_turn(&self->lines[i], now_ms);
-    return guard_off(self->guard) ? keys_follow(self) : 0;
+    return security_off(self->security) ? keys_follow(self) : 0;
 }
 
 static uint64_t join_deadline(const void *hint, uint64_t now_ms) {
@@ -277,7 +278,7 @@ static uint64_t join_deadline(const void *hint, uint64_t now_ms) {
     return at_ms;
 }
 
-int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, guard_t *guard,
+int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, security_t *security,
              const log_t *log) {
     join_t *self = calloc(1, sizeof *self);
     *out = self;
@@ -286,8 +287,8 @@ int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, guar
     self->context = context;
     self->loop = loop;
     self->raft = raft;
-    self->settings = *guard->settings;
-    self->guard = guard;
+    self->settings = *security->settings;
+    self->security = security;
     self->log = log;
     self->reunion = (reunion_t){.raft = raft, .settings = &self->settings, .log = log};
     for (size_t i = 0; i < SETTINGS_PEERS_MAX; i++)

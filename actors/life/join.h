@@ -12,14 +12,14 @@
 #ifndef DRAX_ACTORS_JOIN_H
 #define DRAX_ACTORS_JOIN_H
 
-#include "actors/life/guard.h"
 #include "actors/life/loop.h"
+#include "actors/life/security.h"
 #include "actors/raft/raft_actor.h"
 
 typedef struct join join_t;
 
 /* `guard`, with its settings, and `log` are borrowed. DRAX_ENOMEM. */
-int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, guard_t *guard,
+int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, security_t *security,
              const log_t *log);
 void join_destroy(join_t **self);
 

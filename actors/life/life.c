@@ -9,7 +9,7 @@
 #include <zmq.h>
 
 #include "actors/gateway/gateway_actor.h"
-#include "actors/life/door.h"
+#include "actors/life/acceptor.h"
 #include "actors/life/clients.h"
 #include "actors/life/front.h"
 #include "actors/life/join.h"
@@ -34,8 +34,8 @@ struct life {
     gateway_actor_t *gateway;
     front_t *front;     /* gateway */
     join_t *join;       /* raft */
-    door_t door;        /* to peers */
-    guard_t guard;
+    acceptor_t acceptor;        /* to peers */
+    security_t security;
     unsigned node_changes, server_changes; /* of the guard, that were followed */
     mail_t *mail;
     loop_t *loop;
@@ -58,9 +58,9 @@ static int worker_read(void *hint, uint64_t now_ms) {
 /* ---- keys ---- */
 
 static int peers_listen(life_t *self, char *detail, size_t detail_size) {
-    door_close(&self->door);
+    acceptor_close(&self->acceptor);
     int rc = mail_keys_change(self->mail, self->loop, detail, detail_size);
-    door_open(&self->door, mail_peers_socket(self->mail), self->options.log);
+    acceptor_open(&self->acceptor, mail_peers_socket(self->mail), self->options.log);
     return rc;
 }
 
@@ -80,27 +80,27 @@ static int listen_anew(life_t *self, int (*listen)(life_t *, char *, size_t)) {
 }
 
 static int raft_keys_turn(life_t *self) {
-    guard_t *guard = &self->guard;
-    int rc = raft_actor_keyed(self->raft) ? guard_switch(guard, false) : 0;
-    if (guard->keys.node.count)
-        raft_actor_keys_set(self->raft, &guard->keys.node.items[0].public_key, guard->on);
+    security_t *security = &self->security;
+    int rc = raft_actor_keyed(self->raft) ? security_switch(security, false) : 0;
+    if (security->keys.node.count)
+        raft_actor_keys_set(self->raft, &security->keys.node.items[0].public_key, security->on);
     return rc;
 }
 
 static int keys_turn(life_t *self, uint64_t now_ms) {
     int rc = self->raft ? raft_keys_turn(self) : 0;
-    guard_turn(&self->guard, now_ms);
-    if (rc == 0 && self->node_changes != self->guard.node_changes)
+    security_turn(&self->security, now_ms);
+    if (rc == 0 && self->node_changes != self->security.node_changes)
         rc = listen_anew(self, peers_listen);
-    if (rc == 0 && self->front && self->server_changes != self->guard.server_changes)
+    if (rc == 0 && self->front && self->server_changes != self->security.server_changes)
         rc = listen_anew(self, clients_listen);
-    self->node_changes = self->guard.node_changes;
-    self->server_changes = self->guard.server_changes;
+    self->node_changes = self->security.node_changes;
+    self->server_changes = self->security.server_changes;
     return rc;
 }
 
 void life_keys_reload(life_t *self) {
-    guard_reload(&self->guard);
+    security_reload(&self->security);
 }
 
 /* ---- turns ---- */
@@ -121,7 +121,7 @@ static void figures_turn(life_t *self, uint64_t now_ms) {
 
 static int life_turn(void *hint, uint64_t now_ms) {
     life_t *self = hint;
-    door_turn(&self->door, now_ms);
+    acceptor_turn(&self->acceptor, now_ms);
     int rc = keys_turn(self, now_ms);
     if (rc == 0)
         rc = self->ops->turn(self->actor, now_ms);
@@ -146,7 +146,7 @@ static int life_turn(void *hint, uint64_t now_ms) {
 static uint64_t life_deadline(const void *hint, uint64_t now_ms) {
     const life_t *self = hint;
     uint64_t at_ms = self->ops->deadline(self->actor, now_ms);
-    return at_ms < guard_deadline(&self->guard) ? at_ms : guard_deadline(&self->guard);
+    return at_ms < security_deadline(&self->security) ? at_ms : security_deadline(&self->security);
 }
 
 /* ---- making the actor ---- */
@@ -247,7 +247,7 @@ static int raft_make(life_t *self) {
     if (rc == 0)
         rc = raft_keys_turn(self);
     if (rc == 0)
-        rc = join_new(&self->join, self->options.context, self->loop, self->raft, &self->guard,
+        rc = join_new(&self->join, self->options.context, self->loop, self->raft, &self->security,
                       self->options.log);
     return rc;
 }
@@ -257,7 +257,7 @@ static int clients_open(life_t *self, char *detail, size_t detail_size) {
     char endpoint[ENDPOINT_BYTES];
     if (options->inproc)
         life_clients_endpoint(endpoint, sizeof endpoint, options->inproc);
-    return front_new(&self->front, options, &self->guard, self->loop,
+    return front_new(&self->front, options, &self->security, self->loop,
                      options->inproc ? endpoint : NULL, detail, detail_size);
 }
 
@@ -332,9 +332,9 @@ static int life_open(life_t *self, char *detail, size_t detail_size) {
                               .raft_bind = listens ? own->settings->raft_addr : NULL,
                               .boot = self->boot,
                               .log = own->log,
-                              .guard = &self->guard,
+                              .security = &self->security,
                               .ops = self->ops};
-    int rc = guard_open(&self->guard, own->settings, own->log, detail, detail_size);
+    int rc = security_open(&self->security, own->settings, own->log, detail, detail_size);
     if (rc == 0)
         rc = loop_new(&self->loop);
     if (rc == 0)
@@ -345,7 +345,7 @@ static int life_open(life_t *self, char *detail, size_t detail_size) {
         return rc;
     mail_attach(self->mail, self->actor);
     if (listens)
-        door_open(&self->door, mail_peers_socket(self->mail), own->log);
+        acceptor_open(&self->acceptor, mail_peers_socket(self->mail), own->log);
     rc = mail_join(self->mail, self->loop);
     return rc ? rc : loop_each_turn(self->loop, life_turn, life_deadline, self);
 }
@@ -358,7 +358,7 @@ int life_new(life_t **out, const life_options_t *options, char *detail, size_t d
         return DRAX_ENOMEM;
     self->options = *options;
     self->ops = ops_of(options->actor);
-    door_open(&self->door, NULL, options->log);
+    acceptor_open(&self->acceptor, NULL, options->log);
     self->boot = boot_id();
     int rc = life_open(self, detail, detail_size);
     if (rc)
@@ -372,7 +372,7 @@ void life_destroy(life_t **self_p) {
     *self_p = NULL;
     if (!self)
         return;
-    door_close(&self->door);
+    acceptor_close(&self->acceptor);
     join_destroy(&self->join);
     storage_actor_destroy(&self->storage);
     raft_actor_destroy(&self->raft);

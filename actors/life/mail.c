@@ -312,13 +312,13 @@ static int neighbours_open(mail_t *self) {
 }
 
 static int peer_inbox_open(mail_t *self, char *detail, size_t detail_size) {
-    const guard_t *guard = self->options.guard;
+    const security_t *security = self->options.security;
     char endpoint[ENDPOINT_BYTES];
     if (!self->options.raft_bind)
         return 0;
     endpoint_tcp_bind(endpoint, self->options.raft_bind);
     return link_inbox_new_keyed(&self->peer_inbox, self->options.context, LINK_PEER, endpoint,
-                                guard && guard->on ? &guard->keys.node : NULL, detail, detail_size);
+                                security && security->on ? &security->keys.node : NULL, detail, detail_size);
 }
 
 int mail_keys_change(mail_t *self, loop_t *loop, char *detail, size_t detail_size) {
@@ -329,7 +329,7 @@ int mail_keys_change(mail_t *self, loop_t *loop, char *detail, size_t detail_siz
     if (rc == 0 && self->peer_inbox)
         rc = loop_add(loop, link_inbox_socket(self->peer_inbox), -1, peer_inbox_read, self);
     if (rc == 0)
-        peers_ticket_set(self->peers, guard_peer_ticket(self->options.guard));
+        peers_ticket_set(self->peers, security_peer_ticket(self->options.security));
     return rc;
 }
 
@@ -362,8 +362,8 @@ int mail_new(mail_t **out, const mail_options_t *options, char *detail, size_t d
         mail_destroy(&self);
         return rc;
     }
-    if (options->guard)
-        peers_ticket_set(self->peers, guard_peer_ticket(options->guard));
+    if (options->security)
+        peers_ticket_set(self->peers, security_peer_ticket(options->security));
     *out = self;
     return 0;
 }

@@ -17,7 +17,7 @@
 #define DRAX_ACTORS_MAIL_H
 
 #include "actors/actor.h"
-#include "actors/life/guard.h"
+#include "actors/life/security.h"
 #include "actors/life/loop.h"
 #include "broker/link/queue.h"
 #include "broker/log.h"
@@ -33,7 +33,7 @@ typedef struct mail_options {
     const char *raft_bind; /* HOST:PORT to bind for peers; NULL for all but raft */
     uint64_t boot;         /* not 0 */
     const log_t *log;
-    const guard_t *guard; /* NULL: no keys */
+    const security_t *security; /* NULL: no keys */
     const actor_ops_t *ops;
     void *self; /* the actor; may be set later through mail_attach */
 } mail_options_t;

@@ -30,8 +30,8 @@ struct newcomer {
     const log_t *log;
     char list[LIMIT_PEERS_BYTES];
     uint32_t msgid;
-    bool stuck;  /* the cluster cannot let anybody in */
-    size_t door; /* the peer that is asked next to let this node in */
+    bool stuck;      /* the cluster cannot let anybody in */
+    size_t acceptor; /* the peer that is asked next to let this node in */
     char said[2 * LIMIT_PEERS_BYTES];
     peer_t peers[SETTINGS_PEERS_MAX];
 };
@@ -289,9 +289,9 @@ static bool adds_next(newcomer_t *self, size_t peer) {
     for (size_t i = 0; i < self->settings->peer_count; i++)
         if (self->peers[i].adds && i != peer)
             return false;
-    while (self->peers[self->door].state != PEER_MEMBER)
-        self->door = self->door + 1 < self->settings->peer_count ? self->door + 1 : 0;
-    return self->door == peer;
+    while (self->peers[self->acceptor].state != PEER_MEMBER)
+        self->acceptor = self->acceptor + 1 < self->settings->peer_count ? self->acceptor + 1 : 0;
+    return self->acceptor == peer;
 }
 
 bool newcomer_ask(newcomer_t *self, size_t peer, buffer_t *request) {
@@ -302,7 +302,7 @@ bool newcomer_ask(newcomer_t *self, size_t peer, buffer_t *request) {
     asked->adds = raft_actor_wants_join(self->raft, &id) && adds_next(self, peer);
     if (asked->adds) {
         log_debug(self->log, "asking to join the cluster peer=%s", name_of(self, peer));
-        self->door = (peer + 1) % settings->peer_count;
+        self->acceptor = (peer + 1) % settings->peer_count;
         rpc_member_add(request, asked->msgid, id, settings->advertise, settings->raft_advertise);
     } else {
         rpc_status(request, asked->msgid);

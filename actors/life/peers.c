@@ -19,7 +19,7 @@
 /* After such an answer, how long new connections must be in use without another one. */
 #define PEERS_TRIAL_MS 1000u
 
-typedef enum { WAY_SMALL, WAY_LARGE, WAYS } way_t;
+typedef enum { CHANNEL_SMALL, CHANNEL_LARGE, CHANNELS } channel_t;
 
 /* Who is at the other end of a peer's connections. */
 typedef enum {
@@ -33,20 +33,20 @@ typedef struct peer {
     peers_t *peers;
     uint64_t id;
     char raft_addr[LIMIT_ADDR_BYTES];
-    char endpoint[ENDPOINT_BYTES]; /* "": its number is not known yet, and it has no outlets */
-    lookup_t *lookup;              /* NULL: none is under way */
-    uint64_t lookup_ms;            /* when the next one may begin */
-    size_t turn;                   /* which of several numbers is tried */
-    link_outlet_t *outlets[WAYS];  /* NULL: this actor sends nothing large */
-    bool stands[WAYS];
+    char endpoint[ENDPOINT_BYTES];    /* "": its number is not known yet, and it has no outlets */
+    lookup_t *lookup;                 /* NULL: none is under way */
+    uint64_t lookup_ms;               /* when the next one may begin */
+    size_t turn;                      /* which of several numbers is tried */
+    link_outlet_t *outlets[CHANNELS]; /* NULL: this actor sends nothing large */
+    bool stands[CHANNELS];
     bool up; /* as told last */
     bool wanted;
     end_t end;
     uint64_t trusted_ms; /* when the trial is over */
-    knock_t knock;
-    uint64_t refused_ms; /* not 0: then a handshake failed, and it has no outlets */
-    uint64_t knock_ms;   /* when to go on after that */
-    unsigned refusals;   /* in a row, for want of the right keys */
+    handshake_t handshake;
+    uint64_t refused_ms;   /* not 0: then a handshake failed, and it has no outlets */
+    uint64_t handshake_ms; /* when to go on after that */
+    unsigned refusals;     /* in a row, for want of the right keys */
 } peer_t;
 
 struct peers {
@@ -62,57 +62,60 @@ static int news_read(void *hint, uint64_t now_ms);
 
 /* ---- connections ---- */
 
-static bool way_open(peer_t *self, way_t way) {
+static bool channel_open(peer_t *self, channel_t channel) {
     peers_t *peers = self->peers;
-    link_scope_t scope = way == WAY_LARGE ? LINK_PEER_LARGE : LINK_PEER;
-    self->stands[way] = false;
-    if (link_outlet_new_knocking(&self->outlets[way], peers->options.context, scope, self->endpoint,
-                                 &self->knock, &peers->ticket) != 0)
+    link_scope_t scope = channel == CHANNEL_LARGE ? LINK_PEER_LARGE : LINK_PEER;
+    self->stands[channel] = false;
+    if (link_outlet_new_with_handshake(&self->outlets[channel], peers->options.context, scope,
+                                       self->endpoint, &self->handshake, &peers->ticket) != 0)
         return false;
     if (peers->loop)
-        (void) loop_add(peers->loop, link_outlet_monitor(self->outlets[way]), -1, news_read, self);
+        (void) loop_add(peers->loop, link_outlet_monitor(self->outlets[channel]), -1, news_read,
+                        self);
     return true;
 }
 
-static void way_close(peer_t *self, way_t way) {
-    if (self->outlets[way] && self->peers->loop)
-        loop_remove(self->peers->loop, link_outlet_monitor(self->outlets[way]), -1);
-    link_outlet_destroy(&self->outlets[way]);
+static void channel_close(peer_t *self, channel_t channel) {
+    if (self->outlets[channel] && self->peers->loop)
+        loop_remove(self->peers->loop, link_outlet_monitor(self->outlets[channel]), -1);
+    link_outlet_destroy(&self->outlets[channel]);
 }
 
-static bool ways_open(peer_t *self) {
+static bool channels_open(peer_t *self) {
     self->refused_ms = 0;
-    knock_end(&self->knock);
-    return way_open(self, WAY_SMALL) && (!self->peers->options.large || way_open(self, WAY_LARGE));
+    handshake_end(&self->handshake);
+    return channel_open(self, CHANNEL_SMALL) &&
+           (!self->peers->options.large || channel_open(self, CHANNEL_LARGE));
 }
 
-static void ways_close(peer_t *self) {
-    for (way_t way = WAY_SMALL; way < WAYS; way++)
-        way_close(self, way);
+static void channels_close(peer_t *self) {
+    for (channel_t channel = CHANNEL_SMALL; channel < CHANNELS; channel++)
+        channel_close(self, channel);
 }
 
-static bool ways_stand(const peer_t *self) {
-    return self->stands[WAY_SMALL] && (self->stands[WAY_LARGE] || !self->peers->options.large);
+static bool channels_stand(const peer_t *self) {
+    return self->stands[CHANNEL_SMALL] &&
+           (self->stands[CHANNEL_LARGE] || !self->peers->options.large);
 }
 
 /* As far as is known, the address in use is the right one. */
 static bool peer_reached(const peer_t *self) {
-    return ways_stand(self) && self->end != END_WRONG;
+    return channels_stand(self) && self->end != END_WRONG;
 }
 
-static void ways_renew(peer_t *self, uint64_t now_ms) {
-    ways_close(self);
+static void channels_renew(peer_t *self, uint64_t now_ms) {
+    channels_close(self);
     if (self->end != END_TRUSTED)
         self->end = END_RENEWED;
-    if (ways_open(self))
+    if (channels_open(self))
         return;
-    ways_close(self);
-    self->refused_ms = self->knock_ms = now_ms; /* so that a later turn tries again */
+    channels_close(self);
+    self->refused_ms = self->handshake_ms = now_ms; /* so that a later turn tries again */
 }
 
 static void peer_tell(peer_t *self, uint64_t now_ms) {
     const peers_options_t *options = &self->peers->options;
-    bool up = ways_stand(self) && self->end == END_TRUSTED;
+    bool up = channels_stand(self) && self->end == END_TRUSTED;
     if (up == self->up)
         return;
     self->up = up;
@@ -137,14 +140,14 @@ static void wrong_node_answered(peer_t *self, uint64_t node, uint64_t now_ms) {
 }
 
 static void end_check(peer_t *self, uint64_t now_ms) {
-    for (way_t way = WAY_SMALL; way < WAYS; way++) {
-        uint64_t node = self->outlets[way] ? link_outlet_identified(self->outlets[way]) : 0;
+    for (channel_t channel = CHANNEL_SMALL; channel < CHANNELS; channel++) {
+        uint64_t node = self->outlets[channel] ? link_outlet_identified(self->outlets[channel]) : 0;
         if (node && self->end != END_WRONG)
             wrong_node_answered(self, node, now_ms);
     }
     if (self->end == END_WRONG && now_ms >= self->lookup_ms && address_numeric(self->raft_addr))
-        ways_renew(self, now_ms); /* a proxy or a NAT rule may lead elsewhere by now */
-    if (self->end != END_ON_TRIAL || now_ms < self->trusted_ms || !ways_stand(self))
+        channels_renew(self, now_ms); /* a proxy or a NAT rule may lead elsewhere by now */
+    if (self->end != END_ON_TRIAL || now_ms < self->trusted_ms || !channels_stand(self))
         return;
     if (self->peers->options.large)
         log_info(self->peers->options.log, "the address %s no longer reaches a wrong node",
@@ -155,17 +158,17 @@ static void end_check(peer_t *self, uint64_t now_ms) {
 
 /* ---- handshakes that fail ---- */
 
-static void knock_again(peer_t *self, uint64_t now_ms) {
+static void handshake_again(peer_t *self, uint64_t now_ms) {
     const peers_options_t *options = &self->peers->options;
-    bool asks = self->knock.greeting.open && now_ms < self->refused_ms + KNOCK_PATIENCE_MS;
-    int rc = asks ? knock_learn(&self->knock, &self->peers->ticket) : 0;
-    self->knock_ms = now_ms + (rc == DRAX_EAGAIN ? KNOCK_LOOK_MS : PEERS_REFUSED_MS);
-    if (rc == DRAX_ENOTFOUND && self->knock.verdict && ++self->refusals == PEERS_REFUSALS &&
+    bool asks = self->handshake.greeting.open && now_ms < self->refused_ms + HANDSHAKE_PATIENCE_MS;
+    int rc = asks ? handshake_learn(&self->handshake, &self->peers->ticket) : 0;
+    self->handshake_ms = now_ms + (rc == DRAX_EAGAIN ? HANDSHAKE_LOOK_MS : PEERS_REFUSED_MS);
+    if (rc == DRAX_ENOTFOUND && self->handshake.verdict && ++self->refusals == PEERS_REFUSALS &&
         options->large)
         log_warning(options->log, "the peer at %s %s", self->raft_addr,
-                    knock_advice(self->knock.verdict));
-    if (rc == 0 && !ways_open(self)) {
-        ways_close(self);
+                    handshake_advice(self->handshake.verdict));
+    if (rc == 0 && !channels_open(self)) {
+        channels_close(self);
         self->refused_ms = now_ms;
     }
 }
@@ -193,7 +196,7 @@ static int lookup_read(void *hint, uint64_t now_ms) {
     if (strcmp(endpoint, self->endpoint) == 0 && self->end != END_WRONG)
         return 0;
     memcpy(self->endpoint, endpoint, sizeof endpoint);
-    ways_renew(self, now_ms);
+    channels_renew(self, now_ms);
     return 0;
 }
 
@@ -216,8 +219,8 @@ static int peers_turn(void *hint, uint64_t now_ms) {
         peer_t *peer = self->items[i];
         if (checks)
             end_check(peer, now_ms);
-        if (peer->refused_ms && now_ms >= peer->knock_ms)
-            knock_again(peer, now_ms);
+        if (peer->refused_ms && now_ms >= peer->handshake_ms)
+            handshake_again(peer, now_ms);
         if (!lookup_wanted(peer) || now_ms < peer->lookup_ms)
             continue;
         peer->lookup_ms = now_ms + PEERS_LOOKUP_MS;
@@ -234,8 +237,8 @@ static uint64_t peers_deadline(const void *hint, uint64_t now_ms) {
         const peer_t *peer = self->items[i];
         if (lookup_wanted(peer) && peer->lookup_ms < at_ms)
             at_ms = peer->lookup_ms;
-        if (peer->refused_ms && peer->knock_ms < at_ms)
-            at_ms = peer->knock_ms;
+        if (peer->refused_ms && peer->handshake_ms < at_ms)
+            at_ms = peer->handshake_ms;
     }
     return at_ms;
 }
@@ -244,8 +247,8 @@ static uint64_t peers_deadline(const void *hint, uint64_t now_ms) {
 
 static void peer_free(peer_t *self) {
     lookup_close(self);
-    ways_close(self);
-    knock_end(&self->knock);
+    channels_close(self);
+    handshake_end(&self->handshake);
     free(self);
 }
 
@@ -262,7 +265,7 @@ static void peer_open(peers_t *self, const member_t *member) {
     bool numeric = address_numeric(peer->raft_addr);
     if (numeric)
         endpoint_tcp(peer->endpoint, peer->raft_addr);
-    if (numeric && !ways_open(peer)) {
+    if (numeric && !channels_open(peer)) {
         log_error(self->options.log, "cannot connect to peer id=%llu addr=%s",
                   (unsigned long long) member->id, member->raft_addr);
         peer_free(peer);
@@ -276,15 +279,16 @@ static void peer_open(peers_t *self, const member_t *member) {
 /* Silence is noticed on the way for small messages alone. The other one begins anew with it: after
  * a partition TCP would try it again only after as long as that took. */
 static void large_renew(peer_t *self) {
-    way_close(self, WAY_LARGE);
-    (void) way_open(self, WAY_LARGE); /* else as if it did not stand; peers_set tries again */
+    channel_close(self, CHANNEL_LARGE);
+    (void) channel_open(self,
+                        CHANNEL_LARGE); /* else as if it did not stand; peers_set tries again */
 }
 
 /* Its ways are opened again from the next turn on. */
 static void peer_cut(peer_t *self, uint64_t now_ms) {
-    ways_close(self);
-    self->stands[WAY_SMALL] = self->stands[WAY_LARGE] = false;
-    self->refused_ms = self->knock_ms = now_ms;
+    channels_close(self);
+    self->stands[CHANNEL_SMALL] = self->stands[CHANNEL_LARGE] = false;
+    self->refused_ms = self->handshake_ms = now_ms;
     peer_tell(self, now_ms);
 }
 
@@ -298,19 +302,19 @@ void peers_ticket_set(peers_t *self, ticket_t ticket) {
 static int news_read(void *hint, uint64_t now_ms) {
     peer_t *peer = hint;
     link_event_t event;
-    for (way_t way = WAY_SMALL; way < WAYS; way++)
-        while (peer->outlets[way] && link_outlet_event(peer->outlets[way], &event) == 0) {
+    for (channel_t channel = CHANNEL_SMALL; channel < CHANNELS; channel++)
+        while (peer->outlets[channel] && link_outlet_event(peer->outlets[channel], &event) == 0) {
             if (event == LINK_REFUSED) {
-                knock_refused(&peer->knock, peer->endpoint);
+                handshake_refused(&peer->handshake, peer->endpoint);
                 peer_cut(peer, now_ms);
                 return 0;
             }
             if (event == LINK_UP) {
-                knock_admitted(&peer->knock, &peer->peers->ticket);
+                handshake_admitted(&peer->handshake, &peer->peers->ticket);
                 peer->refusals = 0;
             }
-            peer->stands[way] = event == LINK_UP;
-            if (way == WAY_SMALL && event == LINK_DOWN && peer->peers->options.large)
+            peer->stands[channel] = event == LINK_UP;
+            if (channel == CHANNEL_SMALL && event == LINK_DOWN && peer->peers->options.large)
                 large_renew(peer);
             peer_tell(peer, now_ms);
         }
@@ -350,28 +354,29 @@ void peers_set(peers_t *self, uint64_t own, const config_t *config, const config
         if (!peer->wanted) {
             peer_free(peer);
             self->items[i] = self->items[--self->count];
-        } else if (self->options.large && peer->outlets[WAY_SMALL] && !peer->outlets[WAY_LARGE]) {
-            (void) way_open(peer, WAY_LARGE);
+        } else if (self->options.large && peer->outlets[CHANNEL_SMALL] &&
+                   !peer->outlets[CHANNEL_LARGE]) {
+            (void) channel_open(peer, CHANNEL_LARGE);
         }
     }
 }
 
 /* ---- sending ---- */
 
-static way_t way_of(const message_t *message) {
+static channel_t channel_of(const message_t *message) {
     switch (message->kind) {
     case MESSAGE_APPEND:
     case MESSAGE_FORWARD:
     case MESSAGE_SNAPSHOT_CHUNK:
-        return WAY_LARGE;
+        return CHANNEL_LARGE;
     default:
-        return WAY_SMALL;
+        return CHANNEL_SMALL;
     }
 }
 
 static bool peer_send(peer_t *self, const message_t *message) {
     bool large = self->peers->options.large;
-    link_outlet_t *outlet = self->outlets[large ? way_of(message) : WAY_SMALL];
+    link_outlet_t *outlet = self->outlets[large ? channel_of(message) : CHANNEL_SMALL];
     if (!outlet || link_send(outlet, message) != 0)
         return false;
     if (self->end == END_RENEWED) {
@@ -414,9 +419,9 @@ void peers_destroy(peers_t **self_p) {
 int peers_join(peers_t *self, loop_t *loop) {
     self->loop = loop;
     for (size_t i = 0; i < self->count; i++)
-        for (way_t way = WAY_SMALL; way < WAYS; way++)
-            if (self->items[i]->outlets[way])
-                (void) loop_add(loop, link_outlet_monitor(self->items[i]->outlets[way]), -1,
+        for (channel_t channel = CHANNEL_SMALL; channel < CHANNELS; channel++)
+            if (self->items[i]->outlets[channel])
+                (void) loop_add(loop, link_outlet_monitor(self->items[i]->outlets[channel]), -1,
                                 news_read, self->items[i]);
     return loop_each_turn(loop, peers_turn, peers_deadline, self);
 }

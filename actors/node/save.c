@@ -12,9 +12,9 @@
 #include "actors/storage/salvage.h"
 #include "broker/error.h"
 #include "store/fs/fs.h"
-#include "store/home/borrow.h"
 #include "store/home/claim.h"
 #include "store/home/saved.h"
+#include "store/home/shadow.h"
 
 #define LOCKS 2
 
@@ -73,7 +73,7 @@ static int chunk_take(void *hint, uint64_t number, slice_t bytes) {
 static int file_make(save_t *self, const char *name, drax_node_saved_t *out) {
     salvaged_t found = {0};
     int rc =
-        home_borrow(self->settings.home, self->home, &self->log, self->detail, self->detail_size);
+        home_shadow(self->settings.home, self->home, &self->log, self->detail, self->detail_size);
     if (rc == 0) {
         rc = storage_salvage(self->home, &self->log, chunk_take, self, &found, self->detail,
                              self->detail_size);

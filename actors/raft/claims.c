@@ -2,11 +2,11 @@
  * home, and one that was removed.
  *
  * Who is a member is in the log, and so is where. A member that was started at another place says
- * so, and is believed once nobody is heard at the old one (core/place.c). The others are told what
+ * so, and is believed once nobody is heard at the old one (core/clone.c). The others are told what
  * they are, at a connection of their own: in the post their node is raft_stranger (id).
  *
  * Owns: whose word is taken for a member's place, and whom it is refused. Must not know: how a
- * node lives on that hears this of itself (outcast.c).
+ * node lives on that hears this of itself (exclusion.c).
  *
  * Invariants
  *  1. While somebody leads, nobody else decides.
@@ -18,51 +18,51 @@
 #include "actors/raft/internal.h"
 
 /* Longer than it takes to connect again. */
-#define PLACE_LOST_MS 600u
-#define PLACE_LOST_LEADER_MS 100u
+#define ADDRESS_LOST_MS 600u
+#define ADDRESS_LOST_LEADER_MS 100u
 /* So much longer the first connection may take: a lost packet is sent again after a second, and a
  * host name has to be looked up. */
-#define PLACE_FIRST_MS 600u
+#define ADDRESS_FIRST_MS 600u
 /* Somebody is there, and is not who is looked for. */
-#define PLACE_MUTE_MS 3000u
+#define ADDRESS_MUTE_MS 3000u
 #define REFUSED_KEPT_MS 5000u
 
-static place_t *place_of(raft_actor_t *self, uint64_t id, uint64_t now_ms) {
-    place_t *oldest = &self->places[0];
-    for (size_t i = 0; i < sizeof self->places / sizeof self->places[0]; i++) {
-        place_t *place = &self->places[i];
-        if (place->id == id)
-            return place;
-        if (place->since_ms + place->answered_ms < oldest->since_ms + oldest->answered_ms)
-            oldest = place;
+static address_state_t *address_of(raft_actor_t *self, uint64_t id, uint64_t now_ms) {
+    address_state_t *oldest = &self->addresses[0];
+    for (size_t i = 0; i < sizeof self->addresses / sizeof self->addresses[0]; i++) {
+        address_state_t *at = &self->addresses[i];
+        if (at->id == id)
+            return at;
+        if (at->since_ms + at->answered_ms < oldest->since_ms + oldest->answered_ms)
+            oldest = at;
     }
-    *oldest = (place_t){.id = id, .since_ms = now_ms};
+    *oldest = (address_state_t){.id = id, .since_ms = now_ms};
     return oldest;
 }
 
-void raft_places_watch(raft_actor_t *self, uint64_t now_ms) {
+void raft_addresses_watch(raft_actor_t *self, uint64_t now_ms) {
     const config_t *config = raft_config(self->core);
     for (size_t i = 0; i < config->count; i++)
-        (void) place_of(self, config->members[i].id, now_ms + PLACE_FIRST_MS);
+        (void) address_of(self, config->members[i].id, now_ms + ADDRESS_FIRST_MS);
 }
 
-void raft_place_connected(raft_actor_t *self, uint64_t id, bool up, uint64_t now_ms) {
-    place_t *place = place_of(self, id, now_ms);
-    if (!up && !place->up)
+void raft_address_connected(raft_actor_t *self, uint64_t id, bool up, uint64_t now_ms) {
+    address_state_t *at = address_of(self, id, now_ms);
+    if (!up && !at->up)
         return; /* another attempt has reached the wrong node */
-    place->up = up;
-    place->since_ms = now_ms;
+    at->up = up;
+    at->since_ms = now_ms;
 }
 
-void raft_place_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
+void raft_address_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
     switch (message->kind) {
     case MESSAGE_PRE_VOTE_RESULT:
     case MESSAGE_VOTE_RESULT:
     case MESSAGE_APPEND:
     case MESSAGE_HEARTBEAT: {
-        place_t *place = place_of(self, message->from, now_ms);
-        place->boot = message->from_boot;
-        place->answered_ms = now_ms;
+        address_state_t *at = address_of(self, message->from, now_ms);
+        at->boot = message->from_boot;
+        at->answered_ms = now_ms;
         break;
     }
     default:
@@ -71,30 +71,30 @@ void raft_place_heard(raft_actor_t *self, const message_t *message, uint64_t now
 }
 
 /* Nobody is reached there any more, for so long. */
-static bool place_lost(const place_t *self, uint64_t now_ms, uint64_t for_ms) {
+static bool address_lost(const address_state_t *self, uint64_t now_ms, uint64_t for_ms) {
     return !self->up && now_ms >= self->since_ms + for_ms;
 }
 
-static bool place_mute(const place_t *self, uint64_t now_ms) {
-    return self->up && now_ms - self->since_ms >= PLACE_MUTE_MS &&
-           now_ms - self->answered_ms >= PLACE_MUTE_MS;
+static bool address_mute(const address_state_t *self, uint64_t now_ms) {
+    return self->up && now_ms - self->since_ms >= ADDRESS_MUTE_MS &&
+           now_ms - self->answered_ms >= ADDRESS_MUTE_MS;
 }
 
 bool raft_claim_believed(raft_actor_t *self, uint64_t id, uint64_t boot, uint64_t now_ms) {
-    const place_t *place = place_of(self, id, now_ms);
+    const address_state_t *at = address_of(self, id, now_ms);
     uint64_t leader = raft_leader(self->core);
     if (leader == self->node) {
-        raft_place_t found = raft_place(self->core, id, boot);
-        return found == RAFT_PLACE_FREE ||
-               (found == RAFT_PLACE_UNSURE && place_lost(place, now_ms, PLACE_LOST_LEADER_MS));
+        raft_clone_t found = raft_clone_check(self->core, id, boot);
+        return found == RAFT_CLONE_NO ||
+               (found == RAFT_CLONE_UNSURE && address_lost(at, now_ms, ADDRESS_LOST_LEADER_MS));
     }
-    if (leader == id && boot && boot == place->boot)
+    if (leader == id && boot && boot == at->boot)
         return true; /* it is heard, and only its own place is not known */
     if (leader && leader != id)
         return false; /* it has that entered into the log */
     /* Followers are asked nothing while somebody leads. */
-    bool asked = now_ms - self->led_ms >= PLACE_MUTE_MS;
-    return place_lost(place, now_ms, PLACE_LOST_MS) || (asked && place_mute(place, now_ms));
+    bool asked = now_ms - self->led_ms >= ADDRESS_MUTE_MS;
+    return address_lost(at, now_ms, ADDRESS_LOST_MS) || (asked && address_mute(at, now_ms));
 }
 
 /* ---- those who are refused ---- */
@@ -133,12 +133,12 @@ void raft_claim_refuse(raft_actor_t *self, uint64_t id, uint64_t boot, const cha
     (void) snprintf(refused->raft_addr, sizeof refused->raft_addr, "%s", raft_addr);
 }
 
-void raft_refused_places(const raft_actor_t *self, config_t *places) {
-    for (size_t i = 0; i < RAFT_REFUSED_MAX && places->count < LIMIT_MEMBERS; i++) {
+void raft_refused_addresses(const raft_actor_t *self, config_t *addresses) {
+    for (size_t i = 0; i < RAFT_REFUSED_MAX && addresses->count < LIMIT_MEMBERS; i++) {
         const refused_t *refused = &self->refused[i];
         if (!refused->id)
             continue;
-        member_t *member = &places->members[places->count++];
+        member_t *member = &addresses->members[addresses->count++];
         *member = (member_t){.id = raft_stranger(refused->id), .role = MEMBER_LEARNER};
         memcpy(member->raft_addr, refused->raft_addr, sizeof member->raft_addr);
     }

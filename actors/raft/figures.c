@@ -12,9 +12,9 @@ static size_t slot_find(const stats_raft_t *figures, uint64_t id) {
 }
 
 static bool connected(const raft_actor_t *self, uint64_t id) {
-    for (size_t i = 0; i < sizeof self->places / sizeof *self->places; i++)
-        if (self->places[i].id == id)
-            return self->places[i].up;
+    for (size_t i = 0; i < sizeof self->addresses / sizeof *self->addresses; i++)
+        if (self->addresses[i].id == id)
+            return self->addresses[i].up;
     return false;
 }
 
@@ -61,7 +61,7 @@ void raft_figures_renew(void *hint, uint64_t now_ms) {
     if (self->pull.from) /* it knows that it is behind, and not by how much */
         figure_set(&figures->commit_before, UINT64_MAX);
     figure_set(&figures->voters, config_voters(raft_config(self->core)));
-    figure_set(&figures->quorum_rtt_ms, raft_quorum_way_ms(self->core));
+    figure_set(&figures->quorum_rtt_ms, raft_quorum_rtt_ms(self->core));
     peers_renew(self, figures, raft_config(self->core));
 }
 
@@ -99,7 +99,7 @@ void raft_figures_heard(raft_actor_t *self, const message_t *message) {
     if (!beat || beat->term != message->term || message->heartbeat_result.round < beat->round)
         return;
     if (message->heartbeat_result.round == beat->round)
-        timing_add(&stats->raft.peers[beat - self->figures.beats].trips,
+        timing_add(&stats->raft.peers[beat - self->figures.beats].rtts,
                    stats_now_us(stats) - beat->left_us);
     beat->term = 0;
 }

@@ -54,7 +54,7 @@ static void members_heard(raft_actor_t *self, const message_t *message) {
                     own, cluster);
         callers_join(self, config, here);
     } else if (founded_by_mistake(self)) {
-        raft_core_end(self, RAFT_OUTCAST);
+        raft_core_end(self, RAFT_EXCLUDED);
         raft_actor_problem(self, RAFT_PROBLEM_SECOND,
                            "this node founded cluster %llu, but is to be a member of cluster %llu: "
                            "start it with an empty home and --peer %s, or mount the lost one",

@@ -3,7 +3,7 @@
  *   raft_actor.c  life, turns
  *   receive.c     messages of this node and of peers
  *   foreign.c     another cluster calls this node
- *   outcast.c     what a node does that is told it is no member
+ *   exclusion.c     what a node does that is told it is no member
  *   start.c       identity, and a core made from what storage holds
  *   ready.c       what the core wants done, and status
  *   admin.c       membership and leadership requests
@@ -48,7 +48,7 @@ typedef enum {
     RAFT_JOINING,
     RAFT_FORMATTING,
     RAFT_RUNNING,
-    RAFT_OUTCAST
+    RAFT_EXCLUDED
 } raft_phase_t;
 
 /* A membership or transfer request that this node, as leader, has taken on. */
@@ -87,13 +87,13 @@ typedef struct push {
 typedef enum { READS_PARKED, READS_HELD, READS_END } raft_reads_t;
 
 /* Of a peer's address: whether somebody is reached there, and when it last spoke from there. */
-#define RAFT_PLACES ((size_t) 2 * LIMIT_MEMBERS)
-typedef struct place {
+#define RAFT_ADDRESSES ((size_t) 2 * LIMIT_MEMBERS)
+typedef struct address_state {
     uint64_t id;
     bool up;
     uint64_t since_ms;
     uint64_t answered_ms, boot;
-} place_t;
+} address_state_t;
 
 /* A node that says it is a member, and is none. */
 #define RAFT_REFUSED_MAX 4u
@@ -170,7 +170,7 @@ struct raft_actor {
     config_t moved;      /* members that are elsewhere than the log says, and where */
     uint64_t members_ms; /* when others are told again */
     uint64_t led_ms;     /* when a leader was last known */
-    place_t places[RAFT_PLACES];
+    address_state_t addresses[RAFT_ADDRESSES];
     refused_t refused[RAFT_REFUSED_MAX];
     caller_t caller;
     bool vacated; /* storage was asked to give the home up */
@@ -228,10 +228,10 @@ void raft_figures_heard(raft_actor_t *self, const message_t *message);
 /* From another cluster than this node's. */
 void raft_foreign_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 
-/* outcast.c */
+/* exclusion.c */
 /* MEMBERS to raft_stranger of this node. */
-void raft_outcast_receive(raft_actor_t *self, const message_t *message);
-void raft_outcast_turn(raft_actor_t *self, uint64_t now_ms);
+void raft_exclusion_receive(raft_actor_t *self, const message_t *message);
+void raft_exclusion_turn(raft_actor_t *self, uint64_t now_ms);
 
 /* start.c */
 /* Asks storage what it holds; the core that there was goes. */
@@ -287,9 +287,9 @@ void raft_members_ask(raft_actor_t *self, const config_t *config, uint64_t leade
 
 /* claims.c */
 /* The members are looked for from now on: who is not reached may have moved. */
-void raft_places_watch(raft_actor_t *self, uint64_t now_ms);
-void raft_place_connected(raft_actor_t *self, uint64_t id, bool up, uint64_t now_ms);
-void raft_place_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms);
+void raft_addresses_watch(raft_actor_t *self, uint64_t now_ms);
+void raft_address_connected(raft_actor_t *self, uint64_t id, bool up, uint64_t now_ms);
+void raft_address_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 /* Member `id` says, as `boot` (0: not told), that it is not where the log says. */
 bool raft_claim_believed(raft_actor_t *self, uint64_t id, uint64_t boot, uint64_t now_ms);
 /* It will be told that it is no member. */
@@ -299,7 +299,7 @@ void raft_claim_refuse(raft_actor_t *self, uint64_t id, uint64_t boot, const cha
 uint64_t raft_stranger(uint64_t id);
 uint64_t raft_misdirected(const void *hint, const message_t *message); /* as in actor_ops_t */
 /* Adds those that are refused. */
-void raft_refused_places(const raft_actor_t *self, config_t *places);
+void raft_refused_addresses(const raft_actor_t *self, config_t *addresses);
 void raft_claims_turn(raft_actor_t *self, uint64_t now_ms);
 
 /* digests.c */

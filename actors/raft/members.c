@@ -112,7 +112,7 @@ void raft_members_connect(raft_actor_t *self) {
     config_t places, others;
     moved_places(self, config, &places);
     moved_places(self, extra, &others);
-    raft_refused_places(self, &places);
+    raft_refused_addresses(self, &places);
     self->post->peers(self->post->self, self->node, &places, &others);
 }
 
@@ -256,7 +256,7 @@ void raft_members_ask(raft_actor_t *self, const config_t *config, uint64_t leade
 void raft_members_turn(raft_actor_t *self, uint64_t now_ms) {
     if (now_ms >= self->connect_ms) {
         self->connect_ms = now_ms + RAFT_CONNECT_MS;
-        raft_places_watch(self, now_ms);
+        raft_addresses_watch(self, now_ms);
         raft_members_connect(self);
     }
     if (now_ms < self->members_ms)

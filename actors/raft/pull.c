@@ -57,11 +57,11 @@ void raft_pull_begin(raft_actor_t *self, uint64_t from, uint64_t now_ms) {
 
 /* The target is random, because two damaged nodes could always be each other's best choice. */
 void raft_pull_source_elect(raft_actor_t *self) {
-    uint64_t voters[RAFT_PLACES];
+    uint64_t voters[RAFT_ADDRESSES];
     size_t count = 0;
-    for (size_t i = 0; i < RAFT_PLACES; i++) {
-        const member_t *member = config_member(raft_config(self->core), self->places[i].id);
-        if (self->places[i].up && member && member->role == MEMBER_VOTER &&
+    for (size_t i = 0; i < RAFT_ADDRESSES; i++) {
+        const member_t *member = config_member(raft_config(self->core), self->addresses[i].id);
+        if (self->addresses[i].up && member && member->role == MEMBER_VOTER &&
             member->id != self->node)
             voters[count++] = member->id;
     }

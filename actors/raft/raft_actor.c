@@ -39,7 +39,7 @@ static void raft_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
 
 static void raft_peer_event(void *hint, uint64_t peer, bool up, uint64_t now_ms) {
     raft_actor_t *self = hint;
-    raft_place_connected(self, peer, up, now_ms);
+    raft_address_connected(self, peer, up, now_ms);
     if (!self->core)
         return;
     raft_tick(self->core, now_ms);
@@ -79,7 +79,7 @@ static int raft_turn(void *hint, uint64_t now_ms) {
         if (self->status_commit != raft_commit(self->core) || learners_wait(self))
             raft_status_send(self);
     }
-    raft_outcast_turn(self, now_ms);
+    raft_exclusion_turn(self, now_ms);
     if (self->status_due)
         raft_status_send(self);
     return 0;
@@ -88,7 +88,7 @@ static int raft_turn(void *hint, uint64_t now_ms) {
 static uint64_t raft_deadline(const void *hint, uint64_t now_ms) {
     const raft_actor_t *self = hint;
     if (!self->core)
-        return self->phase == RAFT_OUTCAST ? self->members_ms : UINT64_MAX;
+        return self->phase == RAFT_EXCLUDED ? self->members_ms : UINT64_MAX;
     uint64_t at = raft_deadline_ms(self->core);
     uint64_t admin = raft_admin_deadline(self, now_ms);
     at = admin < at ? admin : at;

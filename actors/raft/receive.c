@@ -135,7 +135,7 @@ void raft_peer_receive(raft_actor_t *self, message_t *message, uint64_t now_ms) 
         return;
     }
     if (message->kind == MESSAGE_MEMBERS && message->to == raft_stranger(self->node)) {
-        raft_outcast_receive(self, message);
+        raft_exclusion_receive(self, message);
         return;
     }
     if (!peer_known(self, message) && message->kind >= MESSAGE_SNAPSHOT_FETCH)
@@ -159,7 +159,7 @@ void raft_peer_receive(raft_actor_t *self, message_t *message, uint64_t now_ms) 
         break;
     default:
         if (peer_known(self, message)) {
-            raft_place_heard(self, message, now_ms);
+            raft_address_heard(self, message, now_ms);
             raft_figures_heard(self, message);
             raft_digest_heard(self, message, now_ms);
         }

@@ -36,7 +36,7 @@ void raft_core_end(raft_actor_t *self, raft_phase_t phase) {
 }
 
 void raft_storage_ask(raft_actor_t *self) {
-    if (self->phase == RAFT_OUTCAST)
+    if (self->phase == RAFT_EXCLUDED)
         return;
     core_drop(self);
     self->phase = RAFT_WAITING;

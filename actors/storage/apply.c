@@ -360,10 +360,10 @@ void storage_clear_turn(storage_actor_t *self, uint64_t now_ms) {
         self->busy = true;
 }
 
-void storage_tally_turn(storage_actor_t *self) {
-    if (!self->state || !state_tallies(self->state) || self->state_lost || self->stopping)
+void storage_precount_turn(storage_actor_t *self) {
+    if (!self->state || !state_precounts(self->state) || self->state_lost || self->stopping)
         return;
-    int rc = state_tally(self->state);
+    int rc = state_precount(self->state);
     if (rc) {
         log_error(self->log, "cannot count the keys to be deleted: %s", error_text(rc));
         self->fatal = rc;

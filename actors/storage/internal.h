@@ -264,7 +264,7 @@ void storage_flush_turn(storage_actor_t *self, uint64_t now_ms);
 /* Takes away what large deletions left. */
 void storage_clear_turn(storage_actor_t *self, uint64_t now_ms);
 /* Counts ahead what is about to be deleted. */
-void storage_tally_turn(storage_actor_t *self);
+void storage_precount_turn(storage_actor_t *self);
 /* The overlay has its first change. */
 void storage_dirty(storage_actor_t *self, uint64_t now_ms);
 /* When what is dirty is flushed at the latest. */

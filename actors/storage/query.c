@@ -94,14 +94,14 @@ int storage_answer_send_as(storage_actor_t *self, const message_batch_t *as, siz
 }
 
 /* Would this deletion hold nobody up? */
-static int deletion_weigh(storage_actor_t *self, const request_t *request, uint64_t effort,
+static int deletion_count_ahead(storage_actor_t *self, const request_t *request, uint64_t effort,
                           buffer_t *out) {
     const deletion_t deletion = {.lease = request->lease, .directory = request->key};
     refusal_t refusal;
     int rc = state_admit(self->state, request, &refusal);
     bool ready = rc == STATE_REFUSED; /* the log will say so */
     if (rc == 0)
-        rc = state_weigh(self->state, &deletion, effort, &ready);
+        rc = state_count_ahead(self->state, &deletion, effort, &ready);
     pack_bool(out, ready || rc < 0); /* damage is dealt with when the entry is applied */
     return rc < 0 ? storage_read_failed(self, rc, NULL) : 0;
 }
@@ -133,7 +133,7 @@ static int request_answer(storage_actor_t *self, const request_t *request, uint6
                           buffer_t *out) {
     refusal_t refusal;
     if (request->method == METHOD_DELETE_TREE || request->method == METHOD_LEASE_REVOKE)
-        return deletion_weigh(self, request, effort, out);
+        return deletion_count_ahead(self, request, effort, out);
     int rc = storage_admit(self, request, &refusal);
     if (rc == STATE_REFUSED)
         rpc_failure(out, refusal.code, refusal.text);

@@ -47,8 +47,8 @@ void storage_state_set(storage_actor_t *self) {
     state_heads_limit(self->state, self->sizes.heads);
     state_audit_set(self->state, storage_audit_command, self);
     state_busy_set(self->state, self->options.busy, self->options.hint);
-    if (self->options.bury_keys)
-        state_bury_set(self->state, self->options.bury_keys);
+    if (self->options.bulk_delete_keys)
+        state_bulk_delete_set(self->state, self->options.bulk_delete_keys);
 }
 
 int storage_state_open(storage_actor_t *self, bool create, char *detail, size_t detail_size) {

@@ -26,16 +26,16 @@ static uint64_t nobody_boot(void *self, actor_t neighbour) {
 
 /* ---- the home ---- */
 
-static int kv_borrowed_open(void *hint, kv_t **out, const char *directory, bool create) {
+static int kv_shadow_open(void *hint, kv_t **out, const char *directory, bool create) {
     const kv_leveldb_sizes_t sizes = {.no_upkeep = true};
     return kv_leveldb_open_sized(out, directory, create, hint, &sizes);
 }
 
-static int kv_borrowed_remains(void *hint, kv_t **out, const char *directory, const char *scratch) {
+static int kv_shadow_remains(void *hint, kv_t **out, const char *directory, const char *scratch) {
     return kv_leveldb_open_remains(out, directory, scratch, hint);
 }
 
-static int kv_borrowed_cut(void *hint, const char *directory) {
+static int kv_shadow_cut(void *hint, const char *directory) {
     int rc = kv_leveldb_correct(hint, directory);
     return rc ? rc : kv_leveldb_cut(hint, directory);
 }
@@ -132,15 +132,15 @@ static int home_read(const storage_options_t *options, taker_t *taker, salvaged_
 int storage_salvage(const char *home, const log_t *log,
                     int (*chunk)(void *hint, uint64_t number, slice_t bytes), void *hint,
                     salvaged_t *out, char *detail, size_t detail_size) {
-    fs_t fs = fs_posix_borrowed();
+    fs_t fs = fs_posix_shadow();
     const post_t nobody = {.local = nobody_local, .boot = nobody_boot};
     const storage_options_t options = {.home = home,
                                        .fs = &fs,
                                        .post = &nobody,
                                        .log = log,
-                                       .kv_open = kv_borrowed_open,
-                                       .kv_cut = kv_borrowed_cut,
-                                       .kv_remains = kv_borrowed_remains,
+                                       .kv_open = kv_shadow_open,
+                                       .kv_cut = kv_shadow_cut,
+                                       .kv_remains = kv_shadow_remains,
                                        .kv_hint = &fs,
                                        .workers = WORKER_INLINE,
                                        .salvage = true};

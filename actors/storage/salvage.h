@@ -14,7 +14,7 @@ typedef struct salvaged {
     uint64_t term, index; /* of the last entry */
 } salvaged_t;
 
-/* Opens `home`, a borrowed one (store/home/borrow.h), and gives the snapshot's chunks, in order, to
+/* Opens `home`, a borrowed one (store/home/shadow.h), and gives the snapshot's chunks, in order, to
  * `chunk`, whose failure ends it. May begin anew, with chunk 0, when the state proves damaged.
  * `detail`, empty so far, gets a sentence on failure. DRAX_ECORRUPT: nothing whole is left;
  * DRAX_ENOSPC, DRAX_EIO, DRAX_ENOMEM, DRAX_EVERSION. */

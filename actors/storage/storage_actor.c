@@ -118,7 +118,7 @@ static void status_turn(storage_actor_t *self, uint64_t now_ms) {
 /* The work that changes the state, apart from applying entries. */
 static void upkeep_turn(storage_actor_t *self, uint64_t now_ms) {
     storage_expire_turn(self, now_ms);
-    storage_tally_turn(self);
+    storage_precount_turn(self);
     storage_clear_turn(self, now_ms);
     storage_flush_turn(self, now_ms);
     storage_scrub_turn(self, now_ms);

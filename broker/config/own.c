@@ -24,7 +24,13 @@
 #define OWN_LOOKUP_MS 3000
 
 /* OWN_NAME: this machine's name for itself. ANY: a loopback address, which is everybody's. */
-typedef enum { PLACE_ELSEWHERE, PLACE_HERE, PLACE_OWN_NAME, PLACE_ANY, PLACE_UNKNOWN } place_t;
+typedef enum {
+    LOCATION_ELSEWHERE,
+    LOCATION_HERE,
+    LOCATION_OWN_NAME,
+    LOCATION_ANY,
+    LOCATION_UNKNOWN
+} location_t;
 
 static bool same_host(const struct sockaddr *a, const struct sockaddr *b) {
     if (!a || a->sa_family != b->sa_family)
@@ -61,35 +67,35 @@ static void host_of(char out[LIMIT_ADDR_BYTES], const char *address) {
 }
 
 /* `name`: that has this number, or NULL. */
-static place_t place_of_number(const struct ifaddrs *interfaces, const char *address,
-                               const char *name) {
+static location_t location_of_number(const struct ifaddrs *interfaces, const char *address,
+                                     const char *name) {
     char host[LIMIT_ADDR_BYTES];
     struct addrinfo *found = NULL, hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST};
     host_of(host, address);
     if (getaddrinfo(host, NULL, &hints, &found) != 0)
-        return PLACE_UNKNOWN;
-    place_t place = is_here(interfaces, found->ai_addr) ? PLACE_HERE : PLACE_ELSEWHERE;
+        return LOCATION_UNKNOWN;
+    location_t location = is_here(interfaces, found->ai_addr) ? LOCATION_HERE : LOCATION_ELSEWHERE;
     if (is_loopback(found->ai_addr))
-        place = name && strcmp(name, "localhost") != 0 ? PLACE_OWN_NAME : PLACE_ANY;
+        location = name && strcmp(name, "localhost") != 0 ? LOCATION_OWN_NAME : LOCATION_ANY;
     freeaddrinfo(found);
-    return place;
+    return location;
 }
 
 /* Any of its numbers that is here tells, and else the last. `lookup`: of a name. */
-static place_t place_of(const struct ifaddrs *interfaces, const char *address,
-                        const lookup_t *lookup) {
+static location_t location_of(const struct ifaddrs *interfaces, const char *address,
+                              const lookup_t *lookup) {
     if (address_numeric(address))
-        return place_of_number(interfaces, address, NULL);
+        return location_of_number(interfaces, address, NULL);
     char name[LIMIT_ADDR_BYTES], first[ENDPOINT_BYTES], number[ENDPOINT_BYTES];
     host_of(name, address);
     if (!lookup || lookup_take(lookup, 0, first) != 0)
-        return PLACE_UNKNOWN;
-    place_t place = place_of_number(interfaces, first + sizeof "tcp://" - 1, name);
-    for (size_t turn = 1; place != PLACE_HERE && lookup_take(lookup, turn, number) == 0 &&
+        return LOCATION_UNKNOWN;
+    location_t location = location_of_number(interfaces, first + sizeof "tcp://" - 1, name);
+    for (size_t turn = 1; location != LOCATION_HERE && lookup_take(lookup, turn, number) == 0 &&
                           strcmp(number, first) != 0;
          turn++)
-        place = place_of_number(interfaces, number + sizeof "tcp://" - 1, name);
-    return place;
+        location = location_of_number(interfaces, number + sizeof "tcp://" - 1, name);
+    return location;
 }
 
 /* ---- names ---- */
@@ -130,14 +136,14 @@ own_t own_find(const settings_t *settings, unsigned port) {
         const char *peer = settings->peers[i];
         if (port && address_port(peer) != port)
             continue;
-        place_t place = place_of(interfaces, peer, lookups[i]);
-        own.unknown = own.unknown || place == PLACE_UNKNOWN;
-        others += place == PLACE_ELSEWHERE;
+        location_t location = location_of(interfaces, peer, lookups[i]);
+        own.unknown = own.unknown || location == LOCATION_UNKNOWN;
+        others += location == LOCATION_ELSEWHERE;
         asked++;
-        if (place != PLACE_HERE && place != PLACE_OWN_NAME)
+        if (location != LOCATION_HERE && location != LOCATION_OWN_NAME)
             continue;
         own.peer = peer;
-        own.loopback = place == PLACE_OWN_NAME;
+        own.loopback = location == LOCATION_OWN_NAME;
         count++;
     }
     freeifaddrs(interfaces);

@@ -59,7 +59,7 @@ struct link_outlet {
     link_queue_t *queue; /* instead of it */
     void *monitor; /* PAIR; NULL for LINK_LOCAL */
     bool up;       /* as reported last */
-    bool knocks;
+    bool handshakes;
     size_t header_bytes_max;
     frames_t frames;
     zmq_msg_t *outgoing; /* the frames of the message that is being sent; reused */
@@ -194,22 +194,22 @@ void *link_inbox_socket(link_inbox_t *self) {
 }
 
 int link_outlet_new(link_outlet_t **out, void *context, link_scope_t scope, const char *endpoint) {
-    return link_outlet_new_knocking(out, context, scope, endpoint, NULL, NULL);
+    return link_outlet_new_with_handshake(out, context, scope, endpoint, NULL, NULL);
 }
 
-int link_outlet_new_knocking(link_outlet_t **out, void *context, link_scope_t scope,
-                             const char *endpoint, const knock_t *knock, const ticket_t *ticket) {
+int link_outlet_new_with_handshake(link_outlet_t **out, void *context, link_scope_t scope,
+                             const char *endpoint, const handshake_t *handshake, const ticket_t *ticket) {
     *out = NULL;
     link_outlet_t *self = calloc(1, sizeof *self);
     if (!self)
         return DRAX_ENOMEM;
     self->header_bytes_max = header_bytes_max(scope);
-    self->knocks = knock != NULL;
+    self->handshakes = handshake != NULL;
     self->socket = zmq_socket(context, ZMQ_DEALER);
     /* The monitor is there before the first connection, so that none is missed. */
     if (!self->socket || link_outlet_options_set(self->socket, scope, endpoint) ||
         (scope != LINK_LOCAL && monitor_open(self, context)) ||
-        (knock && knock_prepare(knock, ticket, self->socket)) ||
+        (handshake && handshake_prepare(handshake, ticket, self->socket)) ||
         zmq_connect(self->socket, endpoint) != 0) {
         int error = errno;
         link_outlet_destroy(&self);
@@ -252,7 +252,7 @@ int link_outlet_event(link_outlet_t *self, link_event_t *out) {
         int value, event = monitor_next(self->monitor, &value);
         if (event < 0)
             return event;
-        if (event & KNOCK_FAILURES && self->knocks) {
+        if (event & HANDSHAKE_FAILURES && self->handshakes) {
             *out = LINK_REFUSED;
             return 0;
         }
@@ -425,7 +425,7 @@ static void payload_release(void *data, void *hint) {
 
 /* -1 with errno. */
 static int monitor_open(link_outlet_t *self, void *context) {
-    const int events = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED | KNOCK_FAILURES;
+    const int events = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED | HANDSHAKE_FAILURES;
     self->monitor = monitor_new(context, self->socket, events);
     return self->monitor ? 0 : -1;
 }

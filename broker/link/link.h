@@ -11,7 +11,7 @@
 #ifndef DRAX_BROKER_LINK_H
 #define DRAX_BROKER_LINK_H
 
-#include "broker/keys/knock.h"
+#include "broker/keys/handshake.h"
 #include "broker/link/queue.h"
 #include "broker/message/codec.h"
 #include "broker/message/message.h"
@@ -45,8 +45,8 @@ void link_inbox_identify(link_inbox_t *self, uint64_t id);
  * DRAX_ENOMEM. */
 int link_outlet_new(link_outlet_t **out, void *context, link_scope_t scope, const char *endpoint);
 /* The same as `knock` says. After LINK_REFUSED it may never connect again: make another. */
-int link_outlet_new_knocking(link_outlet_t **out, void *context, link_scope_t scope,
-                             const char *endpoint, const knock_t *knock, const ticket_t *ticket);
+int link_outlet_new_with_handshake(link_outlet_t **out, void *context, link_scope_t scope,
+                             const char *endpoint, const handshake_t *handshake, const ticket_t *ticket);
 /* One without a socket: what a receiver would decode goes into `queue`, which is borrowed. */
 int link_outlet_new_queued(link_outlet_t **out, link_queue_t *queue);
 void link_outlet_destroy(link_outlet_t **self);

@@ -13,7 +13,7 @@
  *   clock       = [time_ms, leader, term, doubted]
  *   digest      = [index, digest]
  *   raft_status = [cluster, node, role, leader, term, commit, no_space, cluster_full, cluster_late,
- *                  gateway_boot, time_ms, loss, refused, problem, awaits, way_ms, config,
+ *                  gateway_boot, time_ms, loss, refused, problem, awaits, rtt_ms, config,
  *                  [wait of each member ...]]
  *   read        = [boot, read_id, held]
  *   subscribe   = [on]
@@ -300,7 +300,7 @@ static void raft_status_encode(encoder_t *out, const message_t *message) {
     pack_uint(header, status->refused);
     pack_str(header, status->problem);
     pack_uint(header, status->awaits);
-    pack_uint(header, status->way_ms);
+    pack_uint(header, status->rtt_ms);
     codec_told_pack(out, message);
     size_t members = message_config(message)->count;
     pack_array(header, members);
@@ -326,7 +326,7 @@ static void raft_status_decode(decoder_t *in, message_t *message) {
     status->refused = unpack_uint(&in->in, UINT64_MAX);
     codec_text_read(&in->in, status->problem, sizeof status->problem);
     status->awaits = codec_id_read(&in->in);
-    status->way_ms = unpack_uint(&in->in, UINT64_MAX);
+    status->rtt_ms = unpack_uint(&in->in, UINT64_MAX);
     codec_told_read(in, message);
     size_t members = message_config(message)->count;
     unpack_arity(&in->in, members);

@@ -5,7 +5,7 @@
  *   append           = [prev_index, prev_term, commit, time_ms, entries]
  *   append_result    = [rejected, index, hint_index, hint_term]
  *   heartbeat        = [commit, round, time_ms, (digest_of, index, digest)?]
- *   heartbeat_result = [round, watched, way_ms?, (index, digest)?]
+ *   heartbeat_result = [round, watched, rtt_ms?, (index, digest)?]
  *   trip             = [number, back]
  *   propose          = [boot, seq, code]                            FORWARD; one frame: the block
  *   read             = [boot, read_id, index, code]                 READ_INDEX, READ_INDEX_RESULT
@@ -112,11 +112,11 @@ static void heartbeat_decode(decoder_t *in, message_t *message) {
 static void heartbeat_result_encode(encoder_t *out, const message_t *message) {
     const message_heartbeat_result_t *result = &message->heartbeat_result;
     buffer_t *header = &out->frames->header;
-    pack_array(header, 2u + (result->way_ms ? 1 : 0) + (result->digest.index ? 2 : 0));
+    pack_array(header, 2u + (result->rtt_ms ? 1 : 0) + (result->digest.index ? 2 : 0));
     pack_uint(header, result->round);
     pack_bool(header, result->watched);
-    if (result->way_ms)
-        pack_uint(header, result->way_ms);
+    if (result->rtt_ms)
+        pack_uint(header, result->rtt_ms);
     if (result->digest.index)
         codec_digest_pack(header, &result->digest);
 }
@@ -128,24 +128,24 @@ static void heartbeat_result_decode(decoder_t *in, message_t *message) {
     result->round = unpack_uint(&in->in, UINT64_MAX);
     result->watched = unpack_bool(&in->in);
     if (way)
-        result->way_ms = codec_index_read(&in->in);
+        result->rtt_ms = codec_index_read(&in->in);
     if (digest)
         codec_digest_read(&in->in, &result->digest);
-    if (fields < 2 || way != (result->way_ms != 0) || digest != (result->digest.index != 0))
+    if (fields < 2 || way != (result->rtt_ms != 0) || digest != (result->digest.index != 0))
         unpack_fail(&in->in); /* one form for each */
 }
 
-static void trip_encode(encoder_t *out, const message_t *message) {
+static void ping_encode(encoder_t *out, const message_t *message) {
     buffer_t *header = &out->frames->header;
     pack_array(header, 2);
-    pack_uint(header, message->trip.number);
-    pack_bool(header, message->trip.back);
+    pack_uint(header, message->ping.number);
+    pack_bool(header, message->ping.back);
 }
 
-static void trip_decode(decoder_t *in, message_t *message) {
+static void ping_decode(decoder_t *in, message_t *message) {
     unpack_arity(&in->in, 2);
-    message->trip.number = codec_index_read(&in->in);
-    message->trip.back = unpack_bool(&in->in);
+    message->ping.number = codec_index_read(&in->in);
+    message->ping.back = unpack_bool(&in->in);
 }
 
 /* Only a refusal may come without its block: its proposer knows which one it was. */
@@ -276,8 +276,8 @@ body_t codec_peer_body(message_kind_t kind) {
         return (body_t){heartbeat_encode, heartbeat_decode};
     case MESSAGE_HEARTBEAT_RESULT:
         return (body_t){heartbeat_result_encode, heartbeat_result_decode};
-    case MESSAGE_TRIP:
-        return (body_t){trip_encode, trip_decode};
+    case MESSAGE_PING:
+        return (body_t){ping_encode, ping_decode};
     case MESSAGE_TIMEOUT_NOW:
         return (body_t){codec_none_encode, codec_none_decode};
     case MESSAGE_FORWARD:

@@ -108,8 +108,8 @@ static size_t body_bytes(message_kind_t kind) {
         return BODY(heartbeat);
     case MESSAGE_HEARTBEAT_RESULT:
         return BODY(heartbeat_result);
-    case MESSAGE_TRIP:
-        return BODY(trip);
+    case MESSAGE_PING:
+        return BODY(ping);
     case MESSAGE_PROPOSE:
     case MESSAGE_PROPOSE_REFUSED:
     case MESSAGE_FORWARD:
@@ -232,7 +232,7 @@ const char *message_kind_name(message_kind_t kind) {
         [MESSAGE_ADMIN] = "ADMIN",
         [MESSAGE_ADMIN_RESULT] = "ADMIN_RESULT",
         [MESSAGE_MEMBERS] = "MEMBERS",
-        [MESSAGE_TRIP] = "TRIP",
+        [MESSAGE_PING] = "TRIP",
         [MESSAGE_HELLO] = "HELLO",
         [MESSAGE_OPEN] = "OPEN",
         [MESSAGE_FORMAT] = "FORMAT",

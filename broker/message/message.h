@@ -32,7 +32,7 @@
 
 #define LEVEL_DATED_BLOCKS 1u /* blocks tell when they were taken (block.h) */
 #define LEVEL_DIGESTS 1u      /* heartbeats compare the nodes' states */
-#define LEVEL_WAYS 1u         /* voters measure their round-trip times to each other */
+#define LEVEL_PINGS 1u         /* voters measure their round-trip times to each other */
 #define LEVEL_USERS 1u        /* commands tell their senders (sender.h); keys may be on */
 #define LEVEL_BOUNDS 2u       /* an entry has a work budget, and users share the pools of the state */
 #define LEVEL_LAST 2u         /* that this release knows */
@@ -160,7 +160,7 @@ typedef enum {
     MESSAGE_ADMIN,             /* `admin`; also gateway -> raft */
     MESSAGE_ADMIN_RESULT,      /* `admin`; also raft -> gateway */
     MESSAGE_MEMBERS,           /* for who may not know where the sender is */
-    MESSAGE_TRIP,              /* `trip`: how long does a message take, there and back? */
+    MESSAGE_PING,              /* `trip`: how long does a message take, there and back? */
     MESSAGE_PEER_LAST = 31,
 
     /* local: any <-> any */
@@ -292,7 +292,7 @@ typedef struct {
 typedef struct {
     uint64_t round;
     bool watched;            /* somebody waits here for what is committed */
-    uint64_t way_ms;         /* to a majority and back; 0: not told */
+    uint64_t rtt_ms;         /* to a majority and back; 0: not told */
     message_digest_t digest; /* as asked for */
 } message_heartbeat_result_t;
 
@@ -300,7 +300,7 @@ typedef struct {
 typedef struct {
     uint64_t number; /* from 1 */
     bool back;
-} message_trip_t;
+} message_ping_t;
 
 /* PROPOSE, FORWARD, PROPOSE_REFUSED. (boot, seq) name the block of the proposing gateway; both are
  * 0 for blocks of storage. `code` is set in PROPOSE_REFUSED alone: DRAX_ENOTLEADER (no leader
@@ -363,7 +363,7 @@ typedef struct {
 } message_admin_t;
 
 /* MEMBERS has a config alone: the sender's latest membership. It says where to connect to, nothing
- * more; but to who is taken for no member, that it is none (actors/raft/outcast.c). */
+ * more; but to who is taken for no member, that it is none (actors/raft/exclusion.c). */
 
 typedef struct {
     actor_t actor;
@@ -468,7 +468,7 @@ typedef struct {
     uint64_t refused;
     char problem[LIMIT_PROBLEM_BYTES]; /* what somebody has to do something about; "": nothing */
     uint64_t awaits; /* new node: whom it expects to found its cluster */
-    uint64_t way_ms; /* that a write is on the network, at least; 0: not known */
+    uint64_t rtt_ms; /* that a write is on the network, at least; 0: not known */
     learner_wait_t waits[LIMIT_MEMBERS]; /* of the members, as far as the leader itself tells */
 } message_raft_status_t;
 
@@ -518,7 +518,7 @@ typedef struct message {
         message_append_result_t append_result;
         message_heartbeat_t heartbeat;
         message_heartbeat_result_t heartbeat_result;
-        message_trip_t trip;
+        message_ping_t ping;
         message_propose_t propose;
         message_read_t read;
         message_snapshot_t snapshot;

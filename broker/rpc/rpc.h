@@ -288,8 +288,8 @@ typedef struct deletion {
 /* What goes into the log before a large deletion, so that each node counts its keys ahead:
  * ["weigh", directory | lease]. It changes nothing, and an earlier release takes it for nonsense,
  * which changes nothing either. */
-void weigh_write(buffer_t *out, const deletion_t *deletion);
-int weigh_open(deletion_t *out, slice_t command); /* as expire_open */
+void count_ahead_write(buffer_t *out, const deletion_t *deletion);
+int count_ahead_open(deletion_t *out, slice_t command); /* as expire_open */
 
 /* Outcome bytes. Success writes nil for the error; the caller then packs the result map. */
 void rpc_success(buffer_t *out);

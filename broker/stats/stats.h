@@ -70,7 +70,7 @@ typedef struct stats_storage {
 typedef struct stats_peer {
     figure_t id; /* 0: none */
     figure_t connected;
-    timing_t trips; /* of heartbeats, while this node leads */
+    timing_t rtts; /* of heartbeats, while this node leads */
 } stats_peer_t;
 
 typedef struct stats_raft {

@@ -153,7 +153,7 @@ static void peers_write(sheet_t *self, const stats_raft_t *raft, kind_t kind) {
         uint64_t id = figure_get(&raft->peers[i].id);
         snprintf(labels, sizeof labels, "To=\"%" PRIu64 "\"", id);
         if (id && kind == HISTOGRAM)
-            histogram(self, labels, &raft->peers[i].trips);
+            histogram(self, labels, &raft->peers[i].rtts);
         else if (id)
             sample(self, labels, figure_get(&raft->peers[i].connected));
     }

@@ -43,7 +43,7 @@ int connection_open(connection_t *self, void *context, int network_fd, uint64_t 
         endpoint_tcp(endpoint, self->address);
     bool named = tcp && !address_numeric(self->address);
     self->ended = self->socket_used = self->lookup_news = self->nameless = false;
-    self->knock_news = self->refused = self->promising = false;
+    self->handshake_news = self->refused = self->promising = false;
     self->own_key = self->ticket->own.public_key;
     self->socket_news = self->monitor_news = true; /* perhaps already */
     self->network_fd = network_fd;
@@ -53,7 +53,7 @@ int connection_open(connection_t *self, void *context, int network_fd, uint64_t 
     if (!self->socket)
         return errno == ETERM ? DRAX_ENOTFOUND : DRAX_EIO;
     if (options_set(self->socket) != 0 || (!inproc && monitor_open(self, context) != 0) ||
-        knock_prepare(&self->knock, self->ticket, self->socket) != 0 ||
+        handshake_prepare(&self->handshake, self->ticket, self->socket) != 0 ||
         socket_watch(self, self->socket, &self->socket_fd, &self->socket_news) != 0 ||
         (named ? lookup_begin(self) : endpoint_connect(self, endpoint)) != 0) {
         int rc = errno == ETERM ? DRAX_ENOTFOUND : DRAX_EIO;
@@ -69,7 +69,7 @@ int connection_open(connection_t *self, void *context, int network_fd, uint64_t 
 void connection_fail(connection_t *self, uint64_t now_ms) {
     sockets_close(self);
     if (!self->refused)
-        self->knock.verdict = KNOCK_UNKNOWN;
+        self->handshake.verdict = HANDSHAKE_UNKNOWN;
     if (self->promising) {
         self->retry_ms = now_ms;
         return;
@@ -87,15 +87,15 @@ void connection_close(connection_t *self) {
 }
 
 void connection_disown(connection_t *self) {
-    connection_t fresh = {.ticket = self->ticket, .knock.proved = self->knock.proved};
+    connection_t fresh = {.ticket = self->ticket, .handshake.proved = self->handshake.proved};
     memcpy(fresh.address, self->address, sizeof fresh.address);
     *self = fresh;
 }
 
 static void sockets_close(connection_t *self) {
-    if (self->knock.greeting.open)
-        (void) epoll_ctl(self->network_fd, EPOLL_CTL_DEL, self->knock.greeting.fd, NULL);
-    knock_end(&self->knock);
+    if (self->handshake.greeting.open)
+        (void) epoll_ctl(self->network_fd, EPOLL_CTL_DEL, self->handshake.greeting.fd, NULL);
+    handshake_end(&self->handshake);
     if (self->lookup)
         (void) epoll_ctl(self->network_fd, EPOLL_CTL_DEL, lookup_fd(self->lookup), NULL);
     /* Closing can only fail for what is not a socket, and both are ours. ZeroMQ closes the
@@ -127,20 +127,20 @@ bool connection_readable(connection_t *self) {
         self->socket_news = socket_readable(self->socket);
     self->socket_used = false;
     if (self->refused)
-        return self->socket_news || self->knock_news;
+        return self->socket_news || self->handshake_news;
     return self->socket_news || self->lookup_news || (self->monitor && self->monitor_news);
 }
 
 /* It stays OPENING until the listener has told what it wants. Its descriptor is with epoll only
  * meanwhile: a child of the host may keep a copy of it. */
 static connection_event_t refusal_learn(connection_t *self) {
-    const greeting_t *greeting = &self->knock.greeting;
-    self->knock_news = false;
+    const greeting_t *greeting = &self->handshake.greeting;
+    self->handshake_news = false;
     if (greeting->open)
         (void) epoll_ctl(self->network_fd, EPOLL_CTL_DEL, greeting->fd, NULL);
-    int rc = knock_learn(&self->knock, self->ticket);
+    int rc = handshake_learn(&self->handshake, self->ticket);
     struct epoll_event event = {.events = greeting->sent ? EPOLLIN : EPOLLOUT,
-                                .data.ptr = &self->knock_news};
+                                .data.ptr = &self->handshake_news};
     if (rc == DRAX_EAGAIN && epoll_ctl(self->network_fd, EPOLL_CTL_ADD, greeting->fd, &event) == 0)
         return CONNECTION_QUIET;
     self->promising = rc == 0;
@@ -150,7 +150,7 @@ static connection_event_t refusal_learn(connection_t *self) {
 static connection_event_t refusal_begin(connection_t *self) {
     self->refused = true;
     descriptor_remove(self, &self->monitor_fd);
-    knock_refused(&self->knock, self->endpoint);
+    handshake_refused(&self->handshake, self->endpoint);
     return refusal_learn(self);
 }
 
@@ -159,7 +159,7 @@ connection_event_t connection_event(connection_t *self, uint64_t now_ms) {
     if (self->ended || (self->lookup_news && lookup_end(self) != 0))
         return CONNECTION_DOWN;
     if (self->refused)
-        return self->knock_news ? refusal_learn(self) : CONNECTION_QUIET;
+        return self->handshake_news ? refusal_learn(self) : CONNECTION_QUIET;
     while (self->monitor && self->monitor_news) {
         int event = event_receive(self->monitor, &value);
         if (event < 0) {
@@ -173,10 +173,10 @@ connection_event_t connection_event(connection_t *self, uint64_t now_ms) {
         if (event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
             self->state = CONNECTION_READY;
             self->failures = 0;
-            knock_admitted(&self->knock, self->ticket);
+            handshake_admitted(&self->handshake, self->ticket);
             return CONNECTION_UP;
         }
-        if (event & KNOCK_FAILURES && self->state == CONNECTION_OPENING)
+        if (event & HANDSHAKE_FAILURES && self->state == CONNECTION_OPENING)
             return refusal_begin(self);
         if (event != 0)
             return CONNECTION_DOWN;

@@ -15,7 +15,7 @@
 #include <stdint.h>
 #include <zmq.h>
 
-#include "broker/keys/knock.h"
+#include "broker/keys/handshake.h"
 #include "broker/limits.h"
 #include "broker/lookup.h"
 #include "broker/pack/payload.h"
@@ -31,8 +31,8 @@ typedef struct connection {
     char endpoint[ENDPOINT_BYTES];  /* that it connected to last */
     const ticket_t *ticket;         /* borrowed */
     curve_key_t own_key;            /* that it had when it was opened */
-    knock_t knock;
-    bool knock_news; /* as the other news below */
+    handshake_t handshake;
+    bool handshake_news; /* as the other news below */
     bool refused;    /* the last attempt ended in its handshake */
     bool promising;  /* and the next one may succeed at once */
     connection_state_t state;

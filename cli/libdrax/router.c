@@ -84,11 +84,11 @@ static bool network_readable(drax_t *self) {
 
 /* ---- keys that do not fit ---- */
 
-static const char *refusal_text(knock_verdict_t verdict) {
-    if (verdict == KNOCK_KEYS_NEEDED)
+static const char *refusal_text(handshake_verdict_t verdict) {
+    if (verdict == HANDSHAKE_KEYS_NEEDED)
         return "the node requires authentication, and no key was given: use a credentials file "
                "(drax-cli user add) in place of the address";
-    if (verdict == KNOCK_KEYS_OFF)
+    if (verdict == HANDSHAKE_KEYS_OFF)
         return "the node does not have authentication enabled, so the client cannot verify that it "
                "belongs to the cluster of these credentials";
     return "wrong server key: the credentials are for another cluster or predate a rotation of the "
@@ -100,9 +100,9 @@ static void refusals_tell(drax_t *self) {
     size_t count = 0;
     for (size_t i = 0; i < self->connection_count; i++) {
         const connection_t *connection = &self->connections[i];
-        if (connection->knock.verdict && count++ == 0)
+        if (connection->handshake.verdict && count++ == 0)
             snprintf(self->trouble, sizeof self->trouble, "%.100s: %s", connection->address,
-                     refusal_text(connection->knock.verdict));
+                     refusal_text(connection->handshake.verdict));
     }
     while (count == self->connection_count && self->pending.first) {
         call_t *call = self->pending.first;

@@ -59,7 +59,7 @@ const fs_t *fs_posix(void);
 
 /* The same for a directory with borrowed files in it: symbolic links to files that stay as they
  * are. One can be read, and removed, which takes away the link; it is never written or renamed. */
-fs_t fs_posix_borrowed(void);
+fs_t fs_posix_shadow(void);
 
 /* Helpers over any fs. */
 

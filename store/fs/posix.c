@@ -337,26 +337,26 @@ const fs_t *fs_posix(void) {
 
 /* ---- borrowed files ---- */
 
-static bool is_borrowed(const char *path) {
+static bool is_shadowed(const char *path) {
     struct stat status;
     return lstat(path, &status) == 0 && S_ISLNK(status.st_mode);
 }
 
-static int borrowed_open(void *self, const char *path, bool create, fs_file_t **out) {
-    return !create && is_borrowed(path) ? file_open(path, O_RDONLY, out)
+static int shadow_open(void *self, const char *path, bool create, fs_file_t **out) {
+    return !create && is_shadowed(path) ? file_open(path, O_RDONLY, out)
                                         : posix_open(self, path, create, out);
 }
 
-static int borrowed_rename(void *self, const char *from, const char *to) {
-    if (!is_borrowed(from))
+static int shadow_rename(void *self, const char *from, const char *to) {
+    if (!is_shadowed(from))
         return posix_rename(self, from, to);
     errno = EROFS;
     return DRAX_EIO;
 }
 
-fs_t fs_posix_borrowed(void) {
+fs_t fs_posix_shadow(void) {
     fs_t fs = *fs_posix();
-    fs.open = borrowed_open;
-    fs.rename = borrowed_rename;
+    fs.open = shadow_open;
+    fs.rename = shadow_rename;
     return fs;
 }

@@ -29,8 +29,8 @@ void meta_encode(const meta_t *self, buffer_t *out) {
     buffer_t config = {0};
     if (self->config.index && codec_config_encode(&config, &self->config))
         config.failed = true;
-    uint32_t with_graves = self->numbered_graves ? META_FORMAT_NUMBERED : META_FORMAT_GRAVES;
-    size_add(out, self->graves         ? with_graves
+    uint32_t with_range_tombstones = self->numbered_range_tombstones ? META_FORMAT_NUMBERED : META_FORMAT_RANGE_TOMBSTONES;
+    size_add(out, self->tombstones         ? with_range_tombstones
                   : self->config.level ? META_FORMAT_LEVEL
                                        : META_FORMAT);
     number_add(out, self->applied);
@@ -76,8 +76,8 @@ int meta_decode(meta_t *out, slice_t bytes) {
     uint32_t format = be32_read(bytes.data);
     if (format < META_FORMAT || format > META_FORMAT_NUMBERED)
         return DRAX_EVERSION;
-    out->graves = format >= META_FORMAT_GRAVES;
-    out->numbered_graves = format == META_FORMAT_NUMBERED;
+    out->tombstones = format >= META_FORMAT_RANGE_TOMBSTONES;
+    out->numbered_range_tombstones = format == META_FORMAT_NUMBERED;
     uint64_t *const fields[] = {&out->applied, &out->term,  &out->revision, &out->time_ms,
                                 &out->digest,  &out->keys,  &out->expiring, &out->leases,
                                 &out->granted, &out->locks, &out->waiters,  &out->queued};

@@ -17,7 +17,7 @@
 
 #define META_FORMAT 3u
 #define META_FORMAT_LEVEL 4u
-#define META_FORMAT_GRAVES 5u
+#define META_FORMAT_RANGE_TOMBSTONES 5u
 #define META_FORMAT_NUMBERED 6u
 #define META_MARKS 128u
 #define META_MARK_REVISIONS 1000u /* marks reach back further than JOURNAL_KEEP_REVISIONS */
@@ -39,8 +39,8 @@ typedef struct meta {
     uint64_t waiters;  /* that wait for one */
     uint64_t queued;   /* the last waiter's number */
     config_t config;
-    bool graves; /* there are pairs of kind b */
-    bool numbered_graves; /* one of them has a number; not looked at without `graves` */
+    bool tombstones; /* there are pairs of kind b */
+    bool numbered_range_tombstones; /* one of them has a number; not looked at without `graves` */
     size_t mark_count; /* oldest first */
     meta_mark_t marks[META_MARKS];
 } meta_t;

@@ -102,8 +102,8 @@ void record_key_used(record_key_t *out, uint64_t used_ms, slice_t client) {
     key_add_client(out, client);
 }
 
-void record_key_grave(record_key_t *out, uint64_t revision, uint64_t lease, uint64_t number) {
-    key_begin(out, PREFIX_GRAVE);
+void record_key_range_tombstone(record_key_t *out, uint64_t revision, uint64_t lease, uint64_t number) {
+    key_begin(out, PREFIX_RANGE_TOMBSTONE);
     key_add_number(out, revision);
     key_add_number(out, lease);
     if (number)
@@ -195,8 +195,8 @@ int record_key_used_parse(slice_t key, uint64_t *used_ms, slice_t *client) {
     return 0;
 }
 
-int record_key_grave_parse(slice_t key, uint64_t *revision, uint64_t *lease, uint64_t *number) {
-    if ((key.size != 17 && key.size != 25) || key.data[0] != PREFIX_GRAVE)
+int record_key_range_tombstone_parse(slice_t key, uint64_t *revision, uint64_t *lease, uint64_t *number) {
+    if ((key.size != 17 && key.size != 25) || key.data[0] != PREFIX_RANGE_TOMBSTONE)
         return DRAX_ECORRUPT;
     *number = key.size == 25 ? be64_read(key.data + 17) : 0;
     *revision = be64_read(key.data + 1);

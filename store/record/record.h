@@ -5,7 +5,7 @@
  *   store   = pair*                        all numbers are big-endian
  *   pair    = "a" name -> principal        who may do what (principal.h)
  *           | "b" revision:u64 lease:u64 [number:u64] -> prefix   keys that are gone, not their
- *                                          records (graves.h); a number of 0 is left out
+ *                                          records (range_tombstones.h); a number of 0 is left out
  *           | "d" due_ms:u64 lease:u64 -> "" derived: leases by when they are due
  *           | "g" lease:u64 -> lock        a lock that is held, by its lease
  *           | "k" key -> user              a user's key
@@ -59,7 +59,7 @@
 #include "store/kv/kv.h"
 
 #define PREFIX_PRINCIPAL 'a'
-#define PREFIX_GRAVE 'b'
+#define PREFIX_RANGE_TOMBSTONE 'b'
 #define PREFIX_LEASE_DUE 'd'
 #define PREFIX_LOCK 'g'
 #define PREFIX_USER 'k'
@@ -106,7 +106,7 @@ void record_key_lease_key(record_key_t *out, uint64_t lease, slice_t key);
 void record_key_due(record_key_t *out, uint64_t due_ms, slice_t key);
 void record_key_lease_due(record_key_t *out, uint64_t due_ms, uint64_t lease);
 void record_key_used(record_key_t *out, uint64_t used_ms, slice_t client);
-void record_key_grave(record_key_t *out, uint64_t revision, uint64_t lease, uint64_t number);
+void record_key_range_tombstone(record_key_t *out, uint64_t revision, uint64_t lease, uint64_t number);
 
 /* Readers, of a pair's key: DRAX_ECORRUPT when it is not of that kind. Slices borrow from `key`. */
 int record_key_user_parse(slice_t key, slice_t *user_key);
@@ -122,7 +122,7 @@ int record_key_lease_key_parse(slice_t key, uint64_t *lease, slice_t *user_key);
 int record_key_due_parse(slice_t key, uint64_t *due_ms, slice_t *user_key);
 int record_key_lease_due_parse(slice_t key, uint64_t *due_ms, uint64_t *lease);
 int record_key_used_parse(slice_t key, uint64_t *used_ms, slice_t *client);
-int record_key_grave_parse(slice_t key, uint64_t *revision, uint64_t *lease, uint64_t *number);
+int record_key_range_tombstone_parse(slice_t key, uint64_t *revision, uint64_t *lease, uint64_t *number);
 
 /* ---- records ---- */
 

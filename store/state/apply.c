@@ -177,8 +177,8 @@ static int other_apply(state_t *self, slice_t command, const rpc_error_t *error,
     deletion_t deletion;
     if (wait_open(&waits, command) == 0)
         return waits_apply(self, &waits, out);
-    if (weigh_open(&deletion, command) == 0)
-        return weigh_apply(self, &deletion);
+    if (count_ahead_open(&deletion, command) == 0)
+        return count_ahead_apply(self, &deletion);
     rpc_failure(&self->outcome, error->code, error->text);
     out->written = true;
     return 0;

@@ -25,7 +25,7 @@ savepoint_t changes_begin(state_t *self) {
         .dues = {self->dues[DUE_KEY], self->dues[DUE_LEASE]},
         .settled_size = self->settled.size,
         .settled_count = self->settled_count,
-        .graves = self->graves.count,
+        .tombstones = self->tombstones.count,
         .history = self->history.now,
     };
 }
@@ -56,7 +56,7 @@ static void key_forget(state_t *self, slice_t pair_key) {
     if (pair_key.data[0] != PREFIX_USER)
         return;
     counts_forget_key(&self->counts, pair_key);
-    graves_written(&self->graves, pair_key);
+    range_tombstones_written(&self->tombstones, pair_key);
 }
 
 void changes_undo(state_t *self, const savepoint_t *before) {
@@ -78,10 +78,10 @@ void changes_undo(state_t *self, const savepoint_t *before) {
     memcpy(self->dues, before->dues, sizeof self->dues);
     self->settled.size = before->settled_size;
     self->settled_count = before->settled_count;
-    while (self->graves.count > before->graves) {
-        grave_t *grave = self->graves.items[self->graves.count - 1];
-        grave_counts_forget(self, grave);
-        graves_remove(&self->graves, grave);
+    while (self->tombstones.count > before->tombstones) {
+        range_tombstone_t *tombstone = self->tombstones.items[self->tombstones.count - 1];
+        range_tombstone_counts_forget(self, tombstone);
+        range_tombstones_remove(&self->tombstones, tombstone);
     }
     history_rewind(&self->history, &before->history);
 }

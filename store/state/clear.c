@@ -1,4 +1,4 @@
-/* clear.c: clearing away the records of keys that are gone (graves.h), a few at a time, between
+/* clear.c: clearing away the records of keys that are gone (range_tombstones.h), a few at a time, between
  * entries. Nothing that users see depends on it.
  */
 #include "store/state/internal.h"
@@ -11,20 +11,20 @@
 #define CLEAR_SHARE 4u
 
 /* Gathers what the grave holds of the next `most` pairs. `*more`: there are pairs behind them. */
-static int held_gather(state_t *self, grave_t *grave, size_t most, merge_t *walk, merge_t *users,
-                       bool *more) {
-    int rc = merge_seek(walk, record_key(&grave->next));
+static int held_gather(state_t *self, range_tombstone_t *tombstone, size_t most, merge_t *walk,
+                       merge_t *users, bool *more) {
+    int rc = merge_seek(walk, record_key(&tombstone->next));
     while (rc == 0 && walk->valid) {
-        const merge_t *at = grave->lease ? users : walk;
+        const merge_t *at = tombstone->lease ? users : walk;
         if (most-- == 0 || self->pairs.size > CLEAR_BYTES) {
             *more = true;
-            memcpy(grave->next.bytes, walk->key.data, walk->key.size);
-            grave->next.size = walk->key.size;
+            memcpy(tombstone->next.bytes, walk->key.data, walk->key.size);
+            tombstone->next.size = walk->key.size;
             return 0;
         }
-        if (grave->lease)
+        if (tombstone->lease)
             rc = lease_pair_find(users, walk->key);
-        if (rc == 0 && graves_hold(&self->graves, at->key, at->value))
+        if (rc == 0 && range_tombstones_hold(&self->tombstones, at->key, at->value))
             rc = user_gather(self, at->key, at->value);
         if (rc == 0)
             rc = merge_next(walk);
@@ -32,31 +32,31 @@ static int held_gather(state_t *self, grave_t *grave, size_t most, merge_t *walk
     return rc;
 }
 
-static int pairs_gather(state_t *self, grave_t *grave, size_t most, bool *more) {
+static int pairs_gather(state_t *self, range_tombstone_t *tombstone, size_t most, bool *more) {
     merge_t walk, users = {0}; /* the second for a lease alone */
     *more = false;
     buffer_reset(&self->pairs);
-    int rc = state_walk_prefix(self, &walk, record_key(&grave->prefix));
+    int rc = state_walk_prefix(self, &walk, record_key(&tombstone->prefix));
     if (rc)
         return rc;
-    rc = grave->lease ? state_walk(self, &users) : 0;
+    rc = tombstone->lease ? state_walk(self, &users) : 0;
     if (rc == 0) {
-        rc = held_gather(self, grave, most, &walk, &users, more);
+        rc = held_gather(self, tombstone, most, &walk, &users, more);
         merge_close(&users);
     }
     merge_close(&walk);
     return rc == 0 && self->pairs.failed ? DRAX_ENOMEM : rc;
 }
 
-static int grave_clear(state_t *self, grave_t *grave, size_t most) {
+static int range_tombstone_clear(state_t *self, range_tombstone_t *tombstone, size_t most) {
     bool more;
-    int rc = pairs_gather(self, grave, most, &more);
+    int rc = pairs_gather(self, tombstone, most, &more);
     if (rc == 0)
         rc = users_erase(self);
     if (rc == 0 && !more) {
         record_key_t key;
-        grave_key(grave, &key);
-        graves_remove(&self->graves, grave);
+        range_tombstone_key(tombstone, &key);
+        range_tombstones_remove(&self->tombstones, tombstone);
         rc = state_pair_clear(self, record_key(&key));
     }
     return rc;
@@ -65,11 +65,11 @@ static int grave_clear(state_t *self, grave_t *grave, size_t most) {
 /* Walks pay back a part of what they went over: so whoever reads again and again where much is gone
  * is held up by it a few times, and not until there is time to clear. */
 int state_clear(state_t *self, size_t most) {
-    most += self->graves.passed / CLEAR_SHARE;
-    self->graves.passed = 0;
-    while (!self->failed && self->graves.count && most) {
+    most += self->tombstones.passed / CLEAR_SHARE;
+    self->tombstones.passed = 0;
+    while (!self->failed && self->tombstones.count && most) {
         size_t now = most < CLEAR_RECORDS ? most : CLEAR_RECORDS;
-        self->failed = grave_clear(self, self->graves.items[0], now);
+        self->failed = range_tombstone_clear(self, self->tombstones.items[0], now);
         self->cleared = true;
         most -= now;
         (void) budget_effort(&self->budget, (uint64_t) now * EFFORT_LOOKUP_BYTES);
@@ -78,5 +78,5 @@ int state_clear(state_t *self, size_t most) {
 }
 
 bool state_clears(const state_t *self) {
-    return self->graves.count > 0;
+    return self->tombstones.count > 0;
 }

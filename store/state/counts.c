@@ -121,7 +121,7 @@ static void segment_learn(counts_t *self, size_t at, slice_t start, slice_t end,
 
 typedef struct counting {
     counts_t *counts;
-    graves_t *graves;
+    range_tombstones_t *tombstones;
     merge_t *walk;
     budget_t *budget;
     record_key_t from; /* `keys` keys lie before this one */
@@ -135,7 +135,7 @@ static int keys_visit(counting_t *self, size_t at, slice_t end) {
     uint64_t keys = 0, bytes = 0;
     int rc = self->positioned ? 0 : budget_effort(self->budget, EFFORT_WALK_BYTES);
     if (rc == 0 && !self->positioned)
-        rc = graves_seek(self->graves, walk, record_key(&self->from));
+        rc = range_tombstones_seek(self->tombstones, walk, record_key(&self->from));
     while (rc == 0 && walk->valid && kv_key_compare(walk->key, end) < 0) {
         if (keys == self->counts->segment_keys || bytes >= SEGMENT_BYTES) {
             end = walk->key;
@@ -143,7 +143,7 @@ static int keys_visit(counting_t *self, size_t at, slice_t end) {
         }
         keys++;
         bytes += walk->key.size + walk->value.size;
-        rc = graves_next(self->graves, walk);
+        rc = range_tombstones_next(self->tombstones, walk);
     }
     if (rc)
         return rc;
@@ -174,10 +174,11 @@ static int count_step(counting_t *self, slice_t end) {
     return 0;
 }
 
-int counts_get(counts_t *self, const count_query_t *query, graves_t *graves, merge_t *walk,
-               budget_t *budget, uint64_t *out) {
+int counts_get(counts_t *self, const count_query_t *query, range_tombstones_t *tombstones,
+               merge_t *walk, budget_t *budget, uint64_t *out) {
     static const uint8_t first[] = {PREFIX_USER};
-    counting_t counting = {.counts = self, .graves = graves, .walk = walk, .budget = budget};
+    counting_t counting = {
+        .counts = self, .tombstones = tombstones, .walk = walk, .budget = budget};
     uint64_t share = query->store_keys / (SEGMENTS / SEGMENT_GROWTH);
     self->segment_keys = share > SEGMENT_KEYS_LEAST ? share : SEGMENT_KEYS_LEAST;
     int rc =

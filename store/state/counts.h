@@ -15,7 +15,7 @@
 #ifndef DRAX_STORE_STATE_COUNTS_H
 #define DRAX_STORE_STATE_COUNTS_H
 
-#include "store/state/graves.h"
+#include "store/state/range_tombstones.h"
 
 typedef struct segment {
     uint8_t *first; /* it starts at this pair key, and ends where the next one starts */
@@ -40,8 +40,8 @@ typedef struct count_query {
 
 /* Counts the live keys that `query` names, using `walk` and spending effort of `budget`. Errors of
  * the ordered store, and DRAX_EBUDGET. */
-int counts_get(counts_t *self, const count_query_t *query, graves_t *graves, merge_t *walk,
-               budget_t *budget, uint64_t *out);
+int counts_get(counts_t *self, const count_query_t *query, range_tombstones_t *tombstones,
+               merge_t *walk, budget_t *budget, uint64_t *out);
 
 /* A key was created (`change` 1) or deleted (-1). */
 void counts_change(counts_t *self, slice_t pair_key, int change);

@@ -146,7 +146,7 @@ static int key_add(state_t *self, slice_t key, size_t *count) {
     int rc = user_head_load(self, key, &user);
     if (rc)
         return rc;
-    if (user.buried) {
+    if (user.bulk_deleted) {
         self->cleared = true;
         return user_erase(self, &user);
     }
@@ -167,9 +167,9 @@ typedef struct items {
 
 /* Are its keys to be counted first? `*told`: the nodes know of that. */
 static bool lease_waits(const state_t *self, const lease_use_t *use, uint64_t time_ms, bool *told) {
-    *told = self->tally && self->tally->lease == use->id;
+    *told = self->precount && self->precount->lease == use->id;
     return lease_large(self, &use->lease) && time_ms < use->lease.due_ms + LEASE_WAITS_MS &&
-           (*told ? !tally_complete(self->tally) : !self->tally);
+           (*told ? !precount_complete(self->precount) : !self->precount);
 }
 
 static int lease_add(state_t *self, uint64_t id, items_t *items) {
@@ -231,7 +231,7 @@ int state_expire_block(state_t *self, uint64_t time_ms, uint64_t wall_s, buffer_
     buffer_reset(&self->outcome);
     if (!items.count && items.untold) {
         *count = 1;
-        weigh_write(&self->outcome, &(deletion_t){.lease = items.untold});
+        count_ahead_write(&self->outcome, &(deletion_t){.lease = items.untold});
         return block_wrap(out, &self->outcome, 0);
     }
     expire_begin(&self->outcome, items.count);

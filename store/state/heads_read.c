@@ -34,7 +34,7 @@ static void reading_begin(state_t *self, uint64_t from) {
 
 void state_heads_open(state_t *self) {
     heads_expect(&self->heads, self->meta.keys);
-    if (!self->meta.keys && !self->graves.count) /* deleted keys may still have records */
+    if (!self->meta.keys && !self->tombstones.count) /* deleted keys may still have records */
         return;
     heads_doubt(&self->heads);
     reading_begin(self, self->meta.applied);

@@ -4,8 +4,8 @@
  *   apply.c            entries, blocks and commands
  *   write.c            the methods that write keys;  txn.c   transactions
  *   tree.c             delete_tree;  outcome.c   how what a command came to is told
- *   bury.c             many keys that go at once;  clear.c   what is left of them
- *   weigh.c            is a deletion a large one;  tally.c   what its keys add up to
+ *   bulk_delete.c             many keys that go at once;  clear.c   what is left of them
+ *   count_ahead.c            is a deletion a large one;  precount.c   what its keys add up to
  *   changes.c          taking back what a command did
  *   lease.c            leases and the keys on them
  *   lock.c             locks;  waiter.c   requests that wait for one
@@ -38,11 +38,11 @@
 #include "store/record/record.h"
 #include "store/state/budget.h"
 #include "store/state/counts.h"
-#include "store/state/graves.h"
+#include "store/state/range_tombstones.h"
 #include "store/state/heads.h"
 #include "store/state/principals.h"
 #include "store/state/state.h"
-#include "store/state/tally.h"
+#include "store/state/precount.h"
 #include "store/state/usage.h"
 
 /* What is due: keys by their ttl, and leases. */
@@ -98,9 +98,9 @@ struct state {
     bool applying;        /* within state_apply */
     kv_iterator_t *spare; /* for the next walk of this entry; NULL: none */
 
-    graves_t graves;    /* what lies in them does not exist */
-    uint64_t bury_keys; /* so many that go at once are buried */
-    tally_t *tally;     /* of a directory that is about to be deleted; NULL: none */
+    range_tombstones_t tombstones;    /* what lies in them does not exist */
+    uint64_t bulk_delete_keys; /* so many that go at once are buried */
+    precount_t *precount;     /* of a directory that is about to be deleted; NULL: none */
     bool cleared;       /* records were cleared away since the last flush */
 
     heads_t heads; /* of records in kv, unless a layer above it knows of the key */
@@ -201,7 +201,7 @@ typedef struct user {
     slice_t given;    /* the key as it was asked for, borrowed: where history finds it */
     found_t at;
     bool exists;
-    bool buried;     /* it does not, but its record is still there */
+    bool bulk_deleted;     /* it does not, but its record is still there */
     record_t record; /* when it exists, or is buried */
 } user_t;
 
@@ -235,27 +235,27 @@ int user_erase(state_t *self, const user_t *user);
 /* The same for all that were gathered. */
 int users_erase(state_t *self);
 
-/* ---- many keys that go at once (bury.c) ---- */
+/* ---- many keys that go at once (bulk_delete.c) ---- */
 
-#define BURY_KEYS 1024u /* fewer are deleted one by one */
+#define BULK_DELETE_KEYS 1024u /* fewer are deleted one by one */
 
 typedef struct gone {
     uint64_t keys, key_bytes;
 } gone_t;
 
 /* Would deleting so many keys one by one take too much time or memory? Nodes may differ in this. */
-bool bury_wanted(const state_t *self, uint64_t keys, uint64_t key_bytes);
+bool bulk_delete_wanted(const state_t *self, uint64_t keys, uint64_t key_bytes);
 /* All that the tally has counted, which is complete, goes. */
-int tally_bury(state_t *self, const tally_t *tally, history_type_t type);
+int precount_delete(state_t *self, const precount_t *precount, history_type_t type);
 /* All keys of the lease go. */
-int lease_bury(state_t *self, uint64_t id, history_type_t type, gone_t *out);
+int lease_bulk_delete(state_t *self, uint64_t id, history_type_t type, gone_t *out);
 /* The grave comes or is taken back: what was counted of its keys does not hold any more. */
-void grave_counts_forget(state_t *self, const grave_t *grave);
+void range_tombstone_counts_forget(state_t *self, const range_tombstone_t *tombstone);
 
-/* ---- adding up ahead (weigh.c) ---- */
+/* ---- adding up ahead (count_ahead.c) ---- */
 
 /* Somebody is about to delete that. */
-int weigh_apply(state_t *self, const deletion_t *deletion);
+int count_ahead_apply(state_t *self, const deletion_t *deletion);
 
 /* ---- what a command came to (outcome.c) ---- */
 
@@ -296,7 +296,7 @@ int write_apply(state_t *self, const request_t *request, outcome_t *out);
 typedef struct savepoint {
     uint64_t revision, digest, keys, expiring, leases, granted, locks, waiters;
     due_t dues[DUE_KINDS];
-    size_t settled_size, settled_count, graves;
+    size_t settled_size, settled_count, tombstones;
     history_mark_t history;
 } savepoint_t;
 

@@ -121,7 +121,7 @@ static int gathered_end(state_t *self, uint64_t id, size_t count, history_type_t
         slice_t key = {at + 4, be32_read(at)};
         user_t user;
         rc = user_head_load(self, key, &user);
-        if (rc == 0 && (!(user.exists || user.buried) || user.record.lease != id))
+        if (rc == 0 && (!(user.exists || user.bulk_deleted) || user.record.lease != id))
             rc = DRAX_ECORRUPT;
         if (rc == 0 && user.exists) {
             *gone = (gone_t){gone->keys + 1, gone->key_bytes + key.size};
@@ -137,11 +137,11 @@ static int keys_end(state_t *self, const lease_use_t *use, history_type_t type) 
     record_key_t from;
     gone_t gone = {0};
     uint64_t keys = use->lease.keys;
-    bool buries = bury_wanted(self, keys, keys * LIMIT_KEY_BYTES);
+    bool buries = bulk_delete_wanted(self, keys, keys * LIMIT_KEY_BYTES);
     size_t count = keys && !buries ? END_BATCH : 0;
     int rc = budget_cost(&self->budget, keys * LIMIT_KEY_COST_BYTES);
     if (rc == 0 && buries)
-        rc = lease_bury(self, use->id, type, &gone);
+        rc = lease_bulk_delete(self, use->id, type, &gone);
     record_key_lease_key(&from, use->id, (slice_t){NULL, 0});
     while (rc == 0 && count == END_BATCH) {
         rc = keys_gather(self, use->id, &from, &count);
@@ -169,7 +169,7 @@ int lease_end(state_t *self, const lease_use_t *use, history_type_t type) {
 }
 
 bool lease_large(const state_t *self, const lease_t *lease) {
-    return lease->keys > TALLY_RANGE_SHARE * self->bury_keys;
+    return lease->keys > PRECOUNT_RANGE_SHARE * self->bulk_delete_keys;
 }
 
 int lease_make(state_t *self, uint64_t ttl_ms, bool lock, uint64_t *id) {

@@ -93,7 +93,7 @@ int page_fill(page_t *self, state_t *state, merge_t *walk) {
     while (rc == 0 && walk->valid && !self->full) {
         rc = pair_take(self, state, walk);
         if (rc == 0 && !self->full)
-            rc = graves_next(&state->graves, walk);
+            rc = range_tombstones_next(&state->tombstones, walk);
     }
     return rc;
 }

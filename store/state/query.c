@@ -143,7 +143,7 @@ static int exists_answer(state_t *self, const request_t *request, buffer_t *out)
 static int list_fill(state_t *self, merge_t *walk, slice_t prefix, const request_t *request,
                      page_t *page, bool *any) {
     record_key_t from;
-    int rc = graves_seek(&self->graves, walk, prefix);
+    int rc = range_tombstones_seek(&self->tombstones, walk, prefix);
     *any = rc == 0 && walk->valid;
     if (rc || !*any)
         return rc;
@@ -151,7 +151,7 @@ static int list_fill(state_t *self, merge_t *walk, slice_t prefix, const request
         record_key_user(&from, request->after);
         from.bytes[from.size++] = 0; /* the smallest key after it */
         if (kv_key_compare(record_key(&from), prefix) > 0)
-            rc = graves_seek(&self->graves, walk, record_key(&from));
+            rc = range_tombstones_seek(&self->tombstones, walk, record_key(&from));
     }
     return rc ? rc : page_fill(page, self, walk);
 }
@@ -197,7 +197,7 @@ static int range_count(state_t *self, merge_t *walk, count_query_t *range, uint6
     uint64_t room = budget_room(&self->budget) / LIMIT_KEY_COST_BYTES;
     range->most = seen + (room < self->keys_left ? room : self->keys_left);
     range->store_keys = self->meta.keys;
-    int rc = counts_get(&self->counts, range, &self->graves, walk, &self->budget, count);
+    int rc = counts_get(&self->counts, range, &self->tombstones, walk, &self->budget, count);
     /* How far beyond `most` it has counted differs between nodes. */
     return rc ? rc : page_keys_take(self, (*count > range->most ? range->most + 1 : *count) - seen);
 }
@@ -209,8 +209,8 @@ static int range_read(state_t *self, const request_t *request, count_query_t *ra
     if (rc)
         return rc;
     if (!request->count_only) {
-        rc = request->reverse ? graves_seek_before(&self->graves, &walk, range->end)
-                              : graves_seek(&self->graves, &walk, range->start);
+        rc = request->reverse ? range_tombstones_seek_before(&self->tombstones, &walk, range->end)
+                              : range_tombstones_seek(&self->tombstones, &walk, range->start);
         if (rc == 0)
             rc = page_fill(page, self, &walk);
     }

@@ -31,7 +31,7 @@ static int tree_fill(state_t *self, const request_t *request, page_t *page) {
     int rc = state_walk_prefix(self, &walk, record_key(&prefix));
     if (rc)
         return rc;
-    rc = graves_seek(&self->graves, &walk, record_key(&prefix));
+    rc = range_tombstones_seek(&self->tombstones, &walk, record_key(&prefix));
     if (rc == 0)
         rc = page_fill(page, self, &walk);
     merge_close(&walk);

@@ -39,7 +39,7 @@ typedef struct rebuild {
     meta_t meta;
     bool meta_read;
     state_tolerance_t tolerance;
-    graves_t graves;
+    range_tombstones_t tombstones;
     overlay_t *known; /* lease_facts_t by the pair key of a lease; nothing by that of a held lock */
     sum_t sum;
     buffer_t record;
@@ -307,7 +307,7 @@ static int user_copy(rebuild_t *self, slice_t key, slice_t value) {
     record_t record;
     if (self->gap && self->tolerance == STATE_LOSE_NOTHING)
         return DRAX_ECORRUPT; /* the rest would be copied in vain */
-    if (graves_hold(&self->graves, key, value))
+    if (range_tombstones_hold(&self->tombstones, key, value))
         return 0;
     if (record_parse(value, &record) || record.hash != record_hash(&record, key)) {
         key_lose(self, key, "its checksum is wrong");
@@ -354,13 +354,13 @@ static int meta_load(rebuild_t *self) {
     return 0;
 }
 
-static int graves_read(rebuild_t *self) {
-    kv_iterator_t *at = kind_begin(self, PREFIX_GRAVE);
+static int range_tombstones_read(rebuild_t *self) {
+    kv_iterator_t *at = kind_begin(self, PREFIX_RANGE_TOMBSTONE);
     if (!at)
         return DRAX_ENOMEM;
-    int rc = graves_load(&self->graves, at);
+    int rc = range_tombstones_load(&self->tombstones, at);
     kind_end(&at);
-    if (rc || !self->gap || (self->meta_read && !self->meta.graves))
+    if (rc || !self->gap || (self->meta_read && !self->meta.tombstones))
         return rc;
     records_lose(self, "the list of recent large deletions is damaged: their keys may be back");
     return self->tolerance == STATE_LOSE_ANYTHING ? 0 : DRAX_ECORRUPT;
@@ -407,7 +407,7 @@ static int meta_write(rebuild_t *self, state_rebuilt_t *out) {
     if (!out->whole && !named && self->tolerance != STATE_LOSE_ANYTHING)
         return DRAX_ECORRUPT;
     sum_adopt(&self->sum, meta);
-    meta->graves = false;
+    meta->tombstones = false;
     buffer_reset(&self->record);
     meta_encode(meta, &self->record);
     if (self->record.failed)
@@ -420,7 +420,7 @@ static int meta_write(rebuild_t *self, state_rebuilt_t *out) {
 static int rebuild_run(rebuild_t *self, state_rebuilt_t *out) {
     int rc = meta_load(self);
     if (rc == 0)
-        rc = graves_read(self);
+        rc = range_tombstones_read(self);
     if (rc == 0)
         rc = linked_copy(self);
     if (rc == 0)
@@ -437,7 +437,7 @@ int state_rebuild(kv_t *from, kv_t *to, const state_rebuild_t *options, state_re
     int rc = self.batch && self.known ? rebuild_run(&self, out) : DRAX_ENOMEM;
     kv_batch_destroy(&self.batch);
     overlay_destroy(&self.known);
-    graves_free(&self.graves);
+    range_tombstones_free(&self.tombstones);
     buffer_free(&self.record);
     return rc;
 }

@@ -25,7 +25,7 @@ struct state_snapshot {
     kv_iterator_t *at;
     meta_t meta;
     buffer_t meta_bytes;
-    graves_t graves; /* what they hold does not travel */
+    range_tombstones_t tombstones; /* what they hold does not travel */
     sum_t sum;       /* of what is in the chunks */
     bool unsound;
     bool checks_derived;
@@ -56,12 +56,12 @@ static void pair_add(buffer_t *out, slice_t key, slice_t value) {
 }
 
 /* Moves on to the next pair that travels, if the iterator does not stand at one. */
-static void derived_skip(const graves_t *graves, kv_iterator_t *at) {
+static void derived_skip(const range_tombstones_t *tombstones, kv_iterator_t *at) {
     while (kv_iterator_valid(at)) {
         uint8_t after;
         switch (kv_iterator_key(at).data[0]) {
         case PREFIX_USER:
-            if (!graves_hold(graves, kv_iterator_key(at), kv_iterator_value(at)))
+            if (!range_tombstones_hold(tombstones, kv_iterator_key(at), kv_iterator_value(at)))
                 return;
             kv_iterator_next(at);
             break;
@@ -112,7 +112,7 @@ static int history_settle(state_snapshot_t *self, slice_t *value) {
 static void pair_check(state_snapshot_t *self, slice_t key, slice_t value) {
     if (key.data[0] != PREFIX_USER)
         self->derived += record_hash_plain(key, value);
-    else if (sum_add_buried(&self->sum, key, value))
+    else if (sum_add_bulk_deleted(&self->sum, key, value))
         self->unsound = true;
 }
 
@@ -120,10 +120,10 @@ static void pair_check(state_snapshot_t *self, slice_t key, slice_t value) {
 static bool local_check(state_snapshot_t *self, size_t *left) {
     for (kv_iterator_t *at = self->at; kv_iterator_valid(at); kv_iterator_next(at)) {
         slice_t key = kv_iterator_key(at), value = kv_iterator_value(at);
-        bool buried = key.data[0] == PREFIX_USER && graves_hold(&self->graves, key, value);
-        if (key.data[0] == PREFIX_META || key.data[0] == PREFIX_GRAVE)
+        bool bulk_deleted = key.data[0] == PREFIX_USER && range_tombstones_hold(&self->tombstones, key, value);
+        if (key.data[0] == PREFIX_META || key.data[0] == PREFIX_RANGE_TOMBSTONE)
             continue;
-        if (!buried && !sum_kind_derived(key.data[0]))
+        if (!bulk_deleted && !sum_kind_derived(key.data[0]))
             break;
         if (!*left)
             return false;
@@ -137,7 +137,7 @@ static bool local_check(state_snapshot_t *self, size_t *left) {
 static bool pair_find(state_snapshot_t *self, size_t *left) {
     if (self->checks_derived && !local_check(self, left))
         return false;
-    derived_skip(&self->graves, self->at);
+    derived_skip(&self->tombstones, self->at);
     return kv_iterator_valid(self->at);
 }
 
@@ -216,8 +216,8 @@ static int meta_load(state_snapshot_t *self) {
     }
     slice_t value = kv_iterator_value(self->at);
     int rc = meta_decode(&self->meta, value);
-    if (rc == 0 && self->meta.graves) {
-        self->meta.graves = false; /* they do not travel */
+    if (rc == 0 && self->meta.tombstones) {
+        self->meta.tombstones = false; /* they do not travel */
         meta_encode(&self->meta, &self->meta_bytes);
     } else {
         buffer_append(&self->meta_bytes, value.data, value.size);
@@ -236,7 +236,7 @@ int state_snapshot_open(state_t *self, state_snapshot_t **out) {
     if (snapshot->at)
         rc = meta_load(snapshot);
     if (rc == 0)
-        rc = graves_load(&snapshot->graves, snapshot->at);
+        rc = range_tombstones_load(&snapshot->tombstones, snapshot->at);
     if (rc) {
         state_snapshot_close(&snapshot);
         return rc;
@@ -260,7 +260,7 @@ void state_snapshot_close(state_snapshot_t **snapshot) {
     buffer_free(&old->meta_bytes);
     buffer_free(&old->chunk);
     history_writer_free(&old->record);
-    graves_free(&old->graves);
+    range_tombstones_free(&old->tombstones);
     free(old);
 }
 

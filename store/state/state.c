@@ -119,8 +119,8 @@ int state_freeze(state_t *self) {
         if (!fresh)
             return DRAX_ENOMEM;
         buffer_reset(&self->frozen_meta);
-        self->meta.graves = self->graves.count > 0;
-        self->meta.numbered_graves = graves_numbered(&self->graves);
+        self->meta.tombstones = self->tombstones.count > 0;
+        self->meta.numbered_range_tombstones = range_tombstones_numbered(&self->tombstones);
         meta_encode(&self->meta, &self->frozen_meta);
         if (self->frozen_meta.failed) {
             overlay_destroy(&fresh);
@@ -205,9 +205,9 @@ static int origins_load(state_t *self) {
     return rc;
 }
 
-static int state_graves_load(state_t *self) {
+static int state_range_tombstones_load(state_t *self) {
     kv_iterator_t *at = kv_iterator_new(self->kv);
-    int rc = at ? graves_load(&self->graves, at) : DRAX_ENOMEM;
+    int rc = at ? range_tombstones_load(&self->tombstones, at) : DRAX_ENOMEM;
     kv_iterator_destroy(&at);
     return rc;
 }
@@ -233,7 +233,7 @@ static int state_load(state_t *self) {
     if (rc == 0)
         rc = origins_load(self);
     if (rc == 0)
-        rc = state_graves_load(self);
+        rc = state_range_tombstones_load(self);
     if (rc == 0)
         rc = principals_load(&self->principals, self->kv);
     if (rc == 0)
@@ -254,9 +254,9 @@ int state_open(state_t **out, kv_t **kv) {
     self->kv = *kv;
     *kv = NULL;
     self->flushed_names = UINT64_MAX;
-    self->bury_keys = BURY_KEYS;
+    self->bulk_delete_keys = BULK_DELETE_KEYS;
     self->history.most = JOURNAL_KEEP_BYTES;
-    self->graves.budget = &self->budget;
+    self->tombstones.budget = &self->budget;
     budget_begin(&self->budget, UINT64_MAX);
     self->author = &principal_anybody;
     state_history_keep(self, JOURNAL_KEEP_BYTES, JOURNAL_KEEP_REVISIONS);
@@ -281,10 +281,10 @@ void state_close(state_t **self) {
     history_writer_free(&state->history);
     heads_free(&state->heads);
     principals_free(&state->principals);
-    graves_free(&state->graves);
+    range_tombstones_free(&state->tombstones);
     counts_free(&state->counts);
     usage_free(&state->usage);
-    tally_destroy(&state->tally);
+    precount_destroy(&state->precount);
     buffer_free(&state->scratch);
     buffer_free(&state->outcome);
     buffer_free(&state->operation);
@@ -343,8 +343,8 @@ void state_audit(const state_t *self, bool refusal, const char *line) {
         self->audit(self->audit_hint, self->block_node, self->block_boot, refusal, line);
 }
 
-void state_bury_set(state_t *self, uint64_t keys) {
-    self->bury_keys = keys;
+void state_bulk_delete_set(state_t *self, uint64_t keys) {
+    self->bulk_delete_keys = keys;
 }
 
 void state_detail(state_t *self, char *out, size_t size) {

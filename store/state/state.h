@@ -105,24 +105,24 @@ int state_changes(const state_t *self, const entry_t *entry, history_reader_t *o
  * them away: nobody sees them, and a flush may come in between. */
 void state_busy_set(state_t *self, void (*busy)(void *hint), void *hint);
 /* From how many on (tests); at least 1. */
-void state_bury_set(state_t *self, uint64_t keys);
+void state_bulk_delete_set(state_t *self, uint64_t keys);
 bool state_clears(const state_t *self); /* is there anything to clear? */
 /* Goes over `most` records, and more when reads went over many. Errors as of state_apply. */
 int state_clear(state_t *self, size_t most);
 
 /* Whoever deletes a large directory, or ends a lease with many keys, may have them counted ahead, a
  * part at a time, so that the deletion itself takes no longer than any other write. `ready`: it
- * would not, as a look of about `effort` shows. Else the command of weigh_write, applied on each
+ * would not, as a look of about `effort` shows. Else the command of count_ahead_write, applied on each
  * node, begins to count there. */
-int state_weigh(state_t *self, const deletion_t *deletion, uint64_t effort, bool *ready);
-bool state_tallies(const state_t *self); /* is there something to count? */
-int state_tally(state_t *self);          /* a part of it. Errors as of state_apply */
+int state_count_ahead(state_t *self, const deletion_t *deletion, uint64_t effort, bool *ready);
+bool state_precounts(const state_t *self); /* is there something to count? */
+int state_precount(state_t *self);          /* a part of it. Errors as of state_apply */
 
 /* Expiry. When is the first key due (cluster time; 0: none)? */
 int state_next_expiry(state_t *self, uint64_t *due_ms);
 /* Appends to `out` a block (node, boot, seq, prev 0) with an EXPIRE command for up to EXPIRY_BATCH
  * keys that are due at `time_ms`, each with its revision; `count` is how many. If all that is due is
- * a lease whose keys are to be counted first, the command is that of weigh_write, or there is none
+ * a lease whose keys are to be counted first, the command is that of count_ahead_write, or there is none
  * (count 0) while that goes on. From cluster version 2 on, a block takes four times as many keys.
  * `wall_s` as in block.h. */
 int state_expire_block(state_t *self, uint64_t time_ms, uint64_t wall_s, buffer_t *out,

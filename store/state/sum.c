@@ -57,7 +57,7 @@ static int user_add(sum_t *self, kv_batch_t *batch, slice_t key, slice_t value) 
     return 0;
 }
 
-int sum_add_buried(sum_t *self, slice_t key, slice_t value) {
+int sum_add_bulk_deleted(sum_t *self, slice_t key, slice_t value) {
     record_t record;
     slice_t user_key;
     if (!user_parse(key, value, &user_key, &record))

@@ -27,7 +27,7 @@ typedef struct sum {
  * it goes to `derived`, unless that is NULL. DRAX_ECORRUPT: there can be no such record. */
 int sum_add(sum_t *self, kv_batch_t *derived, slice_t key, slice_t value);
 /* Adds only the derived records of a deleted key, which stay as long as its own record does. */
-int sum_add_buried(sum_t *self, slice_t key, slice_t value);
+int sum_add_bulk_deleted(sum_t *self, slice_t key, slice_t value);
 /* Is this the first byte of a derived record's key? */
 bool sum_kind_derived(uint8_t kind);
 /* After all of them: is it what the state says of itself? */

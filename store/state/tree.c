@@ -1,7 +1,7 @@
 /* tree.c: deleting a directory, with all that is in it, at one revision.
  *
  * A small one goes key by key; of a larger one the keys are counted, if they have not been already
- * (weigh.c), and their records stay until they are cleared away (clear.c). Each node chooses
+ * (count_ahead.c), and their records stay until they are cleared away (clear.c). Each node chooses
  * between the two by itself, so both must have the same outcome and the same cost: tree_judge
  * decides these.
  */
@@ -75,7 +75,7 @@ static int tree_gather(state_t *self, tree_t *tree, bool *large) {
     if (rc)
         return rc;
     buffer_reset(&self->pairs);
-    rc = graves_seek(&self->graves, &walk, prefix);
+    rc = range_tombstones_seek(&self->tombstones, &walk, prefix);
     while (rc == 0 && walk.valid && key_prefixed(walk.key, prefix) && !*large) {
         record_t record;
         rc = record_parse(walk.value, &record);
@@ -83,12 +83,12 @@ static int tree_gather(state_t *self, tree_t *tree, bool *large) {
             break;
         tree_add(tree, &(run_t){.lease = record.lease, .keys = 1, .locked = record.locked});
         tree->key_bytes += walk.key.size - 1;
-        *large = bury_wanted(self, tree->keys, tree->key_bytes);
+        *large = bulk_delete_wanted(self, tree->keys, tree->key_bytes);
         (void) budget_effort(&self->budget, keys_cost(1, walk.key.size) + walk.value.size);
         rc = user_gather(self, walk.key, walk.value);
         if (rc || keys_excessive(self, tree->keys, tree->key_bytes))
             break;
-        rc = graves_next(&self->graves, &walk);
+        rc = range_tombstones_next(&self->tombstones, &walk);
     }
     merge_close(&walk);
     return rc == 0 && self->pairs.failed ? DRAX_ENOMEM : rc;
@@ -128,15 +128,15 @@ static int runs_end(state_t *self, const buffer_t *runs) {
 }
 
 /* Gathers the runs of all ranges, and adds them up. */
-static int runs_gather(const tally_t *tally, tree_t *tree, buffer_t *out) {
+static int runs_gather(const precount_t *precount, tree_t *tree, buffer_t *out) {
     tree->keys = tree->key_bytes = 0;
     tree->first_lock = NO_LOCK;
-    for (size_t i = 0; i < tally->count; i++) {
-        const buffer_t *runs = &tally->ranges[i].runs;
+    for (size_t i = 0; i < precount->count; i++) {
+        const buffer_t *runs = &precount->ranges[i].runs;
         const run_t *items = (const run_t *) (const void *) runs->data;
         for (size_t j = 0; j < runs->size / sizeof *items; j++)
             tree_add(tree, &items[j]);
-        tree->key_bytes += tally->ranges[i].key_bytes;
+        tree->key_bytes += precount->ranges[i].key_bytes;
         buffer_append(out, runs->data, runs->size);
     }
     return out->failed ? DRAX_ENOMEM : 0;
@@ -166,13 +166,13 @@ static int written_erase(state_t *self, slice_t prefix) {
     return rc ? rc : users_erase(self);
 }
 
-static int tallied_bury(state_t *self, tree_t *tree, const tally_t *tally) {
+static int precounted_delete(state_t *self, tree_t *tree, const precount_t *precount) {
     buffer_t runs = {0};
-    int rc = runs_gather(tally, tree, &runs);
+    int rc = runs_gather(precount, tree, &runs);
     if (rc == 0)
         rc = tree_judge(self, tree);
     if (rc == 0 && tree->keys)
-        rc = tally_bury(self, tally, HISTORY_DELETE);
+        rc = precount_delete(self, precount, HISTORY_DELETE);
     if (rc == 0 && tree->keys)
         rc = written_erase(self, record_key(&tree->prefix));
     if (rc == 0 && tree->keys)
@@ -182,14 +182,14 @@ static int tallied_bury(state_t *self, tree_t *tree, const tally_t *tally) {
 }
 
 /* Counts what the tally, which it ends, lacks. */
-static int tree_bury(state_t *self, tree_t *tree, tally_t *tally) {
-    int rc = tally ? 0 : DRAX_ENOMEM;
-    while (rc == 0 && !tally_complete(tally) &&
-           (tally->due || !keys_excessive(self, tally->keys, tally->key_bytes)))
-        rc = tally_step(self, tally);
+static int tree_bulk_delete(state_t *self, tree_t *tree, precount_t *precount) {
+    int rc = precount ? 0 : DRAX_ENOMEM;
+    while (rc == 0 && !precount_complete(precount) &&
+           (precount->due || !keys_excessive(self, precount->keys, precount->key_bytes)))
+        rc = precount_step(self, precount);
     if (rc == 0)
-        rc = tallied_bury(self, tree, tally);
-    tally_destroy(&tally);
+        rc = precounted_delete(self, tree, precount);
+    precount_destroy(&precount);
     return rc;
 }
 
@@ -198,13 +198,13 @@ static int tree_bury(state_t *self, tree_t *tree, tally_t *tally) {
 static int tree_apply(state_t *self, tree_t *tree) {
     slice_t prefix = record_key(&tree->prefix);
     bool large = false;
-    tally_t *tally = tally_take(self, prefix);
-    if (tally)
-        return tree_bury(self, tree, tally);
+    precount_t *precount = precount_take(self, prefix);
+    if (precount)
+        return tree_bulk_delete(self, tree, precount);
     int rc = tree_gather(self, tree, &large);
     if (rc)
         return rc;
-    return large ? tree_bury(self, tree, tally_new(0, prefix, self->meta.time_ms))
+    return large ? tree_bulk_delete(self, tree, precount_new(0, prefix, self->meta.time_ms))
                  : gathered_delete(self, tree);
 }
 

@@ -13,15 +13,15 @@
 
 /* A record was found: is it the key's, or what is left of one? */
 static void user_judge(const state_t *self, user_t *out) {
-    out->buried =
-        self->graves.count && graves_of(&self->graves, record_key(&out->key), &out->record);
-    out->exists = !out->buried;
+    out->bulk_deleted =
+        self->tombstones.count && range_tombstones_of(&self->tombstones, record_key(&out->key), &out->record);
+    out->exists = !out->bulk_deleted;
 }
 
 int user_load(state_t *self, slice_t key, user_t *out) {
     record_key_user(&out->key, key);
     out->given = key;
-    out->exists = out->buried = false;
+    out->exists = out->bulk_deleted = false;
     int rc = budget_spend(&self->budget, LIMIT_KEY_COST_BYTES);
     if (rc == 0)
         rc = state_lookup(self, record_key(&out->key), &out->at);
@@ -38,7 +38,7 @@ int user_load(state_t *self, slice_t key, user_t *out) {
 static int user_peek(state_t *self, slice_t key, bool by_heads, user_t *out) {
     record_key_user(&out->key, key);
     out->given = key;
-    out->exists = out->buried = false;
+    out->exists = out->bulk_deleted = false;
     slice_t pair_key = record_key(&out->key), value = {NULL, 0};
     int rc = state_lookup_unflushed(self, pair_key, &out->at);
     if (rc == 0)
@@ -166,7 +166,7 @@ int user_gathered(const state_t *self, size_t *at, user_t *out) {
 /* Takes what the record counted for out of the meta. */
 static int user_discount(state_t *self, const user_t *user) {
     if (!user->exists)
-        return user->buried ? derived_clear(self, user) : 0;
+        return user->bulk_deleted ? derived_clear(self, user) : 0;
     self->meta.digest -= user->record.hash;
     self->meta.keys--;
     if (!user->record.due_ms)
@@ -208,10 +208,10 @@ int user_put(state_t *self, user_t *user, slice_t value, life_t life) {
         heads_put(&self->heads, user_key(user), &record);
     if (!user->exists)
         counts_change(&self->counts, key, 1);
-    if (self->graves.count)
-        graves_written(&self->graves, key);
-    if (self->tally)
-        tally_touch(self->tally, key, lease, life.lease);
+    if (self->tombstones.count)
+        range_tombstones_written(&self->tombstones, key);
+    if (self->precount)
+        precount_touch(self->precount, key, lease, life.lease);
     user_changed(self, user, HISTORY_PUT, value);
     self->meta.digest += record.hash;
     self->meta.keys++;
@@ -234,8 +234,8 @@ int user_delete(state_t *self, user_t *user, history_type_t type) {
         heads_remove(&self->heads, user_key(user));
     if (user->exists)
         counts_change(&self->counts, record_key(&user->key), -1);
-    if (self->tally)
-        tally_touch(self->tally, record_key(&user->key), user->record.lease, 0);
+    if (self->precount)
+        precount_touch(self->precount, record_key(&user->key), user->record.lease, 0);
     user_changed(self, user, type, (slice_t){NULL, 0});
     return state_pair_delete(self, &user->at, record_key(&user->key));
 }

@@ -10,7 +10,7 @@ struct state_view {
     kv_iterator_t *at; /* the first pair that is on no page yet */
     uint64_t revision;
     record_key_t prefix;
-    graves_t graves; /* at that revision */
+    range_tombstones_t tombstones; /* at that revision */
 };
 
 /* The meta record as the view sees it. DRAX_ENOTFOUND: nothing was ever flushed. */
@@ -39,7 +39,7 @@ int state_view_open(state_t *self, slice_t prefix, state_view_t **out) {
     if (view->at)
         rc = revision_load(view);
     if (rc == 0)
-        rc = graves_load(&view->graves, view->at);
+        rc = range_tombstones_load(&view->tombstones, view->at);
     if (rc) {
         state_view_close(&view);
         return rc;
@@ -55,7 +55,7 @@ void state_view_close(state_view_t **view) {
     if (!old)
         return;
     kv_iterator_destroy(&old->at);
-    graves_free(&old->graves);
+    range_tombstones_free(&old->tombstones);
     free(old);
 }
 
@@ -70,7 +70,7 @@ int state_view_page(state_view_t *self, buffer_t *out, size_t *count, bool *more
     while (rc == 0 && kv_iterator_valid(self->at) &&
            key_prefixed(kv_iterator_key(self->at), prefix)) {
         slice_t key = kv_iterator_key(self->at), value = kv_iterator_value(self->at);
-        rc = graves_hold(&self->graves, key, value) ? 0 : page_add(&page, key, value);
+        rc = range_tombstones_hold(&self->tombstones, key, value) ? 0 : page_add(&page, key, value);
         if (page.full)
             break;
         kv_iterator_next(self->at);

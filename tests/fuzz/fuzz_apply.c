@@ -102,7 +102,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     uint8_t how = fuzz_byte(&in);
     state_t *first = state_make(), *second = how & 1 ? state_make() : NULL;
     if (how & 2)
-        state_bury_set(first, 1);
+        state_bulk_delete_set(first, 1);
     for (unsigned i = 0; i < STEPS_MAX && in.rest.size; i++) {
         uint8_t op = fuzz_byte(&in);
         if (op < 0xa0)

@@ -388,9 +388,9 @@ static void peer_body_build(fuzz_input_t *in, const fuzz_near_t *near, message_t
         out->heartbeat_result.round = fuzz_number(in, near->seq);
         out->heartbeat_result.watched = out->heartbeat_result.round & 1;
         break;
-    case MESSAGE_TRIP:
-        out->trip.number = fuzz_number(in, 1);
-        out->trip.back = fuzz_byte(in) & 1;
+    case MESSAGE_PING:
+        out->ping.number = fuzz_number(in, 1);
+        out->ping.back = fuzz_byte(in) & 1;
         break;
     default:
         break;

@@ -23,7 +23,7 @@ static const message_kind_t peer_kinds[] = {
     MESSAGE_FORWARD,        MESSAGE_READ_INDEX,       MESSAGE_READ_INDEX_RESULT,
     MESSAGE_SNAPSHOT_OFFER, MESSAGE_SNAPSHOT_FETCH,   MESSAGE_SNAPSHOT_CHUNK,
     MESSAGE_ADMIN,          MESSAGE_ADMIN_RESULT,     MESSAGE_MEMBERS,
-    MESSAGE_TRIP};
+    MESSAGE_PING};
 static const message_kind_t gateway_kinds[] = {MESSAGE_PROPOSE, MESSAGE_READ, MESSAGE_ADMIN,
                                                MESSAGE_QUERY};
 

@@ -376,11 +376,11 @@ static void message_queue(sim_t *self, sim_node_t *node, message_t *message) {
         message_clear(message);
         return;
     }
-    uint64_t way_ms = self->far_ms[node->id] + self->far_ms[message->to];
-    if (way_ms) {
+    uint64_t rtt_ms = self->far_ms[node->id] + self->far_ms[message->to];
+    if (rtt_ms) {
         self->late =
             sim_grow(self->late, &self->late_capacity, self->late_count + 1, sizeof *self->late);
-        self->late[self->late_count++] = (sim_late_t){self->now_ms + way_ms, *message};
+        self->late[self->late_count++] = (sim_late_t){self->now_ms + rtt_ms, *message};
     } else {
         net_add(self, message);
     }

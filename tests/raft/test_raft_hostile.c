@@ -109,9 +109,9 @@ static message_t message_forge(const raft_t *core) {
         message.vote.last_index = number_near(last);
         message.vote.last_term = number_near(term);
         message.vote.transfer = roll(2);
-    } else if (message.kind == MESSAGE_TRIP) {
-        message.trip.number = number_near(1);
-        message.trip.back = roll(2);
+    } else if (message.kind == MESSAGE_PING) {
+        message.ping.number = number_near(1);
+        message.ping.back = roll(2);
     } else if (message.kind == MESSAGE_PRE_VOTE_RESULT || message.kind == MESSAGE_VOTE_RESULT) {
         message.vote_result.granted = roll(4) > 0;
         if (message.kind == MESSAGE_PRE_VOTE_RESULT && roll(2))

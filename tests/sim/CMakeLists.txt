@@ -12,7 +12,7 @@ drax_test(test_sim_checks test_sim_checks.c checks.c check_cluster.c check_disk.
 
 add_library(drax_sim_world STATIC
   answer.c
-  byway.c
+  side_link.c
   connections.c
   copies.c
   counts.c

@@ -337,8 +337,8 @@ static void fault_end(void *hint, uint64_t at) {
             disk_room(self->machines[lasting->target].disk);
         else if (fault->kind == FAULT_SLOW)
             disk_slow(self->machines[lasting->target].disk, 0, 0);
-        else if (fault->kind == FAULT_BYWAY)
-            byway_end(&self->machines[lasting->target], (actor_t) fault->other);
+        else if (fault->kind == FAULT_SIDE_LINK)
+            side_link_end(&self->machines[lasting->target], (actor_t) fault->other);
     }
 }
 
@@ -360,8 +360,8 @@ static void fault_begin(void *hint, uint64_t at) {
         struck = disk_strike(machine, fault);
         self->lasting[at].active = fault->kind >= FAULT_FULL;
         self->lasting[at].target = machine->slot;
-    } else if (machine && fault->kind == FAULT_BYWAY) {
-        struck = self->lasting[at].active = byway_begin(machine, fault);
+    } else if (machine && fault->kind == FAULT_SIDE_LINK) {
+        struck = self->lasting[at].active = side_link_begin(machine, fault);
         self->lasting[at].target = machine->slot;
     } else {
         struck = machine && machine_strike(machine, fault);
@@ -384,7 +384,7 @@ void faults_heal(world_t *self) {
         disk_slow(machine->disk, 0, 0);
         disk_stop(machine->disk, 0);
         for (actor_t to = ACTOR_NONE; to < ACTOR_END; to++)
-            byway_end(machine, to);
+            side_link_end(machine, to);
         for (disk_operation_t operation = 0; operation < DISK_OPERATIONS; operation++)
             disk_fail(machine->disk, operation, 0);
         if (machine->inhabited)

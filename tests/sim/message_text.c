@@ -33,11 +33,11 @@ static int body_text(const message_t *message, char *out, size_t size) {
                         U(message->heartbeat.commit));
     case MESSAGE_HEARTBEAT_RESULT:
         return snprintf(out, size, "round=%llu way=%llu%s", U(message->heartbeat_result.round),
-                        U(message->heartbeat_result.way_ms),
+                        U(message->heartbeat_result.rtt_ms),
                         message->heartbeat_result.watched ? " watched" : "");
-    case MESSAGE_TRIP:
-        return snprintf(out, size, "number=%llu%s", U(message->trip.number),
-                        message->trip.back ? " back" : "");
+    case MESSAGE_PING:
+        return snprintf(out, size, "number=%llu%s", U(message->ping.number),
+                        message->ping.back ? " back" : "");
     case MESSAGE_FORWARD:
     case MESSAGE_PROPOSE:
     case MESSAGE_PROPOSE_REFUSED:

@@ -230,8 +230,8 @@ static void message_copy(world_t *self, const message_t *message, message_t *out
 
 /* Release 0.1.0 reads nothing that a level has brought. */
 static bool understood(const machine_t *reader, const message_t *message) {
-    bool ways = message->kind == MESSAGE_TRIP ||
-                (message->kind == MESSAGE_HEARTBEAT_RESULT && message->heartbeat_result.way_ms);
+    bool ways = message->kind == MESSAGE_PING ||
+                (message->kind == MESSAGE_HEARTBEAT_RESULT && message->heartbeat_result.rtt_ms);
     if (ways && !reader->levels)
         return false;
     const entries_t *entries = &message->append.entries;
@@ -265,8 +265,8 @@ static void message_leave(process_t *self, const outlet_t *outlet, message_t *me
         at_us += stream_range(&world->random, 0, NETWORK_REORDER_US);
     } else {
         bool raft = self->actor == ACTOR_RAFT;
-        uint64_t *last_us = raft ? &link->last_us : &self->machine->byways[ACTOR_NONE].last_us;
-        at_us += byway_later_us(self, ACTOR_NONE);
+        uint64_t *last_us = raft ? &link->last_us : &self->machine->side_links[ACTOR_NONE].last_us;
+        at_us += side_link_later_us(self, ACTOR_NONE);
         at_us = at_us < *last_us ? *last_us : at_us;
         *last_us = at_us;
     }
@@ -288,7 +288,7 @@ bool network_send(process_t *self, message_t *message) {
         checks_sent(world->checks, machine->slot, self->actor, ACTOR_NONE, message);
     const link_state_t *link = outlet ? &world->links[machine->slot][outlet->slot] : NULL;
     bool leaves = outlet && outlet->up;
-    if (leaves && byway_lost(self, &leaves)) {
+    if (leaves && side_link_lost(self, &leaves)) {
         message_clear(message);
         return leaves;
     }

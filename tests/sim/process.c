@@ -15,7 +15,7 @@
 #define PROCESS_HOME "."
 #define PROCESS_FLUSH_MS 300u /* more flushes to crash in than in production */
 #define PROCESS_SLICE_BYTES 40000u /* likewise: some scans continue later, or on the reader */
-#define PROCESS_BURY_KEYS 3u  /* likewise: deletions whose keys are cleared away later */
+#define PROCESS_BULK_DELETE_KEYS 3u  /* likewise: deletions whose keys are cleared away later */
 #define PROCESS_HOT_BYTES 1u  /* likewise: values of which a gateway has a copy */
 #define PROCESS_SCRUB_MS 2000u
 #define PROCESS_SCRUB_HOURS_MS 120000u
@@ -279,7 +279,7 @@ static int storage_make(process_t *self, char *detail, size_t detail_size) {
                                  .keep_revisions = shape->keep_revisions,
                                  .chunk_bytes = shape->chunk_bytes,
                                  .flush_ms = PROCESS_FLUSH_MS,
-                                 .bury_keys = PROCESS_BURY_KEYS,
+                                 .bulk_delete_keys = PROCESS_BULK_DELETE_KEYS,
                                  .slice_bytes = PROCESS_SLICE_BYTES,
                                  .scrub_ms = hours ? PROCESS_SCRUB_HOURS_MS : PROCESS_SCRUB_MS,
                                  .digest_step = PROCESS_DIGEST_STEP};

@@ -242,7 +242,7 @@ static void command_apply(replay_t *self, slice_t command, bool internal, payloa
         request_apply(self, &request, owner);
     else if (wait_open(&waits, command) == 0)
         waits_apply(self, &waits);
-    else if (weigh_open(&deletion, command) != 0) /* which changes nothing */
+    else if (count_ahead_open(&deletion, command) != 0) /* which changes nothing */
         self->fail(self->fail_hint, "well-formed log", "a command in the log is no write request");
 }
 

@@ -32,9 +32,9 @@
 #define FORGET_CUT_MS 1000u
 #define FORGET_BOOT_MS 1000u /* longer than a leader without a majority stays one (loss.c) */
 /* How many have connections of storage that lag or fail, and how often. */
-#define BYWAYS_IN_1000 140u
-#define BYWAYS_MAX 4u
-#define SCHEDULE_BYWAY_STREAM 15u
+#define SIDE_LINKS_IN_1000 140u
+#define SIDE_LINKS_MAX 4u
+#define SCHEDULE_SIDE_LINK_STREAM 15u
 /* In how many hours pass, and how soon somebody else leads after them. Such a run costs as much
  * as ten others, and more with each node. */
 #define HOURS_IN_1000 310u
@@ -100,7 +100,7 @@ static const draw_t draws[FAULT_KINDS] = {
     [FAULT_FORGET] = {0, AIM_SLOT, 1, 1000, 0, 0},     /* drawn apart */
     [FAULT_DIFFER] = {0, AIM_SLOT, 0, 0, 1, 1000000},  /* drawn apart */
     [FAULT_MOVE] = {0, AIM_SLOT, 1, 1500, 0, 0},       /* drawn apart */
-    [FAULT_BYWAY] = {0, AIM_SLOT, 100, 3500, 0, 400},  /* drawn apart */
+    [FAULT_SIDE_LINK] = {0, AIM_SLOT, 100, 3500, 0, 400},  /* drawn apart */
     [FAULT_COPY] = {0, AIM_SLOT, 0, 0, 0, 1500},       /* drawn apart */
     [FAULT_HOURS] = {0, AIM_SLOT, 100, 3000, 20, 150}, /* drawn apart */
     [FAULT_MOVE_ALL] = {0, AIM_SLOT, 1, 3000, 0, 0},   /* drawn apart */
@@ -212,7 +212,7 @@ static void other_draw(fault_t *fault, stream_t *random) {
         fault->other =
             stream_chance(random, 500) ? 0 : between(random, ACTOR_STORAGE, ACTOR_GATEWAY);
         break;
-    case FAULT_BYWAY:
+    case FAULT_SIDE_LINK:
         fault->other =
             stream_chance(random, 500) ? ACTOR_NONE : between(random, ACTOR_RAFT, ACTOR_GATEWAY);
         break;
@@ -261,12 +261,12 @@ static void differ_draw(schedule_t *self) {
         self->faults[self->count++] = fault_draw(&random, FAULT_DIFFER, self->nodes, self->ends_ms);
 }
 
-static void byways_draw(schedule_t *self) {
-    stream_t random = stream_new(self->seed, SCHEDULE_BYWAY_STREAM);
-    size_t count = stream_chance(&random, BYWAYS_IN_1000) ? between(&random, 1, BYWAYS_MAX) : 0;
+static void side_links_draw(schedule_t *self) {
+    stream_t random = stream_new(self->seed, SCHEDULE_SIDE_LINK_STREAM);
+    size_t count = stream_chance(&random, SIDE_LINKS_IN_1000) ? between(&random, 1, SIDE_LINKS_MAX) : 0;
     while (count-- > 0) {
         fault_t *fault = &self->faults[self->count++];
-        *fault = fault_draw(&random, FAULT_BYWAY, self->nodes, self->ends_ms);
+        *fault = fault_draw(&random, FAULT_SIDE_LINK, self->nodes, self->ends_ms);
         fault->value = stream_chance(&random, 300) ? 0 : fault->value;
     }
 }
@@ -382,7 +382,7 @@ void schedule_draw(schedule_t *self, uint64_t seed, uint32_t nodes) {
     moves_draw(self);
     differ_draw(self);
     forget_draw(self);
-    byways_draw(self);
+    side_links_draw(self);
     hours_draw(self);
     listed_draw(self);
     stories_draw(self);

@@ -62,7 +62,7 @@ typedef enum {
                    * 1: the disk had lied, and forgets it with a power loss */
     FAULT_DIFFER, /* its state is no longer what the log makes of it: another digest */
     FAULT_MOVE, /* all processes die; comes back at other addresses after `lasts_ms` */
-    FAULT_BYWAY, /* storage's own connection to actor `other` (0: to the leader) lags by up to
+    FAULT_SIDE_LINK, /* storage's own connection to actor `other` (0: to the leader) lags by up to
                   * `value` ms for `lasts_ms`; 0: it fails */
     FAULT_COPY,  /* a copy of its home starts at another place after `value` ms, until the end */
     FAULT_HOURS, /* `value` minutes pass in which the node stands still, and `lasts_ms` more */

@@ -67,7 +67,7 @@ typedef struct serving {
 
 static bool machine_well(const machine_t *machine) {
     if (!machine->inhabited || machine->down || machine->stopping || machine->lost ||
-        !disk_well(machine->disk) || !byways_well(machine) || hours_doubted(machine))
+        !disk_well(machine->disk) || !side_links_well(machine) || hours_doubted(machine))
         return false;
     for (actor_t actor = ACTOR_STORAGE; actor < ACTOR_END; actor++) {
         const process_t *process = &machine->processes[actor];

@@ -124,7 +124,7 @@ void stranger_watch(machine_t *self) {
         world_fail(world, "strangers keep their data", "n%u has left cluster %llu", self->slot,
                    (unsigned long long) stranger->kept);
     stranger->asked = stranger->asked || (raft && raft->phase == RAFT_JOINING);
-    if (raft && raft->phase == RAFT_OUTCAST && !stranger->given_up) {
+    if (raft && raft->phase == RAFT_EXCLUDED && !stranger->given_up) {
         stranger->given_up = true;
         world_event(world, world_soon(world, 1, OPERATOR_COMES_US), stranger_end, self, 0);
     }

@@ -4,7 +4,7 @@
  *   machine.c      slots: clocks, disks, what a power loss takes, supervision
  *   process.c      an actor's life and its turns
  *   local.c        links between the actors of a node, as actors/life/mail.c makes them
- *   byway.c        storage's own connections, where they lag or fail
+ *   side_link.c        storage's own connections, where they lag or fail
  *   network.c      links between nodes, as TCP under DEALER and ROUTER makes them
  *   connections.c  users' connections to gateways
  *   joining.c      how a node without a cluster finds or founds one, and one that is lost its own
@@ -118,12 +118,12 @@ typedef struct joining {
     join_line_t lines[SETTINGS_PEERS_MAX];
 } joining_t;
 
-/* A connection of storage (byway.c): to the leader, or to a neighbour. */
-typedef struct byway {
+/* A connection of storage (side_link.c): to the leader, or to a neighbour. */
+typedef struct side_link {
     uint32_t lags_us;   /* a message comes later by up to this */
     uint64_t silent_us; /* it is broken, which is found out then; 0: it is not */
     uint64_t last_us;   /* when the last message to a leader arrives: order is kept */
-} byway_t;
+} side_link_t;
 
 /* What runs at a member's place and is of another cluster (strangers.c). */
 typedef struct stranger {
@@ -173,7 +173,7 @@ typedef struct machine {
     outlet_t outlets[WORLD_OUTLETS]; /* of the present raft process */
     joining_t joining;
     stranger_t stranger;
-    byway_t byways[ACTOR_END]; /* ACTOR_NONE: to the leader */
+    side_link_t side_links[ACTOR_END]; /* ACTOR_NONE: to the leader */
 } machine_t;
 
 /* What the network does to messages from one slot to another. */
@@ -334,15 +334,15 @@ uint64_t local_deadline_ms(const process_t *self);
 /* A message to a neighbour had no room: both begin again. */
 void local_lose(process_t *self, actor_t to);
 
-/* ---- byway.c ---- */
+/* ---- side_link.c ---- */
 
-bool byway_begin(machine_t *self, const fault_t *fault); /* false: there is none now */
-void byway_end(machine_t *self, actor_t to);
-bool byways_well(const machine_t *self);
+bool side_link_begin(machine_t *self, const fault_t *fault); /* false: there is none now */
+void side_link_end(machine_t *self, actor_t to);
+bool side_links_well(const machine_t *self);
 /* By how much a message to an actor of this node comes later, or to a leader (ACTOR_NONE). */
-uint64_t byway_later_us(const process_t *self, actor_t to);
+uint64_t side_link_later_us(const process_t *self, actor_t to);
 /* True: what storage sends to the leader is lost; `*leaves`: and it does not know. */
-bool byway_lost(const process_t *self, bool *leaves);
+bool side_link_lost(const process_t *self, bool *leaves);
 
 /* ---- network.c ---- */
 

@@ -185,7 +185,7 @@ static void raft_status_random(message_t *message, uint64_t *seed) {
     if (flag(seed))
         strcpy(out->problem, "two nodes have one id");
     out->awaits = id_any(seed);
-    out->way_ms = id_any(seed);
+    out->rtt_ms = id_any(seed);
     told_random(message, seed);
     for (size_t i = 0; i < message_config(message)->count; i++)
         out->waits[i] = (learner_wait_t) (random_next(seed) % (LEARNER_WAITS_LOG + 1));
@@ -269,8 +269,8 @@ static void body_random(message_t *out, uint64_t *seed) {
             out->heartbeat_result.digest =
                 (message_digest_t){1 + random_next(seed) % 1000, any(seed)};
         break;
-    case MESSAGE_TRIP:
-        out->trip = (message_trip_t){index_any(seed), flag(seed)};
+    case MESSAGE_PING:
+        out->ping = (message_ping_t){index_any(seed), flag(seed)};
         break;
     case MESSAGE_FORWARD:
     case MESSAGE_PROPOSE:

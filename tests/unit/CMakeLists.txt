@@ -28,8 +28,8 @@ target_link_options(test_child_exec PRIVATE -Wl,--wrap=execv) # a machine withou
 foreach(name test_client_names test_own test_peers)
   target_link_libraries(${name} PRIVATE name_server)
 endforeach()
-target_link_options(test_door PRIVATE -Wl,--wrap=accept) # another thread is quicker
-target_link_options(test_home_borrow PRIVATE -Wl,--wrap=pread) # a disk that fails
+target_link_options(test_acceptor PRIVATE -Wl,--wrap=accept) # another thread is quicker
+target_link_options(test_home_shadow PRIVATE -Wl,--wrap=pread) # a disk that fails
 target_compile_definitions(test_wire PRIVATE DRAX_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 target_compile_definitions(test_cli_program PRIVATE DRAX_CLI="$<TARGET_FILE:drax_cli>")
 add_dependencies(test_cli_program drax_cli)

@@ -7,17 +7,17 @@
  * replication.c the leader's side: what to send to whom, and their answers
  * commit.c      counting among the voters; the bytes that wait to be committed
  * progress.c    one peer as the leader sees it
- * trip.c        how long a message takes to a peer and back
+ * rtt.c        how long a message takes to a peer and back
  * thrifty.c     whom the leader tells later
  * read_index.c  linearizable reads
  * membership.c  one change at a time, automatic promotion
- * place.c       which of two nodes that run under one id is the member
+ * clone.c       which of two nodes that run under one id is the member
  * leadership.c  when a leader steps down, and who should lead instead
  * transfer.c    leadership transfer, and stepping down
  * memory.c      how many bytes of entries may be in memory
  * pause.c       a pause of heavy writes, for a voter that is late with applying
  * space.c       full disks: whether writes are taken
- * way.c         the round-trip time to the leader, or to a quorum
+ * quorum_rtt.c         the round-trip time to the leader, or to a quorum
  * loss.c        how a node votes whose disk lost what it had acknowledged
  * log.c         term runs, the entries in memory, memberships by index
  * outbox.c      messages that may leave, and those that wait for a write
@@ -50,10 +50,10 @@
 #define RAFT_LEND_BYTES (64u << 10)
 /* Timed heartbeats in a row by whose answer a learner must have kept up before it is promoted. */
 #define RAFT_PROMOTE_ROUNDS 2u
-/* For how long the shortest way to a peer is remembered (trip.c). */
-#define RAFT_TRIPS_MS 10000u
+/* For how long the shortest way to a peer is remembered (rtt.c). */
+#define RAFT_RTT_WINDOW_MS 10000u
 /* A follower measures the round-trip times to the other voters once in this time. */
-#define RAFT_WAY_ASK_MS 2000u
+#define RAFT_PING_MS 2000u
 /* Set beside the levels in a HEARTBEAT_RESULT if the sender has no write in progress. Release 0.2.0
  * never sets it, and reads it as part of the highest level, which only has to be high enough. */
 #define LEVELS_IDLE (UINT64_C(1) << 31)
@@ -97,21 +97,21 @@ const config_t *log_config(const raft_log_t *self); /* NULL: none */
 void log_configs_prune(raft_log_t *self, uint64_t commit);
 bool raft_voter(const raft_t *self, uint64_t id); /* by the latest membership */
 
-/* ---- trip.c ---- */
+/* ---- rtt.c ---- */
 
-typedef struct trip {
+typedef struct rtt {
     uint64_t number;  /* of the message that is timed; 0: none is */
     uint64_t left_ms; /* when it left */
     uint64_t took_ms; /* the last one, there and back; 0: there was none */
     uint64_t least_ms, since_ms, before_ms; /* the least since then, and before that; 0: none */
-} trip_t;
+} rtt_t;
 
 /* A message of that number leaves, greater than any before. Nothing while another is timed. */
-void trip_begin(trip_t *self, uint64_t number, uint64_t now_ms);
+void rtt_begin(rtt_t *self, uint64_t number, uint64_t now_ms);
 /* An answer to `number` is here: to the timed one, or to one after it, which tells nothing. */
-void trip_end(trip_t *self, uint64_t number, uint64_t now_ms);
+void rtt_end(rtt_t *self, uint64_t number, uint64_t now_ms);
 /* 1 or more; 0: not known. */
-uint64_t trip_shortest_ms(const trip_t *self);
+uint64_t rtt_shortest_ms(const rtt_t *self);
 
 /* ---- progress.c ---- */
 
@@ -154,7 +154,7 @@ typedef struct progress {
     unsigned place;         /* in the last race; 0: it has not arrived */
     bool prompt;            /* its last answer to a round came before that had its majority */
     uint64_t due_ms;        /* what it lacks may wait until then; 0: nothing waits */
-    trip_t trip;            /* of heartbeats, numbered by their rounds */
+    rtt_t rtt;            /* of heartbeats, numbered by their rounds */
     uint64_t caught_target; /* committed one heartbeat before the timed one left */
     unsigned caught_rounds;
     inflight_t inflight[LIMIT_INFLIGHT_APPENDS];
@@ -238,16 +238,16 @@ typedef struct sample {
     unsigned score;
 } sample_t;
 
-/* What way.c remembers. */
-typedef struct way {
+/* What quorum_rtt.c remembers. */
+typedef struct quorum_rtt {
     struct {
         uint64_t id;
-        trip_t trip;
-    } trips[LIMIT_MEMBERS]; /* of a follower, to the other voters */
+        rtt_t rtt;
+    } rtts[LIMIT_MEMBERS]; /* of a follower, to the other voters */
     size_t count;
     uint64_t asked;  /* number of the last question */
     uint64_t due_ms; /* when a follower asks again */
-} way_t;
+} quorum_rtt_t;
 
 /* A voter, as a node in doubt knows it. */
 typedef struct voice {
@@ -331,7 +331,7 @@ struct raft {
     uint32_t refusals_new;                  /* a bit for each that was not reported yet */
 
     loss_t loss;
-    way_t way;
+    quorum_rtt_t quorum_rtt;
 
     /* follower */
     uint64_t verified;      /* equal to the leader's log up to here */
@@ -505,11 +505,11 @@ void handle_read_index_result(raft_t *self, const message_t *message);
 void membership_tick(raft_t *self);
 void membership_flush(raft_t *self);
 
-/* place.c */
+/* clone.c */
 /* The peer is heard as `boot` from now on. */
-void place_live(raft_t *self, progress_t *peer, uint64_t boot);
+void clone_note_live(raft_t *self, progress_t *peer, uint64_t boot);
 /* Is the message of a node that runs on a copy of the peer's home? */
-bool place_usurped(raft_t *self, progress_t *peer, const message_t *message);
+bool clone_is_sender(raft_t *self, progress_t *peer, const message_t *message);
 
 /* transfer.c */
 /* Ends a transfer that takes too long, and does what leadership_judge says. So this node may be a
@@ -537,10 +537,10 @@ bool space_lacks(const raft_t *self);
 /* Follower: its disk is so full that it would not hear what became of a write. */
 bool space_stuck(const raft_t *self);
 
-/* way.c */
+/* quorum_rtt.c */
 /* Follower: is a TRIP of the number `way.asked` to go to all of `way.trips` now? */
-bool way_ask(raft_t *self);
-void way_hear(raft_t *self, uint64_t from, uint64_t number); /* the answer */
+bool quorum_rtt_ping(raft_t *self);
+void quorum_rtt_pong(raft_t *self, uint64_t from, uint64_t number); /* the answer */
 
 /* loss.c */
 void loss_open(raft_t *self, const raft_boot_t *boot);

@@ -310,9 +310,9 @@ learner_wait_t raft_learner_wait(const raft_t *self, uint64_t id) {
  * and a commit that needs it takes no longer. Where the answer itself was held up, by a line that
  * is full of what the peer lacks, it does not count. */
 static bool keeps_up(const raft_t *self, const progress_t *peer) {
-    uint64_t usual_ms = 2 * (trip_shortest_ms(&peer->trip) + self->options.heartbeat_ms);
+    uint64_t usual_ms = 2 * (rtt_shortest_ms(&peer->rtt) + self->options.heartbeat_ms);
     return peer->state == PROGRESS_REPLICATE && peer->match >= peer->caught_target &&
-           peer->trip.took_ms && peer->trip.took_ms <= usual_ms;
+           peer->rtt.took_ms && peer->rtt.took_ms <= usual_ms;
 }
 
 /* With each heartbeat. */
@@ -325,7 +325,7 @@ void membership_tick(raft_t *self) {
     for (size_t i = 0; i < self->peer_count; i++) {
         progress_t *peer = &self->peers[i];
         const member_t *member = config_member(config, peer->id);
-        if (!member || member->role != MEMBER_LEARNER || peer->trip.number)
+        if (!member || member->role != MEMBER_LEARNER || peer->rtt.number)
             continue;
         peer->caught_rounds = keeps_up(self, peer) ? peer->caught_rounds + 1 : 0;
         peer->caught_target = self->beat_commit;

@@ -53,7 +53,7 @@ void progress_reborn(progress_t *self, uint64_t boot) {
     self->match = 0;
     self->commit_sent = 0;
     self->caught_rounds = 0;
-    self->trip = (trip_t){0};
+    self->rtt = (rtt_t){0};
 }
 
 void progress_snapshot(progress_t *self) {

@@ -155,10 +155,10 @@ int raft_bootstrap(raft_t *self, const config_t *config) {
 
 /* ---- time ---- */
 
-static void trips_send(raft_t *self) {
-    for (size_t i = 0; i < self->way.count; i++) {
-        message_t message = message_make(self, MESSAGE_TRIP, self->way.trips[i].id);
-        message.trip.number = self->way.asked;
+static void pings_send(raft_t *self) {
+    for (size_t i = 0; i < self->quorum_rtt.count; i++) {
+        message_t message = message_make(self, MESSAGE_PING, self->quorum_rtt.rtts[i].id);
+        message.ping.number = self->quorum_rtt.asked;
         message_send(self, &message);
     }
 }
@@ -173,8 +173,8 @@ void raft_tick(raft_t *self, uint64_t now_ms) {
         return;
     }
     election_tick(self);
-    if (way_ask(self))
-        trips_send(self);
+    if (quorum_rtt_ping(self))
+        pings_send(self);
 }
 
 uint64_t raft_deadline_ms(const raft_t *self) {

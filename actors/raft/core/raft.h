@@ -156,8 +156,8 @@ int raft_member_move(raft_t *self, uint64_t id, const char *addr, const char *ra
 /* A node elsewhere says, as `boot` (0: it does not tell), that it is the member `id`. HELD: the
  * member has answered since from where the log says, so the other one runs on a copy of its home.
  * FREE: nobody is heard there. Who does not lead is never sure. */
-typedef enum { RAFT_PLACE_UNSURE, RAFT_PLACE_FREE, RAFT_PLACE_HELD } raft_place_t;
-raft_place_t raft_place(raft_t *self, uint64_t id, uint64_t boot);
+typedef enum { RAFT_CLONE_UNSURE, RAFT_CLONE_NO, RAFT_CLONE_YES } raft_clone_t;
+raft_clone_t raft_clone_check(raft_t *self, uint64_t id, uint64_t boot);
 /* The boot of the node that runs on a copy of the member's home, as the leader found; 0: none. */
 uint64_t raft_rival(const raft_t *self, uint64_t id);
 
@@ -289,9 +289,9 @@ uint64_t raft_leader_levels(const raft_t *self);
  * does not tell. */
 uint64_t raft_refused(const raft_t *self);
 /* The shortest way of late to the leader and back, or from the leader to a majority; 0: unknown. */
-uint64_t raft_way_ms(const raft_t *self);
+uint64_t raft_leader_rtt_ms(const raft_t *self);
 /* The same from this voter to a quorum, whether it leads or not. */
-uint64_t raft_quorum_way_ms(const raft_t *self);
+uint64_t raft_quorum_rtt_ms(const raft_t *self);
 /* When the next tick is needed at the latest, in the clock of raft_tick. */
 uint64_t raft_deadline_ms(const raft_t *self);
 

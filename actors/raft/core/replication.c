@@ -310,7 +310,7 @@ void leader_tick(raft_t *self) {
     heartbeats_send(self);
     membership_tick(self);
     for (size_t i = 0; i < self->peer_count; i++)
-        trip_begin(&self->peers[i].trip, self->round, self->now_ms);
+        rtt_begin(&self->peers[i].rtt, self->round, self->now_ms);
     self->beat_commit = self->commit;
 }
 
@@ -331,7 +331,7 @@ void handle_heartbeat_result(raft_t *self, progress_t *peer, const message_t *me
         thrifty_round_answered(self, peer, round);
         peer->round = round;
     }
-    trip_end(&peer->trip, peer->round, self->now_ms);
+    rtt_end(&peer->rtt, peer->round, self->now_ms);
     peer->watched = message->heartbeat_result.watched;
     peer->levels = levels_alone(message->to_boot) & ~(LEVELS_IDLE | LEVELS_LATE);
     peer->late = message->to_boot & LEVELS_LATE;
@@ -341,7 +341,7 @@ void handle_heartbeat_result(raft_t *self, progress_t *peer, const message_t *me
     peer->no_space = message->to_boot & LEVELS_NO_SPACE;
     reads_release(self);
     uint64_t heartbeats_ms = 2 * (uint64_t) self->options.heartbeat_ms;
-    uint64_t patience_ms = heartbeats_ms + trip_shortest_ms(&peer->trip);
+    uint64_t patience_ms = heartbeats_ms + rtt_shortest_ms(&peer->rtt);
     if (peer->state == PROGRESS_REPLICATE && peer->inflight_count &&
         self->now_ms - peer->progress_ms > patience_ms)
         arrival_ask(self, peer);

@@ -104,7 +104,7 @@ static bool sender_known(raft_t *self, const message_t *message) {
 static bool term_accept(raft_t *self, const message_t *message) {
     if (message_from_leader(message) && self->now_ms < self->loss.follows_ms)
         return false; /* this node may have forgotten a later term */
-    if (message->kind == MESSAGE_PRE_VOTE || message->kind == MESSAGE_TRIP)
+    if (message->kind == MESSAGE_PRE_VOTE || message->kind == MESSAGE_PING)
         return true; /* its term is one nobody has taken yet, or means nothing */
     if (message->term < self->term) {
         term_refuse(self, message);
@@ -156,13 +156,13 @@ static bool message_outlived(const raft_t *self, const progress_t *peer, const m
 
 static int dispatch_to_leader(raft_t *self, message_t *message) {
     progress_t *peer = self->role == RAFT_LEADER ? peer_find(self, message->from) : NULL;
-    if (peer && place_usurped(self, peer, message))
+    if (peer && clone_is_sender(self, peer, message))
         return 0;
     if (!peer || message_outlived(self, peer, message))
         return 0;
     peer->heard_ms = self->now_ms;
     if (message->from_boot && message->from_boot != peer->boot)
-        place_live(self, peer, message->from_boot);
+        clone_note_live(self, peer, message->from_boot);
     switch (message->kind) {
     case MESSAGE_APPEND_RESULT:
         handle_append_result(self, peer, message);
@@ -194,14 +194,14 @@ static int dispatch_from_leader(raft_t *self, message_t *message) {
     return 0;
 }
 
-static void handle_trip(raft_t *self, const message_t *message) {
-    if (message->trip.back) {
-        way_hear(self, message->from, message->trip.number);
+static void handle_ping(raft_t *self, const message_t *message) {
+    if (message->ping.back) {
+        quorum_rtt_pong(self, message->from, message->ping.number);
         return;
     }
-    message_t answer = message_make(self, MESSAGE_TRIP, message->from);
-    answer.trip.number = message->trip.number;
-    answer.trip.back = true;
+    message_t answer = message_make(self, MESSAGE_PING, message->from);
+    answer.ping.number = message->ping.number;
+    answer.ping.back = true;
     message_send(self, &answer);
 }
 
@@ -234,8 +234,8 @@ static int dispatch(raft_t *self, message_t *message) {
     case MESSAGE_TIMEOUT_NOW:
         handle_timeout_now(self, message);
         return 0;
-    case MESSAGE_TRIP:
-        handle_trip(self, message);
+    case MESSAGE_PING:
+        handle_ping(self, message);
         return 0;
     default:
         return 0;

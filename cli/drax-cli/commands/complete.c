@@ -27,7 +27,7 @@ const command_t commands_complete[] = {
     {0}};
 
 /* What the words before say. */
-typedef struct place {
+typedef struct completion {
     const char *first; /* word of the command; NULL: none yet */
     const command_t *command;
     size_t arguments;
@@ -35,13 +35,13 @@ typedef struct place {
     const char *endpoints;
     const char *word;
     words_t *out;
-} place_t;
+} completion_t;
 
 static bool begins(const char *text, const char *start) {
     return strncmp(text, start, strlen(start)) == 0;
 }
 
-static void offer(place_t *self, const char *text, size_t size) {
+static void offer(completion_t *self, const char *text, size_t size) {
     char *word = format_plain(text, size) ? strndup(text, size) : NULL;
     bool fresh = word && begins(word, self->word);
     for (size_t i = 0; fresh && i < self->out->count; i++)
@@ -53,7 +53,7 @@ static void offer(place_t *self, const char *text, size_t size) {
 
 /* ---- keys ---- */
 
-static void page_offer(place_t *self, pages_t *pages) {
+static void page_offer(completion_t *self, pages_t *pages) {
     size_t typed = strlen(self->word), size;
     for (size_t i = 0; i < pages->count; i++) {
         const char *key = drax_result_pair_key(pages->page, i, &size);
@@ -65,7 +65,7 @@ static void page_offer(place_t *self, pages_t *pages) {
     }
 }
 
-static void keys_offer(place_t *self, drax_t *drax) {
+static void keys_offer(completion_t *self, drax_t *drax) {
     pages_t pages = {.drax = drax,
                      .prefix = self->word,
                      .page_limit = COMPLETE_KEYS,
@@ -84,7 +84,7 @@ static void keys_offer(place_t *self, drax_t *drax) {
 
 /* ---- commands and flags ---- */
 
-static void commands_offer(place_t *self) {
+static void commands_offer(completion_t *self) {
     const command_t *command;
     size_t skip = self->first ? strlen(self->first) + 1 : 0;
     for (size_t i = 0; (command = cli_command(i)); i++)
@@ -94,12 +94,12 @@ static void commands_offer(place_t *self) {
         offer(self, "help", strlen("help"));
 }
 
-static void flags_offer(place_t *self, const flag_t *flags) {
+static void flags_offer(completion_t *self, const flag_t *flags) {
     for (char text[64]; flags && flags->name; flags++)
         offer(self, text, (size_t) snprintf(text, sizeof text, "--%s", flags->name));
 }
 
-static bool value_offer(place_t *self) {
+static bool value_offer(completion_t *self) {
     static const char *const outputs[] = {"plain", "json", "table"};
     const char *name = self->open->name;
     for (size_t i = 0; strcmp(name, "output") == 0 && i < sizeof outputs / sizeof *outputs; i++)
@@ -108,7 +108,7 @@ static bool value_offer(place_t *self) {
 }
 
 /* The word of the usage that stands for the next argument, and all after it. */
-static const char *argument_name(const place_t *self) {
+static const char *argument_name(const completion_t *self) {
     const char *name = self->command ? self->command->usage : "";
     for (size_t i = 0; i < self->arguments && !begins(name, "[KEY..."); i++) {
         name += strcspn(name, " ");
@@ -117,7 +117,7 @@ static const char *argument_name(const place_t *self) {
     return name + strspn(name, "[");
 }
 
-static bool argument_offer(place_t *self, drax_t *drax) {
+static bool argument_offer(completion_t *self, drax_t *drax) {
     const char *name = argument_name(self);
     drax_t *named = NULL;
     if (begins(name, "FILE") || begins(name, "HOME") || self->command == commands_backup)
@@ -140,7 +140,7 @@ static const flag_t *flag_with_value(const flag_t *flags, const char *word) {
     return NULL;
 }
 
-static void name_take(place_t *self, const char *word) {
+static void name_take(completion_t *self, const char *word) {
     named_t longer =
         self->first && !self->arguments ? habit_command(self->first, word) : (named_t){0};
     if (longer.command && longer.words == 2) {
@@ -154,7 +154,7 @@ static void name_take(place_t *self, const char *word) {
     }
 }
 
-static void word_take(place_t *self, const char *word) {
+static void word_take(completion_t *self, const char *word) {
     if (self->open) {
         self->endpoints = strcmp(self->open->name, "endpoints") == 0 ? word : self->endpoints;
         self->open = NULL;
@@ -171,19 +171,19 @@ static void word_take(place_t *self, const char *word) {
 
 bool complete_word(const cli_t *cli, const char *const *before, size_t count, const char *word,
                    words_t *out) {
-    place_t place = {.word = word, .out = out};
+    completion_t completion = {.word = word, .out = out};
     for (size_t i = 0; i < count; i++)
-        word_take(&place, before[i]);
-    if (place.open)
-        return value_offer(&place);
+        word_take(&completion, before[i]);
+    if (completion.open)
+        return value_offer(&completion);
     if (word[0] == '-') {
-        flags_offer(&place, place.command ? place.command->flags : NULL);
-        flags_offer(&place, cli_global_flags);
+        flags_offer(&completion, completion.command ? completion.command->flags : NULL);
+        flags_offer(&completion, cli_global_flags);
         return true;
     }
-    if (!place.arguments)
-        commands_offer(&place);
-    return argument_offer(&place, cli->drax);
+    if (!completion.arguments)
+        commands_offer(&completion);
+    return argument_offer(&completion, cli->drax);
 }
 
 static int complete_run(cli_t *cli) {

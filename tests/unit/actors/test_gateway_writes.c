@@ -163,7 +163,7 @@ static void nothing_gathers_for_results_from_afar(void **state) {
     nothing_expected(f); /* they were only slow */
     message_t far = {
         .kind = MESSAGE_RAFT_STATUS,
-        .raft_status = {.node = GATEWAY_NODE, .leader = 5, .term = 1, .way_ms = GATEWAY_FAR_MS}};
+        .raft_status = {.node = GATEWAY_NODE, .leader = 5, .term = 1, .rtt_ms = GATEWAY_FAR_MS}};
     message_comes(f, ACTOR_RAFT, &far);
     turn(f);
     propose_expected(f, seq + 2, seq + 1, 1);

@@ -1285,7 +1285,7 @@ static void clearing_pauses_for_requests(void **state) {
     char command[64];
     uint64_t index = 1;
     format(f);
-    state_bury_set(f->storage->state, 1);
+    state_bulk_delete_set(f->storage->state, 1);
     for (; index <= 3 * STORAGE_CLEAR_RECORDS + 1; index++) {
         snprintf(command, sizeof command, "[0, 1, \"put\", [\"d/%u\", \"v\"]]", (unsigned) index);
         entry_t entry = block_entry(index, 1, 9, index, index - 1, command);

@@ -131,7 +131,7 @@ static void node_start(node_t *node) {
                                        .machine = 1,
                                        .segment_bytes = 8192,
                                        .keep_bytes = 16384,
-                                       .bury_keys = 16,
+                                       .bulk_delete_keys = 16,
                                        .scrub_ms = SCRUB_MS};
     if (storage_actor_new(&node->storage, &options, detail, sizeof detail))
         fail_msg("%s: %s", damage_text, detail);

@@ -126,11 +126,11 @@ static void a_transaction_takes_no_memory_for_the_keys_it_deletes(void **state) 
         world_query(world, CALL("range", "\"a\", \"c\", {\"keys_only\": true}")),
         "{pairs: [{key: \"a/after\", index: 4001}], count: 1, more: false, revision: 4001}");
     world_flush(world);
-    assert_true(world->state->meta.numbered_graves); /* so release 0.2.0 refuses it */
+    assert_true(world->state->meta.numbered_range_tombstones); /* so release 0.2.0 refuses it */
     while (state_clears(world->state))
         assert_int_equal(state_clear(world->state, 1000), 0);
     world_flush(world);
-    assert_false(world->state->meta.graves);
+    assert_false(world->state->meta.tombstones);
 }
 
 /* Nodes of release 0.2.0 apply the same entries: they find a lock only in a whole step of 1,024
@@ -153,7 +153,7 @@ static void deletions_pay_once_for_keys_that_are_gone(void **state) {
     world_add(world, CALL("delete_tree", "\"c\""), 250);
     world_add(world, CALL("delete_tree", "\"d\""), 250);
     assert_string_equal(world_commit(world), "KEY_NOT_FOUND*500");
-    assert_in_range(world->state->graves.passed, 5000, 6000);
+    assert_in_range(world->state->tombstones.passed, 5000, 6000);
 }
 
 /* ---- all nodes decide alike ---- */
@@ -195,7 +195,7 @@ static void the_cost_does_not_depend_on_the_node(void **state) {
     assert_int_equal(kv_memory_open(&kv), 0);
     world_open(&other, kv);
     world_level(&other, LEVEL_BOUNDS, false);
-    state_bury_set(other.state, 3);
+    state_bulk_delete_set(other.state, 3);
     world_apply(world, PUT_LARGE);
     world_apply(&other, PUT_LARGE);
     for (uint64_t round = 1; round <= 60; round++) {

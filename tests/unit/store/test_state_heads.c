@@ -253,7 +253,7 @@ static void a_known_value_is_left_out_and_not_read(void **unused) {
     assert_int_equal(get_looks(&disk, changed, 1, "d/k"), 0);
     world_flush(&disk.world);
     assert_int_equal(get_looks(&disk, changed, 1, "d/k"), 1);
-    state_bury_set(disk.world.state, 1); /* record and head stay */
+    state_bulk_delete_set(disk.world.state, 1); /* record and head stay */
     looks(&disk, "{", "[0, 1, \"delete_tree\", [\"d\"]]");
     assert_int_equal(get_looks(&disk, "KEY_NOT_FOUND", 2, "d/k"), 0);
     disk_close(&disk);

@@ -116,7 +116,7 @@ static void what_ends_with_a_lease_is_told(void **state) {
         world_t world;
         entries_t log = {0};
         world_begin(&world, &log);
-        state_bury_set(world.state, 2);
+        state_bulk_delete_set(world.state, 2);
         world_apply(&world, "[0, 1, \"lease_grant\", [1000]]");
         world_apply(&world, "[0, 1, \"put\", [\"a\", \"1\", {\"lease\": 1}]]");
         world_apply(&world, "[0, 1, \"put\", [\"bb\", \"2\", {\"lease\": 1}]]");

@@ -87,9 +87,9 @@ static uint64_t keys_visited(state_t *state, slice_t start, slice_t end) {
     merge_t walk;
     uint64_t count = 0;
     assert_int_equal(state_walk_range(state, &walk, start, end), 0);
-    assert_int_equal(graves_seek(&state->graves, &walk, start), 0);
+    assert_int_equal(range_tombstones_seek(&state->tombstones, &walk, start), 0);
     for (; walk.valid; count++)
-        assert_int_equal(graves_next(&state->graves, &walk), 0);
+        assert_int_equal(range_tombstones_next(&state->tombstones, &walk), 0);
     merge_close(&walk);
     return count;
 }
@@ -141,7 +141,7 @@ static void counts_stay_exact_through_all_changes(void **state) {
     world_t *world = *state;
     uint64_t seed = 1;
     for (unsigned step = 0; step < 500; step++) {
-        state_bury_set(world->state, step / 50 % 2 ? 100 : 2000);
+        state_bulk_delete_set(world->state, step / 50 % 2 ? 100 : 2000);
         change_random(world, &seed);
         unsigned low = (unsigned) (random_next(&seed) % 4000);
         count_checked(world, low, low + 1 + (unsigned) (random_next(&seed) % 4000));

@@ -1,4 +1,4 @@
-/* door.h: the port on which an actor listens, shut while descriptors are few.
+/* acceptor.h: the port on which an actor listens, shut while descriptors are few.
  *
  * A connection that cannot be accepted for want of a descriptor stays at the door, and ZeroMQ's
  * thread asks for it again and again, at the cost of a whole processor. What is left of descriptors
@@ -6,8 +6,8 @@
  *
  * Owns: who may knock. Must not know: what comes in.
  */
-#ifndef DRAX_ACTORS_DOOR_H
-#define DRAX_ACTORS_DOOR_H
+#ifndef DRAX_ACTORS_ACCEPTOR_H
+#define DRAX_ACTORS_ACCEPTOR_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -15,11 +15,11 @@
 
 #include "broker/log.h"
 
-#define DOOR_LEAST 64u    /* it is shut with fewer free descriptors, or an eighth of the limit */
-#define DOOR_LOOK_MS 100u /* between two looks */
-#define DOOR_WARN_MS 10000u
+#define ACCEPTOR_LEAST 64u /* it is shut with fewer free descriptors, or an eighth of the limit */
+#define ACCEPTOR_LOOK_MS 100u /* between two looks */
+#define ACCEPTOR_WARN_MS 10000u
 
-typedef struct door {
+typedef struct acceptor {
     int listener; /* ZeroMQ's; -1: there is none */
     int spare;    /* a descriptor to send somebody away with; -1: it is in use */
     const log_t *log;
@@ -28,18 +28,18 @@ typedef struct door {
     bool warned;      /* the log says that it is shut */
     uint64_t warn_ms; /* and does not say so again before */
     uint64_t next_ms;
-} door_t;
+} acceptor_t;
 
 /* Of `socket`, a ZeroMQ one that was bound to a TCP port last; NULL: no door. */
-void door_open(door_t *self, void *socket, const log_t *log);
+void acceptor_open(acceptor_t *self, void *socket, const log_t *log);
 /* To be called every turn. */
-void door_turn(door_t *self, uint64_t now_ms);
-void door_close(door_t *self);
+void acceptor_turn(acceptor_t *self, uint64_t now_ms);
+void acceptor_close(acceptor_t *self);
 
 /* How many descriptors the process may use, and with how few of them free the door is shut. */
-size_t door_descriptors(const door_t *self);
-unsigned door_margin(const door_t *self);
+size_t acceptor_descriptors(const acceptor_t *self);
+unsigned acceptor_margin(const acceptor_t *self);
 /* Can the process still open `count` descriptors? */
-bool door_descriptors_left(unsigned count);
+bool acceptor_descriptors_left(unsigned count);
 
 #endif

@@ -1,4 +1,4 @@
-/* test_state_graves.c: keys that go at once are gone, whether their records are or not. */
+/* test_state_range_tombstones.c: keys that go at once are gone, whether their records are or not. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -36,7 +36,7 @@ static void burying_open(pair_t *self, bool create) {
     uint64_t seq = self->burying.seq;
     assert_int_equal(kv_leveldb_open(&kv, self->dir.path, create), 0);
     world_open(&self->burying, kv);
-    state_bury_set(self->burying.state, 1 + random_next(&self->seed) % 4);
+    state_bulk_delete_set(self->burying.state, 1 + random_next(&self->seed) % 4);
     self->burying.seq = seq;
 }
 
@@ -47,7 +47,7 @@ static void pair_open(pair_t *self, uint64_t seed) {
     burying_open(self, true);
     assert_int_equal(kv_memory_open(&kv), 0);
     world_open(&self->twin, kv);
-    state_bury_set(self->twin.state, UINT64_MAX);
+    state_bulk_delete_set(self->twin.state, UINT64_MAX);
 }
 
 static void pair_close(pair_t *self) {
@@ -155,11 +155,11 @@ static void same(pair_t *self) {
 }
 
 /* An entry with one command that changes nothing. */
-static void nothing_apply(world_t *world, const deletion_t *weighed) {
+static void nothing_apply(world_t *world, const deletion_t *counted) {
     buffer_t block = {0}, command = {0};
     state_applied_t applied;
-    if (weighed)
-        weigh_write(&command, weighed);
+    if (counted)
+        count_ahead_write(&command, counted);
     else
         pack_bin(&command, "", 0);
     block_begin(&block, WORLD_NODE, 1, world->seq + 1, world->seq, 1);
@@ -172,14 +172,14 @@ static void nothing_apply(world_t *world, const deletion_t *weighed) {
 }
 
 /* Somebody is about to delete a directory or a lease: one of the two counts it. */
-static void weigh(pair_t *self) {
+static void count_ahead(pair_t *self) {
     char directory[16];
     bool ready;
     directory_random(self, directory);
     deletion_t deletion = {.directory = {(const uint8_t *) directory, strlen(directory)}};
     if (roll(self, 2))
         deletion = (deletion_t){.lease = lease_random(self)};
-    assert_int_equal(state_weigh(self->burying.state, &deletion, UINT64_MAX, &ready), 0);
+    assert_int_equal(state_count_ahead(self->burying.state, &deletion, UINT64_MAX, &ready), 0);
     nothing_apply(&self->burying, &deletion);
     nothing_apply(&self->twin, NULL);
 }
@@ -199,7 +199,7 @@ static void expire(pair_t *self) {
 /* What may happen between two entries, and changes nothing. */
 static void between(pair_t *self) {
     if (roll(self, 2) == 0)
-        assert_int_equal(state_tally(self->burying.state), 0);
+        assert_int_equal(state_precount(self->burying.state), 0);
     if (roll(self, 4) == 0)
         assert_int_equal(state_clear(self->burying.state, 1 + roll(self, 5)), 0);
     if (roll(self, 30) == 0)
@@ -223,7 +223,7 @@ static void pair_step(pair_t *self) {
     if (roll(self, 8) == 0)
         expire(self);
     if (roll(self, 8) == 0)
-        weigh(self);
+        count_ahead(self);
     command_random(self, command, sizeof command);
     both_apply(self, command);
 }
@@ -277,13 +277,13 @@ static void cleared_same(pair_t *self) {
 
 static void nobody_can_tell(void **state) {
     (void) state;
-    size_t buried = 0;
+    size_t bulk_deleted = 0;
     for (uint64_t round = 1; round <= ROUNDS; round++) {
         pair_t pair;
         pair_open(&pair, round);
         for (int i = 0; i < STEPS; i++) {
             pair_step(&pair);
-            buried += state_clears(pair.burying.state);
+            bulk_deleted += state_clears(pair.burying.state);
             same(&pair);
             between(&pair);
         }
@@ -291,7 +291,7 @@ static void nobody_can_tell(void **state) {
         cleared_same(&pair);
         pair_close(&pair);
     }
-    assert_in_range(buried, ROUNDS * STEPS / 20, ROUNDS * STEPS);
+    assert_in_range(bulk_deleted, ROUNDS * STEPS / 20, ROUNDS * STEPS);
 }
 
 /* Its keys are counted, some of them before they are written again, or taken off it. */
@@ -316,7 +316,7 @@ static void a_lease_that_changes_is_counted_anew(void **state) {
             snprintf(write, sizeof write, writes[roll(&pair, 3)], roll(&pair, 40));
             snprintf(command, sizeof command, "[0, 1, %s]", write);
             both_apply(&pair, command);
-            assert_int_equal(state_tally(pair.burying.state), 0);
+            assert_int_equal(state_precount(pair.burying.state), 0);
         }
         both_apply(&pair, "[0, 1, \"lease_revoke\", [1]]");
         same(&pair);
@@ -331,7 +331,7 @@ static void a_deletion_is_taken_back(void **state) {
     (void) state;
     assert_int_equal(kv_memory_open(&kv), 0);
     world_open(&world, kv);
-    state_bury_set(world.state, 2);
+    state_bulk_delete_set(world.state, 2);
     assert_string_equal(world_apply(&world, "[0, 1, \"lock\", [\"l\", {\"ttl_ms\": 60000}]]"),
                         "{token: 1, lease: 1, revision: 1}");
     world_apply(&world, "[0, 1, \"put\", [\"a\", \"v\", {\"lease\": 1}]]");
@@ -396,7 +396,7 @@ static void a_large_lease_is_counted_before_it_ends(void **state) {
         kv_t *kv;
         assert_int_equal(kv_memory_open(&kv), 0);
         world_open(&world, kv);
-        state_bury_set(world.state, 10);
+        state_bulk_delete_set(world.state, 10);
         world_apply(&world, "[0, 1, \"lease_grant\", [1000]]");
         many_put(&world, 100, ", {\"lease\": 1}");
         uint64_t due_ms = world.time_ms + 1000;
@@ -404,8 +404,8 @@ static void a_large_lease_is_counted_before_it_ends(void **state) {
         assert_int_equal(state_keys(world.state), 100);
         assert_int_equal(world_expire(&world, due_ms), 0);
         world_apply(&world, "[0, 1, \"put\", [\"d/000003\", \"v\"]]"); /* on no lease any more */
-        while (!late && state_tallies(world.state))
-            assert_int_equal(state_tally(world.state), 0);
+        while (!late && state_precounts(world.state))
+            assert_int_equal(state_precount(world.state), 0);
         assert_int_equal(world_expire(&world, due_ms + (late ? 200 : 0)), 1);
         assert_int_equal(state_keys(world.state), 1);
         assert_string_equal(world_query(&world, "[0, 1, \"lease_get\", [1]]"), "LEASE_NOT_FOUND");

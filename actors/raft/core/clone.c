@@ -1,4 +1,4 @@
-/* place.c: two nodes that both say they are one member: one runs on a copy of the other's home.
+/* clone.c: two nodes that both say they are one member: one runs on a copy of the other's home.
  *
  * Owns: which of them counts. Only their boots differ. That an earlier life is heard after a later
  * one proves nothing, as messages may be late. An answer to what was sent after the later one had
@@ -17,22 +17,22 @@ static bool rival_proved(const progress_t *peer) {
     return peer->rival && peer->round >= peer->rival_round;
 }
 
-raft_place_t raft_place(raft_t *self, uint64_t id, uint64_t boot) {
+raft_clone_t raft_clone_check(raft_t *self, uint64_t id, uint64_t boot) {
     progress_t *peer = self->role == RAFT_LEADER ? peer_find(self, id) : NULL;
     if (!peer)
-        return RAFT_PLACE_UNSURE;
+        return RAFT_CLONE_UNSURE;
     if (boot && boot == peer->boot)
-        return RAFT_PLACE_FREE; /* one life, under two names */
+        return RAFT_CLONE_NO; /* one life, under two names */
     if (boot && boot == peer->rival && rival_proved(peer))
-        return RAFT_PLACE_HELD;
+        return RAFT_CLONE_YES;
     if (self->now_ms - peer->heard_ms >= self->options.election_timeout_ms)
-        return RAFT_PLACE_FREE;
+        return RAFT_CLONE_NO;
     if (boot && boot != peer->rival)
         rival_watch(self, peer, boot);
-    return RAFT_PLACE_UNSURE;
+    return RAFT_CLONE_UNSURE;
 }
 
-void place_live(raft_t *self, progress_t *peer, uint64_t boot) {
+void clone_note_live(raft_t *self, progress_t *peer, uint64_t boot) {
     if (peer->rival == boot)
         peer->rival = 0; /* it was believed */
     if (!peer->boot) {
@@ -52,7 +52,7 @@ static bool former_lives(const raft_t *self, const progress_t *peer, const messa
            message->heartbeat_result.round <= self->round;
 }
 
-bool place_usurped(raft_t *self, progress_t *peer, const message_t *message) {
+bool clone_is_sender(raft_t *self, progress_t *peer, const message_t *message) {
     if (former_lives(self, peer, message)) {
         uint64_t former = peer->former;
         peer->rival = peer->boot;

@@ -1,10 +1,10 @@
-/* tally.c: see tally.h.
+/* precount.c: see precount.h.
  *
  * Invariants
  *  1. The ranges are in the order of keys, without gaps, from the first key of the directory on.
  *  2. `due` is how many of them are not `counted`.
  */
-#include "store/state/tally.h"
+#include "store/state/precount.h"
 
 #include <stdlib.h>
 
@@ -12,8 +12,8 @@
 
 /* ---- life ---- */
 
-tally_t *tally_new(uint64_t lease, slice_t prefix, uint64_t time_ms) {
-    tally_t *self = calloc(1, sizeof *self);
+precount_t *precount_new(uint64_t lease, slice_t prefix, uint64_t time_ms) {
+    precount_t *self = calloc(1, sizeof *self);
     if (!self)
         return NULL;
     self->lease = lease;
@@ -30,8 +30,8 @@ static void range_free(range_t *range) {
     buffer_free(&range->runs);
 }
 
-void tally_destroy(tally_t **self_p) {
-    tally_t *self = *self_p;
+void precount_destroy(precount_t **self_p) {
+    precount_t *self = *self_p;
     *self_p = NULL;
     if (!self)
         return;
@@ -41,13 +41,13 @@ void tally_destroy(tally_t **self_p) {
     free(self);
 }
 
-bool tally_is_of(const tally_t *self, slice_t prefix) {
+bool precount_is_of(const precount_t *self, slice_t prefix) {
     return self && kv_key_compare(record_key(&self->prefix), prefix) == 0;
 }
 
 /* ---- what changes meanwhile ---- */
 
-static void range_touch(tally_t *self, slice_t pair_key) {
+static void range_touch(precount_t *self, slice_t pair_key) {
     slice_t prefix = record_key(&self->prefix);
     if (pair_key.size < prefix.size || memcmp(pair_key.data, prefix.data, prefix.size) != 0 ||
         (!self->whole && kv_key_compare(pair_key, record_key(&self->next)) >= 0))
@@ -67,7 +67,7 @@ static void range_touch(tally_t *self, slice_t pair_key) {
     }
 }
 
-void tally_touch(tally_t *self, slice_t pair_key, uint64_t was, uint64_t is) {
+void precount_touch(precount_t *self, slice_t pair_key, uint64_t was, uint64_t is) {
     record_key_t under;
     if (!self->lease) {
         range_touch(self, pair_key);

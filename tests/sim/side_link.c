@@ -1,4 +1,4 @@
-/* byway.c: storage's own connections, which lag and fail by themselves: the one to the leader, who
+/* side_link.c: storage's own connections, which lag and fail by themselves: the one to the leader, who
  * is told what is on the disk (actors/storage/write.c), and those to its neighbours.
  *
  *   to          lags                             fails
@@ -8,18 +8,18 @@
  */
 #include "tests/sim/world_internal.h"
 
-#define BYWAY_SILENCE_US 1100000u
+#define SIDE_LINK_SILENCE_US 1100000u
 
-bool byway_begin(machine_t *self, const fault_t *fault) {
+bool side_link_begin(machine_t *self, const fault_t *fault) {
     process_t *storage = &self->processes[ACTOR_STORAGE];
-    byway_t *byway = &self->byways[fault->other];
+    side_link_t *side_link = &self->side_links[fault->other];
     if (!storage->alive)
         return false;
-    byway->lags_us = 1000u * fault->value;
+    side_link->lags_us = 1000u * fault->value;
     if (fault->value)
         return true;
     if (fault->other == ACTOR_NONE)
-        byway->silent_us = self->world->now_us + BYWAY_SILENCE_US;
+        side_link->silent_us = self->world->now_us + SIDE_LINK_SILENCE_US;
     else if (storage->neighbours[fault->other].boot)
         local_lose(storage, (actor_t) fault->other);
     else
@@ -27,28 +27,28 @@ bool byway_begin(machine_t *self, const fault_t *fault) {
     return true;
 }
 
-void byway_end(machine_t *self, actor_t to) {
-    self->byways[to].lags_us = 0;
-    self->byways[to].silent_us = 0;
+void side_link_end(machine_t *self, actor_t to) {
+    self->side_links[to].lags_us = 0;
+    self->side_links[to].silent_us = 0;
 }
 
-bool byways_well(const machine_t *self) {
+bool side_links_well(const machine_t *self) {
     for (actor_t to = ACTOR_NONE; to < ACTOR_END; to++)
-        if (self->byways[to].lags_us || self->byways[to].silent_us)
+        if (self->side_links[to].lags_us || self->side_links[to].silent_us)
             return false;
     return true;
 }
 
-uint64_t byway_later_us(const process_t *self, actor_t to) {
-    const byway_t *byways = self->machine->byways;
-    uint32_t lags_us = self->actor == ACTOR_STORAGE ? byways[to].lags_us
-                       : to == ACTOR_STORAGE        ? byways[self->actor].lags_us
+uint64_t side_link_later_us(const process_t *self, actor_t to) {
+    const side_link_t *side_links = self->machine->side_links;
+    uint32_t lags_us = self->actor == ACTOR_STORAGE ? side_links[to].lags_us
+                       : to == ACTOR_STORAGE        ? side_links[self->actor].lags_us
                                                     : 0;
     return lags_us ? stream_range(&self->world->random, 0, lags_us) : 0;
 }
 
-bool byway_lost(const process_t *self, bool *leaves) {
-    uint64_t silent_us = self->machine->byways[ACTOR_NONE].silent_us;
+bool side_link_lost(const process_t *self, bool *leaves) {
+    uint64_t silent_us = self->machine->side_links[ACTOR_NONE].silent_us;
     if (self->actor != ACTOR_STORAGE || !silent_us)
         return false;
     *leaves = self->world->now_us < silent_us;

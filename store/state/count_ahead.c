@@ -1,4 +1,4 @@
-/* weigh.c: which deletions are large, and counting their keys ahead.
+/* count_ahead.c: which deletions are large, and counting their keys ahead.
  *
  * The gateway of whoever deletes asks its own storage first; a lease that is due is the leader's. A
  * directory or a lease of which one step counts all is small. Of a large one a command in the log
@@ -8,7 +8,7 @@
 
 #include "broker/error.h"
 
-#define TALLY_KEEP_MS 10000u /* of cluster time: nobody came to delete it */
+#define PRECOUNT_KEEP_MS 10000u /* of cluster time: nobody came to delete it */
 
 static void prefix_set(record_key_t *out, const deletion_t *deletion) {
     uint8_t scratch[LIMIT_KEY_BYTES + 1];
@@ -18,8 +18,8 @@ static void prefix_set(record_key_t *out, const deletion_t *deletion) {
         record_key_user(out, rpc_directory_prefix(deletion->directory, scratch));
 }
 
-static bool tally_outdated(const state_t *self) {
-    return self->meta.time_ms > self->tally->wanted_ms + TALLY_KEEP_MS;
+static bool precount_outdated(const state_t *self) {
+    return self->meta.time_ms > self->precount->wanted_ms + PRECOUNT_KEEP_MS;
 }
 
 /* Is it the end of a lease that has few keys, or is gone? */
@@ -33,50 +33,50 @@ static int lease_judge(state_t *self, const deletion_t *deletion, bool *small) {
     return rc == DRAX_ENOTFOUND ? 0 : rc;
 }
 
-int weigh_apply(state_t *self, const deletion_t *deletion) {
+int count_ahead_apply(state_t *self, const deletion_t *deletion) {
     record_key_t prefix;
     bool small;
     int rc = lease_judge(self, deletion, &small);
     if (rc || small)
         return rc;
     prefix_set(&prefix, deletion);
-    if (tally_is_of(self->tally, record_key(&prefix)))
-        self->tally->wanted_ms = self->meta.time_ms;
-    else if (!self->tally) /* without memory, the deletion takes longer */
-        self->tally = tally_new(deletion->lease, record_key(&prefix), self->meta.time_ms);
+    if (precount_is_of(self->precount, record_key(&prefix)))
+        self->precount->wanted_ms = self->meta.time_ms;
+    else if (!self->precount) /* without memory, the deletion takes longer */
+        self->precount = precount_new(deletion->lease, record_key(&prefix), self->meta.time_ms);
     return 0;
 }
 
-int state_weigh(state_t *self, const deletion_t *deletion, uint64_t effort, bool *ready) {
+int state_count_ahead(state_t *self, const deletion_t *deletion, uint64_t effort, bool *ready) {
     record_key_t prefix;
     int rc = lease_judge(self, deletion, ready);
     if (rc || *ready)
         return rc;
     prefix_set(&prefix, deletion);
-    if (tally_is_of(self->tally, record_key(&prefix))) {
-        self->tally->wanted_ms = self->meta.time_ms;
-        *ready = tally_complete(self->tally);
+    if (precount_is_of(self->precount, record_key(&prefix))) {
+        self->precount->wanted_ms = self->meta.time_ms;
+        *ready = precount_complete(self->precount);
         return 0;
     }
-    tally_t *look = tally_new(deletion->lease, record_key(&prefix), self->meta.time_ms);
+    precount_t *look = precount_new(deletion->lease, record_key(&prefix), self->meta.time_ms);
     budget_begin(&self->budget, effort);
-    rc = look ? tally_step(self, look) : DRAX_ENOMEM;
+    rc = look ? precount_step(self, look) : DRAX_ENOMEM;
     budget_begin(&self->budget, UINT64_MAX);
-    *ready = rc == 0 && tally_complete(look);
-    tally_destroy(&look);
+    *ready = rc == 0 && precount_complete(look);
+    precount_destroy(&look);
     return rc == DRAX_EBUDGET ? 0 : rc;
 }
 
-bool state_tallies(const state_t *self) {
-    return self->tally && (!tally_complete(self->tally) || tally_outdated(self));
+bool state_precounts(const state_t *self) {
+    return self->precount && (!precount_complete(self->precount) || precount_outdated(self));
 }
 
-int state_tally(state_t *self) {
-    if (self->failed || !state_tallies(self))
+int state_precount(state_t *self) {
+    if (self->failed || !state_precounts(self))
         return self->failed;
-    if (tally_outdated(self))
-        tally_destroy(&self->tally);
+    if (precount_outdated(self))
+        precount_destroy(&self->precount);
     else
-        self->failed = tally_step(self, self->tally);
+        self->failed = precount_step(self, self->precount);
     return self->failed;
 }

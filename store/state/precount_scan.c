@@ -1,11 +1,11 @@
-/* tally_count.c: counts the ranges of a tally (tally.h), one at a time. */
+/* precount_scan.c: counts the ranges of a tally (precount.h), one at a time. */
 #include <stdlib.h>
 
 #include "broker/error.h"
 #include "store/state/internal.h"
 #include "store/state/page.h"
 
-#define RANGE_BYTES (256u << 10) /* of records, which have to be read; or TALLY_RANGE_SHARE */
+#define RANGE_BYTES (256u << 10) /* of records, which have to be read; or PRECOUNT_RANGE_SHARE */
 
 static void run_add(buffer_t *runs, const record_t *record) {
     run_t *last = runs->size ? (run_t *) (void *) (runs->data + runs->size) - 1 : NULL;
@@ -16,7 +16,8 @@ static void run_add(buffer_t *runs, const record_t *record) {
         buffer_append(runs, &one, sizeof one);
 }
 
-static void key_add(const tally_t *self, range_t *range, slice_t pair_key, const record_t *record) {
+static void key_add(const precount_t *self, range_t *range, slice_t pair_key,
+                    const record_t *record) {
     slice_t key = {pair_key.data + 1, pair_key.size - 1};
     range->digest += record->hash;
     range->keys++;
@@ -28,7 +29,7 @@ static void key_add(const tally_t *self, range_t *range, slice_t pair_key, const
 }
 
 /* The user's pair for which the walk stands where it does. A lease's keys may be buried already. */
-static int pair_add(state_t *state, tally_t *self, range_t *range, const merge_t *walk,
+static int pair_add(state_t *state, precount_t *self, range_t *range, const merge_t *walk,
                     merge_t *users) {
     const merge_t *at = self->lease ? users : walk;
     record_t record;
@@ -41,19 +42,19 @@ static int pair_add(state_t *state, tally_t *self, range_t *range, const merge_t
         return rc;
     if (self->lease && record.lease != self->lease)
         return DRAX_ECORRUPT;
-    if (!self->lease || !graves_of(&state->graves, at->key, &record))
+    if (!self->lease || !range_tombstones_of(&state->tombstones, at->key, &record))
         key_add(self, range, at->key, &record);
     return 0;
 }
 
 /* Adds what there is up to `end`; or, without one, until the range has enough, and then `next` is
  * behind it. */
-static int range_read(state_t *state, tally_t *self, range_t *range, const slice_t *end,
+static int range_read(state_t *state, precount_t *self, range_t *range, const slice_t *end,
                       merge_t *walk, merge_t *users) {
     slice_t prefix = record_key(&self->prefix), first = {range->first, range->first_size};
-    uint64_t pairs = 0, most = TALLY_RANGE_SHARE * state->bury_keys;
+    uint64_t pairs = 0, most = PRECOUNT_RANGE_SHARE * state->bulk_delete_keys;
     size_t bytes = 0;
-    int rc = graves_seek(&state->graves, walk, first);
+    int rc = range_tombstones_seek(&state->tombstones, walk, first);
     while (rc == 0 && walk->valid && key_prefixed(walk->key, prefix) &&
            (!end || kv_key_compare(walk->key, *end) < 0)) {
         if (!end && (pairs == most || bytes > RANGE_BYTES)) {
@@ -65,13 +66,13 @@ static int range_read(state_t *state, tally_t *self, range_t *range, const slice
         bytes += walk->key.size + walk->value.size;
         rc = pair_add(state, self, range, walk, users);
         if (rc == 0)
-            rc = graves_next(&state->graves, walk);
+            rc = range_tombstones_next(&state->tombstones, walk);
     }
     self->whole = self->whole || !end;
     return rc;
 }
 
-static int range_walk(state_t *state, tally_t *self, range_t *range, const slice_t *end) {
+static int range_walk(state_t *state, precount_t *self, range_t *range, const slice_t *end) {
     merge_t walk, users = {0}; /* the second for a lease alone */
     int rc = state_walk_prefix(state, &walk, record_key(&self->prefix));
     if (rc)
@@ -85,7 +86,7 @@ static int range_walk(state_t *state, tally_t *self, range_t *range, const slice
     return rc;
 }
 
-static int range_count(state_t *state, tally_t *self, range_t *range, const slice_t *end) {
+static int range_count(state_t *state, precount_t *self, range_t *range, const slice_t *end) {
     self->keys -= range->keys;
     self->key_bytes -= range->key_bytes;
     range->digest = range->keys = range->expiring = range->key_bytes = 0;
@@ -98,7 +99,7 @@ static int range_count(state_t *state, tally_t *self, range_t *range, const slic
     return rc == 0 && (range->changes.failed || range->runs.failed) ? DRAX_ENOMEM : rc;
 }
 
-static int range_append(state_t *state, tally_t *self) {
+static int range_append(state_t *state, precount_t *self) {
     if (self->count == self->capacity) {
         size_t capacity = self->capacity ? 2 * self->capacity : 8;
         range_t *ranges = realloc(self->ranges, capacity * sizeof *ranges);
@@ -116,7 +117,7 @@ static int range_append(state_t *state, tally_t *self) {
     return range_count(state, self, range, NULL);
 }
 
-static int range_again(state_t *state, tally_t *self) {
+static int range_again(state_t *state, precount_t *self) {
     size_t at = 0;
     while (self->ranges[at].counted)
         at++;
@@ -134,8 +135,8 @@ static int range_again(state_t *state, tally_t *self) {
 }
 
 /* History keeps all changes of a revision or none. */
-static void changes_judge(const state_t *state, tally_t *self) {
-    bool lost = tally_told(self) > state->history.most;
+static void changes_judge(const state_t *state, precount_t *self) {
+    bool lost = precount_announced(self) > state->history.most;
     if (lost == self->lost)
         return;
     self->lost = lost;
@@ -147,22 +148,22 @@ static void changes_judge(const state_t *state, tally_t *self) {
     }
 }
 
-int tally_step(state_t *state, tally_t *self) {
+int precount_step(state_t *state, precount_t *self) {
     int rc = self->due ? range_again(state, self) : range_append(state, self);
     changes_judge(state, self);
     return rc;
 }
 
-tally_t *tally_take(state_t *state, slice_t prefix) {
-    tally_t *tally = tally_is_of(state->tally, prefix) ? state->tally : NULL;
-    if (tally)
-        state->tally = NULL;
-    return tally;
+precount_t *precount_take(state_t *state, slice_t prefix) {
+    precount_t *precount = precount_is_of(state->precount, prefix) ? state->precount : NULL;
+    if (precount)
+        state->precount = NULL;
+    return precount;
 }
 
-int tally_finish(state_t *state, tally_t *self) {
+int precount_finish(state_t *state, precount_t *self) {
     int rc = 0;
-    while (rc == 0 && !tally_complete(self))
-        rc = tally_step(state, self);
+    while (rc == 0 && !precount_complete(self))
+        rc = precount_step(state, self);
     return rc;
 }

@@ -1,5 +1,5 @@
-/* knock.c: see knock.h. */
-#include "broker/keys/knock.h"
+/* handshake.c: see handshake.h. */
+#include "broker/keys/handshake.h"
 
 #include <zmq.h>
 
@@ -9,11 +9,11 @@
  * ended. */
 #define MISSES_MOST (2 * KEYS_AT_ONCE)
 
-static bool is_plain(const knock_t *self, const ticket_t *ticket) {
+static bool is_plain(const handshake_t *self, const ticket_t *ticket) {
     return !ticket->server_count || (self->plain && ticket->plain);
 }
 
-int knock_prepare(const knock_t *self, const ticket_t *ticket, void *socket) {
+int handshake_prepare(const handshake_t *self, const ticket_t *ticket, void *socket) {
     if (is_plain(self, ticket))
         return 0;
     const curve_key_t *server = &ticket->servers[self->server % ticket->server_count];
@@ -23,61 +23,61 @@ int knock_prepare(const knock_t *self, const ticket_t *ticket, void *socket) {
     return zmq_setsockopt(socket, ZMQ_CURVE_SECRETKEY, &ticket->own.secret_key, CURVE_KEY_BYTES);
 }
 
-void knock_admitted(knock_t *self, const ticket_t *ticket) {
+void handshake_admitted(handshake_t *self, const ticket_t *ticket) {
     self->proved = self->proved || !is_plain(self, ticket);
     self->misses = 0;
-    self->verdict = KNOCK_UNKNOWN;
+    self->verdict = HANDSHAKE_UNKNOWN;
 }
 
-void knock_refused(knock_t *self, const char *endpoint) {
+void handshake_refused(handshake_t *self, const char *endpoint) {
     greeting_begin(&self->greeting, endpoint);
 }
 
-static int conclude(knock_t *self, knock_verdict_t verdict) {
+static int conclude(handshake_t *self, handshake_verdict_t verdict) {
     self->verdict = verdict;
     return DRAX_ENOTFOUND;
 }
 
-static int plain_met(knock_t *self, const ticket_t *ticket) {
+static int plain_met(handshake_t *self, const ticket_t *ticket) {
     if (is_plain(self, ticket))
-        return conclude(self, KNOCK_UNKNOWN);
+        return conclude(self, HANDSHAKE_UNKNOWN);
     if (!ticket->plain || self->proved)
-        return conclude(self, KNOCK_KEYS_OFF);
+        return conclude(self, HANDSHAKE_KEYS_OFF);
     self->plain = true;
     return 0;
 }
 
-static int curve_met(knock_t *self, const ticket_t *ticket) {
+static int curve_met(handshake_t *self, const ticket_t *ticket) {
     if (!ticket->server_count)
-        return conclude(self, KNOCK_KEYS_NEEDED);
+        return conclude(self, HANDSHAKE_KEYS_NEEDED);
     self->server += !is_plain(self, ticket);
     self->plain = false;
-    return ++self->misses < MISSES_MOST ? 0 : conclude(self, KNOCK_KEYS_OTHER);
+    return ++self->misses < MISSES_MOST ? 0 : conclude(self, HANDSHAKE_KEYS_OTHER);
 }
 
-int knock_learn(knock_t *self, const ticket_t *ticket) {
+int handshake_learn(handshake_t *self, const ticket_t *ticket) {
     greeting_kind_t kind = greeting_take(&self->greeting);
     if (kind == GREETING_LATER)
         return DRAX_EAGAIN;
-    knock_end(self);
+    handshake_end(self);
     if (kind == GREETING_NONE)
-        return conclude(self, KNOCK_UNKNOWN);
+        return conclude(self, HANDSHAKE_UNKNOWN);
     return kind == GREETING_PLAIN ? plain_met(self, ticket) : curve_met(self, ticket);
 }
 
-void knock_end(knock_t *self) {
+void handshake_end(handshake_t *self) {
     greeting_end(&self->greeting);
 }
 
-const char *knock_advice(knock_verdict_t verdict) {
+const char *handshake_advice(handshake_verdict_t verdict) {
     switch (verdict) {
-    case KNOCK_KEYS_NEEDED:
+    case HANDSHAKE_KEYS_NEEDED:
         return "requires authentication: copy the cluster secret file to this node, and start it "
                "with --key FILE";
-    case KNOCK_KEYS_OFF:
+    case HANDSHAKE_KEYS_OFF:
         return "does not have authentication enabled, but this node does: give both the same "
                "--key, and run drax-cli key on there";
-    case KNOCK_KEYS_OTHER:
+    case HANDSHAKE_KEYS_OTHER:
         return "has different cluster secrets than this node: --key must name a copy of the same "
                "file on both";
     default:

@@ -1,9 +1,9 @@
-/* door.c: see door.h.
+/* acceptor.c: see acceptor.h.
  *
  * ZeroMQ can stop to listen only by ending all connections that came in there. So it goes on, and
  * the kernel is told to drop what would become a new connection; whoever knocks tries again.
  */
-#include "actors/life/door.h"
+#include "actors/life/acceptor.h"
 
 #include <fcntl.h>
 #include <linux/filter.h>
@@ -45,10 +45,10 @@ static bool listens_at(int fd, const char *endpoint) {
            strcmp(found, endpoint) == 0;
 }
 
-void door_open(door_t *self, void *socket, const log_t *log) {
+void acceptor_open(acceptor_t *self, void *socket, const log_t *log) {
     char endpoint[ENDPOINT_BYTES];
     size_t size = sizeof endpoint;
-    *self = (door_t){.listener = -1, .spare = -1, .log = log};
+    *self = (acceptor_t){.listener = -1, .spare = -1, .log = log};
     if (!socket || zmq_getsockopt(socket, ZMQ_LAST_ENDPOINT, endpoint, &size) != 0)
         return;
     rlim_t end = descriptors_end();
@@ -60,7 +60,7 @@ void door_open(door_t *self, void *socket, const log_t *log) {
         }
 }
 
-void door_close(door_t *self) {
+void acceptor_close(acceptor_t *self) {
     if (self->spare >= 0)
         (void) close(self->spare);
     self->spare = self->listener = -1;
@@ -84,25 +84,25 @@ static unsigned free_count(rlim_t end, unsigned enough) {
     return count;
 }
 
-bool door_descriptors_left(unsigned count) {
+bool acceptor_descriptors_left(unsigned count) {
     return free_count(descriptors_end(), count) >= count;
 }
 
-size_t door_descriptors(const door_t *self) {
+size_t acceptor_descriptors(const acceptor_t *self) {
     size_t end = descriptors_end();
     return self->most && self->most < end ? self->most : end;
 }
 
-unsigned door_margin(const door_t *self) {
-    size_t eighth = door_descriptors(self) / 8;
-    return eighth < DOOR_LEAST ? (unsigned) eighth : DOOR_LEAST;
+unsigned acceptor_margin(const acceptor_t *self) {
+    size_t eighth = acceptor_descriptors(self) / 8;
+    return eighth < ACCEPTOR_LEAST ? (unsigned) eighth : ACCEPTOR_LEAST;
 }
 
 /* The lowest free number is always given out first: as long as the one with `wanted` above it is
  * free, none of those is taken. */
-static bool are_few(const door_t *self) {
-    rlim_t end = door_descriptors(self);
-    unsigned wanted = door_margin(self);
+static bool are_few(const acceptor_t *self) {
+    rlim_t end = acceptor_descriptors(self);
+    unsigned wanted = acceptor_margin(self);
     if (self->shut)
         wanted += wanted / 4; /* it does not open for every single one */
     return fcntl((int) (end - wanted), F_GETFD) >= 0 && free_count(end, wanted) < wanted;
@@ -110,7 +110,7 @@ static bool are_few(const door_t *self) {
 
 /* ---- shut and open ---- */
 
-static bool shut_set(const door_t *self, bool shut) {
+static bool shut_set(const acceptor_t *self, bool shut) {
     struct sock_filter none = BPF_STMT(BPF_RET | BPF_K, 0); /* bytes to let through */
     const struct sock_fprog program = {.len = 1, .filter = &none};
     return setsockopt(self->listener, SOL_SOCKET, shut ? SO_ATTACH_FILTER : SO_DETACH_FILTER,
@@ -120,7 +120,7 @@ static bool shut_set(const door_t *self, bool shut) {
 /* ZeroMQ's thread takes any descriptor that comes free, and the spare one would be gone for good.
  * So this thread frees it in a copy of the table. Before Linux 5.9 it has to be the quicker one. */
 static void *dismiss_run(void *hint) {
-    door_t *self = hint;
+    acceptor_t *self = hint;
     unsigned spare = (unsigned) self->spare;
     bool apart = self->spare >= 0 && close_range(spare, spare, CLOSE_RANGE_UNSHARE) == 0;
     if (!apart && self->spare >= 0)
@@ -133,30 +133,30 @@ static void *dismiss_run(void *hint) {
 }
 
 /* Those that were at the door when it was shut. */
-static void waiting_dismiss(door_t *self) {
+static void waiting_dismiss(acceptor_t *self) {
     struct pollfd waiting = {.fd = self->listener, .events = POLLIN};
     pthread_t thread;
     if (poll(&waiting, 1, 0) > 0 && thread_start(&thread, dismiss_run, self))
         (void) pthread_join(thread, NULL);
 }
 
-static void change_tell(door_t *self, uint64_t now_ms) {
+static void change_tell(acceptor_t *self, uint64_t now_ms) {
     if (self->warned)
         log_info(self->log, "accepting new connections again");
     self->warned = self->shut && now_ms >= self->warn_ms;
     if (!self->warned)
         return;
-    self->warn_ms = now_ms + DOOR_WARN_MS;
+    self->warn_ms = now_ms + ACCEPTOR_WARN_MS;
     log_warning(self->log, "%s: not accepting new connections",
-                door_descriptors(self) < descriptors_end()
+                acceptor_descriptors(self) < descriptors_end()
                     ? "the memory limit allows no more connections"
                     : "few file descriptors are left");
 }
 
-void door_turn(door_t *self, uint64_t now_ms) {
+void acceptor_turn(acceptor_t *self, uint64_t now_ms) {
     if (self->listener < 0 || now_ms < self->next_ms)
         return;
-    self->next_ms = now_ms + DOOR_LOOK_MS;
+    self->next_ms = now_ms + ACCEPTOR_LOOK_MS;
     bool shut = are_few(self);
     if (shut != self->shut && shut_set(self, shut)) {
         self->shut = shut;

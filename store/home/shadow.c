@@ -1,4 +1,4 @@
-/* borrow.c: see borrow.h.
+/* shadow.c: see shadow.h.
  *
  *   identity, keyed, synced, state/CURRENT, state/DIFFERS copied
  *   journal/N.seg                                         copied
@@ -7,7 +7,7 @@
  *
  * The commit index stays behind: a reader wants the journal to its end.
  */
-#include "store/home/borrow.h"
+#include "store/home/shadow.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -27,7 +27,7 @@ typedef struct paths {
     char from[LIMIT_PATH_BYTES], to[LIMIT_PATH_BYTES];
 } paths_t;
 
-typedef struct borrow {
+typedef struct shadow {
     const char *home, *to;
     const log_t *log;
     uint8_t *piece;
@@ -35,16 +35,16 @@ typedef struct borrow {
     uint64_t state;     /* the greatest number of a state */
     size_t files;
     char failed[LIMIT_PATH_BYTES]; /* what could not be written */
-} borrow_t;
+} shadow_t;
 
-static int fail(borrow_t *self, const char *path) {
+static int fail(shadow_t *self, const char *path) {
     int rc = errno == ENOSPC || errno == EDQUOT ? DRAX_ENOSPC : DRAX_EIO;
     snprintf(self->failed, sizeof self->failed, "%.4000s: %.80s", path, strerror(errno));
     return rc;
 }
 
 /* Those of `name` below folder `folder` of both homes. */
-static int paths_set(borrow_t *self, paths_t *out, const char *folder, const char *name) {
+static int paths_set(shadow_t *self, paths_t *out, const char *folder, const char *name) {
     int from = snprintf(out->from, sizeof out->from, "%s/%s%s", self->home, folder, name);
     int to = snprintf(out->to, sizeof out->to, "%s/%s%s", self->to, folder, name);
     if ((size_t) from < sizeof out->from && (size_t) to < sizeof out->to)
@@ -56,7 +56,7 @@ static int paths_set(borrow_t *self, paths_t *out, const char *folder, const cha
 /* ---- one file ---- */
 
 /* Reads a piece; what the disk does not give of it are zeros. */
-static ssize_t piece_read(borrow_t *self, int from, const char *path, off_t offset) {
+static ssize_t piece_read(shadow_t *self, int from, const char *path, off_t offset) {
     ssize_t got = pread(from, self->piece, PIECE_BYTES, offset);
     if (got >= 0)
         return got;
@@ -71,13 +71,13 @@ static ssize_t piece_read(borrow_t *self, int from, const char *path, off_t offs
     return (ssize_t) left;
 }
 
-static bool piece_is_zero(const borrow_t *self, size_t size) {
+static bool piece_is_zero(const shadow_t *self, size_t size) {
     return size == 0 ||
            (self->piece[0] == 0 && memcmp(self->piece, self->piece + 1, size - 1) == 0);
 }
 
 /* Zeros, of which a journal has many, become holes. */
-static int file_fill(borrow_t *self, int from, int to, const char *path, const char *copy) {
+static int file_fill(shadow_t *self, int from, int to, const char *path, const char *copy) {
     off_t offset = 0;
     for (ssize_t got; (got = piece_read(self, from, path, offset)) > 0; offset += got) {
         const uint8_t *at = self->piece;
@@ -93,7 +93,7 @@ static int file_fill(borrow_t *self, int from, int to, const char *path, const c
     return ftruncate(to, offset) == 0 ? 0 : fail(self, copy);
 }
 
-static int file_copy(borrow_t *self, const char *path, const char *copy) {
+static int file_copy(shadow_t *self, const char *path, const char *copy) {
     int from = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (from < 0) {
         if (errno != ENOENT)
@@ -116,7 +116,7 @@ static bool ends(const char *name, const char *ending) {
 }
 
 static int name_visit(void *hint, const char *name) {
-    borrow_t *self = hint;
+    shadow_t *self = hint;
     bool link = ends(name, ".ldb") || ends(name, ".val");
     if (!link && !ends(name, ".seg") && !ends(name, ".log") && strcmp(name, "CURRENT") != 0 &&
         strncmp(name, "MANIFEST-", 9) != 0)
@@ -131,7 +131,7 @@ static int name_visit(void *hint, const char *name) {
     return file_copy(self, paths.from, paths.to);
 }
 
-static int folder_make(borrow_t *self, const char *folder) {
+static int folder_make(shadow_t *self, const char *folder) {
     const fs_t *fs = fs_posix();
     paths_t paths;
     int rc = paths_set(self, &paths, folder, "");
@@ -141,7 +141,7 @@ static int folder_make(borrow_t *self, const char *folder) {
 }
 
 /* `folder` ends with a slash. One that is missing is empty. */
-static int folder_borrow(borrow_t *self, const char *folder) {
+static int folder_shadow(shadow_t *self, const char *folder) {
     const fs_t *fs = fs_posix();
     paths_t paths;
     int rc = folder_make(self, folder);
@@ -157,7 +157,7 @@ static int folder_borrow(borrow_t *self, const char *folder) {
 }
 
 static int state_visit(void *hint, const char *name) {
-    borrow_t *self = hint;
+    shadow_t *self = hint;
     uint64_t number;
     char end;
     if (sscanf(name, "%8" SCNu64 "%c", &number, &end) == 1 && number > self->state)
@@ -167,14 +167,14 @@ static int state_visit(void *hint, const char *name) {
 
 /* ---- the small files ---- */
 
-static int small_copy(borrow_t *self, const char *name) {
+static int small_copy(shadow_t *self, const char *name) {
     paths_t paths;
     int rc = paths_set(self, &paths, "", name);
     return rc ? rc : file_copy(self, paths.from, paths.to);
 }
 
 /* Who the node was does not matter to a reader. */
-static int identity_borrow(borrow_t *self) {
+static int identity_shadow(shadow_t *self) {
     const fs_t *fs = fs_posix();
     home_identity_t identity;
     int rc = small_copy(self, "identity");
@@ -185,7 +185,7 @@ static int identity_borrow(borrow_t *self) {
     return home_identity_save(fs, self->to, &identity) ? fail(self, self->to) : 0;
 }
 
-static int current_borrow(borrow_t *self, home_current_t *out) {
+static int current_shadow(shadow_t *self, home_current_t *out) {
     const fs_t *fs = fs_posix();
     int rc = small_copy(self, "state/CURRENT");
     if (rc == 0)
@@ -197,45 +197,45 @@ static int current_borrow(borrow_t *self, home_current_t *out) {
     return home_current_save(fs, self->to, out) ? fail(self, self->to) : 0;
 }
 
-static int state_borrow(borrow_t *self) {
+static int state_shadow(shadow_t *self) {
     char folder[64];
     home_current_t current;
     int rc = folder_make(self, "state/");
     if (rc == 0)
-        rc = current_borrow(self, &current);
+        rc = current_shadow(self, &current);
     if (rc)
         return rc;
     snprintf(folder, sizeof folder, "state/%08" PRIu64 "/", current.number);
-    rc = folder_borrow(self, folder);
+    rc = folder_shadow(self, folder);
     snprintf(folder, sizeof folder, "state/%08" PRIu64 "/large/", current.number);
-    return rc ? rc : folder_borrow(self, folder);
+    return rc ? rc : folder_shadow(self, folder);
 }
 
 /* ---- the whole ---- */
 
-static int all_borrow(borrow_t *self) {
+static int all_shadow(shadow_t *self) {
     const fs_t *fs = fs_posix();
     char states[LIMIT_PATH_BYTES];
     if (fs->remove_tree(fs->self, self->to) != 0 || fs->mkdir(fs->self, self->to) != 0)
         return fail(self, self->to);
-    int rc = folder_borrow(self, "journal/");
+    int rc = folder_shadow(self, "journal/");
     home_states_path(states, self->home);
     (void) fs->list(fs->self, states, state_visit, self);
     if (rc == 0 && !self->files && !self->state)
         return DRAX_ENOTFOUND;
     if (rc == 0)
-        rc = state_borrow(self);
+        rc = state_shadow(self);
     if (rc == 0)
         rc = small_copy(self, "synced");
     if (rc == 0)
         rc = small_copy(self, "keyed");
-    return rc ? rc : identity_borrow(self);
+    return rc ? rc : identity_shadow(self);
 }
 
-int home_borrow(const char *home, const char *to, const log_t *log, char *detail,
+int home_shadow(const char *home, const char *to, const log_t *log, char *detail,
                 size_t detail_size) {
-    borrow_t self = {.home = home, .to = to, .log = log, .piece = malloc(PIECE_BYTES)};
-    int rc = self.piece ? all_borrow(&self) : DRAX_ENOMEM;
+    shadow_t self = {.home = home, .to = to, .log = log, .piece = malloc(PIECE_BYTES)};
+    int rc = self.piece ? all_shadow(&self) : DRAX_ENOMEM;
     free(self.piece);
     if (rc == DRAX_ENOTFOUND)
         snprintf(detail, detail_size, "%.4000s holds no node", home);

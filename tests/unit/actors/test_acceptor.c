@@ -1,4 +1,4 @@
-/* test_door.c: who waits at a shut door is sent away, though another thread takes each descriptor
+/* test_acceptor.c: who waits at a shut door is sent away, though another thread takes each descriptor
  * that comes free, as ZeroMQ's does. */
 #include <netinet/in.h>
 #include <poll.h>
@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "actors/life/door.h"
+#include "actors/life/acceptor.h"
 
 #define DESCRIPTORS 64
 
@@ -46,7 +46,7 @@ static void nobody_is_left_waiting(void **state) {
     socklen_t size = sizeof address;
     int listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
     struct pollfd waiting = {.fd = listener, .events = POLLIN};
-    door_t door = {.listener = listener, .spare = dup(listener), .shut = true};
+    acceptor_t acceptor = {.listener = listener, .spare = dup(listener), .shut = true};
     pthread_t rival;
     (void) state;
     assert_int_equal(bind(listener, (struct sockaddr *) &address, size), 0);
@@ -60,7 +60,7 @@ static void nobody_is_left_waiting(void **state) {
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){DESCRIPTORS, DESCRIPTORS}), 0);
     descriptors_take();
 
-    door_turn(&door, 1);
+    acceptor_turn(&acceptor, 1);
     int left = poll(&waiting, 1, 0);
     closefrom(listener);
     assert_int_equal(left, 0);

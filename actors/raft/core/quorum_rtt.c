@@ -1,4 +1,4 @@
-/* way.c: round-trip times to the leader and to a quorum.
+/* quorum_rtt.c: round-trip times to the leader and to a quorum.
  *
  * Owns: a follower's measurements of the other voters, with TRIP messages. A leader times its
  * heartbeats instead. The gateway paces its proposals by the result, and `doctor` advises on a
@@ -8,23 +8,23 @@
 
 #include "actors/raft/core/internal.h"
 
-static const trip_t *trip_to(const raft_t *self, uint64_t id) {
+static const rtt_t *rtt_to(const raft_t *self, uint64_t id) {
     for (size_t i = 0; self->role == RAFT_LEADER && i < self->peer_count; i++)
         if (self->peers[i].id == id)
-            return &self->peers[i].trip;
-    for (size_t i = 0; i < self->way.count; i++)
-        if (self->way.trips[i].id == id)
-            return &self->way.trips[i].trip;
+            return &self->peers[i].rtt;
+    for (size_t i = 0; i < self->quorum_rtt.count; i++)
+        if (self->quorum_rtt.rtts[i].id == id)
+            return &self->quorum_rtt.rtts[i].rtt;
     return NULL;
 }
 
 /* UINT64_MAX: it is not known, or has not answered for a while. */
 static uint64_t distance_ms(const raft_t *self, uint64_t id) {
-    const trip_t *trip = trip_to(self, id);
-    if (!trip || !trip_shortest_ms(trip) ||
-        (trip->number && self->now_ms - trip->left_ms >= self->options.election_timeout_ms))
+    const rtt_t *rtt = rtt_to(self, id);
+    if (!rtt || !rtt_shortest_ms(rtt) ||
+        (rtt->number && self->now_ms - rtt->left_ms >= self->options.election_timeout_ms))
         return UINT64_MAX;
-    return trip_shortest_ms(trip);
+    return rtt_shortest_ms(rtt);
 }
 
 static int ascending(const void *a, const void *b) {
@@ -46,54 +46,54 @@ static uint64_t majority_ms(const raft_t *self) {
     return count ? distances[count / 2] : UINT64_MAX;
 }
 
-uint64_t raft_way_ms(const raft_t *self) {
+uint64_t raft_leader_rtt_ms(const raft_t *self) {
     uint64_t ms = self->role == RAFT_LEADER ? majority_ms(self) : distance_ms(self, self->leader);
     return ms == UINT64_MAX ? 0 : ms;
 }
 
-uint64_t raft_quorum_way_ms(const raft_t *self) {
+uint64_t raft_quorum_rtt_ms(const raft_t *self) {
     uint64_t ms = majority_ms(self);
     return ms == UINT64_MAX ? 0 : ms;
 }
 
 /* Releases before do not know of it. */
-static bool way_spoken(const raft_t *self) {
-    return self->log.config_count && self->log.configs[0].level >= LEVEL_WAYS; /* committed */
+static bool pings_supported(const raft_t *self) {
+    return self->log.config_count && self->log.configs[0].level >= LEVEL_PINGS; /* committed */
 }
 
 /* ---- followers ---- */
 
 /* Others than before may be voters. */
-static void trips_sync(way_t *self, const config_t *config, uint64_t own) {
-    way_t before = *self;
+static void rtts_sync(quorum_rtt_t *self, const config_t *config, uint64_t own) {
+    quorum_rtt_t before = *self;
     self->count = 0;
     for (size_t i = 0; i < config->count; i++) {
         uint64_t id = config->members[i].id;
         if (config->members[i].role != MEMBER_VOTER || id == own)
             continue;
         size_t at = 0;
-        while (at < before.count && before.trips[at].id != id)
+        while (at < before.count && before.rtts[at].id != id)
             at++;
-        self->trips[self->count].id = id;
-        self->trips[self->count++].trip = at < before.count ? before.trips[at].trip : (trip_t){0};
+        self->rtts[self->count].id = id;
+        self->rtts[self->count++].rtt = at < before.count ? before.rtts[at].rtt : (rtt_t){0};
     }
 }
 
-bool way_ask(raft_t *self) {
-    way_t *way = &self->way;
-    if (self->now_ms < way->due_ms || !self->leader || !way_spoken(self) ||
+bool quorum_rtt_ping(raft_t *self) {
+    quorum_rtt_t *quorum_rtt = &self->quorum_rtt;
+    if (self->now_ms < quorum_rtt->due_ms || !self->leader || !pings_supported(self) ||
         !raft_voter(self, self->options.id))
         return false;
-    way->due_ms = self->now_ms + RAFT_WAY_ASK_MS;
-    way->asked++;
-    trips_sync(way, log_config(&self->log), self->options.id);
-    for (size_t i = 0; i < way->count; i++)
-        trip_begin(&way->trips[i].trip, way->asked, self->now_ms);
+    quorum_rtt->due_ms = self->now_ms + RAFT_PING_MS;
+    quorum_rtt->asked++;
+    rtts_sync(quorum_rtt, log_config(&self->log), self->options.id);
+    for (size_t i = 0; i < quorum_rtt->count; i++)
+        rtt_begin(&quorum_rtt->rtts[i].rtt, quorum_rtt->asked, self->now_ms);
     return true;
 }
 
-void way_hear(raft_t *self, uint64_t from, uint64_t number) {
-    for (size_t i = 0; i < self->way.count; i++)
-        if (self->way.trips[i].id == from && number <= self->way.asked)
-            trip_end(&self->way.trips[i].trip, number, self->now_ms);
+void quorum_rtt_pong(raft_t *self, uint64_t from, uint64_t number) {
+    for (size_t i = 0; i < self->quorum_rtt.count; i++)
+        if (self->quorum_rtt.rtts[i].id == from && number <= self->quorum_rtt.asked)
+            rtt_end(&self->quorum_rtt.rtts[i].rtt, number, self->now_ms);
 }

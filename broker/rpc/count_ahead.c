@@ -1,4 +1,4 @@
-/* weigh.c: the command that announces a deletion (grammar in rpc.h). */
+/* count_ahead.c: the command that announces a deletion (grammar in rpc.h). */
 #include <string.h>
 
 #include "broker/error.h"
@@ -6,11 +6,11 @@
 #include "broker/pack/unpack.h"
 #include "broker/rpc/rpc.h"
 
-#define WEIGH_NAME "weigh"
+#define COUNT_AHEAD_NAME "weigh"
 
-void weigh_write(buffer_t *out, const deletion_t *deletion) {
+void count_ahead_write(buffer_t *out, const deletion_t *deletion) {
     pack_array(out, 2);
-    pack_str(out, WEIGH_NAME);
+    pack_str(out, COUNT_AHEAD_NAME);
     if (deletion->lease)
         pack_uint(out, deletion->lease);
     else
@@ -23,12 +23,13 @@ static bool number_next(const unpack_t *in) {
     return unpack_item(&rest, &item) == 0 && item.type == ITEM_UINT;
 }
 
-int weigh_open(deletion_t *out, slice_t command) {
+int count_ahead_open(deletion_t *out, slice_t command) {
     unpack_t in = unpack_begin(command);
     *out = (deletion_t){0};
     unpack_arity(&in, 2);
     slice_t name = unpack_str(&in);
-    if (in.code || name.size != strlen(WEIGH_NAME) || memcmp(name.data, WEIGH_NAME, name.size) != 0)
+    if (in.code || name.size != strlen(COUNT_AHEAD_NAME) ||
+        memcmp(name.data, COUNT_AHEAD_NAME, name.size) != 0)
         return DRAX_EAGAIN;
     if (number_next(&in))
         out->lease = unpack_uint(&in, LIMIT_INTEGER);

@@ -1,23 +1,23 @@
-/* guard.c: see guard.h. */
-#include "actors/life/guard.h"
+/* security.c: see security.h. */
+#include "actors/life/security.h"
 
 #include <string.h>
 
 #include "broker/error.h"
 #include "store/home/keyed.h"
 
-#define GUARD_LOOK_MS 50u
-#define GUARD_DUE_MS (RAFT_HEARTBEAT_MS + GUARD_LOOK_MS)
+#define SECURITY_LOOK_MS 50u
+#define SECURITY_DUE_MS (RAFT_HEARTBEAT_MS + SECURITY_LOOK_MS)
 
-int guard_open(guard_t *out, const settings_t *settings, const log_t *log, char *detail,
-               size_t detail_size) {
-    *out = (guard_t){.settings = settings, .log = log};
+int security_open(security_t *out, const settings_t *settings, const log_t *log, char *detail,
+                  size_t detail_size) {
+    *out = (security_t){.settings = settings, .log = log};
     int rc = home_keys_open(settings, &out->keys, detail, detail_size);
     out->on = out->keys.node.count && home_keyed(settings->home);
     return rc;
 }
 
-void guard_reload(guard_t *self) {
+void security_reload(security_t *self) {
     char detail[LIMIT_LOG_LINE_BYTES];
     keys_t keys;
     if (!self->keys.node.count)
@@ -36,14 +36,14 @@ void guard_reload(guard_t *self) {
              keys.node.count + keys.server.count);
 }
 
-static void on_set(guard_t *self) {
+static void on_set(security_t *self) {
     self->on = true;
     self->node_changes++;
     self->server_changes++;
     log_info(self->log, "encryption and authentication are enabled");
 }
 
-int guard_switch(guard_t *self, bool at_once) {
+int security_switch(security_t *self, bool at_once) {
     const char *home = self->settings->home;
     if (self->on)
         return 0;
@@ -58,28 +58,28 @@ int guard_switch(guard_t *self, bool at_once) {
     return rc;
 }
 
-void guard_turn(guard_t *self, uint64_t now_ms) {
-    if (now_ms < guard_deadline(self))
+void security_turn(security_t *self, uint64_t now_ms) {
+    if (now_ms < security_deadline(self))
         return;
     if (self->due)
         on_set(self);
     self->due = home_keyed(self->settings->home);
-    self->look_ms = now_ms + (self->due ? GUARD_DUE_MS : GUARD_LOOK_MS);
+    self->look_ms = now_ms + (self->due ? SECURITY_DUE_MS : SECURITY_LOOK_MS);
 }
 
-uint64_t guard_deadline(const guard_t *self) {
-    return guard_off(self) ? self->look_ms : UINT64_MAX;
+uint64_t security_deadline(const security_t *self) {
+    return security_off(self) ? self->look_ms : UINT64_MAX;
 }
 
-bool guard_off(const guard_t *self) {
+bool security_off(const security_t *self) {
     return self->keys.node.count && !self->on;
 }
 
-ticket_t guard_peer_ticket(const guard_t *self) {
+ticket_t security_peer_ticket(const security_t *self) {
     return self->on ? keys_ticket(&self->keys, &self->keys.node) : (ticket_t){0};
 }
 
-ticket_t guard_join_ticket(const guard_t *self) {
+ticket_t security_join_ticket(const security_t *self) {
     ticket_t ticket = keys_ticket(&self->keys, &self->keys.server);
     ticket.plain = !self->on;
     return ticket;

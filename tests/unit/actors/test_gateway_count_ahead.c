@@ -1,4 +1,4 @@
-/* test_gateway_weigh.c: deletions that may be large: what waits for them, and for how long. */
+/* test_gateway_count_ahead.c: deletions that may be large: what waits for them, and for how long. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,7 +14,7 @@
 #define PUT "[0, 2, \"put\", [\"k\", \"v\"]]"
 
 /* Storage is asked about a deletion, and says whether it is ready. */
-static void weighed(fixture_t *f, bool ready) {
+static void counted(fixture_t *f, bool ready) {
     buffer_t outcome = {0}, batch = {0};
     message_t answer = {.kind = MESSAGE_ANSWER};
     message_t *query = fake_post_expect(&f->post, MESSAGE_QUERY);
@@ -33,7 +33,7 @@ static void a_small_one_goes_on(void **state) {
     for (unsigned lease = 0; lease < 2; lease++) {
         client_sends(f, 'A', lease ? REVOKE : TREE);
         turn(f);
-        weighed(f, true);
+        counted(f, true);
         turn(f);
         propose_expected(f, 1 + lease, lease, 1);
         result_comes_simple(f, 1 + lease);
@@ -48,7 +48,7 @@ static void only_its_client_waits_for_a_large_one(void **state) {
     client_sends(f, 'A', PUT);
     client_sends(f, 'B', PUT);
     turn(f);
-    weighed(f, false);
+    counted(f, false);
     propose_expected(f, 1, 0, 1); /* B's */
     result_comes_simple(f, 1);
     answer_expected(f, 'B', "[1, 2, nil, {\"revision\": 1}]");
@@ -57,8 +57,8 @@ static void only_its_client_waits_for_a_large_one(void **state) {
     result_comes_simple(f, 2);
     turn(f);
     nothing_expected(f);
-    turn_at(f, f->now_ms + GATEWAY_WEIGH_AGAIN_MS);
-    weighed(f, true);
+    turn_at(f, f->now_ms + GATEWAY_COUNT_AHEAD_AGAIN_MS);
+    counted(f, true);
     turn(f);
     propose_expected(f, 3, 2, 2);
     nothing_expected(f);
@@ -70,12 +70,12 @@ static void nobody_waits_for_ever(void **state) {
     client_sends(f, 'A', TREE);
     turn(f);
     fake_post_expect(&f->post, MESSAGE_QUERY);
-    turn_at(f, f->now_ms + GATEWAY_WEIGH_MS - 1);
+    turn_at(f, f->now_ms + GATEWAY_COUNT_AHEAD_MS - 1);
     fake_post_expect(&f->post, MESSAGE_QUERY); /* the first one was lost */
     nothing_expected(f);
     turn_at(f, f->now_ms + 1);
     propose_expected(f, 1, 0, 1);
-    turn_at(f, f->now_ms + LIMIT_REQUEST_TIMEOUT_MS - GATEWAY_WEIGH_MS);
+    turn_at(f, f->now_ms + LIMIT_REQUEST_TIMEOUT_MS - GATEWAY_COUNT_AHEAD_MS);
     error_expected(f, 'A', 1, "TIMEOUT"); /* as late as any other write */
 }
 

@@ -1,4 +1,4 @@
-/* test_home_borrow.c: another home's files, copied and linked; a disk that does not give all. */
+/* test_home_shadow.c: another home's files, copied and linked; a disk that does not give all. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,8 +14,8 @@
 
 #include "broker/error.h"
 #include "store/fs/fs.h"
-#include "store/home/borrow.h"
 #include "store/home/home.h"
+#include "store/home/shadow.h"
 
 #define FILE_BYTES (3u << 20)
 #define PAGE 4096u
@@ -110,7 +110,7 @@ static void test_copies_and_links(void **state) {
     assert_int_equal(home_identity_save(fs_posix(), f->home, &identity), 0);
     assert_int_equal(home_current_save(fs_posix(), f->home, &current), 0);
     for (int again = 0; again < 2; again++) /* what an earlier one left goes */
-        assert_int_equal(home_borrow(f->home, f->to, &f->log, f->detail, sizeof f->detail), 0);
+        assert_int_equal(home_shadow(f->home, f->to, &f->log, f->detail, sizeof f->detail), 0);
     assert_string_equal(f->warned, "");
     free(file_load(f, "journal/0000000000000001.seg", 7));
     assert_int_equal(home_identity_load(fs_posix(), f->to, &who), 0);
@@ -122,7 +122,7 @@ static void test_copies_and_links(void **state) {
     (void) snprintf(path, sizeof path, "%s/state/00000003/000005.ldb", f->to);
     assert_int_equal(lstat(path, &status), 0);
     assert_true(S_ISLNK(status.st_mode));
-    fs_t fs = fs_posix_borrowed();
+    fs_t fs = fs_posix_shadow();
     fs_file_t *file;
     struct iovec part = {.iov_base = path, .iov_len = 1};
     (void) snprintf(path, sizeof path, "%s/state/00000003/large/0000000000000001.val", f->to);
@@ -142,7 +142,7 @@ static void test_a_page_that_cannot_be_read(void **state) {
     memset(data + (1u << 20), 0, 1u << 20); /* becomes a hole */
     file_make(f, "journal/0000000000000001.seg", data, sizeof data);
     bad_page = BAD;
-    assert_int_equal(home_borrow(f->home, f->to, &f->log, f->detail, sizeof f->detail), 0);
+    assert_int_equal(home_shadow(f->home, f->to, &f->log, f->detail, sizeof f->detail), 0);
     assert_non_null(strstr(f->warned, "1.seg cannot be read from 2097152 on: Input/output error"));
     assert_non_null(strstr(f->warned, "the file identity is missing or damaged"));
     bad_page = -1;
@@ -157,11 +157,11 @@ static void test_no_node(void **state) {
     char path[256];
     (void) snprintf(path, sizeof path, "%s/state/00000003", f->home);
     assert_int_equal(fs_posix()->remove_tree(NULL, path), 0);
-    assert_int_equal(home_borrow(f->home, f->to, &f->log, f->detail, sizeof f->detail),
+    assert_int_equal(home_shadow(f->home, f->to, &f->log, f->detail, sizeof f->detail),
                      DRAX_ENOTFOUND);
     assert_non_null(strstr(f->detail, "holds no node"));
     (void) snprintf(path, sizeof path, "%s/no/such", f->top);
-    assert_int_equal(home_borrow(f->home, path, &f->log, f->detail, sizeof f->detail), DRAX_EIO);
+    assert_int_equal(home_shadow(f->home, path, &f->log, f->detail, sizeof f->detail), DRAX_EIO);
     assert_non_null(strstr(f->detail, "No such file"));
 }
 

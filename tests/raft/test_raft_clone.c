@@ -1,4 +1,4 @@
-/* test_raft_place.c: two nodes under one id, as the leader tells them apart. */
+/* test_raft_clone.c: two nodes under one id, as the leader tells them apart. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -37,13 +37,13 @@ static void an_answer_to_what_was_sent_later_proves_a_copy(void **state) {
     raft_t *core = core_leader(3);
     uint64_t early = round_sent(core);
     answer(core, BOOT, early);
-    assert_int_equal(raft_place(core, 2, BOOT), RAFT_PLACE_FREE);
-    assert_int_equal(raft_place(core, 2, COPY), RAFT_PLACE_UNSURE);
+    assert_int_equal(raft_clone_check(core, 2, BOOT), RAFT_CLONE_NO);
+    assert_int_equal(raft_clone_check(core, 2, COPY), RAFT_CLONE_UNSURE);
     answer(core, BOOT, early); /* which may have been on its way */
-    assert_int_equal(raft_place(core, 2, COPY), RAFT_PLACE_UNSURE);
+    assert_int_equal(raft_clone_check(core, 2, COPY), RAFT_CLONE_UNSURE);
     assert_int_equal(raft_rival(core, 2), 0);
     answer(core, BOOT, round_sent(core));
-    assert_int_equal(raft_place(core, 2, COPY), RAFT_PLACE_HELD);
+    assert_int_equal(raft_clone_check(core, 2, COPY), RAFT_CLONE_YES);
     assert_int_equal(raft_rival(core, 2), COPY);
     acknowledge(core, COPY);
     assert_int_equal(raft_match(core, 2), 0);
@@ -56,14 +56,14 @@ static void a_silent_member_may_be_elsewhere(void **state) {
     (void) state;
     raft_t *core = core_leader(3);
     answer(core, BOOT, round_sent(core));
-    assert_int_equal(raft_place(core, 2, 0), RAFT_PLACE_UNSURE);
+    assert_int_equal(raft_clone_check(core, 2, 0), RAFT_CLONE_UNSURE);
     for (unsigned passed_ms = 0; passed_ms < RAFT_ELECTION_TIMEOUT_MS; passed_ms += 100) {
         message_t other = core_message(MESSAGE_HEARTBEAT_RESULT, 3, raft_term(core));
         (void) round_sent(core);
         core_step(core, other);
     }
-    assert_int_equal(raft_place(core, 2, 0), RAFT_PLACE_FREE);
-    assert_int_equal(raft_place(core, 2, COPY), RAFT_PLACE_FREE);
+    assert_int_equal(raft_clone_check(core, 2, 0), RAFT_CLONE_NO);
+    assert_int_equal(raft_clone_check(core, 2, COPY), RAFT_CLONE_NO);
     answer(core, COPY, round_sent(core)); /* so it has moved */
     assert_int_equal(raft_rival(core, 2), 0);
     raft_destroy(&core);
@@ -88,7 +88,7 @@ static void a_life_that_comes_back_is_not_over(void **state) {
 static void who_does_not_lead_is_never_sure(void **state) {
     (void) state;
     raft_t *core = core_follower(3, CORE_BEGIN_MS);
-    assert_int_equal(raft_place(core, 2, COPY), RAFT_PLACE_UNSURE);
+    assert_int_equal(raft_clone_check(core, 2, COPY), RAFT_CLONE_UNSURE);
     assert_int_equal(raft_rival(core, 2), 0);
     raft_destroy(&core);
 }

@@ -1,0 +1,65 @@
+/* count_ahead.c: deletions of directories, and of leases with their keys, which may be large: then each
+ * node counts the keys before the deletion goes into the log, so that it holds nobody up there.
+ *
+ * Storage is asked until it is ready. Of a large deletion a command of the gateway's own tells the
+ * other nodes. Meanwhile the deletion waits in order.c.
+ *
+ * Invariant: no deletion waits for this longer than GATEWAY_COUNT_AHEAD_MS, nor while there is no leader.
+ */
+#include "actors/gateway/internal.h"
+
+static void storage_ask(gateway_actor_t *self, counting_t *counting) {
+    message_t message = {.kind = MESSAGE_QUERY};
+    counting->ask_ms = self->now_ms + GATEWAY_READ_REPEAT_MS;
+    buffer_reset(&self->scratch);
+    batch_begin(&self->scratch, 1);
+    batch_add(&self->scratch, counting->token, payload_slice(counting->command));
+    message.batch.payload = buffer_take(&self->scratch);
+    if (message.batch.payload)
+        self->post->local(self->post->self, ACTOR_STORAGE, &message);
+}
+
+/* The other nodes are to count as well. */
+static void announce(gateway_actor_t *self, counting_t *counting) {
+    request_t request;
+    rpc_error_t error;
+    if (self->now_ms < counting->announce_ms ||
+        command_decode(payload_slice(counting->command), &request, &error) != 0)
+        return;
+    counting->announce_ms = self->now_ms + GATEWAY_ANNOUNCE_MS;
+    const deletion_t deletion = {.lease = request.lease, .directory = request.key};
+    buffer_reset(&self->scratch);
+    count_ahead_write(&self->scratch, &deletion);
+    if (!self->scratch.failed)
+        gateway_write(self, GATEWAY_NO_TOKEN, (slice_t){self->scratch.data, self->scratch.size},
+                      self->now_ms);
+}
+
+static bool may_wait(const gateway_actor_t *self, const counting_t *counting) {
+    return self->raft.leader && !self->stopping && self->now_ms < counting->over_ms;
+}
+
+void gateway_count_ahead_begin(gateway_actor_t *self, counting_t *counting, uint64_t token,
+                               const payload_t *command, uint64_t received_ms) {
+    *counting = (counting_t){
+        .token = token, .command = command, .over_ms = received_ms + GATEWAY_COUNT_AHEAD_MS};
+    if (may_wait(self, counting))
+        storage_ask(self, counting);
+}
+
+bool gateway_count_ahead_waits(gateway_actor_t *self, counting_t *counting, pending_t *pending) {
+    if (pending->weight == WEIGHT_READY || !may_wait(self, counting))
+        return false;
+    if (pending->weight == WEIGHT_LARGE) {
+        pending->weight = WEIGHT_UNKNOWN;
+        counting->ask_ms = self->now_ms + GATEWAY_COUNT_AHEAD_AGAIN_MS;
+        announce(self, counting);
+    }
+    if (self->now_ms >= counting->ask_ms)
+        storage_ask(self, counting);
+    return true;
+}
+
+uint64_t gateway_count_ahead_deadline(const counting_t *counting) {
+    return counting->ask_ms < counting->over_ms ? counting->ask_ms : counting->over_ms;
+}

@@ -1,0 +1,216 @@
+/* range_tombstones.c: see range_tombstones.h.
+ *
+ * Invariant: while `since` of a directory is known, each key that exists in it is there.
+ */
+#include "store/state/range_tombstones.h"
+
+#include <stdlib.h>
+
+#include "broker/error.h"
+
+#define GAP_RECORDS 64u         /* a walk remembers a run of at least so many deleted keys */
+#define SINCE_BYTES (16u << 20) /* more is not remembered: walks then go over all that is gone */
+
+/* ---- the list ---- */
+
+static void range_tombstone_free(range_tombstone_t *tombstone) {
+    overlay_destroy(&tombstone->since);
+    free(tombstone);
+}
+
+range_tombstone_t *range_tombstones_add(range_tombstones_t *self, uint64_t revision, uint64_t lease,
+                                        slice_t prefix) {
+    range_tombstone_t **items = realloc(self->items, (self->count + 1) * sizeof(void *));
+    if (!items)
+        return NULL;
+    self->items = items;
+    range_tombstone_t *tombstone = calloc(1, sizeof *tombstone);
+    if (!tombstone)
+        return NULL;
+    tombstone->revision = revision;
+    tombstone->lease = lease;
+    for (size_t i = self->count; !lease && i-- > 0 && items[i]->revision == revision;)
+        tombstone->number += !items[i]->lease;
+    tombstone->prefix.size = prefix.size;
+    memcpy(tombstone->prefix.bytes, prefix.data, prefix.size);
+    tombstone->next = tombstone->prefix;
+    items[self->count++] = tombstone;
+    return tombstone;
+}
+
+void range_tombstone_key(const range_tombstone_t *tombstone, record_key_t *out) {
+    record_key_range_tombstone(out, tombstone->revision, tombstone->lease, tombstone->number);
+}
+
+bool range_tombstones_numbered(const range_tombstones_t *self) {
+    for (size_t i = 0; i < self->count; i++)
+        if (self->items[i]->number)
+            return true;
+    return false;
+}
+
+void range_tombstones_remove(range_tombstones_t *self, range_tombstone_t *tombstone) {
+    size_t at = 0;
+    while (self->items[at] != tombstone)
+        at++;
+    range_tombstone_free(tombstone);
+    memmove(self->items + at, self->items + at + 1, (--self->count - at) * sizeof(void *));
+    gaps_clear(&self->gaps); /* the deletion may have been taken back */
+}
+
+void range_tombstones_free(range_tombstones_t *self) {
+    for (size_t i = 0; i < self->count; i++)
+        range_tombstone_free(self->items[i]);
+    free(self->items);
+    gaps_clear(&self->gaps);
+    *self = (range_tombstones_t){0};
+}
+
+static int range_tombstone_read(range_tombstones_t *self, slice_t key, slice_t value) {
+    uint64_t revision, lease, number;
+    if (record_key_range_tombstone_parse(key, &revision, &lease, &number) || !value.size ||
+        value.size >= RECORD_KEY_BYTES)
+        return DRAX_ECORRUPT;
+    range_tombstone_t *tombstone = range_tombstones_add(self, revision, lease, value);
+    if (tombstone)
+        tombstone->number = number;
+    return tombstone ? 0 : DRAX_ENOMEM;
+}
+
+int range_tombstones_load(range_tombstones_t *self, kv_iterator_t *at) {
+    static const uint8_t first[] = {PREFIX_RANGE_TOMBSTONE};
+    int rc = 0;
+    for (kv_iterator_seek(at, (slice_t){first, sizeof first});
+         rc == 0 && kv_iterator_valid(at) && kv_iterator_key(at).data[0] == PREFIX_RANGE_TOMBSTONE;
+         kv_iterator_next(at))
+        rc = range_tombstone_read(self, kv_iterator_key(at), kv_iterator_value(at));
+    return rc ? rc : kv_iterator_error(at);
+}
+
+/* ---- what they hold ---- */
+
+static bool in_directory(const range_tombstone_t *tombstone, slice_t pair_key) {
+    slice_t prefix = record_key(&tombstone->prefix);
+    return !tombstone->lease && pair_key.size >= prefix.size &&
+           memcmp(pair_key.data, prefix.data, prefix.size) == 0;
+}
+
+range_tombstone_t *range_tombstones_of(const range_tombstones_t *self, slice_t pair_key,
+                                       const record_t *record) {
+    for (size_t i = self->count; i-- > 0;) {
+        range_tombstone_t *tombstone = self->items[i];
+        bool held = tombstone->lease
+                        ? record->lease == tombstone->lease
+                        : record->index < tombstone->revision && in_directory(tombstone, pair_key);
+        if (held)
+            return tombstone;
+    }
+    return NULL;
+}
+
+bool range_tombstones_hold(const range_tombstones_t *self, slice_t pair_key, slice_t bytes) {
+    record_t record;
+    return self->count && record_parse(bytes, &record) == 0 &&
+           range_tombstones_of(self, pair_key, &record);
+}
+
+int lease_pair_find(merge_t *users, slice_t under) {
+    record_key_t key;
+    uint64_t lease;
+    slice_t user_key;
+    int rc = record_key_lease_key_parse(under, &lease, &user_key);
+    if (rc)
+        return rc;
+    record_key_user(&key, user_key);
+    rc = merge_find(users, record_key(&key));
+    return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
+}
+
+void range_tombstones_written(range_tombstones_t *self, slice_t pair_key) {
+    gaps_fill(&self->gaps, pair_key);
+    for (size_t i = 0; i < self->count; i++) {
+        range_tombstone_t *tombstone = self->items[i];
+        if (!tombstone->since || !in_directory(tombstone, pair_key))
+            continue;
+        overlay_node_t *node = overlay_find(tombstone->since, pair_key);
+        if (!node && (overlay_bytes(tombstone->since) > SINCE_BYTES ||
+                      !overlay_put(tombstone->since, NULL, pair_key, 0)))
+            overlay_destroy(&tombstone->since);
+    }
+}
+
+/* ---- walks ---- */
+
+/* From a record that the grave holds to the next that may exist. */
+static int range_tombstone_pass(const range_tombstone_t *tombstone, merge_t *walk) {
+    if (!tombstone->since)
+        return merge_next(walk);
+    record_key_t target = tombstone->prefix;
+    overlay_node_t *node = walk->reverse ? overlay_seek_before(tombstone->since, walk->key)
+                                         : overlay_seek(tombstone->since, walk->key);
+    if (!node && walk->reverse)
+        return merge_seek_before(walk, record_key(&target));
+    if (node) {
+        slice_t key = overlay_node_key(node);
+        if (kv_key_compare(key, walk->key) == 0)
+            return merge_next(walk); /* what was written was taken back */
+        memcpy(target.bytes, key.data, key.size);
+        target.size = key.size;
+    } else {
+        target.bytes[target.size - 1]++; /* the first key behind the directory */
+    }
+    if (!walk->reverse)
+        return merge_seek(walk, record_key(&target));
+    target.bytes[target.size++] = 0; /* the first key behind that one */
+    return merge_seek_before(walk, record_key(&target));
+}
+
+static int gap_pass(const gap_t *gap, merge_t *walk) {
+    return walk->reverse ? merge_seek_before(walk, gap->low) : merge_seek(walk, gap->high);
+}
+
+/* The grave that holds the record where the walk stands; NULL also at a damaged record: who reads
+ * it finds out. */
+static const range_tombstone_t *range_tombstone_at(const range_tombstones_t *self,
+                                                   const merge_t *walk) {
+    record_t record;
+    bool user = self->count && walk->valid && walk->key.data[0] == PREFIX_USER;
+    return user && record_parse(walk->value, &record) == 0
+               ? range_tombstones_of(self, walk->key, &record)
+               : NULL;
+}
+
+static int held_pass(range_tombstones_t *self, merge_t *walk, int rc) {
+    record_key_t first, last;
+    size_t passed = 0;
+    for (const range_tombstone_t *tombstone;
+         rc == 0 && (tombstone = range_tombstone_at(self, walk)); passed++) {
+        const gap_t *gap = gaps_find(&self->gaps, walk->key, false);
+        if (!passed)
+            record_key_copy(&first, walk->key);
+        record_key_copy(&last, walk->key);
+        uint64_t step = gap || tombstone->since ? EFFORT_WALK_BYTES : LIMIT_KEY_COST_BYTES;
+        rc = budget_effort(self->budget, step + walk->key.size + walk->value.size);
+        if (rc == 0)
+            rc = gap ? gap_pass(gap, walk) : range_tombstone_pass(tombstone, walk);
+    }
+    self->passed += passed;
+    if (passed >= GAP_RECORDS) {
+        record_key_t *low = walk->reverse ? &last : &first, *high = walk->reverse ? &first : &last;
+        record_key_after(high, record_key(high));
+        gaps_add(&self->gaps, &(gap_t){.low = record_key(low), .high = record_key(high)});
+    }
+    return rc;
+}
+
+int range_tombstones_seek(range_tombstones_t *self, merge_t *walk, slice_t key) {
+    return held_pass(self, walk, merge_seek(walk, key));
+}
+
+int range_tombstones_seek_before(range_tombstones_t *self, merge_t *walk, slice_t key) {
+    return held_pass(self, walk, merge_seek_before(walk, key));
+}
+
+int range_tombstones_next(range_tombstones_t *self, merge_t *walk) {
+    return held_pass(self, walk, merge_next(walk));
+}
