@@ -14,15 +14,47 @@ NAMES = ("drax", "threads", "base", *PEERS)
 HEAD = """\
 # Performance
 
-Drax beside etcd and ZooKeeper: the same work on the same machine, in turns. Compare the ratios: the
-figures themselves belong to that machine.
+This page compares Drax with etcd and ZooKeeper. The three stores run the same workloads on the same
+machine, one after the other. Look at the ratios, because the absolute figures will differ on your
+hardware. The [method](#method) and its [limits](#limits-of-these-measurements) are described below.
 
 """
 
+THREADS = """\
+By default a node runs its three actors as separate processes. With `draxd --actors threads` they
+are threads of one process."""
+
+COSTS = """\
+This table shows the 99th percentile of the latency (p99), and the CPU time that one operation costs
+the servers and the client."""
+
+BASE = """\
+Each row compares Drax under an extra load with a baseline. The baseline is three nodes with 100,000
+keys and no idle clients or watches."""
+
+SECURE = """\
+Drax encrypts all connections, and its clients authenticate as a user with one grant. etcd uses TLS
+on all its ports, but has no users. Gets are linearizable."""
+
 FAR = """\
-Three hosts with lines between them, 64 clients beside the server that they ask: Drax to etcd. The
-line has so long a round trip and carries so much. Drax has its defaults, etcd the times that its
-documentation recommends for each line: a heartbeat each round trip, ten of them to an election."""
+The three servers are connected by simulated network links with the given round-trip time and
+bandwidth. 64 clients run on the same host as the server that they send their requests to. Each cell
+shows the throughput of Drax, the throughput of etcd, and their ratio.
+
+Drax uses its default settings. etcd uses the timeouts that its documentation recommends for each
+link: a heartbeat interval of one round trip, and an election timeout of ten heartbeats."""
+
+GOALS = """\
+The project sets itself two goals for each of these workloads: a required one, and a more ambitious
+target. A goal such as "4x" is a ratio to the store that is named under "measured", or to the
+baseline if none is named. "Threads" marks a figure that was measured with `--actors threads`.
+
+The last column gives the likely reason why a target is missed. The reasons for puts, gets and
+watches come from profiles."""
+
+DATES = """\
+The rows above were not all measured in one run. This table lists them by the names that
+`./run bench --rows` accepts. The number of keys applies to the rows that do not give their own."""
 
 METHOD = """
 ## Method
@@ -32,33 +64,41 @@ METHOD = """
 ./run bench --rows all --write
 ```
 
-This installs Debian's etcd and ZooKeeper without starting them, builds their load generators
-(`tests/bench/go`), and renews the page. `./run bench` alone leaves out the rows that take long.
+This command installs Debian's etcd and ZooKeeper without starting their services, builds the load
+generators for them (`tests/bench/go`), measures all rows and regenerates this page. Without
+arguments, `./run bench` skips the rows that take long.
 
-- Three servers of each store on loopback, default settings, every write synced to disk. ZooKeeper
-  has a heap of 512 MB, or of 2 GB with a million keys or 200 values of 1 MB.
-- Values have 256 bytes where nothing else is said. 64 clients share 16 connections, 256 have 32,
-  1,000 have 64, for every store. Each waits for its answer before it asks again.
-- There are 20 values of 1 MB, and a gateway has room for copies of all. Of 200 it has not.
-- Drax and etcd are asked at their leader, ZooKeeper at all its servers. Its linearizable get is a
-  sync and a get.
-- A round begins when the servers have done what earlier work left to them, after up to a minute,
-  and a second of the same work. Figures are medians of the rounds;
-  [performance.json](performance.json) has the least and the most.
-- Disk and memory with a million keys are those of servers that have rested for 6 s.
-- The `delete_tree` comes when its keys have been flushed. The steady puts are one round.
-- etcd is started again before gets of 256 bytes: after writes it reads at a fraction of its rate.
+- Each store runs three servers on loopback with default settings, and syncs every write to disk.
+  ZooKeeper has a heap of 512 MB, or of 2 GB for a million keys or 200 values of 1 MB.
+- Unless a row says otherwise, values have 256 bytes. The rows with values of 1 MB use 20 different
+  values, except for the row that uses 200.
+- For every store, 64 clients share 16 connections, 256 clients share 32, and 1,000 clients share
+  64. Each client waits for its response before it sends the next request.
+- The watch rows send 500 puts a second. Unless the row says otherwise, the 100 watchers share 10
+  connections.
+- Clients of Drax and etcd send their requests to the leader, and clients of ZooKeeper to all
+  servers. For ZooKeeper, a linearizable get is a `sync` followed by a `get`.
+- Before each round, the benchmark waits up to a minute for the servers to finish their background
+  work. Then it warms them up with the same workload for a second.
+- Each figure is the median of the rounds. [performance.json](performance.json) also has the minimum
+  and the maximum. The row with a constant rate of puts has only one round.
+- Disk and memory use with a million keys are measured after the servers have been idle for 6 s.
+- The `delete_tree` is sent after its keys have been flushed to LevelDB.
+- etcd is restarted before the gets of 256 bytes, because after writes it serves reads at a fraction
+  of its normal rate.
 
-## What a figure leaves out
+## Limits of these measurements
 
-- **One machine.** There is no network between the servers but in "Far and narrow", where a program
-  stands for it (`tests/cluster/hosts.c`), and the load generators share their processors. A store
-  whose client is cheap has more left for itself.
-- **Server CPU** is that of the processes, without the kernel's own threads.
-- **A delivery** to a watcher counts from when its put was to begin (Drax) or began (etcd). etcd's
-  writer has a connection of its own.
-- **Times to the next write or first read** are those of a whole command, its start included.
-- **Memory** is what is resident; what a server's processes share counts for each of them.
+- **Everything runs on one machine.** There is no real network between the servers. For
+  [slow networks](#slow-networks), a program simulates one (`tests/cluster/hosts.c`). The load
+  generators share the CPUs with the servers, which favors a store whose client needs little CPU.
+- **Server CPU** counts the servers' processes, but not kernel threads.
+- **The latency of a watch event** counts from the time at which the put was scheduled (Drax) or
+  actually sent (etcd). etcd's writer has its own connection.
+- **Failover and restart times** are measured with a command-line client, and include the time that
+  the client needs to start.
+- **Memory** is resident memory. Memory that the processes of one server share is counted once for
+  each process.
 """
 
 
@@ -95,7 +135,7 @@ def verdict(line, figures):
     must, aim = line.kept(line.must, figures), line.kept(line.aim, figures)
     if must is None:
         return "not measured"
-    return "aim" if must and aim else "must" if must else "**no**"
+    return "target" if must and aim else "required" if must else "**no**"
 
 
 def summary(row, figures):
@@ -132,7 +172,7 @@ def peers_table(found):
 
 
 def threads_table(found):
-    return table(["work", "threads", "to three processes"],
+    return table(["work", "threads", "ratio to three processes"],
                  [[title, cell(line, figures, "threads"),
                    f"{figures['threads'][line.figure] / figures['drax'][line.figure]:.2f}x"]
                   for line, title, figures in lines_found(found) if line.figure in figures.get("threads", {})])
@@ -154,7 +194,7 @@ def goals_table(found):
             shown[0] += f" {against}" * (against in PEERS) + ", threads" * (line.of == "threads")
             cells.append([title, *shown, verdict(line, figures),
                           "" if line.kept(line.aim, figures) else reason(row.name, line.figure)])
-    return table(["goal", "is", "must", "aim", "reached", "what stands in the way"], cells)
+    return table(["work", "measured", "required", "target", "goal met", "bottleneck"], cells)
 
 
 def costs_table(found):
@@ -166,7 +206,7 @@ def costs_table(found):
             cells.append([row.titles(row.plan)[0][1].removesuffix(", p50"),
                           *(number(figures[name][cost], "us") if cost in figures.get(name, {}) else "-"
                             for cost in ("p99_us", "cpu_us", "client_us") for name in ("drax", *PEERS))])
-    return table(["work", *(f"{what}, {name}" for what in ("p99", "servers", "client") for name in ("drax", *PEERS))], cells)
+    return table(["work", *(f"{what}, {name}" for what in ("p99", "server CPU", "client CPU") for name in ("drax", *PEERS))], cells)
 
 
 def hosts_table(found):
@@ -178,18 +218,18 @@ def hosts_table(found):
             titles = row.titles(kept["plan"])
             works = [title.partition(": ")[2] for _, title in titles]
             cells.append([titles[0][1].partition(": ")[0], *(beside(line, kept["figures"]) for line, _ in titles)])
-    return table(["between two hosts", *works], cells)
+    return table(["network link", *works], cells)
 
 
 def beside(line, figures):
     if "etcd" not in figures:
         return cell(line, figures, "drax")
-    return f"{cell(line, figures, 'drax')} to {cell(line, figures, 'etcd')}: {times_better(line, figures, 'etcd'):.1f}x"
+    return f"{cell(line, figures, 'drax')} vs {cell(line, figures, 'etcd')}: {times_better(line, figures, 'etcd'):.1f}x"
 
 
 def secure_table(kept):
     figures, row = kept["figures"], next(row for row in ROWS if row.kind == "secure")
-    return table(["", "Drax", "without keys", "etcd with TLS", "to without", "to etcd"],
+    return table(["work", "drax", "drax unencrypted", "etcd with TLS", "ratio to unencrypted", "ratio to etcd"],
                  [[title, *(cell(line, figures, name) for name in ("drax", "base", "etcd")),
                    *(f"{figures['drax'][line.figure] / figures[name][line.figure]:.2f}x" if name in figures else "-"
                      for name in ("base", "etcd"))] for line, title in row.titles(kept["plan"])])
@@ -197,7 +237,7 @@ def secure_table(kept):
 
 def base_table(found):
     """Drax with more to carry, and without it."""
-    return table(["work", "drax", "without that", "ratio"],
+    return table(["work", "drax", "baseline", "ratio"],
                  [[title, cell(line, figures, "drax"), cell(line, figures, "base"),
                    f"{figures['drax'][line.figure] / figures['base'][line.figure]:.2f}x"]
                   for line, title, figures in lines_found(found) if "base" in figures])
@@ -206,8 +246,8 @@ def base_table(found):
 def grown_text(kept):
     """What Drax is with many keys and with few."""
     drax, base = kept["figures"]["drax"], kept["figures"]["base"]
-    return (f"With {kept['plan']['keys']:,} keys a server has {drax['memory_mb']:.0f} MB of memory and "
-            f"{drax['disk_mb']:.0f} MB on disk;\nwith 100,000, after as much of that work, "
+    return (f"With {kept['plan']['keys']:,} keys, a server uses {drax['memory_mb']:.0f} MB of memory and "
+            f"{drax['disk_mb']:.0f} MB of disk space.\nWith 100,000 keys, after the same workload, it uses "
             f"{base['memory_mb']:.0f} MB and {base['disk_mb']:.0f} MB.")
 
 
@@ -223,30 +263,29 @@ def rounds(rows):
 
 
 def settings(found):
-    """One sentence for each machine and day."""
+    """A table row for each machine and day, which names the rows that were measured then."""
     kinds = {}
-    for kept in found.values():
-        kinds.setdefault((kept["machine"], kept["date"], kept["keys"]), []).append(kept)
-    return [f"Measured {date} on {machine}, in {rounds(rows)} of {span([kept['seconds'] for kept in rows])} s,\n"
-            f"with {keys:,} keys where nothing else is said."
+    for name, kept in found.items():
+        kinds.setdefault((kept["machine"], kept["date"], kept["keys"]), {})[name] = kept
+    return [[date, machine, f"{rounds(rows.values())} of {span([kept['seconds'] for kept in rows.values()])} s",
+             f"{keys:,}", ", ".join(f"`{name}`" for name in rows)]
             for (machine, date, keys), rows in kinds.items()]
 
 
 def markdown(found):
     """The document from {row: {setting, plan, figures}}."""
-    lines = [*settings(found), "", "![how many times better Drax is than the peers](performance.svg)", "",
+    lines = ["![How many times better Drax is than etcd and ZooKeeper](performance.svg)", "",
              *peers_table(found), "",
-             "## One process", "", "With `draxd --actors threads`:", "", *threads_table(found), "",
-             "## One operation", "", "The slowest of a hundred (p99), and the CPU time of the servers and of the client for one:", "",
-             *costs_table(found), "", "## With more to carry", "", *base_table(found)]
+             "## One process", "", THREADS, "", *threads_table(found), "",
+             "## Tail latency and CPU time", "", COSTS, "",
+             *costs_table(found), "", "## Scaling", "", BASE, "", *base_table(found)]
     if "keys" in found:
         lines += ["", grown_text(found["keys"])]
     if "secure" in found:
-        lines += ["", "## With keys", "", "Clients are a user with one grant; gets are linearizable.",
-                  "etcd has TLS on all its ports, and no users.",
-                  "", *secure_table(found["secure"])]
+        lines += ["", "## Encryption and authentication", "", SECURE, "", *secure_table(found["secure"])]
     if any(row.kind == "line" for row in ROWS if row.name in found):
-        lines += ["", "## Far and narrow", "", FAR, "", *hosts_table(found)]
-    lines += ["", "## Goals", "", "The causes are the likely ones; those of puts, gets and watches were profiled.", "",
-              *goals_table(found)]
+        lines += ["", "## Slow networks", "", FAR, "", *hosts_table(found)]
+    lines += ["", "## Goals", "", GOALS, "", *goals_table(found),
+              "", "## Dates and hardware", "", DATES, "",
+              *table(["date", "machine", "duration", "keys", "rows"], settings(found))]
     return HEAD + "\n".join(lines) + "\n" + METHOD

@@ -62,7 +62,7 @@ class TestGoals(unittest.TestCase):
     def test_a_goal_for_one_process(self):
         kept = made_up(ROWS[0])
         kept["figures"]["threads"]["p50_us"] = 0.45
-        self.assertIn("| 0.45x etcd, threads | 0.5x | 0.4x | must |", report.markdown({"put1": kept}))
+        self.assertIn("| 0.45x etcd, threads | 0.5x | 0.4x | required |", report.markdown({"put1": kept}))
 
     def test_a_peer_that_was_not_there(self):
         line = Line("", "rate", "/s", {"etcd": 3})
@@ -82,10 +82,10 @@ class TestDocument(unittest.TestCase):
                 one = report.number(1, line.unit)
                 self.assertEqual(cells[1:], [one, one, "1.00x"] if "base" in figures else [one, one, one, "1.0x", "1.0x"])
                 verdicts.setdefault(report.verdict(line, figures), []).append(line.figure)
-        self.assertEqual(set(verdicts), {"**no**", "must", "aim", "-"})
+        self.assertEqual(set(verdicts), {"**no**", "required", "target", "-"})
         self.assertEqual(len(verdicts["-"]), sum(not line.must for row in ONE_HOST for line in row.lines))
         # One megabyte is less than what they may have; five nodes and many keys lose nothing.
-        self.assertEqual(verdicts["aim"], ["rate", "disk_mb", "memory_mb", "rate"])
+        self.assertEqual(verdicts["target"], ["rate", "disk_mb", "memory_mb", "rate"])
         self.assertGreater(len(list(xml.etree.ElementTree.fromstring(plot_svg(found)))), 3 * len(ONE_HOST))
 
     def test_lines_between_hosts(self):
@@ -93,7 +93,7 @@ class TestDocument(unittest.TestCase):
         rows = [row for row in ROWS if row.kind == "line"]
         text = report.markdown({row.name: made_up(row) for row in rows})
         for between in ("1 ms, 1,000 Mbit/s", "10 ms, 10 Mbit/s"):
-            self.assertIn(f"| {between} |" + " 1.00/s to 1.00/s: 1.0x |" * len(rows[0].lines), text)
+            self.assertIn(f"| {between} |" + " 1.00/s vs 1.00/s: 1.0x |" * len(rows[0].lines), text)
 
     def test_a_part_of_the_rows(self):
         """What was not measured is left out."""
