@@ -1,5 +1,5 @@
-# What people type: all of the broker that drax-cli shares.
-file(GLOB DRAX_TEXT_SOURCES CONFIGURE_DEPENDS text/*.c)
+# The parts of the broker that drax-cli also uses: basic helpers, and parsers for user input.
+file(GLOB DRAX_TEXT_SOURCES CONFIGURE_DEPENDS base/*.c text/*.c)
 add_library(drax_text STATIC ${DRAX_TEXT_SOURCES})
 target_link_libraries(drax_text PUBLIC drax_options)
 

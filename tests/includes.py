@@ -10,9 +10,10 @@ import sys
 # What each folder shows to others.
 SHOWS = {
     "include": "drax drax_node",
+    "broker/base": "array clock utf8",
     "broker": "address curve error limits log lookup memory thread",
     "broker/text": "flag text zpl",
-    "broker/keys": "keys knock local",
+    "broker/keys": "handshake keys local",
     "broker/pack": "pack payload unpack",
     "broker/message": "block codec message past roster sender share",
     "broker/rpc": "members rpc",
@@ -27,7 +28,7 @@ SHOWS = {
     "store/overlay": "merge",
     "store/record": "history meta principal record",
     "store/state": "state users",
-    "store/home": "accept borrow claim home keyed restore saved",
+    "store/home": "accept claim home keyed restore saved shadow",
     "actors": "actor",
     "actors/raft/core": "raft",
     "actors/raft": "raft_actor",
@@ -48,9 +49,13 @@ SHOWS = {
 
 BROKER = "broker broker/pack broker/message broker/rpc broker/config broker/keys broker/stats"
 
-# Which of them each folder may include.
+# Every folder may include the helpers of this one.
+BASE = "broker/base"
+
+# Which other folders each folder may include.
 MAY_SEE = {
     "include": "",
+    "broker/base": "",
     "broker": "",
     "broker/text": "broker",
     "broker/keys": "broker broker/text",
@@ -88,7 +93,7 @@ MAY_SEE = {
 }
 
 CORE = "actors/raft/core"
-CORE_SEES = ("broker/error.h", "broker/limits.h", "broker/message/message.h")
+CORE_SEES = ("broker/base/array.h", "broker/error.h", "broker/limits.h", "broker/message/message.h")
 CORE_SYSTEM = ("assert.h", "stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h")
 
 
@@ -100,7 +105,8 @@ def allowed(folder: str, included: str) -> bool:
         return True
     if folder == CORE and included not in CORE_SEES:
         return False
-    return home in MAY_SEE[folder].split() and header.removesuffix(".h") in SHOWS[home].split()
+    visible = [BASE, *MAY_SEE[folder].split()] if folder != "include" else []
+    return home in visible and header.removesuffix(".h") in SHOWS[home].split()
 
 
 def wrong_includes(path: pathlib.Path, folder: str) -> list[str]:

@@ -9,6 +9,7 @@
 #include "actors/draxd/process.h"
 #include "actors/draxd/watchdog.h"
 #include "actors/life/life.h"
+#include "broker/base/clock.h"
 #include "broker/error.h"
 
 typedef struct run {
@@ -69,9 +70,9 @@ static uint64_t memory_look_deadline(const void *hint, uint64_t now_ms) {
 static void busy(void *hint) {
     const run_t *self = hint;
     if (self->figures)
-        figure_set(&self->figures->turn_ms, loop_now_ms());
-    (void) beat_turn(hint, loop_now_ms());
-    (void) memory_look(hint, loop_now_ms());
+        figure_set(&self->figures->turn_ms, clock_now_ms());
+    (void) beat_turn(hint, clock_now_ms());
+    (void) memory_look(hint, clock_now_ms());
 }
 
 static uint64_t beat_deadline(const void *hint, uint64_t now_ms) {

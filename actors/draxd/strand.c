@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "actors/draxd/process.h"
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/thread.h"
 
@@ -31,7 +32,7 @@ static uint64_t strand_deadline(const void *hint, uint64_t now_ms) {
 
 static void strand_busy(void *hint) {
     strand_t *self = hint;
-    self->turn_ms = loop_now_ms();
+    self->turn_ms = clock_now_ms();
     if (self->options.stats)
         figure_set(&self->options.stats->actors[self->options.actor].turn_ms, self->turn_ms);
 }

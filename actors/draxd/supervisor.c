@@ -12,6 +12,7 @@
 #include "actors/draxd/process.h"
 #include "actors/draxd/watchdog.h"
 #include "actors/life/loop.h"
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/stats/stats.h"
 #include "store/home/keyed.h"
@@ -267,7 +268,7 @@ static void wait_events(supervisor_t *self, uint64_t now_ms) {
     }
     if (poll(fds, (nfds_t) self->count + 1, (int) (at - now_ms)) < 0)
         return;
-    now_ms = loop_now_ms();
+    now_ms = clock_now_ms();
     for (int number; (number = process_signal_next(self->signal_fd)) != 0;)
         if (number == SIGHUP) {
             keys_reload(self);
@@ -282,7 +283,7 @@ static void wait_events(supervisor_t *self, uint64_t now_ms) {
 
 static int supervise(supervisor_t *self) {
     for (;;) {
-        uint64_t now_ms = loop_now_ms();
+        uint64_t now_ms = clock_now_ms();
         own_pause_forgive(self, now_ms);
         notify_turn(&self->notify);
         watchdog_turn(&self->watchdog, &self->notify, now_ms);
@@ -299,7 +300,7 @@ static int supervise(supervisor_t *self) {
                 if (!self->children[i].pid && now_ms >= self->children[i].start_ms)
                     child_start(self, &self->children[i], now_ms);
         }
-        wait_events(self, loop_now_ms());
+        wait_events(self, clock_now_ms());
     }
 }
 
@@ -309,7 +310,7 @@ int supervisor_run(settings_t *settings, const log_t *log) {
                          .program_fd = child_program_open(),
                          .notify = notify_open(),
                          .watchdog = watchdog_asked(),
-                         .extend_ms = loop_now_ms() + STARTING_NOTIFY_MS};
+                         .extend_ms = clock_now_ms() + STARTING_NOTIFY_MS};
     static const actor_t order[CHILDREN] = {CHILD_WEB, ACTOR_STORAGE, ACTOR_RAFT, ACTOR_GATEWAY};
     static const actor_t threads[] = {CHILD_WEB, CHILD_ACTORS};
     self.count = settings->threads ? 2 : CHILDREN;

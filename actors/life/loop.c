@@ -17,10 +17,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <time.h>
 #include <unistd.h>
 #include <zmq.h>
 
+#include "broker/base/array.h"
+#include "broker/base/clock.h"
 #include "broker/error.h"
 
 /* A turn waits no longer than this even when nobody named a deadline. */
@@ -54,9 +55,7 @@ struct loop {
 };
 
 uint64_t loop_now_ms(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t) now.tv_sec * 1000u + (uint64_t) now.tv_nsec / 1000000u;
+    return clock_now_ms();
 }
 
 int loop_new(loop_t **out) {
@@ -83,14 +82,8 @@ void loop_destroy(loop_t **self) {
 }
 
 int loop_add(loop_t *self, void *socket, int fd, loop_fn *handler, void *hint) {
-    if (self->count == self->capacity) {
-        size_t capacity = self->capacity ? self->capacity * 2 : 8;
-        loop_source_t *sources = realloc(self->sources, capacity * sizeof *sources);
-        if (!sources)
-            return DRAX_ENOMEM;
-        self->sources = sources;
-        self->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(self->sources, self->capacity, self->count + 1))
+        return DRAX_ENOMEM;
     size_t size = sizeof fd;
     if (socket && zmq_getsockopt(socket, ZMQ_FD, &fd, &size) != 0)
         return DRAX_EIO;
@@ -138,7 +131,7 @@ int loop_each_turn(loop_t *self, loop_fn *turn, loop_deadline_fn *deadline, void
 }
 
 static long loop_wait_ms(const loop_t *self) {
-    uint64_t now_ms = loop_now_ms();
+    uint64_t now_ms = clock_now_ms();
     uint64_t deadline = now_ms + LOOP_WAIT_MAX_MS;
     for (size_t i = 0; i < self->turn_count; i++) {
         if (!self->turns[i].deadline)
@@ -191,7 +184,7 @@ static int loop_dispatch(loop_t *self) {
             continue;
         int fd = source->fd; /* the handler may move the sources */
         source->news = false;
-        int rc = source->handler(source->hint, loop_now_ms());
+        int rc = source->handler(source->hint, clock_now_ms());
         if (rc == LOOP_MORE)
             news_note(self, fd);
         else if (rc)
@@ -206,7 +199,7 @@ int loop_run(loop_t *self) {
         if (rc == 0)
             rc = loop_dispatch(self);
         for (size_t i = 0; rc == 0 && i < self->turn_count; i++)
-            rc = self->turns[i].turn(self->turns[i].hint, loop_now_ms());
+            rc = self->turns[i].turn(self->turns[i].hint, clock_now_ms());
         if (rc)
             return rc;
     }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/link/endpoint.h"
 #include "broker/link/link.h"
@@ -296,7 +297,7 @@ void peers_ticket_set(peers_t *self, ticket_t ticket) {
     self->ticket = ticket;
     for (size_t i = 0; i < self->count; i++)
         if (self->items[i]->endpoint[0])
-            peer_cut(self->items[i], loop_now_ms());
+            peer_cut(self->items[i], clock_now_ms());
 }
 
 static int news_read(void *hint, uint64_t now_ms) {
@@ -381,7 +382,7 @@ static bool peer_send(peer_t *self, const message_t *message) {
         return false;
     if (self->end == END_RENEWED) {
         self->end = END_ON_TRIAL;
-        self->trusted_ms = loop_now_ms() + PEERS_TRIAL_MS;
+        self->trusted_ms = clock_now_ms() + PEERS_TRIAL_MS;
     }
     return large || self->end == END_TRUSTED;
 }

@@ -22,6 +22,7 @@
 
 #include "actors/node/internal.h"
 #include "broker/address.h"
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/limits.h"
 #include "broker/thread.h"
@@ -72,7 +73,7 @@ int drax_node_start(drax_node_t **out, const drax_node_options_t *options, char 
 
 static struct timespec deadline_after(uint64_t timeout_ms) {
     const uint64_t century_ms = 100ull * 365 * 86400 * 1000;
-    uint64_t at_ms = loop_now_ms() + (timeout_ms < century_ms ? timeout_ms : century_ms);
+    uint64_t at_ms = clock_now_ms() + (timeout_ms < century_ms ? timeout_ms : century_ms);
     return (struct timespec){.tv_sec = (time_t) (at_ms / 1000),
                              .tv_nsec = (long) (at_ms % 1000) * 1000000};
 }
@@ -143,7 +144,7 @@ static bool voters_reached(const drax_field_t *status, size_t count) {
 }
 
 static int voters_await(drax_node_t *self, drax_t *store, size_t count, uint64_t timeout_ms) {
-    uint64_t begin_ms = loop_now_ms();
+    uint64_t begin_ms = clock_now_ms();
     int error = drax_node_ready_wait(self, timeout_ms);
     if (error != 0)
         return error;
@@ -153,7 +154,7 @@ static int voters_await(drax_node_t *self, drax_t *store, size_t count, uint64_t
                        voters_reached(drax_result_map(status), count);
         drax_result_destroy(&status);
         error = reached ? 0 : drax_node_end_wait(self, NODE_VOTERS_LOOK_MS, NULL, 0);
-    } while (error == DRAX_ERR_TIMEOUT && loop_now_ms() - begin_ms < timeout_ms);
+    } while (error == DRAX_ERR_TIMEOUT && clock_now_ms() - begin_ms < timeout_ms);
     return error;
 }
 

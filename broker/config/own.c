@@ -15,9 +15,9 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <time.h>
 
 #include "broker/address.h"
+#include "broker/base/clock.h"
 #include "broker/config/internal.h"
 #include "broker/lookup.h"
 
@@ -100,12 +100,6 @@ static location_t location_of(const struct ifaddrs *interfaces, const char *addr
 
 /* ---- names ---- */
 
-static int64_t now_ms(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t) now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 /* One for each peer with a name; NULL: it has none, or cannot be looked up. */
 static void lookups_begin(lookup_t *lookups[SETTINGS_PEERS_MAX], const settings_t *settings) {
     for (size_t i = 0; i < settings->peer_count; i++)
@@ -114,11 +108,11 @@ static void lookups_begin(lookup_t *lookups[SETTINGS_PEERS_MAX], const settings_
 }
 
 static void lookups_wait(lookup_t *const lookups[SETTINGS_PEERS_MAX]) {
-    int64_t end_ms = now_ms() + OWN_LOOKUP_MS, left_ms;
+    uint64_t end_ms = clock_now_ms() + OWN_LOOKUP_MS, now_ms;
     for (size_t i = 0; i < SETTINGS_PEERS_MAX; i++) {
         struct pollfd polled = {.fd = lookups[i] ? lookup_fd(lookups[i]) : -1, .events = POLLIN};
-        while (lookups[i] && (left_ms = end_ms - now_ms()) > 0 &&
-               poll(&polled, 1, (int) left_ms) < 0)
+        while (lookups[i] && (now_ms = clock_now_ms()) < end_ms &&
+               poll(&polled, 1, (int) (end_ms - now_ms)) < 0)
             continue; /* a signal came */
     }
 }

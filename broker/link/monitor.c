@@ -7,20 +7,18 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <zmq.h>
 
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/link/options.h"
 
 void *monitor_new(void *context, void *socket, int events) {
     char endpoint[96];
-    struct timespec now = {0};
     /* The address of a live socket is unique; the time sets it off from an earlier one at the same
      * address, whose monitor ZeroMQ may still be closing. */
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    snprintf(endpoint, sizeof endpoint, "inproc://drax-monitor-%p-%lld.%ld", socket,
-             (long long) now.tv_sec, now.tv_nsec);
+    snprintf(endpoint, sizeof endpoint, "inproc://drax-monitor-%p-%llu", socket,
+             (unsigned long long) clock_now_ns());
     void *self = zmq_socket(context, ZMQ_PAIR);
     if (self && link_monitor_options_set(self) == 0 &&
         zmq_socket_monitor(socket, endpoint, events) == 0 && zmq_connect(self, endpoint) == 0)

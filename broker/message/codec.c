@@ -18,6 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/array.h"
 #include "broker/error.h"
 #include "broker/message/codec_internal.h"
 
@@ -113,15 +114,9 @@ void encoder_fail(encoder_t *self, int code) {
 
 void encoder_payload_add(encoder_t *self, payload_t *payload) {
     frames_t *frames = self->frames;
-    if (frames->count == frames->capacity) {
-        size_t capacity = frames->capacity ? frames->capacity * 2 : 4;
-        payload_t **grown = realloc(frames->payloads, capacity * sizeof(payload_t *));
-        if (!grown) {
-            encoder_fail(self, DRAX_ENOMEM);
-            return;
-        }
-        frames->payloads = grown;
-        frames->capacity = capacity;
+    if (!ARRAY_RESERVE(frames->payloads, frames->capacity, frames->count + 1)) {
+        encoder_fail(self, DRAX_ENOMEM);
+        return;
     }
     frames->payloads[frames->count++] = payload_size(payload) > 0 ? payload_ref(payload) : NULL;
 }

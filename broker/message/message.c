@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/array.h"
 #include "broker/error.h"
 
 #define ENTRY_OVERHEAD_BYTES 64u
@@ -65,14 +66,8 @@ size_t entry_size(const entry_t *self) {
 }
 
 int entries_push(entries_t *self, const entry_t *entry) {
-    if (self->count == self->capacity) {
-        size_t capacity = self->capacity ? self->capacity * 2 : 4;
-        entry_t *items = realloc(self->items, capacity * sizeof *items);
-        if (!items)
-            return DRAX_ENOMEM;
-        self->items = items;
-        self->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(self->items, self->capacity, self->count + 1))
+        return DRAX_ENOMEM;
     int rc = entry_copy(&self->items[self->count], entry);
     if (rc == 0)
         self->count++;

@@ -138,32 +138,3 @@ void pack_key(buffer_t *self, const void *data, size_t size) {
     else
         pack_bin(self, data, size);
 }
-
-/* Bytes of the sequence that starts at `at`, 0 when it is not well-formed. The bounds on the second
- * byte keep out overlong forms, surrogates and what lies beyond U+10FFFF (Unicode, table 3-7). */
-static size_t utf8_sequence(const uint8_t *at, size_t left) {
-    uint8_t first = at[0];
-    if (first < 0x80)
-        return 1;
-    size_t size = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-    if (first < 0xc2 || first > 0xf4 || size > left)
-        return 0;
-    uint8_t low = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
-    uint8_t high = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
-    if (at[1] < low || at[1] > high)
-        return 0;
-    for (size_t i = 2; i < size; i++)
-        if ((at[i] & 0xc0) != 0x80)
-            return 0;
-    return size;
-}
-
-bool utf8_valid(const uint8_t *data, size_t size) {
-    for (size_t at = 0; at < size;) {
-        size_t step = utf8_sequence(data + at, size - at);
-        if (step == 0)
-            return false;
-        at += step;
-    }
-    return true;
-}

@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "broker/base/utf8.h"
 #include "broker/pack/payload.h"
 
 typedef struct buffer {
@@ -37,8 +38,6 @@ void pack_str(buffer_t *self, const char *text); /* NUL-terminated */
 void pack_bin(buffer_t *self, const void *data, size_t size);
 /* As the protocol gives keys back: str when valid UTF-8, else bin. */
 void pack_key(buffer_t *self, const void *data, size_t size);
-
-bool utf8_valid(const uint8_t *data, size_t size);
 
 /* Walks one msgpack value at the start of `bytes` without allocating: DRAX_EPROTO when it is
  * truncated or uses a reserved byte, DRAX_ETOOLARGE when it nests deeper than `depth` or declares

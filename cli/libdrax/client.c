@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <time.h>
 
+#include "broker/base/clock.h"
 #include "broker/thread.h"
 #include "cli/libdrax/fork.h"
 #include "cli/libdrax/lock.h"
@@ -231,15 +231,7 @@ void drax_error_detail(drax_t *self, char *out, size_t size) {
     client_exit(self);
 }
 
-uint64_t client_now_ms(void) {
-    struct timespec now;
-    int rc = clock_gettime(CLOCK_MONOTONIC, &now);
-    assert(rc == 0);
-    (void) rc;
-    return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
-}
-
 uint64_t client_deadline(uint64_t timeout_ms) {
     const uint64_t century_ms = 100ull * 365 * 86400 * 1000;
-    return client_now_ms() + (timeout_ms < century_ms ? timeout_ms : century_ms);
+    return clock_now_ms() + (timeout_ms < century_ms ? timeout_ms : century_ms);
 }

@@ -136,8 +136,6 @@ int client_refusal(const drax_t *self);
 /* detail_set for an error without a sentence, with the lock free. */
 int client_fail(drax_t *self, int error);
 
-/* Milliseconds of a clock that only goes forward. */
-uint64_t client_now_ms(void);
 /* A deadline that cannot overflow: a century is as good as forever. */
 uint64_t client_deadline(uint64_t timeout_ms);
 

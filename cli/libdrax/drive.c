@@ -15,6 +15,7 @@
 #include <assert.h>
 #include <time.h>
 
+#include "broker/base/clock.h"
 #include "cli/libdrax/client.h"
 #include "cli/libdrax/lock.h"
 #include "cli/libdrax/options.h"
@@ -76,7 +77,7 @@ static int drive_until(drax_t *self, client_reached_fn *reached, const void *hin
     for (bool first = true; error == 0 && !reached(self, hint); first = false) {
         if (self->interrupted || self->interrupts != interrupts)
             error = DRAX_ERR_INTERRUPTED;
-        else if (!first && client_now_ms() >= until_ms)
+        else if (!first && clock_now_ms() >= until_ms)
             error = DRAX_ERR_TIMEOUT;
         else
             error = client_refusal(self);
@@ -125,9 +126,9 @@ int client_call_await(drax_t *self, call_t *call, drax_result_t **out) {
     int error;
     do
         error = client_drive_until(self, call_done, call, call->deadline_ms);
-    while (error == DRAX_ERR_TIMEOUT && client_now_ms() < call->deadline_ms);
+    while (error == DRAX_ERR_TIMEOUT && clock_now_ms() < call->deadline_ms);
     if (error == DRAX_ERR_TIMEOUT) { /* the driver has not come to it yet */
-        router_call_expire(self, call, client_now_ms());
+        router_call_expire(self, call, clock_now_ms());
     } else if (error != 0 && call->parting) {
         call->settled = client_call_discard;
         client_flush(self);
@@ -210,7 +211,7 @@ int drax_fd(drax_t *self) {
 static void submitted_send(drax_t *self) {
     if (!self->wakeup.woken || self->driven || client_refusal(self) != 0)
         return;
-    turn(self, 0, client_now_ms() != self->turned_ms);
+    turn(self, 0, clock_now_ms() != self->turned_ms);
     leave(self);
 }
 
@@ -479,7 +480,7 @@ void client_calls_close(drax_t *self) {
     pending_close(self, false);
     completed_close(self);
     uint64_t until_ms = client_deadline(CLIENT_PARTING_MS);
-    while (self->pending.first && client_now_ms() < until_ms)
+    while (self->pending.first && clock_now_ms() < until_ms)
         turn(self, until_ms, true);
     do {
         pending_close(self, true);

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <time.h>
 
+#include "broker/base/clock.h"
 #include "cli/libdrax/options.h"
 
 static void asked(drax_t *client, call_t *call);
@@ -15,14 +15,8 @@ static void call_forget(drax_lock_t *self);
 static bool withdraw(drax_lock_t *self, int error);
 
 /* The lease goes on while this machine sleeps, and CLOCK_MONOTONIC does not. */
-static uint64_t boottime_ms(void) {
-    struct timespec now = {0};
-    (void) clock_gettime(CLOCK_BOOTTIME, &now);
-    return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
-}
-
 static bool lock_valid(const drax_lock_t *self, uint64_t now_ms) {
-    return now_ms < self->valid_ms && boottime_ms() < self->awake_ms;
+    return now_ms < self->valid_ms && clock_boot_ms() < self->awake_ms;
 }
 
 static void lock_free(drax_lock_t *self) {
@@ -219,7 +213,7 @@ int drax_lock_fence(drax_lock_t *self, drax_options_t *options) {
 
 bool drax_lock_held(drax_lock_t *self) {
     client_enter(self->client);
-    bool held = self->state == LOCK_HELD && lock_valid(self, client_now_ms());
+    bool held = self->state == LOCK_HELD && lock_valid(self, clock_now_ms());
     client_exit(self->client);
     return held;
 }
@@ -345,7 +339,7 @@ static bool withdraw(drax_lock_t *self, int error) {
 
 /* CANNOT_LOCK before the time is up: a node took this client for gone. It queues anew. */
 static void refused(drax_lock_t *self, const call_t *call) {
-    uint64_t now_ms = client_now_ms();
+    uint64_t now_ms = clock_now_ms();
     bool early = call->error == DRAX_ERR_CANNOT_LOCK && call->unknown && now_ms < self->until_ms;
     uint64_t left_ms = self->until_ms == DRAX_FOREVER ? DRAX_FOREVER : self->until_ms - now_ms;
     if (!early || lock_ask(self, left_ms) != 0)
@@ -362,8 +356,8 @@ static void asked(drax_t *client, call_t *call) {
         } else {
             self->token = token;
             self->state = LOCK_CONFIRMING;
-            self->valid_ms = client_now_ms() + self->ttl_ms;
-            self->awake_ms = boottime_ms() + self->ttl_ms;
+            self->valid_ms = clock_now_ms() + self->ttl_ms;
+            self->awake_ms = clock_boot_ms() + self->ttl_ms;
             renew(self);
         }
     } else if (token != 0) {
@@ -378,9 +372,9 @@ static void renew(drax_lock_t *self) {
                               .param_count = 1,
                               .params = {{PARAM_NUMBER, {NULL, 0}, self->token}},
                               .of_lock = true};
-    uint64_t now_ms = client_now_ms();
+    uint64_t now_ms = clock_now_ms();
     self->renew_ms = now_ms + self->ttl_ms / 3;
-    self->asked_ms = boottime_ms();
+    self->asked_ms = clock_boot_ms();
     if (client_call_submit(self->client, &spec, self->valid_ms, &self->call) != 0) {
         self->call = NULL;
         self->renew_ms = now_ms + CLIENT_RETRY_MAX_MS; /* no memory or slot just now */

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "cli/libdrax/client.h"
 #include "cli/libdrax/lock.h"
@@ -43,7 +44,7 @@ static void interrupts_tell(drax_t *self) {
 }
 
 void router_turn(drax_t *self, uint64_t until_ms, bool look) {
-    uint64_t now_ms = client_now_ms();
+    uint64_t now_ms = clock_now_ms();
     uint64_t outcomes = self->outcomes;
     self->turned_ms = now_ms;
     if (look)

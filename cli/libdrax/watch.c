@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/clock.h"
 #include "cli/libdrax/options.h"
 
 static void asked(drax_t *client, call_t *call);
@@ -152,7 +153,7 @@ static void asked(drax_t *client, call_t *call) {
                       "the response to a watch lacks the field watch or next", 0);
         } else {
             stream_begin(self, call->answered_by, id);
-            self->heard_ms = client_now_ms();
+            self->heard_ms = clock_now_ms();
             self->first_next = next;
             if (self->synced)
                 self->resume = next;

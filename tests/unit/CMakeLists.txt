@@ -17,7 +17,7 @@ drax_unit_tests(store unit_store)
 drax_unit_tests(actors unit_actors)
 drax_unit_tests(cli drax_cli_text drax_client drax_support_broker)
 
-foreach(name test_journal_memory test_gateway_watch test_mail_memory)
+foreach(name test_base test_journal_memory test_gateway_watch test_mail_memory)
   target_link_libraries(${name} PRIVATE memory_refused)
 endforeach()
 target_sources(test_memory PRIVATE ${CMAKE_SOURCE_DIR}/actors/draxd/memory.c)

@@ -141,8 +141,6 @@ struct bench {
     bench_live_t live;
 };
 
-uint64_t bench_now_ns(void);
-
 /* The operation of `slot` has ended. */
 void bench_ended(slot_t *slot, int error);
 /* Counts an error. */

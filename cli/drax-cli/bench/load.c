@@ -17,6 +17,7 @@
 #include <unistd.h>
 #include <zmq.h>
 
+#include "broker/base/clock.h"
 #include "cli/drax-cli/bench/bench.h"
 #include "cli/drax-cli/interrupt.h"
 
@@ -26,12 +27,6 @@
 static int bench_open(bench_t *self, const cli_t *cli);
 static int bench_load(bench_t *self, const cli_t *cli, int interrupt_fd);
 static void bench_close(bench_t *self);
-
-uint64_t bench_now_ns(void) {
-    struct timespec now = {0, 0};
-    (void) clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t) now.tv_sec * NS_PER_S + (uint64_t) now.tv_nsec;
-}
 
 int bench_run(const cli_t *cli, const bench_plan_t *plan, bench_result_t *out) {
     int interrupt_fd = interrupt_open(0);
@@ -160,7 +155,7 @@ void bench_ended(slot_t *slot, int error) {
     bench_t *self = slot->bench;
     if (self->closing)
         return;
-    self->last_ns = bench_now_ns();
+    self->last_ns = clock_now_ns();
     uint64_t took_ns = self->last_ns - slot->start_ns;
     if (error == 0)
         histogram_add(&self->result->operations, took_ns);
@@ -221,7 +216,7 @@ static int lanes_process(bench_t *self, const struct pollfd *items) {
 /* Waits until a client has news, the interrupt comes, or `until_ns` (UINT64_MAX: as long as it
  * takes). 0 or DRAX_ERR_SYSTEM. */
 static int lanes_wait(bench_t *self, struct pollfd *items, uint64_t until_ns) {
-    uint64_t now_ns = bench_now_ns();
+    uint64_t now_ns = clock_now_ns();
     uint64_t wait_ns = until_ns > now_ns ? until_ns - now_ns : 0;
     struct timespec wait = {.tv_sec = (time_t) (wait_ns / NS_PER_S),
                             .tv_nsec = (long) (wait_ns % NS_PER_S)};
@@ -236,12 +231,12 @@ static uint64_t smaller(uint64_t a, uint64_t b) {
 
 /* A first state that all watches know; until then nothing is to begin. */
 static int watches_sync(bench_t *self, const cli_t *cli, struct pollfd *items) {
-    uint64_t until_ns = bench_now_ns() + cli->timeout_ms * NS_PER_MS;
+    uint64_t until_ns = clock_now_ns() + cli->timeout_ms * NS_PER_MS;
     int error = 0;
     while (error == 0 && self->unsynced > 0 && !self->broken) {
         if (items[self->plan.connections].revents)
             return DRAX_ERR_CLOSED;
-        if (bench_now_ns() >= until_ns)
+        if (clock_now_ns() >= until_ns)
             return DRAX_ERR_UNAVAILABLE;
         int called = lanes_process(self, items);
         error = called < 0 ? called : called > 0 ? 0 : lanes_wait(self, items, until_ns);
@@ -262,7 +257,7 @@ static bool drained(const bench_t *self, const cli_t *cli, uint64_t now_ns) {
 static uint64_t wake_ns(const bench_t *self, const cli_t *cli, bool over, bool full) {
     uint64_t until_ns = bench_live_next_ns(&self->live);
     if (over && self->idle_count == self->slot_count)
-        return smaller(until_ns, bench_now_ns() + cli->timeout_ms * NS_PER_MS);
+        return smaller(until_ns, clock_now_ns() + cli->timeout_ms * NS_PER_MS);
     if (over)
         return until_ns;
     if (self->plan.rate != 0 && self->idle_count > 0 && !full)
@@ -276,7 +271,7 @@ static int operations_run(bench_t *self, const cli_t *cli, struct pollfd *items)
     self->end_ns = duration_ns == 0 ? UINT64_MAX : self->begin_ns + duration_ns;
     int error = 0;
     while (error == 0) {
-        uint64_t now_ns = bench_now_ns();
+        uint64_t now_ns = clock_now_ns();
         bool over = is_over(self, now_ns);
         bool full = !over && !operations_begin(self, now_ns);
         if (over && drained(self, cli, now_ns))
@@ -321,7 +316,7 @@ static int bench_load(bench_t *self, const cli_t *cli, int interrupt_fd) {
         result->interrupted = true;
         return EXIT_OK;
     }
-    self->begin_ns = self->last_ns = bench_now_ns();
+    self->begin_ns = self->last_ns = clock_now_ns();
     bench_live_begin(&self->live, self->begin_ns);
     if (error == 0)
         error = operations_run(self, cli, items);

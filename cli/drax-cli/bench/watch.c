@@ -5,12 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/clock.h"
 #include "cli/drax-cli/bench/bench.h"
 
 static void on_event(void *arg, drax_watch_t *watch, int error, const drax_event_t *event) {
     watcher_t *watcher = arg;
     bench_t *self = watcher->bench;
-    uint64_t start_ns, now_ns = bench_now_ns();
+    uint64_t start_ns, now_ns = clock_now_ns();
     (void) watch;
     if (self->closing)
         return;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/clock.h"
 #include "cli/drax-cli/bench/bench.h"
 
 /* Values begin anywhere in so many bytes, so that few in a block of storage are alike and none can
@@ -23,7 +24,7 @@ static uint64_t random_next(bench_t *self) {
 }
 
 int bench_work_open(bench_t *self) {
-    self->random = bench_now_ns() | 1;
+    self->random = clock_now_ns() | 1;
     size_t pool_size = POOL_STARTS + self->plan.value_size;
     self->key = malloc(self->plan.key_size);
     self->pool = malloc(pool_size);
@@ -75,7 +76,7 @@ static void on_done(void *arg, int error, const char *detail, const drax_result_
     (void) detail;
     (void) result;
     if (self->plan.work == BENCH_MIXED && error == 0)
-        histogram_add(&self->result->parts[slot->read ? 0 : 1], bench_now_ns() - slot->start_ns);
+        histogram_add(&self->result->parts[slot->read ? 0 : 1], clock_now_ns() - slot->start_ns);
     if (self->plan.work == BENCH_WATCH && error == 0)
         self->expected += self->plan.watchers;
     bench_ended(slot, error);
@@ -114,7 +115,7 @@ static void on_unlocked(void *arg, int error, const char *detail, const drax_res
     (void) detail;
     (void) result;
     if (error == 0)
-        histogram_add(&slot->bench->result->parts[1], bench_now_ns() - slot->part_ns);
+        histogram_add(&slot->bench->result->parts[1], clock_now_ns() - slot->part_ns);
     bench_ended(slot, error);
 }
 
@@ -122,7 +123,7 @@ static void on_locked(void *arg, int error, const char *detail, const drax_resul
     slot_t *slot = arg;
     (void) detail;
     if (error == 0) {
-        slot->part_ns = bench_now_ns();
+        slot->part_ns = clock_now_ns();
         histogram_add(&slot->bench->result->parts[0], slot->part_ns - slot->start_ns);
         slot->token = drax_field_uint(drax_field_find(drax_result_map(result), "token"));
         error = slot->token == 0 ? DRAX_ERR_PROTOCOL : unlock_begin(slot);

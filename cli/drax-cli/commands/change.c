@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/clock.h"
 #include "cli/drax-cli/cli.h"
-#include "cli/drax-cli/interrupt.h"
 #include "cli/drax-cli/text/format.h"
 
 #define PAUSE_MOST_MS 64u
@@ -95,10 +95,10 @@ static int change_try(change_t *self) {
 
 static int change_make(change_t *self) {
     const cli_t *cli = self->cli;
-    uint64_t until_ms = interrupt_now_ms() + (cli->timeout_given ? cli->timeout_ms : CONTEND_MS);
+    uint64_t until_ms = clock_now_ms() + (cli->timeout_given ? cli->timeout_ms : CONTEND_MS);
     self->options = cli_options();
     int code = self->options ? change_try(self) : EXIT_SYSTEM;
-    for (uint32_t most_ms = 2; code == AGAIN && interrupt_now_ms() < until_ms;) {
+    for (uint32_t most_ms = 2; code == AGAIN && clock_now_ms() < until_ms;) {
         (void) poll(NULL, 0, (int) arc4random_uniform(most_ms));
         most_ms = most_ms < PAUSE_MOST_MS ? 2 * most_ms : most_ms;
         code = change_try(self);

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/clock.h"
 #include "cli/drax-cli/commands/pages.h"
-#include "cli/drax-cli/interrupt.h"
 #include "cli/drax-cli/text/format.h"
 
 /* Keys are looked up for so long and so many at a time; without an answer there are none. */
@@ -72,9 +72,9 @@ static void keys_offer(completion_t *self, drax_t *drax) {
                      .keys_only = true,
                      .stale = true};
     const drax_result_t *page;
-    uint64_t until_ms = interrupt_now_ms() + COMPLETE_MS;
+    uint64_t until_ms = clock_now_ms() + COMPLETE_MS;
     (void) drax_timeout_set(drax, COMPLETE_MS); /* a shell sets it for each command */
-    while (self->out->count < COMPLETE_KEYS && interrupt_now_ms() < until_ms &&
+    while (self->out->count < COMPLETE_KEYS && clock_now_ms() < until_ms &&
            pages_next(&pages, &page) == 0 && page)
         page_offer(self, &pages);
     if (pages.more) /* else what these have in common would be taken for that of all */

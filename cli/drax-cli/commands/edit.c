@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "broker/base/utf8.h"
 #include "broker/text/text.h"
 #include "cli/drax-cli/commands/complete.h"
 #include "cli/drax-cli/text/format.h"
@@ -44,7 +45,7 @@ static size_t common_size(const words_t *found) {
     const char *first = found->list[0];
     size_t size = strlen(first);
     for (size_t i = 1; i < found->count; i++)
-        while (size > 0 && (strncmp(first, found->list[i], size) != 0 || !format_utf8(first, size)))
+        while (size > 0 && (strncmp(first, found->list[i], size) != 0 || !utf8_valid(first, size)))
             size--;
     return size;
 }
@@ -189,7 +190,7 @@ static edit_result_t script_line(edit_t *self, const char **out) {
                  ferror(self->script) ? text_file_problem(errno) : "it contains a NUL byte");
         return EDIT_FAILED;
     }
-    if (size > 0 && !format_utf8(self->line, (size_t) size))
+    if (size > 0 && !utf8_valid(self->line, (size_t) size))
         cli_fail(EXIT_OK, "warning: line %zu is not valid UTF-8; its bytes are used unchanged",
                  self->lines);
     return size < 0 ? EDIT_END : EDIT_LINE;

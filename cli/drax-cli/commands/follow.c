@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "broker/base/clock.h"
 #include "cli/drax-cli/interrupt.h"
 
 bool follow_open(follow_t *self, cli_t *cli) {
@@ -33,7 +34,7 @@ void follow_printed(follow_t *self, bool made) {
 static void round_run(follow_t *self, uint64_t deadline_ms) {
     struct pollfd items[] = {{.fd = self->interrupt_fd, .events = POLLIN},
                              {.fd = drax_fd(self->cli->drax), .events = POLLIN}};
-    uint64_t now_ms = interrupt_now_ms();
+    uint64_t now_ms = clock_now_ms();
     int wait_ms = self->answered ? -1 : now_ms < deadline_ms ? (int) (deadline_ms - now_ms) : 0;
     int count = poll(items, 2, wait_ms);
     if (count < 0 && errno != EINTR)
@@ -47,7 +48,7 @@ static void round_run(follow_t *self, uint64_t deadline_ms) {
 }
 
 void follow_run(follow_t *self) {
-    uint64_t deadline_ms = interrupt_now_ms() + self->cli->timeout_ms;
+    uint64_t deadline_ms = clock_now_ms() + self->cli->timeout_ms;
     while (!self->done)
         round_run(self, deadline_ms);
 }

@@ -23,7 +23,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/drax-cli/interrupt.h"
+#include "broker/base/clock.h"
 
 #define EXIT_NO_COMMAND 127 /* as a shell says it */
 /* While the tree ends, those that were started meanwhile are looked for so often. */
@@ -87,7 +87,7 @@ static void line_read(tree_t *self, int line, uint64_t patience_ms) {
     if (got != 0)
         return;
     self->ending = true;
-    self->kill_ms = interrupt_now_ms() + patience_ms;
+    self->kill_ms = clock_now_ms() + patience_ms;
     tree_signal(self, SIGTERM);
     tree_signal(self, SIGCONT); /* what stands still could not heed it */
 }
@@ -121,7 +121,7 @@ static _Noreturn void keep(tree_t *self, int line, uint64_t patience_ms) {
             continue;
         if (!self->ending)
             line_read(self, line, patience_ms);
-        else if (interrupt_now_ms() >= self->kill_ms)
+        else if (clock_now_ms() >= self->kill_ms)
             tree_signal(self, SIGKILL);
     }
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "broker/base/array.h"
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/pages.h"
 
@@ -83,14 +84,9 @@ static char *input_read(FILE *file, size_t *size) {
     *size = 0;
     clearerr(file);
     for (;;) {
-        if (*size == capacity) {
-            capacity = capacity ? capacity * 2 : 4096;
-            char *grown = realloc(bytes, capacity);
-            if (!grown) {
-                cli_fail(EXIT_SYSTEM, "out of memory");
-                break;
-            }
-            bytes = grown;
+        if (!ARRAY_RESERVE(bytes, capacity, *size + 4096)) {
+            cli_fail(EXIT_SYSTEM, "out of memory");
+            break;
         }
         size_t got = fread(bytes + *size, 1, capacity - *size, file);
         if (ferror(file)) {

@@ -4,9 +4,9 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "broker/base/clock.h"
 #include "cli/drax-cli/text/format.h"
 
 #define TERMINAL_MS 100
@@ -16,14 +16,8 @@
 #define BAR_BESIDE 9 /* its brackets, and the percentage */
 #define LINE_BYTES 128
 
-static uint64_t now_ms(void) {
-    struct timespec now = {0, 0};
-    (void) clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
-}
-
 void progress_begin(progress_t *self, const char *verb, uint64_t total, bool asked) {
-    *self = (progress_t){.verb = verb, .total = total, .start_ms = now_ms()};
+    *self = (progress_t){.verb = verb, .total = total, .start_ms = clock_now_ms()};
     self->shown_ms = self->start_ms;
     self->terminal = isatty(STDERR_FILENO) == 1;
     self->lines = asked && !self->terminal;
@@ -53,7 +47,7 @@ static void line_draw(const progress_t *self, const char *text, int size, uint64
 void progress_show(progress_t *self, uint64_t keys, uint64_t done) {
     if (!self->terminal && !self->lines)
         return;
-    uint64_t now = now_ms();
+    uint64_t now = clock_now_ms();
     if (now - self->shown_ms < (self->terminal ? TERMINAL_MS : LINES_MS))
         return;
     self->shown_ms = now;
@@ -79,5 +73,5 @@ void progress_wipe(progress_t *self) {
 void progress_end(progress_t *self, uint64_t keys) {
     progress_wipe(self);
     fprintf(stderr, "%s %" PRIu64 " keys in %.1f s\n", self->verb, keys,
-            (double) (now_ms() - self->start_ms) / 1000);
+            (double) (clock_now_ms() - self->start_ms) / 1000);
 }

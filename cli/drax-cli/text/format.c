@@ -5,29 +5,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "broker/base/utf8.h"
 #include "broker/text/text.h"
 
 static const char base64_digits[] =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-/* Bytes of the UTF-8 sequence at the front of `at`, 0 when it is not well-formed: overlong forms,
- * surrogates and what lies beyond U+10FFFF included (Unicode, table 3-7). */
-static size_t utf8_step(const uint8_t *at, size_t left) {
-    uint8_t first = at[0];
-    if (first < 0x80)
-        return 1;
-    size_t size = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-    if (first < 0xc2 || first > 0xf4 || size > left)
-        return 0;
-    uint8_t low = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
-    uint8_t high = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
-    if (at[1] < low || at[1] > high)
-        return 0;
-    for (size_t i = 2; i < size; i++)
-        if ((at[i] & 0xc0) != 0x80)
-            return 0;
-    return size;
-}
 
 static bool is_digit(char c) {
     return c >= '0' && c <= '9';
@@ -126,13 +108,6 @@ void format_json(FILE *out, const char *json, size_t size) {
             fprintf(out, "\\u%04x",
                     step < 3 ? last : 0x2000 | (bytes[at + 1] & 1u) << 6 | (last & 0x3f));
     }
-}
-
-bool format_utf8(const void *data, size_t size) {
-    size_t at = 0;
-    for (size_t step; at < size && (step = utf8_step((const uint8_t *) data + at, size - at));)
-        at += step;
-    return at == size;
 }
 
 char *format_escaped_new(const void *data, size_t size) {

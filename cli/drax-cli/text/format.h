@@ -28,7 +28,6 @@ bool format_plain(const void *data, size_t size);
 void format_harmless(FILE *out, const void *data, size_t size);
 /* Whole characters of a JSON text; a terminal gets \uXXXX for those that are not plain. */
 void format_json(FILE *out, const char *json, size_t size);
-bool format_utf8(const void *data, size_t size);
 /* How wide the terminal is; SIZE_MAX: `out` is none. */
 size_t format_columns(FILE *out);
 

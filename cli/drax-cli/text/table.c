@@ -6,6 +6,7 @@
 #include <sys/ioctl.h>
 #include <wchar.h>
 
+#include "broker/base/array.h"
 #include "cli/drax-cli/text/format.h"
 
 #define GAP 2u
@@ -19,15 +20,7 @@ void table_begin(table_t *self, size_t columns) {
 
 /* Takes `text` over. */
 static void table_add(table_t *self, char *text) {
-    if (text && self->count == self->capacity) {
-        size_t capacity = self->capacity ? self->capacity * 2 : 64;
-        char **cells = realloc(self->cells, capacity * sizeof *cells);
-        if (cells) {
-            self->cells = cells;
-            self->capacity = capacity;
-        }
-    }
-    if (!text || self->count == self->capacity) {
+    if (!text || !ARRAY_RESERVE(self->cells, self->capacity, self->count + 1)) {
         self->failed = true;
         free(text);
         return;

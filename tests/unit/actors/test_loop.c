@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "actors/life/loop.h"
+#include "broker/base/clock.h"
 #include "broker/error.h"
 
 typedef struct {
@@ -56,7 +57,7 @@ static void note(fixture_t *f, char what) {
 static int on_socket(void *hint, uint64_t now_ms) {
     fixture_t *f = hint;
     char text[8];
-    assert_true(now_ms <= loop_now_ms());
+    assert_true(now_ms <= clock_now_ms());
     while (zmq_recv(f->near, text, sizeof text, ZMQ_DONTWAIT) >= 0)
         note(f, 's');
     return 0;
@@ -107,16 +108,16 @@ static void a_deadline_wakes_the_loop(void **state) {
     loop_add(f->loop, NULL, f->fd, on_fd, f);
     loop_each_turn(f->loop, on_turn, deadline, f);
     f->deadline_ms = 30;
-    uint64_t begun = loop_now_ms();
+    uint64_t begun = clock_now_ms();
     assert_int_equal(loop_run(f->loop), LOOP_DONE);
-    assert_true(loop_now_ms() - begun >= 29);
-    assert_true(loop_now_ms() - begun < 900); /* not the longest wait */
+    assert_true(clock_now_ms() - begun >= 29);
+    assert_true(clock_now_ms() - begun < 900); /* not the longest wait */
     f->deadline_ms = 0;
     f->turns = 0;
     f->end_after = 20;
-    begun = loop_now_ms();
+    begun = clock_now_ms();
     assert_int_equal(loop_run(f->loop), LOOP_DONE);
-    assert_true(loop_now_ms() - begun < 900);
+    assert_true(clock_now_ms() - begun < 900);
 }
 
 static uint64_t passed(const void *hint, uint64_t now_ms) {
@@ -129,9 +130,9 @@ static void a_deadline_that_passed_does_not_wait(void **state) {
     fixture_t *f = *state;
     loop_each_turn(f->loop, on_turn, passed, f);
     f->end_after = 30;
-    uint64_t begun = loop_now_ms();
+    uint64_t begun = clock_now_ms();
     assert_int_equal(loop_run(f->loop), LOOP_DONE);
-    assert_true(loop_now_ms() - begun < 900);
+    assert_true(clock_now_ms() - begun < 900);
 }
 
 static int swap_sources(void *hint, uint64_t now_ms) {
@@ -212,9 +213,9 @@ static void a_handler_may_leave_some_for_the_next_turn(void **state) {
     for (int i = 0; i < 3; i++)
         zmq_send(f->far, "a", 1, 0);
     f->end_after = 3;
-    uint64_t begun = loop_now_ms();
+    uint64_t begun = clock_now_ms();
     assert_int_equal(loop_run(f->loop), LOOP_DONE);
-    assert_true(loop_now_ms() - begun < 900);
+    assert_true(clock_now_ms() - begun < 900);
     assert_string_equal(f->trace, "ststst");
 }
 
@@ -238,9 +239,9 @@ static void a_socket_that_was_used_is_asked(void **state) {
     loop_each_turn(f->loop, on_turn, deadline, f);
     assert_int_equal(eventfd_write(f->fd, 1), 0);
     f->end_after = 2;
-    uint64_t begun = loop_now_ms();
+    uint64_t begun = clock_now_ms();
     assert_int_equal(loop_run(f->loop), LOOP_DONE);
-    assert_true(loop_now_ms() - begun < 900);
+    assert_true(clock_now_ms() - begun < 900);
     assert_string_equal(f->trace, "ftst");
 }
 
@@ -252,9 +253,9 @@ static void what_came_before_a_socket_was_added_is_served(void **state) {
     assert_int_equal(zmq_getsockopt(f->near, ZMQ_EVENTS, &events, &size), 0);
     loop_add(f->loop, f->near, -1, on_socket, f);
     loop_each_turn(f->loop, on_turn, deadline, f);
-    uint64_t begun = loop_now_ms();
+    uint64_t begun = clock_now_ms();
     assert_int_equal(loop_run(f->loop), LOOP_DONE);
-    assert_true(loop_now_ms() - begun < 900);
+    assert_true(clock_now_ms() - begun < 900);
     assert_string_equal(f->trace, "st");
 }
 

@@ -18,6 +18,7 @@
 #include <cmocka.h>
 
 #include "actors/life/mail.h"
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/link/endpoint.h"
 #include "broker/link/link.h"
@@ -155,7 +156,7 @@ static int run_without(fixture_t *f, const node_actor_t *paused, condition_fn *c
     loop_destroy(&f->loop);
     assert_int_equal(loop_new(&f->loop), 0);
     f->condition = condition;
-    f->give_up_ms = loop_now_ms() + patience_ms;
+    f->give_up_ms = clock_now_ms() + patience_ms;
     for (size_t i = 0; i < ACTOR_END; i++)
         if (f->actors[i].mail && &f->actors[i] != paused)
             assert_int_equal(mail_join(f->actors[i].mail, f->loop), 0);
@@ -276,8 +277,8 @@ static void another_life_is_told_and_gets_nothing_old(void **state) {
 static void raw_send(fixture_t *f, link_outlet_t *outlet, const message_t *message) {
     assert_int_equal(run_without(f, NULL, never, 1), DRAX_ETIMEDOUT);
     int rc;
-    uint64_t until = loop_now_ms() + PATIENCE_MS;
-    while ((rc = link_send(outlet, message)) == DRAX_EAGAIN && loop_now_ms() < until)
+    uint64_t until = clock_now_ms() + PATIENCE_MS;
+    while ((rc = link_send(outlet, message)) == DRAX_EAGAIN && clock_now_ms() < until)
         assert_int_equal(run_without(f, NULL, never, 5), DRAX_ETIMEDOUT);
     assert_int_equal(rc, 0);
     run_a_while(f);

@@ -18,6 +18,7 @@
 #include <cmocka.h>
 
 #include "actors/life/mail.h"
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "tests/support/memory_refused.h"
 #include "tests/unit/actors/fake_post.h"
@@ -116,7 +117,7 @@ static bool story_tell(fixture_t *f, unsigned refused) {
     assert_int_equal(mail_join(f->storage, loop), 0);
     assert_int_equal(mail_join(f->raft, loop), 0);
     assert_int_equal(loop_each_turn(loop, all_told, soon, f), 0);
-    f->give_up_ms = loop_now_ms() + PATIENCE_MS;
+    f->give_up_ms = clock_now_ms() + PATIENCE_MS;
     countdown = refused;
     armed = true;
     int rc = loop_run(loop);

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "actors/life/peers.h"
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/link/link.h"
 #include "tests/support/name_server.h"
@@ -44,7 +45,7 @@ static int condition_check(void *hint, uint64_t now_ms) {
 }
 
 static void up_wait(fixture_t *f, bool named, bool numbered) {
-    f->give_up_ms = loop_now_ms() + PATIENCE_MS;
+    f->give_up_ms = clock_now_ms() + PATIENCE_MS;
     f->wanted[NAMED] = named;
     f->wanted[NUMBERED] = numbered;
     assert_int_equal(loop_run(f->loop), LOOP_DONE);

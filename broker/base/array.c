@@ -1,0 +1,27 @@
+/* array.c: see array.h. */
+#include "broker/base/array.h"
+
+#include <assert.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FIRST_CAPACITY 8
+
+bool array_grow(void *items, size_t *capacity, size_t count, size_t element_size) {
+    assert(count > *capacity && element_size > 0);
+    size_t wanted = *capacity ? *capacity : FIRST_CAPACITY;
+    while (wanted < count && wanted <= SIZE_MAX / 2)
+        wanted *= 2;
+    if (wanted < count || wanted > SIZE_MAX / element_size)
+        return false;
+    /* The caller's pointer is not a void *, so accessing it as one would break strict aliasing. */
+    void *array;
+    memcpy(&array, items, sizeof array);
+    array = realloc(array, wanted * element_size);
+    if (!array)
+        return false;
+    memcpy(items, &array, sizeof array);
+    *capacity = wanted;
+    return true;
+}
