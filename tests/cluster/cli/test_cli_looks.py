@@ -12,7 +12,7 @@ import unicodedata
 from harness import BIN, CLI, environment, wait_until
 from typist import Typist
 
-COMPLETION = pathlib.Path(__file__).resolve().parents[2] / "packaging/completion"
+COMPLETION = pathlib.Path(__file__).resolve().parents[3] / "packaging/completion"
 HOSTILE = "\x1b]0;title\x07\x1b[2J\x9b1m\x08\x7f\u202e"
 
 

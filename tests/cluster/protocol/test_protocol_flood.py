@@ -13,7 +13,7 @@ import unittest
 
 import msgpack
 
-import test_protocol_hostile as hostile
+from protocol import test_protocol_hostile as hostile
 from wire import request_pack, response_unpack, socket_open
 
 INPUTS = int(os.environ.get("DRAX_HOSTILE_INPUTS", "100000"))

@@ -14,7 +14,7 @@ import zmq
 
 from harness import DraxTestCase, wait_until
 
-EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "docs" / "examples"
+EXAMPLES = pathlib.Path(__file__).resolve().parents[3] / "docs" / "examples"
 TIMEOUT_S = 60
 
 

@@ -9,7 +9,7 @@ import pathlib
 import random
 
 from harness import START_TIMEOUT_S, Node, cli_run, put_until_done, wait_until
-from test_salvage import SalvageTestCase
+from recovery.test_salvage import SalvageTestCase
 from wire import NoAnswer, RpcError
 
 KEYS = 2000

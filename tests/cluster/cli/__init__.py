@@ -1,0 +1,1 @@
+"""drax-cli, as a user at a terminal and as a script see it."""

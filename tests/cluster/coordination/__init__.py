@@ -1,0 +1,1 @@
+"""Transactions, leases, locks and watches, also while nodes fail."""

@@ -1,0 +1,1 @@
+"""The largest legal requests, quotas, and fairness between clients."""

@@ -1,0 +1,1 @@
+"""One node: its settings, signals, exit codes, and the supervision of its actors."""

@@ -1,0 +1,1 @@
+"""The client protocol: message format, keys, ranges, TTLs, and hostile input."""

@@ -1,0 +1,1 @@
+"""Snapshots, and data directories that are damaged, outdated, copied or moved."""

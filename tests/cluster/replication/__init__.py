@@ -1,0 +1,1 @@
+"""Bootstrap, membership changes, failover, and slow network links."""

@@ -1,0 +1,1 @@
+"""Encryption, authentication, permissions, and the rotation of cluster secrets."""
