@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/array.h"
 #include "broker/error.h"
 
 static void list_append(admission_t *self, account_t *account) {
@@ -28,14 +29,8 @@ int admission_add(admission_t *self, pending_t *pending, uint64_t token) {
     account_t *account = pending->account;
     if (account->queue_head == account->queue_count)
         account->queue_head = account->queue_count = 0;
-    if (account->queue_count == account->queue_capacity) {
-        size_t capacity = account->queue_capacity ? account->queue_capacity * 2 : 16;
-        uint64_t *queue = realloc(account->queue, capacity * sizeof *queue);
-        if (!queue)
-            return DRAX_ENOMEM;
-        account->queue = queue;
-        account->queue_capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(account->queue, account->queue_capacity, account->queue_count + 1))
+        return DRAX_ENOMEM;
     account->queue[account->queue_count++] = token;
     if (!account->waits)
         list_append(self, account);

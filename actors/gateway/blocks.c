@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "actors/gateway/internal.h"
+#include "broker/base/array.h"
 #include "broker/limits.h"
 
 /* ---- building ---- */
@@ -24,14 +25,8 @@ static block_item_t *block_open_new(gateway_actor_t *self, uint64_t now_ms) {
 }
 
 static bool token_push(block_item_t *block, uint64_t token) {
-    if (block->count == block->capacity) {
-        size_t capacity = block->capacity ? block->capacity * 2 : 16;
-        uint64_t *tokens = realloc(block->tokens, capacity * sizeof *tokens);
-        if (!tokens)
-            return false;
-        block->tokens = tokens;
-        block->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(block->tokens, block->capacity, block->count + 1))
+        return false;
     block->tokens[block->count++] = token;
     return true;
 }

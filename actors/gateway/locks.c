@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "actors/gateway/internal.h"
+#include "broker/base/array.h"
 #include "broker/pack/unpack.h"
 
 /* Any two patterns below 2^53 that take a number far from those of all waiters. */
@@ -32,14 +33,8 @@ static void number_push(gateway_locks_t *self, wait_op_t op, uint64_t waiter) {
     numbers_t *numbers = &self->commands[op];
     if (numbers->count == LIMIT_GATEWAY_PENDING)
         return; /* those that still wait are asked about again */
-    if (numbers->count == numbers->capacity) {
-        size_t capacity = numbers->capacity ? numbers->capacity * 2 : 16;
-        uint64_t *items = realloc(numbers->items, capacity * sizeof *items);
-        if (!items)
-            return;
-        numbers->items = items;
-        numbers->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(numbers->items, numbers->capacity, numbers->count + 1))
+        return;
     numbers->items[numbers->count++] = waiter;
 }
 

@@ -6,8 +6,9 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
+
+#include "broker/base/clock.h"
 
 static stats_t *stats_map(int fd) {
     void *memory = mmap(NULL, sizeof(stats_t), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
@@ -38,11 +39,7 @@ stats_t *stats_inherit(void) {
 }
 
 uint64_t stats_now_us(const stats_t *self) {
-    struct timespec now;
-    if (!self)
-        return 0;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t) now.tv_sec * 1000000u + (uint64_t) now.tv_nsec / 1000u;
+    return self ? clock_now_us() : 0;
 }
 
 void timing_add(timing_t *self, uint64_t took_us) {

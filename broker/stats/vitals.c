@@ -1,7 +1,7 @@
 /* vitals.c: the few figures that a node tells in its status, for `doctor` and the page. */
 #include <stdlib.h>
-#include <time.h>
 
+#include "broker/base/clock.h"
 #include "broker/stats/stats.h"
 
 typedef struct served {
@@ -46,12 +46,6 @@ static uint64_t memory_percent(const stats_t *self) {
     return highest;
 }
 
-static uint64_t wall_ms(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t) now.tv_sec * 1000u + (uint64_t) now.tv_nsec / 1000000u;
-}
-
 static void unreached_pack(const stats_raft_t *raft, buffer_t *out) {
     uint64_t ids[LIMIT_MEMBERS];
     size_t count = 0;
@@ -75,7 +69,7 @@ void stats_vitals_pack(const stats_t *self, buffer_t *out) {
         const char *name;
         uint64_t value;
     } numbers[] = {
-        {"time_ms", wall_ms()},
+        {"time_ms", clock_wall_ms()},
         {"keys", figure_get(&self->storage.keys)},
         {"last_term", figure_get(&self->raft.last_term)},
         {"last_index", figure_get(&self->raft.last_index)},
