@@ -13,7 +13,7 @@ curve_hex_t curve_hex(const curve_key_t *self) {
     return hex;
 }
 
-/* -1: it is none. */
+/* Returns -1 if `digit` is not a hexadecimal digit. */
 static int digit_value(uint8_t digit) {
     if (digit >= '0' && digit <= '9')
         return digit - '0';

@@ -1,4 +1,4 @@
-/* curve.h: a key of Curve25519, public or secret, and how people see a public one. */
+/* curve.h: a public or secret Curve25519 key, and the text form that users see of a public key. */
 #ifndef DRAX_BROKER_CURVE_H
 #define DRAX_BROKER_CURVE_H
 
@@ -17,11 +17,11 @@ typedef struct curve_hex {
     char text[CURVE_HEX_DIGITS + 1];
 } curve_hex_t;
 
-/* In digits, not in ZeroMQ's Z85: a shell takes those as they are. */
+/* Formats a key in hexadecimal, which needs no quoting in a shell, unlike ZeroMQ's Z85. */
 curve_hex_t curve_hex(const curve_key_t *self);
-/* False: `text` is not CURVE_HEX_DIGITS digits, in either case. */
+/* Returns false unless `text` is CURVE_HEX_DIGITS hexadecimal digits, in upper or lower case. */
 bool curve_hex_parse(curve_key_t *out, const void *text, size_t size);
-/* As memcmp. For public keys: its time tells where they differ. */
+/* Compares like memcmp. Use it only for public keys, because it does not run in constant time. */
 int curve_compare(const curve_key_t *a, const curve_key_t *b);
 
 #endif

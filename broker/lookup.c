@@ -15,11 +15,11 @@
 #define LOOKUP_NUMBERS 16u
 
 struct lookup {
-    atomic_uint refs; /* of its owner and of the thread, which may be the last */
+    atomic_uint refs; /* one for the owner and one for the thread; either may finish last */
     atomic_bool ended;
     int fd;
     char address[LIMIT_ADDR_BYTES];
-    size_t count; /* written by the thread before `ended`, and so the endpoints */
+    size_t count; /* the thread writes `count` and `endpoints` before it sets `ended` */
     char endpoints[LOOKUP_NUMBERS][ENDPOINT_BYTES];
 };
 
@@ -46,14 +46,14 @@ static void *lookup_run(void *hint) {
     memcpy(host, self->address, sizeof host);
     *strrchr(host, ':') = '\0';
     if (getaddrinfo(host, NULL, &hints, &found) == 0) {
-        /* Who listens at a name does so on IPv4, unless there is none. */
+        /* A node that listens on a host name uses IPv4, unless the name has no IPv4 address. */
         numbers_add(self, found, AF_INET);
         if (self->count == 0)
             numbers_add(self, found, AF_INET6);
         freeaddrinfo(found);
     }
     atomic_store(&self->ended, true);
-    (void) eventfd_write(self->fd, 1); /* far from its limit, so it cannot fail */
+    (void) eventfd_write(self->fd, 1); /* cannot fail, because the counter is far from its limit */
     unref(self);
     return NULL;
 }
@@ -69,7 +69,7 @@ int lookup_new(lookup_t **out, const char *address) {
     self->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     pthread_t thread;
     if (self->fd >= 0 && thread_start(&thread, lookup_run, self)) {
-        (void) pthread_detach(thread); /* nobody waits for a name server */
+        (void) pthread_detach(thread); /* never joined, because the name server may be slow */
         *out = self;
         return 0;
     }

@@ -1,8 +1,8 @@
-/* lookup.h: the numbers of a host name, without waiting for a name server.
+/* lookup.h: resolves a host name without blocking.
  *
- * ZeroMQ looks names up on the one thread that moves its messages, and a server that does not
- * answer takes 20 s and more: all connections would stand still. So ZeroMQ gets numbers alone, and
- * each name is looked up here, on a thread of its own.
+ * ZeroMQ resolves names on its only I/O thread, and an unresponsive name server blocks that thread
+ * for 20 s or more, which would stall all connections. So ZeroMQ is given only IP addresses, and
+ * each name is resolved here, on a separate thread.
  */
 #ifndef DRAX_BROKER_LOOKUP_H
 #define DRAX_BROKER_LOOKUP_H
@@ -11,17 +11,18 @@
 
 typedef struct lookup lookup_t;
 
-/* Begins to look for the host of `address`, which must be valid. DRAX_ENOMEM; DRAX_EIO: no thread
- * or descriptor to be had. */
+/* Starts resolving the host of `address`, which must be valid. Returns 0, DRAX_ENOMEM, or DRAX_EIO
+ * if no thread or descriptor is available. */
 int lookup_new(lookup_t **out, const char *address);
-/* Does not wait. The descriptor must not be in any epoll by then. */
+/* Does not wait for the thread. Remove the descriptor from every epoll set first. */
 void lookup_destroy(lookup_t **self);
 
-/* Readable once the lookup has ended, and from then on. */
+/* A descriptor that becomes readable when the lookup has finished, and stays readable. */
 int lookup_fd(const lookup_t *self);
 
-/* Writes the endpoint to connect to. Of several numbers it is that of `turn`, which begins anew
- * after the last; IPv6 counts where there is no IPv4. DRAX_EAGAIN: not yet; DRAX_ENOTFOUND. */
+/* Writes the endpoint to connect to. If the name has several addresses, `turn` selects one, modulo
+ * their count. IPv6 addresses are used only if there is no IPv4 address. Returns 0, DRAX_EAGAIN if
+ * the lookup has not finished, or DRAX_ENOTFOUND. */
 int lookup_take(const lookup_t *self, size_t turn, char out[ENDPOINT_BYTES]);
 
 #endif

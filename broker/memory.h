@@ -1,11 +1,11 @@
-/* memory.h: memory that is filled as soon as it is there. */
+/* memory.h: huge pages for large buffers that are filled immediately. */
 #ifndef DRAX_BROKER_MEMORY_H
 #define DRAX_BROKER_MEMORY_H
 
 #include <stddef.h>
 
-/* Has the kernel give `size` new bytes in large pages, if they are many: else most of the time that
- * filling them takes is spent on single pages. */
+/* Asks the kernel to use huge pages for `size` newly allocated bytes, if they are at least 4 MiB.
+ * Otherwise page faults would take most of the time that it takes to fill them. */
 void memory_large(void *memory, size_t size);
 
 #endif

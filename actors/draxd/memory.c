@@ -9,23 +9,24 @@
 #include "actors/draxd/process.h"
 #include "broker/limits.h"
 
-/* Memory is not filled faster than this, so that is how soon to look again. */
+/* The assumed maximum rate at which memory fills, which determines when the next check is due. */
 #define BYTES_A_MS (1u << 20)
 #define LOOK_LEAST_MS 10u
 #define LOOK_MOST_MS 1000u
 #define GROUP_BYTES 512
-/* A process that may have less than TIGHT_BYTES maps each allocation of MAPPED_BYTES or more by
- * itself. That is slower, but the memory goes back to the kernel as soon as it is freed. */
+/* If a process's limit is below TIGHT_BYTES, malloc maps each allocation of at least MAPPED_BYTES
+ * separately. That is slower, but returns the memory to the kernel as soon as it is freed. */
 #define TIGHT_BYTES (512u << 20)
 #define MAPPED_BYTES (256 << 10)
-/* A node needs this much for small requests. Raft has an eighth of the limit, and holds at least
- * four entries at a time under load, each with a request of the largest size. */
+/* A node needs LEAST_BYTES even for small requests, plus room for LEAST_REQUESTS requests of the
+ * maximum size, because raft gets an eighth of the limit and holds at least four such entries under
+ * load. */
 #define LEAST_BYTES (48u << 20)
 #define LEAST_REQUESTS 32u
 
-/* ---- what this process has ---- */
+/* ---- current usage ---- */
 
-/* Bytes that it touched and shares with no file; 0: the kernel does not tell. */
+/* Resident bytes that are not backed by a file, or 0 if the kernel does not report them. */
 static uint64_t touched(void) {
     unsigned long long resident = 0, shared = 0;
     FILE *statm = fopen("/proc/self/statm", "re");
@@ -53,7 +54,7 @@ void memory_turn(memory_t *self, uint64_t now_ms) {
         log_error(self->log,
                   "this process uses %llu MiB of memory, but its limit is %llu MiB, so it ends",
                   (unsigned long long) (present >> 20), (unsigned long long) (most >> 20));
-        _exit(EXIT_SOFTWARE); /* without waiting for anybody: more comes in meanwhile */
+        _exit(EXIT_SOFTWARE); /* immediately, because more data keeps arriving */
     }
     uint64_t wait_ms = (most - present) / BYTES_A_MS;
     wait_ms = wait_ms < LOOK_LEAST_MS ? LOOK_LEAST_MS : wait_ms;
@@ -64,9 +65,10 @@ uint64_t memory_deadline(const memory_t *self) {
     return self->most == UINT64_MAX ? UINT64_MAX : self->next_ms;
 }
 
-/* ---- what it may have ---- */
+/* ---- limits ---- */
 
-/* About as they need it under load. One part is left for the supervisor and the kernel. */
+/* The shares match roughly what the actors need under load. One sixteenth is left for the
+ * supervisor and the kernel. */
 uint64_t memory_share(actor_t actor, uint64_t node_bytes) {
     uint64_t share = node_bytes / 16 *
                      (actor == ACTOR_STORAGE   ? 10
@@ -84,7 +86,7 @@ uint64_t memory_loan(actor_t borrower, uint64_t node_bytes, const stats_t *stats
         shares += memory_share(actor, node_bytes);
         used += figure_get(&stats->actors[actor].memory_bytes);
     }
-    /* Not all of it, because their figures are up to a second old. */
+    /* Lend only three quarters, because the other actors' metrics are up to a second old. */
     uint64_t unused = shares > used ? (shares - used) / 4 * 3 : 0;
     uint64_t most = memory_share(borrower, UINT64_MAX) - memory_share(borrower, node_bytes);
     return unused < most ? unused : most;
@@ -94,7 +96,7 @@ uint64_t memory_least(uint64_t max_request_bytes) {
     return LEAST_BYTES + LEAST_REQUESTS * max_request_bytes;
 }
 
-/* A file that holds a number; "max", or no such file: UINT64_MAX. */
+/* Reads a number from a file. Returns UINT64_MAX if the file says "max" or does not exist. */
 static uint64_t limit_read(const char *path) {
     unsigned long long bytes;
     FILE *file = fopen(path, "re");
@@ -106,8 +108,8 @@ static uint64_t limit_read(const char *path) {
     return bytes;
 }
 
-/* Of the group and all that it lies in. In a container the path may be the host's: then only the
- * last step, its own root, is there. */
+/* The lowest limit of `group` and its ancestors. In a container the path may be the host's, and
+ * then only the last step, which is the container's own root group, exists. Modifies `group`. */
 static uint64_t groups_read(const char *top, char *group, const char *name) {
     uint64_t least = UINT64_MAX;
     for (;;) {

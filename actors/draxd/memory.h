@@ -1,10 +1,11 @@
-/* memory.h: how much memory an actor's process may have, and its end when it has more.
+/* memory.h: the memory limit of an actor's process. A process that exceeds its limit exits.
  *
- * ZeroMQ queues all frames of a message before anybody sees the first, so whoever connects can make
- * a process take memory without end. It ends then and is started again, before the kernel chooses
- * whom to kill. What counts is memory that was touched: a frame that is announced takes none.
+ * ZeroMQ queues all frames of a message before the application sees the first one, so anyone who
+ * can connect can make a process allocate without bound. The process then exits and is restarted,
+ * before the kernel's OOM killer picks a victim. Only resident memory counts, so a frame whose size
+ * has merely been announced costs nothing.
  *
- * Must not know: what the memory is for.
+ * Must not know: what the memory is used for.
  */
 #ifndef DRAX_ACTORS_MEMORY_H
 #define DRAX_ACTORS_MEMORY_H
@@ -17,31 +18,31 @@
 
 typedef struct memory {
     const log_t *log;
-    uint64_t most;    /* bytes that are the process's own; UINT64_MAX: the kernel does not tell */
-    uint64_t lent;    /* bytes that it may have beyond that for now; the owner sets it */
-    uint64_t present; /* when it last looked */
+    uint64_t most;    /* the process's own limit in bytes; UINT64_MAX if usage cannot be measured */
+    uint64_t lent;    /* extra bytes that it may use for now; set by the caller */
+    uint64_t present; /* usage at the last check */
     uint64_t next_ms;
 } memory_t;
 
-/* From here on the process may have `bytes` more. */
+/* Allows the process to use `bytes` more than it uses now. */
 memory_t memory_allow(uint64_t bytes, const log_t *log);
-/* To be called every turn, and at memory_deadline. Does not return when there is too much. */
+/* Call this in every turn, and at memory_deadline. Exits the process if it is over its limit. */
 void memory_turn(memory_t *self, uint64_t now_ms);
 uint64_t memory_deadline(const memory_t *self);
 
-/* ---- the decision ---- */
+/* ---- computing the limits ---- */
 
-/* The share of an actor in what its node may have. */
+/* An actor's share of its node's memory limit. */
 uint64_t memory_share(actor_t actor, uint64_t node_bytes);
-/* What an actor may have beyond its share for now: most of what the other two leave unused, as
- * `stats` tells. An actor sizes its own buffers from its share, but not ZeroMQ's, which takes up to
- * 80 KB for each connection and reads messages before the actor can refuse them. With the loan an
- * actor never has more than it would have without a limit. */
+/* How much an actor may currently use beyond its share: most of what the other two actors leave
+ * unused, according to `stats`. An actor sizes its own buffers from its share, but it cannot limit
+ * ZeroMQ, which takes up to 80 KB per connection and reads messages before the actor can refuse
+ * them. Share and loan together never exceed what the actor would get on a node without a limit. */
 uint64_t memory_loan(actor_t borrower, uint64_t node_bytes, const stats_t *stats);
-/* The smallest limit under which a node that takes requests of `max_request_bytes` can work. */
+/* The smallest memory limit under which a node can handle requests of `max_request_bytes`. */
 uint64_t memory_least(uint64_t max_request_bytes);
-/* The lowest limit of the control groups that this process is in, of version 1 or 2; UINT64_MAX:
- * none. `root` stands before /proc and /sys: "" but in tests. */
+/* The lowest memory limit of this process's control groups (version 1 or 2), or UINT64_MAX if there
+ * is none. `root` is a prefix for /proc and /sys, and is "" except in tests. */
 uint64_t memory_group_limit(const char *root);
 
 #endif

@@ -21,8 +21,8 @@ notify_t notify_open(void) {
     return self;
 }
 
-/* False: there is no room for it just now. Any other failure counts as told: it would come again.
- */
+/* Returns false if the message should be sent again later. Permanent errors count as sent, because
+ * they would only recur. */
 static bool tell(const notify_t *self, const char *text) {
     return sendto(self->fd, text, strlen(text), MSG_NOSIGNAL | MSG_DONTWAIT,
                   (const struct sockaddr *) &self->address, self->address_size) >= 0 ||

@@ -1,7 +1,8 @@
-/* notify.h: what a process tells its service manager: sd_notify(3), at NOTIFY_SOCKET.
+/* notify.h: notifications to the service manager at NOTIFY_SOCKET, as in sd_notify(3).
  *
- * The socket is opened once, while there are descriptors. Nothing here waits: a state that the
- * manager has no room for just now is told again in later turns, until it is taken.
+ * The socket is opened once, at the start, because descriptors may run out later. No function here
+ * blocks. If the manager's queue is full, a state is sent again in later turns until it is
+ * accepted.
  */
 #ifndef DRAX_ACTORS_NOTIFY_H
 #define DRAX_ACTORS_NOTIFY_H
@@ -10,25 +11,27 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-/* READY=1 and STOPPING=1. */
+/* Room for READY=1 and STOPPING=1. */
 #define NOTIFY_STATES 2
 
 typedef struct notify {
-    int fd; /* -1: nobody listens */
+    int fd; /* -1 if there is no service manager */
     struct sockaddr_un address;
     socklen_t address_size;
-    const char *untold[NOTIFY_STATES]; /* in order */
+    const char *untold[NOTIFY_STATES]; /* oldest first */
     size_t untold_count;
 } notify_t;
 
 notify_t notify_open(void);
-/* `state` is static storage. Once there is no room for more states, a further one is dropped. */
+/* Reports `state`, which must be in static storage. It is dropped if NOTIFY_STATES states are
+ * already waiting. */
 void notify_state(notify_t *self, const char *state);
-/* To be called every turn. */
+/* Call this in every turn. */
 void notify_turn(notify_t *self);
-/* Asks for 30 s more to start. Dropped when there is no room, so it must be repeated. */
+/* Extends the start timeout to 30 s from now. The message is dropped if the queue is full, so it
+ * must be repeated. */
 void notify_starting(const notify_t *self);
-/* A sign of life, which is dropped when there is no room: the next one serves as well. */
+/* Sends a watchdog heartbeat. It is dropped if the queue is full, because the next one will do. */
 void notify_beat(const notify_t *self);
 
 #endif

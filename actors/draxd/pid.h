@@ -1,13 +1,13 @@
-/* pid.h: getpid() without a system call, for a process that forks no more.
+/* pid.h: getpid() without a system call, for a process that no longer forks.
  *
- * ZeroMQ asks for the pid at each use of a mailbox, to notice a fork (its signaler.cpp), and glibc
- * no longer keeps the answer: those were a third of an actor's system calls. So draxd defines the
- * function for the libraries that it loads. A host program of libdrax_node keeps its own.
+ * To detect a fork, ZeroMQ calls getpid() whenever it uses a mailbox (see its signaler.cpp), and
+ * glibc no longer caches the result. These calls were a third of an actor's system calls. So draxd
+ * overrides the function for the libraries that it loads. libdrax_node does not override it.
  */
 #ifndef DRAX_ACTORS_PID_H
 #define DRAX_ACTORS_PID_H
 
-/* From here on the process must not fork. To be called before it has threads. */
+/* Caches the pid. Call this before starting any thread, and do not fork afterwards. */
 void pid_keep(void);
 
 #endif

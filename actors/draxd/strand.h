@@ -1,7 +1,7 @@
-/* strand.h: one actor's thread in a process that has all three (threads.h).
+/* strand.h: the thread of one actor, in a process that runs all three actors (threads.h).
  *
- * Owns: the thread and its life. The process's first thread and it share the atomics alone; who
- * changes one that the other waits for rings the other's bell.
+ * Owns: the thread and its life_t. It shares only the atomic fields with the main thread. A thread
+ * that changes a field that the other one waits for also writes to the other's eventfd, its "bell".
  */
 #ifndef DRAX_ACTORS_STRAND_H
 #define DRAX_ACTORS_STRAND_H
@@ -13,10 +13,10 @@
 
 typedef enum { STRAND_STOP = 1, STRAND_KEYS_RELOAD = 2 } strand_order_t;
 
-/* Begins zeroed, but for the first block. */
+/* The caller sets `options`, `pulse_ms` and `owner_bell`, and zeroes the rest. */
 typedef struct strand {
-    life_options_t options; /* without its callbacks */
-    uint64_t pulse_ms;      /* it takes a turn at least so often; 0: as it likes */
+    life_options_t options; /* strand_start sets the callbacks */
+    uint64_t pulse_ms;      /* the maximum time between two turns; 0 for no limit */
     int owner_bell;
 
     log_t log;
@@ -25,13 +25,13 @@ typedef struct strand {
     int bell;
     atomic_uint orders;
     atomic_bool ready, ended;
-    _Atomic uint64_t turn_ms; /* of its last turn; 0: none yet */
+    _Atomic uint64_t turn_ms; /* the time of its last turn; 0 before the first */
 } strand_t;
 
-/* False: no thread or descriptor. */
+/* Returns false if no thread or descriptor is available. */
 bool strand_start(strand_t *self);
 void strand_order(strand_t *self, strand_order_t order);
-/* Once it has ended. */
+/* Call this after `ended` has been set. */
 void strand_join(strand_t *self);
 
 #endif

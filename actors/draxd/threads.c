@@ -19,7 +19,7 @@ static const actor_t stopping_order[STRANDS] = {ACTOR_GATEWAY, ACTOR_RAFT, ACTOR
 
 typedef struct threads {
     settings_t *settings;
-    life_options_t shared; /* what is the same for all */
+    life_options_t shared; /* the options that are the same for all actors */
     strand_t strands[STRANDS];
     link_queue_t *queues[ACTOR_END];
     loop_t *loop;
@@ -30,7 +30,7 @@ typedef struct threads {
     bool announced, stopping;
 } threads_t;
 
-/* ---- while they run ---- */
+/* ---- while the actors run ---- */
 
 static int strands_look(void *hint, uint64_t now_ms) {
     threads_t *self = hint;
@@ -67,7 +67,8 @@ static int signal_read(void *hint, uint64_t now_ms) {
     return strands_look(self, now_ms);
 }
 
-/* One that is still opening its disk is not watched, as a process would not be. */
+/* Whether all actors are making progress. An actor that is still opening its disk is not checked,
+ * just as when it runs as a process. */
 static bool strands_turning(const threads_t *self, uint64_t now_ms) {
     for (size_t i = 0; i < STRANDS; i++) {
         const strand_t *strand = &self->strands[i];
@@ -97,7 +98,7 @@ static uint64_t threads_deadline(const void *hint, uint64_t now_ms) {
     return pulse_ms && now_ms + pulse_ms < look_ms ? now_ms + pulse_ms : look_ms;
 }
 
-/* ---- life ---- */
+/* ---- starting and stopping ---- */
 
 static bool threads_open(threads_t *self) {
     life_options_t *shared = &self->shared;
@@ -165,7 +166,7 @@ int threads_run(settings_t *settings, const log_t *log) {
         return code;
     if (!threads_open(&self) || !strands_start(&self) || loop_run(self.loop) != LOOP_DONE) {
         log_error(log, "cannot go on: out of file descriptors, threads or memory");
-        _exit(EXIT_SOFTWARE); /* threads may be running */
+        _exit(EXIT_SOFTWARE); /* other threads may still be running */
     }
     threads_close(&self);
     return 0;

@@ -1,11 +1,11 @@
-/* threads.h: all three actors as threads of one process (--actors threads).
+/* threads.h: runs all three actors as threads of one process (--actors threads).
  *
- * The first thread is no actor's. It has the signals, beats for the watchdog, and looks at memory.
+ * The main thread runs no actor. It handles signals, sends watchdog heartbeats and checks memory.
  *
  * Invariants
- *  1. An actor that fails ends the process at once, as a crash would.
- *  2. The process beats only while all three take turns.
- *  3. They stop as processes do: gateway, raft, storage, each when the one before it has gone.
+ *  1. If an actor fails, the whole process exits immediately, as in a crash.
+ *  2. Watchdog heartbeats are sent only while all three actors take turns.
+ *  3. The actors stop one after the other, in the same order as processes: gateway, raft, storage.
  */
 #ifndef DRAX_ACTORS_THREADS_H
 #define DRAX_ACTORS_THREADS_H
@@ -13,10 +13,10 @@
 #include "broker/config/config.h"
 #include "broker/log.h"
 
-/* As a command of draxd, and in the log. */
+/* The name of this process, as a draxd command and in the log. */
 #define THREADS_NAME "actors"
 
-/* Runs them in the foreground. Returns the process's exit code. */
+/* Runs the actors in the foreground. Returns the exit code of the process. */
 int threads_run(settings_t *settings, const log_t *log);
 
 #endif

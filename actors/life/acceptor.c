@@ -1,7 +1,8 @@
 /* acceptor.c: see acceptor.h.
  *
- * ZeroMQ can stop to listen only by ending all connections that came in there. So it goes on, and
- * the kernel is told to drop what would become a new connection; whoever knocks tries again.
+ * ZeroMQ cannot stop listening without closing all connections that the listener has accepted. So
+ * it keeps listening, and a socket filter makes the kernel drop new connection attempts, which
+ * clients then retry.
  */
 #include "actors/life/acceptor.h"
 
@@ -18,7 +19,7 @@
 #include "broker/address.h"
 #include "broker/thread.h"
 
-#define LOOK_AT 256u /* descriptors at once */
+#define LOOK_AT 256u /* descriptors per call of poll */
 
 static rlim_t descriptors_end(void) {
     struct rlimit limit;
@@ -27,12 +28,12 @@ static rlim_t descriptors_end(void) {
     return limit.rlim_cur;
 }
 
-/* ---- which descriptor it is ---- */
+/* ---- finding ZeroMQ's listening descriptor ---- */
 
 static bool listens_at(int fd, const char *endpoint) {
     union {
         struct sockaddr any;
-        struct sockaddr_in internet; /* whose port lies where that of IPv6 does */
+        struct sockaddr_in internet; /* its port is at the same offset as in sockaddr_in6 */
         struct sockaddr_in6 internet6;
     } address = {.any = {0}};
     socklen_t size = sizeof address;
@@ -66,9 +67,9 @@ void acceptor_close(acceptor_t *self) {
     self->spare = self->listener = -1;
 }
 
-/* ---- how many are free ---- */
+/* ---- counting free descriptors ---- */
 
-/* Of those below `end`; it stops at `enough`. */
+/* Counts the free descriptors below `end`, and stops early once it has found `enough`. */
 static unsigned free_count(rlim_t end, unsigned enough) {
     struct pollfd items[LOOK_AT];
     unsigned count = 0;
@@ -98,27 +99,29 @@ unsigned acceptor_margin(const acceptor_t *self) {
     return eighth < ACCEPTOR_LEAST ? (unsigned) eighth : ACCEPTOR_LEAST;
 }
 
-/* The lowest free number is always given out first: as long as the one with `wanted` above it is
- * free, none of those is taken. */
+/* Whether free descriptors are running out. The kernel always assigns the lowest free number, so
+ * the count is skipped as long as the descriptor `wanted` below the limit is still free. */
 static bool are_few(const acceptor_t *self) {
     rlim_t end = acceptor_descriptors(self);
     unsigned wanted = acceptor_margin(self);
     if (self->shut)
-        wanted += wanted / 4; /* it does not open for every single one */
+        wanted += wanted / 4; /* hysteresis, so that it does not resume for a single descriptor */
     return fcntl((int) (end - wanted), F_GETFD) >= 0 && free_count(end, wanted) < wanted;
 }
 
-/* ---- shut and open ---- */
+/* ---- pausing and resuming ---- */
 
 static bool shut_set(const acceptor_t *self, bool shut) {
-    struct sock_filter none = BPF_STMT(BPF_RET | BPF_K, 0); /* bytes to let through */
+    struct sock_filter none = BPF_STMT(BPF_RET | BPF_K, 0); /* accept 0 bytes of each packet */
     const struct sock_fprog program = {.len = 1, .filter = &none};
     return setsockopt(self->listener, SOL_SOCKET, shut ? SO_ATTACH_FILTER : SO_DETACH_FILTER,
                       &program, sizeof program) == 0;
 }
 
-/* ZeroMQ's thread takes any descriptor that comes free, and the spare one would be gone for good.
- * So this thread frees it in a copy of the table. Before Linux 5.9 it has to be the quicker one. */
+/* Accepts and closes the pending connections, using the spare descriptor. ZeroMQ's thread would
+ * take any descriptor that becomes free, and the spare would be lost. So this thread closes the
+ * spare in a private copy of the descriptor table. Before Linux 5.9 that is not possible, and it
+ * has to race with ZeroMQ's thread. */
 static void *dismiss_run(void *hint) {
     acceptor_t *self = hint;
     unsigned spare = (unsigned) self->spare;
@@ -132,7 +135,7 @@ static void *dismiss_run(void *hint) {
     return NULL;
 }
 
-/* Those that were at the door when it was shut. */
+/* Closes the connections that were already in the backlog when accepting was paused. */
 static void waiting_dismiss(acceptor_t *self) {
     struct pollfd waiting = {.fd = self->listener, .events = POLLIN};
     pthread_t thread;

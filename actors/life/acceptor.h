@@ -1,10 +1,10 @@
-/* acceptor.h: the port on which an actor listens, shut while descriptors are few.
+/* acceptor.h: pauses an actor's listening port while few file descriptors are free.
  *
- * A connection that cannot be accepted for want of a descriptor stays at the door, and ZeroMQ's
- * thread asks for it again and again, at the cost of a whole processor. What is left of descriptors
- * is for files, and for those that are in already.
+ * A connection that cannot be accepted for lack of a descriptor stays in the backlog, and ZeroMQ's
+ * thread retries in a busy loop that uses a whole CPU. Pausing also keeps the remaining descriptors
+ * for files and for existing connections.
  *
- * Owns: who may knock. Must not know: what comes in.
+ * Owns: whether new connections are accepted. Must not know: what is sent on them.
  */
 #ifndef DRAX_ACTORS_ACCEPTOR_H
 #define DRAX_ACTORS_ACCEPTOR_H
@@ -15,31 +15,34 @@
 
 #include "broker/log.h"
 
-#define ACCEPTOR_LEAST 64u /* it is shut with fewer free descriptors, or an eighth of the limit */
-#define ACCEPTOR_LOOK_MS 100u /* between two looks */
+/* Pause below this many free descriptors, or below an eighth of the limit if that is less. */
+#define ACCEPTOR_LEAST 64u
+#define ACCEPTOR_LOOK_MS 100u /* the interval between checks */
 #define ACCEPTOR_WARN_MS 10000u
 
 typedef struct acceptor {
-    int listener; /* ZeroMQ's; -1: there is none */
-    int spare;    /* a descriptor to send somebody away with; -1: it is in use */
+    int listener; /* owned by ZeroMQ; -1 if there is none */
+    int spare;    /* reserved for rejecting a connection; -1 if it has been lost */
     const log_t *log;
-    size_t most; /* descriptors that the process may use, if fewer than its limit; 0: all */
+    size_t most; /* a lower limit on descriptors than the process's own; 0 for none */
     bool shut;
-    bool warned;      /* the log says that it is shut */
-    uint64_t warn_ms; /* and does not say so again before */
+    bool warned;      /* the current pause has been logged */
+    uint64_t warn_ms; /* the earliest time to log another pause */
     uint64_t next_ms;
 } acceptor_t;
 
-/* Of `socket`, a ZeroMQ one that was bound to a TCP port last; NULL: no door. */
+/* Manages the listener of the ZeroMQ `socket`, whose last bind must have been to a TCP port. If
+ * `socket` is NULL, the acceptor does nothing. */
 void acceptor_open(acceptor_t *self, void *socket, const log_t *log);
-/* To be called every turn. */
+/* Call this in every turn. */
 void acceptor_turn(acceptor_t *self, uint64_t now_ms);
 void acceptor_close(acceptor_t *self);
 
-/* How many descriptors the process may use, and with how few of them free the door is shut. */
+/* The number of descriptors that the process may use, and the number of free descriptors below
+ * which accepting is paused. */
 size_t acceptor_descriptors(const acceptor_t *self);
 unsigned acceptor_margin(const acceptor_t *self);
-/* Can the process still open `count` descriptors? */
+/* Whether the process can still open `count` descriptors. */
 bool acceptor_descriptors_left(unsigned count);
 
 #endif

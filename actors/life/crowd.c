@@ -1,7 +1,7 @@
 /* crowd.c: see crowd.h.
  *
- * How much ZeroMQ holds of an unfinished request is an estimate: what the kernel has received on
- * the connection since a count at which a request had just ended.
+ * The size of an unfinished request in ZeroMQ's buffers is an estimate: the bytes that the kernel
+ * has received on the connection since the last scan that followed a complete request.
  */
 #include "actors/life/crowd.h"
 
@@ -13,28 +13,29 @@
 
 #include "broker/error.h"
 
-/* The lowest free descriptor is always used first, so a count ends after so many unused ones. */
+/* The kernel always assigns the lowest free descriptor, so a scan stops after this many consecutive
+ * unused ones. */
 #define UNUSED_RUN 1024
-/* A connection that received data within this time is taken to be sending another request. */
+/* A connection that received data within this time is assumed to be sending another request. */
 #define SENDING_MS 100U
 #define STATE_ESTABLISHED 1
 
 typedef union address {
     struct sockaddr any;
-    struct sockaddr_in internet; /* whose port lies where that of IPv6 does */
+    struct sockaddr_in internet; /* its port is at the same offset as in sockaddr_in6 */
     struct sockaddr_in6 internet6;
 } address_t;
 
-/* What is known of a descriptor. */
+/* What is known about the requests on one descriptor. */
 typedef struct speaker {
     sender_t sender;
     uint64_t connection;
-    size_t last_bytes;      /* of its last request */
-    bool heard;             /* since the last count */
-    uint64_t settled_bytes; /* of those it has received, the ones that ZeroMQ has passed on */
+    size_t last_bytes;      /* the size of its last request */
+    bool heard;             /* a request has arrived since the last scan */
+    uint64_t settled_bytes; /* the received bytes that ZeroMQ has already delivered */
 } speaker_t;
 
-/* A connection that the last count has found. */
+/* A connection that the last scan found. */
 typedef struct member {
     int descriptor;
     uint32_t idle_ms;
@@ -45,14 +46,14 @@ typedef struct member {
 struct crowd {
     crowd_user_fn *user;
     void *hint;
-    speaker_t *speakers; /* by descriptor */
+    speaker_t *speakers; /* indexed by descriptor */
     member_t *members;
-    size_t capacity; /* of both */
+    size_t capacity; /* of both arrays */
     size_t count;
     address_t address; /* of the listener */
 };
 
-/* ---- who sends ---- */
+/* ---- recording senders ---- */
 
 static bool room_make(crowd_t *self, size_t descriptor) {
     if (descriptor < self->capacity)
@@ -81,16 +82,17 @@ void crowd_heard(crowd_t *self, int descriptor, const envelope_t *envelope, size
     speaker->heard = true;
 }
 
-/* ---- counting ---- */
+/* ---- scanning the connections ---- */
 
-/* The result of getsockname, with errno. */
+/* Returns the result of getsockname, with errno set on failure. */
 static int address_read(int descriptor, address_t *out) {
     socklen_t size = sizeof *out;
     memset(out, 0, sizeof *out);
     return getsockname(descriptor, &out->any, &size);
 }
 
-/* Another node in this process may have the same port on another address. */
+/* Whether a socket was accepted by the listener. The port alone does not show that, because another
+ * node in this process may use the same port on another address. */
 static bool came_in_at(const address_t *listener, const address_t *own) {
     if (own->any.sa_family != listener->any.sa_family ||
         own->internet.sin_port != listener->internet.sin_port)
@@ -107,7 +109,7 @@ static size_t unfinished_bytes(speaker_t *speaker, const struct tcp_info *info) 
     size_t next = info->tcpi_last_data_recv < SENDING_MS ? speaker->last_bytes : 0;
     if (speaker->heard)
         speaker->settled_bytes = received > next ? received - next : 0;
-    else if (speaker->settled_bytes > received) /* the descriptor has a new connection */
+    else if (speaker->settled_bytes > received) /* the descriptor has been reused */
         speaker->settled_bytes = 0;
     speaker->heard = false;
     return received - speaker->settled_bytes;
@@ -127,7 +129,7 @@ static void member_add(crowd_t *self, int descriptor) {
                    .unfinished_bytes = unfinished_bytes(speaker, &info)};
 }
 
-/* By user, and within a user the longest silent first. */
+/* Orders by user, and then by idle time, longest first. */
 static int idle_compare(const void *left, const void *right) {
     const member_t *one = left, *other = right;
     if (one->user != other->user)
@@ -135,7 +137,8 @@ static int idle_compare(const void *left, const void *right) {
     return (one->idle_ms < other->idle_ms) - (one->idle_ms > other->idle_ms);
 }
 
-/* Of members that are sorted by user: the first of the user who has the most, and how many. */
+/* Returns the first connection of the user who has the most, and stores their number in `*count`.
+ * The connections must be sorted by user. */
 static const member_t *largest_find(const crowd_t *self, size_t *count) {
     const member_t *largest = self->members;
     *count = 0;
@@ -174,10 +177,11 @@ crowd_census_t crowd_count(crowd_t *self, int listener) {
     return census;
 }
 
-/* ---- closing ---- */
+/* ---- closing connections ---- */
 
-/* The descriptor stays ZeroMQ's, which sees the connection end and closes it. ZeroMQ may also have
- * closed it since the count, so it is checked once more. */
+/* Only shuts the socket down, because ZeroMQ owns the descriptor and closes it when it sees the
+ * connection end. The descriptor is checked again, because ZeroMQ may have closed it since the
+ * scan. */
 static bool member_close(crowd_t *self, const member_t *member) {
     address_t own;
     self->speakers[member->descriptor] = (speaker_t){0};
@@ -193,7 +197,7 @@ size_t crowd_close_idle(crowd_t *self, size_t count) {
     return closed;
 }
 
-/* By user, and within a user the largest unfinished request first. */
+/* Orders by user, and then by the size of the unfinished request, largest first. */
 static int upload_compare(const void *left, const void *right) {
     const member_t *one = left, *other = right;
     if (one->user != other->user)
@@ -225,7 +229,7 @@ size_t crowd_close_uploads(crowd_t *self, size_t bytes) {
     return closed;
 }
 
-/* ---- life ---- */
+/* ---- creation and destruction ---- */
 
 int crowd_new(crowd_t **out, crowd_user_fn *user, void *hint) {
     crowd_t *self = calloc(1, sizeof *self);

@@ -1,12 +1,12 @@
-/* crowd.h: the connections to the client port, and which of them are closed under pressure.
+/* crowd.h: tracks the connections to the client port, and closes some of them under overload.
  *
- * ZeroMQ accepts every connection and reads every frame that has begun, and it can be told neither
- * to pause a connection nor to close it. So when descriptors or memory run out, the gateway asks
- * the kernel about its sockets, and shuts down those of the user who has the most. Their clients
- * connect again and repeat their requests.
+ * ZeroMQ accepts every connection and reads every frame that has begun, and has no way to pause or
+ * close a single connection. So when descriptors or memory run out, the gateway asks the kernel
+ * about its sockets, and shuts down those of the user who has the most. Their clients reconnect and
+ * retry.
  *
- * Owns: who last sent on each descriptor. A connection that has sent no request yet belongs to no
- * known user; all of those count as one user. Must not know: what requests mean.
+ * Owns: the last sender on each descriptor. Connections that have not sent a request yet have no
+ * known user, and together count as one user. Must not know: what requests mean.
  */
 #ifndef DRAX_ACTORS_CROWD_H
 #define DRAX_ACTORS_CROWD_H
@@ -14,38 +14,40 @@
 #include "actors/gateway/envelope.h"
 #include "broker/message/share.h"
 
-/* A connection is not closed for its descriptor until it has been silent for so long. */
+/* A connection must have been idle for this long before it is closed to free its descriptor. */
 #define CROWD_IDLE_MS 400U
-/* A connection is not closed for its unfinished request while that has fewer bytes than this. */
+/* An unfinished request must have at least this size before its connection is closed to free
+ * memory. */
 #define CROWD_SMALL_BYTES (32U << 10)
 
 typedef struct crowd crowd_t;
 
-/* Gives the id of the user who has `sender`, which last sent on `connection`. 0: there is no such
- * user, or that connection has ended. */
+/* Returns the user id of `sender`, which sent the last request on `connection`. Returns 0 if there
+ * is no such user, or if that connection has ended. */
 typedef uint64_t crowd_user_fn(void *hint, const sender_t *sender, uint64_t connection);
 
-int crowd_new(crowd_t **out, crowd_user_fn *user, void *hint); /* DRAX_ENOMEM */
+int crowd_new(crowd_t **out, crowd_user_fn *user, void *hint); /* 0 or DRAX_ENOMEM */
 void crowd_destroy(crowd_t **self);
 
-/* A request of `size` bytes came on `descriptor`, which may be -1. */
+/* Records that a request of `size` bytes arrived on `descriptor`, which may be -1. */
 void crowd_heard(crowd_t *self, int descriptor, const envelope_t *envelope, size_t size);
 
 typedef struct crowd_census {
-    size_t descriptors; /* that the process has open */
+    size_t descriptors; /* all open descriptors of the process */
     size_t connections;
-    size_t held; /* by the user who has the most connections, and one of that user's senders */
+    /* The connections of the user who has the most; `holder` is one of that user's senders. */
+    size_t held;
     sender_t holder;
 } crowd_census_t;
 
-/* Looks at all connections that came in at `listener`, at two system calls for each. The next two
- * functions act on what this one has found, and one of them may follow it. */
+/* Scans all connections that `listener` has accepted, at a cost of two system calls each. The next
+ * two functions act on the result, and only one of them may be called after each scan. */
 crowd_census_t crowd_count(crowd_t *self, int listener);
-/* Closes up to `count` connections of the user who has the most, those silent the longest first.
- * Returns how many. */
+/* Closes up to `count` connections of the user who has the most, starting with those that have been
+ * idle the longest. Returns the number closed. */
 size_t crowd_close_idle(crowd_t *self, size_t count);
-/* Shares `bytes` among the requests that are being received, those nearest to their end first, and
- * closes the connections whose requests do not fit. Returns how many. */
+/* Shares `bytes` among the partly received requests, favouring those that have received the most,
+ * and closes the connections whose requests do not fit. Returns the number closed. */
 size_t crowd_close_uploads(crowd_t *self, size_t bytes);
 
 #endif

@@ -14,25 +14,26 @@
 #include "broker/keys/local.h"
 
 #define FRONT_LOOK_MS 1000u
-/* A turn takes no more requests once they have so many bytes. */
+/* A turn stops reading requests once their total size reaches this. */
 #define FRONT_TURN_BYTES (8u << 20)
-/* What ZeroMQ needs for one connection, and descriptors for all else. */
+/* The memory that ZeroMQ needs per connection, and the descriptors needed for everything else. */
 #define FRONT_CONNECTION_BYTES (40u << 10)
 #define FRONT_OTHER_DESCRIPTORS 128u
-/* Parts of the gateway's memory: for answers in ZeroMQ's queues, and for unfinished requests. */
+/* Responses in ZeroMQ's queues get a sixth of the gateway's memory, and unfinished requests a
+ * third. */
 #define FRONT_OUTGOING_PARTS 6u
 #define FRONT_UPLOAD_PARTS 3u
 /* The local socket is hidden while fewer descriptors than this are free. */
 #define FRONT_LOCAL_DESCRIPTORS 4u
-/* After connections were closed, ZeroMQ has freed their descriptors within so long. */
+/* How long ZeroMQ takes to free the descriptors of connections that were shut down. */
 #define FRONT_CLOSED_MS 10u
-/* The connections are counted again after a millisecond for each so many of them. */
+/* The interval between scans of the connections grows by 1 ms for every 64 connections. */
 #define FRONT_COUNTED_PER_MS 64u
-#define FRONT_CROWDED_MS 10000u /* `status` reports too many connections for so long */
+#define FRONT_CROWDED_MS 10000u /* how long `status` keeps reporting too many connections */
 
 typedef struct entrance {
     front_t *front;
-    clients_t *clients; /* NULL: there is none */
+    clients_t *clients; /* NULL if this listener is not open */
 } entrance_t;
 
 struct front {
@@ -41,13 +42,13 @@ struct front {
     loop_t *loop;
     gateway_actor_t *gateway;
     entrance_t port, local;
-    acceptor_t acceptor; /* of the port */
+    acceptor_t acceptor; /* for `port` */
     crowd_t *crowd;
     pressure_t pressure;
-    uint64_t count_ms;   /* the connections are not counted again before */
-    uint64_t crowded_ms; /* until when they are reported; 0: they are not */
-    sender_t holder;     /* of the most of them */
-    uint64_t warn_ms;    /* the log says nothing of closed connections before */
+    uint64_t count_ms;   /* the earliest time for the next scan of the connections */
+    uint64_t crowded_ms; /* when the report of too many connections ends; 0 if there is none */
+    sender_t holder;     /* the sender who has the most connections */
+    uint64_t warn_ms;    /* the earliest time to log closed connections again */
     bool local_shut;
     uint64_t look_ms;
     gateway_keys_t keys;
@@ -55,7 +56,7 @@ struct front {
     char local_path[LIMIT_PATH_BYTES + sizeof LOCAL_SOCKET];
 };
 
-/* ---- requests and answers ---- */
+/* ---- requests and responses ---- */
 
 static int clients_read(void *hint, uint64_t now_ms) {
     entrance_t *self = hint;
@@ -89,7 +90,7 @@ uint64_t front_line(void *hint, const envelope_t *envelope) {
     return clients_line(local ? self->local.clients : self->port.clients);
 }
 
-/* ---- what is told of it ---- */
+/* ---- reporting the security status ---- */
 
 static void keys_tell(front_t *self) {
     const security_t *security = self->security;
@@ -121,7 +122,7 @@ const gateway_keys_t *front_keys(const front_t *self) {
     return &self->keys;
 }
 
-/* ---- too many connections, or too much on them ---- */
+/* ---- overload: too many connections, or too much unfinished input ---- */
 
 static bool memory_limited(const front_t *self) {
     return self->options->memory_bytes && self->options->memory_bytes < LIMIT_ACTOR_BYTES;
@@ -156,21 +157,22 @@ static void uploads_turn(front_t *self, uint64_t now_ms) {
                 "too many large requests arrive at the same time", now_ms);
 }
 
-/* A user's connections that were closed come back without a request, and so without a name. While
- * the port stays crowded, the report goes on naming that user. */
+/* A client whose connections were closed reconnects without sending a request, so the new
+ * connections have no known user. While the overload lasts, the report keeps naming the last known
+ * one. */
 static void crowd_report(front_t *self, crowd_census_t census, uint64_t now_ms) {
     bool named = census.holder.kind != SENDER_ANYBODY;
     if (named || !self->crowded_ms)
         self->holder = census.holder;
     if (self->security->on && self->holder.kind == SENDER_ANYBODY)
-        self->holder.kind = SENDER_USER; /* with a key that nobody has */
+        self->holder.kind = SENDER_USER; /* with a public key that belongs to no user */
     pool_use_t use = {census.connections, census.connections, census.held};
     gateway_actor_connections(self->gateway, &self->holder, use);
     self->crowded_ms = now_ms + FRONT_CROWDED_MS;
 }
 
-/* While the door is shut. With authentication, connections are closed until it opens again for the
- * other users. Without it, only until the local administrator can connect. */
+/* Closes idle connections while accepting is paused. With authentication, it closes enough for
+ * other users to connect again. Without it, it closes only enough for the local administrator. */
 static void crowd_turn(front_t *self, uint64_t now_ms) {
     if (self->crowded_ms && now_ms >= self->crowded_ms) {
         gateway_actor_connections(self->gateway, &(sender_t){0}, (pool_use_t){0});
@@ -193,7 +195,7 @@ static void crowd_turn(front_t *self, uint64_t now_ms) {
         self->acceptor.next_ms = now_ms + FRONT_CLOSED_MS;
 }
 
-/* Somebody connects: the door must not wait for its next look. */
+/* A client is connecting, so check the free descriptors now instead of at the next interval. */
 static int acceptor_has_pending(void *hint, uint64_t now_ms) {
     front_t *self = hint;
     if (!self->acceptor.shut)
@@ -204,7 +206,7 @@ static int acceptor_has_pending(void *hint, uint64_t now_ms) {
 static int front_idle(void *hint, uint64_t now_ms) {
     (void) hint;
     (void) now_ms;
-    return 0; /* front_turn does the work; this is here for its deadline */
+    return 0; /* front_turn does the work; this callback exists only for its deadline */
 }
 
 static uint64_t front_deadline(const void *hint, uint64_t now_ms) {
@@ -277,8 +279,8 @@ static int local_listen(front_t *self, char *detail, size_t detail_size) {
     return rc ? rc : entrance_join(self, &self->local);
 }
 
-/* ZeroMQ ends the process when it finds no descriptor for an ipc connection. Under another name the
- * socket gets none, and keeps those that it has. */
+/* ZeroMQ aborts if it has no descriptor for a new ipc connection. So the local socket is renamed
+ * while descriptors are short, which stops new connections and keeps the existing ones. */
 static void local_follow_acceptor(front_t *self) {
     char hidden[sizeof self->local_path + 8];
     bool shut = self->acceptor.shut && !acceptor_descriptors_left(FRONT_LOCAL_DESCRIPTORS);
@@ -306,7 +308,7 @@ void front_turn(front_t *self, uint64_t now_ms) {
     }
 }
 
-/* ---- life ---- */
+/* ---- creation and destruction ---- */
 
 int front_new(front_t **out, const life_options_t *options, const security_t *security,
               loop_t *loop, const char *inproc, char *detail, size_t detail_size) {
@@ -319,7 +321,8 @@ int front_new(front_t **out, const life_options_t *options, const security_t *se
     self->loop = loop;
     acceptor_open(&self->acceptor, NULL, options->log);
     snprintf(self->local_path, sizeof self->local_path, "%s/" LOCAL_SOCKET, options->home);
-    (void) unlink(self->local_path); /* clients would take it for that of a node with a key */
+    /* A stale socket would make clients assume that the node has --key. */
+    (void) unlink(self->local_path);
     pressure_open(&self->pressure, options->memory_bytes);
     int rc = crowd_new(&self->crowd, connection_user, self);
     if (rc == 0)

@@ -12,41 +12,42 @@
 #include "broker/link/monitor.h"
 #include "broker/lookup.h"
 
-/* One node gets this long to answer. It may be dead; what it began is found done by the next
- * request. */
+/* The timeout for one node's response. The node may be dead. If it completes the request anyway,
+ * the next request finds that out. */
 #define JOIN_ANSWER_MS 2000u
 #define JOIN_PAUSE_MS 200u
 #define JOIN_REFUSED_MS 500u
 #define JOIN_LOOKUP_MS 20u
-/* A connection is made again after this time, because the name may lead to another node by now. */
+/* A connection is replaced after this time, because the host name may resolve to another node by
+ * now. */
 #define JOIN_RENEW_MS 3000u
 
 typedef struct line {
     join_t *join;
     size_t peer;
-    lookup_t *lookup; /* NULL: none is under way */
+    lookup_t *lookup; /* NULL unless a lookup is in progress */
     uint64_t lookup_ms;
-    size_t turn;  /* which of several numbers of a host name is tried */
-    void *socket; /* NULL: not open */
+    size_t turn;  /* selects one of the addresses of a host name */
+    void *socket; /* NULL if not open */
     void *monitor;
     uint64_t opened_ms;
     char endpoint[ENDPOINT_BYTES];
     handshake_t handshake;
     uint64_t refused_ms;
-    handshake_verdict_t told; /* in the log */
+    handshake_verdict_t told; /* the last verdict that was logged */
     bool asked;
-    uint64_t deadline_ms; /* for the answer, or until the next request */
+    uint64_t deadline_ms; /* the response timeout, or the time of the next request */
 } line_t;
 
 struct join {
     void *context;
     loop_t *loop;
     raft_actor_t *raft;
-    settings_t settings; /* the node's; its peers may be told later */
+    settings_t settings; /* a copy of the node's settings, because peers may be added to it */
     security_t *security;
     const log_t *log;
-    newcomer_t *newcomer; /* NULL: the node has a cluster */
-    reunion_t reunion;    /* … and this asks */
+    newcomer_t *newcomer; /* NULL once the node is in a cluster */
+    reunion_t reunion;    /* makes the requests when `newcomer` is NULL */
     line_t lines[SETTINGS_PEERS_MAX];
 };
 
@@ -103,7 +104,7 @@ static int handshake_read(void *hint, uint64_t now_ms) {
     return 0;
 }
 
-/* DRAX_EAGAIN: its host name is being looked up. */
+/* Returns DRAX_EAGAIN while the host name is being resolved. */
 static int line_endpoint(line_t *self, char out[ENDPOINT_BYTES], uint64_t now_ms) {
     const char *address = self->join->settings.peers[self->peer];
     if (address_numeric(address)) {
@@ -178,7 +179,8 @@ static void line_ask(line_t *self, uint64_t now_ms) {
         self->deadline_ms = now_ms + JOIN_ANSWER_MS;
 }
 
-/* After a handshake that failed. True: it is worth another at once. */
+/* Evaluates the probe that follows a failed handshake. Returns true if another attempt is worth
+ * making immediately. */
 static bool line_learn(line_t *self, uint64_t now_ms) {
     join_t *join = self->join;
     ticket_t ticket = security_join_ticket(join->security);
@@ -193,7 +195,7 @@ static bool line_learn(line_t *self, uint64_t now_ms) {
         log_warning(join->log, "not joining: %s %s", join->settings.peers[self->peer],
                     handshake_advice(self->told));
     }
-    if (!self->handshake.verdict) /* else it may well have a cluster */
+    if (!self->handshake.verdict) /* a node that refuses our secrets may well be in a cluster */
         line_miss(self);
     return false;
 }
@@ -220,7 +222,7 @@ static void newcomer_end(join_t *self) {
     newcomer_destroy(&self->newcomer);
 }
 
-/* Without --peer the node joins who called it. */
+/* Without --peer, the node joins through the members that have contacted it. */
 static void callers_take(join_t *self) {
     const config_t *callers = raft_actor_callers(self->raft);
     for (size_t i = 0; i < callers->count; i++)
@@ -241,7 +243,8 @@ static void members_take(join_t *self) {
     }
 }
 
-/* While the node has a key that is not on. */
+/* While the node has a cluster secret file but authentication is disabled, enables it as soon as a
+ * member of the same cluster completes a CURVE handshake. */
 static int keys_follow(join_t *self) {
     members_take(self);
     for (size_t i = 0; i < self->settings.peer_count; i++)
@@ -256,7 +259,7 @@ static int join_turn(void *hint, uint64_t now_ms) {
     bool joins = raft_actor_wants_join(self->raft, &id);
     if (joins && security_off(self->security))
         return security_switch(self->security,
-                               true); /* its home is a new one, so it is never plain */
+                               true); /* a new data directory never starts unencrypted */
     if (self->newcomer && !joins)
         newcomer_end(self);
     if (joins && !self->newcomer) {

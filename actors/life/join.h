@@ -1,13 +1,14 @@
-/* join.h: keeps a node in touch with the nodes named by --peer: until it has a cluster, and when it
- * cannot find it.
+/* join.h: the connections to the nodes named by --peer. A node uses them until it is in a cluster,
+ * and later whenever it cannot reach its cluster.
  *
- * Owns: a DEALER to the gateway of each, the node itself included when it is in the list. All are
- * asked at once, again and again, so that a dead one holds nobody up. Must not know: what is asked,
- * and what answers mean (newcomer.h, reunion.h).
+ * Owns: a DEALER socket to each of their gateways, including this node's own if it is in the list.
+ * All nodes are queried repeatedly and in parallel, so that a dead node delays nothing. Must not
+ * know: the requests, or what the responses mean (newcomer.h, reunion.h).
  *
- * A node whose keys are not on yet asks its members too. One that proves to have the key, and to be
- * of its cluster, shows that they were switched on while this node was away: no leader reaches it
- * now.
+ * A node that has a cluster secret file, but has not enabled authentication yet, also queries the
+ * members of its cluster. If one of them completes a CURVE handshake and is in the same cluster,
+ * authentication was enabled while this node was away. The node then enables it too, because no
+ * leader can reach it otherwise.
  */
 #ifndef DRAX_ACTORS_JOIN_H
 #define DRAX_ACTORS_JOIN_H
@@ -18,7 +19,7 @@
 
 typedef struct join join_t;
 
-/* `guard`, with its settings, and `log` are borrowed. DRAX_ENOMEM. */
+/* `security`, including its settings, and `log` are borrowed. Returns 0 or DRAX_ENOMEM. */
 int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, security_t *security,
              const log_t *log);
 void join_destroy(join_t **self);

@@ -10,16 +10,16 @@
 #include "broker/rpc/members.h"
 
 typedef enum {
-    PEER_UNKNOWN, /* not asked yet, or its first answer is on the way */
+    PEER_UNKNOWN, /* not queried yet, or its first response is pending */
     PEER_SILENT,
-    PEER_STARTS, /* it cannot tell yet, or is about to join somebody */
+    PEER_STARTS, /* it does not know its state yet, or is about to join a cluster */
     PEER_NEW,
     PEER_MEMBER
 } peer_state_t;
 
 typedef struct peer {
     uint32_t msgid;
-    bool adds; /* asked to let this node in, not who it is */
+    bool adds; /* the pending request is member_add, not status */
     peer_state_t state;
     rpc_node_t node;
 } peer_t;
@@ -30,13 +30,13 @@ struct newcomer {
     const log_t *log;
     char list[LIMIT_PEERS_BYTES];
     uint32_t msgid;
-    bool stuck;      /* the cluster cannot let anybody in */
-    size_t acceptor; /* the peer that is asked next to let this node in */
+    bool stuck;      /* the cluster has lost quorum, so it cannot add this node */
+    size_t acceptor; /* the peer that gets the next member_add */
     char said[2 * LIMIT_PEERS_BYTES];
     peer_t peers[SETTINGS_PEERS_MAX];
 };
 
-/* Once, until there is something else to say. */
+/* Logs a message, unless it is the same as the previous one. */
 __attribute__((format(printf, 2, 3))) static void say(newcomer_t *self, const char *format, ...) {
     char text[sizeof self->said];
     va_list arguments;
@@ -53,22 +53,24 @@ static const char *name_of(const newcomer_t *self, size_t peer) {
     return self->settings->peers[peer];
 }
 
-/* Is it the node itself, as others are to reach it? */
+/* Whether `member` has this node's advertised addresses. */
 static bool is_here(const newcomer_t *self, const member_t *member) {
     return strcmp(member->addr, self->settings->advertise) == 0 &&
            strcmp(member->raft_addr, self->settings->raft_advertise) == 0;
 }
 
-/* ---- there is a cluster ---- */
+/* ---- a cluster exists ---- */
 
-/* True: nothing more is to be decided. A membership that is not committed may be gone again; but
- * who is a voter in it is one of the first members, and may be needed to commit it. */
+/* Joins if the membership that `node` reports already includes this node's id. Returns true if
+ * nothing more needs to be decided. An uncommitted membership can be truncated, so it does not
+ * count, unless this node is a voter in it: then it is an initial member, whose vote may be needed
+ * to commit that membership. */
 static bool cluster_take(newcomer_t *self, uint64_t id, const rpc_node_t *node) {
     const member_t *own = config_member(&node->members, id);
     uint64_t index = node->members.index;
     if (!own || index == 0 || (own->role != MEMBER_VOTER && index > node->commit))
         return false;
-    if (!is_here(self, own)) { /* a copied home */
+    if (!is_here(self, own)) { /* the data directory is a copy of another node's */
         raft_actor_rename(self->raft);
         return true;
     }
@@ -94,7 +96,7 @@ static bool clusters_differ(newcomer_t *self) {
     return false;
 }
 
-/* Is there a new node where the member is to be? */
+/* Whether an empty node with another id answers at the address of `member`. */
 static bool home_gone(const newcomer_t *self, const member_t *member) {
     for (size_t i = 0; i < self->settings->peer_count; i++) {
         const rpc_node_t *node = &self->peers[i].node;
@@ -105,8 +107,9 @@ static bool home_gone(const newcomer_t *self, const member_t *member) {
     return false;
 }
 
-/* Have so many members lost their homes that nobody can let this node in? It may have been while
- * the cluster was founded; but disks may also come late, and have all that was written. */
+/* Whether so many voters have lost their data directories that the cluster cannot add this node.
+ * The loss may have happened during bootstrap, but the disks may also just be mounted late and
+ * still hold all data, so this only reports the problem. */
 static bool majority_gone(newcomer_t *self, const rpc_node_t *node) {
     char names[LIMIT_PEERS_BYTES] = "";
     size_t used = 0, gone = 0;
@@ -127,7 +130,8 @@ static bool majority_gone(newcomer_t *self, const rpc_node_t *node) {
     return true;
 }
 
-/* Does somebody have a cluster? Then that is this node's. */
+/* Whether any peer is in a cluster. If so, this node must join that cluster and not bootstrap
+ * one. */
 static bool cluster_find(newcomer_t *self, uint64_t id) {
     bool found = false;
     self->stuck = false;
@@ -142,7 +146,7 @@ static bool cluster_find(newcomer_t *self, uint64_t id) {
     return found;
 }
 
-/* ---- there is none yet ---- */
+/* ---- no cluster exists yet ---- */
 
 static size_t own_entry(const newcomer_t *self, uint64_t id) {
     size_t i = 0;
@@ -157,7 +161,8 @@ static bool addresses_meet(const member_t *a, const member_t *b) {
     return strcmp(a->addr, b->addr) == 0 || strcmp(a->raft_addr, b->raft_addr) == 0;
 }
 
-/* What keeps `peer` and this node from founding a cluster together, whoever else is there. */
+/* Whether something prevents `peer` and this node from bootstrapping a cluster together, and logs
+ * what it is. */
 static bool list_differs(newcomer_t *self, size_t peer) {
     const rpc_node_t *node = &self->peers[peer].node;
     if (!node->lists) {
@@ -181,7 +186,8 @@ static bool list_differs(newcomer_t *self, size_t peer) {
     return false;
 }
 
-/* Are all there, new, and of one mind? Else it says what is waited for. */
+/* Whether all nodes of the list are up, are new, and have the same list. If not, logs what this
+ * node is waiting for. */
 static bool list_agrees(newcomer_t *self) {
     char missing[LIMIT_PEERS_BYTES] = "";
     size_t used = 0, there = 0;
@@ -201,7 +207,7 @@ static bool list_agrees(newcomer_t *self) {
     return there == self->settings->peer_count;
 }
 
-/* Has each answered, or been given up? */
+/* Whether every peer has reported a definite state or has timed out. */
 static bool all_known(const newcomer_t *self) {
     for (size_t i = 0; i < self->settings->peer_count; i++)
         if (self->peers[i].state == PEER_UNKNOWN || self->peers[i].state == PEER_STARTS)
@@ -227,7 +233,7 @@ static void found(newcomer_t *self, uint64_t id) {
     qsort(members.members, members.count, sizeof members.members[0], member_order);
     for (size_t i = 1; i < members.count; i++)
         if (members.members[i].id == members.members[i - 1].id)
-            return; /* copied homes: they will draw others */
+            return; /* copied data directories; those nodes will choose new ids */
     raft_actor_found(self->raft, &members);
 }
 
@@ -259,7 +265,7 @@ static void founding_turn(newcomer_t *self, uint64_t id) {
         found(self, id);
 }
 
-/* Of a copied home: another new node has this one's id. */
+/* Whether another new node has this node's id, which happens if a data directory was copied. */
 static bool id_taken(const newcomer_t *self, uint64_t id) {
     for (size_t i = 0; i < self->settings->peer_count; i++)
         if (self->peers[i].state == PEER_NEW && self->peers[i].node.lists &&
@@ -279,9 +285,10 @@ static void decide(newcomer_t *self) {
         founding_turn(self, id);
 }
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
-/* One at a time, as each would bring about a change of the membership. */
+/* Whether to send member_add to `peer`. Only one is pending at a time, because each would start a
+ * membership change. */
 static bool adds_next(newcomer_t *self, size_t peer) {
     assert(peer < self->settings->peer_count);
     if (self->peers[peer].state != PEER_MEMBER || clusters_differ(self))
@@ -352,7 +359,7 @@ void newcomer_miss(newcomer_t *self, size_t peer) {
     decide(self);
 }
 
-/* ---- life ---- */
+/* ---- creation and destruction ---- */
 
 int newcomer_new(newcomer_t **out, raft_actor_t *raft, const settings_t *settings,
                  const log_t *log) {

@@ -1,16 +1,18 @@
-/* newcomer.h: which cluster a node without one belongs to, or whether there is none yet and it is
- * to be founded: by what the nodes named by --peer say of themselves.
+/* newcomer.h: decides whether a new node joins an existing cluster or bootstraps one, based on the
+ * status of the nodes named by --peer.
  *
- * Owns: what each of them said last. Must not know: sockets (join.h has them) and disks.
+ * Owns: the last status of each of those nodes. Must not know: sockets (see join.h) and disks.
  *
- * Whoever has a cluster is asked to let this node in, unless it has it as a member already. When
- * there is none, the first node of the list founds it. It does so only when
+ * If a peer is in a cluster, it is asked to add this node, unless this node is already a member. If
+ * no peer is, the first node of the list bootstraps a cluster, but only when
  *
- *   1. every node of the list answers that it is new, with the same list, this node among them, and
- *   2. every other one has said that it waits for this very node (raft_actor_await).
+ *  1. every node of the list reports that it is new and has the same list, which includes the first
+ *     node, and
+ *  2. every other node has reported that it waits for the first node's id (raft_actor_await).
  *
- * So nobody can be in a cluster that an earlier node at the same address founded before it lost its
- * disk: who says that it waits has heard of none, and from then on hears of the new one first.
+ * So no node can be in a cluster that an earlier node at the same address bootstrapped before it
+ * lost its disk. A node that reports that it waits knows of no cluster, and from then on hears of
+ * the new cluster first.
  */
 #ifndef DRAX_ACTORS_NEWCOMER_H
 #define DRAX_ACTORS_NEWCOMER_H
@@ -21,17 +23,17 @@
 
 typedef struct newcomer newcomer_t;
 
-/* All but `out` are borrowed. DRAX_ENOMEM. */
+/* All arguments except `out` are borrowed. Returns 0 or DRAX_ENOMEM. */
 int newcomer_new(newcomer_t **out, raft_actor_t *raft, const settings_t *settings,
                  const log_t *log);
 void newcomer_destroy(newcomer_t **self);
 
-/* The next request to peer number `peer`; what it said before counts until it answers or is given
- * up. False: no memory. */
+/* Writes the next request for the peer at index `peer`. The peer's previous status stays valid
+ * until it responds or times out. Returns false if memory runs out. */
 bool newcomer_ask(newcomer_t *self, size_t peer, buffer_t *request);
-/* What came from it. False: not the answer to the last request. */
+/* Handles a message from the peer. Returns false if it is not the response to the last request. */
 bool newcomer_hear(newcomer_t *self, size_t peer, slice_t payload);
-/* No answer came in time. */
+/* Records that the peer did not respond in time. */
 void newcomer_miss(newcomer_t *self, size_t peer);
 
 #endif

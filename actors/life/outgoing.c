@@ -8,25 +8,28 @@
 #include "broker/error.h"
 #include "broker/message/share.h"
 
-/* Clients are forgotten, when nothing is under way to them, each time this many have come. */
+/* Accounts with no queued bytes are swept when the table has doubled and grown by this many
+ * more. */
 #define SWEEP_CLIENTS 64u
-/* A connection gets this part of the pool at most, so that a few stalled ones do not fill it. */
+/* One connection gets at most a sixteenth of the pool, so that a few stalled ones do not fill
+ * it. */
 #define CLIENT_PARTS 16u
 
 struct outgoing {
-    atomic_uint refs; /* of its owner and of each client */
+    atomic_uint refs; /* one for the owner and one for each account */
     atomic_size_t bytes;
-    zhashx_t *clients; /* client_t by itself */
+    zhashx_t *clients; /* a set of account_t, in which each is its own key */
     size_t sweep_at;
-    size_t bytes_most, client_bytes; /* for all, and for one connection */
+    size_t bytes_most, client_bytes; /* the limits for all connections and for one */
     size_t counted_bytes;            /* smaller messages are not counted */
 };
 
-/* A connection, by its routing id; or a user, by its id and its kind of sender. */
+/* The queued bytes of a connection, identified by its routing id, or of a user, identified by its
+ * id and kind of sender. */
 typedef struct client {
     bool is_user;
     outgoing_t *outgoing;
-    atomic_uint refs; /* of `clients` and of each message */
+    atomic_uint refs; /* one for the table and one for each message */
     atomic_size_t bytes;
     slice_t id;
 } client_t;
@@ -34,10 +37,11 @@ typedef struct client {
 typedef struct letter {
     client_t *client, *user;
     payload_t *bytes;
-    atomic_size_t size; /* written last and read first: this hands it from thread to thread */
+    /* Written last and read first, which publishes the fields to ZeroMQ's thread. */
+    atomic_size_t size;
 } letter_t;
 
-/* ---- lives ---- */
+/* ---- reference counts ---- */
 
 static void outgoing_unref(outgoing_t *self) {
     if (atomic_fetch_sub(&self->refs, 1) == 1)
@@ -56,7 +60,7 @@ static void letter_free(letter_t *self) {
     free(self);
 }
 
-/* On ZeroMQ's thread, when the message has left or its connection is gone. */
+/* Runs on ZeroMQ's thread, when the message has been sent or its connection has closed. */
 static void letter_release(void *data, void *hint) {
     (void) data;
     letter_t *self = hint;
@@ -69,7 +73,7 @@ static void letter_release(void *data, void *hint) {
     letter_free(self);
 }
 
-/* ---- clients ---- */
+/* ---- accounts ---- */
 
 static size_t client_hash(const void *key) {
     const client_t *client = key;
@@ -117,8 +121,9 @@ static client_t *client_get(outgoing_t *self, bool is_user, slice_t id) {
 
 /* ---- messages ---- */
 
-/* What a message of `size` bytes counts as; 0: it has to wait. None counts as more than a quarter
- * of the pool, so that it leaves room for other users. Of very large ones a user has only one. */
+/* The bytes to charge for a message of `size` bytes, or 0 if it must wait. No message is charged
+ * more than a quarter of the pool, so that it leaves room for other users. In return, a user can
+ * have only one message that is larger than half of the pool. */
 static size_t charge(outgoing_t *self, sender_kind_t kind, client_t *client, client_t *user,
                      size_t size) {
     size_t own = atomic_load(&client->bytes), quarter = self->bytes_most / 4;
@@ -161,7 +166,7 @@ int outgoing_message(outgoing_t *self, const envelope_t *to, slice_t payload, pa
     letter->client = client;
     letter->user = user;
     letter->bytes = holder ? payload_ref(holder) : payload_copy(payload.data, payload.size);
-    /* ZeroMQ takes the bytes as writable, and does not write to them. */
+    /* ZeroMQ's parameter is not const, but it does not write to the bytes. */
     void *data = (void *) (uintptr_t) payload_data(letter->bytes);
     atomic_store(&letter->size, size);
     if (!data || zmq_msg_init_data(out, data, payload.size, letter_release, letter) != 0) {
@@ -176,7 +181,7 @@ int outgoing_message(outgoing_t *self, const envelope_t *to, slice_t payload, pa
     return 0;
 }
 
-/* ---- life ---- */
+/* ---- creation and destruction ---- */
 
 int outgoing_new(outgoing_t **out) {
     outgoing_t *self = calloc(1, sizeof *self);
@@ -212,7 +217,7 @@ void outgoing_destroy(outgoing_t **self_p) {
         return;
     for (client_t *client = self->clients ? zhashx_first(self->clients) : NULL; client;
          client = zhashx_next(self->clients))
-        client_unref(client); /* not used below: the table does not look at its keys again */
+        client_unref(client); /* safe, because the table does not read its keys again */
     zhashx_destroy(&self->clients);
     outgoing_unref(self);
     *self_p = NULL;

@@ -1,11 +1,11 @@
-/* outgoing.h: large answers that ZeroMQ holds for clients, counted in bytes.
+/* outgoing.h: limits the bytes of responses that wait in ZeroMQ's queues.
  *
- * ZeroMQ bounds what waits for a connection in messages, and one may have a megabyte: some clients
- * that read nothing would take all memory there is.
+ * ZeroMQ limits a connection's queue by the number of messages, and one message can be a megabyte.
+ * So a few clients that never read could otherwise use up all memory.
  *
- * Owns: how much is under way to each connection, and to each user (broker/message/share.h).
- * ZeroMQ's thread tells when something has left; messages may outlive this.
- * All functions belong to one thread.
+ * Owns: the queued bytes of each connection and each user (broker/message/share.h). ZeroMQ's thread
+ * reports when a message has been sent, and messages may outlive the outgoing_t. All functions must
+ * be called from one thread.
  */
 #ifndef DRAX_ACTORS_OUTGOING_H
 #define DRAX_ACTORS_OUTGOING_H
@@ -15,23 +15,24 @@
 #include "actors/gateway/envelope.h"
 #include "broker/pack/pack.h"
 
-/* Smaller ones are not counted: a connection's queue holds no more than this many bytes of them. */
+/* Smaller messages are not counted, because ZeroMQ's limit on their number is enough. */
 #define OUTGOING_LARGE_BYTES (16u << 10)
-/* Under a memory limit they are counted from this size on. */
+/* Under a memory limit, messages are counted from this size on. */
 #define OUTGOING_COUNTED_BYTES (1u << 10)
 #define OUTGOING_CLIENT_BYTES (4u << 20)
 #define OUTGOING_ALL_BYTES (256u << 20)
 
 typedef struct outgoing outgoing_t;
 
-int outgoing_new(outgoing_t **out); /* DRAX_ENOMEM */
+int outgoing_new(outgoing_t **out); /* 0 or DRAX_ENOMEM */
 void outgoing_destroy(outgoing_t **self);
-/* At most so much for all, instead of OUTGOING_ALL_BYTES. */
+/* Sets the limit for all connections together, which is OUTGOING_ALL_BYTES by default. */
 void outgoing_bound(outgoing_t *self, size_t bytes);
 
-/* Makes `out` of `payload`, for the client of `to`. DRAX_EAGAIN: too much is under way to it, to
- * its user, or to all; one message alone always may. DRAX_ENOMEM. `holder`: NULL, or what has those
- * bytes; many are then shared and not copied. */
+/* Makes the ZeroMQ message `out` from `payload`, for the client of `to`. Returns 0, DRAX_ENOMEM, or
+ * DRAX_EAGAIN if too much is queued for that connection, for its user or in total. If nothing is
+ * queued at all, a message of any size is allowed. `holder` is NULL, or a payload that has the same
+ * bytes, in which case a large message shares them instead of copying. */
 int outgoing_message(outgoing_t *self, const envelope_t *to, slice_t payload, payload_t *holder,
                      zmq_msg_t *out);
 

@@ -9,45 +9,47 @@
 #include "broker/link/link.h"
 #include "broker/lookup.h"
 
-/* A peer with a host name that is not up is looked for anew this often: it may have moved. */
+/* How often the host name of an unreachable peer is resolved again, in case the peer has moved. */
 #define PEERS_LOOKUP_MS 1000u
-/* After a handshake that failed; and how often that may happen while keys change, without a
- * word. */
+/* The delay after a failed handshake, and the number of consecutive failures at which a warning is
+ * logged. Fewer failures are normal while the cluster secrets are rotated. */
 #define PEERS_REFUSED_MS 100u
 #define PEERS_REFUSALS 20u
-/* How often the connections are checked for an answer from a wrong node. */
+/* How often the connections are checked for a response from a wrong node. */
 #define PEERS_CHECK_MS 100u
-/* After such an answer, how long new connections must be in use without another one. */
+/* After such a response, how long the new connections must be in use without another one. */
 #define PEERS_TRIAL_MS 1000u
 
 typedef enum { CHANNEL_SMALL, CHANNEL_LARGE, CHANNELS } channel_t;
 
-/* Who is at the other end of a peer's connections. */
+/* What is known about the node at the other end of a peer's connections. */
 typedef enum {
     END_TRUSTED,
-    END_WRONG,   /* another node has answered */
-    END_RENEWED, /* the connections were made again, and nothing has been sent since */
-    END_ON_TRIAL /* something has been sent */
+    END_WRONG,   /* another node has responded */
+    END_RENEWED, /* the connections were replaced, and nothing has been sent since */
+    END_ON_TRIAL /* something has been sent on the new connections */
 } end_t;
 
 typedef struct peer {
     peers_t *peers;
     uint64_t id;
     char raft_addr[LIMIT_ADDR_BYTES];
-    char endpoint[ENDPOINT_BYTES];    /* "": its number is not known yet, and it has no outlets */
-    lookup_t *lookup;                 /* NULL: none is under way */
-    uint64_t lookup_ms;               /* when the next one may begin */
-    size_t turn;                      /* which of several numbers is tried */
-    link_outlet_t *outlets[CHANNELS]; /* NULL: this actor sends nothing large */
+    /* Empty until the name is resolved; until then there are no outlets. */
+    char endpoint[ENDPOINT_BYTES];
+    lookup_t *lookup;   /* NULL unless a lookup is in progress */
+    uint64_t lookup_ms; /* the earliest time for the next lookup */
+    size_t turn;        /* selects one of the addresses of a host name */
+    /* The large one is NULL if this actor sends no large messages. */
+    link_outlet_t *outlets[CHANNELS];
     bool stands[CHANNELS];
-    bool up; /* as told last */
+    bool up; /* the state that was last reported */
     bool wanted;
     end_t end;
-    uint64_t trusted_ms; /* when the trial is over */
+    uint64_t trusted_ms; /* when the trial ends */
     handshake_t handshake;
-    uint64_t refused_ms;   /* not 0: then a handshake failed, and it has no outlets */
-    uint64_t handshake_ms; /* when to go on after that */
-    unsigned refusals;     /* in a row, for want of the right keys */
+    uint64_t refused_ms;   /* when a handshake failed and the outlets were closed, or 0 */
+    uint64_t handshake_ms; /* when to try again after that */
+    unsigned refusals;     /* consecutive handshakes that failed because of mismatched secrets */
 } peer_t;
 
 struct peers {
@@ -99,7 +101,7 @@ static bool channels_stand(const peer_t *self) {
            (self->stands[CHANNEL_LARGE] || !self->peers->options.large);
 }
 
-/* As far as is known, the address in use is the right one. */
+/* Whether, as far as we know, the address in use reaches the peer. */
 static bool peer_reached(const peer_t *self) {
     return channels_stand(self) && self->end != END_WRONG;
 }
@@ -120,11 +122,11 @@ static void peer_tell(peer_t *self, uint64_t now_ms) {
     if (up == self->up)
         return;
     self->up = up;
-    self->lookup_ms = now_ms + PEERS_LOOKUP_MS; /* it may be back at once, where it was */
+    self->lookup_ms = now_ms + PEERS_LOOKUP_MS; /* it may come back soon at the same address */
     options->event(options->hint, self->id, up, now_ms);
 }
 
-/* ---- who answers ---- */
+/* ---- detecting a wrong node ---- */
 
 static void wrong_node_answered(peer_t *self, uint64_t node, uint64_t now_ms) {
     const peers_options_t *options = &self->peers->options;
@@ -137,7 +139,8 @@ static void wrong_node_answered(peer_t *self, uint64_t node, uint64_t now_ms) {
     self->end = END_WRONG;
     self->up = false;
     self->lookup_ms = now_ms + PEERS_LOOKUP_MS;
-    options->event(options->hint, self->id, false, now_ms); /* even if it was: messages are lost */
+    /* Even if it was down already, because messages have been lost. */
+    options->event(options->hint, self->id, false, now_ms);
 }
 
 static void end_check(peer_t *self, uint64_t now_ms) {
@@ -157,7 +160,7 @@ static void end_check(peer_t *self, uint64_t now_ms) {
     peer_tell(self, now_ms);
 }
 
-/* ---- handshakes that fail ---- */
+/* ---- failed handshakes ---- */
 
 static void handshake_again(peer_t *self, uint64_t now_ms) {
     const peers_options_t *options = &self->peers->options;
@@ -182,7 +185,7 @@ static void lookup_close(peer_t *self) {
     lookup_destroy(&self->lookup);
 }
 
-/* Where it was last stays good while the name server is silent or does not know it. */
+/* If the lookup fails, the peer's last known address stays in use. */
 static int lookup_read(void *hint, uint64_t now_ms) {
     peer_t *self = hint;
     char endpoint[ENDPOINT_BYTES];
@@ -213,7 +216,8 @@ static bool lookup_wanted(const peer_t *self) {
 
 static int peers_turn(void *hint, uint64_t now_ms) {
     peers_t *self = hint;
-    bool checks = now_ms >= self->check_ms; /* needs no deadline: an actor that sends has turns */
+    /* Needs no deadline, because an actor that sends also takes turns. */
+    bool checks = now_ms >= self->check_ms;
     if (checks)
         self->check_ms = now_ms + PEERS_CHECK_MS;
     for (size_t i = 0; i < self->count; i++) {
@@ -275,17 +279,18 @@ static void peer_open(peers_t *self, const member_t *member) {
     self->items[self->count++] = peer;
 }
 
-/* ---- news ---- */
+/* ---- connection events ---- */
 
-/* Silence is noticed on the way for small messages alone. The other one begins anew with it: after
- * a partition TCP would try it again only after as long as that took. */
+/* Only the small channel detects a silent peer, so the large channel is replaced whenever the small
+ * one goes down. Otherwise, after a partition, TCP's backoff would delay the large channel for
+ * about as long as the partition lasted. */
 static void large_renew(peer_t *self) {
     channel_close(self, CHANNEL_LARGE);
     (void) channel_open(self,
-                        CHANNEL_LARGE); /* else as if it did not stand; peers_set tries again */
+                        CHANNEL_LARGE); /* on failure it stays down, and peers_set tries again */
 }
 
-/* Its ways are opened again from the next turn on. */
+/* Closes both channels. A later turn opens them again. */
 static void peer_cut(peer_t *self, uint64_t now_ms) {
     channels_close(self);
     self->stands[CHANNEL_SMALL] = self->stands[CHANNEL_LARGE] = false;
@@ -322,7 +327,7 @@ static int news_read(void *hint, uint64_t now_ms) {
     return 0;
 }
 
-/* ---- who they are ---- */
+/* ---- the set of peers ---- */
 
 static bool is_wanted(const peers_t *self, uint64_t id) {
     for (size_t i = 0; i < self->count; i++)
@@ -396,7 +401,7 @@ bool peers_send(peers_t *self, message_t *message) {
     return sent;
 }
 
-/* ---- life ---- */
+/* ---- creation and destruction ---- */
 
 int peers_new(peers_t **out, const peers_options_t *options) {
     peers_t *self = calloc(1, sizeof *self);

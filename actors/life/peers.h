@@ -1,19 +1,21 @@
 /* peers.h: an actor's connections to the raft actors of other nodes.
  *
- * Owns: two connections to each peer. One has small messages alone; the other has those that may be
- * large, in their order (APPEND, FORWARD, SNAPSHOT_CHUNK). A megabyte takes a second on a narrow
- * line, and who hears no heartbeat for that long thinks that the leader is gone.
+ * Owns: two connections, or channels, to each peer. One carries only small messages. The other
+ * carries those that can be large, in order (APPEND, FORWARD, SNAPSHOT_CHUNK). They are separate
+ * because a megabyte can take a second on a slow link, and a follower that receives no heartbeat
+ * for that long starts an election.
  *
- * A peer counts as up while both stand. So a message that a broken connection lost is always
- * followed by news of that.
+ * A peer counts as up while both connections are established. So if a broken connection loses a
+ * message, a down event always follows.
  *
- * A peer's host name is looked up anew while it is not reached, so one that moves is followed.
+ * While a peer is unreachable, its host name is resolved repeatedly, in case it has moved.
  *
- * An established connection does not prove who is at the other end, because addresses get reused.
- * A node that receives a message for another one answers with its own id. The peer then counts as
- * down, and a second later its name is looked up and its connections are made again. It is up again
- * once it has been sent a message and no such answer has come for a second. Messages are sent all
- * the while: a node that has bootstrapped a second cluster learns of its mistake from them.
+ * An established connection does not prove who is at the other end, because addresses get reused. A
+ * node that receives a message meant for another node responds with its own id. The peer then
+ * counts as down, and a second later its name is resolved and its connections are replaced. It is
+ * up again once it has been sent a message and no such response has arrived for a second. Messages
+ * are sent throughout, because a node that has bootstrapped a second cluster learns of its mistake
+ * from them.
  */
 #ifndef DRAX_ACTORS_PEERS_H
 #define DRAX_ACTORS_PEERS_H
@@ -26,27 +28,28 @@
 typedef struct peers peers_t;
 
 typedef struct peers_options {
-    void *context; /* ZeroMQ's */
+    void *context; /* the ZeroMQ context */
     const log_t *log;
-    bool large; /* it sends large messages too */
-    /* A peer came up or is up no longer. Down is repeated whenever another node answers for it. */
+    bool large; /* whether this actor also sends large messages */
+    /* Reports that a peer went up or down. Down is repeated whenever a wrong node responds. */
     void (*event)(void *hint, uint64_t peer, bool up, uint64_t now_ms);
     void *hint;
 } peers_options_t;
 
-/* DRAX_ENOMEM. */
+/* Returns 0 or DRAX_ENOMEM. */
 int peers_new(peers_t **out, const peers_options_t *options);
 void peers_destroy(peers_t **self);
-/* News come from then on, and host names are looked up; the loop must outlive the connections.
- * DRAX_ENOMEM. */
+/* Registers with `loop`, which starts events and host name lookups. The loop must outlive the
+ * connections. Returns 0 or DRAX_ENOMEM. */
 int peers_join(peers_t *self, loop_t *loop);
 
-/* From now on it connects with this; all connections are made anew. */
+/* Sets the keys for connecting to peers, and replaces all connections. */
 void peers_ticket_set(peers_t *self, ticket_t ticket);
-/* From now on these are the peers: see post_t. */
+/* Sets the peers to the members of `config` and `extra`, except `own`; see post_t. */
 void peers_set(peers_t *self, uint64_t own, const config_t *config, const config_t *extra);
-/* Sends it to `message->to`, and clears it. False: it did not leave; or, without `large`, it may
- * have gone to another node, and the caller is to send it by another way. */
+/* Sends the message to `message->to`, and clears it. Returns false if it was not sent. Without
+ * `large`, it also returns false if the message may have reached a wrong node, and the caller must
+ * then send it by another route. */
 bool peers_send(peers_t *self, message_t *message);
 
 #endif

@@ -6,14 +6,14 @@
 #include <unistd.h>
 
 #define LOOK_MS 4U
-/* Memory is not filled faster than this. */
+/* The assumed maximum rate at which memory fills. */
 #define BYTES_PER_MS (1U << 20)
-/* Growth by this part of the limit raises an alarm; and the next look comes before the second part
- * of it can have been filled. */
+/* Growth by 1/STEP_PARTS of the limit raises an alarm. The loop wakes up for the next check in
+ * about the time that it takes to fill 1/WAKE_PARTS of the limit. */
 #define STEP_PARTS 32U
 #define WAKE_PARTS 4U
 
-/* Resident bytes that no file backs; 0: the kernel does not tell. */
+/* Resident bytes that are not backed by a file, or 0 if the kernel does not report them. */
 static uint64_t memory_read(const pressure_t *self) {
     char text[128] = "";
     char *rest = text;

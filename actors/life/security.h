@@ -1,12 +1,14 @@
-/* security.h: the keys that one actor works with, and whether they are on.
+/* security.h: one actor's cluster secrets, and whether authentication is enabled.
  *
- * Owns: its copy of the key file. Must not know: sockets; who has some is told when they are to be
- * made anew.
+ * Owns: the actor's copy of the cluster secret file. Must not know: sockets. Their owners watch the
+ * change counters to learn when to recreate them.
  *
- *   no key         off ---- the home gets its file `keyed` ----> due ---- a moment later ----> on
+ * Without a cluster secret file, authentication is never enabled. With one, the states are:
  *
- * Raft's actor makes that file, and each actor looks for it. The moment is for the answer to `key
- * on`, and for the other nodes to learn that it is committed.
+ *   off ---- the file `keyed` appears in the data directory ----> due ---- a short delay ----> on
+ *
+ * The raft actor creates that file, and every actor polls for it. The delay lets the response to
+ * `key on` reach the client, and lets the other nodes learn that the change is committed.
  */
 #ifndef DRAX_ACTORS_SECURITY_H
 #define DRAX_ACTORS_SECURITY_H
@@ -16,28 +18,29 @@
 #include "broker/log.h"
 
 typedef struct security {
-    const settings_t *settings; /* borrowed, and so the next */
+    const settings_t *settings; /* `settings` and `log` are borrowed */
     const log_t *log;
-    keys_t keys; /* without pairs: the node has no key */
+    keys_t keys; /* empty if the node has no cluster secret file */
     bool on, due;
     uint64_t look_ms;
-    unsigned node_changes, server_changes; /* count up when listeners of that kind are outdated */
+    /* Incremented when listeners of that kind must be recreated. */
+    unsigned node_changes, server_changes;
 } security_t;
 
-/* As home_keys_open. */
+/* Loads the cluster secrets. Returns the same errors as home_keys_open. */
 int security_open(security_t *out, const settings_t *settings, const log_t *log, char *detail,
                   size_t detail_size);
-/* Reads the key file again. One that will not do is told of, and changes nothing. */
+/* Reads the cluster secret file again. If it is invalid, logs an error and changes nothing. */
 void security_reload(security_t *self);
-/* The node's cluster has keys on; `at_once`: nobody waits for anything. DRAX_ECONFIG: the node has
- * no key. DRAX_EIO. */
+/* Records that the cluster has enabled authentication. With `at_once`, it takes effect without the
+ * delay. Returns 0, DRAX_EIO, or DRAX_ECONFIG if the node has no cluster secret file. */
 int security_switch(security_t *self, bool at_once);
 void security_turn(security_t *self, uint64_t now_ms);
 uint64_t security_deadline(const security_t *self);
 
-/* Is there a key, and not on yet? */
+/* Whether the node has a cluster secret file but has not enabled authentication yet. */
 bool security_off(const security_t *self);
-/* For other nodes' raft ports, and for their gateways. */
+/* The tickets for connecting to other nodes' raft ports, and to their client ports. */
 ticket_t security_peer_ticket(const security_t *self);
 ticket_t security_join_ticket(const security_t *self);
 

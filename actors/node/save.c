@@ -1,7 +1,8 @@
-/* save.c: a stopped node's home, saved as a snapshot.
+/* save.c: saves a snapshot from the data directory of a stopped node.
  *
- * Beside the file that is made, and named after it, are FILE.part, which it is until it is
- * complete, and FILE.part.home, the home that is opened in place of the node's.
+ * Two temporary names are used next to the output FILE. FILE.part is the snapshot until it is
+ * complete. FILE.part.home is a shadow of the data directory, which is opened instead of the
+ * original.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,7 +31,8 @@ typedef struct save {
     char scratch[DRAX_NODE_DETAIL_BYTES];
 } save_t;
 
-/* What is damaged in the borrowed home is so in the node's own, and the reader looks there. */
+/* Replaces the shadow's path in a message with that of the real data directory, because that is
+ * where the operator will look for the damage. */
 static void home_name(const save_t *self, char *text, size_t size) {
     char rest[DRAX_NODE_DETAIL_BYTES];
     char *at = strstr(text, self->home);
@@ -50,7 +52,7 @@ static void log_pass(void *hint, log_level_t level, const char *actor, const cha
     self->options->log(self->options->log_hint, (drax_log_level_t) level, actor, line);
 }
 
-/* The node's as a whole, and that of a storage actor that runs for itself. */
+/* Takes the lock of the whole node, and that of a storage actor that was started on its own. */
 static int home_claim(save_t *self) {
     static const char *const names[LOCKS] = {"lock", "run/storage.lock"};
     int rc = 0;
@@ -107,13 +109,13 @@ static int save_run(save_t *self, const char *name, drax_node_saved_t *out) {
         return rc;
     rc = file_make(self, name, out);
     saved_close(&self->file);
-    (void) fs->remove_tree(fs->self, self->home); /* the next save does it */
+    (void) fs->remove_tree(fs->self, self->home); /* if this fails, the next save removes it */
     if (rc)
         (void) fs->remove(fs->self, self->part);
     return rc;
 }
 
-/* The code for the host, and a sentence in any case. */
+/* Converts `rc` to a public error code, and makes sure that `detail` explains any failure. */
 static int error_tell(int rc, char *detail, size_t detail_size) {
     if (rc && !detail[0])
         snprintf(detail, detail_size, "%s", error_text(rc));

@@ -1,5 +1,5 @@
-/* file.c: the configuration file (broker/text/zpl.h). Its names are the flags without their dashes.
- */
+/* file.c: reads the configuration file, whose syntax is in broker/text/zpl.h. Each setting has the
+ * name of its flag, without the leading dashes. */
 #include "broker/config/internal.h"
 
 #include <stdio.h>
@@ -12,7 +12,7 @@
 
 typedef struct {
     loading_t *loading;
-    const char *path; /* escaped, for detail lines */
+    const char *path; /* escaped, for use in error messages */
     zpl_t at;
     bool seen[SETTING_COUNT];
 } reader_t;

@@ -1,10 +1,11 @@
-/* own.c: which of the nodes named by --peer is on this machine?
+/* own.c: finds out which of the nodes named by --peer is on this machine.
  *
- * Everybody gives the same list, without saying who he is. Names are looked up, all at once, and
- * none is waited for longer than OWN_LOOKUP_MS.
+ * All nodes get the same --peer list, which does not say which entry is their own. Host names are
+ * resolved in parallel, for at most OWN_LOOKUP_MS in total.
  *
- * Loopback addresses do not tell machines apart, so they do not count. But a machine's own name
- * does that stands for one, as it does on Debian by /etc/hosts: nobody else has it so.
+ * Every machine has the loopback addresses, so they do not identify this one. The exception is a
+ * host name other than "localhost" that resolves to a loopback address. Debian's /etc/hosts maps
+ * the machine's own name in this way, and no other machine resolves that name to loopback.
  */
 #include <arpa/inet.h>
 #include <ifaddrs.h>
@@ -23,7 +24,8 @@
 
 #define OWN_LOOKUP_MS 3000
 
-/* OWN_NAME: this machine's name for itself. ANY: a loopback address, which is everybody's. */
+/* Where an address leads. LOCATION_OWN_NAME is this machine's host name, resolved to a loopback
+ * address. LOCATION_ANY is any other loopback address, which every machine has. */
 typedef enum {
     LOCATION_ELSEWHERE,
     LOCATION_HERE,
@@ -66,7 +68,7 @@ static void host_of(char out[LIMIT_ADDR_BYTES], const char *address) {
     out[end - begin] = '\0';
 }
 
-/* `name`: that has this number, or NULL. */
+/* Locates a numeric address. `name` is the host name that resolved to it, or NULL. */
 static location_t location_of_number(const struct ifaddrs *interfaces, const char *address,
                                      const char *name) {
     char host[LIMIT_ADDR_BYTES];
@@ -81,7 +83,8 @@ static location_t location_of_number(const struct ifaddrs *interfaces, const cha
     return location;
 }
 
-/* Any of its numbers that is here tells, and else the last. `lookup`: of a name. */
+/* Locates a peer. For a host name, `lookup` has its IP addresses: the result is LOCATION_HERE if
+ * any of them is local, and otherwise the location of the last one. */
 static location_t location_of(const struct ifaddrs *interfaces, const char *address,
                               const lookup_t *lookup) {
     if (address_numeric(address))
@@ -98,9 +101,10 @@ static location_t location_of(const struct ifaddrs *interfaces, const char *addr
     return location;
 }
 
-/* ---- names ---- */
+/* ---- resolving host names ---- */
 
-/* One for each peer with a name; NULL: it has none, or cannot be looked up. */
+/* Starts a lookup for each peer that has a host name. The other entries stay NULL, as do those
+ * whose lookup cannot be started. */
 static void lookups_begin(lookup_t *lookups[SETTINGS_PEERS_MAX], const settings_t *settings) {
     for (size_t i = 0; i < settings->peer_count; i++)
         if (!address_numeric(settings->peers[i]))
@@ -113,7 +117,7 @@ static void lookups_wait(lookup_t *const lookups[SETTINGS_PEERS_MAX]) {
         struct pollfd polled = {.fd = lookups[i] ? lookup_fd(lookups[i]) : -1, .events = POLLIN};
         while (lookups[i] && (now_ms = clock_now_ms()) < end_ms &&
                poll(&polled, 1, (int) (end_ms - now_ms)) < 0)
-            continue; /* a signal came */
+            continue; /* interrupted by a signal */
     }
 }
 
@@ -145,7 +149,7 @@ own_t own_find(const settings_t *settings, unsigned port) {
         lookup_destroy(&lookups[i]);
     if (count != 1)
         own.peer = NULL;
-    /* Or its network is not up yet. */
+    /* If every peer seems to be elsewhere, this machine's network may not be up yet. */
     own.unknown = (own.unknown || others == asked) && asked && count == 0;
     return own;
 }

@@ -15,7 +15,7 @@
 #define SCHEME "tcp://"
 #define MECHANISM_AT 12u
 
-/* NULL: it is none of TCP. */
+/* Returns NULL unless `endpoint` is a numeric TCP endpoint. */
 static struct addrinfo *endpoint_parse(const char *endpoint) {
     const struct addrinfo wanted = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
                                     .ai_socktype = SOCK_STREAM};

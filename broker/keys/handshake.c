@@ -5,8 +5,8 @@
 
 #include "broker/error.h"
 
-/* Each key twice: the listener may have changed its own between two attempts, or just have
- * ended. */
+/* Each server key is tried twice, because the listener may have changed its key between two
+ * attempts, or may just have been shutting down. */
 #define MISSES_MOST (2 * KEYS_AT_ONCE)
 
 static bool is_plain(const handshake_t *self, const ticket_t *ticket) {

@@ -1,14 +1,14 @@
-/* handshake.h: with which key to try a listener next, and why it lets nobody in.
+/* handshake.h: chooses the server key for the next connection attempt, and finds out why a listener
+ * refuses the handshake. Clients, joining nodes and peers all use it.
  *
- * Owns: what the attempts so far have shown. Must not know: when to try. For clients, nodes that
- * join and peers alike:
+ * Owns: the results of the attempts so far. Must not know: when to try again.
  *
- *   handshake_prepare, connect --> the handshake succeeds --> handshake_admitted
- *        ^                 `-> it fails --> handshake_refused --> handshake_learn, until it has learned
- *        `------------------------------------------------------------'
+ *   handshake_prepare, connect --> success --> handshake_admitted
+ *        ^                 `-----> failure --> handshake_refused --> handshake_learn (repeated)
+ *        `--------------------------------------------------------------'
  *
- * Invariant: with keys, nothing is tried without them unless the ticket allows it, and never again
- * where they have once served.
+ * Invariant: if the ticket has server keys, an unencrypted connection is tried only if the ticket
+ * allows it, and never after a CURVE handshake with this listener has succeeded.
  */
 #ifndef DRAX_BROKER_HANDSHAKE_H
 #define DRAX_BROKER_HANDSHAKE_H
@@ -16,44 +16,46 @@
 #include "broker/keys/greeting.h"
 #include "broker/keys/keys.h"
 
-/* Those of a monitor's events that tell of a handshake that failed. */
+/* The socket monitor events that report a failed handshake. */
 #define HANDSHAKE_FAILURES                                                                         \
     (ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL | ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL |                  \
      ZMQ_EVENT_HANDSHAKE_FAILED_AUTH)
 
-/* For who waits for no descriptor: so often handshake_learn is called, and for so long. */
+/* A caller that does not poll the probe's descriptor calls handshake_learn at this interval, until
+ * the timeout. */
 #define HANDSHAKE_LOOK_MS 10u
 #define HANDSHAKE_PATIENCE_MS 1000u
 
 typedef enum {
-    HANDSHAKE_UNKNOWN,     /* nothing speaks against the ticket */
-    HANDSHAKE_KEYS_NEEDED, /* the ticket has none */
-    HANDSHAKE_KEYS_OFF,    /* the listener has none */
-    HANDSHAKE_KEYS_OTHER   /* it has others */
+    HANDSHAKE_UNKNOWN,     /* there is no evidence that the ticket is wrong */
+    HANDSHAKE_KEYS_NEEDED, /* the listener requires CURVE, but the ticket has no server key */
+    HANDSHAKE_KEYS_OFF,    /* the ticket requires CURVE, but the listener is unencrypted */
+    HANDSHAKE_KEYS_OTHER   /* the listener rejects all of the ticket's keys */
 } handshake_verdict_t;
 
-/* Zeroed, it knows nothing. */
+/* A zeroed handshake_t is the state before the first attempt. */
 typedef struct handshake {
-    size_t server;   /* which key of the ticket is tried, modulo their count */
-    bool plain;      /* none is, if the ticket allows that */
-    bool proved;     /* the listener has once shown that it has the key */
-    unsigned misses; /* keys that failed, in a row */
+    size_t server;   /* the index of the ticket's server key to try, modulo their count */
+    bool plain;      /* try without encryption, if the ticket allows it */
+    bool proved;     /* a CURVE handshake with this listener has succeeded before */
+    unsigned misses; /* consecutive failed attempts at a CURVE listener */
     handshake_verdict_t verdict;
     greeting_t greeting;
 } handshake_t;
 
-/* Sets the options of `socket`, before it is connected. -1 with errno. */
+/* Sets the CURVE options of `socket` before it is connected. Returns 0, or -1 with errno set. */
 int handshake_prepare(const handshake_t *self, const ticket_t *ticket, void *socket);
 void handshake_admitted(handshake_t *self, const ticket_t *ticket);
-/* Begins to ask the listener at `endpoint` what it wants. */
+/* After a failed handshake, starts probing which mechanism the listener at `endpoint` requires. */
 void handshake_refused(handshake_t *self, const char *endpoint);
-/* 0: another way is worth trying at once. DRAX_EAGAIN: the listener has not told yet.
- * DRAX_ENOTFOUND: there is no other way; see the verdict. */
+/* Evaluates the probe. Returns 0 if another attempt is worth making immediately, DRAX_EAGAIN if the
+ * probe has no result yet, or DRAX_ENOTFOUND if nothing is left to try (see `verdict`). */
 int handshake_learn(handshake_t *self, const ticket_t *ticket);
-/* Asks no longer. */
+/* Stops the probe. */
 void handshake_end(handshake_t *self);
 
-/* What a node has to do about the verdict on another one; goes on from that one's address. */
+/* Explains a verdict to the operator. The text continues a sentence that begins with the other
+ * node's address. */
 const char *handshake_advice(handshake_verdict_t verdict);
 
 #endif

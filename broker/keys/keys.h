@@ -1,14 +1,16 @@
-/* keys.h: the two files that hold keys (docs/SECURITY.md), both in ZPL with keys in Z85.
+/* keys.h: the cluster secret file and the credentials file (docs/SECURITY.md). Both are in ZPL,
+ * with the keys in Z85.
  *
- *   key file     node = "PUBLIC SECRET"       once or twice: the first serves, both are believed
- *                server = "PUBLIC SECRET"
- *   credentials  endpoints = HOST:PORT,...
- *                public-key = "KEY"           the user's pair
- *                secret-key = "KEY"
- *                server-key = "KEY"           once or twice
- *                plain = yes                  a node whose keys are not on yet will do
+ *   cluster secrets  node = "PUBLIC SECRET"     once or twice: the first is used, both are accepted
+ *                    server = "PUBLIC SECRET"   likewise
+ *   credentials      endpoints = HOST:PORT,...
+ *                    public-key = "KEY"         the user's key pair
+ *                    secret-key = "KEY"
+ *                    server-key = "KEY"         once or twice
+ *                    plain = yes                also accept a node without authentication
  *
- * `detail` gets a sentence that names the file. No sentence shows any of its text.
+ * On failure, `detail` receives a message that names the file. No message quotes the file's
+ * contents.
  */
 #ifndef DRAX_BROKER_KEYS_H
 #define DRAX_BROKER_KEYS_H
@@ -16,7 +18,7 @@
 #include "broker/curve.h"
 #include "broker/limits.h"
 
-#define KEYS_AT_ONCE 2u /* the old one and the new one */
+#define KEYS_AT_ONCE 2u /* the old and the new key pair during a rotation */
 
 typedef struct pair {
     curve_key_t public_key, secret_key;
@@ -27,29 +29,30 @@ typedef struct pairs {
     pair_t items[KEYS_AT_ONCE];
 } pairs_t;
 
-/* What all nodes of a cluster share. */
+/* The contents of the cluster secret file, which all nodes share. */
 typedef struct keys {
     pairs_t node, server;
 } keys_t;
 
-/* What it takes to connect: who one is, and who must be at the other end. */
+/* The keys for a connection attempt: our own key pair, and the public keys that the listener may
+ * have. */
 typedef struct ticket {
     pair_t own;
-    size_t server_count; /* 0: no keys at all */
+    size_t server_count; /* 0 for an unencrypted connection */
     curve_key_t servers[KEYS_AT_ONCE];
-    bool plain; /* there are keys, and a listener without any will do all the same */
+    bool plain; /* an unencrypted listener is acceptable even though there are server keys */
 } ticket_t;
 
 typedef struct credentials {
     ticket_t ticket;
     char endpoints[LIMIT_PEERS_BYTES];
-    bool of_node; /* they were read from a key file, which names no endpoints */
+    bool of_node; /* read from a cluster secret file, which contains no endpoints */
 } credentials_t;
 
-/* ---- pairs (pair.c) ---- */
+/* ---- key pairs (pair.c) ---- */
 
-bool pair_draw(pair_t *out);         /* false: this ZeroMQ knows no CURVE */
-bool pair_whole(const pair_t *self); /* does the public key belong to the secret one? */
+bool pair_draw(pair_t *out);         /* false if ZeroMQ was built without CURVE */
+bool pair_whole(const pair_t *self); /* whether the public key matches the secret key */
 bool pairs_hold(const pairs_t *self, const curve_key_t *public_key);
 
 typedef struct z85 {
@@ -57,22 +60,24 @@ typedef struct z85 {
 } z85_t;
 
 z85_t keys_z85(const curve_key_t *key);
-/* A key in Z85 or in hexadecimal digits. */
+/* Parses a key in Z85 or in hexadecimal. */
 bool keys_text_parse(curve_key_t *out, const char *text, size_t size);
-/* A node's, for listeners that serve with one of `listeners`. */
+/* The ticket with which a node connects to a listener that uses one of the `listeners` key
+ * pairs. */
 ticket_t keys_ticket(const keys_t *self, const pairs_t *listeners);
 
-/* ---- reading (load.c): DRAX_ECONFIG ---- */
+/* ---- reading (load.c); these functions return 0 or DRAX_ECONFIG ---- */
 
-/* A file that others than its owner may read or write is refused. */
+/* Refuses a file that anyone other than its owner can access. */
 int keys_load(keys_t *out, const char *path, char *detail, size_t detail_size);
-/* A key file will do as well. */
+/* Also accepts a cluster secret file. */
 int credentials_load(credentials_t *out, const char *path, char *detail, size_t detail_size);
 
-/* ---- writing (save.c): whole or not at all, and durably. DRAX_EIO ----
+/* ---- writing (save.c); these functions write atomically and durably, or return DRAX_EIO ----
  *
- * A new file has mode 0600; DRAX_EEXIST when there is one. With `replace` the file must be there,
- * and keeps its owner and mode. */
+ * A new file gets mode 0600, and the result is DRAX_EEXIST if it already exists. A file that is
+ * replaced must exist, and keeps its owner and mode.
+ */
 
 int keys_make(const char *path, char *detail, size_t detail_size);
 int keys_replace(const keys_t *self, const char *path, char *detail, size_t detail_size);

@@ -1,4 +1,4 @@
-/* load.c: reads key files and credentials; see keys.h. */
+/* load.c: reads cluster secret files and credentials files; see keys.h. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 
 #define NO_KEY "has an invalid key: expected 40 characters of Z85, in quotes"
 
-/* What a file of either kind holds. */
+/* The contents of a file of either kind. */
 typedef struct content {
     keys_t keys;
     credentials_t credentials;
@@ -18,7 +18,7 @@ typedef struct content {
     mode_t mode;
 } content_t;
 
-/* ---- lines: each returns NULL, or what is wrong with it ---- */
+/* ---- lines; each function returns NULL, or a description of the problem ---- */
 
 static const char *pair_take(pairs_t *pairs, const char *value) {
     if (pairs->count == KEYS_AT_ONCE)
@@ -38,7 +38,7 @@ static const char *key_take(curve_key_t *keys, size_t *count, size_t most, const
     return keys_text_parse(&keys[(*count)++], value, strlen(value)) ? NULL : NO_KEY;
 }
 
-/* Blanks after commas are left out. */
+/* Drops spaces at the start and after commas. */
 static const char *endpoints_take(credentials_t *self, const char *value) {
     if (self->endpoints[0])
         return "repeats a setting too many times";

@@ -1,4 +1,5 @@
-/* local.h: where the socket for administrators is, in the home of a node that has a key. */
+/* local.h: the location of the administrator's socket, in the data directory of a node that has a
+ * cluster secret file. */
 #ifndef DRAX_BROKER_LOCAL_H
 #define DRAX_BROKER_LOCAL_H
 
@@ -6,9 +7,10 @@
 
 #define LOCAL_SOCKET "run/admin.ipc"
 
-/* Its endpoint. A socket's path has 107 bytes at most, so the way to a longer one leads through a
- * descriptor of the home: that is returned, to be closed when the endpoint is not needed any more;
- * -1: none. Without it the endpoint leads nowhere. */
+/* Writes the socket's endpoint to `out`. A socket path is limited to 107 bytes, so a longer one is
+ * reached through /proc/self/fd and a descriptor of the data directory. Returns that descriptor,
+ * which the caller must keep open while it uses the endpoint and then close. Returns -1 if none is
+ * needed, or if the directory cannot be opened, in which case the endpoint does not work. */
 int local_endpoint(char out[ENDPOINT_BYTES], const char *home);
 
 #endif

@@ -1,4 +1,4 @@
-/* pair.c: pairs of keys, and their text; see keys.h. */
+/* pair.c: key pairs and their text form; see keys.h. */
 #include <string.h>
 #include <zmq.h>
 
@@ -29,7 +29,8 @@ bool pairs_hold(const pairs_t *self, const curve_key_t *public_key) {
 
 z85_t keys_z85(const curve_key_t *key) {
     z85_t z85;
-    (void) zmq_z85_encode(z85.text, key->bytes, sizeof key->bytes); /* its size is right */
+    /* Fails only for a wrong size. */
+    (void) zmq_z85_encode(z85.text, key->bytes, sizeof key->bytes);
     return z85;
 }
 

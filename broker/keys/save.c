@@ -1,4 +1,4 @@
-/* save.c: writes key files and credentials; see keys.h. */
+/* save.c: writes cluster secret files and credentials files; see keys.h. */
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -14,7 +14,7 @@
 
 typedef void print_fn(FILE *out, const void *content);
 
-/* ---- what is in them ---- */
+/* ---- contents ---- */
 
 static void pairs_print(FILE *out, const char *name, const pairs_t *pairs) {
     for (size_t i = 0; i < pairs->count; i++)
@@ -45,16 +45,18 @@ static void credentials_print(FILE *out, const void *content) {
               out);
 }
 
-/* ---- files: false with errno ---- */
+/* ---- files; on failure these functions return false with errno set ---- */
 
-/* Root may change the file of the user that a node runs as. */
+/* Copies the owner and mode, because root may be replacing a file that belongs to the node's
+ * user. */
 static bool owner_copy(int fd, const char *from) {
     struct stat old;
     return stat(from, &old) == 0 && fchown(fd, old.st_uid, old.st_gid) == 0 &&
            fchmod(fd, old.st_mode & ACCESSPERMS) == 0;
 }
 
-/* Closes `fd`. `like`: the file whose owner it gets, or NULL. */
+/* Writes and syncs the file, and closes `fd`. If `like` is not NULL, the file gets the owner and
+ * mode of that file. */
 static bool file_fill(int fd, print_fn *print, const void *content, const char *like) {
     FILE *file = fdopen(fd, "w");
     if (!file) {
@@ -67,12 +69,13 @@ static bool file_fill(int fd, print_fn *print, const void *content, const char *
     return fclose(file) == 0 && written;
 }
 
-/* Some file systems know no hard links, others not this kind of renaming. */
+/* Gives the file the name `to`, unless that exists. Some file systems do not support
+ * RENAME_NOREPLACE and others do not support hard links, so both are tried. */
 static bool name_take(const char *from, const char *to) {
     return renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0 || link(from, to) == 0;
 }
 
-/* Cuts `path` short. */
+/* Syncs the directory that contains `path`. Modifies `path`. */
 static bool directory_sync(char *path) {
     int fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)

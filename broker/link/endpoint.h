@@ -1,8 +1,8 @@
-/* endpoint.h: where the actors of one node meet.
+/* endpoint.h: the endpoints through which the actors of one node communicate.
  *
- * Processes at ipc://run/ACTOR.ipc, relative to the home (a process makes the home its working
- * directory, so the length of its path does not matter); threads of a host program at
- * inproc://drax-NAME-ACTOR.
+ * Processes use ipc://run/ACTOR.ipc. The path is relative to the data directory, which is their
+ * working directory, so the length of the data directory's path does not matter. Threads of a host
+ * program use inproc://drax-NAME-ACTOR.
  */
 #ifndef DRAX_BROKER_ENDPOINT_H
 #define DRAX_BROKER_ENDPOINT_H
@@ -13,7 +13,7 @@
 #define ENDPOINT_NAME_BYTES 128
 
 void endpoint_ipc(char out[ENDPOINT_BYTES], actor_t actor);
-/* `name` is at most ENDPOINT_NAME_BYTES - 1 long. */
+/* `name` must be shorter than ENDPOINT_NAME_BYTES. */
 void endpoint_inproc(char out[ENDPOINT_BYTES], const char *name, actor_t actor);
 
 #endif

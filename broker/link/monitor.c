@@ -15,8 +15,8 @@
 
 void *monitor_new(void *context, void *socket, int events) {
     char endpoint[96];
-    /* The address of a live socket is unique; the time sets it off from an earlier one at the same
-     * address, whose monitor ZeroMQ may still be closing. */
+    /* The pointer is unique among live sockets. The time distinguishes this socket from an earlier
+     * one at the same address, whose monitor ZeroMQ may still be closing. */
     snprintf(endpoint, sizeof endpoint, "inproc://drax-monitor-%p-%llu", socket,
              (unsigned long long) clock_now_ns());
     void *self = zmq_socket(context, ZMQ_PAIR);

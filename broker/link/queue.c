@@ -18,10 +18,10 @@ typedef struct item {
 
 struct link_queue {
     int fd;
-    pthread_mutex_t lock; /* for all below */
+    pthread_mutex_t lock; /* protects the fields below */
     STAILQ_HEAD(, item) items;
-    size_t counts[ACTOR_END]; /* by sender, so that none takes another's room */
-    bool awake;               /* the reader will pop again without being told */
+    size_t counts[ACTOR_END]; /* per sender, so that no sender uses up another's space */
+    bool awake;               /* the reader will pop again without a wake-up */
 };
 
 int link_queue_push(link_queue_t *self, message_t *message) {
@@ -46,7 +46,7 @@ int link_queue_push(link_queue_t *self, message_t *message) {
     }
     memset(message, 0, sizeof *message);
     if (!awake)
-        (void) eventfd_write(self->fd, 1); /* which counts to 2^64 */
+        (void) eventfd_write(self->fd, 1); /* its 64-bit counter cannot overflow in practice */
     return 0;
 }
 

@@ -1,11 +1,12 @@
-/* zap.c: the handler's thread, and the numbers of connections; see zap.h.
+/* zap.c: the ZAP handler's thread, and connection ids; see zap.h.
  *
- *   User-Id    = key stamp                    both in hexadecimal digits
+ *   User-Id    = key stamp                    both in hexadecimal
  *   connection = stamp * DESCRIPTORS + fd
  *
- * Handshakes and the ends of connections are stamped from one counter. An end is known by its
- * descriptor alone, which is used again. But all ends so far are stamped before a handshake is: so
- * a connection has ended if and only if the last end on its descriptor has the later stamp.
+ * Handshakes and disconnects get their stamps from one counter. A disconnect event identifies its
+ * connection only by the descriptor, and descriptors are reused. But all pending disconnects are
+ * stamped before a handshake is. So a connection has ended if and only if the last disconnect on
+ * its descriptor has a later stamp than its handshake.
  */
 #include "broker/link/zap.h"
 
@@ -21,26 +22,26 @@
 #include "broker/thread.h"
 
 #ifndef ZMQ_ZAP_ENFORCE_DOMAIN
-#define ZMQ_ZAP_ENFORCE_DOMAIN 93 /* libzmq has it since 4.2.3, and names it among the drafts */
+#define ZMQ_ZAP_ENFORCE_DOMAIN 93 /* in libzmq since 4.2.3, but declared only in the draft API */
 #endif
 
 #define DESCRIPTORS (1u << 18) /* four times LIMIT_CLIENT_CONNECTIONS */
-#define FRAME_BYTES 256u       /* of a request, at most */
+#define FRAME_BYTES 256u       /* the maximum size of a frame of a ZAP request */
 
 struct zap {
     void *context;
-    void *socket; /* the thread's */
+    void *socket; /* used only by the thread */
     pthread_t thread;
-    pthread_mutex_t lock; /* for all below */
-    void *monitor;        /* of the clients' socket; NULL: there is none */
-    uint64_t stamp;       /* the last one */
-    uint64_t released;    /* all connections up to this stamp were those of another socket */
+    pthread_mutex_t lock; /* protects the fields below */
+    void *monitor;        /* monitors the client socket; NULL if there is none */
+    uint64_t stamp;       /* the last stamp that was issued */
+    uint64_t released;    /* connections up to this stamp belonged to an earlier client socket */
     uint64_t ended[DESCRIPTORS];
 };
 
 /* ---- connections ---- */
 
-/* A stamp after those of all ends so far. */
+/* Stamps all pending disconnects, and returns a later stamp. */
 static uint64_t stamp_take(zap_t *self) {
     int fd;
     pthread_mutex_lock(&self->lock);
@@ -117,15 +118,15 @@ void zap_clients_release(zap_t *self, void *socket) {
     pthread_mutex_unlock(&self->lock);
 }
 
-/* ---- the thread ---- */
+/* ---- the handler thread ---- */
 
 typedef struct question {
-    size_t count; /* ZAP_FRAMES + 1: or more */
+    size_t count; /* ZAP_FRAMES + 1 stands for any larger number too */
     slice_t frames[ZAP_FRAMES + 1];
     uint8_t bytes[ZAP_FRAMES + 1][FRAME_BYTES];
 } question_t;
 
-/* False: the context has ended. */
+/* Returns false if the context has been terminated. */
 static bool question_receive(void *socket, question_t *out) {
     int more = 1;
     size_t more_size = sizeof more;
@@ -144,7 +145,7 @@ static bool question_receive(void *socket, question_t *out) {
     return true;
 }
 
-/* What cannot be sent is for a connection that has ended. */
+/* Send errors are ignored, because they mean that the connection has ended. */
 static void question_answer(zap_t *self, const question_t *question) {
     curve_key_t key;
     char user[CURVE_HEX_DIGITS + 17];

@@ -1,17 +1,17 @@
-/* zap.h: who is let in at a listener, and who it is: the ZAP handler (ZeroMQ RFC 27) of a context.
+/* zap.h: the ZAP handler (ZeroMQ RFC 27) of a context, which authorizes and identifies connections.
  *
- * Owns: a thread, so that no handshake waits for a busy actor, and which clients' connections have
- * ended. Must not know: users. A listener's domain says what is to be asked there:
+ * Owns: a thread, so that handshakes never wait for a busy actor, and the record of which client
+ * connections have ended. Must not know: users. A listener's ZAP domain says whom it accepts:
  *
- *   "client"       any key: the state says to each request what that key may
- *   "node" KEY...  these keys alone, in hexadecimal digits
- *   "local"        root, and the user of this process
+ *   "client"       any public key; the state checks the permissions of each request
+ *   "node" KEY...  only these public keys, in hexadecimal
+ *   "local"        root and the user of this process
  *
- * Without the handler these listeners let nobody in.
+ * Without the handler, these listeners accept no connections.
  *
- * A ROUTER sends to whoever has a routing id now, and a client may claim that of one who has just
- * gone, to get its answers and events. So each connection has a number that no other has or had,
- * and nothing is sent for one that has ended.
+ * A ROUTER sends to whichever connection currently has a routing id. A client could claim the id of
+ * one that has just disconnected, and receive its responses and events. So each connection gets an
+ * id that is never reused, and nothing is sent for a connection that has ended.
  */
 #ifndef DRAX_BROKER_ZAP_H
 #define DRAX_BROKER_ZAP_H
@@ -23,37 +23,40 @@
 
 typedef struct zap zap_t;
 
-/* One a context. DRAX_ENOMEM, DRAX_EIO. */
+/* A context can have only one handler. Returns 0, DRAX_ENOMEM or DRAX_EIO. */
 int zap_new(zap_t **out, void *context);
-/* After the context was shut down or terminated. */
+/* Must be called after the context has been shut down or terminated. */
 void zap_destroy(zap_t **self);
 
-/* ---- listeners: each before `socket` is bound; -1 with errno ---- */
+/* ---- listeners; call these before binding `socket`; they return 0, or -1 with errno set ---- */
 
 int zap_nodes_guard(void *socket, const pairs_t *node);
 int zap_local_guard(void *socket);
-/* One socket at a time: zap_clients_release before it is closed, also after a failure. */
+/* Only one client socket can be secured at a time. Call zap_clients_release before closing it, even
+ * if this function fails. */
 int zap_clients_guard(zap_t *self, void *socket, const pair_t *server);
 void zap_clients_release(zap_t *self, void *socket);
 
 /* ---- clients ---- */
 
-/* Who sent a frame that came from that socket. `*connection` is above 1. False: it is not known. */
+/* Identifies the sender of a frame that arrived on the client socket. `*connection` is greater than
+ * 1. Returns false if the sender is unknown. */
 bool zap_client(zmq_msg_t *frame, curve_key_t *key, uint64_t *connection);
-/* Takes note of connections that have ended. A routing id is free only once the ROUTER was read, or
- * asked for events, after such an end: so this is needed between those and zap_client_there. And
- * now and then, as the news queue up. */
+/* Records which connections have ended. After a disconnect, the routing id becomes free only when
+ * the ROUTER is next read or polled, so this must be called between such a use of the ROUTER and
+ * zap_client_connected. It must also be called periodically, because the events queue up. */
 void zap_clients_look(zap_t *self);
 bool zap_client_there(zap_t *self, uint64_t connection);
 
-/* ---- the decision (zap_judge.c) ---- */
+/* ---- authorization (zap_judge.c) ---- */
 
-#define ZAP_FRAMES 7u /* of a request that can be granted, at most */
+#define ZAP_FRAMES 7u /* the maximum number of frames in an acceptable request */
 #define ZAP_DOMAIN_CLIENT "client"
 #define ZAP_DOMAIN_NODE "node"
 #define ZAP_DOMAIN_LOCAL "local"
 
-/* Is who the request tells of let in? `*key` is its key, or zero. `own_uid`: of this process. */
+/* Returns whether a ZAP request is accepted. `*key` receives the client's public key, or zeros.
+ * `own_uid` is the user id of this process. */
 bool zap_judge(const slice_t *frames, size_t count, uint32_t own_uid, curve_key_t *key);
 
 #endif

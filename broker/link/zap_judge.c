@@ -1,7 +1,7 @@
-/* zap_judge.c: who is let in; see zap.h.
+/* zap_judge.c: decides whether to accept a connection; see zap.h.
  *
- *   request = "1.0" id domain address routing-id mechanism [key]      a frame each
- *   address = HOST ":" UID ":" GID ":" PID                            over ipc, from the kernel
+ *   request = "1.0" id domain address routing-id mechanism [key]      one frame each
+ *   address = HOST ":" UID ":" GID ":" PID                            for ipc, from the kernel
  */
 #include <stdio.h>
 #include <string.h>

@@ -1,9 +1,9 @@
-/* sender.h: who sent a request, as its gateway knows and tells the state.
+/* sender.h: the authenticated identity behind a request, which the gateway passes to the state.
  *
- *   command = [0xc1 kind:u8 [key]] request        key: 32 bytes, of SENDER_USER alone
+ *   command = [0xc1 kind:u8 [key]] request        key: 32 bytes, only for SENDER_USER
  *
- * So in blocks, queries and questions about the past. No MessagePack begins with 0xc1, and a
- * gateway passes on only what it could decode: no client can name a sender itself.
+ * Blocks, queries and history requests use this format. A client cannot forge a sender, because no
+ * MessagePack value begins with 0xc1 and the gateway forwards only requests that it could decode.
  */
 #ifndef DRAX_BROKER_SENDER_H
 #define DRAX_BROKER_SENDER_H
@@ -12,13 +12,13 @@
 #include "broker/pack/pack.h"
 
 typedef enum {
-    SENDER_ANYBODY = 0, /* at a listener without keys */
-    SENDER_LOCAL,       /* at the socket in the home, or in the host program: an administrator */
-    SENDER_NODE,        /* has the cluster's key file: likewise */
-    SENDER_USER         /* has `key`; whose that is, the state knows */
+    SENDER_ANYBODY = 0, /* a client of a listener without authentication */
+    SENDER_LOCAL,       /* an administrator: a client of the local socket, or the host program */
+    SENDER_NODE,        /* an administrator: a client that has the cluster secret file */
+    SENDER_USER         /* the owner of `key`; the state knows which user that is */
 } sender_kind_t;
 
-/* In a form that no user's name has. */
+/* No real user can have these names. */
 #define SENDER_NAME_LOCAL "@local"
 #define SENDER_NAME_NODE "@node"
 
@@ -27,9 +27,10 @@ typedef struct sender {
     curve_key_t key;
 } sender_t;
 
-/* Nothing for SENDER_ANYBODY. */
+/* Appends the sender's prefix, which is empty for SENDER_ANYBODY. */
 void sender_write(buffer_t *out, const sender_t *self);
-/* Takes it off the front of `bytes`. What is no whole one stays there, and is SENDER_ANYBODY's. */
+/* Removes the sender's prefix from `bytes`. If there is no complete and valid prefix, leaves
+ * `bytes` unchanged and returns SENDER_ANYBODY. */
 sender_t sender_take(slice_t *bytes);
 
 #endif

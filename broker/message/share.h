@@ -22,7 +22,7 @@ typedef struct pool_use {
     size_t held; /* by this user */
 } pool_use_t;
 
-/* May a user who sends as `kind` take `amount` more? */
+/* Whether a user whose sender is of this `kind` may take `amount` more. */
 static inline bool share_allows(sender_kind_t kind, pool_use_t use, size_t amount) {
     size_t left = use.used < use.size ? use.size - use.used : 0;
     if (kind == SENDER_LOCAL)

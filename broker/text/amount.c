@@ -1,4 +1,4 @@
-/* amount.c: numbers with units.
+/* amount.c: parses numbers with units.
  *
  *   amount = number | 1*( number unit )     each unit smaller than the one before
  *   number = digits [ "." digits ] | "." digits
@@ -14,12 +14,12 @@
 #define NS_A_MS 1000000u
 
 typedef struct unit {
-    const char *names; /* each with a blank behind it; NULL ends a table */
+    const char *names; /* each name is followed by a space; NULL ends a table */
     uint64_t worth;
-    uint64_t parts; /* it is `worth` divided by this */
+    uint64_t parts; /* the unit's value is `worth` / `parts` */
 } unit_t;
 
-/* The first one is that of a number alone. */
+/* The first unit of each table applies to a number without a unit. */
 static const unit_t times[] = {
     {"s sec secs second seconds ", 1000, 1},
     {"ns ", 1, NS_A_MS},

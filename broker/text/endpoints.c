@@ -1,4 +1,4 @@
-/* endpoints.c: addresses as they are pasted. */
+/* endpoints.c: normalizes lists of addresses that users type or paste. */
 #include <string.h>
 
 #include "broker/limits.h"
@@ -9,10 +9,10 @@ typedef struct cleaning {
     size_t size;
     bool guess;
     size_t count, ports,
-        words; /* addresses; of those with a port; names with neither port nor dot */
+        words; /* all addresses; those with a port; those with no port, dot or scheme */
 } cleaning_t;
 
-/* The bytes of what stands between addresses, at the front of `text`. */
+/* The size in bytes of the separator at the start of `text`, or 0 if there is none. */
 static size_t gap_size(const char *text) {
     static const char *const wide[] = {"\u00a0", "\u200b", "\u2018", "\u2019",
                                        "\u201c", "\u201d", "\ufeff"};
@@ -32,7 +32,7 @@ static bool scheme_skip(char **word) {
     return false;
 }
 
-/* Without a bracket that has no partner, which is a list's, and without a slash at the end. */
+/* Strips a trailing slash, and an unmatched bracket, which belongs to the enclosing list. */
 static char *word_trim(char *word) {
     if (word[0] == '[' && !strchr(word, ']'))
         word++;
@@ -79,7 +79,8 @@ const char *text_endpoints_clean(char *out, size_t size, const char *text, bool 
         if (problem)
             return problem;
     }
-    /* Such a word may be anything: a file, a command, a slip. In m1,m2,m3 it is a host. */
+    /* A bare word could be a file name, a command or a typo. It counts as a host only in a
+     * comma-separated list without ports, such as m1,m2,m3. */
     if (self.words && (self.ports || !listed))
         return "if that is a host, add its port, as in :" TEXT_PORT;
     return self.count ? NULL : "give the address of at least one node";

@@ -1,8 +1,8 @@
-/* file.c: text files as editors and Windows save them, as a stream of stdio's.
+/* file.c: a stdio stream that converts the encodings and line endings of common editors.
  *
- *   descriptor -> `raw` -> iconv, where it is not UTF-8 -> `text` -> line ends -> the reader
+ *   descriptor -> `raw` -> iconv, unless it is UTF-8 -> `text` -> line endings -> the reader
  *
- * It waits for no more than it needs, so a program may talk to the reader line by line.
+ * It never waits for more input than it needs, so another program can feed the reader line by line.
  */
 #include <errno.h>
 #include <iconv.h>
@@ -29,11 +29,11 @@ typedef struct source {
     bool after_return;
 } source_t;
 
-/* How a file begins; ? is a character of ASCII. */
+/* The first bytes by which an encoding is detected. `?` matches an ASCII character. */
 static const struct encoding {
     const char *sign;
     size_t size, skip;
-    const char *name; /* NULL: UTF-8 */
+    const char *name; /* NULL for UTF-8 */
 } encodings[] = {
     {"\xff\xfe\0\0", 4, 4, "UTF-32LE"}, {"\0\0\xfe\xff", 4, 4, "UTF-32BE"},
     {"\xff\xfe", 2, 2, "UTF-16LE"},     {"\xfe\xff", 2, 2, "UTF-16BE"},
@@ -84,7 +84,8 @@ static bool source_begin(source_t *self) {
     return true;
 }
 
-/* From `raw` to `text`, which has been read to its end. False: it is damaged right there. */
+/* Converts `raw` into `text`, which must have been consumed. Returns false if the very next input
+ * is invalid. */
 static bool text_make(source_t *self) {
     char *from = self->raw, *to = self->text;
     size_t left = 0, room = sizeof self->text;

@@ -1,4 +1,4 @@
-/* flag.c: the flags of release 0.1.0, and the rule that they go before newer ones. */
+/* flag.c: lists the flags of release 0.1.0, whose abbreviations take precedence; see flag.h. */
 #include "broker/text/flag.h"
 
 #include <assert.h>
@@ -9,9 +9,9 @@
 
 #define LOAD_FLAGS "clients connections count duration key-size pipeline rate "
 
-/* Never changes: newer flags are those that are not here. */
+/* This table never changes. Every flag that is not in it counts as newer. */
 static const struct {
-    const char *command; /* or program, whose flags all its commands take */
+    const char *command; /* a command, or a program whose flags apply to all of its commands */
     const char *flags;
 } released[] = {
     {"draxd", "home addr raft-addr advertise raft-advertise peer config max-request log-level "
@@ -35,13 +35,13 @@ static const struct {
     {"bench lock", LOAD_FLAGS "keys"},
 };
 
-/* The beginning of a flag's name, as it was typed, and what it may stand for. */
+/* An abbreviated flag as it was typed, and the flags of release 0.1.0 that it matches. */
 typedef struct typed {
     const char *name;
     size_t size;
     const struct option *options;
-    const struct option *found; /* an old flag that begins so */
-    size_t count;               /* of such flags */
+    const struct option *found; /* the last match */
+    size_t count;               /* the number of matches */
 } typed_t;
 
 static const struct option *old_flag(const char *program, const char *command, const char *word,
@@ -54,14 +54,14 @@ int flag_next(const char *program, const char *command, int argc, char *const *a
               const char *letters, const struct option *options) {
     assert(letters[0] == '+' || letters[0] == '-');
     struct option only[2] = {{0}};
-    int at = optind > 0 ? optind : 1; /* 0 tells getopt_long to begin anew */
+    int at = optind > 0 ? optind : 1; /* 0 makes getopt_long start again */
     const struct option *found = at < argc ? old_flag(program, command, argv[at], options) : NULL;
     if (found)
         only[0] = *found;
     return getopt_long(argc, argv, letters, found ? only : options, NULL);
 }
 
-/* What rule 2 finds; NULL where another rule decides. */
+/* Applies rule 2 of flag.h. Returns NULL if another rule decides. */
 static const struct option *old_flag(const char *program, const char *command, const char *word,
                                      const struct option *options) {
     if (strncmp(word, "--", 2) != 0)
@@ -75,7 +75,7 @@ static const struct option *old_flag(const char *program, const char *command, c
     return typed.count == 1 ? typed.found : NULL;
 }
 
-/* `flags` are names with a space between them. */
+/* `flags` is a space-separated list of names. */
 static void flags_search(typed_t *self, const char *flags) {
     while (*flags) {
         size_t size = strcspn(flags, " ");

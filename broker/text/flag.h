@@ -1,22 +1,22 @@
-/* flag.h: the next flag of a command line, by getopt_long; old short forms keep their meaning.
+/* flag.h: a wrapper for getopt_long that keeps old abbreviations working.
  *
- * getopt_long takes the beginning of a long flag for the whole while no other flag begins so: a new
- * flag would take short forms away that scripts use. Here a word stands for the first of these:
+ * getopt_long accepts a prefix of a long flag only while it is unambiguous, so a new flag could
+ * break abbreviations that scripts use. Here a word means the first of these that exists:
  *
- * 1. the flag of that name
- * 2. the one flag of release 0.1.0 that begins so
- * 3. the one flag of all that begins so
+ * 1. the flag with exactly that name
+ * 2. the only flag of release 0.1.0 with that prefix
+ * 3. the only flag with that prefix
  *
- * So a new flag must not be named as an old one's short form: the test compat_test_surface says so.
+ * So a new flag's name must not be an abbreviation of an old flag. compat_test_surface checks this.
  */
 #ifndef DRAX_TEXT_FLAG_H
 #define DRAX_TEXT_FLAG_H
 
 struct option; /* getopt.h */
 
-/* As getopt_long, with its global variables. `letters` must begin with + or -: words may not change
- * their places. `program` is draxd or drax-cli, `command` a command of drax-cli that all of argv
- * belongs to, else "". */
+/* Works like getopt_long, including its global variables. `letters` must begin with + or -, so that
+ * the arguments are not permuted. `program` is "draxd" or "drax-cli". `command` is the drax-cli
+ * command that all of `argv` belongs to, or "". */
 int flag_next(const char *program, const char *command, int argc, char *const *argv,
               const char *letters, const struct option *options);
 

@@ -1,6 +1,7 @@
-/* text.h: what people type, paste and save, read in one way by drax-cli, draxd and libdrax.
+/* text.h: parsers for user input, which drax-cli, draxd and libdrax share.
  *
- * What has one meaning is taken. What has two is refused, with the way out.
+ * They accept any input that is unambiguous. They refuse ambiguous input, and say how to correct
+ * it.
  */
 #ifndef DRAX_TEXT_TEXT_H
 #define DRAX_TEXT_TEXT_H
@@ -9,30 +10,36 @@
 #include <stdint.h>
 #include <stdio.h>
 
-/* ---- amounts (amount.c), in any case and with blanks; below 2^53, fractions dropped ---- */
+/* ---- amounts (amount.c) ----
+ *
+ * Units are case-insensitive, and spaces are allowed. The result is rounded down, and must be less
+ * than 2^53.
+ */
 
-/* 500ms, 1.5s, 1m30s, 1 day 2 hours. A number alone is seconds. */
+/* Parses, for example, 500ms, 1.5s, 1m30s or "1 day 2 hours". A number without a unit is
+ * seconds. */
 bool text_duration_parse(const char *text, uint64_t *out_ms);
-/* 4096, 64kB, 1.5 MiB; k and M alone are KiB and MiB. */
+/* Parses, for example, 4096, 64kB or "1.5 MiB". The units k and M mean KiB and MiB. */
 bool text_size_parse(const char *text, uint64_t *out_bytes);
 
 /* ---- addresses (endpoints.c) ---- */
 
 #define TEXT_PORT "2380"
 
-/* Writes HOST:PORT[,HOST:PORT...] to `out`, of addresses as they are pasted: with a scheme, a
- * slash, quotes, the brackets of a list, and commas, semicolons or blanks between them. With
- * `guess`, TEXT_PORT and 127.0.0.1 stand for what is left out. Returns NULL, or what to do instead.
- * Whether hosts and ports are valid, address_valid tells. */
+/* Normalizes pasted addresses to HOST:PORT[,HOST:PORT...] in `out`. The input may have schemes,
+ * trailing slashes, quotes and list brackets, and may be separated by commas, semicolons or spaces.
+ * With `guess`, a missing port is TEXT_PORT and a missing host is 127.0.0.1. Returns NULL, or
+ * advice on how to correct the input. It does not validate hosts and ports; address_valid does. */
 const char *text_endpoints_clean(char *out, size_t size, const char *text, bool guess);
 
 /* ---- files (file.c) ---- */
 
-/* The text at `fd` as UTF-8 with newlines, from UTF-8, UTF-16 or UTF-32, with a byte-order mark or
- * not, and with the line ends that its first line has. A read fails with EILSEQ where UTF-16 or 32
- * is damaged; other bytes pass as they are. fclose leaves `fd` open. NULL: out of memory. */
+/* Opens a stream that reads `fd` as UTF-8 with "\n" line endings. The input may be UTF-8, with or
+ * without a byte-order mark, UTF-16 likewise, or UTF-32 with one. Its first line determines the
+ * kind of line ending. Reading invalid UTF-16 or UTF-32 fails with EILSEQ, but invalid UTF-8 is
+ * passed through. fclose leaves `fd` open. Returns NULL if memory runs out. */
 FILE *text_file_open(int fd);
-/* Why a read of it failed, from its errno. */
+/* Describes the errno of a failed read from such a stream. */
 const char *text_file_problem(int error);
 
 #endif

@@ -41,12 +41,12 @@ const char *zpl_load(const char *path, char **out, mode_t *mode) {
     const char *problem = fstat(fd, &status) != 0    ? strerror(errno)
                           : !S_ISREG(status.st_mode) ? "not a regular file"
                                                      : text_load(fd, *out);
-    (void) close(fd); /* it was only read */
+    (void) close(fd); /* cannot lose data, because the file was only read */
     *mode = status.st_mode;
     return problem;
 }
 
-/* Cuts the value out of what follows the "=". */
+/* Extracts the value from the text after the "=", in place. */
 static int value_cut(char *text, char **out) {
     text += strspn(text, SPACES);
     if (*text == '"' || *text == '\'') {
@@ -70,7 +70,7 @@ static const char *line_cut(zpl_t *self, char *name) {
     size_t name_size = strcspn(name, SPACES "=#");
     char *rest = name + name_size + strspn(name + name_size, SPACES);
     self->name = name;
-    self->value = rest; /* empty when there is nothing but a name */
+    self->value = rest; /* empty if the line has only a name */
     if (*rest == '=') {
         if (value_cut(rest + 1, &self->value))
             return "has a quote that is not closed, or text after the closing quote";

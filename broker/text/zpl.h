@@ -1,14 +1,14 @@
-/* zpl.h: files of settings and of keys, in ZPL (ZeroMQ RFC 4) without sections:
+/* zpl.h: reads configuration and secret files, which are in ZPL (ZeroMQ RFC 4) without sections.
  *
- *   file    = *( line newline )                         saved in any way that text.h takes
+ *   file    = *( line newline )                         in any encoding that text.h accepts
  *   line    = [ name [ "=" value ] ] [ comment ] / ";" text
- *   value   = quoted / text without "#", white space at both ends left out
+ *   value   = quoted / text without "#", trimmed of white space
  *   quoted  = "'" text "'" / """ text """
  *   comment = "#" text
  *
- * Read here instead of through czmq's zconfig, which takes the same language: zconfig reads out of
- * bounds where a line exceeds 1024 bytes, does not say which line is at fault, and prints to
- * standard output. A test compares the two on files that both accept.
+ * czmq's zconfig reads the same language, but is not used because it reads out of bounds if a line
+ * exceeds 1024 bytes, does not report which line is wrong, and prints to standard output. A test
+ * compares the two parsers on files that both accept.
  */
 #ifndef DRAX_TEXT_ZPL_H
 #define DRAX_TEXT_ZPL_H
@@ -16,19 +16,20 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* The whole file, ended by NUL, in `*out`, which the caller frees also after a failure. Returns
- * NULL, or why it cannot be read. */
+/* Reads the whole file into `*out` as a NUL-terminated string, which the caller must free even
+ * after a failure. Returns NULL, or the reason why the file cannot be read. */
 const char *zpl_load(const char *path, char **out, mode_t *mode);
 
-/* Begins with `rest` alone: the text, which is cut into pieces. */
+/* A parser. Initialize only `rest`, with the text, which the parser modifies. */
 typedef struct zpl {
     char *rest;
-    unsigned line; /* from 1 */
+    unsigned line; /* starts at 1 */
     char *name, *value;
-    const char *problem; /* goes on from "the line"; NULL: none */
+    /* Continues a sentence that begins with "the line"; NULL if there is none. */
+    const char *problem;
 } zpl_t;
 
-/* To the next line that has a name. False: there is none, or there is a problem. */
+/* Advances to the next line that has a name. Returns false at the end, or if `problem` is set. */
 bool zpl_next(zpl_t *self);
 
 #endif

@@ -1,5 +1,4 @@
-/* cli.c: what commands end with: errors told, exit codes, arguments and results as they are common.
- */
+/* cli.c: helpers that all commands share, for error messages, exit codes, arguments and results. */
 #include "cli/drax-cli/cli.h"
 
 #include <stdarg.h>

@@ -1,7 +1,8 @@
-/* habits.c: the words of etcdctl, redis-cli and consul kv (docs/MIGRATING.md).
+/* habits.c: handles commands and flags that users know from etcdctl, redis-cli and consul kv
+ * (docs/MIGRATING.md).
  *
- * A word that means the same here is taken. For one that means something else, or nothing, there is
- * a line that says what to type. Names are separated by |.
+ * A word that has an exact equivalent is accepted as an alias. Any other known word gets advice on
+ * what to type instead. In the tables, alternative names are separated by |.
  */
 #include <stdio.h>
 #include <string.h>
@@ -42,7 +43,7 @@ static const struct {
 };
 
 static const struct {
-    const char *commands; /* NULL: all */
+    const char *commands; /* NULL for all commands */
     const char *names, *flag;
 } flags[] = {
     {NULL, "w|write-out|format", "output"},
@@ -150,7 +151,7 @@ static bool among(const char *names, const char *word, size_t size) {
     return false;
 }
 
-/* How many of the two words are one of the names. */
+/* How many words match one of the names: 2 for both together, 1 for the first alone, or 0. */
 static size_t words_among(const char *names, const char *first, const char *second) {
     char both[64];
     snprintf(both, sizeof both, "%s %s", first, second);

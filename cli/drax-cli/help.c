@@ -1,16 +1,16 @@
-/* help.c: help texts, and what is said of a command that there is not. */
+/* help.c: help texts, and the error messages for unknown commands. */
 #include <stdio.h>
 #include <string.h>
 
 #include "cli/drax-cli/internal.h"
 #include "cli/drax-cli/text/words.h"
 
-/* Of help texts: their width, and where the summaries of commands begin. */
+/* The width of help texts, and the column at which the summaries of commands begin. */
 enum { HELP_COLUMNS = 80, SUMMARY_COLUMN = 29 };
 
 static void program_help_print(void);
 
-/* A command in a list: its arguments without the flags, and what it does. */
+/* Prints a command's line in a list: its name, its arguments without flags, and its summary. */
 static void summary_print(const command_t *command) {
     const char *flags = strstr(command->usage, "--");
     size_t size = flags ? (size_t) (flags - command->usage) : strlen(command->usage);
@@ -25,7 +25,8 @@ static void summary_print(const command_t *command) {
     printf("%*s%s\n", SUMMARY_COLUMN - width, "", command->summary);
 }
 
-/* All commands of two words that begin with `first`; false when there is none. */
+/* Returns whether there are two-word commands that begin with `first`, and lists them if `print` is
+ * set. */
 static bool family_print(const char *first, bool print) {
     size_t size = strlen(first);
     bool any = false;
@@ -124,7 +125,7 @@ static void program_help_print(void) {
            "  78  invalid configuration\n");
 }
 
-/* A long usage goes on below where it began, and never breaks within brackets. */
+/* Wraps a long usage line with a hanging indent, but never inside brackets. */
 static void usage_print(const command_t *command) {
     int indent = printf("Usage: drax-cli %s", command->name), column = indent;
     for (const char *word = command->usage, *end; *word; word = end + (*end == ' ')) {

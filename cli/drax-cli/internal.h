@@ -1,27 +1,28 @@
-/* internal.h: from a command line to a command that runs. A file calls those below it.
+/* internal.h: turns a command line into a running command. Each file calls only those below it.
  *
- *   main.c     the program, its client, the exit code
+ *   main.c     the program, its client and the exit code
  *   parse.c    flags and arguments
- *   help.c     help, and what is said of a command that there is not
- *   habits.c   the words of etcdctl, redis-cli and consul kv
- *   list.c     all commands
+ *   help.c     help texts, and errors for unknown commands
+ *   habits.c   commands and flags from etcdctl, redis-cli and consul kv
+ *   list.c     the list of all commands
  */
 #ifndef DRAX_CLI_INTERNAL_H
 #define DRAX_CLI_INTERNAL_H
 
 #include "cli/drax-cli/cli.h"
 
-/* What parsing found: go on, or end with an exit code. */
+/* The result of parsing. Only PARSE_ON continues; the others end the command. */
 typedef enum { PARSE_ON, PARSE_HELP, PARSE_VERSION, PARSE_BAD } parse_t;
 
-/* ---- parse.c: `words` end with NULL ---- */
+/* ---- parse.c; `words` is NULL-terminated ---- */
 
-/* The flags before the command, at which `*words` then stands. */
+/* Parses the flags before the command, and advances `*words` to the command. */
 parse_t globals_parse(cli_t *cli, char ***words);
-/* The flags and arguments after the command, in any order. `implied`: a switch, or NULL. */
+/* Parses the flags and arguments after the command, in any order. `implied` is a switch that an
+ * alias adds, or NULL. */
 parse_t command_parse(cli_t *cli, char **words, const char *implied);
 
-/* ---- help.c: these give the exit code ---- */
+/* ---- help.c; the first two return an exit code ---- */
 
 int help_print(const char *first, const char *second);
 int command_unknown(const char *first, const char *second);
@@ -29,19 +30,21 @@ void command_help_print(const command_t *command);
 
 /* ---- habits.c ---- */
 
-/* Is it a word that stands before commands elsewhere, as `kv`? */
+/* Whether `word` precedes commands in another tool, like `kv` in consul, and is ignored here. */
 bool habit_filler(const char *word);
-/* Our flag, perhaps with =VALUE, for another tool's; NULL: none. Both are without dashes. */
+/* Translates another tool's flag to ours, possibly with =VALUE, or returns NULL. Neither has its
+ * dashes. */
 const char *habit_flag(const command_t *command, const char *flag);
 
-/* What to type instead, or NULL: for a command, a flag, and arguments that are too many or few. */
+/* Advice for an unknown command, an unknown flag, or the wrong number of arguments. Each returns
+ * NULL if it has none. */
 const char *habit_command_advice(const char *first, const char *second);
 const char *habit_flag_advice(const char *flag);
 const char *habit_arguments_advice(const cli_t *cli);
 
 /* ---- list.c ---- */
 
-/* The command named by the two words, else by the first alone; NULL when there is none. */
+/* The command that both words name, or else the one that the first word names, or NULL. */
 const command_t *command_find(const char *first, const char *second, bool *two_words);
 
 #endif

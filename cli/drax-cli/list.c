@@ -1,4 +1,4 @@
-/* list.c: all commands, in the order of the help, and the flags that all of them take. */
+/* list.c: all commands, in the order of the help text, and the global flags. */
 #include <string.h>
 
 #include "cli/drax-cli/internal.h"

@@ -1,4 +1,4 @@
-/* main.c: the program: the command found and run, its client, the exit code. */
+/* main.c: finds the command, opens the client, runs the command and returns its exit code. */
 #include <errno.h>
 #include <fcntl.h>
 #include <locale.h>
@@ -16,7 +16,8 @@ static int output_close(int code);
 int main(int argc, char **argv) {
     cli_t cli = {.timeout_ms = 5000};
     descriptors_hold();
-    (void) setlocale(LC_CTYPE, "C.UTF-8"); /* as keys are: for widths, patterns and the shell */
+    /* Treat keys as UTF-8 in widths, patterns and the shell. */
+    (void) setlocale(LC_CTYPE, "C.UTF-8");
     cli.arguments = calloc((size_t) argc + 1, sizeof *cli.arguments);
     if (!cli.arguments)
         return cli_fail(EXIT_SYSTEM, "out of memory");
@@ -26,7 +27,7 @@ int main(int argc, char **argv) {
     return code;
 }
 
-/* Of a command line that does not go on. */
+/* Handles a parse result other than PARSE_ON, and returns the exit code. */
 static int parse_end(const cli_t *cli, parse_t parse) {
     if (parse == PARSE_VERSION)
         printf("drax-cli %s\n", drax_version());
@@ -64,7 +65,7 @@ int cli_run(cli_t *cli, char **words) {
     if (cli->inside && cli->endpoints != endpoints)
         return cli_fail(EXIT_USAGE, "a shell talks to the nodes that it was started with");
     int code = cli->inside ? EXIT_OK : client_open(cli);
-    /* In a shell the command before may have had its own. */
+    /* In the shell, the previous command may have changed the timeout. */
     bool timeout = cli->timeout_given || cli->inside;
     if (code == EXIT_OK && timeout && drax_timeout_set(cli->drax, cli->timeout_ms) != 0)
         code = cli_fail(EXIT_USAGE, "--timeout must not be 0");
@@ -92,8 +93,8 @@ static int client_open(cli_t *cli) {
     return EXIT_OK;
 }
 
-/* A closed standard descriptor would go to the next socket, and what is printed into it. Opened the
- * wrong way round, printing fails as it should. */
+/* If a standard descriptor is closed, the next socket would get its number and receive our output.
+ * So /dev/null is opened there in the wrong direction, which makes I/O on it still fail. */
 static void descriptors_hold(void) {
     for (int fd = 0; fd <= 2; fd++)
         if (fcntl(fd, F_GETFD) < 0 && errno == EBADF &&
@@ -101,7 +102,7 @@ static void descriptors_hold(void) {
             return;
 }
 
-/* What could not be printed makes the command fail. */
+/* Makes the command fail if its output could not be written. */
 static int output_close(int code) {
     bool failed = ferror(stdout) != 0;
     errno = 0;

@@ -1,9 +1,9 @@
-/* parse.c: the words of a command line to a cli_t.
+/* parse.c: parses the words of a command line into a cli_t.
  *
- * Nothing is taken otherwise than it was typed:
- *  1. From the first word of a COMMAND on, all words are COMMAND's.
- *  2. The last word is VALUE where that is still missing, unless it is -h or --help.
- *  3. A negative number is an argument. Any other word with a dash is a flag, as a whole.
+ * These rules keep data from being mistaken for flags:
+ *  1. From the first word of a COMMAND argument on, all words belong to that command.
+ *  2. If VALUE is still missing, the last word is VALUE, unless it is -h or --help.
+ *  3. A negative number is an argument. Any other word that begins with a dash is a single flag.
  */
 #include <getopt.h>
 #include <stdio.h>
@@ -14,25 +14,25 @@
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/words.h"
 
-/* In the order of cli_global_flags; those of the command follow. */
+/* In the order of cli_global_flags. The command's own flags start at OPTION_FLAG. */
 enum { OPTION_ENDPOINTS, OPTION_TIMEOUT, OPTION_OUTPUT, OPTION_HELP, OPTION_VERSION, OPTION_FLAG };
 #define OPTION_NONE (-1)
 #define NAME_BYTES 64
 
-/* A word with a dash, understood. */
+/* A word that begins with a dash, after parsing. */
 typedef struct typed {
     char name[NAME_BYTES];
     int option;
-    const char *value; /* NULL: none in this word */
+    const char *value; /* NULL if the word contains no value */
 } typed_t;
 
-/* Its name is NULL after the last one. */
+/* The flag with this number. The entry after the last flag has a NULL name. */
 static const flag_t *flag_at(const cli_t *cli, int option) {
     return option < OPTION_FLAG || !cli->command ? &cli_global_flags[option]
                                                  : &cli->command->flags[option - OPTION_FLAG];
 }
 
-/* ---- which flag a word is ---- */
+/* ---- identifying a flag ---- */
 
 static int option_named(const cli_t *cli, const char *name) {
     size_t size = strcspn(name, "=");
@@ -44,7 +44,7 @@ static int option_named(const cli_t *cli, const char *name) {
 }
 
 static int option_shortened(const cli_t *cli, char *word) {
-    enum { FIRST = 256 }; /* above all that getopt_long says by itself */
+    enum { FIRST = 256 }; /* above all of getopt_long's own return values */
     struct option options[OPTION_FLAG + CLI_FLAGS + 1] = {{0}};
     for (int i = 0; flag_at(cli, i)->name; i++)
         options[i] = (struct option){flag_at(cli, i)->name, optional_argument, NULL, FIRST + i};
@@ -58,7 +58,7 @@ static const char *value_of(const char *word) {
     return strchr(word, '=') ? strchr(word, '=') + 1 : NULL;
 }
 
-/* A whole name may have one dash, as in programs written in Go. */
+/* An unabbreviated name may also have a single dash, as in Go programs. */
 static typed_t flag_find(const cli_t *cli, char *word) {
     bool two = word[1] == '-';
     const char *name = word + 1 + two;
@@ -99,7 +99,7 @@ static parse_t flag_unknown(const cli_t *cli, const char *word, const char *name
     return PARSE_BAD;
 }
 
-/* ---- what it says ---- */
+/* ---- storing a flag's value ---- */
 
 static parse_t output_take(cli_t *cli, const char *name) {
     static const char *const names[] = {"plain", "json", "table"};
@@ -158,7 +158,7 @@ static parse_t option_take(cli_t *cli, int option, const char *value) {
     }
 }
 
-/* Takes a flag off `*words`, and its value. */
+/* Consumes a flag and its value from `*words`. */
 static parse_t flag_parse(cli_t *cli, char ***words) {
     char *word = *(*words)++;
     typed_t typed = flag_find(cli, word);
@@ -176,7 +176,7 @@ static parse_t flag_parse(cli_t *cli, char ***words) {
     return PARSE_BAD;
 }
 
-/* ---- the line ---- */
+/* ---- the whole command line ---- */
 
 static bool dashed(const char *word) {
     return word[0] == '-' && word[1] && !strchr("0123456789", word[1]);
@@ -186,7 +186,7 @@ parse_t globals_parse(cli_t *cli, char ***words) {
     parse_t parse = PARSE_ON;
     while (parse == PARSE_ON && **words && (dashed(**words) || habit_filler(**words))) {
         char **at = *words;
-        /* redis-cli's -h HOST would print help, do nothing, and end well. */
+        /* Otherwise redis-cli's -h HOST would print the help, do nothing, and exit with 0. */
         if (strcmp(at[0], "-h") == 0 && at[1] && at[2] && !dashed(at[1]) &&
             !habit_command(at[1], at[2]).command)
             return flag_unknown(cli, at[0], "h");
@@ -208,14 +208,14 @@ static bool command_begun(const cli_t *cli) {
            cli->argument_count > 1u + takes_value(cli->command);
 }
 
-/* Rule 2. Where VALUE may be left out, as by elect --observe, a flag stays one. */
+/* Rule 2. If VALUE is optional, as in elect --observe, a known flag remains a flag. */
 static bool value_due(const cli_t *cli, char **words) {
     return takes_value(cli->command) && cli->argument_count == 1 && !words[1] &&
            strcmp(*words, "-h") != 0 && strcmp(*words, "--help") != 0 &&
            (cli->command->min == 2 || flag_find(cli, *words).option == OPTION_NONE);
 }
 
-/* Editors and web pages make a long dash of two short ones. */
+/* Detects a flag whose two hyphens an editor or a web page has turned into a long dash. */
 static bool dash_pasted(const cli_t *cli, const char *word) {
     const size_t size = strlen("\u2013");
     if ((strncmp(word, "\u2013", size) != 0 && strncmp(word, "\u2014", size) != 0) ||

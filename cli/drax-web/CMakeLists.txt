@@ -1,4 +1,4 @@
-# drax-web, with the files of its page inside (files.c).
+# drax-web, with the files of the web UI embedded in it (files.c).
 file(GLOB DRAX_WEB_SOURCES CONFIGURE_DEPENDS *.c)
 file(GLOB DRAX_WEB_PAGE CONFIGURE_DEPENDS page/*)
 add_executable(drax_web ${DRAX_WEB_SOURCES})

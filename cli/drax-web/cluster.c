@@ -1,11 +1,12 @@
-/* cluster.c: /api/cluster, a report of survey.h. However many look, the members are asked a few
- * times a second at most. */
+/* cluster.c: serves /api/cluster, the report of survey.h. The report is cached, so the members are
+ * queried at most five times a second, however many browsers are open. */
 #include "cli/drax-web/web.h"
 
 #define MEMBER_TIMEOUT_MS 700u
 #define REPORT_KEPT_US 200000u
 
-/* The node told it to an administrator, and anybody may look here. */
+/* Removes what the node reveals only to administrators, because the web UI has no
+ * authentication. */
 static void status_trim(json_t *holder) {
     static const char *const hidden[] = {"home", "key_file", "server_keys", "members"};
     for (size_t i = 0; i < sizeof hidden / sizeof *hidden; i++)

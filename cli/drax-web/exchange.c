@@ -1,4 +1,4 @@
-/* exchange.c: what a request says, and answers in JSON. */
+/* exchange.c: reads the parts of an HTTP request, and writes JSON responses. */
 #include <string.h>
 
 #include "cli/drax-cli/text/json.h"

@@ -1,5 +1,5 @@
-/* files.c: the files of page/, which the assembler puts into the program. No path of a request
- * ever reaches a file system. */
+/* files.c: serves the files of page/, which the assembler embeds in the program. The path of a
+ * request never reaches a file system. */
 #include <string.h>
 
 #include "cli/drax-web/web.h"

@@ -1,6 +1,7 @@
-/* health.c: /livez and /readyz, in the form of Kubernetes' own.
+/* health.c: serves /livez and /readyz, in the format that Kubernetes' own components use.
  *
- * Neither fails for a full disk or for what `doctor` finds: a restart would not help there.
+ * Neither fails because of a full disk or a finding of `doctor`, because a restart would not fix
+ * those.
  */
 #include "cli/drax-web/web.h"
 
@@ -25,7 +26,8 @@ static void checks_tell(exchange_t *exchange, const check_t *checks, size_t coun
     exchange->status = ok ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE;
 }
 
-/* One that still opens a large home for the first time is alive. */
+/* An actor that has not taken a turn yet counts as alive unless it has been restarted, because
+ * opening a large data directory takes time. */
 static bool alive(const stats_t *stats, actor_t actor) {
     uint64_t turn_ms = figure_get(&stats->actors[actor].turn_ms);
     if (!turn_ms)

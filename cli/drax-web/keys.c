@@ -1,12 +1,14 @@
-/* keys.c: the store, for the page. Bytes come as %XX in the URL, and go back in base64.
+/* keys.c: the API through which the web UI reads the store. Bytes are percent-encoded in the URL,
+ * and base64-encoded in the response.
  *
  *   /api/keys?dir=D[&after=A]          {"entries": [{"key", "folder"}...], "after": A?}
- *   /api/keys?dir=D&find=F[&after=A]   the same of all keys below D that have F in their name
+ *   /api/keys?dir=D&find=F[&after=A]   likewise, for all keys under D whose name contains F
  *   /api/value?key=K                   {"head", "size", "index", "ttl_ms", "lease"}
  *
- * D is empty, or ends in a slash. Where D may not be read, the answer is {"grants": [D...]}: what
- * may be. Each request does a bounded amount of work; with `after` in its answer there is more.
- * Reads are stale ones, so the page works on the day when there is no majority.
+ * D is empty or ends in a slash. If D may not be read, the response is {"grants": [D...]}, which
+ * lists the readable directories. Each request does a bounded amount of work, and its response has
+ * `after` if there is more. All reads are stale reads, so that the web UI also works without a
+ * quorum.
  */
 #include <ctype.h>
 #include <stdlib.h>
@@ -16,7 +18,8 @@
 #include "cli/drax-web/web.h"
 
 #define ENTRIES_MOST 200u
-#define LEVEL_PAGE_KEYS 64u /* what follows the first key of a folder is fetched in vain */
+/* Small, because all but the first key of a subdirectory are discarded. */
+#define LEVEL_PAGE_KEYS 64u
 #define SEARCH_PAGE_KEYS 1000u
 #define WALK_US 100000u
 #define HEAD_BYTES ((size_t) 64 << 10)
@@ -26,7 +29,7 @@ typedef struct walk {
     slice_t directory;
     uint8_t find[LIMIT_KEY_BYTES]; /* in lower case */
     size_t find_size;
-    uint8_t after[LIMIT_KEY_BYTES]; /* all up to this key is dealt with */
+    uint8_t after[LIMIT_KEY_BYTES]; /* all keys up to this one have been handled */
     size_t after_size;
     json_t *entries;
     bool ended;
@@ -39,9 +42,9 @@ static json_t *bytes_json(const void *data, size_t size) {
     return json;
 }
 
-/* ---- asking ---- */
+/* ---- requests to the node ---- */
 
-/* `more` options are to be added. */
+/* Starts a stale read. The caller must add `more` further options. */
 static drax_request_t *read_begin(const web_t *web, const char *method, slice_t key, size_t more) {
     drax_request_t *request = drax_request_new(method, DRAX_READ);
     bool keyed = web->settings.key[0];
@@ -78,14 +81,14 @@ static int page_ask(const walk_t *self, drax_result_t **out) {
     return read_end(self->web, request, out);
 }
 
-/* ---- walking ---- */
+/* ---- listing keys ---- */
 
 static void lower_copy(uint8_t *out, slice_t text) {
     for (size_t i = 0; i < text.size; i++)
         out[i] = (uint8_t) tolower(text.data[i]);
 }
 
-/* With `all_below` it is behind the last key that could begin so. */
+/* Moves the cursor past `key`, or with `all_below` past every key that has it as a prefix. */
 static void walk_pass(walk_t *self, slice_t key, bool all_below) {
     if (key.size)
         memcpy(self->after, key.data, key.size);
@@ -142,7 +145,8 @@ static int walk_run(walk_t *self, slice_t after, slice_t find) {
     lower_copy(self->find, find);
     self->find_size = find.size;
     walk_pass(self, after, false);
-    /* To the node the directory / is everything; here it is the keys that begin with a slash. */
+    /* For the node, the directory / contains all keys. Here it contains only those that begin with
+     * a slash. */
     if (!after.size && self->directory.size == 1)
         walk_pass(self, (slice_t){(const uint8_t[]){'/' - 1}, 1}, true);
     uint64_t until_us = stats_now_us(self->web->stats) + WALK_US;
@@ -153,7 +157,7 @@ static int walk_run(walk_t *self, slice_t after, slice_t find) {
     return error;
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void grants_serve(exchange_t *exchange) {
     drax_result_t *user;

@@ -1,4 +1,4 @@
-/* main.c: drax-web's life. The supervisor starts it with the flags of the node. */
+/* main.c: starts and stops drax-web. The supervisor runs it with the node's flags. */
 #include <errno.h>
 #include <netdb.h>
 #include <signal.h>
@@ -30,7 +30,7 @@ static int listener_bind(const struct addrinfo *place) {
     return -1;
 }
 
-/* -1, after a line in the log. */
+/* Returns the listening socket, or logs an error and returns -1. */
 static int listener_open(const char *address, const log_t *log) {
     char host[LIMIT_ADDR_BYTES];
     const char *colon = strrchr(address, ':');

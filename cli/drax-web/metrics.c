@@ -1,5 +1,5 @@
-/* metrics.c: /metrics, as Prometheus' text or as OpenMetrics. Where etcd has a name for a figure,
- * it has that name here, after drax_. */
+/* metrics.c: serves /metrics in the Prometheus text format or as OpenMetrics. A metric that etcd
+ * also has gets etcd's name, with the prefix drax_. */
 #include <fts.h>
 #include <inttypes.h>
 #include <string.h>
@@ -14,11 +14,11 @@ typedef enum { GAUGE, COUNTER, HISTOGRAM } kind_t;
 typedef struct sheet {
     FILE *out;
     bool open_metrics;
-    const char *name; /* of the family that is being written, without _total */
+    const char *name; /* the metric family that is being written, without _total */
     kind_t kind;
 } sheet_t;
 
-/* ---- the format ---- */
+/* ---- the exposition format ---- */
 
 static void family(sheet_t *self, kind_t kind, const char *name, const char *help) {
     static const char *const kinds[] = {"gauge", "counter", "histogram"};
@@ -61,7 +61,7 @@ static void histogram(const sheet_t *self, const char *labels, const timing_t *t
     fprintf(self->out, " %" PRIu64 "\n", count);
 }
 
-/* ---- the figures ---- */
+/* ---- the metrics ---- */
 
 static uint64_t answers_sum(const stats_gateway_t *gateway, rpc_code_t code, bool writes_alone) {
     uint64_t sum = 0;
@@ -110,7 +110,7 @@ static void proposals_write(sheet_t *self, const stats_t *stats) {
            "Number of writes that are waiting for a response.");
 }
 
-/* The home is the working directory. */
+/* The size of the state on disk. The data directory is the working directory. */
 static uint64_t state_bytes(void) {
     uint64_t bytes = 0;
     FTS *walk =
@@ -168,7 +168,7 @@ static void network_write(sheet_t *self, const stats_raft_t *raft) {
     peers_write(self, raft, GAUGE);
 }
 
-/* Of what never happened nothing is said, but for the two methods that everybody looks for. */
+/* Omits series whose count is zero, except for get and put, which every dashboard expects. */
 static void requests_write(sheet_t *self, const stats_gateway_t *gateway) {
     char labels[LABELS_BYTES];
     family(self, COUNTER, "requests", "Number of requests that this node has answered.");

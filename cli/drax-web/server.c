@@ -1,8 +1,8 @@
-/* server.c: from a request to who answers it, and the headers of every answer.
+/* server.c: routes HTTP requests to their handlers, and sets the headers of every response.
  *
- * A page elsewhere can make a browser ask here, under a name that its owner has pointed at this
- * machine (DNS rebinding). So whatever tells of keys is served only under names that are no
- * stranger's: an address, localhost, or one of --http-host.
+ * A malicious web page can make a browser send requests here, under a host name that the attacker
+ * has pointed at this machine (DNS rebinding). So the web UI and its API are served only under
+ * names that an attacker cannot control: an IP address, localhost, or a name in --http-host.
  */
 #include <arpa/inet.h>
 #include <stdlib.h>
@@ -13,11 +13,12 @@
 #define CONNECTIONS 256u
 #define CONNECTIONS_AN_ADDRESS 64u
 #define IDLE_S 10u
-#define REQUEST_BYTES ((size_t) 96 << 10) /* twice a URL with three keys in %XX, and headers */
+/* Twice the size of a URL with three percent-encoded keys, plus headers. */
+#define REQUEST_BYTES ((size_t) 96 << 10)
 #define STACK_BYTES ((size_t) 1 << 20)
 
 static const struct route {
-    const char *path; /* NULL: any other */
+    const char *path; /* NULL matches any other path */
     void (*serve)(exchange_t *exchange);
     bool any_host;
 } routes[] = {
@@ -94,8 +95,9 @@ static enum MHD_Result respond(const exchange_t *exchange, void *body, size_t si
     return ok;
 }
 
-/* Called after the headers, for each part of a body, and at the end. Only an answer at the end
- * leaves the connection open; MHD_NO closes it without any. */
+/* libmicrohttpd calls this after the headers, for each part of a body, and at the end of the
+ * request. The connection stays open only if the response is queued at the end. MHD_NO closes it
+ * without a response. */
 static enum MHD_Result request_take(void *web, struct MHD_Connection *connection, const char *path,
                                     const char *method, const char *version, const char *upload,
                                     size_t *upload_size, void **begun) {

@@ -1,17 +1,17 @@
-/* web.h: drax-web, the one process of a node that speaks HTTP (docs/MONITORING.md).
+/* web.h: drax-web, the only process of a node that serves HTTP (docs/MONITORING.md).
  *
- *   main.c      its life, as a child of the supervisor
- *   server.c    connections, who may ask for what, headers
- *   metrics.c   /metrics                from the figures that the actors share (stats.h)
+ *   main.c      start and stop, as a child of the supervisor
+ *   server.c    connections, routing, host checks and headers
+ *   metrics.c   /metrics                from the metrics in shared memory (stats.h)
  *   health.c    /livez, /readyz         likewise
  *   cluster.c   /api/cluster            as a client of all members
  *   keys.c      /api/keys, /api/value   as a client of this node
- *   files.c     the page, from page/
- *   exchange.c  one request and its answer
+ *   files.c     the web UI, from page/
+ *   exchange.c  one request and its response
  *
  * Invariants
- *  1. It writes nothing to the store, and asks for nothing while nobody looks at the page.
- *  2. Where the node has a key, the node judges each read of a key by the grants of WEB_USER.
+ *  1. It never writes to the store, and sends no requests unless someone uses the web UI.
+ *  2. If the node has a cluster secret file, it checks each read against the grants of WEB_USER.
  */
 #ifndef DRAX_WEB_H
 #define DRAX_WEB_H
@@ -31,7 +31,7 @@ typedef struct web {
     settings_t settings;
     const stats_t *stats;
     drax_t *drax;
-    pthread_mutex_t lock; /* of the next four */
+    pthread_mutex_t lock; /* protects the next four fields */
     survey_t *survey;
     json_t *report;
     int report_error;
@@ -42,18 +42,18 @@ typedef struct exchange {
     web_t *web;
     struct MHD_Connection *connection;
     const char *path;
-    /* The answer; at first 200, plain text, empty. */
+    /* The response. It starts as an empty plain text with status 200. */
     unsigned status;
     const char *type;
     FILE *body;
 } exchange_t;
 
-/* The bytes of an argument in the URL; `data` is NULL when there is none of that name. */
+/* The value of a query parameter. `data` is NULL if the URL has no such parameter. */
 slice_t exchange_argument(const exchange_t *self, const char *name);
-const char *exchange_header(const exchange_t *self, const char *name); /* "": none */
-/* Takes `json` over; NULL stands for a lack of memory. */
+const char *exchange_header(const exchange_t *self, const char *name); /* "" if it is missing */
+/* Responds with `json`, and takes ownership of it. NULL means that memory ran out. */
 void exchange_json(exchange_t *self, json_t *json);
-/* A call to the node ended with `error`. */
+/* Responds with the HTTP equivalent of `error`, the result of a failed call to the node. */
 void exchange_fail(exchange_t *self, int error);
 
 void metrics_serve(exchange_t *exchange);
@@ -64,7 +64,8 @@ void keys_serve(exchange_t *exchange);
 void value_serve(exchange_t *exchange);
 void files_serve(exchange_t *exchange);
 
-/* Serves at `listener`, which it takes over, until MHD_stop_daemon. NULL: it cannot. */
+/* Serves on `listener`, and takes ownership of it, until MHD_stop_daemon. Returns NULL on
+ * failure. */
 struct MHD_Daemon *server_start(web_t *web, int listener);
 
 #endif

@@ -1,4 +1,4 @@
-/* callbacks.c: see callbacks.h. Invariant: threads never wait for each other in a circle. */
+/* callbacks.c: see callbacks.h. Invariant: threads never wait for each other in a cycle. */
 #include "cli/libdrax/callbacks.h"
 
 void callback_begin(callbacks_t *self, callback_t *callback, const void *of) {

@@ -1,7 +1,7 @@
-/* detail.c: the sentence about a failure, which belongs to the thread that failed, as errno does.
+/* detail.c: the message that describes the last error. Like errno, it is kept per thread.
  *
- * Owns: each thread's last sentence. A client keeps its own last one as well, for a thread that has
- * failed on another client since.
+ * Owns: each thread's last message. A client also keeps its own last message, for a thread that has
+ * had an error on another client since.
  */
 #include <stdio.h>
 #include <string.h>

@@ -18,7 +18,7 @@ static void all_unlock(void) {
     (void) pthread_mutex_unlock(&clients_lock);
 }
 
-/* The other threads are gone, and their stacks will be reused. */
+/* The other threads do not exist in the child, and their stacks will be reused. */
 static void child_begin(void) {
     for (drax_t *client = LIST_FIRST(&clients); client; client = LIST_NEXT(client, of_process)) {
         client->inherited = true;

@@ -1,19 +1,19 @@
-/* fork.h: what fork() does to the clients of a process.
+/* fork.h: keeps the clients of a process usable across fork().
  *
- * Owns: the list of all clients, which is global because handlers of pthread_atfork take no
- * argument. Must not know: calls, watches, locks.
+ * Owns: the list of all clients, which is global because pthread_atfork handlers take no argument.
+ * Must not know: calls, watches, locks.
  *
- * fork() waits until no thread is changing a client, so the child's copy is whole. The child closes
- * its copies of the client's own descriptors at once, before the program can reuse their numbers,
- * and marks the client as `inherited`. All else waits for its first use there (client_enter): most
- * children call exec.
+ * fork() waits until no thread is changing a client, so that the child's copy is consistent. The
+ * child immediately closes its copies of the client's own descriptors, before the program can reuse
+ * their numbers, and marks the client as `inherited`. Everything else is deferred until the child
+ * first uses the client (client_enter), because most children just call exec.
  */
 #ifndef DRAX_CLI_FORK_H
 #define DRAX_CLI_FORK_H
 
 #include "cli/libdrax/client.h"
 
-/* Both with the client's lock free. DRAX_ERR_NO_MEMORY. */
+/* Call both without the client's lock. fork_register returns 0 or DRAX_ERR_NO_MEMORY. */
 int fork_register(drax_t *client);
 void fork_unregister(drax_t *client);
 

@@ -1,4 +1,5 @@
-/* keys.c: key files and credentials, as drax.h makes and changes them. */
+/* keys.c: the functions of drax.h that create and change cluster secret files and credentials
+ * files. */
 #include "broker/keys/keys.h"
 
 #include <stdio.h>
@@ -20,13 +21,13 @@ static int refuse(const char *file, const char *why, char *detail, size_t detail
     return DRAX_ERR_USAGE;
 }
 
-/* ---- key files ---- */
+/* ---- cluster secret files ---- */
 
 int drax_key_new(const char *file, char *detail, size_t detail_size) {
     return file_error(keys_make(file, detail, detail_size));
 }
 
-/* NULL, or why not. */
+/* Applies one step of a rotation. Returns NULL, or the reason why it is not possible. */
 static const char *step_take(pairs_t *pairs, drax_key_step_t step) {
     if (step == DRAX_KEY_ADD && pairs->count == KEYS_AT_ONCE)
         return "the file already has two key pairs of this kind; drop the second one first";
@@ -79,7 +80,7 @@ static void endpoints_take(char out[LIMIT_PEERS_BYTES], const drax_field_t *memb
     }
 }
 
-/* All but the user's own pair. */
+/* Asks the cluster for all parts of the credentials except the user's own key pair. */
 static int cluster_ask(drax_t *self, credentials_t *out, char *detail, size_t detail_size) {
     drax_result_t *status = NULL, *members = NULL;
     *out = (credentials_t){0};
@@ -122,7 +123,7 @@ int drax_credentials_refresh(drax_t *self, const char *file, char *detail, size_
         error = cluster_ask(self, &told, detail, detail_size);
     if (error != 0)
         return error;
-    if (told.ticket.plain) /* then anybody may have said it */
+    if (told.ticket.plain) /* the response is unauthenticated, so it could be forged */
         return refuse(file, "authentication is not enabled in the cluster yet; run drax-cli key on",
                       detail, detail_size);
     told.ticket.own = credentials.ticket.own;

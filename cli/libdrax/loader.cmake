@@ -1,8 +1,8 @@
 # Runs at the end of an installation, so that a program that links libdrax starts at once.
 #
-# Where the loader searches DRAX_LIBDIR, its cache is renewed; but not for a staged tree (DESTDIR),
-# whose package does that. Any other directory goes into the pkg-config file, and from there into
-# the program.
+# If the dynamic loader searches DRAX_LIBDIR, this updates its cache, except for a staged tree
+# (DESTDIR), whose package does that itself. Any other directory is added to the pkg-config file,
+# from which programs get it as their run path.
 
 cmake_minimum_required(VERSION 3.25) # a script of its own: no policies are set here
 set(libdir ${CMAKE_INSTALL_PREFIX}/${DRAX_LIBDIR})

@@ -13,8 +13,8 @@ void pulse_begin(pulse_t *self, int fd, uint64_t now_ms) {
     *self = (pulse_t){.fd = fd, .look_ms = now_ms + CLIENT_HEARTBEAT_MS};
 }
 
-/* Pings are acknowledged too, also by a machine whose Drax is frozen: what counts is that there
- * was more to send than those. */
+/* Whether a large request is making progress. The kernel acknowledges pings even if the node is
+ * frozen, so acknowledgements count only while more than pings is waiting to be sent. */
 static bool sends_long(const pulse_t *self, const struct tcp_info *info) {
     int unsent = 0;
     return info->tcpi_bytes_acked != self->acknowledged &&
@@ -34,7 +34,7 @@ bool pulse_look(pulse_t *self, uint64_t now_ms) {
     self->look_ms = now_ms + CLIENT_HEARTBEAT_MS;
     memset(&info, 0, sizeof info);
     if (getsockopt(self->fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
-        return true; /* closed: the monitor tells of it */
+        return true; /* it has been closed, which the socket monitor reports */
     if (self->took)
         self->taken = info.tcpi_bytes_received;
     self->took = false;

@@ -1,11 +1,12 @@
-/* pulse.h: does the other end of a connection live, and is a long message on its way?
+/* pulse.h: detects whether the other end of a connection is alive, and whether a large message is
+ * in transit.
  *
- * A message of a megabyte takes seconds on a narrow line, and until it is over nothing else comes
- * through, not even the answer to a ping. So silence and missing answers count only from when no
- * long message moved any more.
+ * A message of a megabyte takes seconds on a slow link, and blocks everything behind it, even the
+ * response to a ping. So silence and missing responses count only from the time when a large
+ * message last made progress.
  *
- * Must not know: requests, ZeroMQ. The descriptor is ZeroMQ's, which may close it at any time: TCP
- * is asked about it, and nothing is done to it.
+ * Must not know: requests, ZeroMQ. The descriptor belongs to ZeroMQ, which may close it at any
+ * time, so this module only reads its TCP statistics.
  */
 #ifndef DRAX_CLI_PULSE_H
 #define DRAX_CLI_PULSE_H
@@ -14,18 +15,18 @@
 #include <stdint.h>
 
 typedef struct pulse {
-    int fd;                          /* -1: none is known, and the other end is believed to live */
-    uint64_t look_ms;                /* when to look next */
-    uint64_t moved_ms;               /* when a long message was last seen to move, either way */
-    uint64_t acknowledged, received; /* bytes, as last seen */
-    uint64_t taken; /* of those received: had come when the last whole message was taken */
-    bool took;      /* a whole message was taken since the last look */
+    int fd;            /* -1 if unknown; then the other end is assumed to be alive */
+    uint64_t look_ms;  /* the time of the next check */
+    uint64_t moved_ms; /* when a large message last made progress, in either direction */
+    uint64_t acknowledged, received; /* byte counts at the last check */
+    uint64_t taken; /* the value of `received` when the last complete message was read */
+    bool took;      /* a complete message has been read since the last check */
 } pulse_t;
 
 void pulse_begin(pulse_t *self, int fd, uint64_t now_ms);
 
-/* False: the other end has been silent for CLIENT_SILENCE_MS, though it is asked every
- * CLIENT_HEARTBEAT_MS whether it lives. Costs nothing before look_ms. */
+/* Returns false if the other end has been silent for CLIENT_SILENCE_MS, although it is pinged every
+ * CLIENT_HEARTBEAT_MS. Makes no system call before `look_ms`. */
 bool pulse_look(pulse_t *self, uint64_t now_ms);
 
 #endif

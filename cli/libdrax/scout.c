@@ -13,14 +13,15 @@ static bool wanted(const drax_t *self) {
     return self->connection_count > 1 && (self->pending.first || self->watches.first);
 }
 
-/* ---- whom to suspect ---- */
+/* ---- choosing a suspect ---- */
 
 static uint64_t call_step_ms(const call_t *call) {
     uint64_t time_ms = most(call->deadline_ms, call->sent_ms) - call->sent_ms;
     return least(most(time_ms / CLIENT_SCOUT_STEPS, CLIENT_RETRY_MIN_MS), CLIENT_SCOUT_STEP_MS);
 }
 
-/* A long message holds up all answers, so its moving counts as service. */
+/* When the connection last showed that it works. A large message delays all responses, so its
+ * progress counts too. */
 static uint64_t trusted_ms(const connection_t *connection) {
     return most(connection->served_ms, connection->pulse.moved_ms);
 }
@@ -31,7 +32,8 @@ static uint64_t call_late_ms(const call_t *call) {
     return most(since_ms, call->sent_ms) + (queues ? CLIENT_SCOUT_QUIET_MS : call_step_ms(call));
 }
 
-/* The suspicion that comes first if nothing is heard; since UINT64_MAX: none. */
+/* The first suspicion that will arise if no response arrives. Its `since_ms` is UINT64_MAX if there
+ * is none. */
 static scout_t suspicion_next(const drax_t *self) {
     scout_t next = {.since_ms = UINT64_MAX};
     for (size_t i = 0; i < self->connection_count; i++) {
@@ -46,7 +48,7 @@ static scout_t suspicion_next(const drax_t *self) {
     return next;
 }
 
-/* A call with little time may have joined those that wait. */
+/* A call with a shorter timeout may have been sent on the suspect connection in the meantime. */
 static void step_shorten(drax_t *self) {
     for (const call_t *call = self->pending.first; call; call = call->next)
         if (call->on == self->scout.suspect)
@@ -55,7 +57,8 @@ static void step_shorten(drax_t *self) {
 
 /* ---- probes ---- */
 
-/* Every user may ask whoami; release 0.1.0 knows neither that nor keys. */
+/* With credentials the probe is whoami, which every user may call. Without them it is exists,
+ * because release 0.1.0 has neither whoami nor authentication. */
 static void probe_send(connection_t *connection, uint64_t now_ms) {
     if (connection->state != CONNECTION_READY || now_ms < connection->probe_ms)
         return;

@@ -1,35 +1,36 @@
-/* scout.h: finds out that a node which is connected does not serve, while another one does.
+/* scout.h: the health probe that decides when to fail over from a node that is still connected.
  *
- * A node without a majority, a removed one, or one that hangs keeps its connections and says
- * nothing for seconds; to a watch, for ever. But so does a whole cluster that is busy or elects,
- * and to send everything again elsewhere would only add to its load, and make outcomes unknown.
- * So nodes are compared by a probe: a small read that needs a majority.
+ * A node that has no quorum, has been removed or hangs keeps its connections open and does not
+ * respond for seconds, or for ever in the case of a watch. But a cluster that is busy or holding an
+ * election looks the same, and resending everything to another node would then only add load and
+ * make outcomes unknown. So nodes are compared with a probe, a small read that needs a quorum.
  *
  *   trusted --a call is late, or watches are quiet--> suspect, and probed
- *           --a step later--> the others are probed too
- *           --a step after one of them has served--> left for that one
+ *           --one step later--> the other nodes are probed too
+ *           --one step after one of them has responded--> fail over to that node
  *
- * The suspect is trusted again as soon as it serves. A step is a small part of the late call's
- * time.
+ * The suspect is trusted again as soon as it serves a request. A step is a small fraction of the
+ * late call's timeout.
  *
- * Owns: the suspicion, of one connection at a time, and the probes. Must not know: how connections
- * are opened and left, which the router does. All with the client's lock held.
+ * Owns: the probes, and the suspicion, which applies to one connection at a time. Must not know:
+ * how the router opens and abandons connections. All functions require the client's lock.
  */
 #ifndef DRAX_CLI_SCOUT_H
 #define DRAX_CLI_SCOUT_H
 
 #include "cli/libdrax/client.h"
 
-/* Suspects and probes. NULL, or the connection to use instead of self->scout.suspect. */
+/* Updates the suspicion and sends probes. Returns the connection to use instead of
+ * self->scout.suspect, or NULL. */
 connection_t *scout_turn(drax_t *self, uint64_t now_ms);
-/* Are connections to all endpoints wanted? */
+/* Whether the scout currently needs connections to all endpoints. */
 bool scout_searches(const drax_t *self, uint64_t now_ms);
-/* When the next turn is needed, after the one at `now_ms`; UINT64_MAX: none is. */
+/* When the turn after the one at `now_ms` is needed, or UINT64_MAX if none is. */
 uint64_t scout_next_ms(const drax_t *self, uint64_t now_ms);
 
-/* The connection gave an answer that needs a majority. */
+/* Records that the connection delivered a response that needs a quorum. */
 void scout_served(drax_t *self, connection_t *connection, uint64_t now_ms);
-/* It answered its probe, with `error`. */
+/* Records the response to a probe, whose result is `error`. */
 void scout_answered(drax_t *self, connection_t *connection, int error, uint64_t now_ms);
 void scout_lost(drax_t *self, const connection_t *connection);
 

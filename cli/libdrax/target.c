@@ -27,8 +27,8 @@ static bool is_path(const char *text) {
     return begins(text, "/") || begins(text, "./") || begins(text, "../") || begins(text, "~/");
 }
 
-/* Of `size` bytes of `text`. Links are not followed: they may lead elsewhere when it is read
- * again. */
+/* Makes an absolute path from the first `size` bytes of `text`. Symbolic links are not resolved,
+ * because they may point elsewhere when the file is read again. */
 static bool path_make(char out[LIMIT_PATH_BYTES], const char *text, size_t size) {
     char here[LIMIT_PATH_BYTES];
     size_t skip = begins(text, "/") ? 1 : begins(text, "~/") || begins(text, "./") ? 2 : 0;
@@ -57,7 +57,7 @@ static bool addresses_valid(const char *list) {
     return false;
 }
 
-/* ---- the three kinds ---- */
+/* ---- addresses, data directories and credentials files ---- */
 
 static int addresses_open(target_t *self, const char *list, char *detail, size_t detail_size) {
     char clean[CLIENT_ENDPOINTS * LIMIT_ADDR_BYTES];
@@ -75,14 +75,14 @@ static int addresses_open(target_t *self, const char *list, char *detail, size_t
     return DRAX_ERR_USAGE;
 }
 
-/* 0, or why the socket of that home cannot be used, as errno. */
+/* Returns 0 if the local socket in the data directory `home` is usable, and otherwise an errno. */
 static int socket_look(const char *home) {
     char path[LIMIT_PATH_BYTES + sizeof LOCAL_SOCKET];
     snprintf(path, sizeof path, "%s/" LOCAL_SOCKET, home);
     return eaccess(path, W_OK) == 0 ? 0 : errno;
 }
 
-/* A socket that is missing is a node that is down. */
+/* A missing socket is not an error here, because it only means that the node is down. */
 static int home_open(target_t *self, char *detail, size_t detail_size) {
     char endpoint[ENDPOINT_BYTES];
     if (socket_look(self->path) == EACCES) {
@@ -96,7 +96,7 @@ static int home_open(target_t *self, char *detail, size_t detail_size) {
     return self->addresses ? 0 : DRAX_ERR_NO_MEMORY;
 }
 
-/* `addresses`: instead of those in the file, or NULL. */
+/* If `addresses` is not NULL, it overrides the addresses in the file. */
 static int path_open(target_t *self, const char *path, const char *addresses, char *detail,
                      size_t detail_size) {
     struct stat status;
@@ -114,7 +114,7 @@ static int path_open(target_t *self, const char *path, const char *addresses, ch
     return addresses_open(self, addresses, detail, detail_size);
 }
 
-/* ---- which it is ---- */
+/* ---- telling them apart ---- */
 
 static bool default_find(char out[LIMIT_PATH_BYTES]) {
     static const char credentials[] = "~/.config/drax/default.drax";
@@ -129,7 +129,8 @@ static bool default_find(char out[LIMIT_PATH_BYTES]) {
     return false;
 }
 
-/* The comma before addresses at the end; NULL: there are none. A path may have commas too. */
+/* Returns the comma that separates a path from the addresses after it, or NULL if there are none.
+ * The path may contain commas too. */
 static const char *addresses_find(const char *endpoints) {
     char clean[CLIENT_ENDPOINTS * LIMIT_ADDR_BYTES];
     const char *comma = strchr(endpoints, ',');

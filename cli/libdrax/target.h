@@ -1,6 +1,7 @@
-/* target.h: what a caller's `endpoints` stand for (drax_new): addresses, and the keys for them.
+/* target.h: resolves the `endpoints` argument of drax_new to addresses and the keys for them.
  *
- * Owns: the credentials, and the way to a home's socket. Must not know: connections.
+ * Owns: the credentials, and the descriptor through which a local socket is reached. Must not know:
+ * connections.
  */
 #ifndef DRAX_CLI_TARGET_H
 #define DRAX_CLI_TARGET_H
@@ -9,18 +10,19 @@
 #include "cli/libdrax/limits.h"
 
 typedef struct target {
-    char *path;      /* of the credentials or the home, absolute; NULL: none */
-    char *addresses; /* HOST:PORT[,...], checked; or the one endpoint of a home's socket */
-    bool local;      /* that */
-    int home_fd;     /* -1: none */
+    char *path;      /* the absolute path of the credentials file or data directory, or NULL */
+    char *addresses; /* validated HOST:PORT[,...], or the endpoint of a local socket */
+    bool local;      /* `addresses` is a local socket */
+    int home_fd;     /* see local_endpoint; -1 if there is none */
     ticket_t ticket;
 } target_t;
 
-/* To be closed also after an error. DRAX_ERR_USAGE, with a sentence in `detail`;
- * DRAX_ERR_NO_MEMORY. */
+/* Returns 0, DRAX_ERR_NO_MEMORY, or DRAX_ERR_USAGE with a message in `detail`. The target must be
+ * closed even after an error. */
 int target_open(target_t *out, const char *endpoints, char *detail, size_t detail_size);
 void target_close(target_t *self);
-/* Reads the keys again, if the file is whole: they may have been changed while the program runs. */
+/* Reads the keys again, because they may have been rotated while the program runs. Keeps the old
+ * keys if the file is not valid. */
 void target_reload(target_t *self);
 
 #endif

@@ -1,11 +1,12 @@
-/* backup.c: one snapshot a day, however many machines ask for it, and however often.
+/* backup.c: saves one snapshot per day, no matter how many machines run the command or how often.
  *
- *   is there today's? -> lock -> is there today's? -> save, check, sync -> record -> old ones go
+ *   check for today's backup -> lock -> check again -> save, verify, sync -> record -> prune
  *
  * Invariants
- *  1. The record names a file that was whole and on its disk. Who dies before leaves the day's
- *     backup to the next one.
- *  2. Only files with this command's names are removed, never the one that was just made.
+ *  1. The record names only a file that was complete and synced. If a process dies before it writes
+ *     the record, the next run saves that day's backup.
+ *  2. Only files that match this command's naming pattern are removed, and never the one that was
+ *     just saved.
  */
 #include "cli/drax-cli/commands/backup.h"
 
@@ -27,7 +28,7 @@
 #define KEEP_DEFAULT 14u
 #define SPARED_PERCENT 20u
 #define DAY_S 86400
-/* The time in UTC, so that the order of names is that of age. */
+/* The time is in UTC, so that the names sort by age. */
 #define NAME_FORMAT "drax-%Y-%m-%d-%H%M%S.snapshot"
 #define NN "[0-9][0-9]"
 #define NAME_PATTERN "drax-" NN NN "-" NN "-" NN "-" NN NN NN ".snapshot"
@@ -91,7 +92,8 @@ static int record_write(const backup_t *self, time_t now, const char *file, uint
     return error ? cli_call_fail(self->cli, error) : EXIT_OK;
 }
 
-/* If not, that has been said, and `*code` is the exit code. */
+/* Whether today's backup is still needed. If not, or after an error, prints the reason and sets
+ * `*code` to the exit code. */
 static bool backup_due(const backup_t *self, int *code) {
     json_t *record;
     int error = backup_record_read(self->cli->drax, false, &record);
@@ -106,7 +108,7 @@ static bool backup_due(const backup_t *self, int *code) {
     return error == 0 && !made;
 }
 
-/* Of the files that match, `spared` and the newest `keep` others stay. */
+/* Removes the files that match `pattern`, except `spared` and the newest `keep` others. */
 static int files_prune(const backup_t *self, const char *pattern, const char *spared,
                        uint64_t keep) {
     struct dirent **entries;
@@ -132,7 +134,7 @@ static int backup_make(const backup_t *self) {
     time_t now = time(NULL);
     (void) strftime(name, sizeof name, NAME_FORMAT, gmtime(&now));
     snprintf(file, sizeof file, "%s/%s", self->folder, name);
-    (void) files_prune(self, NAME_PATTERN ".part", "", 0); /* of those who died */
+    (void) files_prune(self, NAME_PATTERN ".part", "", 0); /* left by runs that died */
     mode_t mask = umask(0077);
     int code = cli_snapshot_save(self->cli, file, SPARED_PERCENT, &revision);
     (void) umask(mask);
@@ -155,7 +157,7 @@ static int backup_lock_and_make(const backup_t *self) {
     else if (backup_due(self, &code))
         code = backup_make(self);
     if (error == 0)
-        (void) drax_lock_release(lock); /* else it ends by itself */
+        (void) drax_lock_release(lock); /* if this fails, the lock expires */
     drax_lock_destroy(&lock);
     return code;
 }
@@ -175,7 +177,7 @@ static int backup_run(cli_t *cli) {
     bool unused =
         !survey_number(status, "revision") && json_array_size(survey_field(status, "members")) == 1;
     json_decref(status);
-    if (unused) /* and it stays so: only such a node may still join others with its home */
+    if (unused) /* write nothing, because only an unused node can still join another cluster */
         return cli_fail(EXIT_OK,
                         "there is nothing to back up, because no key has been written yet");
     return backup_due(&self, &code) ? backup_lock_and_make(&self) : code;

@@ -1,6 +1,6 @@
-/* backup.h: what the store itself knows of its last backup, in the key BACKUP_RECORD.
+/* backup.h: the record of the last backup, which is stored in the key BACKUP_RECORD.
  *
- *   record = {"time": SECONDS SINCE 1970, "host": NAME, "file": PATH, "cluster": ID, "revision": N}
+ *   record = {"time": UNIX SECONDS, "host": NAME, "file": PATH, "cluster": ID, "revision": N}
  */
 #ifndef DRAX_CLI_BACKUP_H
 #define DRAX_CLI_BACKUP_H
@@ -11,7 +11,8 @@
 
 #define BACKUP_RECORD ".drax/backup"
 
-/* Gives the record, or NULL where there is none. The other errors of drax_get. */
+/* Stores the record in `*out`, or NULL if there is none. Returns 0, or an error of drax_get other
+ * than DRAX_ERR_KEY_NOT_FOUND. */
 int backup_record_read(drax_t *drax, bool stale, json_t **out);
 
 #endif

@@ -1,4 +1,5 @@
-/* change.c: incr, decr, expire, persist and ttl: a key is read, and written if it is still so. */
+/* change.c: the commands incr, decr, expire, persist and ttl. Those that write read the key first,
+ * and then use compare-and-swap. */
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
@@ -10,7 +11,8 @@
 #include "cli/drax-cli/text/format.h"
 
 #define PAUSE_MOST_MS 64u
-/* Each lost try is another's success, so without --timeout it goes on longer than a call would. */
+/* How long to retry conflicts without --timeout. This is longer than a call's timeout, because each
+ * conflict means that another client made progress. */
 #define CONTEND_MS 60000u
 #define AGAIN (-1)
 
@@ -46,7 +48,7 @@ typedef struct change {
     drax_options_t *options;
 } change_t;
 
-/* The newline of an `echo` may follow it. */
+/* Allows trailing white space, such as the newline that `echo` adds. */
 static bool integer_parse(const char *bytes, size_t size, long long *out) {
     char text[32] = "", *end;
     if (size == 0 || size >= sizeof text)
@@ -57,7 +59,7 @@ static bool integer_parse(const char *bytes, size_t size, long long *out) {
     return errno == 0 && end > text && end + strspn(end, " \r\n") == text + size;
 }
 
-/* `old` is NULL for a missing key. An exit code, or AGAIN. */
+/* `old` is NULL if the key does not exist. Returns an exit code, or AGAIN after a conflict. */
 static int change_write(change_t *self, const drax_result_t *old) {
     char digits[32];
     size_t size, key_size;

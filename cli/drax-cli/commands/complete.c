@@ -1,4 +1,5 @@
-/* complete.c: see complete.h. What belongs at a place is read from the command's usage. */
+/* complete.c: see complete.h. The kind of each argument is taken from the command's usage
+ * string. */
 #include "cli/drax-cli/commands/complete.h"
 
 #include <stdlib.h>
@@ -8,7 +9,8 @@
 #include "cli/drax-cli/commands/pages.h"
 #include "cli/drax-cli/text/format.h"
 
-/* Keys are looked up for so long and so many at a time; without an answer there are none. */
+/* The limits on the time and the number of keys for one completion. If no node responds, no keys
+ * are offered. */
 #define COMPLETE_MS 1000u
 #define COMPLETE_KEYS 200u
 
@@ -26,9 +28,9 @@ const command_t commands_complete[] = {
      complete_run},
     {0}};
 
-/* What the words before say. */
+/* The state of one completion, most of which comes from the preceding words. */
 typedef struct completion {
-    const char *first; /* word of the command; NULL: none yet */
+    const char *first; /* the first word of the command, or NULL */
     const command_t *command;
     size_t arguments;
     const flag_t *open; /* the flag whose value comes next */
@@ -73,11 +75,12 @@ static void keys_offer(completion_t *self, drax_t *drax) {
                      .stale = true};
     const drax_result_t *page;
     uint64_t until_ms = clock_now_ms() + COMPLETE_MS;
-    (void) drax_timeout_set(drax, COMPLETE_MS); /* a shell sets it for each command */
+    /* Safe, because the shell sets it again for each command. */
+    (void) drax_timeout_set(drax, COMPLETE_MS);
     while (self->out->count < COMPLETE_KEYS && clock_now_ms() < until_ms &&
            pages_next(&pages, &page) == 0 && page)
         page_offer(self, &pages);
-    if (pages.more) /* else what these have in common would be taken for that of all */
+    if (pages.more) /* otherwise the shell would complete to the common prefix of only these keys */
         offer(self, self->word, strlen(self->word));
     pages_end(&pages);
 }
@@ -107,7 +110,7 @@ static bool value_offer(completion_t *self) {
     return strcmp(name, "endpoints") != 0 && strcmp(name, "file") != 0 && strcmp(name, "home") != 0;
 }
 
-/* The word of the usage that stands for the next argument, and all after it. */
+/* Returns the rest of the usage string, starting at the name of the next argument. */
 static const char *argument_name(const completion_t *self) {
     const char *name = self->command ? self->command->usage : "";
     for (size_t i = 0; i < self->arguments && !begins(name, "[KEY..."); i++) {
@@ -130,7 +133,7 @@ static bool argument_offer(completion_t *self, drax_t *drax) {
     return true;
 }
 
-/* ---- the words before ---- */
+/* ---- the preceding words ---- */
 
 static const flag_t *flag_with_value(const flag_t *flags, const char *word) {
     word = strcmp(word, "-o") == 0 ? "--output" : word;

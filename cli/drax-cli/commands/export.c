@@ -1,4 +1,4 @@
-/* export.c: keys to JSON lines, as import reads them. */
+/* export.c: exports keys as JSON lines, in the format that import reads. */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -50,7 +50,8 @@ static bool pair_export(exporting_t *self, const drax_field_t *pair) {
     return json_line_print(self->file, line) && whole;
 }
 
-/* From `page` on; the exit code, but for what the file may say. */
+/* Exports `page` and all later pages, and returns the exit code. The caller checks the file for
+ * write errors. */
 static int export_pages(exporting_t *self, const drax_result_t *page) {
     int error = 0;
     while (error == 0 && page && !ferror(self->file)) {
@@ -68,7 +69,7 @@ static int export_pages(exporting_t *self, const drax_result_t *page) {
 static int export_begin(exporting_t *self, const drax_result_t **page) {
     const char *directory = self->pages.directory;
     int error = pages_next(&self->pages, page);
-    if (error == DRAX_ERR_INVALID_ARGUMENT) { /* release 0.1.0 knows no `lives` */
+    if (error == DRAX_ERR_INVALID_ARGUMENT) { /* release 0.1.0 does not know the option `lives` */
         self->pages.lives = false;
         error = pages_next(&self->pages, page);
     }
@@ -76,7 +77,8 @@ static int export_begin(exporting_t *self, const drax_result_t **page) {
         return cli_fail(EXIT_USAGE, "--full needs a node of release 0.2.0 or later");
     if (error != DRAX_ERR_KEY_NOT_FOUND)
         return error ? cli_call_fail(self->cli, error) : EXIT_OK;
-    /* An empty store has an empty export; a directory that is not there is an error. */
+    /* Exporting an empty store succeeds, but exporting a directory that does not exist is an
+     * error. */
     if (!directory[0] || strcmp(directory, "/") == 0)
         return EXIT_OK;
     return cli_fail(
@@ -118,7 +120,8 @@ static int export_run(cli_t *cli) {
     const drax_result_t *page;
     self.pages.directory = cli->argument_count > 0 ? cli->arguments[0] : "";
     progress_begin(&self.progress, "exported", 0, cli->given[PROGRESS]);
-    int code = export_begin(&self, &page); /* an older file stays, unless there is an answer */
+    /* First, so that an existing file is kept if this fails. */
+    int code = export_begin(&self, &page);
     if (code == EXIT_OK)
         code = export_to(&self, cli->argument_count > 1 ? cli->arguments[1] : "-", page);
     if (code == EXIT_OK)

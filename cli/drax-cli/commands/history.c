@@ -1,4 +1,4 @@
-/* history.c: who changed a key, and when. */
+/* history.c: the history command, which shows who changed a key and when. */
 #include <inttypes.h>
 #include <time.h>
 
@@ -29,7 +29,9 @@ const command_t commands_history[] = {
 typedef struct history {
     cli_t *cli;
     rows_t rows;
-    uint64_t first, next, last; /* revisions: kept from, to be asked for, at the first answer */
+    /* Revisions: the oldest retained, the next to request, and the store's at the first
+     * response. */
+    uint64_t first, next, last;
     size_t count;
 } history_t;
 

@@ -16,7 +16,7 @@ int input_open(input_t *out, const cli_t *cli) {
     *out = (input_t){.text = cli->script, .fd = -1};
     if (standard && cli->script)
         return EXIT_OK;
-    name += name[0] == '@' && access(name, F_OK) != 0; /* as consul has it */
+    name += name[0] == '@' && access(name, F_OK) != 0; /* accept Consul's @FILE syntax */
     out->fd = standard ? STDIN_FILENO : open(name, O_RDONLY | O_CLOEXEC);
     if (out->fd < 0)
         return cli_fail(EXIT_IO, "%s: %s", name, strerror(errno));
@@ -31,7 +31,7 @@ int input_open(input_t *out, const cli_t *cli) {
 
 void input_close(input_t *self) {
     if (self->fd >= 0 && self->text)
-        (void) fclose(self->text); /* only read from */
+        (void) fclose(self->text); /* cannot lose data, because it was only read */
     if (self->fd > STDIN_FILENO)
         (void) close(self->fd);
 }

@@ -1,10 +1,10 @@
 /* keeper.c: see keeper.h.
  *
- *   keep --command ended--> exit with its code; what it left running stays
- *     \--line ended--> end --nobody left--> exit
+ *   keep --the command exits--> exit with its code, and leave its descendants running
+ *     \--the control socket closes--> terminate the tree --no process is left--> exit
  *
- * The keeper is forked from a process with threads, so it only makes system calls: no memory is
- * allocated, nothing is printed. It blocks all signals. A terminal's are for the command.
+ * The keeper is forked from a multithreaded process, so it neither allocates memory nor prints. It
+ * blocks all signals, because those from the terminal are meant for the command.
  */
 #include "cli/drax-cli/commands/keeper.h"
 
@@ -25,20 +25,20 @@
 
 #include "broker/base/clock.h"
 
-#define EXIT_NO_COMMAND 127 /* as a shell says it */
-/* While the tree ends, those that were started meanwhile are looked for so often. */
+#define EXIT_NO_COMMAND 127 /* the same as a shell's */
+/* While the tree is being terminated, how often to look for processes that have started since. */
 #define LOOK_MS 50u
 
 typedef struct tree {
-    pid_t command; /* 0: it has ended */
+    pid_t command; /* 0 after it has exited */
     int code;
     bool ending;
-    uint64_t kill_ms; /* ending: when SIGTERM has had its time */
+    uint64_t kill_ms; /* while `ending`, when to send SIGKILL */
 } tree_t;
 
-/* ---- the tree, as /proc shows it ---- */
+/* ---- the process tree, from /proc ---- */
 
-/* 0: there is no such process any more. */
+/* Returns 0 if the process no longer exists. */
 static pid_t parent_of(pid_t pid) {
     char path[32], text[512];
     snprintf(path, sizeof path, "/proc/%d/stat", (int) pid);
@@ -48,7 +48,8 @@ static pid_t parent_of(pid_t pid) {
     ssize_t size = read(fd, text, sizeof text - 1);
     (void) close(fd);
     text[size > 0 ? size : 0] = '\0';
-    const char *name_end = strrchr(text, ')'); /* a name may hold anything; then state, parent */
+    /* The name may contain ')'; state and parent follow it. */
+    const char *name_end = strrchr(text, ')');
     return name_end && strlen(name_end) > 4 ? (pid_t) strtol(name_end + 4, NULL, 10) : 0;
 }
 
@@ -63,7 +64,7 @@ static void tree_signal(const tree_t *self, int number) {
     pid_t top = getpid();
     int proc = open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (proc < 0 && self->command)
-        (void) kill(self->command, number); /* all that is known then */
+        (void) kill(self->command, number); /* without /proc, only the command is known */
     for (ssize_t size; proc >= 0 && (size = getdents64(proc, entries, sizeof entries)) > 0;) {
         const struct dirent64 *entry;
         for (ssize_t at = 0; at < size; at += entry->d_reclen) {
@@ -77,7 +78,7 @@ static void tree_signal(const tree_t *self, int number) {
         (void) close(proc);
 }
 
-/* ---- the keeper ---- */
+/* ---- the keeper process ---- */
 
 static void line_read(tree_t *self, int line, uint64_t patience_ms) {
     unsigned char number;
@@ -89,7 +90,7 @@ static void line_read(tree_t *self, int line, uint64_t patience_ms) {
     self->ending = true;
     self->kill_ms = clock_now_ms() + patience_ms;
     tree_signal(self, SIGTERM);
-    tree_signal(self, SIGCONT); /* what stands still could not heed it */
+    tree_signal(self, SIGCONT); /* a stopped process cannot handle SIGTERM */
 }
 
 /* Exits when there is nothing left to wait for. */
@@ -129,7 +130,7 @@ static _Noreturn void keep(tree_t *self, int line, uint64_t patience_ms) {
 static _Noreturn void command_exec(const char **argv, int line, pid_t keeper) {
     sigset_t none;
     sigemptyset(&none);
-    (void) signal(SIGINT, SIG_DFL); /* which a shell ignores */
+    (void) signal(SIGINT, SIG_DFL); /* drax-cli shell ignores SIGINT */
     (void) prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != keeper)
         _exit(EXIT_NO_COMMAND);
@@ -142,7 +143,8 @@ static _Noreturn void command_exec(const char **argv, int line, pid_t keeper) {
 
 static _Noreturn void keeper_run(const char **argv, int line, uint64_t patience_ms) {
     pid_t self = getpid();
-    (void) prctl(PR_SET_NAME, "lock-keeper"); /* who kills every drax-cli means others */
+    /* So that killing drax-cli by name spares the keeper. */
+    (void) prctl(PR_SET_NAME, "lock-keeper");
     (void) prctl(PR_SET_CHILD_SUBREAPER, 1);
     tree_t tree = {.command = fork()};
     if (tree.command == 0)
@@ -151,13 +153,13 @@ static _Noreturn void keeper_run(const char **argv, int line, uint64_t patience_
         (void) send(line, &errno, sizeof errno, MSG_NOSIGNAL);
         _exit(EXIT_NO_COMMAND);
     }
-    /* Connections and files of others must not stay open by it. */
+    /* The keeper must not hold the parent's connections and files open. */
     line = dup2(line, STDIN_FILENO);
     (void) close_range(STDIN_FILENO + 1, ~0u, 0);
     keep(&tree, line, patience_ms);
 }
 
-/* ---- the process that has it ---- */
+/* ---- the parent process ---- */
 
 bool keeper_start(keeper_t *self, const char **argv, uint64_t patience_ms) {
     int line[2];

@@ -1,10 +1,10 @@
-/* keeper.h: a command that cannot outlive this process.
+/* keeper.h: runs a command that cannot outlive this process.
  *
- * Between this process and the command stands a small one, the keeper. A line leads to it: what
- * comes along is a signal for the command, and its end, which the death of this process is too,
- * ends the command with all that it started. The keeper gathers the orphans of that tree, so that
- * those count as well that left its session. Terminal, process group and descriptors are the
- * command's as if this process had started it.
+ * A small helper process, the keeper, sits between this process and the command. This process sends
+ * it signals for the command over a control socket. When that socket closes, which also happens if
+ * this process dies, the keeper terminates the command and all its descendants. The keeper is a
+ * subreaper, so this includes orphans and processes that have left the session. The command gets
+ * the same terminal, process group and descriptors as if this process had started it.
  */
 #ifndef DRAX_CLI_KEEPER_H
 #define DRAX_CLI_KEEPER_H
@@ -14,20 +14,21 @@
 #include <sys/types.h>
 
 typedef struct keeper {
-    pid_t pid; /* 0: none */
+    pid_t pid; /* 0 if no keeper is running */
     int line;
 } keeper_t;
 
-/* Starts `argv`, looked for in PATH; SIGCHLD tells when to ask keeper_ended. When the line ends the
- * tree gets SIGTERM, and what is left after `patience_ms` SIGKILL. False with errno when there is
- * no process or descriptor to be had. */
+/* Starts `argv`, searching PATH. Call keeper_ended after each SIGCHLD. When the control socket
+ * closes, the process tree gets SIGTERM, and after `grace_ms` SIGKILL. Returns false with errno set
+ * if no process or descriptor is available. */
 bool keeper_start(keeper_t *self, const char **argv, uint64_t patience_ms);
 
-void keeper_signal(const keeper_t *self, int number); /* to the command alone */
-void keeper_end(const keeper_t *self);                /* ends the line */
+void keeper_signal(const keeper_t *self, int number); /* only to the command itself */
+void keeper_end(const keeper_t *self);                /* closes the control socket */
 
-/* True once, when the command has ended, and after keeper_end all of its tree. `*code` is then as a
- * shell says it; `*error` the errno when it could not be run, or 0. */
+/* Returns true once, when the command has exited or, after keeper_end, when its whole tree has.
+ * `*code` is then the exit code as a shell would report it. `*error` is the errno if the command
+ * could not be started, and otherwise 0. */
 bool keeper_ended(keeper_t *self, int *code, int *error);
 
 #endif

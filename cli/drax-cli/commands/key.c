@@ -1,4 +1,4 @@
-/* key.c: the cluster's key file, and switching keys on. */
+/* key.c: the key commands, which manage the cluster secret file and enable authentication. */
 #include <string.h>
 
 #include "cli/drax-cli/cli.h"

@@ -1,4 +1,4 @@
-/* lease.c: leases by hand. */
+/* lease.c: the lease commands. */
 #include <inttypes.h>
 #include <poll.h>
 #include <sys/signalfd.h>
@@ -89,7 +89,8 @@ static int lease_call(cli_t *cli, lease_call_fn *call, print_t print) {
     return result_print(cli, error, &result, print);
 }
 
-/* Only the store's own word, or a signal, ends it: a cluster that is away may come back in time. */
+/* Renews until a signal arrives or the store refuses. It keeps trying while the cluster is
+ * unavailable, because the cluster may come back before the lease expires. */
 static int keepalive_forever(drax_t *drax, uint64_t lease, const drax_options_t *options,
                              drax_result_t **out) {
     struct pollfd interrupt = {.fd = interrupt_open(0), .events = POLLIN};
@@ -127,7 +128,7 @@ static int leases_ask(drax_t *drax, uint64_t from, drax_result_t **out) {
     return error;
 }
 
-/* `*from` becomes that of the next page, or 0. */
+/* Prints one page, and sets `*from` to the start of the next page, or to 0 after the last. */
 static int leases_print(cli_t *cli, rows_t *rows, uint64_t *from) {
     static const char *const names[] = {"lease", "ttl_ms", "granted_ms", "keys"};
     drax_result_t *page;

@@ -1,6 +1,6 @@
-/* pages.c: listing page by page. Each page is linearizable by itself; the listing as a whole is not
- * a snapshot. A prefix or a range is a part of a directory's list: `range` would count all the rest
- * for each page. */
+/* pages.c: lists keys page by page. Each page is linearizable, but the listing as a whole is not a
+ * snapshot. Prefixes and ranges are read as parts of a directory's `list`, because the `range`
+ * method would count all remaining keys for every page. */
 #include "cli/drax-cli/commands/pages.h"
 
 #include <string.h>

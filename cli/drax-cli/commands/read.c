@@ -1,4 +1,4 @@
-/* read.c: get, ls, keys, count, exists. */
+/* read.c: the commands get, ls, keys, count and exists. */
 #include <fnmatch.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 #include "cli/drax-cli/commands/rows.h"
 #include "cli/drax-cli/text/json.h"
 
-/* get and ls have the same flags first, then two of their own. */
+/* get and ls share their first five flags, and each has two more of its own. */
 enum { KEYS, LIMIT, PREFIX, VALUES, STALE, GET_INDEX, GET_RAW, LS_START = GET_INDEX, LS_END };
 
 #define LIST_FLAGS                                                                                 \
@@ -84,7 +84,7 @@ const command_t commands_read[] = {
      exists_run},
     {0}};
 
-/* ---- pairs as rows ---- */
+/* ---- printing pairs as rows ---- */
 
 typedef struct sheet {
     cli_t *cli;
@@ -146,7 +146,8 @@ static int page_print(sheet_t *self, const pages_t *pages, const char *pattern) 
     return ferror(stdout) ? EXIT_IO : EXIT_OK;
 }
 
-/* In JSON one result map over all pages: the pairs, then `more` and `revision` of the last page. */
+/* The JSON output is one object for all pages: the pairs, followed by `more` and `revision` of the
+ * last page. */
 static int listing_print(sheet_t *self, pages_t *pages, const char *pattern) {
     const drax_result_t *page;
     uint64_t revision = 0;
@@ -200,7 +201,7 @@ static int keys_run(cli_t *cli) {
     return code;
 }
 
-/* ---- keys by their names ---- */
+/* ---- reading individual keys ---- */
 
 static void value_print(const drax_result_t *result, bool raw) {
     size_t size;
@@ -242,7 +243,8 @@ static int keys_get(cli_t *cli, const drax_options_t *options) {
     return printed > code ? printed : code;
 }
 
-/* To etcdctl two words are a range. */
+/* Whether two arguments were probably meant as a range, as in etcdctl: they are in ascending order,
+ * and neither key exists. */
 static bool range_meant(const cli_t *cli, const drax_options_t *options) {
     bool meant = cli->argument_count == 2 && strcmp(cli->arguments[0], cli->arguments[1]) < 0;
     for (size_t i = 0, size; meant && i < 2; i++) {
@@ -296,7 +298,7 @@ static int exists_run(cli_t *cli) {
 
 /* ---- counting ---- */
 
-/* Page by page: the node serves others in between. */
+/* Counts page by page, so that the node can serve other requests in between. */
 static int count_run(cli_t *cli) {
     const char *place = cli->argument_count ? cli->arguments[0] : "";
     pages_t pages = {.drax = cli->drax, .keys_only = true};

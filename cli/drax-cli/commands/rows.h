@@ -1,4 +1,4 @@
-/* rows.h: rows of results, as lines with tabs or as a table, whichever -o says. */
+/* rows.h: prints rows of results as tab-separated lines or as a table, depending on -o. */
 #ifndef DRAX_CLI_ROWS_H
 #define DRAX_CLI_ROWS_H
 
@@ -11,13 +11,14 @@ typedef struct rows {
     table_t table;
 } rows_t;
 
-/* `head` names the columns of a table, and ends with NULL. */
+/* `head` is the NULL-terminated list of column names, which only a table shows. */
 void rows_begin(rows_t *self, const cli_t *cli, const char *const *head);
 void rows_text(rows_t *self, const char *text);
 void rows_number(rows_t *self, uint64_t number);
-/* `otherwise`: for a field that is neither bytes nor a number. */
+/* Prints `otherwise` if the field is neither bytes nor an integer. */
 void rows_field(rows_t *self, const drax_field_t *field, const char *otherwise);
-/* Gives `code`, or the exit code for a table that could not be made. */
+/* Prints the table if there is one and `code` is EXIT_OK. Returns `code`, or the exit code for
+ * running out of memory. */
 int rows_end(rows_t *self, int code);
 
 #endif

@@ -1,4 +1,4 @@
-/* salvage.c: snapshot save --home: what a stopped node holds. */
+/* salvage.c: snapshot save --home, which saves the data of a stopped node. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -6,7 +6,7 @@
 #include "cli/drax-cli/text/json.h"
 #include "drax_node.h"
 
-/* What is damaged is left out: whoever saves it has to know. */
+/* Shows the warnings, because the operator must know that damaged data was left out. */
 static void warning_print(void *hint, drax_log_level_t level, const char *actor, const char *text) {
     (void) hint;
     (void) actor;

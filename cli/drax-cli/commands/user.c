@@ -1,7 +1,8 @@
-/* user.c: users, their grants and their credentials; whoami.
+/* user.c: the user commands and whoami.
  *
- * A new key is on disk before the cluster hears of it, and stays there unless the cluster has
- * refused it for certain: nobody is left with a key that is nowhere.
+ * New credentials are written to disk before their public key is sent to the cluster, and are kept
+ * unless the cluster has definitely refused them. So the cluster never has a public key whose
+ * secret key was lost.
  */
 #include <errno.h>
 #include <limits.h>
@@ -152,7 +153,7 @@ static int get_run(cli_t *cli) {
     return result_print(cli, error, &result, true);
 }
 
-/* `options` then are those for the next page. */
+/* Prints one page, and updates `options` for the next one. */
 static int page_print(cli_t *cli, rows_t *rows, drax_options_t *options, bool *more) {
     drax_result_t *result;
     int error = drax_user_list(cli->drax, options, &result);
@@ -182,9 +183,9 @@ static int list_run(cli_t *cli) {
     return rows_end(&rows, code);
 }
 
-/* ---- what was asked for ---- */
+/* ---- reading the command line ---- */
 
-/* Its last value, "" for a switch; NULL: it was not given. */
+/* The last value of a flag, "" for a switch, or NULL if the flag was not given. */
 static const char *flag_value(const cli_t *cli, const char *name) {
     for (size_t i = 0; cli->command->flags[i].name; i++)
         if (cli->given[i] && strcmp(cli->command->flags[i].name, name) == 0)
@@ -203,7 +204,7 @@ static int option_add(drax_options_t *options, const char *flag, const char *tex
     return error ? cli_fail(EXIT_SYSTEM, "out of memory") : EXIT_OK;
 }
 
-/* With all that the command line names, and with `public_key` unless that is NULL. */
+/* Makes `call` with the options from the command line, plus `public_key` unless that is NULL. */
 static int change(cli_t *cli, user_call_fn *call, const char *public_key) {
     drax_options_t *options = cli_options();
     if (!options)
@@ -231,7 +232,7 @@ static int rights_change(cli_t *cli, user_call_fn *call) {
                     cli->command->name, cli->command->usage);
 }
 
-/* The page needs no keys, so its user comes about with its first grant. */
+/* The web UI's user needs no credentials, so its first grant creates it. */
 static int grant_call(drax_t *drax, const char *name, const drax_options_t *options,
                       drax_result_t **out) {
     int error = drax_user_grant(drax, name, options, out);
@@ -251,13 +252,13 @@ static int remove_run(cli_t *cli) {
     return change(cli, drax_user_remove, NULL);
 }
 
-/* ---- with new credentials ---- */
+/* ---- commands that create credentials ---- */
 
 typedef struct path {
     char text[PATH_MAX + 16];
 } path_t;
 
-/* As it can be given for endpoints. */
+/* The path of the credentials file, in a form that --endpoints accepts. */
 static path_t file_path(const cli_t *cli, const char *suffix) {
     const char *file = flag_value(cli, "file"), *name = file ? file : cli->arguments[0];
     bool bare = !file || (file[0] != '/' && strncmp(file, "./", 2) != 0);

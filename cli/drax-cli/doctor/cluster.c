@@ -1,17 +1,18 @@
-/* cluster.c: findings about the cluster as a whole, and the way back from a lost majority. */
+/* cluster.c: findings about the cluster as a whole, including how to recover from quorum loss. */
 #include <stdlib.h>
 
 #include "cli/drax-cli/doctor/doctor.h"
 #include "cli/drax-cli/text/words.h"
 
 #define BACKUP_STALE_H 36
-/* A leader is distant if it needs this much more than twice another voter's time to a quorum. */
+/* A leader counts as distant if its quorum round-trip time is at least twice another voter's, plus
+ * this margin. */
 #define DISTANT_MARGIN_MS 30
 
 typedef struct tally {
-    size_t voters, answering; /* of those */
+    size_t voters, answering; /* all voters, and those that respond */
     bool led, upgrade_due;
-    const json_t *newest; /* of the members that answer, the one with the newest log */
+    const json_t *newest; /* the responding member that has the newest log */
 } tally_t;
 
 static bool log_newer(const json_t *a, const json_t *b) {
@@ -60,7 +61,7 @@ static void distance_judge(doctor_t *self) {
                     survey_number(nearest, "id"));
 }
 
-/* They delete nothing, and each runs only if the one before it has succeeded. */
+/* These commands delete nothing, and each runs only if the previous one succeeded. */
 static json_t *rescue_commands(const json_t *status) {
     const char *path = survey_text(status, "home");
     char *home = words_quote(path[0] ? path : "/path/of/its/home");

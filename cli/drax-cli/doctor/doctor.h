@@ -1,36 +1,38 @@
-/* doctor.h: what is wrong with a cluster, judged by what its members say. It asks nobody.
+/* doctor.h: diagnoses a cluster from the status of its members. It makes no requests itself.
  *
  *   finding = {"finding": KIND, "node": ADDR?, "text": SENTENCES, "commands": [LINE...]?}
  *
- * A text says what is wrong, then what to do. The kinds are in docs/MONITORING.md.
+ * Each text says what is wrong, and then what to do. docs/MONITORING.md lists the kinds.
  */
 #ifndef DRAX_CLI_DOCTOR_H
 #define DRAX_CLI_DOCTOR_H
 
 #include "cli/survey/survey.h"
 
-/* Between the two reports: what is over by then, as an election, is no finding. */
+/* The pause between the two reports. A condition that has passed by then, such as an election, is
+ * not reported. */
 #define DOCTOR_PAUSE_MS 1500u
 
 typedef struct doctor {
-    const json_t *before, *report; /* of survey.h */
-    const json_t *backup;          /* the record of the last one (backup.h); NULL: none is known */
+    const json_t *before, *report; /* two reports from survey.h */
+    const json_t *backup;          /* the record of the last backup (backup.h), or NULL */
     long long now_s;
     json_t *findings; /* an array */
-    bool incomplete;  /* out of memory */
+    bool incomplete;  /* memory ran out */
 } doctor_t;
 
-/* Adds all findings, the gravest first (cluster.c). */
+/* Adds all findings, the most serious first (cluster.c). */
 void doctor_judge(doctor_t *self);
-/* Those about one member (member.c). */
+/* Adds the findings about one member (member.c). */
 void doctor_member_judge(doctor_t *self, const json_t *member);
-/* Those about the pools that users share at one member (pools.c). */
+/* Adds the findings about one member's resource pools (pools.c). */
 void doctor_pools_judge(doctor_t *self, const json_t *member);
 
-/* Adds one, and lends it; `member` may be NULL (findings.c, and so the rest). */
+/* Adds a finding and returns a borrowed reference to it, or NULL if memory ran out. `member` may be
+ * NULL. This function and those below are in findings.c. */
 json_t *doctor_find(doctor_t *self, const char *kind, const json_t *member, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
-/* Member `at` of a report; NULL after the last. */
+/* The member at index `at` of a report, or NULL after the last one. */
 const json_t *doctor_member(const json_t *report, size_t at);
 bool doctor_answers(const json_t *member);
 

@@ -1,4 +1,4 @@
-/* findings.c: the list of findings, and the members that they are about. */
+/* findings.c: adds findings, and accesses the members in a report. */
 #include "cli/drax-cli/doctor/doctor.h"
 
 json_t *doctor_find(doctor_t *self, const char *kind, const json_t *member, const char *format,

@@ -1,18 +1,20 @@
-/* member.c: findings about one member. What its release does not tell reads as 0, and is none. */
+/* member.c: findings about one member. A field that an older release does not report reads as 0,
+ * which causes no finding. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "cli/drax-cli/doctor/doctor.h"
 
 #define SYNC_SLOW_US 20000
-#define FREE_LEAST_PARTS 10 /* of the disk, and */
+/* A disk is nearly full below a tenth free, unless FREE_ENOUGH_BYTES are free. */
+#define FREE_LEAST_PARTS 10
 #define FREE_ENOUGH_BYTES 2000000000
 #define MEMORY_HIGH_PERCENT 85
 #define CLOCK_OFF_MS 1000
 #define QUOTA_HIGH_PERCENT 80
 #define REPAIR_RECENT_S 86400
 
-/* ---- who reaches it ---- */
+/* ---- connectivity ---- */
 
 static bool unreached(const json_t *from, const json_t *to) {
     const json_t *ids = survey_field(from, "status.vitals.unreached");
@@ -64,7 +66,7 @@ static void ports_judge(doctor_t *self, const json_t *member) {
     }
 }
 
-/* ---- what it says of itself ---- */
+/* ---- what the member reports about itself ---- */
 
 static void words_judge(doctor_t *self, const json_t *member) {
     if (survey_field(member, "status.problem"))
@@ -87,7 +89,7 @@ static void repair_judge(doctor_t *self, const json_t *member) {
                     ago_s / 60);
 }
 
-/* True if the quota is reached. */
+/* Returns true if the quota has been reached. */
 static bool quota_judge(doctor_t *self, const json_t *member) {
     long long quota = survey_number(member, "status.vitals.quota_bytes");
     long long used = survey_number(member, "status.vitals.quota_used_bytes");
@@ -130,7 +132,7 @@ static void machine_judge(doctor_t *self, const json_t *member) {
                     survey_number(vitals, "memory_percent"));
 }
 
-/* ---- beside the others ---- */
+/* ---- comparison with the other members ---- */
 
 static long long commit_highest(const json_t *report) {
     long long highest = 0;
@@ -150,7 +152,7 @@ static void lag_judge(doctor_t *self, const json_t *member) {
                     commit_highest(self->report) - applied);
 }
 
-/* From this machine's, by at least so much. */
+/* How far the member's clock is at least ahead of this machine's. Negative if it is behind. */
 static long long clock_ahead_ms(const json_t *member) {
     long long time_ms = survey_number(member, "status.vitals.time_ms");
     long long early_ms = time_ms - survey_number(member, "asked_ms");
@@ -158,7 +160,7 @@ static long long clock_ahead_ms(const json_t *member) {
     return !time_ms ? 0 : early_ms < 0 ? early_ms : late_ms > 0 ? late_ms : 0;
 }
 
-/* Wrong is a clock that differs from most of the others; this machine's is one of them. */
+/* A clock counts as wrong if it differs from most of the others, including this machine's. */
 static void clock_judge(doctor_t *self, const json_t *member) {
     long long own_ms = clock_ahead_ms(member), off_ms = own_ms;
     size_t clocks = 1, differing = llabs(own_ms) > CLOCK_OFF_MS;

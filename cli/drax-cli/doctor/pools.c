@@ -1,11 +1,11 @@
-/* pools.c: findings about the pools that the users of a node share. Only administrators are told
- * about them in `status`. */
+/* pools.c: findings about the resource pools that the users of a node share. `status` reports them
+ * only to administrators. */
 #include <string.h>
 
 #include "cli/drax-cli/doctor/doctor.h"
 
-/* The pools of the member `member_id`. The node that was asked first may have answered at its local
- * socket, while its port is too crowded to answer. */
+/* The pools of the member `member_id`. Prefers the status of the node that was contacted first,
+ * which may have responded on its local socket even though its port is overloaded. */
 static const json_t *pools_of(const json_t *report, long long member_id) {
     if (survey_number(report, "status.node") == member_id)
         return survey_field(report, "status.pools");
@@ -16,7 +16,7 @@ static const json_t *pools_of(const json_t *report, long long member_id) {
     return NULL;
 }
 
-/* Was the pool full in the first report too? A moment's burst is no finding. */
+/* Whether the pool was also full in the first report. A short burst is not a finding. */
 static bool was_full(const doctor_t *self, const json_t *member, const char *name) {
     const json_t *pools = pools_of(self->before, survey_number(member, "id"));
     for (size_t i = 0; i < json_array_size(pools); i++)

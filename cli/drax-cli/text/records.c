@@ -1,5 +1,5 @@
-/* records.c: see records.h. jansson reads each object; what stands between them is read here, so
- * that a file of any size needs the memory of one. */
+/* records.c: see records.h. jansson parses each object, and this file parses what is between them,
+ * so that only one object is in memory at a time. */
 #include "cli/drax-cli/text/records.h"
 
 #include <errno.h>
@@ -11,7 +11,8 @@
 #include "cli/drax-cli/text/json.h"
 
 #define OBJECT_MIB_MOST 512u
-/* etcd's ids and Consul's flags have 64 bits without a sign, which jansson refuses as integers. */
+/* Integers are decoded as reals, because etcd's ids and Consul's flags are unsigned 64-bit numbers,
+ * which jansson refuses as integers. */
 #define OBJECT_FLAGS                                                                               \
     (JSON_DISABLE_EOF_CHECK | JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL)
 #define RECORD_FORM "{\"key\": ..., \"value\": ...}"
@@ -36,7 +37,7 @@ static int byte_take(records_t *self) {
     return byte;
 }
 
-/* One at a time, so that nothing behind the object is taken. */
+/* Supplies one byte at a time, so that jansson reads nothing after the object. */
 static size_t object_read(void *out, size_t room, void *hint) {
     records_t *self = hint;
     int byte = self->value_bytes++ ? byte_take(self) : '{';
@@ -50,7 +51,8 @@ static size_t object_read(void *out, size_t room, void *hint) {
     return byte != EOF;
 }
 
-/* Also the byte-order marks and end marks of files that were joined. */
+/* Skips a separator, a bracket or a comment. It also skips byte-order marks and Ctrl-Z, which occur
+ * in concatenated files. Returns false for anything else. */
 static bool gap_take(records_t *self, int byte) {
     if (byte == '#' || (byte == '/' && byte_take(self) == '/')) {
         while (byte != '\n' && byte != EOF)
@@ -89,7 +91,8 @@ static void error_tell(records_t *self, const json_error_t *error) {
         refuse(self, "not JSON: %s", error->text);
 }
 
-/* An empty list alone is most often the export of a prefix that was mistyped. */
+/* A file with only an empty list is refused, because it usually comes from exporting a mistyped
+ * prefix. */
 static void end_check(records_t *self) {
     if (self->in_array) {
         refuse(self, "the file is cut off: the closing ] is missing");
@@ -178,7 +181,7 @@ static bool record_take(records_t *self, json_t *record, imported_t *out) {
            base64_take(self, record, api ? "Value" : "value", &out->value, &out->value_size);
 }
 
-/* Borrowed until the next call. */
+/* Returns the next record, which is borrowed until the next call. */
 static json_t *record_find(records_t *self) {
     while (self->next == json_array_size(self->list)) {
         records_end(self);

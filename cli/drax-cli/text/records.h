@@ -1,14 +1,14 @@
-/* records.h: the keys in a file to import, one after the other.
+/* records.h: reads the keys in an import file, one at a time.
  *
- *   file   = *( record | "[" *record "]" | answer )     blanks, commas and comments between them
- *   record = {"key", "value", "ttl_ms"?}                of export: text, or {"base64": ...}
- *          | {"key", "value"?, "mod_revision", ...}     etcd's: both in base64
- *          | {"key", "value", "flags"}                  Consul's: the value in base64, or null
- *          | {"Key", "Value", "Flags", ...}             likewise, from its HTTP API
- *   answer = {"header", "kvs"?: [record...]}            of etcdctl get -w json
- *          | {"pairs": [record...]}                     of ls -o json
+ *   file   = *( record | "[" *record "]" | answer )   separated by spaces, commas or comments
+ *   record = {"key", "value", "ttl_ms"?}              from export: text, or {"base64": ...}
+ *          | {"key", "value"?, "mod_revision", ...}   from etcd: both in base64
+ *          | {"key", "value", "flags"}                from Consul: the value in base64, or null
+ *          | {"Key", "Value", "Flags", ...}           likewise, from its HTTP API
+ *   answer = {"header", "kvs"?: [record...]}          from etcdctl get -w json
+ *          | {"pairs": [record...]}                   from ls -o json
  *
- * Whose a record is, its names tell; never whether its text looks like base64.
+ * A record's format is recognized by its field names, never by whether its text looks like base64.
  */
 #ifndef DRAX_CLI_RECORDS_H
 #define DRAX_CLI_RECORDS_H
@@ -18,31 +18,33 @@
 #include <stdint.h>
 #include <stdio.h>
 
-/* Begins with `file` alone. */
+/* A reader. Initialize only `file`. */
 typedef struct records {
     FILE *file;
     uint64_t line; /* where the last record, or the problem, begins */
     uint64_t newlines, bytes, value_bytes;
-    uint64_t array_line; /* of the last bracket */
+    uint64_t array_line; /* the line of the last bracket */
     bool in_array;
-    json_t *answer, *list;    /* the second is in the first */
-    size_t next;              /* of the list */
-    uint64_t leased, flagged; /* records that had what cannot be brought along */
-    char problem[300];        /* "": none */
+    json_t *answer, *list;    /* `list` is borrowed from `answer` */
+    size_t next;              /* an index into `list` */
+    uint64_t leased, flagged; /* the number of records whose lease or flags were dropped */
+    char problem[300];        /* empty if there is none */
 } records_t;
 
-/* The caller frees key and value. */
+/* The caller frees `key` and `value`. */
 typedef struct imported {
     void *key, *value;
     size_t key_size, value_size;
     uint64_t ttl_ms;
 } imported_t;
 
-/* False: the end, or a problem. */
+/* Reads the next key. Returns false at the end of the file, or if `problem` is set. */
 bool records_next(records_t *self, imported_t *out);
-/* The next JSON object, whatever is in it; NULL likewise. */
+/* Returns the next JSON object, whatever it contains. Returns NULL at the end of the file, or if
+ * `problem` is set. */
 json_t *records_object(records_t *self);
-/* Its numbers are all reals. False: this is no whole one from 0 to below 2^53. */
+/* Converts a number from such an object, in which all numbers are reals. Returns false unless it is
+ * a non-negative integer below 2^53. */
 bool records_number(const json_t *json, uint64_t *out);
 void records_end(records_t *self);
 

@@ -1,4 +1,4 @@
-/* table.c: cells in columns, as wide as they look, and on a terminal no wider than that. */
+/* table.c: aligns cells in columns by their display width, and fits the table to the terminal. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -10,7 +10,8 @@
 #include "cli/drax-cli/text/format.h"
 
 #define GAP 2u
-/* A column is not cut below an IPv4 address with its port, or a third of the terminal. */
+/* A column is not narrowed below the width of an IPv4 address with its port, or a third of the
+ * terminal if that is less. */
 #define COLUMN_LEAST 21u
 
 void table_begin(table_t *self, size_t columns) {
@@ -18,7 +19,7 @@ void table_begin(table_t *self, size_t columns) {
     *self = (table_t){.columns = columns};
 }
 
-/* Takes `text` over. */
+/* Takes ownership of `text`. */
 static void table_add(table_t *self, char *text) {
     if (!text || !ARRAY_RESERVE(self->cells, self->capacity, self->count + 1)) {
         self->failed = true;
@@ -42,7 +43,8 @@ void table_bytes(table_t *self, const void *data, size_t size) {
     table_add(self, format_escaped_new(data, size));
 }
 
-/* The bytes at the front of `text` that fit into `*width` columns, which becomes what they take. */
+/* Returns how many bytes of `text` fit into `*width` columns, and sets `*width` to their display
+ * width. */
 static size_t text_fit(const char *text, size_t *width) {
     size_t size = 0, taken = 0;
     while (text[size]) {
@@ -82,7 +84,8 @@ static size_t column_width(const table_t *self, size_t column) {
     return widest;
 }
 
-/* The widest columns get narrower; where that is not enough, the last ones go. How many stay. */
+/* Narrows the widest columns until the table fits, and drops the last columns if that is not
+ * enough. Returns the number of columns that remain. */
 static size_t widths_fit(size_t *widths, size_t count, size_t room) {
     size_t least = room / 3 < COLUMN_LEAST ? room / 3 + 1 : COLUMN_LEAST;
     for (;;) {

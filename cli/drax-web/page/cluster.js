@@ -1,5 +1,5 @@
 // @ts-check
-// The view of the cluster: a verdict in words, and a card for each member.
+// The cluster view: a summary of the cluster's health, and a card for each member.
 
 import { ask, byId, facts, html, patch } from "./dom.js";
 import { pictureDraw, roleOf } from "./picture.js";
@@ -18,7 +18,7 @@ import { count, duration, size } from "./text.js";
 const PAUSE_MS = 400;
 const PATIENCE_MS = 2500;
 
-/** The members as they were last, without the word of this page's own node. @type {Member[]} */
+/** The members to draw if the node that serves this page stops responding. @type {Member[]} */
 let without = [];
 
 export async function clusterFollow() {

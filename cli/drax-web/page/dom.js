@@ -1,5 +1,6 @@
 // @ts-check
-// Elements, and questions to drax-web. Nothing of this page parses markup: a string is a text node.
+// Helpers that build elements and send requests to drax-web. The web UI never parses markup, so a
+// string always becomes a text node.
 
 /** @typedef {Record<string, string | number>} Attributes */
 /** @typedef {Node | string} Child */
@@ -30,8 +31,8 @@ export function byId(id) {
 }
 
 /**
- * Gives `parent` these children, and touches only what differs: a selection stays, and a screen
- * reader hears nothing twice.
+ * Sets the children of `parent`, changing only those that differ, so that a text selection survives
+ * and a screen reader does not repeat itself.
  * @param {Element} parent @param {Child[]} children
  */
 export function patch(parent, ...children) {
@@ -59,7 +60,7 @@ const FAILURES = {
 };
 
 /**
- * The answer, or `{failure}` with a sentence.
+ * Returns the response, or `{failure}` with an error message.
  * @param {string} url @returns {Promise<any>}
  */
 export async function ask(url, timeoutMs = 5000) {

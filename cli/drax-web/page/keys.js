@@ -1,5 +1,5 @@
 // @ts-check
-// The view of the keys: one level of a directory, or what a search finds below it.
+// The key browser: one level of a directory, or the results of a search under it.
 
 import { ask, byId, html } from "./dom.js";
 import { count, keyShown, query, queryParse, toBytes, toText } from "./text.js";
@@ -7,14 +7,14 @@ import { valueShow } from "./value.js";
 
 /** @typedef {{key: string, folder: boolean}} Entry */
 /** @typedef {{dir: string, find: string, todo: {dir: string, after: string}[]}}
- *   Listing `todo`: what is still to be asked for */
+ *   Listing `todo`: what remains to be requested */
 
 const ROWS_A_STEP = 200;
 const TYPING_MS = 150;
 const search = /** @type {HTMLInputElement} */ (byId("find"));
 const list = byId("entries");
 
-/** The one that is shown: answers for any other are dropped. @type {Listing} */
+/** The current listing. Responses for any other are dropped. @type {Listing} */
 let listing = { dir: "", find: "", todo: [] };
 let chosen = "";
 let typing = 0;
@@ -31,7 +31,7 @@ export function keysShow() {
   rowOf(key)?.setAttribute("aria-current", "true");
   byId("browser").classList.toggle("chosen", Boolean(key));
   valueShow(key, link({ dir, find }));
-  if (!list.offsetParent) byId("value").focus(); // a narrow window shows one of the two
+  if (!list.offsetParent) byId("value").focus(); // a narrow window shows the list or the value
   else if (fromValue) row?.focus();
 }
 
@@ -58,7 +58,7 @@ function listingBegin(dir, find) {
   listingGrow(focused);
 }
 
-/** @param {boolean} focus whether the first new row gets it */
+/** @param {boolean} focus whether to focus the first new row */
 async function listingGrow(focus) {
   const own = listing;
   const first = list.childElementCount;
@@ -84,7 +84,7 @@ function entriesTake(entries, after) {
   else listing.todo.shift();
 }
 
-/** The directory may not be read as a whole, but these may. @param {string[]} grants */
+/** Lists the readable parts of an unreadable directory. @param {string[]} grants */
 function grantsTake(grants) {
   const refused = listing.todo.shift()?.dir ?? "";
   const below = grants.map((grant) => `${grant}/`)

@@ -1,5 +1,5 @@
 // @ts-check
-// Which view is shown. All that a visitor has chosen stands in the address, after the #.
+// Selects the view. Everything that the visitor has chosen is kept in the URL, after the #.
 
 import { clusterFollow } from "./cluster.js";
 import { byId } from "./dom.js";

@@ -1,5 +1,5 @@
 // @ts-check
-// The members on a ring, with a line from the leader to each. A member keeps its place.
+// Draws the members at fixed positions on a ring, with a line from the leader to each.
 
 import { byId, patch, svg } from "./dom.js";
 

@@ -1,11 +1,11 @@
 // @ts-check
-// Rates and mean latencies of the whole cluster, from what the members' sums have grown by.
+// Rates and mean latencies of the whole cluster, computed from the members' counters.
 
 import { byId, html, patch, svg } from "./dom.js";
 import { count, duration } from "./text.js";
 
 /** @typedef {import("./cluster.js").Member} Member */
-/** @typedef {{time: number, values: number[]}} Sample NaN: nothing is known */
+/** @typedef {{time: number, values: number[]}} Sample NaN means no data */
 
 const STEP_MS = 1000;
 const SPAN_MOST_MS = 120000;
@@ -29,7 +29,7 @@ export function plotsAdd(members) {
   samples = samples.filter((sample) => sample.time > time - SPAN_MOST_MS);
   if (before.length) {
     const values = [...growth(members, "writes"), ...growth(members, "reads")];
-    if (!samples.length) samples.push({ time: time - STEP_MS, values }); // a line has two ends
+    if (!samples.length) samples.push({ time: time - STEP_MS, values }); // a line needs 2 points
     samples.push({ time, values });
   }
   before = members;
@@ -37,7 +37,7 @@ export function plotsAdd(members) {
   patch(byId("plots"), ...PLOTS.map((_, at) => plot(at, time)));
 }
 
-/** [a second, mean ms]. @param {Member[]} members @param {string} kind */
+/** Returns [rate per second, mean ms]. @param {Member[]} members @param {string} kind */
 function growth(members, kind) {
   let [rate, requests, us] = [0, 0, 0];
   for (const member of members) {

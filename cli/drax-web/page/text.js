@@ -1,9 +1,9 @@
 // @ts-check
-// Bytes and numbers as people read them. "Bytes" are a string with one character for each byte.
+// Formats bytes and numbers for display. "Bytes" are a string with one character for each byte.
 
 import { html } from "./dom.js";
 
-// Would not be seen, or would turn their neighbours round. Joiners belong to words and emoji.
+// Invisible and bidirectional control characters, except the joiners that words and emoji need.
 const UNSEEN = /(?![\u200c\u200d])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 /** @type {Record<string, string>} */
 const ESCAPES = { "\n": "\\n", "\t": "\\t", "\r": "\\r" };
@@ -18,7 +18,10 @@ export function toBytes(text) {
   return String.fromCharCode(...new TextEncoder().encode(text));
 }
 
-/** Null unless they are UTF-8. @param {string} bytes @param {boolean} cut within a character */
+/**
+ * Decodes UTF-8, or returns null if it is invalid.
+ * @param {string} bytes @param {boolean} cut whether they may end inside a character
+ */
 export function toText(bytes, cut = false) {
   const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
   try {
@@ -28,14 +31,14 @@ export function toText(bytes, cut = false) {
   }
 }
 
-/** A query of those that are not empty. @param {Record<string, string>} named bytes */
+/** Makes a query string of the non-empty values. @param {Record<string, string>} named bytes */
 export function query(named) {
   return Object.entries(named).filter(([, bytes]) => bytes)
     .map(([name, bytes]) => `${name}=${bytes.replace(/[^\w./~-]/g, (byte) => `%${hex(byte)}`)}`)
     .join("&");
 }
 
-/** The other way. @param {string} text @returns {Record<string, string>} */
+/** The inverse of query(). @param {string} text @returns {Record<string, string>} */
 export function queryParse(text) {
   const pairs = [...text.matchAll(/(\w+)=([^&]*)/g)].map(([, name, value]) =>
     [name, value.replace(/%([\da-f]{2})/gi, (_, code) => String.fromCharCode(parseInt(code, 16)))]);
@@ -43,7 +46,7 @@ export function queryParse(text) {
 }
 
 /**
- * Text in which nothing is hidden, and which leaves the direction around it alone.
+ * Shows text with invisible characters escaped, isolated from the text direction around it.
  * @param {string} text @param {string} kept characters that stay as they are
  */
 export function shown(text, kept = "", unseen = UNSEEN) {
@@ -59,7 +62,7 @@ export function shown(text, kept = "", unseen = UNSEEN) {
   return out;
 }
 
-/** A key; its parts stay in their order whatever their scripts. @param {string} bytes */
+/** Shows a key with its parts in order, even in right-to-left scripts. @param {string} bytes */
 export function keyShown(bytes) {
   return bytes.split(/(\/)/).filter(Boolean).map((part) => {
     const text = toText(part);

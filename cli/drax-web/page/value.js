@@ -1,5 +1,5 @@
 // @ts-check
-// One key and its value: as text where it is text, else as a dump of its first bytes.
+// Shows one key and its value, as text if possible and otherwise as a hex dump of its first bytes.
 
 import { ask, byId, facts, html } from "./dom.js";
 import { count, duration, hex, keyShown, query, shown, size, toText } from "./text.js";
@@ -7,15 +7,15 @@ import { count, duration, hex, keyShown, query, shown, size, toText } from "./te
 /** @typedef {{head: string, size: number, index: number, ttl_ms: number, lease: number}} Value */
 
 const DUMP_BYTES = 1024;
-const CONTROLS_MOST = 1000; // with more it is no text
+const CONTROLS_MOST = 1000; // a value with more control characters counts as binary
 
-/** @param {string} key bytes; empty: none is chosen @param {string} back the list's address */
+/** @param {string} key bytes, or empty for none @param {string} back the URL of the list */
 export async function valueShow(key, back) {
   if (!key) {
     byId("value").replaceChildren(html("p", { class: "faint" }, "Choose a key to see its value."));
     return;
   }
-  const body = html("div", {}); // an answer that is late fills one that is no longer shown
+  const body = html("div", {}); // a late response fills an element that is no longer shown
   byId("value").replaceChildren(html("a", { class: "back", href: back }, "‹ Back to the list"),
     html("h2", {}, ...keyShown(key)), body);
   const answer = await ask(`api/value?${query({ key })}`);

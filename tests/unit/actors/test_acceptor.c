@@ -1,5 +1,5 @@
-/* test_acceptor.c: who waits at a shut door is sent away, though another thread takes each descriptor
- * that comes free, as ZeroMQ's does. */
+/* test_acceptor.c: pending connections are closed while accepting is paused, even if another thread
+ * takes every descriptor that becomes free, as ZeroMQ's thread does. */
 #include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>

@@ -1,5 +1,5 @@
-/* test_child_exec.c: a supervisor's child becomes an actor where there is no /proc, too, and says
- * why when it cannot. */
+/* test_child_exec.c: a supervisor's child can execute an actor even without /proc, and reports the
+ * reason if it cannot. */
 #include "actors/draxd/child_exec.h"
 
 #include <errno.h>
@@ -25,7 +25,8 @@ int __wrap_execv(const char *path, char *const argv[]) {
 }
 /* NOLINTEND(bugprone-reserved-identifier) */
 
-/* What a child says that becomes `program`, and its exit code. */
+/* Forks a child that executes `program_fd`. Stores its output in `said`, and returns its exit
+ * code. */
 static int run(int program_fd, char *said, size_t size) {
     static const log_t log = {.actor = "supervisor"};
     static const settings_t settings = {.home = "the home"};

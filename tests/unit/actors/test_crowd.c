@@ -12,7 +12,7 @@
 
 #include "actors/life/crowd.h"
 
-#define HEAVY 6U /* connections of one user; the last two are another user's */
+#define HEAVY 6U /* connections of the first user; two more belong to another user */
 #define CONNECTIONS (HEAVY + 2)
 #define UPLOAD_BYTES ((size_t) 40 << 10)
 
@@ -22,7 +22,7 @@ static uint64_t user_of(void *hint, const sender_t *sender, uint64_t connection)
     return connection;
 }
 
-/* Lets `size` bytes of a request arrive. */
+/* Delivers `size` bytes of a request. */
 static void upload(int client, int served, size_t size) {
     static char bytes[UPLOAD_BYTES];
     assert_int_equal(send(client, bytes, size, 0), size);
@@ -54,7 +54,7 @@ static void a_user_keeps_the_uploads_that_fit_its_share(void **state) {
     assert_int_equal(census.connections, CONNECTIONS);
     assert_int_equal(census.held, HEAVY);
 
-    for (size_t i = 0; i < CONNECTIONS; i++) /* the later ones are further from their end */
+    for (size_t i = 0; i < CONNECTIONS; i++) /* later connections have received fewer bytes */
         upload(clients[i], served[i], i == CONNECTIONS - 1 ? 1 : UPLOAD_BYTES - i);
     (void) crowd_count(crowd, listener);
     assert_int_equal(crowd_close_uploads(crowd, (4 * UPLOAD_BYTES) - HEAVY), HEAVY - 2);

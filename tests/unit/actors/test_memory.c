@@ -1,4 +1,4 @@
-/* test_memory.c: what an actor's process may have of its node's memory, and its end beyond that. */
+/* test_memory.c: an actor's share of its node's memory limit, and its exit when it exceeds it. */
 #include "actors/draxd/memory.h"
 
 #include <setjmp.h>
@@ -22,7 +22,7 @@
 
 static const log_t log_none = {.actor = "gateway"};
 
-/* Writes `text` to a file below `top`, and makes its folders. */
+/* Writes `text` to a file under `top`, creating the directories that it needs. */
 static void file_make(const temp_dir_t *top, const char *name, const char *text) {
     char path[512];
     (void) snprintf(path, sizeof path, "%s%s", top->path, name);
@@ -48,7 +48,7 @@ static void test_group_limits(void **state) {
     assert_true(memory_group_limit(top.path) == UINT64_MAX);
     file_make(&top, "/sys/fs/cgroup/system/memory.max", "536870912\n");
     assert_true(memory_group_limit(top.path) == 512 * MIB);
-    file_make(&top, "/sys/fs/cgroup/memory.max", "268435456\n"); /* of a container */
+    file_make(&top, "/sys/fs/cgroup/memory.max", "268435456\n"); /* a container's root group */
     assert_true(memory_group_limit(top.path) == 256 * MIB);
     file_make(&top, "/proc/self/cgroup", "5:cpu:/x\n4:memory:/drax\n0::/none\n");
     file_make(&top, "/sys/fs/cgroup/memory/drax/memory.limit_in_bytes", "134217728\n");
@@ -73,7 +73,7 @@ static void test_loans(void **state) {
     figure_set(&stats.actors[ACTOR_STORAGE].memory_bytes, 70 * MIB);
     figure_set(&stats.actors[ACTOR_RAFT].memory_bytes, 10 * MIB);
     assert_true(memory_loan(ACTOR_GATEWAY, node, &stats) == 30 * MIB);
-    figure_set(&stats.actors[ACTOR_GATEWAY].memory_bytes, 56 * MIB); /* it is not lent twice */
+    figure_set(&stats.actors[ACTOR_GATEWAY].memory_bytes, 56 * MIB); /* memory is not lent twice */
     assert_true(memory_loan(ACTOR_RAFT, node, &stats) == 3 * MIB);
     assert_true(memory_loan(ACTOR_STORAGE, node, &stats) == 0);
     assert_true(memory_loan(ACTOR_GATEWAY, UINT64_MAX, &stats) == 0);
@@ -86,7 +86,8 @@ static void test_the_least_limit_grows_with_the_largest_request(void **state) {
                 4 * (uint64_t) LIMIT_ENTRY_BYTES);
 }
 
-/* How a process ends that may have 64 MiB, maps `mapped` of them and touches `used`. */
+/* The exit code of a process that has a limit of 64 MiB, maps `mapped` bytes and touches `used` of
+ * them. */
 static int end_of(size_t mapped, size_t used) {
     int status;
     pid_t pid = fork();

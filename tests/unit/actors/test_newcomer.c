@@ -1,4 +1,5 @@
-/* test_newcomer.c: when a cluster is founded, and when not. What the others say stands here. */
+/* test_newcomer.c: when a new node bootstraps or joins a cluster. The tests supply the other nodes'
+ * responses. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -20,7 +21,7 @@
 typedef struct fixture {
     fake_post_t post;
     log_t log;
-    char said[LIMIT_LOG_LINE_BYTES]; /* last */
+    char said[LIMIT_LOG_LINE_BYTES]; /* the last log message */
     settings_t settings;
     raft_actor_t *raft;
     newcomer_t *newcomer;
@@ -72,12 +73,12 @@ static int teardown(void **state) {
     return 0;
 }
 
-/* Peer number `peer` is asked, and answers with this result of `status`. */
+/* Queries the peer at index `peer`, which responds with this result of `status`. */
 static void answers(fixture_t *f, size_t peer, const char *result) {
     buffer_t request = {0}, response = {0};
     char text[512];
     assert_true(newcomer_ask(f->newcomer, peer, &request));
-    assert_int_equal(request.data[1], 0); /* a request, and its number below 128 */
+    assert_int_equal(request.data[1], 0); /* a request, whose msgid is below 128 */
     snprintf(text, sizeof text, "[1, %u, nil, %s]", request.data[2], result);
     text_msgpack(&response, text);
     assert_true(newcomer_hear(f->newcomer, peer, (slice_t){response.data, response.size}));
@@ -96,7 +97,7 @@ static void is_new(fixture_t *f, size_t peer, unsigned node, unsigned awaits, co
     answers(f, peer, text);
 }
 
-/* The FORMAT of a cluster; NULL: there was none. */
+/* The FORMAT message with which the node enters a cluster, or NULL if there was none. */
 static const message_t *founded(fixture_t *f) {
     return fake_post_find(&f->post, MESSAGE_FORMAT);
 }
@@ -108,7 +109,7 @@ static void a_cluster_is_founded_when_all_await_it(void **state) {
     is_new(f, 0, OWN, OWN, LIST);
     assert_null(founded(f));
     is_new(f, 1, 7, OWN, LIST);
-    is_new(f, 2, 6, 99, LIST); /* who had been at a:1 before, and may have founded one */
+    is_new(f, 2, 6, 99, LIST); /* an earlier node at a:1, which may have bootstrapped a cluster */
     assert_null(founded(f));
     is_new(f, 2, 6, OWN, LIST);
     const message_t *message = founded(f);
@@ -154,7 +155,8 @@ static void a_first_member_takes_its_place(void **state) {
     assert_true(format->cluster == 44 && first->index == 1 && first->count == 2);
 }
 
-/* The others have begun a change meanwhile, and cannot commit it without this node. */
+/* The other nodes have already started a membership change, and cannot commit it without this
+ * node. */
 static void a_late_first_member_takes_its_place(void **state) {
     fixture_t *f = *state;
     answers(f, 1,
@@ -167,7 +169,7 @@ static void a_late_first_member_takes_its_place(void **state) {
     assert_true(message->format.cluster == 44 && message_config(message)->index == 0);
 }
 
-/* It may be taken back: this node asks to be let in, and is told when that is committed. */
+/* The membership may be truncated, so this node must ask to be added and wait for the commit. */
 static void an_uncommitted_membership_does_not_count(void **state) {
     fixture_t *f = *state;
     answers(f, 1,
@@ -178,7 +180,7 @@ static void an_uncommitted_membership_does_not_count(void **state) {
     assert_null(founded(f));
 }
 
-/* Nobody can let this node in, and both of the others know why. */
+/* The cluster cannot add this node, because two of its three voters have lost their data. */
 static void a_lost_majority_is_told_of(void **state) {
     fixture_t *f = *state;
     answers(f, 1,

@@ -1,5 +1,5 @@
-/* test_peers.c: peers by host names: one whose name server is silent holds up no other, and one
- * that moves is followed. Real sockets on loopback. */
+/* test_peers.c: peers with host names, over real sockets on loopback. An unresponsive name server
+ * does not delay other peers, and a peer that moves is found again. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -55,7 +55,7 @@ static void log_drop(void *hint, log_level_t level, const char *actor, const cha
     (void) hint, (void) level, (void) actor, (void) text;
 }
 
-/* Both peers are at one port; what tells them apart is how it is reached. */
+/* Both peers use the same port. One is reached by name and the other by IP address. */
 static void inbox_open(fixture_t *f, const char *endpoint) {
     f->inbox = zmq_socket(f->context, ZMQ_ROUTER);
     assert_int_equal(zmq_bind(f->inbox, endpoint), 0);
@@ -132,7 +132,7 @@ typedef struct {
     link_inbox_t *inbox;
 } squatter_t;
 
-/* The peer is sent a message in every turn, and another node answers whatever reaches it. */
+/* Sends the peer a message in every turn, while a wrong node responds to whatever reaches it. */
 static int traffic_turn(void *hint, uint64_t now_ms) {
     squatter_t *squatter = hint;
     message_t message = {.kind = MESSAGE_TIMEOUT_NOW, .cluster = 9, .from = 7, .to = NAMED};

@@ -1,4 +1,5 @@
-/* Short forms of flags: those of release 0.1.0 go before newer ones that begin alike. */
+/* Abbreviated flags: those of release 0.1.0 take precedence over newer flags with the same
+ * prefix. */
 #include "broker/text/flag.h"
 
 #include <getopt.h>
@@ -9,7 +10,7 @@
 
 #include <cmocka.h>
 
-/* The flags of `put`, and newer ones that share a beginning with each. */
+/* The flags of `put`, and newer flags that share a prefix with them. */
 static const struct option options[] = {{"timestamp", no_argument, NULL, 'n'},
                                         {"leave", no_argument, NULL, 'n'},
                                         {"t", no_argument, NULL, 'x'},
@@ -22,9 +23,9 @@ static const struct option options[] = {{"timestamp", no_argument, NULL, 'n'},
                                         {"lease", required_argument, NULL, 'L'},
                                         {0}};
 
-static char value[32]; /* that the last flag was given */
+static char value[32]; /* the argument of the last flag */
 
-/* What the first word of a command line is taken for. */
+/* The option that `word` is parsed as, when it is the first argument. */
 static int taken(const char *program, const char *command, const char *word) {
     char copy[32] = {0};
     strncpy(copy, word, sizeof copy - 1);
@@ -52,7 +53,7 @@ static void what_never_had_one_is_taken_among_all(void **state) {
     assert_int_equal(taken("drax-cli", "put", "--times"), 'n');
     assert_int_equal(taken("drax-cli", "put", "--lea"), 'L');
     assert_int_equal(taken("drax-cli", "put", "--leav"), 'n');
-    assert_int_equal(taken("drax-cli", "", "--l"), '?'); /* of no command: leave or lease */
+    assert_int_equal(taken("drax-cli", "", "--l"), '?'); /* without a command: leave or lease */
     assert_int_equal(taken("drax-cli", "put", "--x"), '?');
     assert_int_equal(taken("drax-cli", "put", "--"), -1);
     assert_int_equal(taken("drax-cli", "put", "--=5"), '?');
@@ -61,7 +62,7 @@ static void what_never_had_one_is_taken_among_all(void **state) {
 
 static void a_whole_name_is_that_flag(void **state) {
     (void) state;
-    assert_int_equal(taken("drax-cli", "put", "--t"), 'x'); /* was nothing: timeout or ttl */
+    assert_int_equal(taken("drax-cli", "put", "--t"), 'x'); /* ambiguous in 0.1.0: timeout or ttl */
     assert_int_equal(taken("drax-cli", "put", "--tt"), 'l');
     assert_int_equal(taken("drax-cli", "put", "--ttl"), 'l');
     assert_int_equal(taken("drax-cli", "put", "--ttl=5"), 'l');

@@ -1,5 +1,5 @@
-/* test_own.c: a node looks for itself among its peers by their names, and a silent name server does
- * not keep it from starting. */
+/* test_own.c: a node finds itself among its peers by their host names, and starts even if the name
+ * server does not respond. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
-/* test_queue.c: order, room for each sender, and one wake-up for a reader that sleeps. */
+/* test_queue.c: messages keep their order, each sender has its own limit, and a sleeping reader is
+ * woken once. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

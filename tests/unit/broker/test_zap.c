@@ -1,4 +1,4 @@
-/* test_zap.c: listeners that ask the ZAP handler, when there is one and when there is none. */
+/* test_zap.c: secured listeners, with and without a ZAP handler. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -19,7 +19,8 @@ static void *socket_make(void *context, int type) {
     return socket;
 }
 
-/* `pair`: of both ends; NULL: the listener takes no keys. */
+/* Whether a connection is accepted. Both ends use `pair`, which is NULL for an unencrypted
+ * listener. */
 static bool let_in(void *context, const char *endpoint, const pair_t *pair) {
     void *dealer = socket_make(context, ZMQ_DEALER), *monitor = socket_make(context, ZMQ_PAIR);
     uint16_t event = 0;
@@ -47,7 +48,7 @@ static bool serves(bool local, bool handler) {
     assert_true(pair_draw(&node.items[0]));
     if (handler)
         assert_int_equal(zap_new(&zap, context), 0);
-    else /* one without keys hangs, until its time is up */
+    else /* an unencrypted handshake hangs until it times out */
         zmq_setsockopt(listener, ZMQ_HANDSHAKE_IVL, &(int){500}, sizeof(int));
     assert_int_equal(local ? zap_local_guard(listener) : zap_nodes_guard(listener, &node), 0);
     assert_int_equal(zmq_bind(listener, local ? "ipc://*" : "tcp://127.0.0.1:*"), 0);

@@ -1,5 +1,5 @@
-/* test_client_names.c: libdrax and host names: one whose name server is silent holds up nobody, and
- * one that moves is followed. */
+/* test_client_names.c: libdrax with host names. An unresponsive name server does not delay other
+ * endpoints, and a node that moves is found again. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,7 +14,7 @@
 #include "tests/support/name_server.h"
 
 #define HERE "127.0.0.1"
-#define NOBODY "127.0.0.9" /* nobody listens there */
+#define NOBODY "127.0.0.9" /* nothing listens there */
 
 static uint64_t now_ms(void) {
     struct timespec now;
@@ -22,7 +22,7 @@ static uint64_t now_ms(void) {
     return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
 }
 
-/* A client of node.test, at the port of the gateway, and of `more`. */
+/* A client whose endpoints are node.test, with the gateway's port, followed by `more`. */
 static drax_t *client(const gateway_t *gateway, const char *more) {
     drax_t *drax;
     char endpoints[160];
@@ -42,7 +42,7 @@ static void test_silent_name_server(void **state) {
     assert_int_equal(drax_get(drax, "k", 1, NULL, NULL), 0);
     drax_destroy(&drax);
     assert_true(now_ms() - start_ms < 2000);
-    /* Alone: its deadline is kept, and one question is enough for all attempts. */
+    /* With only that endpoint, the call keeps its deadline, and all attempts share one lookup. */
     unsigned asked = name_server_asked();
     drax = client(gateway, "");
     drax_timeout_set(drax, 4500);
