@@ -12,7 +12,7 @@
 #include "broker/error.h"
 #include "broker/thread.h"
 
-#define LOOKUP_NUMBERS 16u
+#define LOOKUP_ADDRESSES 16u
 
 struct lookup {
     atomic_uint refs; /* one for the owner and one for the thread; either may finish last */
@@ -20,7 +20,7 @@ struct lookup {
     int fd;
     char address[LIMIT_ADDR_BYTES];
     size_t count; /* the thread writes `count` and `endpoints` before it sets `ended` */
-    char endpoints[LOOKUP_NUMBERS][ENDPOINT_BYTES];
+    char endpoints[LOOKUP_ADDRESSES][ENDPOINT_BYTES];
 };
 
 static void unref(lookup_t *self) {
@@ -30,8 +30,8 @@ static void unref(lookup_t *self) {
     free(self);
 }
 
-static void numbers_add(lookup_t *self, const struct addrinfo *found, int family) {
-    for (; found && self->count < LOOKUP_NUMBERS; found = found->ai_next)
+static void addresses_add(lookup_t *self, const struct addrinfo *found, int family) {
+    for (; found && self->count < LOOKUP_ADDRESSES; found = found->ai_next)
         if (found->ai_family == family &&
             endpoint_tcp_number(self->endpoints[self->count], found->ai_addr, found->ai_addrlen,
                                 address_port(self->address)) == 0)
@@ -47,9 +47,9 @@ static void *lookup_run(void *hint) {
     *strrchr(host, ':') = '\0';
     if (getaddrinfo(host, NULL, &hints, &found) == 0) {
         /* A node that listens on a host name uses IPv4, unless the name has no IPv4 address. */
-        numbers_add(self, found, AF_INET);
+        addresses_add(self, found, AF_INET);
         if (self->count == 0)
-            numbers_add(self, found, AF_INET6);
+            addresses_add(self, found, AF_INET6);
         freeaddrinfo(found);
     }
     atomic_store(&self->ended, true);

@@ -10,9 +10,9 @@
 #include "broker/limits.h"
 
 /* The assumed maximum rate at which memory fills, which determines when the next check is due. */
-#define BYTES_A_MS (1u << 20)
-#define LOOK_LEAST_MS 10u
-#define LOOK_MOST_MS 1000u
+#define BYTES_PER_MS (1u << 20)
+#define CHECK_MIN_MS 10u
+#define CHECK_MAX_MS 1000u
 #define GROUP_BYTES 512
 /* If a process's limit is below TIGHT_BYTES, malloc maps each allocation of at least MAPPED_BYTES
  * separately. That is slower, but returns the memory to the kernel as soon as it is freed. */
@@ -27,7 +27,7 @@
 /* ---- current usage ---- */
 
 /* Resident bytes that are not backed by a file, or 0 if the kernel does not report them. */
-static uint64_t touched(void) {
+static uint64_t resident_bytes(void) {
     unsigned long long resident = 0, shared = 0;
     FILE *statm = fopen("/proc/self/statm", "re");
     if (!statm)
@@ -41,14 +41,14 @@ static uint64_t touched(void) {
 memory_t memory_allow(uint64_t bytes, const log_t *log) {
     if (bytes < TIGHT_BYTES)
         (void) mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES);
-    uint64_t present = touched();
+    uint64_t present = resident_bytes();
     return (memory_t){.log = log, .most = present ? present + bytes : UINT64_MAX};
 }
 
 void memory_turn(memory_t *self, uint64_t now_ms) {
     if (self->most == UINT64_MAX || now_ms < self->next_ms)
         return;
-    uint64_t present = self->present = touched();
+    uint64_t present = self->present = resident_bytes();
     uint64_t most = self->most + self->lent;
     if (present > most) {
         log_error(self->log,
@@ -56,9 +56,9 @@ void memory_turn(memory_t *self, uint64_t now_ms) {
                   (unsigned long long) (present >> 20), (unsigned long long) (most >> 20));
         _exit(EXIT_SOFTWARE); /* immediately, because more data keeps arriving */
     }
-    uint64_t wait_ms = (most - present) / BYTES_A_MS;
-    wait_ms = wait_ms < LOOK_LEAST_MS ? LOOK_LEAST_MS : wait_ms;
-    self->next_ms = now_ms + (wait_ms > LOOK_MOST_MS ? LOOK_MOST_MS : wait_ms);
+    uint64_t wait_ms = (most - present) / BYTES_PER_MS;
+    wait_ms = wait_ms < CHECK_MIN_MS ? CHECK_MIN_MS : wait_ms;
+    self->next_ms = now_ms + (wait_ms > CHECK_MAX_MS ? CHECK_MAX_MS : wait_ms);
 }
 
 uint64_t memory_deadline(const memory_t *self) {
@@ -131,12 +131,13 @@ uint64_t memory_group_limit(const char *root) {
     FILE *groups = fopen(path, "re");
     while (groups && fgets(line, sizeof line, groups)) { /* NUMBER:CONTROLLERS:PATH */
         char *group = strchr(line, '/');
-        bool second = strncmp(line, "0::", 3) == 0;
-        if (!group || (!second && !strstr(line, ":memory:")))
+        bool version_2 = strncmp(line, "0::", 3) == 0;
+        if (!group || (!version_2 && !strstr(line, ":memory:")))
             continue;
         group[strcspn(group, "\n")] = '\0';
-        (void) snprintf(top, sizeof top, "%s/sys/fs/cgroup%s", root, second ? "" : "/memory");
-        uint64_t bytes = groups_read(top, group, second ? "memory.max" : "memory.limit_in_bytes");
+        (void) snprintf(top, sizeof top, "%s/sys/fs/cgroup%s", root, version_2 ? "" : "/memory");
+        uint64_t bytes =
+            groups_read(top, group, version_2 ? "memory.max" : "memory.limit_in_bytes");
         least = bytes < least ? bytes : least;
     }
     if (groups)

@@ -23,31 +23,31 @@ notify_t notify_open(void) {
 
 /* Returns false if the message should be sent again later. Permanent errors count as sent, because
  * they would only recur. */
-static bool tell(const notify_t *self, const char *text) {
+static bool message_send(const notify_t *self, const char *text) {
     return sendto(self->fd, text, strlen(text), MSG_NOSIGNAL | MSG_DONTWAIT,
                   (const struct sockaddr *) &self->address, self->address_size) >= 0 ||
            (errno != EAGAIN && errno != ENOBUFS && errno != EINTR);
 }
 
 void notify_state(notify_t *self, const char *state) {
-    if (self->fd >= 0 && self->untold_count < NOTIFY_STATES)
-        self->untold[self->untold_count++] = state;
+    if (self->fd >= 0 && self->unsent_count < NOTIFY_STATES)
+        self->unsent[self->unsent_count++] = state;
     notify_turn(self);
 }
 
 void notify_turn(notify_t *self) {
-    while (self->untold_count > 0 && tell(self, self->untold[0])) {
-        self->untold_count--;
-        memmove(self->untold, self->untold + 1, self->untold_count * sizeof self->untold[0]);
+    while (self->unsent_count > 0 && message_send(self, self->unsent[0])) {
+        self->unsent_count--;
+        memmove(self->unsent, self->unsent + 1, self->unsent_count * sizeof self->unsent[0]);
     }
 }
 
 void notify_starting(const notify_t *self) {
     if (self->fd >= 0)
-        (void) tell(self, "EXTEND_TIMEOUT_USEC=30000000");
+        (void) message_send(self, "EXTEND_TIMEOUT_USEC=30000000");
 }
 
 void notify_beat(const notify_t *self) {
     if (self->fd >= 0)
-        (void) tell(self, WATCHDOG_BEAT);
+        (void) message_send(self, WATCHDOG_BEAT);
 }

@@ -18,8 +18,8 @@ typedef struct notify {
     int fd; /* -1 if there is no service manager */
     struct sockaddr_un address;
     socklen_t address_size;
-    const char *untold[NOTIFY_STATES]; /* oldest first */
-    size_t untold_count;
+    const char *unsent[NOTIFY_STATES]; /* oldest first */
+    size_t unsent_count;
 } notify_t;
 
 notify_t notify_open(void);

@@ -4,12 +4,12 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-static pid_t kept;
+static pid_t cached;
 
 __attribute__((visibility("default"))) pid_t getpid(void) {
-    return kept ? kept : (pid_t) syscall(SYS_getpid);
+    return cached ? cached : (pid_t) syscall(SYS_getpid);
 }
 
-void pid_keep(void) {
-    kept = getpid();
+void pid_cache(void) {
+    cached = getpid();
 }

@@ -8,6 +8,6 @@
 #define DRAX_ACTORS_PID_H
 
 /* Caches the pid. Call this before starting any thread, and do not fork afterwards. */
-void pid_keep(void);
+void pid_cache(void);
 
 #endif

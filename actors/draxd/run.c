@@ -126,7 +126,7 @@ int run_actor(actor_t actor, settings_t *settings, const log_t *log) {
                   .signal_fd = process_signals(SIGHUP),
                   .notify = notify_open(),
                   .watchdog = watchdog_asked()};
-    pid_keep();
+    pid_cache();
     process_name_set(log->actor);
     process_files_raise();
     self.memory_bytes = memory_share(actor, self.node_bytes);
@@ -140,8 +140,8 @@ int run_actor(actor_t actor, settings_t *settings, const log_t *log) {
     if (code)
         return code;
     void *context = self.signal_fd < 0 ? NULL : life_context_new(actor == ACTOR_GATEWAY);
-    bool guards = settings->key[0] && actor != ACTOR_STORAGE;
-    if (!context || (guards && zap_new(&self.zap, context) != 0)) {
+    bool needs_zap = settings->key[0] && actor != ACTOR_STORAGE;
+    if (!context || (needs_zap && zap_new(&self.zap, context) != 0)) {
         log_error(log, "cannot start: out of file descriptors or memory");
         return EXIT_SOFTWARE;
     }

@@ -43,7 +43,7 @@ static void strand_ready(void *hint) {
     (void) eventfd_write(self->owner_bell, 1);
 }
 
-static int strand_live(strand_t *self) {
+static int strand_run(strand_t *self) {
     char detail[512] = "";
     int rc = life_new(&self->life, &self->options, detail, sizeof detail);
     if (rc == 0)
@@ -58,7 +58,7 @@ static int strand_live(strand_t *self) {
 static void *strand_main(void *hint) {
     strand_t *self = hint;
     (void) pthread_setname_np(pthread_self(), self->log.actor);
-    int rc = strand_live(self);
+    int rc = strand_run(self);
     if (rc)
         _exit(process_exit_code(rc));
     life_destroy(&self->life);

@@ -32,7 +32,7 @@ typedef struct threads {
 
 /* ---- while the actors run ---- */
 
-static int strands_look(void *hint, uint64_t now_ms) {
+static int strands_check(void *hint, uint64_t now_ms) {
     threads_t *self = hint;
     bool ready = true;
     (void) now_ms;
@@ -64,7 +64,7 @@ static int signal_read(void *hint, uint64_t now_ms) {
             notify_state(&self->notify, "STOPPING=1");
         }
     }
-    return strands_look(self, now_ms);
+    return strands_check(self, now_ms);
 }
 
 /* Whether all actors are making progress. An actor that is still opening its disk is not checked,
@@ -94,8 +94,8 @@ static int threads_turn(void *hint, uint64_t now_ms) {
 
 static uint64_t threads_deadline(const void *hint, uint64_t now_ms) {
     const threads_t *self = hint;
-    uint64_t pulse_ms = self->strands[0].pulse_ms, look_ms = memory_deadline(&self->memory);
-    return pulse_ms && now_ms + pulse_ms < look_ms ? now_ms + pulse_ms : look_ms;
+    uint64_t pulse_ms = self->strands[0].pulse_ms, check_ms = memory_deadline(&self->memory);
+    return pulse_ms && now_ms + pulse_ms < check_ms ? now_ms + pulse_ms : check_ms;
 }
 
 /* ---- starting and stopping ---- */
@@ -111,7 +111,7 @@ static bool threads_open(threads_t *self) {
            (!self->settings->key[0] || zap_new(&shared->zap, shared->context) == 0) &&
            loop_new(&self->loop) == 0 &&
            loop_add(self->loop, NULL, self->signal_fd, signal_read, self) == 0 &&
-           loop_add_bell(self->loop, self->bell, strands_look, self) == 0 &&
+           loop_add_bell(self->loop, self->bell, strands_check, self) == 0 &&
            loop_each_turn(self->loop, threads_turn, threads_deadline, self) == 0;
 }
 
@@ -155,7 +155,7 @@ int threads_run(settings_t *settings, const log_t *log) {
                       .signal_fd = process_signals(SIGHUP),
                       .notify = notify_open(),
                       .watchdog = watchdog_asked()};
-    pid_keep();
+    pid_cache();
     process_name_set(log->actor);
     process_files_raise();
     (void) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0); /* as run.c does for the gateway */

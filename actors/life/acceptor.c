@@ -19,7 +19,7 @@
 #include "broker/address.h"
 #include "broker/thread.h"
 
-#define LOOK_AT 256u /* descriptors per call of poll */
+#define POLL_BATCH 256u /* descriptors per call of poll */
 
 static rlim_t descriptors_end(void) {
     struct rlimit limit;
@@ -71,10 +71,10 @@ void acceptor_close(acceptor_t *self) {
 
 /* Counts the free descriptors below `end`, and stops early once it has found `enough`. */
 static unsigned free_count(rlim_t end, unsigned enough) {
-    struct pollfd items[LOOK_AT];
+    struct pollfd items[POLL_BATCH];
     unsigned count = 0;
     while (end > 0 && count < enough) {
-        nfds_t size = end < LOOK_AT ? end : LOOK_AT;
+        nfds_t size = end < POLL_BATCH ? end : POLL_BATCH;
         end -= size;
         for (nfds_t i = 0; i < size; i++)
             items[i] = (struct pollfd){.fd = (int) (end + i)};
@@ -96,25 +96,25 @@ size_t acceptor_descriptors(const acceptor_t *self) {
 
 unsigned acceptor_margin(const acceptor_t *self) {
     size_t eighth = acceptor_descriptors(self) / 8;
-    return eighth < ACCEPTOR_LEAST ? (unsigned) eighth : ACCEPTOR_LEAST;
+    return eighth < ACCEPTOR_FREE_MIN ? (unsigned) eighth : ACCEPTOR_FREE_MIN;
 }
 
 /* Whether free descriptors are running out. The kernel always assigns the lowest free number, so
  * the count is skipped as long as the descriptor `wanted` below the limit is still free. */
-static bool are_few(const acceptor_t *self) {
+static bool descriptors_short(const acceptor_t *self) {
     rlim_t end = acceptor_descriptors(self);
     unsigned wanted = acceptor_margin(self);
-    if (self->shut)
+    if (self->paused)
         wanted += wanted / 4; /* hysteresis, so that it does not resume for a single descriptor */
     return fcntl((int) (end - wanted), F_GETFD) >= 0 && free_count(end, wanted) < wanted;
 }
 
 /* ---- pausing and resuming ---- */
 
-static bool shut_set(const acceptor_t *self, bool shut) {
+static bool paused_set(const acceptor_t *self, bool paused) {
     struct sock_filter none = BPF_STMT(BPF_RET | BPF_K, 0); /* accept 0 bytes of each packet */
     const struct sock_fprog program = {.len = 1, .filter = &none};
-    return setsockopt(self->listener, SOL_SOCKET, shut ? SO_ATTACH_FILTER : SO_DETACH_FILTER,
+    return setsockopt(self->listener, SOL_SOCKET, paused ? SO_ATTACH_FILTER : SO_DETACH_FILTER,
                       &program, sizeof program) == 0;
 }
 
@@ -122,31 +122,31 @@ static bool shut_set(const acceptor_t *self, bool shut) {
  * take any descriptor that becomes free, and the spare would be lost. So this thread closes the
  * spare in a private copy of the descriptor table. Before Linux 5.9 that is not possible, and it
  * has to race with ZeroMQ's thread. */
-static void *dismiss_run(void *hint) {
+static void *backlog_close_run(void *hint) {
     acceptor_t *self = hint;
     unsigned spare = (unsigned) self->spare;
-    bool apart = self->spare >= 0 && close_range(spare, spare, CLOSE_RANGE_UNSHARE) == 0;
-    if (!apart && self->spare >= 0)
+    bool unshared = self->spare >= 0 && close_range(spare, spare, CLOSE_RANGE_UNSHARE) == 0;
+    if (!unshared && self->spare >= 0)
         (void) close(self->spare);
     for (int fd; (fd = accept(self->listener, NULL, NULL)) >= 0;)
         (void) close(fd);
-    if (!apart)
+    if (!unshared)
         self->spare = fcntl(self->listener, F_DUPFD_CLOEXEC, 0);
     return NULL;
 }
 
 /* Closes the connections that were already in the backlog when accepting was paused. */
-static void waiting_dismiss(acceptor_t *self) {
+static void backlog_close(acceptor_t *self) {
     struct pollfd waiting = {.fd = self->listener, .events = POLLIN};
     pthread_t thread;
-    if (poll(&waiting, 1, 0) > 0 && thread_start(&thread, dismiss_run, self))
+    if (poll(&waiting, 1, 0) > 0 && thread_start(&thread, backlog_close_run, self))
         (void) pthread_join(thread, NULL);
 }
 
-static void change_tell(acceptor_t *self, uint64_t now_ms) {
+static void change_log(acceptor_t *self, uint64_t now_ms) {
     if (self->warned)
         log_info(self->log, "accepting new connections again");
-    self->warned = self->shut && now_ms >= self->warn_ms;
+    self->warned = self->paused && now_ms >= self->warn_ms;
     if (!self->warned)
         return;
     self->warn_ms = now_ms + ACCEPTOR_WARN_MS;
@@ -159,12 +159,12 @@ static void change_tell(acceptor_t *self, uint64_t now_ms) {
 void acceptor_turn(acceptor_t *self, uint64_t now_ms) {
     if (self->listener < 0 || now_ms < self->next_ms)
         return;
-    self->next_ms = now_ms + ACCEPTOR_LOOK_MS;
-    bool shut = are_few(self);
-    if (shut != self->shut && shut_set(self, shut)) {
-        self->shut = shut;
-        change_tell(self, now_ms);
+    self->next_ms = now_ms + ACCEPTOR_CHECK_MS;
+    bool paused = descriptors_short(self);
+    if (paused != self->paused && paused_set(self, paused)) {
+        self->paused = paused;
+        change_log(self, now_ms);
     }
-    if (self->shut)
-        waiting_dismiss(self);
+    if (self->paused)
+        backlog_close(self);
 }

@@ -16,8 +16,8 @@
 #include "broker/log.h"
 
 /* Pause below this many free descriptors, or below an eighth of the limit if that is less. */
-#define ACCEPTOR_LEAST 64u
-#define ACCEPTOR_LOOK_MS 100u /* the interval between checks */
+#define ACCEPTOR_FREE_MIN 64u
+#define ACCEPTOR_CHECK_MS 100u /* the interval between checks */
 #define ACCEPTOR_WARN_MS 10000u
 
 typedef struct acceptor {
@@ -25,7 +25,7 @@ typedef struct acceptor {
     int spare;    /* reserved for rejecting a connection; -1 if it has been lost */
     const log_t *log;
     size_t most; /* a lower limit on descriptors than the process's own; 0 for none */
-    bool shut;
+    bool paused;
     bool warned;      /* the current pause has been logged */
     uint64_t warn_ms; /* the earliest time to log another pause */
     uint64_t next_ms;

@@ -120,12 +120,12 @@ int clients_new_keyed(clients_t **out, void *context, const char *address, zap_t
     void *socket = (*out)->socket;
     (*out)->zap = zap;
     (*out)->keys = keys;
-    bool guarded = options_set(context, socket, address) == 0 &&
+    bool secured = options_set(context, socket, address) == 0 &&
                    option_set(socket, ZMQ_HANDSHAKE_IVL, CLIENTS_KEYED_HANDSHAKE_MS) == 0 &&
-                   zap_clients_guard(zap, socket, &keys->server.items[0]) == 0;
-    if (!guarded)
+                   zap_clients_secure(zap, socket, &keys->server.items[0]) == 0;
+    if (!secured)
         snprintf(detail, detail_size, "cannot enable encryption: %s", zmq_strerror(errno));
-    rc = guarded ? tcp_bind(socket, address, detail, detail_size) : DRAX_EIO;
+    rc = secured ? tcp_bind(socket, address, detail, detail_size) : DRAX_EIO;
     if (rc)
         clients_destroy(out);
     return rc;
@@ -133,7 +133,7 @@ int clients_new_keyed(clients_t **out, void *context, const char *address, zap_t
 
 int clients_bind_local(clients_t *self, const char *endpoint) {
     self->local = true;
-    return zap_local_guard(self->socket) || zmq_bind(self->socket, endpoint) ? DRAX_EIO : 0;
+    return zap_local_secure(self->socket) || zmq_bind(self->socket, endpoint) ? DRAX_EIO : 0;
 }
 
 void clients_polled(clients_t *self) {
@@ -214,7 +214,7 @@ static int sender_read(clients_t *self, sender_t *out, uint64_t *connection) {
         return 0;
     if (!zap_client(&self->frame, &out->key, connection))
         return DRAX_EPROTO;
-    out->kind = pairs_hold(&self->keys->node, &out->key) ? SENDER_NODE : SENDER_USER;
+    out->kind = pairs_contain(&self->keys->node, &out->key) ? SENDER_NODE : SENDER_USER;
     return 0;
 }
 
@@ -222,10 +222,10 @@ static int sender_read(clients_t *self, sender_t *out, uint64_t *connection) {
 static bool asker_there(clients_t *self, const envelope_t *envelope) {
     const sender_t *sender = &envelope->sender;
     if (!self->looked)
-        zap_clients_look(self->zap);
+        zap_clients_poll(self->zap);
     self->looked = true;
-    return zap_client_there(self->zap, envelope->connection) &&
-           (sender->kind == SENDER_USER || pairs_hold(&self->keys->node, &sender->key));
+    return zap_client_connected(self->zap, envelope->connection) &&
+           (sender->kind == SENDER_USER || pairs_contain(&self->keys->node, &sender->key));
 }
 
 int clients_receive(clients_t *self, envelope_t **envelope, slice_t *payload) {

@@ -27,27 +27,27 @@ typedef union address {
 } address_t;
 
 /* What is known about the requests on one descriptor. */
-typedef struct speaker {
+typedef struct source {
     sender_t sender;
     uint64_t connection;
     size_t last_bytes;      /* the size of its last request */
     bool heard;             /* a request has arrived since the last scan */
     uint64_t settled_bytes; /* the received bytes that ZeroMQ has already delivered */
-} speaker_t;
+} source_t;
 
 /* A connection that the last scan found. */
-typedef struct member {
+typedef struct connection {
     int descriptor;
     uint32_t idle_ms;
     uint64_t user;
     size_t unfinished_bytes;
-} member_t;
+} connection_t;
 
 struct crowd {
     crowd_user_fn *user;
     void *hint;
-    speaker_t *speakers; /* indexed by descriptor */
-    member_t *members;
+    source_t *sources; /* indexed by descriptor */
+    connection_t *connections;
     size_t capacity; /* of both arrays */
     size_t count;
     address_t address; /* of the listener */
@@ -55,31 +55,31 @@ struct crowd {
 
 /* ---- recording senders ---- */
 
-static bool room_make(crowd_t *self, size_t descriptor) {
+static bool capacity_ensure(crowd_t *self, size_t descriptor) {
     if (descriptor < self->capacity)
         return true;
     size_t capacity = 2 * (descriptor + 1);
-    member_t *members = realloc(self->members, capacity * sizeof *members);
-    if (!members)
+    connection_t *connections = realloc(self->connections, capacity * sizeof *connections);
+    if (!connections)
         return false;
-    self->members = members;
-    speaker_t *speakers = realloc(self->speakers, capacity * sizeof *speakers);
-    if (!speakers)
+    self->connections = connections;
+    source_t *sources = realloc(self->sources, capacity * sizeof *sources);
+    if (!sources)
         return false;
-    memset(speakers + self->capacity, 0, (capacity - self->capacity) * sizeof *speakers);
-    self->speakers = speakers;
+    memset(sources + self->capacity, 0, (capacity - self->capacity) * sizeof *sources);
+    self->sources = sources;
     self->capacity = capacity;
     return true;
 }
 
-void crowd_heard(crowd_t *self, int descriptor, const envelope_t *envelope, size_t size) {
-    if (descriptor < 0 || !room_make(self, (size_t) descriptor))
+void crowd_request_record(crowd_t *self, int descriptor, const envelope_t *envelope, size_t size) {
+    if (descriptor < 0 || !capacity_ensure(self, (size_t) descriptor))
         return;
-    speaker_t *speaker = &self->speakers[descriptor];
-    speaker->sender = envelope->sender;
-    speaker->connection = envelope->connection;
-    speaker->last_bytes = size;
-    speaker->heard = true;
+    source_t *source = &self->sources[descriptor];
+    source->sender = envelope->sender;
+    source->connection = envelope->connection;
+    source->last_bytes = size;
+    source->heard = true;
 }
 
 /* ---- scanning the connections ---- */
@@ -93,7 +93,7 @@ static int address_read(int descriptor, address_t *out) {
 
 /* Whether a socket was accepted by the listener. The port alone does not show that, because another
  * node in this process may use the same port on another address. */
-static bool came_in_at(const address_t *listener, const address_t *own) {
+static bool accepted_by(const address_t *listener, const address_t *own) {
     if (own->any.sa_family != listener->any.sa_family ||
         own->internet.sin_port != listener->internet.sin_port)
         return false;
@@ -104,34 +104,34 @@ static bool came_in_at(const address_t *listener, const address_t *own) {
            IN6_ARE_ADDR_EQUAL(&listener->internet6.sin6_addr, &own->internet6.sin6_addr);
 }
 
-static size_t unfinished_bytes(speaker_t *speaker, const struct tcp_info *info) {
+static size_t unfinished_bytes(source_t *source, const struct tcp_info *info) {
     uint64_t received = info->tcpi_bytes_received;
-    size_t next = info->tcpi_last_data_recv < SENDING_MS ? speaker->last_bytes : 0;
-    if (speaker->heard)
-        speaker->settled_bytes = received > next ? received - next : 0;
-    else if (speaker->settled_bytes > received) /* the descriptor has been reused */
-        speaker->settled_bytes = 0;
-    speaker->heard = false;
-    return received - speaker->settled_bytes;
+    size_t next = info->tcpi_last_data_recv < SENDING_MS ? source->last_bytes : 0;
+    if (source->heard)
+        source->settled_bytes = received > next ? received - next : 0;
+    else if (source->settled_bytes > received) /* the descriptor has been reused */
+        source->settled_bytes = 0;
+    source->heard = false;
+    return received - source->settled_bytes;
 }
 
-static void member_add(crowd_t *self, int descriptor) {
+static void connection_add(crowd_t *self, int descriptor) {
     struct tcp_info info = {0};
     socklen_t size = sizeof info;
     if (getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 ||
-        info.tcpi_state != STATE_ESTABLISHED || !room_make(self, (size_t) descriptor))
+        info.tcpi_state != STATE_ESTABLISHED || !capacity_ensure(self, (size_t) descriptor))
         return;
-    speaker_t *speaker = &self->speakers[descriptor];
-    self->members[self->count++] =
-        (member_t){.descriptor = descriptor,
-                   .idle_ms = info.tcpi_last_data_recv,
-                   .user = self->user(self->hint, &speaker->sender, speaker->connection),
-                   .unfinished_bytes = unfinished_bytes(speaker, &info)};
+    source_t *source = &self->sources[descriptor];
+    self->connections[self->count++] =
+        (connection_t){.descriptor = descriptor,
+                       .idle_ms = info.tcpi_last_data_recv,
+                       .user = self->user(self->hint, &source->sender, source->connection),
+                       .unfinished_bytes = unfinished_bytes(source, &info)};
 }
 
 /* Orders by user, and then by idle time, longest first. */
 static int idle_compare(const void *left, const void *right) {
-    const member_t *one = left, *other = right;
+    const connection_t *one = left, *other = right;
     if (one->user != other->user)
         return one->user < other->user ? -1 : 1;
     return (one->idle_ms < other->idle_ms) - (one->idle_ms > other->idle_ms);
@@ -139,21 +139,21 @@ static int idle_compare(const void *left, const void *right) {
 
 /* Returns the first connection of the user who has the most, and stores their number in `*count`.
  * The connections must be sorted by user. */
-static const member_t *largest_find(const crowd_t *self, size_t *count) {
-    const member_t *largest = self->members;
+static const connection_t *largest_find(const crowd_t *self, size_t *count) {
+    const connection_t *largest = self->connections;
     *count = 0;
     for (size_t first = 0, end = 0; first < self->count; first = end) {
-        while (end < self->count && self->members[end].user == self->members[first].user)
+        while (end < self->count && self->connections[end].user == self->connections[first].user)
             end++;
         if (end - first > *count) {
-            largest = &self->members[first];
+            largest = &self->connections[first];
             *count = end - first;
         }
     }
     return largest;
 }
 
-crowd_census_t crowd_count(crowd_t *self, int listener) {
+crowd_census_t crowd_scan(crowd_t *self, int listener) {
     crowd_census_t census = {0};
     address_t own;
     self->count = 0;
@@ -164,16 +164,16 @@ crowd_census_t crowd_count(crowd_t *self, int listener) {
         bool open = rc == 0 || errno != EBADF;
         unused = open || (size_t) descriptor < self->capacity / 2 ? 0 : unused + 1;
         census.descriptors += open;
-        if (rc == 0 && came_in_at(&self->address, &own))
-            member_add(self, descriptor);
+        if (rc == 0 && accepted_by(&self->address, &own))
+            connection_add(self, descriptor);
     }
     if (!self->count)
         return census;
-    qsort(self->members, self->count, sizeof *self->members, idle_compare);
-    const member_t *largest = largest_find(self, &census.held);
+    qsort(self->connections, self->count, sizeof *self->connections, idle_compare);
+    const connection_t *largest = largest_find(self, &census.held);
     census.connections = self->count;
     if (largest->user)
-        census.holder = self->speakers[largest->descriptor].sender;
+        census.holder = self->sources[largest->descriptor].sender;
     return census;
 }
 
@@ -182,24 +182,24 @@ crowd_census_t crowd_count(crowd_t *self, int listener) {
 /* Only shuts the socket down, because ZeroMQ owns the descriptor and closes it when it sees the
  * connection end. The descriptor is checked again, because ZeroMQ may have closed it since the
  * scan. */
-static bool member_close(crowd_t *self, const member_t *member) {
+static bool connection_close(crowd_t *self, const connection_t *connection) {
     address_t own;
-    self->speakers[member->descriptor] = (speaker_t){0};
-    return address_read(member->descriptor, &own) == 0 && came_in_at(&self->address, &own) &&
-           shutdown(member->descriptor, SHUT_RDWR) == 0;
+    self->sources[connection->descriptor] = (source_t){0};
+    return address_read(connection->descriptor, &own) == 0 && accepted_by(&self->address, &own) &&
+           shutdown(connection->descriptor, SHUT_RDWR) == 0;
 }
 
 size_t crowd_close_idle(crowd_t *self, size_t count) {
     size_t held = 0, closed = 0;
-    const member_t *members = largest_find(self, &held);
-    for (size_t i = 0; i < held && closed < count && members[i].idle_ms >= CROWD_IDLE_MS; i++)
-        closed += member_close(self, &members[i]);
+    const connection_t *connections = largest_find(self, &held);
+    for (size_t i = 0; i < held && closed < count && connections[i].idle_ms >= CROWD_IDLE_MS; i++)
+        closed += connection_close(self, &connections[i]);
     return closed;
 }
 
 /* Orders by user, and then by the size of the unfinished request, largest first. */
 static int upload_compare(const void *left, const void *right) {
-    const member_t *one = left, *other = right;
+    const connection_t *one = left, *other = right;
     if (one->user != other->user)
         return one->user < other->user ? -1 : 1;
     return (one->unfinished_bytes < other->unfinished_bytes) -
@@ -210,20 +210,21 @@ size_t crowd_close_uploads(crowd_t *self, size_t bytes) {
     pool_use_t use = {.size = bytes};
     size_t closed = 0;
     if (self->count)
-        qsort(self->members, self->count, sizeof *self->members, upload_compare);
+        qsort(self->connections, self->count, sizeof *self->connections, upload_compare);
     for (size_t i = 0; i < self->count; i++) {
-        const member_t *member = &self->members[i];
-        if (i > 0 && member->user != member[-1].user)
+        const connection_t *connection = &self->connections[i];
+        if (i > 0 && connection->user != connection[-1].user)
             use.held = 0;
-        if (member->unfinished_bytes < CROWD_SMALL_BYTES)
+        if (connection->unfinished_bytes < CROWD_SMALL_BYTES)
             continue;
         /* The largest legal request must be able to finish. */
-        size_t size = member->unfinished_bytes < bytes / 2 ? member->unfinished_bytes : bytes / 2;
+        size_t size =
+            connection->unfinished_bytes < bytes / 2 ? connection->unfinished_bytes : bytes / 2;
         if (share_allows(SENDER_USER, use, size)) {
             use.used += size;
             use.held += size;
         } else {
-            closed += member_close(self, member);
+            closed += connection_close(self, connection);
         }
     }
     return closed;
@@ -246,7 +247,7 @@ void crowd_destroy(crowd_t **self_p) {
     *self_p = NULL;
     if (!self)
         return;
-    free(self->speakers);
-    free(self->members);
+    free(self->sources);
+    free(self->connections);
     free(self);
 }

@@ -30,7 +30,7 @@ int crowd_new(crowd_t **out, crowd_user_fn *user, void *hint); /* 0 or DRAX_ENOM
 void crowd_destroy(crowd_t **self);
 
 /* Records that a request of `size` bytes arrived on `descriptor`, which may be -1. */
-void crowd_heard(crowd_t *self, int descriptor, const envelope_t *envelope, size_t size);
+void crowd_request_record(crowd_t *self, int descriptor, const envelope_t *envelope, size_t size);
 
 typedef struct crowd_census {
     size_t descriptors; /* all open descriptors of the process */
@@ -42,7 +42,7 @@ typedef struct crowd_census {
 
 /* Scans all connections that `listener` has accepted, at a cost of two system calls each. The next
  * two functions act on the result, and only one of them may be called after each scan. */
-crowd_census_t crowd_count(crowd_t *self, int listener);
+crowd_census_t crowd_scan(crowd_t *self, int listener);
 /* Closes up to `count` connections of the user who has the most, starting with those that have been
  * idle the longest. Returns the number closed. */
 size_t crowd_close_idle(crowd_t *self, size_t count);

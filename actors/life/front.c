@@ -13,7 +13,7 @@
 #include "broker/error.h"
 #include "broker/keys/local.h"
 
-#define FRONT_LOOK_MS 1000u
+#define FRONT_ZAP_POLL_MS 1000u
 /* A turn stops reading requests once their total size reaches this. */
 #define FRONT_TURN_BYTES (8u << 20)
 /* The memory that ZeroMQ needs per connection, and the descriptors needed for everything else. */
@@ -31,17 +31,17 @@
 #define FRONT_COUNTED_PER_MS 64u
 #define FRONT_CROWDED_MS 10000u /* how long `status` keeps reporting too many connections */
 
-typedef struct entrance {
+typedef struct listener {
     front_t *front;
     clients_t *clients; /* NULL if this listener is not open */
-} entrance_t;
+} listener_t;
 
 struct front {
     const life_options_t *options;
     const security_t *security;
     loop_t *loop;
     gateway_actor_t *gateway;
-    entrance_t port, local;
+    listener_t port, local;
     acceptor_t acceptor; /* for `port` */
     crowd_t *crowd;
     pressure_t pressure;
@@ -49,8 +49,8 @@ struct front {
     uint64_t crowded_ms; /* when the report of too many connections ends; 0 if there is none */
     sender_t holder;     /* the sender who has the most connections */
     uint64_t warn_ms;    /* the earliest time to log closed connections again */
-    bool local_shut;
-    uint64_t look_ms;
+    bool local_hidden;
+    uint64_t zap_poll_ms;
     gateway_keys_t keys;
     char warning[LIMIT_PROBLEM_BYTES];
     char local_path[LIMIT_PATH_BYTES + sizeof LOCAL_SOCKET];
@@ -59,7 +59,7 @@ struct front {
 /* ---- requests and responses ---- */
 
 static int clients_read(void *hint, uint64_t now_ms) {
-    entrance_t *self = hint;
+    listener_t *self = hint;
     size_t bytes = 0;
     for (unsigned i = 0; i < LIMIT_TURN_MESSAGES && bytes < FRONT_TURN_BYTES; i++) {
         envelope_t *envelope;
@@ -70,7 +70,8 @@ static int clients_read(void *hint, uint64_t now_ms) {
         if (rc)
             continue;
         bytes += payload.size;
-        crowd_heard(self->front->crowd, clients_descriptor(self->clients), envelope, payload.size);
+        crowd_request_record(self->front->crowd, clients_descriptor(self->clients), envelope,
+                             payload.size);
         gateway_actor_request(self->front->gateway, &envelope, payload, now_ms);
     }
     return LOOP_MORE;
@@ -92,7 +93,7 @@ uint64_t front_line(void *hint, const envelope_t *envelope) {
 
 /* ---- reporting the security status ---- */
 
-static void keys_tell(front_t *self) {
+static void keys_status_update(front_t *self) {
     const security_t *security = self->security;
     self->keys.file = security->keys.node.count ? security->settings->key : NULL;
     self->keys.on = security->on;
@@ -130,18 +131,18 @@ static bool memory_limited(const front_t *self) {
 
 static uint64_t connection_user(void *hint, const sender_t *sender, uint64_t connection) {
     front_t *self = hint;
-    if (!self->security->on || !zap_client_there(self->options->zap, connection))
+    if (!self->security->on || !zap_client_connected(self->options->zap, connection))
         return 0;
     return sender->kind == SENDER_NODE ? UINT64_MAX : gateway_actor_user(self->gateway, sender);
 }
 
 static crowd_census_t connections_count(front_t *self) {
     if (self->security->on)
-        zap_clients_look(self->options->zap);
-    return crowd_count(self->crowd, self->acceptor.listener);
+        zap_clients_poll(self->options->zap);
+    return crowd_scan(self->crowd, self->acceptor.listener);
 }
 
-static void closed_tell(front_t *self, size_t count, const char *why, uint64_t now_ms) {
+static void closed_log(front_t *self, size_t count, const char *why, uint64_t now_ms) {
     if (!count || now_ms < self->warn_ms)
         return;
     self->warn_ms = now_ms + ACCEPTOR_WARN_MS;
@@ -153,8 +154,8 @@ static void uploads_turn(front_t *self, uint64_t now_ms) {
         return;
     (void) connections_count(self);
     size_t bytes = self->options->memory_bytes / FRONT_UPLOAD_PARTS;
-    closed_tell(self, crowd_close_uploads(self->crowd, bytes),
-                "too many large requests arrive at the same time", now_ms);
+    closed_log(self, crowd_close_uploads(self->crowd, bytes),
+               "too many large requests arrive at the same time", now_ms);
 }
 
 /* A client whose connections were closed reconnects without sending a request, so the new
@@ -178,10 +179,10 @@ static void crowd_turn(front_t *self, uint64_t now_ms) {
         gateway_actor_connections(self->gateway, &(sender_t){0}, (pool_use_t){0});
         self->crowded_ms = 0;
     }
-    if (!self->acceptor.shut || now_ms < self->count_ms)
+    if (!self->acceptor.paused || now_ms < self->count_ms)
         return;
     crowd_census_t census = connections_count(self);
-    self->count_ms = now_ms + ACCEPTOR_LOOK_MS + census.connections / FRONT_COUNTED_PER_MS;
+    self->count_ms = now_ms + ACCEPTOR_CHECK_MS + census.connections / FRONT_COUNTED_PER_MS;
     size_t most = acceptor_descriptors(&self->acceptor), margin = acceptor_margin(&self->acceptor);
     if (census.connections < most / 4)
         return; /* something else has taken the descriptors, for example a host program */
@@ -190,15 +191,15 @@ static void crowd_turn(front_t *self, uint64_t now_ms) {
     if (!self->local.clients || wanted <= most)
         return;
     size_t closed = crowd_close_idle(self->crowd, wanted - most);
-    closed_tell(self, closed, "there are too many; drax-cli doctor names their user", now_ms);
+    closed_log(self, closed, "there are too many; drax-cli doctor names their user", now_ms);
     if (closed)
         self->acceptor.next_ms = now_ms + FRONT_CLOSED_MS;
 }
 
 /* A client is connecting, so check the free descriptors now instead of at the next interval. */
-static int acceptor_has_pending(void *hint, uint64_t now_ms) {
+static int connection_arrived(void *hint, uint64_t now_ms) {
     front_t *self = hint;
-    if (!self->acceptor.shut)
+    if (!self->acceptor.paused)
         self->acceptor.next_ms = now_ms;
     return 0;
 }
@@ -212,56 +213,56 @@ static int front_idle(void *hint, uint64_t now_ms) {
 static uint64_t front_deadline(const void *hint, uint64_t now_ms) {
     const front_t *self = hint;
     (void) now_ms;
-    bool acceptor_first = self->acceptor.shut && self->acceptor.next_ms < self->pressure.wake_ms;
+    bool acceptor_first = self->acceptor.paused && self->acceptor.next_ms < self->pressure.wake_ms;
     return acceptor_first ? self->acceptor.next_ms : self->pressure.wake_ms;
 }
 
 /* ---- listening ---- */
 
-static int acceptor_join(front_t *self, void *socket) {
+static int acceptor_register(front_t *self, void *socket) {
     acceptor_open(&self->acceptor, socket, self->options->log);
     if (memory_limited(self))
         self->acceptor.most =
             FRONT_OTHER_DESCRIPTORS + self->options->memory_bytes / FRONT_CONNECTION_BYTES;
     if (self->acceptor.listener < 0)
         return 0;
-    return loop_add_bell(self->loop, self->acceptor.listener, acceptor_has_pending, self);
+    return loop_add_bell(self->loop, self->acceptor.listener, connection_arrived, self);
 }
 
-static void acceptor_leave(front_t *self) {
+static void acceptor_unregister(front_t *self) {
     if (self->acceptor.listener >= 0)
         loop_remove(self->loop, NULL, self->acceptor.listener);
     acceptor_close(&self->acceptor);
-    self->acceptor.shut = false;
+    self->acceptor.paused = false;
 }
 
-static int entrance_join(front_t *self, entrance_t *entrance) {
-    entrance->front = self;
+static int listener_register(front_t *self, listener_t *listener) {
+    listener->front = self;
     if (memory_limited(self))
-        clients_bound(entrance->clients, self->options->memory_bytes / FRONT_OUTGOING_PARTS);
-    return loop_add(self->loop, clients_socket(entrance->clients), -1, clients_read, entrance);
+        clients_bound(listener->clients, self->options->memory_bytes / FRONT_OUTGOING_PARTS);
+    return loop_add(self->loop, clients_socket(listener->clients), -1, clients_read, listener);
 }
 
-static void entrance_close(front_t *self, entrance_t *entrance) {
-    if (entrance->clients)
-        loop_remove(self->loop, clients_socket(entrance->clients), -1);
-    clients_destroy(&entrance->clients);
+static void listener_close(front_t *self, listener_t *listener) {
+    if (listener->clients)
+        loop_remove(self->loop, clients_socket(listener->clients), -1);
+    clients_destroy(&listener->clients);
 }
 
 int front_listen(front_t *self, char *detail, size_t detail_size) {
     const life_options_t *options = self->options;
     const char *address = options->unbound ? NULL : options->settings->addr;
-    acceptor_leave(self);
-    entrance_close(self, &self->port);
-    keys_tell(self);
+    acceptor_unregister(self);
+    listener_close(self, &self->port);
+    keys_status_update(self);
     int rc = address && self->security->on
                  ? clients_new_keyed(&self->port.clients, options->context, address, options->zap,
                                      &self->security->keys, detail, detail_size)
                  : clients_new(&self->port.clients, options->context, address, detail, detail_size);
     if (rc)
         return rc;
-    rc = acceptor_join(self, address ? clients_socket(self->port.clients) : NULL);
-    return rc ? rc : entrance_join(self, &self->port);
+    rc = acceptor_register(self, address ? clients_socket(self->port.clients) : NULL);
+    return rc ? rc : listener_register(self, &self->port);
 }
 
 static int local_listen(front_t *self, char *detail, size_t detail_size) {
@@ -276,35 +277,36 @@ static int local_listen(front_t *self, char *detail, size_t detail_size) {
                  zmq_strerror(errno));
     if (home_fd >= 0)
         (void) close(home_fd);
-    return rc ? rc : entrance_join(self, &self->local);
+    return rc ? rc : listener_register(self, &self->local);
 }
 
 /* ZeroMQ aborts if it has no descriptor for a new ipc connection. So the local socket is renamed
  * while descriptors are short, which stops new connections and keeps the existing ones. */
-static void local_follow_acceptor(front_t *self) {
+static void local_visibility_update(front_t *self) {
     char hidden[sizeof self->local_path + 8];
-    bool shut = self->acceptor.shut && !acceptor_descriptors_left(FRONT_LOCAL_DESCRIPTORS);
-    if (self->local_shut == shut)
+    bool hide = self->acceptor.paused && !acceptor_descriptors_left(FRONT_LOCAL_DESCRIPTORS);
+    if (self->local_hidden == hide)
         return;
-    self->local_shut = shut;
+    self->local_hidden = hide;
     snprintf(hidden, sizeof hidden, "%s.shut", self->local_path);
-    (void) (self->local_shut ? rename(self->local_path, hidden) : rename(hidden, self->local_path));
+    (void) (self->local_hidden ? rename(self->local_path, hidden)
+                               : rename(hidden, self->local_path));
 }
 
 void front_turn(front_t *self, uint64_t now_ms) {
-    bool looks = now_ms >= self->acceptor.next_ms;
+    bool checks = now_ms >= self->acceptor.next_ms;
     acceptor_turn(&self->acceptor, now_ms);
-    if (looks && self->local.clients)
-        local_follow_acceptor(self);
+    if (checks && self->local.clients)
+        local_visibility_update(self);
     crowd_turn(self, now_ms);
     uploads_turn(self, now_ms);
     if (!self->local.clients)
         return;
-    keys_tell(self);
+    keys_status_update(self);
     clients_polled(self->port.clients);
-    if (now_ms >= self->look_ms) {
-        self->look_ms = now_ms + FRONT_LOOK_MS;
-        zap_clients_look(self->options->zap);
+    if (now_ms >= self->zap_poll_ms) {
+        self->zap_poll_ms = now_ms + FRONT_ZAP_POLL_MS;
+        zap_clients_poll(self->options->zap);
     }
 }
 
@@ -339,7 +341,7 @@ int front_new(front_t **out, const life_options_t *options, const security_t *se
         return rc;
     }
     plain_warn(self);
-    keys_tell(self);
+    keys_status_update(self);
     return 0;
 }
 
@@ -353,9 +355,9 @@ void front_destroy(front_t **self_p) {
     if (!self)
         return;
     (void) unlink(self->local_path);
-    acceptor_leave(self);
-    entrance_close(self, &self->port);
-    entrance_close(self, &self->local);
+    acceptor_unregister(self);
+    listener_close(self, &self->port);
+    listener_close(self, &self->local);
     pressure_close(&self->pressure);
     crowd_destroy(&self->crowd);
     free(self);

@@ -22,7 +22,7 @@
  * now. */
 #define JOIN_RENEW_MS 3000u
 
-typedef struct line {
+typedef struct contact {
     join_t *join;
     size_t peer;
     lookup_t *lookup; /* NULL unless a lookup is in progress */
@@ -34,10 +34,10 @@ typedef struct line {
     char endpoint[ENDPOINT_BYTES];
     handshake_t handshake;
     uint64_t refused_ms;
-    handshake_verdict_t told; /* the last verdict that was logged */
+    handshake_verdict_t logged; /* the last verdict that was logged */
     bool asked;
     uint64_t deadline_ms; /* the response timeout, or the time of the next request */
-} line_t;
+} contact_t;
 
 struct join {
     void *context;
@@ -48,10 +48,10 @@ struct join {
     const log_t *log;
     newcomer_t *newcomer; /* NULL once the node is in a cluster */
     reunion_t reunion;    /* makes the requests when `newcomer` is NULL */
-    line_t lines[SETTINGS_PEERS_MAX];
+    contact_t contacts[SETTINGS_PEERS_MAX];
 };
 
-static void line_close(line_t *self) {
+static void contact_close(contact_t *self) {
     lookup_destroy(&self->lookup);
     handshake_end(&self->handshake);
     if (self->monitor)
@@ -65,21 +65,21 @@ static void line_close(line_t *self) {
     self->asked = false;
 }
 
-static bool answer_hear(line_t *self, slice_t payload, uint64_t now_ms) {
+static bool answer_handle(contact_t *self, slice_t payload, uint64_t now_ms) {
     join_t *join = self->join;
     return join->newcomer ? newcomer_hear(join->newcomer, self->peer, payload)
                           : reunion_hear(&join->reunion, self->peer, payload, now_ms);
 }
 
 static int answer_read(void *hint, uint64_t now_ms) {
-    line_t *self = hint;
+    contact_t *self = hint;
     zmq_msg_t frame;
     zmq_msg_init(&frame);
     while (zmq_msg_recv(&frame, self->socket, ZMQ_DONTWAIT) >= 0) {
         if (zmq_msg_more(&frame))
             continue;
         slice_t payload = {zmq_msg_data(&frame), zmq_msg_size(&frame)};
-        if (!self->asked || !answer_hear(self, payload, now_ms))
+        if (!self->asked || !answer_handle(self, payload, now_ms))
             continue;
         self->asked = false;
         self->deadline_ms = now_ms + JOIN_PAUSE_MS;
@@ -89,14 +89,14 @@ static int answer_read(void *hint, uint64_t now_ms) {
 }
 
 static int handshake_read(void *hint, uint64_t now_ms) {
-    line_t *self = hint;
+    contact_t *self = hint;
     ticket_t ticket = security_join_ticket(self->join->security);
     int value, event;
     while ((event = monitor_next(self->monitor, &value)) == ZMQ_EVENT_HANDSHAKE_SUCCEEDED)
         handshake_admitted(&self->handshake, &ticket);
     if (event < 0)
         return 0;
-    line_close(self);
+    contact_close(self);
     self->join->reunion.peers[self->peer].own = false;
     self->join->reunion.peers[self->peer].asked_ms = 0;
     handshake_refused(&self->handshake, self->endpoint);
@@ -105,7 +105,7 @@ static int handshake_read(void *hint, uint64_t now_ms) {
 }
 
 /* Returns DRAX_EAGAIN while the host name is being resolved. */
-static int line_endpoint(line_t *self, char out[ENDPOINT_BYTES], uint64_t now_ms) {
+static int contact_endpoint(contact_t *self, char out[ENDPOINT_BYTES], uint64_t now_ms) {
     const char *address = self->join->settings.peers[self->peer];
     if (address_numeric(address)) {
         endpoint_tcp(out, address);
@@ -125,10 +125,10 @@ static int line_endpoint(line_t *self, char out[ENDPOINT_BYTES], uint64_t now_ms
     return rc;
 }
 
-static int line_open(line_t *self, uint64_t now_ms) {
+static int contact_open(contact_t *self, uint64_t now_ms) {
     char *endpoint = self->endpoint;
     ticket_t ticket = security_join_ticket(self->join->security);
-    int rc = line_endpoint(self, endpoint, now_ms);
+    int rc = contact_endpoint(self, endpoint, now_ms);
     if (rc)
         return rc;
     self->opened_ms = now_ms;
@@ -147,27 +147,27 @@ static int line_open(line_t *self, uint64_t now_ms) {
         loop_add(self->join->loop, self->monitor, -1, handshake_read, self) == 0 &&
         loop_add(self->join->loop, self->socket, -1, answer_read, self) == 0)
         return 0;
-    line_close(self);
+    contact_close(self);
     return DRAX_ENOMEM;
 }
 
-static bool request_make(line_t *self, buffer_t *request, uint64_t now_ms) {
+static bool request_make(contact_t *self, buffer_t *request, uint64_t now_ms) {
     join_t *join = self->join;
     return join->newcomer ? newcomer_ask(join->newcomer, self->peer, request)
                           : reunion_ask(&join->reunion, self->peer, request, now_ms);
 }
 
-static void line_miss(line_t *self) {
+static void contact_miss(contact_t *self) {
     if (self->join->newcomer)
         newcomer_miss(self->join->newcomer, self->peer);
 }
 
-static void line_ask(line_t *self, uint64_t now_ms) {
-    int rc = self->socket ? 0 : line_open(self, now_ms);
+static void contact_ask(contact_t *self, uint64_t now_ms) {
+    int rc = self->socket ? 0 : contact_open(self, now_ms);
     if (rc == DRAX_EAGAIN && now_ms - self->lookup_ms < JOIN_ANSWER_MS)
         self->deadline_ms = now_ms + JOIN_LOOKUP_MS;
     else if (rc)
-        line_miss(self);
+        contact_miss(self);
     if (rc)
         return;
     buffer_t request = {0};
@@ -181,44 +181,45 @@ static void line_ask(line_t *self, uint64_t now_ms) {
 
 /* Evaluates the probe that follows a failed handshake. Returns true if another attempt is worth
  * making immediately. */
-static bool line_learn(line_t *self, uint64_t now_ms) {
+static bool contact_learn(contact_t *self, uint64_t now_ms) {
     join_t *join = self->join;
     ticket_t ticket = security_join_ticket(join->security);
     int rc = handshake_learn(&self->handshake, &ticket);
-    self->deadline_ms = now_ms + HANDSHAKE_LOOK_MS;
-    if (rc == 0 || (rc == DRAX_EAGAIN && now_ms < self->refused_ms + HANDSHAKE_PATIENCE_MS))
+    self->deadline_ms = now_ms + HANDSHAKE_POLL_MS;
+    if (rc == 0 || (rc == DRAX_EAGAIN && now_ms < self->refused_ms + HANDSHAKE_PROBE_TIMEOUT_MS))
         return rc == 0;
     handshake_end(&self->handshake);
     self->deadline_ms = now_ms + JOIN_REFUSED_MS;
-    if (join->newcomer && self->handshake.verdict && self->handshake.verdict != self->told) {
-        self->told = self->handshake.verdict;
+    if (join->newcomer && self->handshake.verdict && self->handshake.verdict != self->logged) {
+        self->logged = self->handshake.verdict;
         log_warning(join->log, "not joining: %s %s", join->settings.peers[self->peer],
-                    handshake_advice(self->told));
+                    handshake_advice(self->logged));
     }
     if (!self->handshake.verdict) /* a node that refuses our secrets may well be in a cluster */
-        line_miss(self);
+        contact_miss(self);
     return false;
 }
 
-static void line_turn(line_t *self, uint64_t now_ms) {
+static void contact_turn(contact_t *self, uint64_t now_ms) {
     join_t *join = self->join;
-    if (now_ms < self->deadline_ms || (self->handshake.greeting.open && !line_learn(self, now_ms)))
+    if (now_ms < self->deadline_ms ||
+        (self->handshake.greeting.open && !contact_learn(self, now_ms)))
         return;
     bool missed = self->asked;
     bool wanted = join->newcomer || reunion_wants(&join->reunion, self->peer, now_ms);
     bool old = self->socket && now_ms - self->opened_ms >= JOIN_RENEW_MS;
     if (missed || !wanted || old)
-        line_close(self);
+        contact_close(self);
     if (missed)
-        line_miss(self);
+        contact_miss(self);
     self->deadline_ms = now_ms + JOIN_PAUSE_MS;
     if (wanted)
-        line_ask(self, now_ms);
+        contact_ask(self, now_ms);
 }
 
 static void newcomer_end(join_t *self) {
     for (size_t i = 0; i < SETTINGS_PEERS_MAX; i++)
-        line_close(&self->lines[i]);
+        contact_close(&self->contacts[i]);
     newcomer_destroy(&self->newcomer);
 }
 
@@ -248,7 +249,7 @@ static void members_take(join_t *self) {
 static int keys_follow(join_t *self) {
     members_take(self);
     for (size_t i = 0; i < self->settings.peer_count; i++)
-        if (self->lines[i].handshake.proved && self->reunion.peers[i].own)
+        if (self->contacts[i].handshake.proved && self->reunion.peers[i].own)
             return security_switch(self->security, true);
     return 0;
 }
@@ -268,7 +269,7 @@ static int join_turn(void *hint, uint64_t now_ms) {
             return DRAX_ENOMEM;
     }
     for (size_t i = 0; i < self->settings.peer_count; i++)
-        line_turn(&self->lines[i], now_ms);
+        contact_turn(&self->contacts[i], now_ms);
     return security_off(self->security) ? keys_follow(self) : 0;
 }
 
@@ -277,7 +278,7 @@ static uint64_t join_deadline(const void *hint, uint64_t now_ms) {
     uint64_t at_ms = UINT64_MAX;
     (void) now_ms;
     for (size_t i = 0; i < self->settings.peer_count; i++)
-        at_ms = self->lines[i].deadline_ms < at_ms ? self->lines[i].deadline_ms : at_ms;
+        at_ms = self->contacts[i].deadline_ms < at_ms ? self->contacts[i].deadline_ms : at_ms;
     return at_ms;
 }
 
@@ -295,7 +296,7 @@ int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, secu
     self->log = log;
     self->reunion = (reunion_t){.raft = raft, .settings = &self->settings, .log = log};
     for (size_t i = 0; i < SETTINGS_PEERS_MAX; i++)
-        self->lines[i] = (line_t){.join = self, .peer = i};
+        self->contacts[i] = (contact_t){.join = self, .peer = i};
     return loop_each_turn(loop, join_turn, join_deadline, self);
 }
 

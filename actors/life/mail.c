@@ -318,7 +318,8 @@ static int peer_inbox_open(mail_t *self, char *detail, size_t detail_size) {
         return 0;
     endpoint_tcp_bind(endpoint, self->options.raft_bind);
     return link_inbox_new_keyed(&self->peer_inbox, self->options.context, LINK_PEER, endpoint,
-                                security && security->on ? &security->keys.node : NULL, detail, detail_size);
+                                security && security->on ? &security->keys.node : NULL, detail,
+                                detail_size);
 }
 
 int mail_keys_change(mail_t *self, loop_t *loop, char *detail, size_t detail_size) {

@@ -48,7 +48,7 @@ void mail_attach(mail_t *self, void *actor);
 const post_t *mail_post(mail_t *self);
 /* Where peers connect; NULL without raft_bind. */
 void *mail_peers_socket(const mail_t *self);
-/* The guard has other keys for nodes: the port for peers, and the connections to them, are made anew.
+/* The node key pairs have changed: recreates the port for peers, and the connections to them.
  * DRAX_EINUSE: the old port is not gone yet; others as of mail_new. */
 int mail_keys_change(mail_t *self, loop_t *loop, char *detail, size_t detail_size);
 

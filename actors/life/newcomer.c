@@ -31,21 +31,22 @@ struct newcomer {
     char list[LIMIT_PEERS_BYTES];
     uint32_t msgid;
     bool stuck;      /* the cluster has lost quorum, so it cannot add this node */
-    size_t acceptor; /* the peer that gets the next member_add */
-    char said[2 * LIMIT_PEERS_BYTES];
+    size_t add_peer; /* the peer that gets the next member_add */
+    char logged[2 * LIMIT_PEERS_BYTES];
     peer_t peers[SETTINGS_PEERS_MAX];
 };
 
 /* Logs a message, unless it is the same as the previous one. */
-__attribute__((format(printf, 2, 3))) static void say(newcomer_t *self, const char *format, ...) {
-    char text[sizeof self->said];
+__attribute__((format(printf, 2, 3))) static void log_once(newcomer_t *self, const char *format,
+                                                           ...) {
+    char text[sizeof self->logged];
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    if (strcmp(text, self->said) == 0)
+    if (strcmp(text, self->logged) == 0)
         return;
-    memcpy(self->said, text, sizeof text);
+    memcpy(self->logged, text, sizeof text);
     log_info(self->log, "%s", text);
 }
 
@@ -89,15 +90,15 @@ static bool clusters_differ(newcomer_t *self) {
             first = i;
         if (self->peers[i].node.cluster == self->peers[first].node.cluster)
             continue;
-        say(self, "not joining: %s and %s are in different clusters", name_of(self, first),
-            name_of(self, i));
+        log_once(self, "not joining: %s and %s are in different clusters", name_of(self, first),
+                 name_of(self, i));
         return true;
     }
     return false;
 }
 
 /* Whether an empty node with another id answers at the address of `member`. */
-static bool home_gone(const newcomer_t *self, const member_t *member) {
+static bool data_lost(const newcomer_t *self, const member_t *member) {
     for (size_t i = 0; i < self->settings->peer_count; i++) {
         const rpc_node_t *node = &self->peers[i].node;
         if (self->peers[i].state == PEER_NEW && node->node != member->id &&
@@ -110,12 +111,12 @@ static bool home_gone(const newcomer_t *self, const member_t *member) {
 /* Whether so many voters have lost their data directories that the cluster cannot add this node.
  * The loss may have happened during bootstrap, but the disks may also just be mounted late and
  * still hold all data, so this only reports the problem. */
-static bool majority_gone(newcomer_t *self, const rpc_node_t *node) {
+static bool quorum_lost(newcomer_t *self, const rpc_node_t *node) {
     char names[LIMIT_PEERS_BYTES] = "";
     size_t used = 0, gone = 0;
     for (size_t i = 0; i < node->members.count; i++) {
         const member_t *member = &node->members.members[i];
-        if (member->role != MEMBER_VOTER || !home_gone(self, member))
+        if (member->role != MEMBER_VOTER || !data_lost(self, member))
             continue;
         used += (size_t) snprintf(names + used, sizeof names - used, "%s%s", used ? "," : "",
                                   member->addr);
@@ -123,7 +124,8 @@ static bool majority_gone(newcomer_t *self, const rpc_node_t *node) {
     }
     if (2 * gone < config_voters(&node->members) || !gone)
         return false;
-    say(self,
+    log_once(
+        self,
         "cluster %llu has lost quorum: the data directories of %s are empty; mount their disks, or "
         "see RECOVERY.md",
         (unsigned long long) node->cluster, names);
@@ -141,7 +143,7 @@ static bool cluster_find(newcomer_t *self, uint64_t id) {
         found = true;
         if (cluster_take(self, id, &self->peers[i].node))
             return true;
-        self->stuck = self->stuck || majority_gone(self, &self->peers[i].node);
+        self->stuck = self->stuck || quorum_lost(self, &self->peers[i].node);
     }
     return found;
 }
@@ -157,7 +159,7 @@ static size_t own_entry(const newcomer_t *self, uint64_t id) {
     return i;
 }
 
-static bool addresses_meet(const member_t *a, const member_t *b) {
+static bool addresses_overlap(const member_t *a, const member_t *b) {
     return strcmp(a->addr, b->addr) == 0 || strcmp(a->raft_addr, b->raft_addr) == 0;
 }
 
@@ -166,21 +168,24 @@ static bool addresses_meet(const member_t *a, const member_t *b) {
 static bool list_differs(newcomer_t *self, size_t peer) {
     const rpc_node_t *node = &self->peers[peer].node;
     if (!node->lists) {
-        say(self,
+        log_once(
+            self,
             "waiting: %s runs release 0.1.0, which cannot bootstrap a cluster from a --peer list",
             name_of(self, peer));
         return true;
     }
     if (strcmp(node->peers, self->list) != 0) {
-        say(self, "waiting: %s has a different --peer list, %s; this node has %s",
-            name_of(self, peer), node->peers[0] ? node->peers : "none", self->list);
+        log_once(self, "waiting: %s has a different --peer list, %s; this node has %s",
+                 name_of(self, peer), node->peers[0] ? node->peers : "none", self->list);
         return true;
     }
     for (size_t i = 0; i < peer; i++) {
         const member_t *other = &self->peers[i].node.members.members[0];
-        if (self->peers[i].state != PEER_NEW || !addresses_meet(&node->members.members[0], other))
+        if (self->peers[i].state != PEER_NEW ||
+            !addresses_overlap(&node->members.members[0], other))
             continue;
-        say(self, "waiting: %s and %s are the same node", name_of(self, i), name_of(self, peer));
+        log_once(self, "waiting: %s and %s are the same node", name_of(self, i),
+                 name_of(self, peer));
         return true;
     }
     return false;
@@ -190,21 +195,21 @@ static bool list_differs(newcomer_t *self, size_t peer) {
  * node is waiting for. */
 static bool list_agrees(newcomer_t *self) {
     char missing[LIMIT_PEERS_BYTES] = "";
-    size_t used = 0, there = 0;
+    size_t used = 0, ready = 0;
     for (size_t i = 0; i < self->settings->peer_count; i++) {
         if (self->peers[i].state == PEER_NEW && list_differs(self, i))
             return false;
-        there += self->peers[i].state == PEER_NEW;
+        ready += self->peers[i].state == PEER_NEW;
         if (self->peers[i].state == PEER_SILENT)
             used += (size_t) snprintf(missing + used, sizeof missing - used, "%s%s",
                                       used ? "," : "", name_of(self, i));
     }
     if (used)
-        say(self,
-            "waiting for %s: no other node is in a cluster yet, and all nodes must be up to "
-            "bootstrap one",
-            missing);
-    return there == self->settings->peer_count;
+        log_once(self,
+                 "waiting for %s: no other node is in a cluster yet, and all nodes must be up to "
+                 "bootstrap one",
+                 missing);
+    return ready == self->settings->peer_count;
 }
 
 /* Whether every peer has reported a definite state or has timed out. */
@@ -220,7 +225,7 @@ static int member_order(const void *a, const void *b) {
     return first->id < second->id ? -1 : first->id > second->id;
 }
 
-static void found(newcomer_t *self, uint64_t id) {
+static void bootstrap(newcomer_t *self, uint64_t id) {
     config_t members = {.level = UINT64_MAX, .count = self->settings->peer_count};
     for (size_t i = 0; i < members.count; i++) {
         const rpc_node_t *node = &self->peers[i].node;
@@ -244,7 +249,7 @@ static bool all_silent(const newcomer_t *self) {
     return true;
 }
 
-static void founding_turn(newcomer_t *self, uint64_t id) {
+static void bootstrap_turn(newcomer_t *self, uint64_t id) {
     const peer_t *first = &self->peers[0];
     size_t own = own_entry(self, id);
     if (first->state == PEER_NEW)
@@ -252,17 +257,19 @@ static void founding_turn(newcomer_t *self, uint64_t id) {
     if (!all_known(self))
         return;
     if (all_silent(self))
-        say(self,
+        log_once(
+            self,
             "waiting: no answer from --peer %s: check that a node is running there, that this is "
             "its --addr and not its raft port, and that the port is open",
             self->list);
     else if (own == self->settings->peer_count)
-        say(self,
+        log_once(
+            self,
             "waiting: no node of %s is in a cluster; to bootstrap one, give every node the same "
             "--peer list, which includes all of them",
             self->list);
     else if (list_agrees(self) && own == 0)
-        found(self, id);
+        bootstrap(self, id);
 }
 
 /* Whether another new node has this node's id, which happens if a data directory was copied. */
@@ -282,7 +289,7 @@ static void decide(newcomer_t *self) {
     if (id_taken(self, id))
         raft_actor_rename(self->raft);
     else
-        founding_turn(self, id);
+        bootstrap_turn(self, id);
 }
 
 /* ---- requests ---- */
@@ -296,9 +303,9 @@ static bool adds_next(newcomer_t *self, size_t peer) {
     for (size_t i = 0; i < self->settings->peer_count; i++)
         if (self->peers[i].adds && i != peer)
             return false;
-    while (self->peers[self->acceptor].state != PEER_MEMBER)
-        self->acceptor = self->acceptor + 1 < self->settings->peer_count ? self->acceptor + 1 : 0;
-    return self->acceptor == peer;
+    while (self->peers[self->add_peer].state != PEER_MEMBER)
+        self->add_peer = self->add_peer + 1 < self->settings->peer_count ? self->add_peer + 1 : 0;
+    return self->add_peer == peer;
 }
 
 bool newcomer_ask(newcomer_t *self, size_t peer, buffer_t *request) {
@@ -309,7 +316,7 @@ bool newcomer_ask(newcomer_t *self, size_t peer, buffer_t *request) {
     asked->adds = raft_actor_wants_join(self->raft, &id) && adds_next(self, peer);
     if (asked->adds) {
         log_debug(self->log, "asking to join the cluster peer=%s", name_of(self, peer));
-        self->acceptor = (peer + 1) % settings->peer_count;
+        self->add_peer = (peer + 1) % settings->peer_count;
         rpc_member_add(request, asked->msgid, id, settings->advertise, settings->raft_advertise);
     } else {
         rpc_status(request, asked->msgid);
@@ -324,7 +331,7 @@ static peer_state_t state_of(const rpc_node_t *node) {
     return alone || !node->lists ? PEER_NEW : PEER_STARTS;
 }
 
-static bool status_hear(newcomer_t *self, peer_t *peer, slice_t payload) {
+static bool status_handle(newcomer_t *self, peer_t *peer, slice_t payload) {
     rpc_node_t node;
     int rc = rpc_status_told(payload, peer->msgid, &node);
     if (rc == DRAX_EAGAIN)
@@ -338,7 +345,7 @@ static bool status_hear(newcomer_t *self, peer_t *peer, slice_t payload) {
 bool newcomer_hear(newcomer_t *self, size_t peer, slice_t payload) {
     peer_t *asked = &self->peers[peer];
     if (!asked->adds)
-        return status_hear(self, asked, payload);
+        return status_handle(self, asked, payload);
     char text[160];
     uint64_t cluster;
     config_t members;
@@ -349,7 +356,7 @@ bool newcomer_hear(newcomer_t *self, size_t peer, slice_t payload) {
     if (rc == 0)
         raft_actor_joined(self->raft, cluster, &members);
     else if (!self->stuck)
-        say(self, "cannot join the cluster yet: %s", text[0] ? text : error_text(rc));
+        log_once(self, "cannot join the cluster yet: %s", text[0] ? text : error_text(rc));
     return true;
 }
 

@@ -10,7 +10,7 @@
 
 /* Accounts with no queued bytes are swept when the table has doubled and grown by this many
  * more. */
-#define SWEEP_CLIENTS 64u
+#define SWEEP_ACCOUNTS 64u
 /* One connection gets at most a sixteenth of the pool, so that a few stalled ones do not fill
  * it. */
 #define CLIENT_PARTS 16u
@@ -18,28 +18,28 @@
 struct outgoing {
     atomic_uint refs; /* one for the owner and one for each account */
     atomic_size_t bytes;
-    zhashx_t *clients; /* a set of account_t, in which each is its own key */
+    zhashx_t *accounts; /* a set of account_t, in which each is its own key */
     size_t sweep_at;
-    size_t bytes_most, client_bytes; /* the limits for all connections and for one */
-    size_t counted_bytes;            /* smaller messages are not counted */
+    size_t bytes_max, client_bytes; /* the limits for all connections and for one */
+    size_t counted_bytes;           /* smaller messages are not counted */
 };
 
 /* The queued bytes of a connection, identified by its routing id, or of a user, identified by its
  * id and kind of sender. */
-typedef struct client {
+typedef struct account {
     bool is_user;
     outgoing_t *outgoing;
     atomic_uint refs; /* one for the table and one for each message */
     atomic_size_t bytes;
     slice_t id;
-} client_t;
+} account_t;
 
-typedef struct letter {
-    client_t *client, *user;
+typedef struct queued {
+    account_t *client, *user;
     payload_t *bytes;
     /* Written last and read first, which publishes the fields to ZeroMQ's thread. */
     atomic_size_t size;
-} letter_t;
+} queued_t;
 
 /* ---- reference counts ---- */
 
@@ -48,75 +48,75 @@ static void outgoing_unref(outgoing_t *self) {
         free(self);
 }
 
-static void client_unref(client_t *self) {
+static void account_unref(account_t *self) {
     if (atomic_fetch_sub(&self->refs, 1) != 1)
         return;
     outgoing_unref(self->outgoing);
     free(self);
 }
 
-static void letter_free(letter_t *self) {
+static void queued_free(queued_t *self) {
     payload_unref(&self->bytes);
     free(self);
 }
 
 /* Runs on ZeroMQ's thread, when the message has been sent or its connection has closed. */
-static void letter_release(void *data, void *hint) {
+static void queued_release(void *data, void *hint) {
     (void) data;
-    letter_t *self = hint;
+    queued_t *self = hint;
     size_t size = atomic_load(&self->size);
     atomic_fetch_sub(&self->client->bytes, size);
     atomic_fetch_sub(&self->client->outgoing->bytes, size);
     atomic_fetch_sub(&self->user->bytes, size);
-    client_unref(self->user);
-    client_unref(self->client);
-    letter_free(self);
+    account_unref(self->user);
+    account_unref(self->client);
+    queued_free(self);
 }
 
 /* ---- accounts ---- */
 
-static size_t client_hash(const void *key) {
-    const client_t *client = key;
-    return routing_id_hash(client->id.data, client->id.size);
+static size_t account_hash(const void *key) {
+    const account_t *account = key;
+    return routing_id_hash(account->id.data, account->id.size);
 }
 
-static int client_compare(const void *a, const void *b) {
-    const client_t *one = a, *other = b;
+static int account_compare(const void *a, const void *b) {
+    const account_t *one = a, *other = b;
     if (one->is_user != other->is_user)
         return one->is_user ? 1 : -1;
     return routing_id_compare(one->id.data, one->id.size, other->id.data, other->id.size);
 }
 
 static void sweep(outgoing_t *self) {
-    zlistx_t *all = zhashx_values(self->clients);
-    for (client_t *client = zlistx_first(all); client; client = zlistx_next(all))
-        if (atomic_load(&client->bytes) == 0) {
-            zhashx_delete(self->clients, client);
-            client_unref(client);
+    zlistx_t *all = zhashx_values(self->accounts);
+    for (account_t *account = zlistx_first(all); account; account = zlistx_next(all))
+        if (atomic_load(&account->bytes) == 0) {
+            zhashx_delete(self->accounts, account);
+            account_unref(account);
         }
     zlistx_destroy(&all);
-    self->sweep_at = 2 * zhashx_size(self->clients) + SWEEP_CLIENTS;
+    self->sweep_at = 2 * zhashx_size(self->accounts) + SWEEP_ACCOUNTS;
 }
 
-static client_t *client_get(outgoing_t *self, bool is_user, slice_t id) {
-    client_t key = {.is_user = is_user, .id = id};
-    client_t *client = zhashx_lookup(self->clients, &key);
-    if (client)
-        return client;
-    client = malloc(sizeof *client + id.size);
-    if (!client)
+static account_t *account_get(outgoing_t *self, bool is_user, slice_t id) {
+    account_t key = {.is_user = is_user, .id = id};
+    account_t *account = zhashx_lookup(self->accounts, &key);
+    if (account)
+        return account;
+    account = malloc(sizeof *account + id.size);
+    if (!account)
         return NULL;
-    client->is_user = is_user;
-    client->outgoing = self;
-    client->id = (slice_t){memcpy(client + 1, id.data, id.size), id.size};
-    atomic_init(&client->refs, 1);
-    atomic_init(&client->bytes, 0);
-    if (zhashx_insert(self->clients, client, client) != 0) {
-        free(client);
+    account->is_user = is_user;
+    account->outgoing = self;
+    account->id = (slice_t){memcpy(account + 1, id.data, id.size), id.size};
+    atomic_init(&account->refs, 1);
+    atomic_init(&account->bytes, 0);
+    if (zhashx_insert(self->accounts, account, account) != 0) {
+        free(account);
         return NULL;
     }
     atomic_fetch_add(&self->refs, 1);
-    return client;
+    return account;
 }
 
 /* ---- messages ---- */
@@ -124,10 +124,10 @@ static client_t *client_get(outgoing_t *self, bool is_user, slice_t id) {
 /* The bytes to charge for a message of `size` bytes, or 0 if it must wait. No message is charged
  * more than a quarter of the pool, so that it leaves room for other users. In return, a user can
  * have only one message that is larger than half of the pool. */
-static size_t charge(outgoing_t *self, sender_kind_t kind, client_t *client, client_t *user,
+static size_t charge(outgoing_t *self, sender_kind_t kind, account_t *client, account_t *user,
                      size_t size) {
-    size_t own = atomic_load(&client->bytes), quarter = self->bytes_most / 4;
-    pool_use_t use = {self->bytes_most, atomic_load(&self->bytes), atomic_load(&user->bytes)};
+    size_t own = atomic_load(&client->bytes), quarter = self->bytes_max / 4;
+    pool_use_t use = {self->bytes_max, atomic_load(&self->bytes), atomic_load(&user->bytes)};
     if (own == 0 && size < OUTGOING_LARGE_BYTES)
         return size;
     if (own != 0 && own + size > self->client_bytes)
@@ -150,27 +150,27 @@ int outgoing_message(outgoing_t *self, const envelope_t *to, slice_t payload, pa
                      zmq_msg_t *out) {
     if (payload.size < self->counted_bytes)
         return plain_message(payload, out);
-    if (zhashx_size(self->clients) >= self->sweep_at)
+    if (zhashx_size(self->accounts) >= self->sweep_at)
         sweep(self);
     const uint64_t user_id[] = {to->sender.kind, to->user};
-    client_t *client = client_get(self, false, (slice_t){to->bytes + 2, to->id_size});
-    client_t *user = client_get(self, true, (slice_t){(const uint8_t *) user_id, sizeof user_id});
+    account_t *client = account_get(self, false, (slice_t){to->bytes + 2, to->id_size});
+    account_t *user = account_get(self, true, (slice_t){(const uint8_t *) user_id, sizeof user_id});
     if (!client || !user)
         return DRAX_ENOMEM;
     size_t size = charge(self, to->sender.kind, client, user, payload.size);
     if (!size)
         return DRAX_EAGAIN;
-    letter_t *letter = malloc(sizeof *letter);
-    if (!letter)
+    queued_t *queued = malloc(sizeof *queued);
+    if (!queued)
         return DRAX_ENOMEM;
-    letter->client = client;
-    letter->user = user;
-    letter->bytes = holder ? payload_ref(holder) : payload_copy(payload.data, payload.size);
+    queued->client = client;
+    queued->user = user;
+    queued->bytes = holder ? payload_ref(holder) : payload_copy(payload.data, payload.size);
     /* ZeroMQ's parameter is not const, but it does not write to the bytes. */
-    void *data = (void *) (uintptr_t) payload_data(letter->bytes);
-    atomic_store(&letter->size, size);
-    if (!data || zmq_msg_init_data(out, data, payload.size, letter_release, letter) != 0) {
-        letter_free(letter);
+    void *data = (void *) (uintptr_t) payload_data(queued->bytes);
+    atomic_store(&queued->size, size);
+    if (!data || zmq_msg_init_data(out, data, payload.size, queued_release, queued) != 0) {
+        queued_free(queued);
         return DRAX_ENOMEM;
     }
     atomic_fetch_add(&client->refs, 1);
@@ -189,22 +189,22 @@ int outgoing_new(outgoing_t **out) {
     if (!self)
         return DRAX_ENOMEM;
     atomic_init(&self->refs, 1);
-    self->sweep_at = SWEEP_CLIENTS;
+    self->sweep_at = SWEEP_ACCOUNTS;
     outgoing_bound(self, OUTGOING_ALL_BYTES);
-    self->clients = zhashx_new();
-    if (!self->clients) {
+    self->accounts = zhashx_new();
+    if (!self->accounts) {
         outgoing_destroy(out);
         return DRAX_ENOMEM;
     }
-    zhashx_set_key_hasher(self->clients, client_hash);
-    zhashx_set_key_comparator(self->clients, client_compare);
-    zhashx_set_key_duplicator(self->clients, NULL);
-    zhashx_set_key_destructor(self->clients, NULL);
+    zhashx_set_key_hasher(self->accounts, account_hash);
+    zhashx_set_key_comparator(self->accounts, account_compare);
+    zhashx_set_key_duplicator(self->accounts, NULL);
+    zhashx_set_key_destructor(self->accounts, NULL);
     return 0;
 }
 
 void outgoing_bound(outgoing_t *self, size_t bytes) {
-    self->bytes_most = bytes;
+    self->bytes_max = bytes;
     size_t part = bytes / CLIENT_PARTS;
     self->client_bytes = part < OUTGOING_CLIENT_BYTES ? part : OUTGOING_CLIENT_BYTES;
     self->counted_bytes =
@@ -215,10 +215,10 @@ void outgoing_destroy(outgoing_t **self_p) {
     outgoing_t *self = *self_p;
     if (!self)
         return;
-    for (client_t *client = self->clients ? zhashx_first(self->clients) : NULL; client;
-         client = zhashx_next(self->clients))
-        client_unref(client); /* safe, because the table does not read its keys again */
-    zhashx_destroy(&self->clients);
+    for (account_t *account = self->accounts ? zhashx_first(self->accounts) : NULL; account;
+         account = zhashx_next(self->accounts))
+        account_unref(account); /* safe, because the table does not read its keys again */
+    zhashx_destroy(&self->accounts);
     outgoing_unref(self);
     *self_p = NULL;
 }

@@ -41,7 +41,7 @@ typedef struct peer {
     size_t turn;        /* selects one of the addresses of a host name */
     /* The large one is NULL if this actor sends no large messages. */
     link_outlet_t *outlets[CHANNELS];
-    bool stands[CHANNELS];
+    bool connected[CHANNELS];
     bool up; /* the state that was last reported */
     bool wanted;
     end_t end;
@@ -61,19 +61,19 @@ struct peers {
     size_t count;
 };
 
-static int news_read(void *hint, uint64_t now_ms);
+static int events_read(void *hint, uint64_t now_ms);
 
 /* ---- connections ---- */
 
 static bool channel_open(peer_t *self, channel_t channel) {
     peers_t *peers = self->peers;
     link_scope_t scope = channel == CHANNEL_LARGE ? LINK_PEER_LARGE : LINK_PEER;
-    self->stands[channel] = false;
-    if (link_outlet_new_with_handshake(&self->outlets[channel], peers->options.context, scope,
-                                       self->endpoint, &self->handshake, &peers->ticket) != 0)
+    self->connected[channel] = false;
+    if (link_outlet_new_keyed(&self->outlets[channel], peers->options.context, scope,
+                              self->endpoint, &self->handshake, &peers->ticket) != 0)
         return false;
     if (peers->loop)
-        (void) loop_add(peers->loop, link_outlet_monitor(self->outlets[channel]), -1, news_read,
+        (void) loop_add(peers->loop, link_outlet_monitor(self->outlets[channel]), -1, events_read,
                         self);
     return true;
 }
@@ -96,14 +96,14 @@ static void channels_close(peer_t *self) {
         channel_close(self, channel);
 }
 
-static bool channels_stand(const peer_t *self) {
-    return self->stands[CHANNEL_SMALL] &&
-           (self->stands[CHANNEL_LARGE] || !self->peers->options.large);
+static bool channels_connected(const peer_t *self) {
+    return self->connected[CHANNEL_SMALL] &&
+           (self->connected[CHANNEL_LARGE] || !self->peers->options.large);
 }
 
 /* Whether, as far as we know, the address in use reaches the peer. */
 static bool peer_reached(const peer_t *self) {
-    return channels_stand(self) && self->end != END_WRONG;
+    return channels_connected(self) && self->end != END_WRONG;
 }
 
 static void channels_renew(peer_t *self, uint64_t now_ms) {
@@ -116,9 +116,9 @@ static void channels_renew(peer_t *self, uint64_t now_ms) {
     self->refused_ms = self->handshake_ms = now_ms; /* so that a later turn tries again */
 }
 
-static void peer_tell(peer_t *self, uint64_t now_ms) {
+static void peer_report(peer_t *self, uint64_t now_ms) {
     const peers_options_t *options = &self->peers->options;
-    bool up = channels_stand(self) && self->end == END_TRUSTED;
+    bool up = channels_connected(self) && self->end == END_TRUSTED;
     if (up == self->up)
         return;
     self->up = up;
@@ -151,22 +151,23 @@ static void end_check(peer_t *self, uint64_t now_ms) {
     }
     if (self->end == END_WRONG && now_ms >= self->lookup_ms && address_numeric(self->raft_addr))
         channels_renew(self, now_ms); /* a proxy or a NAT rule may lead elsewhere by now */
-    if (self->end != END_ON_TRIAL || now_ms < self->trusted_ms || !channels_stand(self))
+    if (self->end != END_ON_TRIAL || now_ms < self->trusted_ms || !channels_connected(self))
         return;
     if (self->peers->options.large)
         log_info(self->peers->options.log, "the address %s no longer reaches a wrong node",
                  self->raft_addr);
     self->end = END_TRUSTED;
-    peer_tell(self, now_ms);
+    peer_report(self, now_ms);
 }
 
 /* ---- failed handshakes ---- */
 
-static void handshake_again(peer_t *self, uint64_t now_ms) {
+static void handshake_retry(peer_t *self, uint64_t now_ms) {
     const peers_options_t *options = &self->peers->options;
-    bool asks = self->handshake.greeting.open && now_ms < self->refused_ms + HANDSHAKE_PATIENCE_MS;
+    bool asks =
+        self->handshake.greeting.open && now_ms < self->refused_ms + HANDSHAKE_PROBE_TIMEOUT_MS;
     int rc = asks ? handshake_learn(&self->handshake, &self->peers->ticket) : 0;
-    self->handshake_ms = now_ms + (rc == DRAX_EAGAIN ? HANDSHAKE_LOOK_MS : PEERS_REFUSED_MS);
+    self->handshake_ms = now_ms + (rc == DRAX_EAGAIN ? HANDSHAKE_POLL_MS : PEERS_REFUSED_MS);
     if (rc == DRAX_ENOTFOUND && self->handshake.verdict && ++self->refusals == PEERS_REFUSALS &&
         options->large)
         log_warning(options->log, "the peer at %s %s", self->raft_addr,
@@ -225,7 +226,7 @@ static int peers_turn(void *hint, uint64_t now_ms) {
         if (checks)
             end_check(peer, now_ms);
         if (peer->refused_ms && now_ms >= peer->handshake_ms)
-            handshake_again(peer, now_ms);
+            handshake_retry(peer, now_ms);
         if (!lookup_wanted(peer) || now_ms < peer->lookup_ms)
             continue;
         peer->lookup_ms = now_ms + PEERS_LOOKUP_MS;
@@ -291,38 +292,38 @@ static void large_renew(peer_t *self) {
 }
 
 /* Closes both channels. A later turn opens them again. */
-static void peer_cut(peer_t *self, uint64_t now_ms) {
+static void peer_disconnect(peer_t *self, uint64_t now_ms) {
     channels_close(self);
-    self->stands[CHANNEL_SMALL] = self->stands[CHANNEL_LARGE] = false;
+    self->connected[CHANNEL_SMALL] = self->connected[CHANNEL_LARGE] = false;
     self->refused_ms = self->handshake_ms = now_ms;
-    peer_tell(self, now_ms);
+    peer_report(self, now_ms);
 }
 
 void peers_ticket_set(peers_t *self, ticket_t ticket) {
     self->ticket = ticket;
     for (size_t i = 0; i < self->count; i++)
         if (self->items[i]->endpoint[0])
-            peer_cut(self->items[i], clock_now_ms());
+            peer_disconnect(self->items[i], clock_now_ms());
 }
 
-static int news_read(void *hint, uint64_t now_ms) {
+static int events_read(void *hint, uint64_t now_ms) {
     peer_t *peer = hint;
     link_event_t event;
     for (channel_t channel = CHANNEL_SMALL; channel < CHANNELS; channel++)
         while (peer->outlets[channel] && link_outlet_event(peer->outlets[channel], &event) == 0) {
             if (event == LINK_REFUSED) {
                 handshake_refused(&peer->handshake, peer->endpoint);
-                peer_cut(peer, now_ms);
+                peer_disconnect(peer, now_ms);
                 return 0;
             }
             if (event == LINK_UP) {
                 handshake_admitted(&peer->handshake, &peer->peers->ticket);
                 peer->refusals = 0;
             }
-            peer->stands[channel] = event == LINK_UP;
+            peer->connected[channel] = event == LINK_UP;
             if (channel == CHANNEL_SMALL && event == LINK_DOWN && peer->peers->options.large)
                 large_renew(peer);
-            peer_tell(peer, now_ms);
+            peer_report(peer, now_ms);
         }
     return 0;
 }
@@ -428,6 +429,6 @@ int peers_join(peers_t *self, loop_t *loop) {
         for (channel_t channel = CHANNEL_SMALL; channel < CHANNELS; channel++)
             if (self->items[i]->outlets[channel])
                 (void) loop_add(loop, link_outlet_monitor(self->items[i]->outlets[channel]), -1,
-                                news_read, self->items[i]);
+                                events_read, self->items[i]);
     return loop_each_turn(loop, peers_turn, peers_deadline, self);
 }

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define LOOK_MS 4U
+#define CHECK_MS 4U
 /* The assumed maximum rate at which memory fills. */
 #define BYTES_PER_MS (1U << 20)
 /* Growth by 1/STEP_PARTS of the limit raises an alarm. The loop wakes up for the next check in
@@ -29,7 +29,7 @@ void pressure_open(pressure_t *self, uint64_t limit_bytes) {
     *self = (pressure_t){.limit_bytes = limit_bytes};
     self->statm = limit_bytes ? open("/proc/self/statm", O_RDONLY | O_CLOEXEC) : -1;
     if (self->statm < 0)
-        self->look_ms = self->wake_ms = UINT64_MAX;
+        self->check_ms = self->wake_ms = UINT64_MAX;
     else
         self->start_bytes = self->lowest_bytes = memory_read(self);
 }
@@ -41,7 +41,7 @@ void pressure_close(pressure_t *self) {
 }
 
 bool pressure_rises(pressure_t *self, uint64_t now_ms) {
-    if (now_ms < self->look_ms)
+    if (now_ms < self->check_ms)
         return false;
     uint64_t bytes = memory_read(self);
     uint64_t step = self->limit_bytes / STEP_PARTS;
@@ -49,7 +49,7 @@ bool pressure_rises(pressure_t *self, uint64_t now_ms) {
         bytes > self->start_bytes + (self->limit_bytes / 2) && bytes > self->lowest_bytes + step;
     if (rises || bytes < self->lowest_bytes)
         self->lowest_bytes = bytes;
-    self->look_ms = now_ms + LOOK_MS;
-    self->wake_ms = self->look_ms + (rises ? 0 : self->limit_bytes / WAKE_PARTS / BYTES_PER_MS);
+    self->check_ms = now_ms + CHECK_MS;
+    self->wake_ms = self->check_ms + (rises ? 0 : self->limit_bytes / WAKE_PARTS / BYTES_PER_MS);
     return rises;
 }

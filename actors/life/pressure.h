@@ -16,7 +16,7 @@ typedef struct pressure {
     uint64_t limit_bytes;  /* how much the gateway may use in addition to `start_bytes` */
     uint64_t start_bytes;  /* the usage of the process at the start */
     uint64_t lowest_bytes; /* the lowest usage since the last alarm */
-    uint64_t look_ms;      /* the earliest time for the next check */
+    uint64_t check_ms;     /* the earliest time for the next check */
     uint64_t wake_ms;      /* the latest time for the next turn */
 } pressure_t;
 

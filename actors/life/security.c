@@ -6,8 +6,8 @@
 #include "broker/error.h"
 #include "store/home/keyed.h"
 
-#define SECURITY_LOOK_MS 50u
-#define SECURITY_DUE_MS (RAFT_HEARTBEAT_MS + SECURITY_LOOK_MS)
+#define SECURITY_POLL_MS 50u
+#define SECURITY_DUE_MS (RAFT_HEARTBEAT_MS + SECURITY_POLL_MS)
 
 int security_open(security_t *out, const settings_t *settings, const log_t *log, char *detail,
                   size_t detail_size) {
@@ -64,11 +64,11 @@ void security_turn(security_t *self, uint64_t now_ms) {
     if (self->due)
         on_set(self);
     self->due = home_keyed(self->settings->home);
-    self->look_ms = now_ms + (self->due ? SECURITY_DUE_MS : SECURITY_LOOK_MS);
+    self->poll_ms = now_ms + (self->due ? SECURITY_DUE_MS : SECURITY_POLL_MS);
 }
 
 uint64_t security_deadline(const security_t *self) {
-    return security_off(self) ? self->look_ms : UINT64_MAX;
+    return security_off(self) ? self->poll_ms : UINT64_MAX;
 }
 
 bool security_off(const security_t *self) {

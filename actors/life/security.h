@@ -22,7 +22,7 @@ typedef struct security {
     const log_t *log;
     keys_t keys; /* empty if the node has no cluster secret file */
     bool on, due;
-    uint64_t look_ms;
+    uint64_t poll_ms;
     /* Incremented when listeners of that kind must be recreated. */
     unsigned node_changes, server_changes;
 } security_t;

@@ -33,7 +33,7 @@ typedef struct save {
 
 /* Replaces the shadow's path in a message with that of the real data directory, because that is
  * where the operator will look for the damage. */
-static void home_name(const save_t *self, char *text, size_t size) {
+static void shadow_path_replace(const save_t *self, char *text, size_t size) {
     char rest[DRAX_NODE_DETAIL_BYTES];
     char *at = strstr(text, self->home);
     if (!at || !self->home[0])
@@ -48,7 +48,7 @@ static void log_pass(void *hint, log_level_t level, const char *actor, const cha
     if (!self->options->log)
         return;
     snprintf(line, sizeof line, "%s", text);
-    home_name(self, line, sizeof line);
+    shadow_path_replace(self, line, sizeof line);
     self->options->log(self->options->log_hint, (drax_log_level_t) level, actor, line);
 }
 
@@ -79,7 +79,7 @@ static int file_make(save_t *self, const char *name, drax_node_saved_t *out) {
     if (rc == 0) {
         rc = storage_salvage(self->home, &self->log, chunk_take, self, &found, self->detail,
                              self->detail_size);
-        home_name(self, self->detail, self->detail_size);
+        shadow_path_replace(self, self->detail, self->detail_size);
     }
     if (rc == 0)
         rc = saved_sync(&self->file);
@@ -116,7 +116,7 @@ static int save_run(save_t *self, const char *name, drax_node_saved_t *out) {
 }
 
 /* Converts `rc` to a public error code, and makes sure that `detail` explains any failure. */
-static int error_tell(int rc, char *detail, size_t detail_size) {
+static int error_report(int rc, char *detail, size_t detail_size) {
     if (rc && !detail[0])
         snprintf(detail, detail_size, "%s", error_text(rc));
     return node_error(rc == DRAX_EVERSION || rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc);
@@ -137,7 +137,7 @@ int drax_node_save(const drax_node_options_t *options, const char *file, drax_no
     self->file =
         (saved_t){.path = self->part, .detail = self->detail, .detail_size = self->detail_size};
     int rc = save_run(self, file, out);
-    int error = error_tell(rc, self->detail, self->detail_size);
+    int error = error_report(rc, self->detail, self->detail_size);
     for (size_t i = 0; i < LOCKS; i++)
         if (self->locks[i] >= 0)
             (void) close(self->locks[i]);
@@ -152,5 +152,5 @@ int drax_node_snapshot_check(const char *file, char *detail, size_t detail_size)
         detail_size = sizeof scratch;
     }
     int rc = saved_check(file, detail, detail_size);
-    return error_tell(rc, detail, detail_size);
+    return error_report(rc, detail, detail_size);
 }

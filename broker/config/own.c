@@ -69,8 +69,8 @@ static void host_of(char out[LIMIT_ADDR_BYTES], const char *address) {
 }
 
 /* Locates a numeric address. `name` is the host name that resolved to it, or NULL. */
-static location_t location_of_number(const struct ifaddrs *interfaces, const char *address,
-                                     const char *name) {
+static location_t location_of_ip(const struct ifaddrs *interfaces, const char *address,
+                                 const char *name) {
     char host[LIMIT_ADDR_BYTES];
     struct addrinfo *found = NULL, hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST};
     host_of(host, address);
@@ -88,16 +88,16 @@ static location_t location_of_number(const struct ifaddrs *interfaces, const cha
 static location_t location_of(const struct ifaddrs *interfaces, const char *address,
                               const lookup_t *lookup) {
     if (address_numeric(address))
-        return location_of_number(interfaces, address, NULL);
+        return location_of_ip(interfaces, address, NULL);
     char name[LIMIT_ADDR_BYTES], first[ENDPOINT_BYTES], number[ENDPOINT_BYTES];
     host_of(name, address);
     if (!lookup || lookup_take(lookup, 0, first) != 0)
         return LOCATION_UNKNOWN;
-    location_t location = location_of_number(interfaces, first + sizeof "tcp://" - 1, name);
+    location_t location = location_of_ip(interfaces, first + sizeof "tcp://" - 1, name);
     for (size_t turn = 1; location != LOCATION_HERE && lookup_take(lookup, turn, number) == 0 &&
                           strcmp(number, first) != 0;
          turn++)
-        location = location_of_number(interfaces, number + sizeof "tcp://" - 1, name);
+        location = location_of_ip(interfaces, number + sizeof "tcp://" - 1, name);
     return location;
 }
 

@@ -7,7 +7,7 @@
 
 /* Each server key is tried twice, because the listener may have changed its key between two
  * attempts, or may just have been shutting down. */
-#define MISSES_MOST (2 * KEYS_AT_ONCE)
+#define MISSES_MAX (2 * KEYS_AT_ONCE)
 
 static bool is_plain(const handshake_t *self, const ticket_t *ticket) {
     return !ticket->server_count || (self->plain && ticket->plain);
@@ -38,7 +38,7 @@ static int conclude(handshake_t *self, handshake_verdict_t verdict) {
     return DRAX_ENOTFOUND;
 }
 
-static int plain_met(handshake_t *self, const ticket_t *ticket) {
+static int plain_listener_found(handshake_t *self, const ticket_t *ticket) {
     if (is_plain(self, ticket))
         return conclude(self, HANDSHAKE_UNKNOWN);
     if (!ticket->plain || self->proved)
@@ -47,12 +47,12 @@ static int plain_met(handshake_t *self, const ticket_t *ticket) {
     return 0;
 }
 
-static int curve_met(handshake_t *self, const ticket_t *ticket) {
+static int curve_listener_found(handshake_t *self, const ticket_t *ticket) {
     if (!ticket->server_count)
         return conclude(self, HANDSHAKE_KEYS_NEEDED);
     self->server += !is_plain(self, ticket);
     self->plain = false;
-    return ++self->misses < MISSES_MOST ? 0 : conclude(self, HANDSHAKE_KEYS_OTHER);
+    return ++self->misses < MISSES_MAX ? 0 : conclude(self, HANDSHAKE_KEYS_DIFFER);
 }
 
 int handshake_learn(handshake_t *self, const ticket_t *ticket) {
@@ -62,7 +62,8 @@ int handshake_learn(handshake_t *self, const ticket_t *ticket) {
     handshake_end(self);
     if (kind == GREETING_NONE)
         return conclude(self, HANDSHAKE_UNKNOWN);
-    return kind == GREETING_PLAIN ? plain_met(self, ticket) : curve_met(self, ticket);
+    return kind == GREETING_PLAIN ? plain_listener_found(self, ticket)
+                                  : curve_listener_found(self, ticket);
 }
 
 void handshake_end(handshake_t *self) {
@@ -77,7 +78,7 @@ const char *handshake_advice(handshake_verdict_t verdict) {
     case HANDSHAKE_KEYS_OFF:
         return "does not have authentication enabled, but this node does: give both the same "
                "--key, and run drax-cli key on there";
-    case HANDSHAKE_KEYS_OTHER:
+    case HANDSHAKE_KEYS_DIFFER:
         return "has different cluster secrets than this node: --key must name a copy of the same "
                "file on both";
     default:

@@ -23,14 +23,14 @@
 
 /* A caller that does not poll the probe's descriptor calls handshake_learn at this interval, until
  * the timeout. */
-#define HANDSHAKE_LOOK_MS 10u
-#define HANDSHAKE_PATIENCE_MS 1000u
+#define HANDSHAKE_POLL_MS 10u
+#define HANDSHAKE_PROBE_TIMEOUT_MS 1000u
 
 typedef enum {
     HANDSHAKE_UNKNOWN,     /* there is no evidence that the ticket is wrong */
     HANDSHAKE_KEYS_NEEDED, /* the listener requires CURVE, but the ticket has no server key */
     HANDSHAKE_KEYS_OFF,    /* the ticket requires CURVE, but the listener is unencrypted */
-    HANDSHAKE_KEYS_OTHER   /* the listener rejects all of the ticket's keys */
+    HANDSHAKE_KEYS_DIFFER  /* the listener rejects all of the ticket's keys */
 } handshake_verdict_t;
 
 /* A zeroed handshake_t is the state before the first attempt. */

@@ -51,9 +51,9 @@ typedef struct credentials {
 
 /* ---- key pairs (pair.c) ---- */
 
-bool pair_draw(pair_t *out);         /* false if ZeroMQ was built without CURVE */
-bool pair_whole(const pair_t *self); /* whether the public key matches the secret key */
-bool pairs_hold(const pairs_t *self, const curve_key_t *public_key);
+bool pair_generate(pair_t *out);     /* false if ZeroMQ was built without CURVE */
+bool pair_valid(const pair_t *self); /* whether the public key matches the secret key */
+bool pairs_contain(const pairs_t *self, const curve_key_t *public_key);
 
 typedef struct z85 {
     char text[CURVE_KEY_BYTES / 4 * 5 + 1];

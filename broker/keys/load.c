@@ -29,7 +29,7 @@ static const char *pair_take(pairs_t *pairs, const char *value) {
     if (!keys_text_parse(&pair->public_key, value, size) ||
         !keys_text_parse(&pair->secret_key, secret, strlen(secret)))
         return "has an invalid key pair: expected two keys of 40 characters, in quotes";
-    return pair_whole(pair) ? NULL : "has a public key and a secret key that do not match";
+    return pair_valid(pair) ? NULL : "has a public key and a secret key that do not match";
 }
 
 static const char *key_take(curve_key_t *keys, size_t *count, size_t most, const char *value) {
@@ -105,10 +105,10 @@ static const char *credentials_problem(const content_t *self) {
     if (!self->public_count || !self->secret_count || !ticket->server_count)
         return "a credentials file needs a public-key, a secret-key and a server-key (drax-cli "
                "user add)";
-    return pair_whole(&ticket->own) ? NULL : "its public-key does not belong to its secret-key";
+    return pair_valid(&ticket->own) ? NULL : "its public-key does not belong to its secret-key";
 }
 
-static int problem_tell(const char *problem, const char *path, char *detail, size_t detail_size) {
+static int problem_report(const char *problem, const char *path, char *detail, size_t detail_size) {
     if (problem)
         snprintf(detail, detail_size, "%s: %s", path, problem);
     return problem ? DRAX_ECONFIG : 0;
@@ -118,7 +118,7 @@ int keys_load(keys_t *out, const char *path, char *detail, size_t detail_size) {
     content_t content = {0};
     int rc = content_load(&content, path, detail, detail_size);
     if (rc == 0)
-        rc = problem_tell(keys_problem(&content), path, detail, detail_size);
+        rc = problem_report(keys_problem(&content), path, detail, detail_size);
     if (rc == 0)
         *out = content.keys;
     return rc;
@@ -129,8 +129,8 @@ int credentials_load(credentials_t *out, const char *path, char *detail, size_t 
     int rc = content_load(&content, path, detail, detail_size);
     bool of_node = content.keys.node.count || content.keys.server.count;
     if (rc == 0)
-        rc = problem_tell(of_node ? keys_problem(&content) : credentials_problem(&content), path,
-                          detail, detail_size);
+        rc = problem_report(of_node ? keys_problem(&content) : credentials_problem(&content), path,
+                            detail, detail_size);
     if (rc)
         return rc;
     *out = content.credentials;

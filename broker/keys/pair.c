@@ -7,20 +7,20 @@
 #define Z85_DIGITS                                                                                 \
     "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#"
 
-bool pair_draw(pair_t *out) {
+bool pair_generate(pair_t *out) {
     z85_t public_key, secret_key;
     return zmq_curve_keypair(public_key.text, secret_key.text) == 0 &&
            zmq_z85_decode(out->public_key.bytes, public_key.text) &&
            zmq_z85_decode(out->secret_key.bytes, secret_key.text);
 }
 
-bool pair_whole(const pair_t *self) {
+bool pair_valid(const pair_t *self) {
     z85_t derived;
     return zmq_curve_public(derived.text, keys_z85(&self->secret_key).text) == 0 &&
            strcmp(derived.text, keys_z85(&self->public_key).text) == 0;
 }
 
-bool pairs_hold(const pairs_t *self, const curve_key_t *public_key) {
+bool pairs_contain(const pairs_t *self, const curve_key_t *public_key) {
     for (size_t i = 0; i < self->count; i++)
         if (curve_compare(&self->items[i].public_key, public_key) == 0)
             return true;

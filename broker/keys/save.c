@@ -71,7 +71,7 @@ static bool file_fill(int fd, print_fn *print, const void *content, const char *
 
 /* Gives the file the name `to`, unless that exists. Some file systems do not support
  * RENAME_NOREPLACE and others do not support hard links, so both are tried. */
-static bool name_take(const char *from, const char *to) {
+static bool rename_exclusive(const char *from, const char *to) {
     return renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0 || link(from, to) == 0;
 }
 
@@ -92,7 +92,7 @@ static bool file_write(const char *path, bool replace, print_fn *print, const vo
     if (fd < 0)
         return false;
     bool placed = file_fill(fd, print, content, replace ? path : NULL) &&
-                  (replace ? rename(temporary, path) == 0 : name_take(temporary, path));
+                  (replace ? rename(temporary, path) == 0 : rename_exclusive(temporary, path));
     int error = errno;
     (void) unlink(temporary);
     errno = error;
@@ -111,7 +111,7 @@ static int save(const char *path, bool replace, print_fn *print, const void *con
 
 int keys_make(const char *path, char *detail, size_t detail_size) {
     keys_t keys = {.node.count = 1, .server.count = 1};
-    if (pair_draw(&keys.node.items[0]) && pair_draw(&keys.server.items[0]))
+    if (pair_generate(&keys.node.items[0]) && pair_generate(&keys.server.items[0]))
         return save(path, false, keys_print, &keys, detail, detail_size);
     snprintf(detail, detail_size, "%s: this ZeroMQ was built without CURVE", path);
     return DRAX_EIO;

@@ -169,7 +169,7 @@ int link_inbox_new_keyed(link_inbox_t **out, void *context, link_scope_t scope,
     self->header_bytes_max = header_bytes_max(scope);
     self->socket = zmq_socket(context, ZMQ_ROUTER);
     if (!self->socket || link_inbox_options_set(self->socket, scope, endpoint) ||
-        (node && zap_nodes_guard(self->socket, node)) || zmq_bind(self->socket, endpoint) != 0) {
+        (node && zap_nodes_secure(self->socket, node)) || zmq_bind(self->socket, endpoint) != 0) {
         int error = errno;
         snprintf(detail, detail_size, "%s: cannot listen: %s", endpoint, zmq_strerror(error));
         link_inbox_destroy(&self);
@@ -194,11 +194,12 @@ void *link_inbox_socket(link_inbox_t *self) {
 }
 
 int link_outlet_new(link_outlet_t **out, void *context, link_scope_t scope, const char *endpoint) {
-    return link_outlet_new_with_handshake(out, context, scope, endpoint, NULL, NULL);
+    return link_outlet_new_keyed(out, context, scope, endpoint, NULL, NULL);
 }
 
-int link_outlet_new_with_handshake(link_outlet_t **out, void *context, link_scope_t scope,
-                             const char *endpoint, const handshake_t *handshake, const ticket_t *ticket) {
+int link_outlet_new_keyed(link_outlet_t **out, void *context, link_scope_t scope,
+                          const char *endpoint, const handshake_t *handshake,
+                          const ticket_t *ticket) {
     *out = NULL;
     link_outlet_t *self = calloc(1, sizeof *self);
     if (!self)

@@ -44,9 +44,11 @@ void link_inbox_identify(link_inbox_t *self, uint64_t id);
 /* Connects, in the background and again whenever the connection is lost. DRAX_EINVAL, DRAX_EIO,
  * DRAX_ENOMEM. */
 int link_outlet_new(link_outlet_t **out, void *context, link_scope_t scope, const char *endpoint);
-/* The same as `knock` says. After LINK_REFUSED it may never connect again: make another. */
-int link_outlet_new_with_handshake(link_outlet_t **out, void *context, link_scope_t scope,
-                             const char *endpoint, const handshake_t *handshake, const ticket_t *ticket);
+/* The same, with the keys that `handshake` chooses. After LINK_REFUSED it may never connect again:
+ * make another. */
+int link_outlet_new_keyed(link_outlet_t **out, void *context, link_scope_t scope,
+                          const char *endpoint, const handshake_t *handshake,
+                          const ticket_t *ticket);
 /* One without a socket: what a receiver would decode goes into `queue`, which is borrowed. */
 int link_outlet_new_queued(link_outlet_t **out, link_queue_t *queue);
 void link_outlet_destroy(link_outlet_t **self);

@@ -53,7 +53,7 @@ static uint64_t stamp_take(zap_t *self) {
     return stamp;
 }
 
-void zap_clients_look(zap_t *self) {
+void zap_clients_poll(zap_t *self) {
     (void) stamp_take(self);
 }
 
@@ -66,12 +66,12 @@ bool zap_client(zmq_msg_t *frame, curve_key_t *key, uint64_t *connection) {
     return true;
 }
 
-bool zap_client_there(zap_t *self, uint64_t connection) {
+bool zap_client_connected(zap_t *self, uint64_t connection) {
     uint64_t stamp = connection / DESCRIPTORS;
     pthread_mutex_lock(&self->lock);
-    bool there = stamp > self->released && stamp > self->ended[connection % DESCRIPTORS];
+    bool connected = stamp > self->released && stamp > self->ended[connection % DESCRIPTORS];
     pthread_mutex_unlock(&self->lock);
-    return there;
+    return connected;
 }
 
 /* ---- listeners ---- */
@@ -91,7 +91,7 @@ static int server_set(void *socket, const pair_t *own, const char *domain) {
     return domain_set(socket, domain);
 }
 
-int zap_nodes_guard(void *socket, const pairs_t *node) {
+int zap_nodes_secure(void *socket, const pairs_t *node) {
     char domain[FRAME_BYTES];
     snprintf(domain, sizeof domain, ZAP_DOMAIN_NODE "%s%s",
              curve_hex(&node->items[0].public_key).text,
@@ -99,11 +99,11 @@ int zap_nodes_guard(void *socket, const pairs_t *node) {
     return server_set(socket, &node->items[0], domain);
 }
 
-int zap_local_guard(void *socket) {
+int zap_local_secure(void *socket) {
     return domain_set(socket, ZAP_DOMAIN_LOCAL);
 }
 
-int zap_clients_guard(zap_t *self, void *socket, const pair_t *server) {
+int zap_clients_secure(zap_t *self, void *socket, const pair_t *server) {
     void *monitor = monitor_new(self->context, socket, ZMQ_EVENT_DISCONNECTED);
     pthread_mutex_lock(&self->lock);
     self->monitor = monitor;
@@ -120,17 +120,17 @@ void zap_clients_release(zap_t *self, void *socket) {
 
 /* ---- the handler thread ---- */
 
-typedef struct question {
+typedef struct request {
     size_t count; /* ZAP_FRAMES + 1 stands for any larger number too */
     slice_t frames[ZAP_FRAMES + 1];
     uint8_t bytes[ZAP_FRAMES + 1][FRAME_BYTES];
-} question_t;
+} zap_request_t;
 
 /* Returns false if the context has been terminated. */
-static bool question_receive(void *socket, question_t *out) {
+static bool request_receive(void *socket, zap_request_t *out) {
     int more = 1;
     size_t more_size = sizeof more;
-    *out = (question_t){0};
+    *out = (zap_request_t){0};
     while (more) {
         size_t at = out->count < ZAP_FRAMES ? out->count : ZAP_FRAMES;
         int size = zmq_recv(socket, out->bytes[at], FRAME_BYTES, 0);
@@ -146,13 +146,13 @@ static bool question_receive(void *socket, question_t *out) {
 }
 
 /* Send errors are ignored, because they mean that the connection has ended. */
-static void question_answer(zap_t *self, const question_t *question) {
+static void request_answer(zap_t *self, const zap_request_t *request) {
     curve_key_t key;
     char user[CURVE_HEX_DIGITS + 17];
-    bool admitted = zap_judge(question->frames, question->count, geteuid(), &key);
+    bool admitted = zap_judge(request->frames, request->count, geteuid(), &key);
     snprintf(user, sizeof user, "%s%" PRIx64, curve_hex(&key).text, stamp_take(self));
     (void) zmq_send(self->socket, "1.0", 3, ZMQ_SNDMORE);
-    (void) zmq_send(self->socket, question->bytes[1], question->frames[1].size, ZMQ_SNDMORE);
+    (void) zmq_send(self->socket, request->bytes[1], request->frames[1].size, ZMQ_SNDMORE);
     (void) zmq_send(self->socket, admitted ? "200" : "400", 3, ZMQ_SNDMORE);
     (void) zmq_send(self->socket, "", 0, ZMQ_SNDMORE);
     (void) zmq_send(self->socket, user, admitted ? strlen(user) : 0, ZMQ_SNDMORE);
@@ -161,9 +161,9 @@ static void question_answer(zap_t *self, const question_t *question) {
 
 static void *handler_run(void *hint) {
     zap_t *self = hint;
-    question_t question;
-    while (question_receive(self->socket, &question))
-        question_answer(self, &question);
+    zap_request_t request;
+    while (request_receive(self->socket, &request))
+        request_answer(self, &request);
     (void) zmq_close(self->socket);
     return NULL;
 }

@@ -30,11 +30,11 @@ void zap_destroy(zap_t **self);
 
 /* ---- listeners; call these before binding `socket`; they return 0, or -1 with errno set ---- */
 
-int zap_nodes_guard(void *socket, const pairs_t *node);
-int zap_local_guard(void *socket);
+int zap_nodes_secure(void *socket, const pairs_t *node);
+int zap_local_secure(void *socket);
 /* Only one client socket can be secured at a time. Call zap_clients_release before closing it, even
  * if this function fails. */
-int zap_clients_guard(zap_t *self, void *socket, const pair_t *server);
+int zap_clients_secure(zap_t *self, void *socket, const pair_t *server);
 void zap_clients_release(zap_t *self, void *socket);
 
 /* ---- clients ---- */
@@ -45,8 +45,8 @@ bool zap_client(zmq_msg_t *frame, curve_key_t *key, uint64_t *connection);
 /* Records which connections have ended. After a disconnect, the routing id becomes free only when
  * the ROUTER is next read or polled, so this must be called between such a use of the ROUTER and
  * zap_client_connected. It must also be called periodically, because the events queue up. */
-void zap_clients_look(zap_t *self);
-bool zap_client_there(zap_t *self, uint64_t connection);
+void zap_clients_poll(zap_t *self);
+bool zap_client_connected(zap_t *self, uint64_t connection);
 
 /* ---- authorization (zap_judge.c) ---- */
 

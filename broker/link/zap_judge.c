@@ -26,7 +26,7 @@ static bool has_uid(slice_t address, uint32_t uid) {
            begins((slice_t){colon, address.size - (size_t) (colon - address.data)}, wanted);
 }
 
-static bool names(slice_t domain, const curve_key_t *key) {
+static bool domain_lists(slice_t domain, const curve_key_t *key) {
     curve_hex_t hex = curve_hex(key);
     for (size_t at = strlen(ZAP_DOMAIN_NODE); at < domain.size; at += CURVE_HEX_DIGITS)
         if (begins((slice_t){domain.data + at, domain.size - at}, hex.text))
@@ -45,5 +45,5 @@ bool zap_judge(const slice_t *frames, size_t count, uint32_t own_uid, curve_key_
         return false;
     memcpy(key->bytes, frames[KEY].data, CURVE_KEY_BYTES);
     return equals(frames[DOMAIN], ZAP_DOMAIN_CLIENT) ||
-           (begins(frames[DOMAIN], ZAP_DOMAIN_NODE) && names(frames[DOMAIN], key));
+           (begins(frames[DOMAIN], ZAP_DOMAIN_NODE) && domain_lists(frames[DOMAIN], key));
 }

@@ -124,14 +124,14 @@ static void heartbeat_result_encode(encoder_t *out, const message_t *message) {
 static void heartbeat_result_decode(decoder_t *in, message_t *message) {
     message_heartbeat_result_t *result = &message->heartbeat_result;
     size_t fields = unpack_array(&in->in, 5);
-    bool way = fields == 3 || fields == 5, digest = fields >= 4;
+    bool rtt = fields == 3 || fields == 5, digest = fields >= 4;
     result->round = unpack_uint(&in->in, UINT64_MAX);
     result->watched = unpack_bool(&in->in);
-    if (way)
+    if (rtt)
         result->rtt_ms = codec_index_read(&in->in);
     if (digest)
         codec_digest_read(&in->in, &result->digest);
-    if (fields < 2 || way != (result->rtt_ms != 0) || digest != (result->digest.index != 0))
+    if (fields < 2 || rtt != (result->rtt_ms != 0) || digest != (result->digest.index != 0))
         unpack_fail(&in->in); /* one form for each */
 }
 

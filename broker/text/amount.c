@@ -10,8 +10,8 @@
 
 #define DIGITS "0123456789"
 #define BLANKS " \t\r\n"
-#define FRACTION_SCALE_MOST 1000000000u
-#define NS_A_MS 1000000u
+#define FRACTION_SCALE_MAX 1000000000u
+#define NS_PER_MS 1000000u
 
 typedef struct unit {
     const char *names; /* each name is followed by a space; NULL ends a table */
@@ -22,7 +22,7 @@ typedef struct unit {
 /* The first unit of each table applies to a number without a unit. */
 static const unit_t times[] = {
     {"s sec secs second seconds ", 1000, 1},
-    {"ns ", 1, NS_A_MS},
+    {"ns ", 1, NS_PER_MS},
     {"us \u00b5s \u03bcs ", 1, 1000},
     {"ms msec millisecond milliseconds ", 1, 1},
     {"m min mins minute minutes ", 60000, 1},
@@ -49,7 +49,7 @@ static bool number_take(const char **text, number_t *out) {
     for (; *at >= '0' && *at <= '9' && out->whole <= LIMIT_INTEGER; at++)
         out->whole = out->whole * 10 + (uint64_t) (*at - '0');
     size_t decimals = *at == '.' ? strspn(at + 1, DIGITS) : 0;
-    for (size_t i = 1; i <= decimals && out->scale < FRACTION_SCALE_MOST; i++) {
+    for (size_t i = 1; i <= decimals && out->scale < FRACTION_SCALE_MAX; i++) {
         out->fraction = out->fraction * 10 + (uint64_t) (at[i] - '0');
         out->scale *= 10;
     }

@@ -13,7 +13,7 @@ typedef struct cleaning {
 } cleaning_t;
 
 /* The size in bytes of the separator at the start of `text`, or 0 if there is none. */
-static size_t gap_size(const char *text) {
+static size_t separator_size(const char *text) {
     static const char *const wide[] = {"\u00a0", "\u200b", "\u2018", "\u2019",
                                        "\u201c", "\u201d", "\ufeff"};
     for (size_t i = 0; i < sizeof wide / sizeof *wide; i++)
@@ -67,9 +67,9 @@ const char *text_endpoints_clean(char *out, size_t size, const char *text, bool 
     cleaning_t self = {.out = out, .size = size, .guess = guess};
     bool listed = strchr(text, ',');
     out[0] = '\0';
-    for (; *text; text += gap_size(text)) {
+    for (; *text; text += separator_size(text)) {
         char buffer[2 * LIMIT_ADDR_BYTES] = "";
-        for (size_t i = 0; *text && !gap_size(text); i++, text++) {
+        for (size_t i = 0; *text && !separator_size(text); i++, text++) {
             if (i + 1 == sizeof buffer)
                 return "that is too long";
             buffer[i] = *text;

@@ -13,7 +13,7 @@
 #include "broker/text/text.h"
 
 #define RAW_BYTES 8192u
-#define SIGN_BYTES 4u
+#define SIGNATURE_BYTES 4u
 
 typedef enum { ENDS_UNKNOWN, ENDS_NEWLINE, ENDS_RETURN } ends_t;
 
@@ -31,7 +31,7 @@ typedef struct source {
 
 /* The first bytes by which an encoding is detected. `?` matches an ASCII character. */
 static const struct encoding {
-    const char *sign;
+    const char *signature;
     size_t size, skip;
     const char *name; /* NULL for UTF-8 */
 } encodings[] = {
@@ -56,22 +56,23 @@ static void raw_drop(source_t *self, size_t size) {
     memmove(self->raw, self->raw + size, self->raw_size);
 }
 
-static bool sign_fits(const source_t *self, const struct encoding *encoding) {
+static bool signature_matches(const source_t *self, const struct encoding *encoding) {
     bool fits = self->raw_size >= encoding->size;
     for (size_t i = 0; fits && i < encoding->size; i++) {
         unsigned char byte = (unsigned char) self->raw[i];
-        fits = encoding->sign[i] == '?' ? byte >= '\t' && byte <= '~'
-                                        : self->raw[i] == encoding->sign[i];
+        fits = encoding->signature[i] == '?' ? byte >= '\t' && byte <= '~'
+                                             : self->raw[i] == encoding->signature[i];
     }
     return fits;
 }
 
 static bool source_begin(source_t *self) {
     const struct encoding *encoding = encodings;
-    while (self->raw_size < SIGN_BYTES && !self->ended && !memchr(self->raw, '\n', self->raw_size))
+    while (self->raw_size < SIGNATURE_BYTES && !self->ended &&
+           !memchr(self->raw, '\n', self->raw_size))
         if (!raw_read(self))
             return false;
-    while (!sign_fits(self, encoding))
+    while (!signature_matches(self, encoding))
         encoding++;
     if (encoding->name) {
         self->converter = iconv_open("UTF-8", encoding->name);

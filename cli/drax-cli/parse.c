@@ -43,7 +43,7 @@ static int option_named(const cli_t *cli, const char *name) {
     return OPTION_NONE;
 }
 
-static int option_shortened(const cli_t *cli, char *word) {
+static int option_abbreviated(const cli_t *cli, char *word) {
     enum { FIRST = 256 }; /* above all of getopt_long's own return values */
     struct option options[OPTION_FLAG + CLI_FLAGS + 1] = {{0}};
     for (int i = 0; flag_at(cli, i)->name; i++)
@@ -62,7 +62,7 @@ static const char *value_of(const char *word) {
 static typed_t flag_find(const cli_t *cli, char *word) {
     bool two = word[1] == '-';
     const char *name = word + 1 + two;
-    typed_t typed = {.option = two ? option_shortened(cli, word) : option_named(cli, name),
+    typed_t typed = {.option = two ? option_abbreviated(cli, word) : option_named(cli, name),
                      .value = value_of(word)};
     snprintf(typed.name, sizeof typed.name, "%.*s", (int) strcspn(name, "="), name);
     const char *ours = habit_flag(cli->command, typed.name);

@@ -11,7 +11,7 @@ typedef struct check {
     const char *otherwise;
 } check_t;
 
-static void checks_tell(exchange_t *exchange, const check_t *checks, size_t count) {
+static void checks_print(exchange_t *exchange, const check_t *checks, size_t count) {
     bool ok = true;
     for (size_t i = 0; i < count; i++)
         ok = ok && checks[i].ok;
@@ -51,7 +51,7 @@ void livez_serve(exchange_t *exchange) {
     const stats_t *stats = exchange->web->stats;
     const check_t checks[] = {alive_check(stats, ACTOR_STORAGE), alive_check(stats, ACTOR_RAFT),
                               alive_check(stats, ACTOR_GATEWAY)};
-    checks_tell(exchange, checks, sizeof checks / sizeof *checks);
+    checks_print(exchange, checks, sizeof checks / sizeof *checks);
 }
 
 void readyz_serve(exchange_t *exchange) {
@@ -64,5 +64,5 @@ void readyz_serve(exchange_t *exchange) {
         {"leader", figure_get(&stats->raft.leader) != 0, "this node knows no leader"},
         {"applied", applied || figure_get(&stats->raft.no_space), "this node is seconds behind"},
     };
-    checks_tell(exchange, checks, sizeof checks / sizeof *checks);
+    checks_print(exchange, checks, sizeof checks / sizeof *checks);
 }

@@ -17,7 +17,7 @@
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-web/web.h"
 
-#define ENTRIES_MOST 200u
+#define ENTRIES_MAX 200u
 /* Small, because all but the first key of a subdirectory are discarded. */
 #define LEVEL_PAGE_KEYS 64u
 #define SEARCH_PAGE_KEYS 1000u
@@ -121,7 +121,7 @@ static int key_take(walk_t *self, slice_t key) {
 }
 
 static bool walk_over(const walk_t *self) {
-    return self->ended || json_array_size(self->entries) == ENTRIES_MOST;
+    return self->ended || json_array_size(self->entries) == ENTRIES_MAX;
 }
 
 static int page_take(walk_t *self) {

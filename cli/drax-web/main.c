@@ -16,13 +16,13 @@ static const char help[] =
     "drax-web serves the metrics, health checks and web UI of a Drax node.\n"
     "Do not start it directly. draxd starts it when you give --http HOST:PORT.\n";
 
-static int listener_bind(const struct addrinfo *place) {
+static int listener_bind(const struct addrinfo *address) {
     const int on = 1;
-    int fd = socket(place->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return -1;
     if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
-        bind(fd, place->ai_addr, place->ai_addrlen) == 0 && listen(fd, SOMAXCONN) == 0)
+        bind(fd, address->ai_addr, address->ai_addrlen) == 0 && listen(fd, SOMAXCONN) == 0)
         return fd;
     int why = errno;
     (void) close(fd);
@@ -39,14 +39,14 @@ static int listener_open(const char *address, const log_t *log) {
     const struct addrinfo hints = {.ai_family = bracket ? AF_INET6 : AF_INET,
                                    .ai_socktype = SOCK_STREAM,
                                    .ai_flags = AI_PASSIVE};
-    struct addrinfo *places;
-    int rc = getaddrinfo(host[0] == '*' ? NULL : host, colon + 1, &hints, &places);
-    int fd = rc ? -1 : listener_bind(places);
+    struct addrinfo *found;
+    int rc = getaddrinfo(host[0] == '*' ? NULL : host, colon + 1, &hints, &found);
+    int fd = rc ? -1 : listener_bind(found);
     if (fd < 0)
         log_error(log, "cannot listen on %s (--http): %s", address,
                   rc ? gai_strerror(rc) : strerror(errno));
     if (rc == 0)
-        freeaddrinfo(places);
+        freeaddrinfo(found);
     return fd;
 }
 

@@ -11,16 +11,16 @@
 
 typedef enum { GAUGE, COUNTER, HISTOGRAM } kind_t;
 
-typedef struct sheet {
+typedef struct writer {
     FILE *out;
     bool open_metrics;
     const char *name; /* the metric family that is being written, without _total */
     kind_t kind;
-} sheet_t;
+} writer_t;
 
 /* ---- the exposition format ---- */
 
-static void family(sheet_t *self, kind_t kind, const char *name, const char *help) {
+static void family(writer_t *self, kind_t kind, const char *name, const char *help) {
     static const char *const kinds[] = {"gauge", "counter", "histogram"};
     const char *suffix = kind == COUNTER && !self->open_metrics ? "_total" : "";
     self->name = name;
@@ -29,23 +29,24 @@ static void family(sheet_t *self, kind_t kind, const char *name, const char *hel
     fprintf(self->out, "# TYPE drax_%s%s %s\n", name, suffix, kinds[kind]);
 }
 
-static void line_begin(const sheet_t *self, const char *suffix, const char *labels) {
+static void line_begin(const writer_t *self, const char *suffix, const char *labels) {
     fprintf(self->out, "drax_%s%s", self->name, suffix);
     if (labels[0])
         fprintf(self->out, "{%s}", labels);
 }
 
-static void sample(const sheet_t *self, const char *labels, uint64_t value) {
+static void sample(const writer_t *self, const char *labels, uint64_t value) {
     line_begin(self, self->kind == COUNTER ? "_total" : "", labels);
     fprintf(self->out, " %" PRIu64 "\n", value);
 }
 
-static void single(sheet_t *self, kind_t kind, const char *name, uint64_t value, const char *help) {
+static void single(writer_t *self, kind_t kind, const char *name, uint64_t value,
+                   const char *help) {
     family(self, kind, name, help);
     sample(self, "", value);
 }
 
-static void histogram(const sheet_t *self, const char *labels, const timing_t *timing) {
+static void histogram(const writer_t *self, const char *labels, const timing_t *timing) {
     uint64_t count = 0;
     for (unsigned i = 0; i < TIMING_BUCKETS; i++) {
         char bound[16] = "+Inf";
@@ -63,15 +64,15 @@ static void histogram(const sheet_t *self, const char *labels, const timing_t *t
 
 /* ---- the metrics ---- */
 
-static uint64_t answers_sum(const stats_gateway_t *gateway, rpc_code_t code, bool writes_alone) {
+static uint64_t answers_sum(const stats_gateway_t *gateway, rpc_code_t code, bool writes_only) {
     uint64_t sum = 0;
     for (method_t method = METHOD_PING; method < METHOD_EXPIRE; method++)
-        if (!writes_alone || method_kind(method) == METHOD_KIND_WRITE)
+        if (!writes_only || method_kind(method) == METHOD_KIND_WRITE)
             sum += figure_get(&gateway->methods[method].answers[code]);
     return sum;
 }
 
-static void server_write(sheet_t *self, const stats_t *stats) {
+static void server_write(writer_t *self, const stats_t *stats) {
     const stats_raft_t *raft = &stats->raft;
     char labels[LABELS_BYTES];
     bool running = figure_get(&stats->actors[ACTOR_RAFT].running);
@@ -97,7 +98,7 @@ static void server_write(sheet_t *self, const stats_t *stats) {
            "1 if the disk is full except for the reserve, or the quota is reached, otherwise 0.");
 }
 
-static void proposals_write(sheet_t *self, const stats_t *stats) {
+static void proposals_write(writer_t *self, const stats_t *stats) {
     const stats_gateway_t *gateway = &stats->gateway;
     single(self, COUNTER, "server_proposals_committed", figure_get(&stats->raft.commit),
            "Number of committed log entries. One entry can contain many writes.");
@@ -124,7 +125,7 @@ static uint64_t state_bytes(void) {
     return bytes;
 }
 
-static void storage_write(sheet_t *self, const stats_t *stats) {
+static void storage_write(writer_t *self, const stats_t *stats) {
     const stats_storage_t *storage = &stats->storage;
     family(self, HISTOGRAM, "disk_wal_fsync_duration_seconds", "Latency of write-ahead log syncs.");
     histogram(self, "", &storage->syncs);
@@ -147,7 +148,7 @@ static void storage_write(sheet_t *self, const stats_t *stats) {
            "Current revision of the store.");
 }
 
-static void peers_write(sheet_t *self, const stats_raft_t *raft, kind_t kind) {
+static void peers_write(writer_t *self, const stats_raft_t *raft, kind_t kind) {
     for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
         char labels[LABELS_BYTES];
         uint64_t id = figure_get(&raft->peers[i].id);
@@ -159,7 +160,7 @@ static void peers_write(sheet_t *self, const stats_raft_t *raft, kind_t kind) {
     }
 }
 
-static void network_write(sheet_t *self, const stats_raft_t *raft) {
+static void network_write(writer_t *self, const stats_raft_t *raft) {
     family(self, HISTOGRAM, "network_peer_round_trip_time_seconds",
            "Round-trip time of heartbeats to a peer, measured while this node is the leader.");
     peers_write(self, raft, HISTOGRAM);
@@ -169,7 +170,7 @@ static void network_write(sheet_t *self, const stats_raft_t *raft) {
 }
 
 /* Omits series whose count is zero, except for get and put, which every dashboard expects. */
-static void requests_write(sheet_t *self, const stats_gateway_t *gateway) {
+static void requests_write(writer_t *self, const stats_gateway_t *gateway) {
     char labels[LABELS_BYTES];
     family(self, COUNTER, "requests", "Number of requests that this node has answered.");
     for (method_t method = 0; method < METHOD_END; method++)
@@ -191,7 +192,7 @@ static void requests_write(sheet_t *self, const stats_gateway_t *gateway) {
     }
 }
 
-static void clients_write(sheet_t *self, const stats_gateway_t *gateway) {
+static void clients_write(writer_t *self, const stats_gateway_t *gateway) {
     single(self, GAUGE, "watches", figure_get(&gateway->watches),
            "Number of active watches on this node.");
     single(self, GAUGE, "locks_waiting", figure_get(&gateway->locks_waiting),
@@ -205,13 +206,13 @@ static void clients_write(sheet_t *self, const stats_gateway_t *gateway) {
     sample(self, "reason=\"denied\"", answers_sum(gateway, RPC_PERMISSION_DENIED, false));
 }
 
-static void actor_sample(const sheet_t *self, actor_t actor, const figure_t *figure) {
+static void actor_sample(const writer_t *self, actor_t actor, const figure_t *figure) {
     char labels[LABELS_BYTES];
     snprintf(labels, sizeof labels, "actor=\"%s\"", actor ? actor_name(actor) : "web");
     sample(self, labels, figure_get(figure));
 }
 
-static void actors_write(sheet_t *self, const stats_actor_t *actors) {
+static void actors_write(writer_t *self, const stats_actor_t *actors) {
     family(self, COUNTER, "actor_restarts",
            "Number of times that a process of this node was restarted.");
     actor_sample(self, ACTOR_NONE, &actors[ACTOR_NONE].restarts);
@@ -229,18 +230,18 @@ static void actors_write(sheet_t *self, const stats_actor_t *actors) {
 void metrics_serve(exchange_t *exchange) {
     const stats_t *stats = exchange->web->stats;
     const char *accept = exchange_header(exchange, "Accept");
-    sheet_t sheet = {.out = exchange->body,
-                     .open_metrics = strstr(accept, "application/openmetrics-text")};
-    exchange->type = sheet.open_metrics
+    writer_t writer = {.out = exchange->body,
+                       .open_metrics = strstr(accept, "application/openmetrics-text")};
+    exchange->type = writer.open_metrics
                          ? "application/openmetrics-text; version=1.0.0; charset=utf-8"
                          : "text/plain; version=0.0.4; charset=utf-8";
-    server_write(&sheet, stats);
-    proposals_write(&sheet, stats);
-    storage_write(&sheet, stats);
-    network_write(&sheet, &stats->raft);
-    requests_write(&sheet, &stats->gateway);
-    clients_write(&sheet, &stats->gateway);
-    actors_write(&sheet, stats->actors);
-    if (sheet.open_metrics)
-        fputs("# EOF\n", sheet.out);
+    server_write(&writer, stats);
+    proposals_write(&writer, stats);
+    storage_write(&writer, stats);
+    network_write(&writer, &stats->raft);
+    requests_write(&writer, &stats->gateway);
+    clients_write(&writer, &stats->gateway);
+    actors_write(&writer, stats->actors);
+    if (writer.open_metrics)
+        fputs("# EOF\n", writer.out);
 }

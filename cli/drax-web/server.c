@@ -11,7 +11,7 @@
 #include "cli/drax-web/web.h"
 
 #define CONNECTIONS 256u
-#define CONNECTIONS_AN_ADDRESS 64u
+#define CONNECTIONS_PER_ADDRESS 64u
 #define IDLE_S 10u
 /* Twice the size of a URL with three percent-encoded keys, plus headers. */
 #define REQUEST_BYTES ((size_t) 96 << 10)
@@ -131,7 +131,7 @@ struct MHD_Daemon *server_start(web_t *web, int listener) {
     struct MHD_OptionItem options[] = {
         {MHD_OPTION_LISTEN_SOCKET, listener, NULL},
         {MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS, NULL},
-        {MHD_OPTION_PER_IP_CONNECTION_LIMIT, CONNECTIONS_AN_ADDRESS, NULL},
+        {MHD_OPTION_PER_IP_CONNECTION_LIMIT, CONNECTIONS_PER_ADDRESS, NULL},
         {MHD_OPTION_CONNECTION_TIMEOUT, IDLE_S, NULL},
         {MHD_OPTION_CONNECTION_MEMORY_LIMIT, REQUEST_BYTES, NULL},
         {MHD_OPTION_THREAD_STACK_SIZE, STACK_BYTES, NULL},

@@ -32,7 +32,7 @@ static const char *step_take(pairs_t *pairs, drax_key_step_t step) {
     if (step == DRAX_KEY_ADD && pairs->count == KEYS_AT_ONCE)
         return "the file already has two key pairs of this kind; drop the second one first";
     if (step == DRAX_KEY_ADD)
-        return pair_draw(&pairs->items[pairs->count++]) ? NULL : "cannot generate a key pair";
+        return pair_generate(&pairs->items[pairs->count++]) ? NULL : "cannot generate a key pair";
     if (pairs->count < KEYS_AT_ONCE)
         return "the file has only one key pair of this kind; add another one first";
     if (step == DRAX_KEY_SWAP)
@@ -107,7 +107,7 @@ int drax_credentials_new(drax_t *self, const char *file, char public_key[DRAX_PU
     int error = cluster_ask(self, &credentials, detail, detail_size);
     if (error != 0)
         return error;
-    if (!pair_draw(&credentials.ticket.own))
+    if (!pair_generate(&credentials.ticket.own))
         return refuse(file, "cannot generate a key pair", detail, detail_size);
     memcpy(public_key, curve_hex(&credentials.ticket.own.public_key).text, DRAX_PUBLIC_KEY_BYTES);
     return file_error(credentials_save(&credentials, file, false, detail, detail_size));

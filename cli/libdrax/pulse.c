@@ -26,7 +26,7 @@ static bool receives_long(const pulse_t *self, const struct tcp_info *info) {
            info->tcpi_bytes_received > self->taken + CLIENT_LONG_BYTES;
 }
 
-bool pulse_look(pulse_t *self, uint64_t now_ms) {
+bool pulse_check(pulse_t *self, uint64_t now_ms) {
     struct tcp_info info;
     socklen_t size = sizeof info;
     if (self->fd < 0 || now_ms < self->look_ms)

@@ -27,6 +27,6 @@ void pulse_begin(pulse_t *self, int fd, uint64_t now_ms);
 
 /* Returns false if the other end has been silent for CLIENT_SILENCE_MS, although it is pinged every
  * CLIENT_HEARTBEAT_MS. Makes no system call before `look_ms`. */
-bool pulse_look(pulse_t *self, uint64_t now_ms);
+bool pulse_check(pulse_t *self, uint64_t now_ms);
 
 #endif

@@ -296,7 +296,7 @@ static void timers_run(drax_t *self, uint64_t now_ms) {
             connection_lost(self, connection, opening_text(connection), now_ms);
         if (connection->state != CONNECTION_READY)
             continue;
-        if (!pulse_look(&connection->pulse, now_ms)) {
+        if (!pulse_check(&connection->pulse, now_ms)) {
             connection_lost(self, connection, "the node stopped responding", now_ms);
             continue;
         }

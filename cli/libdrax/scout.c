@@ -1,11 +1,11 @@
 /* scout.c: see scout.h. */
 #include "cli/libdrax/scout.h"
 
-static uint64_t least(uint64_t a, uint64_t b) {
+static uint64_t smaller(uint64_t a, uint64_t b) {
     return a < b ? a : b;
 }
 
-static uint64_t most(uint64_t a, uint64_t b) {
+static uint64_t larger(uint64_t a, uint64_t b) {
     return a > b ? a : b;
 }
 
@@ -16,20 +16,20 @@ static bool wanted(const drax_t *self) {
 /* ---- choosing a suspect ---- */
 
 static uint64_t call_step_ms(const call_t *call) {
-    uint64_t time_ms = most(call->deadline_ms, call->sent_ms) - call->sent_ms;
-    return least(most(time_ms / CLIENT_SCOUT_STEPS, CLIENT_RETRY_MIN_MS), CLIENT_SCOUT_STEP_MS);
+    uint64_t time_ms = larger(call->deadline_ms, call->sent_ms) - call->sent_ms;
+    return smaller(larger(time_ms / CLIENT_SCOUT_STEPS, CLIENT_RETRY_MIN_MS), CLIENT_SCOUT_STEP_MS);
 }
 
 /* When the connection last showed that it works. A large message delays all responses, so its
  * progress counts too. */
 static uint64_t trusted_ms(const connection_t *connection) {
-    return most(connection->served_ms, connection->pulse.moved_ms);
+    return larger(connection->served_ms, connection->pulse.moved_ms);
 }
 
 static uint64_t call_late_ms(const call_t *call) {
     uint64_t since_ms = trusted_ms(call->on);
     bool queues = call->attempt_ms > CLIENT_ATTEMPT_MS && since_ms > call->sent_ms;
-    return most(since_ms, call->sent_ms) + (queues ? CLIENT_SCOUT_QUIET_MS : call_step_ms(call));
+    return larger(since_ms, call->sent_ms) + (queues ? CLIENT_SCOUT_QUIET_MS : call_step_ms(call));
 }
 
 /* The first suspicion that will arise if no response arrives. Its `since_ms` is UINT64_MAX if there
@@ -52,7 +52,7 @@ static scout_t suspicion_next(const drax_t *self) {
 static void step_shorten(drax_t *self) {
     for (const call_t *call = self->pending.first; call; call = call->next)
         if (call->on == self->scout.suspect)
-            self->scout.step_ms = least(self->scout.step_ms, call_step_ms(call));
+            self->scout.step_ms = smaller(self->scout.step_ms, call_step_ms(call));
 }
 
 /* ---- probes ---- */
@@ -87,7 +87,7 @@ void scout_served(drax_t *self, connection_t *connection, uint64_t now_ms) {
         *scout = (scout_t){0};
     } else if (scout->suspect && !scout->better) {
         scout->better = connection;
-        scout->better_ms = most(now_ms, scout->since_ms + scout->step_ms);
+        scout->better_ms = larger(now_ms, scout->since_ms + scout->step_ms);
     }
 }
 
@@ -131,7 +131,7 @@ uint64_t scout_next_ms(const drax_t *self, uint64_t now_ms) {
     if (!wanted(self))
         return UINT64_MAX;
     if (!scout->suspect)
-        return most(suspicion_next(self).since_ms, now_ms + 1);
+        return larger(suspicion_next(self).since_ms, now_ms + 1);
     uint64_t at_ms = (scout->better ? scout->better_ms : scout->since_ms) + scout->step_ms;
     return at_ms > now_ms ? at_ms : now_ms + CLIENT_SCOUT_STEP_MS;
 }

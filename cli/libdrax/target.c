@@ -76,7 +76,7 @@ static int addresses_open(target_t *self, const char *list, char *detail, size_t
 }
 
 /* Returns 0 if the local socket in the data directory `home` is usable, and otherwise an errno. */
-static int socket_look(const char *home) {
+static int socket_check(const char *home) {
     char path[LIMIT_PATH_BYTES + sizeof LOCAL_SOCKET];
     snprintf(path, sizeof path, "%s/" LOCAL_SOCKET, home);
     return eaccess(path, W_OK) == 0 ? 0 : errno;
@@ -85,7 +85,7 @@ static int socket_look(const char *home) {
 /* A missing socket is not an error here, because it only means that the node is down. */
 static int home_open(target_t *self, char *detail, size_t detail_size) {
     char endpoint[ENDPOINT_BYTES];
-    if (socket_look(self->path) == EACCES) {
+    if (socket_check(self->path) == EACCES) {
         snprintf(detail, detail_size,
                  "%s: the local socket is only for root and the node's own user", self->path);
         return DRAX_ERR_USAGE;
@@ -124,7 +124,7 @@ static bool default_find(char out[LIMIT_PATH_BYTES]) {
         return true;
     for (size_t i = 0; i < sizeof homes / sizeof *homes; i++)
         if (homes[i] && homes[i][0] && path_make(out, homes[i], strlen(homes[i])) &&
-            socket_look(out) == 0)
+            socket_check(out) == 0)
             return true;
     return false;
 }

@@ -10,7 +10,7 @@
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/text/format.h"
 
-#define PAUSE_MOST_MS 64u
+#define PAUSE_MAX_MS 64u
 /* How long to retry conflicts without --timeout. This is longer than a call's timeout, because each
  * conflict means that another client made progress. */
 #define CONTEND_MS 60000u
@@ -23,7 +23,7 @@ static int ttl_run(cli_t *cli);
 #define STEP_HELP                                                                                  \
     "Prints the new number. A missing key counts as 0. The key keeps its TTL or\n"                 \
     "lease. Concurrent updates are safe: none of them is lost.\n"
-#define LIFE_HELP "The key is rewritten with the same value, and is detached from its lease.\n"
+#define TTL_HELP "The key is rewritten with the same value, and is detached from its lease.\n"
 
 const command_t commands_change[] = {
     {"incr", "KEY [N]", "Increments a number by 1, or by N", STEP_HELP, 1, 2, {{0}}, incr_run},
@@ -32,12 +32,12 @@ const command_t commands_change[] = {
     {"expire",
      "KEY DURATION",
      "Sets a key's time to live (TTL)",
-     LIFE_HELP,
+     TTL_HELP,
      2,
      2,
      {{0}},
      expire_run},
-    {"persist", "KEY", "Removes a key's TTL", LIFE_HELP, 1, 1, {{0}}, expire_run},
+    {"persist", "KEY", "Removes a key's TTL", TTL_HELP, 1, 1, {{0}}, expire_run},
     {0}};
 
 typedef struct change {
@@ -100,9 +100,9 @@ static int change_make(change_t *self) {
     uint64_t until_ms = clock_now_ms() + (cli->timeout_given ? cli->timeout_ms : CONTEND_MS);
     self->options = cli_options();
     int code = self->options ? change_try(self) : EXIT_SYSTEM;
-    for (uint32_t most_ms = 2; code == AGAIN && clock_now_ms() < until_ms;) {
-        (void) poll(NULL, 0, (int) arc4random_uniform(most_ms));
-        most_ms = most_ms < PAUSE_MOST_MS ? 2 * most_ms : most_ms;
+    for (uint32_t pause_max_ms = 2; code == AGAIN && clock_now_ms() < until_ms;) {
+        (void) poll(NULL, 0, (int) arc4random_uniform(pause_max_ms));
+        pause_max_ms = pause_max_ms < PAUSE_MAX_MS ? 2 * pause_max_ms : pause_max_ms;
         code = change_try(self);
     }
     drax_options_destroy(&self->options);

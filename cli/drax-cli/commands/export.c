@@ -33,14 +33,14 @@ typedef struct exporting {
     pages_t pages;
     FILE *file;
     progress_t progress;
-    uint64_t keys, mortal, locks;
+    uint64_t keys, with_ttl, locks;
 } exporting_t;
 
 static bool pair_export(exporting_t *self, const drax_field_t *pair) {
     const drax_field_t *ttl = drax_field_find(pair, "ttl_ms");
     bool lock = drax_field_bool(drax_field_find(pair, "lock")), full = self->cli->given[FULL];
     self->locks += lock;
-    self->mortal += ttl && !lock;
+    self->with_ttl += ttl && !lock;
     if (full && lock)
         return true;
     self->keys++;
@@ -86,15 +86,15 @@ static int export_begin(exporting_t *self, const drax_result_t **page) {
         directory);
 }
 
-static void export_tell(exporting_t *self) {
+static void summary_print(exporting_t *self) {
     progress_end(&self->progress, self->keys);
     if (self->cli->given[FULL] && self->locks)
         cli_fail(EXIT_OK, "keys skipped because they are held locks: %" PRIu64, self->locks);
-    else if (!self->cli->given[FULL] && (self->mortal || self->locks))
+    else if (!self->cli->given[FULL] && (self->with_ttl || self->locks))
         cli_fail(EXIT_OK,
                  "warning: %" PRIu64 " of them had a time to live and %" PRIu64
                  " held locks; after an import they never expire, unless you use export --full",
-                 self->mortal, self->locks);
+                 self->with_ttl, self->locks);
     else if (!self->pages.lives)
         cli_fail(EXIT_OK, "warning: this node runs an older release that does not report which "
                           "keys have a TTL or are locks");
@@ -125,7 +125,7 @@ static int export_run(cli_t *cli) {
     if (code == EXIT_OK)
         code = export_to(&self, cli->argument_count > 1 ? cli->arguments[1] : "-", page);
     if (code == EXIT_OK)
-        export_tell(&self);
+        summary_print(&self);
     pages_end(&self.pages);
     return code;
 }

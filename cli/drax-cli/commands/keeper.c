@@ -27,7 +27,7 @@
 
 #define EXIT_NO_COMMAND 127 /* the same as a shell's */
 /* While the tree is being terminated, how often to look for processes that have started since. */
-#define LOOK_MS 50u
+#define POLL_MS 50u
 
 typedef struct tree {
     pid_t command; /* 0 after it has exited */
@@ -80,15 +80,15 @@ static void tree_signal(const tree_t *self, int number) {
 
 /* ---- the keeper process ---- */
 
-static void line_read(tree_t *self, int line, uint64_t patience_ms) {
+static void control_read(tree_t *self, int control, uint64_t grace_ms) {
     unsigned char number;
-    ssize_t got = recv(line, &number, 1, MSG_DONTWAIT);
+    ssize_t got = recv(control, &number, 1, MSG_DONTWAIT);
     if (got == 1 && self->command)
         (void) kill(self->command, number);
     if (got != 0)
         return;
     self->ending = true;
-    self->kill_ms = clock_now_ms() + patience_ms;
+    self->kill_ms = clock_now_ms() + grace_ms;
     tree_signal(self, SIGTERM);
     tree_signal(self, SIGCONT); /* a stopped process cannot handle SIGTERM */
 }
@@ -107,27 +107,27 @@ static void reap(tree_t *self) {
         _exit(self->code);
 }
 
-static _Noreturn void keep(tree_t *self, int line, uint64_t patience_ms) {
+static _Noreturn void keep(tree_t *self, int control, uint64_t grace_ms) {
     sigset_t child;
     sigemptyset(&child);
     sigaddset(&child, SIGCHLD);
     int children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
     for (;;) {
         struct pollfd items[] = {{.fd = children, .events = POLLIN},
-                                 {.fd = self->ending ? -1 : line, .events = POLLIN}};
+                                 {.fd = self->ending ? -1 : control, .events = POLLIN}};
         struct signalfd_siginfo info;
         reap(self);
-        (void) poll(items, 2, self->ending || children < 0 ? (int) LOOK_MS : -1);
+        (void) poll(items, 2, self->ending || children < 0 ? (int) POLL_MS : -1);
         while (read(children, &info, sizeof info) > 0)
             continue;
         if (!self->ending)
-            line_read(self, line, patience_ms);
+            control_read(self, control, grace_ms);
         else if (clock_now_ms() >= self->kill_ms)
             tree_signal(self, SIGKILL);
     }
 }
 
-static _Noreturn void command_exec(const char **argv, int line, pid_t keeper) {
+static _Noreturn void command_exec(const char **argv, int control, pid_t keeper) {
     sigset_t none;
     sigemptyset(&none);
     (void) signal(SIGINT, SIG_DFL); /* drax-cli shell ignores SIGINT */
@@ -137,60 +137,60 @@ static _Noreturn void command_exec(const char **argv, int line, pid_t keeper) {
     (void) sigprocmask(SIG_SETMASK, &none, NULL);
     (void) execvp(argv[0], (char *const *) (uintptr_t) argv);
     int error = errno;
-    (void) send(line, &error, sizeof error, MSG_NOSIGNAL);
+    (void) send(control, &error, sizeof error, MSG_NOSIGNAL);
     _exit(EXIT_NO_COMMAND);
 }
 
-static _Noreturn void keeper_run(const char **argv, int line, uint64_t patience_ms) {
+static _Noreturn void keeper_run(const char **argv, int control, uint64_t grace_ms) {
     pid_t self = getpid();
     /* So that killing drax-cli by name spares the keeper. */
     (void) prctl(PR_SET_NAME, "lock-keeper");
     (void) prctl(PR_SET_CHILD_SUBREAPER, 1);
     tree_t tree = {.command = fork()};
     if (tree.command == 0)
-        command_exec(argv, line, self);
+        command_exec(argv, control, self);
     if (tree.command < 0) {
-        (void) send(line, &errno, sizeof errno, MSG_NOSIGNAL);
+        (void) send(control, &errno, sizeof errno, MSG_NOSIGNAL);
         _exit(EXIT_NO_COMMAND);
     }
     /* The keeper must not hold the parent's connections and files open. */
-    line = dup2(line, STDIN_FILENO);
+    control = dup2(control, STDIN_FILENO);
     (void) close_range(STDIN_FILENO + 1, ~0u, 0);
-    keep(&tree, line, patience_ms);
+    keep(&tree, control, grace_ms);
 }
 
 /* ---- the parent process ---- */
 
-bool keeper_start(keeper_t *self, const char **argv, uint64_t patience_ms) {
-    int line[2];
+bool keeper_start(keeper_t *self, const char **argv, uint64_t grace_ms) {
+    int control[2];
     sigset_t all, before;
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, line) != 0)
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, control) != 0)
         return false;
     sigfillset(&all);
     (void) sigprocmask(SIG_SETMASK, &all, &before);
     pid_t pid = fork();
     if (pid == 0) {
-        (void) close(line[0]);
-        keeper_run(argv, line[1], patience_ms);
+        (void) close(control[0]);
+        keeper_run(argv, control[1], grace_ms);
     }
     int error = errno;
     (void) sigprocmask(SIG_SETMASK, &before, NULL);
-    (void) close(line[1]);
+    (void) close(control[1]);
     if (pid < 0)
-        (void) close(line[0]);
+        (void) close(control[0]);
     else
-        *self = (keeper_t){.pid = pid, .line = line[0]};
+        *self = (keeper_t){.pid = pid, .control = control[0]};
     errno = error;
     return pid > 0;
 }
 
 void keeper_signal(const keeper_t *self, int number) {
     unsigned char byte = (unsigned char) number;
-    (void) send(self->line, &byte, 1, MSG_NOSIGNAL | MSG_DONTWAIT);
+    (void) send(self->control, &byte, 1, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 void keeper_end(const keeper_t *self) {
-    (void) shutdown(self->line, SHUT_WR);
+    (void) shutdown(self->control, SHUT_WR);
 }
 
 bool keeper_ended(keeper_t *self, int *code, int *error) {
@@ -198,9 +198,9 @@ bool keeper_ended(keeper_t *self, int *code, int *error) {
     if (!self->pid || waitpid(self->pid, &status, WNOHANG) != self->pid)
         return false;
     *code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-    if (recv(self->line, error, sizeof *error, MSG_DONTWAIT) != sizeof *error)
+    if (recv(self->control, error, sizeof *error, MSG_DONTWAIT) != sizeof *error)
         *error = 0;
-    (void) close(self->line);
+    (void) close(self->control);
     self->pid = 0;
     return true;
 }

@@ -15,13 +15,13 @@
 
 typedef struct keeper {
     pid_t pid; /* 0 if no keeper is running */
-    int line;
+    int control;
 } keeper_t;
 
 /* Starts `argv`, searching PATH. Call keeper_ended after each SIGCHLD. When the control socket
  * closes, the process tree gets SIGTERM, and after `grace_ms` SIGKILL. Returns false with errno set
  * if no process or descriptor is available. */
-bool keeper_start(keeper_t *self, const char **argv, uint64_t patience_ms);
+bool keeper_start(keeper_t *self, const char **argv, uint64_t grace_ms);
 
 void keeper_signal(const keeper_t *self, int number); /* only to the command itself */
 void keeper_end(const keeper_t *self);                /* closes the control socket */

@@ -10,7 +10,7 @@
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
 
-#define RENEW_MOST_MS 60000u
+#define RENEW_MAX_MS 60000u
 
 static int grant_run(cli_t *cli);
 static int keepalive_run(cli_t *cli);
@@ -99,11 +99,12 @@ static int keepalive_forever(drax_t *drax, uint64_t lease, const drax_options_t 
         return DRAX_ERR_SYSTEM;
     int error = drax_lease_keepalive(drax, lease, options, out);
     uint64_t third_ms = drax_result_ttl_ms(*out) / 3;
-    int pause_ms = (int) (third_ms < RENEW_MOST_MS ? third_ms : RENEW_MOST_MS);
-    for (bool away = false; error == 0 && poll(&interrupt, 1, away ? 0 : pause_ms) <= 0;) {
+    int pause_ms = (int) (third_ms < RENEW_MAX_MS ? third_ms : RENEW_MAX_MS);
+    for (bool unavailable = false;
+         error == 0 && poll(&interrupt, 1, unavailable ? 0 : pause_ms) <= 0;) {
         error = drax_lease_keepalive(drax, lease, options, NULL);
-        away = error == DRAX_ERR_UNAVAILABLE || error == DRAX_ERR_TIMEOUT;
-        error = away ? 0 : error;
+        unavailable = error == DRAX_ERR_UNAVAILABLE || error == DRAX_ERR_TIMEOUT;
+        error = unavailable ? 0 : error;
     }
     if (error != 0 || read(interrupt.fd, &taken, sizeof taken) < 0)
         drax_result_destroy(out);

@@ -11,7 +11,7 @@ void pages_skip(pages_t *self, const char *start, size_t size) {
     self->after_size = sizeof self->after;
 }
 
-static int first_place(pages_t *self) {
+static int cursor_init(pages_t *self) {
     const char *first = self->prefix ? self->prefix : "";
     first = self->start && strcmp(self->start, first) > 0 ? self->start : first;
     size_t size = strlen(first);
@@ -94,7 +94,7 @@ int pages_next(pages_t *self, const drax_result_t **page) {
     bool first = !self->page && !self->given;
     if (!first && (!self->more || (self->limit && self->given >= self->limit)))
         return 0;
-    int error = first ? first_place(self) : 0;
+    int error = first ? cursor_init(self) : 0;
     if (error == 0)
         error = page_ask(self);
     page_cut(self);

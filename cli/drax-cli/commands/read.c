@@ -86,16 +86,16 @@ const command_t commands_read[] = {
 
 /* ---- printing pairs as rows ---- */
 
-typedef struct sheet {
+typedef struct printer {
     cli_t *cli;
     rows_t rows;
     bool index_first, key, value;
     uint64_t count;
-} sheet_t;
+} printer_t;
 
-static sheet_t sheet_begin(cli_t *cli, bool index_first, bool key, bool value) {
+static printer_t printer_begin(cli_t *cli, bool index_first, bool key, bool value) {
     bool table = cli->output == OUTPUT_TABLE;
-    sheet_t self = {.cli = cli, .index_first = index_first && !table, .key = key, .value = value};
+    printer_t self = {.cli = cli, .index_first = index_first && !table, .key = key, .value = value};
     const char *head[4] = {NULL}, **next = head;
     if (key)
         *next++ = "KEY";
@@ -107,7 +107,7 @@ static sheet_t sheet_begin(cli_t *cli, bool index_first, bool key, bool value) {
     return self;
 }
 
-static void pair_print(sheet_t *self, const drax_field_t *pair) {
+static void pair_print(printer_t *self, const drax_field_t *pair) {
     if (self->index_first)
         rows_field(&self->rows, drax_field_find(pair, "index"), "");
     if (self->key)
@@ -128,7 +128,7 @@ static bool pair_fits(const drax_field_t *pair, const char *pattern) {
     return fnmatch(pattern, key, 0) == 0;
 }
 
-static int page_print(sheet_t *self, const pages_t *pages, const char *pattern) {
+static int page_print(printer_t *self, const pages_t *pages, const char *pattern) {
     const drax_field_t *pairs = drax_field_find(drax_result_map(pages->page), "pairs");
     for (size_t i = 0; i < pages->count; i++) {
         const drax_field_t *pair = drax_field_at(pairs, i);
@@ -148,7 +148,7 @@ static int page_print(sheet_t *self, const pages_t *pages, const char *pattern) 
 
 /* The JSON output is one object for all pages: the pairs, followed by `more` and `revision` of the
  * last page. */
-static int listing_print(sheet_t *self, pages_t *pages, const char *pattern) {
+static int listing_print(printer_t *self, pages_t *pages, const char *pattern) {
     const drax_result_t *page;
     uint64_t revision = 0;
     int error = 0, code = EXIT_OK;
@@ -170,21 +170,21 @@ static int listing_print(sheet_t *self, pages_t *pages, const char *pattern) {
 static int flagged_print(cli_t *cli, pages_t *pages, bool index_first) {
     if (cli->given[KEYS] && cli->given[VALUES])
         return cli_fail(EXIT_USAGE, "--keys and --values cannot be used together");
-    sheet_t sheet = sheet_begin(cli, index_first, !cli->given[VALUES], !cli->given[KEYS]);
+    printer_t printer = printer_begin(cli, index_first, !cli->given[VALUES], !cli->given[KEYS]);
     pages->drax = cli->drax;
     pages->keys_only = cli->given[KEYS];
     pages->stale = cli->given[STALE];
     pages->limit = cli->number[LIMIT];
-    return listing_print(&sheet, pages, NULL);
+    return listing_print(&printer, pages, NULL);
 }
 
 static int ls_run(cli_t *cli) {
-    const char *place = cli->argument_count ? cli->arguments[0] : "";
+    const char *name = cli->argument_count ? cli->arguments[0] : "";
     pages_t pages = {.start = cli->text[LS_START], .end = cli->text[LS_END]};
     if (cli->given[PREFIX])
-        pages.prefix = place;
+        pages.prefix = name;
     else if (cli->argument_count || !pages.start)
-        pages.directory = place;
+        pages.directory = name;
     return flagged_print(cli, &pages, false);
 }
 
@@ -195,8 +195,8 @@ static int keys_run(cli_t *cli) {
     if (!prefix)
         return cli_fail(EXIT_SYSTEM, "out of memory");
     pages_t pages = {.drax = cli->drax, .prefix = prefix, .keys_only = true};
-    sheet_t sheet = sheet_begin(cli, false, true, false);
-    int code = listing_print(&sheet, &pages, pattern[fixed] ? pattern : NULL);
+    printer_t printer = printer_begin(cli, false, true, false);
+    int code = listing_print(&printer, &pages, pattern[fixed] ? pattern : NULL);
     free(prefix);
     return code;
 }
@@ -214,7 +214,7 @@ static void value_print(const drax_result_t *result, bool raw) {
         fputc('\n', stdout);
 }
 
-static int key_get(sheet_t *self, const char *key, const drax_options_t *options) {
+static int key_get(printer_t *self, const char *key, const drax_options_t *options) {
     cli_t *cli = self->cli;
     drax_result_t *result;
     int error = drax_get(cli->drax, key, strlen(key), options, &result), code = EXIT_OK;
@@ -233,13 +233,13 @@ static int key_get(sheet_t *self, const char *key, const drax_options_t *options
 
 static int keys_get(cli_t *cli, const drax_options_t *options) {
     bool named = (cli->argument_count > 1 || cli->output == OUTPUT_TABLE) && !cli->given[VALUES];
-    sheet_t sheet = sheet_begin(cli, cli->given[GET_INDEX], named, true);
+    printer_t printer = printer_begin(cli, cli->given[GET_INDEX], named, true);
     int code = EXIT_OK;
     for (size_t i = 0; i < cli->argument_count && code <= EXIT_NOT; i++) {
-        int own = key_get(&sheet, cli->arguments[i], options);
+        int own = key_get(&printer, cli->arguments[i], options);
         code = own > code ? own : code;
     }
-    int printed = rows_end(&sheet.rows, sheet.count ? EXIT_OK : code);
+    int printed = rows_end(&printer.rows, printer.count ? EXIT_OK : code);
     return printed > code ? printed : code;
 }
 
@@ -277,7 +277,7 @@ static int get_run(cli_t *cli) {
     return code;
 }
 
-static int exists_tell(cli_t *cli, const char *key) {
+static int exists_print(cli_t *cli, const char *key) {
     drax_result_t *result;
     int error = drax_exists(cli->drax, key, strlen(key), NULL, &result);
     if (error != 0)
@@ -293,18 +293,18 @@ static int exists_tell(cli_t *cli, const char *key) {
 }
 
 static int exists_run(cli_t *cli) {
-    return cli_each(cli, exists_tell);
+    return cli_each(cli, exists_print);
 }
 
 /* ---- counting ---- */
 
 /* Counts page by page, so that the node can serve other requests in between. */
 static int count_run(cli_t *cli) {
-    const char *place = cli->argument_count ? cli->arguments[0] : "";
+    const char *name = cli->argument_count ? cli->arguments[0] : "";
     pages_t pages = {.drax = cli->drax, .keys_only = true};
     const drax_result_t *page;
     int error;
-    *(cli->given[0] ? &pages.prefix : &pages.directory) = place;
+    *(cli->given[0] ? &pages.prefix : &pages.directory) = name;
     while ((error = pages_next(&pages, &page)) == 0 && page)
         continue;
     pages_end(&pages);

@@ -291,7 +291,7 @@ static int file_print(const cli_t *cli, int code) {
     return code;
 }
 
-static int elsewhere_change(cli_t *cli, user_call_fn *call) {
+static int public_key_change(cli_t *cli, user_call_fn *call) {
     if (flag_value(cli, "file"))
         return cli_fail(EXIT_USAGE,
                         "--file cannot be used with --public-key, because no file is written");
@@ -303,7 +303,7 @@ static int add_run(cli_t *cli) {
         cli_fail(EXIT_OK, "warning: the web UI (--http) shows everything that this user can read "
                           "to anyone who reaches it");
     if (flag_value(cli, "public-key"))
-        return elsewhere_change(cli, drax_user_add);
+        return public_key_change(cli, drax_user_add);
     return file_print(cli, credentials_give(cli, drax_user_add, file_path(cli, "").text));
 }
 
@@ -312,7 +312,7 @@ static int rekey_run(cli_t *cli) {
     const path_t file = file_path(cli, ""), fresh = file_path(cli, ".new"),
                  old = file_path(cli, ".old");
     if (flag_value(cli, "public-key"))
-        return elsewhere_change(cli, call);
+        return public_key_change(cli, call);
     int code = credentials_give(cli, call, fresh.text);
     if (code != EXIT_OK)
         return code;

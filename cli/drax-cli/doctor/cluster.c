@@ -9,11 +9,11 @@
  * this margin. */
 #define DISTANT_MARGIN_MS 30
 
-typedef struct tally {
+typedef struct summary {
     size_t voters, answering; /* all voters, and those that respond */
-    bool led, upgrade_due;
+    bool has_leader, upgrade_due;
     const json_t *newest; /* the responding member that has the newest log */
-} tally_t;
+} summary_t;
 
 static bool log_newer(const json_t *a, const json_t *b) {
     static const char *const order[] = {"status.vitals.last_term", "status.vitals.last_index",
@@ -24,19 +24,19 @@ static bool log_newer(const json_t *a, const json_t *b) {
     return !b;
 }
 
-static tally_t tally_make(const json_t *report) {
-    tally_t tally = {.led = survey_field(report, "status.leader"), .upgrade_due = true};
+static summary_t summary_make(const json_t *report) {
+    summary_t summary = {.has_leader = survey_field(report, "status.leader"), .upgrade_due = true};
     const json_t *member;
     for (size_t i = 0; (member = doctor_member(report, i)); i++) {
         bool voter = survey_is(member, "role", "voter");
-        tally.voters += voter;
-        tally.answering += voter && doctor_answers(member);
-        tally.led = tally.led || survey_field(member, "status.leader");
-        tally.upgrade_due = tally.upgrade_due && survey_number(member, "status.upgrade_due");
-        if (doctor_answers(member) && log_newer(member, tally.newest))
-            tally.newest = member;
+        summary.voters += voter;
+        summary.answering += voter && doctor_answers(member);
+        summary.has_leader = summary.has_leader || survey_field(member, "status.leader");
+        summary.upgrade_due = summary.upgrade_due && survey_number(member, "status.upgrade_due");
+        if (doctor_answers(member) && log_newer(member, summary.newest))
+            summary.newest = member;
     }
-    return tally;
+    return summary;
 }
 
 static long long quorum_rtt_ms(const json_t *member) {
@@ -82,7 +82,7 @@ static json_t *rescue_commands(const json_t *status) {
     return commands;
 }
 
-static void rescue_tell(doctor_t *self, const json_t *member) {
+static void rescue_add(doctor_t *self, const json_t *member) {
     json_t *finding =
         doctor_find(self, "rescue", member,
                     "do this only if the data of the other nodes is permanently lost. Of the nodes "
@@ -103,8 +103,8 @@ static void backup_judge(doctor_t *self) {
 }
 
 void doctor_judge(doctor_t *self) {
-    tally_t tally = tally_make(self->report);
-    bool lost = !tally.led && 2 * tally.answering <= tally.voters;
+    summary_t summary = summary_make(self->report);
+    bool lost = !summary.has_leader && 2 * summary.answering <= summary.voters;
     const json_t *member;
     if (!doctor_member(self->report, 0) && survey_field(self->report, "status.problem"))
         doctor_find(self, "problem", NULL, "%s", survey_text(self->report, "status.problem"));
@@ -112,8 +112,8 @@ void doctor_judge(doctor_t *self) {
         doctor_find(self, "majority", NULL,
                     "the cluster has lost quorum and cannot accept writes: it needs %zu of %zu "
                     "voters. Bring back the members listed below",
-                    tally.voters / 2 + 1, tally.voters);
-    else if (!tally.led)
+                    summary.voters / 2 + 1, summary.voters);
+    else if (!summary.has_leader)
         doctor_find(self, "leader", NULL,
                     "the cluster has no leader and cannot accept writes. Fix the problems listed "
                     "below, and check the nodes' logs");
@@ -121,17 +121,17 @@ void doctor_judge(doctor_t *self) {
         doctor_member_judge(self, member);
     for (size_t i = 0; (member = doctor_member(self->report, i)); i++)
         doctor_pools_judge(self, member);
-    if (tally.voters && tally.voters % 2 == 0)
+    if (summary.voters && summary.voters % 2 == 0)
         doctor_find(self, "voters", NULL,
                     "the number of voters is even: %zu voters tolerate no more failures than %zu. "
                     "Add a node, or remove one with drax-cli member remove ID",
-                    tally.voters, tally.voters - 1);
-    if (tally.led && tally.upgrade_due)
+                    summary.voters, summary.voters - 1);
+    if (summary.has_leader && summary.upgrade_due)
         doctor_find(self, "level", NULL,
                     "all nodes run the new release, but its new features are still off. When you "
                     "are sure that you will not downgrade, run drax-cli upgrade finish");
     distance_judge(self);
     backup_judge(self);
-    if (lost && tally.newest)
-        rescue_tell(self, tally.newest);
+    if (lost && summary.newest)
+        rescue_add(self, summary.newest);
 }

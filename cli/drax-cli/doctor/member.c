@@ -68,7 +68,7 @@ static void ports_judge(doctor_t *self, const json_t *member) {
 
 /* ---- what the member reports about itself ---- */
 
-static void words_judge(doctor_t *self, const json_t *member) {
+static void reports_judge(doctor_t *self, const json_t *member) {
     if (survey_field(member, "status.problem"))
         doctor_find(self, "problem", member, "%s", survey_text(member, "status.problem"));
     if (survey_is(member, "status.loss", "known"))
@@ -217,7 +217,7 @@ void doctor_member_judge(doctor_t *self, const json_t *member) {
         silence_judge(self, member);
         return;
     }
-    words_judge(self, member);
+    reports_judge(self, member);
     digest_judge(self, member);
     ports_judge(self, member);
     repair_judge(self, member);

@@ -10,7 +10,7 @@
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
 
-#define OBJECT_MIB_MOST 512u
+#define OBJECT_MIB_MAX 512u
 /* Integers are decoded as reals, because etcd's ids and Consul's flags are unsigned 64-bit numbers,
  * which jansson refuses as integers. */
 #define OBJECT_FLAGS                                                                               \
@@ -42,18 +42,18 @@ static size_t object_read(void *out, size_t room, void *hint) {
     records_t *self = hint;
     int byte = self->value_bytes++ ? byte_take(self) : '{';
     (void) room;
-    if (self->value_bytes >> 20 >= OBJECT_MIB_MOST)
+    if (self->value_bytes >> 20 >= OBJECT_MIB_MAX)
         return refuse(
             self,
             "an object is larger than %u MiB; split an etcd export into lines with jq -c '.kvs[]'",
-            OBJECT_MIB_MOST);
+            OBJECT_MIB_MAX);
     *(char *) out = (char) byte;
     return byte != EOF;
 }
 
 /* Skips a separator, a bracket or a comment. It also skips byte-order marks and Ctrl-Z, which occur
  * in concatenated files. Returns false for anything else. */
-static bool gap_take(records_t *self, int byte) {
+static bool separator_skip(records_t *self, int byte) {
     if (byte == '#' || (byte == '/' && byte_take(self) == '/')) {
         while (byte != '\n' && byte != EOF)
             byte = byte_take(self);
@@ -69,7 +69,7 @@ static bool gap_take(records_t *self, int byte) {
     return byte > 0 && strchr(" \t\r\n,\x1a", byte);
 }
 
-static void stranger_refuse(records_t *self, int byte) {
+static void not_json_refuse(records_t *self, int byte) {
     char head[9] = {(char) byte};
     for (size_t i = 1; i + 1 < sizeof head && (byte = byte_take(self)) > '\n'; i++)
         head[i] = (char) byte;
@@ -81,7 +81,7 @@ static void stranger_refuse(records_t *self, int byte) {
         refuse(self, "not JSON: an object begins with {, not with '%s'", head);
 }
 
-static void error_tell(records_t *self, const json_error_t *error) {
+static void error_report(records_t *self, const json_error_t *error) {
     unsigned long long line = self->line + (unsigned) error->line - 1;
     if (json_error_code(error) == json_error_invalid_utf8)
         refuse(self, "not JSON: line %llu is not in UTF-8; save the file as UTF-8", line);
@@ -107,17 +107,17 @@ json_t *records_object(records_t *self) {
     int byte;
     do
         self->line = self->newlines + 1;
-    while (gap_take(self, byte = byte_take(self)));
+    while (separator_skip(self, byte = byte_take(self)));
     if (byte == EOF)
         end_check(self);
     else if (byte != '{')
-        stranger_refuse(self, byte);
+        not_json_refuse(self, byte);
     if (byte != '{')
         return NULL;
     self->value_bytes = 0;
     json_t *object = json_load_callback(object_read, self, OBJECT_FLAGS, &error);
     if (!object)
-        error_tell(self, &error);
+        error_report(self, &error);
     return object;
 }
 

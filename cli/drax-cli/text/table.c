@@ -12,7 +12,7 @@
 #define GAP 2u
 /* A column is not narrowed below the width of an IPv4 address with its port, or a third of the
  * terminal if that is less. */
-#define COLUMN_LEAST 21u
+#define COLUMN_MIN 21u
 
 void table_begin(table_t *self, size_t columns) {
     assert(columns > 0);
@@ -87,7 +87,7 @@ static size_t column_width(const table_t *self, size_t column) {
 /* Narrows the widest columns until the table fits, and drops the last columns if that is not
  * enough. Returns the number of columns that remain. */
 static size_t widths_fit(size_t *widths, size_t count, size_t room) {
-    size_t least = room / 3 < COLUMN_LEAST ? room / 3 + 1 : COLUMN_LEAST;
+    size_t least = room / 3 < COLUMN_MIN ? room / 3 + 1 : COLUMN_MIN;
     for (;;) {
         size_t sum = GAP * (count - 1), *widest = widths;
         for (size_t i = 0; i < count; i++) {

@@ -17,7 +17,7 @@
 
 #define DESCRIPTORS 64
 
-static pthread_barrier_t meeting;
+static pthread_barrier_t barrier;
 
 static void descriptors_take(void) {
     while (dup(STDERR_FILENO) >= 0) {
@@ -25,9 +25,9 @@ static void descriptors_take(void) {
 }
 
 static void *rival_run(void *hint) {
-    pthread_barrier_wait(&meeting);
+    pthread_barrier_wait(&barrier);
     descriptors_take();
-    pthread_barrier_wait(&meeting);
+    pthread_barrier_wait(&barrier);
     return hint;
 }
 
@@ -36,17 +36,17 @@ int accept_late(int fd, void *address, void *size) __asm__("__wrap_accept");
 int accept_late(int fd, void *address, void *size) {
     static bool met;
     for (int i = 0; i < 2 && !met; i++)
-        pthread_barrier_wait(&meeting);
+        pthread_barrier_wait(&barrier);
     met = true;
     return accept4(fd, (struct sockaddr *) address, size, 0);
 }
 
-static void nobody_is_left_waiting(void **state) {
+static void the_backlog_is_emptied_while_paused(void **state) {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
     socklen_t size = sizeof address;
     int listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
     struct pollfd waiting = {.fd = listener, .events = POLLIN};
-    acceptor_t acceptor = {.listener = listener, .spare = dup(listener), .shut = true};
+    acceptor_t acceptor = {.listener = listener, .spare = dup(listener), .paused = true};
     pthread_t rival;
     (void) state;
     assert_int_equal(bind(listener, (struct sockaddr *) &address, size), 0);
@@ -55,7 +55,7 @@ static void nobody_is_left_waiting(void **state) {
     assert_int_equal(connect(socket(AF_INET, SOCK_STREAM, 0), (struct sockaddr *) &address, size),
                      0);
     assert_int_equal(poll(&waiting, 1, 10000), 1);
-    assert_int_equal(pthread_barrier_init(&meeting, NULL, 2), 0);
+    assert_int_equal(pthread_barrier_init(&barrier, NULL, 2), 0);
     assert_int_equal(pthread_create(&rival, NULL, rival_run, NULL), 0);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){DESCRIPTORS, DESCRIPTORS}), 0);
     descriptors_take();
@@ -68,6 +68,6 @@ static void nobody_is_left_waiting(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(nobody_is_left_waiting)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(the_backlog_is_emptied_while_paused)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

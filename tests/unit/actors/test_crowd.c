@@ -48,15 +48,15 @@ static void a_user_keeps_the_uploads_that_fit_its_share(void **state) {
         clients[i] = socket(AF_INET, SOCK_STREAM, 0);
         assert_int_equal(connect(clients[i], (struct sockaddr *) &address, size), 0);
         served[i] = accept(listener, NULL, NULL);
-        crowd_heard(crowd, served[i], &(envelope_t){.connection = i < HEAVY ? 1 : 2}, 0);
+        crowd_request_record(crowd, served[i], &(envelope_t){.connection = i < HEAVY ? 1 : 2}, 0);
     }
-    crowd_census_t census = crowd_count(crowd, listener);
+    crowd_census_t census = crowd_scan(crowd, listener);
     assert_int_equal(census.connections, CONNECTIONS);
     assert_int_equal(census.held, HEAVY);
 
     for (size_t i = 0; i < CONNECTIONS; i++) /* later connections have received fewer bytes */
         upload(clients[i], served[i], i == CONNECTIONS - 1 ? 1 : UPLOAD_BYTES - i);
-    (void) crowd_count(crowd, listener);
+    (void) crowd_scan(crowd, listener);
     assert_int_equal(crowd_close_uploads(crowd, (4 * UPLOAD_BYTES) - HEAVY), HEAVY - 2);
     for (size_t i = 0; i < CONNECTIONS; i++)
         assert_int_equal(is_closed(served[i]), i >= 2 && i < HEAVY);

@@ -88,7 +88,7 @@ static void test_the_least_limit_grows_with_the_largest_request(void **state) {
 
 /* The exit code of a process that has a limit of 64 MiB, maps `mapped` bytes and touches `used` of
  * them. */
-static int end_of(size_t mapped, size_t used) {
+static int exit_code_of(size_t mapped, size_t used) {
     int status;
     pid_t pid = fork();
     if (pid == 0) {
@@ -107,8 +107,8 @@ static int end_of(size_t mapped, size_t used) {
 
 static void test_only_touched_memory_counts(void **state) {
     (void) state;
-    assert_int_equal(end_of(1024 * MIB, 32 * MIB), 0);
-    assert_int_equal(end_of(1024 * MIB, 96 * MIB), EXIT_SOFTWARE);
+    assert_int_equal(exit_code_of(1024 * MIB, 32 * MIB), 0);
+    assert_int_equal(exit_code_of(1024 * MIB, 96 * MIB), EXIT_SOFTWARE);
 }
 
 int main(void) {

@@ -21,7 +21,7 @@
 typedef struct fixture {
     fake_post_t post;
     log_t log;
-    char said[LIMIT_LOG_LINE_BYTES]; /* the last log message */
+    char logged[LIMIT_LOG_LINE_BYTES]; /* the last log message */
     settings_t settings;
     raft_actor_t *raft;
     newcomer_t *newcomer;
@@ -30,7 +30,7 @@ typedef struct fixture {
 static void log_keep(void *hint, log_level_t level, const char *actor, const char *text) {
     fixture_t *f = hint;
     (void) level, (void) actor;
-    snprintf(f->said, sizeof f->said, "%s", text);
+    snprintf(f->logged, sizeof f->logged, "%s", text);
 }
 
 static void opened_comes(fixture_t *f) {
@@ -98,21 +98,21 @@ static void is_new(fixture_t *f, size_t peer, unsigned node, unsigned awaits, co
 }
 
 /* The FORMAT message with which the node enters a cluster, or NULL if there was none. */
-static const message_t *founded(fixture_t *f) {
+static const message_t *format_sent(fixture_t *f) {
     return fake_post_find(&f->post, MESSAGE_FORMAT);
 }
 
-static void a_cluster_is_founded_when_all_await_it(void **state) {
+static void bootstraps_when_all_nodes_wait_for_it(void **state) {
     fixture_t *f = *state;
     is_new(f, 1, 7, 0, LIST);
     is_new(f, 2, 6, 0, LIST);
     is_new(f, 0, OWN, OWN, LIST);
-    assert_null(founded(f));
+    assert_null(format_sent(f));
     is_new(f, 1, 7, OWN, LIST);
     is_new(f, 2, 6, 99, LIST); /* an earlier node at a:1, which may have bootstrapped a cluster */
-    assert_null(founded(f));
+    assert_null(format_sent(f));
     is_new(f, 2, 6, OWN, LIST);
-    const message_t *message = founded(f);
+    const message_t *message = format_sent(f);
     assert_non_null(message);
     const message_format_t *format = &message->format;
     const config_t *first = message_config(message);
@@ -121,13 +121,13 @@ static void a_cluster_is_founded_when_all_await_it(void **state) {
     assert_true(first->members[1].id == 6 && first->members[2].id == 7);
 }
 
-static void nobody_may_be_missing(void **state) {
+static void does_not_bootstrap_while_a_node_is_down(void **state) {
     fixture_t *f = *state;
     is_new(f, 0, OWN, OWN, LIST);
     is_new(f, 1, 7, OWN, LIST);
     newcomer_miss(f->newcomer, 2);
-    assert_null(founded(f));
-    assert_non_null(strstr(f->said, "waiting for c:1"));
+    assert_null(format_sent(f));
+    assert_non_null(strstr(f->logged, "waiting for c:1"));
 }
 
 static void lists_must_agree(void **state) {
@@ -135,20 +135,20 @@ static void lists_must_agree(void **state) {
     is_new(f, 0, OWN, OWN, LIST);
     is_new(f, 1, 7, OWN, LIST);
     is_new(f, 2, 6, OWN, "a:1,c:1");
-    assert_null(founded(f));
-    assert_non_null(strstr(f->said, "c:1 has a different --peer list, a:1,c:1"));
+    assert_null(format_sent(f));
+    assert_non_null(strstr(f->logged, "c:1 has a different --peer list, a:1,c:1"));
     answers(f, 2, "{\"cluster\": 0, \"node\": 6, \"members\": []}");
-    assert_non_null(strstr(f->said, "c:1 runs release 0.1.0"));
+    assert_non_null(strstr(f->logged, "c:1 runs release 0.1.0"));
 }
 
-static void a_first_member_takes_its_place(void **state) {
+static void an_initial_member_joins(void **state) {
     fixture_t *f = *state;
     answers(f, 1,
             "{\"cluster\": 44, \"node\": 7, \"peers\": \"" LIST "\", \"level\": 1, "
             "\"members_index\": 1, \"commit\": 0, \"members\": ["
             "{\"id\": 5, \"addr\": \"a:1\", \"raft_addr\": \"a:2\", \"role\": \"voter\"}, "
             "{\"id\": 7, \"addr\": \"b:1\", \"raft_addr\": \"b:2\", \"role\": \"voter\"}]}");
-    const message_t *message = founded(f);
+    const message_t *message = format_sent(f);
     assert_non_null(message);
     const message_format_t *format = &message->format;
     const config_t *first = message_config(message);
@@ -157,14 +157,14 @@ static void a_first_member_takes_its_place(void **state) {
 
 /* The other nodes have already started a membership change, and cannot commit it without this
  * node. */
-static void a_late_first_member_takes_its_place(void **state) {
+static void a_late_initial_member_joins(void **state) {
     fixture_t *f = *state;
     answers(f, 1,
             "{\"cluster\": 44, \"node\": 7, \"peers\": \"\", \"level\": 1, \"members_index\": 9, "
             "\"commit\": 8, \"members\": ["
             "{\"id\": 5, \"addr\": \"a:1\", \"raft_addr\": \"a:2\", \"role\": \"voter\"}, "
             "{\"id\": 7, \"addr\": \"b:1\", \"raft_addr\": \"b:2\", \"role\": \"voter\"}]}");
-    const message_t *message = founded(f);
+    const message_t *message = format_sent(f);
     assert_non_null(message);
     assert_true(message->format.cluster == 44 && message_config(message)->index == 0);
 }
@@ -177,11 +177,11 @@ static void an_uncommitted_membership_does_not_count(void **state) {
             "\"commit\": 8, \"members\": ["
             "{\"id\": 5, \"addr\": \"a:1\", \"raft_addr\": \"a:2\", \"role\": \"learner\"}, "
             "{\"id\": 7, \"addr\": \"b:1\", \"raft_addr\": \"b:2\", \"role\": \"voter\"}]}");
-    assert_null(founded(f));
+    assert_null(format_sent(f));
 }
 
 /* The cluster cannot add this node, because two of its three voters have lost their data. */
-static void a_lost_majority_is_told_of(void **state) {
+static void quorum_loss_is_logged(void **state) {
     fixture_t *f = *state;
     answers(f, 1,
             "{\"cluster\": 44, \"node\": 7, \"peers\": \"\", \"level\": 1, \"members_index\": 9, "
@@ -190,22 +190,23 @@ static void a_lost_majority_is_told_of(void **state) {
             "{\"id\": 4, \"addr\": \"c:1\", \"raft_addr\": \"c:2\", \"role\": \"voter\"}, "
             "{\"id\": 7, \"addr\": \"b:1\", \"raft_addr\": \"b:2\", \"role\": \"voter\"}]}");
     is_new(f, 0, OWN, 0, LIST);
-    assert_null(strstr(f->said, "majority"));
+    assert_null(strstr(f->logged, "quorum"));
     is_new(f, 2, 6, 0, LIST);
-    assert_non_null(strstr(f->said, "cluster 44 has lost quorum: the data directories of a:1,c:1"));
-    assert_null(founded(f));
+    assert_non_null(
+        strstr(f->logged, "cluster 44 has lost quorum: the data directories of a:1,c:1"));
+    assert_null(format_sent(f));
 }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(a_cluster_is_founded_when_all_await_it),
-        T(nobody_may_be_missing),
+        T(bootstraps_when_all_nodes_wait_for_it),
+        T(does_not_bootstrap_while_a_node_is_down),
         T(lists_must_agree),
-        T(a_first_member_takes_its_place),
-        T(a_late_first_member_takes_its_place),
+        T(an_initial_member_joins),
+        T(a_late_initial_member_joins),
         T(an_uncommitted_membership_does_not_count),
-        T(a_lost_majority_is_told_of),
+        T(quorum_loss_is_logged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,7 +17,7 @@
 #include "broker/link/link.h"
 #include "tests/support/name_server.h"
 
-#define PATIENCE_MS 10000
+#define TIMEOUT_MS 10000
 
 enum { OWN, NAMED, NUMBERED, PEERS };
 
@@ -45,7 +45,7 @@ static int condition_check(void *hint, uint64_t now_ms) {
 }
 
 static void up_wait(fixture_t *f, bool named, bool numbered) {
-    f->give_up_ms = clock_now_ms() + PATIENCE_MS;
+    f->give_up_ms = clock_now_ms() + TIMEOUT_MS;
     f->wanted[NAMED] = named;
     f->wanted[NUMBERED] = numbered;
     assert_int_equal(loop_run(f->loop), LOOP_DONE);
@@ -100,7 +100,7 @@ static int teardown(void **state) {
     return 0;
 }
 
-static void a_silent_name_server_holds_up_nobody(void **state) {
+static void a_silent_name_server_delays_no_other_peer(void **state) {
     fixture_t *f = *state;
     name_server_set("peer.test", "127.0.0.1");
     name_server_silence(true);
@@ -171,7 +171,7 @@ static void a_name_is_looked_up_again_when_another_node_answers(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_silent_name_server_holds_up_nobody, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_silent_name_server_delays_no_other_peer, setup, teardown),
         cmocka_unit_test_setup_teardown(a_name_that_moves_is_followed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_name_is_looked_up_again_when_another_node_answers, setup,
                                         teardown),

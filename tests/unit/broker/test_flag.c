@@ -37,7 +37,7 @@ static int taken(const char *program, const char *command, const char *word) {
     return found;
 }
 
-static void old_short_forms_keep_their_meaning(void **state) {
+static void old_abbreviations_keep_their_meaning(void **state) {
     (void) state;
     assert_int_equal(taken("drax-cli", "put", "--ti"), 't');
     assert_int_equal(taken("drax-cli", "put", "--time"), 't');
@@ -48,7 +48,7 @@ static void old_short_forms_keep_their_meaning(void **state) {
     assert_int_equal(taken("drax-cli", "", "--time"), 't');
 }
 
-static void what_never_had_one_is_taken_among_all(void **state) {
+static void other_abbreviations_are_matched_against_all_flags(void **state) {
     (void) state;
     assert_int_equal(taken("drax-cli", "put", "--times"), 'n');
     assert_int_equal(taken("drax-cli", "put", "--lea"), 'L');
@@ -60,7 +60,7 @@ static void what_never_had_one_is_taken_among_all(void **state) {
     assert_int_equal(taken("drax-cli", "put", "word"), 1);
 }
 
-static void a_whole_name_is_that_flag(void **state) {
+static void an_exact_name_always_wins(void **state) {
     (void) state;
     assert_int_equal(taken("drax-cli", "put", "--t"), 'x'); /* ambiguous in 0.1.0: timeout or ttl */
     assert_int_equal(taken("drax-cli", "put", "--tt"), 'l');
@@ -70,9 +70,9 @@ static void a_whole_name_is_that_flag(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(old_short_forms_keep_their_meaning),
-        cmocka_unit_test(what_never_had_one_is_taken_among_all),
-        cmocka_unit_test(a_whole_name_is_that_flag),
+        cmocka_unit_test(old_abbreviations_keep_their_meaning),
+        cmocka_unit_test(other_abbreviations_are_matched_against_all_flags),
+        cmocka_unit_test(an_exact_name_always_wins),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
