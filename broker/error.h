@@ -25,11 +25,11 @@
     X(ETIMEDOUT, -16, "timed out")                                                                 \
     X(ECONFIG, -17, "bad configuration")                                                           \
     X(EUSAGE, -18, "bad usage")                                                                    \
-    X(EUNSOUND, -19, "the state's records are not what its digest says")                           \
+    X(EUNSOUND, -19, "the state does not match its digest")                                        \
     X(ESILENT, -20, "the learner is not heard of")                                                 \
     X(ESNAPSHOT, -21, "the learner waits for a snapshot")                                          \
     X(EBEHIND, -22, "the learner does not keep up with the log")                                   \
-    X(EVACATED, -23, "the home was given up")                                                      \
+    X(EVACATED, -23, "the data directory was abandoned")                                           \
     X(EBUDGET, -24, "the work budget is used up")
 
 enum {

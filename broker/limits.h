@@ -1,4 +1,4 @@
-/* limits.h: every bound in the system, in one place.
+/* limits.h: the protocol's limits, and those that several modules share.
  *
  * Owns: the constants. Knows nothing else. Each bound has a test that reaches it.
  * Units stand at the end of each name: _MS milliseconds, _BYTES bytes, else a count.

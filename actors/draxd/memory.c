@@ -1,5 +1,6 @@
 #include "actors/draxd/memory.h"
 
+#include <assert.h>
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -70,6 +71,7 @@ uint64_t memory_deadline(const memory_t *self) {
 /* The shares match roughly what the actors need under load. One sixteenth is left for the
  * supervisor and the kernel. */
 uint64_t memory_share(actor_t actor, uint64_t node_bytes) {
+    assert(actor >= ACTOR_STORAGE && actor <= ACTOR_GATEWAY);
     uint64_t share = node_bytes / 16 *
                      (actor == ACTOR_STORAGE   ? 10
                       : actor == ACTOR_GATEWAY ? 3

@@ -1,6 +1,7 @@
 /* strand.c: see strand.h. */
 #include "actors/draxd/strand.h"
 
+#include <assert.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -68,6 +69,7 @@ static void *strand_main(void *hint) {
 }
 
 bool strand_start(strand_t *self) {
+    assert(!self->life && !self->ready && !self->ended);
     self->log = *self->options.log;
     self->log.actor = actor_name(self->options.actor);
     self->options.log = &self->log;
@@ -84,6 +86,7 @@ void strand_order(strand_t *self, strand_order_t order) {
 }
 
 void strand_join(strand_t *self) {
+    assert(self->ended);
     (void) pthread_join(self->thread, NULL);
     (void) close(self->bell);
 }

@@ -6,6 +6,7 @@
  */
 #include "actors/life/acceptor.h"
 
+#include <assert.h>
 #include <fcntl.h>
 #include <linux/filter.h>
 #include <netinet/in.h>
@@ -112,6 +113,7 @@ static bool descriptors_short(const acceptor_t *self) {
 /* ---- pausing and resuming ---- */
 
 static bool paused_set(const acceptor_t *self, bool paused) {
+    assert(self->listener >= 0 && paused != self->paused);
     struct sock_filter none = BPF_STMT(BPF_RET | BPF_K, 0); /* accept 0 bytes of each packet */
     const struct sock_fprog program = {.len = 1, .filter = &none};
     return setsockopt(self->listener, SOL_SOCKET, paused ? SO_ATTACH_FILTER : SO_DETACH_FILTER,

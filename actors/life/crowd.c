@@ -5,6 +5,7 @@
  */
 #include "actors/life/crowd.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <linux/tcp.h>
 #include <netinet/in.h>
@@ -122,6 +123,7 @@ static void connection_add(crowd_t *self, int descriptor) {
         info.tcpi_state != STATE_ESTABLISHED || !capacity_ensure(self, (size_t) descriptor))
         return;
     source_t *source = &self->sources[descriptor];
+    assert(self->count < self->capacity);
     self->connections[self->count++] =
         (connection_t){.descriptor = descriptor,
                        .idle_ms = info.tcpi_last_data_recv,
@@ -183,6 +185,7 @@ crowd_census_t crowd_scan(crowd_t *self, int listener) {
  * connection end. The descriptor is checked again, because ZeroMQ may have closed it since the
  * scan. */
 static bool connection_close(crowd_t *self, const connection_t *connection) {
+    assert((size_t) connection->descriptor < self->capacity);
     address_t own;
     self->sources[connection->descriptor] = (source_t){0};
     return address_read(connection->descriptor, &own) == 0 && accepted_by(&self->address, &own) &&

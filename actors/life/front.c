@@ -1,6 +1,7 @@
 /* front.c: see front.h. */
 #include "actors/life/front.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,6 +61,7 @@ struct front {
 
 static int clients_read(void *hint, uint64_t now_ms) {
     listener_t *self = hint;
+    assert(self->front->gateway);
     size_t bytes = 0;
     for (unsigned i = 0; i < LIMIT_TURN_MESSAGES && bytes < FRONT_TURN_BYTES; i++) {
         envelope_t *envelope;
@@ -346,6 +348,7 @@ int front_new(front_t **out, const life_options_t *options, const security_t *se
 }
 
 void front_attach(front_t *self, gateway_actor_t *gateway) {
+    assert(gateway && !self->gateway);
     self->gateway = gateway;
 }
 

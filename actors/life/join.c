@@ -1,5 +1,6 @@
 #include "actors/life/join.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <zmq.h>
@@ -126,6 +127,7 @@ static int contact_endpoint(contact_t *self, char out[ENDPOINT_BYTES], uint64_t 
 }
 
 static int contact_open(contact_t *self, uint64_t now_ms) {
+    assert(!self->socket && !self->monitor);
     char *endpoint = self->endpoint;
     ticket_t ticket = security_join_ticket(self->join->security);
     int rc = contact_endpoint(self, endpoint, now_ms);
@@ -225,6 +227,7 @@ static void newcomer_end(join_t *self) {
 
 /* Without --peer, the node joins through the members that have contacted it. */
 static void callers_take(join_t *self) {
+    static_assert(LIMIT_MEMBERS <= SETTINGS_PEERS_MAX, "every member must fit into the peers");
     const config_t *callers = raft_actor_callers(self->raft);
     for (size_t i = 0; i < callers->count; i++)
         memcpy(self->settings.peers[i], callers->members[i].addr, LIMIT_ADDR_BYTES);

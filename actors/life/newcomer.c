@@ -226,6 +226,7 @@ static int member_order(const void *a, const void *b) {
 }
 
 static void bootstrap(newcomer_t *self, uint64_t id) {
+    static_assert(SETTINGS_PEERS_MAX <= LIMIT_MEMBERS, "every peer must fit into a membership");
     config_t members = {.level = UINT64_MAX, .count = self->settings->peer_count};
     for (size_t i = 0; i < members.count; i++) {
         const rpc_node_t *node = &self->peers[i].node;
@@ -343,6 +344,7 @@ static bool status_handle(newcomer_t *self, peer_t *peer, slice_t payload) {
 }
 
 bool newcomer_hear(newcomer_t *self, size_t peer, slice_t payload) {
+    assert(peer < SETTINGS_PEERS_MAX);
     peer_t *asked = &self->peers[peer];
     if (!asked->adds)
         return status_handle(self, asked, payload);
@@ -361,6 +363,7 @@ bool newcomer_hear(newcomer_t *self, size_t peer, slice_t payload) {
 }
 
 void newcomer_miss(newcomer_t *self, size_t peer) {
+    assert(peer < SETTINGS_PEERS_MAX);
     self->peers[peer].adds = false;
     self->peers[peer].state = PEER_SILENT;
     decide(self);

@@ -1,5 +1,6 @@
 #include "actors/life/outgoing.h"
 
+#include <assert.h>
 #include <czmq.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -60,14 +61,19 @@ static void queued_free(queued_t *self) {
     free(self);
 }
 
+static void bytes_subtract(atomic_size_t *bytes, size_t size) {
+    size_t before = atomic_fetch_sub(bytes, size);
+    assert(before >= size);
+}
+
 /* Runs on ZeroMQ's thread, when the message has been sent or its connection has closed. */
 static void queued_release(void *data, void *hint) {
     (void) data;
     queued_t *self = hint;
     size_t size = atomic_load(&self->size);
-    atomic_fetch_sub(&self->client->bytes, size);
-    atomic_fetch_sub(&self->client->outgoing->bytes, size);
-    atomic_fetch_sub(&self->user->bytes, size);
+    bytes_subtract(&self->client->bytes, size);
+    bytes_subtract(&self->client->outgoing->bytes, size);
+    bytes_subtract(&self->user->bytes, size);
     account_unref(self->user);
     account_unref(self->client);
     queued_free(self);

@@ -1,5 +1,6 @@
 #include "actors/life/peers.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -66,6 +67,7 @@ static int events_read(void *hint, uint64_t now_ms);
 /* ---- connections ---- */
 
 static bool channel_open(peer_t *self, channel_t channel) {
+    assert(!self->outlets[channel]);
     peers_t *peers = self->peers;
     link_scope_t scope = channel == CHANNEL_LARGE ? LINK_PEER_LARGE : LINK_PEER;
     self->connected[channel] = false;
@@ -206,6 +208,7 @@ static int lookup_read(void *hint, uint64_t now_ms) {
 }
 
 static void lookup_open(peer_t *self) {
+    assert(!self->lookup);
     if (lookup_new(&self->lookup, self->raft_addr) == 0 &&
         loop_add(self->peers->loop, NULL, lookup_fd(self->lookup), lookup_read, self) != 0)
         lookup_destroy(&self->lookup);
@@ -424,6 +427,7 @@ void peers_destroy(peers_t **self_p) {
 }
 
 int peers_join(peers_t *self, loop_t *loop) {
+    assert(!self->loop);
     self->loop = loop;
     for (size_t i = 0; i < self->count; i++)
         for (channel_t channel = CHANNEL_SMALL; channel < CHANNELS; channel++)

@@ -1,6 +1,7 @@
 /* security.c: see security.h. */
 #include "actors/life/security.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "broker/error.h"
@@ -37,6 +38,7 @@ void security_reload(security_t *self) {
 }
 
 static void on_set(security_t *self) {
+    assert(security_off(self));
     self->on = true;
     self->node_changes++;
     self->server_changes++;

@@ -1,6 +1,7 @@
 /* handshake.c: see handshake.h. */
 #include "broker/keys/handshake.h"
 
+#include <assert.h>
 #include <zmq.h>
 
 #include "broker/error.h"
@@ -14,6 +15,7 @@ static bool is_plain(const handshake_t *self, const ticket_t *ticket) {
 }
 
 int handshake_prepare(const handshake_t *self, const ticket_t *ticket, void *socket) {
+    assert(ticket->server_count <= KEYS_AT_ONCE);
     if (is_plain(self, ticket))
         return 0;
     const curve_key_t *server = &ticket->servers[self->server % ticket->server_count];

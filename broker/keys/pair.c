@@ -1,4 +1,5 @@
 /* pair.c: key pairs and their text form; see keys.h. */
+#include <assert.h>
 #include <string.h>
 #include <zmq.h>
 
@@ -21,6 +22,7 @@ bool pair_valid(const pair_t *self) {
 }
 
 bool pairs_contain(const pairs_t *self, const curve_key_t *public_key) {
+    assert(self->count <= KEYS_AT_ONCE);
     for (size_t i = 0; i < self->count; i++)
         if (curve_compare(&self->items[i].public_key, public_key) == 0)
             return true;
@@ -43,6 +45,7 @@ bool keys_text_parse(curve_key_t *out, const char *text, size_t size) {
 }
 
 ticket_t keys_ticket(const keys_t *self, const pairs_t *listeners) {
+    assert(listeners->count <= KEYS_AT_ONCE);
     ticket_t ticket = {.own = self->node.items[0], .server_count = listeners->count};
     for (size_t i = 0; i < listeners->count; i++)
         ticket.servers[i] = listeners->items[i].public_key;

@@ -1,4 +1,5 @@
 /* save.c: writes cluster secret files and credentials files; see keys.h. */
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -17,6 +18,7 @@ typedef void print_fn(FILE *out, const void *content);
 /* ---- contents ---- */
 
 static void pairs_print(FILE *out, const char *name, const pairs_t *pairs) {
+    assert(pairs->count >= 1 && pairs->count <= KEYS_AT_ONCE); /* or the file would not load */
     for (size_t i = 0; i < pairs->count; i++)
         fprintf(out, "%s = \"%s %s\"\n", name, keys_z85(&pairs->items[i].public_key).text,
                 keys_z85(&pairs->items[i].secret_key).text);

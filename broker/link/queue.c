@@ -56,6 +56,7 @@ int link_queue_pop(link_queue_t *self, message_t *out) {
     self->awake = item != NULL;
     if (item) {
         STAILQ_REMOVE_HEAD(&self->items, next);
+        assert(self->counts[item->message.actor] > 0);
         self->counts[item->message.actor]--;
     }
     pthread_mutex_unlock(&self->lock);

@@ -10,6 +10,7 @@
  */
 #include "broker/link/zap.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -92,6 +93,7 @@ static int server_set(void *socket, const pair_t *own, const char *domain) {
 }
 
 int zap_nodes_secure(void *socket, const pairs_t *node) {
+    assert(node->count >= 1 && node->count <= KEYS_AT_ONCE);
     char domain[FRAME_BYTES];
     snprintf(domain, sizeof domain, ZAP_DOMAIN_NODE "%s%s",
              curve_hex(&node->items[0].public_key).text,
@@ -106,6 +108,7 @@ int zap_local_secure(void *socket) {
 int zap_clients_secure(zap_t *self, void *socket, const pair_t *server) {
     void *monitor = monitor_new(self->context, socket, ZMQ_EVENT_DISCONNECTED);
     pthread_mutex_lock(&self->lock);
+    assert(!self->monitor);
     self->monitor = monitor;
     pthread_mutex_unlock(&self->lock);
     return monitor ? server_set(socket, server, ZAP_DOMAIN_CLIENT) : -1;

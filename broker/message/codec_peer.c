@@ -6,7 +6,7 @@
  *   append_result    = [rejected, index, hint_index, hint_term]
  *   heartbeat        = [commit, round, time_ms, (digest_of, index, digest)?]
  *   heartbeat_result = [round, watched, rtt_ms?, (index, digest)?]
- *   trip             = [number, back]
+ *   ping             = [number, back]
  *   propose          = [boot, seq, code]                            FORWARD; one frame: the block
  *   read             = [boot, read_id, index, code]                 READ_INDEX, READ_INDEX_RESULT
  *   snapshot         = [peer, session, chunk, last, code, index, snapshot_term, time_ms, config]

@@ -1,12 +1,14 @@
 /* sender.c: see sender.h. */
 #include "broker/message/sender.h"
 
+#include <assert.h>
 #include <string.h>
 
 #define MARK 0xc1u
 #define HEAD_BYTES 2u
 
 void sender_write(buffer_t *out, const sender_t *self) {
+    assert(self->kind <= SENDER_USER);
     const uint8_t head[HEAD_BYTES] = {MARK, (uint8_t) self->kind};
     if (self->kind != SENDER_ANYBODY)
         buffer_append(out, head, sizeof head);

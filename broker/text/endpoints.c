@@ -1,4 +1,5 @@
 /* endpoints.c: normalizes lists of addresses that users type or paste. */
+#include <assert.h>
 #include <string.h>
 
 #include "broker/limits.h"
@@ -58,12 +59,14 @@ static const char *address_add(cleaning_t *self, char *word) {
     self->ports += colon != NULL;
     self->words += !scheme && !strpbrk(word, ".:") && strcasecmp(word, "localhost") != 0;
     size_t used = strlen(self->out);
+    assert(used < self->size);
     int size = snprintf(self->out + used, self->size - used, "%s%s%s%s", self->count++ ? "," : "",
                         colon == word ? "127.0.0.1" : "", word, colon ? "" : ":" TEXT_PORT);
     return (size_t) size < self->size - used ? NULL : "that is too long";
 }
 
 const char *text_endpoints_clean(char *out, size_t size, const char *text, bool guess) {
+    assert(size > 0);
     cleaning_t self = {.out = out, .size = size, .guess = guess};
     bool listed = strchr(text, ',');
     out[0] = '\0';

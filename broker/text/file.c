@@ -4,6 +4,7 @@
  *
  * It never waits for more input than it needs, so another program can feed the reader line by line.
  */
+#include <assert.h>
 #include <errno.h>
 #include <iconv.h>
 #include <stdlib.h>
@@ -52,6 +53,7 @@ static bool raw_read(source_t *self) {
 }
 
 static void raw_drop(source_t *self, size_t size) {
+    assert(size <= self->raw_size);
     self->raw_size -= size;
     memmove(self->raw, self->raw + size, self->raw_size);
 }

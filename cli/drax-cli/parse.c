@@ -5,6 +5,7 @@
  *  2. If VALUE is still missing, the last word is VALUE, unless it is -h or --help.
  *  3. A negative number is an argument. Any other word that begins with a dash is a single flag.
  */
+#include <assert.h>
 #include <getopt.h>
 #include <stdio.h>
 #include <string.h>
@@ -125,6 +126,7 @@ static parse_t number_take(const flag_t *flag, const char *value, uint64_t *out)
 }
 
 static parse_t flag_take(cli_t *cli, size_t at, const char *value) {
+    assert(at < CLI_FLAGS);
     const flag_t *flag = &cli->command->flags[at];
     cli->text[at] = value;
     cli->given[at] = true;
@@ -140,6 +142,7 @@ static parse_t flag_take(cli_t *cli, size_t at, const char *value) {
 }
 
 static parse_t option_take(cli_t *cli, int option, const char *value) {
+    assert(option != OPTION_NONE);
     switch (option) {
     case OPTION_ENDPOINTS:
         cli->endpoints = value;

@@ -10,6 +10,7 @@
  * `after` if there is more. All reads are stale reads, so that the web UI also works without a
  * quorum.
  */
+#include <assert.h>
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -90,6 +91,7 @@ static void lower_copy(uint8_t *out, slice_t text) {
 
 /* Moves the cursor past `key`, or with `all_below` past every key that has it as a prefix. */
 static void walk_pass(walk_t *self, slice_t key, bool all_below) {
+    assert(key.size <= sizeof self->after);
     if (key.size)
         memcpy(self->after, key.data, key.size);
     self->after_size = all_below ? sizeof self->after : key.size;
@@ -97,6 +99,7 @@ static void walk_pass(walk_t *self, slice_t key, bool all_below) {
 }
 
 static bool walk_finds(const walk_t *self, slice_t name) {
+    assert(name.size <= LIMIT_KEY_BYTES);
     uint8_t lower[LIMIT_KEY_BYTES];
     lower_copy(lower, name);
     return memmem(lower, name.size, self->find, self->find_size);

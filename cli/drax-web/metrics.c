@@ -1,5 +1,6 @@
 /* metrics.c: serves /metrics in the Prometheus text format or as OpenMetrics. A metric that etcd
  * also has gets etcd's name, with the prefix drax_. */
+#include <assert.h>
 #include <fts.h>
 #include <inttypes.h>
 #include <string.h>
@@ -36,6 +37,7 @@ static void line_begin(const writer_t *self, const char *suffix, const char *lab
 }
 
 static void sample(const writer_t *self, const char *labels, uint64_t value) {
+    assert(self->name && self->kind != HISTOGRAM);
     line_begin(self, self->kind == COUNTER ? "_total" : "", labels);
     fprintf(self->out, " %" PRIu64 "\n", value);
 }
@@ -47,6 +49,7 @@ static void single(writer_t *self, kind_t kind, const char *name, uint64_t value
 }
 
 static void histogram(const writer_t *self, const char *labels, const timing_t *timing) {
+    assert(self->name && self->kind == HISTOGRAM);
     uint64_t count = 0;
     for (unsigned i = 0; i < TIMING_BUCKETS; i++) {
         char bound[16] = "+Inf";

@@ -1,15 +1,20 @@
 /* callbacks.c: see callbacks.h. Invariant: threads never wait for each other in a cycle. */
 #include "cli/libdrax/callbacks.h"
 
+#include <assert.h>
+
 void callback_begin(callbacks_t *self, callback_t *callback, const void *of) {
+    assert(of); /* NULL in `awaits` must match no callback */
     *callback = (callback_t){.next = self->first, .thread = pthread_self(), .of = of};
     self->first = callback;
 }
 
 void callback_end(callbacks_t *self, const callback_t *callback) {
     callback_t **at = &self->first;
-    while (*at != callback)
+    while (*at != callback) {
+        assert(*at);
         at = &(*at)->next;
+    }
     *at = callback->next;
     (void) pthread_cond_broadcast(&self->ended);
 }

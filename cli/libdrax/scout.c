@@ -1,6 +1,8 @@
 /* scout.c: see scout.h. */
 #include "cli/libdrax/scout.h"
 
+#include <assert.h>
+
 static uint64_t smaller(uint64_t a, uint64_t b) {
     return a < b ? a : b;
 }
@@ -102,6 +104,7 @@ void scout_lost(drax_t *self, const connection_t *connection) {
 
 connection_t *scout_turn(drax_t *self, uint64_t now_ms) {
     scout_t *scout = &self->scout;
+    assert(!scout->better || (scout->suspect && scout->better != scout->suspect));
     if (!wanted(self))
         return NULL;
     if (scout->suspect && trusted_ms(scout->suspect) > scout->since_ms)

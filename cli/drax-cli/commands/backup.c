@@ -10,6 +10,7 @@
  */
 #include "cli/drax-cli/commands/backup.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
@@ -129,6 +130,7 @@ static int files_prune(const backup_t *self, const char *pattern, const char *sp
 }
 
 static int backup_make(const backup_t *self) {
+    assert(self->keep >= 1);
     char name[64], file[PATH_MAX + sizeof name];
     uint64_t revision;
     time_t now = time(NULL);

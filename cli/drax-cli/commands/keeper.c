@@ -130,7 +130,7 @@ static _Noreturn void keep(tree_t *self, int control, uint64_t grace_ms) {
 static _Noreturn void command_exec(const char **argv, int control, pid_t keeper) {
     sigset_t none;
     sigemptyset(&none);
-    (void) signal(SIGINT, SIG_DFL); /* drax-cli shell ignores SIGINT */
+    (void) signal(SIGINT, SIG_DFL); /* in case it was ignored in this process */
     (void) prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != keeper)
         _exit(EXIT_NO_COMMAND);

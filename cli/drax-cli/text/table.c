@@ -87,6 +87,7 @@ static size_t column_width(const table_t *self, size_t column) {
 /* Narrows the widest columns until the table fits, and drops the last columns if that is not
  * enough. Returns the number of columns that remain. */
 static size_t widths_fit(size_t *widths, size_t count, size_t room) {
+    assert(count > 0 && room > 0);
     size_t least = room / 3 < COLUMN_MIN ? room / 3 + 1 : COLUMN_MIN;
     for (;;) {
         size_t sum = GAP * (count - 1), *widest = widths;
