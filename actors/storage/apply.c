@@ -53,8 +53,8 @@ static int entry_apply(storage_actor_t *self, const entry_t *entry, uint64_t now
     state_applied_t applied;
     int rc = state_apply(self->state, entry, &applied);
     if (rc) {
-        log_error(self->log, "apply failed index=%llu: %s", (unsigned long long) entry->index,
-                  error_text(rc));
+        log_error(self->log, "cannot apply a log entry index=%llu: %s",
+                  (unsigned long long) entry->index, error_text(rc));
         return rc;
     }
     if (entry->index % self->options.digest_step == 0)
@@ -103,7 +103,7 @@ static int apply_from_journal(storage_actor_t *self, uint64_t upto, size_t *budg
     int rc = journal_read(self->journal, state_applied(self->state) + 1, STORAGE_APPLY_BYTES / 2,
                           &entries);
     if (rc)
-        log_error(self->log, "journal read failed while applying: %s", error_text(rc));
+        log_error(self->log, "cannot read the write-ahead log to apply it: %s", error_text(rc));
     for (size_t i = 0; i < entries.count && rc == 0; i++) {
         if (entries.items[i].index > upto || !*budget || overlay_full(self))
             break;
@@ -239,7 +239,7 @@ void storage_expire_turn(storage_actor_t *self, uint64_t now_ms) {
         count = 1;
     }
     if (rc) {
-        log_error(self->log, "cannot read expiries: %s", error_text(rc));
+        log_error(self->log, "cannot look for expired keys and leases: %s", error_text(rc));
         self->fatal = rc;
         return;
     }
@@ -271,7 +271,7 @@ static void flush_done(worker_job_t *job) {
         if (full)
             log_error(self->log, "no space left for the state: new writes are refused");
         else
-            log_info(self->log, "space for the state again");
+            log_info(self->log, "there is disk space for the state again");
     }
     if (self->flush_code == DRAX_EAGAIN)
         storage_sessions_close(self); /* LevelDB has to be opened again, and they hold it open */
@@ -281,7 +281,7 @@ static void flush_done(worker_job_t *job) {
         self->flush_retry_ms = self->now_ms + STORAGE_RETRY_MS;
         self->dirty_ms = self->dirty_ms ? self->dirty_ms : self->now_ms; /* what did not get out */
     } else if (rc || self->flush_code) {
-        log_error(self->log, "flush failed: %s",
+        log_error(self->log, "cannot flush the state to disk: %s",
                   error_text(self->flush_code ? self->flush_code : rc));
         self->fatal = self->flush_code ? self->flush_code : rc;
     } else {
@@ -348,7 +348,7 @@ void storage_clear_turn(storage_actor_t *self, uint64_t now_ms) {
         return;
     int rc = state_clear(self->state, STORAGE_CLEAR_RECORDS);
     if (rc) {
-        log_error(self->log, "cannot clear away deleted keys: %s", error_text(rc));
+        log_error(self->log, "cannot remove the records of deleted keys: %s", error_text(rc));
         self->fatal = rc;
         return;
     }
@@ -385,7 +385,7 @@ static void release_turn(storage_actor_t *self, uint64_t now_ms) {
         return;
     self->release_ms = 0;
     if (!self->dirty_ms && journal_rest(self->journal) != 0) {
-        log_error(self->log, "cannot remove a journal segment that is not needed any more");
+        log_error(self->log, "cannot remove an unused segment of the write-ahead log");
         self->fatal = DRAX_EIO;
         return;
     }

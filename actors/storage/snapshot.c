@@ -128,7 +128,7 @@ void storage_snapshot_fetch(storage_actor_t *self, const message_t *message, uin
         storage_damage_found(self, out.snapshot.code);
     if (out.snapshot.code) {
         out.snapshot.session = message->snapshot.session;
-        log_warning(self->log, "no snapshot chunk for peer=%llu chunk=%llu: %s",
+        log_warning(self->log, "cannot send a snapshot chunk peer=%llu chunk=%llu: %s",
                     (unsigned long long) message->snapshot.peer,
                     (unsigned long long) message->snapshot.chunk, error_text(out.snapshot.code));
     }
@@ -209,8 +209,8 @@ static void stage_done(worker_job_t *job) {
     staging->busy = false;
     uint64_t chunk = staging->chunk.snapshot.chunk;
     if (staging->code) {
-        log_error(self->log, "snapshot refused chunk=%llu: %s", (unsigned long long) chunk,
-                  error_text(staging->code));
+        log_error(self->log, "cannot accept a received snapshot chunk=%llu: %s",
+                  (unsigned long long) chunk, error_text(staging->code));
         staged_send(self, staging->session, chunk, false, staging->code);
         staging_drop(self);
         return;
@@ -251,7 +251,7 @@ void storage_snapshot_chunk(storage_actor_t *self, message_t *message) {
     if (chunk->chunk == 0 && (!staging->active || staging->session != chunk->session))
         rc = staging_begin(self, chunk->session);
     if (rc) {
-        log_error(self->log, "cannot stage a snapshot: %s", error_text(rc));
+        log_error(self->log, "cannot prepare to receive a snapshot: %s", error_text(rc));
         staged_send(self, chunk->session, chunk->chunk, false, rc);
         return;
     }

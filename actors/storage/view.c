@@ -203,7 +203,8 @@ int storage_view_turn(storage_actor_t *self, uint64_t now_ms) {
         }
         int rc = wait_answer(self, wait, slot, now_ms);
         if (rc) {
-            log_error(self->log, "cannot open a view or snapshot: %s", error_text(rc));
+            log_error(self->log, "cannot read the state for a watch or a backup: %s",
+                      error_text(rc));
             return rc;
         }
         wait_drop(self, at);

@@ -91,7 +91,7 @@ void storage_write_receive(storage_actor_t *self, message_t *message) {
     write_item_t *item = message->write.seq == self->seq_received + 1 ? malloc(sizeof *item) : NULL;
     if (!item) {
         log_error(self->log,
-                  "a write is missing or there is no memory for it seq=%llu received=%llu",
+                  "a write from raft was lost, or memory ran out seq=%llu received=%llu",
                   (unsigned long long) message->write.seq, (unsigned long long) self->seq_received);
         self->fatal = DRAX_EPROTO;
         return;
@@ -111,7 +111,8 @@ static int write_append(storage_actor_t *self, message_write_t *write) {
     entries_t *entries = &write->entries;
     uint64_t from = entries->count ? entries->items[0].index : 0;
     if (from && from <= state_applied(self->state)) {
-        log_error(self->log, "raft wants applied entries gone from=%llu applied=%llu",
+        log_error(self->log,
+                  "internal error: raft tried to overwrite applied entries from=%llu applied=%llu",
                   (unsigned long long) from, (unsigned long long) state_applied(self->state));
         return DRAX_EPROTO;
     }
@@ -196,9 +197,9 @@ static void write_blocked_set(storage_actor_t *self, bool blocked) {
     self->write_blocked = blocked;
     self->written_changed = true;
     if (blocked)
-        log_error(self->log, "no space left for the journal: writes wait");
+        log_error(self->log, "no space left for the write-ahead log: writes wait for free space");
     else
-        log_info(self->log, "space for the journal again");
+        log_info(self->log, "there is disk space for the write-ahead log again");
 }
 
 int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
