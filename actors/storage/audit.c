@@ -1,7 +1,7 @@
-/* audit.c: who may have a read, and lines for the log about refusals and what administrators do.
+/* audit.c: checks the permissions of reads, and logs refusals and administrative actions.
  *
- * A line is written by the node that took the request. Each kind has its own bound, so that no
- * flood of refusals hides a deed.
+ * Only the node that received a request logs it. The two kinds of line have separate rate limits,
+ * so that a flood of refusals cannot hide an administrative action.
  */
 #include "actors/storage/internal.h"
 
@@ -33,7 +33,8 @@ void storage_audit(storage_actor_t *self, bool refusal, const char *line) {
         log_info(self->log, "administration: %s", line);
 }
 
-/* What earlier lives of the gateway proposed is applied again at a start. */
+/* Logs only the commands of this node's current gateway process, because a restart applies the
+ * commands of earlier ones again. */
 void storage_audit_command(void *hint, uint64_t node, uint64_t boot, bool refusal,
                            const char *line) {
     storage_actor_t *self = hint;

@@ -1,4 +1,5 @@
-/* damage.c: see damage.h. Owns the choice of the next step and its report, but takes no step. */
+/* damage.c: see damage.h. This file chooses the next step and reports it. Other files take the
+ * steps. */
 #include "actors/storage/damage.h"
 
 #include "actors/storage/internal.h"
@@ -20,7 +21,7 @@ void storage_damage_open(storage_actor_t *self) {
     home_damage_t *note = &self->damage.note;
     if (home_damage_load(self->options.fs, self->home, note) != 0)
         *note = (home_damage_t){0};
-    /* A crash may have come between a repair and its report. */
+    /* The node may have crashed after a repair and before reporting it. */
     if (note->step != HOME_STEP_NONE && note->number != self->current.number)
         storage_state_repaired(self, "the state was replaced");
 }
@@ -85,12 +86,13 @@ int storage_turn_failed(storage_actor_t *self) {
     return rc ? rc : STORAGE_RESTART;
 }
 
-/* The note does not keep the stall: a new process tries again, since the cause may be gone. */
+/* The stall is not saved in the note, so a new process tries again, because the cause may be
+ * gone. */
 void storage_stall(storage_actor_t *self) {
     damage_t *damage = &self->damage;
     damage->stalled = true;
     damage->stall_index = damage->note.index;
-    if (damage->note.step == HOME_STEP_STALL) /* a sound state may fail at that entry, too */
+    if (damage->note.step == HOME_STEP_STALL) /* even an undamaged state may fail at that entry */
         damage->snapshot_least = damage->stall_index + 1;
     log_error(self->log,
               "this node cannot repair its state: it applies nothing after index=%llu until it has "

@@ -1,10 +1,11 @@
-/* log_repair.c: a journal that is damaged, from its opening until it is whole again.
+/* log_repair.c: handles a damaged journal, from opening it until the repair is complete.
  *
- * Damage in entries that the flushed state already has costs nothing: the log begins behind it.
- * Other damage ends the log early. The node has then lost entries that it may have acknowledged, so
- * it follows the rules for a disk that forgot a write (loss.c) until a leader has sent them again.
+ * Damage in entries that the flushed state already has loses nothing, and the log then starts after
+ * the damage. Any other damage truncates the log. The node has then lost entries that it may have
+ * acknowledged, so it follows the rules for a disk that lost a synced write (loss.c) until a leader
+ * has sent the entries again.
  *
- * Owns: when a journal is repaired, and when the repair is over. Must not know: segments and
+ * Owns: when a journal is repaired, and when the repair is complete. Must not know: segments and
  * records (store/journal/repair.c).
  */
 #include "actors/storage/internal.h"
@@ -24,7 +25,8 @@ int storage_log_open(storage_actor_t *self, char *detail, size_t detail_size) {
     return journal_open(&self->journal, self->options.fs, path, &options, detail, detail_size);
 }
 
-/* The record of the current term may be among the lost ones, and the note of the last sync too. */
+/* Raises the current term to that of the last entry, because both the record of the term and the
+ * note of the last sync may have been lost. */
 int storage_log_recovered(storage_actor_t *self) {
     journal_t *journal = self->journal;
     uint64_t term = journal_term_at(journal, journal_last_index(journal));
@@ -34,8 +36,8 @@ int storage_log_recovered(storage_actor_t *self) {
     return rc ? rc : journal_sync(journal);
 }
 
-/* Drops the segment with the damage in it. First the history that refers to that segment is
- * forgotten, and that is flushed. DRAX_EAGAIN: it takes more turns. */
+/* Drops the damaged segment. First the history that refers to that segment is dropped, and that
+ * change is flushed. Returns DRAX_EAGAIN while more turns are needed. */
 static int damage_drop(storage_actor_t *self, uint64_t upto) {
     damage_t *damage = &self->damage;
     if (self->flushing || self->flush_retry_ms || state_flushed(self->state) < upto)
@@ -62,7 +64,8 @@ void storage_log_repair_turn(storage_actor_t *self) {
         self->fatal = rc;
     if (rc)
         return;
-    if (state_config(self->state)->count > 1) /* else what was cut off may be the only copy */
+    /* Without peers, the damaged files may be the only copy. */
+    if (state_config(self->state)->count > 1)
         (void) journal_damaged_remove(self->journal);
     self->damage.log_damaged = false;
     storage_repaired(self, "the write-ahead log was repaired");

@@ -11,7 +11,7 @@ static_assert(offsetof(reader_t, job) == 0, "a job is cast to its reader");
 static int scan_answer(reader_t *self, state_t *state) {
     request_t request;
     rpc_error_t error;
-    int rc = query_decode(self->scan->query, &request, &error);
+    int rc = command_decode(self->scan->query, &request, &error);
     assert(rc == 0); /* it was decoded before it became a scan */
     self->applied = state_applied(state);
     self->digest = state_digest(state);

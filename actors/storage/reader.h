@@ -1,11 +1,12 @@
-/* reader.h: answers one long read at a time on a thread of its own, from what is flushed.
+/* reader.h: answers one long read at a time on a separate thread, from the flushed state.
  *
- * A read must see one revision, and the actor's state changes with every entry. So a long read gets
- * a state of its own over a snapshot of the ordered store, and the actor goes on meanwhile.
+ * A read must see one revision, but the actor's state changes with every entry. So a long read gets
+ * its own state, on a snapshot of the ordered store, and the actor keeps working meanwhile.
  *
  *   idle -- reader_start --> running -- the job is collected --> finished -- reader_reset --> idle
  *
- * Invariant: while it is running, the actor's thread touches nothing in it but `stop`.
+ * Invariant: while the reader is running, the actor's thread changes none of its fields except
+ * `stop`.
  */
 #ifndef DRAX_ACTORS_STORAGE_READER_H
 #define DRAX_ACTORS_STORAGE_READER_H
@@ -22,20 +23,21 @@ typedef struct reader {
     atomic_bool stop;
     kv_t *pinned;
     uint64_t time_ms;
-    /* What the read came to, once it has finished: */
+    /* The result of the read, once it has finished: */
     int code; /* of state_query; DRAX_EBUDGET: it was stopped */
     buffer_t outcome;
     uint64_t applied, digest; /* of the state that it saw */
 } reader_t;
 
-/* Starts `*scan`, which it takes over, on what `state` has flushed. `time_ms` is cluster time.
- * DRAX_ENOMEM: the scan stays the caller's. */
+/* Starts `*scan` on the flushed part of `state`, and takes ownership of the scan. `time_ms` is the
+ * cluster time. After DRAX_ENOMEM the caller still owns the scan. */
 int reader_start(reader_t *self, state_t *state, scan_t **scan, uint64_t time_ms);
 /* Asks a running read to end soon. */
 void reader_stop(reader_t *self);
-/* Stops a running read and waits for it: then nothing refers to the actor's state any more. */
+/* Stops a running read and waits for it. Afterwards the reader no longer refers to the actor's
+ * state. */
 void reader_release(reader_t *self);
-/* The same, and forgets the read. */
+/* Like reader_release, and also discards the read and its result. */
 void reader_reset(reader_t *self);
 
 #endif

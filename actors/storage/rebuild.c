@@ -1,23 +1,24 @@
-/* rebuild.c: replaces a damaged state by a copy of what can be read of it (state_rebuild).
+/* rebuild.c: replaces a damaged state with a copy of its readable part (state_rebuild).
  *
- * A node with peers takes only a copy with the same digest, which is what a wrong derived record or
- * damaged history leaves. A node without peers has nowhere else to get its data. It also takes a
- * copy that lacks the unreadable records, and keeps the damaged directory (lost_keys.c).
+ * A node with peers accepts only a copy with the same digest, which it gets if just derived records
+ * or the history are damaged. A node without peers has no other source for its data. So it also
+ * accepts a copy that lacks the unreadable records, and keeps the damaged directory (lost_keys.c).
  *
  * Owns: how much may be lost, and the order of the steps on disk. Must not know: what records are.
  *
- * Invariant: the copy counts once CURRENT names it. Until then the next start removes it.
+ * Invariant: the copy takes effect when CURRENT names it. Until then, the next start removes it.
  */
 #include "actors/storage/internal.h"
 #include "store/home/keyed.h"
 
 typedef struct rebuild {
     storage_actor_t *storage;
-    bool remains; /* the source may lack whole batches, and nobody can name their keys */
+    bool remains; /* the manifest is damaged, so whole batches with unknown keys may be missing */
     buffer_t ranges;
 } rebuild_t;
 
-/* Does an entry after `applied` name another member? An unreadable one might. */
+/* Whether an entry after `applied` has a membership with other nodes. Also true if an entry cannot
+ * be read. */
 static bool log_adds_members(storage_actor_t *self, uint64_t applied) {
     bool adds = false;
     for (uint64_t at = applied + 1; !adds && at <= journal_last_index(self->journal);) {
@@ -41,14 +42,14 @@ static state_tolerance_t tolerance_choose(void *hint, uint64_t applied, const co
     return alone && !rebuild->remains ? STATE_LOSE_NAMED : STATE_LOSE_NOTHING;
 }
 
-static void loss_hear(void *hint, const state_loss_t *loss) {
+static void loss_log(void *hint, const state_loss_t *loss) {
     rebuild_t *rebuild = hint;
     log_warning(rebuild->storage->log, "%s", loss->text);
     if (loss->keys)
         storage_lost_add(&rebuild->ranges, loss);
 }
 
-static void busy_pass(void *hint) {
+static void busy_forward(void *hint) {
     const storage_options_t *options = &((rebuild_t *) hint)->storage->options;
     if (options->busy)
         options->busy(options->hint);
@@ -57,7 +58,8 @@ static void busy_pass(void *hint) {
 static void directory_remove(storage_actor_t *self, uint64_t number) {
     char path[LIMIT_PATH_BYTES];
     home_state_path(path, self->home, number);
-    (void) self->options.fs->remove_tree(self->options.fs->self, path); /* or the next start does */
+    /* On failure, the next start removes it. */
+    (void) self->options.fs->remove_tree(self->options.fs->self, path);
 }
 
 static int source_open(rebuild_t *rebuild, kv_t **out) {
@@ -78,15 +80,16 @@ static int source_open(rebuild_t *rebuild, kv_t **out) {
 static int state_copy(rebuild_t *rebuild, state_rebuilt_t *out) {
     storage_actor_t *self = rebuild->storage;
     uint64_t last = journal_last_index(self->journal);
-    /* A restore replaces the members, and keeps only whether clients must authenticate. */
+    /* A placeholder, because a restore replaces the members and keeps only whether clients must
+     * authenticate. */
     const config_t config = {.level = LEVEL_LAST,
                              .keyed = self->options.salvage && home_keyed(self->home),
                              .count = 1,
                              .members = {{1, MEMBER_VOTER, "lost:1", "lost:2"}}};
     const state_rebuild_t options = {.hint = rebuild,
                                      .tolerance = tolerance_choose,
-                                     .lost = loss_hear,
-                                     .busy = busy_pass,
+                                     .lost = loss_log,
+                                     .busy = busy_forward,
                                      .last = {last, journal_term_at(self->journal, last),
                                               journal_time_ms(self->journal), &config}};
     char path[LIMIT_PATH_BYTES];
@@ -104,7 +107,8 @@ static int state_copy(rebuild_t *rebuild, state_rebuilt_t *out) {
     return rc;
 }
 
-/* The copy is in force, and the directory before it is the damaged one. */
+/* Reports the result once the copy is installed. The previous state directory is the damaged
+ * one. */
 static int copy_report(storage_actor_t *self, const state_rebuilt_t *copy) {
     uint64_t damaged = self->current.number - 1;
     self->damage.rebuilt = true;

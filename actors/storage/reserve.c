@@ -1,6 +1,7 @@
 /* reserve.c: disk space that storage takes before it needs it. This file decides when the reserve
  * of space.h is checked and refilled, and has a worker create the next journal segment.
  */
+
 #include "actors/storage/internal.h"
 
 /* ---- disk space ---- */
@@ -38,16 +39,17 @@ static void space_turn(storage_actor_t *self, uint64_t now_ms) {
     state_history_keep(self->state, history_bytes, self->options.keep_revisions);
     if (history_bytes < self->options.keep_bytes && journal_rest(self->journal) != 0)
         self->fatal = DRAX_EIO;
-    if (!self->flushing && !self->reserve) /* they may be using what was released for them */
+    if (!self->flushing && !self->reserve) /* these jobs may be using the released space */
         space_replenish(space);
     space_figures_set(self, unflushed_bytes);
     if (space_low(space) != was_low)
-        self->status_applied = UINT64_MAX; /* the gateway is told again */
-    /* A new raft core knows nothing of the reserve, so it is told for as long as that matters. */
+        self->status_applied = UINT64_MAX; /* forces a new status message to the gateway */
+    /* A restarted raft actor knows nothing about the reserve, so the message is repeated for as
+     * long as the node is low on space. */
     self->written_changed |= was_low || storage_no_space(self);
 }
 
-/* ---- segments ahead ---- */
+/* ---- creating the next segment in advance ---- */
 
 static void reserve_run(worker_job_t *job) {
     storage_actor_t *self =
@@ -62,11 +64,12 @@ static void reserve_done(worker_job_t *job) {
     int rc = journal_reserve_end(self->journal, &self->reserve);
     if (rc == DRAX_ENOSPC) {
         if (!before)
-            log_error(self->log,
-                      "no space left for the next journal segment: new writes are refused");
+            log_error(self->log, "no space left for the next segment of the write-ahead log: "
+                                 "new writes are refused");
         self->reserve_retry_ms = self->now_ms + STORAGE_RETRY_MS;
     } else if (rc) {
-        log_error(self->log, "cannot make the next journal segment: %s", error_text(rc));
+        log_error(self->log, "cannot create the next segment of the write-ahead log: %s",
+                  error_text(rc));
         self->fatal = rc;
     }
     if (storage_no_space(self) != before)

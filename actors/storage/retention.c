@@ -1,8 +1,9 @@
-/* retention.c: the old end of the log. Followers that are behind read from it, and compaction drops
- * the entries that nobody needs any more.
+/* retention.c: the oldest part of the log. Followers that are behind read from it, and compaction
+ * drops the entries that are no longer needed.
  *
  * Invariant: an entry is dropped only after its effects are in the flushed state.
  */
+
 #include "actors/storage/internal.h"
 
 /* ---- entries for a peer that is behind ---- */
@@ -26,10 +27,10 @@ void storage_fetch(storage_actor_t *self, const message_t *message) {
                                   &out.fetch.entries);
     if (out.fetch.code == 0)
         fetched_note(self, message->fetch.from);
-    while (out.fetch.entries.count > LIMIT_APPEND_ENTRIES) /* they will be one APPEND */
+    while (out.fetch.entries.count > LIMIT_APPEND_ENTRIES) /* they must fit into one APPEND */
         entry_clear(&out.fetch.entries.items[--out.fetch.entries.count]);
     if (out.fetch.code == DRAX_ECORRUPT || out.fetch.code == DRAX_EIO) {
-        log_error(self->log, "journal read failed from=%llu: %s",
+        log_error(self->log, "cannot read the write-ahead log for a follower from=%llu: %s",
                   (unsigned long long) message->fetch.from, error_text(out.fetch.code));
         self->fatal = out.fetch.code;
     }
@@ -42,7 +43,8 @@ static uint64_t keep_bytes(const storage_actor_t *self) {
     return space_history_bytes(&self->space, self->options.keep_bytes);
 }
 
-/* The greatest index with at least `bytes` of entries from it on; 0: none. */
+/* Returns the greatest index from `low` to `high` at which at least `bytes` of the log remain, or 0
+ * if there is none. */
 static uint64_t index_by_bytes(const storage_actor_t *self, uint64_t low, uint64_t high,
                                uint64_t bytes) {
     uint64_t found = 0;
@@ -58,8 +60,9 @@ static uint64_t index_by_bytes(const storage_actor_t *self, uint64_t low, uint64
     return found;
 }
 
-/* A log that is far longer than it has to be for anything but history (much was logged that changed
- * nothing) is let go: what history needs of it is copied, a part with each flush. */
+/* The history refers to log entries, so it can keep a log far longer than it otherwise needs to be,
+ * for example if many entries changed nothing. Then the changes are copied from the log into the
+ * history's own records, a part with each flush, so that the log can be compacted. */
 int storage_history_settle(storage_actor_t *self, const history_source_t *source) {
     uint64_t first = journal_first_index(self->journal);
     if (journal_bytes_from(self->journal, first) < 2 * keep_bytes(self))
@@ -70,8 +73,9 @@ int storage_history_settle(storage_actor_t *self, const history_source_t *source
     return oldest ? state_history_settle(self->state, oldest - 1, bytes, source) : 0;
 }
 
-/* The last index that may go while followers catch up from the journal. Otherwise a follower that
- * is a second behind a burst of large writes would need a snapshot, which takes far longer. */
+/* Returns the last index that may be dropped while followers catch up from the journal. Without
+ * this limit, a follower that is a second behind a burst of large writes would need a snapshot,
+ * which takes far longer. */
 static uint64_t follower_pin(const storage_actor_t *self, uint64_t first, uint64_t flushed) {
     uint64_t pin = UINT64_MAX, period = self->now_ms / STORAGE_FETCHED_MS;
     for (size_t i = 0; i < 2; i++) {
@@ -84,13 +88,14 @@ static uint64_t follower_pin(const storage_actor_t *self, uint64_t first, uint64
     return oldest > pin ? oldest - 1 : pin;
 }
 
-/* The log reaches back `keep_revisions` or `keep_bytes`, whichever is less, and as far as history
- * needs it; nothing goes that is not in the flushed state, or that lies above `pin`. */
+/* Keeps `keep_revisions` or `keep_bytes` of the log, whichever is less, and all entries that the
+ * history needs. Never drops an entry that is not flushed yet or is after `pin`. */
 int storage_compact(storage_actor_t *self, uint64_t pin) {
     uint64_t first = journal_first_index(self->journal);
     uint64_t flushed = state_flushed(self->state);
     uint64_t revision = state_revision(self->state);
-    uint64_t oldest = index_by_bytes(self, first, flushed, keep_bytes(self)); /* stays */
+    /* The oldest entry to keep. */
+    uint64_t oldest = index_by_bytes(self, first, flushed, keep_bytes(self));
     uint64_t upto = oldest ? oldest - 1 : 0;
     uint64_t keep = self->options.keep_revisions;
     if (revision > keep) {
@@ -107,7 +112,7 @@ int storage_compact(storage_actor_t *self, uint64_t pin) {
         return 0;
     int rc = journal_compact(self->journal, upto);
     if (rc)
-        log_error(self->log, "journal compaction failed: %s", error_text(rc));
+        log_error(self->log, "cannot compact the write-ahead log: %s", error_text(rc));
     if (journal_first_index(self->journal) != first) {
         log_debug(self->log, "journal compacted first_index=%llu",
                   (unsigned long long) journal_first_index(self->journal));

@@ -1,8 +1,9 @@
 /* salvage.c: see salvage.h.
  *
- * A storage actor without neighbours applies its journal to the end, flushes, and reads a snapshot
- * as for a client. When the state proves damaged, the actor restarts as in a node (damage.h). It
- * makes the state again from the journal if that has all entries, or else from what can be read.
+ * A storage actor runs without the other actors. It applies its whole journal, flushes, and reads a
+ * snapshot as it would for a client. If the state turns out to be damaged, the actor restarts as it
+ * does in a node (damage.h). It then rebuilds the state from the journal if that has all entries,
+ * or else from the readable records.
  */
 #include "actors/storage/salvage.h"
 
@@ -10,7 +11,7 @@
 
 #include "actors/storage/internal.h"
 
-/* ---- the way out, to nobody ---- */
+/* ---- a transport that discards all messages ---- */
 
 static void nobody_local(void *self, actor_t to, message_t *message) {
     (void) self;
@@ -24,7 +25,7 @@ static uint64_t nobody_boot(void *self, actor_t neighbour) {
     return 1;
 }
 
-/* ---- the home ---- */
+/* ---- the data directory ---- */
 
 static int kv_shadow_open(void *hint, kv_t **out, const char *directory, bool create) {
     const kv_leveldb_sizes_t sizes = {.no_upkeep = true};
@@ -45,8 +46,8 @@ static int flush_turn(storage_actor_t *self, uint64_t now_ms) {
     return self->fatal ? self->fatal : self->flush_no_space ? DRAX_ENOSPC : 0;
 }
 
-/* Time stands still but for counting turns: flushes come by their size, and the last one at the
- * end. */
+/* Applies the whole journal. The clock only counts turns, so flushes are triggered by size, and one
+ * more follows at the end. */
 static int journal_apply(storage_actor_t *self) {
     uint64_t now_ms = 1;
     int rc = 0;
@@ -70,13 +71,13 @@ static int journal_apply(storage_actor_t *self) {
 
 /* ---- the snapshot ---- */
 
-typedef struct taker {
+typedef struct sink {
     int (*chunk)(void *hint, uint64_t number, slice_t bytes);
     void *hint;
-    bool failed; /* that failed, not the reading */
-} taker_t;
+    bool failed; /* the callback failed, as opposed to reading the snapshot */
+} sink_t;
 
-static int chunks_give(storage_actor_t *self, taker_t *taker) {
+static int chunks_export(storage_actor_t *self, sink_t *sink) {
     message_snapshot_t wanted = {0}, found = {0};
     int rc = 0;
     for (; rc == 0 && !found.last; wanted.chunk++) {
@@ -84,8 +85,8 @@ static int chunks_give(storage_actor_t *self, taker_t *taker) {
         wanted.session = found.session;
         if (rc)
             break;
-        rc = taker->chunk(taker->hint, wanted.chunk, payload_slice(found.payload));
-        taker->failed = rc != 0;
+        rc = sink->chunk(sink->hint, wanted.chunk, payload_slice(found.payload));
+        sink->failed = rc != 0;
         payload_unref(&found.payload);
     }
     return rc;
@@ -97,20 +98,20 @@ static void salvaged_set(const storage_actor_t *self, salvaged_t *out) {
     out->term = state_applied_term(self->state);
 }
 
-/* STORAGE_RESTART: the state proved damaged, and the next start repairs it. */
-static int state_give(storage_actor_t *self, taker_t *taker) {
+/* Returns STORAGE_RESTART if the state turned out to be damaged. The next start repairs it. */
+static int state_export(storage_actor_t *self, sink_t *sink) {
     int rc = journal_apply(self);
     if (rc)
         return rc == DRAX_ECORRUPT ? storage_turn_failed(self) : rc;
-    rc = chunks_give(self, taker);
-    if (taker->failed || (rc != DRAX_ECORRUPT && rc != DRAX_EUNSOUND && rc != DRAX_EIO))
+    rc = chunks_export(self, sink);
+    if (sink->failed || (rc != DRAX_ECORRUPT && rc != DRAX_EUNSOUND && rc != DRAX_EIO))
         return rc;
     bool tried = self->damage.rebuilt || self->damage.stalled;
     return tried ? DRAX_ECORRUPT : storage_rebuild_order(self);
 }
 
-static int home_read(const storage_options_t *options, taker_t *taker, salvaged_t *out,
-                     char *detail, size_t detail_size) {
+static int home_read(const storage_options_t *options, sink_t *sink, salvaged_t *out, char *detail,
+                     size_t detail_size) {
     storage_actor_t *self;
     int rc = storage_actor_new(&self, options, detail, detail_size);
     if (rc)
@@ -123,7 +124,7 @@ static int home_read(const storage_options_t *options, taker_t *taker, salvaged_
         storage_actor_destroy(&self);
         return DRAX_ECORRUPT;
     }
-    rc = state_give(self, taker);
+    rc = state_export(self, sink);
     salvaged_set(self, out);
     storage_actor_destroy(&self);
     return rc;
@@ -144,9 +145,9 @@ int storage_salvage(const char *home, const log_t *log,
                                        .kv_hint = &fs,
                                        .workers = WORKER_INLINE,
                                        .salvage = true};
-    taker_t taker = {.chunk = chunk, .hint = hint};
+    sink_t sink = {.chunk = chunk, .hint = hint};
     for (;;) {
-        int rc = home_read(&options, &taker, out, detail, detail_size);
+        int rc = home_read(&options, &sink, out, detail, detail_size);
         if (rc != STORAGE_RESTART)
             return rc;
         log_warning(log, "parts of the state cannot be read, so it must be rebuilt");

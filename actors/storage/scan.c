@@ -11,9 +11,10 @@
  * Invariant: an answer names the index of the state that it came from, because the gateway compares
  * that with the read index (held.c).
  */
+
 #include "actors/storage/internal.h"
 
-#define TURN_EFFORT_BYTES (2u << 20) /* no further scan is started in a turn beyond this */
+#define TURN_EFFORT_BYTES (2u << 20) /* a turn starts no further scan after this */
 
 /* The answers of one ANSWER message, which are gathered in self->scratch. */
 typedef struct answers {
@@ -53,7 +54,8 @@ static int scan_run(storage_actor_t *self, scan_t **scan, answers_t *answers, ui
     return 0;
 }
 
-/* Answers are larger than the gateway reckoned: it asks again, for as much as it has room for. */
+/* Whether to return the scan unanswered, because the responses are larger than the gateway
+ * expected. The gateway then asks again, for as many as it has room for. */
 static bool hands_back(const storage_actor_t *self, const scan_t *scan) {
     return scan->small && self->scans.answered_bytes > STORAGE_ANSWER_BYTES;
 }
@@ -65,7 +67,8 @@ static int scan_hand_back(storage_actor_t *self, const scan_t *scan, answers_t *
     return rc;
 }
 
-/* A failed attempt is wasted, so attempts are short while others have failed. */
+/* The effort that one attempt may use. A failed attempt is wasted work, so attempts are shorter
+ * while there are long scans, which have all failed one. */
 static uint64_t slice_of(const storage_actor_t *self) {
     bool crowded = self->scans.long_ones.first || self->scans.reader.scan;
     return self->options.slice_bytes / (crowded ? 4 : 1);
@@ -110,15 +113,15 @@ static int long_start(storage_actor_t *self, answers_t *answers, uint64_t now_ms
     return rc;
 }
 
-/* The reader's outcome into self->scratch. 1: the scan needs a view, and is answered later. The
- * sender may have lost its rights before the flush that the reader saw, so they are checked
- * again. */
+/* Appends the reader's outcome to self->scratch. Returns 1 if the scan needs a view and is answered
+ * later. Permissions are checked again, because the sender may have lost them before the flush that
+ * the reader saw. */
 static int long_answer(storage_actor_t *self, const reader_t *reader) {
     request_t request;
     rpc_error_t error;
     refusal_t refusal = {0};
     buffer_t *out = &self->scratch;
-    int rc = query_decode(reader->scan->query, &request, &error);
+    int rc = command_decode(reader->scan->query, &request, &error);
     if (rc == 0 && reader->code == DRAX_ETOOLARGE)
         return storage_view_wait(self, reader->scan->token, &request, self->now_ms) ? DRAX_ENOMEM
                                                                                     : 1;
@@ -129,7 +132,7 @@ static int long_answer(storage_actor_t *self, const reader_t *reader) {
         rpc_failure(out, refusal.code, refusal.text);
     else if (rc == 0 && reader->code == 0)
         buffer_append(out, reader->outcome.data, reader->outcome.size);
-    else if (rc || reader->code != DRAX_EBUDGET) /* one that was stopped is handed back */
+    else if (rc || reader->code != DRAX_EBUDGET) /* a stopped scan is returned unanswered */
         rc = storage_read_failed(self, rc ? rc : reader->code, out);
     batch_add_end(out, at);
     return rc < 0 ? rc : 0;

@@ -1,4 +1,4 @@
-/* scan_queue.c: see scan_queue.h.
+/* scan_queue.c: see scan_queue.h. A lane is the queue of one user.
  *
  * Invariant: no lane is empty.
  */
@@ -34,7 +34,7 @@ static void lane_append(scan_queue_t *self, scan_lane_t *lane) {
     self->last = lane;
 }
 
-/* The lane of `user`, which is made if there is none. NULL: out of memory. */
+/* Returns the lane of `user`, and creates it if there is none. Returns NULL if out of memory. */
 static scan_lane_t *lane_of(scan_queue_t *self, uint64_t user) {
     scan_lane_t *lane = self->first;
     while (lane && TAILQ_FIRST(&lane->scans)->user != user)

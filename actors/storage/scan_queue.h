@@ -20,11 +20,11 @@ typedef struct scan {
     payload_t *payload;  /* of that message; shared */
     slice_t query;       /* within `payload` */
     uint64_t deadline_ms;
-    uint64_t applied; /* a long one: it must be answered from this index or a later one */
+    uint64_t applied; /* a long scan must be answered from this log index or a later one */
     TAILQ_ENTRY(scan) link;
 } scan_t;
 
-/* All zero: an empty one. */
+/* A zeroed struct is an empty queue. */
 typedef struct scan_queue {
     struct scan_lane *first, *last; /* one for each user who has scans */
 } scan_queue_t;
@@ -33,11 +33,12 @@ typedef struct scan_queue {
 scan_t *scan_new(const scan_t *spec);
 void scan_destroy(scan_t **self);
 
-/* Takes `scan` over. Without memory it is dropped, and the gateway's deadline answers it. */
+/* Takes ownership of `scan`. If memory runs out, the scan is dropped, and its request times out in
+ * the gateway. */
 void scan_queue_add(scan_queue_t *self, scan_t **scan);
-/* The scan whose turn it is, borrowed; NULL: there is none. */
+/* Returns the next scan without removing it, or NULL if the queue is empty. */
 const scan_t *scan_queue_first(const scan_queue_t *self);
-/* Gives that scan to the caller. Its user's next one comes after those of all other users. */
+/* Removes the next scan, which the caller then owns. Its user moves to the end of the queue. */
 scan_t *scan_queue_take(scan_queue_t *self);
 void scan_queue_clear(scan_queue_t *self);
 

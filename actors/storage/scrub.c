@@ -1,19 +1,21 @@
-/* scrub.c: reads the whole state now and then, so that what a disk has damaged is known while other
- * nodes still have it.
+/* scrub.c: reads the whole state periodically, so that corruption on the disk is found while other
+ * nodes still have the data.
  *
- * A pass is a snapshot that goes to nobody: LevelDB checks what it reads, and the snapshot adds up
- * all records, the derived ones too. LevelDB keeps what is overwritten meanwhile. So a pass takes
- * minutes, and the time until the next one is long.
+ * A pass reads a snapshot and discards it. LevelDB verifies the checksums of what it reads, and the
+ * snapshot adds up all records, including the derived ones. During a pass LevelDB has to keep all
+ * data that is overwritten. So a pass is spread over only minutes, and the pause until the next one
+ * is long.
  *
- * Owns: when it reads, and what it says. Must not know: what a record is.
+ * Owns: when the state is read, and what is reported. Must not know: what a record is.
  */
+
 #include "actors/storage/internal.h"
 
 #define SCRUB_FIRST_MS 3600000u /* after a start */
 #define SCRUB_AGAIN_MS 604800000u
-#define SCRUB_DAMAGED_MS 60000u /* what cannot be read may have been overwritten since */
+#define SCRUB_DAMAGED_MS 60000u /* unreadable data may have been overwritten by then */
 #define SCRUB_STEP_MS 20u
-#define SCRUB_BYTES 262144u /* in a step */
+#define SCRUB_BYTES 262144u /* per step */
 
 void storage_scrub_close(storage_actor_t *self) {
     if (self->scrub.snapshot)
@@ -36,8 +38,8 @@ static int step(storage_actor_t *self, bool *last) {
     return *last && !state_snapshot_sound(scrub->snapshot) ? DRAX_EUNSOUND : 0;
 }
 
-/* A pass has read all replicated records, and they are right. */
-static void pass_judge(storage_actor_t *self) {
+/* Checks the derived records, after a pass has found all replicated records to be correct. */
+static void pass_finish(storage_actor_t *self) {
     if (!state_snapshot_derived_sound(self->scrub.snapshot)) {
         log_error(self->log, "this node's state is damaged: a derived record is stale or missing");
         self->fatal = storage_rebuild_order(self);
@@ -71,7 +73,7 @@ void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms) {
     else if (rc)
         log_error(self->log, "parts of the state cannot be read: %s", error_text(rc));
     else if (last)
-        pass_judge(self);
+        pass_finish(self);
     if (rc || last)
         storage_scrub_close(self);
 }

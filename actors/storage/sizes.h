@@ -20,7 +20,7 @@ typedef struct storage_sizes {
     size_t flush;       /* the overlay is flushed at this size if there are few keys, */
     size_t flush_most;  /* and at this size at the latest if there are many */
     size_t overlay;     /* no entry is applied while the overlay is larger than this */
-    size_t tail;        /* entries that stay in memory between their write and their apply */
+    size_t tail;        /* entries that are kept in memory until they are applied */
     size_t heads;       /* the cache of record headers */
     size_t values;      /* the cache of values */
     size_t buffer;      /* LevelDB's write buffer, */

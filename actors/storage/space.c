@@ -6,7 +6,8 @@
 #include "broker/error.h"
 
 #define RESERVE_NAME "reserve"
-/* A small volume has a smaller reserve: it is measured in units of at most this part of it. */
+/* The reserve is measured in units of one segment, but a unit is at most 1/12 of the volume. So a
+ * small volume has a smaller reserve. */
 #define UNITS_IN_VOLUME 12u
 #define WORKING_MOST_BYTES (1u << 30)
 #define RESTART_MOST_BYTES (256u << 20)
@@ -40,9 +41,10 @@ static uint64_t restart_bytes(const space_t *self) {
     return 2 * unit_bytes(self) + smaller(self->state_bytes / 8, RESTART_MOST_BYTES);
 }
 
-/* The size that the file should have if it and the free space come to `available` bytes. They
- * go in turn to the file and to the free space: half the restart space to each, the other half to
- * the file, and then the working space to the free space and to the file. */
+/* Returns the size that the file should have, if the file and the free space together have
+ * `available` bytes. These bytes are assigned in this order: half of the restart space to the file,
+ * as much to the free space, the other half to the file, the working space to the free space, and
+ * the working space to the file. */
 static uint64_t target_bytes(const space_t *self, uint64_t available) {
     uint64_t restart = restart_bytes(self), half = restart / 2, working = working_bytes(self);
     return smaller(available, half) + smaller(beyond(available, restart), restart - half) +
@@ -56,7 +58,7 @@ uint64_t space_limit(const storage_options_t *options) {
 
 /* ---- the file ---- */
 
-/* The free space and the file together. False if the file system does not tell. */
+/* Gives the free space plus the size of the file. False if the file system does not report it. */
 static bool available_read(const space_t *self, uint64_t *out) {
     const fs_t *fs = self->options->fs;
     uint64_t free_bytes = 0;
@@ -66,8 +68,8 @@ static bool available_read(const space_t *self, uint64_t *out) {
     return true;
 }
 
-/* A failure is not an error: `held_bytes` tells what the file has, and the next check tries again.
- * The file is not synced, because a start reads its size. */
+/* A failure is not an error, because `held_bytes` has the actual size and the next check tries
+ * again. The file is not synced, because its size is read at startup. */
 static void file_resize(space_t *self, uint64_t bytes) {
     const fs_t *fs = self->options->fs;
     fs_file_t *file = NULL;
@@ -156,7 +158,7 @@ static void disk_check(space_t *self, uint64_t unflushed_bytes) {
     uint64_t reserve = restart_bytes(self) + working_bytes(self);
     uint64_t in_use = smaller(self->transient_bytes, working_bytes(self));
     self->surplus_bytes = beyond(available, reserve - in_use + unflushed_bytes);
-    /* It takes a little more to end the condition, so that it does not change with every flush. */
+    /* Ending the condition takes a little more space, so that it does not flap with every flush. */
     bool low = self->surplus_bytes <= (self->disk_low ? unit_bytes(self) / 4 : 0);
     if (low && !self->disk_low)
         log_error(self->options->log,

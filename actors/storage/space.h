@@ -27,7 +27,7 @@
 /* Free space is checked this often, and after this many bytes were appended to the journal. */
 #define SPACE_CHECK_MS 500u
 #define SPACE_CHECK_BYTES (1u << 20)
-/* Growth that no flush explains is taken for a running compaction for this long. */
+/* For this long, growth that no flush explains is attributed to a running compaction. */
 #define SPACE_TRANSIENT_MS 5000u
 /* The history of watches shrinks as the volume fills, down to this size. */
 #define SPACE_HISTORY_LEAST_BYTES (1u << 20)
@@ -56,8 +56,9 @@ void space_open(space_t *self, const storage_options_t *options);
 
 /* The flush of `frozen_bytes` has ended, or was not needed. */
 void space_flushed(space_t *self);
-/* The state's files take `bytes` now. The output of a running compaction counts neither against the
- * quota nor as used space, because writes would otherwise be refused now and then too early. */
+/* Records that the state's files take `bytes` now. The output of a running compaction counts
+ * neither against the quota nor as used space, because otherwise writes would sometimes be refused
+ * too early. */
 void space_measure(space_t *self, uint64_t bytes, uint64_t now_ms);
 /* Decides whether the node is low on space. `unflushed_bytes` will be added to the state soon. */
 void space_check(space_t *self, uint64_t unflushed_bytes);
@@ -65,7 +66,7 @@ bool space_low(const space_t *self);
 /* How many bytes of history there is room for; at most `wanted_bytes`. */
 uint64_t space_history_bytes(const space_t *self, uint64_t wanted_bytes);
 
-/* Brings the file to its size, as far as the volume has room. */
+/* Resizes the file to the full reserve, as far as the volume has room. */
 void space_replenish(space_t *self);
 /* The node is about to write: releases as much of the working space as the volume lacks. */
 void space_release(space_t *self);

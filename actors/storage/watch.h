@@ -8,17 +8,17 @@
 #include "broker/message/share.h"
 #include "store/state/state.h"
 
-/* Watches whose first pairs are being read in pages; others wait. */
+/* How many watches can read their initial pairs in pages at the same time. Further ones wait. */
 #define STORAGE_VIEWS (PAST_VIEWS + SHARE_RESERVE(PAST_VIEWS))
 
 typedef struct question_item {
-    payload_t *payload; /* of HISTORY */
+    payload_t *payload; /* of the HISTORY message */
     batch_t cursor;
     struct question_item *next;
 } question_item_t;
 
-/* A watch whose first pairs need a view of what is flushed at `applied` or later, or a client that
- * wants a snapshot of it. */
+/* A request that waits for the state to be flushed up to `applied`: a watch whose initial pairs
+ * need a view, or a client that wants a snapshot. */
 typedef struct view_wait {
     uint64_t token, applied, since_ms;
     bool backup;
@@ -32,22 +32,22 @@ typedef struct view_slot {
     uint64_t id; /* 0: free */
     state_view_t *view;
     uint64_t used_ms;
-    sender_kind_t kind; /* of its sender, and its user's id: whose share it counts against */
+    sender_kind_t kind; /* with `user`: the sender whose share it counts against */
     uint64_t user;
 } view_slot_t;
 
-/* What the gateway's watches want. */
+/* The state for serving the gateway's watches. */
 typedef struct storage_watch {
     bool subscribed;
-    uint64_t told;    /* the revision up to which CHANGES went out */
-    buffer_t changes; /* since then: batch elements */
+    uint64_t told;    /* CHANGES messages were sent up to this revision */
+    buffer_t changes; /* the changes after `told`, as elements of a batch */
     size_t count;
     size_t unheard_bytes; /* of CHANGES that the gateway has not acknowledged */
     bool skipping;        /* changes were left out, and the gateway was not told of the gap yet */
-    uint64_t skip_ms;     /* since when */
+    uint64_t skip_ms;     /* when the skipping began */
     question_item_t *questions, **questions_last;
-    entries_t run;   /* of the journal, read ahead */
-    buffer_t events; /* of the answer being made */
+    entries_t run;   /* entries that were read ahead from the journal */
+    buffer_t events; /* of the response that is being built */
     view_wait_t *waits, **waits_last;
     view_slot_t views[STORAGE_VIEWS];
     uint64_t view_count;
@@ -58,18 +58,18 @@ typedef struct storage_watch {
 /* Appends the outcome of the methods history and history_tree. */
 int storage_history_answer(storage_actor_t *self, const request_t *request, buffer_t *out);
 void storage_subscribe(storage_actor_t *self, bool on);
-/* After `entry` was applied, when it changed keys. */
+/* Call this after applying an `entry` that changed keys. */
 int storage_changed(storage_actor_t *self, const entry_t *entry);
-/* Tells the gateway what has changed, of keys and of users. */
+/* Sends the changes of keys and of users to the gateway. */
 int storage_changes_turn(storage_actor_t *self);
-/* A history_source_t's entry: reads ahead in the journal. */
+/* Implements `entry` of history_source_t, and reads ahead in the journal. */
 int storage_entry_find(void *storage, uint64_t index, slice_t *payload);
 void storage_history_receive(storage_actor_t *self, message_t *message);
 int storage_history_turn(storage_actor_t *self, uint64_t now_ms);
 void storage_watch_clear(storage_actor_t *self);
 
 /* view.c */
-/* The answer to `request`, a watch or a snapshot's begin, waits for a flush. DRAX_ENOMEM. */
+/* Makes `request`, a watch or the start of a snapshot, wait for a flush. DRAX_ENOMEM. */
 int storage_view_wait(storage_actor_t *self, uint64_t token, const request_t *request,
                       uint64_t now_ms);
 bool storage_view_wants_flush(const storage_actor_t *self);
@@ -78,7 +78,7 @@ int storage_view_turn(storage_actor_t *self, uint64_t now_ms);
 int storage_view_page(storage_actor_t *self, uint64_t id, past_answer_t *out, uint64_t now_ms);
 void storage_view_close(storage_actor_t *self, uint64_t id);
 void storage_views_close(storage_actor_t *self);
-/* Those that wait too. */
+/* Closes all views, and also drops the requests that wait for one. */
 void storage_views_clear(storage_actor_t *self);
 
 #endif

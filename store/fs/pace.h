@@ -1,12 +1,14 @@
-/* pace.h: in which pieces a file is written that nobody waits for.
+/* pace.h: the size of the pieces in which background files, such as LevelDB's tables, are synced.
  *
- * A disk that is given megabytes at once is busy with them for 20 to 90 ms. The journal's sync
- * waits that long, and every write of the cluster with it. So such a file is synced piece by piece,
- * and the journal waits for a piece at most. To begin the writing early is not enough: it fills the
- * disk's own cache, which the next sync has to empty, whoever asks for it.
+ * A disk that is given several megabytes at once is busy for 20 to 90 ms. A sync of the write-ahead
+ * log has to wait that long, and so does every write of the cluster. So a background file is synced
+ * piece by piece, and the log waits for at most one piece. Starting the writeback early is not
+ * enough, because that fills the disk's own cache, which the next sync of any file has to empty.
  *
- * Where a sync takes long whatever it has to write, small pieces would starve the file. So a piece
- * is no less than is due in the time that the last one took. Must not know: files, clocks.
+ * On a disk where even a small sync is slow, small pieces would starve the file. So a piece is at
+ * least large enough to keep up PACE_BYTES_PER_US, given the duration of the last sync.
+ *
+ * Must not know: files, clocks.
  */
 #ifndef DRAX_STORE_FS_PACE_H
 #define DRAX_STORE_FS_PACE_H
@@ -14,11 +16,11 @@
 #include <stdint.h>
 
 #define PACE_PIECE_BYTES (256u << 10)
-#define PACE_BYTES_A_US 64u
+#define PACE_BYTES_PER_US 64u
 
-/* The next piece, after one whose sync took so long; 0 for the first. */
+/* The size of the next piece, if the last sync took `sync_us`. Pass 0 for the first piece. */
 static inline uint64_t pace_piece_bytes(uint64_t sync_us) {
-    uint64_t due = sync_us * PACE_BYTES_A_US;
+    uint64_t due = sync_us * PACE_BYTES_PER_US;
     return due > PACE_PIECE_BYTES ? due : PACE_PIECE_BYTES;
 }
 

@@ -1,4 +1,4 @@
-/* load.c: the files of a journal that is being opened, and the sentence about what is wrong in one.
+/* load.c: reads the segment files of a journal that is being opened, and describes errors in them.
  *
  * Owns nothing. Must not know: what any record means.
  */
@@ -10,8 +10,8 @@
 
 #include "store/journal/recovery.h"
 
-/* A segment is useless without its header, whose checksum tells which bit is wrong if only one is.
- */
+/* Corrects a single flipped bit in the segment header, by trying each bit against the checksum.
+ * This is worth the effort because a segment is useless without its header. */
 static void header_correct(recovery_t *self) {
     header_t header;
     if (header_decode(&header, self->data) != HEADER_BAD)

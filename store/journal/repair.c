@@ -1,17 +1,17 @@
 /* repair.c: makes a damaged journal usable again for a member of a cluster.
  *
- * The walk is that of salvage.c: it passes over damage in entries that the state already has, and
- * ends at any other damage. This file deals with what the walk leaves behind:
+ * The journal is read as salvage.c describes: reading skips damage in entries that the state
+ * already has, and stops at any other damage. This file cleans up afterwards:
  *
- *   segments before the first one walked   are removed, because the state has their entries
- *   everything behind the end              is kept in files N.seg.damaged, and leaves the journal
- *   damage that the walk passed over       stays, but its segment is sealed, so that a compaction
- *                                          can drop it (journal_damaged_upto)
+ *   segments before the first one read   are removed, because the state has their entries
+ *   everything after the stop            is moved out of the journal, into files N.seg.damaged
+ *   damage that was skipped              stays, but its segment is sealed, so that a compaction
+ *                                        can drop it (journal_damaged_upto)
  *
- * Must not know: whether entries were lost, and what follows from that. The caller finds out from
- * its note of the last sync (sync_note.h), as for a disk that forgot a write.
+ * Must not know: whether entries were lost, and what follows from that. The caller finds that out
+ * from its note of the last sync (sync_note.h), as it does for a disk that lost a synced write.
  *
- * Invariant: after a crash at any step, the journal is either whole or is repaired again.
+ * Invariant: after a crash at any step, the journal is either intact or is repaired again.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -23,11 +23,11 @@
 #define KEPT_SUFFIX ".seg.damaged"
 #define NAME_BYTES 32u
 
-/* ---- files that the journal does not hold ---- */
+/* ---- files that are not part of the journal ---- */
 
 typedef struct search {
     const char *suffix;
-    uint64_t low, high; /* of the sequence numbers that are wanted */
+    uint64_t low, high; /* the range of sequence numbers to look for, inclusive */
     uint64_t found;
 } search_t;
 
@@ -44,9 +44,9 @@ static int name_visit(void *hint, const char *name) {
            search->found <= search->high;
 }
 
-/* Calls `action`, which takes the file away, for each file that `search` asks for. */
-static int files_take(journal_t *self, search_t search,
-                      int (*action)(const journal_t *self, uint64_t sequence)) {
+/* Calls `action` for each file that matches `search`. The action must remove or rename the file. */
+static int files_dispose(journal_t *self, search_t search,
+                         int (*action)(const journal_t *self, uint64_t sequence)) {
     for (;;) {
         int rc = self->fs.list(self->fs.self, self->directory, name_visit, &search);
         if (rc != 1)
@@ -79,12 +79,12 @@ static int kept_remove(const journal_t *self, uint64_t sequence) {
 }
 
 int journal_damaged_remove(journal_t *self) {
-    return files_take(self, (search_t){.suffix = KEPT_SUFFIX, .high = UINT64_MAX}, kept_remove);
+    return files_dispose(self, (search_t){.suffix = KEPT_SUFFIX, .high = UINT64_MAX}, kept_remove);
 }
 
 /* ---- the steps ---- */
 
-/* Keeps a copy of the last segment, if the cut is going to erase something in it. */
+/* Keeps a copy of the last segment, if the repair is going to erase data at its end. */
 static int last_segment_keep(recovery_t *self) {
     journal_t *journal = self->journal;
     const segment_t *last = journal_current(journal);
@@ -113,7 +113,7 @@ int repair_set_aside(recovery_t *self, size_t walked) {
         journal->last_index = journal->reached;
         journal->runs[0] = (term_run_t){journal->reached, journal->reached_term};
     }
-    return files_take(journal, later, segment_set_aside);
+    return files_dispose(journal, later, segment_set_aside);
 }
 
 int repair_finish(recovery_t *self) {
@@ -123,5 +123,5 @@ int repair_finish(recovery_t *self) {
     recovery_explain(self, "the log now begins after entry %" PRIu64 " and ends at entry %" PRIu64,
                      journal->runs[0].index, journal->last_index);
     search_t earlier = {.suffix = ".seg", .high = first - 1};
-    return files_take(journal, earlier, segment_remove);
+    return files_dispose(journal, earlier, segment_remove);
 }

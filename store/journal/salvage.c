@@ -1,17 +1,19 @@
-/* salvage.c: opens a journal that is damaged, for who wants all of it that can be read.
+/* salvage.c: opens a damaged journal, and reads as much of it as possible.
  *
- * What was synced may be gone then. So this is for a copy that is read once, or for a member that
- * accounts for the loss (repair.c). The state has all entries up to `reached`. So damage costs
- * nothing before the last segment that goes on from there, where the walk begins, nor if a whole
- * entry behind it still does. At any other damage the walk ends.
+ * Synced entries may be missing afterwards. So this is only for a copy that is read once, or for a
+ * member that accounts for the loss (repair.c).
  *
- * Owns: that choice. Must not know: how a journal that can be relied on is opened (recovery.c).
+ * The state already has all entries up to `reached`, so damage in these entries loses nothing.
+ * Reading starts at the last segment that begins at or before entry `reached` + 1. It skips damage
+ * if an intact entry with an index of at most `reached` + 1 follows, and stops at any other damage.
+ *
+ * Owns: these rules. Must not know: how an undamaged journal is opened (recovery.c).
  */
 #include <string.h>
 
 #include "store/journal/recovery.h"
 
-/* The header of file number `i`; false: it has none that counts. */
+/* Reads the header of the segment at position `i`. Returns false if it has no valid header. */
 static bool header_find(recovery_t *self, size_t i, header_t *out) {
     fs_file_t *file = NULL;
     int rc = recovery_load(self, self->sequences[i], &file);
@@ -36,8 +38,8 @@ int salvage_begin(recovery_t *self) {
     return 0;
 }
 
-/* The log begins again at the entry `record`. A member must know the term of the entry before its
- * log: either the state tells it, or the log begins one entry later. */
+/* Makes the log start again at the entry `record`. A member must know the term of the entry before
+ * its log. If the state does not have that term, the log starts one entry later. */
 static void resume_at(journal_t *journal, segment_t *segment, uint64_t offset,
                       const record_t *record) {
     bool behind = journal->repair && record->index <= journal->reached;
@@ -78,6 +80,6 @@ int salvage_walked(recovery_t *self, size_t *walked, int rc) {
         return rc;
     if (self->journal->segment_count == *walked)
         return *walked ? 1 : rc;
-    (*walked)++; /* it is damaged behind its header */
+    (*walked)++; /* the damage is after the segment's header */
     return 0;
 }

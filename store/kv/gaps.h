@@ -1,7 +1,7 @@
 /* gaps.h: a small set of key intervals that are known to hold no live key.
  *
- * A deleted key stays behind as a tombstone, and a scan has to step over each one. Whoever has
- * paid for a long run of them notes the interval here, so that the next scan can jump.
+ * A deleted key stays behind as a tombstone, and a scan has to step over each one. A scan that has
+ * crossed a long run of tombstones records the interval here, so that later scans can jump over it.
  *
  * Owns: copies of the intervals' bounds. Must not know what is scanned. Not thread-safe.
  *
@@ -23,12 +23,12 @@ typedef struct gap {
 
 typedef struct gaps_item {
     gap_t gap;
-    uint8_t *bytes; /* of both bounds */
-    size_t shared;  /* how many first bytes they have in common */
+    uint8_t *bytes; /* the storage for both bounds */
+    size_t shared;  /* the length of the bounds' common prefix */
     uint64_t used;  /* when it was last added or found; 0: not since a new key split it */
 } gaps_item_t;
 
-/* All zeros: empty. */
+/* A zeroed struct is an empty set. */
 typedef struct gaps {
     gaps_item_t items[GAPS_MOST];
     size_t count;
@@ -38,10 +38,10 @@ typedef struct gaps {
 void gaps_clear(gaps_t *self);
 /* Copies the gap, and joins it with those that it overlaps or touches. */
 void gaps_add(gaps_t *self, const gap_t *gap);
-/* `key` becomes live: a gap that holds it is split. */
+/* Reports that `key` becomes live. A gap that contains it is split. */
 void gaps_fill(gaps_t *self, slice_t key);
-/* The gap that holds `key` or, with `or_ends`, ends at it. Borrowed until the set changes. NULL:
- * there is none. */
+/* Returns the gap that contains `key` or, with `or_ends`, ends at it. Returns NULL if there is
+ * none. The result is valid until the set changes. */
 const gap_t *gaps_find(gaps_t *self, slice_t key, bool or_ends);
 
 /* Makes `out` a copy of `key` or, with `after`, the lowest key above it, and returns it. The caller

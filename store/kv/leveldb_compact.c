@@ -1,18 +1,20 @@
-/* leveldb_compact.c: one round of compaction, which gives back the space of deleted pairs.
+/* leveldb_compact.c: one round of compaction, which frees the disk space of deleted pairs.
  *
- * LevelDB compacts only to make room for new writes, so a deleted range can keep its space for
- * ever. A round surveys the tables (leveldb_survey.h) and compacts the wasteful cells, a piece at
- * a time. Batches and reads go on meanwhile.
+ * LevelDB compacts only to make room for new writes, so a deleted range can keep its space forever.
+ * A round surveys the tables (leveldb_survey.h) and compacts the cells with much waste, a piece at
+ * a time. Writes and reads continue meanwhile.
  *
  * Owns nothing beyond a call. Must not know when a round is due (leveldb_upkeep.c).
  *
  * Invariants
- *  1. While a round uses the database it holds a view, so the database is not opened again.
- *  2. No compaction fills the disk, be it a round's or LevelDB's own. How much it will write cannot
- *     be known ahead, so it is stopped when no more room is left than opening the database needs.
- *     LevelDB refuses all writes after that, so the next round or batch opens it again, which also
- *     removes the unfinished tables.
+ *  1. While a round uses the database it holds a view, which keeps the database from being
+ *     reopened.
+ *  2. No compaction fills the disk, whether a round or LevelDB itself started it. How much it will
+ *     write cannot be known in advance, so it is stopped when the free space falls to what opening
+ *     the database needs. LevelDB refuses all writes after that, so the next round or batch reopens
+ *     it, which also removes the unfinished tables.
  */
+
 #include "broker/error.h"
 #include "store/fs/pace.h"
 #include "store/kv/leveldb_env.h"
@@ -20,9 +22,9 @@
 #include "store/kv/leveldb_survey.h"
 
 #define PIECE_BYTES (32u << 20)        /* of tables, compacted by one call */
-#define WORTH_LEAST_BYTES (256u << 10) /* less waste than this is left alone, … */
-#define WORTH_SHARE 1024u              /* … as is less than one part in so many of the store */
-#define LOG_SHARE 16u                  /* the same for what a flush of the write buffer frees */
+#define WORTH_LEAST_BYTES (256u << 10) /* less waste than this is not worth compacting */
+#define WORTH_SHARE 1024u              /* nor is less than 1/1024 of the store */
+#define LOG_SHARE 16u                  /* likewise for flushing the write buffer: 1/16 */
 #define ROOM_SPARE_BYTES (4u << 20)
 
 static uint64_t share_of_store(const kv_leveldb_t *self, unsigned parts) {
@@ -34,14 +36,15 @@ uint64_t kv_leveldb_worth_bytes(const kv_leveldb_t *self) {
     return share_of_store(self, WORTH_SHARE);
 }
 
-/* ---- room ---- */
+/* ---- free space ---- */
 
 uint64_t kv_leveldb_room(const kv_leveldb_t *self) {
     uint64_t room = 0;
     return self->fs.space(self->fs.self, self->directory, &room) == 0 ? room : 0;
 }
 
-/* Opening the database and flushing its write buffer both turn the log into a table. */
+/* The free space that is needed to turn LevelDB's log into a table. Both opening the database and
+ * flushing its write buffer do that. */
 static uint64_t log_room(const kv_leveldb_t *self) {
     uint64_t log_bytes = leveldb_env_log_bytes(self->env);
     return log_bytes + log_bytes / 4 + ROOM_SPARE_BYTES;
@@ -58,8 +61,8 @@ bool kv_leveldb_may_grow(void *store) {
         return growth == GROWTH_FREE;
     uint64_t room = 0;
     uint64_t kept = growth == GROWTH_FOR_LOG ? ROOM_SPARE_BYTES : log_room(self);
-    /* The log must still fit after the next piece and the file system's own blocks. If the
-     * room is not known, the write itself will tell. */
+    /* The log must still fit after the next piece and the file system's metadata are written. If
+     * the free space is not known, the write goes ahead, and fails if the disk is full. */
     if (self->fs.space(self->fs.self, self->directory, &room) != 0 ||
         room >= kept + 2 * (uint64_t) PACE_PIECE_BYTES)
         return true;
@@ -69,7 +72,7 @@ bool kv_leveldb_may_grow(void *store) {
 
 /* ---- the database ---- */
 
-/* Invariant 1. */
+/* Opens a view, so that the database is not reopened (invariant 1). */
 static int database_hold(kv_leveldb_t *self, large_view_t *view) {
     pthread_mutex_lock(&self->write_lock);
     int rc = self->write_failed ? DRAX_EAGAIN : 0;
@@ -79,18 +82,18 @@ static int database_hold(kv_leveldb_t *self, large_view_t *view) {
     return rc;
 }
 
-/* Invariant 2. After a failure, any write opens the database again, even an empty one. */
+/* Reopens the database after a failure (invariant 2). Any write does that, even an empty one. */
 static void database_restore(kv_leveldb_t *self) {
     pthread_mutex_lock(&self->write_lock);
     bool failed = self->write_failed;
     pthread_mutex_unlock(&self->write_lock);
     kv_batch_t *empty = failed && !self->upkeep.stopping ? kv_batch_new(&self->kv) : NULL;
     if (empty)
-        (void) kv_write(&self->kv, empty, true); /* else the next round or batch tries again */
+        (void) kv_write(&self->kv, empty, true); /* on failure, the next round or batch retries */
     kv_batch_destroy(&empty);
 }
 
-/* `write_lock` is held. */
+/* The caller holds `write_lock`. */
 static int database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch) {
     char *text = NULL;
     if (self->write_failed)
@@ -101,7 +104,7 @@ static int database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch) {
     return rc;
 }
 
-/* Only a write tells whether a compaction has failed. */
+/* Checks whether a compaction has failed. LevelDB reports that only as the result of a write. */
 static int database_probe(kv_leveldb_t *self) {
     leveldb_writebatch_t *empty = leveldb_writebatch_create();
     pthread_mutex_lock(&self->write_lock);
@@ -118,7 +121,8 @@ static int range_compact(kv_leveldb_t *self, slice_t first, slice_t last) {
     return database_probe(self);
 }
 
-/* LevelDB also removes the tables that readers kept from being removed earlier. */
+/* Flushes the write buffer. LevelDB then also removes obsolete tables that readers were still using
+ * earlier. */
 static int buffer_flush(kv_leveldb_t *self) {
     const slice_t none = {NULL, 0};
     if (!log_fits(self))
@@ -145,8 +149,8 @@ static int key_touch(const kv_leveldb_t *self, leveldb_writebatch_t *batch, slic
     return kv_leveldb_failure(self, text);
 }
 
-/* LevelDB rewrites a table of the deepest level only if a key comes down into it. Each table that
- * reaches into a cell spans the cell's first key, so that key is written again. */
+/* Rewrites the first key of each cell, because LevelDB compacts a table of the deepest level only
+ * if a key moves down into it. Each table that reaches into a cell spans the cell's first key. */
 static int cells_touch(kv_leveldb_t *self, const survey_t *survey, size_t first, size_t end) {
     leveldb_writebatch_t *batch = leveldb_writebatch_create();
     pthread_mutex_lock(&self->write_lock);
@@ -160,7 +164,8 @@ static int cells_touch(kv_leveldb_t *self, const survey_t *survey, size_t first,
     return rc;
 }
 
-/* A key just below `key`, which would take the table that begins there into the compaction. */
+/* Returns a key just below `key`. Compacting up to `key` itself would include the table that starts
+ * there. */
 static slice_t key_below(buffer_t *out, slice_t key) {
     buffer_append(out, key.data, key.size);
     if (out->size && out->data[out->size - 1] == 0) {
@@ -185,7 +190,8 @@ static int piece_compact(kv_leveldb_t *self, const survey_t *survey, size_t firs
     return rc;
 }
 
-/* The waste is looked at again for each piece: an earlier one may have taken it along. */
+/* Checks the waste again for each piece, because compacting an earlier piece may have removed
+ * it. */
 static int pieces_compact(kv_leveldb_t *self, const survey_t *survey) {
     int rc = 0;
     for (size_t first = 0; rc == 0 && first < survey->count && !self->upkeep.stopping;) {
@@ -202,7 +208,8 @@ static int pieces_compact(kv_leveldb_t *self, const survey_t *survey) {
 
 /* ---- the round ---- */
 
-/* What only a flush of the write buffer would free: the log, and tables that are no longer used. */
+/* Flushes the write buffer if LevelDB's log and its obsolete tables take much space, because
+ * nothing else frees that space. */
 static int leftovers_free(kv_leveldb_t *self) {
     survey_t survey = {0};
     int rc = survey_list(&survey, self->db);
@@ -237,7 +244,7 @@ int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *compacted) {
         return 0;
     if (!log_fits(self))
         return DRAX_ENOSPC;
-    if (self->stopped) /* in one of LevelDB's own compactions */
+    if (self->stopped) /* one of LevelDB's own compactions was stopped */
         (void) database_probe(self);
     database_restore(self);
     int rc = database_hold(self, &view);

@@ -1,23 +1,24 @@
-/* leveldb_cut.c: back to the last batch that LevelDB's files hold whole.
+/* leveldb_cut.c: truncates LevelDB's files to the last complete batch, and corrects flipped bits.
  *
- * A power loss in the middle of a write leaves a part of it: a record whose beginning or end is
- * zeros, as file systems write pages in any order. LevelDB takes a file that merely ends too early
- * for the end, but refuses one that goes on. So what goes on is cut off. Nothing but a database
- * that was refused is ever cut.
+ * A power loss during a write can leave a torn record. Its beginning or its end may be zeros,
+ * because file systems write pages in any order. LevelDB accepts a file that merely ends too early,
+ * but refuses one that has data after a torn record. So that data is cut off. Only a database that
+ * LevelDB has refused to open is ever truncated.
  *
  *   database = CURRENT MANIFEST-* *.log *.ldb     the manifest and the logs are made of records
  *   file     = block*                             32 KiB each, the last one may be shorter
- *   block    = part* byte{0,6}                    zeros, where no head fits
+ *   block    = part* byte{0,6}                    padded with zeros if no header fits
  *   part     = crc:u32 size:u16 type:u8 byte{size}     little endian; crc of all from `type` on
  *   record   = full | first middle* last          types 1, 2 3 4
- *   record of the manifest = (tag:varint field*)*      `fields` has them
+ *   record of the manifest = (tag:varint field*)*      see `fields`
  *
- * Owns nothing beyond a call. Must not know: what a batch holds, and how old it may be.
+ * Owns nothing beyond a call. Must not know: what a batch contains, or how old it may be.
  *
  * Invariants
- *  1. What is left is what an earlier batch left: records go from the end alone, and with them all
- *     logs that were begun later.
- *  2. A crash on the way leaves a database that is still refused, or one that is cut.
+ *  1. The result is the database as it was after an earlier batch: records are removed only from
+ *     the end of a file, together with all logs that were started later.
+ *  2. After a crash at any step, LevelDB either still refuses the database, or it is fully
+ *     truncated.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -40,14 +41,14 @@ typedef struct walk {
     fs_file_t *file;
     uint32_t crc_table[256];
     uint8_t block[BLOCK_BYTES];
-    buffer_t record; /* the one that is being read */
-    bool keep;       /* its bytes are wanted */
-    bool within;     /* a record has begun and not ended */
-    uint64_t end;    /* of the last whole record */
-    bool damaged;    /* there is something behind it that is not a beginning of the next one */
+    buffer_t record; /* the record that is being read */
+    bool keep;       /* whether its bytes are collected in `record` */
+    bool within;     /* a record has started and not ended yet */
+    uint64_t end;    /* the file offset after the last complete record */
+    bool damaged;    /* the data after `end` is not the start of a valid record */
 } walk_t;
 
-/* Not 0: the walk ends with it. */
+/* A nonzero result ends the walk, which returns that result. */
 typedef int record_fn(void *hint, slice_t record);
 
 /* ---- records ---- */
@@ -61,7 +62,7 @@ static void crc_prepare(uint32_t table[256]) {
     }
 }
 
-/* The bits in which the CRC of a part differs from the one in its head. */
+/* Returns the bits in which the computed CRC of a part differs from the CRC in its header. */
 static uint32_t crc_difference(const walk_t *self, const uint8_t *part, size_t size) {
     uint32_t crc = UINT32_MAX;
     for (size_t i = 6; i < PART_HEAD_BYTES + size; i++)
@@ -72,11 +73,12 @@ static uint32_t crc_difference(const walk_t *self, const uint8_t *part, size_t s
     return ~crc ^ (stored << 15 | stored >> 17);
 }
 
-static bool crc_fits(const walk_t *self, const uint8_t *part, size_t size) {
+static bool crc_matches(const walk_t *self, const uint8_t *part, size_t size) {
     return crc_difference(self, part, size) == 0;
 }
 
-/* One part. 1: a record is complete. 0: it goes on. DRAX_ECORRUPT: the part does not follow. */
+/* Adds one part to the record. Returns 1 if the record is complete, 0 if more parts follow, or
+ * DRAX_ECORRUPT if a part of this type cannot come next. */
 static int part_take(walk_t *self, const uint8_t *part, size_t size) {
     uint8_t type = part[6];
     bool begins = type == PART_FULL || type == PART_FIRST;
@@ -92,15 +94,16 @@ static int part_take(walk_t *self, const uint8_t *part, size_t size) {
     return !self->within;
 }
 
-/* The parts of a block of `size` bytes that stands at `at`. */
+/* Reads the parts of the block at the file offset `at`, which has `size` bytes. */
 static int block_walk(walk_t *self, uint64_t at, size_t size, record_fn *visit, void *hint) {
     int rc = 0;
     for (size_t offset = 0; offset + PART_HEAD_BYTES <= size && rc == 0;) {
         const uint8_t *part = self->block + offset;
         size_t length = part[4] | (size_t) part[5] << 8;
         if (offset + PART_HEAD_BYTES + length > size)
-            return size < BLOCK_BYTES ? 0 : DRAX_ECORRUPT; /* the file ends within it */
-        rc = crc_fits(self, part, length) ? part_take(self, part, length) : DRAX_ECORRUPT;
+            /* A short block is the end of the file. */
+            return size < BLOCK_BYTES ? 0 : DRAX_ECORRUPT;
+        rc = crc_matches(self, part, length) ? part_take(self, part, length) : DRAX_ECORRUPT;
         offset += PART_HEAD_BYTES + length;
         if (rc == 1) {
             rc = visit ? visit(hint, (slice_t){self->record.data, self->record.size}) : 0;
@@ -111,7 +114,7 @@ static int block_walk(walk_t *self, uint64_t at, size_t size, record_fn *visit, 
     return rc;
 }
 
-/* Reads the file at `path` up to where it is damaged, if it is. */
+/* Reads the file at `path` up to its end or the first damage. */
 static int file_walk(walk_t *self, const fs_t *fs, const char *path, record_fn *visit, void *hint) {
     size_t size = BLOCK_BYTES;
     self->keep = visit != NULL;
@@ -143,10 +146,12 @@ static int file_cut(const fs_t *fs, const char *path, uint64_t end) {
 
 #define TAG_LOG 2u
 
-/* What follows each tag: n a number, s a size and so many bytes. NULL: there is no such tag. */
+/* The fields after each tag: n is a number, and s is a size followed by that many bytes. NULL means
+ * that there is no such tag. */
 static const char *const fields[] = {NULL, "s", "n", "n", "n", "ns", "nn", "nnnss", NULL, "n"};
 
-/* LevelDB's varint: 7 bits a byte, lowest first, bit 7 set in all but the last. */
+/* Reads one of LevelDB's varints: 7 bits per byte, lowest first, with bit 7 set in all bytes but
+ * the last. */
 static int number_take(slice_t *rest, uint64_t *out) {
     *out = 0;
     for (unsigned shift = 0; rest->size && shift < 64; shift += 7) {
@@ -159,7 +164,7 @@ static int number_take(slice_t *rest, uint64_t *out) {
     return DRAX_ECORRUPT;
 }
 
-/* Finds the log that a change of the manifest begins with; *hint stays when it does not say. */
+/* Sets *hint to the log number in a record of the manifest, if the record has one. */
 static int change_visit(void *hint, slice_t rest) {
     uint64_t *log = hint, found = *log, tag, number = 0;
     while (rest.size) {
@@ -174,15 +179,15 @@ static int change_visit(void *hint, slice_t rest) {
         if (tag == TAG_LOG)
             found = number;
     }
-    *log = found; /* only a record that is right in all counts */
+    *log = found; /* only after the whole record has proved valid */
     return 0;
 }
 
 typedef struct manifest {
     char path[PATH_BYTES];
-    uint64_t end; /* of what is whole */
+    uint64_t end; /* the file offset after the last complete record */
     bool damaged;
-    uint64_t log; /* the first that counts beside the tables; 0: there is none yet */
+    uint64_t log; /* the oldest log that is not in the tables yet; 0: there is none yet */
 } manifest_t;
 
 static int manifest_read(manifest_t *self, walk_t *walk, const fs_t *fs, const char *directory) {
@@ -206,7 +211,7 @@ static int manifest_read(manifest_t *self, walk_t *walk, const fs_t *fs, const c
 /* ---- the logs ---- */
 
 typedef struct logs {
-    uint64_t from; /* older ones do not count any more */
+    uint64_t from; /* logs with lower numbers are obsolete */
     uint64_t *numbers;
     size_t count;
 } logs_t;
@@ -235,7 +240,7 @@ static void log_path(char out[PATH_BYTES], const char *directory, uint64_t numbe
     (void) snprintf(out, PATH_BYTES, "%s/%06" PRIu64 ".log", directory, number);
 }
 
-/* Cuts the first log that is damaged; those after it go before that, the last one first. */
+/* Truncates the first damaged log. Before that, removes all later logs, newest first. */
 static int logs_cut(walk_t *walk, const fs_t *fs, const char *directory, const logs_t *logs) {
     char path[PATH_BYTES];
     size_t damaged = 0;
@@ -271,8 +276,8 @@ int kv_leveldb_cut(const fs_t *fs, const char *directory) {
         rc = fs->list(fs->self, directory, name_visit, &logs);
     if (rc == 0 && logs.count)
         qsort(logs.numbers, logs.count, sizeof *logs.numbers, number_order);
-    /* What the manifest lost may have said that a log became a table: without that log, later ones
-     * would go on from what is not there. */
+    /* The lost end of the manifest may have recorded that a log was turned into a table. If that
+     * log is gone, the later logs would be applied on top of missing data. */
     if (rc == 0 && logs.from && (!logs.count || logs.numbers[0] != logs.from))
         rc = DRAX_ECORRUPT;
     if (rc == 0 && manifest.damaged)
@@ -285,7 +290,7 @@ int kv_leveldb_cut(const fs_t *fs, const char *directory) {
     return rc;
 }
 
-/* ---- one wrong bit ---- */
+/* ---- single flipped bits ---- */
 
 #define SECTOR_BYTES 512U
 
@@ -294,14 +299,16 @@ static size_t part_length(const uint8_t *part) {
 }
 
 static bool part_whole(const walk_t *self, const uint8_t *part, size_t room) {
-    return PART_HEAD_BYTES + part_length(part) <= room && crc_fits(self, part, part_length(part));
+    return PART_HEAD_BYTES + part_length(part) <= room &&
+           crc_matches(self, part, part_length(part));
 }
 
 static void bit_flip(uint8_t *bytes, size_t bit) {
     bytes[bit / 8] ^= (uint8_t) (1U << bit % 8);
 }
 
-/* A write that a power loss tore has sectors of zeros, and its CRC tells nothing. */
+/* Whether the part has a sector of zeros. Then a power loss tore it, and its CRC cannot locate a
+ * flipped bit. */
 static bool part_torn(const walk_t *self, size_t offset, size_t size) {
     static const uint8_t zeros[SECTOR_BYTES];
     size_t end = offset + PART_HEAD_BYTES + part_length(self->block + offset);
@@ -313,8 +320,9 @@ static bool part_torn(const walk_t *self, size_t offset, size_t size) {
     return false;
 }
 
-/* Corrects the part at `offset` of a block of `size` bytes, if one bit of it is wrong. A bit that
- * is n bits from the end changes the CRC by 1 shifted through the CRC's register n times. */
+/* Corrects the part at `offset` in a block of `size` bytes, if exactly one bit of it is wrong.
+ * Flipping the nth bit from the end changes the CRC by the value 1 shifted n times through the CRC
+ * register. */
 static bool part_correct(walk_t *self, size_t offset, size_t size) {
     uint8_t *part = self->block + offset;
     for (size_t bit = 0; bit < (size_t) 8 * PART_HEAD_BYTES; bit++) {
@@ -338,7 +346,7 @@ static bool part_correct(walk_t *self, size_t offset, size_t size) {
     return false;
 }
 
-/* True: a part of the block was corrected. */
+/* Returns true if a part of the block was corrected. */
 static bool block_correct(walk_t *self, size_t size) {
     bool corrected = false;
     for (size_t offset = 0; offset + PART_HEAD_BYTES <= size;
@@ -357,7 +365,7 @@ typedef struct correction {
     const char *directory;
     walk_t walk;
     unsigned manifests;
-    char current[32]; /* what CURRENT says if it names the last of them */
+    char current[32]; /* the contents of a CURRENT that names the last manifest found */
 } correction_t;
 
 static int file_correct(void *hint, const char *name) {
@@ -387,7 +395,7 @@ static int file_correct(void *hint, const char *name) {
     return rc;
 }
 
-/* CURRENT has no checksum, but there is nothing else to name if there is only one manifest. */
+/* CURRENT has no checksum, but if there is only one manifest, CURRENT must name it. */
 static int current_correct(const correction_t *self) {
     char path[PATH_BYTES];
     char text[sizeof self->current] = "";

@@ -1,14 +1,15 @@
-/* leveldb_env.cc: see leveldb_env.h. In C++, as LevelDB takes an environment in no other way.
+/* leveldb_env.cc: see leveldb_env.h. It is in C++ because LevelDB's C API cannot define an
+ * environment.
  *
- * LevelDB maps tables. What the disk cannot read is SIGBUS then, which ends the process: of an
- * embedded node that is the host's. A read that fails is an error like any other. It also costs no
- * more: only blocks that were read, not mapped ones, are kept in LevelDB's cache, where their
- * checksum is not verified again.
+ * By default LevelDB maps its tables into memory. A disk read error then raises SIGBUS and kills
+ * the process, which for an embedded node is the host program. With pread() it is an ordinary
+ * error. Reading is not slower either, because LevelDB caches only blocks that were read, not
+ * mapped ones, and does not verify the checksum of a cached block again.
  *
- * A table keeps its descriptor, so that the kernel reads ahead in it, as long as there are few such
- * ones. The others are opened for each read.
+ * A limited number of tables keep their file descriptor open, so that the kernel reads ahead in
+ * them. The other tables are opened for each read.
  *
- * Tables and logs are written and removed in pieces (pace.h), and LevelDB waits for each.
+ * Tables and logs are written and removed in pieces (pace.h), and LevelDB waits for each piece.
  */
 #include "store/kv/leveldb_env.h"
 
@@ -29,7 +30,8 @@
 
 #include "store/fs/pace.h"
 
-/* As LevelDB's db/c.cc has it, whose interface makes no environment but the default one. */
+/* Must match the definition in LevelDB's db/c.cc, whose API creates only the default
+ * environment. */
 struct leveldb_env_t {
     leveldb::Env *rep;
     bool is_default;
@@ -37,12 +39,12 @@ struct leveldb_env_t {
 
 namespace {
 
-/* Of the descriptors that a process may have, tables keep one in so many … */
+/* Tables may keep 1/32 of the process's limit of file descriptors open, */
 constexpr rlim_t kDescriptorsShare = 32;
-/* … and no more than this. */
+/* but no more than this number. */
 constexpr rlim_t kDescriptorsMax = 1000;
-/* To give space back takes less than to fill it: so many pieces at a time. */
-constexpr uint64_t kPiecesCut = 4;
+/* Freeing space is faster than writing, so a file shrinks by this many pieces at a time. */
+constexpr uint64_t kPiecesPerTruncate = 4;
 constexpr off_t kFooterBytes = 48;
 
 uint64_t now_us() {
@@ -55,7 +57,7 @@ bool ends_with(const std::string &text, const std::string &end) {
     return text.size() >= end.size() && std::equal(end.rbegin(), end.rend(), text.rbegin());
 }
 
-/* What the files of one environment have in common. */
+/* The state that all files of one environment share. */
 struct Shared {
     bool (*may_grow)(void *hint) = nullptr;
     void *hint = nullptr;
@@ -63,7 +65,7 @@ struct Shared {
     std::atomic<int64_t> table_bytes{0}, log_bytes{0};
 };
 
-/* Where the file's bytes are counted; nullptr: it is neither a table nor a log. */
+/* Returns the counter for the file's bytes, or nullptr if it is neither a table nor a log. */
 std::atomic<int64_t> *bytes_counter(Shared *shared, const std::string &path) {
     if (ends_with(path, ".ldb"))
         return &shared->table_bytes;
@@ -79,14 +81,14 @@ int table_open(const std::string &path) {
     return open(path.c_str(), O_RDONLY | O_CLOEXEC);
 }
 
-/* A table's footer has no checksum, and LevelDB allocates whatever size it finds there. It begins
- * with four varints: the offsets and sizes of two blocks. */
+/* Checks a table's footer, because it has no checksum and LevelDB allocates whatever size it finds
+ * there. The footer starts with four varints: the offsets and sizes of two blocks. */
 bool footer_plausible(int fd) {
     struct stat found;
     uint8_t footer[kFooterBytes];
     if (fstat(fd, &found) != 0 || found.st_size < kFooterBytes ||
         pread(fd, footer, kFooterBytes, found.st_size - kFooterBytes) != kFooterBytes)
-        return true; /* LevelDB's own read will tell what is wrong */
+        return true; /* LevelDB's own read will report the error */
     const uint8_t *at = footer;
     for (int i = 0; i < 4; i++) {
         uint64_t number = 0;
@@ -105,7 +107,7 @@ bool footer_plausible(int fd) {
 
 class Table final : public leveldb::RandomAccessFile {
   public:
-    /* Takes `fd`. `left`: how many may still be kept. */
+    /* Takes ownership of `fd`. `left` counts how many more descriptors may be kept open. */
     Table(const std::string &path, int fd, std::atomic<int> *left, const Shared *shared)
         : path_(path), left_(left), shared_(shared) {
         if (left_->fetch_sub(1) > 0) {
@@ -140,7 +142,8 @@ class Table final : public leveldb::RandomAccessFile {
             close(fd);
         if (got < 0)
             return error_status(path_, error);
-        *result = leveldb::Slice(scratch, static_cast<size_t>(got)); /* LevelDB minds a short one */
+        /* LevelDB detects a short read. */
+        *result = leveldb::Slice(scratch, static_cast<size_t>(got));
         return leveldb::Status::OK();
     }
 
@@ -152,10 +155,10 @@ class Table final : public leveldb::RandomAccessFile {
 };
 
 /* A table or a log that is being written. */
-class Growing final : public leveldb::WritableFile {
+class PacedFile final : public leveldb::WritableFile {
   public:
-    /* Takes `file`. */
-    Growing(leveldb::WritableFile *file, const std::string &path, Shared *shared)
+    /* Takes ownership of `file`. */
+    PacedFile(leveldb::WritableFile *file, const std::string &path, Shared *shared)
         : file_(file), path_(path), table_(ends_with(path, ".ldb")), shared_(shared),
           bytes_(bytes_counter(shared, path)) {
     }
@@ -170,7 +173,8 @@ class Growing final : public leveldb::WritableFile {
                                                                                         : status;
     }
 
-    /* LevelDB asks for it after each block of a table, which nobody reads before it is synced. */
+    /* LevelDB calls this after each block of a table. That is unnecessary, because nobody reads a
+     * table before it is synced. */
     leveldb::Status Flush() override {
         return table_ ? leveldb::Status::OK() : file_->Flush();
     }
@@ -204,14 +208,14 @@ class Growing final : public leveldb::WritableFile {
     uint64_t unsynced_ = 0, unasked_ = 0, sync_us_ = 0;
 };
 
-/* Gives back the space of a file that has no name any more, but for the last piece. */
+/* Frees the space of an unlinked file piece by piece. Closing the file frees the last piece. */
 void file_shrink(int fd) {
     struct stat found;
     if (fstat(fd, &found) != 0 || found.st_nlink != 0)
         return;
     uint64_t sync_us = 0;
     for (off_t size = found.st_size;;) {
-        size -= static_cast<off_t>(kPiecesCut * pace_piece_bytes(sync_us));
+        size -= static_cast<off_t>(kPiecesPerTruncate * pace_piece_bytes(sync_us));
         uint64_t began_us = now_us();
         if (size <= 0 || ftruncate(fd, size) != 0 || fsync(fd) != 0)
             return;
@@ -257,11 +261,11 @@ class Environment final : public leveldb::EnvWrapper {
                                     leveldb::WritableFile **result) override {
         leveldb::Status status = leveldb::EnvWrapper::NewWritableFile(path, result);
         if (status.ok() && bytes_counter(&shared_, path))
-            *result = new Growing(*result, path, &shared_);
+            *result = new PacedFile(*result, path, &shared_);
         return status;
     }
 
-    /* LevelDB does not hold its lock meanwhile. */
+    /* This may be slow, because LevelDB does not hold its mutex while it removes files. */
     leveldb::Status RemoveFile(const std::string &path) override {
         int fd =
             shared_.paced ? open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;

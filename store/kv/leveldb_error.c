@@ -1,12 +1,12 @@
-/* leveldb_error.c: LevelDB's error texts as codes. Owns nothing. */
+/* leveldb_error.c: converts LevelDB's error messages to error codes. Owns nothing. */
 #include <errno.h>
 #include <string.h>
 
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
 
-/* LevelDB tells its errors as text alone: "<class>: <context>: <strerror>", the last in the words
- * of the process's locale. */
+/* LevelDB reports errors only as text: "<class>: <context>: <strerror>". The last part depends on
+ * the locale of the process. */
 static bool text_has(const char *text, int error) {
     return strstr(text, strerror(error)) != NULL;
 }

@@ -1,4 +1,4 @@
-/* leveldb_remains.c: reading what is left of a database whose list of tables is damaged.
+/* leveldb_remains.c: opens what is left of a database whose manifest is damaged.
  *
  * Owns nothing beyond a call. Invariant: LevelDB's repair sees only symbolic links to the tables
  * and logs, so it changes nothing in the damaged directory.
@@ -48,7 +48,7 @@ int kv_leveldb_open_remains(kv_t **out, const char *directory, const char *scrat
         return rc;
     kv_t *kv = &self->kv;
     leveldb_repair_db(self->options, scratch, &text);
-    self->growth = GROWTH_NONE; /* or LevelDB would merge all tables into a second copy */
+    self->growth = GROWTH_NONE; /* otherwise LevelDB would compact all tables into a second copy */
     rc = kv_leveldb_error(text);
     if (rc == 0)
         rc = kv_leveldb_database_open(self);

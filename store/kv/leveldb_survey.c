@@ -7,11 +7,11 @@
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
 
-#define READ_BYTES (128u << 20)       /* of live pairs in one survey, shared among the cells, … */
-#define READ_LEAST_BYTES (64u << 10)  /* … but so much of each */
+#define READ_BYTES (128u << 20)       /* of live pairs per survey, divided among the cells */
+#define READ_LEAST_BYTES (64u << 10)  /* each cell gets this much in addition */
 #define PAIR_OVERHEAD_BYTES 12u       /* in a table: sizes, sequence number, Bloom filter */
 #define WASTE_LEAST_BYTES (64u << 10) /* less is within the error of the estimate */
-#define WASTE_SHARE 4u                /* a cell is compacted if one part in so many is waste */
+#define WASTE_SHARE 4u                /* a cell is compacted if 1/4 of it is waste */
 
 /* ---- the cells ---- */
 
@@ -80,7 +80,7 @@ slice_t survey_end(const survey_t *self, size_t cell) {
     return cell + 1 < self->count ? survey_first(self, cell + 1) : (slice_t){beyond, sizeof beyond};
 }
 
-/* ---- their bytes ---- */
+/* ---- the sizes of the cells ---- */
 
 static uint64_t bytes_between(leveldb_t *db, slice_t first, slice_t end) {
     const char *first_chars = kv_leveldb_chars(first), *end_chars = kv_leveldb_chars(end);
@@ -105,24 +105,24 @@ static slice_t iterator_key(const leveldb_iterator_t *at) {
     return key;
 }
 
-static bool stands_before(const leveldb_iterator_t *at, slice_t key) {
+static bool iterator_before(const leveldb_iterator_t *at, slice_t key) {
     return leveldb_iter_valid(at) && kv_key_compare(iterator_key(at), key) < 0;
 }
 
-/* `at` has not passed a live pair of the cell. It never goes back, so that it crosses a long run of
- * tombstones only once. */
+/* Estimates the bytes of live pairs in a cell. `at` must not be past any of them. It only moves
+ * forward, so that it crosses a long run of tombstones only once. */
 static uint64_t cell_live(const survey_t *self, leveldb_t *db, leveldb_iterator_t *at,
                           size_t cell) {
     slice_t first = survey_first(self, cell), end = survey_end(self, cell);
     uint64_t most = READ_BYTES / self->count + READ_LEAST_BYTES, live = 0;
-    if (stands_before(at, first))
+    if (iterator_before(at, first))
         leveldb_iter_seek(at, kv_leveldb_chars(first), first.size);
-    for (; live < most && stands_before(at, end); leveldb_iter_next(at)) {
+    for (; live < most && iterator_before(at, end); leveldb_iter_next(at)) {
         size_t value_size;
         (void) leveldb_iter_value(at, &value_size);
         live += iterator_key(at).size + value_size + PAIR_OVERHEAD_BYTES;
     }
-    if (!stands_before(at, end))
+    if (!iterator_before(at, end))
         return live;
     uint64_t bytes = survey_bytes(self, db, cell);
     uint64_t sampled = bytes_between(db, first, iterator_key(at));

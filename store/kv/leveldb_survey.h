@@ -1,8 +1,9 @@
-/* leveldb_survey.h: which parts of LevelDB's tables hold mostly deleted or replaced pairs.
+/* leveldb_survey.h: finds the parts of LevelDB's tables that hold many deleted or replaced pairs.
  *
- * A survey divides the keys into cells, one from the first key of each table. For each cell it
- * compares the bytes that the tables have there with the bytes of the live pairs. It needs no
- * record of what was deleted, so it works as well after a restart or an upgrade.
+ * A survey divides the key space into cells, and starts a new cell at the first key of each table.
+ * For each cell it compares the bytes on disk with the bytes of the live pairs. The difference is
+ * the cell's waste. A survey needs no record of what was deleted, so it also works after a restart
+ * or an upgrade.
  *
  * Owns: the cells. Must not know: when a survey is due, or how a cell is compacted.
  */
@@ -14,18 +15,18 @@
 #include "store/kv/kv.h"
 
 typedef struct survey_cell {
-    buffer_t first; /* key; the cell ends where the next one begins */
-    uint64_t live;  /* bytes, estimated */
+    buffer_t first; /* the first key; the cell ends where the next one starts */
+    uint64_t live;  /* the estimated bytes of its live pairs */
 } survey_cell_t;
 
-/* All zeros: empty. */
+/* A zeroed struct is an empty survey. */
 typedef struct survey {
     survey_cell_t *cells;
     size_t count;
     uint64_t table_bytes;
 } survey_t;
 
-/* Lists the cells, which reads nothing from the disk. DRAX_ENOMEM. */
+/* Lists the cells in an empty survey, without reading from the disk. DRAX_ENOMEM. */
 int survey_list(survey_t *self, leveldb_t *db);
 /* Reads the live pairs of each cell, or a sample of them in a large database. DRAX_ECORRUPT,
  * DRAX_EIO. */
@@ -33,11 +34,11 @@ int survey_measure(survey_t *self, leveldb_t *db);
 void survey_free(survey_t *self);
 
 slice_t survey_first(const survey_t *self, size_t cell);
-/* The key at which the cell ends, and which is not in it. */
+/* The first key after the cell. */
 slice_t survey_end(const survey_t *self, size_t cell);
-/* The bytes that the tables have in the cell now. */
+/* The bytes that the cell takes on disk now. */
 uint64_t survey_bytes(const survey_t *self, leveldb_t *db, size_t cell);
-/* How many of those a compaction would free; 0 if that is too small a part to be worth it. */
+/* The bytes that compacting the cell would free, or 0 if they are too few to be worth it. */
 uint64_t survey_waste(const survey_t *self, leveldb_t *db, size_t cell);
 
 #endif

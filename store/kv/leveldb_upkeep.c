@@ -1,31 +1,33 @@
-/* leveldb_upkeep.c: the thread that gives space back without being asked.
+/* leveldb_upkeep.c: the background thread that frees disk space.
  *
  * It runs a round of compaction (leveldb_compact.c) after the store is opened, and after enough
- * deletions. It also removes the files of large values that no later batch came to remove.
+ * deletions. It also removes the obsolete files of large values, if no later batch has done that.
  *
  * Owns: the thread, and when each job is due. Must not know how the jobs are done.
  *
  * Invariants
- *  1. A round begins only when the views from before it became due are closed, because LevelDB
- *     keeps whatever a view can see.
- *  2. A round that has compacted is followed by another, which removes the tables that readers
- *     were still using.
+ *  1. A round starts only when all views that were open when it became due are closed, because
+ *     LevelDB keeps whatever a view can see.
+ *  2. A round that has compacted is followed by another round, which removes the tables that
+ *     readers were still using.
  */
+
 #include "broker/error.h"
 #include "broker/thread.h"
 #include "store/kv/leveldb_env.h"
 #include "store/kv/leveldb_internal.h"
 
 #define NEVER UINT64_MAX
-#define ROUND_SOON_MS 1000u   /* after the deletions, unless … */
-#define BUSY_BYTES (1u << 20) /* … batches of this size keep coming; … */
-#define ROUND_LATE_MS 30000u  /* … then after this long */
-#define REST_LEAST_MS 5000u   /* between two rounds, and up to ROUND_LATE_MS … */
-#define REST_FACTOR 10u       /* … so many times what the last one took, unless … */
-#define FRUITFUL_SHARE 8u     /* … it freed one part in so many of the store */
+#define ROUND_SOON_MS 1000u   /* a round starts this long after deletions */
+#define BUSY_BYTES (1u << 20) /* each batch of this size postpones it */
+#define ROUND_LATE_MS 30000u  /* but by no more than this in total */
+/* The pause between two rounds is the sum of these two terms, but at most ROUND_LATE_MS. */
+#define REST_LEAST_MS 5000u /* always */
+#define REST_FACTOR 10u     /* plus this times the last round's duration, */
+#define FRUITFUL_SHARE 8u   /* unless that round freed 1/8 of the store */
 #define RETRY_MS 500u
-#define ROOM_MORE_BYTES (8u << 20) /* that make it worth trying again on a full disk */
-#define TIDY_MS 4000u              /* after the last large value: longer than between two flushes */
+#define ROOM_MORE_BYTES (8u << 20) /* more free space that justifies a retry */
+#define TIDY_MS 4000u              /* after the last large value; longer than the flush interval */
 
 static uint64_t now_ms(void) {
     return kv_leveldb_now_ns() / 1000000u;
@@ -39,7 +41,7 @@ static uint64_t greater(uint64_t a, uint64_t b) {
     return a > b ? a : b;
 }
 
-/* ---- jobs: `lock` is held, but not while they run ---- */
+/* ---- jobs: called with `lock` held, which they release while they work ---- */
 
 static uint64_t round_due_ms(const upkeep_t *self) {
     if (self->wanted_ms == NEVER)
@@ -52,8 +54,8 @@ static void round_want(upkeep_t *self, uint64_t at_ms) {
     self->wanted_ms = lesser(self->wanted_ms, at_ms);
 }
 
-/* Invariant 1; and after a round that found the disk full, there must be more room or more
- * waste. */
+/* Checks invariant 1. After a round that found the disk full, there must also be more free space or
+ * new deletions. */
 static bool round_may_begin(kv_leveldb_t *store) {
     upkeep_t *self = &store->upkeep;
     if (!self->mark) {
@@ -78,7 +80,7 @@ static void round_run(kv_leveldb_t *store) {
     int rc = kv_leveldb_round(store, flush, &compacted);
     uint64_t room = rc == DRAX_ENOSPC ? kv_leveldb_room(store) : 0, ended_ms = now_ms();
     pthread_mutex_lock(&self->lock);
-    /* Waste that a compaction does not free must not keep the rounds going. */
+    /* Waste that a compaction cannot free must not cause endless rounds. */
     bool fruitful = leveldb_env_bytes(store->env) < bytes - bytes / FRUITFUL_SHARE;
     bool again = compacted && (fruitful || !self->followed); /* invariant 2 */
     uint64_t rest_ms = REST_LEAST_MS + (fruitful ? 0 : (ended_ms - began_ms) * REST_FACTOR);

@@ -1,4 +1,5 @@
-/* value_cache.cc: see value_cache.h. In C++, as LevelDB lends its cache in no other way. */
+/* value_cache.cc: see value_cache.h. It is in C++ because it uses LevelDB's LRU cache, which the C
+ * API does not expose. */
 #include "store/kv/value_cache.h"
 
 #include <leveldb/cache.h>
@@ -9,13 +10,14 @@
 
 struct value_cache {
     std::unique_ptr<leveldb::Cache> values; /* of payload_t */
-    std::mutex lock;                        /* over `writes`, and an offer from its check on */
+    std::mutex lock;                        /* protects `writes`, and makes an offer atomic */
     uint64_t writes = 0;
 };
 
 namespace {
 
-/* LevelDB's entry and its place in the table, the payload's head, and malloc's of both. */
+/* The overhead of an entry: LevelDB's handle and hash table slot, the payload's header, and
+ * malloc's overhead for both. */
 constexpr size_t kEntryBytes = 152;
 
 leveldb::Slice key_of(slice_t key) {
@@ -27,7 +29,7 @@ void value_release(const leveldb::Slice &, void *value) {
     payload_unref(&payload);
 }
 
-/* In place of what is kept of the key. */
+/* Replaces the cached value of the key. Without a value, or without memory, removes it. */
 void value_keep(leveldb::Cache *values, slice_t key, const slice_t *value) {
     payload_t *copy = value ? payload_copy(value->data, value->size) : nullptr;
     if (!copy) {

@@ -1,14 +1,16 @@
-/* value_cache.h: the values that were read last, by their keys.
+/* value_cache.h: an LRU cache of values, by key.
  *
- * LevelDB caches blocks. Keys that are read often lie scattered, so most of a block is of no use,
- * each merge makes all of them void, and a get searches every level even so. Here it is one lookup.
+ * LevelDB's own cache holds blocks, which works poorly here. Popular keys are scattered, so most of
+ * a cached block is useless. Each compaction invalidates the blocks, and a get searches every level
+ * even if they are cached. This cache needs one lookup.
  *
- * Owns: copies of values, the least recently used of which go when there is no room. Must not know:
- * the database. All but value_cache_destroy may be called from any thread.
+ * Owns: copies of values. Must not know: the database. All functions except value_cache_destroy are
+ * thread-safe.
  *
- * Invariant: while no write is under way, a kept value is the database's. A reader takes a ticket
- * before it asks the database, and what it offers is not kept if a write has ended since then. A
- * writer says so, and then tells of each key that it changed.
+ * Invariant: while no write is in progress, a cached value equals the value in the database. A
+ * reader takes a ticket before it reads the database, and the value that it then offers is dropped
+ * if a write has finished in between. A writer calls value_cache_written, and then
+ * value_cache_change for each key that it changed.
  */
 #ifndef DRAX_STORE_KV_VALUE_CACHE_H
 #define DRAX_STORE_KV_VALUE_CACHE_H
@@ -25,21 +27,22 @@ extern "C" {
 
 typedef struct value_cache value_cache_t;
 
-/* It takes up to `bytes` of memory, about. NULL: there is none. */
+/* Creates a cache that uses up to about `bytes` of memory. Returns NULL if out of memory. */
 value_cache_t *value_cache_new(size_t bytes);
-/* NULL is fine. */
+/* `*self_p` may be NULL. */
 void value_cache_destroy(value_cache_t **self_p);
 
-/* True: the value is kept, and was appended to `value`. */
+/* If the key is cached, appends its value to `value` and returns true. */
 bool value_cache_get(value_cache_t *self, slice_t key, buffer_t *value);
 uint64_t value_cache_ticket(value_cache_t *self);
 void value_cache_offer(value_cache_t *self, uint64_t ticket, slice_t key, slice_t value);
 
-/* The database has taken a write. False: nothing is kept, so its keys need not be told. */
+/* Reports that the database has finished a write. Returns false if the cache is empty, in which
+ * case the changed keys need not be reported. */
 bool value_cache_written(value_cache_t *self);
-/* A key that is kept has this value now; NULL: it is forgotten. */
+/* If the key is cached, replaces its value, or removes the key if `value` is NULL. */
 void value_cache_change(value_cache_t *self, slice_t key, const slice_t *value);
-/* Forgets everything. Nobody may read meanwhile. */
+/* Empties the cache. No other thread may read from it meanwhile. */
 void value_cache_clear(value_cache_t *self);
 
 #ifdef __cplusplus

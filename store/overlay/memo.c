@@ -1,7 +1,7 @@
-/* memo.c: see memo.h. The memo is an overlay that serves as a hash table.
+/* memo.c: see memo.h. The memo is an overlay that serves as a hash table from moves to pairs.
  *
- *   move = "<" key | ">" key   the last pair below the key; the first at or above it
- *   pair = size:u64 key_size:u32 key head   where that move ends
+ *   move = "<" key | ">" key                to the last pair < key, or to the first >= key
+ *   pair = size:u64 key_size:u32 key head   the pair at which that move ends
  */
 #include "store/overlay/memo.h"
 
@@ -10,7 +10,7 @@
 
 #define LONG_BYTES 2048u      /* a longer value is worth remembering */
 #define NEAR_MOVES 256u       /* short pairs may share a block with the next long one */
-#define MEMO_BYTES (4u << 20) /* about 25,000 moves; then it begins again */
+#define MEMO_BYTES (4u << 20) /* about 25,000 moves; then the memo is emptied */
 #define PAIR_FIXED_BYTES 12u
 
 int memo_walk_open(memo_walk_t *self, kv_t *kv, kv_iterator_t **spare) {
@@ -89,7 +89,8 @@ static void move_keep(const memo_walk_t *self) {
         overlay_destroy(&self->memo->moves);
 }
 
-/* After each move. `unknown`: `move` names it, and the memo does not have it. */
+/* Called after each move, to remember it if it is near a long value. `unknown` means that
+ * self->move describes the move and the memo does not have it yet. */
 static void move_note(memo_walk_t *self, bool unknown) {
     if (!self->memo || !self->valid)
         return;
@@ -127,7 +128,7 @@ static void kv_step(memo_walk_t *self, bool reverse) {
     pair_read(self);
 }
 
-/* A seek to `key`, or a `step` from it, by the memo if that knows where it ends. */
+/* Seeks to `key`, or steps from it if `step` is set. Uses the memo if it has this move. */
 static void move_make(memo_walk_t *self, slice_t key, bool reverse, bool step) {
     buffer_reset(&self->move);
     buffer_append(&self->move, reverse ? "<" : ">", 1);

@@ -62,26 +62,26 @@ void principal_write(const principal_t *self, buffer_t *out) {
 
 /* ---- what a right covers ---- */
 
-/* Does `key` begin with `directory`, and go on with `next`? */
-static bool goes_on(slice_t key, slice_t directory, uint8_t next) {
+/* Whether `key` starts with `directory`, followed by the byte `next`. */
+static bool continues_with(slice_t key, slice_t directory, uint8_t next) {
     return key.size > directory.size && key.data[directory.size] == next &&
            memcmp(key.data, directory.data, directory.size) == 0;
 }
 
-static bool ends_on(slice_t key, slice_t directory, uint8_t last) {
-    return key.size == directory.size + 1 && goes_on(key, directory, last);
+static bool ends_with(slice_t key, slice_t directory, uint8_t last) {
+    return key.size == directory.size + 1 && continues_with(key, directory, last);
 }
 
 bool reach_within(const reach_t *self, slice_t directory) {
     if (!directory.size)
         return true;
-    if (goes_on(self->key, directory, '/'))
-        return self->kind != REACH_RANGE || goes_on(self->end, directory, '/') ||
-               ends_on(self->end, directory, '/' + 1);
-    /* Between "app" and "app/" lies "app.old". */
+    if (continues_with(self->key, directory, '/'))
+        return self->kind != REACH_RANGE || continues_with(self->end, directory, '/') ||
+               ends_with(self->end, directory, '/' + 1);
+    /* The key "app" and the keys under "app/" are not adjacent: "app.old" lies between them. */
     return kv_key_compare(self->key, directory) == 0 &&
            (self->kind == REACH_KEY ||
-            (self->kind == REACH_RANGE && ends_on(self->end, directory, 0)));
+            (self->kind == REACH_RANGE && ends_with(self->end, directory, 0)));
 }
 
 bool principal_may(const principal_t *self, const reach_t *reach, bool write) {

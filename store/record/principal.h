@@ -1,11 +1,11 @@
-/* principal.h: the record of a user of the cluster, and what its grants cover. ("User" means a
- * user's key and its value all over the store, so here it has another name.)
+/* principal.h: the record of a user account, and which keys its grants cover. It is called a
+ * principal because elsewhere in the store "user" means a data key with its value.
  *
  *   pair      = "a" name -> principal
  *   principal = id:u64 admin:u8 key_count:u8 key{key_count} right*
- *   right     = write:u8 size:varint directory      without a slash at its end; empty: everything
+ *   right     = write:u8 size:varint directory      no trailing slash; empty for all keys
  *
- * An id is never given again: who gets the name of one that was removed inherits nothing.
+ * An id is never reused, so a new user with the name of a removed one inherits nothing.
  */
 #ifndef DRAX_STORE_PRINCIPAL_H
 #define DRAX_STORE_PRINCIPAL_H
@@ -17,7 +17,7 @@ typedef struct right {
     bool write;
 } right_t;
 
-/* Slices borrow. */
+/* The slices point into the record that was parsed. */
 typedef struct principal {
     uint64_t id;
     slice_t name;
@@ -31,16 +31,16 @@ void record_key_principal(record_key_t *out, slice_t name);
 int principal_parse(slice_t key, slice_t value, principal_t *out); /* DRAX_ECORRUPT */
 void principal_write(const principal_t *self, buffer_t *out);
 
-/* Keys that a request is about. */
+/* The keys that a request accesses. */
 typedef struct reach {
     enum { REACH_KEY, REACH_PREFIX, REACH_RANGE } kind;
-    slice_t key; /* or the prefix of a directory, or the start */
-    slice_t end; /* empty: to the last key */
+    slice_t key; /* the key, the directory's prefix, or the start of the range */
+    slice_t end; /* the end of the range, exclusive; empty for no bound */
 } reach_t;
 
-/* Are they all the key `directory`, or under it? */
+/* Whether each of these keys is `directory` itself or lies under it. */
 bool reach_within(const reach_t *self, slice_t directory);
-/* Does one of its rights cover them all? An administrator's does. */
+/* Whether a single grant of the user covers all these keys. Always true for an administrator. */
 bool principal_may(const principal_t *self, const reach_t *reach, bool write);
 
 #endif

@@ -1,11 +1,15 @@
-/* bulk_delete.c: many keys that go at once, once they are counted (precount.h). Their records stay where they
- * are, held by a grave (range_tombstones.h), until clear.c comes by.
+/* bulk_delete.c: deletes many keys at once, after they have been counted (precount.h).
+ *
+ * The keys' records stay in the store. A range tombstone (range_tombstones.h) hides them until
+ * clear.c removes them.
  */
+
 #include "store/state/internal.h"
 
 #include "broker/error.h"
 
-/* Once an entry has added this much to the overlay, it buries even a few keys if they are long. */
+/* Once an entry has added this much to the overlay, even a few keys are deleted in bulk, if they
+ * have LONG_KEYS_BYTES or more together. */
 #define ENTRY_GROWTH_BYTES (4u << 20)
 #define LONG_KEYS_BYTES (16u << 10)
 
@@ -15,20 +19,21 @@ bool bulk_delete_wanted(const state_t *self, uint64_t keys, uint64_t key_bytes) 
                                                 self->entry_overlay_bytes + ENTRY_GROWTH_BYTES);
 }
 
-/* Adds up what goes, and tells history of it. */
+/* Adds up the deleted keys in `sum`, and records their deletion in the history if it has room. */
 static void ranges_add(state_t *self, const precount_t *precount, history_type_t type,
                        range_t *sum) {
-    bool told = history_room(&self->history, self->change_revision, precount_announced(precount));
-    const history_change_t like = {.revision = self->change_revision,
-                                   .type = type,
-                                   .by = self->author->name,
-                                   .wall_s = self->wall_s};
+    bool recorded =
+        history_room(&self->history, self->change_revision, precount_event_bytes(precount));
+    const history_change_t common = {.revision = self->change_revision,
+                                     .type = type,
+                                     .by = self->author->name,
+                                     .wall_s = self->wall_s};
     for (size_t i = 0; i < precount->count; i++) {
         const range_t *range = &precount->ranges[i];
         sum->digest += range->digest;
         sum->expiring += range->expiring;
-        if (told)
-            history_add_packed(&self->history, &like,
+        if (recorded)
+            history_add_packed(&self->history, &common,
                                (slice_t){range->changes.data, range->changes.size},
                                range->key_bytes);
     }
@@ -48,9 +53,9 @@ int precount_delete(state_t *self, const precount_t *precount, history_type_t ty
         &self->tombstones, self->change_revision, precount->lease, record_key(&precount->prefix));
     if (!tombstone)
         return DRAX_ENOMEM;
-    precount_destroy(&self->precount); /* it may have counted some of them */
+    precount_destroy(&self->precount); /* it may have counted some of the deleted keys */
     if (!precount->lease)
-        tombstone->since = overlay_new(); /* without it walks take longer */
+        tombstone->since = overlay_new(); /* on failure, walks are only slower */
     self->meta.revision = self->change_revision;
     self->meta.digest -= sum.digest;
     self->meta.keys -= precount->keys;

@@ -1,18 +1,19 @@
-/* clear.c: clearing away the records of keys that are gone (range_tombstones.h), a few at a time, between
- * entries. Nothing that users see depends on it.
- */
+/* clear.c: removes the records that a range tombstone covers (range_tombstones.h), a few at a time
+ * and between entries. Nothing that clients can see depends on its progress. */
+
 #include "store/state/internal.h"
 
 #include "broker/error.h"
 #include "store/state/page.h"
 
-#define CLEAR_RECORDS 1024u  /* at once … */
-#define CLEAR_BYTES 1048576u /* … with keys and headers of so much */
+#define CLEAR_RECORDS 1024u  /* per batch */
+#define CLEAR_BYTES 1048576u /* of keys and record headers per batch */
 #define CLEAR_SHARE 4u
 
-/* Gathers what the grave holds of the next `most` pairs. `*more`: there are pairs behind them. */
-static int held_gather(state_t *self, range_tombstone_t *tombstone, size_t most, merge_t *walk,
-                       merge_t *users, bool *more) {
+/* Looks at the next `most` pairs, and gathers those that a range tombstone covers in self->pairs.
+ * Sets `*more` if further pairs follow. */
+static int covered_gather(state_t *self, range_tombstone_t *tombstone, size_t most, merge_t *walk,
+                          merge_t *users, bool *more) {
     int rc = merge_seek(walk, record_key(&tombstone->next));
     while (rc == 0 && walk->valid) {
         const merge_t *at = tombstone->lease ? users : walk;
@@ -24,7 +25,7 @@ static int held_gather(state_t *self, range_tombstone_t *tombstone, size_t most,
         }
         if (tombstone->lease)
             rc = lease_pair_find(users, walk->key);
-        if (rc == 0 && range_tombstones_hold(&self->tombstones, at->key, at->value))
+        if (rc == 0 && range_tombstones_cover(&self->tombstones, at->key, at->value))
             rc = user_gather(self, at->key, at->value);
         if (rc == 0)
             rc = merge_next(walk);
@@ -33,7 +34,7 @@ static int held_gather(state_t *self, range_tombstone_t *tombstone, size_t most,
 }
 
 static int pairs_gather(state_t *self, range_tombstone_t *tombstone, size_t most, bool *more) {
-    merge_t walk, users = {0}; /* the second for a lease alone */
+    merge_t walk, users = {0}; /* `users` is opened only for a lease */
     *more = false;
     buffer_reset(&self->pairs);
     int rc = state_walk_prefix(self, &walk, record_key(&tombstone->prefix));
@@ -41,7 +42,7 @@ static int pairs_gather(state_t *self, range_tombstone_t *tombstone, size_t most
         return rc;
     rc = tombstone->lease ? state_walk(self, &users) : 0;
     if (rc == 0) {
-        rc = held_gather(self, tombstone, most, &walk, &users, more);
+        rc = covered_gather(self, tombstone, most, &walk, &users, more);
         merge_close(&users);
     }
     merge_close(&walk);
@@ -62,11 +63,11 @@ static int range_tombstone_clear(state_t *self, range_tombstone_t *tombstone, si
     return rc;
 }
 
-/* Walks pay back a part of what they went over: so whoever reads again and again where much is gone
- * is held up by it a few times, and not until there is time to clear. */
+/* Clears one extra record for every CLEAR_SHARE records that walks have skipped. So a client that
+ * keeps reading a mostly deleted range is slow only a few times, even if the node is never idle. */
 int state_clear(state_t *self, size_t most) {
-    most += self->tombstones.passed / CLEAR_SHARE;
-    self->tombstones.passed = 0;
+    most += self->tombstones.skipped / CLEAR_SHARE;
+    self->tombstones.skipped = 0;
     while (!self->failed && self->tombstones.count && most) {
         size_t now = most < CLEAR_RECORDS ? most : CLEAR_RECORDS;
         self->failed = range_tombstone_clear(self, self->tombstones.items[0], now);

@@ -1,14 +1,16 @@
-/* count_ahead.c: which deletions are large, and counting their keys ahead.
+/* count_ahead.c: decides whether a deletion is large, and counts its keys ahead of time if it is.
  *
- * The gateway of whoever deletes asks its own storage first; a lease that is due is the leader's. A
- * directory or a lease of which one step counts all is small. Of a large one a command in the log
- * tells each node to count; there is room for one at a time, and others wait.
+ * Before a gateway proposes a deletion, it asks its own storage actor. For an expired lease, the
+ * leader's storage actor checks by itself. A directory or lease is small if one step counts all its
+ * keys. For a large one, a command in the log tells every node to start counting. A node counts for
+ * only one deletion at a time, and other deletions wait.
  */
+
 #include "store/state/internal.h"
 
 #include "broker/error.h"
 
-#define PRECOUNT_KEEP_MS 10000u /* of cluster time: nobody came to delete it */
+#define PRECOUNT_KEEP_MS 10000u /* of cluster time; then an unused count is dropped */
 
 static void prefix_set(record_key_t *out, const deletion_t *deletion) {
     uint8_t scratch[LIMIT_KEY_BYTES + 1];
@@ -22,8 +24,8 @@ static bool precount_outdated(const state_t *self) {
     return self->meta.time_ms > self->precount->wanted_ms + PRECOUNT_KEEP_MS;
 }
 
-/* Is it the end of a lease that has few keys, or is gone? */
-static int lease_judge(state_t *self, const deletion_t *deletion, bool *small) {
+/* Sets `*small` if the deletion ends a lease that has few keys or no longer exists. */
+static int lease_is_small(state_t *self, const deletion_t *deletion, bool *small) {
     lease_use_t use;
     *small = false;
     if (!deletion->lease)
@@ -36,20 +38,20 @@ static int lease_judge(state_t *self, const deletion_t *deletion, bool *small) {
 int count_ahead_apply(state_t *self, const deletion_t *deletion) {
     record_key_t prefix;
     bool small;
-    int rc = lease_judge(self, deletion, &small);
+    int rc = lease_is_small(self, deletion, &small);
     if (rc || small)
         return rc;
     prefix_set(&prefix, deletion);
     if (precount_is_of(self->precount, record_key(&prefix)))
         self->precount->wanted_ms = self->meta.time_ms;
-    else if (!self->precount) /* without memory, the deletion takes longer */
+    else if (!self->precount) /* out of memory only makes the deletion slower */
         self->precount = precount_new(deletion->lease, record_key(&prefix), self->meta.time_ms);
     return 0;
 }
 
 int state_count_ahead(state_t *self, const deletion_t *deletion, uint64_t effort, bool *ready) {
     record_key_t prefix;
-    int rc = lease_judge(self, deletion, ready);
+    int rc = lease_is_small(self, deletion, ready);
     if (rc || *ready)
         return rc;
     prefix_set(&prefix, deletion);
@@ -58,12 +60,12 @@ int state_count_ahead(state_t *self, const deletion_t *deletion, uint64_t effort
         *ready = precount_complete(self->precount);
         return 0;
     }
-    precount_t *look = precount_new(deletion->lease, record_key(&prefix), self->meta.time_ms);
+    precount_t *trial = precount_new(deletion->lease, record_key(&prefix), self->meta.time_ms);
     budget_begin(&self->budget, effort);
-    rc = look ? precount_step(self, look) : DRAX_ENOMEM;
+    rc = trial ? precount_step(self, trial) : DRAX_ENOMEM;
     budget_begin(&self->budget, UINT64_MAX);
-    *ready = rc == 0 && precount_complete(look);
-    precount_destroy(&look);
+    *ready = rc == 0 && precount_complete(trial);
+    precount_destroy(&trial);
     return rc == DRAX_EBUDGET ? 0 : rc;
 }
 

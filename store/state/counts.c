@@ -6,7 +6,7 @@
 
 #include "broker/error.h"
 
-#define SEGMENTS 4096u /* at most; then each two neighbours become one */
+#define SEGMENTS 4096u /* at most; then neighbors are merged in pairs */
 #define SEGMENT_KEYS_LEAST 256u
 #define SEGMENT_BYTES (2u << 20) /* of records; a segment of large values has fewer keys */
 #define SEGMENT_GROWTH 4u        /* a segment that grew by this factor is counted again */
@@ -103,7 +103,8 @@ static void segments_halve(counts_t *self) {
     self->count = kept;
 }
 
-/* The unknown segment `at` has `keys` keys from `start` up to `end`. */
+/* Records that the segment `at`, whose count is unknown, has `keys` keys from `start` up to
+ * `end`. */
 static void segment_learn(counts_t *self, size_t at, slice_t start, slice_t end, uint64_t keys) {
     bool starts = kv_key_compare(start, first_of(self, at)) == 0;
     bool ends = kv_key_compare(end, end_of(self, at)) == 0;
@@ -124,12 +125,12 @@ typedef struct counting {
     range_tombstones_t *tombstones;
     merge_t *walk;
     budget_t *budget;
-    record_key_t from; /* `keys` keys lie before this one */
+    record_key_t from; /* `keys` keys were counted before this key */
     uint64_t keys;
-    bool positioned; /* the walk stands at the first live key at or after `from` */
+    bool positioned; /* the walk is at the first live key at or after `from` */
 } counting_t;
 
-/* Visits keys of segment `at`, up to `end` and no more than a new segment takes. */
+/* Counts keys of segment `at` one by one, up to `end` or until they fill a new segment. */
 static int keys_visit(counting_t *self, size_t at, slice_t end) {
     merge_t *walk = self->walk;
     uint64_t keys = 0, bytes = 0;

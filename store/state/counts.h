@@ -33,7 +33,7 @@ typedef struct counts {
 } counts_t;
 
 typedef struct count_query {
-    slice_t start, end;  /* pair keys of users: start <= key < end */
+    slice_t start, end;  /* stored keys, with PREFIX_USER: start <= key < end */
     uint64_t most;       /* counting may stop once there are more keys than this */
     uint64_t store_keys; /* in the whole store; sizes the segments */
 } count_query_t;

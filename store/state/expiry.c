@@ -139,8 +139,8 @@ static int due_gather(state_t *self, due_kind_t kind, uint64_t time_ms, size_t m
     return rc == 0 && self->pairs.failed ? DRAX_ENOMEM : rc;
 }
 
-/* A key that is due; one that is buried is cleared away with its due record, which stood in the way.
- */
+/* A key that is due; one that was deleted in bulk is cleared away with its due record, which stood
+ * in the way. */
 static int key_add(state_t *self, slice_t key, size_t *count) {
     user_t user;
     int rc = user_head_load(self, key, &user);

@@ -1,13 +1,15 @@
-/* owned.c: with keys on, a client's name belongs to its user: nobody gets at another's kept answers
- * by guessing it. Such a name is longer than any that a client can give itself (record.h).
+/* owned.c: binds client ids to users. With authentication enabled, the name of a session includes
+ * the user's id, so nobody can read another user's stored responses by guessing a client id. Such a
+ * name is longer than any id that a client can choose (record.h).
  *
- * What was first sent before keys were on, and is sent again after it, must still count once: it
- * goes on under its bare name. Nothing new is kept there, so an hour later there are no bare names
- * left.
+ * A request that was first sent before authentication was enabled, and is retried afterwards, must
+ * still be applied only once. So it keeps its "bare" name, which has no user id. No new request is
+ * stored under a bare name, so all bare names have expired an hour later.
  */
 #include "store/state/internal.h"
 
-/* Is there a record of this kind under a bare name? Shorter names come first. */
+/* Sets `*found` if a record with this prefix has a bare name. Shorter names sort first, so it is
+ * enough to look at the first record. */
 static int bare_look(state_t *self, uint8_t prefix, bool *found) {
     merge_t walk;
     int rc = state_walk_prefix(self, &walk, (slice_t){&prefix, 1});
@@ -20,8 +22,9 @@ static int bare_look(state_t *self, uint8_t prefix, bool *found) {
     return rc;
 }
 
-/* Saves looking for each request. When that is found out changes no outcome. */
-static int bare_look_now_and_then(state_t *self) {
+/* Checks periodically whether any bare names are left, because after that requests need not look
+ * for one. The time of this check does not change any outcome. */
+static int bare_look_if_due(state_t *self) {
     bool found = false;
     if (self->meta.time_ms < self->bare_look_ms)
         return 0;
@@ -36,7 +39,7 @@ int owned_name(state_t *self, request_t *request, uint8_t scratch[RECORD_CLIENT_
     bool known = false;
     if (!self->meta.config.keyed)
         return 0;
-    int rc = bare_look_now_and_then(self);
+    int rc = bare_look_if_due(self);
     if (rc == 0 && self->bare_look_ms != UINT64_MAX)
         rc = session_knows(self, request->client, request->seq, &known);
     if (rc || known)

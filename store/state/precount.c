@@ -1,8 +1,8 @@
 /* precount.c: see precount.h.
  *
  * Invariants
- *  1. The ranges are in the order of keys, without gaps, from the first key of the directory on.
- *  2. `due` is how many of them are not `counted`.
+ *  1. The ranges are in key order and have no gaps between them. The first one starts at `prefix`.
+ *  2. `stale` is the number of ranges that are not `counted`.
  */
 #include "store/state/precount.h"
 
@@ -10,7 +10,7 @@
 
 #include "store/kv/kv.h"
 
-/* ---- life ---- */
+/* ---- creation and destruction ---- */
 
 precount_t *precount_new(uint64_t lease, slice_t prefix, uint64_t time_ms) {
     precount_t *self = calloc(1, sizeof *self);
@@ -45,12 +45,12 @@ bool precount_is_of(const precount_t *self, slice_t prefix) {
     return self && kv_key_compare(record_key(&self->prefix), prefix) == 0;
 }
 
-/* ---- what changes meanwhile ---- */
+/* ---- writes during the count ---- */
 
 static void range_touch(precount_t *self, slice_t pair_key) {
     slice_t prefix = record_key(&self->prefix);
     if (pair_key.size < prefix.size || memcmp(pair_key.data, prefix.data, prefix.size) != 0 ||
-        (!self->whole && kv_key_compare(pair_key, record_key(&self->next)) >= 0))
+        (!self->reached_end && kv_key_compare(pair_key, record_key(&self->next)) >= 0))
         return;
     size_t low = 0, high = self->count;
     while (high - low > 1) {
@@ -63,16 +63,17 @@ static void range_touch(precount_t *self, slice_t pair_key) {
     }
     if (high && self->ranges[low].counted) {
         self->ranges[low].counted = false;
-        self->due++;
+        self->stale++;
     }
 }
 
 void precount_touch(precount_t *self, slice_t pair_key, uint64_t was, uint64_t is) {
-    record_key_t under;
+    record_key_t lease_key;
     if (!self->lease) {
         range_touch(self, pair_key);
     } else if (was == self->lease || is == self->lease) {
-        record_key_lease_key(&under, self->lease, (slice_t){pair_key.data + 1, pair_key.size - 1});
-        range_touch(self, record_key(&under));
+        record_key_lease_key(&lease_key, self->lease,
+                             (slice_t){pair_key.data + 1, pair_key.size - 1});
+        range_touch(self, record_key(&lease_key));
     }
 }

@@ -1,8 +1,11 @@
-/* precount.h: what the keys of a directory, or of a lease, add up to, ahead of their deletion.
+/* precount.h: the totals of a directory's or a lease's keys, counted before they are deleted.
  *
- * A deletion has to look at each key. So a tally does that a part at a time, between entries, in
- * ranges of keys; a write in a range has that one counted anew. It is of this node alone and
- * changes nothing: a deletion without it comes to the same, and takes longer.
+ * A deletion has to look at every key, for example to update the digest. A precount does this work
+ * in advance, one range of keys at a time, between entries. A write into a range makes that range
+ * stale, and it is counted again.
+ *
+ * A precount is local to this node and changes nothing in the state. Without it, a deletion has the
+ * same result but takes longer.
  */
 #ifndef DRAX_STORE_STATE_PRECOUNT_H
 #define DRAX_STORE_STATE_PRECOUNT_H
@@ -10,59 +13,62 @@
 #include "store/record/history.h"
 #include "store/record/record.h"
 
-/* Keys that follow each other on the same lease. */
+/* Consecutive keys that are attached to the same lease (0: to none). */
 typedef struct run {
     uint64_t lease, keys;
-    bool locked; /* held locks, each the key of its lease */
+    bool locked; /* the keys are locks that are held under `lease` */
 } run_t;
 
 typedef struct range {
-    uint8_t *first; /* it begins here, and ends where the next one begins */
+    uint8_t *first; /* the range starts at this key, and ends where the next range starts */
     size_t first_size;
     bool counted;
     uint64_t digest, keys, expiring, key_bytes;
-    buffer_t changes; /* as history has them (history_pack_delete) */
-    buffer_t runs;    /* run_t */
+    buffer_t changes; /* the deletions, encoded for the history (history_pack_delete) */
+    buffer_t runs;    /* an array of run_t */
 } range_t;
 
 typedef struct precount {
-    uint64_t lease;      /* whose keys they are; 0: those of a directory */
-    record_key_t prefix; /* of the users' pairs, or of those under the lease */
-    record_key_t next;   /* ranges reach up to here, unless they are `whole` */
-    bool whole;
+    uint64_t lease;      /* the lease whose keys are counted; 0 for a directory */
+    record_key_t prefix; /* of the directory's records, or of the lease's index records */
+    record_key_t next;   /* the ranges end at this key, unless `reached_end` is set */
+    bool reached_end;
     range_t *ranges;
     size_t count, capacity;
-    size_t due;               /* ranges that are to be counted anew */
-    uint64_t keys, key_bytes; /* of all ranges */
-    bool lost;                /* that is more than history keeps: `changes` are not gathered */
-    uint64_t wanted_ms;       /* cluster time when it was last asked for */
+    size_t stale;             /* the number of ranges that must be counted again */
+    uint64_t keys, key_bytes; /* the sums over all ranges */
+    bool exceeds_history;     /* the history cannot keep so much, so `changes` stay empty */
+    uint64_t wanted_ms;       /* the cluster time at which the count was last requested */
 } precount_t;
 
-/* Bytes of all changes, as clients are told of them. */
-static inline uint64_t precount_announced(const precount_t *self) {
+/* The size of all the deletions as watch events. */
+static inline uint64_t precount_event_bytes(const precount_t *self) {
     return self->keys * HISTORY_EVENT_BYTES + self->key_bytes;
 }
 
-/* A range has up to so many times the keys from which on a deletion is a large one. */
+/* A range has at most this many times the number of keys that makes a deletion large. */
 #define PRECOUNT_RANGE_SHARE 2u
 
 struct state;
 
-/* NULL: out of memory. */
+/* Returns NULL if out of memory. */
 precount_t *precount_new(uint64_t lease, slice_t prefix, uint64_t time_ms);
 void precount_destroy(precount_t **self);
-/* Is there one, and of these pairs? */
+/* Whether `self`, which may be NULL, counts the keys with this prefix. */
 bool precount_is_of(const precount_t *self, slice_t prefix);
-/* Counts one range (precount_scan.c). Errors as of state_apply. */
+/* Counts one more range, or a stale one again. The count must not be complete. Fails with the
+ * errors of state_apply. */
 int precount_step(struct state *state, precount_t *self);
-/* The state's, if it is of these pairs; it is the caller's then. */
+/* Removes the state's precount and returns it, if it is for this prefix. Otherwise returns NULL.
+ * The caller owns the result. */
 precount_t *precount_take(struct state *state, slice_t prefix);
-/* All that it lacks. */
+/* Repeats precount_step until the count is complete. */
 int precount_finish(struct state *state, precount_t *self);
 static inline bool precount_complete(const precount_t *self) {
-    return self->whole && !self->due;
+    return self->reached_end && !self->stale;
 }
-/* The user's key is written or deleted; it was on one lease (0: none) and is on another. */
+/* Reports that a data key is written or deleted. `was` and `is` are its leases before and after the
+ * change (0: none). */
 void precount_touch(precount_t *self, slice_t pair_key, uint64_t was, uint64_t is);
 
 #endif

@@ -1,11 +1,11 @@
-/* precount_scan.c: counts the ranges of a tally (precount.h), one at a time. */
+/* precount_scan.c: counts the ranges of a precount (precount.h), one at a time. */
 #include <stdlib.h>
 
 #include "broker/error.h"
 #include "store/state/internal.h"
 #include "store/state/page.h"
 
-#define RANGE_BYTES (256u << 10) /* of records, which have to be read; or PRECOUNT_RANGE_SHARE */
+#define RANGE_BYTES (256u << 10) /* a range also ends after reading this much */
 
 static void run_add(buffer_t *runs, const record_t *record) {
     run_t *last = runs->size ? (run_t *) (void *) (runs->data + runs->size) - 1 : NULL;
@@ -24,11 +24,12 @@ static void key_add(const precount_t *self, range_t *range, slice_t pair_key,
     range->expiring += record->due_ms != 0;
     range->key_bytes += key.size;
     run_add(&range->runs, record);
-    if (!self->lost)
+    if (!self->exceeds_history)
         history_pack_delete(&range->changes, key);
 }
 
-/* The user's pair for which the walk stands where it does. A lease's keys may be buried already. */
+/* Adds the data key at the walk's position. For a lease, the walk is over its index records and
+ * `users` finds the data key, which a range tombstone may cover already. */
 static int pair_add(state_t *state, precount_t *self, range_t *range, const merge_t *walk,
                     merge_t *users) {
     const merge_t *at = self->lease ? users : walk;
@@ -47,8 +48,8 @@ static int pair_add(state_t *state, precount_t *self, range_t *range, const merg
     return 0;
 }
 
-/* Adds what there is up to `end`; or, without one, until the range has enough, and then `next` is
- * behind it. */
+/* Adds the keys up to `end`. If `end` is NULL, adds keys until the range is full, and sets `next`
+ * to the first key after the range. */
 static int range_read(state_t *state, precount_t *self, range_t *range, const slice_t *end,
                       merge_t *walk, merge_t *users) {
     slice_t prefix = record_key(&self->prefix), first = {range->first, range->first_size};
@@ -68,12 +69,12 @@ static int range_read(state_t *state, precount_t *self, range_t *range, const sl
         if (rc == 0)
             rc = range_tombstones_next(&state->tombstones, walk);
     }
-    self->whole = self->whole || !end;
+    self->reached_end = self->reached_end || !end;
     return rc;
 }
 
 static int range_walk(state_t *state, precount_t *self, range_t *range, const slice_t *end) {
-    merge_t walk, users = {0}; /* the second for a lease alone */
+    merge_t walk, users = {0}; /* `users` is opened only for a lease */
     int rc = state_walk_prefix(state, &walk, record_key(&self->prefix));
     if (rc)
         return rc;
@@ -117,40 +118,42 @@ static int range_append(state_t *state, precount_t *self) {
     return range_count(state, self, range, NULL);
 }
 
-static int range_again(state_t *state, precount_t *self) {
+static int range_recount(state_t *state, precount_t *self) {
     size_t at = 0;
-    while (self->ranges[at].counted)
+    while (at < self->count && self->ranges[at].counted)
         at++;
     range_t *range = &self->ranges[at];
     slice_t end = record_key(&self->next);
     bool last = at + 1 == self->count;
     if (!last)
         end = (slice_t){range[1].first, range[1].first_size};
-    self->due--;
-    if (!last || !self->whole)
+    self->stale--;
+    if (!last || !self->reached_end)
         return range_count(state, self, range, &end);
-    /* It may have grown, and then another one follows. */
-    self->whole = false;
+    /* The last range may have grown so much that another range must follow it. */
+    self->reached_end = false;
     return range_count(state, self, range, NULL);
 }
 
-/* History keeps all changes of a revision or none. */
-static void changes_judge(const state_t *state, precount_t *self) {
-    bool lost = precount_announced(self) > state->history.most;
-    if (lost == self->lost)
+/* The history keeps either all changes of a revision or none, so they are gathered only while all
+ * of them fit. */
+static void history_fit_update(const state_t *state, precount_t *self) {
+    bool exceeds_history = precount_event_bytes(self) > state->history.most;
+    if (exceeds_history == self->exceeds_history)
         return;
-    self->lost = lost;
+    self->exceeds_history = exceeds_history;
     for (size_t i = 0; i < self->count; i++) {
         range_t *range = &self->ranges[i];
         buffer_free(&range->changes);
-        self->due += !lost && range->counted; /* some keys went: their changes are wanted again */
-        range->counted = range->counted && lost;
+        self->stale += !exceeds_history &&
+                       range->counted; /* all fit again, so their changes must be gathered */
+        range->counted = range->counted && exceeds_history;
     }
 }
 
 int precount_step(state_t *state, precount_t *self) {
-    int rc = self->due ? range_again(state, self) : range_append(state, self);
-    changes_judge(state, self);
+    int rc = self->stale ? range_recount(state, self) : range_append(state, self);
+    history_fit_update(state, self);
     return rc;
 }
 

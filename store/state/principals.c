@@ -4,20 +4,20 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-typedef struct held_key {
-    RB_ENTRY(held_key) entry;
+typedef struct key_node {
+    RB_ENTRY(key_node) entry;
     const curve_key_t *key;
     const principal_t *principal;
-} held_key_t;
+} key_node_t;
 
-typedef struct held_principal {
-    RB_ENTRY(held_principal) entry;
+typedef struct principal_node {
+    RB_ENTRY(principal_node) entry;
     principal_t principal;
-    held_key_t keys[LIMIT_USER_KEYS];
-    size_t key_count; /* of them in their tree */
-    uint8_t *pair;    /* what the principal borrows from */
+    key_node_t keys[LIMIT_USER_KEYS];
+    size_t key_count; /* how many of `keys` are in the tree by_key */
+    uint8_t *pair;    /* a copy of the stored key and value, which `principal` points into */
     uint64_t hash;    /* of the pair */
-} held_principal_t;
+} principal_node_t;
 
 #define OPERATOR(text)                                                                             \
     {                                                                                              \
@@ -27,30 +27,30 @@ typedef struct held_principal {
 
 const principal_t principal_anybody = {.admin = true};
 static const principal_t principal_local = OPERATOR(SENDER_NAME_LOCAL);
-static const principal_t principal_node = OPERATOR(SENDER_NAME_NODE);
+static const principal_t principal_peer = OPERATOR(SENDER_NAME_NODE);
 
-static int name_order(const held_principal_t *a, const held_principal_t *b) {
+static int name_order(const principal_node_t *a, const principal_node_t *b) {
     return kv_key_compare(a->principal.name, b->principal.name);
 }
 
-static int key_order(const held_key_t *a, const held_key_t *b) {
+static int key_order(const key_node_t *a, const key_node_t *b) {
     return curve_compare(a->key, b->key);
 }
 
 /* NOLINTBEGIN: libbsd's code */
-RB_GENERATE_INTERNAL(by_name, held_principal, entry, name_order, __attribute__((unused)) static)
-RB_GENERATE_INTERNAL(by_key, held_key, entry, key_order, __attribute__((unused)) static)
+RB_GENERATE_INTERNAL(by_name, principal_node, entry, name_order, __attribute__((unused)) static)
+RB_GENERATE_INTERNAL(by_key, key_node, entry, key_order, __attribute__((unused)) static)
 /* NOLINTEND */
 
-/* ---- finding ---- */
+/* ---- lookups ---- */
 
 const principal_t *principals_find(principals_t *self, const sender_t *sender) {
     if (sender->kind == SENDER_ANYBODY)
         return &principal_anybody;
     if (sender->kind != SENDER_USER)
-        return sender->kind == SENDER_LOCAL ? &principal_local : &principal_node;
-    held_key_t wanted = {.key = &sender->key};
-    const held_key_t *found = RB_FIND(by_key, &self->by_key, &wanted);
+        return sender->kind == SENDER_LOCAL ? &principal_local : &principal_peer;
+    key_node_t wanted = {.key = &sender->key};
+    const key_node_t *found = RB_FIND(by_key, &self->by_key, &wanted);
     return found ? found->principal : NULL;
 }
 
@@ -59,19 +59,19 @@ uint64_t principals_id(principals_t *self, const sender_t *sender) {
     return who ? who->id : 0;
 }
 
-static held_principal_t *held_find(principals_t *self, slice_t name) {
-    held_principal_t wanted = {.principal.name = name};
+static principal_node_t *node_find(principals_t *self, slice_t name) {
+    principal_node_t wanted = {.principal.name = name};
     return RB_FIND(by_name, &self->by_name, &wanted);
 }
 
 const principal_t *principals_named(principals_t *self, slice_t name) {
-    const held_principal_t *found = held_find(self, name);
+    const principal_node_t *found = node_find(self, name);
     return found ? &found->principal : NULL;
 }
 
 const principal_t *principals_after(principals_t *self, slice_t name) {
-    held_principal_t wanted = {.principal.name = name};
-    held_principal_t *found = RB_NFIND(by_name, &self->by_name, &wanted);
+    principal_node_t wanted = {.principal.name = name};
+    principal_node_t *found = RB_NFIND(by_name, &self->by_name, &wanted);
     if (found && name_order(found, &wanted) == 0)
         found = RB_NEXT(by_name, &self->by_name, found);
     return found ? &found->principal : NULL;
@@ -81,54 +81,54 @@ bool principal_owns(const principal_t *self, const lease_t *lease) {
     return self->admin || !lease->owner || lease->owner == self->id;
 }
 
-/* ---- changing ---- */
+/* ---- changes ---- */
 
-static void held_free(principals_t *self, held_principal_t *held) {
-    for (size_t i = 0; i < held->key_count; i++)
-        RB_REMOVE(by_key, &self->by_key, &held->keys[i]);
-    free(held->pair);
-    free(held);
+static void node_free(principals_t *self, principal_node_t *node) {
+    for (size_t i = 0; i < node->key_count; i++)
+        RB_REMOVE(by_key, &self->by_key, &node->keys[i]);
+    free(node->pair);
+    free(node);
 }
 
-static int held_enter(principals_t *self, held_principal_t *held, slice_t key, slice_t value) {
-    principal_t *principal = &held->principal;
-    held->pair = malloc(key.size + value.size);
-    if (!held->pair)
+static int node_insert(principals_t *self, principal_node_t *node, slice_t key, slice_t value) {
+    principal_t *principal = &node->principal;
+    node->pair = malloc(key.size + value.size);
+    if (!node->pair)
         return DRAX_ENOMEM;
-    key.data = memcpy(held->pair, key.data, key.size);
+    key.data = memcpy(node->pair, key.data, key.size);
     if (value.size)
-        value.data = memcpy(held->pair + key.size, value.data, value.size);
-    held->hash = XXH3_64bits(held->pair, key.size + value.size);
+        value.data = memcpy(node->pair + key.size, value.data, value.size);
+    node->hash = XXH3_64bits(node->pair, key.size + value.size);
     if (principal_parse(key, value, principal))
         return DRAX_ECORRUPT;
-    for (size_t i = 0; i < principal->key_count; i++, held->key_count++) {
-        held->keys[i] = (held_key_t){.key = &principal->keys[i], .principal = principal};
-        if (RB_INSERT(by_key, &self->by_key, &held->keys[i]))
+    for (size_t i = 0; i < principal->key_count; i++, node->key_count++) {
+        node->keys[i] = (key_node_t){.key = &principal->keys[i], .principal = principal};
+        if (RB_INSERT(by_key, &self->by_key, &node->keys[i]))
             return DRAX_ECORRUPT;
     }
-    return RB_INSERT(by_name, &self->by_name, held) ? DRAX_ECORRUPT : 0;
+    return RB_INSERT(by_name, &self->by_name, node) ? DRAX_ECORRUPT : 0;
 }
 
 int principals_add(principals_t *self, slice_t key, slice_t value) {
-    held_principal_t *held = calloc(1, sizeof *held);
-    if (!held)
+    principal_node_t *node = calloc(1, sizeof *node);
+    if (!node)
         return DRAX_ENOMEM;
-    int rc = held_enter(self, held, key, value);
+    int rc = node_insert(self, node, key, value);
     if (rc)
-        held_free(self, held);
+        node_free(self, node);
     else
-        self->digest += held->hash;
+        self->digest += node->hash;
     self->count += rc == 0;
     return rc;
 }
 
 void principals_remove(principals_t *self, slice_t name) {
-    held_principal_t *held = held_find(self, name);
-    if (!held)
+    principal_node_t *node = node_find(self, name);
+    if (!node)
         return;
-    RB_REMOVE(by_name, &self->by_name, held);
-    self->digest -= held->hash;
-    held_free(self, held);
+    RB_REMOVE(by_name, &self->by_name, node);
+    self->digest -= node->hash;
+    node_free(self, node);
     self->count--;
 }
 

@@ -1,8 +1,8 @@
-/* query_leases.c: the answer to lease_list. */
+/* query_leases.c: the response to lease_list. */
 #include "broker/error.h"
 #include "store/state/page.h"
 
-#define LEASES_A_PAGE 1000u
+#define LEASES_PER_PAGE 1000u
 
 static int lease_add(buffer_t *out, const merge_t *walk, uint64_t time_ms) {
     lease_t lease;
@@ -35,7 +35,7 @@ int leases_answer(state_t *self, const request_t *request, uint64_t time_ms, buf
     if (rc)
         return rc;
     rc = merge_seek(&walk, record_key(&first));
-    for (; rc == 0 && at_lease(&walk) && count < LEASES_A_PAGE; count++) {
+    for (; rc == 0 && at_lease(&walk) && count < LEASES_PER_PAGE; count++) {
         rc = lease_add(&self->pairs, &walk, time_ms);
         if (rc == 0)
             rc = merge_next(&walk);

@@ -1,6 +1,7 @@
 /* range_tombstones.c: see range_tombstones.h.
  *
- * Invariant: while `since` of a directory is known, each key that exists in it is there.
+ * Invariant: if a directory's range tombstone has a `since`, it lists every live key in that
+ * directory.
  */
 #include "store/state/range_tombstones.h"
 
@@ -9,7 +10,7 @@
 #include "broker/error.h"
 
 #define GAP_RECORDS 64u         /* a walk remembers a run of at least so many deleted keys */
-#define SINCE_BYTES (16u << 20) /* more is not remembered: walks then go over all that is gone */
+#define SINCE_BYTES (16u << 20) /* a larger `since` is dropped, which slows walks */
 
 /* ---- the list ---- */
 
@@ -51,11 +52,11 @@ bool range_tombstones_numbered(const range_tombstones_t *self) {
 
 void range_tombstones_remove(range_tombstones_t *self, range_tombstone_t *tombstone) {
     size_t at = 0;
-    while (self->items[at] != tombstone)
+    while (at < self->count && self->items[at] != tombstone)
         at++;
     range_tombstone_free(tombstone);
     memmove(self->items + at, self->items + at + 1, (--self->count - at) * sizeof(void *));
-    gaps_clear(&self->gaps); /* the deletion may have been taken back */
+    gaps_clear(&self->gaps); /* the deletion may have been rolled back */
 }
 
 void range_tombstones_free(range_tombstones_t *self) {
@@ -87,7 +88,7 @@ int range_tombstones_load(range_tombstones_t *self, kv_iterator_t *at) {
     return rc ? rc : kv_iterator_error(at);
 }
 
-/* ---- what they hold ---- */
+/* ---- which records they cover ---- */
 
 static bool in_directory(const range_tombstone_t *tombstone, slice_t pair_key) {
     slice_t prefix = record_key(&tombstone->prefix);
@@ -99,26 +100,26 @@ range_tombstone_t *range_tombstones_of(const range_tombstones_t *self, slice_t p
                                        const record_t *record) {
     for (size_t i = self->count; i-- > 0;) {
         range_tombstone_t *tombstone = self->items[i];
-        bool held = tombstone->lease
-                        ? record->lease == tombstone->lease
-                        : record->index < tombstone->revision && in_directory(tombstone, pair_key);
-        if (held)
+        bool covered = tombstone->lease ? record->lease == tombstone->lease
+                                        : record->index < tombstone->revision &&
+                                              in_directory(tombstone, pair_key);
+        if (covered)
             return tombstone;
     }
     return NULL;
 }
 
-bool range_tombstones_hold(const range_tombstones_t *self, slice_t pair_key, slice_t bytes) {
+bool range_tombstones_cover(const range_tombstones_t *self, slice_t pair_key, slice_t bytes) {
     record_t record;
     return self->count && record_parse(bytes, &record) == 0 &&
            range_tombstones_of(self, pair_key, &record);
 }
 
-int lease_pair_find(merge_t *users, slice_t under) {
+int lease_pair_find(merge_t *users, slice_t lease_key) {
     record_key_t key;
     uint64_t lease;
     slice_t user_key;
-    int rc = record_key_lease_key_parse(under, &lease, &user_key);
+    int rc = record_key_lease_key_parse(lease_key, &lease, &user_key);
     if (rc)
         return rc;
     record_key_user(&key, user_key);
@@ -141,8 +142,8 @@ void range_tombstones_written(range_tombstones_t *self, slice_t pair_key) {
 
 /* ---- walks ---- */
 
-/* From a record that the grave holds to the next that may exist. */
-static int range_tombstone_pass(const range_tombstone_t *tombstone, merge_t *walk) {
+/* Moves from a record that the range tombstone covers to the next record that may be live. */
+static int range_tombstone_skip(const range_tombstone_t *tombstone, merge_t *walk) {
     if (!tombstone->since)
         return merge_next(walk);
     record_key_t target = tombstone->prefix;
@@ -153,24 +154,24 @@ static int range_tombstone_pass(const range_tombstone_t *tombstone, merge_t *wal
     if (node) {
         slice_t key = overlay_node_key(node);
         if (kv_key_compare(key, walk->key) == 0)
-            return merge_next(walk); /* what was written was taken back */
+            return merge_next(walk); /* the write of this key was rolled back */
         memcpy(target.bytes, key.data, key.size);
         target.size = key.size;
     } else {
-        target.bytes[target.size - 1]++; /* the first key behind the directory */
+        target.bytes[target.size - 1]++; /* the first key after the directory */
     }
     if (!walk->reverse)
         return merge_seek(walk, record_key(&target));
-    target.bytes[target.size++] = 0; /* the first key behind that one */
+    target.bytes[target.size++] = 0; /* the first key after `target` */
     return merge_seek_before(walk, record_key(&target));
 }
 
-static int gap_pass(const gap_t *gap, merge_t *walk) {
+static int gap_skip(const gap_t *gap, merge_t *walk) {
     return walk->reverse ? merge_seek_before(walk, gap->low) : merge_seek(walk, gap->high);
 }
 
-/* The grave that holds the record where the walk stands; NULL also at a damaged record: who reads
- * it finds out. */
+/* Returns the range tombstone that covers the record at the walk's position, or NULL. A damaged
+ * record also gives NULL, so that the caller reads it and finds the damage. */
 static const range_tombstone_t *range_tombstone_at(const range_tombstones_t *self,
                                                    const merge_t *walk) {
     record_t record;
@@ -180,22 +181,22 @@ static const range_tombstone_t *range_tombstone_at(const range_tombstones_t *sel
                : NULL;
 }
 
-static int held_pass(range_tombstones_t *self, merge_t *walk, int rc) {
+static int covered_skip(range_tombstones_t *self, merge_t *walk, int rc) {
     record_key_t first, last;
-    size_t passed = 0;
+    size_t skipped = 0;
     for (const range_tombstone_t *tombstone;
-         rc == 0 && (tombstone = range_tombstone_at(self, walk)); passed++) {
+         rc == 0 && (tombstone = range_tombstone_at(self, walk)); skipped++) {
         const gap_t *gap = gaps_find(&self->gaps, walk->key, false);
-        if (!passed)
+        if (!skipped)
             record_key_copy(&first, walk->key);
         record_key_copy(&last, walk->key);
         uint64_t step = gap || tombstone->since ? EFFORT_WALK_BYTES : LIMIT_KEY_COST_BYTES;
         rc = budget_effort(self->budget, step + walk->key.size + walk->value.size);
         if (rc == 0)
-            rc = gap ? gap_pass(gap, walk) : range_tombstone_pass(tombstone, walk);
+            rc = gap ? gap_skip(gap, walk) : range_tombstone_skip(tombstone, walk);
     }
-    self->passed += passed;
-    if (passed >= GAP_RECORDS) {
+    self->skipped += skipped;
+    if (skipped >= GAP_RECORDS) {
         record_key_t *low = walk->reverse ? &last : &first, *high = walk->reverse ? &first : &last;
         record_key_after(high, record_key(high));
         gaps_add(&self->gaps, &(gap_t){.low = record_key(low), .high = record_key(high)});
@@ -204,13 +205,13 @@ static int held_pass(range_tombstones_t *self, merge_t *walk, int rc) {
 }
 
 int range_tombstones_seek(range_tombstones_t *self, merge_t *walk, slice_t key) {
-    return held_pass(self, walk, merge_seek(walk, key));
+    return covered_skip(self, walk, merge_seek(walk, key));
 }
 
 int range_tombstones_seek_before(range_tombstones_t *self, merge_t *walk, slice_t key) {
-    return held_pass(self, walk, merge_seek_before(walk, key));
+    return covered_skip(self, walk, merge_seek_before(walk, key));
 }
 
 int range_tombstones_next(range_tombstones_t *self, merge_t *walk) {
-    return held_pass(self, walk, merge_next(walk));
+    return covered_skip(self, walk, merge_next(walk));
 }

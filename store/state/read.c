@@ -1,8 +1,9 @@
-/* read.c: how a read is started and interrupted, and the read-only states for long reads.
+/* read.c: starts and interrupts reads, and provides the read-only states that long reads use.
  *
- * Invariant: a read changes caches and scratch buffers alone, so it can be interrupted anywhere and
+ * Invariant: a read changes only caches and scratch buffers, so it can be interrupted anywhere and
  * started again.
  */
+
 #include "store/state/internal.h"
 
 #include "broker/error.h"
@@ -29,7 +30,7 @@ int state_query_slice(state_t *self, const request_t *request, uint64_t time_ms,
 }
 
 uint64_t state_effort(const state_t *self) {
-    return self->budget.effort + kv_lost_ns(self->kv); /* a byte takes about a nanosecond */
+    return self->budget.effort + kv_lost_ns(self->kv); /* a byte of effort is about 1 ns */
 }
 
 int state_pin(state_t *self, kv_t **out) {

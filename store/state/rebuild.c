@@ -1,18 +1,22 @@
-/* rebuild.c: copies what can be read of a damaged state into an empty store (state_rebuild).
+/* rebuild.c: copies the readable part of a damaged state into an empty store (state_rebuild).
  *
- * Only replicated records and history are read. Derived records are made again (sum.h), and the
- * records of deleted keys stay behind. If a record is lost, those that depend on it change:
+ * Only replicated records and the history are read. Derived records are generated again (sum.h),
+ * and records that a range tombstone covers are not copied. If a record is lost, the records that
+ * depend on it are adjusted:
  *
- *   a lease                 its keys are left out
- *   a key                   its lease counts one key less
- *   any part of a lock      the lock is free, and nobody waits for it
- *   any session or answer   all sessions are left out
- *   any part of history     all of history is left out
+ *   lost                             effect
+ *   a lease                          its keys are left out
+ *   a key                            its lease has one key less
+ *   any part of a lock               the lock is free, and has no waiters
+ *   any session or stored response   all sessions are left out
+ *   any part of the history          the whole history is left out
  *
- * Owns: these rules. Must not know: where the two stores are, and what becomes of them. The source
- * is read with iterators only, because a store that LevelDB has repaired cannot be asked by key.
+ * Owns: these rules. Must not know: where the two stores are, or what happens to them afterwards.
+ * The source is read only with iterators, because a store that LevelDB has repaired does not
+ * support lookups by key.
  *
- * Invariant: the meta record is written last, so an unfinished copy is not a state (staging.c).
+ * Invariant: the meta record is written last, so an unfinished copy cannot be opened as a state
+ * (staging.c).
  */
 #include <stdio.h>
 
@@ -40,17 +44,19 @@ typedef struct rebuild {
     bool meta_read;
     state_tolerance_t tolerance;
     range_tombstones_t tombstones;
-    overlay_t *known; /* lease_facts_t by the pair key of a lease; nothing by that of a held lock */
+    /* Maps the stored key of each lease to its lease_facts_t, and that of each held lock to an
+     * empty value. */
+    overlay_t *known;
     sum_t sum;
     buffer_t record;
-    uint8_t kind;   /* of the pairs that are being read */
-    bool gap;       /* some of them cannot be */
-    bool explained; /* a loss of replicated records was named */
+    uint8_t kind;   /* the PREFIX_ byte of the pairs that are being read */
+    bool gap;       /* some of those pairs cannot be read */
+    bool explained; /* a loss of replicated records was reported */
 } rebuild_t;
 
 typedef int visit_fn(rebuild_t *self, slice_t key, slice_t value);
 
-/* ---- naming what is lost ---- */
+/* ---- reporting what is lost ---- */
 
 static void key_show(char out[SHOWN_BYTES], slice_t key) {
     size_t size = 0;
@@ -61,7 +67,7 @@ static void key_show(char out[SHOWN_BYTES], slice_t key) {
     (void) snprintf(out + size, 4, "%s", key.size > SHOWN_KEY_BYTES ? "..." : "");
 }
 
-/* The user's key in a pair key; size 0 if the pair is of another kind. */
+/* Returns the data key in a stored key, or an empty slice if the record is of another kind. */
 static slice_t user_key_of(slice_t pair_key) {
     slice_t key;
     return pair_key.size && record_key_user_parse(pair_key, &key) == 0 ? key : (slice_t){NULL, 0};
@@ -109,7 +115,7 @@ static bool damage_touches(const kv_damage_t *damage, uint8_t kind) {
            (!damage->before.size || damage->before.data[0] >= kind);
 }
 
-static void damage_hear(void *hint, const kv_damage_t *damage) {
+static void damage_report(void *hint, const kv_damage_t *damage) {
     rebuild_t *self = hint;
     if (!damage_touches(damage, self->kind))
         return;
@@ -122,17 +128,18 @@ static void damage_hear(void *hint, const kv_damage_t *damage) {
 
 /* ---- reading and writing ---- */
 
-/* An iterator for the pairs of one kind, which reports the damage among them. NULL: no memory. */
+/* Returns an iterator that reports damage among the pairs of one kind, or NULL if out of memory. */
 static kv_iterator_t *kind_begin(rebuild_t *self, uint8_t kind) {
     kv_iterator_t *at = kv_iterator_new(self->from);
     self->kind = kind;
     self->gap = false;
     if (at)
-        kv_iterator_skip_damage(at, damage_hear, self);
+        kv_iterator_skip_damage(at, damage_report, self);
     return at;
 }
 
-/* A gap is reported where it ends, which may be far behind the last pair of the kind. */
+/* Seeks to the end before it destroys the iterator, because an iterator reports a damaged block
+ * only once it is past it, which may be far beyond the last pair of this kind. */
 static void kind_end(kv_iterator_t **at) {
     static const uint8_t beyond[] = {UINT8_MAX};
     kv_iterator_seek(*at, (slice_t){beyond, sizeof beyond});
@@ -153,7 +160,7 @@ static int pairs_visit(rebuild_t *self, kv_iterator_t *at, visit_fn *visit) {
     return kv_iterator_error(at);
 }
 
-/* Visits the readable pairs of one kind. Afterwards `gap` tells whether there may be others. */
+/* Visits the readable pairs of one kind. Afterwards `gap` is set if others may be missing. */
 static int kind_walk(rebuild_t *self, uint8_t kind, visit_fn *visit) {
     kv_iterator_t *at = kind_begin(self, kind);
     if (!at)
@@ -163,7 +170,7 @@ static int kind_walk(rebuild_t *self, uint8_t kind, visit_fn *visit) {
     return rc;
 }
 
-/* The same, and `loss` is reported if some pairs cannot be read. */
+/* Like kind_walk, but reports `loss` if some pairs cannot be read. */
 static int kind_copy(rebuild_t *self, uint8_t kind, visit_fn *visit, const char *loss) {
     int rc = kind_walk(self, kind, visit);
     if (rc == 0 && self->gap)
@@ -190,7 +197,7 @@ static int record_put(rebuild_t *self, slice_t key, slice_t value) {
     return rc ? rc : pair_put(self, key, value);
 }
 
-static int pair_pass(rebuild_t *self, slice_t key, slice_t value) {
+static int pair_ignore(rebuild_t *self, slice_t key, slice_t value) {
     (void) self;
     (void) key;
     (void) value;
@@ -306,8 +313,8 @@ static int lease_key_note(rebuild_t *self, slice_t key, const record_t *record) 
 static int user_copy(rebuild_t *self, slice_t key, slice_t value) {
     record_t record;
     if (self->gap && self->tolerance == STATE_LOSE_NOTHING)
-        return DRAX_ECORRUPT; /* the rest would be copied in vain */
-    if (range_tombstones_hold(&self->tombstones, key, value))
+        return DRAX_ECORRUPT; /* copying the rest would be wasted work */
+    if (range_tombstones_cover(&self->tombstones, key, value))
         return 0;
     if (record_parse(value, &record) || record.hash != record_hash(&record, key)) {
         key_lose(self, key, "its checksum is wrong");
@@ -327,7 +334,7 @@ bool state_has_key(state_t *self, slice_t key) {
     return key.size <= LIMIT_KEY_BYTES && user_load(self, key, &user) == 0 && user.exists;
 }
 
-/* ---- the whole ---- */
+/* ---- the whole state ---- */
 
 static int meta_visit(rebuild_t *self, slice_t key, slice_t value) {
     (void) key;
@@ -366,7 +373,8 @@ static int range_tombstones_read(rebuild_t *self) {
     return self->tolerance == STATE_LOSE_ANYTHING ? 0 : DRAX_ECORRUPT;
 }
 
-/* In this order, each kind finds the facts that it depends on. */
+/* Copies leases, locks, keys and waiters. In this order, the facts that each step needs have been
+ * collected before it. */
 static int linked_copy(rebuild_t *self) {
     int rc = kind_walk(self, PREFIX_LEASE, lease_note);
     if (rc == 0)
@@ -387,12 +395,12 @@ static int others_copy(rebuild_t *self) {
         rc = kind_copy(self, PREFIX_ORIGIN, record_put,
                        "the writes of the node's last seconds may be left out");
     if (rc == 0)
-        rc = kind_copy(self, PREFIX_SESSION, pair_pass,
+        rc = kind_copy(self, PREFIX_SESSION, pair_ignore,
                        "the stored answers are left out: a repeated request may be applied again");
     if (rc == 0 && !self->gap)
         rc = kind_walk(self, PREFIX_SESSION, record_put);
     if (rc == 0)
-        rc = kind_walk(self, PREFIX_HISTORY, pair_pass);
+        rc = kind_walk(self, PREFIX_HISTORY, pair_ignore);
     if (rc == 0 && !self->gap && self->meta_read)
         rc = kind_walk(self, PREFIX_HISTORY, pair_put);
     return rc;

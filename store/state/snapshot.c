@@ -61,7 +61,7 @@ static void derived_skip(const range_tombstones_t *tombstones, kv_iterator_t *at
         uint8_t after;
         switch (kv_iterator_key(at).data[0]) {
         case PREFIX_USER:
-            if (!range_tombstones_hold(tombstones, kv_iterator_key(at), kv_iterator_value(at)))
+            if (!range_tombstones_cover(tombstones, kv_iterator_key(at), kv_iterator_value(at)))
                 return;
             kv_iterator_next(at);
             break;
@@ -120,7 +120,8 @@ static void pair_check(state_snapshot_t *self, slice_t key, slice_t value) {
 static bool local_check(state_snapshot_t *self, size_t *left) {
     for (kv_iterator_t *at = self->at; kv_iterator_valid(at); kv_iterator_next(at)) {
         slice_t key = kv_iterator_key(at), value = kv_iterator_value(at);
-        bool bulk_deleted = key.data[0] == PREFIX_USER && range_tombstones_hold(&self->tombstones, key, value);
+        bool bulk_deleted =
+            key.data[0] == PREFIX_USER && range_tombstones_cover(&self->tombstones, key, value);
         if (key.data[0] == PREFIX_META || key.data[0] == PREFIX_RANGE_TOMBSTONE)
             continue;
         if (!bulk_deleted && !sum_kind_derived(key.data[0]))

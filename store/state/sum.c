@@ -4,7 +4,7 @@
 #include "broker/error.h"
 #include "store/state/internal.h"
 
-/* A record that follows from a replicated one is counted, and goes to the batch if there is one. */
+/* Adds a derived record to the sum, and writes it to `batch` unless that is NULL. */
 static void derived_add(sum_t *self, kv_batch_t *batch, const record_key_t *key, slice_t value) {
     self->derived += record_hash_plain(record_key(key), value);
     if (batch)
@@ -95,7 +95,7 @@ static int session_head_add(sum_t *self, kv_batch_t *batch, slice_t client, slic
     return 0;
 }
 
-static int answers_take(sum_t *self, slice_t client, uint64_t page, slice_t value) {
+static int answers_add(sum_t *self, slice_t client, uint64_t page, slice_t value) {
     answer_t answer;
     unsigned at, seen = 0;
     int rc;
@@ -118,7 +118,7 @@ static int answers_take(sum_t *self, slice_t client, uint64_t page, slice_t valu
     return rc || !seen ? DRAX_ECORRUPT : 0;
 }
 
-static int outcome_take(sum_t *self, slice_t client, uint64_t seq, slice_t value) {
+static int outcome_add(sum_t *self, slice_t client, uint64_t seq, slice_t value) {
     unsigned at = seq % ANSWERS_PAGE;
     if (seq / ANSWERS_PAGE != self->session.page || !(self->session.apart_mask & 1u << at))
         return DRAX_ECORRUPT;
@@ -128,7 +128,8 @@ static int outcome_take(sum_t *self, slice_t client, uint64_t seq, slice_t value
     return 0;
 }
 
-/* A session comes before its answers, a page before what stands apart from it. */
+/* In key order, a session comes before its pages of responses, and a page comes before the outcomes
+ * that are stored separately from it (ANSWER_APART). */
 static int session_add(sum_t *self, kv_batch_t *batch, slice_t key, slice_t value) {
     slice_t client, known = {self->session.client, self->session.client_size};
     session_part_t part;
@@ -139,8 +140,8 @@ static int session_add(sum_t *self, kv_batch_t *batch, slice_t key, slice_t valu
         return session_head_add(self, batch, client, key, value);
     if (kv_key_compare(client, known) != 0)
         return DRAX_ECORRUPT;
-    return part == SESSION_PART_ANSWERS ? answers_take(self, client, number, value)
-                                        : outcome_take(self, client, number, value);
+    return part == SESSION_PART_ANSWERS ? answers_add(self, client, number, value)
+                                        : outcome_add(self, client, number, value);
 }
 
 static int lock_add(sum_t *self, slice_t key, slice_t value) {
@@ -153,7 +154,7 @@ static int lock_add(sum_t *self, slice_t key, slice_t value) {
     return 0;
 }
 
-static int waiter_take(sum_t *self, kv_batch_t *batch, slice_t key, slice_t value) {
+static int waiter_record_add(sum_t *self, kv_batch_t *batch, slice_t key, slice_t value) {
     uint64_t number;
     waiter_t waiter;
     if (record_key_waiter_parse(key, &number) || waiter_parse(value, &waiter))
@@ -189,7 +190,7 @@ int sum_add(sum_t *self, kv_batch_t *derived, slice_t key, slice_t value) {
     case PREFIX_LOCK:
         return lock_add(self, key, value);
     case PREFIX_WAITER:
-        return waiter_take(self, derived, key, value);
+        return waiter_record_add(self, derived, key, value);
     case PREFIX_LEASE:
         return lease_add(self, derived, key, value);
     case PREFIX_ORIGIN:

@@ -1,7 +1,7 @@
-/* sum.h: what all replicated records of a state add up to: its digest and counts.
+/* sum.h: computes a state's digest and counts from its replicated records.
  *
- * Owns: the check of each record, and of what it must come after. Must not know: where records come
- * from.
+ * Owns: the validation of each record, and of the order of records. Must not know: where the
+ * records come from.
  */
 #ifndef DRAX_STORE_STATE_SUM_H
 #define DRAX_STORE_STATE_SUM_H
@@ -12,27 +12,30 @@
 
 typedef struct sum {
     uint64_t digest, keys, expiring, leases, locks, waiters;
-    uint64_t derived; /* the sum of the hashes of the derived records that these call for */
+    uint64_t derived; /* the sum of the hashes of the derived records that should exist */
     struct {
         uint8_t client[RECORD_CLIENT_BYTES];
-        size_t client_size; /* 0: none yet */
+        size_t client_size; /* 0 until the first session */
         uint64_t floor;
-        uint64_t apart[ANSWERS_PAGE]; /* of the page before: arguments of those that stand apart */
+        /* The argument hashes of the last page's ANSWER_APART entries. */
+        uint64_t apart[ANSWERS_PAGE];
         uint64_t page;
         unsigned apart_mask;
-    } session; /* of the record before, or one before that */
+    } session; /* the session that is being read */
 } sum_t;
 
-/* Adds the next record in the order of keys, of any replicated kind but history. What follows from
- * it goes to `derived`, unless that is NULL. DRAX_ECORRUPT: there can be no such record. */
+/* Adds the next record in key order. It may be of any replicated kind, but not a history record.
+ * Its derived records are written to `derived`, unless that is NULL. DRAX_ECORRUPT if the record is
+ * invalid or out of order. */
 int sum_add(sum_t *self, kv_batch_t *derived, slice_t key, slice_t value);
-/* Adds only the derived records of a deleted key, which stay as long as its own record does. */
+/* For a record that a range tombstone covers: adds only its derived records, because these stay in
+ * the store until the record is removed. */
 int sum_add_bulk_deleted(sum_t *self, slice_t key, slice_t value);
 /* Is this the first byte of a derived record's key? */
 bool sum_kind_derived(uint8_t kind);
-/* After all of them: is it what the state says of itself? */
+/* After the last record: whether the digest and the counts equal those in `meta`. */
 bool sum_agrees(const sum_t *self, const meta_t *meta);
-/* Makes it so. */
+/* Copies the digest and the counts into `meta`. */
 void sum_adopt(const sum_t *self, meta_t *meta);
 
 #endif

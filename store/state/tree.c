@@ -1,9 +1,9 @@
-/* tree.c: deleting a directory, with all that is in it, at one revision.
+/* tree.c: delete_tree, which deletes all keys of a directory at one revision.
  *
- * A small one goes key by key; of a larger one the keys are counted, if they have not been already
- * (count_ahead.c), and their records stay until they are cleared away (clear.c). Each node chooses
- * between the two by itself, so both must have the same outcome and the same cost: tree_judge
- * decides these.
+ * A small directory is deleted key by key. The keys of a large one are counted, unless that was
+ * done ahead of time (count_ahead.c), and their records stay until clear.c removes them. Each node
+ * chooses between these two paths by itself, so both must have the same outcome and the same cost.
+ * That is why both call tree_check.
  */
 #include <stdlib.h>
 
@@ -11,21 +11,23 @@
 #include "store/state/internal.h"
 #include "store/state/page.h"
 
-/* A transaction looks for locks in steps of so many keys, and only in steps within its limit. */
+/* If a transaction exceeds its limit of keys, it still fails with CANNOT_LOCK if there is a lock
+ * within the limit, rounded down to a multiple of this number. */
 #define LOCK_STEP_KEYS 1024u
 #define NO_LOCK UINT64_MAX
 
-/* Deletes all keys that begin with `prefix`, locked ones only if their lease is one of `tokens`. */
+/* A deletion of all keys that start with `prefix`. It may include a held lock only if the lock's
+ * lease is one of `tokens`. */
 typedef struct tree {
-    record_key_t prefix;      /* of their pairs */
-    uint64_t tokens[2];       /* 0: none */
-    uint64_t keys, key_bytes; /* all of them, or enough to refuse the deletion */
-    uint64_t first_lock;      /* how many keys come before the first one that has to stay */
-    bool unlocked[2];         /* the locked key of that token was among them */
+    record_key_t prefix;      /* with PREFIX_USER */
+    uint64_t tokens[2];       /* the fencing tokens of the operation and its txn; 0: none */
+    uint64_t keys, key_bytes; /* of all keys, or of enough keys to refuse the deletion */
+    uint64_t first_lock;      /* the number of keys before the first lock that must stay */
+    bool unlocked[2];         /* the lock with this token is among the keys */
 } tree_t;
 
-/* May the tree's deletion take a key with it that is the lock of this lease? */
-static bool tree_takes(tree_t *tree, uint64_t lease) {
+/* Whether the deletion may include the lock with this lease. If so, notes that it does. */
+static bool tree_may_unlock(tree_t *tree, uint64_t lease) {
     for (int i = 0; i < 2; i++) {
         if (tree->tokens[i] != lease)
             continue;
@@ -36,7 +38,7 @@ static bool tree_takes(tree_t *tree, uint64_t lease) {
 }
 
 static void tree_add(tree_t *tree, const run_t *run) {
-    if (run->locked && !tree_takes(tree, run->lease) && tree->first_lock == NO_LOCK)
+    if (run->locked && !tree_may_unlock(tree, run->lease) && tree->first_lock == NO_LOCK)
         tree->first_lock = tree->keys;
     tree->keys += run->keys;
 }
@@ -45,13 +47,14 @@ static uint64_t keys_cost(uint64_t keys, uint64_t key_bytes) {
     return keys * LIMIT_KEY_COST_BYTES + key_bytes;
 }
 
-/* Is it refused, however many keys are still to be found? */
+/* Whether the deletion must be refused, no matter how many more keys are found. */
 static bool keys_excessive(const state_t *self, uint64_t keys, uint64_t key_bytes) {
     return keys > self->keys_left || keys_cost(keys, key_bytes) > budget_room(&self->budget);
 }
 
-/* Before a change. DRAX_EINUSE: a key has to stay. DRAX_ETOOLARGE, DRAX_EBUDGET. */
-static int tree_judge(state_t *self, const tree_t *tree) {
+/* Charges the deletion's cost and checks it, before anything is changed. Fails with DRAX_EINUSE if
+ * a lock must stay, or with DRAX_ETOOLARGE or DRAX_EBUDGET. */
+static int tree_check(state_t *self, const tree_t *tree) {
     uint64_t cost = keys_cost(tree->keys, tree->key_bytes), room = budget_room(&self->budget);
     if (cost > room)
         return budget_cost(&self->budget, room + 1);
@@ -65,9 +68,10 @@ static int tree_judge(state_t *self, const tree_t *tree) {
     return tree->first_lock == NO_LOCK ? 0 : DRAX_EINUSE;
 }
 
-/* ---- of a small one ---- */
+/* ---- a small directory ---- */
 
-/* Gathers its keys and adds them up. `*large`: it stopped, as they are better buried. */
+/* Gathers the keys in self->pairs and adds them up. Stops and sets `*large` if they should be
+ * deleted in bulk. */
 static int tree_gather(state_t *self, tree_t *tree, bool *large) {
     slice_t prefix = record_key(&tree->prefix);
     merge_t walk;
@@ -96,7 +100,7 @@ static int tree_gather(state_t *self, tree_t *tree, bool *large) {
 
 static int gathered_delete(state_t *self, const tree_t *tree) {
     user_t user;
-    int rc = tree_judge(self, tree);
+    int rc = tree_check(self, tree);
     for (size_t at = 0; rc == 0 && at < self->pairs.size;) {
         rc = user_gathered(self, &at, &user);
         if (rc == 0)
@@ -105,15 +109,15 @@ static int gathered_delete(state_t *self, const tree_t *tree) {
     return rc;
 }
 
-/* ---- of a large one ---- */
+/* ---- a large directory ---- */
 
 static int run_compare(const void *a, const void *b) {
     uint64_t left = ((const run_t *) a)->lease, right = ((const run_t *) b)->lease;
     return left < right ? -1 : left > right;
 }
 
-/* Tells each lease once how many keys it has lost. */
-static int runs_end(state_t *self, const buffer_t *runs) {
+/* Subtracts the deleted keys from their leases, with one update for each lease. */
+static int leases_update(state_t *self, const buffer_t *runs) {
     run_t *items = (run_t *) (void *) runs->data;
     size_t count = runs->size / sizeof *items;
     int rc = 0;
@@ -142,7 +146,7 @@ static int runs_gather(const precount_t *precount, tree_t *tree, buffer_t *out) 
     return out->failed ? DRAX_ENOMEM : 0;
 }
 
-/* Is it a key of the directory that the current command has written? */
+/* Whether `node` is a key in the directory that the current command has written. */
 static bool written_within(const state_t *self, const overlay_node_t *node, slice_t prefix) {
     slice_t key = overlay_node_key(node);
     record_t record;
@@ -152,8 +156,9 @@ static bool written_within(const state_t *self, const overlay_node_t *node, slic
            record.index == self->change_revision;
 }
 
-/* The grave of a directory holds records of earlier revisions alone, because a transaction may
- * write there again after the deletion. So what it wrote before the deletion is erased at once. */
+/* A directory's range tombstone covers only records of earlier revisions, because a transaction may
+ * write into the directory again after the deletion. So the keys that the transaction wrote before
+ * the deletion are erased here. */
 static int written_erase(state_t *self, slice_t prefix) {
     const overlay_node_t *node;
     int rc = 0;
@@ -170,22 +175,23 @@ static int precounted_delete(state_t *self, tree_t *tree, const precount_t *prec
     buffer_t runs = {0};
     int rc = runs_gather(precount, tree, &runs);
     if (rc == 0)
-        rc = tree_judge(self, tree);
+        rc = tree_check(self, tree);
     if (rc == 0 && tree->keys)
         rc = precount_delete(self, precount, HISTORY_DELETE);
     if (rc == 0 && tree->keys)
         rc = written_erase(self, record_key(&tree->prefix));
     if (rc == 0 && tree->keys)
-        rc = runs_end(self, &runs);
+        rc = leases_update(self, &runs);
     buffer_free(&runs);
     return rc;
 }
 
-/* Counts what the tally, which it ends, lacks. */
+/* Completes the count, deletes the keys, and destroys `precount`. A NULL `precount` means that
+ * memory ran out. */
 static int tree_bulk_delete(state_t *self, tree_t *tree, precount_t *precount) {
     int rc = precount ? 0 : DRAX_ENOMEM;
     while (rc == 0 && !precount_complete(precount) &&
-           (precount->due || !keys_excessive(self, precount->keys, precount->key_bytes)))
+           (precount->stale || !keys_excessive(self, precount->keys, precount->key_bytes)))
         rc = precount_step(self, precount);
     if (rc == 0)
         rc = precounted_delete(self, tree, precount);

@@ -8,7 +8,7 @@
 
 #define OWNER_NOBODY 0u      /* everybody, while authentication is disabled */
 #define OWNER_ALL UINT64_MAX /* the sum over all owners */
-/* Of stored answers every user has at least this much, even if others have taken the whole pool. */
+/* Every user may store this many bytes of responses, even if other users have filled the pool. */
 #define ANSWERS_LEAST_BYTES (1u << 20)
 
 typedef struct held {
@@ -47,7 +47,7 @@ static bool share_left(uint64_t own, uint64_t all, uint64_t pool) {
     return own + all < pool;
 }
 
-/* ---- stored answers ---- */
+/* ---- stored responses ---- */
 
 static uint64_t client_owner(slice_t client) {
     bool owned = client.size == RECORD_CLIENT_BYTES;

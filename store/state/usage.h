@@ -3,9 +3,10 @@
  * A user may take more from a pool while it holds less than what is still free. So one user gets at
  * most half of a pool, and there is always room for the next user.
  *
- * Owns: the sums. They follow from the replicated records alone, so they are the same on all nodes
- * and may decide what an entry does. Each is added up when it is first needed, and kept exact from
- * then on. They are stored in an overlay because that can take back the changes of a transaction.
+ * Owns: the sums. They depend only on the replicated records, so they are the same on all nodes and
+ * may decide what an entry does. Each sum is computed when it is first needed, and kept exact from
+ * then on. They are stored in an overlay because an overlay can roll back the changes of a
+ * transaction.
  */
 #ifndef DRAX_STORE_STATE_USAGE_H
 #define DRAX_STORE_STATE_USAGE_H
@@ -14,27 +15,28 @@
 #include "store/overlay/merge.h"
 #include "store/record/record.h"
 
-/* Smaller answers are not counted: their number is bounded, by client and by time. */
+/* Smaller responses are not counted, because each client stores a limited number of them for a
+ * limited time. */
 #define USAGE_SMALL_ANSWER_BYTES 1024u
 
-/* All zero: nothing was added up yet. */
+/* A zeroed struct has no sums yet. */
 typedef struct usage {
-    overlay_t *answers, *waiters; /* NULL: not added up */
+    overlay_t *answers, *waiters; /* NULL: not computed yet */
 } usage_t;
 
 struct state;
 
-/* Adds up what `request` may need, if that was not done yet. Not between changes_begin and its end.
- * Errors as of state_apply. */
+/* Computes the sums that `request` may need, unless they exist. Must not be called between
+ * changes_begin and changes_keep or changes_undo. Fails with the errors of state_apply. */
 int usage_prepare(struct state *state, const request_t *request);
-/* May the session `client` store another large answer? After usage_prepare. */
+/* Whether the session `client` may store another large response. Call usage_prepare first. */
 bool usage_answer_fits(struct state *state, slice_t client);
-/* May another request of `sender` wait for a lock? After usage_prepare. */
+/* Whether another request of `sender` may wait for a lock. Call usage_prepare first. */
 bool usage_waiter_fits(struct state *state, const sender_t *sender);
 
-/* An answer of `size` bytes was stored (`change` 1) or forgotten (-1). DRAX_ENOMEM. */
+/* Reports that a response of `size` bytes was stored (`change` 1) or dropped (-1). DRAX_ENOMEM. */
 int usage_answer_change(struct state *state, slice_t client, size_t size, int change);
-/* A request began to wait (`change` 1) or waits no longer (-1). DRAX_ENOMEM. */
+/* Reports that a request started (`change` 1) or stopped (-1) waiting. DRAX_ENOMEM. */
 int usage_waiter_change(struct state *state, const waiter_t *waiter, int change);
 /* Users have changed, so a waiter may belong to another user than before. */
 void usage_users_changed(usage_t *self);

@@ -8,7 +8,7 @@
 uint64_t state_users_digest(const state_t *self);
 /* Appends all users as a roster (broker/message/roster.h). */
 void state_users_pack(state_t *self, buffer_t *out);
-/* The id of the user who has the sender's key; 0 if the sender is not a user. */
+/* The id of the user who has the sender's public key; 0 if the sender is not a user. */
 uint64_t state_user_id(state_t *self, const sender_t *sender);
 
 #endif

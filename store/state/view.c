@@ -70,7 +70,8 @@ int state_view_page(state_view_t *self, buffer_t *out, size_t *count, bool *more
     while (rc == 0 && kv_iterator_valid(self->at) &&
            key_prefixed(kv_iterator_key(self->at), prefix)) {
         slice_t key = kv_iterator_key(self->at), value = kv_iterator_value(self->at);
-        rc = range_tombstones_hold(&self->tombstones, key, value) ? 0 : page_add(&page, key, value);
+        rc = range_tombstones_cover(&self->tombstones, key, value) ? 0
+                                                                   : page_add(&page, key, value);
         if (page.full)
             break;
         kv_iterator_next(self->at);

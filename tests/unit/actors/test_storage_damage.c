@@ -28,7 +28,7 @@
 #define KEYS 300U
 #define LARGE_BYTES 70000
 #define SCRUB_MS 20000U
-#define FLIPS 3U /* in each file; DRAX_TEST_FLIPS asks for more */
+#define FLIPS 3U /* per file; set DRAX_TEST_FLIPS for more */
 #define RESTARTS_MOST 3U
 #define PATH_BYTES 512U
 
@@ -44,7 +44,7 @@ typedef struct node {
 
 static const log_t quiet = {LOG_LEVEL_ERROR, "storage", log_nothing, NULL};
 static fs_t unsynced; /* no test here cuts the power, and syncs would take most of the time */
-static char damage_text[PATH_BYTES + 64]; /* what the sweep is at, for a failure's message */
+static char damage_text[PATH_BYTES + 64]; /* the current case, for failure messages */
 
 #define EXPECT(condition)                                                                          \
     do {                                                                                           \
@@ -163,7 +163,7 @@ static void node_clear(node_t *node) {
     temp_dir_remove(&node->home);
 }
 
-/* False: storage has restarted. It must never end. */
+/* Takes a turn. Returns false if storage restarted. Storage must never exit. */
 static bool turn(node_t *node) {
     int rc = storage_actor_ops.turn(node->storage, node->now_ms);
     if (rc == 0)
@@ -221,7 +221,8 @@ static void run(node_t *node, node_t *leader) {
     }
 }
 
-/* The outcome's code of a stale read; a value, if there is one, must contain `expected`. */
+/* Does a stale read and returns its outcome code. If there is a value, it must contain
+ * `expected`. */
 static rpc_code_t read_key(node_t *node, const char *key, const char *expected) {
     char text[128];
     buffer_t batch = {0};
@@ -247,7 +248,7 @@ static rpc_code_t read_key(node_t *node, const char *key, const char *expected) 
     return code;
 }
 
-/* How many of the keys can be read. No read of the others says that they do not exist. */
+/* Returns how many keys can be read, and checks that the others are not reported as absent. */
 static unsigned keys_readable(node_t *node) {
     unsigned count = 0;
     for (unsigned i = 0; i < KEYS; i++) {
@@ -270,7 +271,7 @@ static void same_state_expect(const node_t *node, const node_t *other) {
 
 /* ---- a large deletion ---- */
 
-/* Restarts after `steps` turns of clearing. False: there were not so many. */
+/* Restarts after `steps` turns of clearing. Returns false if the clearing had finished by then. */
 static bool deletion_restart(const char *deletion, unsigned steps, bool flushed) {
     entries_t log = {0};
     node_t node;
@@ -439,7 +440,7 @@ static void copy_make(node_t *node, const node_t *original, const char *damaged,
 
 typedef void check_fn(node_t *node, node_t *healthy, const char *damaged);
 
-/* Checks a copy of a data directory for each of some bits, spread over each of its files. */
+/* Flips bits that are spread over every file of a data directory, and checks one copy per bit. */
 static void flips_sweep(size_t members, check_fn *check) {
     const char *wanted = getenv("DRAX_TEST_FLIPS");
     size_t flips = wanted ? strtoul(wanted, NULL, 10) : FLIPS;
@@ -477,7 +478,7 @@ static void member_check(node_t *node, node_t *leader, const char *damaged) {
     node_start(node);
     EXPECT(!node->storage->state_lost ||
            (!strstr(damaged, ".log") && !strstr(damaged, "MANIFEST")));
-    /* What it acknowledged and lacks now must count when it votes. */
+    /* Entries that it acknowledged and has now lost must still count when it votes. */
     EXPECT(node->last == node->entries->count ||
            node->storage->mark.lost_index == node->entries->count);
     run(node, leader);
@@ -504,7 +505,7 @@ static void alone_check(node_t *node, node_t *healthy, const char *damaged) {
         return;
     }
     EXPECT(node->storage->damage.told != DAMAGE_NONE);
-    EXPECT(strstr(damaged, ".ldb") || strstr(damaged, ".val")); /* all else can be made again */
+    EXPECT(strstr(damaged, ".ldb") || strstr(damaged, ".val")); /* all other files can be rebuilt */
 }
 
 static void a_node_that_is_alone_never_answers_wrongly(void **state) {
@@ -546,7 +547,7 @@ static void record_spoil(const node_t *node, slice_t key, bool add) {
     kv_close(&kv);
 }
 
-static void the_scrub_has_a_wrong_derived_record_made_again(void **state) {
+static void the_scrub_rebuilds_a_wrong_derived_record(void **state) {
     entries_t log = {0};
     node_t original;
     node_t healthy;
@@ -674,7 +675,7 @@ static void a_node_that_is_alone_goes_on_without_what_it_cannot_read(void **stat
     entries_clear(&log);
 }
 
-/* ---- other ways ---- */
+/* ---- other kinds of damage ---- */
 
 /* Writes `size` bytes of nonsense at `offset` of the first file that matches `name`. */
 static void file_spoil(const node_t *node, const char *name, off_t offset, size_t size) {
@@ -690,7 +691,7 @@ static void file_spoil(const node_t *node, const char *name, off_t offset, size_
     globfree(&found);
 }
 
-static void files_that_only_name_others_are_made_again(void **state) {
+static void files_that_only_refer_to_others_are_recreated(void **state) {
     static const char *const names[] = {"state/*/MANIFEST-*", "state/*/CURRENT", "state/CURRENT",
                                         "synced", "commit"};
     entries_t log = {0};
@@ -732,7 +733,7 @@ static void a_log_that_is_damaged_while_the_node_runs_is_repaired(void **state) 
 }
 
 /* A bug could make an entry fail on any state. */
-static void a_failure_that_no_rebuild_ends_is_not_a_loop(void **state) {
+static void a_failure_that_survives_a_rebuild_does_not_loop(void **state) {
     entries_t log = {0};
     node_t node;
     (void) state;
@@ -772,13 +773,13 @@ int main(void) {
     unsynced.sync_dir = directory_sync_skip;
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_restart_at_any_step_of_a_large_deletion_changes_nothing),
-        cmocka_unit_test(the_scrub_has_a_wrong_derived_record_made_again),
+        cmocka_unit_test(the_scrub_rebuilds_a_wrong_derived_record),
         cmocka_unit_test(a_stale_derived_record_does_not_stop_an_entry),
         cmocka_unit_test(a_member_keeps_its_damaged_state_until_it_has_another),
         cmocka_unit_test(a_node_that_is_alone_goes_on_without_what_it_cannot_read),
-        cmocka_unit_test(files_that_only_name_others_are_made_again),
+        cmocka_unit_test(files_that_only_refer_to_others_are_recreated),
         cmocka_unit_test(a_log_that_is_damaged_while_the_node_runs_is_repaired),
-        cmocka_unit_test(a_failure_that_no_rebuild_ends_is_not_a_loop),
+        cmocka_unit_test(a_failure_that_survives_a_rebuild_does_not_loop),
         cmocka_unit_test(a_member_heals_from_a_flipped_bit_in_any_file),
         cmocka_unit_test(a_node_that_is_alone_never_answers_wrongly),
         cmocka_unit_test(salvage_saves_a_consistent_state_whatever_is_damaged),

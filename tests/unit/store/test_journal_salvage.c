@@ -1,6 +1,6 @@
-/* test_journal_salvage.c: a journal with one damaged byte anywhere gives all that is whole: up to
- * the damage, or, if the state reaches that far, from behind it to the end.
- */
+/* test_journal_salvage.c: a journal with one damaged byte anywhere yields all its intact entries.
+ * These are the entries before the damage or, if the state already has the damaged entry, all
+ * entries after it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -20,7 +20,7 @@ static void path_set(char path[64], uint64_t sequence) {
     (void) snprintf(path, 64, "j/%016llx.seg", (unsigned long long) sequence);
 }
 
-/* LAST entries in several segments, each synced, so that what follows vouches for it. */
+/* Writes LAST entries in several segments. Each is synced, so that later records prove it was. */
 static uint64_t journal_begin(bench_t *self) {
     char path[64];
     uint64_t segments = 0;
@@ -48,7 +48,7 @@ static void salvage(bench_t *self, uint64_t reached) {
                  self->detail);
 }
 
-/* All that it says it has is there, and right. */
+/* Checks that every entry that the journal claims to have can be read and is correct. */
 static void entries_check(journal_t *journal) {
     uint64_t at = journal_first_index(journal);
     while (at <= journal_last_index(journal)) {
@@ -62,7 +62,8 @@ static void entries_check(journal_t *journal) {
     }
 }
 
-/* How far a copy of the journal, with a damaged byte, brings a state that reaches `reached`. */
+/* Damages one byte in a copy of the journal, and returns the index to which that copy brings a
+ * state that has the entries up to `reached`. */
 static uint64_t reach(const bench_t *whole, const char *path, uint64_t offset, uint64_t reached) {
     bench_t self = *whole;
     self.disk = fs_faulty_copy(whole->disk, 1);
@@ -86,7 +87,7 @@ static void test_one_damaged_byte(void **state) {
         path_set(path, sequence);
         for (uint64_t offset = 0; offset < SEGMENT; offset += 13) {
             uint64_t alone = reach(&whole, path, offset, 0);
-            assert_true(alone == LAST || alone >= before); /* what is before the damage is there */
+            assert_true(alone == LAST || alone >= before); /* entries before the damage survive */
             before = alone == LAST ? before : alone;
             ends += alone < LAST;
             uint64_t behind = reach(&whole, path, offset, LAST - 5);

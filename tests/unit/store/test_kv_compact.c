@@ -89,8 +89,8 @@ static slice_t key_of(unsigned number, char text[KEY_BYTES]) {
     return (slice_t){(const uint8_t *) text, (size_t) size};
 }
 
-/* Puts values of `size` under the keys from `first` to before `end`, or deletes them (size 0), but
- * for each `spared`-th one (0: none). */
+/* Puts values of `size` bytes under the keys from `first` to before `end`, or deletes the keys if
+ * `size` is 0. Skips every `spared`-th key (0: none). */
 static void keys_write(unsigned first, unsigned end, size_t size, unsigned spared) {
     static const uint8_t value[2 * STATE_LARGE_BYTES];
     char text[KEY_BYTES];

@@ -1,5 +1,5 @@
-/* test_kv_cut.c: LevelDB's files as a power loss in the middle of a write leaves them: the store
- * comes back as it was after a whole batch, or is refused. */
+/* test_kv_cut.c: LevelDB's files after a power loss during a write. The store either opens as it
+ * was after a complete batch, or is refused. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -22,7 +22,7 @@
 
 #define PAGE 4096u
 #define KEYS 12
-#define BUFFER (64u << 10) /* the smallest that LevelDB takes */
+#define BUFFER (64u << 10) /* the smallest write buffer that LevelDB accepts */
 
 static const kv_leveldb_sizes_t small = {.buffer = BUFFER, .many_buffer = BUFFER};
 
@@ -45,7 +45,7 @@ static void batch_write(kv_t *kv, uint64_t number, size_t size) {
     free(value);
 }
 
-/* Which batch the store ends with; it must have all of it. 0: none. */
+/* Returns the number of the last batch in the store (0: none), and checks that it is complete. */
 static uint64_t batch_last(kv_t *kv) {
     buffer_t value = {0};
     uint64_t last = 0, number = 0;
@@ -90,7 +90,8 @@ static off_t file_size(const char *path) {
     return found.st_size;
 }
 
-/* Each page from `from` on, and the rest of that one, may not have reached the disk. */
+/* Tears the file: any page after the offset `from`, and the rest of the page at `from`, may be
+ * lost. */
 static void file_tear(const char *path, off_t from, uint64_t *seed) {
     static const char zeros[PAGE];
     int fd = open(path, O_RDWR | O_CLOEXEC);
@@ -108,7 +109,8 @@ static void file_tear(const char *path, off_t from, uint64_t *seed) {
 
 /* ---- the log ---- */
 
-/* Opens what a power loss left, as a start does; says whether LevelDB alone refused it. */
+/* Opens a store after a power loss, as a node does at startup. Returns whether LevelDB refused it
+ * at first. */
 static bool torn_open(kv_t **out, const char *directory) {
     int rc = store_open(out, directory, false);
     if (rc == 0)
@@ -142,7 +144,7 @@ static void a_torn_batch_is_there_or_not(void **state) {
         uint64_t last = batch_last(kv);
         assert_true(last == before || last == before + 1);
         kept += last == before + 1;
-        batch_write(kv, before + 2, 900); /* it goes on from there */
+        batch_write(kv, before + 2, 900); /* writing works again */
         kv_close(&kv);
         assert_int_equal(store_open(&kv, dir.path, false), 0);
         assert_int_equal(batch_last(kv), before + 2);
@@ -152,7 +154,7 @@ static void a_torn_batch_is_there_or_not(void **state) {
     assert_true(refused > 20 && kept > 5);
 }
 
-/* What was synced is damaged, and more came later: never a store with a hole. */
+/* Synced data is damaged, and later batches follow it. The result must never have a hole. */
 static void what_follows_damage_goes_too(void **state) {
     (void) state;
     temp_dir_t dir;
@@ -181,10 +183,10 @@ static void what_follows_damage_goes_too(void **state) {
 /* ---- the manifest ---- */
 
 typedef struct manifests {
-    temp_dir_t early, late; /* a log has become a table, and is gone, in the later one */
-    char path[600];         /* of the later one's manifest */
-    off_t before;           /* its size in the earlier one */
-    uint64_t batch;         /* the last in the earlier one */
+    temp_dir_t early, late; /* in `late`, a log has become a table and was removed */
+    char path[600];         /* of the manifest in `late` */
+    off_t before;           /* the manifest's size in `early` */
+    uint64_t batch;         /* the last batch in `early` */
 } manifests_t;
 
 static void manifests_make(manifests_t *self) {
@@ -199,7 +201,7 @@ static void manifests_make(manifests_t *self) {
     file_find(&self->late, "MANIFEST-", "", self->path);
     self->before = file_size(self->path);
     directory_copy(&self->late, &self->early);
-    /* A second buffer is full only when the first one is a table. */
+    /* The second write buffer can fill up only after the first one has become a table. */
     while (file_size(self->path) == self->before && number < 100)
         batch_write(kv, ++number, 1000);
     kv_close(&kv);
@@ -211,7 +213,7 @@ static void manifests_clear(manifests_t *self) {
     temp_dir_remove(&self->late);
 }
 
-/* The beginning of the next change, then zeros. */
+/* Appends the start of the manifest's next record, followed by zeros. */
 static void manifest_tear(const manifests_t *self, const char *path) {
     char bytes[200] = "";
     int from = open(self->path, O_RDONLY | O_CLOEXEC);
@@ -237,7 +239,7 @@ static void a_torn_manifest_is_cut(void **state) {
     manifests_clear(&both);
 }
 
-/* The change had been relied upon: the log that became a table is gone. */
+/* LevelDB had already acted on the lost record: the log that became a table was removed. */
 static void a_manifest_without_its_log_is_refused(void **state) {
     (void) state;
     manifests_t both;

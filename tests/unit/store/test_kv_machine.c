@@ -1,5 +1,5 @@
-/* test_kv_machine.c: LevelDB's files on a machine that cannot read them, has no space, speaks
- * another language, or allows few descriptors. */
+/* test_kv_machine.c: LevelDB on a machine that has read errors, a full disk, a non-English locale,
+ * or a low limit of file descriptors. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -19,7 +19,7 @@
 #define KEYS 2000
 #define VALUE_BYTES 500
 
-/* ---- the machine: LevelDB finds these functions before libc's ---- */
+/* ---- the machine: these functions replace libc's, also for LevelDB ---- */
 
 #define FOR_ALL __attribute__((visibility("default")))
 

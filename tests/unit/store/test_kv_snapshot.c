@@ -1,4 +1,5 @@
-/* test_kv_snapshot.c: a snapshot shows one moment to all its readers, and harms nothing. */
+/* test_kv_snapshot.c: all readers of a snapshot see the same data, and a snapshot never brings
+ * deleted keys back. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,5 @@
-/* test_memo.c: walks that want only heads pass long values once, and still see every change. */
+/* test_memo.c: walks that want only record headers read long values once, and still see every
+ * change. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -22,7 +23,7 @@ typedef struct world {
     kv_t *kv;
     long moves_left; /* of the kv store */
     overlay_t *overlay, *frozen;
-    size_t sizes[KEYS]; /* 0: there is no such key. Each byte of a value is that of its size */
+    size_t sizes[KEYS]; /* 0: no such key; a value is filled with the low byte of its size */
 } world_t;
 
 static world_t world;

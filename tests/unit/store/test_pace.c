@@ -1,5 +1,5 @@
-/* test_pace.c: what nobody waits for reaches the disk, and leaves it, in pieces. The syncs of this
- * whole process pass through here, LevelDB's too, and take as long as the test says. */
+/* test_pace.c: background files are written and removed in pieces. This file intercepts all syncs
+ * of the process, including LevelDB's, and makes them take as long as the test wants. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -27,7 +27,7 @@ static struct {
     pthread_mutex_t lock;
     pthread_cond_t changed;
     uint64_t now_us, sync_us;
-    unsigned syncs, cuts; /* cuts: syncs of files without a name */
+    unsigned syncs, cuts; /* cuts: syncs of unlinked files */
 } disk = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
 
 static int sync_count(int fd) {
@@ -61,7 +61,7 @@ EXPORT int clock_gettime(clockid_t clock_id, struct timespec *tp) {
     return 0;
 }
 
-/* How many there were since the last call. From now on each takes `sync_us`. */
+/* Returns the number of syncs since the last call. From now on each sync takes `sync_us`. */
 static unsigned syncs_take(uint64_t sync_us) {
     pthread_mutex_lock(&disk.lock);
     unsigned syncs = disk.syncs;
@@ -91,7 +91,8 @@ static unsigned log_syncs(uint64_t sync_us) {
     unsigned syncs = syncs_take(0);
     kv_close(&kv);
     assert_int_equal(kv_leveldb_open(&kv, dir.path, false), 0);
-    assert_in_range(syncs_take(0), 1, 4); /* its table in one go, as readers wait; the manifest */
+    /* The manifest, and the table at once, because readers wait. */
+    assert_in_range(syncs_take(0), 1, 4);
     kv_close(&kv);
     temp_dir_remove(&dir);
     return syncs;
@@ -105,7 +106,7 @@ static unsigned spare_syncs(uint64_t sync_us) {
     temp_dir_make(&dir);
     assert_int_equal(journal_open(&journal, fs_posix(), dir.path, &options, detail, sizeof detail),
                      0);
-    assert_in_range(syncs_take(sync_us), 1, 4); /* the first segment is waited for */
+    assert_in_range(syncs_take(sync_us), 1, 4); /* the first segment is not paced */
     journal_reserve_t *job = journal_reserve_begin(journal);
     journal_reserve_run(job);
     unsigned syncs = syncs_take(0);
@@ -123,7 +124,7 @@ static void a_quick_disk_gets_small_pieces(void **unused) {
 }
 
 static void a_slow_disk_gets_large_ones(void **unused) {
-    const unsigned pieces = 2 + FILE_BYTES / (SLOW_US * PACE_BYTES_A_US);
+    const unsigned pieces = 2 + FILE_BYTES / (SLOW_US * PACE_BYTES_PER_US);
     (void) unused;
     assert_int_equal(log_syncs(SLOW_US), pieces);
     assert_int_equal(spare_syncs(SLOW_US), pieces);

@@ -81,7 +81,7 @@ static void locks_of_large_values_count(void **state) {
     assert_int_equal(world->state->meta.leases, 0);
 }
 
-/* It was applied, so it must not be called UNAVAILABLE. */
+/* The request was applied earlier, so its retry must not get UNAVAILABLE. */
 static void stored_answers_count_when_they_are_given_again(void **state) {
     world_t *world = *state;
     world_apply(world, PUT_LARGE);
@@ -133,9 +133,9 @@ static void a_transaction_takes_no_memory_for_the_keys_it_deletes(void **state) 
     assert_false(world->state->meta.tombstones);
 }
 
-/* Nodes of release 0.2.0 apply the same entries: they find a lock only in a whole step of 1,024
- * keys that is within the limit. */
-static void too_many_keys_and_a_lock_come_to_what_they_did(void **state) {
+/* The outcome must match release 0.2.0, whose nodes apply the same entries. That release finds a
+ * lock only in a complete step of 1,024 keys that is within the limit. */
+static void too_many_keys_and_a_lock_fail_as_in_release_0_2(void **state) {
     world_t *world = *state;
     world_fill(world, "d/", LIMIT_TXN_KEYS + 1, "\"\"");
     world_apply(world, CALL("lock", "\"d/099328\", {\"ttl_ms\": 1000}"));
@@ -144,7 +144,7 @@ static void too_many_keys_and_a_lock_come_to_what_they_did(void **state) {
     assert_string_equal(world_apply(world, TXN("[\"delete_tree\", [\"d\"]]")), "CANNOT_LOCK");
 }
 
-/* Deleted keys do not count against the budget, so they must not cost again and again. */
+/* Deleted keys do not count against the budget, so they must not cause work again and again. */
 static void deletions_pay_once_for_keys_that_are_gone(void **state) {
     world_t *world = *state;
     world_apply(world, CALL("lease_grant", "1000"));
@@ -153,7 +153,7 @@ static void deletions_pay_once_for_keys_that_are_gone(void **state) {
     world_add(world, CALL("delete_tree", "\"c\""), 250);
     world_add(world, CALL("delete_tree", "\"d\""), 250);
     assert_string_equal(world_commit(world), "KEY_NOT_FOUND*500");
-    assert_in_range(world->state->tombstones.passed, 5000, 6000);
+    assert_in_range(world->state->tombstones.skipped, 5000, 6000);
 }
 
 /* ---- all nodes decide alike ---- */
@@ -187,7 +187,8 @@ static void block_random(world_t *world, uint64_t seed) {
     }
 }
 
-/* One of the two buries at once, has counted ranges before, and clears and flushes now and then. */
+/* One of the two states always deletes in bulk, has cached counts, and sometimes clears and
+ * flushes. */
 static void the_cost_does_not_depend_on_the_node(void **state) {
     world_t *world = *state, other;
     kv_t *kv;
@@ -231,7 +232,7 @@ int main(void) {
         TEST(stored_answers_count_when_they_are_given_again),
         TEST(an_older_cluster_applies_everything_and_feeds_the_watchdog),
         TEST(a_transaction_takes_no_memory_for_the_keys_it_deletes),
-        TEST(too_many_keys_and_a_lock_come_to_what_they_did),
+        TEST(too_many_keys_and_a_lock_fail_as_in_release_0_2),
         TEST(deletions_pay_once_for_keys_that_are_gone),
         TEST(the_cost_does_not_depend_on_the_node),
     };

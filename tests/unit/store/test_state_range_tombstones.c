@@ -1,4 +1,5 @@
-/* test_state_range_tombstones.c: keys that go at once are gone, whether their records are or not. */
+/* test_state_range_tombstones.c: keys that are deleted in bulk do not exist, whether or not their
+ * records have been removed yet. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -23,21 +24,21 @@
 
 static const char all[] = "[0, 1, \"range\", [\"\", \"\"]]";
 
-/* ---- one that buries, and its twin that does not ---- */
+/* ---- a state that deletes in bulk, and a twin that deletes key by key ---- */
 
 typedef struct pair {
     temp_dir_t dir;
-    world_t burying, twin;
+    world_t bulk, twin;
     uint64_t seed;
 } pair_t;
 
 static void burying_open(pair_t *self, bool create) {
     kv_t *kv;
-    uint64_t seq = self->burying.seq;
+    uint64_t seq = self->bulk.seq;
     assert_int_equal(kv_leveldb_open(&kv, self->dir.path, create), 0);
-    world_open(&self->burying, kv);
-    state_bulk_delete_set(self->burying.state, 1 + random_next(&self->seed) % 4);
-    self->burying.seq = seq;
+    world_open(&self->bulk, kv);
+    state_bulk_delete_set(self->bulk.state, 1 + random_next(&self->seed) % 4);
+    self->bulk.seq = seq;
 }
 
 static void pair_open(pair_t *self, uint64_t seed) {
@@ -51,7 +52,7 @@ static void pair_open(pair_t *self, uint64_t seed) {
 }
 
 static void pair_close(pair_t *self) {
-    world_close(&self->burying);
+    world_close(&self->bulk);
     world_close(&self->twin);
     temp_dir_remove(&self->dir);
 }
@@ -70,13 +71,13 @@ static void directory_random(pair_t *self, char out[16]) {
     snprintf(out, 16, "%s", names[roll(self, 4)]);
 }
 
-/* One of the last, which may have ended. */
+/* One of the most recent leases, which may have ended. */
 static unsigned lease_random(pair_t *self) {
     unsigned granted = (unsigned) self->twin.state->meta.granted;
     return (granted > 5 ? granted - 5 : 1) + roll(self, 6);
 }
 
-/* What a transaction may hold as well. */
+/* A random write that is also allowed in a transaction. */
 static int write_random(pair_t *self, char *out, size_t size) {
     char key[16], directory[16];
     key_random(self, key);
@@ -126,13 +127,13 @@ static void command_random(pair_t *self, char *out, size_t size) {
 
 static void query_same(pair_t *self, const char *query) {
     char *expected = strdup(world_query(&self->twin, query));
-    assert_string_equal(world_query(&self->burying, query), expected);
+    assert_string_equal(world_query(&self->bulk, query), expected);
     free(expected);
 }
 
 static void same(pair_t *self) {
     char query[128], key[16], directory[16];
-    state_t *state = self->burying.state, *twin = self->twin.state;
+    state_t *state = self->bulk.state, *twin = self->twin.state;
     assert_true(state_digest(state) == state_digest(twin));
     assert_int_equal(state_keys(state), state_keys(twin));
     assert_int_equal(state_revision(state), state_revision(twin));
@@ -171,7 +172,7 @@ static void nothing_apply(world_t *world, const deletion_t *counted) {
     buffer_free(&command);
 }
 
-/* Somebody is about to delete a directory or a lease: one of the two counts it. */
+/* Announces the deletion of a directory or a lease. Only one of the two states counts its keys. */
 static void count_ahead(pair_t *self) {
     char directory[16];
     bool ready;
@@ -179,12 +180,12 @@ static void count_ahead(pair_t *self) {
     deletion_t deletion = {.directory = {(const uint8_t *) directory, strlen(directory)}};
     if (roll(self, 2))
         deletion = (deletion_t){.lease = lease_random(self)};
-    assert_int_equal(state_count_ahead(self->burying.state, &deletion, UINT64_MAX, &ready), 0);
-    nothing_apply(&self->burying, &deletion);
+    assert_int_equal(state_count_ahead(self->bulk.state, &deletion, UINT64_MAX, &ready), 0);
+    nothing_apply(&self->bulk, &deletion);
     nothing_apply(&self->twin, NULL);
 }
 
-/* What is due goes by the same entry; only one of the two would have it counted first. */
+/* Applies the same expiry entry to both states, although only one would count the keys first. */
 static void expire(pair_t *self) {
     buffer_t block = {0};
     state_applied_t applied;
@@ -192,34 +193,34 @@ static void expire(pair_t *self) {
     assert_int_equal(state_expire_block(self->twin.state, self->twin.time_ms, 0, &block, &count),
                      0);
     assert_int_equal(world_block(&self->twin, &block, &applied), 0);
-    assert_int_equal(world_block(&self->burying, &block, &applied), 0);
+    assert_int_equal(world_block(&self->bulk, &block, &applied), 0);
     buffer_free(&block);
 }
 
-/* What may happen between two entries, and changes nothing. */
+/* Does random background work between two entries, which must not change anything. */
 static void between(pair_t *self) {
     if (roll(self, 2) == 0)
-        assert_int_equal(state_precount(self->burying.state), 0);
+        assert_int_equal(state_precount(self->bulk.state), 0);
     if (roll(self, 4) == 0)
-        assert_int_equal(state_clear(self->burying.state, 1 + roll(self, 5)), 0);
+        assert_int_equal(state_clear(self->bulk.state, 1 + roll(self, 5)), 0);
     if (roll(self, 30) == 0)
-        world_flush(&self->burying);
+        world_flush(&self->bulk);
     if (roll(self, 100) == 0) {
-        world_flush(&self->burying);
-        world_close(&self->burying);
+        world_flush(&self->bulk);
+        world_close(&self->bulk);
         burying_open(self, false);
     }
 }
 
 static void both_apply(pair_t *self, const char *command) {
     char *expected = strdup(world_apply(&self->twin, command));
-    assert_string_equal(world_apply(&self->burying, command), expected);
+    assert_string_equal(world_apply(&self->bulk, command), expected);
     free(expected);
 }
 
 static void pair_step(pair_t *self) {
     char command[512];
-    self->burying.time_ms = ++self->twin.time_ms;
+    self->bulk.time_ms = ++self->twin.time_ms;
     if (roll(self, 8) == 0)
         expire(self);
     if (roll(self, 8) == 0)
@@ -228,7 +229,7 @@ static void pair_step(pair_t *self) {
     both_apply(self, command);
 }
 
-/* A snapshot of the state has what the state has. */
+/* Checks that a snapshot has the same contents as the state. */
 static void snapshot_same(pair_t *self) {
     state_snapshot_t *snapshot;
     state_staging_t *staging;
@@ -236,10 +237,10 @@ static void snapshot_same(pair_t *self) {
     kv_t *kv;
     bool last = false;
     world_t copy;
-    world_flush(&self->burying);
+    world_flush(&self->bulk);
     assert_int_equal(kv_memory_open(&kv), 0);
     assert_int_equal(state_staging_open(&staging, &kv), 0);
-    assert_int_equal(state_snapshot_open(self->burying.state, &snapshot), 0);
+    assert_int_equal(state_snapshot_open(self->bulk.state, &snapshot), 0);
     for (uint64_t i = 0; !last; i++) {
         assert_int_equal(state_snapshot_read(snapshot, i, 1000, &chunk, &last), 0);
         assert_int_equal(state_staging_add(staging, i, payload_slice(chunk), last), 0);
@@ -265,17 +266,17 @@ static size_t pairs_count(state_t *state) {
     return count;
 }
 
-/* Nothing is left over in the end. */
+/* Checks that no records are left over after clearing. */
 static void cleared_same(pair_t *self) {
-    while (state_clears(self->burying.state))
-        assert_int_equal(state_clear(self->burying.state, 1 + roll(self, 9)), 0);
+    while (state_clears(self->bulk.state))
+        assert_int_equal(state_clear(self->bulk.state, 1 + roll(self, 9)), 0);
     same(self);
-    world_flush(&self->burying);
+    world_flush(&self->bulk);
     world_flush(&self->twin);
-    assert_int_equal(pairs_count(self->burying.state), pairs_count(self->twin.state));
+    assert_int_equal(pairs_count(self->bulk.state), pairs_count(self->twin.state));
 }
 
-static void nobody_can_tell(void **state) {
+static void bulk_deletion_matches_deleting_key_by_key(void **state) {
     (void) state;
     size_t bulk_deleted = 0;
     for (uint64_t round = 1; round <= ROUNDS; round++) {
@@ -283,7 +284,7 @@ static void nobody_can_tell(void **state) {
         pair_open(&pair, round);
         for (int i = 0; i < STEPS; i++) {
             pair_step(&pair);
-            bulk_deleted += state_clears(pair.burying.state);
+            bulk_deleted += state_clears(pair.bulk.state);
             same(&pair);
             between(&pair);
         }
@@ -294,8 +295,8 @@ static void nobody_can_tell(void **state) {
     assert_in_range(bulk_deleted, ROUNDS * STEPS / 20, ROUNDS * STEPS);
 }
 
-/* Its keys are counted, some of them before they are written again, or taken off it. */
-static void a_lease_that_changes_is_counted_anew(void **state) {
+/* Some of the lease's keys are written again or detached from it after they were counted. */
+static void a_lease_that_changes_is_counted_again(void **state) {
     (void) state;
     for (uint64_t round = 1; round <= 40; round++) {
         pair_t pair;
@@ -307,7 +308,7 @@ static void a_lease_that_changes_is_counted_anew(void **state) {
                      i);
             both_apply(&pair, command);
         }
-        nothing_apply(&pair.burying, &(deletion_t){.lease = 1});
+        nothing_apply(&pair.bulk, &(deletion_t){.lease = 1});
         nothing_apply(&pair.twin, NULL);
         for (unsigned i = 0; i < 10; i++) {
             static const char *const writes[] = {"\"delete\", [\"%u\"]", "\"put\", [\"%u\", \"w\"]",
@@ -316,7 +317,7 @@ static void a_lease_that_changes_is_counted_anew(void **state) {
             snprintf(write, sizeof write, writes[roll(&pair, 3)], roll(&pair, 40));
             snprintf(command, sizeof command, "[0, 1, %s]", write);
             both_apply(&pair, command);
-            assert_int_equal(state_precount(pair.burying.state), 0);
+            assert_int_equal(state_precount(pair.bulk.state), 0);
         }
         both_apply(&pair, "[0, 1, \"lease_revoke\", [1]]");
         same(&pair);
@@ -324,8 +325,8 @@ static void a_lease_that_changes_is_counted_anew(void **state) {
     }
 }
 
-/* A transaction lets go of a lock, whose lease has many keys, and then fails. */
-static void a_deletion_is_taken_back(void **state) {
+/* A transaction releases a lock whose lease has many keys, and then fails. */
+static void a_deletion_is_rolled_back(void **state) {
     world_t world;
     kv_t *kv;
     (void) state;
@@ -378,9 +379,9 @@ static void a_deletion_takes_no_memory_for_its_keys(void **state) {
         state_busy_set(world.state, signs_count, &signs);
         size_t before = state_overlay_bytes(world.state);
         assert_string_equal(world_apply(&world, ways[i][1]), ways[i][2]);
-        /* History has the names; a tombstone would take as much again, and more. */
+        /* The history keeps the names. Tombstones would take more than as much again. */
         assert_in_range(state_overlay_bytes(world.state) - before, 0, 20000 * 15);
-        assert_in_range(signs, 10, 11); /* of life */
+        assert_in_range(signs, 10, 11); /* calls that feed the watchdog */
         assert_string_equal(world_query(&world, "[0, 1, \"list\", [\"d\"]]"), "KEY_NOT_FOUND");
         while (state_clears(world.state))
             assert_int_equal(state_clear(world.state, 1000), 0);
@@ -388,7 +389,7 @@ static void a_deletion_takes_no_memory_for_its_keys(void **state) {
     }
 }
 
-/* It ends once its keys are counted, or when it would be too late otherwise. */
+/* The lease ends once its keys are counted, or when waiting longer would make it late. */
 static void a_large_lease_is_counted_before_it_ends(void **state) {
     (void) state;
     for (unsigned late = 0; late < 2; late++) {
@@ -415,9 +416,9 @@ static void a_large_lease_is_counted_before_it_ends(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nobody_can_tell),
-        cmocka_unit_test(a_lease_that_changes_is_counted_anew),
-        cmocka_unit_test(a_deletion_is_taken_back),
+        cmocka_unit_test(bulk_deletion_matches_deleting_key_by_key),
+        cmocka_unit_test(a_lease_that_changes_is_counted_again),
+        cmocka_unit_test(a_deletion_is_rolled_back),
         cmocka_unit_test(a_deletion_takes_no_memory_for_its_keys),
         cmocka_unit_test(a_large_lease_is_counted_before_it_ends),
     };

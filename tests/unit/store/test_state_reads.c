@@ -125,7 +125,7 @@ static void change_random(world_t *world, uint64_t *seed) {
     case 2:
         snprintf(text, sizeof text, CALL("delete_tree", "\"%c\""), name);
         break;
-    case 3: /* it counts what it has changed, and is taken back */
+    case 3: /* it counts the keys that it has changed, and is rolled back */
         snprintf(text, sizeof text,
                  CALL("txn", "[], [[\"put\", [\"b/%06ux\", \"\"]], [\"delete_tree\", [\"%c\"]], "
                              "[\"range\", [\"\", \"\", {\"limit\": 1}]], [\"get\", [\"no\"]]], []"),

@@ -19,7 +19,7 @@ static void as_user(world_t *world, uint8_t key) {
     world->sender = (sender_t){SENDER_USER, {{key}}};
 }
 
-/* "a" has the keys 1 and 2, and "b" the key 3. */
+/* The user "a" has the public keys 1 and 2, and "b" has the public key 3. */
 static void users_add(world_t *world) {
     world_level(world, LEVEL_BOUNDS, true);
     world->sender = (sender_t){.kind = SENDER_LOCAL};
@@ -32,7 +32,7 @@ static void users_add(world_t *world) {
     assert_string_equal(world_commit(world), "OK*2");
 }
 
-static void one_user_cannot_take_all_places_of_waiters(void **state) {
+static void one_user_cannot_take_all_waiter_slots(void **state) {
     world_t *world = *state;
     users_add(world);
     world_apply(world, LOCK);
@@ -48,7 +48,7 @@ static void one_user_cannot_take_all_places_of_waiters(void **state) {
     assert_string_equal(world_apply(world, LOCK), "waits 32769");
 }
 
-static void a_grant_that_is_taken_back_gives_no_place_back(void **state) {
+static void a_grant_that_is_rolled_back_frees_no_waiter_slot(void **state) {
     world_t *world = *state;
     const char *large = CALL("lock", "\"l\", {\"ttl_ms\": 1000, \"value\": \"x\"*8388608}");
     world_apply(world, LOCK);
@@ -115,8 +115,8 @@ int main(void) {
 #define TEST(name)                                                                                 \
     cmocka_unit_test_setup_teardown(name, world_bounded_setup, world_bounded_teardown)
     const struct CMUnitTest tests[] = {
-        TEST(one_user_cannot_take_all_places_of_waiters),
-        TEST(a_grant_that_is_taken_back_gives_no_place_back),
+        TEST(one_user_cannot_take_all_waiter_slots),
+        TEST(a_grant_that_is_rolled_back_frees_no_waiter_slot),
         TEST(removing_a_user_ends_its_waiters),
         TEST(stored_answers_are_bounded_and_never_dropped_early),
     };

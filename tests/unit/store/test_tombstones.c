@@ -1,4 +1,4 @@
-/* test_tombstones.c: a run of deleted keys is paid for once, in the overlay and in LevelDB, and
+/* test_tombstones.c: a run of deleted keys is crossed only once, in the overlay and in LevelDB, and
  * jumping over it never hides a key. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -131,7 +131,7 @@ static void walk_assert(merge_t *walk, const bool *live, size_t from, bool up) {
     assert_true(seen == 3 || !walk->valid);
 }
 
-/* With more runs than there is room for gaps, and with changes that are taken back. */
+/* Uses more runs than there is room for gaps, and changes that are rolled back. */
 static void jumps_match_a_model(void **unused) {
     (void) unused;
     static bool live[MODEL_KEYS], before[MODEL_KEYS];

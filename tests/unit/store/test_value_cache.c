@@ -1,4 +1,4 @@
-/* test_value_cache.c: what is kept is never older than a write, nor more than there is room for. */
+/* test_value_cache.c: the cache never returns an overwritten value, and stays within its size. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -20,7 +20,7 @@ static slice_t slice(const char *text) {
     return (slice_t){(const uint8_t *) text, strlen(text)};
 }
 
-/* `wanted` NULL: nothing is kept. */
+/* A NULL `wanted` means that the key must not be cached. */
 static void kept_assert(value_cache_t *cache, const char *key, const char *wanted) {
     buffer_t value = {0};
     assert_int_equal(value_cache_get(cache, slice(key), &value), wanted != NULL);
@@ -54,8 +54,8 @@ static void a_reader_that_a_write_overtook_leaves_nothing(void **state) {
     kept_assert(cache, "a", NULL);
 }
 
-/* Each of them has an entry, which takes more than its bytes. */
-static void small_values_go_when_they_are_many(void **state) {
+/* Each value has a cache entry, which is larger than the value itself. */
+static void many_small_values_are_evicted(void **state) {
     value_cache_t *cache = *state;
     const uint64_t ticket = value_cache_ticket(cache);
     value_cache_offer(cache, ticket, slice("cold"), slice("1"));
@@ -69,7 +69,7 @@ static void small_values_go_when_they_are_many(void **state) {
 
 static bool syncs_fail;
 
-/* In place of the C library's, for LevelDB too. */
+/* Replaces the C library's function, also for LevelDB. */
 __attribute__((visibility("default"))) int fdatasync(int fildes) {
     if (!syncs_fail)
         return fsync(fildes);
@@ -85,8 +85,8 @@ static int put(kv_t *kv, const char *key, const char *value) {
     return rc;
 }
 
-/* LevelDB finds it in its log when the next write opens it again. */
-static void a_failed_write_that_counts_is_seen(void **unused) {
+/* LevelDB finds the failed write in its log when the next write reopens the database. */
+static void a_failed_write_that_took_effect_is_seen(void **unused) {
     temp_dir_t dir;
     kv_t *kv;
     buffer_t value = {0};
@@ -123,8 +123,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         WITH_CACHE(writes_reach_what_is_kept_and_add_nothing),
         WITH_CACHE(a_reader_that_a_write_overtook_leaves_nothing),
-        WITH_CACHE(small_values_go_when_they_are_many),
-        cmocka_unit_test(a_failed_write_that_counts_is_seen),
+        WITH_CACHE(many_small_values_are_evicted),
+        cmocka_unit_test(a_failed_write_that_took_effect_is_seen),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
