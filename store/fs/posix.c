@@ -4,6 +4,7 @@
  * its work done and 0; interrupted calls are repeated; every file is private to its owner (0600,
  * directories 0700) and closed on exec.
  */
+#include "broker/base/clock.h"
 #include "store/fs/fs.h"
 
 #include <dirent.h>
@@ -17,7 +18,6 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "broker/error.h"
@@ -304,10 +304,8 @@ static int posix_space(void *self, const char *path, uint64_t *bytes) {
 }
 
 static uint64_t posix_now_us(void *self) {
-    struct timespec now = {0, 0};
     (void) self;
-    (void) clock_gettime(CLOCK_MONOTONIC, &now); /* which is always there */
-    return (uint64_t) now.tv_sec * 1000000u + (uint64_t) now.tv_nsec / 1000u;
+    return clock_now_us();
 }
 
 const fs_t *fs_posix(void) {

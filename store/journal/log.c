@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/array.h"
 #include "broker/error.h"
 #include "broker/message/codec.h"
 #include "store/journal/internal.h"
@@ -200,14 +201,8 @@ static int reader_find(reader_t *self, uint64_t index, record_t *record, const u
 /* ---- changing ---- */
 
 int journal_log_reserve(journal_t *self, segment_t *segment, size_t count) {
-    if (self->run_count + count > self->run_capacity) {
-        size_t capacity = (self->run_count + count) * 2;
-        term_run_t *runs = realloc(self->runs, capacity * sizeof *runs);
-        if (!runs)
-            return DRAX_ENOMEM;
-        self->runs = runs;
-        self->run_capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(self->runs, self->run_capacity, self->run_count + count))
+        return DRAX_ENOMEM;
     if (segment && segment->point_count + count > segment->point_capacity) {
         size_t capacity = segment->point_count + count + segment->point_capacity / 2;
         point_t *points = realloc(segment->points, capacity * sizeof *points);

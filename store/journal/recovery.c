@@ -39,6 +39,8 @@
 
 #include "store/journal/recovery.h"
 
+#include "broker/base/array.h"
+
 static int journal_create(journal_t *self);
 static int sequences_list(recovery_t *self);
 static int sequences_check(recovery_t *self);
@@ -108,14 +110,8 @@ static int sequence_visit(void *hint, const char *name) {
     (void) snprintf(canonical, sizeof canonical, "%016" PRIx64 ".seg", sequence);
     if (strcmp(name, canonical) != 0)
         return 0;
-    if (self->count == self->capacity) {
-        size_t capacity = self->capacity ? self->capacity * 2 : 64;
-        uint64_t *sequences = realloc(self->sequences, capacity * sizeof *sequences);
-        if (!sequences)
-            return DRAX_ENOMEM;
-        self->sequences = sequences;
-        self->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(self->sequences, self->capacity, self->count + 1))
+        return DRAX_ENOMEM;
     self->sequences[self->count++] = sequence;
     return 0;
 }

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/array.h"
 #include "broker/error.h"
 #include "store/fs/pace.h"
 #include "store/journal/internal.h"
@@ -180,17 +181,7 @@ int segment_zero(const journal_t *self, fs_file_t *file, uint64_t from, uint64_t
 
 int segments_grow(journal_t *self, size_t more) {
     size_t wanted = self->segment_count + more;
-    if (wanted <= self->segment_capacity)
-        return 0;
-    size_t capacity = self->segment_capacity ? self->segment_capacity * 2 : 16;
-    if (capacity < wanted)
-        capacity = wanted;
-    segment_t **segments = realloc(self->segments, capacity * sizeof(segment_t *));
-    if (!segments)
-        return DRAX_ENOMEM;
-    self->segments = segments;
-    self->segment_capacity = capacity;
-    return 0;
+    return ARRAY_RESERVE(self->segments, self->segment_capacity, wanted) ? 0 : DRAX_ENOMEM;
 }
 
 /* ---- leftovers ---- */

@@ -16,8 +16,8 @@
 
 #include <leveldb/c.h>
 #include <pthread.h>
-#include <time.h>
 
+#include "broker/base/clock.h"
 #include "store/kv/backend.h"
 #include "store/kv/leveldb_cursor.h"
 #include "store/kv/value_cache.h"
@@ -66,7 +66,7 @@ typedef struct kv_leveldb {
     leveldb_t *db;              /* NULL when that failed; guarded by `lock` */
     pthread_mutex_t write_lock; /* one writer at a time; guards `write_failed` */
     bool write_failed;          /* so the database must be opened again */
-    time_t released;            /* when memory was last given back; guarded by `write_lock` */
+    uint64_t released;          /* when memory was last given back; guarded by `write_lock` */
     large_t *large;             /* it also keeps the list of open iterators */
     cursors_t cursors;
     upkeep_t upkeep;
@@ -85,9 +85,7 @@ static inline const char *kv_leveldb_chars(slice_t bytes) {
 }
 
 static inline uint64_t kv_leveldb_now_ns(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t) now.tv_sec * 1000000000u + (uint64_t) now.tv_nsec;
+    return clock_now_ns();
 }
 
 /* ---- leveldb_error.c ---- */

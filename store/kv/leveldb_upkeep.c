@@ -29,10 +29,6 @@
 #define ROOM_MORE_BYTES (8u << 20) /* more free space that justifies a retry */
 #define TIDY_MS 4000u              /* after the last large value; longer than the flush interval */
 
-static uint64_t now_ms(void) {
-    return kv_leveldb_now_ns() / 1000000u;
-}
-
 static uint64_t lesser(uint64_t a, uint64_t b) {
     return a < b ? a : b;
 }
@@ -72,13 +68,13 @@ static bool deletions_matter(const kv_leveldb_t *store) {
 
 static void round_run(kv_leveldb_t *store) {
     upkeep_t *self = &store->upkeep;
-    uint64_t began_ms = now_ms(), bytes = leveldb_env_bytes(store->env);
+    uint64_t began_ms = clock_now_ms(), bytes = leveldb_env_bytes(store->env);
     bool flush = self->flush, compacted;
     self->mark = self->room_wanted = 0;
     self->wanted_ms = deletions_matter(store) ? began_ms : NEVER;
     pthread_mutex_unlock(&self->lock);
     int rc = kv_leveldb_round(store, flush, &compacted);
-    uint64_t room = rc == DRAX_ENOSPC ? kv_leveldb_room(store) : 0, ended_ms = now_ms();
+    uint64_t room = rc == DRAX_ENOSPC ? kv_leveldb_room(store) : 0, ended_ms = clock_now_ms();
     pthread_mutex_lock(&self->lock);
     /* Waste that a compaction cannot free must not cause endless rounds. */
     bool fruitful = leveldb_env_bytes(store->env) < bytes - bytes / FRUITFUL_SHARE;
@@ -102,7 +98,7 @@ static void tidy_run(kv_leveldb_t *store) {
     pthread_mutex_unlock(&store->write_lock);
     pthread_mutex_lock(&self->lock);
     if (more)
-        self->tidy_ms = lesser(self->tidy_ms, now_ms() + TIDY_MS);
+        self->tidy_ms = lesser(self->tidy_ms, clock_now_ms() + TIDY_MS);
 }
 
 /* ---- the thread ---- */
@@ -120,7 +116,7 @@ static void *upkeep_main(void *hint) {
     upkeep_t *self = &store->upkeep;
     pthread_mutex_lock(&self->lock);
     while (!self->stopping) {
-        uint64_t at_ms = now_ms(), round_ms = round_due_ms(self);
+        uint64_t at_ms = clock_now_ms(), round_ms = round_due_ms(self);
         if (at_ms >= self->tidy_ms)
             tidy_run(store);
         else if (at_ms < round_ms)
@@ -142,7 +138,7 @@ int kv_leveldb_upkeep_start(kv_leveldb_t *store) {
     pthread_cond_init(&self->wake, &monotonic);
     pthread_condattr_destroy(&monotonic);
     pthread_mutex_init(&self->lock, NULL);
-    self->wanted_ms = now_ms();
+    self->wanted_ms = clock_now_ms();
     self->tidy_ms = NEVER;
     self->running = thread_start(&self->thread, upkeep_main, store);
     if (self->running)
@@ -170,7 +166,7 @@ void kv_leveldb_upkeep_note(kv_leveldb_t *store, uint64_t deletions, uint64_t by
     upkeep_t *self = &store->upkeep;
     if (!self->running)
         return;
-    uint64_t at_ms = now_ms();
+    uint64_t at_ms = clock_now_ms();
     pthread_mutex_lock(&self->lock);
     self->deletions += deletions;
     if (bytes >= BUSY_BYTES)

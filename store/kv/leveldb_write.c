@@ -118,11 +118,10 @@ static void upkeep(kv_leveldb_t *self) {
 
 /* While one write follows the other. */
 static void upkeep_due(kv_leveldb_t *self) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    if (now.tv_sec - self->released < RELEASE_SECONDS)
+    uint64_t now_s = clock_now_ms() / 1000;
+    if (now_s - self->released < RELEASE_SECONDS)
         return;
-    self->released = now.tv_sec;
+    self->released = now_s;
     upkeep(self);
 }
 

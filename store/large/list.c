@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/array.h"
 #include "store/large/internal.h"
 
 static const char *const suffixes[] = {"val", "tmp", "old"};
@@ -50,14 +51,8 @@ bool large_name_parse(const char *name, uint64_t *number, large_name_t *kind) {
 /* ---- lists ---- */
 
 bool large_list_add(large_list_t *self, const large_item_t *item) {
-    if (self->count == self->capacity) {
-        size_t capacity = self->capacity ? self->capacity * 2 : 16;
-        large_item_t *items = realloc(self->items, capacity * sizeof *items);
-        if (!items)
-            return false;
-        self->items = items;
-        self->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(self->items, self->capacity, self->count + 1))
+        return false;
     self->items[self->count++] = *item;
     return true;
 }

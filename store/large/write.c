@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/array.h"
 #include "store/large/internal.h"
 
 bool large_wanted(const large_t *self, slice_t value) {
@@ -44,14 +45,8 @@ static bool old_take(large_t *self, uint64_t size, large_item_t *out) {
 }
 
 static int made_add(large_batch_t *batch, const large_item_t *file) {
-    if (batch->count == batch->capacity) {
-        size_t capacity = batch->capacity ? batch->capacity * 2 : 16;
-        struct large_made *made = realloc(batch->made, capacity * sizeof *made);
-        if (!made)
-            return DRAX_ENOMEM;
-        batch->made = made;
-        batch->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(batch->made, batch->capacity, batch->count + 1))
+        return DRAX_ENOMEM;
     batch->made[batch->count++] = (struct large_made){.file = *file};
     return 0;
 }

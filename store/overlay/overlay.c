@@ -22,6 +22,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/array.h"
 #include "broker/error.h"
 #include "store/hash.h"
 #include "store/overlay/arena.h"
@@ -255,15 +256,7 @@ static void node_remove(overlay_t *self, overlay_node_t *node) {
 
 /* Room for one more change; without it nothing may be changed. */
 static bool changes_grow(overlay_t *self) {
-    if (self->change_count < self->change_capacity)
-        return true;
-    size_t capacity = self->change_capacity ? self->change_capacity * 2 : 64;
-    change_t *changes = realloc(self->changes, capacity * sizeof *changes);
-    if (!changes)
-        return false;
-    self->changes = changes;
-    self->change_capacity = capacity;
-    return true;
+    return ARRAY_RESERVE(self->changes, self->change_capacity, self->change_count + 1);
 }
 
 /* A value that has outgrown its room will do so again: so it is copied seldom. */

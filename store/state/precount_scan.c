@@ -1,6 +1,7 @@
 /* precount_scan.c: counts the ranges of a precount (precount.h), one at a time. */
 #include <stdlib.h>
 
+#include "broker/base/array.h"
 #include "broker/error.h"
 #include "store/state/internal.h"
 #include "store/state/page.h"
@@ -101,14 +102,8 @@ static int range_count(state_t *state, precount_t *self, range_t *range, const s
 }
 
 static int range_append(state_t *state, precount_t *self) {
-    if (self->count == self->capacity) {
-        size_t capacity = self->capacity ? 2 * self->capacity : 8;
-        range_t *ranges = realloc(self->ranges, capacity * sizeof *ranges);
-        if (!ranges)
-            return DRAX_ENOMEM;
-        self->ranges = ranges;
-        self->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(self->ranges, self->capacity, self->count + 1))
+        return DRAX_ENOMEM;
     range_t *range = &self->ranges[self->count];
     *range = (range_t){.first = malloc(self->next.size), .first_size = self->next.size};
     if (!range->first)

@@ -5,6 +5,7 @@
  *                          `------ thaw(error) --> held (frozen stays) -- freeze --> flushing
  * While flushing, `frozen` and `frozen_meta` are read by two threads and changed by none.
  */
+#include "broker/base/array.h"
 #include "store/state/internal.h"
 
 #include <assert.h>
@@ -309,14 +310,8 @@ origin_t *state_origin(const state_t *self, uint64_t node) {
 }
 
 origin_t *state_origin_add(state_t *self, const origin_t *origin) {
-    if (self->origin_count == self->origin_capacity) {
-        size_t capacity = self->origin_capacity ? self->origin_capacity * 2 : 8;
-        origin_t *origins = realloc(self->origins, capacity * sizeof *origins);
-        if (!origins)
-            return NULL;
-        self->origins = origins;
-        self->origin_capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(self->origins, self->origin_capacity, self->origin_count + 1))
+        return NULL;
     self->origins[self->origin_count] = *origin;
     return &self->origins[self->origin_count++];
 }
