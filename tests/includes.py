@@ -11,7 +11,7 @@ import sys
 SHOWS = {
     "include": "drax drax_node",
     "broker/base": "array clock utf8",
-    "broker": "address curve error limits log lookup memory thread",
+    "broker": "address curve error lateness limits log lookup memory thread",
     "broker/text": "flag text zpl",
     "broker/keys": "handshake keys local",
     "broker/pack": "pack payload unpack",

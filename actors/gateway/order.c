@@ -5,7 +5,7 @@
  *     such writes have no result yet. The budget bounds the work of one entry, and this bounds how
  *     many expensive entries stand before anybody's put;
  *   - while the blocks hold as many bytes as may be proposed, and its connection has sent much;
- *   - while a voter is late with applying entries, if it is one of those two kinds and its
+ *   - while a voter is falling behind, if it is one of those two kinds and its
  *     connection or its user has sent much;
  *   - while it is a deletion whose keys are being counted (count_ahead.c);
  *   - behind an earlier request of its connection, because these are applied in the order sent.

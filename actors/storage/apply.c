@@ -190,7 +190,8 @@ int storage_apply_turn(storage_actor_t *self, uint64_t now_ms) {
 void storage_late_turn(storage_actor_t *self, uint64_t now_ms) {
     bool late = false;
     if (self->opened && self->state && !self->state_lost && !self->damage.stalled) {
-        late = lateness_update(&self->lateness, state_applied(self->state), self->commit, now_ms);
+        late = lateness_update(&self->lateness, state_applied(self->state), self->commit, now_ms,
+                               LATENESS_MS);
         late |= self->flushing && now_ms >= self->frozen_ms + LATENESS_MS &&
                 state_overlay_bytes(self->state) > self->sizes.overlay / 2;
     }

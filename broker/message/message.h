@@ -459,7 +459,7 @@ typedef struct {
     uint64_t term, commit;
     bool no_space;
     bool cluster_full;     /* no quorum has space: writes that add data are to be refused */
-    bool cluster_late;     /* a voter is late with applying: heavy writes are to wait */
+    bool cluster_late;     /* a voter is falling behind: heavy writes are to wait */
     uint64_t gateway_boot; /* a new gateway must take a boot above this */
     uint64_t time_ms;
     raft_loss_t loss;

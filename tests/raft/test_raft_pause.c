@@ -1,4 +1,4 @@
-/* test_raft_pause.c: a voter that is late with applying gets a pause, but only a short one. */
+/* test_raft_pause.c: a voter that is falling behind gets a pause, but only a short one. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -67,11 +67,28 @@ static void a_node_that_is_often_late_gets_only_what_it_has_earned(void **unused
     timed_destroy(&cluster);
 }
 
+/* Its storage applies all that it has, so only the leader can see that it is behind. */
+static void a_follower_that_is_late_with_storing_gets_one_pause(void **unused) {
+    (void) unused;
+    timed_t *cluster = cluster_rested();
+    sim_node_t *leader = timed_leader_await(cluster, 0);
+    cluster->disks[leader->id % NODES + 1].paused_ms = cluster->sim.now_ms + 10000;
+    assert_int_equal(sim_propose(&cluster->sim, leader, "x"), 0);
+    timed_run(cluster, 300);
+    assert_int_equal(pausing(cluster), 0);
+    timed_run(cluster, 200 + SPREAD_MS);
+    assert_int_equal(pausing(cluster), NODES);
+    timed_run(cluster, 3000);
+    assert_int_equal(pausing(cluster), 0);
+    timed_destroy(&cluster);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_node_learns_of_a_late_leader_or_follower),
         cmocka_unit_test(a_node_that_stays_late_gets_one_pause),
         cmocka_unit_test(a_node_that_is_often_late_gets_only_what_it_has_earned),
+        cmocka_unit_test(a_follower_that_is_late_with_storing_gets_one_pause),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

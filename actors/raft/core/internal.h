@@ -15,7 +15,7 @@
  * leadership.c  when a leader steps down, and who should lead instead
  * transfer.c    leadership transfer, and stepping down
  * memory.c      how many bytes of entries may be in memory
- * pause.c       a pause of heavy writes, for a voter that is late with applying
+ * pause.c       a pause of heavy writes, for a voter that is falling behind
  * space.c       full disks: whether writes are taken
  * quorum_rtt.c         the round-trip time to the leader, or to a quorum
  * loss.c        how a node votes whose disk lost what it had acknowledged
@@ -34,6 +34,7 @@
 
 #include "actors/raft/core/raft.h"
 #include "broker/error.h"
+#include "broker/lateness.h"
 
 /* Terms, indexes and times beyond this are refused, so that arithmetic on them cannot wrap. */
 #define RAFT_NUMBER_MAX (UINT64_C(1) << 62)
@@ -132,6 +133,8 @@ typedef struct progress {
     uint64_t key_mark; /* likewise */
     bool no_space;    /* likewise: its disk is full */
     bool late;        /* likewise: it asks for a pause (pause.c) */
+    lateness_t lag;   /* whether its acknowledgements trail the commit index */
+    uint64_t pause_spent_ms; /* of its credit for pauses */
     uint64_t busy_ms; /* when its log last grew, or it last reported a write in progress */
     uint64_t missed;  /* transfers to it that came to nothing */
     uint64_t refused; /* blocks of it that were not taken, modulo LEVELS_REFUSED_END */
