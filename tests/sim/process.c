@@ -16,7 +16,6 @@
 #define PROCESS_FLUSH_MS 300u /* more flushes to crash in than in production */
 #define PROCESS_SLICE_BYTES 40000u /* likewise: some scans continue later, or on the reader */
 #define PROCESS_BULK_DELETE_KEYS 3u  /* likewise: deletions whose keys are cleared away later */
-#define PROCESS_HOT_BYTES 1u  /* likewise: values of which a gateway has a copy */
 #define PROCESS_SCRUB_MS 2000u
 #define PROCESS_SCRUB_HOURS_MS 120000u
 /* Logs are short here, and what differs at their end must be seen. */
@@ -313,7 +312,6 @@ static int gateway_make(process_t *self) {
                                  .boot = self->boot,
                                  .seed = stream_next(&self->world->random),
                                  .max_request_bytes = LIMIT_REQUEST_DEFAULT_BYTES,
-                                 .hot_value_bytes = PROCESS_HOT_BYTES,
                                  .addr = self->machine->addr,
                                  .raft_addr = self->machine->raft_addr,
                                  .peers = self->machine->joining.peers,
