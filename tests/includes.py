@@ -93,7 +93,8 @@ MAY_SEE = {
 }
 
 CORE = "actors/raft/core"
-CORE_SEES = ("broker/base/array.h", "broker/error.h", "broker/limits.h", "broker/message/message.h")
+CORE_SEES = ("broker/base/array.h", "broker/error.h", "broker/lateness.h", "broker/limits.h",
+             "broker/message/message.h")
 CORE_SYSTEM = ("assert.h", "stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h")
 
 
