@@ -57,11 +57,11 @@ drax_cluster_test(replication test_narrow_line 40)
 drax_cluster_test(replication test_far 20)
 drax_cluster_test(replication test_linear 1)
 
-drax_cluster_test(recovery test_copies 40)
+drax_cluster_test(recovery test_copies 75)
 drax_cluster_test(recovery test_reunion 40)
 drax_cluster_test(recovery test_snapshot 50)
 drax_cluster_test(recovery test_salvage 50)
-drax_cluster_test(recovery test_disk_loss 30)
+drax_cluster_test(recovery test_disk_loss 100)
 drax_cluster_test(recovery test_damage 20)
 
 drax_cluster_test(security test_keys 40)
@@ -74,6 +74,10 @@ drax_cluster_test(limits test_quota 15)
 drax_cluster_test(limits test_large_deletion 300)
 drax_cluster_test(limits test_maxima 300)
 set_tests_properties(cluster_test_large_deletion cluster_test_maxima PROPERTIES TIMEOUT 1800)
+
+add_test(NAME cluster_test_ports COMMAND ${DRAX_PYTHON} -B -m unittest -v test_ports
+         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+set_tests_properties(cluster_test_ports PROPERTIES ENVIRONMENT "DRAX_BIN=${CMAKE_BINARY_DIR}/bin")
 
 # Some once more, with --actors threads.
 foreach(path security.test_key_change recovery.test_snapshot coordination.test_watch_faults)

@@ -14,6 +14,7 @@ Invariants:
 
 import atexit
 import contextlib
+import itertools
 import os
 import random
 import shutil
@@ -66,21 +67,46 @@ def wait_until(predicate, timeout, what="the condition", interval=0.02):
         time.sleep(interval)
 
 
-PORTS_KEPT = range(27200, 27350)  # for homes that have been there (tests/compat)
-PORTS_GIVEN = set(PORTS_KEPT)  # who was given one may not have bound it yet, or be down between two lives
+# Above the ports of outgoing connections, and above those that the released tests choose.
+PORTS = range(61000, 65500)
+RESERVATIONS = []  # sockets that are bound and never listen
+RESERVATIONS_MAX = 256  # then the oldest ends, because a benchmark starts thousands of nodes
 
 
 def ports_find(count, adjacent=1):
-    """Free loopback ports below the kernel's range for outgoing connections: a port taken from that
-    range could be lost to any connection while its node is down between two lives."""
+    """The first ports of `count` blocks of `adjacent` loopback ports. They stay reserved, so no other
+    test gets them. They refuse connections until a server that sets SO_REUSEADDR listens on them.
+    tests/support/ports.c does the same for the tests in C."""
+    firsts = PORTS[:len(PORTS) - adjacent + 1]
     found = []
-    while len(found) < count:
-        first = random.SystemRandom().randrange(10000, 32000)
-        block = range(first, first + adjacent)
-        if PORTS_GIVEN.isdisjoint(block) and all(map(port_is_free, block)):
-            PORTS_GIVEN.update(block)
-            found.append(first)
+    for _ in range(count):
+        start = random.SystemRandom().randrange(len(firsts))
+        for first in itertools.chain(firsts[start:], firsts[:start]):
+            if ports_reserve(range(first, first + adjacent)):
+                found.append(first)
+                break
+        else:
+            raise AssertionError(f"no free port in {PORTS}")
     return found
+
+
+def ports_reserve(ports):
+    """Reserves all of the ports and returns True, or reserves none."""
+    holders = [socket.socket() for _ in ports]
+    try:
+        for holder, port in zip(holders, ports):
+            # Without SO_REUSEADDR, bind fails if any socket has the port. Setting the option
+            # afterwards lets the test's own server in.
+            holder.bind(("127.0.0.1", port))
+            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    except OSError:
+        for holder in holders:
+            holder.close()
+        return False
+    RESERVATIONS.extend(holders)
+    while len(RESERVATIONS) > RESERVATIONS_MAX:
+        RESERVATIONS.pop(0).close()
+    return True
 
 
 def port_is_free(port):

@@ -19,6 +19,10 @@ drax_compat_test(test_surface 30 ${released} test_surface)
 add_test(NAME compat_v2 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/v2/check-v2.sh ${CMAKE_BINARY_DIR})
 set_tests_properties(compat_v2 PROPERTIES COST 60 TIMEOUT 900)
 
+# The tests of release 0.1.0 choose ports from 10000 to 32000 without reserving them, and the old
+# data directories have fixed ports in that range. So only one of these tests runs at a time.
+set_tests_properties(compat_test_homes compat_v2 PROPERTIES RESOURCE_LOCK released_ports)
+
 add_executable(test_headers test_headers.c)
 target_link_libraries(test_headers PRIVATE drax_options drax_node)
 add_test(NAME compat_test_headers COMMAND test_headers)
@@ -62,7 +66,8 @@ function(drax_released_test name seconds bin)
       DRAX_SOURCE=${old} DRAX_BUILD=${CMAKE_BINARY_DIR} DRAX_VERSION_MAJOR=0
       "DRAX_CFLAGS=${sanitizers}")
   set_tests_properties(compat_released_${name} PROPERTIES FIXTURES_REQUIRED released
-                       COST ${seconds} TIMEOUT 900 ENVIRONMENT "${environment}")
+                       RESOURCE_LOCK released_ports COST ${seconds} TIMEOUT 900
+                       ENVIRONMENT "${environment}")
 endfunction()
 
 set(sanitizers "")

@@ -7,7 +7,7 @@
     fill.sh               how they were filled
 
 Members of a cluster know each other by address, so the three have the ports of their first day. Who
-holds the port LOCK may use them; harness.ports_find gives them to nobody.
+holds the port LOCK may use them; harness.ports_find chooses from another range.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ import shutil
 import socket
 import tarfile
 
-from harness import PORTS_KEPT, Node, port_is_free, wait_until
+from harness import Node, port_is_free, wait_until
 
 ARCHIVE = pathlib.Path(__file__).with_name("home-v1.tar.xz")
-LOCK = PORTS_KEPT[0]
-PORTS = {f"node{i}": PORTS_KEPT[0] + 10 * i for i in (1, 2, 3)}
+LOCK = 27200
+PORTS = {f"node{i}": LOCK + 10 * i for i in (1, 2, 3)}
 FREE_TIMEOUT_S = 300  # another run on this machine may have the ports
 
 

@@ -1,6 +1,6 @@
 # Nodes inside a program: libdrax_node through drax_node.h, as a host has it.
 add_library(node_helper STATIC node_helper.c)
-target_link_libraries(node_helper PUBLIC drax_node drax_store PkgConfig::CMOCKA)
+target_link_libraries(node_helper PUBLIC drax_node drax_store drax_support_ports PkgConfig::CMOCKA)
 
 drax_test(test_node_keys test_node_keys.c LIBS node_helper)
 drax_test(test_node_life test_node_life.c LIBS node_helper)

@@ -1,24 +1,18 @@
 #include "tests/embed/node_helper.h"
 
-#include <arpa/inet.h>
 #include <dirent.h>
-#include <netinet/in.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
-#include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
 #include "store/fs/fs.h"
-
-#define PORT_LEAST 10000u
-#define PORT_END 32000u
+#include "tests/support/ports.h"
 
 int node_folder_setup(void **state) {
     node_folder_t *self = calloc(1, sizeof *self);
@@ -37,29 +31,6 @@ int node_folder_teardown(void **state) {
     return rc;
 }
 
-static bool port_is_free(unsigned port) {
-    const struct sockaddr_in address = {.sin_family = AF_INET,
-                                        .sin_addr.s_addr = htonl(INADDR_LOOPBACK),
-                                        .sin_port = htons((uint16_t) port)};
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    assert_true(fd >= 0);
-    bool is_free = bind(fd, (const struct sockaddr *) &address, sizeof address) == 0;
-    close(fd);
-    return is_free;
-}
-
-unsigned port_free(void) {
-    static bool given[PORT_END - PORT_LEAST]; /* who asked before may not have bound it yet */
-    unsigned at;
-    do {
-        uint16_t number;
-        assert_int_equal(getrandom(&number, sizeof number, 0), sizeof number);
-        at = number % (PORT_END - PORT_LEAST);
-    } while (given[at] || !port_is_free(PORT_LEAST + at));
-    given[at] = true;
-    return PORT_LEAST + at;
-}
-
 static void option_set(drax_node_options_t *options, const char *name, const char *value) {
     assert_int_equal(drax_node_options_set(options, name, value), 0);
 }
@@ -71,11 +42,11 @@ drax_node_options_t *node_options(const node_folder_t *folder, const char *name,
     char home[128], address[32];
     snprintf(home, sizeof home, "%s/%s", folder->top, name);
     option_set(options, "home", home);
-    snprintf(address, sizeof address, "127.0.0.1:%u", port_free());
+    snprintf(address, sizeof address, "127.0.0.1:%u", port_reserve());
     option_set(options, "addr", address);
     if (addr)
         memcpy(addr, address, sizeof address);
-    snprintf(address, sizeof address, "127.0.0.1:%u", port_free());
+    snprintf(address, sizeof address, "127.0.0.1:%u", port_reserve());
     option_set(options, "raft-addr", address);
     if (peer)
         option_set(options, "peer", peer);

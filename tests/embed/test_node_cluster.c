@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "tests/embed/node_helper.h"
+#include "tests/support/ports.h"
 
 #define WRITERS 4
 #define WRITES 500
@@ -154,7 +155,7 @@ static void *waiter_main(void *hint) {
 static void test_waiting_for_a_cluster(void **state) {
     node_folder_t *folder = *state;
     char nobody[32];
-    snprintf(nobody, sizeof nobody, "127.0.0.1:%u", port_free());
+    snprintf(nobody, sizeof nobody, "127.0.0.1:%u", port_reserve());
     drax_node_options_t *options = node_options(folder, "a", nobody, NULL);
     drax_node_t *node;
     assert_int_equal(drax_node_start(&node, options, NULL, 0), 0);

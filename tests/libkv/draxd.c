@@ -1,4 +1,5 @@
 #include "tests/libkv/draxd.h"
+#include "tests/support/ports.h"
 
 #include <fcntl.h>
 #include <setjmp.h>
@@ -17,8 +18,8 @@ void draxd_place(draxd_t *self, const node_folder_t *folder, const char *name) {
     *self = (draxd_t){0};
     snprintf(self->home, sizeof self->home, "%s/%s", folder->top, name);
     snprintf(self->log, sizeof self->log, "%s.log", self->home);
-    snprintf(self->addr, sizeof self->addr, "127.0.0.1:%u", port_free());
-    snprintf(self->raft_addr, sizeof self->raft_addr, "127.0.0.1:%u", port_free());
+    snprintf(self->addr, sizeof self->addr, "127.0.0.1:%u", port_reserve());
+    snprintf(self->raft_addr, sizeof self->raft_addr, "127.0.0.1:%u", port_reserve());
 }
 
 /* In the child. */

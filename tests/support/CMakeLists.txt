@@ -1,8 +1,11 @@
 # What several kinds of tests stand on.
 add_library(drax_support STATIC fs_faulty.c fs_faulty_node.c kv_helper.c)
 target_link_libraries(drax_support PUBLIC drax_store)
+add_library(drax_support_ports STATIC ports.c)
+target_link_libraries(drax_support_ports PUBLIC drax_options)
+drax_test(test_ports test_ports.c LIBS drax_support_ports)
 add_library(drax_support_broker STATIC gateway_fake.c message_random.c text_msgpack.c)
-target_link_libraries(drax_support_broker PUBLIC drax_broker)
+target_link_libraries(drax_support_broker PUBLIC drax_broker drax_support_ports)
 # Source of a program that asks no real name server.
 add_library(name_server INTERFACE)
 target_sources(name_server INTERFACE ${CMAKE_CURRENT_SOURCE_DIR}/name_server.c)

@@ -20,6 +20,7 @@
 #include "broker/address.h"
 #include "broker/error.h"
 #include "broker/link/link.h"
+#include "tests/support/ports.h"
 
 #define PATIENCE_MS 20000 /* for what must happen */
 
@@ -254,8 +255,9 @@ static void test_payload_outlives_inbox(void **state) {
 static void test_receiver_comes_back(void **state) {
     fixture_t *fixture = *state;
     char at[ENDPOINT_BYTES];
-    link_inbox_t *inbox = inbox_open(fixture, LINK_PEER, "tcp://127.0.0.1:*");
-    link_outlet_t *outlet = outlet_open(fixture, LINK_PEER, inbox_endpoint(inbox, at));
+    snprintf(at, sizeof at, "tcp://127.0.0.1:%u", port_reserve());
+    link_inbox_t *inbox = inbox_open(fixture, LINK_PEER, at);
+    link_outlet_t *outlet = outlet_open(fixture, LINK_PEER, at);
     const message_t message = heartbeat_message(1), stale = heartbeat_message(2);
     message_t got;
     for (int life = 0; life < 3; life++) {

@@ -15,6 +15,7 @@
 
 #include "drax.h"
 #include "tests/support/gateway_fake.h"
+#include "tests/support/ports.h"
 
 #define DEAD "127.0.0.1:1" /* nobody listens there */
 
@@ -114,10 +115,9 @@ static void test_write_survives_its_gateway(void **state) {
 
 static void test_gateway_comes_back(void **state) {
     (void) state;
-    gateway_t *gateway = gateway_start(gateway_serve, 0);
+    unsigned port = port_reserve();
+    gateway_t *gateway = gateway_start(gateway_serve, port);
     drax_t *drax = client(gateway->address, 5000);
-    unsigned port;
-    assert_int_equal(sscanf(gateway->address, "127.0.0.1:%u", &port), 1);
     assert_int_equal(drax_put(drax, "k", 1, "v", 1, NULL, NULL), 0);
     gateway_stop(&gateway);
     gateway = gateway_start(gateway_serve, port);
