@@ -8,7 +8,6 @@ import socket
 import struct
 import time
 import unittest
-from unittest import mock
 
 import harness
 from harness import ACTORS, DraxTestCase, Node, pid_signal, proc_stats, put_until_done
@@ -100,8 +99,6 @@ class HostTest(DraxTestCase):
         os.setxattr(draxd, "security.capability", value)
         os.chown(base, NOBODY, NOBODY)
         user = f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"
-        node: Node = self.node(start=False, base=base, prefix=["setpriv", *user, "--"])
-        with mock.patch.object(harness, "DRAXD", draxd):
-            node.start()
+        node: Node = self.node(base=base, draxd=draxd, prefix=["setpriv", *user, "--"])
         node.kill("supervisor")
         node.ended_wait(1)

@@ -6,6 +6,7 @@ import itertools
 import os
 import pathlib
 import select
+import shutil
 import signal
 import socket
 import stat
@@ -19,6 +20,7 @@ from wire import request_pack
 
 EX_USAGE, EX_UNAVAILABLE, EX_CONFIG = 64, 69, 78
 RUN_TIMEOUT_S = 30
+NOBODY = 65534
 
 
 def draxd(*arguments, env=None, timeout=RUN_TIMEOUT_S, cwd=None):
@@ -272,11 +274,16 @@ class Settings(NodeTest):
         member, = node.status()["members"]
         self.assertEqual((member["addr"], member["raft_addr"]), (f"127.0.0.1:{port}", f"127.0.0.1:{port + 1}"))
 
-    @unittest.skipIf(os.geteuid() == 0, "root's default home is the machine's own")
     def test_default_home(self):
         port, = ports_find(1, adjacent=2)
         node = self.served(["--addr", f"127.0.0.1:{port}"])
         node.env["HOME"] = node.base
+        if os.geteuid() == 0:  # root's default is /var/lib/drax, so run as another user
+            os.chown(node.base, NOBODY, NOBODY)
+            program = shutil.copy(DRAXD, node.base)  # that user may not be able to read the build
+            node.argv = lambda: [program, *node.flags]
+            node.prefix = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups",
+                           "--pdeathsig", "keep", "--"]
         self.ready_addr(node, [f"127.0.0.1:{port}"])
         self.assertTrue(os.path.isdir(os.path.join(node.base, ".local/share/drax")))
 
