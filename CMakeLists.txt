@@ -42,6 +42,9 @@ find_package(Threads REQUIRED)
 # pkg-config that is all it would look for.
 set(DRAX_MISSING "")
 macro(drax_package prefix debian) # MODULE...: any of these
+  # CMake 3.25 orders -isystem flags differently when it takes them from its cache, which would
+  # rebuild everything after the second configuration of a tree.
+  unset(${prefix}_FOUND CACHE)
   pkg_search_module(${prefix} QUIET IMPORTED_TARGET ${ARGN})
   if(NOT ${prefix}_FOUND)
     list(APPEND DRAX_MISSING ${debian})
