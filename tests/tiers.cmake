@@ -1,39 +1,44 @@
-# Which test runs when. Each has its tier as a ctest label:
+# Assigns each test to a tier, which becomes its ctest label:
 #
-#   test      ./run test: a whole pass through every part, in minutes; all that no list below names
-#   check     ./run check: what takes longer
-#   release   ./run release: as much as it is told to
+#   test      ./run test: a quick pass through every part; all tests that no list below names
+#   check     ./run check: slower tests, and those that need more packages, such as etcd
+#   release   ./run release: long runs
 #
-# The lists hold regular expressions for whole names.
+# The lists hold regular expressions for whole names. A test in both lists belongs to release.
 
 set(check
   bindings
   "chaos_.*"
   "cluster_bench_(compare|storage)"
+  "cluster_test_(churn|copies|damage|disk_loss|examples|far|host|key_change|lock_ThreeNodes)"
+  "cluster_test_(narrow_line|protocol_flood|salvage|shares|threads)"
   "cluster_test_watch_(Compacted|Credit|FirstPairs|Limits)"
   "compat_(released.*|test_finish|v2.*)"
+  docs_test_coming
   "fuzz_.*"
   "monitor_test_(doctor|page|prometheus)"
-  sim_mutants
-  "sim_seeds_.*"
+  reconfigure
+  sim_seeds
   "sweep_.*"
   "test_journal_(faults|memory)"
-  "threads_.*"
+  test_libkv_node1
 )
 
 # These take too long for every change, or repeat what a test of an earlier tier covers.
 set(release
   chaos_test_mixed
+  cluster_bench_compare_TestRows
   "cluster_test_(counter|large_deletion|maxima)"
   "compat_(test|v2)_rolling"
   "compat_released_(cli|node|protocol_flood|protocol_hostile|protocol_time|snapshot)"
   "compat_released_(counter|watch|watch_faults)"
   "compat_released_(client_)?cli_(bench|lock|shell|watch)"
   "compat_released_(cluster|examples|lease|lock|membership|readme|txn|libkv_node2)"
-  sim_seeds_b
+  sim_mutants
+  "sim_seeds_.*"
   sweep_storage_all
   "test_libkv_node[23]"
-  "threads_test_(snapshot|watch_faults)"
+  "threads_.*"
 )
 
 # These take their numbers from the environment: ./run release runs them again, with larger ones.

@@ -5,7 +5,9 @@
 function(drax_chaos_test module seconds) # what it takes; the longest begin first
   add_test(NAME chaos_${module} COMMAND ${DRAX_PYTHON} -B -m unittest -v ${module}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(chaos_${module} PROPERTIES TIMEOUT 900 COST ${seconds} RESOURCE_LOCK chaos
+  # Together they take longer than anything else in their tier, so the next one must start first.
+  math(EXPR cost "500 + ${seconds}")
+  set_tests_properties(chaos_${module} PROPERTIES TIMEOUT 900 COST ${cost} RESOURCE_LOCK chaos
                        SKIP_REGULAR_EXPRESSION "as DRAX_TEST_WITHOUT says"
                        ENVIRONMENT "DRAX_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster")
 endfunction()

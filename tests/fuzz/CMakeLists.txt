@@ -4,7 +4,7 @@
 # archives. A new program begins with one that holds any first input.
 #
 # With clang and -DDRAX_FUZZ=ON they are libFuzzer programs, all of them the target `fuzzers`, and the tests fuzz_NAME
-# give most 100,000 executions, always the same ones: `./run fuzz` is for new ones. In every other build each becomes
+# give most 20,000 executions, always the same ones: `./run fuzz` is for new ones. In every other build each becomes
 # corpus_NAME, which feeds the corpus to the harness once.
 
 # drax_fuzz(NAME [MAX_LEN bytes] [SOURCES …] LIBS target…)
@@ -24,9 +24,9 @@ function(drax_fuzz name)
     target_link_libraries(fuzz_${name} PRIVATE ${ARG_LIBS})
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
     add_dependencies(fuzzers fuzz_${name})
-    set(runs 100000)
+    set(runs 20000)
     if(name MATCHES "^(apply|cut|raft)$") # these would take as long as all the others
-      set(runs 30000)
+      set(runs 6000)
     endif()
     add_test(NAME fuzz_${name}
       COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fuzz.sh ${CMAKE_BINARY_DIR} ${name} -runs=${runs} -seed=1

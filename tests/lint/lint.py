@@ -2,6 +2,7 @@
 """Runs the usual linters over every file that is not older than them (files.py).
 
     lint.py BUILD      BUILD is a configured tree: its compile_commands.json says how C is compiled
+    lint.py BUILD deep the same, but clang's static analyzer follows ten times as many paths
     lint.py --packages the Debian packages that this needs, by the kinds of files there are
 
 A check's findings are printed as its tool gives them. Ends with 1 when there are any."""
@@ -21,6 +22,8 @@ import files
 
 HERE = Path(__file__).resolve().parent
 LINE_MAX = 100
+# The steps that the static analyzer may take in one function. "deep" is clang's default.
+ANALYZER_STEPS = {"quick": 20_000, "deep": 225_000}
 PACKAGES = {
     "c": ["clang-format", "clang-tidy"],
     "python": ["flake8", "mypy"],
@@ -40,51 +43,61 @@ PACKAGES = {
 Command = list[str | Path]
 
 
+class Options(NamedTuple):
+    build: Path
+    analyzer_steps: int
+
+
 class Job(NamedTuple):
     name: str
     command: Command
     folder: Path = files.TOP
 
 
-def jobs_c(names: list[str], build: Path) -> list[Job]:
+def jobs_c(names: list[str], options: Options) -> list[Job]:
     """clang-tidy reads headers where sources include them, and is told which it may speak of."""
     headers = "|".join(re.escape(str(files.TOP / name)) for name in names if name.endswith(".h"))
-    tidy: Command = ["clang-tidy", "--quiet", "-p", build, f"--header-filter=^({headers or '-'})$"]
+    tidy: Command = ["clang-tidy", "--quiet", "-p", options.build]
+    tidy.append(f"--header-filter=^({headers or '-'})$")
+    for word in "-analyzer-config", f"max-nodes={options.analyzer_steps}":
+        tidy += ["--extra-arg=-Xclang", f"--extra-arg={word}"]
     sources = [name for name in names if not name.endswith(".h")]
     jobs = [Job("clang-format", ["clang-format", "--dry-run", "--Werror", *names])]
     return jobs + [Job(f"clang-tidy {name}", [*tidy, name]) for name in sources]
 
 
-def jobs_python(names: list[str], build: Path) -> list[Job]:
+def jobs_python(names: list[str], options: Options) -> list[Job]:
     """Types are checked folder by folder: programs import what lies beside them."""
     folders = defaultdict(list)
     for name in names:
         folders[os.path.dirname(name)].append(name)
-    cache = build / "lint/mypy"
+    cache = options.build / "lint/mypy"
     mypy: Command = ["mypy", "--config-file", HERE / "mypy.ini", "--cache-dir", cache]
     # long_lines() tells of E501; in the others formatters and flake8 disagree.
     jobs = [Job("flake8", ["flake8", "--isolated", "--ignore=E203,E501,W503,W504", *names])]
     return jobs + [Job(f"mypy {folder}", [*mypy, *inside]) for folder, inside in folders.items()]
 
 
-def jobs_shell(names: list[str], _: Path) -> list[Job]:
+def jobs_shell(names: list[str], _: Options) -> list[Job]:
     return [Job("shellcheck", ["shellcheck", *names])]
 
 
-def jobs_go(names: list[str], build: Path) -> list[Job]:
-    return [Job("gofmt and go vet", [HERE / "go.sh", build / "lint/go", *names])]
+def jobs_go(names: list[str], options: Options) -> list[Job]:
+    return [Job("gofmt and go vet", [HERE / "go.sh", options.build / "lint/go", *names])]
 
 
-def jobs_javascript(names: list[str], build: Path) -> list[Job]:
-    return [Job("eslint and tsc", [HERE / "javascript.sh", build / "lint/javascript", *names])]
+def jobs_javascript(names: list[str], options: Options) -> list[Job]:
+    folder = options.build / "lint/javascript"
+    return [Job("eslint and tsc", [HERE / "javascript.sh", folder, *names])]
 
 
+# The longest single jobs come first, so that no processor is idle at the end.
 JOBS = {
+    "go": jobs_go,
+    "javascript": jobs_javascript,
     "c": jobs_c,
     "python": jobs_python,
     "shell": jobs_shell,
-    "go": jobs_go,
-    "javascript": jobs_javascript,
 }
 
 
@@ -120,13 +133,14 @@ def chosen() -> dict[str, list[str]]:
 
 
 def main() -> int:
-    if len(sys.argv) != 2:
+    if len(sys.argv) < 2 or sys.argv[2:] not in ([], ["deep"]):
         sys.exit(__doc__)
     kinds = chosen()
     if sys.argv[1] == "--packages":
         print(*(package for kind in kinds for package in PACKAGES.get(kind, [])), sep="\n")
         return 0
-    build = Path(sys.argv[1]).resolve()
+    depth = "deep" if sys.argv[2:] else "quick"
+    options = Options(Path(sys.argv[1]).resolve(), ANALYZER_STEPS[depth])
     failed = 0
     names = [name for inside in kinds.values() for name in inside]
     for name in names:
@@ -134,7 +148,7 @@ def main() -> int:
         if lines:
             print(f"{name}: above {LINE_MAX} characters: {', '.join(map(str, lines))}")
             failed += 1
-    jobs = [job for kind, make in JOBS.items() if kind in kinds for job in make(kinds[kind], build)]
+    jobs = [job for kind in JOBS if kind in kinds for job in JOBS[kind](kinds[kind], options)]
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         for job, output, seconds in pool.map(run, jobs):
             print(f"{job.name}: {output or 'ok'} ({seconds:.1f} s)", flush=True)

@@ -1,5 +1,5 @@
-# Deliberately broken variants of the code: all of them must still apply; those that are caught soonest are
-# run here, all of them by ./run mutants.
+# Deliberately broken variants of the code: all of them must still apply. sim_mutants runs those
+# that are caught soonest, and ./run mutants runs all.
 set(DRAX_MUTANTS ${DRAX_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/run.py)
 add_test(NAME mutants_apply COMMAND ${DRAX_MUTANTS} --check)
 add_test(NAME sim_mutants COMMAND nice ${DRAX_MUTANTS} --quick --build ${CMAKE_BINARY_DIR}/mutants)

@@ -14,7 +14,7 @@ add_executable(sweep_storage sweep_storage.c sweep_node.c)
 target_link_libraries(sweep_storage PRIVATE drax_actors)
 add_test(NAME sweep_storage COMMAND sweep_storage ${DRAX_SWEEP_RUNS})
 add_test(NAME sweep_storage_all COMMAND sweep_storage 0)
-set_tests_properties(sweep_storage PROPERTIES ENVIRONMENT "${SHIM}" TIMEOUT 600)
+set_tests_properties(sweep_storage PROPERTIES ENVIRONMENT "${SHIM}" TIMEOUT 600 COST 70)
 set_tests_properties(sweep_storage_all PROPERTIES ENVIRONMENT "${SHIM}" TIMEOUT 86400)
 
 # libdrax: its own allocations, and those that msgpack-c makes for it.
@@ -28,5 +28,5 @@ endforeach()
 # The real processes: one actor of a node is refused its n-th allocation.
 add_test(NAME sweep_node COMMAND ${DRAX_PYTHON} -B -m unittest -v test_node_faults
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-set_tests_properties(sweep_node PROPERTIES TIMEOUT 600
+set_tests_properties(sweep_node PROPERTIES TIMEOUT 600 COST 60
   ENVIRONMENT "DRAX_BIN=${CMAKE_BINARY_DIR}/bin;DRAX_SHIM=$<TARGET_FILE:drax_faults>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster")
