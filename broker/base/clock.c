@@ -22,6 +22,10 @@ uint64_t clock_now_ns(void) {
     return clock_read(CLOCK_MONOTONIC, 1000000000);
 }
 
+uint64_t clock_thread_ns(void) {
+    return clock_read(CLOCK_THREAD_CPUTIME_ID, 1000000000);
+}
+
 uint64_t clock_boot_ms(void) {
     return clock_read(CLOCK_BOOTTIME, 1000);
 }

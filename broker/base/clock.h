@@ -13,6 +13,9 @@ uint64_t clock_now_ms(void);
 uint64_t clock_now_us(void);
 uint64_t clock_now_ns(void);
 
+/* The CPU time that the calling thread has used. Unlike the others, this is a system call. */
+uint64_t clock_thread_ns(void);
+
 /* A monotonic clock that keeps running while the machine is suspended. */
 uint64_t clock_boot_ms(void);
 

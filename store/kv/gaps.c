@@ -40,16 +40,18 @@ static bool begins_by(const gaps_t *self, size_t at, slice_t key) {
 
 /* Copies the bounds; with `after`, the gap begins just above `gap->low`. `bytes` is NULL if there
  * is no memory, or no key between the bounds. */
-static gaps_item_t item_make(const gap_t *gap, bool after, uint64_t used) {
+static gaps_item_t item_make(const gap_t *gap, bool after) {
     size_t low_size = gap->low.size + after;
-    gaps_item_t item = {.bytes = calloc(1, low_size + gap->high.size + 1), .used = used};
+    gaps_item_t item = {.bytes = calloc(1, low_size + gap->high.size + 1)};
     if (!item.bytes)
         return item;
     if (gap->low.size)
         memcpy(item.bytes, gap->low.data, gap->low.size);
     if (gap->high.size)
         memcpy(item.bytes + low_size, gap->high.data, gap->high.size);
-    item.gap = (gap_t){{item.bytes, low_size}, {item.bytes + low_size, gap->high.size}, gap->since};
+    item.gap = *gap;
+    item.gap.low = (slice_t){item.bytes, low_size};
+    item.gap.high = (slice_t){item.bytes + low_size, gap->high.size};
     while (item.shared < low_size && item.shared < gap->high.size &&
            item.bytes[item.shared] == gap->high.data[item.shared])
         item.shared++;
@@ -67,12 +69,23 @@ static void items_remove(gaps_t *self, size_t at, size_t count) {
     memmove(self->items + at, self->items + at + count, (self->count - at) * sizeof *self->items);
 }
 
-/* Many new keys in one gap leave many narrow pieces, which must not push out the gaps in use. */
+static void item_use(gaps_t *self, gaps_item_t *item) {
+    item->used = ++self->uses;
+    item->worth = self->floor + item->gap.cost;
+}
+
+static bool is_worth_less(const gaps_item_t *a, const gaps_item_t *b) {
+    return a->worth != b->worth ? a->worth < b->worth : a->used < b->used;
+}
+
+/* The GreedyDual policy: many cheap gaps do not push out a costly one, but every eviction raises
+ * the floor, so an unused gap goes in the end. Among equal costs it evicts the least recently used.
+ * Many new keys in one gap leave many narrow pieces, which must not push out the gaps in use. */
 static size_t least_useful(const gaps_t *self) {
     const gaps_item_t *items = self->items;
     size_t pieces = 0, narrowest = 0, oldest = 0;
     for (size_t i = 0; i < self->count; i++) {
-        if (items[i].used && (!items[oldest].used || items[i].used < items[oldest].used))
+        if (items[i].used && (!items[oldest].used || is_worth_less(&items[i], &items[oldest])))
             oldest = i;
         if (!items[i].used && (pieces++ == 0 || items[i].shared > items[narrowest].shared))
             narrowest = i;
@@ -83,8 +96,12 @@ static size_t least_useful(const gaps_t *self) {
 static void item_insert(gaps_t *self, const gaps_item_t *item) {
     if (!item->bytes)
         return;
-    if (self->count == GAPS_MOST)
-        items_remove(self, least_useful(self), 1);
+    if (self->count == GAPS_MOST) {
+        size_t evicted = least_useful(self);
+        if (self->items[evicted].worth > self->floor)
+            self->floor = self->items[evicted].worth;
+        items_remove(self, evicted, 1);
+    }
     size_t at = place_find(self, item->gap.low, false);
     memmove(self->items + at + 1, self->items + at, (self->count - at) * sizeof *self->items);
     self->items[at] = *item;
@@ -106,8 +123,11 @@ void gaps_add(gaps_t *self, const gap_t *gap) {
             joined.high = other->high;
         if (other->since > joined.since)
             joined.since = other->since;
+        if (other->cost > joined.cost)
+            joined.cost = other->cost;
     }
-    gaps_item_t item = item_make(&joined, false, ++self->uses);
+    gaps_item_t item = item_make(&joined, false);
+    item_use(self, &item);
     items_remove(self, first, end - first);
     item_insert(self, &item);
 }
@@ -117,9 +137,10 @@ void gaps_fill(gaps_t *self, slice_t key) {
     if (!begins_by(self, at, key))
         return;
     const gap_t *gap = &self->items[at].gap;
-    gaps_item_t above = item_make(&(gap_t){key, gap->high, gap->since}, true, 0), below = {0};
+    gaps_item_t above = item_make(&(gap_t){key, gap->high, gap->since, gap->cost / 2}, true);
+    gaps_item_t below = {0};
     if (key.size)
-        below = item_make(&(gap_t){gap->low, key, gap->since}, false, 0);
+        below = item_make(&(gap_t){gap->low, key, gap->since, gap->cost / 2}, false);
     items_remove(self, at, 1);
     item_insert(self, &below);
     item_insert(self, &above);
@@ -129,6 +150,6 @@ const gap_t *gaps_find(gaps_t *self, slice_t key, bool or_ends) {
     size_t at = place_find(self, key, or_ends);
     if (!begins_by(self, at, key))
         return NULL;
-    self->items[at].used = ++self->uses;
+    item_use(self, &self->items[at]);
     return &self->items[at].gap;
 }

@@ -19,6 +19,7 @@
 typedef struct gap {
     slice_t low, high; /* no live key is >= `low` and < `high`; `high` of size 0: no end */
     uint64_t since;    /* the first version of the store for which that holds */
+    uint64_t cost;     /* of finding it again, in any unit; a costly gap is kept longer */
 } gap_t;
 
 typedef struct gaps_item {
@@ -26,6 +27,7 @@ typedef struct gaps_item {
     uint8_t *bytes; /* the storage for both bounds */
     size_t shared;  /* the length of the bounds' common prefix */
     uint64_t used;  /* when it was last added or found; 0: not since a new key split it */
+    uint64_t worth; /* its cost, plus `floor` at that time */
 } gaps_item_t;
 
 /* A zeroed struct is an empty set. */
@@ -33,6 +35,7 @@ typedef struct gaps {
     gaps_item_t items[GAPS_MOST];
     size_t count;
     uint64_t uses;
+    uint64_t floor; /* the worth of the last gap that was evicted */
 } gaps_t;
 
 void gaps_clear(gaps_t *self);

@@ -3,9 +3,11 @@
 
 #include <stdlib.h>
 
+#include "broker/base/clock.h"
 #include "store/kv/leveldb_internal.h"
 
-#define VERY_SLOW_FACTOR 50u /* a move that takes so many times `slow_ns` is not slow by chance */
+#define LONG_RUN_FACTOR 50u          /* a long run takes this many times `slow_ns` to cross */
+#define SLOW_VALUE_BYTES (16u << 10) /* reading this much of a value takes less than `slow_ns` */
 
 static const slice_t no_key = {NULL, 0};
 
@@ -157,18 +159,23 @@ static bool has_failed(const cursor_t *self) {
     return kv_leveldb_error(text) != 0;
 }
 
-/* Invariants 2 and 3. A cursor that has met damage may have missed keys. */
-static void gap_offer(cursor_t *self) {
+static bool is_long_run(const cursor_t *self, uint64_t cost_ns) {
+    return cost_ns >= LONG_RUN_FACTOR * self->shared->slow_ns;
+}
+
+/* Invariants 2 and 3. A cursor that has met damage may have missed keys. Sharing a gap during a
+ * write takes a pass over the whole batch, which pays only for a long run. */
+static void gap_offer(cursor_t *self, uint64_t cost_ns) {
     cursors_t *shared = self->shared;
     if (has_failed(self) || !bounds_kept(self))
         return;
-    const gap_t gap = {bytes_of(&self->low), bytes_of(&self->high), self->version};
+    const gap_t gap = {bytes_of(&self->low), bytes_of(&self->high), self->version, cost_ns};
     if (!self->own)
         self->own = calloc(1, sizeof *self->own);
     if (self->own)
         gaps_add(self->own, &gap);
     pthread_mutex_lock(&shared->lock);
-    if (self->version >= shared->written) {
+    if (self->version >= shared->written && (!shared->writing || is_long_run(self, cost_ns))) {
         gaps_add(&shared->gaps, &gap);
         shared->any = true;
         if (shared->writing)
@@ -186,17 +193,32 @@ static bool high_set(cursor_t *self) {
 
 /* ---- moves ---- */
 
-/* Whether a move has taken `factor` times as long as a slow one. If so, its time counts as lost. */
-static bool slower_since(const cursor_t *self, uint64_t began_ns, uint64_t factor) {
-    uint64_t took_ns = kv_leveldb_now_ns() - began_ns;
-    if (took_ns < factor * self->shared->slow_ns)
-        return false;
-    self->shared->lost_ns += took_ns;
-    return true;
+/* Moves are judged by CPU time, because on a busy machine any move can be preempted for longer than
+ * a run takes. That clock is expensive, so a thread reads it only after a move that looks slow, and
+ * often enough before moves to know roughly where it stood. */
+static _Thread_local struct { uint64_t at_ns, cpu_ns; } sample;
+
+static uint64_t move_begin(const cursor_t *self) {
+    uint64_t now_ns = clock_now_ns();
+    if (now_ns - sample.at_ns > self->shared->slow_ns / 2) {
+        sample.at_ns = now_ns;
+        sample.cpu_ns = clock_thread_ns();
+    }
+    return now_ns;
 }
 
-static bool slow_since(const cursor_t *self, uint64_t began_ns) {
-    return slower_since(self, began_ns, 1);
+/* The CPU time of the move that began at `began_ns` if it was slow, or else 0. A move to a long
+ * value may take longer, because it has to read that value. */
+static uint64_t move_cost(const cursor_t *self, uint64_t began_ns) {
+    uint64_t slow_ns = self->shared->slow_ns;
+    if (clock_now_ns() - began_ns < slow_ns)
+        return 0;
+    uint64_t cost_ns = clock_thread_ns() - sample.cpu_ns;
+    size_t bytes = cursor_valid(self) ? cursor_value(self).size : 0;
+    if (cost_ns < slow_ns * (1 + bytes / SLOW_VALUE_BYTES))
+        return 0;
+    self->shared->lost_ns += cost_ns;
+    return cost_ns;
 }
 
 static void plain_seek(cursor_t *self, slice_t key) {
@@ -222,35 +244,43 @@ static void step_back(cursor_t *self, uint64_t began_ns) {
         leveldb_iter_prev(self->at);
     else
         cursor_seek_last(self);
-    if (!noted || !slow_since(self, began_ns))
+    uint64_t cost_ns = move_cost(self, began_ns);
+    if (!noted || !cost_ns)
         return;
     bool valid = cursor_valid(self);
     gaps_bound(&self->low, valid ? cursor_key(self) : no_key, valid);
-    gap_offer(self);
+    gap_offer(self, cost_ns);
 }
 
-/* After a move upwards that began outside any gap. Going back finds where the run begins, which
- * may be far below the key that was sought, and shows whether the move was slow only by chance. */
-static void run_measure(cursor_t *self, uint64_t began_ns) {
-    if (!slow_since(self, began_ns) || has_failed(self) || !high_set(self))
+/* After a slow seek that began outside any gap. Going back finds where the run begins, which may be
+ * far below the key that was sought. */
+static void run_measure(cursor_t *self) {
+    if (has_failed(self) || !high_set(self))
         return;
-    step_back(self, kv_leveldb_now_ns());
+    step_back(self, move_begin(self));
     if (has_failed(self)) /* of a block that the caller has not asked for */
         cursor_renew(self);
     high_seek(self);
 }
 
-/* After a very slow seek, notes the gap from `key` upwards. That saves run_measure's walk back,
- * which takes several times as long. False: nothing was noted, for example because an earlier seek
- * has ended at this pair, so that the whole run is worth measuring. */
-static bool seek_note(cursor_t *self, slice_t key, uint64_t began_ns) {
-    if (!slower_since(self, began_ns, VERY_SLOW_FACTOR) || !cursor_valid(self) ||
+/* After a seek over a long run, notes the gap from `key` upwards. That saves run_measure's walk
+ * back, which takes several times as long. False: nothing was noted, for example because an earlier
+ * seek has ended at this pair, so that the whole run is worth measuring. */
+static bool seek_note(cursor_t *self, slice_t key, uint64_t cost_ns) {
+    if (!is_long_run(self, cost_ns) || !cursor_valid(self) ||
         gap_take(self, cursor_key(self), true))
         return false;
     gaps_bound(&self->low, key, false);
     if (high_set(self))
-        gap_offer(self);
+        gap_offer(self, cost_ns);
     return true;
+}
+
+/* After a move upwards from `low`. If it was slow, it has crossed a gap. */
+static void move_note(cursor_t *self, uint64_t began_ns) {
+    uint64_t cost_ns = move_cost(self, began_ns);
+    if (cost_ns && high_set(self))
+        gap_offer(self, cost_ns);
 }
 
 /* Over the gap at hand, which grows if more tombstones follow it. */
@@ -258,12 +288,10 @@ static void gap_jump(cursor_t *self) {
     self->ended = kv_limit_passed(&self->limit, bytes_of(&self->high));
     if (self->ended)
         return;
-    uint64_t began_ns = kv_leveldb_now_ns();
+    uint64_t began_ns = move_begin(self);
     high_seek(self);
-    if (self->ended || stands_at(self, bytes_of(&self->high)))
-        return;
-    if (slow_since(self, began_ns) && high_set(self))
-        gap_offer(self);
+    if (!self->ended && !stands_at(self, bytes_of(&self->high)))
+        move_note(self, began_ns);
 }
 
 void cursor_seek(cursor_t *self, slice_t key) {
@@ -271,10 +299,11 @@ void cursor_seek(cursor_t *self, slice_t key) {
         gap_jump(self);
         return;
     }
-    uint64_t began_ns = kv_leveldb_now_ns();
+    uint64_t began_ns = move_begin(self);
     plain_seek(self, key);
-    if (!stands_at(self, key) && !seek_note(self, key, began_ns))
-        run_measure(self, began_ns);
+    uint64_t cost_ns = stands_at(self, key) ? 0 : move_cost(self, began_ns);
+    if (cost_ns && !seek_note(self, key, cost_ns))
+        run_measure(self);
 }
 
 void cursor_find(cursor_t *self, slice_t key) {
@@ -284,16 +313,14 @@ void cursor_find(cursor_t *self, slice_t key) {
 }
 
 void cursor_next(cursor_t *self) {
-    if (self->own || self->shared->any) {
-        slice_t above = gaps_bound(&self->low, cursor_key(self), true);
-        if (!self->low.failed && gap_take(self, above, false)) {
-            gap_jump(self);
-            return;
-        }
+    slice_t above = gaps_bound(&self->low, cursor_key(self), true);
+    if (!self->low.failed && gap_take(self, above, false)) {
+        gap_jump(self);
+        return;
     }
-    uint64_t began_ns = kv_leveldb_now_ns();
+    uint64_t began_ns = move_begin(self);
     leveldb_iter_next(self->at);
-    run_measure(self, began_ns);
+    move_note(self, began_ns);
 }
 
 /* To the pair just below the gap at hand. A seek goes upwards, so this is quick only if it names
@@ -313,7 +340,7 @@ static bool gap_jump_back(cursor_t *self) {
 void cursor_seek_before(cursor_t *self, slice_t key) {
     if (gap_take(self, key, true) && gap_jump_back(self))
         return;
-    uint64_t began_ns = kv_leveldb_now_ns();
+    uint64_t began_ns = move_begin(self);
     plain_seek(self, key);
     step_back(self, began_ns);
 }
@@ -329,5 +356,5 @@ void cursor_prev(cursor_t *self) {
             return;
         high_seek(self); /* the gap ends at the pair where the cursor stood */
     }
-    step_back(self, kv_leveldb_now_ns());
+    step_back(self, move_begin(self));
 }

@@ -37,7 +37,7 @@
 typedef struct cursors {
     uint64_t slow_ns;
     atomic_bool any;          /* false: there are no gaps, so a move need not take the lock */
-    _Atomic uint64_t lost_ns; /* the total time of all slow moves */
+    _Atomic uint64_t lost_ns; /* the total CPU time of all slow moves */
     pthread_mutex_t lock;     /* protects the fields below */
     gaps_t gaps;
     uint64_t version;

@@ -84,10 +84,6 @@ static inline const char *kv_leveldb_chars(slice_t bytes) {
     return bytes.size ? (const char *) bytes.data : "";
 }
 
-static inline uint64_t kv_leveldb_now_ns(void) {
-    return clock_now_ns();
-}
-
 /* ---- leveldb_error.c ---- */
 
 /* The code for what LevelDB said; 0 for NULL. Frees the text. */

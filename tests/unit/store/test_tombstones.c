@@ -275,6 +275,51 @@ static void a_bounded_walk_within_a_run_reads_nothing(void **unused) {
     temp_dir_remove(&dir);
 }
 
+/* Each of these moves is slow, but none crosses a run. */
+static void a_walk_over_long_values_reads_them_once(void **unused) {
+    (void) unused;
+    static uint8_t value[60000];
+    char text[KEY_BYTES];
+    uint64_t seed = 1;
+    temp_dir_t dir;
+    temp_dir_make(&dir);
+    kv_t *kv = store_open(&dir, 1);
+    kv_batch_t *batch = kv_batch_new(kv);
+    for (size_t i = 0; i < sizeof value; i++)
+        value[i] = (uint8_t) random_next(&seed);
+    for (size_t i = 0; i < 100; i++)
+        kv_batch_put(batch, key_of(i, text), (slice_t){value, sizeof value});
+    assert_int_equal(kv_write(kv, batch, false), 0);
+    kv_batch_destroy(&batch);
+    kv_close(&kv);
+    kv = store_open(&dir, 1);
+    uint64_t before = bytes_read();
+    kv_iterator_t *at = kv_iterator_new(kv);
+    for (kv_iterator_seek(at, key_of(0, text)); kv_iterator_valid(at);)
+        kv_iterator_next(at);
+    kv_iterator_destroy(&at);
+    assert_in_range(bytes_read() - before, 100 * sizeof value, 150 * sizeof value);
+    kv_close(&kv);
+    temp_dir_remove(&dir);
+}
+
+static void cheap_gaps_add(gaps_t *gaps, size_t first, size_t end) {
+    char low[KEY_BYTES], high[KEY_BYTES];
+    for (size_t i = first; i < end; i++)
+        gaps_add(gaps, &(gap_t){key_of(2 * i, low), key_of(2 * i + 1, high), .cost = 1});
+}
+
+static void a_costly_gap_outlasts_many_cheap_ones_but_not_all(void **unused) {
+    (void) unused;
+    static gaps_t gaps;
+    gaps_add(&gaps, &(gap_t){slice("a"), slice("b"), .cost = 100});
+    cheap_gaps_add(&gaps, 0, 1000);
+    assert_non_null(gaps_find(&gaps, slice("a"), false));
+    cheap_gaps_add(&gaps, 1000, 20000);
+    assert_null(gaps_find(&gaps, slice("a"), false));
+    gaps_clear(&gaps);
+}
+
 typedef struct mover {
     kv_t *kv;
     atomic_bool stopping;
@@ -328,6 +373,8 @@ int main(void) {
         cmocka_unit_test(a_walk_ends_at_its_bound),
         cmocka_unit_test(jumps_match_a_model),
         cmocka_unit_test(a_run_in_the_tables_is_read_once),
+        cmocka_unit_test(a_walk_over_long_values_reads_them_once),
+        cmocka_unit_test(a_costly_gap_outlasts_many_cheap_ones_but_not_all),
         cmocka_unit_test(an_iterator_older_than_a_write_reads_a_run_once),
         cmocka_unit_test(a_bounded_walk_within_a_run_reads_nothing),
         cmocka_unit_test(gaps_found_during_a_write_hide_nothing),
