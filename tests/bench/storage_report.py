@@ -17,8 +17,8 @@ RATIO, SECONDS, BYTES = "ratio", "seconds", "bytes"
 class Line(NamedTuple):
     title: str
     unit: str  # of the goals; RATIO is Drax's time divided by etcd's
-    must: float
-    aim: float
+    required: float
+    target: float
 
 
 LINES = {
@@ -26,9 +26,9 @@ LINES = {
     "queue_at_rest": Line("the same once the servers are idle", RATIO, 1, 0.5),
     "pages_counted": Line("200,000 keys in `range` pages of 500", RATIO, 1, 0.3),
     "pages_uncounted": Line("the same with `count: false`", RATIO, 0.3, 0.1),
-    "heavy": Line("a put beside another client's heaviest reads, p99", SECONDS, 0.05, 0.01),
-    "leases": Line("20,000 leases due together: the last is late by", SECONDS, 0.5, 0.1),
-    "ttl": Line("200,000 keys with a TTL due together: the last is late by", SECONDS, 2, 0.5),
+    "heavy": Line("p99 of puts while another client sends heavy reads", SECONDS, 0.05, 0.01),
+    "leases": Line("20,000 leases expire together: delay of the last", SECONDS, 0.5, 0.1),
+    "ttl": Line("200,000 keys with a TTL expire together: delay of the last", SECONDS, 2, 0.5),
     "space": Line("size of the state a minute after deleting 290 MiB", BYTES, 30 * MIB, 5 * MIB),
 }
 
@@ -55,7 +55,8 @@ Values have 256 bytes unless a row says otherwise.
 - **`leases`, `ttl`**: every TTL is chosen to end at the same moment, and each lease has one key.
   The figure is the time from that moment until no key is left, polled every 20 ms.
 - **`space`**: 75,000 random values of 4,000 bytes are removed by one `delete_tree`, and nothing is
-  written afterwards. The figure is the largest `state/` folder of the three nodes.
+  written afterwards. The figure is the largest `state/` folder of the three nodes. The deletion is
+  retried if it times out, as the client libraries do.
 """
 
 
@@ -73,21 +74,23 @@ def cells(line: Line, figures: dict[str, float], tenfold: float | None) -> list[
     judged = drax if line.unit != RATIO else drax / etcd if etcd else None
     reached = "-"
     if judged is not None:
-        reached = "aim" if judged <= line.aim else "must" if judged <= line.must else "**no**"
+        goals = {"target": line.target, "required": line.required}
+        reached = next((name for name, goal in goals.items() if judged <= goal), "**no**")
     return [
         line.title,
         shown(drax, unit),
         shown(etcd, unit) if etcd else "-",
         shown(drax / etcd, RATIO) if etcd else "-",
-        shown(line.must, line.unit),
-        shown(line.aim, line.unit),
+        shown(line.required, line.unit),
+        shown(line.target, line.unit),
         reached,
         f"{shown(tenfold, unit)} ({tenfold / drax:.1f}x)" if tenfold else "-",
     ]
 
 
 def figures_table(figures: dict[str, Any], tenfold: dict[str, Any]) -> str:
-    heads = ["work", "drax", "etcd", "to etcd", "must", "aim", "reached", "drax at 10x the data"]
+    heads = ["work", "drax", "etcd", "ratio to etcd", "required", "target", "goal met"]
+    heads.append("drax at 10x the data")
     rows = [
         cells(line, figures[name], tenfold.get(name, {}).get("drax"))
         for name, line in LINES.items()

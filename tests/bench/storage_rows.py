@@ -257,12 +257,29 @@ def state_bytes(home: str) -> int:
     return total
 
 
+def tree_delete(client: Client, directory: str) -> int:
+    """The number of deleted keys. Retries are safe, because they have the same sequence number."""
+    once, begin = {"client": os.urandom(16), "seq": 1}, time.monotonic()
+
+    def attempt() -> int:
+        try:
+            return int(client.call("delete_tree", directory, **once)["deleted"])
+        except RpcError as error:
+            if error.code != "TIMEOUT":
+                raise
+            return 0
+
+    deleted = wait_until(attempt, EXPIRY_TIMEOUT_S, "the deletion")
+    print(f"  the deletion took {time.monotonic() - begin:.2f} s", file=sys.stderr)
+    return int(deleted)
+
+
 def space(plan: Plan) -> Figures:
     keys = names("old", plan.count(75_000))
     with drax_alone() as (drax, client):
         random_fill(client, keys, 4000)
         quiet_wait([drax])
-        assert client.call("delete_tree", "old")["deleted"] == len(keys)
+        assert tree_delete(client, "old") == len(keys)
         time.sleep(plan.seconds(60))
         return {"space": {"drax": max(state_bytes(node.home) for node in drax.cluster.nodes)}}
 

@@ -14,8 +14,8 @@ class Storage(unittest.TestCase):
         def reached(line: str, **figures: float) -> str:
             return storage_report.cells(storage_report.LINES[line], figures, None)[6]
 
-        self.assertEqual(reached("pages_counted", drax=1, etcd=4), "aim")
-        self.assertEqual(reached("pages_counted", drax=3, etcd=4), "must")
+        self.assertEqual(reached("pages_counted", drax=1, etcd=4), "target")
+        self.assertEqual(reached("pages_counted", drax=3, etcd=4), "required")
         self.assertEqual(reached("pages_counted", drax=5, etcd=4), "**no**")
         self.assertEqual(reached("pages_counted", drax=0.1), "-")
         self.assertEqual(reached("heavy", drax=float("inf")), "**no**")
