@@ -1,8 +1,6 @@
 /* test_mail.c: actors of one node find each other in any order, obey only the present lives of each
  * other, and get everything in order; peers' messages stay peers' messages. Real sockets: ipc below
  * a temporary directory, tcp on loopback. */
-#include <arpa/inet.h>
-#include <netinet/in.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <zmq.h>
@@ -22,6 +19,7 @@
 #include "broker/error.h"
 #include "broker/link/endpoint.h"
 #include "broker/link/link.h"
+#include "tests/support/ports.h"
 
 #define PATIENCE_MS 20000
 
@@ -405,14 +403,7 @@ static void a_neighbour_too_slow_begins_again(void **state) {
 /* ---- peers ---- */
 
 static void address_find(char out[64]) {
-    int fd = socket(AF_INET, SOCK_STREAM, 0);
-    struct sockaddr_in address = {.sin_family = AF_INET};
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    socklen_t size = sizeof address;
-    assert_int_equal(bind(fd, (struct sockaddr *) &address, sizeof address), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *) &address, &size), 0);
-    close(fd);
-    snprintf(out, 64, "127.0.0.1:%u", ntohs(address.sin_port));
+    snprintf(out, 64, "127.0.0.1:%u", port_reserve());
 }
 
 static bool first_is_up(const void *hint) {

@@ -16,6 +16,7 @@
 #include "broker/error.h"
 #include "broker/link/link.h"
 #include "tests/support/name_server.h"
+#include "tests/support/ports.h"
 
 #define TIMEOUT_MS 10000
 
@@ -64,12 +65,11 @@ static void inbox_open(fixture_t *f, const char *endpoint) {
 static int setup(void **state) {
     fixture_t *f = calloc(1, sizeof *f);
     char endpoint[64];
-    size_t size = sizeof endpoint;
     f->context = zmq_ctx_new();
     f->log = (log_t){LOG_LEVEL_ERROR, "peers", log_drop, f};
     assert_int_equal(loop_new(&f->loop), 0);
-    inbox_open(f, "tcp://127.0.0.1:*");
-    assert_int_equal(zmq_getsockopt(f->inbox, ZMQ_LAST_ENDPOINT, endpoint, &size), 0);
+    snprintf(endpoint, sizeof endpoint, "tcp://127.0.0.1:%u", port_reserve());
+    inbox_open(f, endpoint);
     f->config.count = PEERS;
     for (uint64_t id = OWN; id < PEERS; id++) {
         member_t *member = &f->config.members[id];
