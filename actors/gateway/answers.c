@@ -8,18 +8,11 @@
 #include "actors/gateway/internal.h"
 #include "broker/limits.h"
 
-/* Gives the size of the outcome. */
-static size_t response_make(gateway_actor_t *self, const envelope_t *envelope, uint32_t msgid,
-                            const slice_t *parts, size_t count) {
-    size_t size = parts[0].size;
-    stats_answered(self->options.stats, envelope->method, parts[0], envelope->came_us);
+static void response_make(gateway_actor_t *self, const envelope_t *envelope, uint32_t msgid,
+                          slice_t outcome) {
+    stats_answered(self->options.stats, envelope->method, outcome, envelope->came_us);
     buffer_reset(&self->response);
-    rpc_response(&self->response, msgid, parts[0]);
-    for (size_t i = 1; i < count; i++) {
-        buffer_append(&self->response, parts[i].data, parts[i].size);
-        size += parts[i].size;
-    }
-    return size;
+    rpc_response(&self->response, msgid, outcome);
 }
 
 int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope,
@@ -81,31 +74,26 @@ static bool response_send(gateway_actor_t *self, account_t *account, envelope_t 
 
 void gateway_respond(gateway_actor_t *self, account_t *account, envelope_t *envelope,
                      uint32_t msgid, slice_t outcome) {
-    (void) response_make(self, envelope, msgid, &outcome, 1);
+    response_make(self, envelope, msgid, outcome);
     (void) response_send(self, account, envelope, msgid);
 }
 
-bool gateway_answer_parts(gateway_actor_t *self, uint64_t token, const slice_t *parts,
-                          size_t count) {
+bool gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
     pending_t *pending = pendings_find(self->pendings, token);
     if (!pending)
         return false;
     uint32_t msgid = pending->msgid;
     envelope_t *envelope;
     account_t *account;
-    size_t size = response_make(self, pending->envelope, pending->msgid, parts, count);
+    response_make(self, pending->envelope, msgid, outcome);
     if (pending->reading)
-        admission_answered(&self->admission, pending->account, size);
+        admission_answered(&self->admission, pending->account, outcome.size);
     if (pending->lock)
         waits_close(self->locks.waits, &pending->lock);
     pendings_close(self->pendings, pending, &envelope, &account);
     bool sent = response_send(self, account, envelope, msgid);
     account_settle(self->pendings, account);
     return sent;
-}
-
-bool gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
-    return gateway_answer_parts(self, token, &outcome, 1);
 }
 
 void gateway_forget(gateway_actor_t *self, uint64_t token) {

@@ -417,11 +417,6 @@ const actor_ops_t gateway_actor_ops = {
 
 /* ---- life ---- */
 
-static size_t hot_bytes(const gateway_options_t *options) {
-    uint64_t share = options->memory_bytes / GATEWAY_HOT_SHARE;
-    return share && share < LIMIT_GATEWAY_HOT_BYTES ? (size_t) share : LIMIT_GATEWAY_HOT_BYTES;
-}
-
 int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
     *out = NULL;
     gateway_actor_t *self = calloc(1, sizeof *self);
@@ -430,8 +425,6 @@ int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
     static const gateway_keys_t no_keys;
     self->options = *options;
     self->options.keys = options->keys ? options->keys : &no_keys;
-    if (!self->options.hot_value_bytes)
-        self->options.hot_value_bytes = STATE_LARGE_BYTES;
     self->post = options->post;
     self->log = options->log;
     self->blocks_last = &self->blocks;
@@ -444,8 +437,6 @@ int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
         self->shares = pendings_shares(self->pendings);
         gateway_pools_size(self);
     }
-    if (rc == 0)
-        rc = hot_new(&self->hot, hot_bytes(options));
     if (rc == 0)
         rc = watches_new(&self->watch.table, self->shares, options->boot);
     if (rc == 0)
@@ -465,7 +456,6 @@ void gateway_actor_destroy(gateway_actor_t **self_p) {
     gateway_blocks_free(self);
     gateway_order_free(self);
     gateway_held_end(self);
-    hot_destroy(&self->hot);
     watches_destroy(&self->watch.table);
     buffer_free(&self->watch.questions);
     buffer_free(&self->watch.note);

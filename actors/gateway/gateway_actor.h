@@ -1,8 +1,8 @@
 /* gateway_actor.h: the actor that serves clients.
  *
  * Owns: requests until they are answered, the blocks they are proposed in, what is known of the
- * node for `ping` and `status`, copies of large values. Must not know: terms, the journal, which
- * keys there are, what is in a result but that of a get.
+ * node for `ping` and `status`. Must not know: terms, the journal, which keys there are, what is
+ * in a result.
  *
  * A write goes into the open block, which leaves with the turn or, while others are under way, when
  * it is as large as they are. Blocks go to raft in order until storage tells their results. They are
@@ -50,8 +50,7 @@ typedef struct gateway_options {
     uint64_t boot, seed;
     uint64_t max_request_bytes;
     uint64_t memory_bytes; /* that all of it may take, about; 0: as much as limits.h allows */
-    size_t hot_value_bytes; /* larger values may get a copy here (hot.h); 0: STATE_LARGE_BYTES */
-    bool ready_as_learner;  /* the node is ready as soon as it serves, even if it cannot vote */
+    bool ready_as_learner; /* the node is ready as soon as it serves, even if it cannot vote */
     const char *addr, *raft_addr; /* as advertised; borrowed */
     const char *peers; /* --peer, for `status`; borrowed, NULL for none */
     const char *home;  /* likewise */

@@ -57,11 +57,6 @@ static void read_returned(gateway_actor_t *self, pending_t *pending, uint64_t to
     gateway_read(self, token);
 }
 
-static void get_answer(gateway_actor_t *self, pending_t *pending, uint64_t token, slice_t outcome) {
-    if (!gateway_get_answer(self, pending, outcome))
-        read_returned(self, pending, token);
-}
-
 static void answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
     pending_t *pending = pendings_find(self->pendings, token);
     if (outcome.size == 0)
@@ -72,8 +67,6 @@ static void answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
         gateway_check_answer(self, token, outcome);
     else if (pending->kind == PENDING_WRITE)
         deletion_answer(pending, outcome);
-    else if (pending->method == METHOD_GET)
-        get_answer(self, pending, token, outcome);
     else if (pending->method == METHOD_WATCH || pending->method == METHOD_WATCH_TREE)
         gateway_watch_answer(self, token, outcome);
     else if (pending->txn_read || method_kind(pending->method) == METHOD_KIND_READ)

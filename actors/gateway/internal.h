@@ -6,7 +6,6 @@
  *   blocks.c         writes: blocks, proposed in order until their results come
  *   reads.c          reads: queries to storage, read indexes from raft
  *   held.c           what storage answers; on a quiet gateway held until the read index is known
- *   gets.c           gets of large values, which storage leaves out where there is a copy
  *   events.c         what watches hear
  *   watch.c          watches and long polls: how they begin, wait and end
  *   locks.c          requests that wait for a lock
@@ -16,8 +15,7 @@
  *   strangers.c      writes from keys that belong to no known user
  *   pools.c          the sizes of the pools that users share, and their report
  *   answers.c        how a request ends
- *   pending.c, admission.c, grouping.c, hot.c, shares.c, watches.c, waits.c: tables, which know no
- *                    actor
+ *   pending.c, admission.c, grouping.c, shares.c, watches.c, waits.c: tables, which know no actor
  *
  * A file calls those below it, and its own, never one above: tests/circles.py.
  */
@@ -27,7 +25,6 @@
 #include "actors/gateway/admission.h"
 #include "actors/gateway/gateway_actor.h"
 #include "actors/gateway/grouping.h"
-#include "actors/gateway/hot.h"
 #include "actors/gateway/pending.h"
 #include "actors/gateway/waits.h"
 #include "actors/gateway/watches.h"
@@ -39,8 +36,6 @@
 
 /* A block without a result is repeated after this long where a leader of release 0.1.0 does not tell
  * what it has not taken; a read; and what was refused. */
-/* Copies of large values take this part of the gateway's memory at the most. */
-#define GATEWAY_HOT_SHARE 16u
 #define GATEWAY_REPEAT_MS 1000u
 #define GATEWAY_READ_REPEAT_MS 250u
 #define GATEWAY_REFUSED_MS 20u
@@ -233,7 +228,6 @@ struct gateway_actor {
     size_t query_count, stale_count;
     bool query_parks; /* one of them is not for gateway_held_begin */
     held_reads_t held;
-    hot_t *hot;
     buffer_t scratch, response, command;
 };
 
@@ -250,9 +244,6 @@ void gateway_respond(gateway_actor_t *self, account_t *account, envelope_t *enve
 void gateway_forget(gateway_actor_t *self, uint64_t token);
 /* False: the outcome did not reach the client. */
 bool gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
-/* The same for an outcome in `count` parts, of which the first has its error. */
-bool gateway_answer_parts(gateway_actor_t *self, uint64_t token, const slice_t *parts,
-                          size_t count);
 void gateway_fail(gateway_actor_t *self, uint64_t token, rpc_code_t code, const char *text);
 /* Why no leader took a request in time. */
 const char *gateway_unreached(const gateway_actor_t *self);
@@ -342,12 +333,6 @@ void gateway_answers(gateway_actor_t *self, const message_batch_t *answers);
 /* Raft came anew, and knows of no held reads: their queries wait in storage, as others do. */
 void gateway_held_park(gateway_actor_t *self);
 void gateway_held_end(gateway_actor_t *self);
-
-/* gets.c */
-/* Adds a read that counts as being with storage to a batch of `queries`. */
-void gateway_query_add(gateway_actor_t *self, pending_t *pending, buffer_t *queries);
-/* Storage's outcome of a get. False: ask again. */
-bool gateway_get_answer(gateway_actor_t *self, const pending_t *pending, slice_t outcome);
 
 /* senders.c */
 /* What can be told without the state against a request; NULL: nothing. */

@@ -12,7 +12,12 @@ static bool parks(method_t method) {
 
 static void query_add(gateway_actor_t *self, pending_t *pending) {
     bool stale = pending->kind == PENDING_STALE;
-    gateway_query_add(self, pending, stale ? &self->stale_queries : &self->queries);
+    buffer_t *queries = stale ? &self->stale_queries : &self->queries;
+    uint64_t token = pendings_token(self->pendings, pending);
+    if (pending->unchecked)
+        gateway_check_query_add(pending, token, queries);
+    else
+        batch_add(queries, token, payload_slice(pending->request));
     if (stale) {
         self->stale_count++;
     } else {
@@ -93,7 +98,6 @@ static void reads_take(gateway_actor_t *self) {
 
 void gateway_reads_turn(gateway_actor_t *self, bool block_left, uint64_t now_ms) {
     reads_expire(self, now_ms);
-    hot_expire(self->hot, now_ms);
     if (!reads_gather(self, block_left, now_ms))
         reads_take(self);
     if (!pendings_count_kind(self->pendings, PENDING_READ))
@@ -111,10 +115,8 @@ void gateway_reads_turn(gateway_actor_t *self, bool block_left, uint64_t now_ms)
     self->query_parks = false;
 }
 
-/* Storage came anew: it has forgotten the queries. Its state may be another, too, in which an
- * index stands for another value. */
+/* Storage came anew: it has forgotten the queries. */
 void gateway_reads_again(gateway_actor_t *self) {
-    hot_clear(self->hot);
     gateway_held_end(self);
     self->query_count = self->stale_count = 0;
     self->query_parks = false;

@@ -180,7 +180,7 @@ static int decoded_answer(storage_actor_t *self, uint64_t token, const request_t
 int storage_query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, uint64_t effort) {
     request_t request;
     rpc_error_t error;
-    bool decoded = query_decode(bytes, &request, &error) == 0;
+    bool decoded = command_decode(bytes, &request, &error) == 0;
     return decoded_answer(self, token, decoded ? &request : NULL, effort);
 }
 
@@ -208,7 +208,7 @@ static int query_answer(storage_actor_t *self, const query_item_t *item, uint64_
                         slice_t bytes) {
     request_t request;
     rpc_error_t error;
-    bool decoded = query_decode(bytes, &request, &error) == 0;
+    bool decoded = command_decode(bytes, &request, &error) == 0;
     if (!decoded || !is_scan(&request))
         return decoded_answer(self, token, decoded ? &request : NULL, UINT64_MAX);
     const message_batch_t *batch = &item->message.batch;

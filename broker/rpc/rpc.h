@@ -142,7 +142,6 @@ typedef struct request {
     slice_t public_keys, read, write;  /* users: each a list of strings, checked; size 0: none */
     slice_t as;                        /* a read with no more than this user may; size 0: none */
     sender_t sender;                   /* from command_decode */
-    uint64_t known; /* from query_decode: the gateway has the value of this index; 0: of none */
 } request_t;
 
 /* As method_kind, except that a transaction without a write in either branch is a read. */
@@ -162,26 +161,6 @@ typedef struct rpc_error {
 int request_decode(slice_t payload, request_t *out, rpc_error_t *error);
 /* The same of what a gateway has passed on, with its sender. */
 int command_decode(slice_t command, request_t *out, rpc_error_t *error);
-
-/* ---- gets whose value the gateway has (known.c) ---- */
-
-/* Appends a query: the command of a get, and the index of the value that is `known`, not 0. */
-void query_write(buffer_t *out, uint64_t known, slice_t command);
-/* As command_decode, of such a query or of a command alone. */
-int query_decode(slice_t query, request_t *out, rpc_error_t *error);
-
-enum { RPC_GOT_BEFORE, RPC_GOT_VALUE, RPC_GOT_AFTER, RPC_GOT_PARTS };
-
-/* The outcome of a get that has found its key. All slices borrow from the outcome. */
-typedef struct rpc_got {
-    slice_t key;
-    uint64_t index;
-    bool left_out;                /* the value is nil, as it is known */
-    slice_t parts[RPC_GOT_PARTS]; /* all of the outcome, cut around the packed value */
-} rpc_got_t;
-
-/* False: it is another outcome. */
-bool rpc_got_read(slice_t outcome, rpc_got_t *out);
 
 /* ---- users (users.c) ---- */
 

@@ -213,8 +213,6 @@ int user_load(state_t *self, slice_t key, user_t *out);
 int user_start_load(state_t *self, slice_t key, size_t bytes, user_t *out);
 /* The same, but `record.value` may be missing, and nothing counts. */
 int user_head_load(state_t *self, slice_t key, user_t *out);
-/* The same, but only where the record has the index `known`. */
-int user_known_load(state_t *self, slice_t key, uint64_t known, user_t *out);
 /* How long a key lives: until due_ms, as long as a lease, or for ever (both 0). */
 typedef struct life {
     uint64_t due_ms, lease;

@@ -66,8 +66,7 @@ static void revision_write(state_t *self, buffer_t *out) {
 
 static int get_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
     user_t user;
-    int rc = request->known ? user_known_load(self, request->key, request->known, &user)
-                            : user_load(self, request->key, &user);
+    int rc = user_load(self, request->key, &user);
     if (rc)
         return rc;
     if (!user.exists) {
@@ -80,10 +79,7 @@ static int get_answer(state_t *self, const request_t *request, uint64_t time_ms,
     pack_str(out, "key");
     pack_key(out, request->key.data, request->key.size);
     pack_str(out, "value");
-    if (request->known && record->index == request->known)
-        pack_nil(out); /* the gateway puts it in: rpc_got_read */
-    else
-        pack_bin(out, record->value.data, record->value.size);
+    pack_bin(out, record->value.data, record->value.size);
     pack_str(out, "index");
     pack_uint(out, record->index);
     revision_write(self, out);

@@ -74,20 +74,6 @@ int user_start_load(state_t *self, slice_t key, size_t bytes, user_t *out) {
     return rc ? rc : user_peek(self, key, bytes == 0, out);
 }
 
-int user_known_load(state_t *self, slice_t key, uint64_t known, user_t *out) {
-    record_key_user(&out->key, key);
-    out->given = key;
-    bool flushed = state_lookup_unflushed(self, record_key(&out->key), &out->at) == DRAX_EAGAIN;
-    if (flushed && heads_find(&self->heads, key, &out->record) == 0 && out->record.index == known) {
-        user_judge(self, out);
-        return 0;
-    }
-    int rc = user_load(self, key, out);
-    if (rc == 0 && flushed && out->exists) /* after a start, large values have no heads */
-        heads_offer(&self->heads, key, &out->record);
-    return rc;
-}
-
 static slice_t user_key(const user_t *user) {
     return (slice_t){user->key.bytes + 1, user->key.size - 1};
 }

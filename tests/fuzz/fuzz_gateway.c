@@ -176,7 +176,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
                                  .log = &self.post.log,
                                  .boot = GATEWAY_BOOT,
                                  .max_request_bytes = MAX_REQUEST,
-                                 .hot_value_bytes = 1,
                                  .respond = respond,
                                  .hint = &self};
     if (gateway_actor_new(&self.gateway, &options) != 0)

@@ -281,7 +281,7 @@ const char *world_query(world_t *self, const char *request_text) {
     buffer_reset(&self->bytes);
     sender_write(&self->bytes, &self->sender);
     text_msgpack(&self->bytes, request_text);
-    int rc = query_decode((slice_t){self->bytes.data, self->bytes.size}, &request, &error);
+    int rc = command_decode((slice_t){self->bytes.data, self->bytes.size}, &request, &error);
     assert(rc == 0);
     rc = state_query(self->state, &request, self->time_ms, &out);
     assert(rc == 0);

@@ -227,38 +227,6 @@ static void the_forgotten_are_read_again(void **unused) {
     disk_close(&disk);
 }
 
-/* The same for a get of `key` whose value of index `known` the gateway has. */
-static long get_looks(disk_t *self, const char *want, int known, const char *key) {
-    char query[64];
-    long before = self->left;
-    snprintf(query, sizeof query, "%d [0, 1, \"get\", [\"%s\"]]", known, key);
-    assert_string_equal(world_query(&self->world, query), want);
-    return before - self->left;
-}
-
-static void a_known_value_is_left_out_and_not_read(void **unused) {
-    (void) unused;
-    const char *left_out = "{key: \"d/k\", value: nil, index: 1, revision: 1}";
-    const char *changed = "{key: \"d/k\", value: 'w', index: 2, revision: 2}";
-    disk_t disk;
-    disk_open(&disk, true);
-    looks(&disk, "{index: 1", "[0, 1, \"put\", [\"d/k\", b\"v\"*70000]]");
-    assert_int_equal(get_looks(&disk, left_out, 1, "d/k"), 0);
-    world_flush(&disk.world);
-    assert_int_equal(get_looks(&disk, left_out, 1, "d/k"), 0);
-    disk_restart(&disk);
-    assert_int_equal(get_looks(&disk, left_out, 1, "d/k"), 1);
-    assert_int_equal(get_looks(&disk, left_out, 1, "d/k"), 0);
-    looks(&disk, "{index: 2", "[0, 1, \"put\", [\"d/k\", \"w\"]]");
-    assert_int_equal(get_looks(&disk, changed, 1, "d/k"), 0);
-    world_flush(&disk.world);
-    assert_int_equal(get_looks(&disk, changed, 1, "d/k"), 1);
-    state_bulk_delete_set(disk.world.state, 1); /* record and head stay */
-    looks(&disk, "{", "[0, 1, \"delete_tree\", [\"d\"]]");
-    assert_int_equal(get_looks(&disk, "KEY_NOT_FOUND", 2, "d/k"), 0);
-    disk_close(&disk);
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_key_needs_no_look),
@@ -267,7 +235,6 @@ int main(void) {
         cmocka_unit_test(transactions_keep_heads),
         cmocka_unit_test(what_cannot_be_read_is_left),
         cmocka_unit_test(the_forgotten_are_read_again),
-        cmocka_unit_test(a_known_value_is_left_out_and_not_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
