@@ -88,9 +88,13 @@ static pending_kind_t kind_of(const request_t *request) {
         return PENDING_WRITE;
     case METHOD_KIND_LOCAL: /* of a user: senders.c */
         return PENDING_STALE;
-    default:
+    case METHOD_KIND_ADMIN:
         return request->sender.kind == SENDER_USER ? PENDING_READ : PENDING_ADMIN;
+    case METHOD_KIND_WATCH:
+    case METHOD_KIND_LOCK:
+        break;
     }
+    abort(); /* connection_handlers serves these at once */
 }
 
 static void request_local(gateway_actor_t *self, envelope_t **envelope, const request_t *request,
@@ -130,6 +134,15 @@ static void request_lock_cancel(gateway_actor_t *self, envelope_t **envelope,
     answer_at_once(self, envelope, request->msgid, &outcome);
     buffer_free(&outcome);
 }
+
+/* Answers the request at once, and takes the envelope over. */
+typedef void connection_handler_t(gateway_actor_t *self, envelope_t **envelope,
+                                  const request_t *request);
+
+#define HANDLER(number, id, name, handler, ...)                                                    \
+    METHOD_HANDLER(connection_handler_t, number, handler)
+
+static connection_handler_t *const connection_handlers[METHOD_END] = {METHODS_CONNECTION(HANDLER)};
 
 static void request_serve(gateway_actor_t *self, envelope_t **envelope, const request_t *request,
                           slice_t payload, uint64_t now_ms) {
@@ -191,10 +204,8 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     } else if (method_kind(request.method) == METHOD_KIND_LOCAL &&
                request.sender.kind != SENDER_USER) {
         request_local(self, envelope, &request, now_ms);
-    } else if (method_kind(request.method) == METHOD_KIND_WATCH) {
-        request_watch(self, envelope, &request);
-    } else if (method_kind(request.method) == METHOD_KIND_LOCK) {
-        request_lock_cancel(self, envelope, &request);
+    } else if (connection_handlers[request.method]) {
+        connection_handlers[request.method](self, envelope, &request);
     } else if (self->stopping) {
         refuse(self, envelope, request.msgid, RPC_UNAVAILABLE, "the node is stopping");
     } else {

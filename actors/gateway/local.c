@@ -1,4 +1,5 @@
 /* local.c: what the gateway answers by itself, and membership requests. */
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -129,37 +130,36 @@ void gateway_local_answer(gateway_actor_t *self, uint64_t token) {
     buffer_free(&outcome);
 }
 
+static void ping_pack(const gateway_actor_t *self, const sender_t *asker, buffer_t *out) {
+    (void) asker;
+    pack_map(out, 3);
+    pack_str(out, "version");
+    pack_str(out, DRAX_VERSION);
+    pack_named(out, "node", self->raft.node);
+    pack_named(out, "revision", self->revision);
+}
+
+/* Appends the result map. */
+typedef void local_handler_t(const gateway_actor_t *self, const sender_t *asker, buffer_t *out);
+
+#define HANDLER(number, id, name, handler, ...) METHOD_HANDLER(local_handler_t, number, handler)
+
 void gateway_local(gateway_actor_t *self, method_t method, const sender_t *asker,
                    buffer_t *outcome) {
+    static local_handler_t *const handlers[METHOD_END] = {METHODS_LOCAL(HANDLER)};
+    assert(handlers[method]);
     rpc_success(outcome);
-    if (method == METHOD_STATUS) {
-        status_pack(self, asker, outcome);
-        return;
-    }
-    pack_map(outcome, 3);
-    pack_str(outcome, "version");
-    pack_str(outcome, DRAX_VERSION);
-    pack_named(outcome, "node", self->raft.node);
-    pack_named(outcome, "revision", self->revision);
+    handlers[method](self, asker, outcome);
 }
 
 /* ---- membership ---- */
 
+#define OPERATION(number, id, name, handler, ...) [number] = (handler),
+
 static admin_op_t admin_op(method_t method) {
-    switch (method) {
-    case METHOD_MEMBER_ADD:
-        return ADMIN_ADD;
-    case METHOD_MEMBER_REMOVE:
-        return ADMIN_REMOVE;
-    case METHOD_MEMBER_PROMOTE:
-        return ADMIN_PROMOTE;
-    case METHOD_UPGRADE_FINISH:
-        return ADMIN_UPGRADE;
-    case METHOD_KEY_ON:
-        return ADMIN_KEY_ON;
-    default:
-        return ADMIN_TRANSFER;
-    }
+    static const admin_op_t operations[METHOD_END] = {METHODS_ADMIN(OPERATION)};
+    assert(method_kind(method) == METHOD_KIND_ADMIN);
+    return operations[method];
 }
 
 static bool text_copy(char out[LIMIT_ADDR_BYTES], slice_t text) {

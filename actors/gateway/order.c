@@ -43,22 +43,16 @@ typedef struct lane {
     TAILQ_ENTRY(lane) link;
 } lane_t;
 
-/* Can it take much more work than its own size? */
-static bool method_paced(method_t method) {
-    return method == METHOD_TXN || method == METHOD_DELETE_TREE || method == METHOD_LEASE_REVOKE ||
-           method == METHOD_LOCK || method == METHOD_UNLOCK;
-}
-
 static bool needs_room(const pending_t *pending) {
     return pending->kind == PENDING_WRITE &&
-           (method_paced(pending->method) || pending->account->bytes > LIGHT_BYTES);
+           (method_scans(pending->method) || pending->account->bytes > LIGHT_BYTES);
 }
 
 static bool has_room(const gateway_actor_t *self, const pending_t *pending) {
     if (self->raft.cluster_late && (pending->account->bytes > LIGHT_BYTES ||
                                     pending->share->held[POOL_REQUESTS] > LIGHT_REQUESTS))
         return false;
-    return (!method_paced(pending->method) || gateway_blocks_take_paced(self, pending->bytes)) &&
+    return (!method_scans(pending->method) || gateway_blocks_take_paced(self, pending->bytes)) &&
            (pending->account->bytes <= LIGHT_BYTES || !gateway_blocks_full(self));
 }
 
@@ -72,7 +66,7 @@ static bool in_order(const gateway_actor_t *self, const pending_t *pending) {
 static void request_release(gateway_actor_t *self, pending_t *pending, slice_t command) {
     uint64_t token = pendings_token(self->pendings, pending);
     if (pending->kind == PENDING_WRITE) {
-        gateway_client_write(self, pending, command, method_paced(pending->method));
+        gateway_client_write(self, pending, command, method_scans(pending->method));
         return;
     }
     pending->txn_read = true;

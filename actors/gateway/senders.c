@@ -9,32 +9,43 @@
  */
 #include "actors/gateway/internal.h"
 
+/* Refuses a request that needs a higher cluster version than the committed one. */
+static const rpc_error_t *version_objection(const gateway_actor_t *self, const request_t *request) {
+    static const rpc_error_t starting = {RPC_UNAVAILABLE, "the node is starting"};
+    static const rpc_error_t users = {
+        RPC_INVALID_ARGUMENT,
+        "users and authentication are available only after drax-cli upgrade finish"};
+    static const rpc_error_t count = {
+        RPC_INVALID_ARGUMENT,
+        "a txn that writes accepts the option count only after drax-cli upgrade finish"};
+    static const rpc_error_t other = {
+        RPC_INVALID_ARGUMENT, "this request is available only after drax-cli upgrade finish"};
+    /* The options of a read need no version, because a read does not reach other nodes. */
+    bool read = request_kind(request) == METHOD_KIND_READ;
+    unsigned needed = read ? method_version(request->method) : request->level;
+    /* Authentication is enabled only after the version that introduced it was committed. */
+    if (needed <= self->level || (self->options.keys->on && needed <= LEVEL_USERS))
+        return NULL;
+    if (!self->members.count || self->members.level >= needed)
+        return &starting;
+    if (needed == LEVEL_USERS)
+        return &users;
+    return needed == LEVEL_BOUNDS && request->method == METHOD_TXN ? &count : &other;
+}
+
 const rpc_error_t *gateway_objection(const gateway_actor_t *self, const request_t *request) {
     static const rpc_error_t keys_on = {RPC_UNAVAILABLE, RPC_KEYS_ON_TEXT};
-    static const rpc_error_t starts = {RPC_UNAVAILABLE, "the node is starting"};
     static const rpc_error_t no_key = {
         RPC_INVALID_ARGUMENT, "this node has no cluster secret file: create one with drax-cli key "
                               "new FILE, and start all nodes with --key FILE"};
-    static const rpc_error_t old = {
-        RPC_INVALID_ARGUMENT,
-        "users and authentication are available only after drax-cli upgrade finish"};
-    static const rpc_error_t early = {
-        RPC_INVALID_ARGUMENT,
-        "a txn that writes accepts the option count only after drax-cli upgrade finish"};
-    const gateway_keys_t *keys = self->options.keys;
-    const sender_t *sender = &request->sender;
     method_t method = request->method;
-    if (request->txn_writes && request->level > self->level)
-        return self->members.count && self->members.level < request->level ? &early : &starts;
-    if (method == METHOD_KEY_ON || method_changes_user(method)) {
-        if (!keys->file)
-            return &no_key;
-        if (keys->on || self->dated)
-            return NULL;
-        return self->members.count && self->members.level < LEVEL_USERS ? &old : &starts;
-    }
-    bool late = self->members.keyed && sender->kind == SENDER_ANYBODY;
-    return late && method_kind(method) == METHOD_KIND_ADMIN ? &keys_on : NULL;
+    bool needs_secret = method == METHOD_KEY_ON || method_changes_user(method);
+    if (needs_secret && !self->options.keys->file)
+        return &no_key;
+    bool unauthenticated = self->members.keyed && request->sender.kind == SENDER_ANYBODY;
+    if (unauthenticated && !needs_secret && method_kind(method) == METHOD_KIND_ADMIN)
+        return &keys_on;
+    return version_objection(self, request);
 }
 
 slice_t gateway_command(gateway_actor_t *self, const sender_t *sender, slice_t payload) {

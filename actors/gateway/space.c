@@ -1,26 +1,6 @@
 /* space.c: see space.h. */
 #include "actors/gateway/space.h"
 
-/* Only the writes that are named here may use the reserve, so a new method is refused until it is
- * added. Renewing a lease is among them, because otherwise a full disk would end every lease and
- * lock. So are the changes that take access away from a user. */
-static bool method_adds_data(method_t method) {
-    switch (method) {
-    case METHOD_DELETE:
-    case METHOD_ATOMIC_DELETE:
-    case METHOD_DELETE_TREE:
-    case METHOD_LEASE_KEEPALIVE:
-    case METHOD_LEASE_REVOKE:
-    case METHOD_UNLOCK:
-    case METHOD_USER_REVOKE:
-    case METHOD_USER_REKEY:
-    case METHOD_USER_REMOVE:
-        return false;
-    default:
-        return method_kind(method) == METHOD_KIND_WRITE;
-    }
-}
-
 static bool branch_adds_data(slice_t branch) {
     txn_list_t list;
     request_t operation;

@@ -121,20 +121,17 @@ static bool directory_is_lost(storage_actor_t *self, slice_t directory) {
     return range_is_lost(self, (key_range_t){prefix, {end, prefix.size}});
 }
 
+/* The right that a method needs says which keys it reads. */
 static bool operation_is_lost(storage_actor_t *self, const request_t *request) {
-    switch (request->method) {
-    case METHOD_GET:
-    case METHOD_EXISTS:
-    case METHOD_WATCH:
+    method_right_t right = method_right(request->method);
+    if (request->method == METHOD_HISTORY || request->method == METHOD_HISTORY_TREE)
+        return false; /* these report past changes, not whether a key exists */
+    if (right == METHOD_RIGHT_READ_KEY)
         return key_is_lost(self, request->key);
-    case METHOD_LIST:
-    case METHOD_WATCH_TREE:
+    if (right == METHOD_RIGHT_READ_DIRECTORY)
         return directory_is_lost(self, request->key);
-    case METHOD_RANGE:
-        return range_is_lost(self, (key_range_t){request->key, request->end});
-    default:
-        return false;
-    }
+    return right == METHOD_RIGHT_READ_RANGE &&
+           range_is_lost(self, (key_range_t){request->key, request->end});
 }
 
 static bool branch_is_lost(storage_actor_t *self, slice_t operations) {

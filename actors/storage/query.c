@@ -116,16 +116,25 @@ static void backup_tell(storage_actor_t *self, const sender_t *sender) {
 }
 
 /* Appends the outcome. DRAX_ETOOLARGE: it needs a view. */
+typedef int storage_handler_t(storage_actor_t *self, const request_t *request, buffer_t *out);
+
+static int snapshot_answer(storage_actor_t *self, const request_t *request, buffer_t *out) {
+    if (request->snapshot || request->chunk)
+        return storage_backup_answer(self, request, self->now_ms, out);
+    backup_tell(self, &request->sender);
+    return DRAX_ETOOLARGE;
+}
+
+#define HANDLER(number, id, name, handler, ...) METHOD_HANDLER(storage_handler_t, number, handler)
+
+/* As a storage_handler_t, for any read. */
 static int read_answer(storage_actor_t *self, const request_t *request, uint64_t effort,
                        buffer_t *out) {
-    uint64_t now_ms = self->now_ms;
-    if (request->method == METHOD_HISTORY || request->method == METHOD_HISTORY_TREE)
-        return storage_history_answer(self, request, out);
-    if (request->method == METHOD_SNAPSHOT && (request->snapshot || request->chunk))
-        return storage_backup_answer(self, request, now_ms, out);
-    if (request->method == METHOD_SNAPSHOT)
-        backup_tell(self, &request->sender);
-    return state_query_slice(self->state, request, storage_time_ms(self, now_ms), effort, out);
+    static storage_handler_t *const handlers[METHOD_END] = {METHODS_STORAGE_READ(HANDLER)};
+    if (handlers[request->method])
+        return handlers[request->method](self, request, out);
+    return state_query_slice(self->state, request, storage_time_ms(self, self->now_ms), effort,
+                             out);
 }
 
 /* Likewise. Of what the gateway serves itself it asks whether the user may, and hears its name. */
@@ -186,21 +195,8 @@ int storage_query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, u
 
 /* Does it visit more than one key? */
 static bool is_scan(const request_t *request) {
-    switch (request->method) {
-    case METHOD_WATCH_TREE:
-        return !request->from;
-    case METHOD_LIST:
-    case METHOD_RANGE:
-    case METHOD_TXN:
-    case METHOD_LEASE_LIST:
-    case METHOD_HISTORY:
-    case METHOD_HISTORY_TREE:
-    case METHOD_DELETE_TREE:
-    case METHOD_LEASE_REVOKE:
-        return true;
-    default:
-        return false;
-    }
+    bool resumes = request->method == METHOD_WATCH_TREE && request->from; /* reads no pairs */
+    return method_scans(request->method) && !resumes;
 }
 
 /* 1: it is answered later. */

@@ -117,6 +117,7 @@ int rpc_call_decode(slice_t *rest, request_t *out, rpc_error_t *error) {
 
     const method_spec_t *spec = method_spec(out->method);
     size_t left = item.count;
+    out->level = spec->version;
     for (size_t i = 0; i < METHOD_POSITIONAL_MAX && spec->positional[i] != PARAM_NONE; i++) {
         slice_t peek = *rest;
         bool optional = spec->positional[i] == PARAM_ID_OR_NIL;
@@ -312,7 +313,7 @@ static int options_decode(slice_t *rest, size_t count, request_t *out, rpc_error
             return rpc_invalid(error, wanted);
     }
     out->reads_alone = seen & (OPTION_AS | OPTION_LIVES);
-    if (seen & OPTION_COUNT)
+    if ((seen & OPTION_COUNT) && out->level < LEVEL_BOUNDS)
         out->level = LEVEL_BOUNDS;
     return options_check(out, error);
 }

@@ -1,4 +1,4 @@
-/* internal.h: what each method takes, between method.c (the table) and decode.c. */
+/* internal.h: what each method takes, between method.c and decode.c. */
 #ifndef DRAX_BROKER_RPC_INTERNAL_H
 #define DRAX_BROKER_RPC_INTERNAL_H
 
@@ -68,6 +68,11 @@ typedef struct method_spec {
     method_kind_t kind;
     param_t positional[METHOD_POSITIONAL_MAX]; /* in order, then PARAM_NONE */
     unsigned options;                          /* option_t bits */
+    unsigned version;
+    method_right_t right;
+    bool in_txn, scans;
+    bool adds_data;         /* writes only */
+    method_result_t result; /* writes only */
 } method_spec_t;
 
 const method_spec_t *

@@ -1,72 +1,63 @@
-/* method.c: the methods of docs/PROTOCOL.md, and what each takes.
+/* method.c: the rows of methods.h as data, and the names of the options.
  *
- * Owns: the table. A method is added by an enum value in rpc.h and a line here; a new kind of
- * parameter or option also needs its reader in decode.c.
+ * A new kind of parameter or option also needs its reader in decode.c.
  */
 #include <assert.h>
 #include <string.h>
 
+#include "broker/message/message.h"
 #include "broker/rpc/internal.h"
 
-#define LOCAL METHOD_KIND_LOCAL
-#define READ METHOD_KIND_READ
-#define WRITE METHOD_KIND_WRITE
-#define ADMIN METHOD_KIND_ADMIN
-#define WATCH METHOD_KIND_WATCH
-#define LOCK METHOD_KIND_LOCK
+/* The words of each column have their own prefix, so a word in the wrong column is undeclared. */
+enum { TXN_NO_TXN, TXN_IN_TXN };
+enum { COST_POINT, COST_SCAN };
+enum { DISK_RESERVE, DISK_ADDS };
 
 /* clang-format off */
+#define UNWRAP(...) __VA_ARGS__
+#define COLUMNS(text, since, who, txn, cost, parameters, accepted)                                 \
+    .name = (text), .version = (since), .right = METHOD_RIGHT_##who, .in_txn = TXN_##txn,          \
+    .scans = COST_##cost, .positional = {UNWRAP parameters}, .options = (accepted)
+
+#define WRITE(number, id, text, handler, since, who, txn, cost, parameters, accepted, disk, what)  \
+    [number] = {COLUMNS(text, since, who, txn, cost, parameters, accepted),                        \
+                .kind = METHOD_KIND_WRITE, .adds_data = DISK_##disk,                               \
+                .result = METHOD_RESULT_##what},
+#define OTHER(number, id, text, handler, since, who, txn, cost, parameters, accepted, which)       \
+    [number] = {COLUMNS(text, since, who, txn, cost, parameters, accepted),                        \
+                .kind = METHOD_KIND_##which},
+#define READ_ROW(...) OTHER(__VA_ARGS__, READ)
+#define ADMIN_ROW(...) OTHER(__VA_ARGS__, ADMIN)
+#define LOCAL_ROW(...) OTHER(__VA_ARGS__, LOCAL)
+
 static const method_spec_t methods[METHOD_END] = {
-    [METHOD_UNKNOWN] = {"unknown", LOCAL, {PARAM_NONE}, OPTIONS_NONE},
-    [METHOD_PING] = {"ping", LOCAL, {PARAM_NONE}, OPTIONS_NONE},
-    [METHOD_GET] = {"get", READ, {PARAM_KEY}, OPTION_STALE | OPTION_AS},
-    [METHOD_PUT] = {"put", WRITE, {PARAM_KEY, PARAM_VALUE}, OPTIONS_PUT},
-    [METHOD_DELETE] = {"delete", WRITE, {PARAM_KEY}, OPTIONS_WRITE},
-    [METHOD_EXISTS] = {"exists", READ, {PARAM_KEY}, OPTION_STALE},
-    [METHOD_LIST] = {"list", READ, {PARAM_DIRECTORY},
-        OPTION_KEYS_ONLY | OPTION_LIMIT | OPTION_AFTER | OPTION_STALE | OPTION_AS | OPTION_LIVES},
-    [METHOD_RANGE] = {"range", READ, {PARAM_START, PARAM_END},
-        OPTION_LIMIT | OPTION_REVERSE | OPTION_KEYS_ONLY | OPTION_COUNT_ONLY | OPTION_STALE |
-        OPTION_COUNT},
-    [METHOD_DELETE_TREE] = {"delete_tree", WRITE, {PARAM_DIRECTORY}, OPTIONS_WRITE},
-    [METHOD_ATOMIC_PUT] = {"atomic_put", WRITE, {PARAM_KEY, PARAM_VALUE, PARAM_PREVIOUS},
-        OPTIONS_PUT},
-    [METHOD_ATOMIC_DELETE] = {"atomic_delete", WRITE, {PARAM_KEY, PARAM_PREVIOUS}, OPTIONS_WRITE},
-    [METHOD_TXN] = {"txn", WRITE, {PARAM_COMPARES, PARAM_THEN, PARAM_ELSE}, OPTIONS_WRITE},
-    [METHOD_LEASE_GRANT] = {"lease_grant", WRITE, {PARAM_TTL_MS}, OPTIONS_WRITE},
-    [METHOD_LEASE_KEEPALIVE] = {"lease_keepalive", WRITE, {PARAM_LEASE}, OPTIONS_WRITE},
-    [METHOD_LEASE_GET] = {"lease_get", READ, {PARAM_LEASE}, OPTIONS_NONE},
-    [METHOD_LEASE_LIST] = {"lease_list", READ, {PARAM_NONE}, OPTION_FROM},
-    [METHOD_LEASE_REVOKE] = {"lease_revoke", WRITE, {PARAM_LEASE}, OPTIONS_WRITE},
-    [METHOD_LOCK] = {"lock", WRITE, {PARAM_KEY},
-        OPTIONS_WRITE | OPTION_TTL_MS | OPTION_VALUE | OPTION_WAIT_MS},
-    [METHOD_UNLOCK] = {"unlock", WRITE, {PARAM_KEY, PARAM_TOKEN}, OPTIONS_WRITE},
-    [METHOD_LOCK_CANCEL] = {"lock_cancel", LOCK, {PARAM_MSGID}, OPTIONS_NONE},
-    [METHOD_STATUS] = {"status", LOCAL, {PARAM_NONE}, OPTIONS_NONE},
-    [METHOD_MEMBER_LIST] = {"member_list", READ, {PARAM_NONE}, OPTIONS_NONE},
-    [METHOD_SNAPSHOT] = {"snapshot", READ, {PARAM_SNAPSHOT, PARAM_CHUNK}, OPTIONS_NONE},
-    [METHOD_MEMBER_ADD] = {"member_add", ADMIN, {PARAM_ADDR, PARAM_RAFT_ADDR},
-        OPTIONS_ONCE | OPTION_ID},
-    [METHOD_MEMBER_REMOVE] = {"member_remove", ADMIN, {PARAM_ID}, OPTIONS_ONCE | OPTION_FORCE},
-    [METHOD_MEMBER_PROMOTE] = {"member_promote", ADMIN, {PARAM_ID}, OPTIONS_ONCE},
-    [METHOD_LEADER_TRANSFER] = {"leader_transfer", ADMIN, {PARAM_ID_OR_NIL}, OPTIONS_ONCE},
-    [METHOD_UPGRADE_FINISH] = {"upgrade_finish", ADMIN, {PARAM_NONE}, OPTIONS_ONCE},
-    [METHOD_WATCH] = {"watch", READ, {PARAM_KEY}, OPTIONS_WATCH},
-    [METHOD_WATCH_TREE] = {"watch_tree", READ, {PARAM_DIRECTORY}, OPTIONS_WATCH},
-    [METHOD_WATCH_CANCEL] = {"watch_cancel", WATCH, {PARAM_WATCH}, OPTIONS_NONE},
-    [METHOD_HISTORY] = {"history", READ, {PARAM_KEY}, OPTION_FROM},
-    [METHOD_HISTORY_TREE] = {"history_tree", READ, {PARAM_DIRECTORY}, OPTION_FROM},
-    [METHOD_WHOAMI] = {"whoami", READ, {PARAM_NONE}, OPTION_STALE},
-    [METHOD_KEY_ON] = {"key_on", ADMIN, {PARAM_NONE}, OPTIONS_ONCE},
-    [METHOD_USER_GET] = {"user_get", READ, {PARAM_NAME}, OPTIONS_NONE},
-    [METHOD_USER_LIST] = {"user_list", READ, {PARAM_NONE}, OPTION_AFTER},
-    [METHOD_USER_ADD] = {"user_add", WRITE, {PARAM_NAME}, OPTIONS_USER},
-    [METHOD_USER_GRANT] = {"user_grant", WRITE, {PARAM_NAME}, OPTIONS_USER},
-    [METHOD_USER_REVOKE] = {"user_revoke", WRITE, {PARAM_NAME}, OPTIONS_USER},
-    [METHOD_USER_REKEY] = {"user_rekey", WRITE, {PARAM_NAME}, OPTIONS_ONCE | OPTION_KEYS},
-    [METHOD_USER_REMOVE] = {"user_remove", WRITE, {PARAM_NAME}, OPTIONS_ONCE},
-    [METHOD_EXPIRE] = {"expire", WRITE, {PARAM_NONE}, OPTIONS_NONE},
+    METHODS_WRITE(WRITE)
+    METHODS_STATE_READ(READ_ROW)
+    METHODS_STORAGE_READ(READ_ROW)
+    METHODS_ADMIN(ADMIN_ROW)
+    METHODS_LOCAL(LOCAL_ROW)
+    METHODS_CONNECTION(OTHER)
+    [METHOD_UNKNOWN] = {.name = "unknown"},
+    [METHOD_EXPIRE] = {.name = "expire", .kind = METHOD_KIND_WRITE,
+                       .result = METHOD_RESULT_REVISION},
 };
+
+/* If two rows had the same number, its constant would be declared twice, which is an error. */
+#define CHECK_ROW(number, id, text, handler, since, ...)                                           \
+    enum { NUMBER_IS_TAKEN_##number };                                                             \
+    static_assert((number) >= 1 && (number) <= METHOD_ROWS, text " needs the next unused number"); \
+    static_assert((since) <= LEVEL_LAST, text " needs a cluster version that exists");
+#define CHECK_NO_TXN(number, id, text, handler, since, who, txn, ...)                              \
+    static_assert(TXN_##txn == TXN_NO_TXN, "only the state's methods can be in a txn, not " text);
+#define CHECK_ANY_USER(number, id, text, handler, since, who, ...)                                 \
+    static_assert(METHOD_RIGHT_##who == METHOD_RIGHT_ANY_USER, "nothing checks rights for " text);
+
+METHODS_ALL(CHECK_ROW)
+METHODS_STORAGE_READ(CHECK_NO_TXN)
+METHODS_ADMIN(CHECK_NO_TXN)
+METHODS_LOCAL(CHECK_NO_TXN)
+METHODS_CONNECTION(CHECK_NO_TXN)
+METHODS_CONNECTION(CHECK_ANY_USER)
 
 static const struct {
     const char *name;
@@ -119,8 +110,30 @@ method_kind_t request_kind(const request_t *request) {
     return reads ? METHOD_KIND_READ : method_kind(request->method);
 }
 
+unsigned method_version(method_t method) {
+    return method_spec(method)->version;
+}
+
+method_right_t method_right(method_t method) {
+    return method_spec(method)->right;
+}
+
+bool method_scans(method_t method) {
+    return method_spec(method)->scans;
+}
+
+bool method_adds_data(method_t method) {
+    return method_spec(method)->adds_data;
+}
+
+method_result_t method_result(method_t method) {
+    assert(method_kind(method) == METHOD_KIND_WRITE);
+    return method_spec(method)->result;
+}
+
 bool method_changes_user(method_t method) {
-    return method >= METHOD_USER_ADD && method <= METHOD_USER_REMOVE;
+    const method_spec_t *spec = method_spec(method);
+    return spec->kind == METHOD_KIND_WRITE && spec->positional[0] == PARAM_NAME;
 }
 
 const char *method_name(method_t method) {

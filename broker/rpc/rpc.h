@@ -12,52 +12,19 @@
 
 #include "broker/message/sender.h"
 #include "broker/pack/pack.h"
+#include "broker/rpc/methods.h"
 
+#define METHOD_ROW_ENUM(number, id, ...) METHOD_##id = (number),
+#define METHOD_ROW_COUNT(number, id, ...) METHOD_COUNTED_##id,
+
+enum { METHODS_ALL(METHOD_ROW_COUNT) METHOD_ROWS };
+
+/* The methods of clients are the rows of methods.h, numbered from 1 to METHOD_ROWS. */
 typedef enum {
     METHOD_UNKNOWN = 0,
-    METHOD_PING,
-    METHOD_GET,
-    METHOD_PUT,
-    METHOD_DELETE,
-    METHOD_EXISTS,
-    METHOD_LIST,
-    METHOD_RANGE,
-    METHOD_DELETE_TREE,
-    METHOD_ATOMIC_PUT,
-    METHOD_ATOMIC_DELETE,
-    METHOD_TXN,
-    METHOD_LEASE_GRANT,
-    METHOD_LEASE_KEEPALIVE,
-    METHOD_LEASE_GET,
-    METHOD_LEASE_REVOKE,
-    METHOD_LOCK,
-    METHOD_UNLOCK,
-    METHOD_LOCK_CANCEL,
-    METHOD_STATUS,
-    METHOD_MEMBER_LIST,
-    METHOD_SNAPSHOT,
-    METHOD_MEMBER_ADD,
-    METHOD_MEMBER_REMOVE,
-    METHOD_MEMBER_PROMOTE,
-    METHOD_LEADER_TRANSFER,
-    METHOD_UPGRADE_FINISH,
-    METHOD_WATCH,
-    METHOD_WATCH_TREE,
-    METHOD_WATCH_CANCEL,
-    METHOD_HISTORY,
-    METHOD_HISTORY_TREE,
-    METHOD_WHOAMI,
-    METHOD_KEY_ON,
-    METHOD_USER_GET,
-    METHOD_USER_LIST,
-    METHOD_USER_ADD,
-    METHOD_USER_GRANT,
-    METHOD_USER_REVOKE,
-    METHOD_USER_REKEY,
-    METHOD_USER_REMOVE,
-    METHOD_LEASE_LIST,
-    METHOD_EXPIRE, /* internal (expire_open below); request_decode never gives it */
-    METHOD_END
+    METHOD_EXPIRE = METHOD_ROWS + 1, /* internal (expire_open below); request_decode never gives it */
+    METHOD_END,
+    METHODS_ALL(METHOD_ROW_ENUM)
 } method_t;
 
 typedef enum {
@@ -70,7 +37,38 @@ typedef enum {
     METHOD_KIND_LOCK   /* about a request that waits in the gateway: lock_cancel */
 } method_kind_t;
 
+/* What a user needs in order to call a method (docs/SECURITY.md). An administrator may call all. */
+typedef enum {
+    METHOD_RIGHT_ADMIN,
+    METHOD_RIGHT_ANY_USER,
+    METHOD_RIGHT_READ_KEY, /* a grant that covers the request's key, directory or range */
+    METHOD_RIGHT_READ_DIRECTORY,
+    METHOD_RIGHT_READ_RANGE,
+    METHOD_RIGHT_WRITE_KEY,
+    METHOD_RIGHT_WRITE_DIRECTORY,
+    METHOD_RIGHT_OWN_LEASE, /* the request's lease belongs to the user */
+    METHOD_RIGHT_OPERATIONS /* the rights for all compares and operations of the transaction */
+} method_right_t;
+
+/* The result of a successful write (store/state/outcome.c). */
+typedef enum {
+    METHOD_RESULT_REVISION, /* {revision} */
+    METHOD_RESULT_INDEX,    /* {index, revision} */
+    METHOD_RESULT_PAIR,     /* {key, value, index, revision} */
+    METHOD_RESULT_DELETED,  /* {deleted, revision} */
+    METHOD_RESULT_TOKEN,    /* {token, lease, revision} */
+    METHOD_RESULT_LEASE,    /* {lease, ttl_ms} */
+    METHOD_RESULT_CUSTOM    /* the handler writes the result itself */
+} method_result_t;
+
+/* The columns of methods.h. `method` must not be METHOD_UNKNOWN. */
 method_kind_t method_kind(method_t method);
+unsigned method_version(method_t method);
+method_right_t method_right(method_t method);
+bool method_scans(method_t method);
+bool method_adds_data(method_t method);         /* false for all but writes */
+method_result_t method_result(method_t method); /* only for writes */
+/* Is it a write whose first parameter is a user's name? */
 bool method_changes_user(method_t method);
 const char *method_name(method_t method);
 method_t method_find(slice_t name); /* METHOD_UNKNOWN when it is none that a client may call */

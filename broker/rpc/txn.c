@@ -73,38 +73,26 @@ static int compare_decode(slice_t *rest, compare_t *out, rpc_error_t *error) {
 
 /* ---- operations ---- */
 
-static bool operation_allowed(method_t method) {
-    switch (method) {
-    case METHOD_GET:
-    case METHOD_PUT:
-    case METHOD_DELETE:
-    case METHOD_DELETE_TREE:
-    case METHOD_LIST:
-    case METHOD_RANGE:
-    case METHOD_EXISTS:
-    case METHOD_ATOMIC_PUT:
-    case METHOD_ATOMIC_DELETE:
-        return true;
-    default:
-        return false;
-    }
-}
-
 /* The method alone comes first: a transaction within a transaction is never decoded. */
 static bool method_fits(slice_t rest) {
     item_t item;
-    return unpack_item(&rest, &item) == 0 && item.type == ITEM_STR &&
-           operation_allowed(method_find(item.bytes));
+    if (unpack_item(&rest, &item) != 0 || item.type != ITEM_STR)
+        return false;
+    method_t method = method_find(item.bytes);
+    return method != METHOD_UNKNOWN && method_spec(method)->in_txn;
 }
+
+/* The names of the methods that can be operations, each after a space. */
+#define NAME_IN_TXN(name) " " name
+#define NAME_NO_TXN(name)
+#define NAME(number, id, name, handler, version, right, txn, ...) NAME_##txn(name)
 
 static int operation_decode(slice_t *rest, request_t *out, rpc_error_t *error) {
     memset(out, 0, sizeof *out);
     if (!fields_are(rest, OPERATION_FIELDS))
         return rpc_invalid(error, "an operation is [method, [parameters]]");
     if (!method_fits(*rest))
-        return rpc_invalid(error,
-                           "no method that a transaction takes: get, put, delete, delete_tree, "
-                           "list, range, exists, atomic_put, atomic_delete");
+        return rpc_invalid(error, "the method of an operation must be one of:" METHODS_ALL(NAME));
     int rc = rpc_call_decode(rest, out, error);
     if (rc == 0 && out->client.size)
         rc = rpc_invalid(error, "client and seq are options of the whole transaction");

@@ -112,8 +112,6 @@ static why_t rights_take(principal_t *self, const principal_t *before, slice_t l
 
 static why_t give(principal_t *self, principals_t *all, const request_t *request) {
     self->admin |= request->admin;
-    if (request->method == METHOD_USER_REKEY)
-        self->key_count = 0;
     why_t why = keys_give(self, all, request->public_keys);
     if (!why)
         why = rights_give(self, request->write, true);
@@ -165,7 +163,7 @@ static void words_add(char line[STATE_LINE_BYTES], const char *name, slice_t lis
     }
 }
 
-static void deed_tell(state_t *self, const request_t *request) {
+static void audit(state_t *self, const request_t *request) {
     char line[STATE_LINE_BYTES];
     slice_t by = self->author->name.size ? self->author->name : (slice_t){(const uint8_t *) "-", 1};
     snprintf(line, sizeof line, "%s by=%.*s user=%.*s%s", method_name(request->method),
@@ -177,30 +175,77 @@ static void deed_tell(state_t *self, const request_t *request) {
     state_audit(self, false, line);
 }
 
-static int refuse(state_t *self, rpc_code_t code, why_t why) {
+/* ---- the methods ---- */
+
+static int refuse(state_t *self, rpc_code_t code, why_t why, outcome_t *out) {
     rpc_failure(&self->outcome, code, why);
+    out->written = true;
     return 0;
 }
 
-int access_apply(state_t *self, const request_t *request, outcome_t *out) {
-    const principal_t *was = principals_named(&self->principals, request->key);
-    bool adds = request->method == METHOD_USER_ADD;
-    out->written = true;
-    if (adds && was)
-        return refuse(self, RPC_KEY_EXISTS, "there is a user of this name");
-    if (!adds && !was)
-        return refuse(self, RPC_KEY_NOT_FOUND, ACCESS_NOBODY_TEXT);
-    if (adds && self->principals.count >= LIMIT_USERS)
-        return refuse(self, RPC_TOO_LARGE, "a cluster has 2048 users at most");
-    principal_t is = was ? *was : (principal_t){.id = self->command_id, .name = request->key};
-    why_t why = request->method == METHOD_USER_REVOKE ? take(&is, request)
-                                                      : give(&is, &self->principals, request);
-    if (why)
-        return refuse(self, RPC_INVALID_ARGUMENT, why);
+static void succeed(state_t *self, const request_t *request, const principal_t *user,
+                    outcome_t *out) {
     rpc_success(&self->outcome);
-    access_pack(&self->outcome, &is);
-    deed_tell(self, request);
-    bool removes = request->method == METHOD_USER_REMOVE;
-    int rc = keep(self, request->key, removes ? NULL : &is);
-    return rc == 0 && removes && state_bounded(self) ? waiters_deny(self) : rc;
+    access_pack(&self->outcome, user);
+    out->written = true;
+    audit(self, request);
+}
+
+/* Stores the changed copy of a user, unless `why` refuses the change. */
+static int change_end(state_t *self, const request_t *request, const principal_t *user, why_t why,
+                      outcome_t *out) {
+    if (why)
+        return refuse(self, RPC_INVALID_ARGUMENT, why, out);
+    succeed(self, request, user, out);
+    return keep(self, request->key, user);
+}
+
+/* Copies the user that the request names. If there is none, refuses the request. */
+static bool user_copy(state_t *self, const request_t *request, principal_t *copy, outcome_t *out) {
+    const principal_t *user = principals_named(&self->principals, request->key);
+    if (user)
+        *copy = *user;
+    else
+        (void) refuse(self, RPC_KEY_NOT_FOUND, ACCESS_NOBODY_TEXT, out);
+    return user != NULL;
+}
+
+int user_add_apply(state_t *self, const request_t *request, outcome_t *out) {
+    if (principals_named(&self->principals, request->key))
+        return refuse(self, RPC_KEY_EXISTS, "there is a user of this name", out);
+    if (self->principals.count >= LIMIT_USERS)
+        return refuse(self, RPC_TOO_LARGE, "a cluster has 2048 users at most", out);
+    principal_t user = {.id = self->command_id, .name = request->key};
+    return change_end(self, request, &user, give(&user, &self->principals, request), out);
+}
+
+int user_grant_apply(state_t *self, const request_t *request, outcome_t *out) {
+    principal_t user;
+    if (!user_copy(self, request, &user, out))
+        return 0;
+    return change_end(self, request, &user, give(&user, &self->principals, request), out);
+}
+
+int user_revoke_apply(state_t *self, const request_t *request, outcome_t *out) {
+    principal_t user;
+    if (!user_copy(self, request, &user, out))
+        return 0;
+    return change_end(self, request, &user, take(&user, request), out);
+}
+
+int user_rekey_apply(state_t *self, const request_t *request, outcome_t *out) {
+    principal_t user;
+    if (!user_copy(self, request, &user, out))
+        return 0;
+    user.key_count = 0;
+    return change_end(self, request, &user, give(&user, &self->principals, request), out);
+}
+
+int user_remove_apply(state_t *self, const request_t *request, outcome_t *out) {
+    principal_t user;
+    if (!user_copy(self, request, &user, out))
+        return 0;
+    succeed(self, request, &user, out);
+    int rc = keep(self, request->key, NULL);
+    return rc == 0 && state_bounded(self) ? waiters_deny(self) : rc;
 }

@@ -1,4 +1,4 @@
-/* access_read.c: how users are told of: whoami, user_get, user_list.
+/* access_read.c: the methods that report users: whoami, user_get and user_list.
  *
  *   user = {name, admin, keys: [digits ...], grants: [{directory, right: "read" | "write"} ...]}
  */
@@ -34,8 +34,9 @@ void access_pack(buffer_t *out, const principal_t *principal) {
         right_pack(out, &principal->rights[i]);
 }
 
-static int list_answer(state_t *self, slice_t after, buffer_t *out) {
-    const principal_t *next = principals_after(&self->principals, after);
+int user_list_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
+    (void) time_ms;
+    const principal_t *next = principals_after(&self->principals, request->after);
     size_t count = 0;
     buffer_reset(&self->pairs);
     for (; next && self->pairs.size < LIMIT_PAGE_BYTES; count++) {
@@ -52,12 +53,7 @@ static int list_answer(state_t *self, slice_t after, buffer_t *out) {
     return self->pairs.failed ? DRAX_ENOMEM : 0;
 }
 
-int access_answer(state_t *self, const request_t *request, buffer_t *out) {
-    if (request->method == METHOD_USER_LIST)
-        return list_answer(self, request->after, out);
-    const principal_t *found = request->method == METHOD_WHOAMI
-                                   ? principals_find(&self->principals, &request->sender)
-                                   : principals_named(&self->principals, request->key);
+static int principal_answer(const principal_t *found, buffer_t *out) {
     if (found) {
         rpc_success(out);
         access_pack(out, found);
@@ -65,4 +61,14 @@ int access_answer(state_t *self, const request_t *request, buffer_t *out) {
         rpc_failure(out, RPC_KEY_NOT_FOUND, ACCESS_NOBODY_TEXT);
     }
     return 0;
+}
+
+int whoami_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
+    (void) time_ms;
+    return principal_answer(principals_find(&self->principals, &request->sender), out);
+}
+
+int user_get_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
+    (void) time_ms;
+    return principal_answer(principals_named(&self->principals, request->key), out);
 }

@@ -218,6 +218,8 @@ static int command_apply(state_t *self, slice_t command, const block_t *block, u
             rc = sender_serve(self, &request, &outcome);
         else if (rc == 0 || rc == DRAX_EAGAIN || rc == DRAX_EPROTO)
             rc = other_apply(self, command, &error, &outcome);
+        if (!write)
+            request.method = METHOD_EXPIRE; /* all internal commands have the same result */
     }
     *waits = outcome.waits;
     if (rc == 0 && outcome.waits)
@@ -227,23 +229,13 @@ static int command_apply(state_t *self, slice_t command, const block_t *block, u
     return rc;
 }
 
+#define HANDLER(number, id, name, handler, ...) METHOD_HANDLER(write_handler_t, number, handler)
+
 static int method_apply(state_t *self, const request_t *request, outcome_t *out) {
+    static write_handler_t *const handlers[METHOD_END] = {METHODS_WRITE(HANDLER)};
+    assert(handlers[request->method]);
     self->fence_token = request->has_fence ? request->fence_token : 0;
-    switch (request->method) {
-    case METHOD_TXN:
-        return txn_apply(self, request, out);
-    case METHOD_LEASE_GRANT:
-    case METHOD_LEASE_KEEPALIVE:
-    case METHOD_LEASE_REVOKE:
-        return lease_apply(self, request, out);
-    case METHOD_LOCK:
-        return lock_apply(self, request, out);
-    case METHOD_UNLOCK:
-        return unlock_apply(self, request, out);
-    default:
-        return method_changes_user(request->method) ? access_apply(self, request, out)
-                                                    : write_apply(self, request, out);
-    }
+    return handlers[request->method](self, request, out);
 }
 
 static int budget_refuse(state_t *self, rpc_code_t code, outcome_t *out) {

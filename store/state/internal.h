@@ -268,16 +268,24 @@ typedef struct outcome {
 
 void outcome_write(const outcome_t *self, const request_t *request, buffer_t *out);
 
+/* ---- the handlers that broker/rpc/methods.h names ---- */
+
+/* Applies a write whose rights were checked. A refusal is returned as 0 with `out->code`, and must
+ * change nothing. If the method accepts the option `fence`, the handler calls write_guard first. */
+typedef int write_handler_t(state_t *self, const request_t *request, outcome_t *out);
+/* Appends the outcome of a read whose rights were checked. The other rules are query_answer's. */
+typedef int read_handler_t(state_t *self, const request_t *request, uint64_t time_ms,
+                           buffer_t *out);
+
 /* ---- users (rights.c, access.c, access_read.c, owned.c) ---- */
 
 #define ACCESS_NOBODY_TEXT "there is no such user"
 
 /* As state_admit. `who` NULL: no user has the sender's key. */
 int rights_check(state_t *self, const principal_t *who, const request_t *request, refusal_t *out);
-/* Where method_changes_user says so. */
-int access_apply(state_t *self, const request_t *request, outcome_t *out);
-/* whoami, user_get, user_list. */
-int access_answer(state_t *self, const request_t *request, buffer_t *out);
+write_handler_t user_add_apply, user_grant_apply, user_revoke_apply, user_rekey_apply,
+    user_remove_apply;
+read_handler_t whoami_answer, user_get_answer, user_list_answer;
 void access_pack(buffer_t *out, const principal_t *principal);
 /* The request's client becomes the name under which the author's answers are kept; that may lie in
  * `scratch`. */
@@ -286,8 +294,7 @@ int owned_name(state_t *self, request_t *request, uint8_t scratch[RECORD_CLIENT_
 /* ---- writing (write.c, tree.c) ---- */
 
 int tree_delete(state_t *self, const request_t *request, outcome_t *out);
-/* put, delete, delete_tree, atomic_put, atomic_delete. */
-int write_apply(state_t *self, const request_t *request, outcome_t *out);
+write_handler_t put_apply, atomic_put_apply, delete_apply, atomic_delete_apply, delete_tree_apply;
 
 /* ---- taking back (changes.c) ---- */
 
@@ -382,8 +389,7 @@ typedef struct lease_use {
 
 /* 0, DRAX_ENOTFOUND, or an error. */
 int lease_load(state_t *self, uint64_t id, lease_use_t *out);
-/* lease_grant, lease_keepalive, lease_revoke. */
-int lease_apply(state_t *self, const request_t *request, outcome_t *out);
+write_handler_t lease_grant_apply, lease_keepalive_apply, lease_revoke_apply;
 /* A new one; `*id` is its number. */
 int lease_make(state_t *self, uint64_t ttl_ms, bool lock, uint64_t *id);
 /* Ends the lease, with all its keys; as `type` tells watches; a lock goes on to the

@@ -196,24 +196,37 @@ static int lease_renew(state_t *self, const lease_use_t *use, outcome_t *out) {
     return lease_save(self, use, &use->lease, &lease);
 }
 
-int lease_apply(state_t *self, const request_t *request, outcome_t *out) {
-    lease_use_t use;
+int lease_grant_apply(state_t *self, const request_t *request, outcome_t *out) {
     int rc = write_guard(self, request, &out->code);
     if (rc || out->code)
         return rc;
-    if (request->method == METHOD_LEASE_GRANT) {
-        out->number = request->ttl_ms;
-        return lease_make(self, request->ttl_ms, false, &out->index);
-    }
-    rc = lease_load(self, request->lease, &use);
-    if (rc == DRAX_ENOTFOUND) {
-        out->code = RPC_LEASE_NOT_FOUND;
-        return 0;
-    }
-    if (rc)
+    out->number = request->ttl_ms;
+    return lease_make(self, request->ttl_ms, false, &out->index);
+}
+
+/* Checks the fence, and loads the request's lease. */
+static int lease_guard(state_t *self, const request_t *request, lease_use_t *use,
+                       rpc_code_t *code) {
+    int rc = write_guard(self, request, code);
+    if (rc || *code)
         return rc;
-    if (request->method == METHOD_LEASE_KEEPALIVE)
-        return lease_renew(self, &use, out);
+    rc = lease_load(self, request->lease, use);
+    if (rc == DRAX_ENOTFOUND)
+        *code = RPC_LEASE_NOT_FOUND;
+    return *code ? 0 : rc;
+}
+
+int lease_keepalive_apply(state_t *self, const request_t *request, outcome_t *out) {
+    lease_use_t use;
+    int rc = lease_guard(self, request, &use, &out->code);
+    return rc || out->code ? rc : lease_renew(self, &use, out);
+}
+
+int lease_revoke_apply(state_t *self, const request_t *request, outcome_t *out) {
+    lease_use_t use;
+    int rc = lease_guard(self, request, &use, &out->code);
+    if (rc || out->code)
+        return rc;
     rc = lease_end(self, &use, HISTORY_DELETE);
     out->revision = self->meta.revision;
     return rc;

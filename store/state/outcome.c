@@ -1,7 +1,7 @@
-/* outcome.c: how what a command came to is told. */
+/* outcome.c: encodes the outcome of a write as its response. */
 #include "store/state/internal.h"
 
-/* The one sentence of each refusal: an answer given again must be the first one to the byte. */
+/* These texts must not change: a retry gets the same bytes as the first response, from any node. */
 static const char *refusal_text(rpc_code_t code) {
     switch (code) {
     case RPC_KEY_NOT_FOUND:
@@ -40,8 +40,8 @@ void outcome_write(const outcome_t *self, const request_t *request, buffer_t *ou
         return;
     }
     rpc_success(out);
-    switch (request->method) {
-    case METHOD_ATOMIC_PUT:
+    switch (method_result(request->method)) {
+    case METHOD_RESULT_PAIR:
         pack_map(out, 4);
         pack_str(out, "key");
         pack_key(out, request->key.data, request->key.size);
@@ -49,26 +49,26 @@ void outcome_write(const outcome_t *self, const request_t *request, buffer_t *ou
         pack_bin(out, request->value.data, request->value.size);
         field_write(out, "index", self->index);
         break;
-    case METHOD_PUT:
+    case METHOD_RESULT_INDEX:
         pack_map(out, 2);
         field_write(out, "index", self->index);
         break;
-    case METHOD_LEASE_GRANT:
-    case METHOD_LEASE_KEEPALIVE:
+    case METHOD_RESULT_LEASE:
         pack_map(out, 2);
         field_write(out, "lease", self->index);
         field_write(out, "ttl_ms", self->number);
         return;
-    case METHOD_LOCK:
+    case METHOD_RESULT_TOKEN:
         pack_map(out, 3);
         field_write(out, "token", self->index);
         field_write(out, "lease", self->index);
         break;
-    case METHOD_DELETE_TREE:
+    case METHOD_RESULT_DELETED:
         pack_map(out, 2);
         field_write(out, "deleted", self->number);
         break;
-    default:
+    case METHOD_RESULT_REVISION:
+    case METHOD_RESULT_CUSTOM: /* only if the handler wrote no result */
         pack_map(out, 1);
     }
     field_write(out, "revision", self->revision);

@@ -6,55 +6,28 @@
 
 #include "broker/error.h"
 
-static int get_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out);
-static int exists_answer(state_t *self, const request_t *request, buffer_t *out);
-static int lease_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out);
-static int list_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out);
-static int range_answer(state_t *self, const request_t *request, buffer_t *out);
-static void members_answer(state_t *self, buffer_t *out);
+static read_handler_t get_answer, exists_answer, lease_answer, list_answer, range_answer,
+    members_answer, watch_begin_answer;
+
+#define HANDLER(number, id, name, handler, ...) METHOD_HANDLER(read_handler_t, number, handler)
 
 int query_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
+    static read_handler_t *const handlers[METHOD_END] = {METHODS_STATE_READ(HANDLER)};
     bool scans = request->method == METHOD_LIST || request->method == METHOD_RANGE;
     int rc = budget_cost(&self->budget, scans ? COST_SCAN_BYTES : 0);
     if (rc)
         return rc;
-    switch (request->method) {
-    case METHOD_GET:
-        rc = get_answer(self, request, time_ms, out);
-        break;
-    case METHOD_EXISTS:
-        rc = exists_answer(self, request, out);
-        break;
-    case METHOD_LIST:
-        rc = list_answer(self, request, time_ms, out);
-        break;
-    case METHOD_RANGE:
-        rc = range_answer(self, request, out);
-        break;
-    case METHOD_LEASE_GET:
-        rc = lease_answer(self, request, time_ms, out);
-        break;
-    case METHOD_LEASE_LIST:
-        rc = leases_answer(self, request, time_ms, out);
-        break;
-    case METHOD_WATCH:
-    case METHOD_WATCH_TREE:
-        rc = watch_answer(self, request, out);
-        break;
-    case METHOD_MEMBER_LIST:
-        members_answer(self, out);
-        break;
-    case METHOD_WHOAMI:
-    case METHOD_USER_GET:
-    case METHOD_USER_LIST:
-        rc = access_answer(self, request, out);
-        break;
-    case METHOD_SNAPSHOT:
-        return DRAX_ETOOLARGE;
-    default:
+    if (handlers[request->method])
+        rc = handlers[request->method](self, request, time_ms, out);
+    else
         rpc_failure(out, RPC_INVALID_ARGUMENT, "not a read");
-    }
     return rc == 0 && out->failed ? DRAX_ENOMEM : rc;
+}
+
+static int watch_begin_answer(state_t *self, const request_t *request, uint64_t time_ms,
+                              buffer_t *out) {
+    (void) time_ms;
+    return watch_answer(self, request, out);
 }
 
 /* ---- single keys ---- */
@@ -119,7 +92,8 @@ static int lease_answer(state_t *self, const request_t *request, uint64_t time_m
     return 0;
 }
 
-static int exists_answer(state_t *self, const request_t *request, buffer_t *out) {
+static int exists_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
+    (void) time_ms;
     user_t user;
     int rc = user_start_load(self, request->key, 0, &user);
     if (rc)
@@ -217,7 +191,8 @@ static int range_read(state_t *self, const request_t *request, count_query_t *ra
     return rc;
 }
 
-static int range_answer(state_t *self, const request_t *request, buffer_t *out) {
+static int range_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
+    (void) time_ms;
     page_t page = page_begin(self, request);
     uint64_t count = 0;
     record_key_t start, end;
@@ -246,7 +221,10 @@ static int range_answer(state_t *self, const request_t *request, buffer_t *out) 
 
 /* ---- members ---- */
 
-static void members_answer(state_t *self, buffer_t *out) {
+static int members_answer(state_t *self, const request_t *request, uint64_t time_ms,
+                          buffer_t *out) {
+    (void) request;
+    (void) time_ms;
     const config_t *config = &self->meta.config;
     rpc_success(out);
     pack_map(out, 2);
@@ -265,4 +243,5 @@ static void members_answer(state_t *self, buffer_t *out) {
         pack_str(out, member->role == MEMBER_VOTER ? "voter" : "learner");
     }
     revision_write(self, out);
+    return 0;
 }

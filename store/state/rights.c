@@ -81,40 +81,25 @@ static int lease_check(const check_t *self, uint64_t lease) {
 /* ---- requests ---- */
 
 static int method_check(const check_t *self, const request_t *request) {
-    switch (request->method) {
-    case METHOD_PING:
-    case METHOD_STATUS:
-    case METHOD_MEMBER_LIST:
-    case METHOD_WHOAMI:
-    case METHOD_LEASE_GRANT:
-    case METHOD_LEASE_KEEPALIVE: /* these three by their lease */
-    case METHOD_LEASE_GET:
-    case METHOD_LEASE_REVOKE:
-    case METHOD_TXN: /* by its parts */
+    switch (method_right(request->method)) {
+    case METHOD_RIGHT_ANY_USER:
+    case METHOD_RIGHT_OWN_LEASE:  /* request_check checks the lease of every request */
+    case METHOD_RIGHT_OPERATIONS: /* txn_check checks them */
         return 0;
-    case METHOD_GET:
-    case METHOD_EXISTS:
-    case METHOD_WATCH:
-    case METHOD_HISTORY:
+    case METHOD_RIGHT_READ_KEY:
         return key_check(self, request->key, false);
-    case METHOD_LIST:
-    case METHOD_WATCH_TREE:
-    case METHOD_HISTORY_TREE:
+    case METHOD_RIGHT_READ_DIRECTORY:
         return directory_check(self, request->key, false);
-    case METHOD_RANGE:
+    case METHOD_RIGHT_READ_RANGE:
         return reach_check(self, &(reach_t){REACH_RANGE, request->key, request->end}, false);
-    case METHOD_PUT:
-    case METHOD_DELETE:
-    case METHOD_ATOMIC_PUT:
-    case METHOD_ATOMIC_DELETE:
-    case METHOD_LOCK:
-    case METHOD_UNLOCK:
+    case METHOD_RIGHT_WRITE_KEY:
         return key_check(self, request->key, true);
-    case METHOD_DELETE_TREE:
+    case METHOD_RIGHT_WRITE_DIRECTORY:
         return directory_check(self, request->key, true);
-    default:
-        return refuse(self, "", "that is for administrators");
+    case METHOD_RIGHT_ADMIN:
+        break;
     }
+    return refuse(self, "", "that is for administrators");
 }
 
 static int request_check(check_t *self, const request_t *request) {
@@ -162,7 +147,8 @@ int rights_check(state_t *self, const principal_t *who, const request_t *request
         return 0;
     check_t check = {.state = self, .who = who, .refusal = out};
     int rc = request_check(&check, request);
-    return rc == 0 && request->method == METHOD_TXN ? txn_check(&check, request) : rc;
+    bool has_operations = method_right(request->method) == METHOD_RIGHT_OPERATIONS;
+    return rc == 0 && has_operations ? txn_check(&check, request) : rc;
 }
 
 /* A name that nobody has is as a user without grants. */

@@ -75,12 +75,18 @@ static int compares_check(state_t *self, slice_t compares, bool *hold) {
 
 /* ---- operations ---- */
 
+#define HANDLER_IN_TXN(number, handler) METHOD_HANDLER(write_handler_t, number, handler)
+#define HANDLER_NO_TXN(number, handler)
+#define HANDLER(number, id, name, handler, version, right, txn, ...) HANDLER_##txn(number, handler)
+
 static int operation_apply(state_t *self, const request_t *operation, uint64_t time_ms,
                            buffer_t *out) {
+    static write_handler_t *const handlers[METHOD_END] = {METHODS_WRITE(HANDLER)};
     if (method_kind(operation->method) == METHOD_KIND_READ)
         return query_answer(self, operation, time_ms, out);
     outcome_t outcome = {.code = RPC_OK};
-    int rc = write_apply(self, operation, &outcome);
+    assert(handlers[operation->method]);
+    int rc = handlers[operation->method](self, operation, &outcome);
     if (rc == 0)
         outcome_write(&outcome, operation, out);
     return rc;

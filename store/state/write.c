@@ -21,26 +21,6 @@ static rpc_code_t lock_check(const state_t *self, const request_t *request, cons
     return RPC_OK;
 }
 
-/* What the method demands of the key as it is (docs/PROTOCOL.md, "Methods"). */
-static rpc_code_t key_check(const request_t *request, const user_t *user) {
-    switch (request->method) {
-    case METHOD_DELETE:
-        return user->exists ? RPC_OK : RPC_KEY_NOT_FOUND;
-    case METHOD_ATOMIC_PUT:
-        if (!request->has_previous)
-            return user->exists ? RPC_KEY_EXISTS : RPC_OK;
-        return user->exists && user->record.index == request->previous ? RPC_OK : RPC_KEY_MODIFIED;
-    case METHOD_ATOMIC_DELETE:
-        if (!request->has_previous)
-            return RPC_PREVIOUS_NOT_SPECIFIED;
-        if (!user->exists)
-            return RPC_KEY_NOT_FOUND;
-        return user->record.index == request->previous ? RPC_OK : RPC_KEY_MODIFIED;
-    default:
-        return RPC_OK;
-    }
-}
-
 /* Can the key be put on the request's lease? */
 static int lease_check(state_t *self, const request_t *request, const user_t *user,
                        rpc_code_t *code) {
@@ -55,53 +35,81 @@ static int lease_check(state_t *self, const request_t *request, const user_t *us
     return rc == DRAX_ENOTFOUND ? 0 : rc;
 }
 
-/* All that stands against the write. */
-static int key_guard(state_t *self, const request_t *request, const user_t *user,
-                     rpc_code_t *code) {
-    if (user->exists && user->record.locked)
+/* Loads the key, and checks what every write of a key must satisfy: fence, lock and lease. */
+static int key_guard(state_t *self, const request_t *request, user_t *user, rpc_code_t *code) {
+    int rc = write_guard(self, request, code);
+    if (rc || *code)
+        return rc;
+    rc = user_head_load(self, request->key, user);
+    if (rc == 0 && user->exists && user->record.locked)
         *code = lock_check(self, request, user);
-    if (*code)
-        return 0;
-    int rc = request->lease ? lease_check(self, request, user, code) : 0;
-    if (rc == 0 && *code == RPC_OK)
-        *code = key_check(request, user);
-    return rc;
+    return rc || *code || !request->lease ? rc : lease_check(self, request, user, code);
 }
 
-static int key_put(state_t *self, const request_t *request, user_t *user) {
+static int key_put(state_t *self, const request_t *request, user_t *user, outcome_t *out) {
     life_t life = {.due_ms = request->ttl_ms ? self->meta.time_ms + request->ttl_ms : 0,
                    .lease = request->lease};
     if (user->exists && user->record.locked)
         life = (life_t){.lease = user->record.lease, .locked = true};
-    return user_put(self, user, request->value, life);
+    int rc = user_put(self, user, request->value, life);
+    out->index = out->revision = self->change_revision;
+    return rc;
 }
 
-static int key_write(state_t *self, const request_t *request, outcome_t *out) {
-    user_t user;
-    int rc = user_head_load(self, request->key, &user);
-    if (rc)
-        return rc;
-    rc = key_guard(self, request, &user, &out->code);
-    if (rc || out->code)
-        return rc;
-    if (request->method == METHOD_PUT || request->method == METHOD_ATOMIC_PUT) {
-        rc = key_put(self, request, &user);
-        out->index = self->change_revision;
-    } else {
-        uint64_t lock = user.record.locked ? user.record.lease : 0;
-        rc = user_delete(self, &user, HISTORY_DELETE);
-        if (rc == 0 && lock)
-            rc = lock_let_go(self, lock);
-    }
+static int key_delete(state_t *self, user_t *user, outcome_t *out) {
+    uint64_t lock = user->record.locked ? user->record.lease : 0;
+    int rc = user_delete(self, user, HISTORY_DELETE);
+    if (rc == 0 && lock)
+        rc = lock_let_go(self, lock);
     out->revision = self->change_revision;
     return rc;
 }
 
-int write_apply(state_t *self, const request_t *request, outcome_t *out) {
-    int rc = write_guard(self, request, &out->code);
+/* ---- the methods (docs/PROTOCOL.md, "Methods") ---- */
+
+int put_apply(state_t *self, const request_t *request, outcome_t *out) {
+    user_t user;
+    int rc = key_guard(self, request, &user, &out->code);
+    return rc || out->code ? rc : key_put(self, request, &user, out);
+}
+
+int atomic_put_apply(state_t *self, const request_t *request, outcome_t *out) {
+    user_t user;
+    int rc = key_guard(self, request, &user, &out->code);
     if (rc || out->code)
         return rc;
-    if (request->method == METHOD_DELETE_TREE)
-        return tree_delete(self, request, out);
-    return key_write(self, request, out);
+    if (!request->has_previous && user.exists)
+        out->code = RPC_KEY_EXISTS;
+    else if (request->has_previous && !(user.exists && user.record.index == request->previous))
+        out->code = RPC_KEY_MODIFIED;
+    return out->code ? 0 : key_put(self, request, &user, out);
+}
+
+int delete_apply(state_t *self, const request_t *request, outcome_t *out) {
+    user_t user;
+    int rc = key_guard(self, request, &user, &out->code);
+    if (rc || out->code)
+        return rc;
+    if (!user.exists)
+        out->code = RPC_KEY_NOT_FOUND;
+    return out->code ? 0 : key_delete(self, &user, out);
+}
+
+int atomic_delete_apply(state_t *self, const request_t *request, outcome_t *out) {
+    user_t user;
+    int rc = key_guard(self, request, &user, &out->code);
+    if (rc || out->code)
+        return rc;
+    if (!request->has_previous)
+        out->code = RPC_PREVIOUS_NOT_SPECIFIED;
+    else if (!user.exists)
+        out->code = RPC_KEY_NOT_FOUND;
+    else if (user.record.index != request->previous)
+        out->code = RPC_KEY_MODIFIED;
+    return out->code ? 0 : key_delete(self, &user, out);
+}
+
+int delete_tree_apply(state_t *self, const request_t *request, outcome_t *out) {
+    int rc = write_guard(self, request, &out->code);
+    return rc || out->code ? rc : tree_delete(self, request, out);
 }
