@@ -48,7 +48,7 @@ static void no_room_tell(gateway_actor_t *self, const envelope_t *envelope, uint
     buffer_t outcome = {0};
     bool read = method_kind(envelope->method) == METHOD_KIND_READ;
     rpc_failure(&outcome, read ? RPC_UNAVAILABLE : RPC_TIMEOUT,
-                "the answer was dropped, because too many answers are waiting to be read");
+                "the response was dropped, because too many responses are waiting to be read");
     buffer_reset(&self->response);
     rpc_response(&self->response, msgid, (slice_t){outcome.data, outcome.size});
     if (!outcome.failed && !self->response.failed)

@@ -237,7 +237,8 @@ static void block_boot_renew(gateway_actor_t *self, uint64_t above) {
         next = block->next;
         block->prev = UINT64_MAX; /* so that it is built again */
         if (block->exposed)
-            block_fail(self, block, RPC_TIMEOUT, "an earlier life of the gateway came in between");
+            block_fail(self, block, RPC_TIMEOUT,
+                       "the node restarted recently, and the outcome of the write is unknown");
     }
     gateway_blocks_again(self);
 }
@@ -352,9 +353,9 @@ void gateway_result(gateway_actor_t *self, const message_batch_t *result, uint64
         return;
     }
     if (rc || batch.count != block->count) {
-        log_error(self->log, "a block's results do not fit it seq=%llu",
+        log_error(self->log, "the results do not match the requests of a proposal batch seq=%llu",
                   (unsigned long long) block->seq);
-        block_fail(self, block, RPC_TIMEOUT, "the result was lost");
+        block_fail(self, block, RPC_TIMEOUT, "the result of the write was lost");
         return;
     }
     grouping_begin(&grouping, self->pendings, &batch, block->tokens);

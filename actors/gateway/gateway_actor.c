@@ -52,7 +52,7 @@ static void size_refuse(gateway_actor_t *self, envelope_t **envelope, uint32_t m
     char text[160];
     snprintf(
         text, sizeof text,
-        "the request has %zu bytes, and this node takes %llu (draxd --max-request, up to 16MiB)",
+        "the request has %zu bytes, but this node's limit is %llu (draxd --max-request, up to 16MiB)",
         size, (unsigned long long) self->options.max_request_bytes);
     refuse(self, envelope, msgid, RPC_TOO_LARGE, text);
 }

@@ -215,7 +215,7 @@ static const char *admin_refusal(const message_t *result, char text[LIMIT_PROBLE
     }
     if (admin->op == ADMIN_UPGRADE)
         return "not possible: a member is unreachable or runs an earlier release";
-    return "not possible: the last voter, or a full membership";
+    return "not possible: the member is the last voter, or the cluster has the maximum number of members";
 }
 
 static void admin_fail(gateway_actor_t *self, uint64_t token, const message_t *result) {
@@ -224,7 +224,8 @@ static void admin_fail(gateway_actor_t *self, uint64_t token, const message_t *r
     switch (admin->code) {
     case DRAX_ENOTFOUND:
         gateway_fail(self, token, RPC_INVALID_ARGUMENT,
-                     admin->op == ADMIN_TRANSFER ? "no voter that could lead" : "no such member");
+                     admin->op == ADMIN_TRANSFER ? "no such voter can take over leadership"
+                                                 : "no such member");
         break;
     case DRAX_EEXIST:
         gateway_fail(self, token, RPC_INVALID_ARGUMENT, "the address belongs to an active member");

@@ -247,7 +247,8 @@ static void leader_watch(gateway_actor_t *self, uint64_t now_ms) {
  * told nothing does not hold a lock, if it can be helped. */
 static void item_give_up(gateway_actor_t *self, const lock_item_t *item) {
     number_push(&self->locks, WAIT_CANCEL, item->waiter);
-    gateway_fail(self, item->token, RPC_TIMEOUT, "no result in time; the lock may be granted");
+    gateway_fail(self, item->token, RPC_TIMEOUT,
+                 "no result in time; the lock may still be granted");
 }
 
 void gateway_locks_turn(gateway_actor_t *self, uint64_t now_ms) {

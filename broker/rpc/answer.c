@@ -59,7 +59,7 @@ void rpc_failure(buffer_t *out, rpc_code_t code, const char *text) {
 void rpc_compacted(buffer_t *out, uint64_t first) {
     pack_array(out, 3);
     pack_str(out, rpc_code_name(RPC_COMPACTED));
-    pack_str(out, "history does not reach back that far");
+    pack_str(out, "the requested revision is older than the retained history");
     pack_map(out, 1);
     pack_str(out, "compacted");
     pack_uint(out, first);

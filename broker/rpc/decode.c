@@ -63,17 +63,18 @@ int request_decode(slice_t payload, request_t *out, rpc_error_t *error) {
     int head = head_decode(&rest, &arity, out);
     int rc = pack_scan(payload, LIMIT_NESTING, LIMIT_ELEMENTS, &used);
     if (rc == DRAX_ETOOLARGE)
-        return rpc_invalid(error, "the message nests too deep, or declares more than it holds");
+        return rpc_invalid(
+            error, "the message is nested too deeply, or declares more data than it contains");
     if (rc != 0)
         return rpc_invalid(error, "the payload is not a MessagePack message");
     if (used != payload.size)
-        return rpc_invalid(error, "bytes follow the message");
+        return rpc_invalid(error, "unexpected bytes follow the message");
     if (head != 0)
         return rpc_invalid(error, "not a MessagePack-RPC message");
     if (out->kind == RPC_NOTIFICATION)
         return notification_decode(rest, arity, out, error);
     if (arity != 4)
-        return rpc_invalid(error, "a request and a response have four elements");
+        return rpc_invalid(error, "a request or a response must have four elements");
     if (out->kind == RPC_RESPONSE)
         return DRAX_EAGAIN;
     return rpc_call_decode(&rest, out, error);
@@ -168,7 +169,7 @@ static int notification_decode(slice_t rest, size_t arity, request_t *out, rpc_e
     item_t method, params;
     if (arity != 3 || unpack_item(&rest, &method) != 0 || method.type != ITEM_STR ||
         unpack_item(&rest, &params) != 0 || params.type != ITEM_ARRAY)
-        return rpc_invalid(error, "a notification is [2, method, [params]]");
+        return rpc_invalid(error, "a notification must be [2, method, [params]]");
     bool credit = method.bytes.size == strlen(CREDIT_NAME) &&
                   memcmp(method.bytes.data, CREDIT_NAME, method.bytes.size) == 0;
     if (!credit || params.count != 2 || uint_decode(&rest, 1, LIMIT_INTEGER, &out->watch) != 0 ||
@@ -220,51 +221,51 @@ static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_e
     const char *wanted = "";
     switch (param) {
     case PARAM_KEY:
-        wanted = "a key is a string of 1 to 4096 bytes";
+        wanted = "a key must be a string of 1 to 4096 bytes";
         rc = rpc_bytes_decode(rest, 1, LIMIT_KEY_BYTES, &out->key);
         break;
     case PARAM_DIRECTORY:
-        wanted = "a directory is a string of up to 4096 bytes";
+        wanted = "a directory must be a string of up to 4096 bytes";
         rc = rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, &out->key);
         break;
     case PARAM_START:
     case PARAM_END:
-        wanted = "the ends of a range are strings of up to 4096 bytes";
+        wanted = "the start and end of a range must be strings of up to 4096 bytes";
         rc = rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, param == PARAM_END ? &out->end : &out->key);
         break;
     case PARAM_VALUE:
-        wanted = "a value is a string";
+        wanted = "a value must be a string";
         rc = rpc_bytes_decode(rest, 0, SIZE_MAX, &out->value);
         break;
     case PARAM_PREVIOUS:
-        wanted = "previous is nil or an index from 1 to 2^53-1";
+        wanted = "previous must be nil or an index from 1 to 2^53-1";
         rc = previous_decode(rest, out);
         break;
     case PARAM_ID:
     case PARAM_ID_OR_NIL:
-        wanted = "a member's id is an integer from 1 to 2^32-1";
+        wanted = "a member's id must be an integer from 1 to 2^32-1";
         if (param == PARAM_ID || !nil_take(rest))
             rc = uint_decode(rest, 1, ID_MAX, &out->id);
         break;
     case PARAM_ADDR:
     case PARAM_RAFT_ADDR:
-        wanted = "an address is a string HOST:PORT that others can connect to";
+        wanted = "an address must be a string HOST:PORT that others can connect to";
         rc = addr_decode(rest, param == PARAM_ADDR ? &out->addr : &out->raft_addr);
         break;
     case PARAM_LEASE:
-        wanted = "a lease is an integer from 1 to 2^53-1";
+        wanted = "a lease must be an integer from 1 to 2^53-1";
         rc = uint_decode(rest, 1, LIMIT_INTEGER, &out->lease);
         break;
     case PARAM_TTL_MS:
-        wanted = "ttl_ms is an integer from 1 to 2^53-1";
+        wanted = "ttl_ms must be an integer from 1 to 2^53-1";
         rc = uint_decode(rest, 1, LIMIT_INTEGER, &out->ttl_ms);
         break;
     case PARAM_TOKEN:
-        wanted = "a token is an integer from 0 to 2^53-1";
+        wanted = "a token must be an integer from 0 to 2^53-1";
         rc = uint_decode(rest, 0, LIMIT_INTEGER, &out->token);
         break;
     case PARAM_MSGID:
-        wanted = "a msgid is an integer from 0 to 2^32-1";
+        wanted = "a msgid must be an integer from 0 to 2^32-1";
         rc = msgid_decode(rest, &out->target);
         break;
     case PARAM_COMPARES:
@@ -275,16 +276,17 @@ static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_e
         return rpc_operations_decode(rest, "else", &out->otherwise, out, error);
     case PARAM_SNAPSHOT:
     case PARAM_CHUNK:
-        wanted = "a snapshot and its chunk are integers from 0 to 2^53-1";
+        wanted = "a snapshot id and a chunk number must be integers from 0 to 2^53-1";
         rc = uint_decode(rest, 0, LIMIT_INTEGER,
                          param == PARAM_CHUNK ? &out->chunk : &out->snapshot);
         break;
     case PARAM_WATCH:
-        wanted = "a watch is an integer from 1 to 2^53-1";
+        wanted = "a watch must be an integer from 1 to 2^53-1";
         rc = uint_decode(rest, 1, LIMIT_INTEGER, &out->watch);
         break;
     case PARAM_NAME:
-        wanted = "a user's name is up to 64 of a-z A-Z 0-9 . _ - @, with a letter or digit first";
+        wanted =
+            "a user name has up to 64 of the characters a-z A-Z 0-9 . _ - @, and must start with a letter or digit";
         rc = rpc_bytes_decode(rest, 0, SIZE_MAX, &out->key) || !rpc_name_valid(out->key);
         break;
     case PARAM_NONE:
@@ -337,74 +339,75 @@ static int count_decode(slice_t *rest, request_t *out) {
 static int option_decode(unsigned option, slice_t *rest, request_t *out, const char **wanted) {
     switch (option) {
     case OPTION_AS:
-        *wanted = "as is the name of a user";
+        *wanted = "the option as must be the name of a user";
         return rpc_bytes_decode(rest, 0, SIZE_MAX, &out->as) || !rpc_name_valid(out->as);
     case OPTION_LIVES:
-        *wanted = "lives is true or false";
+        *wanted = "lives must be true or false";
         return bool_decode(rest, &out->lives);
     case OPTION_STALE:
-        *wanted = "stale is true or false";
+        *wanted = "stale must be true or false";
         return bool_decode(rest, &out->stale);
     case OPTION_KEYS_ONLY:
-        *wanted = "keys_only is true or false";
+        *wanted = "keys_only must be true or false";
         return bool_decode(rest, &out->keys_only);
     case OPTION_COUNT_ONLY:
-        *wanted = "count_only is true or false";
+        *wanted = "count_only must be true or false";
         return bool_decode(rest, &out->count_only);
     case OPTION_COUNT:
-        *wanted = "count is true or false";
+        *wanted = "count must be true or false";
         return count_decode(rest, out);
     case OPTION_REVERSE:
-        *wanted = "reverse is true or false";
+        *wanted = "reverse must be true or false";
         return bool_decode(rest, &out->reverse);
     case OPTION_LIMIT:
-        *wanted = "limit is an integer from 0 to 2^53-1";
+        *wanted = "limit must be an integer from 0 to 2^53-1";
         return uint_decode(rest, 0, LIMIT_INTEGER, &out->limit);
     case OPTION_AFTER:
-        *wanted = "after is a string of up to 4096 bytes";
+        *wanted = "after must be a string of up to 4096 bytes";
         out->has_after = true;
         return rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, &out->after);
     case OPTION_TTL_MS:
-        *wanted = "ttl_ms is an integer from 1 to 2^53-1";
+        *wanted = "ttl_ms must be an integer from 1 to 2^53-1";
         return uint_decode(rest, 1, LIMIT_INTEGER, &out->ttl_ms);
     case OPTION_LEASE:
-        *wanted = "lease is an integer from 1 to 2^53-1";
+        *wanted = "lease must be an integer from 1 to 2^53-1";
         return uint_decode(rest, 1, LIMIT_INTEGER, &out->lease);
     case OPTION_CLIENT:
-        *wanted = "client is a string of 1 to 32 bytes";
+        *wanted = "client must be a string of 1 to 32 bytes";
         return rpc_bytes_decode(rest, 1, LIMIT_CLIENT_ID_BYTES, &out->client);
     case OPTION_SEQ:
-        *wanted = "seq is an integer from 1 to 2^53-1";
+        *wanted = "seq must be an integer from 1 to 2^53-1";
         return uint_decode(rest, 1, LIMIT_INTEGER, &out->seq);
     case OPTION_FENCE:
-        *wanted = "fence is [key, token]";
+        *wanted = "fence must be [key, token]";
         return fence_decode(rest, out);
     case OPTION_VALUE:
-        *wanted = "a value is a string";
+        *wanted = "a value must be a string";
         out->has_value = true;
         return rpc_bytes_decode(rest, 0, SIZE_MAX, &out->value);
     case OPTION_ID:
-        *wanted = "id is an integer from 1 to 2^32-1";
+        *wanted = "id must be an integer from 1 to 2^32-1";
         return uint_decode(rest, 1, ID_MAX, &out->id);
     case OPTION_FROM:
-        *wanted = "from is a revision from 1 to 2^53-1";
+        *wanted = "from must be a revision from 1 to 2^53-1";
         return uint_decode(rest, 1, LIMIT_INTEGER, &out->from);
     case OPTION_WAIT_MS:
-        *wanted = "wait_ms is an integer from 0 to 2^53-1";
+        *wanted = "wait_ms must be an integer from 0 to 2^53-1";
         out->has_wait = true;
         return uint_decode(rest, 0, LIMIT_INTEGER, &out->wait_ms);
     case OPTION_FORCE:
-        *wanted = "force is true or false";
+        *wanted = "force must be true or false";
         return bool_decode(rest, &out->force);
     case OPTION_ADMIN:
-        *wanted = "admin is true or false";
+        *wanted = "admin must be true or false";
         return bool_decode(rest, &out->admin);
     case OPTION_KEYS:
-        *wanted = "keys is a list of up to 32 public keys, each 64 hexadecimal digits";
+        *wanted = "keys must be a list of up to 32 public keys, each 64 hexadecimal digits";
         return rpc_public_keys_decode(rest, &out->public_keys);
     case OPTION_READ:
     case OPTION_WRITE:
-        *wanted = "read and write are up to 64 directories of 1 to 512 bytes; / is everything";
+        *wanted =
+            "read and write must be lists of up to 64 directories of 1 to 512 bytes; / means all keys";
         return rpc_directories_decode(rest, option == OPTION_READ ? &out->read : &out->write);
     default:
         return DRAX_EPROTO;
@@ -414,14 +417,14 @@ static int option_decode(unsigned option, slice_t *rest, request_t *out, const c
 /* Rules that concern two options, and options that must be there. */
 static int options_check(const request_t *out, rpc_error_t *error) {
     if (out->ttl_ms != 0 && out->lease != 0)
-        return rpc_invalid(error, "ttl_ms and lease exclude each other");
+        return rpc_invalid(error, "ttl_ms and lease cannot be used together");
     if ((out->client.size != 0) != (out->seq != 0))
-        return rpc_invalid(error, "client and seq go together");
+        return rpc_invalid(error, "client and seq must be given together");
     if (out->uncounted && out->count_only)
-        return rpc_invalid(error, "count_only and count: false exclude each other");
+        return rpc_invalid(error, "count_only cannot be used with count: false");
     if (out->method == METHOD_LOCK && out->ttl_ms == 0)
         return rpc_invalid(error, "a lock needs ttl_ms");
     if (out->method == METHOD_USER_REKEY && !out->public_keys.size)
-        return rpc_invalid(error, "user_rekey needs keys");
+        return rpc_invalid(error, "user_rekey needs the option keys, with at least one public key");
     return 0;
 }

@@ -38,7 +38,7 @@ static int operand_decode(slice_t *rest, compare_t *out, rpc_error_t *error) {
     if (out->target == COMPARE_VALUE)
         return rpc_bytes_decode(rest, 0, SIZE_MAX, &out->value) == 0
                    ? 0
-                   : rpc_invalid(error, "a value is compared with a string");
+                   : rpc_invalid(error, "the operand for value must be a string");
     item_t item;
     if (unpack_item(rest, &item) != 0)
         return rpc_invalid(error, "a compare needs an operand");
@@ -46,10 +46,12 @@ static int operand_decode(slice_t *rest, compare_t *out, rpc_error_t *error) {
     if (out->target == COMPARE_EXISTS)
         return item.type == ITEM_BOOL && out->op <= COMPARE_UNEQUAL
                    ? 0
-                   : rpc_invalid(error, "exists is = or != true or false");
+                   : rpc_invalid(
+                         error,
+                         "a compare of exists needs the op = or != and the operand true or false");
     return item.type == ITEM_UINT && item.number <= LIMIT_INTEGER
                ? 0
-               : rpc_invalid(error, "index and version are compared with 0 to 2^53-1");
+               : rpc_invalid(error, "the operand for index or version must be from 0 to 2^53-1");
 }
 
 static int compare_decode(slice_t *rest, compare_t *out, rpc_error_t *error) {
@@ -57,15 +59,15 @@ static int compare_decode(slice_t *rest, compare_t *out, rpc_error_t *error) {
     static const char *const ops[] = {"=", "!=", "<", ">"};
     *out = (compare_t){0};
     if (!fields_are(rest, COMPARE_FIELDS))
-        return rpc_invalid(error, "a compare is [key, target, op, operand]");
+        return rpc_invalid(error, "a compare must be [key, target, op, operand]");
     if (rpc_bytes_decode(rest, 1, LIMIT_KEY_BYTES, &out->key) != 0)
-        return rpc_invalid(error, "a key is a string of 1 to 4096 bytes");
+        return rpc_invalid(error, "a key must be a string of 1 to 4096 bytes");
     int target = name_decode(rest, targets, 4);
     if (target < 0)
-        return rpc_invalid(error, "a compare's target is index, version, value or exists");
+        return rpc_invalid(error, "a compare's target must be index, version, value or exists");
     int op = name_decode(rest, ops, 4);
     if (op < 0)
-        return rpc_invalid(error, "a compare's op is =, !=, < or >");
+        return rpc_invalid(error, "a compare's op must be =, !=, < or >");
     out->target = (compare_target_t) target;
     out->op = (compare_op_t) op;
     return operand_decode(rest, out, error);
@@ -90,14 +92,14 @@ static bool method_fits(slice_t rest) {
 static int operation_decode(slice_t *rest, request_t *out, rpc_error_t *error) {
     memset(out, 0, sizeof *out);
     if (!fields_are(rest, OPERATION_FIELDS))
-        return rpc_invalid(error, "an operation is [method, [parameters]]");
+        return rpc_invalid(error, "an operation must be [method, [parameters]]");
     if (!method_fits(*rest))
         return rpc_invalid(error, "the method of an operation must be one of:" METHODS_ALL(NAME));
     int rc = rpc_call_decode(rest, out, error);
     if (rc == 0 && out->client.size)
-        rc = rpc_invalid(error, "client and seq are options of the whole transaction");
+        rc = rpc_invalid(error, "client and seq belong on the transaction, not on an operation");
     if (rc == 0 && out->reads_alone) /* an older release would refuse the entry */
-        rc = rpc_invalid(error, "as and lives are no options within a transaction");
+        rc = rpc_invalid(error, "the options as and lives are not allowed in a transaction");
     return rc;
 }
 
@@ -147,7 +149,7 @@ int rpc_compares_decode(slice_t *rest, slice_t *out, rpc_error_t *error) {
     txn_list_t list;
     compare_t compare;
     if (txn_list_open(&list, *rest) != 0 || list.left > LIMIT_TXN_COMPARES)
-        return rpc_invalid(error, "compares are an array of up to 1024");
+        return rpc_invalid(error, "compares must be an array of up to 1024 elements");
     for (size_t at = 0; at < list.left; at++) {
         int rc = compare_decode(&list.rest, &compare, error);
         if (rc)
@@ -162,7 +164,7 @@ int rpc_operations_decode(slice_t *rest, const char *branch, slice_t *out, reque
     txn_list_t list;
     request_t operation;
     if (txn_list_open(&list, *rest) != 0 || list.left > LIMIT_TXN_OPERATIONS)
-        return rpc_invalid(error, "operations are an array of up to 1024");
+        return rpc_invalid(error, "operations must be an array of up to 1024 elements");
     for (size_t at = 0; at < list.left; at++) {
         int rc = operation_decode(&list.rest, &operation, error);
         if (rc)

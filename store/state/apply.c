@@ -186,7 +186,7 @@ static int other_apply(state_t *self, slice_t command, const rpc_error_t *error,
 
 static int late_refuse(state_t *self, outcome_t *out) {
     rpc_failure(&self->outcome, RPC_INVALID_ARGUMENT,
-                "the request was held up for longer than answers are kept");
+                "the request was delayed for too long to be retried safely");
     out->written = true;
     return 0;
 }
@@ -240,7 +240,8 @@ static int method_apply(state_t *self, const request_t *request, outcome_t *out)
 
 static int budget_refuse(state_t *self, rpc_code_t code, outcome_t *out) {
     buffer_reset(&self->outcome);
-    *out = (outcome_t){.code = code, .text = "too much was asked for at once; send it again"};
+    *out = (outcome_t){.code = code,
+                       .text = "too many expensive requests arrived at once; retry this one"};
     return 0;
 }
 

@@ -173,7 +173,8 @@ int txn_apply(state_t *self, const request_t *request, outcome_t *out) {
     size_t operations = 0;
     bool kept = false;
     if (self->results.size > LIMIT_BLOCK_ANSWER_BYTES) {
-        *out = (outcome_t){.code = RPC_UNAVAILABLE, .text = "too much was asked for at once"};
+        *out = (outcome_t){.code = RPC_UNAVAILABLE,
+                           .text = "too many large responses were requested at once"};
         return 0;
     }
     int rc = write_guard(self, request, &out->code);
