@@ -1,8 +1,9 @@
-/* answers.c: how a request ends: its answer goes to its client, and it is forgotten.
+/* answers.c: ends a request: sends its response to the client, and frees it.
  *
- * Everything else of the gateway stands on this file, and it calls none of it: what the end of a
- * request means for watches and locks is left in their tables, for their next turn.
+ * The other files of the gateway call this one, and it calls none of them. If the end of a request
+ * affects watches or locks, that is recorded in their tables and handled in their next turn.
  */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "actors/gateway/internal.h"
@@ -26,7 +27,7 @@ int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope
     if (!bytes.size)
         return DRAX_ENOMEM;
     envelope->user = account ? account->share->id : 0;
-    /* Behind answers that wait already, so that they keep their order. */
+    /* If earlier responses are queued, this one is queued too, to keep their order. */
     int rc = account && account->unsent
                  ? DRAX_EAGAIN
                  : self->options.respond(self->options.hint, envelope, bytes, kept);
@@ -42,9 +43,9 @@ int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope
     return rc == DRAX_EAGAIN ? DRAX_ETOOLARGE : rc;
 }
 
-/* Instead of a large answer for which there is no room, the client gets an error if it takes that
- * at once. It then asks again without waiting for its own timeout. */
-static void no_room_tell(gateway_actor_t *self, const envelope_t *envelope, uint32_t msgid) {
+/* Tries to send a small error in place of a large response that had to be dropped, so that the
+ * client can retry without waiting for its own timeout. */
+static void dropped_error_send(gateway_actor_t *self, const envelope_t *envelope, uint32_t msgid) {
     buffer_t outcome = {0};
     bool read = method_kind(envelope->method) == METHOD_KIND_READ;
     rpc_failure(&outcome, read ? RPC_UNAVAILABLE : RPC_TIMEOUT,
@@ -67,7 +68,7 @@ static bool response_send(gateway_actor_t *self, account_t *account, envelope_t 
                     shares_find(self->shares, &envelope->sender)->name);
     }
     if (rc == DRAX_ETOOLARGE && size > GATEWAY_SMALL_BYTES && envelope->method != METHOD_UNKNOWN)
-        no_room_tell(self, envelope, msgid);
+        dropped_error_send(self, envelope, msgid);
     free(envelope);
     return rc == 0;
 }
@@ -100,6 +101,7 @@ void gateway_forget(gateway_actor_t *self, uint64_t token) {
     pending_t *pending = pendings_find(self->pendings, token);
     envelope_t *envelope;
     account_t *account;
+    assert(pending);
     if (pending->reading)
         admission_answered(&self->admission, pending->account, 0);
     pendings_close(self->pendings, pending, &envelope, &account);
@@ -108,12 +110,13 @@ void gateway_forget(gateway_actor_t *self, uint64_t token) {
 
 void gateway_fail(gateway_actor_t *self, uint64_t token, rpc_code_t code, const char *text) {
     buffer_t outcome = {0};
+    assert(code != RPC_OK);
     rpc_failure(&outcome, code, text);
     gateway_answer(self, token, (slice_t){outcome.data, outcome.size});
     buffer_free(&outcome);
 }
 
-const char *gateway_unreached(const gateway_actor_t *self) {
+const char *gateway_timeout_reason(const gateway_actor_t *self) {
     const message_raft_status_t *raft = &self->raft;
     if (raft->leader)
         return "the node is too busy and did not serve the request in time";
@@ -128,7 +131,7 @@ void gateway_client_gone(gateway_actor_t *self, account_t *account) {
     self->watch.gone = account;
 }
 
-/* Never early: part of the millisecond in which it came is over already. */
+/* Adds a millisecond so that the wait never ends early, because `now_ms` is rounded down. */
 uint64_t gateway_wait_end(const request_t *request, uint64_t now_ms) {
     uint64_t end_ms = now_ms + (request->wait_ms != 0);
     return request->wait_ms > LIMIT_INTEGER - end_ms ? LIMIT_INTEGER : end_ms + request->wait_ms;

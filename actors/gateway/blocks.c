@@ -157,7 +157,7 @@ static void block_give_up(gateway_actor_t *self, block_item_t *block) {
     if (block->exposed)
         block_fail(self, block, RPC_TIMEOUT, NO_RESULT_TEXT);
     else
-        block_fail(self, block, RPC_UNAVAILABLE, gateway_unreached(self));
+        block_fail(self, block, RPC_UNAVAILABLE, gateway_timeout_reason(self));
 }
 
 /* ---- proposing ---- */

@@ -1,11 +1,15 @@
-/* count_ahead.c: deletions of directories, and of leases with their keys, which may be large: then each
- * node counts the keys before the deletion goes into the log, so that it holds nobody up there.
+/* count_ahead.c: delays a large deletion until its keys have been counted.
  *
- * Storage is asked until it is ready. Of a large deletion a command of the gateway's own tells the
- * other nodes. Meanwhile the deletion waits in order.c.
+ * Deleting a directory, or a lease with its keys, requires a count of the keys. If that happened
+ * while the entry is applied, all later entries would wait. So the gateway polls storage until it
+ * has counted the keys in the background, and proposes an internal command that makes the other
+ * nodes count them too. Meanwhile the deletion waits in order.c.
  *
- * Invariant: no deletion waits for this longer than GATEWAY_COUNT_AHEAD_MS, nor while there is no leader.
+ * Invariant: a deletion waits here for at most GATEWAY_COUNT_AHEAD_MS, and only while there is a
+ * leader.
  */
+#include <assert.h>
+
 #include "actors/gateway/internal.h"
 
 static void storage_ask(gateway_actor_t *self, counting_t *counting) {
@@ -19,7 +23,7 @@ static void storage_ask(gateway_actor_t *self, counting_t *counting) {
         self->post->local(self->post->self, ACTOR_STORAGE, &message);
 }
 
-/* The other nodes are to count as well. */
+/* Proposes the command that makes the other nodes count the keys too. */
 static void announce(gateway_actor_t *self, counting_t *counting) {
     request_t request;
     rpc_error_t error;
@@ -36,22 +40,24 @@ static void announce(gateway_actor_t *self, counting_t *counting) {
 }
 
 static bool may_wait(const gateway_actor_t *self, const counting_t *counting) {
-    return self->raft.leader && !self->stopping && self->now_ms < counting->over_ms;
+    return self->raft.leader && !self->stopping && self->now_ms < counting->deadline_ms;
 }
 
 void gateway_count_ahead_begin(gateway_actor_t *self, counting_t *counting, uint64_t token,
                                const payload_t *command, uint64_t received_ms) {
+    assert(command);
     *counting = (counting_t){
-        .token = token, .command = command, .over_ms = received_ms + GATEWAY_COUNT_AHEAD_MS};
+        .token = token, .command = command, .deadline_ms = received_ms + GATEWAY_COUNT_AHEAD_MS};
     if (may_wait(self, counting))
         storage_ask(self, counting);
 }
 
 bool gateway_count_ahead_waits(gateway_actor_t *self, counting_t *counting, pending_t *pending) {
-    if (pending->weight == WEIGHT_READY || !may_wait(self, counting))
+    assert(pendings_find(self->pendings, counting->token) == pending);
+    if (pending->deletion == DELETION_READY || !may_wait(self, counting))
         return false;
-    if (pending->weight == WEIGHT_LARGE) {
-        pending->weight = WEIGHT_UNKNOWN;
+    if (pending->deletion == DELETION_LARGE) {
+        pending->deletion = DELETION_UNKNOWN;
         counting->ask_ms = self->now_ms + GATEWAY_COUNT_AHEAD_AGAIN_MS;
         announce(self, counting);
     }
@@ -61,5 +67,5 @@ bool gateway_count_ahead_waits(gateway_actor_t *self, counting_t *counting, pend
 }
 
 uint64_t gateway_count_ahead_deadline(const counting_t *counting) {
-    return counting->ask_ms < counting->over_ms ? counting->ask_ms : counting->over_ms;
+    return counting->ask_ms < counting->deadline_ms ? counting->ask_ms : counting->deadline_ms;
 }

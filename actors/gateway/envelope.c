@@ -1,3 +1,4 @@
+/* envelope.c: see envelope.h. */
 #include "actors/gateway/envelope.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* envelope.h: what stands before a client's payload, and goes back unchanged with each answer. */
+/* envelope.h: the frames before a client's payload, which are sent back with each response. */
 #ifndef DRAX_ACTORS_GATEWAY_ENVELOPE_H
 #define DRAX_ACTORS_GATEWAY_ENVELOPE_H
 
@@ -9,9 +9,9 @@
 
 /* The frames before a payload, the routing id first:  envelope = { u16 size, bytes } */
 typedef struct envelope {
-    uint64_t connection; /* tells those apart that had the same routing id; 0 without keys */
-    uint64_t came_us;    /* for the figures, and so the next; set by the gateway */
-    method_t method;
+    uint64_t connection; /* distinguishes connections that reuse a routing id; 0 if unencrypted */
+    uint64_t came_us;    /* the time of arrival, for the metrics; set by the gateway */
+    method_t method;     /* for the metrics; set by the gateway */
     sender_t sender;
     uint64_t user;    /* the id of the sender's user, or 0; set by the gateway before it sends */
     uint32_t size;    /* of bytes */
@@ -21,7 +21,7 @@ typedef struct envelope {
 
 envelope_t *envelope_copy(const envelope_t *envelope); /* NULL: out of memory */
 
-/* Routing ids as keys of a table. */
+/* For hash tables that are indexed by routing id. */
 size_t routing_id_hash(const uint8_t *id, size_t size);
 int routing_id_compare(const uint8_t *a, size_t a_size, const uint8_t *b, size_t b_size);
 

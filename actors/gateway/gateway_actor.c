@@ -172,7 +172,7 @@ static void request_serve(gateway_actor_t *self, envelope_t **envelope, const re
     if (request->method == METHOD_LOCK)
         gateway_lock_begin(self, token, request, now_ms);
     if (kind == PENDING_ADMIN)
-        gateway_deed_tell(self, request, (slice_t){NULL, 0});
+        gateway_audit(self, request, (slice_t){NULL, 0});
     if (ordered && !unchecked)
         gateway_order(self, token, payload, now_ms);
     else if (read)

@@ -1,26 +1,30 @@
 /* grouping.c: see grouping.h. Invariant: between calls, `grouped` is 0 in every account. */
 #include "actors/gateway/grouping.h"
 
+#include <assert.h>
+
 static account_t *account_of(const grouping_t *self, const grouped_t *item) {
     const pending_t *pending = pendings_find(self->pendings, item->token);
     return pending ? pending->account : NULL;
 }
 
-/* Behind the last one of its connection. */
+/* Links the outcome after the last item of its connection. */
 static void item_add(grouping_t *self, uint64_t number, slice_t outcome) {
+    assert(self->count < GROUPING_ITEMS);
     grouped_t *item = &self->items[self->count++];
     uint64_t token = self->tokens ? self->tokens[self->batch->at - 1] : number;
     *item = (grouped_t){.token = token, .number = number, .outcome = outcome};
     account_t *account = account_of(self, item);
     if (!account)
         return;
+    assert(account->grouped < self->count); /* it was set in this part */
     item->follows = account->grouped != 0;
     if (item->follows)
         self->items[account->grouped - 1].next = self->count;
     account->grouped = self->count;
 }
 
-/* False: the batch has no more. */
+/* Groups the next part of the batch. Returns false at the end of the batch. */
 static bool part_take(grouping_t *self) {
     uint64_t number;
     slice_t outcome;

@@ -42,7 +42,7 @@ static void ask_again(gateway_actor_t *self, uint64_t index) {
 /* What the deletion waits for (count_ahead.c). */
 static void deletion_answer(pending_t *pending, slice_t outcome) {
     unpack_t in = unpack_begin(outcome);
-    pending->weight = unpack_bool(&in) ? WEIGHT_READY : WEIGHT_LARGE;
+    pending->deletion = unpack_bool(&in) ? DELETION_READY : DELETION_LARGE;
 }
 
 void gateway_read(gateway_actor_t *self, uint64_t token) {
@@ -71,7 +71,7 @@ static void answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
         gateway_watch_answer(self, token, outcome);
     else if (pending->txn_read || method_kind(pending->method) == METHOD_KIND_READ)
         gateway_answer(self, token, outcome);
-    else if (!gateway_vetted(self, token, outcome))
+    else if (!gateway_permission_answer(self, token, outcome))
         gateway_read(self, token);
 }
 

@@ -2,7 +2,7 @@
  *
  *   gateway_actor.c  life, requests in, messages, turns
  *   order.c          when a write may enter a block
- *   count_ahead.c          deletions that may be large
+ *   count_ahead.c    deletions that may be large
  *   blocks.c         writes: blocks, proposed in order until their results come
  *   reads.c          reads: queries to storage, read indexes from raft
  *   held.c           what storage answers; on a quiet gateway held until the read index is known
@@ -173,7 +173,7 @@ typedef struct gateway_locks {
 typedef struct counting {
     uint64_t token;
     const payload_t *command; /* borrowed */
-    uint64_t ask_ms, announce_ms, over_ms;
+    uint64_t ask_ms, announce_ms, deadline_ms;
 } counting_t;
 
 struct gateway_actor {
@@ -246,7 +246,7 @@ void gateway_forget(gateway_actor_t *self, uint64_t token);
 bool gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
 void gateway_fail(gateway_actor_t *self, uint64_t token, rpc_code_t code, const char *text);
 /* Why no leader took a request in time. */
-const char *gateway_unreached(const gateway_actor_t *self);
+const char *gateway_timeout_reason(const gateway_actor_t *self);
 /* Its watches end at the end of the turn. */
 void gateway_client_gone(gateway_actor_t *self, account_t *account);
 /* When the wait_ms of `request` are over, which came at `now_ms`. */
@@ -279,10 +279,10 @@ uint64_t gateway_order_deadline(const gateway_actor_t *self);
 void gateway_order_free(gateway_actor_t *self);
 
 /* count_ahead.c */
-/* Asks storage whether the deletion is large. `command` is borrowed as long as `weighing` is
+/* Asks storage whether the deletion is large. `command` is borrowed as long as `counting` is
  * used. */
 void gateway_count_ahead_begin(gateway_actor_t *self, counting_t *counting, uint64_t token,
-                         const payload_t *command, uint64_t received_ms);
+                               const payload_t *command, uint64_t received_ms);
 /* Does it still wait for its keys to be counted? Then ask again at gateway_count_ahead_deadline. */
 bool gateway_count_ahead_waits(gateway_actor_t *self, counting_t *counting, pending_t *pending);
 uint64_t gateway_count_ahead_deadline(const counting_t *counting);
@@ -340,12 +340,12 @@ const rpc_error_t *gateway_objection(const gateway_actor_t *self, const request_
 /* The payload with its sender, borrowed until the next call; size 0: no memory. */
 slice_t gateway_command(gateway_actor_t *self, const sender_t *sender, slice_t payload);
 /* Storage has said whether the user may have what the gateway serves itself. False: ask again. */
-bool gateway_vetted(gateway_actor_t *self, uint64_t token, slice_t outcome);
+bool gateway_permission_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
 /* Adds the query whether a write's key is a user's (strangers.c), and takes storage's answer. */
 void gateway_check_query_add(const pending_t *pending, uint64_t token, buffer_t *queries);
 void gateway_check_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
 /* A line for the log. `name`: of a user. */
-void gateway_deed_tell(const gateway_actor_t *self, const request_t *request, slice_t name);
+void gateway_audit(const gateway_actor_t *self, const request_t *request, slice_t name);
 
 /* strangers.c */
 /* Must a write in this envelope wait until storage has confirmed that a user has its key? */

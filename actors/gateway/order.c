@@ -1,23 +1,25 @@
-/* order.c: when a write may enter a block.
+/* order.c: decides when a write may enter a block.
  *
- * Most writes enter at once. A write waits here
- *   - while its cost depends on the data (a txn, for example) and GATEWAY_PACED_BLOCKS blocks with
- *     such writes have no result yet. The budget bounds the work of one entry, and this bounds how
- *     many expensive entries stand before anybody's put;
- *   - while the blocks hold as many bytes as may be proposed, and its connection has sent much;
- *   - while a voter is falling behind, if it is one of those two kinds and its
- *     connection or its user has sent much;
- *   - while it is a deletion whose keys are being counted (count_ahead.c);
- *   - behind an earlier request of its connection, because these are applied in the order sent.
+ * Most writes enter at once. A write waits here in these cases:
+ *   - Its cost depends on the data (a txn, for example), and GATEWAY_PACED_BLOCKS blocks with such
+ *     writes are in flight. The budget limits the work of one entry, and this rule limits how many
+ *     expensive entries can be ahead of another client's put.
+ *   - The blocks in flight have reached their size limit, and its connection has more than
+ *     LIGHT_BYTES of open requests.
+ *   - A voter is falling behind, the write is expensive or comes from such a connection, and
+ *     its connection or its user is above the LIGHT_ limits.
+ *   - It is a deletion whose keys are being counted (count_ahead.c).
+ *   - An earlier request of its connection waits, because requests are applied in the order sent.
  *
- * A txn without writes is a read, but it keeps its place among the writes of its connection: it
- * starts when the earlier ones have their results, and the later ones wait for its answer.
+ * A txn without writes is a read, but it keeps its position among the writes of its connection: it
+ * starts when the earlier writes have their results, and the later writes wait for its response.
  *
- * Connections take turns, and those of users who have few requests open go first.
+ * The queue of a connection is called its lane. Lanes are served round-robin, and those of users
+ * with few open requests go first.
  *
  * Invariants
- *  1. What waits here is in no log yet, so it may be refused with UNAVAILABLE.
- *  2. A connection has a lane if and only if it has something that waits.
+ *  1. A request that waits here is in no log yet, so it may be refused with UNAVAILABLE.
+ *  2. A connection has a lane if and only if one of its requests waits here.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -25,9 +27,12 @@
 #include "actors/gateway/internal.h"
 #include "actors/gateway/space.h"
 
-#define WAIT_MS 3500u           /* then it is refused: too little of its time would be left */
-#define LIGHT_BYTES (64u << 10) /* of a connection's open requests; such a one needs no room */
-#define LIGHT_REQUESTS 64u      /* that a user has open; the connections of such a one go first */
+/* A request is refused after this wait, because too little of its timeout would be left. */
+#define WAIT_MS 3500u
+/* A connection with at most this many bytes of open requests is not held back for their size. */
+#define LIGHT_BYTES (64u << 10)
+/* The connections of a user with at most this many open requests go first. */
+#define LIGHT_REQUESTS 64u
 
 typedef struct waiting {
     uint64_t token, received_ms;
@@ -56,7 +61,7 @@ static bool has_room(const gateway_actor_t *self, const pending_t *pending) {
            (pending->account->bytes <= LIGHT_BYTES || !gateway_blocks_full(self));
 }
 
-/* Are the earlier requests of its connection out of its way? */
+/* Have the earlier requests of its connection that it must wait for been answered? */
 static bool in_order(const gateway_actor_t *self, const pending_t *pending) {
     const account_t *account = pending->account;
     return pending->kind == PENDING_WRITE ? account->txn_reads == 0
@@ -69,6 +74,7 @@ static void request_release(gateway_actor_t *self, pending_t *pending, slice_t c
         gateway_client_write(self, pending, command, method_scans(pending->method));
         return;
     }
+    assert(pending->method == METHOD_TXN && !pending->txn_read);
     pending->txn_read = true;
     pending->account->txn_reads++;
     gateway_read(self, token);
@@ -132,13 +138,13 @@ static const rpc_error_t *space_objection(const gateway_actor_t *self, const wai
     return decoded ? gateway_space_objection(&self->raft, &request) : NULL;
 }
 
-/* True: the item is done with. */
+/* Returns true if the request was passed on or has ended, and false if it must wait. */
 static bool item_advance(gateway_actor_t *self, waiting_t *item) {
     pending_t *pending = pendings_find(self->pendings, item->token);
     if (!pending)
-        return true; /* it was cancelled, or its time is over */
+        return true; /* it was cancelled or has timed out */
     if (self->now_ms >= item->received_ms + WAIT_MS) {
-        gateway_fail(self, item->token, RPC_UNAVAILABLE, gateway_unreached(self));
+        gateway_fail(self, item->token, RPC_UNAVAILABLE, gateway_timeout_reason(self));
         return true;
     }
     if (pending->share->removed) {
@@ -166,6 +172,7 @@ static bool item_advance(gateway_actor_t *self, waiting_t *item) {
 /* Drops the first item. False: that was the last one, and the lane is freed. */
 static bool lane_shift(gateway_actor_t *self, lane_t *lane) {
     waiting_t *item = STAILQ_FIRST(&lane->items);
+    assert(item); /* invariant 2 */
     STAILQ_REMOVE_HEAD(&lane->items, link);
     item_free(item);
     if (!STAILQ_EMPTY(&lane->items))
@@ -178,7 +185,8 @@ static bool lane_shift(gateway_actor_t *self, lane_t *lane) {
     return false;
 }
 
-/* Lanes take turns until each is empty or has to wait. Those that got least stay in front. */
+/* Serves the lanes round-robin until each is empty or must wait. The lanes that were served least
+ * stay at the front. Skips users with more than `most_requests` open requests. */
 static void lanes_advance(gateway_actor_t *self, size_t most_requests) {
     struct lanes waiting = TAILQ_HEAD_INITIALIZER(waiting);
     for (lane_t *lane; (lane = TAILQ_FIRST(&self->lanes)) != NULL;) {

@@ -65,11 +65,11 @@ typedef enum {
 } pending_kind_t;
 
 /* What storage last said of a deletion: that it holds nobody up, or is to be counted first. */
-typedef enum { WEIGHT_UNKNOWN, WEIGHT_READY, WEIGHT_LARGE } weight_t;
+typedef enum { DELETION_UNKNOWN, DELETION_READY, DELETION_LARGE } deletion_state_t;
 
 typedef struct pending {
     pending_kind_t kind;
-    weight_t weight;
+    deletion_state_t deletion;
     bool txn_read; /* it counts in its account's txn_reads */
     bool unchecked; /* a write that is a read until its key is known to be a user's */
     bool reading; /* it is with storage */

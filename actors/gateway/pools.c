@@ -10,7 +10,7 @@
 typedef struct pool_spec {
     const char *name; /* in `status`; NULL: not reported, because any heavy load fills it */
     size_t least, most;
-    size_t bytes_per_unit; /* the pool gets one unit for so many bytes of the gateway's memory */
+    size_t bytes_per_unit; /* the pool gets one unit per this many bytes of the gateway's memory */
 } pool_spec_t;
 
 /* The lower bounds let a single user reach the documented limits of one connection. */
@@ -26,8 +26,8 @@ static const pool_spec_t POOLS[POOL_COUNT] = {
     [POOL_VIEWS] = {"large_watches", PAST_VIEWS, PAST_VIEWS, 1},
 };
 
-/* A pool is reported once this part of it is used, and as full when a user has less room than the
- * second part. */
+/* A pool is reported once 1/REPORTED_PARTS of it is used. It is reported as full when its largest
+ * user has room for less than 1/FULL_PARTS of it. */
 #define REPORTED_PARTS 4U
 #define FULL_PARTS 16U
 
@@ -46,7 +46,7 @@ void gateway_pools_size(gateway_actor_t *self) {
         shares_resize(self->shares, pool, pool_size(&POOLS[pool], self->options.memory_bytes));
 }
 
-/* ---- connections, which are counted outside ---- */
+/* ---- connections, which actors/life counts ---- */
 
 uint64_t gateway_actor_user(gateway_actor_t *self, const sender_t *sender) {
     return shares_find(self->shares, sender)->id;

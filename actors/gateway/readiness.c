@@ -23,7 +23,7 @@ static bool membership_reached(const gateway_actor_t *self) {
     return index <= self->applied || (stuck && index <= self->raft.commit);
 }
 
-/* NULL: nothing. */
+/* What the node still waits for, or NULL if it is ready. */
 static const char *awaited(const gateway_actor_t *self) {
     const message_raft_status_t *raft = &self->raft;
     if (!self->raft_known || !self->post->boot(self->post->self, ACTOR_STORAGE))

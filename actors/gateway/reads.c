@@ -65,7 +65,7 @@ static void reads_expire(gateway_actor_t *self, uint64_t now_ms) {
         else if (pending->kind == PENDING_LOCAL)
             gateway_local_answer(self, token);
         else
-            gateway_fail(self, token, RPC_UNAVAILABLE, gateway_unreached(self));
+            gateway_fail(self, token, RPC_UNAVAILABLE, gateway_timeout_reason(self));
     }
 }
 

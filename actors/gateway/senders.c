@@ -1,12 +1,15 @@
-/* senders.c: the gateway knows who asks, the state knows what they may.
+/* senders.c: the gateway's part of authorization, and the checks of the cluster version.
  *
- * Reads and writes go on with their sender (sender.h). What the gateway serves itself, a user gets
- * once storage has said that it may:
+ * The gateway knows who sent a request, and the state knows that sender's permissions. Reads and
+ * writes are passed on with their sender (sender.h), and the state checks them. For a method that
+ * the gateway serves itself, it first asks storage whether the user may call it:
  *
- *   ping, status       a stale query, as they are answered without a majority. A refusal is asked
- *                      again as a linearizable one: this node may not have heard of a new user yet
- *   members, leaders   a linearizable query
+ *   ping, status     with a stale query, because they must work without a quorum. After a refusal
+ *                    it asks again with a linearizable query, because the user may be new
+ *   administration   with a linearizable query
  */
+#include <assert.h>
+
 #include "actors/gateway/internal.h"
 
 /* Refuses a request that needs a higher cluster version than the committed one. */
@@ -49,7 +52,7 @@ const rpc_error_t *gateway_objection(const gateway_actor_t *self, const request_
 }
 
 slice_t gateway_command(gateway_actor_t *self, const sender_t *sender, slice_t payload) {
-    /* At a level that knows no senders, anybody may do all that an administrator may. */
+    /* Before LEVEL_USERS commands have no sender, and every client is an administrator. */
     bool early = sender->kind == SENDER_LOCAL && !self->dated && !self->options.keys->on;
     if (sender->kind == SENDER_ANYBODY || early)
         return payload;
@@ -62,11 +65,11 @@ slice_t gateway_command(gateway_actor_t *self, const sender_t *sender, slice_t p
     return (slice_t){command->data, command->failed ? 0 : command->size};
 }
 
-void gateway_deed_tell(const gateway_actor_t *self, const request_t *request, slice_t name) {
+void gateway_audit(const gateway_actor_t *self, const request_t *request, slice_t name) {
     sender_kind_t kind = request->sender.kind;
     const char *method = method_name(request->method);
     unsigned long long id = request->id;
-    /* A node that joins asks again and again; raft tells when it is let in. */
+    /* A joining node repeats member_add, and raft logs when the node has been added. */
     if (kind == SENDER_ANYBODY || (kind == SENDER_NODE && request->method == METHOD_MEMBER_ADD))
         return;
     if (kind == SENDER_USER)
@@ -84,15 +87,16 @@ static void admitted(gateway_actor_t *self, pending_t *pending, uint64_t token, 
         pendings_turn_into(self->pendings, pending, PENDING_LOCAL);
     } else if (command_decode(payload_slice(pending->request), &request, &error) == 0) {
         pendings_turn_into(self->pendings, pending, PENDING_ADMIN);
-        gateway_deed_tell(self, &request, name);
+        gateway_audit(self, &request, name);
         gateway_admin(self, token, &request);
     }
 }
 
-bool gateway_vetted(gateway_actor_t *self, uint64_t token, slice_t outcome) {
+bool gateway_permission_answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
     pending_t *pending = pendings_find(self->pendings, token);
+    assert(pending);
     if (!pending->reading)
-        return true; /* it was asked twice */
+        return true; /* the query was repeated, and this is the second answer */
     unpack_t in = unpack_begin(outcome);
     slice_t name = unpack_str(&in);
     bool again = in.code && pending->kind == PENDING_STALE && self->raft.leader;
@@ -107,6 +111,7 @@ bool gateway_vetted(gateway_actor_t *self, uint64_t token, slice_t outcome) {
 
 /* Storage answers a user's ping with the name of the user, or with a refusal. */
 void gateway_check_query_add(const pending_t *pending, uint64_t token, buffer_t *queries) {
+    assert(pending->unchecked);
     size_t start = batch_add_begin(queries, token);
     sender_write(queries, &pending->account->sender);
     pack_array(queries, 4);

@@ -17,7 +17,7 @@ typedef struct user_key {
 
 struct shares {
     size_t size[POOL_COUNT], used[POOL_COUNT];
-    share_t common[SENDER_KINDS]; /* that of SENDER_USER is the strangers' */
+    share_t common[SENDER_KINDS]; /* SENDER_USER: the share of all unknown public keys */
     share_t **users;              /* sorted by id */
     size_t user_count;
     user_key_t *keys; /* sorted by key */
@@ -45,7 +45,7 @@ void shares_take(shares_t *self, share_t *share, pool_t pool, size_t amount) {
 }
 
 void shares_give(shares_t *self, share_t *share, pool_t pool, size_t amount) {
-    assert(share->held[pool] >= amount);
+    assert(share->held[pool] >= amount && self->used[pool] >= share->held[pool]);
     share->held[pool] -= amount;
     self->used[pool] -= amount;
 }

@@ -1,14 +1,16 @@
-/* strangers.c: writes from keys that the gateway's roster gives to no user.
+/* strangers.c: writes from public keys that are not in the gateway's roster of users.
  *
  * Such a write is not proposed, because every node would have to sync it only to refuse it. But the
  * roster may be out of date: the user may just have been added through another node. So the write
- * waits as a linearizable read that asks storage whether the key is known (senders.c). Then it
- * either gets storage's refusal or goes on as a write. A txn without writes takes the same way,
- * because it keeps its place among the writes.
+ * waits as a linearizable read that asks storage whether a user has the public key (senders.c).
+ * Then it either gets storage's refusal or continues as a write. A txn without writes is treated
+ * the same, because it keeps its position among the writes.
  *
  * Invariant: the writes of a connection keep their order. While one of them waits here, all later
- * ones wait too, and they go on together.
+ * writes wait too, and they continue together.
  */
+#include <assert.h>
+
 #include "actors/gateway/internal.h"
 #include "broker/limits.h"
 
@@ -23,6 +25,7 @@ bool gateway_write_needs_check(gateway_actor_t *self, const envelope_t *envelope
 static void write_release(gateway_actor_t *self, pending_t *pending) {
     request_t request;
     rpc_error_t error;
+    assert(pending->unchecked && pending->request);
     payload_t *command = payload_ref(pending->request);
     bool read = command_decode(payload_slice(command), &request, &error) == 0 &&
                 request_kind(&request) == METHOD_KIND_READ;

@@ -1,4 +1,4 @@
-/* waits.c: three orders over one set of items.
+/* waits.c: see waits.h. Three red-black trees index one set of items.
  *
  * Invariants
  *  1. Every item is in `requests`.
@@ -7,6 +7,7 @@
  */
 #include "actors/gateway/waits.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "broker/error.h"
@@ -58,7 +59,8 @@ lock_item_t *waits_open(waits_t *self, const lock_item_t *spec) {
         return NULL;
     *item = *spec;
     item->waiter = 0;
-    RB_INSERT(request_tree, &self->requests, item);
+    const lock_item_t *duplicate = RB_INSERT(request_tree, &self->requests, item);
+    assert(!duplicate); /* tokens are unique */
     return item;
 }
 
@@ -74,6 +76,7 @@ void waits_close(waits_t *self, lock_item_t **item_p) {
 }
 
 void waits_waiter_set(waits_t *self, lock_item_t *item, uint64_t waiter) {
+    assert(waiter && !item->waiter);
     item->waiter = waiter;
     RB_INSERT(waiter_tree, &self->waiters, item);
     if (has_deadline(item))

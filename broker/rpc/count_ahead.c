@@ -6,7 +6,7 @@
 #include "broker/pack/unpack.h"
 #include "broker/rpc/rpc.h"
 
-#define COUNT_AHEAD_NAME "weigh"
+#define COUNT_AHEAD_NAME "weigh" /* logs on disk contain this name, so it cannot change */
 
 void count_ahead_write(buffer_t *out, const deletion_t *deletion) {
     pack_array(out, 2);

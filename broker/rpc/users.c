@@ -1,4 +1,4 @@
-/* users.c: what the methods about users take: names, and lists of public keys and directories. */
+/* users.c: decodes the parameters of the user methods: names, public keys and directories. */
 #include <string.h>
 
 #include "broker/error.h"
@@ -6,7 +6,7 @@
 #include "broker/pack/unpack.h"
 #include "broker/rpc/internal.h"
 
-/* Whatever the locale. */
+/* Unlike isalnum, this does not depend on the locale. */
 static bool is_alphanumeric(uint8_t byte) {
     return (byte >= '0' && byte <= '9') || ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z');
 }
@@ -28,7 +28,7 @@ bool rpc_string_next(slice_t *list, slice_t *out) {
     return true;
 }
 
-/* None is empty: a variable that is not set must not stand for the whole store. */
+/* Refuses empty strings, because an unset variable in a script must not grant the whole store. */
 static int strings_decode(slice_t *rest, size_t most, size_t longest, slice_t *out) {
     item_t list;
     slice_t each;

@@ -1,6 +1,7 @@
 /* stats.c: the shared memory, and counting; see stats.h. */
 #include "broker/stats/stats.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -74,6 +75,7 @@ void stats_flushed(stats_t *self, uint64_t began_us) {
 void stats_answered(stats_t *self, method_t method, slice_t outcome, uint64_t began_us) {
     if (!self)
         return;
+    assert(method < METHOD_END);
     figure_add(&self->gateway.methods[method].answers[rpc_outcome_code(outcome)], 1);
     timing_add(&self->gateway.methods[method].took, stats_now_us(self) - began_us);
 }

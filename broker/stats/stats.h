@@ -1,12 +1,14 @@
-/* stats.h: what a node counts for those who watch it, in memory that all its processes share.
+/* stats.h: a node's metrics, in memory that all its processes share. A "figure" is one metric.
  *
- * To count is to store: no message, no system call, and an actor that hangs can still be seen. The
- * memory is no file of the home, where a store would wait for a disk that hangs.
+ * Updating a metric is one store instruction, without a message or a system call, and the metrics
+ * of an actor that hangs can still be read. The memory is not a file in the data directory, because
+ * a store into a mapped file can wait for the disk.
  *
  * Invariants
- *  1. Each figure has one writer, named by its section. Readers see each whole, not all at once.
- *  2. Nothing that a node does depends on a figure. So the clock that is read here leaves actors
- *     as deterministic as they are without.
+ *  1. Each metric has one writer, which its struct names. Each read of a metric is atomic, but
+ *     reads of several metrics are not a consistent snapshot.
+ *  2. A node's behaviour never depends on a metric. So actors stay deterministic, although this
+ *     module reads the clock.
  */
 #ifndef DRAX_BROKER_STATS_H
 #define DRAX_BROKER_STATS_H
@@ -17,10 +19,10 @@
 #include "broker/message/message.h"
 #include "broker/rpc/rpc.h"
 
-/* Figures that are no sums are renewed in an actor's first turn after so long. */
+/* An actor updates its gauges in its first turn after this interval. */
 #define STATS_RENEW_MS 200u
 #define STATS_RECENT_SYNCS 9u
-/* The variable that names the descriptor which a supervisor's children inherit. */
+/* The environment variable that passes the file descriptor to the supervisor's children. */
 #define STATS_VARIABLE "DRAX_STATS_FD"
 
 typedef _Atomic uint64_t figure_t;
@@ -37,8 +39,8 @@ static inline void figure_add(figure_t *self, uint64_t more) {
     figure_set(self, figure_get(self) + more);
 }
 
-/* Bucket i counts what took up to TIMING_FIRST_US << i, and longer than the one before allows. The
- * last one has no bound. */
+/* A histogram of durations. Bucket i counts those up to TIMING_FIRST_US << i that are too long for
+ * bucket i - 1. The last bucket has no upper bound. */
 #define TIMING_FIRST_US 125u
 #define TIMING_BUCKETS 18u
 
@@ -51,7 +53,7 @@ void timing_add(timing_t *self, uint64_t took_us);
 uint64_t timing_count(const timing_t *self);
 
 typedef struct stats_actor {
-    figure_t turn_ms; /* by CLOCK_MONOTONIC; 0: it has taken none */
+    figure_t turn_ms; /* the time of its last turn, by CLOCK_MONOTONIC; 0: none yet */
     figure_t memory_bytes, memory_most_bytes;
     figure_t restarts; /* by the supervisor */
     figure_t running;  /* it is ready; the supervisor resets this when the actor ends */
@@ -84,14 +86,14 @@ typedef struct stats_raft {
 
 typedef struct stats_gateway {
     figure_t writes_pending, watches, locks_waiting;
-    figure_t refused[RPC_CODE_END]; /* before anybody else has heard of them */
+    figure_t refused[RPC_CODE_END]; /* requests that the gateway refused at once */
     struct {
         figure_t answers[RPC_CODE_END];
         timing_t took;
     } methods[METHOD_END];
 } stats_gateway_t;
 
-/* Zeroed, nothing has been counted. */
+/* All metrics start as zero. */
 typedef struct stats {
     char version[16];                        /* of the release whose layout this is */
     stats_actor_t actors[ACTOR_GATEWAY + 1]; /* ACTOR_NONE: drax-web */
@@ -100,15 +102,15 @@ typedef struct stats {
     stats_gateway_t gateway;
 } stats_t;
 
-/* For this process and those that it starts, as long as they live. NULL, with errno. */
+/* Creates the metrics for this process and its children; they are never freed. NULL, with errno. */
 stats_t *stats_share(void);
-/* Those of the process that started this one; NULL: it has none, or is of another release. */
+/* Maps the parent process's metrics. NULL: the parent has none, or runs another release. */
 stats_t *stats_inherit(void);
 
 /* CLOCK_MONOTONIC; 0 where `self` is NULL. */
 uint64_t stats_now_us(const stats_t *self);
 
-/* Each of these three began at `began_us`, and is over now. `self` may be NULL. */
+/* Each of these records an operation that began at `began_us` and ends now. `self` may be NULL. */
 void stats_synced(stats_t *self, uint64_t began_us);
 void stats_flushed(stats_t *self, uint64_t began_us);
 void stats_answered(stats_t *self, method_t method, slice_t outcome, uint64_t began_us);

@@ -1,4 +1,4 @@
-/* vitals.c: the few figures that a node tells in its status, for `doctor` and the page. */
+/* vitals.c: the metrics that a node includes in its status, for `doctor` and the web UI. */
 #include <stdlib.h>
 
 #include "broker/base/clock.h"
@@ -8,7 +8,7 @@ typedef struct served {
     uint64_t count, took_us;
 } served_t;
 
-/* Without those that wait for others, whose time says nothing of the node. */
+/* Omits locks and watches, because their latency depends on other clients and not on the node. */
 static served_t served_sum(const stats_gateway_t *gateway, method_kind_t kind) {
     served_t sum = {0};
     for (method_t method = METHOD_PING; method < METHOD_EXPIRE; method++) {
@@ -26,7 +26,7 @@ static int number_compare(const void *a, const void *b) {
     return (first > second) - (first < second);
 }
 
-/* 0 until there have been enough of them to tell. */
+/* Returns 0 until more than half of the STATS_RECENT_SYNCS samples exist. */
 static uint64_t sync_median_us(const stats_storage_t *storage) {
     uint64_t took_us[STATS_RECENT_SYNCS];
     for (size_t i = 0; i < STATS_RECENT_SYNCS; i++)
@@ -35,7 +35,7 @@ static uint64_t sync_median_us(const stats_storage_t *storage) {
     return took_us[STATS_RECENT_SYNCS / 2];
 }
 
-/* Of the actor that is nearest to its limit. */
+/* The memory usage of the actor that is nearest to its limit. */
 static uint64_t memory_percent(const stats_t *self) {
     uint64_t highest = 0;
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++) {

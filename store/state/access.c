@@ -1,27 +1,30 @@
-/* access.c: the methods that change users. They change no key, and so no revision.
+/* access.c: the methods that change users. They change no data key, so the revision stays the same.
  *
- * Each works on a copy, which is kept when nothing was refused.
+ * Each method changes a copy of the user, and stores the copy only if nothing was refused.
  *
  * Invariants
- *  1. self->principals has what the records of kind a have. No two users share a key.
- *  2. What user_revoke has named, the user has no longer: else it is refused.
+ *  1. self->principals matches the user records of the state. No two users share a public key.
+ *  2. After user_revoke succeeds, the user has none of the rights that the request named.
+ *  3. The texts of refusals must not change, because they are stored for retries, and so are part
+ *     of the replicated state.
  */
+#include <assert.h>
 #include <stdio.h>
 
 #include "broker/log.h"
 #include "store/state/internal.h"
 
-/* What is of this type returns NULL, or why the request is refused. */
+/* Why a request is refused, or NULL if it is not. */
 typedef const char *why_t;
 
-/* ---- keys ---- */
+/* ---- public keys ---- */
 
 static bool key_next(slice_t *list, curve_key_t *out) {
     slice_t text;
     return rpc_string_next(list, &text) && curve_hex_parse(out, text.data, text.size);
 }
 
-static size_t key_place(const principal_t *self, const curve_key_t *key) {
+static size_t key_index(const principal_t *self, const curve_key_t *key) {
     size_t at = 0;
     while (at < self->key_count && curve_compare(&self->keys[at], key) != 0)
         at++;
@@ -33,7 +36,7 @@ static why_t keys_give(principal_t *self, principals_t *all, slice_t list) {
         const principal_t *holder = principals_find(all, &sender);
         if (holder && holder->id != self->id)
             return "another user has this key";
-        size_t at = key_place(self, &sender.key);
+        size_t at = key_index(self, &sender.key);
         if (at == LIMIT_USER_KEYS)
             return "a user has 32 keys at most";
         self->keys[at] = sender.key;
@@ -44,7 +47,7 @@ static why_t keys_give(principal_t *self, principals_t *all, slice_t list) {
 
 static why_t keys_take(principal_t *self, slice_t list) {
     for (curve_key_t key; key_next(&list, &key);) {
-        size_t at = key_place(self, &key);
+        size_t at = key_index(self, &key);
         if (at == self->key_count)
             return "the user has no such key";
         self->key_count--;
@@ -58,6 +61,7 @@ static why_t keys_take(principal_t *self, slice_t list) {
 static bool directory_next(slice_t *list, slice_t *out) {
     if (!rpc_string_next(list, out))
         return false;
+    assert(out->size); /* the decoder refuses empty directories */
     out->size -= out->data[out->size - 1] == '/';
     return true;
 }
@@ -76,7 +80,8 @@ static why_t rights_give(principal_t *self, slice_t list, bool write) {
     return NULL;
 }
 
-/* All at `directory` and below; with `write`, reading stays. False: there was none. */
+/* Removes the grants for `directory` and below. With `write`, they only become read-only. Returns
+ * false if there was no such grant. */
 static bool rights_cut(principal_t *self, slice_t directory, bool write) {
     size_t kept = 0;
     bool any = false;
@@ -92,7 +97,7 @@ static bool rights_cut(principal_t *self, slice_t directory, bool write) {
     return any;
 }
 
-/* A name that was mistyped must not look like a success. */
+/* Refuses a directory that has no grant, because a typo must not look like a success. */
 static why_t rights_take(principal_t *self, const principal_t *before, slice_t list, bool write) {
     slice_t directory;
     for (slice_t rest = list; directory_next(&rest, &directory);)
@@ -108,7 +113,7 @@ static why_t rights_take(principal_t *self, const principal_t *before, slice_t l
     return NULL;
 }
 
-/* ---- the copy ---- */
+/* ---- changing and storing a user ---- */
 
 static why_t give(principal_t *self, principals_t *all, const request_t *request) {
     self->admin |= request->admin;
@@ -127,8 +132,10 @@ static why_t take(principal_t *self, const request_t *request) {
     return why ? why : rights_take(self, &before, request->write, true);
 }
 
-/* `is` (NULL: none) may borrow from who has the name now. That one may be the author, too. */
-static int keep(state_t *self, slice_t name, const principal_t *is) {
+/* Replaces the user called `name` by `user`, or removes it if `user` is NULL. `user` may point into
+ * the old user. So may self->author, which is therefore reset. */
+static int user_store(state_t *self, slice_t name, const principal_t *user) {
+    assert(!user || (user->key_count <= LIMIT_USER_KEYS && user->right_count <= LIMIT_USER_GRANTS));
     record_key_t key;
     found_t at;
     record_key_principal(&key, name);
@@ -138,13 +145,13 @@ static int keep(state_t *self, slice_t name, const principal_t *is) {
     else if (rc != DRAX_ENOTFOUND)
         return rc;
     buffer_reset(&self->record);
-    if (is)
-        principal_write(is, &self->record);
+    if (user)
+        principal_write(user, &self->record);
     self->author = &principal_anybody;
     self->access_changed = true;
     usage_users_changed(&self->usage);
     principals_remove(&self->principals, name);
-    if (!is)
+    if (!user)
         return state_pair_clear(self, record_key(&key));
     rc = state_record_put(self, &key, &self->record);
     return rc ? rc
@@ -152,7 +159,7 @@ static int keep(state_t *self, slice_t name, const principal_t *is) {
                                (slice_t){self->record.data, self->record.size});
 }
 
-/* ---- for the log ---- */
+/* ---- the audit log ---- */
 
 static void words_add(char line[STATE_LINE_BYTES], const char *name, slice_t list) {
     for (slice_t word; rpc_string_next(&list, &word);) {
@@ -197,7 +204,7 @@ static int change_end(state_t *self, const request_t *request, const principal_t
     if (why)
         return refuse(self, RPC_INVALID_ARGUMENT, why, out);
     succeed(self, request, user, out);
-    return keep(self, request->key, user);
+    return user_store(self, request->key, user);
 }
 
 /* Copies the user that the request names. If there is none, refuses the request. */
@@ -246,6 +253,6 @@ int user_remove_apply(state_t *self, const request_t *request, outcome_t *out) {
     if (!user_copy(self, request, &user, out))
         return 0;
     succeed(self, request, &user, out);
-    int rc = keep(self, request->key, NULL);
+    int rc = user_store(self, request->key, NULL);
     return rc == 0 && state_bounded(self) ? waiters_deny(self) : rc;
 }

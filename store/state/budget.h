@@ -4,8 +4,8 @@
  *
  *   cost    The live keys and the value bytes that a request asks for. It depends on the log alone,
  *           so it is the same on all nodes and may decide what an entry does.
- *   effort  What this node really did: seeks, deleted records that it stepped over, and none of
- *           what a cache saved. It ends turns, interrupts reads and feeds the watchdog, but it
+ *   effort  What this node really did: seeks, deleted records that it stepped over, and no work
+ *           that a cache saved. It ends turns, interrupts reads and feeds the watchdog, but it
  *           never decides what an entry does.
  *
  * Owns: the two sums and their limits. Must not know: what is being counted.
@@ -32,7 +32,7 @@ typedef struct budget {
     uint64_t busy_effort; /* `effort` when `busy` was last called */
 } budget_t;
 
-/* Starts a log entry, or a read that may make `effort` more effort (UINT64_MAX: any). */
+/* Starts a log entry, or a read that may spend up to `effort` (UINT64_MAX: no limit). */
 void budget_begin(budget_t *self, uint64_t effort);
 /* Sets the cost limit for the next command of the entry. A command that starts while the entry is
  * within LIMIT_ENTRY_COST_BYTES has no limit, so any request fits into an entry of its own. Later

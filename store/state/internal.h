@@ -4,8 +4,8 @@
  *   apply.c            entries, blocks and commands
  *   write.c            the methods that write keys;  txn.c   transactions
  *   tree.c             delete_tree;  outcome.c   how what a command came to is told
- *   bulk_delete.c             many keys that go at once;  clear.c   what is left of them
- *   count_ahead.c            is a deletion a large one;  precount.c   what its keys add up to
+ *   bulk_delete.c      many keys that go at once;  clear.c   what is left of them
+ *   count_ahead.c      is a deletion a large one;  precount.c   what its keys add up to
  *   changes.c          taking back what a command did
  *   lease.c            leases and the keys on them
  *   lock.c             locks;  waiter.c   requests that wait for one
@@ -99,7 +99,7 @@ struct state {
     kv_iterator_t *spare; /* for the next walk of this entry; NULL: none */
 
     range_tombstones_t tombstones;    /* what lies in them does not exist */
-    uint64_t bulk_delete_keys; /* so many that go at once are buried */
+    uint64_t bulk_delete_keys;        /* deleting this many keys at once uses a range tombstone */
     precount_t *precount;     /* of a directory that is about to be deleted; NULL: none */
     bool cleared;       /* records were cleared away since the last flush */
 
@@ -202,7 +202,7 @@ typedef struct user {
     found_t at;
     bool exists;
     bool bulk_deleted;     /* it does not, but its record is still there */
-    record_t record; /* when it exists, or is buried */
+    record_t record;       /* when it exists, or is bulk_deleted */
 } user_t;
 
 /* `key` is as the client gave it. 0 (see `exists`), or an error. The key and its value count
@@ -228,7 +228,7 @@ int user_delete(state_t *self, user_t *user, history_type_t type);
 int user_gather(state_t *self, slice_t pair_key, slice_t bytes);
 /* Reads the one at `*at` there, and goes on to the next. */
 int user_gathered(const state_t *self, size_t *at, user_t *out);
-/* Takes away what is left of a key that is buried. */
+/* Removes the record of a key that a range tombstone covers. */
 int user_erase(state_t *self, const user_t *user);
 /* The same for all that were gathered. */
 int users_erase(state_t *self);
@@ -243,11 +243,11 @@ typedef struct gone {
 
 /* Would deleting so many keys one by one take too much time or memory? Nodes may differ in this. */
 bool bulk_delete_wanted(const state_t *self, uint64_t keys, uint64_t key_bytes);
-/* All that the tally has counted, which is complete, goes. */
+/* Deletes all keys that `precount`, which must be complete, has counted. */
 int precount_delete(state_t *self, const precount_t *precount, history_type_t type);
 /* All keys of the lease go. */
 int lease_bulk_delete(state_t *self, uint64_t id, history_type_t type, gone_t *out);
-/* The grave comes or is taken back: what was counted of its keys does not hold any more. */
+/* Discards the cached counts of its keys, when a range tombstone is added or undone. */
 void range_tombstone_counts_forget(state_t *self, const range_tombstone_t *tombstone);
 
 /* ---- adding up ahead (count_ahead.c) ---- */

@@ -1,11 +1,14 @@
-/* rights.c: may the sender of a request have it done? (docs/SECURITY.md, "Rights")
+/* rights.c: checks the permissions of a request's sender (docs/SECURITY.md).
  *
- * Owns: what each method needs, and the sentence of a refusal. It changes nothing.
+ * Owns: the check of each right that broker/rpc/methods.h can name, and the text of a refusal. It
+ * changes nothing in the state.
  *
  * Invariants
- *  1. A method that is not named here is for administrators.
- *  2. A transaction is judged whole, both of its branches: a refusal tells nothing of its compares.
+ *  1. Both branches of a transaction are checked, so a refusal reveals nothing about its compares.
+ *  2. The texts must not change, because the refusal of a write is stored for retries, and so is
+ *     part of the replicated state.
  */
+#include <assert.h>
 #include <stdio.h>
 
 #include "broker/log.h"
@@ -51,7 +54,8 @@ static int directory_check(const check_t *self, slice_t directory, bool write) {
     return reach_check(self, &reach, write);
 }
 
-/* Else who has lost the right to a lock would keep it for ever, by renewing its lease. */
+/* Using a lock's lease needs the right to write the lock's key. Otherwise a user who has lost that
+ * right could keep the lock forever by renewing the lease. */
 static int lock_check(const check_t *self, uint64_t lease) {
     record_key_t key;
     found_t at;
@@ -65,7 +69,7 @@ static int lock_check(const check_t *self, uint64_t lease) {
     return key_check(self, lock.key, true);
 }
 
-/* Of one that is not there, the method tells. */
+/* A lease that does not exist passes, because the method itself reports LEASE_NOT_FOUND. */
 static int lease_check(const check_t *self, uint64_t lease) {
     lease_use_t use;
     char shown[SHOWN_BYTES];
@@ -103,6 +107,7 @@ static int method_check(const check_t *self, const request_t *request) {
 }
 
 static int request_check(check_t *self, const request_t *request) {
+    assert(!self->who->admin); /* administrators need no checks */
     self->method = request->method;
     int rc = method_check(self, request);
     if (rc == 0 && request->has_fence)
@@ -151,7 +156,7 @@ int rights_check(state_t *self, const principal_t *who, const request_t *request
     return rc == 0 && has_operations ? txn_check(&check, request) : rc;
 }
 
-/* A name that nobody has is as a user without grants. */
+/* Checks the option `as`. An unknown name counts as a user without grants. */
 static int as_check(state_t *self, const principal_t *who, const request_t *request,
                     refusal_t *out) {
     if (!who->admin)

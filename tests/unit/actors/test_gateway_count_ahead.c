@@ -1,4 +1,4 @@
-/* test_gateway_count_ahead.c: deletions that may be large: what waits for them, and for how long. */
+/* test_gateway_count_ahead.c: which requests wait for a large deletion, and for how long. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -27,7 +27,7 @@ static void counted(fixture_t *f, bool ready) {
     buffer_free(&batch);
 }
 
-static void a_small_one_goes_on(void **state) {
+static void a_small_deletion_is_proposed_at_once(void **state) {
     fixture_t *f = *state;
     status_comes(f, 5, 1);
     for (unsigned lease = 0; lease < 2; lease++) {
@@ -41,7 +41,7 @@ static void a_small_one_goes_on(void **state) {
     }
 }
 
-static void only_its_client_waits_for_a_large_one(void **state) {
+static void only_its_own_client_waits_for_a_large_deletion(void **state) {
     fixture_t *f = *state;
     status_comes(f, 5, 1);
     client_sends(f, 'A', TREE);
@@ -53,7 +53,7 @@ static void only_its_client_waits_for_a_large_one(void **state) {
     result_comes_simple(f, 1);
     answer_expected(f, 'B', "[1, 2, nil, {\"revision\": 1}]");
     turn(f);
-    propose_expected(f, 2, 1, 1); /* the other nodes are to count as well */
+    propose_expected(f, 2, 1, 1); /* makes the other nodes count too */
     result_comes_simple(f, 2);
     turn(f);
     nothing_expected(f);
@@ -64,7 +64,7 @@ static void only_its_client_waits_for_a_large_one(void **state) {
     nothing_expected(f);
 }
 
-static void nobody_waits_for_ever(void **state) {
+static void the_wait_for_the_count_is_limited(void **state) {
     fixture_t *f = *state;
     status_comes(f, 5, 1);
     client_sends(f, 'A', TREE);
@@ -79,7 +79,7 @@ static void nobody_waits_for_ever(void **state) {
     error_expected(f, 'A', 1, "TIMEOUT"); /* as late as any other write */
 }
 
-static void without_a_leader_nothing_is_weighed(void **state) {
+static void without_a_leader_nothing_is_counted_ahead(void **state) {
     fixture_t *f = *state;
     status_comes(f, 0, 1);
     client_sends(f, 'A', TREE);
@@ -91,10 +91,10 @@ static void without_a_leader_nothing_is_weighed(void **state) {
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)
     const struct CMUnitTest tests[] = {
-        TEST(a_small_one_goes_on),
-        TEST(only_its_client_waits_for_a_large_one),
-        TEST(nobody_waits_for_ever),
-        TEST(without_a_leader_nothing_is_weighed),
+        TEST(a_small_deletion_is_proposed_at_once),
+        TEST(only_its_own_client_waits_for_a_large_deletion),
+        TEST(the_wait_for_the_count_is_limited),
+        TEST(without_a_leader_nothing_is_counted_ahead),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,7 +20,7 @@ static void sent_alone(fixture_t *f, char client, const char *request) {
     turn_at(f, f->now_ms + GATEWAY_GATHER_MS);
 }
 
-/* Client A has as many blocks with transactions under way as there may be. */
+/* Client A has the maximum number of blocks with transactions in flight. */
 static void paced_blocks_fill(fixture_t *f) {
     status_comes(f, 5, 1);
     for (unsigned seq = 1; seq <= GATEWAY_PACED_BLOCKS; seq++) {
