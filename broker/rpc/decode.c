@@ -285,8 +285,8 @@ static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_e
         rc = uint_decode(rest, 1, LIMIT_INTEGER, &out->watch);
         break;
     case PARAM_NAME:
-        wanted =
-            "a user name has up to 64 of the characters a-z A-Z 0-9 . _ - @, and must start with a letter or digit";
+        wanted = "a user name has up to 64 of the characters a-z A-Z 0-9 . _ - @, and must start "
+                 "with a letter or digit";
         rc = rpc_bytes_decode(rest, 0, SIZE_MAX, &out->key) || !rpc_name_valid(out->key);
         break;
     case PARAM_NONE:
@@ -406,8 +406,8 @@ static int option_decode(unsigned option, slice_t *rest, request_t *out, const c
         return rpc_public_keys_decode(rest, &out->public_keys);
     case OPTION_READ:
     case OPTION_WRITE:
-        *wanted =
-            "read and write must be lists of up to 64 directories of 1 to 512 bytes; / means all keys";
+        *wanted = "read and write must be lists of up to 64 directories of 1 to 512 bytes; / means "
+                  "all keys";
         return rpc_directories_decode(rest, option == OPTION_READ ? &out->read : &out->write);
     default:
         return DRAX_EPROTO;

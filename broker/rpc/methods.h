@@ -142,6 +142,7 @@
 
 /* One element of an array of handlers that is indexed by method_t. C only warns about a function
  * of the wrong type, and accepts NULL, whereas the selection makes both an error. */
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): a type cannot be parenthesized */
 #define METHOD_HANDLER(type, id, handler) [id] = _Generic(&(handler), type *: &(handler)),
 
 /* clang-format on */

@@ -22,7 +22,7 @@ enum { METHODS_ALL(METHOD_ROW_COUNT) METHOD_ROWS };
 /* The methods of clients are the rows of methods.h, numbered from 1 to METHOD_ROWS. */
 typedef enum {
     METHOD_UNKNOWN = 0,
-    METHOD_EXPIRE = METHOD_ROWS + 1, /* internal (expire_open below); request_decode never gives it */
+    METHOD_EXPIRE = METHOD_ROWS + 1, /* internal (expire_open); request_decode never gives it */
     METHOD_END,
     METHODS_ALL(METHOD_ROW_ENUM)
 } method_t;
