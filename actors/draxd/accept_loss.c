@@ -1,6 +1,7 @@
 #include "actors/draxd/accept_loss.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "actors/draxd/process.h"
 #include "broker/error.h"
@@ -28,9 +29,11 @@ int accept_loss_run(const settings_t *settings) {
     int fd, rc = 0; /* held until the process ends */
     for (size_t i = 0; rc == 0 && i < sizeof locks / sizeof *locks; i++)
         rc = home_lock(&fd, settings->home, locks[i], detail, sizeof detail);
+    const home_acceptance_t acceptance = {.index = settings->lost_index,
+                                          .machine = home_machine(settings->home),
+                                          .random = arc4random()};
     if (rc == 0)
-        rc = home_loss_accept(fs_posix(), settings->home, settings->lost_index, detail,
-                              sizeof detail);
+        rc = home_loss_accept(fs_posix(), settings->home, &acceptance, detail, sizeof detail);
     if (rc)
         fprintf(stderr, "draxd: %s\n", detail);
     return exit_code(rc);

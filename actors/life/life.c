@@ -167,21 +167,6 @@ static uint64_t random_seed(void) {
     return value;
 }
 
-/* This boot of the machine, whose id the kernel draws anew (a quarter of its digits tells enough),
- * and this home on its disk: in another one nothing tells that what was synced is all there. 0: the
- * boot cannot be read. */
-static uint64_t machine_id(const char *home) {
-    char text[16] = "";
-    unsigned long long boot = 0;
-    FILE *file = fopen("/proc/sys/kernel/random/boot_id", "re");
-    bool read = file && fgets(text, sizeof text, file);
-    if (file)
-        (void) fclose(file);
-    if (!read || sscanf(text, "%8llx", &boot) != 1)
-        return 0;
-    return boot << 32 | home_place(home);
-}
-
 /* The size of the file system; 0: it does not tell. */
 static uint64_t volume_bytes(const char *home) {
     struct statvfs disk;
@@ -199,7 +184,7 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                                  .stats = self->options.stats,
                                  .workers = WORKER_THREAD,
                                  .seed = self->boot,
-                                 .machine = machine_id(self->options.home),
+                                 .machine = home_machine(self->options.home),
                                  .join = self->options.settings->peer_count > 0,
                                  .wall_s = wall_s,
                                  .busy = self->options.busy,

@@ -4,6 +4,7 @@
  *   receive.c     messages of this node and of peers
  *   foreign.c     another cluster calls this node
  *   exclusion.c     what a node does that is told it is no member
+ *   recovery.c    what the operator is told about a node that lost data
  *   start.c       identity, and a core made from what storage holds
  *   ready.c       what the core wants done, and status
  *   admin.c       membership and leadership requests
@@ -110,6 +111,7 @@ typedef enum {
     RAFT_PROBLEM_COPIED, /* a member's home was copied, and the copy runs as well */
     RAFT_PROBLEM_COPY,   /* that copy is this node's */
     RAFT_PROBLEM_REMOVED,
+    RAFT_PROBLEM_WAITS,   /* it may have lost data, and nobody is elected without its vote */
     RAFT_PROBLEM_DISPUTE, /* no majority has the same state */
     RAFT_PROBLEM_DAMAGE,  /* this node's state is damaged */
     RAFT_PROBLEM_SECOND   /* it has a cluster of its own, and is to be in another */
@@ -170,6 +172,7 @@ struct raft_actor {
     config_t moved;      /* members that are elsewhere than the log says, and where */
     uint64_t members_ms; /* when others are told again */
     uint64_t led_ms;     /* when a leader was last known */
+    uint64_t waits_ms;   /* since when it is in doubt and has no leader; 0: that is not so */
     address_state_t addresses[RAFT_ADDRESSES];
     refused_t refused[RAFT_REFUSED_MAX];
     caller_t caller;
@@ -232,6 +235,10 @@ void raft_foreign_receive(raft_actor_t *self, const message_t *message, uint64_t
 /* MEMBERS to raft_stranger of this node. */
 void raft_exclusion_receive(raft_actor_t *self, const message_t *message);
 void raft_exclusion_turn(raft_actor_t *self, uint64_t now_ms);
+
+/* recovery.c; there is a core. */
+void raft_recovery_log(raft_actor_t *self);
+void raft_recovery_turn(raft_actor_t *self, uint64_t now_ms);
 
 /* start.c */
 /* Asks storage what it holds; the core that there was goes. */

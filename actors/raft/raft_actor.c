@@ -74,6 +74,7 @@ static int raft_turn(void *hint, uint64_t now_ms) {
         raft_clock_send(self);
         raft_members_turn(self, now_ms);
         raft_claims_turn(self, now_ms);
+        raft_recovery_turn(self, now_ms);
         raft_digests_turn(self, now_ms);
         raft_pushes_turn(self, now_ms);
         if (self->status_commit != raft_commit(self->core) || learners_wait(self))

@@ -67,32 +67,12 @@ void raft_clock_send(raft_actor_t *self) {
                      .clock = {.time_ms = raft_time_ms(self->core),
                                .leader = raft_role(self->core) == RAFT_LEADER,
                                .term = raft_term(self->core),
-                               .doubted = raft_doubted(self->core)}};
+                               .doubt = raft_doubt(self->core)}};
     raft_actor_local(self, ACTOR_STORAGE, &out);
 }
 
-static void loss_log(raft_actor_t *self) {
-    raft_loss_t loss = raft_loss(self->core);
-    if (loss == self->status_loss)
-        return;
-    self->status_loss = loss;
-    if (loss == RAFT_LOSS_KNOWN)
-        log_warning(self->log, "entries that this node acknowledged are lost here: until it has "
-                               "them again, it votes only for who has them");
-    else if (loss == RAFT_LOSS_POSSIBLE)
-        log_info(self->log,
-                 "nothing tells whether the disk kept what was written last: this node votes once "
-                 "the others have told enough, or after %u s",
-                 RAFT_DOUBT_MS / 1000u);
-    else if (loss == RAFT_LOSS_GIVEN_UP)
-        log_warning(self->log, "a majority is there and nobody leads: this node votes now, and what "
-                               "only silent nodes have is given up");
-    else
-        log_info(self->log, "the log has all that this node acknowledged");
-}
-
 void raft_status_changed(raft_actor_t *self) {
-    loss_log(self);
+    raft_recovery_log(self);
     raft_role_t role = raft_role(self->core);
     if (role != self->status_role)
         log_info(self->log, "role=%s term=%llu leader=%llu last=%llu commit=%llu",
@@ -222,8 +202,6 @@ static const char *refusal_text(raft_refusal_reason_t reason) {
         return "this node has voted for another candidate in this term";
     case RAFT_REFUSAL_OLD_LOG:
         return "the candidate's log is behind this node's log";
-    case RAFT_REFUSAL_LOSS:
-        return "this node may have lost entries that the candidate lacks";
     case RAFT_REFUSAL_WRITING:
         return "this node's disk is still writing its previous term or vote";
     case RAFT_REFUSAL_RIVAL:

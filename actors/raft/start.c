@@ -197,7 +197,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
                         .time_ms = opened->time_ms,
                         .lost_index = opened->lost_index,
                         .lost_term = opened->lost_term,
-                        .doubted = opened->doubted,
+                        .doubt = opened->doubt,
                         .no_space = opened->no_space,
                         .runs = opened->runs,
                         .run_count = opened->run_count,
@@ -213,6 +213,8 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
         self->fatal = rc;
         return;
     }
+    if (!self->latest.count) /* a member that is being removed must be reached, too */
+        self->latest = *raft_config_committed(self->core);
     raft_watched(self->core, self->watched);
     raft_key_mark_set(self->core, self->key_mark);
     self->phase = RAFT_RUNNING;

@@ -170,7 +170,7 @@ struct storage_actor {
     commit_note_t *note; /* NULL: it could not be made */
     sync_note_t *synced; /* likewise */
     sync_mark_t mark;    /* as noted last */
-    bool doubted;        /* the log may lack what this node acknowledged, and nobody knows what */
+    raft_doubt_t doubt;
     state_t *state;
     bool state_lost; /* it is empty, and waits for a snapshot of the leader's */
     uint64_t state_asked_ms;
@@ -352,7 +352,7 @@ void storage_loss_tell(storage_actor_t *self);
 /* After each sync of the journal, before anybody hears of it. */
 void storage_synced(storage_actor_t *self);
 /* As raft sees it by now. */
-void storage_doubted(storage_actor_t *self, bool doubted);
+void storage_doubt_set(storage_actor_t *self, raft_doubt_t doubt);
 
 /* False while a node that starts again may not have applied what it had before: answers without a
  * quorum wait, so that the revision does not go back. */

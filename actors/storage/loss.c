@@ -7,6 +7,8 @@
  *  1. A sync is noted before anybody hears of it.
  *  2. What was lost stays noted until the log reaches its old end again, or somebody accepts it.
  *  3. A term and a vote that the journal lost are in it again before raft hears of it.
+ *  4. A doubt stays noted until raft ends it, or somebody accepts the loss. That the data directory
+ *     is a copy is durable before anything overwrites the evidence.
  */
 #include "actors/storage/internal.h"
 
@@ -22,7 +24,7 @@ static bool log_ends_before(const storage_actor_t *self, uint64_t term, uint64_t
 void storage_synced(storage_actor_t *self) {
     sync_mark_t *mark = &self->mark;
     const journal_t *journal = self->journal;
-    mark->machine = self->doubted ? 0 : self->options.machine;
+    mark->machine = sync_machine(self->options.machine, self->doubt);
     mark->position = journal_synced(journal);
     mark->last_index = journal_last_index(journal);
     mark->last_term = journal_term_at(journal, mark->last_index);
@@ -34,11 +36,19 @@ void storage_synced(storage_actor_t *self) {
         sync_note_put(self->synced, mark);
 }
 
-void storage_doubted(storage_actor_t *self, bool doubted) {
-    if (self->doubted == doubted || !self->formatted)
+/* Any other note that a power loss may leave is cautious enough. */
+static int doubt_flush(storage_actor_t *self) {
+    return self->synced && self->doubt > RAFT_DOUBT_POWER ? sync_note_flush(self->synced) : 0;
+}
+
+void storage_doubt_set(storage_actor_t *self, raft_doubt_t doubt) {
+    if (self->doubt == doubt || !self->formatted)
         return;
-    self->doubted = doubted;
+    self->doubt = doubt;
     storage_synced(self);
+    int rc = doubt_flush(self);
+    if (rc)
+        self->fatal = rc;
 }
 
 /* A vote must never be given twice: what the note knows of it is written again. */
@@ -77,39 +87,43 @@ static int synced_open(storage_actor_t *self, bool *made) {
     return rc == 0 && *made ? fs->sync_dir(fs->self, self->home) : rc;
 }
 
-/* Nobody but who did it knows why: it may be an old copy, and it may be one of several. */
-static void copy_tell(const storage_actor_t *self, const sync_mark_t *was) {
-    uint32_t then = (uint32_t) was->machine, now = (uint32_t) self->options.machine;
-    if (then && now && then != now)
-        log_warning(self->log, "this home was copied or restored: what its node acknowledged after "
-                               "that is missing here, and only one of the copies may run");
+/* What follows from a note that was written as `noted`. A power loss may take what was written last,
+ * and the note of it: so another boot proves nothing, and excludes nothing. */
+static raft_doubt_t doubt_since(const storage_actor_t *self, uint64_t noted) {
+    uint64_t now = self->options.machine;
+    raft_doubt_t doubt = sync_machine_doubt(noted);
+    bool other_place = (uint32_t) noted && (uint32_t) now && (uint32_t) noted != (uint32_t) now;
+    if (other_place && doubt < RAFT_DOUBT_COPY)
+        return RAFT_DOUBT_COPY;
+    if (doubt)
+        return doubt;
+    return noted == now ? RAFT_DOUBT_NONE : RAFT_DOUBT_POWER;
 }
 
-/* A power loss may take what was written last, votes too, and the note of it: so another boot of
- * the machine than the one noted proves nothing, and excludes nothing. */
 int storage_loss_find(storage_actor_t *self, bool used) {
     bool made;
     int rc = synced_open(self, &made);
     if (rc) {
         log_warning(self->log, "cannot keep a note of each sync in the home: %s", error_text(rc));
-        self->doubted = used;
+        self->doubt = used ? RAFT_DOUBT_POWER : RAFT_DOUBT_NONE;
         return 0;
     }
     sync_mark_t was;
     bool noted = sync_note_last(self->synced, &was);
-    bool same_boot = noted && was.machine && was.machine == self->options.machine;
-    self->doubted = used && (!made || self->damage.log_damaged) && !same_boot;
-    if (noted) {
-        copy_tell(self, &was);
-        rc = note_take(self, &was);
-    }
-    if (rc == 0)
-        storage_synced(self);
-    return rc;
+    if (used && (!made || self->damage.log_damaged))
+        self->doubt = doubt_since(self, was.machine);
+    if (self->doubt == RAFT_DOUBT_COPY)
+        log_warning(self->log, "this home was copied or restored: what its node acknowledged after "
+                               "that is missing here, and only one of the copies may run");
+    rc = noted ? note_take(self, &was) : 0;
+    if (rc)
+        return rc;
+    storage_synced(self);
+    return doubt_flush(self);
 }
 
 bool storage_loss_possible(const storage_actor_t *self) {
-    return self->doubted || self->mark.lost_index;
+    return self->doubt || self->mark.lost_index;
 }
 
 void storage_loss_tell(storage_actor_t *self) {

@@ -349,7 +349,7 @@ void storage_opened_send(storage_actor_t *self) {
         opened->commit = known_committed(self);
         opened->lost_index = self->mark.lost_index;
         opened->lost_term = self->mark.lost_term;
-        opened->doubted = self->doubted;
+        opened->doubt = self->doubt;
         uint64_t stamped = journal_time_ms(self->journal);
         opened->time_ms =
             stamped > state_time_ms(self->state) ? stamped : state_time_ms(self->state);

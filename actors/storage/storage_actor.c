@@ -43,7 +43,7 @@ static void storage_receive(void *hint, message_t *message, uint64_t now_ms) {
         self->clock_ms = message->clock.time_ms;
         self->clock_at_ms = now_ms;
         self->leader = message->clock.leader;
-        storage_doubted(self, message->clock.doubted);
+        storage_doubt_set(self, message->clock.doubt);
         break;
     case MESSAGE_QUERY:
         self->asked_ms = now_ms;

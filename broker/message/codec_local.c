@@ -4,13 +4,13 @@
  *   format      = [cluster, node, hint]          hint = a membership
  *   opened      = [formatted, cluster, node, term, vote, first_index, last_index, applied, time_ms,
  *                  no_space, gateway_boot, [index, term, index, term ...], [config ...], hint,
- *                  lost_index, lost_term, doubted, restored]
+ *                  lost_index, lost_term, doubt, restored]
  *   write       = [seq, has_hard_state, term, vote, commit, time_ms, leader, ack, entries]
  *   written     = [seq, first_index, applied, no_space, reserve_left, late, ack]
  *   ack         = [to, boot, term, index], or nil
  *   fetch       = [peer, from, max_bytes, code]
  *   fetched     = [peer, from, max_bytes, code, entries]
- *   clock       = [time_ms, leader, term, doubted]
+ *   clock       = [time_ms, leader, term, doubt]
  *   digest      = [index, digest]
  *   raft_status = [cluster, node, role, leader, term, commit, no_space, cluster_full, cluster_late,
  *                  gateway_boot, time_ms, loss, refused, problem, awaits, rtt_ms, config,
@@ -84,7 +84,7 @@ static void opened_encode(encoder_t *out, const message_t *message) {
     codec_told_pack(out, message);
     pack_uint(header, opened->lost_index);
     pack_uint(header, opened->lost_term);
-    pack_bool(header, opened->doubted);
+    pack_uint(header, opened->doubt);
     pack_bool(header, opened->restored);
 }
 
@@ -142,7 +142,7 @@ static void opened_decode(decoder_t *in, message_t *message) {
     codec_told_read(in, message);
     opened->lost_index = codec_index_read(&in->in);
     opened->lost_term = codec_index_read(&in->in);
-    opened->doubted = unpack_bool(&in->in);
+    opened->doubt = (raft_doubt_t) unpack_uint(&in->in, RAFT_DOUBT_END - 1);
     opened->restored = unpack_bool(&in->in);
 }
 
@@ -270,7 +270,7 @@ static void clock_encode(encoder_t *out, const message_t *message) {
     pack_uint(header, message->clock.time_ms);
     pack_bool(header, message->clock.leader);
     pack_uint(header, message->clock.term);
-    pack_bool(header, message->clock.doubted);
+    pack_uint(header, message->clock.doubt);
 }
 
 static void clock_decode(decoder_t *in, message_t *message) {
@@ -278,7 +278,7 @@ static void clock_decode(decoder_t *in, message_t *message) {
     message->clock.time_ms = codec_index_read(&in->in);
     message->clock.leader = unpack_bool(&in->in);
     message->clock.term = codec_index_read(&in->in);
-    message->clock.doubted = unpack_bool(&in->in);
+    message->clock.doubt = (raft_doubt_t) unpack_uint(&in->in, RAFT_DOUBT_END - 1);
 }
 
 static void raft_status_encode(encoder_t *out, const message_t *message) {

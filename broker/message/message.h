@@ -228,6 +228,22 @@ typedef enum {
     RAFT_LOSS_KNOWN
 } raft_loss_t;
 
+/* Why a node may lack entries or votes without knowing which. A later value outweighs an earlier. */
+typedef enum {
+    RAFT_DOUBT_NONE = 0,
+    RAFT_DOUBT_POWER, /* the machine restarted, and its disk may have dropped the last writes */
+    RAFT_DOUBT_COPY,  /* the data directory is a copy, or was rolled back */
+    RAFT_DOUBT_END
+} raft_doubt_t;
+
+/* The term in which a node goes on that gives up what it may have lost. It is far above any term that
+ * the node has forgotten, so the new history wins elections, and its entries are never mistaken for
+ * the lost ones. `random` keeps two such histories apart. */
+#define RAFT_TERM_SKIP (UINT64_C(1) << 20)
+static inline uint64_t raft_term_skip(uint64_t term, uint64_t random) {
+    return term + RAFT_TERM_SKIP + random % RAFT_TERM_SKIP;
+}
+
 /* Why the leader has not made a learner a voter yet. */
 typedef enum {
     LEARNER_WAITS_NOTHING = 0,
@@ -251,7 +267,8 @@ typedef struct {
     bool transfer;
 } message_vote_t;
 
-/* PRE_VOTE_RESULT (term: as asked when granted, else the voter's own), VOTE_RESULT. */
+/* PRE_VOTE_RESULT (term: as asked when granted, else the voter's own), VOTE_RESULT. A refusal with a
+ * number in `to_boot` is a weak vote (actors/raft/core/loss.h). */
 typedef struct {
     bool granted;
 } message_vote_result_t;
@@ -387,10 +404,9 @@ typedef struct {
     uint64_t last_index;
     uint64_t commit;  /* known to be committed: what is applied, or more; not above last_index */
     uint64_t time_ms; /* cluster time of the last entry or snapshot */
-    /* The disk lost the log's end, which was at this entry; 0: that is not known. `doubted`: it may
-     * have, and nobody knows what. */
+    /* The disk lost the log's end, which was at this entry; 0: that is not known. */
     uint64_t lost_index, lost_term;
-    bool doubted;
+    raft_doubt_t doubt;
     bool no_space;
     uint64_t gateway_boot; /* last boot of this node's gateway seen in the state */
     bool restored;         /* the home was made from a snapshot */
@@ -448,7 +464,7 @@ typedef struct {
     uint64_t time_ms; /* cluster time now */
     bool leader;
     uint64_t term;
-    bool doubted; /* the log may lack what this node acknowledged */
+    raft_doubt_t doubt; /* for storage to remember */
 } message_clock_t;
 
 /* RAFT_STATUS. config: the latest membership; of a new node: itself alone. */

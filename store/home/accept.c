@@ -9,26 +9,43 @@
 #include "store/journal/sync_note.h"
 
 /* Storage has noted the loss when it started: what the journal lacks is not looked for here. */
-static int note_accept(sync_note_t *note, const char *home, uint64_t index, char *detail,
-                       size_t detail_size) {
+static int loss_check(const sync_note_t *note, const char *home, uint64_t index, char *detail,
+                      size_t detail_size) {
     sync_mark_t mark;
-    if (!sync_note_last(note, &mark) || !mark.lost_index) {
+    bool noted = sync_note_last(note, &mark), doubt = sync_machine_doubt(mark.machine);
+    uint64_t end = mark.last_index ? mark.last_index : 1; /* the command takes no 0 */
+    if (!noted || (!mark.lost_index && !doubt)) {
         (void) snprintf(detail, detail_size, "%s: nothing is known to be lost", home);
         return DRAX_ENOTFOUND;
     }
-    if (mark.lost_index != index) {
-        (void) snprintf(detail, detail_size,
-                        "%s: the log once ended at entry %" PRIu64 ", not %" PRIu64, home,
-                        mark.lost_index, index);
-        return DRAX_EINVAL;
-    }
-    mark.lost_index = mark.lost_term = 0;
-    sync_note_put(note, &mark);
-    return 0;
+    if (index == mark.lost_index || (doubt && index == end))
+        return 0;
+    (void) snprintf(detail, detail_size, "%s: the log %s at entry %" PRIu64 ", not %" PRIu64, home,
+                    mark.lost_index ? "once ended" : "ends",
+                    mark.lost_index ? mark.lost_index : end, index);
+    return DRAX_EINVAL;
 }
 
-int home_loss_accept(const fs_t *fs, const char *home, uint64_t index, char *detail,
-                     size_t detail_size) {
+/* The term comes first, so that the node never votes as usual in a term that it may have used. */
+static int loss_give_up(sync_note_t *note, journal_t *journal,
+                        const home_acceptance_t *acceptance) {
+    sync_mark_t mark;
+    (void) sync_note_last(note, &mark);
+    uint64_t term = journal_term(journal) > mark.term ? journal_term(journal) : mark.term;
+    mark.term = raft_term_skip(term, acceptance->random);
+    mark.vote = mark.lost_index = mark.lost_term = 0;
+    mark.machine = acceptance->machine;
+    int rc = journal_append(journal, true, mark.term, 0, NULL, 0);
+    if (rc == 0)
+        rc = journal_sync(journal);
+    if (rc)
+        return rc;
+    sync_note_put(note, &mark);
+    return sync_note_flush(note);
+}
+
+int home_loss_accept(const fs_t *fs, const char *home, const home_acceptance_t *acceptance,
+                     char *detail, size_t detail_size) {
     home_identity_t identity;
     char path[LIMIT_PATH_BYTES];
     int rc = home_identity_load(fs, home, &identity);
@@ -45,10 +62,13 @@ int home_loss_accept(const fs_t *fs, const char *home, uint64_t index, char *det
     sync_note_t *note = NULL;
     home_synced_path(path, home);
     rc = sync_note_open(&note, fs, path, journal_salt(journal));
-    if (rc)
-        (void) snprintf(detail, detail_size, "%s: %s", path, error_text(rc));
-    else
-        rc = note_accept(note, home, index, detail, detail_size);
+    detail[0] = '\0';
+    if (rc == 0)
+        rc = loss_check(note, home, acceptance->index, detail, detail_size);
+    if (rc == 0)
+        rc = loss_give_up(note, journal, acceptance);
+    if (rc && !detail[0])
+        (void) snprintf(detail, detail_size, "%s: %s", home, error_text(rc));
     sync_note_close(&note);
     journal_close(&journal);
     return rc;

@@ -1,7 +1,8 @@
-/* accept.h: an operator gives up what a node's disk lost of what the node had acknowledged.
+/* accept.h: an operator gives up what a node's disk lost, or may have lost, of what the node had
+ * acknowledged.
  *
- * Until then, or until a leader has sent it again, the node does not lead, and votes only for who
- * has it. A node that is alone, or has lost it with a majority, can get it back from nobody. */
+ * Until then, or until a leader has sent it again, the node's vote counts only in a unanimous
+ * election. That never happens if the other nodes are gone, or a quorum has lost the same entries. */
 #ifndef DRAX_STORE_HOME_ACCEPT_H
 #define DRAX_STORE_HOME_ACCEPT_H
 
@@ -10,11 +11,17 @@
 
 #include "store/fs/fs.h"
 
-/* `index` is the entry that the log once ended with, as the node's log says: so nobody accepts
- * another loss than the one read of. The home's locks are the caller's. `detail` gets a sentence on
- * failure. DRAX_ENOTFOUND: no node, or nothing lost; DRAX_EINVAL: another entry; errors of the
- * journal. */
-int home_loss_accept(const fs_t *fs, const char *home, uint64_t index, char *detail,
-                     size_t detail_size);
+typedef struct home_acceptance {
+    /* The entry that the node's log names: where the log once ended, or in doubt where it ends now.
+     * So nobody accepts another loss than the one they read of. */
+    uint64_t index;
+    uint64_t machine; /* home_machine */
+    uint64_t random;  /* for raft_term_skip */
+} home_acceptance_t;
+
+/* The caller holds the home's locks. `detail` gets a sentence on failure. DRAX_ENOTFOUND: no node,
+ * or nothing lost; DRAX_EINVAL: another entry; errors of the journal. */
+int home_loss_accept(const fs_t *fs, const char *home, const home_acceptance_t *acceptance,
+                     char *detail, size_t detail_size);
 
 #endif

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -13,6 +14,7 @@
 #include "broker/error.h"
 #include "broker/limits.h"
 #include "store/hash.h"
+#include "store/journal/sync_note.h"
 
 #define LOCK_STEP_MS 10u
 
@@ -94,6 +96,19 @@ uint32_t home_place(const char *home) {
     const uint64_t made[] = {lock.stx_ino, (uint64_t) lock.stx_btime.tv_sec,
                              lock.stx_btime.tv_nsec};
     return (uint32_t) XXH3_64bits(made, sizeof made);
+}
+
+/* The kernel draws a new id at each boot; a quarter of its digits is enough. */
+uint64_t home_machine(const char *home) {
+    char text[16] = "";
+    unsigned long long boot = 0;
+    FILE *file = fopen("/proc/sys/kernel/random/boot_id", "re");
+    bool read = file && fgets(text, sizeof text, file);
+    if (file)
+        (void) fclose(file);
+    if (!read || sscanf(text, "%8llx", &boot) != 1 || sync_machine_doubt(boot << 32))
+        boot = 1 + arc4random_uniform(INT32_MAX);
+    return boot << 32 | home_place(home);
 }
 
 int home_lock_read(int *fd, const char *home, const char *name, char *detail, size_t detail_size) {

@@ -30,4 +30,8 @@ int home_lock_read(int *fd, const char *home, const char *name, char *detail, si
  * run/storage.lock, which must be there, was made at another time. 0: the system does not tell. */
 uint32_t home_place(const char *home);
 
+/* This boot of the machine in the upper half, home_place in the lower. If the boot cannot be read,
+ * each call names another one. */
+uint64_t home_machine(const char *home);
+
 #endif

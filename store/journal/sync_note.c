@@ -9,6 +9,7 @@
  */
 #include "store/journal/sync_note.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,7 +28,20 @@ struct sync_note {
     uint64_t salt;
     uint64_t number; /* of the last note; 0: none */
     sync_mark_t last;
+    char path[LIMIT_PATH_BYTES];
 };
+
+/* The codes count down from the greatest boot. */
+uint64_t sync_machine(uint64_t machine, raft_doubt_t doubt) {
+    return doubt ? (uint64_t) (UINT32_MAX - doubt) << 32 | (uint32_t) machine : machine;
+}
+
+raft_doubt_t sync_machine_doubt(uint64_t noted) {
+    uint64_t code = UINT32_MAX - (noted >> 32);
+    if (!noted)
+        return RAFT_DOUBT_POWER;
+    return code < RAFT_DOUBT_END ? (raft_doubt_t) code : RAFT_DOUBT_NONE;
+}
 
 static uint64_t checksum_of(const sync_note_t *self, const uint64_t *words) {
     return XXH3_64bits_withSeed(words, (NOTE_WORDS - 1) * sizeof *words, self->salt);
@@ -57,6 +71,7 @@ int sync_note_open(sync_note_t **out, const fs_t *fs, const char *path, uint64_t
     self->fs = fs;
     self->words = memory;
     self->salt = salt;
+    (void) snprintf(self->path, sizeof self->path, "%s", path);
     for (unsigned slot = 0; slot < NOTES; slot++)
         note_read(self, slot);
     *out = self;
@@ -76,6 +91,16 @@ void sync_note_put(sync_note_t *self, const sync_mark_t *mark) {
     for (unsigned i = 0; i < NOTE_WORDS; i++)
         slot[i] = words[i];
     self->last = *mark;
+}
+
+int sync_note_flush(sync_note_t *self) {
+    fs_file_t *file;
+    int rc = self->fs->open(self->fs->self, self->path, false, &file);
+    if (rc)
+        return rc;
+    rc = self->fs->sync(file);
+    self->fs->close(&file);
+    return rc;
 }
 
 void sync_note_close(sync_note_t **self) {

@@ -14,18 +14,23 @@
 #ifndef DRAX_STORE_SYNC_NOTE_H
 #define DRAX_STORE_SYNC_NOTE_H
 
+#include "broker/message/message.h"
 #include "store/fs/fs.h"
 
 typedef struct sync_note sync_note_t;
 
 typedef struct sync_mark {
-    /* Boot of the machine in which nothing was lost unseen; 0: something may have been. */
-    uint64_t machine;
+    uint64_t machine;  /* sync_machine */
     uint64_t position; /* journal_synced */
     uint64_t last_index, last_term;
     uint64_t term, vote;
     uint64_t lost_index, lost_term; /* where the log once ended, and does not reach yet; 0: none */
 } sync_mark_t;
+
+/* What a mark says of the machine: `machine` (home_machine), or in doubt a code in place of its upper
+ * half, the boot. Release 0.2.0 takes any code for another boot, and writes 0 for its own doubt. */
+uint64_t sync_machine(uint64_t machine, raft_doubt_t doubt);
+raft_doubt_t sync_machine_doubt(uint64_t noted);
 
 /* Opens the note at `path`, or makes it, for the journal with `salt`. What fs_t's map says;
  * DRAX_ENOMEM. */
@@ -33,6 +38,8 @@ int sync_note_open(sync_note_t **out, const fs_t *fs, const char *path, uint64_t
 /* The last mark put; false: there is none. */
 bool sync_note_last(const sync_note_t *self, sync_mark_t *out);
 void sync_note_put(sync_note_t *self, const sync_mark_t *mark);
+/* Makes the last mark durable. Errors of the file system. */
+int sync_note_flush(sync_note_t *self);
 void sync_note_close(sync_note_t **self);
 
 #endif

@@ -65,7 +65,7 @@ static void node_apply(sim_t *self, sim_node_t *node) {
     uint64_t to = node->may_apply < last ? node->may_apply : last;
     while (node->applied < to) {
         uint64_t index = ++node->applied;
-        if (self->history[index] != sim_durable_term(node, index))
+        if (!self->may_lose && self->history[index] != sim_durable_term(node, index))
             sim_violated(self, "state machine: %llu applies %llu/%llu, others that of term %llu",
                          U(node->id), U(index), U(sim_durable_term(node, index)),
                          U(self->history[index]));
@@ -240,6 +240,7 @@ void sim_restart(sim_t *self, uint64_t id) {
                               .boot = ++node->boot + 1000 * id,
                               .seed = self->seed * 1000003 + id * 101 + node->boot,
                               .cache_bytes = self->cache_bytes,
+                              .doubt_ms = self->doubt_ms,
                               .thrifty = self->thrifty};
     raft_boot_t boot = {.term = node->term,
                         .vote = node->vote,
@@ -250,7 +251,7 @@ void sim_restart(sim_t *self, uint64_t id) {
                                                    : node->base_time,
                         .lost_index = node->lost_index,
                         .lost_term = node->lost_term,
-                        .doubted = node->doubted,
+                        .doubt = node->doubt,
                         .no_space = node->no_space};
     boot.run_count = boot_gather(node, runs, configs, &boot.config_count);
     boot.runs = runs;
@@ -292,9 +293,20 @@ void sim_forget(sim_t *self, uint64_t id, size_t count, sim_forget_t how) {
         node->lost_index = last;
         node->lost_term = term;
     }
-    node->doubted |= how == SIM_DOUBTED;
+    if (how == SIM_COPIED)
+        node->doubt = RAFT_DOUBT_COPY;
+    else if (how == SIM_DOUBTED && !node->doubt)
+        node->doubt = RAFT_DOUBT_POWER;
     while (count-- > 0 && sim_durable_last(node) > node->flushed && node->log.count)
         entries_truncate(&node->log, node->log.count - 1);
+}
+
+void sim_accept(sim_t *self, uint64_t id) {
+    sim_node_t *node = &self->nodes[id];
+    node->term = raft_term_skip(node->term, id);
+    node->vote = node->lost_index = node->lost_term = 0;
+    node->doubt = RAFT_DOUBT_NONE;
+    self->may_lose = true;
 }
 
 static void config_single(config_t *config, unsigned voters) {
@@ -480,7 +492,7 @@ static void commit_take(sim_t *self, sim_node_t *node, const raft_ready_t *ready
 
 /* As storage does, which hears of it from raft. */
 static void loss_take(sim_node_t *node) {
-    node->doubted = raft_doubted(node->core);
+    node->doubt = raft_doubt(node->core);
     if (raft_loss(node->core) == RAFT_LOSS_NONE)
         node->forgotten = node->lost_index = node->lost_term = 0;
 }

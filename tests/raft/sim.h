@@ -43,7 +43,7 @@ typedef struct sim_node {
     uint64_t flushed;               /* what a restart knows to be applied */
     uint64_t forgotten;             /* the last entry that its disk lost, until it is there again */
     uint64_t lost_index, lost_term; /* as storage would have noted it; 0: it did not */
-    bool doubted;
+    raft_doubt_t doubt;
     bool no_space;
     uint64_t skew_ms; /* its clock is ahead of the others' */
     bool old;         /* it is of release 0.1.0, as far as others hear */
@@ -76,6 +76,10 @@ typedef struct sim {
     uint64_t now_ms;
     uint64_t cache_bytes;
     bool thrifty;
+    uint32_t doubt_ms; /* as in raft_options_t */
+    /* Committed entries may be given up. There is no one history then, but a node must not answer
+     * a read from another history than its leader's. */
+    bool may_lose;
     message_t *net;
     size_t net_count, net_capacity;
     sim_late_t *late; /* messages whose way is long; they come into `net` when they are due */
@@ -88,7 +92,10 @@ typedef struct sim {
     size_t history_capacity;
     struct prefix *prefixes; /* (index, term): hash of the log up to there */
     size_t prefix_count, prefix_capacity;
-    uint64_t leaders[4096];                         /* by term */
+    struct {
+        uint64_t term, id;
+    } leaders[4096];
+    size_t leader_count;
     void (*trace)(void *context, const char *line); /* may be NULL */
     void *trace_context;
     void (*fail)(void *context, const char *line);
@@ -106,9 +113,12 @@ void sim_join(sim_t *self, uint64_t id);
 /* Loses what is not durable; `survivors` of the unfinished writes reached the disk after all. */
 void sim_crash(sim_t *self, uint64_t id, size_t survivors);
 /* A crashed node's disk loses its last `count` entries, although they were durable; what a restart
- * knows to be applied stays. Storage may notice, or see that it cannot know. */
-typedef enum { SIM_UNNOTICED, SIM_NOTED, SIM_DOUBTED } sim_forget_t;
+ * knows to be applied stays. Storage may notice, or see that it cannot know: after a power loss, or
+ * in a copy. */
+typedef enum { SIM_UNNOTICED, SIM_NOTED, SIM_DOUBTED, SIM_COPIED } sim_forget_t;
 void sim_forget(sim_t *self, uint64_t id, size_t count, sim_forget_t how);
+/* As `draxd accept-loss`, on a crashed node. */
+void sim_accept(sim_t *self, uint64_t id);
 void sim_restart(sim_t *self, uint64_t id);
 
 /* Takes and carries out the core's ready, then checks. To be called after every event. */

@@ -89,6 +89,8 @@ void sim_message_check(sim_t *self, const sim_node_t *node, const message_t *mes
 /* What `node` wants to commit, and nobody has: an entry of its own term, each on the disks of a
  * majority. That of the node `granted` (0: none) is taken for granted. */
 static void majority_check(sim_t *self, const sim_node_t *node, uint64_t commit, uint64_t granted) {
+    if (self->may_lose)
+        return;
     if (commit > self->history_last && sim_view_term(node, commit) != raft_term(node->core))
         sim_violated(self, "%llu counts %llu/%llu of an earlier term", U(node->id), U(commit),
                      U(sim_view_term(node, commit)));
@@ -113,7 +115,7 @@ void sim_committed(sim_t *self, const sim_node_t *node, uint64_t commit) {
         uint64_t term = sim_view_term(node, index);
         if (index > self->history_last)
             sim_history_push(self, term);
-        if (index + 1 >= node->first && self->history[index] != term)
+        if (!self->may_lose && index + 1 >= node->first && self->history[index] != term)
             sim_violated(self, "state machine: %llu committed %llu/%llu, others in term %llu",
                          U(node->id), U(index), U(term), U(self->history[index]));
     }
@@ -155,15 +157,17 @@ void sim_leader_check(sim_t *self, sim_node_t *node) {
     if (raft_role(node->core) != RAFT_LEADER || node->led_term == term)
         return;
     node->led_term = term;
-    if (term >= sizeof self->leaders / sizeof *self->leaders)
+    for (size_t i = 0; i < self->leader_count; i++)
+        if (self->leaders[i].term == term && self->leaders[i].id != node->id)
+            sim_violated(self, "election safety: %llu and %llu both lead in term %llu", U(node->id),
+                         U(self->leaders[i].id), U(term));
+    if (self->leader_count == sizeof self->leaders / sizeof *self->leaders)
         sim_violated(self, "term %llu: too many elections for this test", U(term));
-    if (self->leaders[term] && self->leaders[term] != node->id)
-        sim_violated(self, "election safety: %llu and %llu both lead in term %llu", U(node->id),
-                     U(self->leaders[term]), U(term));
-    self->leaders[term] = node->id;
+    self->leaders[self->leader_count].term = term;
+    self->leaders[self->leader_count++].id = node->id;
     if (raft_learner_wait(node->core, node->id))
         sim_violated(self, "%llu leads, and waits for itself", U(node->id));
-    for (uint64_t index = node->first; index <= self->history_last; index++)
+    for (uint64_t index = node->first; index <= self->history_last && !self->may_lose; index++)
         if (sim_view_term(node, index) != self->history[index])
             sim_violated(self, "leader completeness: %llu leads in term %llu without %llu/%llu",
                          U(node->id), U(term), U(index), U(self->history[index]));
@@ -178,7 +182,8 @@ void sim_reads_check(sim_t *self, sim_node_t *node, const raft_ready_t *ready) {
                 U(read->index));
         if (read->boot != node->boot)
             continue;
-        if (read->read_id < SIM_READS && read->index < node->read_needs[read->read_id])
+        if (!self->may_lose && read->read_id < SIM_READS &&
+            read->index < node->read_needs[read->read_id])
             sim_violated(self, "%llu: stale read %llu at %llu, %llu was committed", U(node->id),
                          U(read->read_id), U(read->index), U(node->read_needs[read->read_id]));
         if (read->read_id > node->read_done)

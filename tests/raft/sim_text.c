@@ -54,7 +54,10 @@ void sim_message_text(const message_t *message, char *out, size_t size) {
         break;
     case MESSAGE_PRE_VOTE_RESULT:
     case MESSAGE_VOTE_RESULT:
-        snprintf(to, left, message->vote_result.granted ? " granted" : " refused");
+        snprintf(to, left,
+                 message->vote_result.granted ? " granted"
+                 : message->to_boot           ? " weak"
+                                              : " refused");
         break;
     case MESSAGE_APPEND:
         n = snprintf(to, left, " prev %llu/%llu commit %llu", U(message->append.prev_index),

@@ -26,6 +26,7 @@ typedef struct chaos {
     uint64_t proposed;
     bool lossy;
     bool forgetful;       /* disks lose what was durable */
+    sim_forget_t doubted; /* how, unless storage has a note of it */
     unsigned weights[16]; /* of the events, see temper_choose */
     uint64_t weight_sum;
 } chaos_t;
@@ -118,11 +119,9 @@ static void play_client(chaos_t *self) {
     (void) sim_propose(&self->sim, node, text);
 }
 
-/* One disk of three or more at a time: what is gone from a majority is gone. The entry that
- * makes them three may be among what is forgotten, unless it is committed. */
+/* One disk of three or more at a time: what is gone from a majority is gone. */
 static bool may_forget(chaos_t *self, const sim_node_t *node) {
-    if (!self->forgetful || config_voters(raft_config(node->core)) < 3 ||
-        config_voters(raft_config_committed(node->core)) < 3)
+    if (!self->forgetful || config_voters(raft_config(node->core)) < 3)
         return false;
     for (uint64_t id = 1; id <= SIM_NODES; id++)
         if (self->sim.nodes[id].forgotten)
@@ -143,7 +142,7 @@ static void play_crash(chaos_t *self) {
         sim_crash(sim, id, (size_t) roll(self, node->write_count + 1));
         if (forgets)
             sim_forget(sim, id, 1 + (size_t) roll(self, 5),
-                       roll(self, 2) ? SIM_NOTED : SIM_DOUBTED);
+                       roll(self, 2) ? SIM_NOTED : self->doubted);
         if (roll(self, 2))
             sim_restart(sim, id);
     }
@@ -309,7 +308,7 @@ static void peace_await(chaos_t *self, uint64_t target) {
     for (uint64_t id = 1; id <= SIM_NODES; id++)
         if (sim_node(sim, id))
             (void) sim_read(sim, &sim->nodes[id]);
-    uint64_t end_ms = sim->now_ms + 20000 + (self->forgetful ? 2 * RAFT_DOUBT_MS : 0);
+    uint64_t end_ms = sim->now_ms + 20000;
     while (!peace_reached(self, target)) {
         if (sim->now_ms > end_ms)
             fail_print(self, "no peace after the faults ended");
@@ -334,6 +333,7 @@ static void seed_run(uint64_t seed, uint64_t steps, bool verbose) {
     sim->thrifty = sim->seed % 2;
     self->lossy = roll(self, 4) > 0;
     self->forgetful = seed % 4 == 0;
+    self->doubted = seed % 8 == 0 ? SIM_COPIED : SIM_DOUBTED;
     temper_choose(self);
     unsigned count = 1 + (unsigned) roll(self, 5);
     self->next_id = count + 1;

@@ -238,12 +238,23 @@ static void do_crash(player_t *self, char **words) {
     sim_crash(&self->sim, number(words[1]), (size_t) number(words[2]));
 }
 
-/* forget N COUNT [noted|doubted] */
+/* forget N COUNT [noted|doubted|copied] */
 static void do_forget(player_t *self, char **words) {
-    sim_forget_t how = !words[3]                        ? SIM_UNNOTICED
-                       : strcmp(words[3], "noted") == 0 ? SIM_NOTED
-                                                        : SIM_DOUBTED;
+    sim_forget_t how = !words[3]                         ? SIM_UNNOTICED
+                       : strcmp(words[3], "noted") == 0  ? SIM_NOTED
+                       : strcmp(words[3], "copied") == 0 ? SIM_COPIED
+                                                         : SIM_DOUBTED;
     sim_forget(&self->sim, number(words[1]), (size_t) number(words[2]), how);
+}
+
+static void do_accept(player_t *self, char **words) {
+    sim_accept(&self->sim, number(words[1]));
+}
+
+/* patience MS|forever: of the nodes that start from now on, after a power loss */
+static void do_patience(player_t *self, char **words) {
+    bool forever = strcmp(words[1], "forever") == 0;
+    self->sim.doubt_ms = forever ? RAFT_DOUBT_FOREVER : (uint32_t) number(words[1]);
 }
 
 static void do_restart(player_t *self, char **words) {
@@ -503,6 +514,7 @@ static const struct {
     {"abdicate", do_abdicate},
     {"deliver", do_deliver},     {"lose", do_lose},
     {"duplicate", do_duplicate}, {"count", do_count},
+    {"accept", do_accept},       {"patience", do_patience},
     {"forge", do_forge},         {"forget", do_forget},
     {"slow", do_slow},           {"old", do_old},
     {"work", do_work},           {"far", do_far},

@@ -153,14 +153,13 @@ static void leader_check(checks_t *self, unsigned slot, const raft_t *core) {
     at->led_term = term;
     if (!leads)
         return;
-    self->leaders =
-        array_room(self->leaders, &self->leader_capacity, term + 1, sizeof *self->leaders);
-    for (; self->leader_count <= term; self->leader_count++)
-        self->leaders[self->leader_count] = 0;
-    if (self->leaders[term] && self->leaders[term] != at->node)
-        world_fail(self->world, "election safety", "%llu and %llu both lead in term %llu",
-                   U(self->leaders[term]), U(at->node), U(term));
-    self->leaders[term] = at->node;
+    for (size_t i = 0; i < self->leader_count; i++)
+        if (self->leaders[i].term == term && self->leaders[i].node != at->node)
+            world_fail(self->world, "election safety", "%llu and %llu both lead in term %llu",
+                       U(self->leaders[i].node), U(at->node), U(term));
+    self->leaders = array_room(self->leaders, &self->leader_capacity, self->leader_count + 1,
+                               sizeof *self->leaders);
+    self->leaders[self->leader_count++] = (term_leader_t){term, at->node};
     uint64_t last = self->chosen.last;
     while (last && log_terms_at(&self->chosen_in, last) > term)
         last--; /* its last vote came when a later term had begun */

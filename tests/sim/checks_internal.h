@@ -37,6 +37,10 @@ typedef struct log_terms {
 uint64_t log_terms_at(const log_terms_t *self, uint64_t index);
 void log_terms_set(log_terms_t *self, uint64_t index, uint64_t term);
 
+typedef struct term_leader {
+    uint64_t term, node;
+} term_leader_t;
+
 /* An entry that some node has had, and the log up to it as a hash. */
 typedef struct known_entry {
     entry_t entry;
@@ -106,7 +110,7 @@ struct checks {
     known_entry_t *known;
     size_t known_count, known_slots;
     /* by term: the node that leads in it */
-    uint64_t *leaders;
+    term_leader_t *leaders;
     size_t leader_capacity, leader_count;
     log_terms_t chosen;
     log_terms_t chosen_in; /* the terms in which they were */

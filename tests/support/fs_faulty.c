@@ -293,6 +293,8 @@ static int faulty_sync(fs_file_t *file) {
     bool stopping;
     int code = call_begin(file->disk, false, &stopping);
     if (code == 0) {
+        if (file->node->mapped)
+            node_touch(file->node);
         node_settle(file->node);
     } else if (!file->disk->stopped) {
         /* The kernel forgets that these were never written. */

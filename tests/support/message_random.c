@@ -127,7 +127,7 @@ static void opened_random(message_opened_t *out, uint64_t *seed) {
         config_random(&out->configs[i], seed);
     out->lost_index = index_any(seed);
     out->lost_term = index_any(seed);
-    out->doubted = flag(seed);
+    out->doubt = (raft_doubt_t) (random_next(seed) % RAFT_DOUBT_END);
     out->restored = flag(seed);
 }
 
@@ -342,7 +342,7 @@ static void body_random(message_t *out, uint64_t *seed) {
         out->clock.time_ms = index_any(seed);
         out->clock.leader = flag(seed);
         out->clock.term = index_any(seed);
-        out->clock.doubted = flag(seed);
+        out->clock.doubt = (raft_doubt_t) (random_next(seed) % RAFT_DOUBT_END);
         break;
     case MESSAGE_RAFT_STATUS:
         raft_status_random(out, seed);

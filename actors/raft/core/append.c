@@ -18,6 +18,7 @@ void leader_heard(raft_t *self, uint64_t from) {
     if (self->role != RAFT_FOLLOWER || self->leader != from)
         become_follower(self, self->term, from);
     self->contact_ms = self->now_ms;
+    loss_leader_hear(self, 0);
     election_timer_reset(self);
 }
 

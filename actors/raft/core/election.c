@@ -24,7 +24,7 @@
 
 static void campaign(raft_t *self, bool transfer);
 static void votes_request(raft_t *self);
-static void vote_record(raft_t *self, uint64_t id, bool granted);
+static void vote_record(raft_t *self, uint64_t id, vote_t vote);
 
 void election_timer_reset(raft_t *self) {
     uint64_t timeout = self->options.election_timeout_ms;
@@ -33,6 +33,12 @@ void election_timer_reset(raft_t *self) {
 
 void election_hasten(raft_t *self) {
     self->deadline_ms = self->now_ms + raft_random(self, RAFT_SOON_MIN_MS, RAFT_SOON_MAX_MS + 1);
+}
+
+void election_terms_skip(raft_t *self) {
+    uint64_t term = raft_term_skip(self->term, raft_random(self, 0, UINT64_MAX));
+    become_follower(self, term < RAFT_NUMBER_MAX ? term : self->term, 0);
+    election_hasten(self);
 }
 
 void election_tick(raft_t *self) {
@@ -44,9 +50,6 @@ void election_tick(raft_t *self) {
         election_timer_reset(self);
         return;
     }
-    /* In doubt it takes part only above the terms that it heard of, and who had one may be gone. */
-    if (self->loss.doubted && self->loss.term > self->term)
-        become_follower(self, self->loss.term, 0);
     /* It could not serve: who has room may go first, once. */
     bool yields = self->no_space && !self->yielded;
     if (election_eligible(self) && !raft_disk_stalled(self) && !yields)
@@ -108,13 +111,28 @@ static void vote_request(raft_t *self, uint64_t voter) {
     }
 }
 
-static void votes_request(raft_t *self) {
-    const config_t *config = log_config(&self->log);
+static bool votes_weak(const raft_t *self) {
+    for (size_t i = 0; i < self->vote_count; i++)
+        if (self->votes[i].vote == VOTE_UNSURE || self->votes[i].vote == VOTE_LACKING)
+            return true;
+    return false;
+}
+
+/* Asks the voters, or else the rest of the electorate. */
+static void electorate_ask(raft_t *self, bool voters) {
+    const config_t *config = log_electorate(&self->log);
     for (size_t i = 0; i < config->count; i++) {
-        const member_t *member = &config->members[i];
-        if (member->role == MEMBER_VOTER && member->id != self->options.id)
-            vote_request(self, member->id);
+        uint64_t id = config->members[i].id;
+        if (id != self->options.id && raft_voter(self, id) == voters)
+            vote_request(self, id);
     }
+}
+
+/* Only a unanimous election needs those who are no voters. */
+static void votes_request(raft_t *self) {
+    electorate_ask(self, true);
+    if (votes_weak(self))
+        electorate_ask(self, false);
 }
 
 void election_stand(raft_t *self, bool transfer) {
@@ -123,14 +141,13 @@ void election_stand(raft_t *self, bool transfer) {
         become_follower(self, self->term, 0);
         return;
     }
-    bool alone = config_voters(log_config(&self->log)) == 1 && raft_voter(self, self->options.id);
-    if ((transfer || alone) && loss_may_stand(self)) {
+    if ((transfer || raft_only_voter(self)) && loss_may_stand(self)) {
         campaign(self, transfer);
         return;
     }
     candidate_begin(self, true, false);
     votes_request(self);
-    vote_record(self, self->options.id, true);
+    vote_record(self, self->options.id, loss_own_vote(self));
 }
 
 /* What was verified against a leader holds for its term: another one may differ, even the same node
@@ -169,7 +186,7 @@ void election_written(raft_t *self) {
     if (self->role != RAFT_CANDIDATE || self->pre_vote || !raft_hard_durable(self))
         return;
     self->round_ms = self->now_ms + round_length_ms(self);
-    vote_record(self, self->options.id, true);
+    vote_record(self, self->options.id, loss_own_vote(self));
 }
 
 static void become_leader(raft_t *self) {
@@ -222,45 +239,50 @@ void become_follower(raft_t *self, uint64_t term, uint64_t leader) {
 
 static void votes_tally(raft_t *self) {
     size_t voters = config_voters(log_config(&self->log));
-    size_t granted = 0, refused = 0;
-    for (size_t i = 0; i < self->vote_count; i++)
-        *(self->votes[i].granted ? &granted : &refused) += 1;
-    if (granted > voters / 2) {
-        if (!self->pre_vote)
-            become_leader(self);
-        else if (loss_may_stand(self))
+    size_t full = 0, refused = 0;
+    for (size_t i = 0; i < self->vote_count; i++) {
+        bool voter = raft_voter(self, self->votes[i].id);
+        full += voter && self->votes[i].vote == VOTE_FULL;
+        refused += voter && self->votes[i].vote == VOTE_REFUSED;
+    }
+    if (full > voters / 2 || loss_unanimous(self)) {
+        if (self->pre_vote)
             campaign(self, false);
+        else
+            become_leader(self);
     } else if (refused >= voters - voters / 2) { /* the rest cannot be a majority any more */
         become_follower(self, self->term, 0);
     }
 }
 
-static void vote_record(raft_t *self, uint64_t id, bool granted) {
-    if (self->role != RAFT_CANDIDATE || !raft_voter(self, id))
+static void vote_record(raft_t *self, uint64_t id, vote_t vote) {
+    if (self->role != RAFT_CANDIDATE || !config_member(log_electorate(&self->log), id))
         return;
     for (size_t i = 0; i < self->vote_count; i++)
         if (self->votes[i].id == id)
             return;
+    bool were_weak = votes_weak(self);
     self->votes[self->vote_count].id = id;
-    self->votes[self->vote_count++].granted = granted;
+    self->votes[self->vote_count++].vote = vote;
+    if (!were_weak && votes_weak(self))
+        electorate_ask(self, false);
     votes_tally(self);
 }
 
+static vote_t vote_of(const message_t *answer) {
+    if (answer->vote_result.granted)
+        return VOTE_FULL;
+    return answer->to_boot < VOTE_FULL ? (vote_t) answer->to_boot : VOTE_REFUSED;
+}
+
 void handle_pre_vote_result(raft_t *self, const message_t *message) {
-    uint64_t asked = self->term + 1;
-    bool granted = message->vote_result.granted;
-    if (self->pre_vote && granted && message->term == asked) /* then its log is not ahead */
-        loss_voice_hear(self, message->from, self->term, log_term(&self->log, self->log.last),
-                        self->log.last);
-    else
-        loss_voice_see(self, message->from);
-    if (self->pre_vote && message->term == (granted ? asked : self->term))
-        vote_record(self, message->from, granted);
+    if (self->pre_vote && message->term == self->term + message->vote_result.granted)
+        vote_record(self, message->from, vote_of(message));
 }
 
 void handle_vote_result(raft_t *self, const message_t *message) {
     if (!self->pre_vote)
-        vote_record(self, message->from, message->vote_result.granted);
+        vote_record(self, message->from, vote_of(message));
 }
 
 /* ---- voting ---- */
@@ -274,8 +296,7 @@ bool election_log_fresh(const raft_t *self, const message_vote_t *vote) {
 /* Two followers that lost their leader at the same moment would split the vote. While this node
  * stands itself, it lets only a longer log or, with equal ones, a greater id go before it. */
 static bool pre_vote_rival(const raft_t *self, const message_t *message) {
-    return self->pre_vote && loss_may_stand(self) &&
-           self->now_ms - self->stood_ms < 2 * self->options.heartbeat_ms &&
+    return self->pre_vote && self->now_ms - self->stood_ms < 2 * self->options.heartbeat_ms &&
            message->from < self->options.id && message->vote.last_index == self->log.last &&
            message->vote.last_term == log_term(&self->log, self->log.last);
 }
@@ -287,8 +308,6 @@ static raft_refusal_reason_t pre_vote_refusal(const raft_t *self, const message_
         return RAFT_REFUSAL_OLD_TERM;
     if (!election_log_fresh(self, &message->vote))
         return RAFT_REFUSAL_OLD_LOG;
-    if (!loss_may_vote(self, message))
-        return RAFT_REFUSAL_LOSS;
     if (!raft_hard_durable(self) && raft_disk_stalled(self))
         return RAFT_REFUSAL_WRITING;
     return pre_vote_rival(self, message) ? RAFT_REFUSAL_RIVAL : RAFT_REFUSAL_NONE;
@@ -301,20 +320,29 @@ static raft_refusal_reason_t vote_refusal(const raft_t *self, const message_t *m
         return RAFT_REFUSAL_HAS_LEADER;
     if (!election_log_fresh(self, &message->vote))
         return RAFT_REFUSAL_OLD_LOG;
-    return loss_may_vote(self, message) ? RAFT_REFUSAL_NONE : RAFT_REFUSAL_LOSS;
+    return RAFT_REFUSAL_NONE;
+}
+
+/* `granted`: by Raft's own rules. */
+static message_t vote_answer(const raft_t *self, message_kind_t kind, const message_t *request,
+                             bool granted) {
+    log_end_t end = {request->vote.last_term, request->vote.last_index};
+    vote_t vote = granted ? loss_vote(self, end) : VOTE_REFUSED;
+    message_t answer = message_make(self, kind, request->from);
+    answer.vote_result.granted = vote == VOTE_FULL;
+    answer.to_boot = vote == VOTE_FULL ? 0 : vote;
+    return answer;
 }
 
 void handle_pre_vote(raft_t *self, const message_t *message) {
-    loss_voice_hear(self, message->from, message->term - 1, message->vote.last_term,
-                    message->vote.last_index);
     raft_refusal_reason_t refusal = pre_vote_refusal(self, message);
     bool granted = refusal == RAFT_REFUSAL_NONE;
     if (message->term > self->term && !election_log_fresh(self, &message->vote))
         self->called_ms = self->now_ms;
-    message_t answer = message_make(self, MESSAGE_PRE_VOTE_RESULT, message->from);
-    answer.vote_result.granted = granted;
+    message_t answer = vote_answer(self, MESSAGE_PRE_VOTE_RESULT, message, granted);
     if (granted) {
-        answer.term = message->term;
+        /* A weak vote looks like a refusal, so it must not name a term beyond the candidate's. */
+        answer.term = answer.vote_result.granted ? message->term : message->term - 1;
         message_send(self, &answer);
     } else {
         election_refusal_note(self, message, refusal);
@@ -339,8 +367,7 @@ void handle_vote(raft_t *self, const message_t *message) {
         election_refusal_note(self, message, refusal);
     if (!self->vote && !self->leader && message->vote.transfer && !led_previous_term(self))
         election_hasten(self); /* the leader is gone, and its heir lacks something */
-    message_t answer = message_make(self, MESSAGE_VOTE_RESULT, message->from);
-    answer.vote_result.granted = granted;
+    message_t answer = vote_answer(self, MESSAGE_VOTE_RESULT, message, granted);
     message_hold(self, &answer);
 }
 

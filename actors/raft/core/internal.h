@@ -32,6 +32,7 @@
 #ifndef DRAX_RAFT_INTERNAL_H
 #define DRAX_RAFT_INTERNAL_H
 
+#include "actors/raft/core/loss.h"
 #include "actors/raft/core/raft.h"
 #include "broker/error.h"
 #include "broker/lateness.h"
@@ -97,6 +98,9 @@ bool config_valid(const config_t *config, uint64_t index);
 const config_t *log_config(const raft_log_t *self); /* NULL: none */
 void log_configs_prune(raft_log_t *self, uint64_t commit);
 bool raft_voter(const raft_t *self, uint64_t id); /* by the latest membership */
+/* Everybody whose consent a unanimous election needs: the members, and one whose removal is not
+ * known to be committed. There must be a membership. */
+const config_t *log_electorate(const raft_log_t *self);
 
 /* ---- rtt.c ---- */
 
@@ -252,29 +256,6 @@ typedef struct quorum_rtt {
     uint64_t due_ms; /* when a follower asks again */
 } quorum_rtt_t;
 
-/* A voter, as a node in doubt knows it. */
-typedef struct voice {
-    uint64_t id;
-    uint64_t seen_ms; /* when it last said anything */
-    bool told;        /* it told the end of its log, or one that this is not beyond */
-    uint64_t last_term, last_index, told_ms;
-} voice_t;
-
-/* What loss.c remembers. */
-typedef struct loss {
-    uint64_t lost_term, lost_index; /* the log's end that was lost; 0: none is known */
-    bool doubted;
-    uint64_t follows_ms;  /* messages of leaders are dropped until then (loss_open) */
-    uint64_t majority_ms; /* since when a majority is seen while in doubt; 0: none is */
-    uint64_t term;        /* the greatest heard of while in doubt */
-    uint64_t asked_ms;    /* when a leader was last asked how far is committed; 0: never */
-    uint64_t question;    /* and the number of that */
-    uint64_t settled;     /* answers up to this number are of an earlier doubt */
-    uint64_t index;       /* what one answered; 0: none did */
-    voice_t voices[LIMIT_MEMBERS];
-    size_t voice_count;
-} loss_t;
-
 typedef struct pause {
     bool late;          /* this node's storage */
     bool told;          /* the leader said that a voter asks for a pause */
@@ -327,7 +308,7 @@ struct raft {
     bool yielded;         /* this node, whose disk is full, let its turn to stand pass */
     struct {
         uint64_t id;
-        bool granted;
+        vote_t vote;
     } votes[LIMIT_MEMBERS];
     size_t vote_count;
     raft_refusal_t refusals[LIMIT_MEMBERS]; /* the last one for each candidate */
@@ -400,6 +381,8 @@ int array_reserve(void **items, size_t *capacity, size_t count, size_t size);
 void election_timer_reset(raft_t *self);
 /* A follower stands in a moment: its leader's connection broke, or it stood in an old term. */
 void election_hasten(raft_t *self);
+/* Goes on in a much later term, and stands soon. */
+void election_terms_skip(raft_t *self);
 void election_tick(raft_t *self);
 /* Stands for pre-election, or for election where that needs nobody else or the leader asked. */
 void election_stand(raft_t *self, bool transfer);
@@ -544,25 +527,6 @@ bool space_stuck(const raft_t *self);
 /* Follower: is a TRIP of the number `way.asked` to go to all of `way.trips` now? */
 bool quorum_rtt_ping(raft_t *self);
 void quorum_rtt_pong(raft_t *self, uint64_t from, uint64_t number); /* the answer */
-
-/* loss.c */
-void loss_open(raft_t *self, const raft_boot_t *boot);
-/* A voter is there; it told its term and the end of its log. */
-void loss_voice_see(raft_t *self, uint64_t id);
-void loss_voice_hear(raft_t *self, uint64_t id, uint64_t term, uint64_t last_term,
-                     uint64_t last_index);
-/* Is the leader to be asked how far is committed? By a read in the name of this core. */
-bool loss_asks(raft_t *self);
-/* That name. Gateways ask by their boots, which are times, and one may be the same as this core's. */
-uint64_t loss_asker(const raft_t *self);
-/* The answer to that; false: it is one for somebody who reads. */
-bool loss_index_hear(raft_t *self, const message_read_t *read);
-/* The leader says that this node has held entries up to `held`. */
-void loss_leader_hear(raft_t *self, uint64_t held);
-bool loss_may_stand(const raft_t *self);
-/* For the sender of a PRE_VOTE or VOTE; what else a vote needs is for others to say. */
-bool loss_may_vote(const raft_t *self, const message_t *message);
-void loss_turn(raft_t *self); /* once a ready: is it over? */
 
 /* outbox.c: a message lost for want of memory is a message lost on the network. */
 message_t message_make(const raft_t *self, message_kind_t kind, uint64_t to);

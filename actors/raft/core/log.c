@@ -249,6 +249,16 @@ const config_t *log_config(const raft_log_t *self) {
     return self->config_count ? &self->configs[self->config_count - 1] : NULL;
 }
 
+/* Successive memberships differ in one member, and all but the latest were committed. */
+const config_t *log_electorate(const raft_log_t *self) {
+    const config_t *latest = log_config(self);
+    return self->config_count > 1 && latest[-1].count > latest->count ? latest - 1 : latest;
+}
+
+bool raft_only_voter(const raft_t *self) {
+    return raft_voter(self, self->options.id) && config_voters(log_config(&self->log)) == 1;
+}
+
 bool raft_voter(const raft_t *self, uint64_t id) {
     const config_t *config = log_config(&self->log);
     const member_t *member = config ? config_member(config, id) : NULL;

@@ -20,7 +20,8 @@ static void raft_check(const raft_t *self);
 
 raft_ready_t *raft_ready(raft_t *self) {
     ready_reset(self);
-    loss_turn(self);
+    if (loss_turn(self))
+        election_terms_skip(self);
     if (loss_asks(self))
         (void) raft_read(self, loss_asker(self), self->loss.question);
     if (self->role == RAFT_LEADER) {
@@ -101,8 +102,8 @@ int raft_new(raft_t **out, const raft_options_t *options, const raft_boot_t *boo
     self->no_space = boot->no_space;
     loss_open(self, boot);
     election_timer_reset(self);
-    const config_t *config = log_config(&self->log);
-    if (config && config_voters(config) == 1 && raft_voter(self, options->id))
+    /* In doubt it waits for one timeout: the cluster may have grown, and its leader may call. */
+    if (raft_only_voter(self) && loss_may_stand(self))
         election_stand(self, false);
     *out = self;
     return 0;

@@ -36,6 +36,8 @@
 
 typedef struct raft raft_t;
 
+#define RAFT_DOUBT_FOREVER UINT32_MAX
+
 typedef struct raft_options {
     uint64_t cluster, id;
     uint64_t levels; /* that this node speaks (message.h) */
@@ -45,7 +47,7 @@ typedef struct raft_options {
     uint32_t heartbeat_ms;        /* 0: RAFT_HEARTBEAT_MS */
     uint64_t cache_bytes;         /* 0: LIMIT_ENTRY_CACHE_BYTES */
     uint64_t memory_bytes;        /* of the actor: lowers the limits on entries; 0: there is none */
-    uint32_t doubt_ms;            /* 0: RAFT_DOUBT_MS */
+    uint32_t doubt_ms;            /* the wait after a power loss; 0: RAFT_DOUBT_MS */
     bool thrifty;                 /* followers that no majority needs are told later */
 } raft_options_t;
 
@@ -55,10 +57,9 @@ typedef struct raft_boot {
     uint64_t first_index, last_index;
     uint64_t commit; /* known to be committed */
     uint64_t time_ms;
-    /* The disk lost the log's end, which was this entry; 0: none is known. `doubted`: the log's end
-     * and votes may be lost, and nobody knows what (loss.c). */
+    /* The disk lost the log's end, which was this entry; 0: none is known (loss.h). */
     uint64_t lost_index, lost_term;
-    bool doubted;
+    raft_doubt_t doubt;
     bool no_space;
     const term_run_t *runs; /* runs[0] is (first_index - 1, its term): the snapshot's end */
     size_t run_count;
@@ -247,7 +248,6 @@ typedef enum {
     RAFT_REFUSAL_HAS_LEADER,
     RAFT_REFUSAL_VOTED,
     RAFT_REFUSAL_OLD_LOG,
-    RAFT_REFUSAL_LOSS,
     RAFT_REFUSAL_WRITING, /* this node's term or vote has been waiting for its disk for too long */
     RAFT_REFUSAL_RIVAL    /* this node is a candidate itself, and goes first */
 } raft_refusal_reason_t;
@@ -266,8 +266,8 @@ bool raft_refusal_next(raft_t *self, raft_refusal_t *out);
 
 raft_role_t raft_role(const raft_t *self);
 raft_loss_t raft_loss(const raft_t *self);
-/* Whether a next core is to be told that the log is `doubted`. */
-bool raft_doubted(const raft_t *self);
+raft_doubt_t raft_doubt(const raft_t *self); /* what the next core is to be told */
+bool raft_only_voter(const raft_t *self);    /* by the latest membership */
 uint64_t raft_term(const raft_t *self);
 uint64_t raft_vote(const raft_t *self);
 uint64_t raft_leader(const raft_t *self); /* 0: unknown */

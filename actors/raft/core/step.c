@@ -21,8 +21,12 @@ static int dispatch(raft_t *self, message_t *message);
 
 int raft_step(raft_t *self, message_t *message) {
     int rc = 0;
-    if (message_sane(self, message) && sender_known(self, message) && term_accept(self, message))
-        rc = dispatch(self, message);
+    if (message_sane(self, message) && sender_known(self, message)) {
+        if (message->kind <= MESSAGE_VOTE_RESULT)
+            loss_voice_hear(self, message);
+        if (term_accept(self, message))
+            rc = dispatch(self, message);
+    }
     message_clear(message);
     return rc;
 }
@@ -93,6 +97,9 @@ static bool sender_known(raft_t *self, const message_t *message) {
             election_refusal_note(self, message, RAFT_REFUSAL_NOT_MEMBER);
         return ahead;
     }
+    if (message->kind == MESSAGE_PRE_VOTE_RESULT || message->kind == MESSAGE_VOTE_RESULT)
+        return self->role == RAFT_CANDIDATE &&
+               config_member(log_electorate(&self->log), message->from);
     /* A peer on its way out still acknowledges its removal. */
     return self->role == RAFT_LEADER && message->term == self->term &&
            peer_find(self, message->from) != NULL;

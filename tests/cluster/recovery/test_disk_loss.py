@@ -34,13 +34,17 @@ def damage(node: Node, value: bytes) -> None:
     assert hits, f"the journal of {node.name} does not hold {value!r}"
 
 
+def draxd(node: Node, *words: str) -> tuple[int, str]:
+    done = subprocess.run([DRAXD, *words, "--home", node.home], text=True, capture_output=True,
+                          env=environment(), timeout=60, check=False)
+    return done.returncode, done.stderr
+
+
 class LoneNode(DraxTestCase):
     """Nobody else has what it lost: it serves again when somebody has accepted that."""
 
     def accept(self, node: Node, entry: str) -> tuple[int, str]:
-        done = subprocess.run([DRAXD, "accept-loss", entry, "--home", node.home], text=True,
-                              capture_output=True, env=environment(), timeout=60, check=False)
-        return done.returncode, done.stderr
+        return draxd(node, "accept-loss", entry)
 
     def test_a_loss_is_accepted_by_name(self) -> None:
         node = self.node()
@@ -143,6 +147,17 @@ class DiskLoss(DraxTestCase):
         put_until_done(self.leader, "key", "acknowledged-and-lost", SERVES_S)
         self.put_back(self.second, copy)
         self.only_the_leader_has_it()
+
+    def test_a_copy_waits_for_the_operator(self) -> None:
+        copy = self.copy_of(self.second)
+        self.leader.crash()
+        self.put_back(self.second, copy)
+        self.second.start(wait=False)
+        told = wait_until(lambda: self.second.status()["problem"], SERVES_S, "why it waits")
+        self.second.stop()
+        self.assertEqual(draxd(self.second, *told.split()[-2:]), (0, ""))
+        self.second.start(wait=False)
+        put_until_done(self.third, "more", "x", SERVES_S)
 
     def only_the_leader_has_it(self) -> None:
         """Without it nobody says that the write never was."""

@@ -26,6 +26,7 @@ typedef struct fixture {
     storage_actor_t *storage;
     log_t log;
     uint64_t machine;
+    char detail[256];
 } fixture_t;
 
 static void start(fixture_t *f) {
@@ -65,8 +66,7 @@ static void entry_comes(fixture_t *f, uint64_t seq, uint64_t term, uint64_t inde
     comes(f, &message);
 }
 
-/* Entries 1 and 2, of terms 1 and 2; then the batch with the second is damaged. */
-static void setup_with_damage(fixture_t *f) {
+static void setup_empty(fixture_t *f) {
     *f = (fixture_t){.disk = fs_faulty_new(1),
                      .machine = BOOT(1),
                      .log = {LOG_LEVEL_ERROR, "storage", log_nothing, NULL}};
@@ -75,10 +75,23 @@ static void setup_with_damage(fixture_t *f) {
     assert_int_equal(fs->mkdir(fs->self, HOME), 0);
     assert_int_equal(fs->sync_dir(fs->self, ""), 0);
     start(f);
-    message_t message = {.kind = MESSAGE_FORMAT, .format = {.cluster = 7, .node = NODE}};
+}
+
+static void format(fixture_t *f, uint64_t cluster) {
+    message_t message = {.kind = MESSAGE_FORMAT, .format = {.cluster = cluster, .node = NODE}};
     comes(f, &message);
+}
+
+static void setup_with_an_entry(fixture_t *f) {
+    setup_empty(f);
+    format(f, 7);
     assert_int_equal(opened(f)->lost_index, 0);
     entry_comes(f, 1, 1, 1);
+}
+
+/* Entries 1 and 2, of terms 1 and 2; then the batch with the second is damaged. */
+static void setup_with_damage(fixture_t *f) {
+    setup_with_an_entry(f);
     uint64_t damaged = journal_synced(f->storage->journal);
     entry_comes(f, 2, 2, 2);
     storage_actor_destroy(&f->storage);
@@ -91,6 +104,18 @@ static void restart(fixture_t *f) {
     storage_actor_destroy(&f->storage);
     fs_faulty_crash(f->disk, FS_CRASH_KEEP);
     start(f);
+}
+
+static void power_cycle(fixture_t *f) {
+    storage_actor_destroy(&f->storage);
+    fs_faulty_crash(f->disk, FS_CRASH_LOSE);
+    f->machine += UINT64_C(1) << 32;
+    start(f);
+}
+
+static int loss_accept(fixture_t *f, const char *home, uint64_t index) {
+    const home_acceptance_t acceptance = {.index = index, .machine = f->machine};
+    return home_loss_accept(fs_faulty_fs(f->disk), home, &acceptance, f->detail, sizeof f->detail);
 }
 
 static void fixture_clear(fixture_t *f) {
@@ -130,15 +155,13 @@ static void until_the_log_is_as_long_again(void **state) {
 static void or_somebody_accepts_it(void **state) {
     (void) state;
     fixture_t f;
-    char detail[256] = "";
     setup_with_damage(&f);
     storage_actor_destroy(&f.storage);
-    const fs_t *fs = fs_faulty_fs(f.disk);
-    assert_int_equal(home_loss_accept(fs, HOME, 3, detail, sizeof detail), DRAX_EINVAL);
-    assert_string_equal(detail, "home: the log once ended at entry 2, not 3");
-    assert_int_equal(home_loss_accept(fs, HOME, 2, detail, sizeof detail), 0);
-    assert_int_equal(home_loss_accept(fs, HOME, 2, detail, sizeof detail), DRAX_ENOTFOUND);
-    assert_int_equal(home_loss_accept(fs, "elsewhere", 2, detail, sizeof detail), DRAX_ENOTFOUND);
+    assert_int_equal(loss_accept(&f, HOME, 3), DRAX_EINVAL);
+    assert_string_equal(f.detail, "home: the log once ended at entry 2, not 3");
+    assert_int_equal(loss_accept(&f, HOME, 2), 0);
+    assert_int_equal(loss_accept(&f, HOME, 2), DRAX_ENOTFOUND);
+    assert_int_equal(loss_accept(&f, "elsewhere", 2), DRAX_ENOTFOUND);
     start(&f);
     assert_int_equal(opened(&f)->lost_index, 0);
     assert_int_equal(opened(&f)->last_index, 1);
@@ -149,16 +172,48 @@ static void another_boot_says_nothing(void **state) {
     (void) state;
     fixture_t f;
     setup_with_damage(&f);
-    assert_false(opened(&f)->doubted);
+    assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE);
     f.machine = BOOT(2);
     for (unsigned starts = 0; starts < 3; starts++) {
         restart(&f);
-        assert_true(opened(&f)->doubted);
+        assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_POWER);
     }
     message_t message = {.kind = MESSAGE_CLOCK}; /* raft knows more */
     comes(&f, &message);
     restart(&f);
-    assert_false(opened(&f)->doubted);
+    assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE);
+    fixture_clear(&f);
+}
+
+static void a_copy_stays_one_until_the_loss_is_accepted(void **state) {
+    (void) state;
+    fixture_t f;
+    setup_with_an_entry(&f);
+    f.machine++; /* another place */
+    restart(&f);
+    for (unsigned starts = 0; starts < 3; starts++) {
+        assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_COPY);
+        power_cycle(&f);
+    }
+    storage_actor_destroy(&f.storage);
+    assert_int_equal(loss_accept(&f, HOME, 2), DRAX_EINVAL);
+    assert_string_equal(f.detail, "home: the log ends at entry 1, not 2");
+    assert_int_equal(loss_accept(&f, HOME, 1), 0);
+    start(&f);
+    assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE);
+    assert_true(opened(&f)->term > RAFT_TERM_SKIP);
+    fixture_clear(&f);
+}
+
+static void a_copy_of_a_home_in_doubt_is_a_copy(void **state) {
+    (void) state;
+    fixture_t f;
+    setup_with_an_entry(&f);
+    power_cycle(&f);
+    assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_POWER);
+    f.machine++;
+    restart(&f);
+    assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_COPY);
     fixture_clear(&f);
 }
 
@@ -170,7 +225,7 @@ static void a_home_that_never_had_a_note_is_trusted(void **state) {
     const fs_t *fs = fs_faulty_fs(f.disk);
     assert_int_equal(fs->remove(fs->self, HOME "/synced"), 0);
     start(&f);
-    assert_false(opened(&f)->doubted);
+    assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE);
     assert_int_equal(opened(&f)->lost_index, 0);
     fixture_clear(&f);
 }
@@ -181,6 +236,8 @@ int main(void) {
         cmocka_unit_test(until_the_log_is_as_long_again),
         cmocka_unit_test(or_somebody_accepts_it),
         cmocka_unit_test(another_boot_says_nothing),
+        cmocka_unit_test(a_copy_stays_one_until_the_loss_is_accepted),
+        cmocka_unit_test(a_copy_of_a_home_in_doubt_is_a_copy),
         cmocka_unit_test(a_home_that_never_had_a_note_is_trusted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

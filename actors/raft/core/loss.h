@@ -1,0 +1,71 @@
+/* loss.h: the rules for a node whose disk lost, or may have lost, what the node had acknowledged.
+ *
+ * Such a node must not help to elect a leader that lacks those entries. So its vote is weak: it
+ * counts only if the election is unanimous among all members, learners included. The winner of a
+ * unanimous election has every entry that still exists anywhere, and every earlier leader has
+ * stepped down. tests/model/recovery.pml is a model of these rules.
+ */
+#ifndef DRAX_RAFT_LOSS_H
+#define DRAX_RAFT_LOSS_H
+
+#include "actors/raft/core/raft.h"
+
+/* An answer to a candidate. The weak ones travel as refusals, with this number in `to_boot`, which
+ * older releases ignore. */
+typedef enum {
+    VOTE_REFUSED = 0,
+    VOTE_UNSURE = 1,  /* weak: the voter may have lost entries or votes */
+    VOTE_LACKING = 2, /* weak: the voter knows that it had entries which the candidate lacks */
+    VOTE_FULL
+} vote_t;
+
+typedef struct log_end {
+    uint64_t term, index;
+} log_end_t;
+
+/* A member that takes part in elections, as a node in doubt has heard it. */
+typedef struct voice {
+    uint64_t id;
+    uint64_t seen_ms;
+    log_end_t end; /* of its log, when it last stood */
+} voice_t;
+
+typedef struct loss {
+    log_end_t lost; /* where the log once ended; index 0: nothing is known to be lost */
+    raft_doubt_t doubt;
+    uint64_t quorum_ms; /* since when a quorum is there and nobody leads; 0: that is not so */
+    bool given_up;      /* the wait is over */
+    uint64_t asked_ms;  /* when the leader was last asked for its commit index; 0: never */
+    uint64_t question;  /* the number of that question */
+    uint64_t settled;   /* answers up to this number belong to an earlier doubt */
+    uint64_t index;     /* the answer; 0: none yet */
+    voice_t voices[LIMIT_MEMBERS];
+    size_t voice_count;
+} loss_t;
+
+void loss_open(raft_t *self, const raft_boot_t *boot);
+/* Notes any request for a vote, or answer to one, whatever its term. */
+void loss_voice_hear(raft_t *self, const message_t *message);
+/* The leader of this term calls. It says that this node has held entries up to `held` (or 0). */
+void loss_leader_hear(raft_t *self, uint64_t held);
+
+/* This node's vote for a log that ends at `end`, if Raft's own rules let it vote for that log. */
+vote_t loss_vote(const raft_t *self, log_end_t end);
+vote_t loss_own_vote(const raft_t *self);
+/* Whether this node's vote for itself is a full one, so that it may skip the pre-vote. */
+bool loss_may_stand(const raft_t *self);
+/* Whether the votes that this candidate has gathered, weak ones included, elect it. */
+bool loss_unanimous(const raft_t *self);
+
+/* Whether to ask the leader for its commit index now, by a read in the name of loss_asker. */
+bool loss_asks(raft_t *self);
+/* Differs from the name of any gateway, which is a boot and so could equal this core's. */
+uint64_t loss_asker(const raft_t *self);
+/* The answer to a read. False: it is for a gateway. */
+bool loss_index_hear(raft_t *self, const message_read_t *read);
+
+/* Once per ready: ends the recovery, or the wait, when that is due. True: the node has just given
+ * up, and must skip terms (raft_term_skip) before it votes again. */
+bool loss_turn(raft_t *self);
+
+#endif

@@ -1,0 +1,55 @@
+/* recovery.c: what the operator is told about a node that lost data, or may have.
+ *
+ * Owns: the log lines and the `problem` about that. Must not know: the rules (core/loss.h).
+ */
+#include "actors/raft/internal.h"
+
+/* What `draxd accept-loss` takes from a node in doubt (store/home/accept.h). */
+static unsigned long long accept_index(const raft_actor_t *self) {
+    uint64_t last = raft_last_index(self->core);
+    return last ? last : 1;
+}
+
+static const char *doubt_cause(const raft_actor_t *self) {
+    return raft_doubt(self->core) == RAFT_DOUBT_POWER
+               ? "this node was not shut down cleanly before its machine restarted"
+               : "this node's data directory was copied or restored";
+}
+
+void raft_recovery_log(raft_actor_t *self) {
+    raft_loss_t loss = raft_loss(self->core);
+    if (loss == self->status_loss)
+        return;
+    self->status_loss = loss;
+    if (loss == RAFT_LOSS_KNOWN)
+        log_warning(self->log, "entries that this node acknowledged are lost here: until it has "
+                               "them again, it helps to elect only a node that has them");
+    else if (loss == RAFT_LOSS_POSSIBLE)
+        log_info(self->log,
+                 "%s: until a leader has updated it, its vote counts only if all members agree",
+                 doubt_cause(self));
+    else if (loss == RAFT_LOSS_GIVEN_UP)
+        log_warning(self->log, "a quorum is up and nobody leads: this node votes now, and writes "
+                               "that only unreachable nodes have are given up");
+    else
+        log_info(self->log, "the log has all that this node acknowledged");
+}
+
+static void wait_tell(raft_actor_t *self) {
+    raft_actor_problem(self, RAFT_PROBLEM_WAITS,
+                       "%s, so it may lack acknowledged writes. It waits for a leader, or until "
+                       "all members are up. If the others are gone for good, stop this node and "
+                       "give up those writes with: draxd accept-loss %llu",
+                       doubt_cause(self), accept_index(self));
+}
+
+void raft_recovery_turn(raft_actor_t *self, uint64_t now_ms) {
+    if (!raft_doubt(self->core) || raft_leader(self->core)) {
+        self->waits_ms = 0;
+        raft_actor_problem_end(self, RAFT_PROBLEM_WAITS);
+    } else if (!self->waits_ms) {
+        self->waits_ms = now_ms;
+    } else if (now_ms >= self->waits_ms + RAFT_LOST_MS && self->problem == RAFT_PROBLEM_NONE) {
+        wait_tell(self);
+    }
+}
