@@ -62,6 +62,8 @@ DRAX_API void drax_node_options_destroy(drax_node_options_t **self);
  *   max-request     largest request in bytes                    1572864
  *   quota           size of the state at which writes that add data are refused     none
  *   election-timeout   how long a leader may be silent, 500ms to 10s               800ms
+ *   power-loss-wait    how long to wait for missing members after a power loss, or forever   30s
+ *   witness-dir     a directory outside `home`, for a file that detects restores of it      none
  *   log-level       error, warning, info or debug               info
  *
  * A name or value that is not right is told by drax_node_start. DRAX_ERR_NO_MEMORY. */

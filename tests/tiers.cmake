@@ -93,6 +93,9 @@ foreach(folder ${CMAKE_CURRENT_SOURCE_DIR} ${folders})
       string(REGEX REPLACE "^test_libkv_.*" test_libkv program ${test})
       add_dependencies(thread_tests ${program})
     endif()
-    file(APPEND ${file} "set_tests_properties(${test} PROPERTIES LABELS \"${labels}\")\n${limits}")
+    # Nodes keep their witness files there, and not in the user's own directory.
+    set(state "XDG_STATE_HOME=set:${CMAKE_BINARY_DIR}/Testing/state/${test}")
+    file(APPEND ${file} "set_tests_properties(${test} PROPERTIES LABELS \"${labels}\"\n"
+      "  ENVIRONMENT_MODIFICATION \"${state}\")\n${limits}")
   endforeach()
 endforeach()

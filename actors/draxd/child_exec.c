@@ -61,6 +61,11 @@ void child_exec(const child_exec_t *self) {
         snprintf(quota, sizeof quota, "%llu", (unsigned long long) settings->quota_bytes);
     if (settings->election_timeout_ms)
         snprintf(election_timeout, sizeof election_timeout, "%ums", settings->election_timeout_ms);
+    char power_loss_wait[16] = "";
+    if (settings->power_loss_wait_ms == UINT32_MAX)
+        strcpy(power_loss_wait, "forever");
+    else if (settings->power_loss_wait_ms)
+        snprintf(power_loss_wait, sizeof power_loss_wait, "%ums", settings->power_loss_wait_ms);
     snprintf(ready, sizeof ready, "%d", self->ready_fd);
     snprintf(parent, sizeof parent, "%lld", (long long) self->parent);
     /* Everything as flags: they win over the environment and the file. */
@@ -86,13 +91,15 @@ void child_exec(const child_exec_t *self) {
     flag_add(argv, "--key", settings->key);
     flag_add(argv, "--quota", quota);
     flag_add(argv, "--election-timeout", election_timeout);
+    flag_add(argv, "--power-loss-wait", power_loss_wait);
+    flag_add(argv, "--witness-dir", settings->witness_dir[0] ? settings->witness_dir : "none");
     flag_add(argv, "--http", settings->http);
     flag_add(argv, "--http-host", settings->http_host);
     static const char *const variables[] = {
-        "NOTIFY_SOCKET",       "WATCHDOG_USEC",        "WATCHDOG_PID",     "DRAX_HOME",
-        "DRAX_ADDR",           "DRAX_RAFT_ADDR",       "DRAX_ADVERTISE",   "DRAX_PEER",
-        "DRAX_RAFT_ADVERTISE", "DRAX_CONFIG",          "DRAX_MAX_REQUEST", "DRAX_LOG_LEVEL",
-        "DRAX_QUOTA",          "DRAX_ELECTION_TIMEOUT"};
+        "NOTIFY_SOCKET",       "WATCHDOG_USEC",         "WATCHDOG_PID",        "DRAX_HOME",
+        "DRAX_ADDR",           "DRAX_RAFT_ADDR",        "DRAX_ADVERTISE",      "DRAX_PEER",
+        "DRAX_RAFT_ADVERTISE", "DRAX_CONFIG",           "DRAX_MAX_REQUEST",    "DRAX_LOG_LEVEL",
+        "DRAX_QUOTA",          "DRAX_ELECTION_TIMEOUT", "DRAX_POWER_LOSS_WAIT"};
     for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
         unsetenv(variables[i]);
     if (setenv(PROCESS_PARENT, parent, 1) != 0 ||

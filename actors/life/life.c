@@ -40,6 +40,7 @@ struct life {
     mail_t *mail;
     loop_t *loop;
     char peers[LIMIT_PEERS_BYTES]; /* gateway */
+    char witness[LIMIT_PATH_BYTES]; /* storage */
     bool told_ready;
     uint64_t figures_ms; /* when they are due */
     uint64_t boot;
@@ -174,6 +175,13 @@ static uint64_t volume_bytes(const char *home) {
 }
 
 static int storage_make(life_t *self, char *detail, size_t detail_size) {
+    const char *directory = self->options.settings->witness_dir;
+    bool witness = directory[0] && home_witness(self->witness, self->options.home, directory);
+    if (directory[0] && !witness)
+        log_info(self->options.log,
+                 "cannot use the witness directory %s: a restore over this node's data directory "
+                 "may go unnoticed",
+                 directory);
     storage_options_t options = {.home = self->options.home,
                                  .memory_bytes = self->options.memory_bytes,
                                  .volume_bytes = volume_bytes(self->options.home),
@@ -185,6 +193,7 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                                  .workers = WORKER_THREAD,
                                  .seed = self->boot,
                                  .machine = home_machine(self->options.home),
+                                 .witness = witness ? self->witness : NULL,
                                  .join = self->options.settings->peer_count > 0,
                                  .wall_s = wall_s,
                                  .busy = self->options.busy,
@@ -224,6 +233,7 @@ static int raft_make(life_t *self) {
                                     .boot = self->boot,
                                     .seed = random_seed(),
                                     .election_timeout_ms = settings->election_timeout_ms,
+                                    .doubt_ms = settings->power_loss_wait_ms,
                                     .join = settings->peer_count > 0,
                                     .addr = settings->advertise,
                                     .raft_addr = settings->raft_advertise};

@@ -169,6 +169,7 @@ struct storage_actor {
     journal_t *journal;
     commit_note_t *note; /* NULL: it could not be made */
     sync_note_t *synced; /* likewise */
+    sync_note_t *witness; /* the same marks, outside the home; NULL: there is none */
     sync_mark_t mark;    /* as noted last */
     raft_doubt_t doubt;
     state_t *state;
@@ -351,6 +352,8 @@ bool storage_loss_possible(const storage_actor_t *self);
 void storage_loss_tell(storage_actor_t *self);
 /* After each sync of the journal, before anybody hears of it. */
 void storage_synced(storage_actor_t *self);
+/* Closes the notes; after a clean stop, with a mark that says so. */
+void storage_loss_close(storage_actor_t *self);
 /* As raft sees it by now. */
 void storage_doubt_set(storage_actor_t *self, raft_doubt_t doubt);
 

@@ -1,6 +1,9 @@
 /* loss.c: what this disk has lost of what it had synced, as far as its notes tell (sync_note.h).
  *
- * Owns: the note of each sync, and what an earlier one proves at the start. Must not know: how a
+ * The note in the home goes back with the home when that is restored in place. So the same marks
+ * are put into a second note outside it, the witness, if there is a directory for that.
+ *
+ * Owns: the notes of each sync, and what earlier ones prove at the start. Must not know: how a
  * node votes that has lost something (actors/raft/core/loss.c).
  *
  * Invariants
@@ -9,7 +12,10 @@
  *  3. A term and a vote that the journal lost are in it again before raft hears of it.
  *  4. A doubt stays noted until raft ends it, or somebody accepts the loss. That the data directory
  *     is a copy is durable before anything overwrites the evidence.
+ *  5. The mark of a clean shutdown is gone from the disk before the node acknowledges anything.
  */
+#include <stdio.h>
+
 #include "actors/storage/internal.h"
 
 static bool ends_before(uint64_t term, uint64_t index, uint64_t other_term, uint64_t other_index) {
@@ -34,11 +40,8 @@ void storage_synced(storage_actor_t *self) {
         mark->lost_term = mark->lost_index = 0;
     if (self->synced)
         sync_note_put(self->synced, mark);
-}
-
-/* Any other note that a power loss may leave is cautious enough. */
-static int doubt_flush(storage_actor_t *self) {
-    return self->synced && self->doubt > RAFT_DOUBT_POWER ? sync_note_flush(self->synced) : 0;
+    if (self->witness && self->doubt < RAFT_DOUBT_COPY) /* the same copy may be restored again */
+        sync_note_put(self->witness, mark);
 }
 
 void storage_doubt_set(storage_actor_t *self, raft_doubt_t doubt) {
@@ -46,7 +49,8 @@ void storage_doubt_set(storage_actor_t *self, raft_doubt_t doubt) {
         return;
     self->doubt = doubt;
     storage_synced(self);
-    int rc = doubt_flush(self);
+    /* Otherwise any older note that a power loss may leave is cautious enough. */
+    int rc = self->synced && doubt >= RAFT_DOUBT_COPY ? sync_note_flush(self->synced) : 0;
     if (rc)
         self->fatal = rc;
 }
@@ -87,39 +91,82 @@ static int synced_open(storage_actor_t *self, bool *made) {
     return rc == 0 && *made ? fs->sync_dir(fs->self, self->home) : rc;
 }
 
+/* A node works without a witness. It belongs to one path, node id and cluster. */
+static void witness_open(storage_actor_t *self) {
+    char path[LIMIT_PATH_BYTES];
+    if (!self->options.witness)
+        return;
+    (void) snprintf(path, sizeof path, "%.4000s-%llu", self->options.witness,
+                    (unsigned long long) self->identity.node);
+    int rc = sync_note_open(&self->witness, self->options.fs, path, self->identity.cluster);
+    if (rc)
+        log_info(self->log, "cannot keep the witness file %s: %s", path, error_text(rc));
+}
+
+/* Has the witness seen more than the journal and the home's own note? The term comes first, so
+ * accepting a loss, which skips terms, overrules the witness. */
+static bool rolled_back(const storage_actor_t *self, const sync_mark_t *was,
+                        const sync_mark_t *seen) {
+    return ends_before(was->term, was->position, seen->term, seen->position) &&
+           ends_before(journal_term(self->journal), journal_synced(self->journal), seen->term,
+                       seen->position);
+}
+
 /* What follows from a note that was written as `noted`. A power loss may take what was written last,
- * and the note of it: so another boot proves nothing, and excludes nothing. */
-static raft_doubt_t doubt_since(const storage_actor_t *self, uint64_t noted) {
+ * and the note of it: so another boot proves nothing, unless the shutdown was `clean`. */
+static raft_doubt_t doubt_since(const storage_actor_t *self, uint64_t noted, bool clean) {
     uint64_t now = self->options.machine;
     raft_doubt_t doubt = sync_machine_doubt(noted);
     bool other_place = (uint32_t) noted && (uint32_t) now && (uint32_t) noted != (uint32_t) now;
     if (other_place && doubt < RAFT_DOUBT_COPY)
         return RAFT_DOUBT_COPY;
-    if (doubt)
+    if (doubt || clean)
         return doubt;
     return noted == now ? RAFT_DOUBT_NONE : RAFT_DOUBT_POWER;
 }
 
-int storage_loss_find(storage_actor_t *self, bool used) {
+/* Reads the home's own note, if it has one, and sets the doubt that follows from it. */
+static bool note_read(storage_actor_t *self, bool used, sync_mark_t *was) {
     bool made;
     int rc = synced_open(self, &made);
-    if (rc) {
+    if (rc)
         log_warning(self->log, "cannot keep a note of each sync in the home: %s", error_text(rc));
-        self->doubt = used ? RAFT_DOUBT_POWER : RAFT_DOUBT_NONE;
-        return 0;
-    }
-    sync_mark_t was;
-    bool noted = sync_note_last(self->synced, &was);
-    if (used && (!made || self->damage.log_damaged))
-        self->doubt = doubt_since(self, was.machine);
+    bool noted = rc == 0 && sync_note_last(self->synced, was);
+    if (used && (rc || !made || self->damage.log_damaged))
+        self->doubt = doubt_since(self, was->machine, noted && sync_note_sealed(self->synced));
+    /* It may be an image from before the node joined, and the node may have voted since. */
+    if (!used && self->identity.machine)
+        self->doubt = doubt_since(self, self->identity.machine, false);
+    return noted;
+}
+
+int storage_loss_find(storage_actor_t *self, bool used) {
+    sync_mark_t was = {0}, seen = {0};
+    bool noted = note_read(self, used, &was);
+    witness_open(self);
+    if (self->witness && sync_note_last(self->witness, &seen) && rolled_back(self, &was, &seen) &&
+        self->doubt < RAFT_DOUBT_COPY)
+        self->doubt = RAFT_DOUBT_COPY;
     if (self->doubt == RAFT_DOUBT_COPY)
         log_warning(self->log, "this home was copied or restored: what its node acknowledged after "
                                "that is missing here, and only one of the copies may run");
-    rc = noted ? note_take(self, &was) : 0;
+    int rc = noted ? note_take(self, &was) : 0;
     if (rc)
         return rc;
     storage_synced(self);
-    return doubt_flush(self);
+    rc = self->synced ? sync_note_flush(self->synced) : 0;
+    if (rc == 0)
+        rc = vote_restore(self, &seen);
+    if (rc == 0)
+        storage_synced(self);
+    return rc;
+}
+
+void storage_loss_close(storage_actor_t *self) {
+    if (self->synced && self->stopping)
+        (void) sync_note_seal(self->synced); /* without it, the next boot is in doubt */
+    sync_note_close(&self->synced);
+    sync_note_close(&self->witness);
 }
 
 bool storage_loss_possible(const storage_actor_t *self) {

@@ -242,7 +242,8 @@ static int leftovers_remove(storage_actor_t *self) {
 /* The node has no cluster yet; but whoever was told its id may count on it after a restart. */
 static int node_keep(storage_actor_t *self, uint64_t node, const config_t *callers) {
     int rc = leftovers_remove(self);
-    self->identity = (home_identity_t){.node = node, .hint = *callers};
+    self->identity =
+        (home_identity_t){.node = node, .hint = *callers, .machine = self->options.machine};
     if (rc == 0)
         rc = home_identity_save(self->options.fs, self->home, &self->identity);
     self->vacant = rc == 0;
@@ -273,10 +274,14 @@ int storage_format(storage_actor_t *self, const message_t *message) {
         rc = home_current_save(fs, self->home, &self->current);
     if (rc == 0)
         note_open(self);
+    uint64_t drawn_on = self->identity.node == format->node ? self->identity.machine : 0;
+    self->identity = (home_identity_t){.cluster = format->cluster,
+                                       .node = format->node,
+                                       .hint = *message_config(message),
+                                       .machine = drawn_on};
     if (rc == 0)
         rc = storage_loss_find(self, false);
-    self->identity = (home_identity_t){
-        .cluster = format->cluster, .node = format->node, .hint = *message_config(message)};
+    self->identity.machine = 0;
     if (rc == 0)
         rc = home_identity_save(fs, self->home, &self->identity);
     if (rc) {

@@ -349,7 +349,7 @@ void storage_actor_destroy(storage_actor_t **self_p) {
     tail_clear(&self->tail);
     state_close(&self->state);
     commit_note_close(&self->note);
-    sync_note_close(&self->synced);
+    storage_loss_close(self);
     journal_close(&self->journal);
     buffer_free(&self->damage.lost_keys);
     buffer_free(&self->scratch);

@@ -42,6 +42,8 @@ typedef struct storage_options {
     bool join;        /* --peer was given: a home that nobody used is made anew */
     uint64_t seed;    /* names snapshot sessions */
     uint64_t machine; /* which boot of it this is, and in the lower half which home; 0: not known */
+    /* How the path of the witness file begins (home_witness); borrowed. NULL: there is none. */
+    const char *witness;
     /* 0: JOURNAL_SEGMENT_BYTES, JOURNAL_KEEP_BYTES, JOURNAL_KEEP_REVISIONS, SNAPSHOT_CHUNK_BYTES,
      * STATE_FLUSH_MS, STORAGE_DIGEST_STEP, as state_bulk_delete_set has it, and as scrub.c */
     uint64_t segment_bytes, keep_bytes, keep_revisions, chunk_bytes, flush_ms, digest_step;

@@ -30,6 +30,7 @@ static int defaults_fill(loading_t *self);
 static void peers_sort(settings_t *settings);
 static void place_default(loading_t *self);
 static int home_default(loading_t *self);
+static void witness_default(loading_t *self);
 static int path_make_absolute(loading_t *self, setting_t setting, char *given);
 static int home_make_absolute(loading_t *self);
 static int advertise_default(loading_t *self);
@@ -45,6 +46,7 @@ static int load(settings_t *out, int argc, char *const *argv, bool looks_up, cha
     rc = environment_read(&loading);
     if (!rc)
         rc = config_read(&loading);
+    witness_default(&loading);
     if (!rc)
         rc = defaults_fill(&loading);
     return rc;
@@ -139,6 +141,8 @@ static int defaults_fill(loading_t *self) {
         rc = home_make_absolute(self);
     if (!rc && settings->key[0])
         rc = path_make_absolute(self, SETTING_KEY, settings->key);
+    if (!rc && settings->witness_dir[0])
+        rc = path_make_absolute(self, SETTING_WITNESS_DIR, settings->witness_dir);
     if (rc)
         return rc;
     place_default(self);
@@ -212,6 +216,21 @@ static int home_default(loading_t *self) {
     if (length < 0 || (size_t) length >= LIMIT_PATH_BYTES)
         return loading_fail(self, DRAX_ECONFIG, "HOME is too long: set --home");
     return 0;
+}
+
+/* The user's state directory, as the XDG Base Directory Specification names it. */
+static void witness_default(loading_t *self) {
+    char *out = self->settings->witness_dir;
+    const char *state = getenv("XDG_STATE_HOME"), *user = getenv("HOME");
+    bool has_state = state && state[0] == '/';
+    const char *base = has_state ? state : user;
+    if (self->origins[SETTING_WITNESS_DIR] != ORIGIN_DEFAULT || !base || base[0] != '/' ||
+        !setting_printable(base))
+        return;
+    int length =
+        snprintf(out, LIMIT_PATH_BYTES, "%s%s/drax", base, has_state ? "" : "/.local/state");
+    if (length < 0 || (size_t) length >= LIMIT_PATH_BYTES)
+        out[0] = '\0';
 }
 
 /* Relative to the working directory, and without looking whether it exists. */

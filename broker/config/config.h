@@ -50,6 +50,8 @@ typedef struct settings {
     uint64_t quota_bytes; /* that the state may take on disk; 0: there is no quota */
     /* 0: RAFT_ELECTION_TIMEOUT_MS */
     uint32_t election_timeout_ms;
+    uint32_t power_loss_wait_ms;        /* 0: RAFT_DOUBT_MS; UINT32_MAX: forever */
+    char witness_dir[LIMIT_PATH_BYTES]; /* absolute; "": there is none */
     bool threads;  /* a supervisor starts the actors in one process */
     int log_level; /* log_level_t */
     int ready_fd;  /* -1: none */

@@ -30,6 +30,8 @@ static const char *http_host_set(settings_t *settings, const char *value);
 static const char *actors_set(settings_t *settings, const char *value);
 static const char *quota_set(settings_t *settings, const char *value);
 static const char *election_timeout_set(settings_t *settings, const char *value);
+static const char *power_loss_wait_set(settings_t *settings, const char *value);
+static const char *witness_dir_set(settings_t *settings, const char *value);
 
 static const struct {
     const char *name, *environment;
@@ -51,6 +53,9 @@ static const struct {
     [SETTING_QUOTA] = {"quota", "DRAX_QUOTA", quota_set, false},
     [SETTING_ELECTION_TIMEOUT] = {"election-timeout", "DRAX_ELECTION_TIMEOUT", election_timeout_set,
                                   false},
+    [SETTING_POWER_LOSS_WAIT] = {"power-loss-wait", "DRAX_POWER_LOSS_WAIT", power_loss_wait_set,
+                                 false},
+    [SETTING_WITNESS_DIR] = {"witness-dir", "DRAX_WITNESS_DIR", witness_dir_set, false},
 };
 
 int setting_store(loading_t *self, setting_t setting, origin_t origin, const char *where,
@@ -202,6 +207,24 @@ static const char *election_timeout_set(settings_t *settings, const char *value)
         ms > SETTINGS_ELECTION_TIMEOUT_MAX_MS)
         return "a duration from 500ms to 10s, for example 1500ms";
     settings->election_timeout_ms = (uint32_t) ms;
+    return NULL;
+}
+
+static const char *power_loss_wait_set(settings_t *settings, const char *value) {
+    const uint64_t least_ms = 1000, most_ms = UINT64_C(30) * 24 * 3600 * 1000;
+    uint64_t ms = UINT32_MAX;
+    if (strcasecmp(value, "forever") != 0 &&
+        (!text_duration_parse(value, &ms) || ms < least_ms || ms > most_ms))
+        return "a duration from 1s to 30 days, for example 5m, or forever";
+    settings->power_loss_wait_ms = (uint32_t) ms;
+    return NULL;
+}
+
+static const char *witness_dir_set(settings_t *settings, const char *value) {
+    if (!path_copy(settings->witness_dir, sizeof settings->witness_dir, value))
+        return "the path of a directory, or none";
+    if (strcmp(value, "none") == 0)
+        settings->witness_dir[0] = '\0';
     return NULL;
 }
 

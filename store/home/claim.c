@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -109,6 +110,17 @@ uint64_t home_machine(const char *home) {
     if (!read || sscanf(text, "%8llx", &boot) != 1 || sync_machine_doubt(boot << 32))
         boot = 1 + arc4random_uniform(INT32_MAX);
     return boot << 32 | home_place(home);
+}
+
+bool home_witness(char out[LIMIT_PATH_BYTES], const char *home, const char *directory) {
+    char real[PATH_MAX], name[32];
+    if (!realpath(home, real))
+        return false;
+    size_t size = strlen(real);
+    if (strncmp(directory, real, size) == 0 && (directory[size] == '/' || !directory[size]))
+        return false;
+    snprintf(name, sizeof name, "%016llx", (unsigned long long) XXH3_64bits(real, size));
+    return directories_make(directory) == 0 && path_join(out, directory, name) == 0;
 }
 
 int home_lock_read(int *fd, const char *home, const char *name, char *detail, size_t detail_size) {

@@ -10,8 +10,11 @@
 #ifndef DRAX_ACTORS_HOME_CLAIM_H
 #define DRAX_ACTORS_HOME_CLAIM_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "broker/limits.h"
 
 /* Makes `home`, with what leads to it, and run/ in it; each directory made has mode 0700. `detail`
  * gets a sentence that names the path. DRAX_EIO. */
@@ -33,5 +36,9 @@ uint32_t home_place(const char *home);
 /* This boot of the machine in the upper half, home_place in the lower. If the boot cannot be read,
  * each call names another one. */
 uint64_t home_machine(const char *home);
+
+/* Makes `directory`, and writes to `out` how the paths of the witness files for `home` begin. False:
+ * it cannot be made, or lies inside the home, where it would be rolled back with it. */
+bool home_witness(char out[LIMIT_PATH_BYTES], const char *home, const char *directory);
 
 #endif

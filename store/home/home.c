@@ -90,6 +90,9 @@ int home_identity_save(const fs_t *fs, const char *directory, const home_identit
                                     "drax-identity 1\ncluster %" PRIu64 "\nnode %" PRIu64 "\n%s",
                                     identity->cluster, identity->node,
                                     identity->restored ? "restored\n" : "");
+    if (identity->machine)
+        size += (size_t) snprintf(text + size, sizeof text - size, "machine %" PRIu64 "\n",
+                                  identity->machine);
     if (identity->hint.index == 1)
         size += (size_t) snprintf(text + size, sizeof text - size, "founded %" PRIu64 "\n",
                                   identity->hint.level);
@@ -122,6 +125,9 @@ int home_identity_load(const fs_t *fs, const char *directory, home_identity_t *o
                &out->node) != 2)
         return DRAX_ECORRUPT;
     out->restored = strstr(text, "\nrestored\n") != NULL;
+    const char *machine = strstr(text, "\nmachine ");
+    if (machine && sscanf(machine, "\nmachine %" SCNu64 "\n", &out->machine) != 1)
+        return DRAX_ECORRUPT;
     const char *founded = strstr(text, "\nfounded ");
     if (founded && sscanf(founded, "\nfounded %" SCNu64 "\n", &out->hint.level) != 1)
         return DRAX_ECORRUPT;

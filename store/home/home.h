@@ -11,7 +11,7 @@
  *   state/NNNNNNNN/ LevelDB
  *
  *   identity = "drax-identity 1\n" "cluster C\n" "node N\n" [ "restored\n" ]
- *              [ "founded LEVEL\n" ] { member } sum
+ *              [ "machine M\n" ] [ "founded LEVEL\n" ] { member } sum
  *   member   = "member ID ROLE ADDR RAFT_ADDR\n"
  *   CURRENT  = "drax-state 1\n" "number N\n" "index I\n" "term T\n" sum
  *   DAMAGE   = "drax-damage 1\n" "number N\n" "step S\n" "index I\n" "repaired SECONDS\n" sum
@@ -20,7 +20,7 @@
  * S is XXH3-64 of all before it, in hexadecimal. The members in identity are where a node that
  * joined finds its cluster until its log tells it; with `founded` they are the cluster's first ones
  * and its first entry. A home with cluster 0 holds nothing else that counts; N is the id that its
- * node will have, 0 when none is drawn. `index` and `term` are those of the snapshot
+ * node will have, 0 when none is drawn, and M is where it was drawn. `index` and `term` are those of the snapshot
  * that the state was installed from (0: none): the only case in which the state may be ahead of the
  * journal.
  */
@@ -34,6 +34,7 @@ typedef struct home_identity {
     uint64_t cluster, node;
     config_t hint; /* count 0: this node founded its cluster alone; index 1: `founded` */
     bool restored; /* … from a snapshot; release 0.1.0 neither says nor reads it */
+    uint64_t machine; /* home_machine, in a home without a cluster; 0: not known */
 } home_identity_t;
 
 typedef struct home_current {

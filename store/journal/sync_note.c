@@ -1,11 +1,11 @@
 /* sync_note.c: see the header.
  *
- *   file = note note                  written in turn, so that one is whole at any moment
+ *   file = note note seal:u64         notes are written in turn, so that one is always whole
  *   note = number:u64 mark checksum:u64
  *   mark = the eight numbers of sync_mark_t, in the machine's byte order: it does not leave it
  *
  * The note with the greater number is the last. `checksum` is the XXH3-64 of all before it, seeded
- * with the journal's salt.
+ * with the journal's salt. `seal` counts while it equals the checksum of the last note.
  */
 #include "store/journal/sync_note.h"
 
@@ -19,6 +19,8 @@
 #define NOTES 2u
 #define MARK_WORDS (sizeof(sync_mark_t) / sizeof(uint64_t))
 #define NOTE_WORDS (MARK_WORDS + 2u)
+#define SEAL_WORD (NOTES * NOTE_WORDS)
+#define FILE_BYTES ((SEAL_WORD + 1u) * sizeof(uint64_t))
 
 _Static_assert(MARK_WORDS == 8, "a mark is eight numbers, without padding");
 
@@ -63,7 +65,7 @@ int sync_note_open(sync_note_t **out, const fs_t *fs, const char *path, uint64_t
     if (!self)
         return DRAX_ENOMEM;
     void *memory;
-    int rc = fs->map(fs->self, path, NOTES * NOTE_WORDS * sizeof(uint64_t), &memory);
+    int rc = fs->map(fs->self, path, FILE_BYTES, &memory);
     if (rc) {
         free(self);
         return rc;
@@ -90,6 +92,7 @@ void sync_note_put(sync_note_t *self, const sync_mark_t *mark) {
     volatile uint64_t *slot = self->words + self->number % NOTES * NOTE_WORDS;
     for (unsigned i = 0; i < NOTE_WORDS; i++)
         slot[i] = words[i];
+    self->words[SEAL_WORD] = 0;
     self->last = *mark;
 }
 
@@ -103,12 +106,24 @@ int sync_note_flush(sync_note_t *self) {
     return rc;
 }
 
+static uint64_t last_checksum(const sync_note_t *self) {
+    return self->words[self->number % NOTES * NOTE_WORDS + NOTE_WORDS - 1];
+}
+
+int sync_note_seal(sync_note_t *self) {
+    self->words[SEAL_WORD] = last_checksum(self);
+    return sync_note_flush(self);
+}
+
+bool sync_note_sealed(const sync_note_t *self) {
+    return self->number && self->words[SEAL_WORD] == last_checksum(self);
+}
+
 void sync_note_close(sync_note_t **self) {
     sync_note_t *note = *self;
     *self = NULL;
     if (!note)
         return;
-    note->fs->unmap(note->fs->self, (void *) (uintptr_t) note->words,
-                    NOTES * NOTE_WORDS * sizeof(uint64_t));
+    note->fs->unmap(note->fs->self, (void *) (uintptr_t) note->words, FILE_BYTES);
     free(note);
 }

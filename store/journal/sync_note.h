@@ -40,6 +40,10 @@ bool sync_note_last(const sync_note_t *self, sync_mark_t *out);
 void sync_note_put(sync_note_t *self, const sync_mark_t *mark);
 /* Makes the last mark durable. Errors of the file system. */
 int sync_note_flush(sync_note_t *self);
+/* Says, durably, that no further mark will be put: the node shuts down cleanly. Any later mark, also
+ * one of an older release, breaks the seal. Errors of the file system. */
+int sync_note_seal(sync_note_t *self);
+bool sync_note_sealed(const sync_note_t *self);
 void sync_note_close(sync_note_t **self);
 
 #endif

@@ -278,6 +278,7 @@ class Node:
         self.env = dict(env or {})
         self.base = base or tempfile.mkdtemp(prefix="drax-test-")
         self.home = os.path.join(self.base, name)
+        self.env.setdefault("XDG_STATE_HOME", os.path.join(self.base, "witness"))
         port, raft_port = ports_find(2)
         self.addr = f"{host}:{port}"
         self.raft_addr = f"{host}:{raft_port}"

@@ -10,7 +10,7 @@ from harness import (DRAXD, START_TIMEOUT_S, DraxTestCase, Node, cli_run, enviro
                      put_until_done, wait_until)
 from wire import NoAnswer, RpcError
 
-DOUBT_S = 30  # RAFT_DOUBT_MS
+DOUBT_S = 4
 SERVES_S = 10  # a node that lacks a part of its log is up to date again, and counts
 
 
@@ -94,6 +94,7 @@ class PowerLoss(DraxTestCase):
     def test_one_stays_dead(self) -> None:
         nodes = self.cluster_without_notes()
         for node in nodes[1:]:
+            node.flags += ["--power-loss-wait", f"{DOUBT_S}s"]
             node.start(wait=False)
         status = wait_until(nodes[1].status, SERVES_S, "its status")
         self.assertEqual(status["loss"], "possible")
@@ -158,6 +159,15 @@ class DiskLoss(DraxTestCase):
         self.assertEqual(draxd(self.second, *told.split()[-2:]), (0, ""))
         self.second.start(wait=False)
         put_until_done(self.third, "more", "x", SERVES_S)
+
+    def test_a_restore_in_place_is_noticed(self) -> None:
+        copy = self.copy_of(self.second)
+        put_until_done(self.second, "key", "x", SERVES_S)
+        self.second.stop()
+        subprocess.run(["cp", "-a", copy + "/.", self.second.home], check=True)
+        self.second.start(wait=False)
+        assert self.second.process
+        self.second.process.line_wait(lambda line: "home was copied or restored" in line, SERVES_S)
 
     def only_the_leader_has_it(self) -> None:
         """Without it nobody says that the write never was."""

@@ -37,6 +37,7 @@ static void start(fixture_t *f) {
                                  .log = &f->log,
                                  .kv_open = kv_memory_anew,
                                  .seed = 3,
+                                 .witness = "outside/witness",
                                  .machine = f->machine};
     assert_int_equal(storage_actor_new(&f->storage, &options, detail, sizeof detail), 0);
 }
@@ -73,6 +74,7 @@ static void setup_empty(fixture_t *f) {
     fake_post_init(&f->post, ACTOR_STORAGE);
     const fs_t *fs = fs_faulty_fs(f->disk);
     assert_int_equal(fs->mkdir(fs->self, HOME), 0);
+    assert_int_equal(fs->mkdir(fs->self, "outside"), 0);
     assert_int_equal(fs->sync_dir(fs->self, ""), 0);
     start(f);
 }
@@ -217,6 +219,87 @@ static void a_copy_of_a_home_in_doubt_is_a_copy(void **state) {
     fixture_clear(&f);
 }
 
+static void a_clean_stop_counts_for_one_boot(void **state) {
+    (void) state;
+    fixture_t f;
+    setup_with_an_entry(&f);
+    storage_actor_ops.stop(f.storage, 1000);
+    power_cycle(&f);
+    assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE);
+    power_cycle(&f);
+    assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_POWER);
+    storage_actor_ops.stop(f.storage, 1000); /* nor does it end a doubt */
+    power_cycle(&f);
+    assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_POWER);
+    fixture_clear(&f);
+}
+
+static void a_clean_stop_does_not_vouch_for_a_copy(void **state) {
+    (void) state;
+    fixture_t f;
+    setup_with_an_entry(&f);
+    storage_actor_ops.stop(f.storage, 1000);
+    f.machine++;
+    restart(&f);
+    assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_COPY);
+    fixture_clear(&f);
+}
+
+/* Stops `f`, and gives it the witness of the same node at a later time, in term 2. */
+static void witness_of_the_future(fixture_t *f) {
+    fixture_t later;
+    char bytes[256];
+    size_t size;
+    setup_with_an_entry(&later);
+    entry_comes(&later, 2, 2, 2);
+    assert_int_equal(
+        fs_load(fs_faulty_fs(later.disk), "outside/witness-5", bytes, sizeof bytes, &size), 0);
+    fixture_clear(&later);
+    storage_actor_ops.stop(f->storage, 1000);
+    storage_actor_destroy(&f->storage);
+    assert_int_equal(fs_replace(fs_faulty_fs(f->disk), "outside", "witness-5", bytes, size), 0);
+    start(f);
+}
+
+static void the_witness_shows_a_restore_in_place(void **state) {
+    (void) state;
+    fixture_t f;
+    setup_with_an_entry(&f);
+    witness_of_the_future(&f);
+    const message_opened_t *now = opened(&f);
+    assert_int_equal(now->doubt, RAFT_DOUBT_COPY);
+    assert_int_equal(now->term, 2); /* it also knows the vote */
+    assert_int_equal(now->vote, NODE);
+    storage_actor_destroy(&f.storage);
+    assert_int_equal(loss_accept(&f, HOME, 1), 0);
+    start(&f);
+    assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE);
+    fixture_clear(&f);
+}
+
+static void an_image_from_before_the_bootstrap(void **state) {
+    (void) state;
+    const struct {
+        uint64_t machine, cluster;
+        bool witness;
+        raft_doubt_t doubt;
+    } cases[] = {{BOOT(1), 7, false, RAFT_DOUBT_NONE},
+                 {BOOT(2), 7, false, RAFT_DOUBT_POWER},
+                 {BOOT(1) + 1, 7, false, RAFT_DOUBT_COPY},
+                 {BOOT(1), 7, true, RAFT_DOUBT_COPY},
+                 {BOOT(1), 8, true, RAFT_DOUBT_NONE}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        fixture_t f;
+        setup_empty(&f);
+        format(&f, 0); /* it has an id, and waits for the others */
+        f.machine = cases[i].machine;
+        (cases[i].witness ? witness_of_the_future : restart)(&f);
+        format(&f, cases[i].cluster);
+        assert_int_equal(opened(&f)->doubt, cases[i].doubt);
+        fixture_clear(&f);
+    }
+}
+
 static void a_home_that_never_had_a_note_is_trusted(void **state) {
     (void) state;
     fixture_t f;
@@ -224,6 +307,7 @@ static void a_home_that_never_had_a_note_is_trusted(void **state) {
     storage_actor_destroy(&f.storage);
     const fs_t *fs = fs_faulty_fs(f.disk);
     assert_int_equal(fs->remove(fs->self, HOME "/synced"), 0);
+    assert_int_equal(fs->remove(fs->self, "outside/witness-5"), 0);
     start(&f);
     assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE);
     assert_int_equal(opened(&f)->lost_index, 0);
@@ -238,6 +322,10 @@ int main(void) {
         cmocka_unit_test(another_boot_says_nothing),
         cmocka_unit_test(a_copy_stays_one_until_the_loss_is_accepted),
         cmocka_unit_test(a_copy_of_a_home_in_doubt_is_a_copy),
+        cmocka_unit_test(a_clean_stop_counts_for_one_boot),
+        cmocka_unit_test(a_clean_stop_does_not_vouch_for_a_copy),
+        cmocka_unit_test(the_witness_shows_a_restore_in_place),
+        cmocka_unit_test(an_image_from_before_the_bootstrap),
         cmocka_unit_test(a_home_that_never_had_a_note_is_trusted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -103,7 +103,14 @@ static void test_defaults(void **state) {
     assert_int_equal(settings->ready_fd, -1);
     char *home = getenv("HOME") ? strdup(getenv("HOME")) : NULL;
     setenv("HOME", "/home/someone", 1);
+    setenv("XDG_STATE_HOME", "/state", 1);
     assert_int_equal(LOAD(fixture), 0);
+    assert_string_equal(settings->witness_dir, "/state/drax");
+    assert_int_equal(LOAD(fixture, "--witness-dir", "none"), 0);
+    assert_string_equal(settings->witness_dir, "");
+    unsetenv("XDG_STATE_HOME");
+    assert_int_equal(LOAD(fixture), 0);
+    assert_string_equal(settings->witness_dir, "/home/someone/.local/state/drax");
     assert_string_equal(settings->home,
                         geteuid() == 0 ? "/var/lib/drax" : "/home/someone/.local/share/drax");
     unsetenv("HOME");
@@ -122,8 +129,8 @@ static void test_every_flag(void **state) {
     assert_int_equal(LOAD(fixture, "raft", "--home", "/h", "--addr=[::1]:1000", "--raft-addr",
                           "b:1001", "--advertise", "c:1", "--raft-advertise=d:2", "--peer", "e:3",
                           "--peer=f:4,g:5", "--max-request", "1024", "--log-level", "debug",
-                          "--quota", "8GiB", "--election-timeout", "1.5s",
-                          "--ready-fd", fd),
+                          "--quota", "8GiB", "--election-timeout", "1.5s", "--power-loss-wait",
+                          "forever", "--witness-dir", "/w", "--ready-fd", fd),
                      0);
     assert_int_equal(settings->command, SETTINGS_RAFT);
     assert_string_equal(settings->home, "/h");
@@ -138,6 +145,8 @@ static void test_every_flag(void **state) {
     assert_int_equal(settings->max_request_bytes, 1024);
     assert_int_equal(settings->quota_bytes, 8ull << 30);
     assert_int_equal(settings->election_timeout_ms, 1500);
+    assert_int_equal(settings->power_loss_wait_ms, UINT32_MAX);
+    assert_string_equal(settings->witness_dir, "/w");
     assert_int_equal(settings->log_level, LOG_LEVEL_DEBUG);
     assert_int_equal(settings->ready_fd, open_fd);
     /* The last one counts. */
@@ -272,6 +281,9 @@ static void test_bad_flags(void **state) {
         {{"--election-timeout=499ms"}, "--election-timeout: expected a duration from 500ms to 10s"},
         {{"--election-timeout=1000"}, "--election-timeout: "}, /* a number alone is seconds */
         {{"--election-timeout=soon"}, "--election-timeout: "},
+        {{"--power-loss-wait=0"}, "--power-loss-wait: expected a duration from 1s to 30 days"},
+        {{"--power-loss-wait=never"}, "--power-loss-wait: "},
+        {{"--witness-dir="}, "--witness-dir: expected the path of a directory, or none"},
         {{"--log-level=loud"}, "--log-level: "},
         {{"--ready-fd=2"}, "--ready-fd: "},
         {{"--ready-fd=3x"}, "--ready-fd: "},
