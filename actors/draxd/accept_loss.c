@@ -32,7 +32,9 @@ int accept_loss_run(const settings_t *settings) {
     const home_acceptance_t acceptance = {.index = settings->lost_index,
                                           .machine = home_machine(settings->home),
                                           .random = arc4random()};
-    if (rc == 0)
+    if (rc == 0 && settings->command == SETTINGS_CONFIRM_RESTORE)
+        rc = home_restore_confirm(fs_posix(), settings->home, detail, sizeof detail);
+    else if (rc == 0)
         rc = home_loss_accept(fs_posix(), settings->home, &acceptance, detail, sizeof detail);
     if (rc)
         fprintf(stderr, "draxd: %s\n", detail);

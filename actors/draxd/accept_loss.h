@@ -1,4 +1,5 @@
-/* accept_loss.h: `draxd accept-loss INDEX`, on the home of a node that is stopped. */
+/* accept_loss.h: `draxd accept-loss INDEX` and `draxd confirm-restore`: an operator's decisions, on
+ * the home of a node that is stopped. */
 #ifndef DRAX_ACTORS_DRAXD_ACCEPT_LOSS_H
 #define DRAX_ACTORS_DRAXD_ACCEPT_LOSS_H
 

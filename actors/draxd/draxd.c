@@ -21,7 +21,8 @@ static int text_print(const char *text) {
 /* Says so in one sentence if a node is to run under a memory limit that is too small for it. */
 static bool memory_refuse(const settings_t *settings) {
     bool runs = settings->command != SETTINGS_HELP && settings->command != SETTINGS_VERSION &&
-                settings->command != SETTINGS_ACCEPT_LOSS;
+                settings->command != SETTINGS_ACCEPT_LOSS &&
+                settings->command != SETTINGS_CONFIRM_RESTORE;
     uint64_t limit = memory_group_limit(""), least = memory_least(settings->max_request_bytes);
     if (!runs || limit >= least)
         return false;
@@ -54,6 +55,7 @@ static int command_run(settings_t *settings) {
         log.actor = THREADS_NAME;
         return threads_run(settings, &log);
     case SETTINGS_ACCEPT_LOSS:
+    case SETTINGS_CONFIRM_RESTORE:
         return accept_loss_run(settings);
     case SETTINGS_RUN:
         break;

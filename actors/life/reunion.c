@@ -8,13 +8,18 @@
 
 /* Until a peer has answered: one that is away for good may stay in the list. */
 #define REUNION_PAUSE_MS 10000u
+/* While it is in another cluster. */
+#define REUNION_FOREIGN_MS (RAFT_FOREIGN_MS / 3)
 
 bool reunion_wants(const reunion_t *self, size_t peer, uint64_t now_ms) {
     bool led, met = self->peers[peer].met;
     uint64_t asked_ms = self->peers[peer].asked_ms;
     if (!raft_actor_cluster(self->raft, &led))
         return false;
-    return !led || (!met && (!asked_ms || now_ms - asked_ms >= REUNION_PAUSE_MS));
+    if (!led || (!met && !asked_ms))
+        return true;
+    return !self->peers[peer].settled &&
+           now_ms - asked_ms >= (met ? REUNION_FOREIGN_MS : REUNION_PAUSE_MS);
 }
 
 bool reunion_ask(reunion_t *self, size_t peer, buffer_t *request, uint64_t now_ms) {
@@ -22,16 +27,6 @@ bool reunion_ask(reunion_t *self, size_t peer, buffer_t *request, uint64_t now_m
     self->peers[peer].asked_ms = now_ms;
     rpc_status(request, self->msgid);
     return !request->failed;
-}
-
-static void other_cluster(reunion_t *self, size_t peer, uint64_t own, uint64_t other) {
-    if (self->warned == other)
-        return;
-    self->warned = other;
-    log_warning(self->log,
-                "this node stays in cluster %llu, although --peer %s is in cluster %llu: to join "
-                "that cluster, start with an empty data directory",
-                (unsigned long long) own, self->settings->peers[peer], (unsigned long long) other);
 }
 
 bool reunion_hear(reunion_t *self, size_t peer, slice_t payload, uint64_t now_ms) {
@@ -44,9 +39,9 @@ bool reunion_hear(reunion_t *self, size_t peer, slice_t payload, uint64_t now_ms
     if (rc || !own || !node.cluster)
         return true;
     self->peers[peer].met = true;
-    self->peers[peer].own = node.cluster == own;
+    self->peers[peer].settled = self->peers[peer].own = node.cluster == own;
     if (node.cluster != own) {
-        other_cluster(self, peer, own, node.cluster);
+        raft_actor_met_foreign(self->raft, self->settings->peers[peer], node.cluster, now_ms);
     } else if (node.raft_addr[0]) {
         member_t member = {.id = node.node, .role = MEMBER_VOTER};
         memcpy(member.addr, node.addr, sizeof member.addr);

@@ -1,8 +1,8 @@
 /* reunion.h: a node that has a cluster asks the nodes named by --peer who they are.
  *
- * Each is asked once, to warn of one that is in another cluster: this node stays where it is, and
- * whoever named that peer may expect otherwise. While no leader is heard all are asked again and
- * again: the members may have moved at once, and then none is where the log says.
+ * Each is asked until it is in this node's cluster. One that is in another is a problem: this node
+ * stays where it is, and whoever named that peer expects otherwise. While no leader is heard all are
+ * asked again and again: the members may have moved at once, and then none is where the log says.
  *
  * Owns: who has answered. Must not know: sockets (join.h has them), and whose word counts
  * (actors/raft/claims.c).
@@ -23,9 +23,9 @@ typedef struct reunion {
         uint32_t msgid; /* of the last request */
         uint64_t asked_ms;
         bool met;
+        bool settled; /* as `own`, but a failed handshake does not take it back */
         bool own; /* it said last that it is of this node's cluster */
     } peers[SETTINGS_PEERS_MAX];
-    uint64_t warned; /* the cluster that was warned of */
 } reunion_t;
 
 /* Is peer number `peer` to be asked? */

@@ -188,7 +188,9 @@ void raft_digest_heard(raft_actor_t *self, const message_t *message, uint64_t no
     digests_t *digests = &self->digests;
     if (message->kind == MESSAGE_HEARTBEAT) {
         digests->wanted = message->heartbeat.digest_of;
-        agreed_compare(self, &message->heartbeat.agreed, now_ms);
+        /* A state is not set aside for the state of a log that has not been compared yet. */
+        if (raft_log_compared(self->core, message->term))
+            agreed_compare(self, &message->heartbeat.agreed, now_ms);
     } else if (message->kind == MESSAGE_HEARTBEAT_RESULT && digests->asked &&
                message->heartbeat_result.digest.index == digests->asked) {
         told_add(self, message->from, message->heartbeat_result.digest.digest);

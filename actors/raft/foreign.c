@@ -1,10 +1,13 @@
-/* foreign.c: the leader of another cluster calls this node's address, as that of its own member.
+/* foreign.c: another cluster takes this node for a member, or is named by its --peer.
  *
- * That member's home is gone: its disk was lost, or was not mounted when draxd started. Without
- * --peer it has founded a second cluster then, and clients that know all addresses would use both.
- * So who is alone in such a cluster ends it. If nobody has written to it, the node joins the first
- * one; else it says where that is, and somebody has to decide. Who was restored from a snapshot, or
- * has other members, is where it should be, and only warns.
+ * If the leader of another cluster calls this node's address, that member's home is gone: its disk
+ * was lost or not mounted, and a second cluster was bootstrapped here, or a snapshot was restored in
+ * its place. Clients that know all addresses would use both clusters. So this node
+ *
+ *   joins the caller   if it bootstrapped a cluster alone that nobody has written to
+ *   stops serving      if it is its cluster's only voter, for as long as the calls go on
+ *   sets `problem`     if its cluster has other voters
+ *   only warns         if the operator has confirmed it (draxd confirm-restore)
  *
  * Release 0.1.0 calls in the same way. Only a leader counts: what is left of a cluster that lost
  * its majority for good must not end the one that has taken its place.
@@ -16,15 +19,18 @@
 /* A leader's heartbeats are much closer together. */
 #define CALLER_LEADS_MS 1000u
 
-static bool caller_leads(const raft_actor_t *self, const message_t *message, uint64_t now_ms) {
-    const caller_t *caller = &self->caller;
-    return caller->cluster == message->cluster && caller->node == message->from &&
-           now_ms - caller->led_ms < CALLER_LEADS_MS;
+bool raft_caller_leads(caller_t *self, const message_t *message, uint64_t now_ms) {
+    bool leads = self->cluster == message->cluster && self->node == message->from &&
+                 now_ms - self->led_ms < CALLER_LEADS_MS;
+    if (message->kind == MESSAGE_HEARTBEAT)
+        *self =
+            (caller_t){message->cluster, message->from, leads ? self->since_ms : now_ms, now_ms};
+    return leads && message->kind == MESSAGE_MEMBERS;
 }
 
-/* Has it a cluster that nobody meant to found? */
+/* Has it a cluster that nobody meant to found? Its --peer may name only itself. */
 static bool founded_by_mistake(const raft_actor_t *self) {
-    return !self->restored && self->hint.count == 0 && raft_config(self->core)->count <= 1;
+    return !self->restored && self->hint.count <= 1 && raft_config(self->core)->count <= 1;
 }
 
 /* They are all members but `here`, the one that this node takes the place of. */
@@ -40,42 +46,82 @@ const config_t *raft_actor_callers(const raft_actor_t *self) {
     return self->phase == RAFT_JOINING ? &self->hint : &config_none;
 }
 
-static void members_heard(raft_actor_t *self, const message_t *message) {
-    const config_t *config = message_config(message);
-    const member_t *here = config_member(config, message->to);
-    const member_t *leader = config_member(config, message->from);
+static void serving_stop(raft_actor_t *self, const message_t *message, const member_t *leader) {
+    raft_core_end(self, RAFT_EXCLUDED);
+    raft_actor_problem(self, RAFT_PROBLEM_SECOND,
+                       "this node %s cluster %llu, but is to be a member of cluster %llu, so it "
+                       "does not serve. Start it with an empty data directory and --peer %s, or "
+                       "mount the lost one. To keep both clusters, stop it and run draxd "
+                       "confirm-restore",
+                       self->restored ? "was restored as" : "founded",
+                       (unsigned long long) self->cluster, (unsigned long long) message->cluster,
+                       leader->addr);
+}
+
+static void call_obey(raft_actor_t *self, const message_t *message, const member_t *here,
+                      const member_t *leader) {
     unsigned long long cluster = message->cluster, own = self->cluster;
-    if (!here || !leader || strcmp(here->raft_addr, self->options.raft_addr) != 0)
-        return;
     if (founded_by_mistake(self) && !self->gateway_boot && !self->vacated) {
         log_warning(self->log,
                     "this node founded cluster %llu, but is to be a member of cluster %llu: it "
                     "joins that one",
                     own, cluster);
-        callers_join(self, config, here);
-    } else if (founded_by_mistake(self)) {
-        raft_core_end(self, RAFT_EXCLUDED);
-        raft_actor_problem(self, RAFT_PROBLEM_SECOND,
-                           "this node founded cluster %llu, but is to be a member of cluster %llu: "
-                           "start it with an empty home and --peer %s, or mount the lost one",
-                           own, cluster, leader->addr);
-    } else if (self->caller.warned != message->cluster) {
-        self->caller.warned = message->cluster;
+        callers_join(self, message_config(message), here);
+    } else if (raft_only_voter(self->core)) {
+        serving_stop(self, message, leader);
+    } else if (self->problem == RAFT_PROBLEM_NONE) {
+        raft_actor_problem(self, RAFT_PROBLEM_FOREIGN,
+                           "this node is of cluster %llu, and cluster %llu takes its address for "
+                           "that of member %llu: remove that member there, at %s",
+                           own, cluster, (unsigned long long) here->id, leader->addr);
+    }
+}
+
+static void members_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
+    const config_t *config = message_config(message);
+    const member_t *here = config_member(config, message->to);
+    const member_t *leader = config_member(config, message->from);
+    if (!here || !leader || strcmp(here->raft_addr, self->options.raft_addr) != 0)
+        return;
+    if (!self->confirmed) {
+        self->foreign_ms = now_ms;
+        if (self->core)
+            call_obey(self, message, here, leader);
+    } else if (self->warned != message->cluster) {
+        self->warned = message->cluster;
         log_warning(self->log,
                     "this node is of cluster %llu, and cluster %llu takes its address for that of "
                     "member %llu: remove that one there",
-                    own, cluster, (unsigned long long) here->id);
+                    (unsigned long long) self->cluster, (unsigned long long) message->cluster,
+                    (unsigned long long) here->id);
     }
 }
 
 void raft_foreign_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
-    if (!self->core || !message->cluster || message->to == self->node)
+    if (message->cluster && message->to != self->node &&
+        raft_caller_leads(&self->caller, message, now_ms))
+        members_heard(self, message, now_ms);
+}
+
+void raft_actor_met_foreign(raft_actor_t *self, const char *addr, uint64_t cluster,
+                            uint64_t now_ms) {
+    self->foreign_ms = now_ms;
+    if (self->problem == RAFT_PROBLEM_NONE)
+        raft_actor_problem(self, RAFT_PROBLEM_FOREIGN,
+                           "this node is of cluster %llu and stays there, but --peer %s is of "
+                           "cluster %llu. Clients that use both see different data. Correct "
+                           "--peer, or let one of them join the other with an empty data directory",
+                           (unsigned long long) self->cluster, addr, (unsigned long long) cluster);
+}
+
+void raft_foreign_turn(raft_actor_t *self, uint64_t now_ms) {
+    if (now_ms < self->foreign_ms + RAFT_FOREIGN_MS)
         return;
-    if (message->kind == MESSAGE_HEARTBEAT) {
-        self->caller.cluster = message->cluster;
-        self->caller.node = message->from;
-        self->caller.led_ms = now_ms;
-    } else if (message->kind == MESSAGE_MEMBERS && caller_leads(self, message, now_ms)) {
-        members_heard(self, message);
-    }
+    raft_actor_problem_end(self, RAFT_PROBLEM_FOREIGN);
+    if (self->problem != RAFT_PROBLEM_SECOND)
+        return;
+    log_info(self->log, "the other cluster has stopped calling: this node serves again");
+    raft_actor_problem_end(self, RAFT_PROBLEM_SECOND);
+    self->phase = RAFT_WAITING;
+    raft_storage_ask(self);
 }

@@ -4,6 +4,7 @@
  *   receive.c     messages of this node and of peers
  *   foreign.c     another cluster calls this node
  *   exclusion.c     what a node does that is told it is no member
+ *   fork.c        a leader of this cluster has another history than this node
  *   recovery.c    what the operator is told about a node that lost data
  *   start.c       identity, and a core made from what storage holds
  *   ready.c       what the core wants done, and status
@@ -114,14 +115,16 @@ typedef enum {
     RAFT_PROBLEM_WAITS,   /* it may have lost data, and nobody is elected without its vote */
     RAFT_PROBLEM_DISPUTE, /* no majority has the same state */
     RAFT_PROBLEM_DAMAGE,  /* this node's state is damaged */
-    RAFT_PROBLEM_SECOND   /* it has a cluster of its own, and is to be in another */
+    RAFT_PROBLEM_REFUSES, /* the only leader that it hears contradicts it */
+    RAFT_PROBLEM_FORKED,  /* that leader has a quorum: this node has stopped for good */
+    RAFT_PROBLEM_FOREIGN, /* another cluster calls it, or is named by --peer; it serves */
+    RAFT_PROBLEM_SECOND   /* another cluster calls it, and it has stopped meanwhile */
 } raft_problem_t;
 
-/* Who calls this node as a member of another cluster. */
+/* A leader that calls this node, and that this node does not follow. */
 typedef struct caller {
     uint64_t cluster, node;
-    uint64_t led_ms; /* when it last spoke as a leader */
-    uint64_t warned; /* the cluster that was warned of */
+    uint64_t since_ms, led_ms; /* its first and last heartbeat without a pause */
 } caller_t;
 
 #define DIGESTS_KEPT 1024u
@@ -175,8 +178,11 @@ struct raft_actor {
     uint64_t waits_ms;   /* since when it is in doubt and has no leader; 0: that is not so */
     address_state_t addresses[RAFT_ADDRESSES];
     refused_t refused[RAFT_REFUSED_MAX];
-    caller_t caller;
-    bool vacated; /* storage was asked to give the home up */
+    caller_t caller;      /* of another cluster */
+    caller_t fork_caller; /* of this one, and refused by the core */
+    uint64_t foreign_ms;  /* when the other cluster was last heard of */
+    uint64_t warned;      /* the cluster that was warned of */
+    bool vacated;         /* storage was asked to give the home up */
     raft_problem_t problem;
     char problem_text[LIMIT_PROBLEM_BYTES];
     bool status_due;     /* the gateway does not know the latest */
@@ -186,8 +192,9 @@ struct raft_actor {
     uint64_t
         cores; /* made so far: each is a life of its own to the peers, who probe its log anew */
     bool keys_on;
-    bool restored; /* the home was made from a snapshot */
-    bool watched;  /* the gateway has watches */
+    bool restored;  /* the home was made from a snapshot */
+    bool confirmed; /* the operator wants this cluster although another one calls it */
+    bool watched;   /* the gateway has watches */
     bool no_space;
     uint64_t status_ms; /* when the next status is due */
     uint64_t status_commit;
@@ -228,6 +235,10 @@ void raft_figures_sent(raft_actor_t *self, const message_t *message);
 void raft_figures_heard(raft_actor_t *self, const message_t *message);
 
 /* foreign.c */
+/* Notes a heartbeat. True: `message` is the membership that a live leader tells to a member that has
+ * been silent for an election timeout, so that leader has a quorum without this node. */
+bool raft_caller_leads(caller_t *self, const message_t *message, uint64_t now_ms);
+void raft_foreign_turn(raft_actor_t *self, uint64_t now_ms);
 /* From another cluster than this node's. */
 void raft_foreign_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 
@@ -240,12 +251,18 @@ void raft_exclusion_turn(raft_actor_t *self, uint64_t now_ms);
 void raft_recovery_log(raft_actor_t *self);
 void raft_recovery_turn(raft_actor_t *self, uint64_t now_ms);
 
+/* fork.c; there is a core. */
+/* For each message of this cluster. True: it is dealt with, and the core may be gone. */
+bool raft_fork_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
+
 /* start.c */
 /* Asks storage what it holds; the core that there was goes. */
 void raft_storage_ask(raft_actor_t *self);
 /* Nobody has used this node's cluster: storage is asked to make the home an empty one, which joins
  * that of `callers`. It refuses if somebody has, and all goes on. */
 void raft_home_vacate(raft_actor_t *self, const config_t *callers);
+/* The node stops for good, because its history is not the cluster's. */
+void raft_forked(raft_actor_t *self);
 /* The node goes on without one; there is a core. */
 void raft_core_end(raft_actor_t *self, raft_phase_t phase);
 void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);

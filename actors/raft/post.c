@@ -42,7 +42,10 @@ void raft_actor_problem(raft_actor_t *self, raft_problem_t problem, const char *
     self->problem = problem;
     self->status_due = true;
     memcpy(self->problem_text, text, sizeof text);
-    log_error(self->log, "%s", text);
+    if (problem == RAFT_PROBLEM_FOREIGN) /* this node serves all the same */
+        log_warning(self->log, "%s", text);
+    else
+        log_error(self->log, "%s", text);
 }
 
 void raft_actor_problem_end(raft_actor_t *self, raft_problem_t problem) {

@@ -81,6 +81,7 @@ static int raft_turn(void *hint, uint64_t now_ms) {
             raft_status_send(self);
     }
     raft_exclusion_turn(self, now_ms);
+    raft_foreign_turn(self, now_ms);
     if (self->status_due)
         raft_status_send(self);
     return 0;

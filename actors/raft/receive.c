@@ -138,6 +138,8 @@ void raft_peer_receive(raft_actor_t *self, message_t *message, uint64_t now_ms) 
         raft_exclusion_receive(self, message);
         return;
     }
+    if (self->core && raft_fork_receive(self, message, now_ms))
+        return;
     if (!peer_known(self, message) && message->kind >= MESSAGE_SNAPSHOT_FETCH)
         return;
     switch (message->kind) {

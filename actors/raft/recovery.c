@@ -44,12 +44,15 @@ static void wait_tell(raft_actor_t *self) {
 }
 
 void raft_recovery_turn(raft_actor_t *self, uint64_t now_ms) {
+    if (raft_leader(self->core))
+        raft_actor_problem_end(self, RAFT_PROBLEM_REFUSES);
     if (!raft_doubt(self->core) || raft_leader(self->core)) {
         self->waits_ms = 0;
         raft_actor_problem_end(self, RAFT_PROBLEM_WAITS);
     } else if (!self->waits_ms) {
         self->waits_ms = now_ms;
-    } else if (now_ms >= self->waits_ms + RAFT_LOST_MS && self->problem == RAFT_PROBLEM_NONE) {
+    } else if (now_ms >= self->waits_ms + RAFT_LOST_MS &&
+               (self->problem == RAFT_PROBLEM_NONE || self->problem == RAFT_PROBLEM_FOREIGN)) {
         wait_tell(self);
     }
 }

@@ -35,6 +35,15 @@ void raft_core_end(raft_actor_t *self, raft_phase_t phase) {
     self->phase = phase;
 }
 
+void raft_forked(raft_actor_t *self) {
+    raft_core_end(self, RAFT_EXCLUDED);
+    raft_actor_problem(self, RAFT_PROBLEM_FORKED,
+                       "this node's history differs from its cluster's, because a data directory "
+                       "was restored or lost writes were given up. It has stopped serving, and "
+                       "keeps its data. Stop it, save the data with drax-cli snapshot save FILE "
+                       "--home DIR, and let it join with an empty data directory and --peer");
+}
+
 void raft_storage_ask(raft_actor_t *self) {
     if (self->phase == RAFT_EXCLUDED)
         return;
@@ -85,11 +94,12 @@ static void node_draw(raft_actor_t *self) {
 
 /* `node`: what it was told it would be, in an earlier life; 0: nothing. A founder takes another id:
  * a cluster that has let in that one would not be known for another when it calls (foreign.c).
- * `callers`: for whom the home was given up; they stand for --peer, where there is none. */
+ * `callers`: for whom the home was given up; they stand for --peer, where there is none or it has
+ * just led to a second cluster. */
 static void home_is_empty(raft_actor_t *self, uint64_t node, const config_t *callers) {
     bool founds = !self->options.join && !callers->count;
     self->cluster = self->awaits = 0;
-    self->hint = self->options.join ? config_none : *callers;
+    self->hint = self->options.join && !self->vacated ? config_none : *callers;
     self->node = node;
     if (!node || founds)
         node_draw(self);
@@ -177,9 +187,14 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
     self->node = opened->node;
     self->hint = *message_config(message);
     self->restored = opened->restored;
+    self->confirmed = opened->confirmed;
     self->digests = (digests_t){0}; /* it may be another state */
     self->gateway_boot = opened->gateway_boot;
     self->no_space = opened->no_space;
+    if (opened->doubt == RAFT_DOUBT_FORKED) {
+        raft_forked(self);
+        return;
+    }
     raft_options_t options = {.cluster = opened->cluster,
                               .id = opened->node,
                               .levels = self->options.levels,

@@ -347,6 +347,7 @@ void storage_opened_send(storage_actor_t *self) {
         const term_run_t *runs = journal_runs(self->journal, &run_count);
         opened->cluster = self->identity.cluster;
         opened->restored = self->identity.restored;
+        opened->confirmed = home_confirmed(self->options.fs, self->home, self->identity.cluster);
         opened->term = journal_term(self->journal);
         opened->vote = journal_vote(self->journal);
         opened->first_index = journal_first_index(self->journal);

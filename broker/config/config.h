@@ -28,8 +28,9 @@ typedef enum {
     SETTINGS_GATEWAY,
     SETTINGS_ACTORS,      /* all three, as threads */
     SETTINGS_ACCEPT_LOSS, /* draxd accept-loss INDEX */
-    SETTINGS_HELP,        /* --help anywhere */
-    SETTINGS_VERSION      /* --version anywhere */
+    SETTINGS_CONFIRM_RESTORE,
+    SETTINGS_HELP,   /* --help anywhere */
+    SETTINGS_VERSION /* --version anywhere */
 } settings_command_t;
 
 typedef struct settings {

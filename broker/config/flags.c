@@ -68,6 +68,7 @@ int flags_read(loading_t *self, int argc, char *const *argv) {
 
 const char *settings_help(void) {
     return "Usage: draxd [run|storage|raft|gateway|actors|accept-loss INDEX] [FLAG]...\n"
+           "       draxd confirm-restore [FLAG]...\n"
            "Runs a node of Drax, a replicated key/value store.\n"
            "\n"
            "Commands:\n"
@@ -79,6 +80,8 @@ const char *settings_help(void) {
            "  actors    run all three actors as threads, without a supervisor\n"
            "  accept-loss INDEX\n"
            "            accept that the disk of a stopped node has lost log entries\n"
+           "  confirm-restore\n"
+           "            let a stopped node serve although its former cluster still calls it\n"
            "\n"
            "Flags, each with its environment variable:\n"
            "  --home DIR                    DRAX_HOME\n"
@@ -211,9 +214,13 @@ static int command_set(loading_t *self, const char *word, bool *has_command) {
     static const struct {
         const char *word;
         settings_command_t command;
-    } commands[] = {{"run", SETTINGS_RUN},       {"storage", SETTINGS_STORAGE},
-                    {"raft", SETTINGS_RAFT},     {"gateway", SETTINGS_GATEWAY},
-                    {"actors", SETTINGS_ACTORS}, {"accept-loss", SETTINGS_ACCEPT_LOSS}};
+    } commands[] = {{"run", SETTINGS_RUN},
+                    {"storage", SETTINGS_STORAGE},
+                    {"raft", SETTINGS_RAFT},
+                    {"gateway", SETTINGS_GATEWAY},
+                    {"actors", SETTINGS_ACTORS},
+                    {"accept-loss", SETTINGS_ACCEPT_LOSS},
+                    {"confirm-restore", SETTINGS_CONFIRM_RESTORE}};
     char shown[64];
     log_escape(shown, sizeof shown, word, strlen(word));
     if (self->settings->command == SETTINGS_ACCEPT_LOSS && !self->settings->lost_index)
@@ -228,7 +235,7 @@ static int command_set(loading_t *self, const char *word, bool *has_command) {
         return 0;
     }
     return loading_fail(self, DRAX_EUSAGE,
-                        "unknown command '%s': expected run, storage, raft, gateway, actors or "
-                        "accept-loss",
+                        "unknown command '%s': expected run, storage, raft, gateway, actors, "
+                        "accept-loss or confirm-restore",
                         shown);
 }

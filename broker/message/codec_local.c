@@ -4,7 +4,7 @@
  *   format      = [cluster, node, hint]          hint = a membership
  *   opened      = [formatted, cluster, node, term, vote, first_index, last_index, applied, time_ms,
  *                  no_space, gateway_boot, [index, term, index, term ...], [config ...], hint,
- *                  lost_index, lost_term, doubt, restored]
+ *                  lost_index, lost_term, doubt, restored, confirmed]
  *   write       = [seq, has_hard_state, term, vote, commit, time_ms, leader, ack, entries]
  *   written     = [seq, first_index, applied, no_space, reserve_left, late, ack]
  *   ack         = [to, boot, term, index], or nil
@@ -59,7 +59,7 @@ static void format_decode(decoder_t *in, message_t *message) {
 static void opened_encode(encoder_t *out, const message_t *message) {
     const message_opened_t *opened = &message->opened;
     buffer_t *header = &out->frames->header;
-    pack_array(header, 18);
+    pack_array(header, 19);
     pack_bool(header, opened->formatted);
     pack_uint(header, opened->cluster);
     pack_uint(header, opened->node);
@@ -86,6 +86,7 @@ static void opened_encode(encoder_t *out, const message_t *message) {
     pack_uint(header, opened->lost_term);
     pack_uint(header, opened->doubt);
     pack_bool(header, opened->restored);
+    pack_bool(header, opened->confirmed);
 }
 
 /* A run takes two bytes at least, so the allocation is bounded by the frame's own size. */
@@ -125,7 +126,7 @@ static void configs_decode(decoder_t *in, message_opened_t *opened) {
 
 static void opened_decode(decoder_t *in, message_t *message) {
     message_opened_t *opened = &message->opened;
-    unpack_arity(&in->in, 18);
+    unpack_arity(&in->in, 19);
     opened->formatted = unpack_bool(&in->in);
     opened->cluster = unpack_uint(&in->in, UINT64_MAX);
     opened->node = codec_id_read(&in->in);
@@ -144,6 +145,7 @@ static void opened_decode(decoder_t *in, message_t *message) {
     opened->lost_term = codec_index_read(&in->in);
     opened->doubt = (raft_doubt_t) unpack_uint(&in->in, RAFT_DOUBT_END - 1);
     opened->restored = unpack_bool(&in->in);
+    opened->confirmed = unpack_bool(&in->in);
 }
 
 static void ack_encode(buffer_t *header, const message_ack_t *ack) {

@@ -231,8 +231,9 @@ typedef enum {
 /* Why a node may lack entries or votes without knowing which. A later value outweighs an earlier. */
 typedef enum {
     RAFT_DOUBT_NONE = 0,
-    RAFT_DOUBT_POWER, /* the machine restarted, and its disk may have dropped the last writes */
-    RAFT_DOUBT_COPY,  /* the data directory is a copy, or was rolled back */
+    RAFT_DOUBT_POWER,  /* the machine restarted, and its disk may have dropped the last writes */
+    RAFT_DOUBT_COPY,   /* the data directory is a copy, or was rolled back */
+    RAFT_DOUBT_FORKED, /* its history is not the cluster's: the node never takes part again */
     RAFT_DOUBT_END
 } raft_doubt_t;
 
@@ -410,6 +411,7 @@ typedef struct {
     bool no_space;
     uint64_t gateway_boot; /* last boot of this node's gateway seen in the state */
     bool restored;         /* the home was made from a snapshot */
+    bool confirmed;        /* the operator wants this cluster although another one calls it */
     size_t run_count;      /* runs[0].index is first_index - 1 (0 when never compacted) */
     term_run_t *runs;
     size_t config_count; /* oldest first; configs[0] is that of the applied state */

@@ -18,6 +18,13 @@ static int loss_check(const sync_note_t *note, const char *home, uint64_t index,
         (void) snprintf(detail, detail_size, "%s: nothing is known to be lost", home);
         return DRAX_ENOTFOUND;
     }
+    if (sync_machine_doubt(mark.machine) == RAFT_DOUBT_FORKED) {
+        (void) snprintf(detail, detail_size,
+                        "%s: its history is not its cluster's; save the data with drax-cli "
+                        "snapshot save FILE --home, and start with an empty data directory",
+                        home);
+        return DRAX_EINVAL;
+    }
     if (index == mark.lost_index || (doubt && index == end))
         return 0;
     (void) snprintf(detail, detail_size, "%s: the log %s at entry %" PRIu64 ", not %" PRIu64, home,
@@ -71,5 +78,18 @@ int home_loss_accept(const fs_t *fs, const char *home, const home_acceptance_t *
         (void) snprintf(detail, detail_size, "%s: %s", home, error_text(rc));
     sync_note_close(&note);
     journal_close(&journal);
+    return rc;
+}
+
+int home_restore_confirm(const fs_t *fs, const char *home, char *detail, size_t detail_size) {
+    home_identity_t identity;
+    int rc = home_identity_load(fs, home, &identity);
+    if (rc || !identity.cluster) {
+        (void) snprintf(detail, detail_size, "%s holds no node of a cluster", home);
+        return rc ? rc : DRAX_ENOTFOUND;
+    }
+    rc = home_confirmed_save(fs, home, identity.cluster);
+    if (rc)
+        (void) snprintf(detail, detail_size, "%s: %s", home, error_text(rc));
     return rc;
 }

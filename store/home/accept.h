@@ -24,4 +24,8 @@ typedef struct home_acceptance {
 int home_loss_accept(const fs_t *fs, const char *home, const home_acceptance_t *acceptance,
                      char *detail, size_t detail_size);
 
+/* The operator wants this node's cluster, although the leader of another one calls its address.
+ * Locks and `detail` as above. DRAX_ENOTFOUND: no node; errors of the file system. */
+int home_restore_confirm(const fs_t *fs, const char *home, char *detail, size_t detail_size);
+
 #endif

@@ -141,6 +141,24 @@ int home_identity_load(const fs_t *fs, const char *directory, home_identity_t *o
     return out->node || !out->cluster ? 0 : DRAX_ECORRUPT;
 }
 
+#define CONFIRMED_FORMAT "confirmed-%" PRIu64
+
+int home_confirmed_save(const fs_t *fs, const char *directory, uint64_t cluster) {
+    char name[40];
+    snprintf(name, sizeof name, CONFIRMED_FORMAT, cluster);
+    return fs_replace(fs, directory, name, "", 0);
+}
+
+static int name_visit(void *wanted, const char *name) {
+    return strcmp(wanted, name) == 0 ? DRAX_EEXIST : 0;
+}
+
+bool home_confirmed(const fs_t *fs, const char *directory, uint64_t cluster) {
+    char name[40];
+    snprintf(name, sizeof name, CONFIRMED_FORMAT, cluster);
+    return fs->list(fs->self, directory, name_visit, name) == DRAX_EEXIST;
+}
+
 /* ---- the state in force ---- */
 
 int home_current_save(const fs_t *fs, const char *directory, const home_current_t *current) {

@@ -2,6 +2,7 @@
  *
  *   identity        who this node is; with cluster 0 it has no cluster yet
  *   keyed           its keys are on (keyed.h)
+ *   confirmed-C     empty: the operator wants cluster C, although another one calls this node
  *   journal/        segments (journal.h)
  *   commit          the commit index last known (commit_note.h)
  *   synced          how far the journal was synced (sync_note.h)
@@ -72,6 +73,10 @@ int home_damage_save(const fs_t *fs, const char *directory, const home_damage_t 
 /* If one bit of the file `name` (identity, state/CURRENT, ...) is wrong, the checksum tells which,
  * and the file is written again. True: it was. */
 bool home_file_correct(const fs_t *fs, const char *directory, const char *name);
+
+/* The name alone counts, so the file may belong to whoever ran the command. */
+int home_confirmed_save(const fs_t *fs, const char *directory, uint64_t cluster);
+bool home_confirmed(const fs_t *fs, const char *directory, uint64_t cluster);
 
 /* Is the state directory `number` not to be used? */
 int home_differs_save(const fs_t *fs, const char *directory, uint64_t number);

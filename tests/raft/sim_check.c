@@ -173,6 +173,18 @@ void sim_leader_check(sim_t *self, sim_node_t *node) {
                          U(node->id), U(term), U(index), U(self->history[index]));
 }
 
+/* A read at `index` is answered from all that `node` has committed: its leader must have the same. */
+static void history_check(sim_t *self, const sim_node_t *node, uint64_t index) {
+    const sim_node_t *leader = sim_node(self, raft_leader(node->core));
+    if (!self->may_lose || !leader || raft_role(leader->core) != RAFT_LEADER ||
+        raft_term(leader->core) != raft_term(node->core) || index > node->commit)
+        return;
+    uint64_t own = sim_view_term(node, node->commit);
+    if (node->commit + 1 >= leader->first && own != sim_view_term(leader, node->commit))
+        sim_violated(self, "two histories: %llu serves %llu/%llu, which its leader %llu lacks",
+                     U(node->id), U(node->commit), U(own), U(leader->id));
+}
+
 void sim_reads_check(sim_t *self, sim_node_t *node, const raft_ready_t *ready) {
     for (size_t i = 0; i < ready->read_failed_count; i++)
         sim_say(self, "  %llu: read %llu failed", U(node->id), U(ready->reads_failed[i].read_id));
@@ -186,6 +198,7 @@ void sim_reads_check(sim_t *self, sim_node_t *node, const raft_ready_t *ready) {
             read->index < node->read_needs[read->read_id])
             sim_violated(self, "%llu: stale read %llu at %llu, %llu was committed", U(node->id),
                          U(read->read_id), U(read->index), U(node->read_needs[read->read_id]));
+        history_check(self, node, read->index);
         if (read->read_id > node->read_done)
             node->read_done = read->read_id;
         if (read->index > node->read_index)

@@ -6,7 +6,12 @@
  * reordered; crashes that keep a random part of the unfinished writes; one-way cuts; held writes;
  * disks that lose what was durable; compaction; reads, proposals, membership changes and transfers.
  * Then the faults end, and soon there must be a leader under which every member applies a new entry
- * and answers a read. A failure prints its seed, which replays it exactly.
+ * and answers a read.
+ *
+ * In one seed of eight, any number of disks forget, and nodes give up after a moment. Committed
+ * entries are lost then, but no node may serve another history than its leader's.
+ *
+ * A failure prints its seed, which replays it exactly.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -18,6 +23,7 @@
 
 #define SEEDS_DEFAULT 250u
 #define STEPS_DEFAULT 1500u
+#define IMPATIENT_MS 200u
 
 typedef struct chaos {
     sim_t sim;
@@ -123,7 +129,7 @@ static void play_client(chaos_t *self) {
 static bool may_forget(chaos_t *self, const sim_node_t *node) {
     if (!self->forgetful || config_voters(raft_config(node->core)) < 3)
         return false;
-    for (uint64_t id = 1; id <= SIM_NODES; id++)
+    for (uint64_t id = 1; id <= SIM_NODES && !self->sim.may_lose; id++)
         if (self->sim.nodes[id].forgotten)
             return false;
     return true;
@@ -142,7 +148,7 @@ static void play_crash(chaos_t *self) {
         sim_crash(sim, id, (size_t) roll(self, node->write_count + 1));
         if (forgets)
             sim_forget(sim, id, 1 + (size_t) roll(self, 5),
-                       roll(self, 2) ? SIM_NOTED : self->doubted);
+                       roll(self, 2) && !sim->may_lose ? SIM_NOTED : self->doubted);
         if (roll(self, 2))
             sim_restart(sim, id);
     }
@@ -295,6 +301,9 @@ static bool peace_reached(chaos_t *self, uint64_t target) {
     const config_t *config = raft_config(leader->core);
     for (size_t i = 0; i < config->count; i++) {
         sim_node_t *node = sim_node(sim, config->members[i].id);
+        if (node && sim->may_lose &&
+            raft_refuses_leader(node->core, leader->id, raft_term(leader->core)))
+            continue; /* its actor would stop it */
         if (!node || node->applied < target || node->applied < node->read_index ||
             raft_leader(node->core) != leader->id || config->members[i].role != MEMBER_VOTER ||
             node->read_done + 1 < node->read_next)
@@ -334,6 +343,10 @@ static void seed_run(uint64_t seed, uint64_t steps, bool verbose) {
     self->lossy = roll(self, 4) > 0;
     self->forgetful = seed % 4 == 0;
     self->doubted = seed % 8 == 0 ? SIM_COPIED : SIM_DOUBTED;
+    if (seed % 8 == 2) {
+        self->forgetful = sim->may_lose = true;
+        sim->doubt_ms = IMPATIENT_MS;
+    }
     temper_choose(self);
     unsigned count = 1 + (unsigned) roll(self, 5);
     self->next_id = count + 1;

@@ -517,7 +517,7 @@ static void test_time_of_a_replaced_entry_is_forgotten(void **state) {
 static void test_no_term_beyond_the_last(void **state) {
     (void) state;
     const uint64_t last = (UINT64_C(1) << 62) - 1;
-    raft_t *core = core_follower(1, CORE_BEGIN_MS);
+    raft_t *core = core_follower(2, CORE_BEGIN_MS);
     core_step(core, append_make(2, last, CORE_LAST, 1));
     core_write(core);
     core_step(core, core_message(MESSAGE_TIMEOUT_NOW, 2, last));

@@ -127,6 +127,7 @@ static void opened_random(message_opened_t *out, uint64_t *seed) {
         config_random(&out->configs[i], seed);
     out->lost_index = index_any(seed);
     out->lost_term = index_any(seed);
+    out->confirmed = flag(seed);
     out->doubt = (raft_doubt_t) (random_next(seed) % RAFT_DOUBT_END);
     out->restored = flag(seed);
 }

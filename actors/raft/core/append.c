@@ -11,7 +11,7 @@
 #include "actors/raft/core/internal.h"
 
 static void append_reject(raft_t *self, const message_t *message);
-static bool entries_contradict(const raft_t *self, const message_append_t *append);
+static bool entries_contradict(raft_t *self, const message_append_t *append);
 static int entries_take(raft_t *self, message_append_t *append);
 
 void leader_heard(raft_t *self, uint64_t from) {
@@ -20,6 +20,12 @@ void leader_heard(raft_t *self, uint64_t from) {
     self->contact_ms = self->now_ms;
     loss_leader_hear(self, 0);
     election_timer_reset(self);
+}
+
+/* The logs are equal up to `index`. What this leader has committed here need not be compared. */
+static uint64_t known_equal(const raft_t *self, uint64_t index) {
+    bool its_own = log_term(&self->log, self->commit) == self->term;
+    return its_own && index < self->commit ? self->commit : index;
 }
 
 int handle_append(raft_t *self, message_t *message) {
@@ -38,8 +44,7 @@ int handle_append(raft_t *self, message_t *message) {
     int rc = entries_take(self, append);
     if (rc)
         return rc;
-    if (last < self->commit)
-        last = self->commit; /* committed entries are in every leader's log */
+    last = known_equal(self, last);
     if (last > self->verified)
         self->verified = last;
     self->ack_due = true;
@@ -52,20 +57,11 @@ int handle_append(raft_t *self, message_t *message) {
     return 0;
 }
 
-/* Against a committed entry nobody can be right: the message is dropped. */
-static bool entries_contradict(const raft_t *self, const message_append_t *append) {
-    const raft_log_t *log = &self->log;
-    if (append->prev_index <= self->commit && append->prev_index + 1 >= log->first &&
-        log_term(log, append->prev_index) != append->prev_term)
-        return true;
-    for (size_t i = 0; i < append->entries.count; i++) {
-        const entry_t *entry = &append->entries.items[i];
-        if (entry->index > self->commit)
-            return false;
-        if (entry->index + 1 >= log->first && log_term(log, entry->index) != entry->term)
-            return true;
-    }
-    return false;
+static bool entries_contradict(raft_t *self, const message_append_t *append) {
+    bool differs = fork_check(self, append->prev_index, append->prev_term);
+    for (size_t i = 0; i < append->entries.count && !differs; i++)
+        differs = fork_check(self, append->entries.items[i].index, append->entries.items[i].term);
+    return differs;
 }
 
 /* Appends what is new, after cutting off what conflicts. All or nothing. */
@@ -183,11 +179,13 @@ void raft_space(raft_t *self, bool no_space) {
 void handle_snapshot_offer(raft_t *self, const message_t *message) {
     uint64_t index = message->snapshot.index;
     uint64_t term = message->snapshot.snapshot_term;
+    if (fork_check(self, index, term))
+        return;
     bool held = index > self->commit && term > 0 && log_term(&self->log, index) == term;
     if (held || index <= self->commit) {
         /* Not behind at all, only its answers were lost: say so, and entries will come. What a
          * snapshot includes is committed, and this log is the same up to there. */
-        uint64_t verified = held ? index : self->commit;
+        uint64_t verified = known_equal(self, index);
         if (self->verified < verified)
             self->verified = verified;
         self->ack_due = true;

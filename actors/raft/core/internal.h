@@ -19,6 +19,7 @@
  * space.c       full disks: whether writes are taken
  * quorum_rtt.c         the round-trip time to the leader, or to a quorum
  * loss.c        how a node votes whose disk lost what it had acknowledged
+ * fork.c        leaders whose history cannot be this node's
  * log.c         term runs, the entries in memory, memberships by index
  * outbox.c      messages that may leave, and those that wait for a write
  *
@@ -315,6 +316,9 @@ struct raft {
     uint32_t refusals_new;                  /* a bit for each that was not reported yet */
 
     loss_t loss;
+    struct {
+        uint64_t leader, term;
+    } fork; /* the last leader that contradicted this node; 0: none has */
     quorum_rtt_t quorum_rtt;
 
     /* follower */
@@ -527,6 +531,13 @@ bool space_stuck(const raft_t *self);
 /* Follower: is a TRIP of the number `way.asked` to go to all of `way.trips` now? */
 bool quorum_rtt_ping(raft_t *self);
 void quorum_rtt_pong(raft_t *self, uint64_t from, uint64_t number); /* the answer */
+
+/* fork.c */
+/* `leader` is refused for the rest of this term; raft_step stops following it. */
+void fork_found(raft_t *self, uint64_t leader);
+/* The leader's log has an entry of `term` at `index`. True: that contradicts a committed entry, and
+ * the leader is refused from now on. */
+bool fork_check(raft_t *self, uint64_t index, uint64_t term);
 
 /* outbox.c: a message lost for want of memory is a message lost on the network. */
 message_t message_make(const raft_t *self, message_kind_t kind, uint64_t to);

@@ -268,6 +268,10 @@ raft_role_t raft_role(const raft_t *self);
 raft_loss_t raft_loss(const raft_t *self);
 raft_doubt_t raft_doubt(const raft_t *self); /* what the next core is to be told */
 bool raft_only_voter(const raft_t *self);    /* by the latest membership */
+/* Whether this node ignores `leader` in `term`, because that leader's history cannot be its own. */
+bool raft_refuses_leader(const raft_t *self, uint64_t leader, uint64_t term);
+/* Whether the leader of `term` has found where this node's log matches its own. */
+bool raft_log_compared(const raft_t *self, uint64_t term);
 uint64_t raft_term(const raft_t *self);
 uint64_t raft_vote(const raft_t *self);
 uint64_t raft_leader(const raft_t *self); /* 0: unknown */

@@ -139,6 +139,8 @@ void reads_fail(raft_t *self) {
 void handle_read_index_result(raft_t *self, const message_t *message) {
     if (self->role != RAFT_FOLLOWER || message->from != self->leader)
         return;
+    if (fork_check(self, message->read.index, self->term)) /* it is an entry of the leader's term */
+        return;
     if (!loss_index_hear(self, &message->read))
         (void) read_states_push(&self->reads_safe, message->read.boot, message->read.read_id,
                                 message->read.index);

@@ -26,6 +26,8 @@ int raft_step(raft_t *self, message_t *message) {
             loss_voice_hear(self, message);
         if (term_accept(self, message))
             rc = dispatch(self, message);
+        if (self->leader && raft_refuses_leader(self, self->leader, self->term))
+            become_follower(self, self->term, 0);
     }
     message_clear(message);
     return rc;
@@ -84,6 +86,8 @@ static bool message_sane(const raft_t *self, const message_t *message) {
 
 static bool sender_known(raft_t *self, const message_t *message) {
     const config_t *config = log_config(&self->log);
+    if (message_from_leader(message) && raft_refuses_leader(self, message->from, message->term))
+        return false;
     if (!config || config_member(config, message->from) || message->from == self->leader)
         return true; /* a leader that is being removed leads on until that is committed */
     if (message_from_leader(message))
@@ -188,9 +192,10 @@ static int dispatch_to_leader(raft_t *self, message_t *message) {
 }
 
 static int dispatch_from_leader(raft_t *self, message_t *message) {
-    /* Two leaders in one term cannot be: whoever claims it second is not believed. */
-    if (self->leader && self->leader != message->from)
+    if (self->leader && self->leader != message->from) { /* two leaders in one term */
+        fork_found(self, message->from);
         return 0;
+    }
     leader_heard(self, message->from);
     if (message->kind == MESSAGE_APPEND)
         return handle_append(self, message);

@@ -2,9 +2,11 @@
 
 import os
 import shutil
+import subprocess
 import unittest
 
-from harness import Cluster, DraxTestCase, Node, cli_run, put_until_done, wait_until
+from harness import (DRAXD, Cluster, DraxTestCase, Node, cli_run, environment, put_until_done,
+                     wait_until)
 
 
 class Copies(DraxTestCase):
@@ -103,7 +105,17 @@ class Copies(DraxTestCase):
         founder.restart()
         self.assertEqual(founder.call("get", "first")["value"], b"1")
 
-    def test_a_restored_node_serves_though_it_is_called(self) -> None:
+    def test_a_founder_that_is_its_own_peer_joins_too(self) -> None:
+        founder, others = self.called(self.cluster(3))
+        founder.peers = [founder.addr]
+        second = founder.start().status()["cluster"]
+        for node in others:
+            node.start(wait=False)
+        wait_until(lambda: founder.status()["cluster"] not in (0, second), 60, "it has joined")
+        put_until_done(founder, "after", "1", 15)
+        self.assertEqual(founder.call("get", "first")["value"], b"1")
+
+    def test_a_restored_node_that_is_called_serves_once_that_is_confirmed(self) -> None:
         cluster = self.cluster(3)
         path = os.path.join(self.directory(), "saved")
         self.assertEqual(cli_run("snapshot", "save", path, endpoints=cluster.nodes[0].addr)[0], 0)
@@ -114,10 +126,44 @@ class Copies(DraxTestCase):
         founder.start()
         for node in others:
             node.start(wait=False)
+        told = wait_until(lambda: founder.status()["problem"], 60, "it stops serving")
+        self.assertIn("confirm-restore", told)
+        self.assertIsNone(founder.status()["leader"])
+        founder.stop()
+        subprocess.run([DRAXD, "confirm-restore", "--home", founder.home], env=environment(),
+                       check=True)
+        founder.start()
         assert founder.process
         founder.process.line_wait(lambda line: "takes its address" in line, 60)
         founder.call("put", "second", "1")
         self.assertIsNone(founder.status()["problem"])
+
+    def test_a_copy_from_when_it_was_alone_stops_and_keeps_its_data(self) -> None:
+        first = self.node("first")
+        first.stop()
+        old = self.copy_of(first).home
+        first.start()
+        others = [self.node(name, peers=[first.addr]) for name in ("second", "third")]
+        wait_until(lambda: [member["role"] for member in first.status()["members"]] == ["voter"] * 3,
+                   30, "three voters")
+        for node in (first, *others):
+            node.stop()
+        first.wipe()
+        shutil.move(old, first.home)
+        put_until_done(first.start(), "forked", "1", 15)
+        for node in others:
+            node.start(wait=False)
+        self.assertIn("history", wait_until(lambda: first.status()["problem"], 60, "it stops"))
+        put_until_done(others[0], "healthy", "1", 15)
+        for node in (first, *others):
+            node.stop()
+        first.start(wait=False)
+        self.assertIn("history", wait_until(lambda: first.status()["problem"], 30, "it remembers"))
+        first.stop()
+        path = os.path.join(self.directory(), "rescued")
+        self.assertEqual(cli_run("snapshot", "save", path, "--home", first.home)[0], 0)
+        with open(path, "rb") as rescued:
+            self.assertIn(b"forked", rescued.read())
 
 
 if __name__ == "__main__":

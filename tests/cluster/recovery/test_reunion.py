@@ -53,6 +53,7 @@ class Reunion(DraxTestCase):
         alone.restart()
         assert alone.process
         told = alone.process.line_wait(lambda line: stranger.addr in line and "warning" in line, 20)
+        wait_until(lambda: stranger.addr in (alone.status()["problem"] or ""), 20, "its problem")
         for node in (stranger, alone):
             self.assertIn(str(node.status()["cluster"]), told)
         self.assertEqual(alone.call("get", "key")["value"], b"alone")

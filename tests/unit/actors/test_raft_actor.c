@@ -1199,22 +1199,106 @@ static void who_founded_a_second_cluster_ends_it(void **state) {
     assert_non_null(strstr(status_now(f).problem, "--peer caller:1"));
 }
 
-static void who_was_restored_or_has_members_serves_on(void **state) {
-    fixture_t *f = *state;
-    leads(f);
-    learner_added(f);
-    called_as_a_member(f, "own:2", true);
-    assert_true(raft_actor_ops.ready(f->raft));
+static void restored_leads(fixture_t *f, bool confirmed) {
     storage_is_there(f);
     opened_comes(f, &(message_opened_t){.formatted = true,
                                         .cluster = CLUSTER,
                                         .node = NODE,
                                         .first_index = 1,
-                                        .restored = true});
+                                        .restored = true,
+                                        .confirmed = confirmed});
     writes_carried_out(f);
+}
+
+static void a_restored_node_does_not_serve_while_it_is_called(void **state) {
+    fixture_t *f = *state;
+    restored_leads(f, false);
+    for (unsigned calls = 0; calls < 3; calls++) {
+        called_as_a_member(f, "own:2", true);
+        assert_false(raft_actor_ops.ready(f->raft));
+        assert_non_null(strstr(status_now(f).problem, "confirm-restore"));
+        f->now_ms += RAFT_FOREIGN_MS - 1;
+        turn(f);
+        assert_null(fake_post_find(&f->post, MESSAGE_OPEN));
+    }
+    f->now_ms++;
+    turn(f);
+    assert_non_null(fake_post_find(&f->post, MESSAGE_OPEN));
+    assert_string_equal(status_now(f).problem, "");
+}
+
+static void a_confirmed_restore_serves_on(void **state) {
+    fixture_t *f = *state;
+    restored_leads(f, true);
     called_as_a_member(f, "own:2", true);
     assert_true(raft_actor_ops.ready(f->raft));
     assert_string_equal(status_now(f).problem, "");
+}
+
+static void who_has_other_voters_serves_on_and_tells(void **state) {
+    fixture_t *f = *state;
+    follows(f, "own:1");
+    called_as_a_member(f, "own:2", true);
+    assert_true(raft_actor_ops.ready(f->raft));
+    assert_non_null(strstr(status_now(f).problem, "cluster 5000"));
+}
+
+/* ---- forks ---- */
+
+/* LEADER calls in `term`, and tells a membership from entry `index` in which `voters` vote. */
+static void called_by_own_cluster(fixture_t *f, uint64_t term, uint64_t index, size_t voters) {
+    message_t heartbeat = {.kind = MESSAGE_HEARTBEAT, .term = term};
+    message_t members = {.kind = MESSAGE_MEMBERS, .term = term};
+    config_t config = members_in_log();
+    config.index = index;
+    for (size_t i = voters; i < config.count; i++)
+        config.members[i].role = MEMBER_LEARNER;
+    members.config = config_copy(&config);
+    fake_post_skip(&f->post);
+    peer_comes(f, LEADER, &heartbeat);
+    peer_comes(f, LEADER, &members);
+}
+
+static void stopped_for_good(fixture_t *f) {
+    const message_t *clock = fake_post_find(&f->post, MESSAGE_CLOCK);
+    assert_true(clock && clock->clock.doubt == RAFT_DOUBT_FORKED);
+    assert_null(f->raft->core);
+    assert_non_null(strstr(status_now(f).problem, "history differs"));
+}
+
+static void an_only_voter_stops_for_a_leader_of_its_cluster(void **state) {
+    fixture_t *f = *state;
+    leads(f);
+    called_by_own_cluster(f, 9, 20, 1); /* a restored node, which has no quorum to show */
+    called_by_own_cluster(f, 9, 1, 3);  /* a membership that is no later than its own */
+    assert_true(raft_actor_ops.ready(f->raft));
+    assert_int_equal(raft_term(f->raft->core), 1);
+    called_by_own_cluster(f, 9, 20, 3);
+    stopped_for_good(f);
+}
+
+static void a_contradicted_follower_stops_if_that_leader_has_a_quorum(void **state) {
+    fixture_t *f = *state;
+    follows(f, "own:1");
+    peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_HEARTBEAT, .heartbeat = {.commit = 1}});
+    message_t append = {.kind = MESSAGE_APPEND, .term = 9, .append = {1, 2}};
+    peer_comes(f, LEADER, &append);
+    called_by_own_cluster(f, 9, 20, 1);
+    assert_false(raft_actor_ops.ready(f->raft));
+    assert_non_null(f->raft->core);
+    assert_non_null(strstr(status_now(f).problem, "contradicts"));
+    called_by_own_cluster(f, 9, 20, 3);
+    stopped_for_good(f);
+}
+
+static void a_forked_node_does_not_start_again(void **state) {
+    fixture_t *f = *state;
+    const config_t config = members_in_log();
+    storage_is_there(f);
+    opened_log_comes(f, (message_opened_t){.last_index = 1, .doubt = RAFT_DOUBT_FORKED}, &config);
+    turn(f);
+    assert_null(f->raft->core);
+    assert_non_null(strstr(status_now(f).problem, "history differs"));
 }
 
 /* Who has moved may not know the leader at all. */
@@ -1587,7 +1671,12 @@ int main(void) {
         T(who_gave_its_cluster_up_founds_none_after_a_restart),
         T(a_home_that_is_not_given_up_is_told_of),
         T(who_founded_a_second_cluster_ends_it),
-        T(who_was_restored_or_has_members_serves_on),
+        T(a_restored_node_does_not_serve_while_it_is_called),
+        T(a_confirmed_restore_serves_on),
+        J(who_has_other_voters_serves_on_and_tells),
+        T(an_only_voter_stops_for_a_leader_of_its_cluster),
+        J(a_contradicted_follower_stops_if_that_leader_has_a_quorum),
+        T(a_forked_node_does_not_start_again),
         J(a_copy_takes_no_part),
         J(who_hears_no_leader_asks_whether_it_is_a_member),
         J(a_follower_hands_on_who_has_moved),
