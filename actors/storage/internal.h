@@ -175,6 +175,7 @@ struct storage_actor {
     state_t *state;
     bool state_lost; /* it is empty, and waits for a snapshot of the leader's */
     uint64_t state_asked_ms;
+    uint64_t members_index; /* at which this life last saved the file `members`; 0: it has not */
     damage_t damage;
 
     bool opened; /* raft sent OPEN */
@@ -364,6 +365,8 @@ static inline bool storage_settled(const storage_actor_t *self) {
 }
 
 /* open.c */
+/* Keeps the file `members` such that the journal goes on from it. */
+void storage_members_turn(storage_actor_t *self);
 /* Opens all that there is; an empty home stays as it is. `detail`, empty so far, gets a sentence.
  */
 int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size);

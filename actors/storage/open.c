@@ -95,6 +95,23 @@ static int current_guess(storage_actor_t *self) {
     return home_current_save(self->options.fs, self->home, &self->current);
 }
 
+/* Nothing is left of the folder state/: recover.c finds that state 1 is gone. DRAX_ENOTFOUND: there
+ * is a state after all. */
+static int current_renew(storage_actor_t *self) {
+    const fs_t *fs = self->options.fs;
+    char states[LIMIT_PATH_BYTES];
+    uint64_t number = 0;
+    home_states_path(states, self->home);
+    int rc = fs->mkdir(fs->self, states);
+    if (rc == 0)
+        rc = state_next(self, &number);
+    if (rc || number)
+        return rc ? rc : DRAX_ENOTFOUND;
+    self->current = (home_current_t){.number = 1};
+    rc = fs->sync_dir(fs->self, self->home);
+    return rc ? rc : home_current_save(fs, self->home, &self->current);
+}
+
 /* Loads the files identity and state/CURRENT. `*repair` says what was repaired, if anything. */
 static int names_load(storage_actor_t *self, const char **repair, char *detail,
                       size_t detail_size) {
@@ -112,7 +129,9 @@ static int names_load(storage_actor_t *self, const char **repair, char *detail,
     if (self->vacant)
         return 0;
     rc = home_current_load(fs, self->home, &self->current);
-    if (rc == DRAX_ECORRUPT) {
+    if (rc == DRAX_ENOTFOUND) {
+        rc = current_renew(self);
+    } else if (rc == DRAX_ECORRUPT) {
         *repair = "the file state/CURRENT was written again";
         rc = home_file_correct(fs, self->home, "state/CURRENT")
                  ? home_current_load(fs, self->home, &self->current)
@@ -296,23 +315,46 @@ int storage_format(storage_actor_t *self, const message_t *message) {
 
 /* ---- OPEN ---- */
 
+void storage_members_turn(storage_actor_t *self) {
+    if (!self->state || self->state_lost ||
+        self->members_index + 1 >= journal_first_index(self->journal))
+        return;
+    self->members_index = state_applied(self->state);
+    int rc = home_members_save(self->options.fs, self->home, journal_salt(self->journal),
+                               self->members_index, state_config(self->state));
+    if (rc) /* it is needed only if the state is lost */
+        log_warning(self->log, "cannot write the file members: %s", error_text(rc));
+}
+
+/* The membership when `*applied` was applied. False: raft is to know none, and so never stands.
+ * Without a state, a node leads only to hand its log to another voter (recover.c). */
+static bool config_base(const storage_actor_t *self, uint64_t *applied, config_t *config) {
+    if (!self->state_lost) {
+        *applied = state_applied(self->state);
+        *config = *state_config(self->state);
+        return true;
+    }
+    return home_members_load(self->options.fs, self->home, journal_salt(self->journal), applied,
+                             config) == 0 &&
+           *applied + 1 >= journal_first_index(self->journal) &&
+           *applied <= journal_last_index(self->journal);
+}
+
 static size_t configs_gather(storage_actor_t *self, config_t **out) {
-    *out = NULL;
-    if (self->state_lost)
-        return 0; /* recover.c */
-    uint64_t last = journal_last_index(self->journal);
-    size_t count = 0;
+    uint64_t applied, last = journal_last_index(self->journal);
     config_t *configs = calloc(1, sizeof *configs);
+    *out = configs;
     if (!configs)
         self->fatal = DRAX_ENOMEM;
-    if (configs && state_config(self->state)->count)
-        configs[count++] = *state_config(self->state);
-    for (uint64_t at = state_applied(self->state) + 1; configs && at <= last;) {
+    if (!configs || !config_base(self, &applied, configs))
+        return 0;
+    size_t count = configs->count ? 1 : 0;
+    for (uint64_t at = applied + 1; at <= last;) {
         entries_t entries = {0};
         int rc = journal_read(self->journal, at, STORAGE_APPLY_BYTES, &entries);
         if (rc)
             self->fatal = rc;
-        for (size_t i = 0; i < entries.count && configs; i++) {
+        for (size_t i = 0; i < entries.count; i++) {
             if (entries.items[i].kind != ENTRY_CONFIG)
                 continue;
             config_t *grown = realloc(configs, (count + 1) * sizeof *configs);
@@ -328,7 +370,8 @@ static size_t configs_gather(storage_actor_t *self, config_t **out) {
             break;
     }
     *out = configs;
-    return count;
+    bool alone = count && config_voters(&configs[count - 1]) == 1;
+    return self->state_lost && alone ? 0 : count;
 }
 
 static uint64_t known_committed(const storage_actor_t *self) {

@@ -15,8 +15,9 @@
  * And a journal whose end the disk lost (loss.c) goes on from the state, if that has more.
  *
  * A node whose state is lost has its whole log, and its vote. So it goes on acknowledging and
- * voting, and pulls the leader's snapshot; but it tells raft no membership, without which it never
- * stands: a leader must have the state that it answers from.
+ * voting, and pulls the leader's snapshot. It stands for election, too, because it may be the only
+ * one with the latest entries. If it wins, it sends them and hands over at once. It has its
+ * membership from the file `members` (open.c).
  *
  * Owns: that choice. Must not know: what is damaged, or how it is cut (kv.h).
  *

@@ -123,6 +123,7 @@ static void upkeep_turn(storage_actor_t *self, uint64_t now_ms) {
     storage_flush_turn(self, now_ms);
     storage_scrub_turn(self, now_ms);
     storage_log_repair_turn(self);
+    storage_members_turn(self);
 }
 
 static int turn(storage_actor_t *self, uint64_t now_ms) {

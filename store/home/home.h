@@ -4,6 +4,7 @@
  *   keyed           its keys are on (keyed.h)
  *   confirmed-C     empty: the operator wants cluster C, although another one calls this node
  *   journal/        segments (journal.h)
+ *   members         the membership at an entry that the journal still follows; never synced
  *   commit          the commit index last known (commit_note.h)
  *   synced          how far the journal was synced (sync_note.h)
  *   state/CURRENT   the state directory in force, and where it was installed
@@ -73,6 +74,13 @@ int home_damage_save(const fs_t *fs, const char *directory, const home_damage_t 
 /* If one bit of the file `name` (identity, state/CURRENT, ...) is wrong, the checksum tells which,
  * and the file is written again. True: it was. */
 bool home_file_correct(const fs_t *fs, const char *directory, const char *name);
+
+/* `config` was the membership when entry `index` was applied, in the journal with `salt`. The file is
+ * not synced, so a power loss may leave an older one, which is still true, or a damaged one. */
+int home_members_save(const fs_t *fs, const char *directory, uint64_t salt, uint64_t index,
+                      const config_t *config);
+int home_members_load(const fs_t *fs, const char *directory, uint64_t salt, uint64_t *index,
+                      config_t *config);
 
 /* The name alone counts, so the file may belong to whoever ran the command. */
 int home_confirmed_save(const fs_t *fs, const char *directory, uint64_t cluster);

@@ -5,7 +5,7 @@
  * Owns: who is in order, since when, and the writes that are asked of them. Must not know: what a
  * leader does about the others.
  *
- * A voter is in order when its processes run with a state, its disk has room and is as quick as it
+ * A voter is in order when its processes run, its disk has room and is as quick as it
  * should be, and nothing is wrong with its links to the others in order.
  *
  * When a majority has been so for
@@ -76,7 +76,7 @@ static bool machine_well(const machine_t *machine) {
             process->busy_us > now_us + SERVING_STEP_US) /* a slow disk still holds it up */
             return false;
     }
-    return !machine->processes[ACTOR_STORAGE].storage->state_lost;
+    return true;
 }
 
 static bool link_well(const world_t *self, unsigned from, unsigned to) {

@@ -200,7 +200,7 @@ static void a_damaged_flush_comes_from_the_journal(void **state) {
 
 static void a_lost_state_is_made_again(void **state) {
     (void) state;
-    static const char *const lost[] = {"state/00000001", "state/00000001/CURRENT"};
+    static const char *const lost[] = {"state/00000001", "state/00000001/CURRENT", "state"};
     for (size_t i = 0; i < sizeof lost / sizeof *lost; i++) {
         fixture_t f;
         fixture_init(&f, 0);
@@ -306,6 +306,32 @@ static void a_state_that_nothing_makes_up_comes_from_the_leader(void **state) {
     fixture_clear(&leader);
 }
 
+/* Without a membership it could not stand, and nobody else may have its last entries. */
+static void a_node_without_its_state_knows_the_members(void **state) {
+    (void) state;
+    fixture_t f;
+    config_t config = {
+        .index = 1,
+        .count = 2,
+        .members = {{NODE, MEMBER_VOTER, "a:1", "a:2"}, {NODE + 1, MEMBER_VOTER, "b:1", "b:2"}}};
+    fixture_init(&f, 1);
+    entry_t entry = {.index = ++f.last, .term = 1, .kind = ENTRY_CONFIG, .config = &config};
+    message_t message = {.kind = MESSAGE_WRITE, .write = {.seq = ++f.seq}};
+    assert_int_equal(entries_push(&message.write.entries, &entry), 0);
+    comes(&f, &message);
+    puts_flush(&f, 5);
+    puts_flush(&f, 4);
+    turn(&f);
+    (void) stop(&f);
+    remove_below(&f, "state");
+    assert_int_equal(start(&f), 0);
+    const message_opened_t *opened = open_now(&f);
+    assert_true(opened->first_index > 2);
+    assert_int_equal(opened->config_count, 1);
+    assert_int_equal(config_voters(opened->configs), 2);
+    fixture_clear(&f);
+}
+
 /* A bit of the last entry flips: the journal then ends before it, though it was synced. */
 static void journal_end_damage(const fixture_t *f) {
     char pattern[512], digits[32];
@@ -371,6 +397,7 @@ int main(void) {
         cmocka_unit_test(a_lost_state_is_made_again),
         cmocka_unit_test(a_state_that_nothing_makes_up_comes_from_the_leader),
         cmocka_unit_test(a_journal_without_its_end_goes_on_from_the_state),
+        cmocka_unit_test(a_node_without_its_state_knows_the_members),
         cmocka_unit_test(without_a_journal_too_it_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
