@@ -65,6 +65,10 @@ void raft_address_heard(raft_actor_t *self, const message_t *message, uint64_t n
         at->answered_ms = now_ms;
         break;
     }
+    case MESSAGE_HEARTBEAT_RESULT:
+        if (message->from_boot == raft_rival(self->core, message->from))
+            address_of(self, message->from, now_ms)->refused_boot = 0;
+        break;
     default:
         break; /* also from who was not asked */
     }
@@ -126,6 +130,8 @@ void raft_claim_refuse(raft_actor_t *self, uint64_t id, uint64_t boot, const cha
     refused_t *refused = refused_find(self, id, boot);
     if (!refused)
         return; /* it asks again */
+    if (raft_rival(self->core, id) == boot && boot)
+        address_of(self, id, now_ms)->refused_boot = boot;
     refused->id = id;
     refused->boot = boot;
     refused->heard_ms = now_ms;
@@ -160,14 +166,16 @@ static const refused_t *copy_find(const raft_actor_t *self) {
     return NULL;
 }
 
-/* Copies that answer at the member's own place, as a name may lead to either. */
+/* Copies that answer at the member's own place, as a name may lead to either. The core remembers a
+ * copy after it has stopped, and then only the member is at that place. */
 static void rivals_refuse(raft_actor_t *self, uint64_t now_ms) {
     const config_t *config = raft_config(self->core);
     for (size_t i = 0; i < config->count; i++) {
         const member_t *member = &config->members[i];
         uint64_t boot = raft_rival(self->core, member->id);
         const refused_t *refused = refused_find(self, member->id, boot);
-        if (boot && refused && !refused->id)
+        if (boot && refused && !refused->id &&
+            address_of(self, member->id, now_ms)->refused_boot != boot)
             raft_claim_refuse(self, member->id, boot, member->raft_addr, now_ms);
     }
 }

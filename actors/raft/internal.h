@@ -95,6 +95,7 @@ typedef struct address_state {
     bool up;
     uint64_t since_ms;
     uint64_t answered_ms, boot;
+    uint64_t refused_boot; /* of a copy that was refused, and has not answered a heartbeat since */
 } address_state_t;
 
 /* A node that says it is a member, and is none. */

@@ -1036,8 +1036,11 @@ static void a_copy_is_told_and_kept_out(void **state) {
     const message_t *told = refusal_expected(f, 44, 5000);
     assert_string_equal(config_member(message_config(told), 44)->raft_addr, "new:2");
     assert_non_null(strstr(status_now(f).problem, "copy:2"));
-    f->now_ms += 10000; /* it has gone */
-    turn(f);
+    for (unsigned i = 0; i < 100; i++) { /* it has gone, and the member is not named in its place */
+        f->now_ms += RAFT_STATUS_MS;
+        turn(f);
+        assert_null(strstr(status_now(f).problem, "new:2"));
+    }
     assert_string_equal(status_now(f).problem, "");
 }
 
