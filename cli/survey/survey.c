@@ -2,6 +2,7 @@
 #include "cli/survey/survey.h"
 
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -57,7 +58,8 @@ static void *line_ask(void *hint) {
         drax_error_detail(self->drax, detail, sizeof detail);
     if (error != 0) {
         member_fail(self->member, error, detail);
-    } else if (survey_number(status, "node") != survey_number(self->member, "id")) {
+    } else if (survey_field(self->member, "id") &&
+               survey_number(status, "node") != survey_number(self->member, "id")) {
         member_fail(self->member, DRAX_ERR_IN_USE, "a different node responds at this address");
     } else {
         json_object_set(self->member, "status", status);
@@ -117,6 +119,39 @@ int survey_take(survey_t *self, uint64_t timeout_ms, json_t **out) {
     members_ask(self, members, survey_keys(self->drax, status), timeout_ms);
     *out = json_pack("{s:o,s:o}", "status", status, "members", members);
     return *out ? 0 : DRAX_ERR_NO_MEMORY;
+}
+
+/* [{"addr"}...], for the addresses that the client was given. */
+static json_t *endpoints_list(const drax_t *drax) {
+    json_t *nodes = json_array();
+    for (const char *at = drax_endpoints(drax); *at && drax_endpoints(drax)[0] != '/';) {
+        size_t size = strcspn(at, ",");
+        json_array_append_new(nodes, json_pack("{s:s%}", "addr", at, size));
+        at += size + (at[size] == ',');
+    }
+    return nodes;
+}
+
+bool survey_split(survey_t *self, uint64_t timeout_ms, char *text, size_t size) {
+    json_t *nodes = endpoints_list(self->drax);
+    const json_t *first = NULL;
+    bool split = false;
+    if (json_array_size(nodes) > 1)
+        members_ask(self, nodes, survey_keys(self->drax, NULL), timeout_ms);
+    for (size_t i = 0; i < json_array_size(nodes) && !split; i++) {
+        const json_t *node = json_array_get(nodes, i);
+        long long cluster = survey_number(node, "status.cluster");
+        first = first || !cluster ? first : node;
+        split = cluster && cluster != survey_number(first, "status.cluster");
+        if (split)
+            (void) snprintf(text, size,
+                            "the endpoints are in different clusters: %s is in cluster %lld, and "
+                            "%s in cluster %lld",
+                            survey_text(first, "addr"), survey_number(first, "status.cluster"),
+                            survey_text(node, "addr"), cluster);
+    }
+    json_decref(nodes);
+    return split;
 }
 
 survey_t *survey_new(drax_t *drax) {

@@ -23,6 +23,11 @@ void survey_destroy(survey_t **self);
 /* Gives a report; members have `timeout_ms` to answer. The errors of drax_status. */
 int survey_take(survey_t *self, uint64_t timeout_ms, json_t **out);
 
+/* Asks each of the client's endpoints, which have `timeout_ms` to answer. True: two of them are in
+ * different clusters, and `text` says which. */
+#define SURVEY_SPLIT_BYTES 768u
+bool survey_split(survey_t *self, uint64_t timeout_ms, char *text, size_t size);
+
 /* drax_status, as JSON. */
 int survey_status(drax_t *drax, json_t **out);
 /* The file with which other nodes are asked: at a home's socket, the node's own. "": none. */

@@ -32,6 +32,12 @@ static int examine(const cli_t *cli, drax_t *drax, doctor_t *doctor) {
     json_t *before = NULL, *report = NULL, *backup = NULL;
     survey_t *survey = survey_new(drax);
     int error = survey ? survey_take(survey, timeout_ms, &before) : DRAX_ERR_NO_MEMORY;
+    char split[SURVEY_SPLIT_BYTES];
+    if (error == 0 && survey_split(survey, timeout_ms, split, sizeof split))
+        doctor_find(doctor, "clusters", NULL,
+                    "%s. Clients that use both see different data. Stop the node that is in the "
+                    "wrong cluster, and let it join with an empty data directory",
+                    split);
     if (error == 0) {
         (void) poll(NULL, 0, DOCTOR_PAUSE_MS);
         error = survey_take(survey, timeout_ms, &report);

@@ -33,8 +33,12 @@ const command_t commands_health[] = {
      version_run},
     {0}};
 
+static uint64_t member_timeout_ms(const cli_t *cli) {
+    return cli->timeout_ms < MEMBER_TIMEOUT_MS ? cli->timeout_ms : MEMBER_TIMEOUT_MS;
+}
+
 static int members_print(cli_t *cli, const char *const *head, member_fn *print) {
-    uint64_t timeout_ms = cli->timeout_ms < MEMBER_TIMEOUT_MS ? cli->timeout_ms : MEMBER_TIMEOUT_MS;
+    uint64_t timeout_ms = member_timeout_ms(cli);
     survey_t *survey = survey_new(cli->drax);
     json_t *report;
     rows_t rows;
@@ -116,6 +120,12 @@ static int health_row(const cli_t *cli, rows_t *rows, const json_t *report, json
 
 static int health_run(cli_t *cli) {
     static const char *const head[] = {"ADDR", "HEALTH", NULL};
+    char text[SURVEY_SPLIT_BYTES];
+    survey_t *survey = survey_new(cli->drax);
+    bool split = survey && survey_split(survey, member_timeout_ms(cli), text, sizeof text);
+    survey_destroy(&survey);
+    if (split)
+        return cli_fail(EXIT_NOT, "%s", text);
     if (cli->given[0])
         return members_print(cli, head, health_row);
     int error = drax_member_list(cli->drax, NULL, NULL);

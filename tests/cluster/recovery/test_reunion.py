@@ -2,7 +2,7 @@
 
 import unittest
 
-from harness import DraxTestCase, Node, ports_find, put_until_done, wait_until
+from harness import DraxTestCase, Node, cli_run, ports_find, put_until_done, wait_until
 
 FOUND_S = 30
 
@@ -54,6 +54,10 @@ class Reunion(DraxTestCase):
         assert alone.process
         told = alone.process.line_wait(lambda line: stranger.addr in line and "warning" in line, 20)
         wait_until(lambda: stranger.addr in (alone.status()["problem"] or ""), 20, "its problem")
+        for command in ("health", "doctor"):
+            code, out, err = cli_run(command, endpoints=f"{stranger.addr},{alone.addr}")
+            self.assertEqual(code, 1)
+            self.assertIn("different clusters", " ".join((out.decode() + err).split()))
         for node in (stranger, alone):
             self.assertIn(str(node.status()["cluster"]), told)
         self.assertEqual(alone.call("get", "key")["value"], b"alone")
