@@ -37,23 +37,12 @@ static void hours_start(void *hint, uint64_t steps) {
     hours_step(self, steps);
 }
 
-/* What a disk forgot may be with the node alone that is to stand still, and would be given up
- * (schedule_doubt_ms). */
-static bool forgotten(const world_t *self) {
-    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
-        if (self->machines[slot].heals && self->counts.faults[FAULT_FORGET])
-            return true;
-    return false;
-}
-
 bool hours_begin(machine_t *still, uint32_t minutes, uint32_t longer_ms) {
     world_t *self = still->world;
     uint64_t steps = minutes * UINT64_C(60000000) / HOURS_STEP_US;
     const gateway_actor_t *gateway = world_gateway(self, still->slot);
     if (self->hours_over_us || !steps || !gateway || !gateway->dated)
         return false; /* who has just started cannot tell how long it stood still */
-    if (forgotten(self))
-        return false;
     uint64_t begin_us = self->now_us + HOURS_BEFORE_US;
     self->hours_us = self->now_us;
     self->hours_over_us = begin_us + steps * wait_us(self);

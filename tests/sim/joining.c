@@ -4,7 +4,7 @@
  * Its --peer names all slots but its own; or, where the cluster is founded by a list, the slots of
  * that list, on each of them the same, until members are removed or it names no majority any more:
  * then its operator gives it a new one. A stranger that founds a cluster (strangers.c) has none,
- * and asks who called it.
+ * or in a cluster with a list a --peer that names only itself. It asks who called it.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -139,8 +139,14 @@ void joining_step(process_t *raft) {
     joining_t *self = &machine->joining;
     if (self->newcomer && !wants(machine))
         joining_forget(machine);
-    if (!self->settings.peer_count)
-        callers_take(machine, raft_actor_callers(raft->raft));
+    const config_t *callers = raft_actor_callers(raft->raft);
+    if (!self->settings.peer_count) {
+        callers_take(machine, callers);
+    } else if (callers->count && !self->newcomer) { /* as in join.c, they replace --peer */
+        joining_forget(machine);
+        self->settings.peer_count = 0;
+        callers_take(machine, callers);
+    }
     if (wants(machine) && !self->newcomer &&
         newcomer_new(&self->newcomer, raft->raft, &self->settings, &raft->log) != 0)
         abort();
@@ -169,6 +175,10 @@ void joining_forget(machine_t *self) {
     joining->reunion = (reunion_t){0};
 }
 
+bool joining_has_peers(const machine_t *self) {
+    return !self->founds || (self->stranger.own && self->world->schedule->listed);
+}
+
 void joining_prepare(machine_t *self) {
     joining_t *joining = &self->joining;
     bool listed = self->world->schedule->listed && !self->world->counts.removals &&
@@ -182,5 +192,7 @@ void joining_prepare(machine_t *self) {
     for (unsigned slot = 0; slot < slots && !(self->founds && self->stranger.own); slot++)
         if (listed || slot != self->slot)
             peer_add(self, slot);
+    if (self->founds && joining_has_peers(self))
+        peer_add(self, self->slot);
     settings_peers(settings, joining->peers);
 }

@@ -269,7 +269,7 @@ static int storage_make(process_t *self, char *detail, size_t detail_size) {
                                  .kv_cut = disk_kv_cut,
                                  .kv_hint = self->machine->disk,
                                  .workers = WORKER_DEFERRED,
-                                 .join = !self->machine->founds,
+                                 .join = joining_has_peers(self->machine),
                                  .seed = self->boot,
                                  .machine = (1 + self->machine->power_losses) << 32 |
                                             (1 + self->machine->homes),
@@ -287,6 +287,14 @@ static int storage_make(process_t *self, char *detail, size_t detail_size) {
     return rc;
 }
 
+/* What a disk forgot may be with a node that stands still for hours. The checks allow no lost write,
+ * so the operator has chosen not to give any up; test_raft_random lets the wait run out. */
+static uint32_t doubt_ms(const machine_t *machine) {
+    const schedule_t *schedule = machine->world->schedule;
+    bool at_stake = machine->heals && schedule_has(schedule, FAULT_HOURS);
+    return at_stake ? RAFT_DOUBT_FOREVER : schedule_doubt_ms(schedule);
+}
+
 static int raft_make(process_t *self) {
     machine_t *machine = self->machine;
     raft_actor_options_t options = {.post = &self->post,
@@ -294,8 +302,8 @@ static int raft_make(process_t *self) {
                                     .boot = self->boot,
                                     .seed = stream_next(&self->world->random),
                                     .levels = machine->levels,
-                                    .doubt_ms = schedule_doubt_ms(self->world->schedule),
-                                    .join = !machine->founds,
+                                    .doubt_ms = doubt_ms(machine),
+                                    .join = joining_has_peers(machine),
                                     .addr = machine->addr,
                                     .raft_addr = machine->raft_addr};
     int rc = raft_actor_new(&self->raft, &options);

@@ -380,6 +380,8 @@ void connection_receive(process_t *gateway, letter_t *letter, uint64_t now_ms);
 void joining_prepare(machine_t *self); /* before its processes start: its addresses are known */
 void joining_step(process_t *raft);
 uint64_t joining_deadline_us(const machine_t *self);
+/* Is it started with --peer? */
+bool joining_has_peers(const machine_t *self);
 void joining_forget(machine_t *self);
 
 /* ---- operator.c ---- */
