@@ -90,7 +90,7 @@ static void a_node_that_may_have_lost_a_vote_waits_out_a_long_timeout(void **sta
     raft_options_t options = core_options;
     options.election_timeout_ms = 5000;
     raft_boot_t boot = core_empty;
-    boot.doubted = true;
+    boot.doubt = RAFT_DOUBT_POWER;
     raft_t *core;
     assert_int_equal(raft_new(&core, &options, &boot, CORE_BEGIN_MS), 0);
     raft_tick(core, CORE_BEGIN_MS + 5000 - TIMEOUT_MS - 1);
