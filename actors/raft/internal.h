@@ -284,8 +284,6 @@ void raft_clock_send(raft_actor_t *self);  /* to storage; nothing without a core
 /* Another one that was under way is forgotten. */
 void raft_pull_begin(raft_actor_t *self, uint64_t from, uint64_t now_ms);
 void raft_pull_end(raft_actor_t *self);
-/* This node leads, and needs a snapshot itself: it transfers its leadership, if it can. */
-void raft_pull_source_elect(raft_actor_t *self);
 void raft_pull_turn(raft_actor_t *self, uint64_t now_ms);
 /* There is a new connection to `peer`: what it was asked before may be lost. */
 void raft_pull_connected(raft_actor_t *self, uint64_t peer, uint64_t now_ms);

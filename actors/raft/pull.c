@@ -55,19 +55,6 @@ void raft_pull_begin(raft_actor_t *self, uint64_t from, uint64_t now_ms) {
     ask(self, now_ms);
 }
 
-/* The target is random, because two damaged nodes could always be each other's best choice. */
-void raft_pull_source_elect(raft_actor_t *self) {
-    uint64_t voters[RAFT_ADDRESSES];
-    size_t count = 0;
-    for (size_t i = 0; i < RAFT_ADDRESSES; i++) {
-        const member_t *member = config_member(raft_config(self->core), self->addresses[i].id);
-        if (self->addresses[i].up && member && member->role == MEMBER_VOTER &&
-            member->id != self->node)
-            voters[count++] = member->id;
-    }
-    (void) raft_transfer(self->core, count ? voters[raft_actor_random(self) % count] : 0);
-}
-
 static void ask_again(raft_actor_t *self, uint64_t now_ms) {
     pull_t *pull = &self->pull;
     waiting_drop(pull);

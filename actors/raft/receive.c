@@ -67,7 +67,7 @@ static void state_wanted(raft_actor_t *self, uint64_t now_ms) {
     if (!leader)
         return;
     if (leader == self->node) {
-        raft_pull_source_elect(self);
+        (void) raft_transfer_rotate(self->core);
     } else if (leader != self->pull.from) {
         raft_pull_begin(self, leader, now_ms);
     }

@@ -17,7 +17,7 @@
  * memory.c      how many bytes of entries may be in memory
  * pause.c       a pause of heavy writes, for a voter that is falling behind
  * space.c       full disks: whether writes are taken
- * quorum_rtt.c         the round-trip time to the leader, or to a quorum
+ * quorum_rtt.c  the round-trip time to the leader, or to a quorum
  * loss.c        how a node votes whose disk lost what it had acknowledged
  * fork.c        leaders whose history cannot be this node's
  * log.c         term runs, the entries in memory, memberships by index
@@ -481,8 +481,9 @@ void leadership_measure(raft_t *self);
 /* Whether the leader should append a no-op to serve as the next sample. */
 bool leadership_wants_sample(const raft_t *self);
 /* The best transfer target among the active voters that hold the log up to `index`, or NULL. Space
- * counts first, then the fewest failed transfers, then the longest log. */
-const progress_t *leadership_target(const raft_t *self, uint64_t index);
+ * counts first, then the fewest failed transfers, then the longest log or, with `rotate`, the next
+ * id after this node's. */
+const progress_t *leadership_target(const raft_t *self, uint64_t index, bool rotate);
 
 /* read_index.c */
 void reads_flush(raft_t *self);   /* gives waiting reads a round */

@@ -177,6 +177,9 @@ int raft_upgrade(raft_t *self, uint64_t *index);
  * Proposals are refused (DRAX_EAGAIN) until it succeeds or an election timeout passes.
  * DRAX_ENOTLEADER, DRAX_ENOTFOUND. */
 int raft_transfer(raft_t *self, uint64_t id);
+/* The same, for a leader that needs a snapshot itself. The target is the next voter by id that has
+ * acknowledged an entry of this term, so leadership reaches a healthy voter if there is one. */
+int raft_transfer_rotate(raft_t *self);
 
 /* A leader that cannot go on (its storage is gone, its disk stalls) tells the most up-to-date
  * active voter to stand at once, without waiting until that one has everything: who lacks a
