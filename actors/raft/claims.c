@@ -194,8 +194,9 @@ void raft_claims_turn(raft_actor_t *self, uint64_t now_ms) {
     const refused_t *copy = copy_find(self);
     if (copy)
         raft_actor_problem(self, RAFT_PROBLEM_COPIED,
-                           "two nodes run as member %llu: the one at %s has a copy of its home and "
-                           "is kept out; stop it, and let it join with an empty home",
+                           "two nodes run as member %llu: the node at %s runs on a copy of the "
+                           "data directory and is rejected. Stop it, and let it join with an "
+                           "empty data directory",
                            (unsigned long long) copy->id, copy->raft_addr);
     else
         raft_actor_problem_end(self, RAFT_PROBLEM_COPIED);

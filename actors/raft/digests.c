@@ -61,7 +61,7 @@ static void agreed_compare(raft_actor_t *self, const message_digest_t *agreed, u
     dispute_tell(self, agreed);
     if (!state_wrong(&self->digests, agreed, now_ms))
         return;
-    log_error(self->log, "this node's state differs from that of the others at index=%llu",
+    log_error(self->log, "this node's state differs from that of the other nodes at index=%llu",
               (unsigned long long) agreed->index);
     self->digests = (digests_t){0}; /* it is said once */
     message_t out = {.kind = MESSAGE_DIGEST, .digest = *agreed};
@@ -69,9 +69,9 @@ static void agreed_compare(raft_actor_t *self, const message_digest_t *agreed, u
 }
 
 static const char *const damage_texts[DAMAGE_KINDS] = {
-    [DAMAGE_UNSOUND] = "this node's state is damaged: its records do not add up to its digest. It "
-                       "is replaced as soon as another node leads; a node without healthy peers "
-                       "needs its last backup",
+    [DAMAGE_UNSOUND] = "this node's state is damaged: its records do not match its digest. It is "
+                       "replaced as soon as another node leads. Without a healthy peer, restore "
+                       "the latest backup",
     [DAMAGE_UNREADABLE] = "a part of this node's state is damaged, and reads of that part fail. It "
                           "is restored as soon as a healthy node leads. Without one, restore a "
                           "backup, or save the rest with drax-cli snapshot save --home",

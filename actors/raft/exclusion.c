@@ -17,13 +17,13 @@ void raft_exclusion_receive(raft_actor_t *self, const message_t *message) {
         raft_core_end(self, RAFT_EXCLUDED);
         raft_actor_problem(
             self, RAFT_PROBLEM_COPY,
-            "this node's home is a copy: member %llu runs at %s; stop this node, and "
-            "let it join with an empty home",
+            "this node's data directory is a copy: member %llu runs at %s. Stop this node, and "
+            "let it join with an empty data directory",
             (unsigned long long) self->node, member->raft_addr);
     } else if (!raft_leader(self->core)) {
         raft_actor_problem(self, RAFT_PROBLEM_REMOVED,
-                           "this node was removed from its cluster; to join again, begin with an "
-                           "empty home");
+                           "this node was removed from its cluster; to join again, start it with "
+                           "an empty data directory");
     }
 }
 

@@ -49,11 +49,11 @@ const config_t *raft_actor_callers(const raft_actor_t *self) {
 static void serving_stop(raft_actor_t *self, const message_t *message, const member_t *leader) {
     raft_core_end(self, RAFT_EXCLUDED);
     raft_actor_problem(self, RAFT_PROBLEM_SECOND,
-                       "this node %s cluster %llu, but is to be a member of cluster %llu, so it "
-                       "does not serve. Start it with an empty data directory and --peer %s, or "
-                       "mount the lost one. To keep both clusters, stop it and run draxd "
-                       "confirm-restore",
-                       self->restored ? "was restored as" : "founded",
+                       "this node %s cluster %llu, but cluster %llu expects a member at its "
+                       "address, so it does not serve. Start it with an empty data directory and "
+                       "--peer %s, or mount the missing disk. To keep both clusters, stop it and "
+                       "run draxd confirm-restore",
+                       self->restored ? "was restored as" : "bootstrapped",
                        (unsigned long long) self->cluster, (unsigned long long) message->cluster,
                        leader->addr);
 }
@@ -63,16 +63,16 @@ static void call_obey(raft_actor_t *self, const message_t *message, const member
     unsigned long long cluster = message->cluster, own = self->cluster;
     if (founded_by_mistake(self) && !self->gateway_boot && !self->vacated) {
         log_warning(self->log,
-                    "this node founded cluster %llu, but is to be a member of cluster %llu: it "
-                    "joins that one",
+                    "this node bootstrapped cluster %llu, but cluster %llu expects a member at "
+                    "its address: joining that cluster",
                     own, cluster);
         callers_join(self, message_config(message), here);
     } else if (raft_only_voter(self->core)) {
         serving_stop(self, message, leader);
     } else if (self->problem == RAFT_PROBLEM_NONE) {
         raft_actor_problem(self, RAFT_PROBLEM_FOREIGN,
-                           "this node is of cluster %llu, and cluster %llu takes its address for "
-                           "that of member %llu: remove that member there, at %s",
+                           "this node is in cluster %llu, but cluster %llu still has member %llu "
+                           "at its address: remove that member from the other cluster, at %s",
                            own, cluster, (unsigned long long) here->id, leader->addr);
     }
 }
@@ -90,8 +90,8 @@ static void members_heard(raft_actor_t *self, const message_t *message, uint64_t
     } else if (self->warned != message->cluster) {
         self->warned = message->cluster;
         log_warning(self->log,
-                    "this node is of cluster %llu, and cluster %llu takes its address for that of "
-                    "member %llu: remove that one there",
+                    "this node is in cluster %llu, but cluster %llu still has member %llu at its "
+                    "address: remove that member from the other cluster",
                     (unsigned long long) self->cluster, (unsigned long long) message->cluster,
                     (unsigned long long) here->id);
     }
@@ -108,9 +108,9 @@ void raft_actor_met_foreign(raft_actor_t *self, const char *addr, uint64_t clust
     self->foreign_ms = now_ms;
     if (self->problem == RAFT_PROBLEM_NONE)
         raft_actor_problem(self, RAFT_PROBLEM_FOREIGN,
-                           "this node is of cluster %llu and stays there, but --peer %s is of "
-                           "cluster %llu. Clients that use both see different data. Correct "
-                           "--peer, or let one of them join the other with an empty data directory",
+                           "this node stays in cluster %llu, although --peer %s is in cluster "
+                           "%llu. Clients that use both see different data. Correct --peer, or "
+                           "let one of the two nodes join the other with an empty data directory",
                            (unsigned long long) self->cluster, addr, (unsigned long long) cluster);
 }
 
@@ -120,7 +120,7 @@ void raft_foreign_turn(raft_actor_t *self, uint64_t now_ms) {
     raft_actor_problem_end(self, RAFT_PROBLEM_FOREIGN);
     if (self->problem != RAFT_PROBLEM_SECOND)
         return;
-    log_info(self->log, "the other cluster has stopped calling: this node serves again");
+    log_info(self->log, "the other cluster no longer contacts this node: serving again");
     raft_actor_problem_end(self, RAFT_PROBLEM_SECOND);
     self->phase = RAFT_WAITING;
     raft_storage_ask(self);

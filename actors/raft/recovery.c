@@ -22,17 +22,17 @@ void raft_recovery_log(raft_actor_t *self) {
         return;
     self->status_loss = loss;
     if (loss == RAFT_LOSS_KNOWN)
-        log_warning(self->log, "entries that this node acknowledged are lost here: until it has "
+        log_warning(self->log, "this node has lost entries that it acknowledged: until it has "
                                "them again, it helps to elect only a node that has them");
     else if (loss == RAFT_LOSS_POSSIBLE)
         log_info(self->log,
                  "%s: until a leader has updated it, its vote counts only if all members agree",
                  doubt_cause(self));
     else if (loss == RAFT_LOSS_GIVEN_UP)
-        log_warning(self->log, "a quorum is up and nobody leads: this node votes now, and writes "
-                               "that only unreachable nodes have are given up");
+        log_warning(self->log, "a quorum is up but has no leader: this node now votes, and gives "
+                               "up the writes that only unreachable nodes have");
     else
-        log_info(self->log, "the log has all that this node acknowledged");
+        log_info(self->log, "recovery is complete: this node votes normally again");
 }
 
 static void wait_tell(raft_actor_t *self) {

@@ -72,7 +72,7 @@ static void cluster_draw(raft_actor_t *self, const config_t *members) {
         self->cluster = raft_actor_random(self) & ((1ull << 53) - 1);
     while (self->cluster == 0);
     self->hint = *members;
-    log_info(self->log, "founding a cluster cluster=%llu node=%llu",
+    log_info(self->log, "bootstrapping a cluster cluster=%llu node=%llu",
              (unsigned long long) self->cluster, (unsigned long long) self->node);
     format_send(self);
 }
@@ -222,7 +222,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
     if (rc == 0 && opened->last_index == 0 && (self->hint.count == 0 || self->hint.index == 1))
         rc = core_bootstrap(self);
     if (rc) {
-        log_error(self->log, "cannot start from what storage holds: %s", error_text(rc));
+        log_error(self->log, "cannot start from the stored log: %s", error_text(rc));
         raft_destroy(&self->core);
         self->phase = RAFT_WAITING;
         self->fatal = rc;
@@ -238,7 +238,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
              (unsigned long long) opened->first_index, (unsigned long long) opened->last_index,
              (unsigned long long) opened->commit);
     if (self->restored && raft_config(self->core)->count <= 1)
-        log_info(self->log, "this home was made from a snapshot: a cluster of its own; let the "
-                            "other nodes join it with empty homes");
+        log_info(self->log, "this data directory was restored from a snapshot and is a new "
+                            "cluster; let the other nodes join it with empty data directories");
     raft_status_changed(self);
 }

@@ -100,7 +100,7 @@ static void witness_open(storage_actor_t *self) {
                     (unsigned long long) self->identity.node);
     int rc = sync_note_open(&self->witness, self->options.fs, path, self->identity.cluster);
     if (rc)
-        log_info(self->log, "cannot keep the witness file %s: %s", path, error_text(rc));
+        log_info(self->log, "cannot write the witness file %s: %s", path, error_text(rc));
 }
 
 /* Has the witness seen more than the journal and the home's own note? The term comes first, so
@@ -130,7 +130,7 @@ static bool note_read(storage_actor_t *self, bool used, sync_mark_t *was) {
     bool made;
     int rc = synced_open(self, &made);
     if (rc)
-        log_warning(self->log, "cannot keep a note of each sync in the home: %s", error_text(rc));
+        log_warning(self->log, "cannot record syncs in the file synced: %s", error_text(rc));
     bool noted = rc == 0 && sync_note_last(self->synced, was);
     if (used && (rc || !made || self->damage.log_damaged))
         self->doubt = doubt_since(self, was->machine, noted && sync_note_sealed(self->synced));
@@ -148,8 +148,9 @@ int storage_loss_find(storage_actor_t *self, bool used) {
         self->doubt < RAFT_DOUBT_COPY)
         self->doubt = RAFT_DOUBT_COPY;
     if (self->doubt == RAFT_DOUBT_COPY)
-        log_warning(self->log, "this home was copied or restored: what its node acknowledged after "
-                               "that is missing here, and only one of the copies may run");
+        log_warning(self->log, "this data directory was copied or restored: it may lack writes "
+                               "that its node acknowledged later, and only one of the copies may "
+                               "run");
     int rc = noted ? note_take(self, &was) : 0;
     if (rc)
         return rc;

@@ -29,7 +29,7 @@ static void note_open(storage_actor_t *self) {
     if (rc == 0 || rc == DRAX_ENOTFOUND)
         rc = commit_note_open(&self->note, fs, path, journal_salt(self->journal));
     if (rc) {
-        log_warning(self->log, "cannot keep the commit index in %s: %s", path, error_text(rc));
+        log_warning(self->log, "cannot record the commit index in %s: %s", path, error_text(rc));
         return;
     }
     uint64_t noted = commit_note_index(self->note), last = journal_last_index(self->journal);
@@ -132,7 +132,7 @@ static int names_load(storage_actor_t *self, const char **repair, char *detail,
     if (rc == DRAX_ENOTFOUND) {
         rc = current_renew(self);
     } else if (rc == DRAX_ECORRUPT) {
-        *repair = "the file state/CURRENT was written again";
+        *repair = "the file state/CURRENT was rewritten";
         rc = home_file_correct(fs, self->home, "state/CURRENT")
                  ? home_current_load(fs, self->home, &self->current)
                  : current_guess(self);
@@ -156,18 +156,18 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
         return storage_detail_set(detail, detail_size, "cannot remove an old state", rc);
     rc = storage_log_open(self, detail, detail_size);
     if (rc)
-        return storage_detail_set(detail, detail_size, "cannot open the journal", rc);
+        return storage_detail_set(detail, detail_size, "cannot open the write-ahead log", rc);
     if (detail[0])
-        log_warning(self->log, "journal repaired: %s", detail);
+        log_warning(self->log, "write-ahead log repaired: %s", detail);
     detail[0] = '\0';
     rc = storage_loss_find(self, true);
     if (rc)
-        return storage_detail_set(detail, detail_size, "cannot write to the journal", rc);
+        return storage_detail_set(detail, detail_size, "cannot write to the write-ahead log", rc);
     rc = storage_state_recover(self, detail, detail_size);
     if (rc == 0)
         rc = storage_log_recovered(self);
     if (rc)
-        return storage_detail_set(detail, detail_size, "cannot open the home", rc);
+        return storage_detail_set(detail, detail_size, "cannot open the data directory", rc);
     self->formatted = true;
     self->commit = state_applied(self->state);
     if (self->state_lost) /* what the journal lacks was applied */
@@ -216,7 +216,7 @@ bool storage_home_unused(storage_actor_t *self) {
 }
 
 int storage_home_vacate(storage_actor_t *self, const config_t *callers) {
-    log_info(self->log, "nobody ever wrote to the cluster of this node alone: it is given up");
+    log_info(self->log, "discarding this single-node cluster, to which no client has written");
     self->formatted = false;
     int rc = home_identity_save(self->options.fs, self->home, &(home_identity_t){.hint = *callers});
     return rc ? rc : DRAX_EVACATED;
@@ -241,7 +241,7 @@ static int journal_check_unused(storage_actor_t *self) {
     bool used = journal_last_index(journal) != 0 || journal_term(journal) != 0;
     journal_close(&journal);
     if (used) {
-        log_error(self->log, "the home holds a journal but the file identity is missing");
+        log_error(self->log, "the data directory has a write-ahead log, but no file identity");
         return DRAX_ECORRUPT;
     }
     return 0;
@@ -304,11 +304,11 @@ int storage_format(storage_actor_t *self, const message_t *message) {
     if (rc == 0)
         rc = home_identity_save(fs, self->home, &self->identity);
     if (rc) {
-        log_error(self->log, "cannot format the home: %s %s", error_text(rc), detail);
+        log_error(self->log, "cannot initialize the data directory: %s %s", error_text(rc), detail);
         return rc;
     }
     self->formatted = true;
-    log_info(self->log, "home formatted cluster=%llu node=%llu",
+    log_info(self->log, "data directory initialized cluster=%llu node=%llu",
              (unsigned long long) format->cluster, (unsigned long long) format->node);
     return 0;
 }

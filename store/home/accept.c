@@ -15,13 +15,13 @@ static int loss_check(const sync_note_t *note, const char *home, uint64_t index,
     bool noted = sync_note_last(note, &mark), doubt = sync_machine_doubt(mark.machine);
     uint64_t end = mark.last_index ? mark.last_index : 1; /* the command takes no 0 */
     if (!noted || (!mark.lost_index && !doubt)) {
-        (void) snprintf(detail, detail_size, "%s: nothing is known to be lost", home);
+        (void) snprintf(detail, detail_size, "%s: the node has not reported any data loss", home);
         return DRAX_ENOTFOUND;
     }
     if (sync_machine_doubt(mark.machine) == RAFT_DOUBT_FORKED) {
         (void) snprintf(detail, detail_size,
-                        "%s: its history is not its cluster's; save the data with drax-cli "
-                        "snapshot save FILE --home, and start with an empty data directory",
+                        "%s: its history differs from its cluster's; save the data with drax-cli "
+                        "snapshot save FILE --home DIR, and start with an empty data directory",
                         home);
         return DRAX_EINVAL;
     }
@@ -85,7 +85,7 @@ int home_restore_confirm(const fs_t *fs, const char *home, char *detail, size_t 
     home_identity_t identity;
     int rc = home_identity_load(fs, home, &identity);
     if (rc || !identity.cluster) {
-        (void) snprintf(detail, detail_size, "%s holds no node of a cluster", home);
+        (void) snprintf(detail, detail_size, "%s holds no node that is in a cluster", home);
         return rc ? rc : DRAX_ENOTFOUND;
     }
     rc = home_confirmed_save(fs, home, identity.cluster);

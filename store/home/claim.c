@@ -45,7 +45,7 @@ int home_make(const char *home, char *detail, size_t detail_size) {
     char run[LIMIT_PATH_BYTES];
     if (path_join(run, home, "run") == 0 && directories_make(run) == 0)
         return 0;
-    snprintf(detail, detail_size, "cannot use the home %s: %s", home, strerror(errno));
+    snprintf(detail, detail_size, "cannot use the data directory %s: %s", home, strerror(errno));
     return DRAX_EIO;
 }
 
@@ -75,7 +75,8 @@ static int lock_take(int *fd, const char *home, const char *name, int kind, char
                      size_t detail_size) {
     if (lock_wait(*fd, kind))
         return 0;
-    snprintf(detail, detail_size, "the home %s is in use: another node or process holds %s", home,
+    snprintf(detail, detail_size, "the data directory %s is in use: another node or process "
+                                  "holds %s", home,
              name);
     close(*fd);
     *fd = -1;

@@ -49,7 +49,7 @@ static int keyless_open(const char *home, char *detail, size_t detail_size) {
         return 0;
     }
     snprintf(detail, detail_size,
-             "the cluster of the home %s has keys on: start it with --key FILE", home);
+             "the cluster in %s has authentication enabled: start the node with --key FILE", home);
     return DRAX_ECONFIG;
 }
 
@@ -59,8 +59,8 @@ static int file_make(const settings_t *settings, bool founds, char *detail, size
     if (founds)
         return keys_make(settings->key, detail, detail_size) == DRAX_EIO ? DRAX_ECONFIG : 0;
     snprintf(detail, detail_size,
-             "%s: no such key file: copy that of the other nodes, or make one for all of them with "
-             "drax-cli key new",
+             "%s: no such cluster secret file: copy it from another node, or create one for all "
+             "nodes with drax-cli key new",
              settings->key);
     return DRAX_ECONFIG;
 }
@@ -77,6 +77,6 @@ int home_keys_open(const settings_t *settings, keys_t *out, char *detail, size_t
     rc = keys_load(out, settings->key, detail, detail_size);
     if (rc || !fresh || home_keyed_save(home) == 0)
         return rc;
-    snprintf(detail, detail_size, "cannot use the home %s: %s", home, strerror(errno));
+    snprintf(detail, detail_size, "cannot use the data directory %s: %s", home, strerror(errno));
     return DRAX_EIO;
 }

@@ -101,7 +101,7 @@ static int state_make(restore_t *self, const char *path) {
         state_staging_abort(&staging, &kv);
     kv_close(&kv);
     if (rc == DRAX_EINVAL)
-        return fail(self, DRAX_EINVAL, self->file.path, "its revision cannot go on so much higher");
+        return fail(self, DRAX_EINVAL, self->file.path, "its revision is too high to be raised");
     return rc ? fail(self, rc, self->file.path, error_text(rc)) : 0;
 }
 

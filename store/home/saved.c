@@ -56,7 +56,7 @@ static int file_read(saved_t *self, void *data, size_t size) {
     if (fread(data, 1, size, self->file) == size)
         return 0;
     return ferror(self->file) ? system_fail(self)
-                              : fail(self, DRAX_ECORRUPT, "the file ends too early");
+                              : fail(self, DRAX_ECORRUPT, "the file is truncated");
 }
 
 int saved_open(saved_t *self) {
@@ -70,7 +70,7 @@ int saved_open(saved_t *self) {
     if (memcmp(head, MAGIC, sizeof MAGIC - 1) != 0)
         return fail(self, DRAX_ECORRUPT, "not a snapshot of Drax");
     if (be32_read(head + sizeof MAGIC - 1) != VERSION)
-        return fail(self, DRAX_ECORRUPT, "a snapshot of another version");
+        return fail(self, DRAX_ECORRUPT, "unsupported snapshot version");
     return 0;
 }
 
@@ -103,8 +103,10 @@ int saved_stage(saved_t *self, state_staging_t *staging) {
     }
     if (rc)
         return fail(self, rc,
-                    rc == DRAX_EVERSION ? "a snapshot of another version" : error_text(rc));
-    return getc(self->file) == EOF ? 0 : fail(self, DRAX_ECORRUPT, "bytes follow the snapshot");
+                    rc == DRAX_EVERSION ? "unsupported snapshot version" : error_text(rc));
+    return getc(self->file) == EOF
+               ? 0
+               : fail(self, DRAX_ECORRUPT, "unexpected data after the snapshot");
 }
 
 void saved_close(saved_t *self) {

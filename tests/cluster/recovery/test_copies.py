@@ -134,7 +134,7 @@ class Copies(DraxTestCase):
                        check=True)
         founder.start()
         assert founder.process
-        founder.process.line_wait(lambda line: "takes its address" in line, 60)
+        founder.process.line_wait(lambda line: "still has member" in line, 60)
         founder.call("put", "second", "1")
         self.assertIsNone(founder.status()["problem"])
 

@@ -167,7 +167,7 @@ class DiskLoss(DraxTestCase):
         subprocess.run(["cp", "-a", copy + "/.", self.second.home], check=True)
         self.second.start(wait=False)
         assert self.second.process
-        self.second.process.line_wait(lambda line: "home was copied or restored" in line, SERVES_S)
+        self.second.process.line_wait(lambda line: "directory was copied or restored:" in line, SERVES_S)
 
     def only_the_leader_has_it(self) -> None:
         """Without it nobody says that the write never was."""
@@ -203,6 +203,6 @@ class DiskLoss(DraxTestCase):
         self.put_back(self.second, copy)
         self.second.start(wait=False)
         assert self.second.process
-        self.second.process.line_wait(lambda line: "home was copied or restored" in line, SERVES_S)
+        self.second.process.line_wait(lambda line: "directory was copied or restored:" in line, SERVES_S)
         wait_until(lambda: self.has(self.second, "n29"), SERVES_S, "what the second node lacks")
         self.serves_without_the_third()
