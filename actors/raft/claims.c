@@ -1,29 +1,30 @@
-/* claims.c: nodes that say they are a member, and are none: one that runs on a copy of a member's
- * home, and one that was removed.
+/* claims.c: nodes that wrongly claim to be a member, because they run on a copy of a member's data
+ * directory or were removed.
  *
- * Who is a member is in the log, and so is where. A member that was started at another place says
- * so, and is believed once nobody is heard at the old one (core/clone.c). The others are told what
- * they are, at a connection of their own: in the post their node is raft_stranger (id).
+ * The log says who the members are and at which addresses. A member that restarts at another
+ * address announces that, and is believed once nobody answers at the old address (core/clone.c).
+ * Any other claimant is told that it is refused, over a separate connection with the node id
+ * raft_stranger(id).
  *
- * Owns: whose word is taken for a member's place, and whom it is refused. Must not know: how a
- * node lives on that hears this of itself (exclusion.c).
+ * Owns: which claims are believed and which are refused. Must not know: what a refused node does
+ * (exclusion.c).
  *
  * Invariants
- *  1. While somebody leads, nobody else decides.
- *  2. Without a leader the place that is known counts as long as there is a connection to it.
+ *  1. While there is a leader, only the leader decides.
+ *  2. Without a leader, the known address is valid as long as there is a connection to it.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include "actors/raft/internal.h"
 
-/* Longer than it takes to connect again. */
+/* Longer than a reconnect takes. */
 #define ADDRESS_LOST_MS 600u
 #define ADDRESS_LOST_LEADER_MS 100u
-/* So much longer the first connection may take: a lost packet is sent again after a second, and a
- * host name has to be looked up. */
+/* Extra time for the first connection, because a host name must be resolved and a lost packet is
+ * retransmitted only after a second. */
 #define ADDRESS_FIRST_MS 600u
-/* Somebody is there, and is not who is looked for. */
+/* After this time without an answer, the connected node is taken not to be the member. */
 #define ADDRESS_MUTE_MS 3000u
 #define REFUSED_KEPT_MS 5000u
 
@@ -70,11 +71,11 @@ void raft_address_heard(raft_actor_t *self, const message_t *message, uint64_t n
             address_of(self, message->from, now_ms)->refused_boot = 0;
         break;
     default:
-        break; /* also from who was not asked */
+        break; /* other messages do not show which address their sender has */
     }
 }
 
-/* Nobody is reached there any more, for so long. */
+/* Whether the address has been unreachable for `for_ms`. */
 static bool address_lost(const address_state_t *self, uint64_t now_ms, uint64_t for_ms) {
     return !self->up && now_ms >= self->since_ms + for_ms;
 }
@@ -93,15 +94,16 @@ bool raft_claim_believed(raft_actor_t *self, uint64_t id, uint64_t boot, uint64_
                (found == RAFT_CLONE_UNSURE && address_lost(at, now_ms, ADDRESS_LOST_LEADER_MS));
     }
     if (leader == id && boot && boot == at->boot)
-        return true; /* it is heard, and only its own place is not known */
+        return true; /* the leader is heard, and only its new address was unknown */
     if (leader && leader != id)
-        return false; /* it has that entered into the log */
-    /* Followers are asked nothing while somebody leads. */
+        return false; /* the leader will put the new address into the log */
+    /* Silence means nothing while there is a leader, because followers send each other no
+     * requests. */
     bool asked = now_ms - self->led_ms >= ADDRESS_MUTE_MS;
     return address_lost(at, now_ms, ADDRESS_LOST_MS) || (asked && address_mute(at, now_ms));
 }
 
-/* ---- those who are refused ---- */
+/* ---- refused nodes ---- */
 
 uint64_t raft_stranger(uint64_t id) {
     return id ^ UINT32_MAX;
@@ -129,7 +131,7 @@ void raft_claim_refuse(raft_actor_t *self, uint64_t id, uint64_t boot, const cha
                        uint64_t now_ms) {
     refused_t *refused = refused_find(self, id, boot);
     if (!refused)
-        return; /* it asks again */
+        return; /* the table is full, and the node will ask again */
     if (raft_rival(self->core, id) == boot && boot)
         address_of(self, id, now_ms)->refused_boot = boot;
     refused->id = id;
@@ -156,7 +158,7 @@ static void refused_tell(raft_actor_t *self, refused_t *refused) {
                     raft_actor_peer(self, raft_stranger(refused->id), &out);
 }
 
-/* The first copy of a member's home that is refused; NULL: none is. */
+/* The first refused node that runs on a copy of a data directory, or NULL. */
 static const refused_t *copy_find(const raft_actor_t *self) {
     for (size_t i = 0; i < RAFT_REFUSED_MAX; i++) {
         uint64_t id = self->refused[i].id;
@@ -166,8 +168,9 @@ static const refused_t *copy_find(const raft_actor_t *self) {
     return NULL;
 }
 
-/* Copies that answer at the member's own place, as a name may lead to either. The core remembers a
- * copy after it has stopped, and then only the member is at that place. */
+/* Refuses copies that answer at the member's own address, because a host name may resolve to either
+ * node. The core remembers a copy after it has stopped, when only the real member is at that
+ * address, so a copy is refused again only if it has answered since. */
 static void rivals_refuse(raft_actor_t *self, uint64_t now_ms) {
     const config_t *config = raft_config(self->core);
     for (size_t i = 0; i < config->count; i++) {

@@ -1,30 +1,32 @@
-/* digests.c: is the state of all nodes the same?
+/* digests.c: checks that all nodes have the same state.
  *
- * Storage tells the digest of its state at some indexes, the same ones on every node. The leader
- * names the newest of them with its heartbeats, and hears what the voters have there. What more
- * than half of them have is the state, and goes out with the next heartbeats. A node that has
- * another one, the leader included, tells its storage, which sets its state aside and takes theirs.
- * So does one whose records are not what its digest says, once a majority agrees without it. Where
- * none has a majority, every node says so.
+ * Storage reports the digest of its state at certain indexes, which are the same on every node. The
+ * leader names the newest such index in its heartbeats, and the voters answer with their digests.
+ * The digest that a majority has is the correct one, and goes out with the next heartbeats. A node
+ * with a different digest, even the leader, tells its storage to set its state aside and fetch a
+ * snapshot. So does a node whose records do not match its own digest, once a majority agrees
+ * without it. If no digest has a majority, every node reports that.
  *
- * A DIGEST of storage with index 0 tells of damage in the state, which `status` then reports.
+ * A DIGEST from storage with index 0 reports damage in the state, which `status` then shows.
  *
- * Must not know: what a digest is made of.
+ * Must not know: how a digest is computed.
  *
  * Invariants
- *  1. Nobody changes anything unless more than half of the voters have one digest at an index.
- *  2. Digests travel once LEVEL_DIGESTS is committed: releases before cannot read them.
+ *  1. No state is replaced unless a majority of the voters has the same digest at one index.
+ *  2. Digests are sent only once LEVEL_DIGESTS is committed, because 0.1.0 cannot read them.
  */
+#include <assert.h>
 #include <string.h>
 
 #include "actors/raft/internal.h"
 
 /* How long the leader asks for one index: ten heartbeats. */
 #define DIGESTS_ROUND_MS 1000u
-/* Until what a node said last has left what the leader tells. */
+/* After this time, the leader's result no longer includes a node's last answer. */
 #define DIGESTS_FORGOTTEN_MS (UINT64_C(3) * DIGESTS_ROUND_MS)
 
-/* This node's at `index`; false: it has not come so far, or has forgotten. */
+/* This node's digest at `index`. Returns false if the node has not reached it, or has dropped
+ * it. */
 static bool digest_find(const digests_t *self, uint64_t index, uint64_t *out) {
     for (size_t age = 1; index && age <= DIGESTS_KEPT; age++) {
         const message_digest_t *kept =
@@ -63,7 +65,7 @@ static void agreed_compare(raft_actor_t *self, const message_digest_t *agreed, u
         return;
     log_error(self->log, "this node's state differs from that of the other nodes at index=%llu",
               (unsigned long long) agreed->index);
-    self->digests = (digests_t){0}; /* it is said once */
+    self->digests = (digests_t){0}; /* so that it is reported only once */
     message_t out = {.kind = MESSAGE_DIGEST, .digest = *agreed};
     raft_actor_local(self, ACTOR_STORAGE, &out);
 }
@@ -103,10 +105,10 @@ void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest, uint64
         damage_tell(self);
         if (digests->damage != DAMAGE_UNSOUND)
             return;
-        /* Another sum: who lacks the log's begin gets no state from here. */
+        /* A leader with a damaged state cannot send snapshots, so it transfers its leadership. */
         if (!digests->unsound_ms)
             digests->unsound_ms = now_ms;
-        digests->told_count = 0; /* its own word is among them */
+        digests->told_count = 0; /* they include its own digest */
         if (self->core)
             (void) raft_transfer(self->core, 0);
         return;
@@ -118,7 +120,7 @@ void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest, uint64
 
 /* ---- the leader ---- */
 
-/* How many of the voters have `digest` at the index that is asked about. */
+/* How many voters have `digest` at the index of this round. */
 static size_t told_count(const digests_t *self, uint64_t digest) {
     size_t count = 0;
     for (size_t i = 0; i < self->told_count; i++)
@@ -127,6 +129,7 @@ static size_t told_count(const digests_t *self, uint64_t digest) {
 }
 
 static void told_add(raft_actor_t *self, uint64_t id, uint64_t digest) {
+    assert(self->digests.told_count <= LIMIT_MEMBERS);
     digests_t *digests = &self->digests;
     const member_t *member = config_member(raft_config(self->core), id);
     for (size_t i = 0; i < digests->told_count; i++)
@@ -136,7 +139,7 @@ static void told_add(raft_actor_t *self, uint64_t id, uint64_t digest) {
         digests->told[digests->told_count++] = (told_digest_t){id, digest};
 }
 
-/* What came of the last index: `agreed` of a HEARTBEAT. */
+/* The result of the round, for `agreed` in a HEARTBEAT. */
 static message_digest_t round_judge(raft_actor_t *self) {
     const digests_t *digests = &self->digests;
     size_t voters = config_voters(raft_config(self->core));
@@ -170,7 +173,7 @@ void raft_digests_turn(raft_actor_t *self, uint64_t now_ms) {
     agreed_compare(self, &agreed, now_ms);
 }
 
-/* ---- on the way ---- */
+/* ---- heartbeats and their results ---- */
 
 void raft_digest_stamp(const raft_actor_t *self, message_t *message) {
     const digests_t *digests = &self->digests;
@@ -188,7 +191,8 @@ void raft_digest_heard(raft_actor_t *self, const message_t *message, uint64_t no
     digests_t *digests = &self->digests;
     if (message->kind == MESSAGE_HEARTBEAT) {
         digests->wanted = message->heartbeat.digest_of;
-        /* A state is not set aside for the state of a log that has not been compared yet. */
+        /* If the logs have not been compared yet, a different digest may mean a fork, and then this
+         * node must keep its state. */
         if (raft_log_compared(self->core, message->term))
             agreed_compare(self, &message->heartbeat.agreed, now_ms);
     } else if (message->kind == MESSAGE_HEARTBEAT_RESULT && digests->asked &&

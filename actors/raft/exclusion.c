@@ -1,10 +1,11 @@
-/* exclusion.c: a node that is told it is no member, though its log says so: it runs on a copy of a
- * member's home, or was removed while it was away.
+/* exclusion.c: what a node does when it is told that it is not a member, although its log says that
+ * it is. Either it runs on a copy of a member's data directory, or it was removed while it was
+ * down.
  *
- * Who was removed is told when it asks, as nobody calls it any more, and goes on asking: a leader
- * that is heard after all knows better. Who runs on a copy takes no part any more until it is
- * started anew: it would vote a second time, and without what the member has acknowledged since.
- * It still says where it is, so that the leader can tell of it.
+ * Nobody contacts a removed node, so it learns of the removal when it asks. It keeps asking, and a
+ * leader that does contact it ends the problem. A copy stops taking part until it is restarted,
+ * because it would vote a second time, and without the entries that the member has acknowledged
+ * since. It still announces its address, so that the leader can report it.
  */
 #include "actors/raft/internal.h"
 

@@ -1,9 +1,9 @@
-/* figures.c: the raft actor's part of the node's figures (stats.h). It changes nothing else. */
+/* figures.c: updates the raft actor's metrics (stats.h). It changes nothing else. */
 #include "actors/raft/internal.h"
 
 #define COMMIT_AGE_MS 2000u
 
-/* LIMIT_MEMBERS: it has none. */
+/* Returns LIMIT_MEMBERS if the peer has no slot. */
 static size_t slot_find(const stats_raft_t *figures, uint64_t id) {
     size_t slot = 0;
     while (slot < LIMIT_MEMBERS && figure_get(&figures->peers[slot].id) != id)
@@ -18,7 +18,7 @@ static bool connected(const raft_actor_t *self, uint64_t id) {
     return false;
 }
 
-/* A peer keeps its slot, and so its sums, for as long as it is a member. */
+/* A peer keeps its slot, and with it its counters, for as long as it is a member. */
 static void peers_renew(const raft_actor_t *self, stats_raft_t *figures, const config_t *config) {
     for (size_t i = 0; i < LIMIT_MEMBERS; i++)
         if (!config_member(config, figure_get(&figures->peers[i].id)))
@@ -58,7 +58,7 @@ void raft_figures_renew(void *hint, uint64_t now_ms) {
     if (!self->core)
         return;
     log_renew(self, figures, now_ms);
-    if (self->pull.from) /* it knows that it is behind, and not by how much */
+    if (self->pull.from) /* the node is behind, by an unknown amount */
         figure_set(&figures->commit_before, UINT64_MAX);
     figure_set(&figures->voters, config_voters(raft_config(self->core)));
     figure_set(&figures->quorum_rtt_ms, raft_quorum_rtt_ms(self->core));

@@ -1,17 +1,19 @@
-/* foreign.c: another cluster takes this node for a member, or is named by its --peer.
+/* foreign.c: another cluster expects a member at this node's address, or --peer names a node of
+ * another cluster.
  *
- * If the leader of another cluster calls this node's address, that member's home is gone: its disk
- * was lost or not mounted, and a second cluster was bootstrapped here, or a snapshot was restored in
- * its place. Clients that know all addresses would use both clusters. So this node
+ * If the leader of another cluster contacts this address, that member's data directory is gone. Its
+ * disk was lost or not mounted and a second cluster was bootstrapped here, or a snapshot was
+ * restored in its place. Clients that know all addresses would use both clusters. So this node
  *
- *   joins the caller   if it bootstrapped a cluster alone that nobody has written to
+ *   joins the caller   if it bootstrapped a cluster alone, and no client has written to it
  *   stops serving      if it is its cluster's only voter, for as long as the calls go on
  *   sets `problem`     if its cluster has other voters
- *   only warns         if the operator has confirmed it (draxd confirm-restore)
+ *   only warns         if the operator has confirmed its cluster (draxd confirm-restore)
  *
- * Release 0.1.0 calls in the same way. Only a leader counts: what is left of a cluster that lost
- * its majority for good must not end the one that has taken its place.
+ * A leader of release 0.1.0 is recognized in the same way. Only a leader counts, because the
+ * remains of a cluster that has lost its quorum must not stop the cluster that has replaced it.
  */
+#include <assert.h>
 #include <string.h>
 
 #include "actors/raft/internal.h"
@@ -28,12 +30,13 @@ bool raft_caller_leads(caller_t *self, const message_t *message, uint64_t now_ms
     return leads && message->kind == MESSAGE_MEMBERS;
 }
 
-/* Has it a cluster that nobody meant to found? Its --peer may name only itself. */
+/* Whether this node bootstrapped a cluster alone, without --peer or with only itself in that
+ * list. */
 static bool founded_by_mistake(const raft_actor_t *self) {
     return !self->restored && self->hint.count <= 1 && raft_config(self->core)->count <= 1;
 }
 
-/* They are all members but `here`, the one that this node takes the place of. */
+/* Joins through all members except `here`, the member that this node replaces. */
 static void callers_join(raft_actor_t *self, const config_t *config, const member_t *here) {
     config_t callers = {0};
     for (size_t i = 0; i < config->count; i++)
@@ -47,6 +50,7 @@ const config_t *raft_actor_callers(const raft_actor_t *self) {
 }
 
 static void serving_stop(raft_actor_t *self, const message_t *message, const member_t *leader) {
+    assert(raft_only_voter(self->core) && !self->confirmed);
     raft_core_end(self, RAFT_EXCLUDED);
     raft_actor_problem(self, RAFT_PROBLEM_SECOND,
                        "this node %s cluster %llu, but cluster %llu expects a member at its "

@@ -1,14 +1,14 @@
-/* fork.c: a leader of this cluster calls, and the core refuses it (core/fork.c).
+/* fork.c: handles a leader of this cluster that the core refuses (core/fork.c).
  *
- * Owns: when this node stops because of that. Must not know: how a contradiction is found.
+ * Owns: when this node stops because of such a leader. Must not know: how a contradiction is found.
  *
  * Invariant: a node stops only for a leader that keeps a quorum of several voters without it. A
- * restored node alone is never such a leader, so it cannot stop a healthy node.
+ * restored node on its own is never such a leader, so it cannot stop a healthy node.
  */
 #include "actors/raft/internal.h"
 
-/* An only voter also hears late messages from the leaders before it. These have an older term, end
- * soon, and nearly always tell of an older membership. */
+/* An only voter may also receive delayed messages from earlier leaders. Those have an older term,
+ * stop soon, and nearly always carry an older membership. */
 static bool fork_proved(const raft_actor_t *self, const message_t *members, uint64_t now_ms) {
     const config_t *config = message_config(members);
     if (config_voters(config) < 2 || !config_member(config, self->node))

@@ -1,23 +1,23 @@
-/* internal.h: the raft actor's insides, shared by its files:
+/* internal.h: the internals of the raft actor, shared by its files:
  *
- *   raft_actor.c  life, turns
- *   receive.c     messages of this node and of peers
- *   foreign.c     another cluster calls this node
- *   exclusion.c     what a node does that is told it is no member
- *   fork.c        a leader of this cluster has another history than this node
+ *   raft_actor.c  creation, shutdown, and the turn
+ *   receive.c     messages from this node's other actors and from peers
+ *   foreign.c     another cluster contacts this node
+ *   exclusion.c   what a node does when it is told that it is not a member
+ *   fork.c        a leader of this cluster has a different history than this node
  *   recovery.c    what the operator is told about a node that lost data
- *   start.c       identity, and a core made from what storage holds
- *   ready.c       what the core wants done, and status
+ *   start.c       the node's identity, and creating a core from the stored log
+ *   ready.c       carries out what the core wants done, and reports the status
  *   admin.c       membership and leadership requests
- *   members.c     where peers are, and telling them of it
- *   claims.c      nodes that say they are a member, and are none
- *   digests.c     whether the state of all nodes is the same
- *   pull.c        a snapshot on its way here
- *   push.c        snapshots on their way to peers
- *   figures.c     what is counted for those who watch
- *   post.c        messages out, random numbers
+ *   members.c     the addresses of peers, and announcing them
+ *   claims.c      nodes that wrongly claim to be a member
+ *   digests.c     checks that all nodes have the same state
+ *   pull.c        fetches a snapshot
+ *   push.c        sends snapshots
+ *   figures.c     metrics
+ *   post.c        sending messages, `problem`, random numbers
  *
- * A file calls those below it, never one above: tests/circles.py.
+ * A file calls only files below it in this list; tests/circles.py checks that.
  */
 #ifndef DRAX_ACTORS_RAFT_ACTOR_INTERNAL_H
 #define DRAX_ACTORS_RAFT_ACTOR_INTERNAL_H
@@ -28,16 +28,16 @@
 
 #define RAFT_STATUS_MS 100u
 #define RAFT_MEMBERS_MS 500u
-/* A node that knows no leader for so long asks whether it is a member. */
+/* A node that has had no leader for this long asks whether it is still a member. */
 #define RAFT_LOST_MS 3000u
-/* A connection that could not be made, for want of memory, is tried again. */
+/* A connection that failed for lack of memory is retried after this time. */
 #define RAFT_CONNECT_MS 500u
 #define RAFT_STOP_MS 1500u
 #define RAFT_PULL_RETRY_MS 1000u
 #define RAFT_PULL_RETRY_MAX_MS 8000u
-#define RAFT_PULL_CHUNKS 8u /* of a snapshot, under way at once */
+#define RAFT_PULL_CHUNKS 8u /* snapshot chunks in flight at once */
 #define RAFT_ADMIN_MS 3500u
-#define RAFT_ADMIN_HEAR_MS 2000u /* until a member that has just started is heard, at most */
+#define RAFT_ADMIN_HEAR_MS 2000u /* the longest wait to hear a member that has just started */
 #define RAFT_ADMIN_RETRY_MS 20u
 #ifdef FUZZING_BUILD_MODE_UNSAFE_FOR_PRODUCTION
 #define RAFT_ADMIN_MAX 4u /* a fuzzer reaches it, and makes the table at every execution */
@@ -62,33 +62,33 @@ typedef struct admin_request {
     uint64_t lacking;          /* the voter that a removal waits for; 0: none */
 } admin_request_t;
 
-/* A snapshot on its way here (pull.c). */
+/* A snapshot that this node fetches (pull.c). */
 typedef struct pull {
     uint64_t from; /* 0: none */
     uint64_t session;
     uint64_t chunk, next, asked;
     bool staging; /* storage has `chunk` */
-    bool ended;   /* the last one has come */
+    bool ended;   /* the last chunk has arrived */
     uint64_t window;
     uint64_t news_ms, patience_ms;
     message_t waiting[RAFT_PULL_CHUNKS];
 } pull_t;
 
-/* One on its way to a peer (push.c). */
+/* A snapshot that this node sends to a peer (push.c). */
 typedef struct push {
     uint64_t peer; /* 0: none */
     uint64_t session;
     uint64_t next;   /* chunk that storage makes next */
-    uint64_t wanted; /* the peer has asked for all before */
+    uint64_t wanted; /* the peer has requested all chunks before this one */
     bool ended;
     uint64_t used_ms;
     message_t sent[RAFT_PULL_CHUNKS];
 } push_t;
 
-/* Who hears of read indexes: storage, where queries wait, or the gateway, where answers do. */
+/* Who is sent read indexes: storage, where queries wait, or the gateway, where responses wait. */
 typedef enum { READS_PARKED, READS_HELD, READS_END } raft_reads_t;
 
-/* Of a peer's address: whether somebody is reached there, and when it last spoke from there. */
+/* Whether a peer's address is reachable, and when the peer last answered from there. */
 #define RAFT_ADDRESSES ((size_t) 2 * LIMIT_MEMBERS)
 typedef struct address_state {
     uint64_t id;
@@ -98,27 +98,27 @@ typedef struct address_state {
     uint64_t refused_boot; /* of a copy that was refused, and has not answered a heartbeat since */
 } address_state_t;
 
-/* A node that says it is a member, and is none. */
+/* A node that wrongly claims to be a member. */
 #define RAFT_REFUSED_MAX 4u
 typedef struct refused {
-    uint64_t id, boot; /* as it says; id 0: none */
+    uint64_t id, boot; /* as it claims; id 0: the slot is free */
     uint64_t heard_ms;
     bool told; /* since it last asked */
     char raft_addr[LIMIT_ADDR_BYTES];
 } refused_t;
 
-/* What somebody has to do something about; `status` says it. */
+/* A condition that needs an operator. `status` reports it. */
 typedef enum {
     RAFT_PROBLEM_NONE,
-    RAFT_PROBLEM_COPIED, /* a member's home was copied, and the copy runs as well */
-    RAFT_PROBLEM_COPY,   /* that copy is this node's */
+    RAFT_PROBLEM_COPIED, /* a copy of a member's data directory is running too */
+    RAFT_PROBLEM_COPY,   /* this node is that copy */
     RAFT_PROBLEM_REMOVED,
-    RAFT_PROBLEM_WAITS,   /* it may have lost data, and nobody is elected without its vote */
+    RAFT_PROBLEM_WAITS,   /* it may have lost data, and no leader can be elected */
     RAFT_PROBLEM_DISPUTE, /* no majority has the same state */
     RAFT_PROBLEM_DAMAGE,  /* this node's state is damaged */
     RAFT_PROBLEM_REFUSES, /* the only leader that it hears contradicts it */
     RAFT_PROBLEM_FORKED,  /* that leader has a quorum: this node has stopped for good */
-    RAFT_PROBLEM_FOREIGN, /* another cluster calls it, or is named by --peer; it serves */
+    RAFT_PROBLEM_FOREIGN, /* another cluster calls it or is in --peer; it serves */
     RAFT_PROBLEM_SECOND   /* another cluster calls it, and it has stopped meanwhile */
 } raft_problem_t;
 
@@ -140,8 +140,8 @@ typedef struct digests {
     uint64_t last;        /* the newest index */
     uint64_t wanted;      /* by the leader */
     uint64_t unsound_ms;  /* since when its state is known to be damaged; 0: it is not */
-    damage_kind_t damage; /* as storage told last */
-    /* The leader's: */
+    damage_kind_t damage; /* as storage last reported */
+    /* Used by the leader: */
     uint64_t asked; /* about this index; 0: none */
     uint64_t round_ms;
     told_digest_t told[LIMIT_MEMBERS];
@@ -150,7 +150,7 @@ typedef struct digests {
 } digests_t;
 
 typedef struct timed_beat {
-    uint64_t term; /* 0: none is under way */
+    uint64_t term; /* 0: no heartbeat is being timed */
     uint64_t round, left_us;
 } timed_beat_t;
 
@@ -161,7 +161,7 @@ typedef struct figures {
 
 struct raft_actor {
     raft_actor_options_t options;
-    uint64_t key_mark; /* of its key file; 0: it has none */
+    uint64_t key_mark; /* of its cluster secret file; 0: it has none */
     const post_t *post;
     const log_t *log;
     raft_phase_t phase;
@@ -174,26 +174,25 @@ struct raft_actor {
     config_t told;             /* by a peer that is not where the log says; count 0: none */
     uint64_t told_by;
     config_t moved;      /* members that are elsewhere than the log says, and where */
-    uint64_t members_ms; /* when others are told again */
+    uint64_t members_ms; /* when the membership is announced again */
     uint64_t led_ms;     /* when a leader was last known */
-    uint64_t waits_ms;   /* since when it is in doubt and has no leader; 0: that is not so */
+    uint64_t waits_ms;   /* since when it has been in doubt without a leader, or 0 */
     address_state_t addresses[RAFT_ADDRESSES];
     refused_t refused[RAFT_REFUSED_MAX];
     caller_t caller;      /* of another cluster */
     caller_t fork_caller; /* of this one, and refused by the core */
     uint64_t foreign_ms;  /* when the other cluster was last heard of */
     uint64_t warned;      /* the cluster that was warned of */
-    bool vacated;         /* storage was asked to give the home up */
+    bool vacated;         /* storage was asked to discard the unused cluster */
     raft_problem_t problem;
     char problem_text[LIMIT_PROBLEM_BYTES];
     bool status_due;     /* the gateway does not know the latest */
-    uint64_t connect_ms; /* when the post is told again who they are */
+    uint64_t connect_ms; /* when the connections to peers are set up again */
     uint64_t gateway_boot;
     raft_t *core;
-    uint64_t
-        cores; /* made so far: each is a life of its own to the peers, who probe its log anew */
+    uint64_t cores; /* created so far; peers see each one as a new boot, and probe its log again */
     bool keys_on;
-    bool restored;  /* the home was made from a snapshot */
+    bool restored;  /* the data directory was restored from a snapshot */
     bool confirmed; /* the operator wants this cluster although another one calls it */
     bool watched;   /* the gateway has watches */
     bool no_space;
@@ -216,35 +215,36 @@ struct raft_actor {
 /* post.c */
 uint64_t raft_actor_random(raft_actor_t *self);
 void raft_actor_local(raft_actor_t *self, actor_t to, message_t *message);
-/* For this core and those to come. */
+/* Applies to the current core and to later ones. */
 void raft_actor_watched(raft_actor_t *self, bool watched);
-/* As this node, in the core's term. False: it did not leave. */
+/* Sends as this node, in the core's term. Returns false if the message could not be sent. */
 bool raft_actor_peer(raft_actor_t *self, uint64_t to, message_t *message);
-/* Of the present core, or of the last one. */
+/* The boot number of the current core, or of the last one. */
 uint64_t raft_actor_boot(const raft_actor_t *self);
-/* Logged once, and told to the gateway with the next turn. */
+/* Sets `problem`. It is logged once, and sent to the gateway in the next turn. */
 void raft_actor_problem(raft_actor_t *self, raft_problem_t problem, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void raft_actor_problem_end(raft_actor_t *self, raft_problem_t problem);
 
 /* figures.c */
 void raft_figures_renew(void *hint, uint64_t now_ms); /* as in actor_ops_t */
-/* The leader may be another one. */
+/* Call when the leader may have changed. */
 void raft_figures_leader(const raft_actor_t *self);
 /* For each message between the core and a peer. */
 void raft_figures_sent(raft_actor_t *self, const message_t *message);
 void raft_figures_heard(raft_actor_t *self, const message_t *message);
 
 /* foreign.c */
-/* Notes a heartbeat. True: `message` is the membership that a live leader tells to a member that has
- * been silent for an election timeout, so that leader has a quorum without this node. */
+/* Notes a heartbeat. Returns true if `message` is the membership that a live leader sends to a
+ * member that has been silent for an election timeout. That leader has a quorum without this
+ * node. */
 bool raft_caller_leads(caller_t *self, const message_t *message, uint64_t now_ms);
 void raft_foreign_turn(raft_actor_t *self, uint64_t now_ms);
-/* From another cluster than this node's. */
+/* Takes a message from another cluster. */
 void raft_foreign_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 
 /* exclusion.c */
-/* MEMBERS to raft_stranger of this node. */
+/* Takes a MEMBERS message that is addressed to raft_stranger() of this node's id. */
 void raft_exclusion_receive(raft_actor_t *self, const message_t *message);
 void raft_exclusion_turn(raft_actor_t *self, uint64_t now_ms);
 
@@ -253,18 +253,19 @@ void raft_recovery_log(raft_actor_t *self);
 void raft_recovery_turn(raft_actor_t *self, uint64_t now_ms);
 
 /* fork.c; there is a core. */
-/* For each message of this cluster. True: it is dealt with, and the core may be gone. */
+/* Call for each message of this cluster. Returns true if it was consumed; the core may then be
+ * gone. */
 bool raft_fork_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 
 /* start.c */
-/* Asks storage what it holds; the core that there was goes. */
+/* Drops the current core, and asks storage for what a new core needs. */
 void raft_storage_ask(raft_actor_t *self);
-/* Nobody has used this node's cluster: storage is asked to make the home an empty one, which joins
- * that of `callers`. It refuses if somebody has, and all goes on. */
+/* Asks storage to discard this node's unused cluster, so that the node joins the cluster of
+ * `callers`. Storage refuses if a client has written, and the node then continues as before. */
 void raft_home_vacate(raft_actor_t *self, const config_t *callers);
 /* The node stops for good, because its history is not the cluster's. */
 void raft_forked(raft_actor_t *self);
-/* The node goes on without one; there is a core. */
+/* Drops the core, if there is one, and continues in `phase`. */
 void raft_core_end(raft_actor_t *self, raft_phase_t phase);
 void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 
@@ -281,20 +282,20 @@ void raft_status_send(raft_actor_t *self); /* to the gateway */
 void raft_clock_send(raft_actor_t *self);  /* to storage; nothing without a core */
 
 /* pull.c */
-/* Another one that was under way is forgotten. */
+/* Cancels any pull that is in progress. */
 void raft_pull_begin(raft_actor_t *self, uint64_t from, uint64_t now_ms);
 void raft_pull_end(raft_actor_t *self);
 void raft_pull_turn(raft_actor_t *self, uint64_t now_ms);
-/* There is a new connection to `peer`: what it was asked before may be lost. */
+/* There is a new connection to `peer`, so earlier requests to it may be lost. */
 void raft_pull_connected(raft_actor_t *self, uint64_t peer, uint64_t now_ms);
-/* From a peer. It may be taken over, and is empty then. */
+/* Takes a chunk from a peer. If the chunk is kept, `message` is left empty. */
 void raft_pull_chunk(raft_actor_t *self, message_t *message, uint64_t now_ms);
 void raft_pull_staged(raft_actor_t *self, const message_snapshot_t *staged, uint64_t now_ms);
 
 /* push.c */
 /* A peer asks for a chunk. */
 void raft_push_fetch(raft_actor_t *self, const message_t *message, uint64_t now_ms);
-/* Storage has made one; it is taken over. */
+/* Takes a chunk from storage, and leaves `message` empty if it keeps the chunk. */
 void raft_push_chunk(raft_actor_t *self, message_t *message, uint64_t now_ms);
 void raft_pushes_turn(raft_actor_t *self, uint64_t now_ms);
 void raft_pushes_end(raft_actor_t *self);
@@ -303,33 +304,35 @@ void raft_pushes_end(raft_actor_t *self);
 void raft_members_connect(raft_actor_t *self);
 void raft_members_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 void raft_members_turn(raft_actor_t *self, uint64_t now_ms);
-/* Who says that it is a member, and where. Leader only; it says so until it is in the log. */
+/* On the leader: a member announces a new address. It repeats that until the log has the
+ * address. */
 void raft_members_move(raft_actor_t *self, const message_admin_t *admin, uint64_t now_ms);
-/* Says so of this node, to the leader, or to all of `config` while none is known (0). */
+/* Announces this node's address to `leader`, or to all of `config` if `leader` is 0. */
 void raft_members_ask(raft_actor_t *self, const config_t *config, uint64_t leader);
 
 /* claims.c */
-/* The members are looked for from now on: who is not reached may have moved. */
+/* Starts to track the addresses of all members. A member that is unreachable may have moved. */
 void raft_addresses_watch(raft_actor_t *self, uint64_t now_ms);
 void raft_address_connected(raft_actor_t *self, uint64_t id, bool up, uint64_t now_ms);
 void raft_address_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms);
-/* Member `id` says, as `boot` (0: not told), that it is not where the log says. */
+/* Whether to believe member `id`, with `boot` (0: unknown), that it has a new address. */
 bool raft_claim_believed(raft_actor_t *self, uint64_t id, uint64_t boot, uint64_t now_ms);
-/* It will be told that it is no member. */
+/* The node will be told that it is not a member. */
 void raft_claim_refuse(raft_actor_t *self, uint64_t id, uint64_t boot, const char *raft_addr,
                        uint64_t now_ms);
-/* What the post calls a node that says it is `id`, and is not. */
+/* The id under which messages are sent to a node that wrongly claims to be `id`. */
 uint64_t raft_stranger(uint64_t id);
 uint64_t raft_misdirected(const void *hint, const message_t *message); /* as in actor_ops_t */
-/* Adds those that are refused. */
+/* Adds the addresses of the refused nodes. */
 void raft_refused_addresses(const raft_actor_t *self, config_t *addresses);
 void raft_claims_turn(raft_actor_t *self, uint64_t now_ms);
 
 /* digests.c */
-/* Storage's, of this node's state. */
+/* Takes a digest of this node's state from storage. */
 void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest, uint64_t now_ms);
 void raft_digests_turn(raft_actor_t *self, uint64_t now_ms);
-/* On heartbeats and their results, before they leave and when they have come; others pass. */
+/* Call for each message before it is sent and after it arrives. Only heartbeats and their results
+ * are affected. */
 void raft_digest_stamp(const raft_actor_t *self, message_t *message);
 void raft_digest_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 

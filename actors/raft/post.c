@@ -1,11 +1,12 @@
-/* post.c: the ways out of the raft actor, for all its files. */
+/* post.c: what all files of the raft actor share: sending messages, `problem`, and random
+ * numbers. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "actors/raft/internal.h"
 
-/* splitmix64 (Steele, Lea, Flood 2014): ids and seeds, from the seed given. */
+/* splitmix64 (Steele, Lea, Flood 2014): for ids and seeds, from the seed in the options. */
 uint64_t raft_actor_random(raft_actor_t *self) {
     uint64_t z = self->random += 0x9e3779b97f4a7c15u;
     z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
@@ -42,7 +43,7 @@ void raft_actor_problem(raft_actor_t *self, raft_problem_t problem, const char *
     self->problem = problem;
     self->status_due = true;
     memcpy(self->problem_text, text, sizeof text);
-    if (problem == RAFT_PROBLEM_FOREIGN) /* this node serves all the same */
+    if (problem == RAFT_PROBLEM_FOREIGN) /* this node keeps serving */
         log_warning(self->log, "%s", text);
     else
         log_error(self->log, "%s", text);

@@ -1,16 +1,17 @@
-/* pull.c: a snapshot on its way here.
+/* pull.c: fetches a snapshot from the leader.
  *
- * Owns: which chunks are asked for, and those that have come before storage could take them. Must
- * not know: what is in them, and who wants the snapshot.
+ * Owns: which chunks are requested, and those that arrived before storage could take them. Must not
+ * know: what the chunks contain, and why the snapshot is needed.
  *
- * Chunks come in order. Storage takes one at a time, so the next ones are asked for meanwhile:
+ * Chunks arrive in order. Storage takes one at a time, so the next ones are requested meanwhile:
  *
- *   0 .. chunk    with storage, or done    .. next    waiting here    .. asked    under way
+ *   0 .. chunk    with storage, or done    .. next    waiting here    .. asked    in flight
  *
- * One more is asked for with each that comes, up to RAFT_PULL_CHUNKS, or fewer where they are
- * large. When nothing comes for a while, all is asked for again from `chunk` on, one at first, and
- * after twice the time: on a narrow line it may still be on its way.
+ * The window grows by one with each chunk, up to RAFT_PULL_CHUNKS, or fewer if chunks are large. If
+ * nothing arrives in time, the pull starts again at `chunk` with a window of one. The timeout then
+ * doubles, because on a slow link the chunk may still be in flight.
  */
+#include <assert.h>
 #include <string.h>
 
 #include "actors/raft/internal.h"
@@ -31,7 +32,7 @@ void raft_pull_end(raft_actor_t *self) {
     self->pull = (pull_t){0};
 }
 
-/* A leader of release 0.1.0 sends again its last chunk alone. */
+/* A leader of release 0.1.0 can resend only its last chunk. */
 static uint64_t window(const raft_actor_t *self) {
     bool many = self->pull.session && self->core && raft_leader_levels(self->core);
     return many ? self->pull.window : 1;
@@ -80,6 +81,8 @@ void raft_pull_connected(raft_actor_t *self, uint64_t peer, uint64_t now_ms) {
 }
 
 static void stage(raft_actor_t *self) {
+    assert(self->pull.chunk <= self->pull.next &&
+           self->pull.next - self->pull.chunk <= RAFT_PULL_CHUNKS);
     pull_t *pull = &self->pull;
     if (pull->staging || pull->chunk == pull->next)
         return;
@@ -87,7 +90,8 @@ static void stage(raft_actor_t *self) {
     raft_actor_local(self, ACTOR_STORAGE, slot_of(pull, pull->chunk));
 }
 
-/* Should all be as large as this one, they are no more bytes than chunks of the usual size. */
+/* Limits the window so that chunks of this size take no more memory than a window of usual
+ * chunks. */
 static void window_widen(pull_t *self, const payload_t *chunk) {
     uint64_t usual_bytes = (uint64_t) RAFT_PULL_CHUNKS * SNAPSHOT_CHUNK_BYTES;
     uint64_t most = usual_bytes / (payload_size(chunk) + 1);

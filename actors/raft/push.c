@@ -1,12 +1,11 @@
-/* push.c: snapshots on their way to peers.
+/* push.c: sends snapshots to peers.
  *
- * Owns: the chunks that were last sent to each, and which are wanted. Must not know: what is in
- * them.
+ * Owns: the chunks that were last sent to each peer, and which chunks it has requested. Must not
+ * know: what the chunks contain.
  *
- * A peer asks for several chunks at once. Storage makes one after the other and goes on from its
- * last one only, so it is asked for one at a time, in order, and what was lost with a connection is
- * sent again from here. RAFT_PULL_CHUNKS are kept for a peer, until it has asked for nothing for
- * SNAPSHOT_IDLE_MS.
+ * A peer requests several chunks at once. Storage can only continue from its last chunk, so it is
+ * asked for one at a time, in order, and chunks that were lost with a connection are resent from
+ * here. The last RAFT_PULL_CHUNKS are kept until the peer has been idle for SNAPSHOT_IDLE_MS.
  */
 #include <string.h>
 
@@ -36,7 +35,7 @@ static push_t *push_find(raft_actor_t *self, uint64_t peer, uint64_t session) {
     return NULL;
 }
 
-/* In the place of the peer's earlier one, or of the one that was idle longest. */
+/* Reuses the slot of the peer's previous transfer, or else the slot that has been idle longest. */
 static push_t *push_begin(raft_actor_t *self, uint64_t peer, uint64_t session) {
     push_t *place = &self->pushes[0];
     for (size_t i = 0; i < SNAPSHOT_SESSIONS; i++) {
@@ -60,7 +59,7 @@ static void storage_ask(raft_actor_t *self, uint64_t peer, uint64_t session, uin
     raft_actor_local(self, ACTOR_STORAGE, &out);
 }
 
-/* A copy, as what leaves is given away. Without memory it is as if the network had lost it. */
+/* Sends a copy, because sending consumes a message. Without memory, the chunk counts as lost. */
 static void chunk_send(raft_actor_t *self, uint64_t peer, const message_t *chunk) {
     message_t out = *chunk;
     out.config = NULL;
@@ -83,7 +82,7 @@ void raft_push_fetch(raft_actor_t *self, const message_t *message, uint64_t now_
         if (sent->kind && sent->snapshot.chunk == wanted->chunk)
             chunk_send(self, push->peer, sent);
         else
-            storage_ask(self, push->peer, push->session, wanted->chunk); /* it is gone */
+            storage_ask(self, push->peer, push->session, wanted->chunk); /* no longer kept */
     } else if (!push->ended) {
         bool asked = push->wanted > push->next;
         if (push->wanted <= wanted->chunk)
@@ -93,7 +92,7 @@ void raft_push_fetch(raft_actor_t *self, const message_t *message, uint64_t now_
     }
 }
 
-/* One that is larger than chunks should be stands alone, so that all are not too many bytes. */
+/* An oversized chunk replaces all other kept chunks, which bounds their memory. */
 static void chunk_keep(push_t *self, message_t *message) {
     bool large = payload_size(message->snapshot.payload) > SNAPSHOT_CHUNK_BYTES;
     message_t *place = &self->sent[message->snapshot.chunk % RAFT_PULL_CHUNKS];

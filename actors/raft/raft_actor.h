@@ -61,8 +61,8 @@ void raft_actor_rename(raft_actor_t *self);
 uint64_t raft_actor_cluster(const raft_actor_t *self, bool *led);
 /* A node of that cluster says that it is `member`, and where. */
 void raft_actor_met(raft_actor_t *self, const member_t *member, uint64_t now_ms);
-/* The node that --peer names as `addr` says that it is in another cluster. That is a problem until it
- * has not been said for RAFT_FOREIGN_MS. */
+/* The node that --peer names as `addr` reports that it is in another cluster. That is a problem
+ * until it has not been reported for RAFT_FOREIGN_MS. */
 #define RAFT_FOREIGN_MS 5000u
 void raft_actor_met_foreign(raft_actor_t *self, const char *addr, uint64_t cluster,
                             uint64_t now_ms);

@@ -2,15 +2,18 @@
  *
  * Owns: the log lines and the `problem` about that. Must not know: the rules (core/loss.h).
  */
+#include <assert.h>
+
 #include "actors/raft/internal.h"
 
-/* What `draxd accept-loss` takes from a node in doubt (store/home/accept.h). */
+/* The index that `draxd accept-loss` expects for a node in doubt (store/home/accept.h). */
 static unsigned long long accept_index(const raft_actor_t *self) {
     uint64_t last = raft_last_index(self->core);
     return last ? last : 1;
 }
 
 static const char *doubt_cause(const raft_actor_t *self) {
+    assert(raft_doubt(self->core));
     return raft_doubt(self->core) == RAFT_DOUBT_POWER
                ? "this node was not shut down cleanly before its machine restarted"
                : "this node's data directory was copied or restored";

@@ -112,8 +112,8 @@ static bool rolled_back(const storage_actor_t *self, const sync_mark_t *was,
                        seen->position);
 }
 
-/* What follows from a note that was written as `noted`. A power loss may take what was written last,
- * and the note of it: so another boot proves nothing, unless the shutdown was `clean`. */
+/* The doubt that follows from a note that was written as `noted`. A power loss may take the last
+ * writes together with their note, so another boot means doubt unless the shutdown was `clean`. */
 static raft_doubt_t doubt_since(const storage_actor_t *self, uint64_t noted, bool clean) {
     uint64_t now = self->options.machine;
     raft_doubt_t doubt = sync_machine_doubt(noted);

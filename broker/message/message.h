@@ -228,7 +228,7 @@ typedef enum {
     RAFT_LOSS_KNOWN
 } raft_loss_t;
 
-/* Why a node may lack entries or votes without knowing which. A later value outweighs an earlier. */
+/* Why a node may lack entries or votes without knowing which. Later values take precedence. */
 typedef enum {
     RAFT_DOUBT_NONE = 0,
     RAFT_DOUBT_POWER,  /* the machine restarted, and its disk may have dropped the last writes */
@@ -237,9 +237,9 @@ typedef enum {
     RAFT_DOUBT_END
 } raft_doubt_t;
 
-/* The term in which a node goes on that gives up what it may have lost. It is far above any term that
- * the node has forgotten, so the new history wins elections, and its entries are never mistaken for
- * the lost ones. `random` keeps two such histories apart. */
+/* The term in which a node continues after giving up what it may have lost. It is far above any
+ * term that the node has forgotten, so the new history wins elections, and its entries are never
+ * mistaken for those of the old history. */
 #define RAFT_TERM_SKIP (UINT64_C(1) << 20)
 static inline uint64_t raft_term_skip(uint64_t term, uint64_t random) {
     return term + RAFT_TERM_SKIP + random % RAFT_TERM_SKIP;
@@ -268,8 +268,8 @@ typedef struct {
     bool transfer;
 } message_vote_t;
 
-/* PRE_VOTE_RESULT (term: as asked when granted, else the voter's own), VOTE_RESULT. A refusal with a
- * number in `to_boot` is a weak vote (actors/raft/core/loss.h). */
+/* PRE_VOTE_RESULT (term: as asked when granted, else the voter's own), VOTE_RESULT. A refusal with
+ * a number in `to_boot` is a weak vote (actors/raft/core/loss.h). */
 typedef struct {
     bool granted;
 } message_vote_result_t;

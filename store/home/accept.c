@@ -1,3 +1,4 @@
+/* accept.c: see accept.h. */
 #include "store/home/accept.h"
 
 #include <inttypes.h>
@@ -8,7 +9,7 @@
 #include "store/journal/journal.h"
 #include "store/journal/sync_note.h"
 
-/* Storage has noted the loss when it started: what the journal lacks is not looked for here. */
+/* Storage recorded the loss when it last started, so only its record is checked here. */
 static int loss_check(const sync_note_t *note, const char *home, uint64_t index, char *detail,
                       size_t detail_size) {
     sync_mark_t mark;
@@ -60,7 +61,7 @@ int home_loss_accept(const fs_t *fs, const char *home, const home_acceptance_t *
         (void) snprintf(detail, detail_size, "%s holds no node: %s", home, error_text(rc));
         return rc;
     }
-    /* The note counts for this journal alone. */
+    /* The record is valid only with the salt of this write-ahead log. */
     journal_t *journal = NULL;
     home_journal_path(path, home);
     rc = journal_open(&journal, fs, path, NULL, detail, detail_size);

@@ -1,8 +1,10 @@
-/* accept.h: an operator gives up what a node's disk lost, or may have lost, of what the node had
- * acknowledged.
+/* accept.h: decisions that an operator makes for a stopped node: accepting a data loss, and
+ * confirming a restore.
  *
- * Until then, or until a leader has sent it again, the node's vote counts only in a unanimous
- * election. That never happens if the other nodes are gone, or a quorum has lost the same entries. */
+ * A node that has lost acknowledged entries, or may have, votes only in unanimous elections until a
+ * leader has sent the entries again. That never happens if the other nodes are gone, or if a quorum
+ * has lost the same entries. The operator can then give the entries up.
+ */
 #ifndef DRAX_STORE_HOME_ACCEPT_H
 #define DRAX_STORE_HOME_ACCEPT_H
 
@@ -12,15 +14,16 @@
 #include "store/fs/fs.h"
 
 typedef struct home_acceptance {
-    /* The entry that the node's log names: where the log once ended, or in doubt where it ends now.
-     * So nobody accepts another loss than the one they read of. */
+    /* The index that the node's log message names: where the log once ended or, in doubt, where it
+     * ends now. It keeps operators from accepting a different loss than the one they read about. */
     uint64_t index;
     uint64_t machine; /* home_machine */
     uint64_t random;  /* for raft_term_skip */
 } home_acceptance_t;
 
-/* The caller holds the home's locks. `detail` gets a sentence on failure. DRAX_ENOTFOUND: no node,
- * or nothing lost; DRAX_EINVAL: another entry; errors of the journal. */
+/* The caller holds the locks of `home`. On failure `detail` gets a message. DRAX_ENOTFOUND: there
+ * is no node, or no loss. DRAX_EINVAL: the index is wrong, or the node has forked. Also the errors
+ * of the write-ahead log. */
 int home_loss_accept(const fs_t *fs, const char *home, const home_acceptance_t *acceptance,
                      char *detail, size_t detail_size);
 

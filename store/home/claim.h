@@ -37,8 +37,8 @@ uint32_t home_place(const char *home);
  * each call names another one. */
 uint64_t home_machine(const char *home);
 
-/* Makes `directory`, and writes to `out` how the paths of the witness files for `home` begin. False:
- * it cannot be made, or lies inside the home, where it would be rolled back with it. */
+/* Creates `directory`, and writes the path prefix of the witness files of `home` to `out`. Returns
+ * false if it cannot be created, or is inside `home` and so would be rolled back with it. */
 bool home_witness(char out[LIMIT_PATH_BYTES], const char *home, const char *directory);
 
 #endif

@@ -22,7 +22,8 @@
  * S is XXH3-64 of all before it, in hexadecimal. The members in identity are where a node that
  * joined finds its cluster until its log tells it; with `founded` they are the cluster's first ones
  * and its first entry. A home with cluster 0 holds nothing else that counts; N is the id that its
- * node will have, 0 when none is drawn, and M is where it was drawn. `index` and `term` are those of the snapshot
+ * node will have, 0 when none is drawn, and M is where it was drawn.
+ * `index` and `term` are those of the snapshot
  * that the state was installed from (0: none): the only case in which the state may be ahead of the
  * journal.
  */
@@ -75,7 +76,7 @@ int home_damage_save(const fs_t *fs, const char *directory, const home_damage_t 
  * and the file is written again. True: it was. */
 bool home_file_correct(const fs_t *fs, const char *directory, const char *name);
 
-/* `config` was the membership when entry `index` was applied, in the journal with `salt`. The file is
+/* `config` was the membership when entry `index` of the log with `salt` was applied. The file is
  * not synced, so a power loss may leave an older one, which is still true, or a damaged one. */
 int home_members_save(const fs_t *fs, const char *directory, uint64_t salt, uint64_t index,
                       const config_t *config);

@@ -40,7 +40,7 @@ static bool is_new(const char *home) {
     return rc == DRAX_ENOTFOUND || (rc == 0 && !identity.cluster);
 }
 
-/* A node that was never let into a cluster may be tried again without a key. */
+/* A node that has never joined a cluster may be started again without --key. */
 static int keyless_open(const char *home, char *detail, size_t detail_size) {
     if (!home_keyed(home))
         return 0;

@@ -1,8 +1,9 @@
-/* keyed.h: are a node's keys on? They are when its home has the file `keyed`, and then for good.
+/* keyed.h: whether a node has encryption and authentication enabled. It has if its data directory
+ * contains the file `keyed`, and that cannot be undone.
  *
- * Each actor has to know before it listens, and before any of them has read the log. A new home
- * that is started with a key has the file before it has a cluster; an older one gets it when it
- * learns that its cluster has switched keys on.
+ * Each actor must know this before it listens, which is before the log has been read. A new data
+ * directory that is started with --key gets the file before it has a cluster. An existing one gets
+ * it when the node learns that its cluster has enabled authentication.
  */
 #ifndef DRAX_STORE_HOME_KEYED_H
 #define DRAX_STORE_HOME_KEYED_H
@@ -10,9 +11,9 @@
 #include "broker/config/config.h"
 #include "broker/keys/keys.h"
 
-/* At a start, by any number of processes at once: reads the key file that `settings` name, if any,
- * and makes it for a node that founds a cluster alone. `detail` gets a sentence. DRAX_ECONFIG: the
- * file will not do, or the home needs one. DRAX_EIO. */
+/* Reads the cluster secret file that `settings` name, if any, and creates it for a node that
+ * bootstraps a cluster alone. Several processes may call this at once. On failure `detail` gets a
+ * message. DRAX_ECONFIG: the file is invalid, or is required and missing. DRAX_EIO. */
 int home_keys_open(const settings_t *settings, keys_t *out, char *detail, size_t detail_size);
 
 bool home_keyed(const char *home);

@@ -1,6 +1,7 @@
 /* saved.c: see saved.h. */
 #include "store/home/saved.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,6 +39,7 @@ int saved_create(saved_t *self) {
 }
 
 int saved_add(saved_t *self, slice_t chunk) {
+    assert(self->file);
     uint8_t head[4];
     be32_write(head, (uint32_t) chunk.size);
     return fwrite(head, 1, sizeof head, self->file) == sizeof head &&
@@ -91,6 +93,7 @@ static int chunk_read(saved_t *self, slice_t *out) {
 }
 
 int saved_stage(saved_t *self, state_staging_t *staging) {
+    assert(self->file);
     slice_t chunk = {NULL, 0};
     bool last = false;
     int rc = 0;
@@ -111,7 +114,7 @@ int saved_stage(saved_t *self, state_staging_t *staging) {
 
 void saved_close(saved_t *self) {
     if (self->file)
-        (void) fclose(self->file); /* what was written is synced, or given up */
+        (void) fclose(self->file); /* the data is already synced, or no longer needed */
     free(self->room);
     self->file = NULL;
     self->room = NULL;

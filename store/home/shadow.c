@@ -5,7 +5,7 @@
  *   state/N/CURRENT, MANIFEST-N, N.log                    copied
  *   state/N/N.ldb, state/N/large/N.val                    links
  *
- * The commit index stays behind: a reader wants the journal to its end.
+ * The commit index is not copied, because a reader applies the whole write-ahead log.
  */
 #include "store/home/shadow.h"
 
@@ -43,7 +43,7 @@ static int fail(shadow_t *self, const char *path) {
     return rc;
 }
 
-/* Those of `name` below folder `folder` of both homes. */
+/* Sets the paths of `name` in `folder`, in the original and in the shadow. */
 static int paths_set(shadow_t *self, paths_t *out, const char *folder, const char *name) {
     int from = snprintf(out->from, sizeof out->from, "%s/%s%s", self->home, folder, name);
     int to = snprintf(out->to, sizeof out->to, "%s/%s%s", self->to, folder, name);
@@ -55,7 +55,7 @@ static int paths_set(shadow_t *self, paths_t *out, const char *folder, const cha
 
 /* ---- one file ---- */
 
-/* Reads a piece; what the disk does not give of it are zeros. */
+/* Reads a piece of a file. Parts that cannot be read become zeros. */
 static ssize_t piece_read(shadow_t *self, int from, const char *path, off_t offset) {
     ssize_t got = pread(from, self->piece, PIECE_BYTES, offset);
     if (got >= 0)
@@ -76,7 +76,7 @@ static bool piece_is_zero(const shadow_t *self, size_t size) {
            (self->piece[0] == 0 && memcmp(self->piece, self->piece + 1, size - 1) == 0);
 }
 
-/* Zeros, of which a journal has many, become holes. */
+/* Runs of zeros, which are common in the write-ahead log, become holes. */
 static int file_fill(shadow_t *self, int from, int to, const char *path, const char *copy) {
     off_t offset = 0;
     for (ssize_t got; (got = piece_read(self, from, path, offset)) > 0; offset += got) {
@@ -140,7 +140,7 @@ static int folder_make(shadow_t *self, const char *folder) {
     return fs->mkdir(fs->self, paths.to) == 0 ? 0 : fail(self, paths.to);
 }
 
-/* `folder` ends with a slash. One that is missing is empty. */
+/* `folder` ends with a slash. A missing folder counts as empty. */
 static int folder_shadow(shadow_t *self, const char *folder) {
     const fs_t *fs = fs_posix();
     paths_t paths;
@@ -173,7 +173,7 @@ static int small_copy(shadow_t *self, const char *name) {
     return rc ? rc : file_copy(self, paths.from, paths.to);
 }
 
-/* Who the node was does not matter to a reader. */
+/* A reader does not need the node's real identity. */
 static int identity_shadow(shadow_t *self) {
     const fs_t *fs = fs_posix();
     home_identity_t identity;

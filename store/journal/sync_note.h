@@ -27,8 +27,8 @@ typedef struct sync_mark {
     uint64_t lost_index, lost_term; /* where the log once ended, and does not reach yet; 0: none */
 } sync_mark_t;
 
-/* What a mark says of the machine: `machine` (home_machine), or in doubt a code in place of its upper
- * half, the boot. Release 0.2.0 takes any code for another boot, and writes 0 for its own doubt. */
+/* A mark's `machine`: home_machine(), with a code in place of the boot (the upper half) if the node
+ * is in doubt. Release 0.2.0 takes any code for another boot, and writes 0 for its own doubt. */
 uint64_t sync_machine(uint64_t machine, raft_doubt_t doubt);
 raft_doubt_t sync_machine_doubt(uint64_t noted);
 
@@ -40,8 +40,8 @@ bool sync_note_last(const sync_note_t *self, sync_mark_t *out);
 void sync_note_put(sync_note_t *self, const sync_mark_t *mark);
 /* Makes the last mark durable. Errors of the file system. */
 int sync_note_flush(sync_note_t *self);
-/* Says, durably, that no further mark will be put: the node shuts down cleanly. Any later mark, also
- * one of an older release, breaks the seal. Errors of the file system. */
+/* Durably records a clean shutdown. Any later mark, even one that an older release writes, breaks
+ * the seal. Errors of the file system. */
 int sync_note_seal(sync_note_t *self);
 bool sync_note_sealed(const sync_note_t *self);
 void sync_note_close(sync_note_t **self);

@@ -1,14 +1,18 @@
-/* clone.c: two nodes that both say they are one member: one runs on a copy of the other's home.
+/* clone.c: detects two nodes that run as the same member, because one of them was started from a
+ * copy of the other's data directory.
  *
- * Owns: which of them counts. Only their boots differ. That an earlier life is heard after a later
- * one proves nothing, as messages may be late. An answer to what was sent after the later one had
- * spoken does: then both run at once. The one that was there first is the member, and the other's
- * answers count for nobody.
+ * Owns: the decision which of the two is the member. They differ only in their boot numbers. A
+ * message from an earlier boot proves nothing, because messages can be delayed. But if the earlier
+ * boot answers a heartbeat that was sent after the later boot was heard, both are running. The node
+ * that was there first is the member, and the answers of the other node, its rival, are ignored.
  */
+#include <assert.h>
+
 #include "actors/raft/core/internal.h"
 
-/* Answers to rounds that begin now come after all that was heard so far. */
+/* Starts a heartbeat round, so that any answer to it is newer than all messages so far. */
 static void rival_watch(raft_t *self, progress_t *peer, uint64_t boot) {
+    assert(boot && boot != peer->boot);
     peer->rival = boot;
     peer->rival_round = ++self->round;
 }
@@ -22,7 +26,7 @@ raft_clone_t raft_clone_check(raft_t *self, uint64_t id, uint64_t boot) {
     if (!peer)
         return RAFT_CLONE_UNSURE;
     if (boot && boot == peer->boot)
-        return RAFT_CLONE_NO; /* one life, under two names */
+        return RAFT_CLONE_NO; /* the same process, under two addresses */
     if (boot && boot == peer->rival && rival_proved(peer))
         return RAFT_CLONE_YES;
     if (self->now_ms - peer->heard_ms >= self->options.election_timeout_ms)
@@ -34,7 +38,7 @@ raft_clone_t raft_clone_check(raft_t *self, uint64_t id, uint64_t boot) {
 
 void clone_note_live(raft_t *self, progress_t *peer, uint64_t boot) {
     if (peer->rival == boot)
-        peer->rival = 0; /* it was believed */
+        peer->rival = 0; /* it has been accepted as the member */
     if (!peer->boot) {
         peer->boot = boot;
         return;
@@ -44,7 +48,8 @@ void clone_note_live(raft_t *self, progress_t *peer, uint64_t boot) {
     progress_reborn(peer, boot);
 }
 
-/* The life before the present one answers what was sent to the present one. */
+/* Whether the previous boot has answered a heartbeat that was sent after the current boot
+ * appeared. */
 static bool former_lives(const raft_t *self, const progress_t *peer, const message_t *message) {
     return peer->former && message->from_boot == peer->former &&
            message->kind == MESSAGE_HEARTBEAT_RESULT &&

@@ -1,24 +1,27 @@
-/* fork.c: leaders whose history cannot be this node's.
+/* fork.c: refuses leaders whose history contradicts this node's.
  *
- * Raft never produces one. A restored disk does, and so does a quorum that gives up lost entries.
- * The core cannot tell which side is the cluster, so it only refuses such a leader: it neither
- * follows it nor answers it, and it serves nothing in its name. If that leader has a quorum all the
- * same, the actor stops this node (actors/raft/fork.c).
+ * Raft itself never produces such a leader. A restored disk can, and so can a quorum that gives up
+ * lost entries. The core cannot tell which side is the real cluster, so it only refuses the leader:
+ * it does not follow it, answer it, or serve requests through it. If that leader keeps a quorum
+ * anyway, the actor stops this node (actors/raft/fork.c).
  *
  * Owns: which leader is refused. Must not know: why the histories differ.
  *
  * Invariants
  *  1. A committed entry is never replaced, and never acknowledged to a leader that has another.
- *  2. A refused leader learns nothing from this node, so it cannot raise its term by that.
+ *  2. A refused leader gets no messages from this node, so this node cannot raise its term.
  */
+#include <assert.h>
+
 #include "actors/raft/core/internal.h"
 
 void fork_found(raft_t *self, uint64_t leader) {
+    assert(leader);
     self->fork.leader = leader;
     self->fork.term = self->term;
 }
 
-/* Terms never fall along a log, which says something even about entries that are compacted. */
+/* Terms never decrease along a log, so even a compacted entry has an upper bound for its term. */
 bool fork_check(raft_t *self, uint64_t index, uint64_t term) {
     const raft_log_t *log = &self->log;
     if (index > self->commit)
@@ -30,7 +33,7 @@ bool fork_check(raft_t *self, uint64_t index, uint64_t term) {
     return differs;
 }
 
-/* Nobody else can be elected without the only voter, unless its log is an old one. */
+/* No other node can be elected without the only voter, unless that voter's log is out of date. */
 bool raft_refuses_leader(const raft_t *self, uint64_t leader, uint64_t term) {
     if (leader == self->fork.leader && term == self->fork.term)
         return true;

@@ -9,15 +9,17 @@
  *   doubt       Entries and votes may be lost, and nobody knows which. All its votes are weak. This
  *               ends when the node has everything that a leader has committed. It asks the leader
  *               for that index by a read, because other messages may be old.
- *   giving up   After a power loss, when a quorum has been there for `doubt_ms` without a leader,
+ *   giving up   After a power loss, when a quorum has been up for `doubt_ms` without a leader,
  *               the node gives a full vote to the best log among the nodes that it hears.
  *
  * Assumption: a restart takes longer than an election timeout. So a leader or candidate that was
  * superseded with this node's forgotten vote, or that holds that vote, has given up by then.
  */
+#include <assert.h>
+
 #include "actors/raft/core/internal.h"
 
-/* A member without a leader stands at least every second election timeout. */
+/* A member without a leader starts an election at least every second election timeout. */
 #define LOSS_VOICE_TIMEOUTS 4u
 
 static bool reaches(log_end_t self, log_end_t other) {
@@ -38,7 +40,7 @@ void loss_open(raft_t *self, const raft_boot_t *boot) {
         self->loss.follows_ms = self->now_ms + timeout_ms - RAFT_ELECTION_TIMEOUT_MS;
 }
 
-/* ---- what is heard ---- */
+/* ---- messages from peers ---- */
 
 void loss_voice_hear(raft_t *self, const message_t *message) {
     loss_t *loss = &self->loss;
@@ -73,7 +75,7 @@ void loss_leader_hear(raft_t *self, uint64_t held) {
     loss_t *loss = &self->loss;
     if (held > self->log.last) {
         if (!loss->doubt && !loss->lost.index)
-            loss->doubt = RAFT_DOUBT_COPY; /* the disk has gone back, and has no note of it */
+            loss->doubt = RAFT_DOUBT_COPY; /* a rollback that storage did not detect */
         lost_raise(loss, self->term, held);
     }
     /* Another node leads, so a log that names this node as the only voter is an old one. */
@@ -105,6 +107,7 @@ bool loss_may_stand(const raft_t *self) {
 
 /* If a quorum has lost entries, they may have been committed: only an operator gives those up. */
 bool loss_unanimous(const raft_t *self) {
+    assert(self->role == RAFT_CANDIDATE);
     size_t voters = config_voters(log_config(&self->log));
     size_t consenting = 0, lacking = 0;
     for (size_t i = 0; i < self->vote_count; i++) {
@@ -132,7 +135,7 @@ static bool wait_runs(const raft_t *self) {
            self->options.doubt_ms != RAFT_DOUBT_FOREVER && quorum_seen(self);
 }
 
-/* True: the wait has just ended. */
+/* Returns true if the wait has just ended. */
 static bool wait_turn(raft_t *self) {
     loss_t *loss = &self->loss;
     bool given_up = loss->given_up;
@@ -141,10 +144,11 @@ static bool wait_turn(raft_t *self) {
     else if (!loss->quorum_ms)
         loss->quorum_ms = self->now_ms ? self->now_ms : 1;
     loss->given_up = loss->quorum_ms && self->now_ms >= loss->quorum_ms + self->options.doubt_ms;
+    assert(!loss->given_up || !self->leader);
     return loss->given_up && !given_up;
 }
 
-/* ---- when it is over ---- */
+/* ---- the end of the recovery ---- */
 
 bool loss_asks(raft_t *self) {
     loss_t *loss = &self->loss;

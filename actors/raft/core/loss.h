@@ -23,23 +23,23 @@ typedef struct log_end {
     uint64_t term, index;
 } log_end_t;
 
-/* A member that takes part in elections, as a node in doubt has heard it. */
+/* What a node in doubt has heard from a member that takes part in elections. */
 typedef struct voice {
     uint64_t id;
     uint64_t seen_ms;
-    log_end_t end; /* of its log, when it last stood */
+    log_end_t end; /* of its log, in its latest pre-vote */
 } voice_t;
 
 typedef struct loss {
     log_end_t lost; /* where the log once ended; index 0: nothing is known to be lost */
     raft_doubt_t doubt;
     uint64_t follows_ms; /* messages of leaders are dropped until then (loss_open) */
-    uint64_t quorum_ms; /* since when a quorum is there and nobody leads; 0: that is not so */
-    bool given_up;      /* the wait is over */
-    uint64_t asked_ms;  /* when the leader was last asked for its commit index; 0: never */
-    uint64_t question;  /* the number of that question */
-    uint64_t settled;   /* answers up to this number belong to an earlier doubt */
-    uint64_t index;     /* the answer; 0: none yet */
+    uint64_t quorum_ms;  /* since when a quorum has been up without a leader, or 0 */
+    bool given_up;       /* the wait is over */
+    uint64_t asked_ms;   /* when the leader was last asked for its commit index; 0: never */
+    uint64_t question;   /* the number of that question */
+    uint64_t settled;    /* answers up to this number belong to an earlier doubt */
+    uint64_t index;      /* the answer; 0: none yet */
     voice_t voices[LIMIT_MEMBERS];
     size_t voice_count;
 } loss_t;
@@ -47,7 +47,8 @@ typedef struct loss {
 void loss_open(raft_t *self, const raft_boot_t *boot);
 /* Notes any request for a vote, or answer to one, whatever its term. */
 void loss_voice_hear(raft_t *self, const message_t *message);
-/* The leader of this term calls. It says that this node has held entries up to `held` (or 0). */
+/* Notes a message from the leader, which says that this node has acknowledged up to `held` (or
+ * 0). */
 void loss_leader_hear(raft_t *self, uint64_t held);
 
 /* This node's vote for a log that ends at `end`, if Raft's own rules let it vote for that log. */
@@ -60,9 +61,10 @@ bool loss_unanimous(const raft_t *self);
 
 /* Whether to ask the leader for its commit index now, by a read in the name of loss_asker. */
 bool loss_asks(raft_t *self);
-/* Differs from the name of any gateway, which is a boot and so could equal this core's. */
+/* The id under which the core reads. It differs from any gateway's, which is a plain boot
+ * number. */
 uint64_t loss_asker(const raft_t *self);
-/* The answer to a read. False: it is for a gateway. */
+/* Takes the answer to a read. Returns false if the answer is for a gateway. */
 bool loss_index_hear(raft_t *self, const message_read_t *read);
 
 /* Once per ready: ends the recovery, or the wait, when that is due. True: the node has just given

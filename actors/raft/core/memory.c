@@ -3,7 +3,7 @@
  * Owns: the one calculation that derives these limits from the actor's memory limit. Without one
  * they are the constants of broker/limits.h. Must not know: what happens at a limit.
  *
- * An entry is in memory until it is durable, then while it is cached, and while it is on its way to
+ * An entry is in memory until it is durable, then while it is cached, and while it is being sent to
  * a peer. These take up to a quarter, an eighth and a quarter of the limit. The rest is for the
  * proposals and entries that wait in the actor's inbox.
  */

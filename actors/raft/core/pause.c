@@ -8,7 +8,7 @@
  *
  * Owns: who gets a pause, and for how long. Must not know: which writes wait.
  *
- * Invariant: a node gets at most CREDIT_MS in a row, and for at most half of a long time.
+ * Invariant: a node gets at most CREDIT_MS in a row, and for at most half of the time overall.
  * So a node that is always slow does not set the pace of the cluster.
  */
 #include "actors/raft/core/internal.h"

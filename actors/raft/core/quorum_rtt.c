@@ -1,6 +1,6 @@
 /* quorum_rtt.c: round-trip times to the leader and to a quorum.
  *
- * Owns: a follower's measurements of the other voters, with TRIP messages. A leader times its
+ * Owns: a follower's measurements of the other voters, with PING messages. A leader times its
  * heartbeats instead. The gateway paces its proposals by the result, and `doctor` advises on a
  * distant leader. No decision of the core depends on it.
  */
@@ -18,7 +18,7 @@ static const rtt_t *rtt_to(const raft_t *self, uint64_t id) {
     return NULL;
 }
 
-/* UINT64_MAX: it is not known, or has not answered for a while. */
+/* UINT64_MAX if the time is unknown, or the peer has not answered for an election timeout. */
 static uint64_t distance_ms(const raft_t *self, uint64_t id) {
     const rtt_t *rtt = rtt_to(self, id);
     if (!rtt || !rtt_shortest_ms(rtt) ||
@@ -32,7 +32,7 @@ static int ascending(const void *a, const void *b) {
     return x < y ? -1 : x > y ? 1 : 0;
 }
 
-/* UINT64_MAX: too few are known. */
+/* UINT64_MAX if too few round-trip times are known. */
 static uint64_t majority_ms(const raft_t *self) {
     const config_t *config = log_config(&self->log);
     uint64_t distances[LIMIT_MEMBERS];
@@ -56,14 +56,14 @@ uint64_t raft_quorum_rtt_ms(const raft_t *self) {
     return ms == UINT64_MAX ? 0 : ms;
 }
 
-/* Releases before do not know of it. */
+/* Release 0.1.0 cannot read a PING. */
 static bool pings_supported(const raft_t *self) {
     return self->log.config_count && self->log.configs[0].level >= LEVEL_PINGS; /* committed */
 }
 
 /* ---- followers ---- */
 
-/* Others than before may be voters. */
+/* Adapts the list of measured peers to the current voters, and keeps their measurements. */
 static void rtts_sync(quorum_rtt_t *self, const config_t *config, uint64_t own) {
     quorum_rtt_t before = *self;
     self->count = 0;

@@ -1,12 +1,13 @@
-/* rtt.c: how long a message takes to a peer and back.
+/* rtt.c: measures the round-trip time to one peer.
  *
- * Owns: one question at a time, and the shortest way of late. Must not know: what is asked, and
- * what follows from the answer.
+ * Owns: one measurement at a time, and the shortest recent result. Must not know: which messages
+ * are timed, and what the result is used for.
  *
- * The shortest way is what the network takes: whatever else there is, a busy node or a full line,
- * only adds to it. It is that of RAFT_RTT_WINDOW_MS at least and of twice as long at the most, so a way
- * that became longer is seen.
+ * The shortest time is the network's latency, because a busy node or a congested link only adds to
+ * it. The minimum covers one to two RAFT_RTT_WINDOW_MS, so an increase in latency is noticed.
  */
+#include <assert.h>
+
 #include "actors/raft/core/internal.h"
 
 void rtt_begin(rtt_t *self, uint64_t number, uint64_t now_ms) {
@@ -31,6 +32,7 @@ void rtt_end(rtt_t *self, uint64_t number, uint64_t now_ms) {
     }
     if (!self->least_ms || self->took_ms < self->least_ms)
         self->least_ms = self->took_ms;
+    assert(self->least_ms && rtt_shortest_ms(self) <= self->took_ms);
 }
 
 uint64_t rtt_shortest_ms(const rtt_t *self) {

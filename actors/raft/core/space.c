@@ -1,22 +1,22 @@
 /* space.c: full disks.
  *
- * Owns: whether writes are taken. Must not know: what makes a disk full, and when a leader steps
+ * Owns: whether writes are accepted. Must not know: what makes a disk full, and when a leader steps
  * down (leadership.c).
  *
- * A write needs room on the disks of a majority, and on this node's, which has to apply it before
- * it can answer. So a leader without room
- *   - hands over, where a majority of others has some; until then writes are to be tried again;
- *   - refuses writes where none has, and says so to its followers: these refuse them at once, since
- *     what is sent to a leader and never answered has an unknown outcome.
+ * A write needs space on the disks of a quorum, and on this node's disk, because this node must
+ * apply the write before it can answer. So a leader without space
+ *   - transfers leadership if a quorum of the other voters has space; writes are retried meanwhile;
+ *   - refuses writes if no quorum has space, and tells its followers. They then refuse writes at
+ *     once, because a write that is forwarded and never answered has an unknown outcome.
  * A node that still has its reserve refuses nothing here. Its gateway learns that the cluster is
  * full, and proposes only the writes that free space.
  *
- * Peers tell with each heartbeat's result. A peer of release 0.1.0 does not: it is taken to have
- * room for what this leader appends, but not to be able to take over.
+ * Peers report their space in each heartbeat result. A peer of release 0.1.0 does not, so it counts
+ * as able to store this leader's entries, but not as able to take over.
  */
 #include "actors/raft/core/internal.h"
 
-/* Where this node has none, a peer that could take over has to say that it has. */
+/* If this node is full, a peer counts only if it reports explicitly that it has space. */
 bool space_left(const raft_t *self, const progress_t *peer) {
     return !peer->no_space && (peer->levels || !self->no_space);
 }
