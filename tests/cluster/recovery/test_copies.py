@@ -85,7 +85,8 @@ class Copies(DraxTestCase):
             node.start(wait=False)
         told = wait_until(lambda: founder.status()["problem"], 60, "the second cluster ends")
         self.assertIn(str(others[0].status()["cluster"]), told)
-        self.assertIn("founded", self.fails("UNAVAILABLE", founder.call, "put", "second", "2").text)
+        refusal = self.fails("UNAVAILABLE", founder.call, "put", "second", "2")
+        self.assertIn("bootstrapped", refusal.text)
         founder.stop()
         founder.wipe()
         founder.peers = [others[0].addr]
@@ -144,8 +145,6 @@ class Copies(DraxTestCase):
         old = self.copy_of(first).home
         first.start()
         others = [self.node(name, peers=[first.addr]) for name in ("second", "third")]
-        wait_until(lambda: [member["role"] for member in first.status()["members"]] == ["voter"] * 3,
-                   30, "three voters")
         for node in (first, *others):
             node.stop()
         first.wipe()

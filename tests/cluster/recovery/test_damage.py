@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import random
+import shutil
 
 from harness import START_TIMEOUT_S, Node, cli_run, put_until_done, wait_until
 from recovery.test_salvage import SalvageTestCase
@@ -109,6 +110,20 @@ class WithPeers(DamageTestCase):
         (node,) = [each for each in self.members if each.status()["role"] == "leader"]
         flip(node, "state/*/large/*.val", LARGE[-100:])
         self.heals(node, "the state was replaced")
+
+    def test_a_node_without_its_state_is_elected_if_only_it_has_the_last_entry(self) -> None:
+        first, ahead, behind = self.members
+        behind.stop()
+        put_until_done(first, "last", "acknowledged", START_TIMEOUT_S)
+        first.crash()
+        ahead.crash()
+        for state in files(ahead, "state/0*"):
+            shutil.rmtree(state)
+        for node in (ahead, behind):
+            node.start(wait=False)
+        for node in (behind, ahead):
+            found = wait_until(functools.partial(value, node, "last"), START_TIMEOUT_S, "a read")
+            self.assertEqual(found, b"acknowledged")
 
     def test_nodes_that_are_all_damaged_keep_their_data_and_serve_the_rest(self) -> None:
         for node in self.members:

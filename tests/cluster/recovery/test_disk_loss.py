@@ -160,6 +160,17 @@ class DiskLoss(DraxTestCase):
         self.second.start(wait=False)
         put_until_done(self.third, "more", "x", SERVES_S)
 
+    def test_copies_of_all_nodes_start_together(self) -> None:
+        nodes = [self.leader, self.second, self.third]
+        self.leader.call("put", "key", "x")
+        for node in nodes:
+            node.stop()
+        for node in nodes:
+            shutil.rmtree(os.path.join(node.home, "run"))  # as a copy would not have it
+            node.start(wait=False)
+        put_until_done(self.second, "more", "x", SERVES_S)
+        self.assertEqual(self.third.call("get", "key")["value"], b"x")
+
     def test_a_restore_in_place_is_noticed(self) -> None:
         copy = self.copy_of(self.second)
         put_until_done(self.second, "key", "x", SERVES_S)
