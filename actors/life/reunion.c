@@ -6,9 +6,9 @@
 #include "broker/error.h"
 #include "broker/rpc/members.h"
 
-/* Until a peer has answered: one that is away for good may stay in the list. */
+/* The pause between requests to a peer that has not answered. It may be gone for good. */
 #define REUNION_PAUSE_MS 10000u
-/* While it is in another cluster. */
+/* The pause while the peer is in another cluster. */
 #define REUNION_FOREIGN_MS (RAFT_FOREIGN_MS / 3)
 
 bool reunion_wants(const reunion_t *self, size_t peer, uint64_t now_ms) {

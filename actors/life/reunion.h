@@ -1,10 +1,11 @@
-/* reunion.h: a node that has a cluster asks the nodes named by --peer who they are.
+/* reunion.h: a node that is already in a cluster asks the nodes in --peer for their identity.
  *
- * Each is asked until it is in this node's cluster. One that is in another is a problem: this node
- * stays where it is, and whoever named that peer expects otherwise. While no leader is heard all are
- * asked again and again: the members may have moved at once, and then none is where the log says.
+ * Each peer is asked until it reports this node's cluster. A peer in another cluster is a
+ * `problem`, because the operator expects something else, but this node stays in its own cluster.
+ * While there is no leader, all peers are asked repeatedly, because the members may all have moved
+ * to addresses that the log does not have.
  *
- * Owns: who has answered. Must not know: sockets (join.h has them), and whose word counts
+ * Owns: which peers have answered. Must not know: sockets (join.h), and which claims are believed
  * (actors/raft/claims.c).
  */
 #ifndef DRAX_ACTORS_REUNION_H
@@ -23,16 +24,16 @@ typedef struct reunion {
         uint32_t msgid; /* of the last request */
         uint64_t asked_ms;
         bool met;
-        bool settled; /* as `own`, but a failed handshake does not take it back */
-        bool own; /* it said last that it is of this node's cluster */
+        bool settled; /* like `own`, but a failed handshake does not reset it */
+        bool own;     /* its last answer named this node's cluster */
     } peers[SETTINGS_PEERS_MAX];
 } reunion_t;
 
-/* Is peer number `peer` to be asked? */
+/* Whether to ask peer number `peer` now. */
 bool reunion_wants(const reunion_t *self, size_t peer, uint64_t now_ms);
-/* False: no memory. */
+/* Builds the request. Returns false if there is no memory. */
 bool reunion_ask(reunion_t *self, size_t peer, buffer_t *request, uint64_t now_ms);
-/* What came from it. False: not the answer to the last request. */
+/* Takes a response from the peer. Returns false if it does not answer the last request. */
 bool reunion_hear(reunion_t *self, size_t peer, slice_t payload, uint64_t now_ms);
 
 #endif

@@ -1,18 +1,19 @@
-/* loss.c: what this disk has lost of what it had synced, as far as its notes tell (sync_note.h).
+/* loss.c: finds out whether this disk has lost data that it had synced, by the notes of
+ * sync_note.h.
  *
- * The note in the home goes back with the home when that is restored in place. So the same marks
- * are put into a second note outside it, the witness, if there is a directory for that.
+ * A restore in place rolls the note in the data directory back too. So the same marks also go to a
+ * second note outside it, the witness, if there is a directory for that.
  *
- * Owns: the notes of each sync, and what earlier ones prove at the start. Must not know: how a
- * node votes that has lost something (actors/raft/core/loss.c).
+ * Owns: the note of each sync, and what earlier notes prove at startup. Must not know: how a node
+ * votes after a loss (actors/raft/core/loss.c).
  *
  * Invariants
- *  1. A sync is noted before anybody hears of it.
- *  2. What was lost stays noted until the log reaches its old end again, or somebody accepts it.
- *  3. A term and a vote that the journal lost are in it again before raft hears of it.
- *  4. A doubt stays noted until raft ends it, or somebody accepts the loss. That the data directory
- *     is a copy is durable before anything overwrites the evidence.
- *  5. The mark of a clean shutdown is gone from the disk before the node acknowledges anything.
+ *  1. A sync is noted before it is acknowledged.
+ *  2. A loss stays noted until the log reaches its old end again, or the operator accepts the loss.
+ *  3. A term and vote that the log has lost are written to it again before raft starts.
+ *  4. A doubt stays noted until raft ends it, or the operator accepts the loss. The fact that the
+ *     data directory is a copy is durable before anything overwrites the evidence.
+ *  5. The seal of a clean shutdown is gone from the disk before the node acknowledges anything.
  */
 #include <stdio.h>
 
@@ -55,7 +56,8 @@ void storage_doubt_set(storage_actor_t *self, raft_doubt_t doubt) {
         self->fatal = rc;
 }
 
-/* A vote must never be given twice: what the note knows of it is written again. */
+/* A node must never vote twice in a term, so the note's term and vote are written to the log
+ * again. */
 static int vote_restore(storage_actor_t *self, const sync_mark_t *was) {
     uint64_t term = journal_term(self->journal), vote = journal_vote(self->journal);
     if (was->term < term || (was->term == term && (vote || !was->vote)))
@@ -64,7 +66,7 @@ static int vote_restore(storage_actor_t *self, const sync_mark_t *was) {
     return rc ? rc : journal_sync(self->journal);
 }
 
-/* The vote comes last: written again, it makes the journal longer, and a loss is seen no more. */
+/* The vote is restored last, because that makes the log longer and would hide a loss. */
 static int note_take(storage_actor_t *self, const sync_mark_t *was) {
     sync_mark_t *mark = &self->mark;
     *mark = *was;
@@ -77,8 +79,8 @@ static int note_take(storage_actor_t *self, const sync_mark_t *was) {
     return vote_restore(self, was);
 }
 
-/* `made`: there was no note, as in a home of release 0.1.0. That is trusted, so a power loss must
- * not take the file away: its name is synced. */
+/* `made`: there was no note, as after release 0.1.0. A missing note is trusted, so the name of the
+ * new file is synced, and a power loss cannot remove it. */
 static int synced_open(storage_actor_t *self, bool *made) {
     const fs_t *fs = self->options.fs;
     char path[LIMIT_PATH_BYTES];
@@ -103,7 +105,7 @@ static void witness_open(storage_actor_t *self) {
         log_info(self->log, "cannot write the witness file %s: %s", path, error_text(rc));
 }
 
-/* Has the witness seen more than the journal and the home's own note? The term comes first, so
+/* Has the witness seen more than both the log and the local note? The term comes first, so
  * accepting a loss, which skips terms, overrules the witness. */
 static bool rolled_back(const storage_actor_t *self, const sync_mark_t *was,
                         const sync_mark_t *seen) {
@@ -125,7 +127,7 @@ static raft_doubt_t doubt_since(const storage_actor_t *self, uint64_t noted, boo
     return noted == now ? RAFT_DOUBT_NONE : RAFT_DOUBT_POWER;
 }
 
-/* Reads the home's own note, if it has one, and sets the doubt that follows from it. */
+/* Reads the local note, if there is one, and sets the doubt that follows from it. */
 static bool note_read(storage_actor_t *self, bool used, sync_mark_t *was) {
     bool made;
     int rc = synced_open(self, &made);
