@@ -61,7 +61,7 @@ static void the_last_one_counts(void **state) {
 static void a_damaged_one_leaves_the_one_before(void **state) {
     note_puts(*state, 1, 9);
     int64_t size = fs_faulty_size(*state, "note");
-    assert_int_equal(size, 160);
+    assert_int_equal(size, 2 * 80 + 8); /* two notes and the seal */
     unsigned before = 0;
     for (int64_t at = 0; at < size; at++) {
         fs_faulty_flip(*state, "note", (uint64_t) at, 4);
@@ -70,7 +70,7 @@ static void a_damaged_one_leaves_the_one_before(void **state) {
         before += position == 7;
         fs_faulty_flip(*state, "note", (uint64_t) at, 4);
     }
-    assert_int_equal(before, size / 2);
+    assert_int_equal(before, 80);
 }
 
 static void without_room_there_is_none(void **state) {
