@@ -195,6 +195,9 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
         raft_forked(self);
         return;
     }
+    /* With --peer, a node that is alone may be in the place of another cluster's member. It gives
+     * that cluster's leader time to call (foreign.c) before it serves for the first time. */
+    bool patient = self->options.join && !self->confirmed && self->cores == 0;
     raft_options_t options = {.cluster = opened->cluster,
                               .id = opened->node,
                               .levels = self->options.levels,
@@ -203,6 +206,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
                               .election_timeout_ms = self->options.election_timeout_ms,
                               .doubt_ms = self->options.doubt_ms,
                               .memory_bytes = self->options.memory_bytes,
+                              .patient = patient,
                               .thrifty = true};
     raft_boot_t boot = {.term = opened->term,
                         .vote = opened->vote,

@@ -103,7 +103,7 @@ int raft_new(raft_t **out, const raft_options_t *options, const raft_boot_t *boo
     loss_open(self, boot);
     election_timer_reset(self);
     /* In doubt it waits for one timeout: the cluster may have grown, and its leader may call. */
-    if (raft_only_voter(self) && loss_may_stand(self))
+    if (raft_only_voter(self) && loss_may_stand(self) && !options->patient)
         election_stand(self, false);
     *out = self;
     return 0;
@@ -147,10 +147,13 @@ int raft_bootstrap(raft_t *self, const config_t *config) {
     copy->index = 1;
     entry_t entry = {1, 1, raft_time_ms(self), ENTRY_CONFIG, NULL, copy};
     log_append(&self->log, &entry);
-    if (config->count == 1)
+    if (config->count == 1 && !self->options.patient) {
         election_stand(self, false); /* leads once its vote and the entry are durable */
-    else if (self->term == 0)
+    } else if (self->term == 0) {
         become_follower(self, 1, 0);
+        if (config->count == 1)
+            self->vote = self->options.id; /* for `begun` */
+    }
     return 0;
 }
 

@@ -48,6 +48,7 @@ typedef struct raft_options {
     uint64_t cache_bytes;         /* 0: LIMIT_ENTRY_CACHE_BYTES */
     uint64_t memory_bytes;        /* of the actor: lowers the limits on entries; 0: there is none */
     uint32_t doubt_ms;            /* the wait after a power loss; 0: RAFT_DOUBT_MS */
+    bool patient;                 /* an only voter waits for its election timeout like any other */
     bool thrifty;                 /* followers that no majority needs are told later */
 } raft_options_t;
 

@@ -106,15 +106,18 @@ class Copies(DraxTestCase):
         founder.restart()
         self.assertEqual(founder.call("get", "first")["value"], b"1")
 
-    def test_a_founder_that_is_its_own_peer_joins_too(self) -> None:
+    def test_a_founder_that_is_its_own_peer_joins_before_it_serves(self) -> None:
+        """All nodes have the same --peer, the first node. The long timeout leaves the leader time to
+        call on a slow machine."""
         founder, others = self.called(self.cluster(3))
-        founder.peers = [founder.addr]
-        second = founder.start().status()["cluster"]
         for node in others:
             node.start(wait=False)
-        wait_until(lambda: founder.status()["cluster"] not in (0, second), 60, "it has joined")
-        put_until_done(founder, "after", "1", 15)
+        put_until_done(others[0], "second", "2", 30)
+        founder.peers = [founder.addr]
+        founder.flags += ["--election-timeout", "10s"]
+        put_until_done(founder.start(wait=False), "third", "3", 60)
         self.assertEqual(founder.call("get", "first")["value"], b"1")
+        self.assertEqual(others[0].call("get", "third")["value"], b"3")
 
     def test_a_restored_node_that_is_called_serves_once_that_is_confirmed(self) -> None:
         cluster = self.cluster(3)
