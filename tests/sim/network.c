@@ -358,6 +358,7 @@ void network_crosstalk(world_t *self) {
     /* Of another cluster; or of the past, where it was sent to or elsewhere. */
     if (stream_chance(&self->random, 300))
         stranger_make(self, &message, self->machines[slot].node);
+    serving_replayed(self, slot, &message);
     process_deliver(world_process(self, slot, ACTOR_RAFT), letter_new(LETTER_PEER, &message),
                     self->now_us);
 }

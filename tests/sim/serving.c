@@ -5,14 +5,13 @@
  * Owns: who is in order, since when, and the writes that are asked of them. Must not know: what a
  * leader does about the others.
  *
- * A voter is in order when its processes run, its disk has room and is as quick as it
- * should be, and nothing is wrong with its links to the others in order.
+ * A voter is in order when its processes run, its disk has room and is as quick as it should be,
+ * and nothing is wrong with its links to the others in order.
  *
- * When a majority has been so for
- * SERVING_PATIENCE_US, and nothing new has happened to anybody meanwhile, each of it is asked for a
- * write, which has to succeed within SERVING_ANSWER_US. Together these are the time promised for
- * the next write (docs/internals/testing.md, "Real faults"). What is asked for changes nothing: the
- * deletion of a key that is not there.
+ * When a majority has been so for SERVING_PATIENCE_US, and nothing new has happened to anybody
+ * meanwhile, each of it is asked for a write, which has to succeed within SERVING_ANSWER_US.
+ * Together these are the time promised for the next write (docs/internals/testing.md, "Real
+ * faults"). What is asked for changes nothing: the deletion of a key that is not there.
  *
  * Where some nodes are far and little else happens, a learner in order becomes a voter in time (the
  * check named "learner"), and leadership does not go back and forth ("back and forth").
@@ -85,14 +84,6 @@ static bool link_well(const world_t *self, unsigned from, unsigned to) {
            link->delay_us == self->schedule->latency_us;
 }
 
-/* Heartbeats of a dead leader may come again and again, and nobody stands meanwhile. */
-static bool past_leads(const world_t *self) {
-    for (size_t i = 0; i < self->schedule->count; i++)
-        if (self->lasting[i].active && self->schedule->faults[i].kind == FAULT_CROSSTALK)
-            return operator_leader(self) == WORLD_SLOTS;
-    return false;
-}
-
 static uint64_t events_number(const world_t *self) {
     uint64_t number = 0;
     for (fault_kind_t kind = 0; kind < FAULT_KINDS; kind++)
@@ -148,8 +139,7 @@ static unsigned leader_awaited(const world_t *self) {
 static order_t order_find(const world_t *self) {
     order_t order = {.leader = leader_awaited(self), .events = events_number(self)};
     const config_t *config = config_known(self);
-    if (!config || operator_busy(self) || hours_pass(self) || self->now_us < self->apart_us ||
-        past_leads(self))
+    if (!config || operator_busy(self) || hours_pass(self) || self->now_us < self->apart_us)
         return order;
     size_t count = 0;
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
@@ -338,6 +328,23 @@ static void serving_step(void *hint, uint64_t argument) {
     founding_judge(self);
     ways_judge(self);
     world_event(world, world->now_us + SERVING_STEP_US, serving_step, self, 0);
+}
+
+/* A follower cannot tell a replayed heartbeat from a new one. So for that follower the leader fails
+ * only now, and the promised time counts from here. */
+void serving_replayed(world_t *self, unsigned slot, const message_t *message) {
+    serving_t *serving = self->serving;
+    const raft_actor_t *raft = world_raft(self, slot);
+    bool of_leader = message->kind == MESSAGE_HEARTBEAT || message->kind == MESSAGE_APPEND ||
+                     message->kind == MESSAGE_SNAPSHOT_OFFER;
+    if (!of_leader || !raft || !raft->core || message->to != raft->node ||
+        message->cluster != raft->cluster || message->term < raft_term(raft->core))
+        return;
+    unsigned leader = operator_leader(self);
+    if (serving->order.slots >> leader & 1 && self->machines[leader].node == message->from)
+        return; /* it has not failed */
+    forget(serving);
+    serving->since_us = self->now_us;
 }
 
 void serving_begin(world_t *self) {

@@ -460,6 +460,8 @@ void settle_clear(world_t *self);
 
 /* Watches from now on until the world is healed. */
 void serving_begin(world_t *self);
+/* A message of the past is about to be delivered to `slot` again. */
+void serving_replayed(world_t *self, unsigned slot, const message_t *message);
 void serving_clear(world_t *self);
 
 #endif
