@@ -29,6 +29,10 @@ void checks_destroy(checks_t **self_p) {
     *self_p = NULL;
 }
 
+uint64_t checks_cluster(const checks_t *self) {
+    return self->chosen.last ? self->cluster : 0;
+}
+
 const replay_t *checks_replay(const checks_t *self) {
     return self->replay;
 }

@@ -35,6 +35,8 @@ void checks_sent(checks_t *self, unsigned slot, actor_t actor, actor_t to,
 /* The file at `path` of the disk has been synced, without an error. Called within the turn or a
  * worker's job. */
 void checks_synced(checks_t *self, unsigned slot, const char *path);
+/* The cluster in which something was committed; 0: there is none yet. */
+uint64_t checks_cluster(const checks_t *self);
 /* What the committed log so far must come to. */
 const struct replay *checks_replay(const checks_t *self);
 

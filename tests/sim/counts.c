@@ -67,5 +67,7 @@ void counts_print(const counts_t *self, double cpu_s, FILE *out) {
             " runs\n",
             self->runs ? (double) self->leaderless_us / 1e3 / (double) self->runs : 0,
             self->leaderless_long);
+    fprintf(out, "%" PRIu64 " second clusters founded by an outdated --peer list\n",
+            self->second_clusters);
     faults_print(self, out);
 }

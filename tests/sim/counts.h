@@ -19,6 +19,7 @@ typedef struct counts {
     uint64_t leaderless_long; /* runs in which that was long */
     uint64_t granted, handed_on, refused, fenced; /* history_locks_t */
     uint64_t keyed, keyed_elections, revoked, denied;
+    uint64_t second_clusters; /* that an outdated --peer list founded (strangers.c) */
     uint64_t faults[FAULT_KINDS];                 /* that took effect */
     uint64_t struck[FAULT_KINDS];                 /* runs in which one did */
 } counts_t;

@@ -2,9 +2,10 @@
  * actors/life/join.c.
  *
  * Its --peer names all slots but its own; or, where the cluster is founded by a list, the slots of
- * that list, on each of them the same, until members are removed or it names no majority any more:
- * then its operator gives it a new one. A stranger that founds a cluster (strangers.c) has none,
- * or in a cluster with a list a --peer that names only itself. It asks who called it.
+ * that list, on each of them the same. Its operator gives it a new one only after members were
+ * removed, or after the list has founded a second cluster. A stranger that founds a cluster
+ * (strangers.c) has none, or in a cluster with a list a --peer that names only itself. It asks who
+ * called it.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -182,7 +183,7 @@ bool joining_has_peers(const machine_t *self) {
 void joining_prepare(machine_t *self) {
     joining_t *joining = &self->joining;
     bool listed = self->world->schedule->listed && !self->world->counts.removals &&
-                  nodes_count(self->world) / 2 < self->world->schedule->nodes;
+                  !self->world->counts.second_clusters;
     settings_t *settings = &joining->settings;
     settings->peer_count = 0;
     (void) snprintf(settings->advertise, sizeof settings->advertise, "%s", self->addr);

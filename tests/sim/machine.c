@@ -225,19 +225,19 @@ static void disk_synced(void *hint, const char *path) {
         checks_synced(self->world->checks, self->slot, path);
 }
 
-static void disk_make(machine_t *self) {
+disk_t *machine_disk_new(machine_t *self) {
     world_t *world = self->world;
     disk_options_t options = {.seed = stream_next(&world->random),
                               .sync_us = world->schedule->sync_us,
                               .synced = disk_synced,
                               .hint = self};
-    self->disk = disk_new(&options);
+    return disk_new(&options);
 }
 
 void machine_put_back(machine_t *self, const disk_t *old, uint64_t for_us) {
     machine_crash(self, FS_CRASH_KEEP, for_us);
     disk_destroy(&self->disk);
-    disk_make(self);
+    self->disk = machine_disk_new(self);
     disk_copy(self->disk, old);
     self->homes++;
     self->lost = self->heals = true;
@@ -246,13 +246,13 @@ void machine_put_back(machine_t *self, const disk_t *old, uint64_t for_us) {
 
 disk_t *machine_disk_swap(machine_t *self) {
     disk_t *present = self->disk;
-    disk_make(self);
+    self->disk = machine_disk_new(self);
     return present;
 }
 
 void machine_wipe(machine_t *self) {
     disk_destroy(&self->disk);
-    disk_make(self);
+    self->disk = machine_disk_new(self);
     machine_node_forget(self);
 }
 
@@ -294,7 +294,7 @@ void machine_init(world_t *world, unsigned slot) {
     self->clock_rate =
         (uint32_t) stream_range(&world->random, 1000000u - drift, 1000000u + drift + 1);
     self->wall_us = (int64_t) (MACHINE_WALL_US + stream_range(&world->random, 0, 10000000u));
-    disk_make(self);
+    self->disk = machine_disk_new(self);
     for (actor_t actor = ACTOR_STORAGE; actor < ACTOR_END; actor++) {
         uint64_t *due_us = &world->due_us[slot * WORLD_ACTORS + (actor - ACTOR_STORAGE)];
         *due_us = UINT64_MAX;

@@ -229,8 +229,7 @@ void process_turn(process_t *self) {
 
 static void post_local(void *hint, actor_t to, message_t *message) {
     process_t *self = hint;
-    if (message->kind == MESSAGE_OPENED && self->machine->stranger.own &&
-        !disk_stopped(self->machine->disk))
+    if (message->kind == MESSAGE_OPENED && !disk_stopped(self->machine->disk))
         stranger_opened(self->machine, &message->opened);
     local_send(self, to, message);
 }

@@ -37,6 +37,11 @@
 #define STRANGERS_DEATHS_MS 2500u
 #define STRANGERS_ENDS_MS 5000u
 #define SCHEDULE_STRANGERS_STREAM 22u
+/* In how many a cluster outgrows its --peer list, whose nodes then lose their disks. */
+#define OUTGROWN_IN_1000 15u
+#define OUTGROWN_ADDED 4u
+#define OUTGROWN_ENDS_MS 5000u
+#define SCHEDULE_OUTGROWN_STREAM 24u
 
 /* What was drawn so far gives way to `count` faults of a cluster that is whole. */
 static void story_begin(schedule_t *self, uint32_t ends_ms, size_t count) {
@@ -209,6 +214,24 @@ static void strangers_draw(schedule_t *self) {
     }
 }
 
+/* Three nodes become seven. If the three lose their disks at about the same time, they find only
+ * each other. Otherwise they join through one that is left. */
+static void outgrown_draw(schedule_t *self) {
+    stream_t random = stream_new(self->seed, SCHEDULE_OUTGROWN_STREAM);
+    if (self->nodes != 3 || !stream_chance(&random, OUTGROWN_IN_1000))
+        return;
+    story_begin(self, OUTGROWN_ENDS_MS, 0);
+    self->listed = 1;
+    self->far_slots = self->far_us = 0;
+    for (uint32_t i = 0; i < OUTGROWN_ADDED; i++)
+        self->faults[self->count++] = (fault_t){.at_ms = 100, .kind = FAULT_ADD};
+    for (uint32_t slot = 0; slot < self->nodes; slot++)
+        self->faults[self->count++] = (fault_t){.at_ms = 2500 + skewed(&random, 0, 1000),
+                                                .kind = FAULT_WIPE,
+                                                .target = slot,
+                                                .lasts_ms = between(&random, 1, 1000)};
+}
+
 void stories_draw(schedule_t *self) {
     disks_draw(self);
     slow_leader_draw(self);
@@ -217,4 +240,5 @@ void stories_draw(schedule_t *self) {
     old_homes_draw(self);
     move_all_draw(self);
     strangers_draw(self);
+    outgrown_draw(self);
 }

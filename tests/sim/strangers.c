@@ -1,10 +1,12 @@
 /* strangers.c: at a member's place runs a node of another cluster: it was started on a foreign
- * home, or without any and without --peer, so that it founds a second cluster.
+ * home, or without any and without --peer, so that it founds a second cluster. Or the cluster has
+ * outgrown its --peer list, and all nodes of that list have lost their disks and found another one.
  *
  * A stranger is hidden from users and checks, which go on to judge the others: it must cost them no
  * more than a node that is away. It must not leave a cluster that holds data (the check named
  * "strangers keep their data"). A founder has to end by itself, or the run does not settle: it
- * joins, or it stops serving, and then its operator mounts the lost disk.
+ * joins, or it stops serving, and then its operator mounts the lost disk. The nodes of a list have
+ * to report a problem, and then their operator lets them join with a new list.
  */
 #include <string.h>
 
@@ -103,10 +105,50 @@ bool stranger_founder(machine_t *self, uint32_t down_ms, uint32_t write_ms) {
     return true;
 }
 
-/* From here on it is judged as any node that joined with an empty disk. */
-void stranger_opened(machine_t *self, const message_opened_t *opened) {
-    if (!opened->formatted || opened->cluster != self->stranger.expected)
+/* ---- an outdated list ---- */
+
+/* While the list names a majority, a second cluster is a violation (check_cluster.c). */
+static bool list_has_founded(const machine_t *self, uint64_t cluster) {
+    const world_t *world = self->world;
+    uint64_t first = checks_cluster(world->checks);
+    return world->schedule->listed && first && cluster != first &&
+           nodes_count(world) / 2 >= world->schedule->nodes;
+}
+
+static void list_stranger_begin(machine_t *self) {
+    world_t *world = self->world;
+    world_trace(world, "n%u is in a second cluster", self->slot);
+    self->stranger = (stranger_t){
+        .own = machine_disk_new(self), .expected = checks_cluster(world->checks), .listed = true};
+    self->lost = true;
+    self->node = 0;
+    connections_gateway_ended(self); /* users must not see the second cluster */
+}
+
+/* All at once, and with those that have not joined yet: none may join the second cluster again. */
+static void list_renew(void *hint, uint64_t argument) {
+    world_t *self = hint;
+    (void) argument;
+    if (self->counts.second_clusters)
         return;
+    self->counts.second_clusters++;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        machine_t *machine = &self->machines[slot];
+        if (machine->inhabited && (machine->stranger.own || !machine->config_count))
+            machine_replace(machine, 0);
+    }
+}
+
+/* ---- any stranger ---- */
+
+void stranger_opened(machine_t *self, const message_opened_t *opened) {
+    if (!opened->formatted)
+        return;
+    if (!self->stranger.own && list_has_founded(self, opened->cluster))
+        list_stranger_begin(self);
+    if (!self->stranger.own || opened->cluster != self->stranger.expected)
+        return;
+    /* From here on it is judged as any node that joined with an empty disk. */
     world_trace(self->world, "n%u is a stranger no more", self->slot);
     machine_node_forget(self);
     for (actor_t actor = ACTOR_STORAGE; actor < ACTOR_END; actor++)
@@ -127,5 +169,9 @@ void stranger_watch(machine_t *self) {
     if (raft && raft->phase == RAFT_EXCLUDED && !stranger->given_up) {
         stranger->given_up = true;
         world_event(world, world_soon(world, 1, OPERATOR_COMES_US), stranger_end, self, 0);
+    }
+    if (raft && raft->problem == RAFT_PROBLEM_FOREIGN && stranger->listed && !stranger->given_up) {
+        stranger->given_up = true;
+        world_event(world, world_soon(world, 1, OPERATOR_COMES_US), list_renew, world, 0);
     }
 }

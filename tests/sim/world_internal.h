@@ -132,6 +132,7 @@ typedef struct stranger {
     uint64_t kept;     /* one that the stranger must not leave; 0: none */
     bool asked;        /* it may have asked to take the member's place */
     bool given_up;     /* by its operator */
+    bool listed;       /* an outdated --peer list has founded its cluster */
 } stranger_t;
 
 typedef struct machine {
@@ -293,6 +294,8 @@ void machine_move(machine_t *self, uint64_t for_us);
 /* Its state is no longer what the log makes of it. False: there is none now. */
 bool machine_differ(machine_t *self, uint32_t by);
 void machine_stop_step(machine_t *self);
+/* An empty disk that no machine uses yet; it is the caller's. */
+disk_t *machine_disk_new(machine_t *self);
 /* An empty disk in the place of the present one, which is the caller's; nothing may run. */
 disk_t *machine_disk_swap(machine_t *self);
 /* The node that was here is gone for good, with its disk. */
@@ -437,7 +440,7 @@ bool stranger_foreign(machine_t *self, uint32_t for_ms);
 bool stranger_founder(machine_t *self, uint32_t down_ms, uint32_t write_ms);
 /* Before each turn of a stranger's process. */
 void stranger_watch(machine_t *self);
-/* Its storage is about to tell this. */
+/* The storage of any node is about to tell this, which may make or end a stranger. */
 void stranger_opened(machine_t *self, const message_opened_t *opened);
 
 /* ---- moves.c ---- */
