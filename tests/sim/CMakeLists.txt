@@ -22,6 +22,7 @@ add_library(drax_sim_world STATIC
   disk_kv.c
   events.c
   faults.c
+  forks.c
   hours.c
   joining.c
   letter.c

@@ -37,9 +37,17 @@ const replay_t *checks_replay(const checks_t *self) {
     return self->replay;
 }
 
+void checks_end(checks_t *self) {
+    self->ended = true;
+}
+
+static bool passed_over(const checks_t *self, unsigned slot) {
+    return self->ended || world_strange(self->world, slot);
+}
+
 void checks_started(checks_t *self, unsigned slot, actor_t actor) {
     slot_checks_t *at = &self->slots[slot];
-    if (world_strange(self->world, slot))
+    if (passed_over(self, slot))
         return;
     if (actor == ACTOR_STORAGE) {
         at->applied = 0;
@@ -91,7 +99,7 @@ void checks_power_lost(checks_t *self, unsigned slot) {
 }
 
 void checks_turn(checks_t *self, unsigned slot, actor_t actor) {
-    if (world_strange(self->world, slot))
+    if (passed_over(self, slot))
         return;
     if (actor == ACTOR_RAFT) {
         check_raft_turn(self, slot);
@@ -104,7 +112,7 @@ void checks_turn(checks_t *self, unsigned slot, actor_t actor) {
 void checks_sent(checks_t *self, unsigned slot, actor_t actor, actor_t to,
                  const message_t *message) {
     (void) actor;
-    if (world_strange(self->world, slot))
+    if (passed_over(self, slot))
         return;
     if (to == ACTOR_NONE) {
         check_peer_message(self, slot, message);
@@ -135,11 +143,11 @@ void checks_sent(checks_t *self, unsigned slot, actor_t actor, actor_t to,
 }
 
 void checks_synced(checks_t *self, unsigned slot, const char *path) {
-    if (!world_strange(self->world, slot))
+    if (!passed_over(self, slot))
         check_disk_synced(self, slot, path);
 }
 
 void checks_finish(checks_t *self) {
-    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+    for (unsigned slot = 0; slot < WORLD_SLOTS && !self->ended; slot++)
         check_state_finish(self, slot);
 }

@@ -45,6 +45,8 @@ const struct replay *checks_replay(const checks_t *self);
  */
 uint64_t checks_memory(const checks_t *self, unsigned slot);
 
+/* Committed entries may be lost from now on, so nothing more is checked. */
+void checks_end(checks_t *self);
 /* The run is over, the world is whole and quiet. */
 void checks_finish(checks_t *self);
 

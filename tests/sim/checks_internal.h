@@ -102,6 +102,7 @@ typedef struct ghost {
 struct checks {
     world_t *world;
     replay_t *replay;
+    bool ended;
     uint64_t cluster; /* 0: none was founded yet */
     slot_checks_t slots[WORLD_SLOTS];
     ghost_t *ghosts;

@@ -28,6 +28,17 @@ static void faults_print(const counts_t *self, FILE *out) {
     fputc('\n', out);
 }
 
+static void limits_print(const counts_t *self, FILE *out) {
+    fprintf(out,
+            "the power-loss wait ended in %" PRIu64 " runs, in %" PRIu64
+            " of them after a disk forgot; %" PRIu64 " nodes stopped with another history\n",
+            self->waits_ended, self->writes_given_up, self->forked);
+    fprintf(out,
+            "%" PRIu64 " leaders paused for a minute or more, %" PRIu64
+            " runs outlasted their sessions, %" PRIu64 " second clusters served again\n",
+            self->leaders_paused, self->sessions_ended, self->calls_ended);
+}
+
 void counts_print(const counts_t *self, double cpu_s, FILE *out) {
     double simulated_s = (double) self->simulated_us / 1e6;
     fprintf(
@@ -69,5 +80,6 @@ void counts_print(const counts_t *self, double cpu_s, FILE *out) {
             self->leaderless_long);
     fprintf(out, "%" PRIu64 " second clusters founded by an outdated --peer list\n",
             self->second_clusters);
+    limits_print(self, out);
     faults_print(self, out);
 }

@@ -20,6 +20,12 @@ typedef struct counts {
     uint64_t granted, handed_on, refused, fenced; /* history_locks_t */
     uint64_t keyed, keyed_elections, revoked, denied;
     uint64_t second_clusters; /* that an outdated --peer list founded (strangers.c) */
+    /* Runs that went past one of the product's time limits. */
+    uint64_t waits_ended, writes_given_up; /* the power-loss wait; and that after a disk forgot */
+    uint64_t forked;                       /* nodes that stopped then */
+    uint64_t calls_ended;                  /* RAFT_FOREIGN_MS */
+    uint64_t leaders_paused;               /* RAFT_STILL_MS */
+    uint64_t sessions_ended;               /* SESSION_IDLE_MS */
     uint64_t faults[FAULT_KINDS];                 /* that took effect */
     uint64_t struck[FAULT_KINDS];                 /* runs in which one did */
 } counts_t;

@@ -237,7 +237,8 @@ static bool machine_strike(machine_t *machine, const fault_t *fault) {
     case FAULT_FOREIGN_HOME:
         return stranger_foreign(machine, fault->lasts_ms);
     case FAULT_NO_HOME:
-        return stranger_founder(machine, fault->lasts_ms, fault->other ? fault->value : 0);
+        return stranger_founder(machine, fault->lasts_ms, fault->other ? fault->value : 0,
+                                fault->other == 2);
     case FAULT_HOURS:
         return hours_begin(machine, fault->value, fault->lasts_ms);
     case FAULT_WIPE:

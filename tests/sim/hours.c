@@ -51,6 +51,8 @@ bool hours_begin(machine_t *still, uint32_t minutes, uint32_t longer_ms) {
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
         if (slot != still->slot)
             network_reset(self, still->slot, slot); /* silence is found out */
+    self->counts.leaders_paused += operator_leader(self) == still->slot;
+    self->counts.sessions_ended += minutes * UINT64_C(60000) > SESSION_IDLE_MS;
     users_ask_twice(self->users, still->slot);
     world_event(self, begin_us, hours_start, self, steps);
     return true;

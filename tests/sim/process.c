@@ -205,6 +205,8 @@ void process_turn(process_t *self) {
         machine_restart_plan(self->machine, self);
         return;
     }
+    if (self->actor == ACTOR_RAFT)
+        forks_watch(self->machine);
     checks_turn(world->checks, self->machine->slot, self->actor);
     if (self->stopping && self->ops->stopped(self->self)) {
         process_end(self, "stopped");
@@ -287,7 +289,7 @@ static int storage_make(process_t *self, char *detail, size_t detail_size) {
 }
 
 /* What a disk forgot may be with a node that stands still for hours. The checks allow no lost write,
- * so the operator has chosen not to give any up; test_raft_random lets the wait run out. */
+ * so the operator has chosen not to give any up. Other runs let the wait end (forks.c). */
 static uint32_t doubt_ms(const machine_t *machine) {
     const schedule_t *schedule = machine->world->schedule;
     bool at_stake = machine->heals && schedule_has(schedule, FAULT_HOURS);

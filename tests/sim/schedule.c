@@ -39,6 +39,9 @@
  * as ten others, and more with each node. */
 #define HOURS_IN_1000 310u
 #define HOURS_MANY_NODES_IN_1000 30u
+/* In how many others it is only minutes, which ends the shorter limits and not the longer ones. */
+#define MINUTES_IN_1000 60u
+#define MINUTES_MAX 12u
 #define HOURS_LEADER_MS 2000u
 #define SCHEDULE_HOURS_STREAM 16u
 
@@ -276,10 +279,13 @@ static void side_links_draw(schedule_t *self) {
 static void hours_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_HOURS_STREAM);
     uint32_t share = self->nodes > 3 ? HOURS_MANY_NODES_IN_1000 : HOURS_IN_1000;
-    if (self->nodes < 3 || self->old_ms || !stream_chance(&random, share))
+    bool long_time = stream_chance(&random, share);
+    if (self->nodes < 3 || self->old_ms || !(long_time || stream_chance(&random, MINUTES_IN_1000)))
         return;
     fault_t hours = fault_draw(&random, FAULT_HOURS, self->nodes, self->ends_ms / 2);
     hours.value = stream_chance(&random, 800) ? skewed(&random, 62, 150) : hours.value;
+    if (!long_time)
+        hours.value = skewed(&random, 1, MINUTES_MAX);
     fault_t kill = {.kind = FAULT_KILL, .target = SCHEDULE_LEADER, .other = ACTOR_RAFT};
     kill.at_ms = hours.at_ms + between(&random, 1, HOURS_LEADER_MS);
     self->ends_ms += HOURS_LEADER_MS;
@@ -351,7 +357,8 @@ bool schedule_has(const schedule_t *self, fault_kind_t kind) {
 }
 
 uint32_t schedule_doubt_ms(const schedule_t *self) {
-    return schedule_has(self, FAULT_FORGET) || schedule_has(self, FAULT_OLD_HOME) ? 8000 : 2000;
+    bool forgets = schedule_has(self, FAULT_FORGET) || schedule_has(self, FAULT_OLD_HOME);
+    return forgets && !self->impatient ? 8000 : 2000;
 }
 
 void schedule_draw(schedule_t *self, uint64_t seed, uint32_t nodes) {

@@ -70,7 +70,8 @@ typedef enum {
     FAULT_OLD_HOME, /* its home is put back as it was `value` ms ago; off for `lasts_ms` */
     FAULT_FOREIGN_HOME, /* it runs on a home of another cluster for `lasts_ms` */
     FAULT_NO_HOME, /* after `lasts_ms` it starts without its home and without --peer; `other` 1:
-                    * somebody writes to it `value` ms later */
+                    * somebody writes to it `value` ms later; 2: and its operator comes only after
+                    * the faults */
     FAULT_KINDS
 } fault_kind_t;
 
@@ -86,6 +87,7 @@ typedef struct schedule {
     uint32_t nodes;   /* at the beginning */
     uint32_t listed;  /* 1: each is given the list of all, and they found their cluster by it */
     uint32_t keyed;   /* 1: keys are on, and users' rights change all the time */
+    uint32_t impatient; /* 1: the power-loss wait is short although a disk forgets (forks.c) */
     uint32_t formed;  /* 1: faults begin when the cluster is whole; 0: at their time */
     uint32_t ends_ms; /* the last fault is over; then the world is healed */
     uint32_t segment_bytes, keep_bytes, keep_revisions, chunk_bytes;
@@ -102,7 +104,7 @@ typedef struct schedule {
 
 bool schedule_has(const schedule_t *self, fault_kind_t kind);
 /* How long a node in doubt waits (RAFT_DOUBT_MS). Where a disk forgets that is longer than anything is
- * away: what only those have would be given up. */
+ * away, unless `impatient`: what only those have would be given up. */
 uint32_t schedule_doubt_ms(const schedule_t *self);
 /* How much longer than between others a message takes. */
 uint32_t schedule_far_us(const schedule_t *self, unsigned from, unsigned to);

@@ -56,6 +56,7 @@ static const struct {
 } fields[] = {
     {"nodes", offsetof(schedule_t, nodes)},
     {"listed", offsetof(schedule_t, listed)},
+    {"impatient", offsetof(schedule_t, impatient)},
     {"formed", offsetof(schedule_t, formed)},
     {"ends_ms", offsetof(schedule_t, ends_ms)},
     {"segment_bytes", offsetof(schedule_t, segment_bytes)},

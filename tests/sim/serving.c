@@ -68,6 +68,8 @@ static bool machine_well(const machine_t *machine) {
     if (!machine->inhabited || machine->down || machine->stopping || machine->lost ||
         !disk_well(machine->disk) || !side_links_well(machine) || hours_doubted(machine))
         return false;
+    if (machine->world->forks.absent >> machine->slot & 1)
+        return false; /* its history may differ */
     for (actor_t actor = ACTOR_STORAGE; actor < ACTOR_END; actor++) {
         const process_t *process = &machine->processes[actor];
         uint64_t now_us = machine->world->now_us;

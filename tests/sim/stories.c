@@ -1,6 +1,7 @@
 /* stories.c: schedules of a few faults that belong together, for what shows only where little else
  * is wrong. Each is drawn from a stream of its own; of several the last one counts.
  */
+#include "actors/raft/raft_actor.h"
 #include "tests/sim/schedule_internal.h"
 #include "tests/sim/world.h"
 
@@ -42,6 +43,11 @@
 #define OUTGROWN_ADDED 4u
 #define OUTGROWN_ENDS_MS 5000u
 #define SCHEDULE_OUTGROWN_STREAM 24u
+/* In how many a disk forgets, and those who have the writes stay away for longer than the wait. */
+#define IMPATIENT_IN_1000 25u
+#define IMPATIENT_AWAY_MIN_MS 3000u
+#define IMPATIENT_AWAY_MAX_MS 8000u
+#define SCHEDULE_IMPATIENT_STREAM 25u
 
 /* What was drawn so far gives way to `count` faults of a cluster that is whole. */
 static void story_begin(schedule_t *self, uint32_t ends_ms, size_t count) {
@@ -190,6 +196,19 @@ static void move_all_draw(schedule_t *self) {
         self->faults[i] = death_draw(&random, self->nodes, MOVE_ALL_ENDS_MS);
 }
 
+/* The founder is cut off for so long that it serves again. Then it has to stop a second time. */
+static void calls_end_draw(schedule_t *self, stream_t *random) {
+    fault_t *founder = &self->faults[0];
+    founder->other = 2;
+    fault_t cut = {.at_ms = founder->at_ms + founder->lasts_ms + between(random, 1000, 2000),
+                   .kind = FAULT_PARTITION,
+                   .target = 1u << founder->target,
+                   .other = (1u << WORLD_SLOTS) - 1,
+                   .lasts_ms = RAFT_FOREIGN_MS + between(random, 0, 1000)};
+    self->faults[self->count++] = cut;
+    self->ends_ms = cut.at_ms + cut.lasts_ms;
+}
+
 /* Above all the stranger itself dies, on its way from one cluster to the other. Of five nodes two
  * may have homes of the same other cluster: they are its majority, and one of them leads it. */
 static void strangers_draw(schedule_t *self) {
@@ -208,6 +227,8 @@ static void strangers_draw(schedule_t *self) {
         if (stream_chance(&random, 700))
             self->faults[i].target = first.target;
     }
+    if (first.other && stream_chance(&random, 400))
+        calls_end_draw(self, &random);
     if (kind == FAULT_FOREIGN_HOME && self->nodes >= 5) {
         first.target = (first.target + 1) % 3;
         self->faults[self->count++] = first;
@@ -232,6 +253,39 @@ static void outgrown_draw(schedule_t *self) {
                                                 .lasts_ms = between(&random, 1, 1000)};
 }
 
+/* A bare majority has the last writes, because the others are cut off. One of it forgets them with
+ * a power loss, and the rest die. They come back before or after the wait has ended. */
+static void impatient_draw(schedule_t *self) {
+    stream_t random = stream_new(self->seed, SCHEDULE_IMPATIENT_STREAM);
+    if (self->nodes < 3 || !stream_chance(&random, IMPATIENT_IN_1000))
+        return;
+    uint32_t target = (uint32_t) stream_range(&random, 0, self->nodes), cut = 0;
+    uint32_t at_ms = between(&random, 1500, 2000), cut_ms = between(&random, 20, 1000);
+    uint32_t away_ms = between(&random, IMPATIENT_AWAY_MIN_MS, IMPATIENT_AWAY_MAX_MS);
+    story_begin(self, at_ms + away_ms + 2000, 3);
+    self->impatient = 1;
+    self->far_slots = self->far_us = 0;
+    for (uint32_t i = 1; i <= self->nodes / 2; i++) {
+        cut |= 1u << (target + self->nodes - i) % self->nodes;
+        self->faults[self->count++] = (fault_t){.at_ms = at_ms + 1,
+                                                .kind = FAULT_KILL_NODE,
+                                                .target = (target + i) % self->nodes,
+                                                .lasts_ms = away_ms + between(&random, 0, 500)};
+    }
+    self->faults[0] =
+        (fault_t){.at_ms = 100, .kind = FAULT_TRANSFER, .target = (target + 1) % self->nodes};
+    self->faults[1] = (fault_t){.at_ms = at_ms - cut_ms,
+                                .kind = FAULT_PARTITION,
+                                .target = cut,
+                                .other = (1u << WORLD_SLOTS) - 1,
+                                .lasts_ms = cut_ms + 100};
+    self->faults[2] = (fault_t){.at_ms = at_ms,
+                                .kind = FAULT_FORGET,
+                                .target = target,
+                                .other = 1,
+                                .lasts_ms = between(&random, 1000, 1500)};
+}
+
 void stories_draw(schedule_t *self) {
     disks_draw(self);
     slow_leader_draw(self);
@@ -241,4 +295,5 @@ void stories_draw(schedule_t *self) {
     move_all_draw(self);
     strangers_draw(self);
     outgrown_draw(self);
+    impatient_draw(self);
 }

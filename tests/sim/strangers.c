@@ -94,11 +94,12 @@ static void write_send(void *hint, uint64_t argument) {
         world_event(world, world->now_us + WRITE_AGAIN_US, write_send, self, argument);
 }
 
-bool stranger_founder(machine_t *self, uint32_t down_ms, uint32_t write_ms) {
+bool stranger_founder(machine_t *self, uint32_t down_ms, uint32_t write_ms, bool left_alone) {
     world_t *world = self->world;
     if (!stranger_begin(self, down_ms))
         return false;
     self->founds = true;
+    self->stranger.left_alone = left_alone;
     uint64_t write_us = world->now_us + 1000u * ((uint64_t) down_ms + write_ms);
     if (write_ms)
         world_event(world, write_us, write_send, self, 0);
@@ -166,7 +167,10 @@ void stranger_watch(machine_t *self) {
         world_fail(world, "strangers keep their data", "n%u has left cluster %llu", self->slot,
                    (unsigned long long) stranger->kept);
     stranger->asked = stranger->asked || (raft && raft->phase == RAFT_JOINING);
-    if (raft && raft->phase == RAFT_EXCLUDED && !stranger->given_up) {
+    bool stopped = raft && raft->phase == RAFT_EXCLUDED;
+    world->counts.calls_ended += stranger->stopped && raft && !stopped;
+    stranger->stopped = stopped;
+    if (stopped && !stranger->given_up && (world->healed || !stranger->left_alone)) {
         stranger->given_up = true;
         world_event(world, world_soon(world, 1, OPERATOR_COMES_US), stranger_end, self, 0);
     }

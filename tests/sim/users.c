@@ -196,6 +196,8 @@ static void link_watch(link_t *self) {
 static void user_wake(void *hint) {
     user_t *self = hint;
     users_t *users = self->users;
+    if (users->left)
+        return;
     if (world_now_us(users->world) < users->rest_us) {
         world_timer(users->world, users->rest_us, user_wake, self);
         return;
@@ -266,15 +268,23 @@ void users_stop(users_t *self) {
     self->stopping = true;
 }
 
-bool users_idle(const users_t *self) {
+void users_leave(users_t *self) {
+    self->left = true;
     for (unsigned i = 0; i < self->options.users; i++)
+        for (size_t link = 0; link < USER_LINKS; link++)
+            world_disconnect(self->world, self->each[i].links[link].connection);
+}
+
+bool users_idle(const users_t *self) {
+    for (unsigned i = 0; i < self->options.users && !self->left; i++)
         if (self->each[i].flight_count || !user_idle(&self->each[i]))
             return false;
     return true;
 }
 
 void users_finish(users_t *self) {
-    history_finish(self->history);
+    if (!self->left)
+        history_finish(self->history);
     if (self->options.broken_on_test)
         world_fail(self->world, "deliberate", "asked for");
 }

@@ -28,6 +28,8 @@ void users_ask_twice(users_t *self, unsigned still);
 void users_rest(users_t *self, uint64_t until_us);
 /* From now on nothing new is begun; what is under way is answered or given up (6 s at the most). */
 void users_stop(users_t *self);
+/* All close their connections for good, and what they were told is not judged any further. */
+void users_leave(users_t *self);
 /* After users_stop: nothing is under way any more. */
 bool users_idle(const users_t *self);
 /* The world is whole and quiet again: judges the history (world_fail). */

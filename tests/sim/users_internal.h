@@ -90,6 +90,7 @@ struct users {
     user_t *each;
     uint64_t rest_us; /* nobody does anything until then */
     bool stopping;
+    bool left;
 };
 
 /* ---- users.c ---- */

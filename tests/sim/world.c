@@ -179,6 +179,7 @@ static void world_clear(world_t *self) {
     events_clear(&self->events);
     settle_clear(self);
     serving_clear(self);
+    free(self->forks.terms);
     users_destroy(&self->users);
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
         machine_clear(&self->machines[slot]);

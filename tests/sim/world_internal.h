@@ -12,6 +12,7 @@
  *                  good
  *   faults.c       carries out the schedule (schedule.h)
  *   hours.c        hours that pass amid the faults
+ *   forks.c        acknowledged writes are given up: is there still one history?
  *   copies.c       a home is copied, and the copy runs as well
  *   old_homes.c    a home is put back as it was
  *   strangers.c    a node starts without its home, or with one of another cluster
@@ -132,6 +133,8 @@ typedef struct stranger {
     uint64_t kept;     /* one that the stranger must not leave; 0: none */
     bool asked;        /* it may have asked to take the member's place */
     bool given_up;     /* by its operator */
+    bool left_alone;   /* its operator comes only after the faults */
+    bool stopped;      /* it does not serve, because the other cluster calls it */
     bool listed;       /* an outdated --peer list has founded its cluster */
 } stranger_t;
 
@@ -224,6 +227,15 @@ typedef struct stale {
     bool full;
 } stale_t;
 
+/* After acknowledged writes were given up (forks.c). */
+typedef struct forks {
+    uint32_t absent; /* slots that were down at that time, as bits */
+    uint32_t asked;  /* slots that owe an answer */
+    uint32_t requests;
+    uint64_t *terms; /* by index, of the log that was served since; 0: not known */
+    size_t term_count, term_capacity;
+} forks_t;
+
 struct world {
     run_options_t options;
     const schedule_t *schedule;
@@ -255,6 +267,7 @@ struct world {
     bool settled; /* judged: the run is over */
     struct settle *settle;
     struct serving *serving;
+    forks_t forks;
     users_t *users;
     checks_t *checks;
     counts_t counts;
@@ -425,6 +438,11 @@ bool hours_doubted(const machine_t *self);
 /* True: it happens later, as hours are passing. `happen` gets the world as its hint. */
 bool hours_put_off(world_t *self, void (*happen)(void *hint, uint64_t argument), uint64_t argument);
 
+/* ---- forks.c ---- */
+
+/* After each turn of a raft process, before the checks. */
+void forks_watch(machine_t *machine);
+
 /* ---- copies.c ---- */
 
 /* A copy of the home as it is now starts elsewhere, after that time. False: not possible now. */
@@ -437,7 +455,7 @@ void copies_end(world_t *self);
 bool stranger_foreign(machine_t *self, uint32_t for_ms);
 /* After `down_ms` it starts with an empty home and without --peer, and `write_ms` later (0: never)
  * somebody writes to it. False: not possible now. */
-bool stranger_founder(machine_t *self, uint32_t down_ms, uint32_t write_ms);
+bool stranger_founder(machine_t *self, uint32_t down_ms, uint32_t write_ms, bool left_alone);
 /* Before each turn of a stranger's process. */
 void stranger_watch(machine_t *self);
 /* The storage of any node is about to tell this, which may make or end a stranger. */
