@@ -30,6 +30,8 @@ add_subdirectory(docs)
 add_subdirectory(lint)
 add_test(NAME includes COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/includes.py ${CMAKE_SOURCE_DIR})
 add_test(NAME circles COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/circles.py ${CMAKE_BINARY_DIR})
+add_test(NAME method_table COMMAND ${DRAX_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/method_table.py
+  ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 add_test(NAME reconfigure
   COMMAND ${DRAX_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/reconfigure.py ${CMAKE_SOURCE_DIR})
 add_test(NAME counts COMMAND ${DRAX_PYTHON} -B -m unittest -v test_counts
