@@ -269,12 +269,6 @@ static void vote_record(raft_t *self, uint64_t id, vote_t vote) {
     votes_tally(self);
 }
 
-static vote_t vote_of(const message_t *answer) {
-    if (answer->vote_result.granted)
-        return VOTE_FULL;
-    return answer->to_boot < VOTE_FULL ? (vote_t) answer->to_boot : VOTE_REFUSED;
-}
-
 void handle_pre_vote_result(raft_t *self, const message_t *message) {
     if (self->pre_vote && message->term == self->term + message->vote_result.granted)
         vote_record(self, message->from, vote_of(message));

@@ -42,6 +42,12 @@ void loss_open(raft_t *self, const raft_boot_t *boot) {
 
 /* ---- messages from peers ---- */
 
+vote_t vote_of(const message_t *answer) {
+    if (answer->vote_result.granted)
+        return VOTE_FULL;
+    return answer->to_boot < VOTE_FULL ? (vote_t) answer->to_boot : VOTE_REFUSED;
+}
+
 void loss_voice_hear(raft_t *self, const message_t *message) {
     loss_t *loss = &self->loss;
     if (!loss->doubt)
@@ -59,6 +65,8 @@ void loss_voice_hear(raft_t *self, const message_t *message) {
     voice->seen_ms = self->now_ms;
     if (message->kind == MESSAGE_PRE_VOTE)
         voice->end = (log_end_t){message->vote.last_term, message->vote.last_index};
+    voice->objects = !voice->end.index && raft_voter(self, voice->id) &&
+                     message->kind == MESSAGE_PRE_VOTE_RESULT && vote_of(message) == VOTE_REFUSED;
 }
 
 static bool voice_recent(const raft_t *self, const voice_t *voice) {
@@ -91,9 +99,11 @@ vote_t loss_vote(const raft_t *self, log_end_t end) {
         return VOTE_LACKING;
     if (loss->doubt && !loss->given_up)
         return VOTE_UNSURE;
-    for (size_t i = 0; i < loss->voice_count; i++)
-        if (voice_recent(self, &loss->voices[i]) && !reaches(end, loss->voices[i].end))
+    for (size_t i = 0; i < loss->voice_count; i++) {
+        const voice_t *voice = &loss->voices[i];
+        if (voice_recent(self, voice) && (voice->objects || !reaches(end, voice->end)))
             return VOTE_UNSURE;
+    }
     return VOTE_FULL;
 }
 

@@ -28,6 +28,7 @@ typedef struct voice {
     uint64_t id;
     uint64_t seen_ms;
     log_end_t end; /* of its log, in its latest pre-vote */
+    bool objects;  /* it refused this node and `end` is unknown, so its log may be the best */
 } voice_t;
 
 typedef struct loss {
@@ -43,6 +44,9 @@ typedef struct loss {
     voice_t voices[LIMIT_MEMBERS];
     size_t voice_count;
 } loss_t;
+
+/* The vote in a PRE_VOTE_RESULT or VOTE_RESULT. */
+vote_t vote_of(const message_t *answer);
 
 void loss_open(raft_t *self, const raft_boot_t *boot);
 /* Notes any request for a vote, or answer to one, whatever its term. */
