@@ -427,7 +427,6 @@ void peers_destroy(peers_t **self_p) {
 }
 
 int peers_join(peers_t *self, loop_t *loop) {
-    assert(!self->loop);
     self->loop = loop;
     for (size_t i = 0; i < self->count; i++)
         for (channel_t channel = CHANNEL_SMALL; channel < CHANNELS; channel++)
