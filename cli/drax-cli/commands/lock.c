@@ -164,11 +164,11 @@ static void take(holding_t *self, uint64_t wait_ms) {
 }
 
 /* Ends by the signal itself, so that a script's loop around this program ends too; but not where
- * that signal is ignored, as in drax-cli shell. */
+ * that signal is ignored, or handled as in drax-cli shell. */
 static int signal_obey(const holding_t *self) {
     struct sigaction action;
     sigset_t set;
-    if (sigaction(self->signal, NULL, &action) == 0 && action.sa_handler == SIG_IGN)
+    if (sigaction(self->signal, NULL, &action) == 0 && action.sa_handler != SIG_DFL)
         return cli_fail(EXIT_NOT, "CANNOT_LOCK: interrupted");
     drax_destroy(&self->cli->drax); /* waits until the queue is left */
     sigemptyset(&set);

@@ -98,6 +98,23 @@ class Terminal(DraxTestCase):
     def type(self, text):
         os.write(self.fd, text.encode())
 
+    def test_ctrl_c_ends_the_wait_for_a_lock_but_not_the_shell(self):
+        self.server = self.node()
+        client = self.client(self.server)
+        client.call("lock", "k", ttl_ms=600000)
+        pid = self.start("")
+        self.prompt()
+        before = client.call("status")["applied"]
+        self.type("lock k\r")
+        wait_until(lambda: client.call("status")["applied"] > before, TIMEOUT_S, "its request")
+        self.type("\x03")
+        self.expect("CANNOT_LOCK: interrupted")
+        self.prompt()
+        self.type("exists k\r")
+        self.prompt()
+        self.type("exit\r")
+        self.assertEqual(self.ended(pid), 0)
+
     def test_editing(self):
         self.server = self.node()
         client = self.client(self.server)
