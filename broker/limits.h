@@ -53,7 +53,6 @@
 #endif
 #define LIMIT_GATEWAY_PENDING_BYTES (256u << 20) /* and as much of answers they have not taken */
 #define LIMIT_CLIENT_UNSENT_BYTES (32u << 20)    /* answers a connection has not taken yet */
-#define LIMIT_GATEWAY_HOT_BYTES (32u << 20)      /* copies of large values that are read often */
 #define LIMIT_REQUEST_TIMEOUT_MS 4500u           /* then UNAVAILABLE or TIMEOUT */
 #define LIMIT_CLIENT_CONNECTIONS 65536u
 #define LIMIT_CLIENT_WATCHES 16384u  /* of one connection, long polls included */
