@@ -22,6 +22,7 @@ from wire import NoAnswer, RpcError
 VOTERS = 5
 CLIENTS = 4
 DELAYS_S = (0, 0, 0, 0, 0.003, 0.02, 0.08)
+LATE_S = 0.3  # enough for an election and a put, but less than the election timeout
 OPERATIONS_PER_STEP = 40
 ANSWER_S = 2
 TIMEOUT_S = 60
@@ -47,7 +48,7 @@ def out_of_order(history: list[Operation]) -> list[Operation]:
 class Churn(DraxTestCase):
     def setUp(self) -> None:
         super().setUp()
-        self.lines: list[Line] = []
+        self.lines: dict[Node, Line] = {}
         self.history: list[Operation] = []
         self.refused: set[bytes] = set()
         self.ending = threading.Event()
@@ -55,8 +56,8 @@ class Churn(DraxTestCase):
 
     def delayed_node(self) -> Node:
         node: Node = self.node(f"node{len(self.lines)}", start=False)
-        self.lines.append(self.enterContext(contextlib.closing(Line(node.raft_addr, mbit=1000))))
-        node.flags = ["--raft-advertise", self.lines[-1].addr]
+        self.lines[node] = self.enterContext(contextlib.closing(Line(node.raft_addr, mbit=1000)))
+        node.flags = ["--raft-advertise", self.lines[node].addr]
         return node
 
     def attempt(self, node: Node, method: str, *value: bytes) -> None:
@@ -81,7 +82,7 @@ class Churn(DraxTestCase):
                 self.attempt(reader, "get")
 
     def traffic_wait(self) -> None:
-        for line in self.lines:
+        for line in self.lines.values():
             line.delay_s = random.choice(DELAYS_S)
         goal = len(self.history) + OPERATIONS_PER_STEP
         wait_until(lambda: len(self.history) >= goal, TIMEOUT_S, "more operations")
@@ -94,9 +95,24 @@ class Churn(DraxTestCase):
             return done()
         wait_until(attempt, TIMEOUT_S, method)
 
-    def leader_make(self, node: Node) -> None:
+    def transfer(self, node: Node) -> None:
         self.until("leader_transfer", node.status()["node"],
                    done=lambda: node.status()["role"] == "leader")
+
+    def leader_make(self, node: Node) -> None:
+        self.transfer(node)
+        self.traffic_wait()
+
+    def depose(self, old: Node, new: Node) -> None:
+        """The old leader hears of its successor late, and is read while it thinks that it leads."""
+        for node, line in self.lines.items():
+            line.delay_s = LATE_S if node is old else 0
+        with ThreadPoolExecutor(1) as pool:
+            transfer = pool.submit(self.transfer, new)
+            wait_until(lambda: new.status()["role"] == "leader", TIMEOUT_S, "the new leader")
+            self.attempt(new, "put", b"after the transfer")
+            self.attempt(old, "get")
+            transfer.result()
         self.traffic_wait()
 
     def pause(self, node: Node) -> None:
@@ -138,6 +154,7 @@ class Churn(DraxTestCase):
                 self.leader_make(self.members[2])
                 self.replace(self.members[2])
                 self.leader_make(self.members[-1])
+                self.depose(self.members[-1], self.members[0])
             finally:
                 self.ending.set()
             for client in clients:
