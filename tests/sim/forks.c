@@ -95,9 +95,11 @@ void forks_watch(machine_t *machine) {
         return;
     world_trace(world, "n%u gives up writes that its disk has dropped", machine->slot);
     world->counts.writes_given_up = 1;
-    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
-        if (!world_raft(world, slot))
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        const process_t *raft = world_process(world, slot, ACTOR_RAFT);
+        if (slot != machine->slot && (!raft->alive || !raft->ready_us))
             world->forks.absent |= 1U << slot;
+    }
     checks_end(world->checks);
     users_leave(world->users);
     world_event(world, world->now_us, forks_step, world, 0);

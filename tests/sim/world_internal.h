@@ -229,7 +229,7 @@ typedef struct stale {
 
 /* After acknowledged writes were given up (forks.c). */
 typedef struct forks {
-    uint32_t absent; /* slots that were down at that time, as bits */
+    uint32_t absent; /* slots that were down at that time or had just started, as bits */
     uint32_t asked;  /* slots that owe an answer */
     uint32_t requests;
     uint64_t *terms; /* by index, of the log that was served since; 0: not known */
