@@ -1,61 +1,36 @@
 # Whole clusters in one thread on simulated time; docs/internals/testing.md tells how.
+# world/ runs the nodes, disk/ is their disks, faults/ draws and injects faults, and users/ sends
+# requests. checks/ judges the nodes, model/ is the reference store, and history/ judges answers.
 # What is right: the reference store, the log as it must come out, linearizability.
-add_library(drax_sim_judge STATIC account.c reply.c linear.c model.c model_access.c
-  model_due.c model_lease.c model_lock.c model_read.c model_txn.c replay.c requests.c sessions.c random.c
-  history.c judge.c verdict.c verdict_lock.c watching.c)
+add_library(drax_sim_judge STATIC
+  history/history.c history/judge.c history/linear.c history/verdict.c history/verdict_lock.c
+  history/watching.c
+  model/account.c model/model.c model/model_access.c model/model_due.c model/model_lease.c
+  model/model_lock.c model/model_read.c model/model_txn.c model/replay.c model/reply.c
+  model/sessions.c
+  random.c
+  users/requests.c)
 target_link_libraries(drax_sim_judge PUBLIC drax_broker PkgConfig::XXHASH)
-drax_test(test_sim_replay test_sim_replay.c LIBS drax_sim_judge drax_store)
-drax_test(test_sim_linear test_sim_linear.c LIBS drax_sim_judge)
-drax_test(test_sim_history test_sim_history.c LIBS drax_sim_judge)
-drax_test(test_sim_checks test_sim_checks.c checks.c check_cluster.c check_disk.c check_log.c check_reads.c check_state.c check_time.c
+drax_test(test_sim_replay model/test_sim_replay.c LIBS drax_sim_judge drax_store)
+drax_test(test_sim_linear history/test_sim_linear.c LIBS drax_sim_judge)
+drax_test(test_sim_history history/test_sim_history.c LIBS drax_sim_judge)
+drax_test(test_sim_checks checks/test_sim_checks.c checks/checks.c checks/check_cluster.c
+  checks/check_disk.c checks/check_log.c checks/check_reads.c checks/check_state.c
+  checks/check_time.c
   LIBS drax_sim_judge drax_actors drax_support)
 
 add_library(drax_sim_world STATIC
-  answer.c
-  side_link.c
-  connections.c
-  copies.c
-  counts.c
-  differ.c
-  disk.c
-  disk_damage.c
-  disk_kv.c
-  events.c
-  faults.c
-  forks.c
-  hours.c
-  joining.c
-  letter.c
-  local.c
-  machine.c
-  message_text.c
-  moves.c
-  network.c
-  old_homes.c
-  operator.c
-  process.c
-  schedule.c
-  schedule_text.c
-  serving.c
-  settle.c
-  shrink.c
-  stories.c
-  strangers.c
-  world.c
-  # What users do, and what must hold.
-  users.c
-  users_act.c
-  users_admin.c
-  users_lock.c
-  users_watch.c
-  check_cluster.c
-  check_disk.c
-  check_log.c
-  check_reads.c
-  check_state.c
-  check_time.c
-  checks.c
-)
+  checks/check_cluster.c checks/check_disk.c checks/check_log.c checks/check_reads.c
+  checks/check_state.c checks/check_time.c checks/checks.c checks/forks.c checks/serving.c
+  checks/settle.c
+  disk/disk.c disk/disk_damage.c disk/disk_kv.c
+  faults/copies.c faults/differ.c faults/faults.c faults/hours.c faults/moves.c faults/old_homes.c
+  faults/schedule.c faults/schedule_text.c faults/shrink.c faults/stories.c faults/strangers.c
+  users/answer.c users/users.c users/users_act.c users/users_admin.c users/users_lock.c
+  users/users_watch.c
+  world/connections.c world/counts.c world/events.c world/joining.c world/letter.c world/local.c
+  world/machine.c world/message_text.c world/network.c world/operator.c world/process.c
+  world/side_link.c world/world.c)
 target_link_libraries(drax_sim_world PUBLIC drax_sim_judge drax_actors drax_support)
 
 add_executable(drax_sim drax_sim.c)

@@ -8,8 +8,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "tests/sim/run.h"
-#include "tests/sim/shrink.h"
+#include "tests/sim/faults/shrink.h"
+#include "tests/sim/world/run.h"
 
 #define SIM_TRACE_LINES 60u /* of a failure */
 #define SIM_SHRINK_RUNS 400u

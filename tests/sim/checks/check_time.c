@@ -1,0 +1,51 @@
+/* check_time.c: no key, lease or lock ends before its time is over, by the clock of who has it.
+ *
+ * Its time begins with the entry that wrote, granted or renewed it. So from when a leader made that
+ * entry to when one made the expiry, the time to live must have passed, whatever cluster time says.
+ * Clocks may be wrong by as much as they go wrong meanwhile: what they went wrong before does not
+ * count.
+ */
+#include "broker/message/block.h"
+#include "tests/sim/checks/checks_internal.h"
+
+/* The last entry up to `last` that is stamped `time_ms` or earlier: what began at that stamp began
+ * no later. */
+static const known_entry_t *entry_at(const checks_t *self, uint64_t time_ms, uint64_t last) {
+    uint64_t low = 1, high = last;
+    while (low < high) {
+        uint64_t middle = low + (high - low + 1) / 2;
+        if (check_chosen(self, middle)->entry.time_ms <= time_ms)
+            low = middle;
+        else
+            high = middle - 1;
+    }
+    return check_chosen(self, low);
+}
+
+static void expiry_check(checks_t *self, const known_entry_t *known, expire_t *command) {
+    const entry_t *entry = &known->entry;
+    expire_item_t item;
+    model_due_t due;
+    while (expire_next(command, &item) == 1) {
+        if (!model_due(replay_model(self->replay), &item, entry->time_ms, &due))
+            continue;
+        uint64_t lasted_us = known->made_us - entry_at(self, due.since_ms, entry->index)->made_us;
+        lasted_us += world_wrong_us(self->world, lasted_us);
+        if (lasted_us < due.ttl_ms * 1000u)
+            world_fail(self->world, "promised time", "%s ended at %llu after %llu of %llu ms",
+                       item.lease ? "a lease" : "a key", U(entry->index), U(lasted_us / 1000u),
+                       U(due.ttl_ms));
+    }
+}
+
+void check_time(checks_t *self, const known_entry_t *known) {
+    block_t block;
+    slice_t command;
+    expire_t expire;
+    if (known->entry.kind != ENTRY_BLOCK ||
+        block_open(&block, payload_slice(known->entry.payload)) != 0 || block.node)
+        return;
+    while (block_next(&block, &command) == 1)
+        if (expire_open(&expire, command) == 0)
+            expiry_check(self, known, &expire);
+}

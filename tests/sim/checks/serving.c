@@ -1,0 +1,365 @@
+/* serving.c: while faults go on, a majority that is up serves (the check named "service"), and no
+ * other node whose disk is slow leads it for long (the check named "slow leader"). And when all of
+ * a list are up, they found their cluster (the check named "founding").
+ *
+ * Owns: who is in order, since when, and the writes that are asked of them. Must not know: what a
+ * leader does about the others.
+ *
+ * A voter is in order when its processes run, its disk has room and is as quick as it should be,
+ * and nothing is wrong with its links to the others in order.
+ *
+ * When a majority has been so for SERVING_PATIENCE_US, and nothing new has happened to anybody
+ * meanwhile, each of it is asked for a write, which has to succeed within SERVING_ANSWER_US.
+ * Together these are the time that docs/internals/testing.md, "Real faults", promises for the next
+ * write. What is asked for changes nothing: the deletion of a key that is not there.
+ *
+ * Where some nodes are far and little else happens, a learner in order becomes a voter in time (the
+ * check named "learner"), and leadership does not go back and forth ("back and forth").
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "actors/raft/core/internal.h"
+#include "tests/sim/world/world_internal.h"
+
+#define SERVING_STEP_US 50000u
+#define SERVING_PATIENCE_US 2000000u
+#define SERVING_ANSWER_US 1000000u
+/* As long as it may take until eight writes, a second from each other, have shown it; and how many
+ * times as long as the others' acknowledgements a sync then takes, at least. */
+#define SERVING_SLOW_US 18000000u
+#define SERVING_SLOW_TIMES 6u
+#define SERVING_LEARNER_US 5000000u
+/* From when all are there, without further faults, until somebody leads. */
+#define SERVING_FOUNDING_US 5000000u
+/* The first leader, one more because of a disk, and one to spare. */
+#define SERVING_LEADERS_MAX 3u
+#define SERVING_MSGID (WORLD_MSGIDS + 4u * WORLD_SLOTS)
+
+typedef struct order {
+    uint32_t slots;    /* in order, as bits; 0: they are no majority */
+    uint32_t learners; /* in order but for their links */
+    unsigned leader;   /* WORLD_SLOTS: none, or it does not matter */
+    uint64_t events;   /* a number that changes with whatever happens to anybody */
+} order_t;
+
+typedef struct serving {
+    world_t *world;
+    order_t order;
+    uint64_t since_us;    /* that it is so */
+    uint64_t asked_us;    /* 0: not asked yet */
+    uint32_t served;      /* those that have answered */
+    unsigned slow;        /* who leads with a slow disk; WORLD_SLOTS: nobody */
+    uint64_t slow_us;     /* since when */
+    uint32_t learners;    /* in order */
+    uint64_t learners_us; /* since when it is these */
+    uint64_t founding_us; /* since when nothing happened to anybody */
+    uint64_t founding_events;
+    unsigned leader;  /* where some nodes are far; WORLD_SLOTS: none yet */
+    unsigned leaders; /* so many since anything happened */
+    uint64_t events;
+    uint32_t requests; /* so far: no two have the same msgid */
+    uint64_t connections[WORLD_SLOTS];
+} serving_t;
+
+/* ---- who is in order ---- */
+
+static bool machine_well(const machine_t *machine) {
+    if (!machine->inhabited || machine->down || machine->stopping || machine->lost ||
+        !disk_well(machine->disk) || !side_links_well(machine) || hours_doubted(machine))
+        return false;
+    if (machine->world->forks.absent >> machine->slot & 1)
+        return false; /* its history may differ */
+    for (actor_t actor = ACTOR_STORAGE; actor < ACTOR_END; actor++) {
+        const process_t *process = &machine->processes[actor];
+        uint64_t now_us = machine->world->now_us;
+        if (!process->alive || process->paused_us > now_us ||
+            process->busy_us > now_us + SERVING_STEP_US) /* a slow disk still holds it up */
+            return false;
+    }
+    return true;
+}
+
+static bool link_well(const world_t *self, unsigned from, unsigned to) {
+    const link_state_t *link = &self->links[from][to];
+    return !link->cut && !link->flaps && !link->loss && !link->reorder &&
+           link->delay_us == self->schedule->latency_us;
+}
+
+static uint64_t events_number(const world_t *self) {
+    uint64_t number = 0;
+    for (fault_kind_t kind = 0; kind < FAULT_KINDS; kind++)
+        number += self->counts.faults[kind];
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+        for (actor_t actor = ACTOR_STORAGE; actor < ACTOR_END; actor++)
+            number += self->machines[slot].processes[actor].life;
+    return number;
+}
+
+/* The membership in force; NULL: while nobody leads, the logs do not agree on it. */
+static const config_t *config_known(const world_t *self) {
+    const config_t *known = NULL;
+    unsigned leader = operator_leader(self);
+    if (leader < WORLD_SLOTS)
+        return raft_config(world_raft(self, leader)->core);
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        const raft_actor_t *raft = world_raft(self, slot);
+        if (!raft || !raft->core || !raft_config(raft->core)->count)
+            continue;
+        if (known && known->index != raft_config(raft->core)->index)
+            return NULL;
+        known = raft_config(raft->core);
+    }
+    return known;
+}
+
+/* Does it stand, and vote? While somebody leads, it need not. */
+static bool elects(const world_t *self, unsigned slot) {
+    const raft_actor_t *raft = world_raft(self, slot);
+    return operator_leader(self) < WORLD_SLOTS ||
+           (raft && raft->core && raft_loss(raft->core) == RAFT_LOSS_NONE);
+}
+
+/* Logs are short here, and a snapshot takes several ways there and back. */
+static bool voter_pulls_from_afar(const world_t *self, unsigned slot, const member_t *member) {
+    return member->role == MEMBER_VOTER && self->schedule->far_us &&
+           world_raft(self, slot)->pull.from;
+}
+
+static bool linked(const world_t *self, unsigned slot, unsigned other) {
+    return slot == other || (link_well(self, slot, other) && link_well(self, other, slot));
+}
+
+/* Where some nodes are far, leadership moves by itself, and what is under way to the leader before
+ * may take as long again: then the time begins anew. */
+static unsigned leader_awaited(const world_t *self) {
+    return self->schedule->far_us ? operator_leader(self) : WORLD_SLOTS;
+}
+
+/* Whoever has trouble with a link to another is left out, both are: a set that is whole may be
+ * smaller than need be, never too large. */
+static order_t order_find(const world_t *self) {
+    order_t order = {.leader = leader_awaited(self), .events = events_number(self)};
+    const config_t *config = config_known(self);
+    if (!config || operator_busy(self) || hours_pass(self) || self->now_us < self->apart_us)
+        return order;
+    size_t count = 0;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        const machine_t *machine = &self->machines[slot];
+        const member_t *member = config_member(config, machine->node);
+        if (machine->inhabited && !machine->levels)
+            return (order_t){.events = order.events}; /* the release before promised less */
+        if (member && machine_well(machine) && elects(self, slot) &&
+            !voter_pulls_from_afar(self, slot, member))
+            *(member->role == MEMBER_VOTER ? &order.slots : &order.learners) |= 1u << slot;
+    }
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+        for (unsigned other = 0; other < WORLD_SLOTS; other++)
+            if ((order.slots >> slot & 1) && (order.slots >> other & 1) &&
+                !linked(self, slot, other))
+                order.slots &= ~(1u << slot | 1u << other);
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+        count += order.slots >> slot & 1;
+    if (count <= config_voters(config) / 2)
+        order.slots = 0;
+    return order;
+}
+
+/* ---- asking ---- */
+
+static unsigned slot_of(const serving_t *self, uint64_t connection) {
+    unsigned slot = 0;
+    while (slot < WORLD_SLOTS && self->connections[slot] != connection)
+        slot++;
+    return slot;
+}
+
+static void served(void *hint, uint64_t connection, slice_t payload) {
+    serving_t *self = hint;
+    unsigned slot = slot_of(self, connection);
+    answer_t answer;
+    if (slot == WORLD_SLOTS || !answer_read(payload, &answer))
+        return;
+    if (strcmp(answer.code, "KEY_NOT_FOUND") == 0)
+        self->served |= 1u << slot;
+}
+
+static void broken(void *hint, uint64_t connection) {
+    (void) hint, (void) connection; /* what broke it is an event */
+}
+
+static void ask(serving_t *self) {
+    self->asked_us = self->world->now_us;
+    self->served = 0;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        listener_t listener = {self, served, broken, NULL};
+        if (!(self->order.slots >> slot & 1))
+            continue;
+        self->connections[slot] = world_connect(self->world, slot, &listener);
+        connection_ask(self->world, self->connections[slot], SERVING_MSGID + self->requests++,
+                       "delete", "serving", NULL);
+    }
+}
+
+static void forget(serving_t *self) {
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        if (self->connections[slot])
+            world_disconnect(self->world, self->connections[slot]);
+        self->connections[slot] = 0;
+    }
+    self->asked_us = 0;
+}
+
+static void judge(serving_t *self) {
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+        if ((self->order.slots & ~self->served) >> slot & 1)
+            world_fail(self->world, "service",
+                       "a majority (slots %#x) is up for %llu ms, but n%u does not write",
+                       self->order.slots,
+                       (unsigned long long) (self->world->now_us - self->since_us) / 1000u, slot);
+    self->world->counts.served += self->order.slots != 0;
+}
+
+/* ---- who leads ---- */
+
+/* An acknowledgement takes both ways and a sync, and some turns. */
+static bool much_slower(const world_t *self, unsigned slot) {
+    const schedule_t *schedule = self->schedule;
+    uint64_t quick_us =
+        2 * (schedule->latency_us + schedule->jitter_us) + 2 * schedule->sync_us + 2000u;
+    return disk_slow_by_us(self->machines[slot].disk) >= SERVING_SLOW_TIMES * quick_us;
+}
+
+static void leader_judge(serving_t *self) {
+    world_t *world = self->world;
+    unsigned leader = operator_leader(world);
+    if (leader == WORLD_SLOTS)
+        return;
+    bool slow = self->order.slots && much_slower(world, leader);
+    if (!slow || leader != self->slow) {
+        world->counts.slow_ended += self->slow < WORLD_SLOTS && leader != self->slow;
+        self->slow = slow ? leader : WORLD_SLOTS;
+        self->slow_us = world->now_us;
+    } else if (world->now_us - self->slow_us >= SERVING_SLOW_US) {
+        world_fail(world, "slow leader", "n%u leads though slots %#x are quick", leader,
+                   self->order.slots);
+    }
+}
+
+static void learners_judge(serving_t *self) {
+    world_t *world = self->world;
+    uint32_t learners = self->order.slots ? self->order.learners : 0;
+    if (learners != self->learners) {
+        self->learners = learners;
+        self->learners_us = world->now_us;
+    } else if (learners && world->schedule->far_us &&
+               world->now_us - self->learners_us >= SERVING_LEARNER_US) {
+        world_fail(world, "learner", "slots %#x are in order and no voters", learners);
+    }
+}
+
+static bool all_well(const world_t *self) {
+    if (self->schedule->far_us) /* an election takes longer there */
+        return false;
+    for (unsigned slot = 0; slot < self->schedule->nodes; slot++) {
+        if (!machine_well(&self->machines[slot]))
+            return false;
+        const raft_t *core = world_raft(self, slot)->core;
+        if (core && raft_loss(core) != RAFT_LOSS_NONE && self->counts.faults[FAULT_WIPE])
+            return false; /* it waits for one that will never tell, until its doubt is over */
+        for (unsigned other = 0; other < self->schedule->nodes; other++)
+            if (slot != other && !link_well(self, slot, other))
+                return false;
+    }
+    return true;
+}
+
+static void founding_judge(serving_t *self) {
+    world_t *world = self->world;
+    uint64_t events = events_number(world);
+    if (!operator_founding(world) || events != self->founding_events || !all_well(world)) {
+        self->founding_events = events;
+        self->founding_us = world->now_us;
+    } else if (world->now_us - self->founding_us >= SERVING_FOUNDING_US) {
+        world_fail(world, "founding", "all of the list are up for %u ms, and nobody leads",
+                   SERVING_FOUNDING_US / 1000u);
+    }
+}
+
+static void ways_judge(serving_t *self) {
+    world_t *world = self->world;
+    unsigned leader = operator_leader(world);
+    if (!world->schedule->far_us || leader == WORLD_SLOTS)
+        return;
+    if (self->events != self->order.events) {
+        self->events = self->order.events;
+        self->leaders = 0;
+    }
+    self->leaders += leader != self->leader;
+    if (self->leaders > SERVING_LEADERS_MAX)
+        world_fail(world, "back and forth", "leadership changes again and again, now to n%u",
+                   leader);
+    self->leader = leader;
+}
+
+static void serving_step(void *hint, uint64_t argument) {
+    serving_t *self = hint;
+    world_t *world = self->world;
+    order_t order = order_find(world);
+    (void) argument;
+    if (world->healed) {
+        forget(self);
+        return;
+    }
+    self->order.learners = order.learners;
+    if (order.slots != self->order.slots || order.events != self->order.events ||
+        order.leader != self->order.leader) {
+        forget(self);
+        self->order = order;
+        self->since_us = world->now_us;
+        self->slow = WORLD_SLOTS;
+    } else if (self->asked_us && world->now_us - self->asked_us >= SERVING_ANSWER_US) {
+        judge(self);
+        forget(self);
+    } else if (order.slots && !self->asked_us &&
+               world->now_us - self->since_us >= SERVING_PATIENCE_US) {
+        ask(self);
+    }
+    leader_judge(self);
+    learners_judge(self);
+    founding_judge(self);
+    ways_judge(self);
+    world_event(world, world->now_us + SERVING_STEP_US, serving_step, self, 0);
+}
+
+/* A follower cannot tell a replayed heartbeat from a new one. So for that follower the leader fails
+ * only now, and the promised time counts from here. */
+void serving_replayed(world_t *self, unsigned slot, const message_t *message) {
+    serving_t *serving = self->serving;
+    const raft_actor_t *raft = world_raft(self, slot);
+    bool of_leader = message->kind == MESSAGE_HEARTBEAT || message->kind == MESSAGE_APPEND ||
+                     message->kind == MESSAGE_SNAPSHOT_OFFER;
+    if (!of_leader || !raft || !raft->core || message->to != raft->node ||
+        message->cluster != raft->cluster || message->term < raft_term(raft->core))
+        return;
+    unsigned leader = operator_leader(self);
+    if (serving->order.slots >> leader & 1 && self->machines[leader].node == message->from)
+        return; /* it has not failed */
+    forget(serving);
+    serving->since_us = self->now_us;
+}
+
+void serving_begin(world_t *self) {
+    serving_t *serving = calloc(1, sizeof *serving);
+    if (!serving)
+        abort();
+    serving->world = self;
+    serving->slow = serving->leader = WORLD_SLOTS;
+    self->serving = serving;
+    world_event(self, self->now_us + SERVING_STEP_US, serving_step, serving, 0);
+}
+
+void serving_clear(world_t *self) {
+    free(self->serving);
+    self->serving = NULL;
+}

@@ -1,0 +1,29 @@
+/* schedule_internal.h: what schedule.c and stories.c draw with. */
+#ifndef DRAX_TESTS_SIM_SCHEDULE_INTERNAL_H
+#define DRAX_TESTS_SIM_SCHEDULE_INTERNAL_H
+
+#include "tests/sim/faults/schedule.h"
+#include "tests/sim/random.h"
+
+static inline uint32_t between(stream_t *random, uint32_t from, uint32_t to) {
+    return (uint32_t) stream_range(random, from, (uint64_t) to + 1);
+}
+
+/* Small values are as likely as large ones: the logarithm is about even. */
+static inline uint32_t skewed(stream_t *random, uint32_t from, uint32_t to) {
+    uint32_t span = to - from;
+    unsigned bits = 0;
+    while (bits < 31 && span >> bits)
+        bits++;
+    uint32_t drawn = between(random, 0, (1u << between(random, 0, bits)) - 1);
+    return from + (drawn < span ? drawn : span);
+}
+
+/* schedule.c */
+void aim_draw(fault_t *fault, stream_t *random, uint32_t nodes);
+fault_t fault_draw(stream_t *random, fault_kind_t kind, uint32_t nodes, uint32_t ends_ms);
+
+/* stories.c: some seeds get a story in the place of their faults. */
+void stories_draw(schedule_t *self);
+
+#endif

@@ -1,0 +1,37 @@
+/* counts.h: what happened in a run, or in many: the figures. */
+#ifndef DRAX_TESTS_SIM_COUNTS_H
+#define DRAX_TESTS_SIM_COUNTS_H
+
+#include <stdint.h>
+#include <stdio.h>
+
+#include "tests/sim/faults/schedule.h"
+
+/* Nothing but uint64_t. */
+typedef struct counts {
+    uint64_t runs, steps, simulated_us, operations;
+    uint64_t messages, turns, syncs;
+    uint64_t elections, snapshots, process_crashes, power_losses, restarts, refusals, wipes, moves;
+    uint64_t joins, removals, transfers, upgrades;
+    uint64_t served;          /* times that a majority was up amid faults, and wrote (serving.c) */
+    uint64_t slow_ended;      /* times that a leader with a slow disk handed over (serving.c) */
+    uint64_t leaderless_us;   /* without a leader after the last fault (settle.c) */
+    uint64_t leaderless_long; /* runs in which that was long */
+    uint64_t granted, handed_on, refused, fenced; /* history_locks_t */
+    uint64_t keyed, keyed_elections, revoked, denied;
+    uint64_t second_clusters; /* that an outdated --peer list founded (strangers.c) */
+    /* Runs that went past one of the product's time limits. */
+    uint64_t waits_ended, writes_given_up; /* the power-loss wait; and that after a disk forgot */
+    uint64_t forked;                       /* nodes that stopped then */
+    uint64_t calls_ended;                  /* RAFT_FOREIGN_MS */
+    uint64_t leaders_paused;               /* RAFT_STILL_MS */
+    uint64_t sessions_ended;               /* SESSION_IDLE_MS */
+    uint64_t faults[FAULT_KINDS];                 /* that took effect */
+    uint64_t struck[FAULT_KINDS];                 /* runs in which one did */
+} counts_t;
+
+void counts_add(counts_t *self, const counts_t *more);
+/* A few lines; `cpu_s` is the processor time that it took. */
+void counts_print(const counts_t *self, double cpu_s, FILE *out);
+
+#endif

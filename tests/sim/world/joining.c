@@ -1,0 +1,199 @@
+/* joining.c: how a node that has no cluster, or cannot find it, talks to the others: the part of
+ * actors/life/join.c.
+ *
+ * Its --peer names all slots but its own; or, where the cluster is founded by a list, the slots of
+ * that list, on each of them the same. Its operator gives it a new one only after members were
+ * removed, or after the list has founded a second cluster. A stranger that founds a cluster
+ * (strangers.c) has none, or in a cluster with a list a --peer that names only itself. It asks who
+ * called it.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tests/sim/world/world_internal.h"
+
+#define JOINING_ANSWER_US 2000000u
+#define JOINING_PAUSE_US 200000u
+#define JOINING_REFUSED_US 50000u
+
+static void raft_wake(machine_t *machine) {
+    process_t *raft = &machine->processes[ACTOR_RAFT];
+    raft->deadline_us = machine->world->now_us;
+    process_plan(raft);
+}
+
+static void line_end(join_line_t *self, uint64_t after_us) {
+    world_t *world = self->machine->world;
+    world_disconnect(world, self->connection);
+    self->connection = 0;
+    self->asked = false;
+    self->deadline_us = world->now_us + after_us;
+}
+
+static bool wants(const machine_t *self) {
+    const process_t *raft = &self->processes[ACTOR_RAFT];
+    uint64_t id;
+    return raft->alive && raft_actor_wants_join(raft->raft, &id);
+}
+
+static uint64_t clock_ms(const machine_t *self) {
+    return machine_clock_ms(self, self->world->now_us);
+}
+
+static bool line_wanted(const join_line_t *self) {
+    const machine_t *machine = self->machine;
+    return wants(machine) ||
+           (machine->processes[ACTOR_RAFT].alive &&
+            reunion_wants(&machine->joining.reunion, self->peer, clock_ms(machine)));
+}
+
+static bool answer_hear(join_line_t *self, slice_t payload) {
+    machine_t *machine = self->machine;
+    joining_t *joining = &machine->joining;
+    if (!joining->newcomer)
+        return reunion_hear(&joining->reunion, self->peer, payload, clock_ms(machine));
+    if (!wants(machine) || !newcomer_hear(joining->newcomer, self->peer, payload))
+        return false;
+    machine->world->counts.joins += !wants(machine);
+    return true;
+}
+
+static void line_received(void *hint, uint64_t connection, slice_t payload) {
+    join_line_t *self = hint;
+    machine_t *machine = self->machine;
+    if (connection != self->connection || !self->asked || !machine->processes[ACTOR_RAFT].alive ||
+        !answer_hear(self, payload))
+        return;
+    self->asked = false;
+    self->deadline_us = machine->world->now_us + JOINING_PAUSE_US;
+    raft_wake(machine);
+}
+
+static void line_miss(join_line_t *self) {
+    if (wants(self->machine))
+        newcomer_miss(self->machine->joining.newcomer, self->peer);
+}
+
+static void line_broken(void *hint, uint64_t connection) {
+    join_line_t *self = hint;
+    if (connection != self->connection)
+        return;
+    line_end(self, JOINING_PAUSE_US);
+    line_miss(self);
+    raft_wake(self->machine);
+}
+
+static void line_ask(join_line_t *self) {
+    machine_t *machine = self->machine;
+    world_t *world = machine->world;
+    listener_t listener = {self, line_received, line_broken, NULL};
+    if (!self->connection)
+        self->connection = connection_open(&world->machines[self->slot], &listener);
+    if (!self->connection) {
+        line_miss(self);
+        self->deadline_us = world->now_us + JOINING_REFUSED_US;
+        return;
+    }
+    buffer_t request = {0};
+    joining_t *joining = &machine->joining;
+    bool made = joining->newcomer
+                    ? newcomer_ask(joining->newcomer, self->peer, &request)
+                    : reunion_ask(&joining->reunion, self->peer, &request, clock_ms(machine));
+    if (!made)
+        abort();
+    world_send(world, self->connection, (slice_t){request.data, request.size});
+    buffer_free(&request);
+    self->asked = true;
+    self->deadline_us = world->now_us + JOINING_ANSWER_US;
+}
+
+static void line_step(join_line_t *self) {
+    uint64_t now_us = self->machine->world->now_us;
+    if (now_us < self->deadline_us)
+        return;
+    bool missed = self->asked, wanted = line_wanted(self);
+    if (missed || !wanted)
+        line_end(self, JOINING_PAUSE_US);
+    if (missed)
+        line_miss(self);
+    if (wanted)
+        line_ask(self);
+}
+
+static void peer_add(machine_t *self, unsigned slot) {
+    settings_t *settings = &self->joining.settings;
+    size_t peer = settings->peer_count++;
+    (void) snprintf(settings->peers[peer], sizeof settings->peers[peer], "n%u:2380", slot);
+    self->joining.lines[peer] = (join_line_t){.machine = self, .peer = peer, .slot = slot};
+}
+
+static void callers_take(machine_t *self, const config_t *callers) {
+    for (size_t i = 0; i < callers->count; i++)
+        for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+            if (strcmp(self->world->machines[slot].addr, callers->members[i].addr) == 0)
+                peer_add(self, slot);
+}
+
+void joining_step(process_t *raft) {
+    machine_t *machine = raft->machine;
+    joining_t *self = &machine->joining;
+    if (self->newcomer && !wants(machine))
+        joining_forget(machine);
+    const config_t *callers = raft_actor_callers(raft->raft);
+    if (!self->settings.peer_count) {
+        callers_take(machine, callers);
+    } else if (callers->count && !self->newcomer) { /* as in join.c, they replace --peer */
+        joining_forget(machine);
+        self->settings.peer_count = 0;
+        callers_take(machine, callers);
+    }
+    if (wants(machine) && !self->newcomer &&
+        newcomer_new(&self->newcomer, raft->raft, &self->settings, &raft->log) != 0)
+        abort();
+    self->reunion.raft = raft->raft;
+    self->reunion.settings = &self->settings;
+    self->reunion.log = &raft->log;
+    for (size_t i = 0; i < self->settings.peer_count; i++)
+        line_step(&self->lines[i]);
+}
+
+uint64_t joining_deadline_us(const machine_t *self) {
+    uint64_t at_us = UINT64_MAX;
+    for (size_t i = 0; i < self->joining.settings.peer_count; i++) {
+        const join_line_t *line = &self->joining.lines[i];
+        if ((line->asked || wants(self)) && line->deadline_us < at_us)
+            at_us = line->deadline_us;
+    }
+    return at_us;
+}
+
+void joining_forget(machine_t *self) {
+    joining_t *joining = &self->joining;
+    for (size_t i = 0; i < joining->settings.peer_count; i++)
+        line_end(&joining->lines[i], 0);
+    newcomer_destroy(&joining->newcomer);
+    joining->reunion = (reunion_t){0};
+}
+
+bool joining_has_peers(const machine_t *self) {
+    return !self->founds || (self->stranger.own && self->world->schedule->listed);
+}
+
+void joining_prepare(machine_t *self) {
+    joining_t *joining = &self->joining;
+    bool listed = self->world->schedule->listed && !self->world->counts.removals &&
+                  !self->world->counts.second_clusters;
+    settings_t *settings = &joining->settings;
+    settings->peer_count = 0;
+    (void) snprintf(settings->advertise, sizeof settings->advertise, "%s", self->addr);
+    (void) snprintf(settings->raft_advertise, sizeof settings->raft_advertise, "%s",
+                    self->raft_addr);
+    unsigned slots = listed ? self->world->schedule->nodes : WORLD_SLOTS;
+    for (unsigned slot = 0; slot < slots && !(self->founds && self->stranger.own); slot++)
+        if (listed || slot != self->slot)
+            peer_add(self, slot);
+    if (self->founds && joining_has_peers(self))
+        peer_add(self, self->slot);
+    settings_peers(settings, joining->peers);
+}

@@ -1,0 +1,491 @@
+/* world_internal.h: the world's insides, shared by its files:
+ *
+ *   world.c        life, the events' turn, what world.h offers
+ *   machine.c      slots: clocks, disks, what a power loss takes, supervision
+ *   process.c      an actor's life and its turns
+ *   local.c        links between the actors of a node, as actors/life/mail.c makes them
+ *   side_link.c    storage's own connections, where they lag or fail
+ *   network.c      links between nodes, as TCP under DEALER and ROUTER makes them
+ *   connections.c  users' connections to gateways
+ *   joining.c      how a node without a cluster finds or founds one, and one that is lost its own
+ *   operator.c     who runs the cluster: asks for changes of membership, replaces what is broken for
+ *                  good
+ *
+ * and, in faults/ and checks/:
+ *
+ *   faults.c       carries out the schedule (schedule.h)
+ *   hours.c        hours that pass amid the faults
+ *   forks.c        acknowledged writes are given up: is there still one history?
+ *   copies.c       a home is copied, and the copy runs as well
+ *   old_homes.c    a home is put back as it was
+ *   strangers.c    a node starts without its home, or with one of another cluster
+ *   moves.c        all nodes move at once
+ *   serving.c      during the faults: does a majority that is up serve?
+ *   settle.c       after the faults: is the cluster whole again, and does it serve?
+ */
+#ifndef DRAX_TESTS_SIM_WORLD_INTERNAL_H
+#define DRAX_TESTS_SIM_WORLD_INTERNAL_H
+
+#include "actors/gateway/internal.h"
+#include "actors/life/newcomer.h"
+#include "actors/life/reunion.h"
+#include "actors/raft/internal.h"
+#include "actors/storage/internal.h"
+#include "broker/message/codec.h"
+#include "tests/sim/checks/checks.h"
+#include "tests/sim/disk/disk.h"
+#include "tests/sim/faults/schedule.h"
+#include "tests/sim/users/answer.h"
+#include "tests/sim/users/users.h"
+#include "tests/sim/world/events.h"
+#include "tests/sim/world/letter.h"
+#include "tests/sim/world/message_text.h"
+#include "tests/sim/world/run.h"
+#include "tests/sim/world/world.h"
+
+#define WORLD_CLIENT_SLOTS WORLD_SLOTS
+#define WORLD_OUTLETS 32u
+#define WORLD_ACTORS 3u
+#define WORLD_PROCESSES (WORLD_SLOTS * WORLD_ACTORS)
+#define WORLD_STALE 16u
+#define WORLD_TASKS 8u
+
+/* ---- processes ---- */
+
+/* An actor of the same node, as one process knows it. */
+typedef struct neighbour {
+    uint64_t boot;    /* 0: not there */
+    bool knows;       /* it has spoken to this boot */
+    uint64_t last_us; /* when the last letter to it arrives: order is kept */
+} neighbour_t;
+
+typedef struct process {
+    world_t *world;
+    struct machine *machine;
+    actor_t actor;
+    const actor_ops_t *ops;
+    bool alive;
+    uint64_t life; /* how often it was started */
+    uint64_t boot;
+    void *self; /* one of the next three */
+    storage_actor_t *storage;
+    raft_actor_t *raft;
+    gateway_actor_t *gateway;
+    post_t post;
+    log_t log;
+
+    letterbox_t letters;
+    neighbour_t neighbours[ACTOR_END];
+    uint64_t hello_ms;    /* when HELLO is due, by the machine's clock */
+    uint64_t deadline_us; /* when a turn must be, apart from letters */
+    uint64_t *due_us;     /* the turn that is planned: in world.due_us; UINT64_MAX: none */
+    uint64_t busy_us;     /* until then it is at work */
+    uint64_t paused_us;   /* until then it is stopped (SIGSTOP) */
+    uint64_t pauses_us;   /* all such times, the present one to its end */
+    uint64_t took_us;     /* so far in this turn */
+    bool stopping;        /* SIGTERM was sent */
+    bool job_planned[STORAGE_WORKERS];
+
+    uint32_t backoff_ms; /* as the supervisor counts */
+    uint64_t ready_us;   /* 0: not ready yet */
+    uint64_t restarts;   /* number of the restart that is planned */
+} process_t;
+
+/* ---- machines ---- */
+
+/* A connection of a raft process to a peer's address. */
+typedef struct outlet {
+    uint64_t peer; /* id; 0: free */
+    unsigned slot; /* where its address leads */
+    bool wanted, up;
+    bool gone;       /* nobody is at that address any more */
+    uint64_t life;   /* of the raft process at the other end */
+    uint64_t number; /* of the attempt or check that is planned */
+    uint64_t look_us; /* when it is looked at, or tried, next */
+} outlet_t;
+
+/* From a node without a cluster to one of its --peer. */
+typedef struct join_line {
+    struct machine *machine;
+    size_t peer;
+    unsigned slot;
+    uint64_t connection; /* 0: none */
+    bool asked;
+    uint64_t deadline_us;
+} join_line_t;
+
+typedef struct joining {
+    settings_t settings; /* as far as newcomer.h needs them */
+    char peers[LIMIT_PEERS_BYTES];
+    newcomer_t *newcomer; /* NULL: it has a cluster */
+    reunion_t reunion;
+    join_line_t lines[SETTINGS_PEERS_MAX];
+} joining_t;
+
+/* A connection of storage (side_link.c): to the leader, or to a neighbour. */
+typedef struct side_link {
+    uint32_t lags_us;   /* a message comes later by up to this */
+    uint64_t silent_us; /* it is broken, which is found out then; 0: it is not */
+    uint64_t last_us;   /* when the last message to a leader arrives: order is kept */
+} side_link_t;
+
+/* What runs at a member's place and is of another cluster (strangers.c). */
+typedef struct stranger {
+    disk_t *own;       /* the member's disk, which waits; NULL: there is no stranger */
+    uint64_t expected; /* the member's cluster */
+    uint64_t kept;     /* one that the stranger must not leave; 0: none */
+    bool asked;        /* it may have asked to take the member's place */
+    bool given_up;     /* by its operator */
+    bool left_alone;   /* its operator comes only after the faults */
+    bool stopped;      /* it does not serve, because the other cluster calls it */
+    bool listed;       /* an outdated --peer list has founded its cluster */
+} stranger_t;
+
+typedef struct machine {
+    world_t *world;
+    unsigned slot;
+    char addr[24], raft_addr[24];
+    bool inhabited; /* a node is to run here */
+    uint64_t levels; /* that its release speaks */
+    bool copy;      /* what runs here is no node (copies.c) */
+    bool founds;    /* it is the first of the cluster; else it joins */
+    bool down;      /* switched off, or being started */
+    uint64_t downs; /* number of the start that is planned */
+    uint64_t power_losses;
+    bool silent;    /* it loses its power: no connection is closed, they only fall silent */
+    bool stopping;
+    uint64_t stop_us; /* when what still lives is killed */
+    uint64_t stop_down_us;
+    fs_crash_t stop_how; /* what disk_stop stands for */
+    bool stop_power;     /* it takes the whole machine; else the storage process */
+    uint64_t stop_for_us;
+    disk_t *disk;
+    unsigned disks; /* replaced so often */
+    unsigned homes; /* put back as they were, so often */
+    unsigned refusals;
+    unsigned moves; /* to other addresses */
+    uint64_t node;  /* its id; 0: not known, or none */
+    /* Those that a crash can take it back to, oldest first: the last one on its disk, and all later
+     * ones in its core's log. While the log has none, what it was told as it joined. */
+    config_t *configs;
+    size_t config_count, config_capacity;
+    uint64_t led_term, installed;   /* the last that were counted */
+    bool differs;                   /* its state was changed, and may still be wrong */
+    bool lost;                      /* the disk's content is lost, or damaged for good */
+    bool heals;                     /* … but what is lost comes back by itself */
+    uint64_t clock_us, clock_at_us; /* its clock at that true time */
+    uint32_t clock_rate;            /* in millionths */
+    int64_t wall_us;                /* wall clock less monotonic clock */
+    process_t processes[ACTOR_END];
+    outlet_t outlets[WORLD_OUTLETS]; /* of the present raft process */
+    joining_t joining;
+    stranger_t stranger;
+    side_link_t side_links[ACTOR_END]; /* ACTOR_NONE: to the leader */
+} machine_t;
+
+/* What the network does to messages from one slot to another. */
+typedef struct link_state {
+    bool cut, flaps;
+    uint32_t loss, duplicate, reorder; /* of 1000 */
+    uint32_t delay_us, jitter_us;
+    uint64_t last_us; /* when the last message arrives: order is kept */
+} link_state_t;
+
+/* ---- connections of users ---- */
+
+typedef struct connection {
+    listener_t listener;
+    unsigned slot;
+    uint64_t life; /* of the gateway */
+    bool open;
+    uint64_t to_us, from_us; /* when the last payload arrives, each way */
+} connection_t;
+
+/* ---- the operator ---- */
+
+typedef enum { TASK_NONE, TASK_REMOVE, TASK_PROMOTE, TASK_TRANSFER, TASK_UPGRADE } task_kind_t;
+
+/* A change asked for until a gateway says that it is done, or for good that it is not possible. */
+typedef struct task {
+    world_t *world;
+    uint64_t number; /* of the step that is planned */
+    task_kind_t kind;
+    uint64_t id;   /* member; 0: any, for a transfer */
+    unsigned slot; /* where the member lives; WORLD_SLOTS: nowhere */
+    uint64_t connection;
+    uint32_t msgid;
+    unsigned next;
+    uint64_t until_us;
+} task_t;
+
+/* A fault of the schedule that lasts. */
+typedef struct lasting {
+    bool active;
+    bool flapped;
+    uint32_t target, other; /* as they were found to be when it began */
+} lasting_t;
+
+typedef struct stale {
+    frames_t frames;
+    bool full;
+} stale_t;
+
+/* After acknowledged writes were given up (forks.c). */
+typedef struct forks {
+    uint32_t absent; /* slots that were down at that time or had just started, as bits */
+    uint32_t asked;  /* slots that owe an answer */
+    uint32_t requests;
+    uint64_t *terms; /* by index, of the log that was served since; 0: not known */
+    size_t term_count, term_capacity;
+} forks_t;
+
+struct world {
+    run_options_t options;
+    const schedule_t *schedule;
+    uint64_t now_us;
+    uint64_t steps;
+    events_t events;
+    uint64_t due_us[WORLD_PROCESSES]; /* the processes' turns; apart from events for speed */
+    stream_t random, damage;
+    uint64_t hash;
+    uint64_t letters;
+    bool ending; /* being taken down */
+    bool failed;
+    char check[64], text[512];
+    machine_t machines[WORLD_SLOTS];
+    link_state_t links[WORLD_SLOTS][WORLD_SLOTS];
+    connection_t *connections;
+    size_t connection_count, connection_capacity;
+    task_t tasks[WORLD_TASKS];
+    stale_t stale[WORLD_STALE]; /* messages of the past, for cross-talk */
+    size_t stale_next;
+    frames_t frames;   /* scratch of the codec */
+    message_t message; /* scratch of a delivery: cleared */
+    lasting_t lasting[SCHEDULE_FAULTS];
+    uint64_t hours_us, hours_over_us; /* hours pass from then until then; 0: none did yet */
+    uint64_t passed_us;               /* that were passed over by all clocks */
+    uint64_t apart_us; /* until then nodes that all moved may look for each other */
+    uint64_t jumps_us;                /* that single clocks have jumped ahead, in all */
+    bool healed;
+    bool settled; /* judged: the run is over */
+    struct settle *settle;
+    struct serving *serving;
+    forks_t forks;
+    users_t *users;
+    checks_t *checks;
+    counts_t counts;
+};
+
+/* ---- world.c ---- */
+
+void world_event(world_t *self, uint64_t at_us, void (*happen)(void *hint, uint64_t argument),
+                 void *hint, uint64_t argument);
+void world_event_owning(world_t *self, uint64_t at_us,
+                        void (*happen)(void *hint, uint64_t argument), void (*discard)(void *hint),
+                        void *hint);
+/* A random time from now, from `low_us` to below `high_us`. */
+uint64_t world_soon(world_t *self, uint64_t low_us, uint64_t high_us);
+bool world_tracing(const world_t *self);
+/* Runs another world to its end, and copies the disk of one of its slots onto the empty `out`.
+ * Gives its cluster. */
+uint64_t world_other(const schedule_t *schedule, unsigned slot, disk_t *out);
+
+/* ---- machine.c ---- */
+
+void machine_init(world_t *world, unsigned slot);
+void machine_clear(machine_t *self);
+uint64_t machine_clock_ms(const machine_t *self, uint64_t at_us);
+/* The true time at which the machine's clock says `clock_ms` (UINT64_MAX stays that). */
+uint64_t machine_when_us(const machine_t *self, uint64_t clock_ms);
+uint64_t machine_boot_id(const machine_t *self);
+void machine_clock_jump(machine_t *self, uint64_t us);
+/* Starts all of a node's processes, each after a moment of its own. */
+void machine_start(machine_t *self, uint64_t after_us);
+/* Ends all processes at once; `how` is what the disk keeps; on again after `for_us`. */
+void machine_crash(machine_t *self, fs_crash_t how, uint64_t for_us);
+/* SIGTERM to its supervisor; started again after `for_us`. */
+void machine_stop(machine_t *self, uint64_t for_us);
+/* Its processes die; it comes back at other addresses. */
+void machine_move(machine_t *self, uint64_t for_us);
+/* Its state is no longer what the log makes of it. False: there is none now. */
+bool machine_differ(machine_t *self, uint32_t by);
+void machine_stop_step(machine_t *self);
+/* An empty disk that no machine uses yet; it is the caller's. */
+disk_t *machine_disk_new(machine_t *self);
+/* An empty disk in the place of the present one, which is the caller's; nothing may run. */
+disk_t *machine_disk_swap(machine_t *self);
+/* The node that was here is gone for good, with its disk. */
+void machine_node_forget(machine_t *self);
+/* An empty disk; nothing may run. */
+void machine_wipe(machine_t *self);
+/* After anything that used the disk: has the machine, or the process, stopped within it? */
+bool machine_stopped_within(machine_t *self);
+/* Ends pauses and waiting: what is not running is started now. */
+void machine_resume(machine_t *self);
+/* An empty disk under a node, which then joins. */
+void machine_replace(machine_t *self, uint64_t for_us);
+/* An older copy of its disk in place of the present one. */
+void machine_put_back(machine_t *self, const disk_t *old, uint64_t for_us);
+/* No node is to run here any more. */
+void machine_leave(machine_t *self);
+/* The supervisor's part: `process` has ended by itself. */
+void machine_restart_plan(machine_t *self, process_t *process);
+
+/* ---- process.c ---- */
+
+process_t *world_process(const world_t *self, unsigned slot, actor_t actor);
+void process_start(process_t *self);
+/* The process is gone; its memory is taken down without touching the disk. */
+void process_end(process_t *self, const char *why);
+void process_plan(process_t *self); /* plans the next turn; after anything changed */
+void process_turn(process_t *self);
+/* SIGSTOP until then, and SIGCONT before. */
+void process_pause(process_t *self, uint64_t until_us);
+void process_resume(process_t *self);
+void process_deliver(process_t *self, letter_t *letter, uint64_t arrive_us);
+
+/* ---- local.c ---- */
+
+void local_send(process_t *self, actor_t to, message_t *message);
+void local_receive(process_t *self, message_t *message, uint64_t now_ms);
+void local_turn(process_t *self, uint64_t now_ms);
+uint64_t local_deadline_ms(const process_t *self);
+/* A message to a neighbour had no room: both begin again. */
+void local_lose(process_t *self, actor_t to);
+
+/* ---- side_link.c ---- */
+
+bool side_link_begin(machine_t *self, const fault_t *fault); /* false: there is none now */
+void side_link_end(machine_t *self, actor_t to);
+bool side_links_well(const machine_t *self);
+/* By how much a message to an actor of this node comes later, or to a leader (ACTOR_NONE). */
+uint64_t side_link_later_us(const process_t *self, actor_t to);
+/* True: what storage sends to the leader is lost; `*leaves`: and it does not know. */
+bool side_link_lost(const process_t *self, bool *leaves);
+
+/* ---- network.c ---- */
+
+void network_init(world_t *self);
+bool network_send(process_t *self, message_t *message); /* false: it did not leave */
+void network_peers(process_t *self, uint64_t own, const config_t *config, const config_t *extra);
+void network_raft_started(machine_t *self);
+void network_raft_ended(machine_t *self);
+/* Links were cut or mended: connections find out in time. */
+/* It has other addresses: connections to those before lead nowhere. */
+void network_moved(machine_t *self);
+void network_changed(world_t *self);
+/* The connections between two slots break, and are made again. */
+void network_reset(world_t *self, unsigned a, unsigned b);
+/* A message from the past, or of another cluster, comes from somewhere to somewhere. */
+void network_crosstalk(world_t *self);
+/* Puts the message through the codec; false: it must not be sent on (cleared, world failed). */
+bool codec_roundtrip(world_t *self, message_t *message);
+
+/* ---- connections.c ---- */
+
+/* As world_connect, and also to a stranger. */
+uint64_t connection_open(machine_t *machine, const listener_t *listener);
+/* A request of the world's own, about one key; `value` may be NULL. */
+void connection_ask(world_t *self, uint64_t id, uint32_t msgid, const char *method, const char *key,
+                    const char *value);
+int connection_respond(void *hint, const envelope_t *envelope, slice_t response, payload_t *holder);
+void connections_gateway_ended(machine_t *self);
+void connections_break(machine_t *self);
+void connections_clear(world_t *self);
+void connection_receive(process_t *gateway, letter_t *letter, uint64_t now_ms);
+
+/* ---- joining.c ---- */
+
+void joining_prepare(machine_t *self); /* before its processes start: its addresses are known */
+void joining_step(process_t *raft);
+uint64_t joining_deadline_us(const machine_t *self);
+/* Is it started with --peer? */
+bool joining_has_peers(const machine_t *self);
+void joining_forget(machine_t *self);
+
+/* ---- operator.c ---- */
+
+/* After each turn of a raft process: who its node is, and who are members, as far as it knows. */
+void operator_learn(process_t *raft);
+/* Asks for a change, from `after_us` from now on. */
+void operator_task(world_t *self, task_kind_t kind, uint64_t id, unsigned slot, uint64_t after_us);
+bool operator_busy(const world_t *self);
+/* Is a cluster being founded by a list, and nobody has led it yet? */
+bool operator_founding(const world_t *self);
+/* Could the cluster do without the disk of `slot`, for good? */
+bool operator_may_lose(const world_t *self, unsigned slot);
+/* Has it joined, and does everybody know where everybody is? One node that is not where others look
+ * for it finds them, half of them do not; and one that lost its disk as well would leave its old
+ * self behind as a member. */
+bool operator_may_move(const machine_t *self);
+/* A storage process found its disk damaged, when it was `starting` or later. */
+void operator_refused(machine_t *self, bool starting);
+/* The slot whose node leads in the highest term; WORLD_SLOTS: none. */
+unsigned operator_leader(const world_t *self);
+size_t nodes_count(const world_t *self);
+uint64_t operator_node_id(const world_t *self, unsigned slot); /* 0: unknown */
+
+/* ---- faults.c ---- */
+
+void faults_plan(world_t *self);
+void faults_heal(world_t *self);
+
+/* ---- hours.c ---- */
+
+/* Hours pass, with a machine that stands still until `longer_ms` after. Once in a run; false: not
+ * now. */
+bool hours_begin(machine_t *still, uint32_t minutes, uint32_t longer_ms);
+bool hours_pass(const world_t *self); /* now */
+/* It stood still a moment ago: what it is sent may be old, and is refused after hours. */
+bool hours_doubted(const machine_t *self);
+/* True: it happens later, as hours are passing. `happen` gets the world as its hint. */
+bool hours_put_off(world_t *self, void (*happen)(void *hint, uint64_t argument), uint64_t argument);
+
+/* ---- forks.c ---- */
+
+/* After each turn of a raft process, before the checks. */
+void forks_watch(machine_t *machine);
+
+/* ---- copies.c ---- */
+
+/* A copy of the home as it is now starts elsewhere, after that time. False: not possible now. */
+bool copies_begin(machine_t *original, uint32_t after_ms);
+void copies_end(world_t *self);
+
+/* ---- strangers.c ---- */
+
+/* The node runs on a home of another cluster for so long. False: not possible now. */
+bool stranger_foreign(machine_t *self, uint32_t for_ms);
+/* After `down_ms` it starts with an empty home and without --peer, and `write_ms` later (0: never)
+ * somebody writes to it. False: not possible now. */
+bool stranger_founder(machine_t *self, uint32_t down_ms, uint32_t write_ms, bool left_alone);
+/* Before each turn of a stranger's process. */
+void stranger_watch(machine_t *self);
+/* The storage of any node is about to tell this, which may make or end a stranger. */
+void stranger_opened(machine_t *self, const message_opened_t *opened);
+
+/* ---- moves.c ---- */
+
+/* Each is down for up to `down_ms`. False: not possible now. */
+bool moves_all(world_t *self, uint32_t down_ms);
+
+/* ---- old_homes.c ---- */
+
+/* The home as it is now is put back after that time, and the node is down for `down_ms` then. False:
+ * not possible now. */
+bool old_homes_begin(machine_t *machine, uint32_t after_ms, uint32_t down_ms);
+
+/* ---- settle.c ---- */
+
+void settle_begin(world_t *self);
+void settle_clear(world_t *self);
+
+/* ---- serving.c ---- */
+
+/* Watches from now on until the world is healed. */
+void serving_begin(world_t *self);
+/* A message of the past is about to be delivered to `slot` again. */
+void serving_replayed(world_t *self, unsigned slot, const message_t *message);
+void serving_clear(world_t *self);
+
+#endif
