@@ -2,6 +2,8 @@
  * steps. */
 #include "actors/storage/damage.h"
 
+#include <assert.h>
+
 #include "actors/storage/internal.h"
 
 static int note_save(storage_actor_t *self) {
@@ -42,6 +44,7 @@ int storage_rebuild_order(storage_actor_t *self) {
 }
 
 void storage_damage_found(storage_actor_t *self, int rc) {
+    assert(rc != 0);
     damage_t *damage = &self->damage;
     damage_kind_t kind = rc == DRAX_EUNSOUND ? DAMAGE_UNSOUND : DAMAGE_UNREADABLE;
     if (journal_damaged(self->journal)) { /* history is read from the log */

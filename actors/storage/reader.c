@@ -60,6 +60,7 @@ void reader_release(reader_t *self) {
 }
 
 void reader_reset(reader_t *self) {
+    assert(self->scan || !self->finished);
     reader_release(self);
     scan_destroy(&self->scan);
     buffer_free(&self->outcome);

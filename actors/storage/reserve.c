@@ -1,6 +1,7 @@
 /* reserve.c: disk space that storage takes before it needs it. This file decides when the reserve
  * of space.h is checked and refilled, and has a worker create the next journal segment.
  */
+#include <assert.h>
 
 #include "actors/storage/internal.h"
 
@@ -54,6 +55,7 @@ static void space_turn(storage_actor_t *self, uint64_t now_ms) {
 static void reserve_run(worker_job_t *job) {
     storage_actor_t *self =
         (storage_actor_t *) (void *) ((char *) job - offsetof(storage_actor_t, reserve_job));
+    assert(self->reserve);
     journal_reserve_run(self->reserve);
 }
 

@@ -3,6 +3,7 @@
  *
  * Invariant: an entry is dropped only after its effects are in the flushed state.
  */
+#include <assert.h>
 
 #include "actors/storage/internal.h"
 
@@ -110,6 +111,7 @@ int storage_compact(storage_actor_t *self, uint64_t pin) {
     upto = upto > followed ? followed : upto;
     if (upto < first)
         return 0;
+    assert(upto <= flushed && upto <= pin);
     int rc = journal_compact(self->journal, upto);
     if (rc)
         log_error(self->log, "cannot compact the write-ahead log: %s", error_text(rc));

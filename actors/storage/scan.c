@@ -11,6 +11,7 @@
  * Invariant: an answer names the index of the state that it came from, because the gateway compares
  * that with the read index (held.c).
  */
+#include <assert.h>
 
 #include "actors/storage/internal.h"
 
@@ -117,6 +118,7 @@ static int long_start(storage_actor_t *self, answers_t *answers, uint64_t now_ms
  * later. Permissions are checked again, because the sender may have lost them before the flush that
  * the reader saw. */
 static int long_answer(storage_actor_t *self, const reader_t *reader) {
+    assert(reader->scan && reader->finished);
     request_t request;
     rpc_error_t error;
     refusal_t refusal = {0};

@@ -55,6 +55,7 @@ void scan_queue_add(scan_queue_t *self, scan_t **scan) {
         scan_destroy(scan);
         return;
     }
+    assert(TAILQ_EMPTY(&lane->scans) || TAILQ_FIRST(&lane->scans)->user == (*scan)->user);
     TAILQ_INSERT_TAIL(&lane->scans, *scan, link);
     *scan = NULL;
 }

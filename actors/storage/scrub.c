@@ -8,6 +8,7 @@
  *
  * Owns: when the state is read, and what is reported. Must not know: what a record is.
  */
+#include <assert.h>
 
 #include "actors/storage/internal.h"
 
@@ -40,6 +41,7 @@ static int step(storage_actor_t *self, bool *last) {
 
 /* Checks the derived records, after a pass has found all replicated records to be correct. */
 static void pass_finish(storage_actor_t *self) {
+    assert(self->scrub.snapshot);
     if (!state_snapshot_derived_sound(self->scrub.snapshot)) {
         log_error(self->log, "this node's state is damaged: a derived record is stale or missing");
         self->fatal = storage_rebuild_order(self);

@@ -1,6 +1,7 @@
 /* space.c: see space.h. */
 #include "actors/storage/space.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "broker/error.h"
@@ -112,6 +113,7 @@ void space_replenish(space_t *self) {
         return;
     uint64_t target = target_bytes(self, available), step = unit_bytes(self) / 4;
     uint64_t whole = restart_bytes(self) + working_bytes(self);
+    assert(target <= available && target <= whole);
     if (target > self->held_bytes + step)
         file_resize(self, smaller(target, self->held_bytes + GROWTH_MOST_BYTES));
     else if (self->held_bytes > whole + step) /* the state has shrunk */

@@ -2,6 +2,7 @@
  *
  * Owns nothing. Must not know: what any record means.
  */
+#include <assert.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -13,6 +14,7 @@
 /* Corrects a single flipped bit in the segment header, by trying each bit against the checksum.
  * This is worth the effort because a segment is useless without its header. */
 static void header_correct(recovery_t *self) {
+    assert(self->size >= HEADER_BYTES); /* recovery_load refuses shorter files */
     header_t header;
     if (header_decode(&header, self->data) != HEADER_BAD)
         return;

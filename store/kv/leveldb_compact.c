@@ -14,6 +14,7 @@
  *     the database needs. LevelDB refuses all writes after that, so the next round or batch reopens
  *     it, which also removes the unfinished tables.
  */
+#include <assert.h>
 
 #include "broker/error.h"
 #include "store/fs/pace.h"
@@ -178,6 +179,7 @@ static slice_t key_below(buffer_t *out, slice_t key) {
 }
 
 static int piece_compact(kv_leveldb_t *self, const survey_t *survey, size_t first, size_t end) {
+    assert(first < end && end <= survey->count);
     buffer_t last = {0};
     int rc = log_fits(self) ? cells_touch(self, survey, first, end) : DRAX_ENOSPC;
     if (rc)

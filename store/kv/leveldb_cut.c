@@ -20,6 +20,7 @@
  *  2. After a crash at any step, LevelDB either still refuses the database, or it is fully
  *     truncated.
  */
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -96,6 +97,7 @@ static int part_take(walk_t *self, const uint8_t *part, size_t size) {
 
 /* Reads the parts of the block at the file offset `at`, which has `size` bytes. */
 static int block_walk(walk_t *self, uint64_t at, size_t size, record_fn *visit, void *hint) {
+    assert(size <= BLOCK_BYTES && at % BLOCK_BYTES == 0);
     int rc = 0;
     for (size_t offset = 0; offset + PART_HEAD_BYTES <= size && rc == 0;) {
         const uint8_t *part = self->block + offset;
@@ -324,6 +326,7 @@ static bool part_torn(const walk_t *self, size_t offset, size_t size) {
  * Flipping the nth bit from the end changes the CRC by the value 1 shifted n times through the CRC
  * register. */
 static bool part_correct(walk_t *self, size_t offset, size_t size) {
+    assert(offset + PART_HEAD_BYTES <= size && size <= BLOCK_BYTES);
     uint8_t *part = self->block + offset;
     for (size_t bit = 0; bit < (size_t) 8 * PART_HEAD_BYTES; bit++) {
         bit_flip(part, bit);

@@ -13,6 +13,7 @@
  */
 #include "store/kv/leveldb_env.h"
 
+#include <assert.h>
 #include <fcntl.h>
 #include <leveldb/env.h>
 #include <sys/resource.h>
@@ -161,6 +162,7 @@ class PacedFile final : public leveldb::WritableFile {
     PacedFile(leveldb::WritableFile *file, const std::string &path, Shared *shared)
         : file_(file), path_(path), table_(ends_with(path, ".ldb")), shared_(shared),
           bytes_(bytes_counter(shared, path)) {
+        assert(bytes_);
     }
 
     leveldb::Status Append(const leveldb::Slice &data) override {

@@ -1,6 +1,7 @@
 /* leveldb_survey.c: see leveldb_survey.h. */
 #include "store/kv/leveldb_survey.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <stdlib.h>
 
@@ -50,6 +51,7 @@ static int cell_compare(const void *a, const void *b) {
 }
 
 int survey_list(survey_t *self, leveldb_t *db) {
+    assert(!self->cells && self->count == 0);
     char *text = leveldb_property_value(db, "leveldb.sstables"), *rest = text;
     size_t lines = 1;
     for (const char *at = text; at && *at; at++)
@@ -72,10 +74,12 @@ void survey_free(survey_t *self) {
 }
 
 slice_t survey_first(const survey_t *self, size_t cell) {
+    assert(cell < self->count);
     return cell_first(&self->cells[cell]);
 }
 
 slice_t survey_end(const survey_t *self, size_t cell) {
+    assert(cell < self->count);
     static const uint8_t beyond[] = {0xff, 0xff, 0xff, 0xff};
     return cell + 1 < self->count ? survey_first(self, cell + 1) : (slice_t){beyond, sizeof beyond};
 }

@@ -11,6 +11,7 @@
  *  2. A round that has compacted is followed by another round, which removes the tables that
  *     readers were still using.
  */
+#include <assert.h>
 
 #include "broker/error.h"
 #include "broker/thread.h"
@@ -67,6 +68,7 @@ static bool deletions_matter(const kv_leveldb_t *store) {
 }
 
 static void round_run(kv_leveldb_t *store) {
+    assert(store->upkeep.wanted_ms != NEVER);
     upkeep_t *self = &store->upkeep;
     uint64_t began_ms = clock_now_ms(), bytes = leveldb_env_bytes(store->env);
     bool flush = self->flush, compacted;
@@ -91,6 +93,7 @@ static void round_run(kv_leveldb_t *store) {
 
 static void tidy_run(kv_leveldb_t *store) {
     upkeep_t *self = &store->upkeep;
+    assert(self->tidy_ms != NEVER);
     self->tidy_ms = NEVER;
     pthread_mutex_unlock(&self->lock);
     pthread_mutex_lock(&store->write_lock);

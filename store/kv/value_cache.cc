@@ -2,6 +2,7 @@
  * API does not expose. */
 #include "store/kv/value_cache.h"
 
+#include <assert.h>
 #include <leveldb/cache.h>
 
 #include <memory>
@@ -59,6 +60,7 @@ uint64_t value_cache_ticket(value_cache_t *self) {
 
 void value_cache_offer(value_cache_t *self, uint64_t ticket, slice_t key, slice_t value) {
     std::lock_guard<std::mutex> held(self->lock);
+    assert(ticket <= self->writes);
     if (ticket == self->writes)
         value_keep(self->values.get(), key, &value);
 }

@@ -5,6 +5,8 @@
  */
 #include "store/overlay/memo.h"
 
+#include <assert.h>
+
 #include "broker/error.h"
 #include "store/bytes.h"
 
@@ -64,6 +66,7 @@ static bool move_recall(memo_walk_t *self) {
     slice_t pair = gaps_bound(&self->pair, overlay_node_value(node), false);
     if (self->pair.failed)
         return false;
+    assert(pair.size >= PAIR_FIXED_BYTES);
     self->size = (size_t) be64_read(pair.data);
     self->key = (slice_t){pair.data + PAIR_FIXED_BYTES, be32_read(pair.data + 8)};
     self->value =
@@ -74,6 +77,7 @@ static bool move_recall(memo_walk_t *self) {
 }
 
 static void move_keep(const memo_walk_t *self) {
+    assert(self->valid && moves_of(self));
     size_t head = self->size < MEMO_HEAD_BYTES ? self->size : MEMO_HEAD_BYTES;
     uint8_t *pair =
         overlay_put(moves_of(self), NULL, move_of(self), PAIR_FIXED_BYTES + self->key.size + head);

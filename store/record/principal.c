@@ -15,6 +15,7 @@ void record_key_principal(record_key_t *out, slice_t name) {
 }
 
 static slice_t after(slice_t bytes, size_t size) {
+    assert(size <= bytes.size); /* the callers have checked the record's length */
     return (slice_t){bytes.data + size, bytes.size - size};
 }
 
@@ -48,6 +49,7 @@ int principal_parse(slice_t key, slice_t value, principal_t *out) {
 }
 
 void principal_write(const principal_t *self, buffer_t *out) {
+    assert(self->key_count <= LIMIT_USER_KEYS && self->right_count <= LIMIT_USER_GRANTS);
     uint8_t head[HEAD_BYTES] = {[8] = self->admin, [9] = (uint8_t) self->key_count};
     be64_write(head, self->id);
     buffer_append(out, head, sizeof head);

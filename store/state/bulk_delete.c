@@ -3,6 +3,7 @@
  * The keys' records stay in the store. A range tombstone (range_tombstones.h) hides them until
  * clear.c removes them.
  */
+#include <assert.h>
 
 #include "store/state/internal.h"
 
@@ -46,6 +47,8 @@ void range_tombstone_counts_forget(state_t *self, const range_tombstone_t *tombs
 }
 
 int precount_delete(state_t *self, const precount_t *precount, history_type_t type) {
+    assert(precount_complete(precount));
+    assert(precount != self->precount); /* that one is destroyed below */
     record_key_t key;
     range_t sum = {0};
     ranges_add(self, precount, type, &sum);

@@ -1,5 +1,6 @@
 /* clear.c: removes the records that a range tombstone covers (range_tombstones.h), a few at a time
  * and between entries. Nothing that clients can see depends on its progress. */
+#include <assert.h>
 
 #include "store/state/internal.h"
 
@@ -50,6 +51,8 @@ static int pairs_gather(state_t *self, range_tombstone_t *tombstone, size_t most
 }
 
 static int range_tombstone_clear(state_t *self, range_tombstone_t *tombstone, size_t most) {
+    assert(most > 0 && most <= CLEAR_RECORDS);
+    assert(!self->applying && !self->changing);
     bool more;
     int rc = pairs_gather(self, tombstone, most, &more);
     if (rc == 0)

@@ -5,6 +5,7 @@
  * keys. For a large one, a command in the log tells every node to start counting. A node counts for
  * only one deletion at a time, and other deletions wait.
  */
+#include <assert.h>
 
 #include "store/state/internal.h"
 
@@ -21,6 +22,7 @@ static void prefix_set(record_key_t *out, const deletion_t *deletion) {
 }
 
 static bool precount_outdated(const state_t *self) {
+    assert(self->precount);
     return self->meta.time_ms > self->precount->wanted_ms + PRECOUNT_KEEP_MS;
 }
 

@@ -43,6 +43,7 @@ static void segment_set(const counts_t *self, segment_t *segment, uint64_t keys)
 /* ---- keeping counts exact ---- */
 
 void counts_change(counts_t *self, slice_t pair_key, int change) {
+    assert(change == 1 || change == -1);
     segment_t *segment = self->count ? &self->items[segment_find(self, pair_key)] : NULL;
     if (!segment || !segment->known)
         return;
@@ -106,6 +107,7 @@ static void segments_halve(counts_t *self) {
 /* Records that the segment `at`, whose count is unknown, has `keys` keys from `start` up to
  * `end`. */
 static void segment_learn(counts_t *self, size_t at, slice_t start, slice_t end, uint64_t keys) {
+    assert(at < self->count && !self->items[at].known);
     bool starts = kv_key_compare(start, first_of(self, at)) == 0;
     bool ends = kv_key_compare(end, end_of(self, at)) == 0;
     if (keys < LEARN_KEYS && !(starts && ends))

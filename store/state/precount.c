@@ -6,6 +6,7 @@
  */
 #include "store/state/precount.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "store/kv/kv.h"
@@ -13,6 +14,7 @@
 /* ---- creation and destruction ---- */
 
 precount_t *precount_new(uint64_t lease, slice_t prefix, uint64_t time_ms) {
+    assert(prefix.size > 0 && prefix.size <= RECORD_KEY_BYTES);
     precount_t *self = calloc(1, sizeof *self);
     if (!self)
         return NULL;
@@ -64,6 +66,7 @@ static void range_touch(precount_t *self, slice_t pair_key) {
     if (high && self->ranges[low].counted) {
         self->ranges[low].counted = false;
         self->stale++;
+        assert(self->stale <= self->count);
     }
 }
 

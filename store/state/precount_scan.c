@@ -1,4 +1,5 @@
 /* precount_scan.c: counts the ranges of a precount (precount.h), one at a time. */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "broker/base/array.h"
@@ -102,6 +103,7 @@ static int range_count(state_t *state, precount_t *self, range_t *range, const s
 }
 
 static int range_append(state_t *state, precount_t *self) {
+    assert(!self->reached_end);
     if (!ARRAY_RESERVE(self->ranges, self->capacity, self->count + 1))
         return DRAX_ENOMEM;
     range_t *range = &self->ranges[self->count];
@@ -117,6 +119,7 @@ static int range_recount(state_t *state, precount_t *self) {
     size_t at = 0;
     while (at < self->count && self->ranges[at].counted)
         at++;
+    assert(at < self->count); /* a range is stale */
     range_t *range = &self->ranges[at];
     slice_t end = record_key(&self->next);
     bool last = at + 1 == self->count;
@@ -147,6 +150,8 @@ static void history_fit_update(const state_t *state, precount_t *self) {
 }
 
 int precount_step(state_t *state, precount_t *self) {
+    assert(!precount_complete(self));
+    assert(self->stale <= self->count);
     int rc = self->stale ? range_recount(state, self) : range_append(state, self);
     history_fit_update(state, self);
     return rc;

@@ -1,6 +1,7 @@
 /* principals.c: see principals.h. */
 #include "store/state/principals.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <xxhash.h>
 
@@ -126,6 +127,7 @@ void principals_remove(principals_t *self, slice_t name) {
     principal_node_t *node = node_find(self, name);
     if (!node)
         return;
+    assert(self->count > 0);
     RB_REMOVE(by_name, &self->by_name, node);
     self->digest -= node->hash;
     node_free(self, node);
@@ -135,6 +137,7 @@ void principals_remove(principals_t *self, slice_t name) {
 void principals_free(principals_t *self) {
     while (!RB_EMPTY(&self->by_name))
         principals_remove(self, RB_ROOT(&self->by_name)->principal.name);
+    assert(RB_EMPTY(&self->by_key) && self->count == 0 && self->digest == 0);
 }
 
 int principals_load(principals_t *self, kv_t *kv) {

@@ -5,6 +5,7 @@
  */
 #include "store/state/range_tombstones.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "broker/error.h"
@@ -21,6 +22,7 @@ static void range_tombstone_free(range_tombstone_t *tombstone) {
 
 range_tombstone_t *range_tombstones_add(range_tombstones_t *self, uint64_t revision, uint64_t lease,
                                         slice_t prefix) {
+    assert(prefix.size > 0 && prefix.size <= RECORD_KEY_BYTES);
     range_tombstone_t **items = realloc(self->items, (self->count + 1) * sizeof(void *));
     if (!items)
         return NULL;
@@ -54,6 +56,7 @@ void range_tombstones_remove(range_tombstones_t *self, range_tombstone_t *tombst
     size_t at = 0;
     while (at < self->count && self->items[at] != tombstone)
         at++;
+    assert(at < self->count);
     range_tombstone_free(tombstone);
     memmove(self->items + at, self->items + at + 1, (--self->count - at) * sizeof(void *));
     gaps_clear(&self->gaps); /* the deletion may have been rolled back */
@@ -146,6 +149,7 @@ void range_tombstones_written(range_tombstones_t *self, slice_t pair_key) {
 static int range_tombstone_skip(const range_tombstone_t *tombstone, merge_t *walk) {
     if (!tombstone->since)
         return merge_next(walk);
+    assert(!tombstone->lease);
     record_key_t target = tombstone->prefix;
     overlay_node_t *node = walk->reverse ? overlay_seek_before(tombstone->since, walk->key)
                                          : overlay_seek(tombstone->since, walk->key);
@@ -182,6 +186,7 @@ static const range_tombstone_t *range_tombstone_at(const range_tombstones_t *sel
 }
 
 static int covered_skip(range_tombstones_t *self, merge_t *walk, int rc) {
+    assert(self->budget);
     record_key_t first, last;
     size_t skipped = 0;
     for (const range_tombstone_t *tombstone;

@@ -3,6 +3,7 @@
  * Invariant: a read changes only caches and scratch buffers, so it can be interrupted anywhere and
  * started again.
  */
+#include <assert.h>
 
 #include "store/state/internal.h"
 
@@ -11,6 +12,7 @@
 int state_query(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
     if (self->failed)
         return self->failed;
+    assert(!self->applying && !self->changing);
     self->keys_left = UINT64_MAX;
     return request->method == METHOD_TXN ? txn_answer(self, request, time_ms, out)
                                          : query_answer(self, request, time_ms, out);

@@ -18,6 +18,7 @@
  * Invariant: the meta record is written last, so an unfinished copy cannot be opened as a state
  * (staging.c).
  */
+#include <assert.h>
 #include <stdio.h>
 
 #include "broker/error.h"
@@ -407,6 +408,7 @@ static int others_copy(rebuild_t *self) {
 }
 
 static int meta_write(rebuild_t *self, state_rebuilt_t *out) {
+    assert(self->batch); /* a failed write has ended the rebuild */
     static const uint8_t key[] = {PREFIX_META};
     meta_t *meta = &self->meta;
     out->whole = self->meta_read && sum_agrees(&self->sum, meta);
@@ -437,6 +439,7 @@ static int rebuild_run(rebuild_t *self, state_rebuilt_t *out) {
 }
 
 int state_rebuild(kv_t *from, kv_t *to, const state_rebuild_t *options, state_rebuilt_t *out) {
+    assert(from != to);
     rebuild_t self = {.options = options,
                       .from = from,
                       .to = to,

@@ -5,6 +5,7 @@
  * chooses between these two paths by itself, so both must have the same outcome and the same cost.
  * That is why both call tree_check.
  */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "broker/error.h"
@@ -143,6 +144,7 @@ static int runs_gather(const precount_t *precount, tree_t *tree, buffer_t *out) 
         tree->key_bytes += precount->ranges[i].key_bytes;
         buffer_append(out, runs->data, runs->size);
     }
+    assert(tree->keys == precount->keys && tree->key_bytes == precount->key_bytes);
     return out->failed ? DRAX_ENOMEM : 0;
 }
 

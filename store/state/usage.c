@@ -28,6 +28,7 @@ static held_t held_get(overlay_t *sums, uint64_t owner) {
 }
 
 static int held_change(overlay_t *sums, uint64_t owner, size_t bytes, int change) {
+    assert(change == 1 || change == -1);
     const uint64_t owners[] = {owner, OWNER_ALL};
     for (size_t i = 0; sums && i < 2; i++) {
         held_t held = held_get(sums, owners[i]);
@@ -62,6 +63,7 @@ int usage_answer_change(state_t *state, slice_t client, size_t size, int change)
 
 bool usage_answer_fits(state_t *state, slice_t client) {
     overlay_t *sums = state->usage.answers;
+    assert(sums); /* usage_prepare was called */
     uint64_t own = held_get(sums, client_owner(client)).bytes;
     return own < ANSWERS_LEAST_BYTES ||
            share_left(own, held_get(sums, OWNER_ALL).bytes, LIMIT_ANSWERS_BYTES);
@@ -86,6 +88,7 @@ int usage_waiter_change(state_t *state, const waiter_t *waiter, int change) {
 
 bool usage_waiter_fits(state_t *state, const sender_t *sender) {
     uint64_t owner = principals_id(&state->principals, sender);
+    assert(state->usage.waiters); /* usage_prepare was called */
     held_t own = held_get(state->usage.waiters, owner);
     held_t all = held_get(state->usage.waiters, OWNER_ALL);
     return share_left(own.bytes, all.bytes, LIMIT_WAITERS_BYTES) &&
