@@ -79,7 +79,7 @@ void state_audit_set(state_t *self, state_audit_fn *audit, void *hint);
 
 /* Answers a read request (request_kind READ) from the present state, as outcome bytes appended to
  * `out`. `time_ms` is cluster time now, for ttl_ms in the answer. DRAX_ETOOLARGE: a watch
- * whose pairs do not fit in its answer, or a snapshot; it needs a view, and nothing was appended.
+ * whose pairs do not fit in its answer; it needs a view, and nothing was appended.
  */
 int state_query(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out);
 
