@@ -132,15 +132,15 @@ static int gathered_end(state_t *self, uint64_t id, size_t count, history_type_t
     return rc;
 }
 
-/* All keys of the lease go. Those that were buried already stay for whoever clears them. */
+/* All keys of the lease go. Those that a range tombstone covers are left to clear.c. */
 static int keys_end(state_t *self, const lease_use_t *use, history_type_t type) {
     record_key_t from;
     gone_t gone = {0};
     uint64_t keys = use->lease.keys;
-    bool buries = bulk_delete_wanted(self, keys, keys * LIMIT_KEY_BYTES);
-    size_t count = keys && !buries ? END_BATCH : 0;
+    bool in_bulk = bulk_delete_wanted(self, keys, keys * LIMIT_KEY_BYTES);
+    size_t count = keys && !in_bulk ? END_BATCH : 0;
     int rc = budget_cost(&self->budget, keys * LIMIT_KEY_COST_BYTES);
-    if (rc == 0 && buries)
+    if (rc == 0 && in_bulk)
         rc = lease_bulk_delete(self, use->id, type, &gone);
     record_key_lease_key(&from, use->id, (slice_t){NULL, 0});
     while (rc == 0 && count == END_BATCH) {

@@ -85,7 +85,7 @@ static void user_changed(state_t *self, const user_t *user, history_type_t type,
     history_add(&self->history, &change);
 }
 
-/* Clears what follows from the record of a key that is buried; it counts for nothing any more. */
+/* Clears what follows from the record of a bulk-deleted key; it counts for nothing any more. */
 static int derived_clear(state_t *self, const user_t *user) {
     record_key_t key;
     int rc = 0;
