@@ -14,9 +14,9 @@
     X(ECORRUPT, -5, "damaged data")                                                                \
     X(EPROTO, -6, "malformed message")                                                             \
     X(EVERSION, -7, "unsupported version")                                                         \
-    X(EAGAIN, -8, "not now")                                                                       \
+    X(EAGAIN, -8, "temporarily unavailable")                                                       \
     X(ENOTFOUND, -9, "not found")                                                                  \
-    X(EEXIST, -10, "exists already")                                                               \
+    X(EEXIST, -10, "already exists")                                                               \
     X(EINUSE, -11, "in use")                                                                       \
     X(ECOMPACTED, -12, "compacted")                                                                \
     X(ENOTLEADER, -13, "not the leader")                                                           \
@@ -26,9 +26,9 @@
     X(ECONFIG, -17, "bad configuration")                                                           \
     X(EUSAGE, -18, "bad usage")                                                                    \
     X(EUNSOUND, -19, "the state does not match its digest")                                        \
-    X(ESILENT, -20, "the learner is not heard of")                                                 \
-    X(ESNAPSHOT, -21, "the learner waits for a snapshot")                                          \
-    X(EBEHIND, -22, "the learner does not keep up with the log")                                   \
+    X(ESILENT, -20, "the learner is not responding")                                               \
+    X(ESNAPSHOT, -21, "the learner is waiting for a snapshot")                                     \
+    X(EBEHIND, -22, "the learner is not keeping up with the log")                                  \
     X(EVACATED, -23, "the data directory was abandoned")                                           \
     X(EBUDGET, -24, "the work budget is used up")
 

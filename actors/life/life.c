@@ -16,6 +16,7 @@
 #include "actors/life/mail.h"
 #include "actors/raft/raft_actor.h"
 #include "actors/storage/storage_actor.h"
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/link/endpoint.h"
 #include "store/home/claim.h"
@@ -36,7 +37,7 @@ struct life {
     join_t *join;       /* raft */
     acceptor_t acceptor;        /* to peers */
     security_t security;
-    unsigned node_changes, server_changes; /* of the guard, that were followed */
+    unsigned node_changes, server_changes; /* of `security`, that were followed */
     mail_t *mail;
     loop_t *loop;
     char peers[LIMIT_PEERS_BYTES]; /* gateway */
@@ -71,9 +72,9 @@ static int clients_listen(life_t *self, char *detail, size_t detail_size) {
 
 static int listen_anew(life_t *self, int (*listen)(life_t *, char *, size_t)) {
     char detail[LIMIT_PROBLEM_BYTES] = "";
-    uint64_t until_ms = loop_now_ms() + LIFE_UNBIND_MS;
+    uint64_t until_ms = clock_now_ms() + LIFE_UNBIND_MS;
     int rc;
-    while ((rc = listen(self, detail, sizeof detail)) == DRAX_EINUSE && loop_now_ms() < until_ms)
+    while ((rc = listen(self, detail, sizeof detail)) == DRAX_EINUSE && clock_now_ms() < until_ms)
         (void) usleep(1000);
     if (rc)
         log_error(self->options.log, "%s", detail);
@@ -312,9 +313,7 @@ static const actor_ops_t *ops_of(actor_t actor) {
 /* Grows from one life to the next, as the real-time clock does; see block_boot_choose for when it
  * does not. Below 2^53, as integers are in messages. */
 static uint64_t boot_id(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t) now.tv_sec * 1000000u + (uint64_t) now.tv_nsec / 1000u;
+    return clock_wall_us();
 }
 
 static int life_open(life_t *self, char *detail, size_t detail_size) {

@@ -54,10 +54,6 @@ struct loop {
     bool changed; /* a handler added or removed a source: start the scan again */
 };
 
-uint64_t loop_now_ms(void) {
-    return clock_now_ms();
-}
-
 int loop_new(loop_t **out) {
     *out = NULL;
     loop_t *self = calloc(1, sizeof *self);

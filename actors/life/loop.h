@@ -39,7 +39,4 @@ int loop_each_turn(loop_t *self, loop_fn *turn, loop_deadline_fn *deadline, void
 #define LOOP_DONE 1
 int loop_run(loop_t *self);
 
-/* CLOCK_MONOTONIC in milliseconds. */
-uint64_t loop_now_ms(void);
-
 #endif

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "broker/base/clock.h"
 #include "cli/drax-cli/text/json.h"
 
 #define MEMBERS_MOST 16
@@ -27,9 +27,7 @@ struct survey {
 };
 
 static json_t *wall_ms(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return json_integer((json_int_t) now.tv_sec * 1000 + now.tv_nsec / 1000000);
+    return json_integer((json_int_t) clock_wall_ms());
 }
 
 int survey_status(drax_t *drax, json_t **out) {

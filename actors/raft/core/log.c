@@ -13,19 +13,10 @@
 #include <string.h>
 
 #include "actors/raft/core/internal.h"
+#include "broker/base/array.h"
 
 int array_reserve(void **items, size_t *capacity, size_t count, size_t size) {
-    if (count <= *capacity)
-        return 0;
-    size_t wanted = *capacity ? *capacity : 8;
-    while (wanted < count)
-        wanted *= 2;
-    void *grown = realloc(*items, wanted * size);
-    if (!grown)
-        return DRAX_ENOMEM;
-    *items = grown;
-    *capacity = wanted;
-    return 0;
+    return array_ensure((void *) items, capacity, count, size) ? 0 : DRAX_ENOMEM;
 }
 
 static int boot_check(const raft_boot_t *boot) {

@@ -80,7 +80,7 @@ class Far(DraxTestCase):
         learner = near.call("member_add", f"127.0.0.1:{port}", f"127.0.0.1:{raft_port}")["id"]
         waiting = {member["id"]: member.get("waits_for") for member in near.status()["members"]}
         self.assertEqual(waiting, {near.status()["node"]: None, learner: "contact"})
-        with self.assertRaisesRegex(Exception, "not heard of"):
+        with self.assertRaisesRegex(Exception, "is not responding"):
             near.call("member_promote", learner)
 
 
