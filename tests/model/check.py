@@ -10,7 +10,7 @@ from pathlib import Path
 
 MODEL = Path(__file__).with_name("recovery.pml")
 # The switches of the model, and whether an assertion must fail with them.
-RUNS = [
+RUNS: list[tuple[list[str], bool]] = [
     ([], False),
     (["GIVE_UP"], False),
     (["UNNOTICED"], True),

@@ -107,8 +107,8 @@ class Copies(DraxTestCase):
         self.assertEqual(founder.call("get", "first")["value"], b"1")
 
     def test_a_founder_that_is_its_own_peer_joins_before_it_serves(self) -> None:
-        """All nodes have the same --peer, the first node. The long timeout leaves the leader time to
-        call on a slow machine."""
+        """All nodes have the same --peer, the first node. The long timeout leaves the leader time
+        to call on a slow machine."""
         founder, others = self.called(self.cluster(3))
         for node in others:
             node.start(wait=False)

@@ -171,23 +171,22 @@ class DiskLoss(DraxTestCase):
         put_until_done(self.second, "more", "x", SERVES_S)
         self.assertEqual(self.third.call("get", "key")["value"], b"x")
 
-    def test_a_restore_in_place_is_noticed(self) -> None:
+    def test_a_directory_that_is_restored_in_place_does_not_vote(self) -> None:
         copy = self.copy_of(self.second)
-        put_until_done(self.second, "key", "x", SERVES_S)
+        self.third.crash()
+        put_until_done(self.leader, "key", "acknowledged-and-lost", SERVES_S)
         self.second.stop()
         subprocess.run(["cp", "-a", copy + "/.", self.second.home], check=True)
-        self.second.start(wait=False)
-        assert self.second.process
-        self.second.process.line_wait(lambda line: "directory was copied or restored:" in line, SERVES_S)
+        self.only_the_leader_has_it(rounds=1, timeout=2)
 
-    def only_the_leader_has_it(self) -> None:
+    def only_the_leader_has_it(self, rounds: int = 2, timeout: float = 6) -> None:
         """Without it nobody says that the write never was."""
         self.leader.crash()
         self.second.start(wait=False)
         self.third.start(wait=False)
-        for node in (self.second, self.third) * 2:  # longer than an election takes
+        for node in (self.second, self.third) * rounds:  # longer than an election takes
             with self.assertRaises((NoAnswer, RpcError)) as caught:
-                node.call("get", "key", timeout=6)
+                node.call("get", "key", timeout=timeout)
             self.assertNotEqual(getattr(caught.exception, "code", ""), "KEY_NOT_FOUND")
         self.leader.start()
         wait_until(lambda: self.has(self.third, "key"), SERVES_S, "the write at the third node")
@@ -214,6 +213,6 @@ class DiskLoss(DraxTestCase):
         self.put_back(self.second, copy)
         self.second.start(wait=False)
         assert self.second.process
-        self.second.process.line_wait(lambda line: "directory was copied or restored:" in line, SERVES_S)
+        self.second.process.line_wait(lambda line: "was copied or restored:" in line, SERVES_S)
         wait_until(lambda: self.has(self.second, "n29"), SERVES_S, "what the second node lacks")
         self.serves_without_the_third()
