@@ -137,6 +137,10 @@ void raft_actor_found(raft_actor_t *self, const config_t *members) {
         return;
     config_t first = *members;
     first.index = 1;
+    if (first.count == 1) { /* a founder like any other, see home_is_empty */
+        node_draw(self);
+        first.members[0].id = self->node;
+    }
     cluster_draw(self, &first);
 }
 
