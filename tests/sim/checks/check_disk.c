@@ -43,6 +43,13 @@ static uint64_t *synced_of(slot_checks_t *at, uint64_t sequence) {
     return &at->synced[sequence];
 }
 
+/* Damage that the state had covered truncates the log once that state is set aside. The node has to
+ * know how far its log went. */
+static bool loss_repeated(const slot_checks_t *at, const struct storage_actor *storage,
+                          uint64_t upto) {
+    return at->unrepaired && storage->mark.lost_index >= upto;
+}
+
 /* A process starts with what its predecessors made durable. */
 void check_disk_started(checks_t *self, unsigned slot) {
     slot_checks_t *at = &self->slots[slot];
@@ -56,7 +63,9 @@ void check_disk_started(checks_t *self, unsigned slot) {
     bool kept = upto <= journal_last_index(journal);
     if (kept && upto + 1 >= journal_first_index(journal) && upto >= at->durable.base)
         kept = journal_term_at(journal, upto) == log_terms_at(&at->durable, upto);
-    if (!kept)
+    if (!kept && loss_repeated(at, world_storage(self->world, slot), upto))
+        check_disk_wiped(self, slot);
+    else if (!kept)
         world_fail(self->world, "durable survives",
                    "slot %u starts with %llu..%llu, without its durable entry %llu/%llu", slot,
                    U(journal_first_index(journal)), U(journal_last_index(journal)), U(upto),
@@ -85,6 +94,7 @@ void check_disk_turn(checks_t *self, unsigned slot) {
     const struct storage_actor *storage = world_storage(self->world, slot);
     if (storage->seq_durable == at->write_seq && !storage->staging.active && !storage->install_due)
         at->replaced_from = UINT64_MAX;
+    at->unrepaired = storage->journal && journal_damaged_upto(storage->journal);
     uint64_t flushed = storage->state ? state_flushed(storage->state) : UINT64_MAX;
     if (storage->state && !storage->state_lost &&
         journal_first_index(storage->journal) > flushed + 1)

@@ -74,6 +74,7 @@ typedef struct slot_checks {
     uint64_t synced_before; /* all segments before this one are synced, and complete */
     uint64_t journal_first; /* its first index, when last compared with the history */
     bool journal_lost;      /* it may begin after the history at the next start, which forgets that */
+    bool unrepaired;        /* a damaged segment is still on the disk */
     uint64_t write_seq;     /* of the last WRITE to the present storage */
     /* Entries from here on may be gone after a crash: writes that replace them are under way.
      * UINT64_MAX: none. */
