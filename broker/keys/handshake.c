@@ -11,7 +11,7 @@
 #define MISSES_MAX (2 * KEYS_AT_ONCE)
 
 static bool is_plain(const handshake_t *self, const ticket_t *ticket) {
-    return !ticket->server_count || (self->plain && ticket->plain);
+    return !ticket->server_count || (self->plain && ticket->plain && !self->proved);
 }
 
 int handshake_prepare(const handshake_t *self, const ticket_t *ticket, void *socket) {

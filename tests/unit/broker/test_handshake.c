@@ -1,0 +1,41 @@
+/* test_handshake.c: a connection that was once encrypted never falls back to plain text. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <zmq.h>
+
+#include "broker/keys/handshake.h"
+
+static int mechanism_of(const handshake_t *handshake, const ticket_t *ticket) {
+    int mechanism = -1;
+    size_t size = sizeof mechanism;
+    void *context = zmq_ctx_new(), *socket = zmq_socket(context, ZMQ_DEALER);
+    assert_int_equal(handshake_prepare(handshake, ticket, socket), 0);
+    assert_int_equal(zmq_getsockopt(socket, ZMQ_MECHANISM, &mechanism, &size), 0);
+    zmq_close(socket);
+    zmq_ctx_term(context);
+    return mechanism;
+}
+
+static void changed_credentials_do_not_bring_plain_text_back(void **unused) {
+    (void) unused;
+    handshake_t handshake = {.plain = true}; /* it has met an unencrypted listener */
+    ticket_t ticket = {.server_count = 1, .plain = true};
+    assert_int_equal(mechanism_of(&handshake, &ticket), ZMQ_NULL);
+    ticket.plain = false;
+    assert_int_equal(mechanism_of(&handshake, &ticket), ZMQ_CURVE);
+    handshake_admitted(&handshake, &ticket);
+    ticket.plain = true;
+    assert_int_equal(mechanism_of(&handshake, &ticket), ZMQ_CURVE);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(changed_credentials_do_not_bring_plain_text_back),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
