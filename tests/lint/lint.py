@@ -22,8 +22,10 @@ import files
 
 HERE = Path(__file__).resolve().parent
 LINE_MAX = 100
-# The steps that the static analyzer may take in one function. "deep" is clang's default.
-ANALYZER_STEPS = {"quick": 20_000, "deep": 225_000}
+# Limits the steps that the static analyzer takes in one function. clang's default is 225,000.
+QUICK_ANALYSIS = [
+    f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=20000")
+]
 PACKAGES = {
     "c": ["clang-format", "clang-tidy"],
     "python": ["flake8", "mypy"],
@@ -45,13 +47,14 @@ Command = list[str | Path]
 
 class Options(NamedTuple):
     build: Path
-    analyzer_steps: int
+    deep: bool
 
 
 class Job(NamedTuple):
     name: str
     command: Command
     folder: Path = files.TOP
+    confirmation: Command | None = None  # if the command complains, this one decides
 
 
 def jobs_c(names: list[str], options: Options) -> list[Job]:
@@ -59,11 +62,14 @@ def jobs_c(names: list[str], options: Options) -> list[Job]:
     headers = "|".join(re.escape(str(files.TOP / name)) for name in names if name.endswith(".h"))
     tidy: Command = ["clang-tidy", "--quiet", "-p", options.build]
     tidy.append(f"--header-filter=^({headers or '-'})$")
-    for word in "-analyzer-config", f"max-nodes={options.analyzer_steps}":
-        tidy += ["--extra-arg=-Xclang", f"--extra-arg={word}"]
-    sources = [name for name in names if not name.endswith(".h")]
     jobs = [Job("clang-format", ["clang-format", "--dry-run", "--Werror", *names])]
-    return jobs + [Job(f"clang-tidy {name}", [*tidy, name]) for name in sources]
+    for name in names:
+        if not name.endswith(".h"):
+            deep = [*tidy, name]
+            # With fewer steps, the analyzer skips calls and can report faults that cannot happen.
+            quick = Job(f"clang-tidy {name}", [*deep, *QUICK_ANALYSIS], confirmation=deep)
+            jobs.append(Job(quick.name, deep) if options.deep else quick)
+    return jobs
 
 
 def jobs_python(names: list[str], options: Options) -> list[Job]:
@@ -117,7 +123,10 @@ def long_lines(name: str, text: str) -> list[int]:
 def run(job: Job) -> tuple[Job, str, float]:
     """What the tool finds, "" for nothing."""
     begin = time.monotonic()
-    done = subprocess.run(job.command, cwd=job.folder, capture_output=True, text=True, check=False)
+    for command in filter(None, [job.command, job.confirmation]):
+        done = subprocess.run(command, cwd=job.folder, capture_output=True, text=True, check=False)
+        if done.returncode == 0:
+            break
     output = (done.stdout + done.stderr).strip() or f"ended with {done.returncode}"
     return job, output if done.returncode else "", time.monotonic() - begin
 
@@ -139,8 +148,7 @@ def main() -> int:
     if sys.argv[1] == "--packages":
         print(*(package for kind in kinds for package in PACKAGES.get(kind, [])), sep="\n")
         return 0
-    depth = "deep" if sys.argv[2:] else "quick"
-    options = Options(Path(sys.argv[1]).resolve(), ANALYZER_STEPS[depth])
+    options = Options(Path(sys.argv[1]).resolve(), deep=sys.argv[2:] == ["deep"])
     failed = 0
     names = [name for inside in kinds.values() for name in inside]
     for name in names:

@@ -34,5 +34,15 @@ class LongLines(unittest.TestCase):
         self.assertEqual(lint.long_lines("a.c", page), [1, 2, 3, 5, 7])
 
 
+class Confirmation(unittest.TestCase):
+    def test_it_decides_only_if_the_command_complains(self) -> None:
+        def complains(command: str, confirmation: str) -> bool:
+            return bool(lint.run(lint.Job("job", [command], confirmation=[confirmation]))[1])
+
+        self.assertFalse(complains("true", "false"))
+        self.assertFalse(complains("false", "true"))
+        self.assertTrue(complains("false", "false"))
+
+
 if __name__ == "__main__":
     unittest.main()
