@@ -529,7 +529,7 @@ bool space_lacks(const raft_t *self);
 bool space_stuck(const raft_t *self);
 
 /* quorum_rtt.c */
-/* Follower: is a TRIP of the number `way.asked` to go to all of `way.trips` now? */
+/* Follower: whether to send PING number `quorum_rtt.asked` to all of `quorum_rtt.rtts` now. */
 bool quorum_rtt_ping(raft_t *self);
 void quorum_rtt_pong(raft_t *self, uint64_t from, uint64_t number); /* the answer */
 
