@@ -1,7 +1,9 @@
 # The benchmarks themselves are no tests; that they work is one.
-add_test(NAME cluster_bench_compare COMMAND ${DRAX_PYTHON} -B -m unittest -v test_compare
-         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-set_tests_properties(cluster_bench_compare PROPERTIES TIMEOUT 600 COST 30
+add_test(NAME cluster_bench_compare COMMAND ${DRAX_PYTHON} -B -m apart test_compare TestRows)
+add_test(NAME cluster_bench_compare_TestRows
+         COMMAND ${DRAX_PYTHON} -B -m unittest -v test_compare.TestRows)
+set_tests_properties(cluster_bench_compare cluster_bench_compare_TestRows PROPERTIES
+                     WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} TIMEOUT 600 COST 30
                      ENVIRONMENT "DRAX_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/../cluster")
 
 add_test(NAME cluster_bench_storage COMMAND ${DRAX_PYTHON} -B -m unittest -v test_storage
