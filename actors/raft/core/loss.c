@@ -74,6 +74,15 @@ static bool voice_recent(const raft_t *self, const voice_t *voice) {
            LOSS_VOICE_TIMEOUTS * (uint64_t) self->options.election_timeout_ms;
 }
 
+/* A voter that objects gets time to stand after the wait has ended. That time is limited, because a
+ * voter that has lost its membership never stands. */
+static bool voice_awaited(const raft_t *self, const voice_t *voice) {
+    uint64_t given_up_ms = self->loss.quorum_ms + self->options.doubt_ms;
+    return voice->objects &&
+           self->now_ms <
+               given_up_ms + LOSS_VOICE_TIMEOUTS * (uint64_t) self->options.election_timeout_ms;
+}
+
 static void lost_raise(loss_t *self, uint64_t term, uint64_t index) {
     if (!reaches(self->lost, (log_end_t){term, index}))
         self->lost = (log_end_t){term, index};
@@ -101,7 +110,7 @@ vote_t loss_vote(const raft_t *self, log_end_t end) {
         return VOTE_UNSURE;
     for (size_t i = 0; i < loss->voice_count; i++) {
         const voice_t *voice = &loss->voices[i];
-        if (voice_recent(self, voice) && (voice->objects || !reaches(end, voice->end)))
+        if (voice_recent(self, voice) && (voice_awaited(self, voice) || !reaches(end, voice->end)))
             return VOTE_UNSURE;
     }
     return VOTE_FULL;
