@@ -6,7 +6,7 @@
 #include <stddef.h>
 
 /* Makes room for `count` elements in the array that the variables `items` (a pointer) and
- * `capacity` (a size_t) describe. An empty array is NULL and 0, and the caller frees it with free().
+ * `capacity` (a size_t) describe. An empty array is NULL and 0. The caller frees it.
  *
  * The capacity doubles, so appending takes amortized constant time. The elements may move, and new
  * elements are not initialized. Returns false, and changes nothing, if memory runs out or if the

@@ -44,7 +44,7 @@ class Saved(Typist):
         for form in saved("max-request = 2 KiB\nlog-level = INFO\n"):
             path.write_bytes(form)
             node = self.node(flags=["--config", str(path)])
-            self.refused(f"--endpoints {node.addr} put k {'x' * 2100}", "takes 2048")
+            self.refused(f"--endpoints {node.addr} put k {'x' * 2100}", "limit is 2048")
             node.stop()
 
     def test_what_cannot_be_read_is_named(self) -> None:
