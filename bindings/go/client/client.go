@@ -1,11 +1,11 @@
-// Package client is docker/libkv's store.Store on a Drax cluster.
+// Package client implements docker/libkv's store.Store on a Drax cluster.
 //
 //	kv := client.New("10.0.0.1:2380,10.0.0.2:2380", 10*time.Second, nil)
 //	defer kv.Close()
 //	err := kv.Put("greeting", []byte("hello"), nil)
 //
-// Calls, watches and locks go on over lost nodes and connections, and a write is applied once
-// however often it has to be sent. Keys are taken as they are: "/a", "a" and "a/" are three.
+// Calls, watches and locks survive the loss of a node or a connection. Retries are safe, because
+// each write is applied only once. Keys are not normalized: "/a", "a" and "a/" are different keys.
 package client
 
 import (
@@ -23,11 +23,11 @@ import (
 // Backend is the name for libkv.NewStore, after Register.
 const Backend store.Backend = "drax"
 
-// DefaultTimeout stands for a retryTimeout of 0.
+// DefaultTimeout is used if retryTimeout is 0.
 const DefaultTimeout = 5 * time.Second
 
-// Error is a failure other than libkv's own values. When no node could serve, and nothing was
-// written, it is store.ErrNotReachable to errors.Is.
+// Error is any failure that libkv has no error value for. If no node could serve the request and
+// nothing was written, errors.Is matches it with store.ErrNotReachable.
 type Error = libdrax.Error
 
 // For errors.Is.
@@ -51,11 +51,11 @@ type Client struct {
 
 var _ store.Store = (*Client)(nil)
 
-// New makes a client of addr: "HOST:PORT[,...]" or the path of a credentials file; for "",
-// DRAX_ENDPOINTS, else where drax-cli would look. Each call tries all nodes for retryTimeout.
-// A dialer, unless it is nil, makes every connection.
+// New creates a client. addr is "HOST:PORT[,...]" or the path of a credentials file. If it is
+// empty, the client uses DRAX_ENDPOINTS, or else the same defaults as drax-cli. Each call retries
+// on all nodes for retryTimeout. If dialer is not nil, it makes every connection.
 //
-// It connects with the first call. If addr is malformed, every call says so, and so does Err.
+// The client connects on the first call. If addr is malformed, Err and every call return an error.
 func New(addr string, retryTimeout time.Duration, dialer DialerFn) *Client {
 	if addr == "" {
 		addr = os.Getenv("DRAX_ENDPOINTS")
@@ -100,12 +100,12 @@ func storeNew(addrs []string, config *store.Config) (store.Store, error) {
 	return c, nil
 }
 
-// Err tells why New could not make the client; nil if it could.
+// Err returns the reason why New failed, or nil if it succeeded.
 func (c *Client) Err() error {
 	return c.err
 }
 
-// Close ends its calls and watches. Its locks count as lost, and run out.
+// Close ends the client's calls and watches. Its locks are reported as lost, and expire.
 func (c *Client) Close() {
 	if c.conn != nil {
 		c.conn.Close()

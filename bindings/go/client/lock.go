@@ -1,4 +1,4 @@
-// libkv's Locker, and writes that count only while it is held.
+// libkv's Locker, and fenced writes, which succeed only while the lock is held.
 
 package client
 
@@ -12,10 +12,10 @@ import (
 	"github.com/docker/libkv/store"
 )
 
-// DefaultLockTTL stands for a LockOptions.TTL of 0, as with libkv's other stores.
+// DefaultLockTTL is used if LockOptions.TTL is 0, as in libkv's other stores.
 const DefaultLockTTL = 20 * time.Second
 
-// Lock is the store.Locker of Drax. It stands for one holder: make one for each goroutine.
+// Lock implements store.Locker. It represents one holder, so create one for each goroutine.
 type Lock struct {
 	client  *Client
 	key     string
@@ -24,8 +24,8 @@ type Lock struct {
 	grant   *libdrax.Grant // nil: not had, or unlocked
 }
 
-// NewLock gives a *Lock that is not taken yet. While it is held the key has options.Value, and it
-// is renewed until options.RenewLock fires.
+// NewLock returns a *Lock that is not acquired yet. While it is held, the key has the value
+// options.Value, and the lock is renewed until options.RenewLock fires.
 func (c *Client) NewLock(key string, options *store.LockOptions) (store.Locker, error) {
 	lock := &Lock{client: c, key: key}
 	if options != nil {
@@ -42,14 +42,14 @@ func (c *Client) NewLock(key string, options *store.LockOptions) (store.Locker, 
 	return lock, nil
 }
 
-// Lock waits for its turn, also while no node serves. When stopChan fires first, it leaves the
-// queue with store.ErrCannotLock. The channel is closed when the lock is not held any more, before
-// its TTL lets anybody else have it.
+// Lock waits until the lock is acquired, even while no node is available. If stopChan fires first,
+// it leaves the queue and returns store.ErrCannotLock. The returned channel is closed when the lock
+// is no longer held, before its TTL lets another client acquire it.
 func (l *Lock) Lock(stopChan chan struct{}) (<-chan struct{}, error) {
 	for {
 		grant, err := l.client.conn.Lock(l.key, l.options.Value, l.options.TTL, stopChan)
 		if errors.Is(err, ErrLockLost) {
-			continue // it was over before the grant was known
+			continue // the lock expired before the grant arrived
 		}
 		if err != nil {
 			return nil, err
@@ -75,7 +75,8 @@ func (l *Lock) swap(grant *libdrax.Grant) *libdrax.Grant {
 	return grant
 }
 
-// Unlock passes the lock on. ErrLockLost: it had ended, and others may have held it meanwhile.
+// Unlock releases the lock. It returns ErrLockLost if the lock was already lost, in which case
+// other clients may have held it meanwhile.
 func (l *Lock) Unlock() error {
 	if grant := l.swap(nil); grant != nil {
 		return grant.Release()
@@ -83,7 +84,8 @@ func (l *Lock) Unlock() error {
 	return libdrax.Usage("the lock is not held")
 }
 
-// Token grows with every grant of this key; 0 before Lock and after Unlock.
+// Token returns the fencing token, which grows with every grant of this key. It is 0 before Lock
+// and after Unlock.
 func (l *Lock) Token() uint64 {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -93,8 +95,8 @@ func (l *Lock) Token() uint64 {
 	return l.grant.Fence.Token
 }
 
-// Fenced gives a view of the client whose writes fail with ErrLockLost once the present grant of
-// the lock is over, however long this program was held up before them.
+// Fenced returns a view of the client whose writes fail with ErrLockLost once the current grant of
+// the lock has ended, even if this program was paused before it sent them.
 func (c *Client) Fenced(locker store.Locker) *Client {
 	view := *c
 	view.fence = &libdrax.Fence{}

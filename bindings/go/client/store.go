@@ -35,7 +35,7 @@ func (c *Client) write(
 
 var errTTL = libdrax.Usage("a TTL must not be negative")
 
-// Get gives a key, or store.ErrKeyNotFound.
+// Get returns a key, or store.ErrKeyNotFound.
 func (c *Client) Get(key string) (*store.KVPair, error) {
 	result, err := c.call(libdrax.Request{Method: "get", Params: []any{key}})
 	if err != nil {
@@ -44,14 +44,14 @@ func (c *Client) Get(key string) (*store.KVPair, error) {
 	return &result.Pair, nil
 }
 
-// Exists tells whether there is such a key.
+// Exists reports whether the key exists.
 func (c *Client) Exists(key string) (bool, error) {
 	result, err := c.call(libdrax.Request{Method: "exists", Params: []any{key}})
 	return result.Exists, err
 }
 
-// List gives all keys under a directory, in order, or store.ErrKeyNotFound. Each MiB of them is
-// read at one revision.
+// List returns all keys under a directory in order, or store.ErrKeyNotFound. The keys are read in
+// pages of 1 MiB, and each page is from one revision.
 func (c *Client) List(directory string) ([]*store.KVPair, error) {
 	pairs := []*store.KVPair{}
 	request := libdrax.Request{Method: "list", Params: []any{directory}}
@@ -67,19 +67,19 @@ func (c *Client) List(directory string) ([]*store.KVPair, error) {
 	}
 }
 
-// Put writes a key. Directories need not be made, so IsDir changes nothing.
+// Put writes a key. IsDir is ignored, because directories need not be created.
 func (c *Client) Put(key string, value []byte, options *store.WriteOptions) error {
 	_, err := c.write("put", options, key, value)
 	return err
 }
 
-// Delete deletes a key, or gives store.ErrKeyNotFound.
+// Delete deletes a key, or returns store.ErrKeyNotFound.
 func (c *Client) Delete(key string) error {
 	_, err := c.write("delete", nil, key)
 	return err
 }
 
-// DeleteTree deletes all keys under a directory, or gives store.ErrKeyNotFound.
+// DeleteTree deletes all keys under a directory, or returns store.ErrKeyNotFound.
 func (c *Client) DeleteTree(directory string) error {
 	_, err := c.write("delete_tree", nil, directory)
 	return err
@@ -92,8 +92,8 @@ func indexOf(previous *store.KVPair) any {
 	return previous.LastIndex
 }
 
-// AtomicPut writes if the key is still as previous (store.ErrKeyModified); for nil, if it is
-// missing (store.ErrKeyExists).
+// AtomicPut writes the key if it is unchanged since previous, and otherwise returns
+// store.ErrKeyModified. If previous is nil, the key must not exist (store.ErrKeyExists).
 func (c *Client) AtomicPut(
 	key string, value []byte, previous *store.KVPair, options *store.WriteOptions,
 ) (bool, *store.KVPair, error) {
@@ -104,7 +104,7 @@ func (c *Client) AtomicPut(
 	return true, &result.Pair, nil
 }
 
-// AtomicDelete deletes if the key is still as previous.
+// AtomicDelete deletes the key if it is unchanged since previous.
 func (c *Client) AtomicDelete(key string, previous *store.KVPair) (bool, error) {
 	_, err := c.write("atomic_delete", nil, key, indexOf(previous))
 	return err == nil, err

@@ -1,5 +1,5 @@
-// Connections that a program's dialer makes. ZeroMQ takes no net.Conn, so libdrax connects to a
-// Unix socket for each node, in a directory of this user alone, and the bytes are passed on.
+// Connections that the program's dialer makes. ZeroMQ cannot use a net.Conn, so libdrax connects to
+// one Unix socket per node, in a private directory, and this file forwards the bytes.
 
 package client
 
@@ -61,7 +61,7 @@ func (t *tunnel) endpoint() string {
 	return "ipc://" + t.listener.Addr().String()
 }
 
-// endpoints is what libdrax is to connect to.
+// endpoints returns the endpoints that libdrax must connect to.
 func (t *tunnels) endpoints() string {
 	list := t.credentials
 	for _, one := range t.all {
@@ -84,7 +84,7 @@ func (t *tunnels) serve(one *tunnel) {
 	}
 }
 
-// carry ends both connections when either ends; why is of no interest, as libdrax connects anew.
+// carry closes both connections when either ends. It ignores errors, because libdrax reconnects.
 func (t *tunnels) carry(one *tunnel, near net.Conn) {
 	defer near.Close()
 	far, err := t.dial(one.addr)
@@ -100,7 +100,7 @@ func (t *tunnels) carry(one *tunnel, near net.Conn) {
 	_, _ = io.Copy(near, far)
 }
 
-// explain names nodes in an error, in place of the sockets that stand for them. t may be nil.
+// explain replaces the socket paths in an error with the nodes' addresses. t may be nil.
 func (t *tunnels) explain(err error) error {
 	var failure *Error
 	if t == nil || !errors.As(err, &failure) {

@@ -1,4 +1,4 @@
-// Watches as libkv has them: states on a channel, made from Drax's changes.
+// libkv's watches, which send states on a channel. The states are built from Drax's changes.
 
 package client
 
@@ -10,16 +10,18 @@ import (
 	"github.com/docker/libkv/store"
 )
 
-// Watch sends the key as it is, if it is there, and then after every change. A key that has gone
-// is sent with a nil Value. A reader that falls behind all history goes on with the present.
+// Watch sends the key's current value if the key exists, and then its value after every change. A
+// deleted key is sent with a nil Value. If the reader falls behind the retained history, the watch
+// continues with the current value.
 //
 // The channel is closed when stopCh fires, the client is closed, or the right to read is revoked.
 func (c *Client) Watch(key string, stopCh <-chan struct{}) (<-chan *store.KVPair, error) {
 	return follow(c, key, false, stopCh, (&keyView{key: key}).apply)
 }
 
-// WatchTree sends all keys under the directory, in order, at once and after changes. Each list is
-// of one revision; a slow reader skips some. Lists share the bytes of values. Otherwise as Watch.
+// WatchTree sends all keys under the directory in order, immediately and then after changes. Each
+// list is from one revision, and a slow reader skips some lists. Lists share the bytes of values.
+// Otherwise it works like Watch.
 func (c *Client) WatchTree(
 	directory string, stopCh <-chan struct{},
 ) (<-chan []*store.KVPair, error) {

@@ -18,7 +18,7 @@ import (
 	"drax/bindings/go/internal/libdrax"
 )
 
-// A wait in C takes no longer than this, so that its context and Stop are seen.
+// The longest wait in C, so that a cancelled context and Stop are noticed.
 const lookMilliseconds = 100
 
 // Node may be used by any number of goroutines.
@@ -27,9 +27,9 @@ type Node struct {
 	node  *C.drax_node_t // nil: stopped
 }
 
-// Start takes the flags of draxd, without dashes: "home" is needed; "addr", "peer", "key" and the
-// others are in drax_node.h. Without "addr" and "peer" no port is bound: a cluster of one, which
-// KVStore alone reaches.
+// Start starts a node with the flags of draxd, without their dashes. "home" is required, and
+// drax_node.h lists "addr", "peer", "key" and the others. Without "addr" and "peer" the node binds
+// no port, and is a single-node cluster that only KVStore can reach.
 func Start(settings map[string]string) (*Node, error) {
 	options := C.drax_node_options_new()
 	if options == nil {
@@ -77,7 +77,7 @@ func (n *Node) WaitVoters(ctx context.Context, count uint) error {
 	return ctx.Err()
 }
 
-// Err is nil while the node runs; else why it has ended, such as a disk that failed.
+// Err returns nil while the node runs, and then the reason why it ended, such as a failed disk.
 func (n *Node) Err() error {
 	var detail [C.DRAX_NODE_DETAIL_BYTES]C.char
 	code := n.use(func() C.int {
@@ -89,8 +89,8 @@ func (n *Node) Err() error {
 	return libdrax.Failure(int(code), C.GoString(&detail[0]))
 }
 
-// KVStore gives a new client of this node alone, without a network between them. The caller closes
-// it. retryTimeout is as for client.New.
+// KVStore returns a new in-process client of this node, which the caller must close. retryTimeout
+// is as for client.New.
 func (n *Node) KVStore(retryTimeout time.Duration) *client.Client {
 	var drax *C.drax_t
 	if code := n.use(func() C.int { return C.drax_node_store(n.node, &drax) }); code != 0 {
@@ -102,7 +102,7 @@ func (n *Node) KVStore(retryTimeout time.Duration) *client.Client {
 	return client.Of(libdrax.Adopt(unsafe.Pointer(drax), retryTimeout))
 }
 
-// Stop hands leadership over, flushes, and closes the home.
+// Stop transfers leadership, flushes the state, and closes the data directory.
 func (n *Node) Stop() {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()

@@ -1,4 +1,4 @@
-"""The client for threads. A thread of its own takes in what comes; callers sleep until then."""
+"""The blocking client. A background thread receives the responses while the callers sleep."""
 
 import contextlib
 import functools
@@ -20,7 +20,7 @@ T = TypeVar("T")
 
 def _thread_start(run: Callable[[], object]) -> None:
     def without_signals() -> None:
-        # A signal that this thread took would not wake the main one.
+        # Signals are blocked here, because they must wake the main thread.
         signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
         run()
 
@@ -52,7 +52,7 @@ def _method(steps: Callable[Concatenate[Any, P], Steps[T]]) -> Callable[Concaten
 
 
 class Watch(_watch.Watching):
-    """An iterator of changes, which goes on over lost nodes and connections."""
+    """An iterator of changes, which survives the loss of a node or a connection."""
 
     get = _method(_watch.get)
     _begin = _method(_watch.begin)
@@ -74,8 +74,10 @@ class Watch(_watch.Watching):
 
 
 class Lock(_lock.Locking):
-    """Held by one at a time, in the order of asking. `with` raises CannotLock when the timeout is
-    up, and at its end LockLost if the lock was lost meanwhile."""
+    """A lock that clients acquire in the order of their requests.
+
+    `with` raises CannotLock after the timeout, and LockLost on exit if the lock was lost meanwhile.
+    """
 
     acquire = _method(_lock.acquire)
     release = _method(_lock.release)
@@ -92,7 +94,7 @@ class Lock(_lock.Locking):
 
 
 class Lease(_lease.Leasing):
-    """Takes its keys with it when it ends. `with` keeps it alive, and revokes it at the end."""
+    """A lease, whose keys are deleted when it ends. `with` renews it, and revokes it on exit."""
 
     renew = _method(_lease.renew)
     remaining = _method(_lease.remaining)
@@ -111,13 +113,13 @@ class Lease(_lease.Leasing):
 
 
 class Election:
-    """A lock whose value names who holds it."""
+    """A leader election: a lock whose value is the name of its holder."""
 
     def __init__(self, client: "Client", key: Text) -> None:
         self._client, self._key = client, key
 
     def campaign(self, name: Text, *, ttl: float = 10, timeout: float | None = None) -> Lock:
-        """A term of office, for `with`: to hold this lock is to be elected."""
+        """Returns a lock for use in `with`. The client that holds it is the leader."""
         return Lock(self._client, self._key, ttl, name, timeout)
 
     def leader(self) -> str | None:
@@ -126,14 +128,14 @@ class Election:
         return None if name is None else decode(name)
 
     def observe(self) -> Iterator[str | None]:
-        """Who is elected now, then after every change."""
+        """Yields the current leader's name, and then the name after every change."""
         with contextlib.closing(_watch.Observing(self._client, self._key)) as watch:
             while True:
                 yield _method(_watch.leader_next)(watch)
 
 
 class Client(_store.Store):
-    """May be shared by threads, and used on both sides of a fork. See `connect`."""
+    """A client that threads may share, and that works on both sides of a fork. See `connect`."""
 
     get = _method(_store.get)
     pair = _method(_store.pair)
@@ -148,10 +150,11 @@ class Client(_store.Store):
     def watch(
         self, key: Text, *, tree: bool | None = None, since: int | None = None, synced: bool = False
     ) -> Watch:
-        """What is there, then every change: of a directory if `key` ends in a slash, or by `tree`.
+        """Yields the existing keys, and then every change.
 
-        `since`: the changes from this revision on instead; Compacted where they are not kept.
-        `synced`: a change of that type follows the last "current" one.
+        It watches a directory if `key` ends in a slash, unless `tree` says otherwise.
+        `since`: start with the changes of this revision instead; raises Compacted if they are gone.
+        `synced`: a change of the type "synced" follows the last "current" one.
         """
         watch = Watch(self, key, tree, since, synced)
         watch._begin()
@@ -160,7 +163,7 @@ class Client(_store.Store):
     def lock(
         self, key: Text, *, ttl: float = 10, value: Text | None = None, timeout: float | None = None
     ) -> Lock:
-        """A lock that is not taken yet. It ends `ttl` after this process was last heard of."""
+        """Returns a lock that is not acquired yet. It expires `ttl` after its last renewal."""
         return Lock(self, key, ttl, value, timeout)
 
     def election(self, key: Text) -> Election:
@@ -174,7 +177,7 @@ class Client(_store.Store):
         return lease
 
     def close(self) -> None:
-        """Releases its locks. Whoever still waits gets Closed."""
+        """Releases the client's locks. Calls that are still waiting raise Closed."""
         self._engine.close()
 
     def __enter__(self) -> Self:
@@ -185,9 +188,9 @@ class Client(_store.Store):
 
 
 def connect(endpoints: _store.Endpoints = None, *, timeout: float = 5) -> Client:
-    """A client of "HOST:PORT,...", of a list of those, or by the path of a credentials file.
+    """Creates a client for "HOST:PORT,...", a list of addresses, or the path of a credentials file.
 
-    Without any: DRAX_ENDPOINTS, else where drax-cli would look. It connects with the first call,
-    and each call tries all nodes for `timeout` seconds.
+    Without `endpoints` it uses DRAX_ENDPOINTS, or else the same defaults as drax-cli. It connects
+    on the first call, and each call retries on all nodes for `timeout` seconds.
     """
     return Client(endpoints, timeout=timeout)

@@ -1,9 +1,9 @@
-"""One client of libdrax, and the way from its callbacks to Python objects.
+"""Wraps one libdrax client, and routes its callbacks to Python objects.
 
 Invariants
- 1. The client, its watches and its locks are used under `mutex` alone, and never to wait. So
+ 1. The client, its watches and its locks are used only under `mutex`, and never block there. So
     callbacks run under it too, and nothing is freed while another thread uses it.
- 2. C knows a listener by a number. What is told to one that has left is dropped.
+ 2. C refers to a listener by a number. A callback for a listener that has left is dropped.
 """
 
 import atexit
@@ -27,7 +27,7 @@ _escaped = threading.local()
 
 
 class Listener:
-    """What libdrax calls back, from its making until `leave`."""
+    """An object that receives libdrax's callbacks, from its creation until `leave`."""
 
     def __init__(self, engine: "Engine") -> None:
         self.engine = engine
@@ -40,7 +40,7 @@ class Listener:
         self.engine.listeners.pop(self._number, None)
 
     def end(self, error: Error) -> None:
-        """Leaves, frees what it has in C, and tells `error` to who waits."""
+        """Leaves, frees the object's resources in C, and passes `error` to any waiting caller."""
         raise NotImplementedError
 
 
@@ -61,7 +61,7 @@ _ON_DONE = callback("drax_done_fn *", "on_done")
 
 
 class Call(Listener):
-    """One use of a drax_..._submit, with its arguments but for the callback."""
+    """One call of a drax_..._submit function. `arguments` do not include the callback."""
 
     def __init__(self, engine: "Engine", function: Any, *arguments: Any) -> None:
         super().__init__(engine)
@@ -70,7 +70,7 @@ class Call(Listener):
         self.done = Flag()
 
     def submit(self, *, patient: bool = False) -> bool:
-        """False: there is no room, and a patient call is to be submitted again."""
+        """Returns False if the call is `patient` and the client is full, so it must be retried."""
         code = self._function(*self._arguments, _ON_DONE, self.arg)
         if code == Full.code and patient:
             return False
@@ -135,7 +135,7 @@ class Engine:
         return self._out[0]
 
     def error(self, code: int) -> Error:
-        """For what has just failed in this thread."""
+        """The exception for the call that has just failed in this thread."""
         detail = ffi.new("char[]", DETAIL_BYTES)
         lib.drax_error_detail(self._out[0], detail, len(detail))
         return Error.of(code, text_of(detail))
@@ -155,8 +155,11 @@ class Engine:
             raise
 
     def drive(self, driver: object, start: Callable[["Engine", int], Callable[[], object]]) -> None:
-        """Unless `driver` drives already: `start` is given a descriptor of its own, is to call
-        `process` whenever that is readable, and returns how it is stopped."""
+        """Makes `driver` drive the client, unless it already does.
+
+        `start` receives its own descriptor, must call `process` whenever that is readable, and
+        returns a function that stops it.
+        """
         if self._driver is driver:
             return
         with self.mutex:
@@ -183,7 +186,7 @@ class Engine:
             _engines.discard(self)
             self._driver_end()
             self._listeners_end("the client is closed")
-        lib.drax_destroy(self._out)  # waits for locks to be given back
+        lib.drax_destroy(self._out)  # waits until the locks are released
 
     def _driver_end(self) -> None:
         stop, self._driver, self._driver_stop = self._driver_stop, None, None

@@ -13,7 +13,7 @@ _RETRY_S = 0.1
 
 
 class Leasing:
-    """What both kinds of leases are made of. Where a lease's number is wanted, it stands for it."""
+    """The base of the blocking and the asyncio lease. It can be used as a lease id."""
 
     def __init__(self, store: Store, ttl: float) -> None:
         self._store, self._engine = store, store._engine
@@ -35,28 +35,28 @@ def grant(self: Leasing) -> Steps[None]:
 
 
 def renew(self: Leasing) -> Steps[None]:
-    """Its time begins anew. Raises LeaseNotFound when it is over."""
+    """Restarts the lease's TTL. Raises LeaseNotFound if the lease has ended."""
     yield from self._engine.call("lease_keepalive", lib.DRAX_READ, [int(self)])
 
 
 def remaining(self: Leasing) -> Steps[float]:
-    """The seconds that it has left. Raises LeaseNotFound when it is over."""
+    """Returns the remaining seconds. Raises LeaseNotFound if the lease has ended."""
     return (yield from self._engine.call("lease_get", lib.DRAX_READ, [int(self)]))["ttl_ms"] / 1000
 
 
 def revoke(self: Leasing) -> Steps[None]:
-    """Ends it, and deletes its keys. Raises LeaseNotFound when it is over."""
+    """Ends the lease and deletes its keys. Raises LeaseNotFound if it has already ended."""
     self._over.set()
     yield from self._engine.call("lease_revoke", lib.DRAX_WRITE, [int(self)])
 
 
 def wait_lost(self: Leasing, timeout: float | None = None) -> Steps[bool]:
-    """Within `with`: waits until a renewal finds it gone. False: none has, after `timeout`."""
+    """Inside `with`, waits until a renewal finds the lease gone. Returns False after `timeout`."""
     return self._over.wait(timeout)
 
 
 def keep(self: Leasing) -> Steps[None]:
-    """Renews it at a third of its time, until it is over."""
+    """Renews the lease after each third of its TTL, until it ends."""
     pause = 0.0
     while not (yield from self._over.wait(pause)):
         try:
@@ -69,7 +69,7 @@ def keep(self: Leasing) -> Steps[None]:
 
 
 def leave(self: Leasing) -> Steps[None]:
-    """The end of a `with`. A lease that cannot be revoked runs out."""
+    """Leaves a `with` block. A lease that cannot be revoked expires."""
     if os.getpid() == self._process:
         with contextlib.suppress(Error):
             yield from revoke(self)

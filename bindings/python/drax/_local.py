@@ -1,4 +1,4 @@
-"""A throw-away node in this process, by libdrax_node: its home, its ports, its end."""
+"""A temporary node in this process, run by libdrax_node, with its data directory and ports."""
 
 import atexit
 import os
@@ -13,7 +13,7 @@ from .errors import InUse, Timeout
 
 _PORT_TRIES = 10
 _READY_S = 60
-_READY_LOOK_MS = 50  # Ctrl-C is seen between two looks
+_READY_LOOK_MS = 50  # Ctrl-C is noticed between two polls
 
 
 def _addresses() -> list[str]:
@@ -32,9 +32,9 @@ class _Node:
         atexit.register(self.stop)
 
     def start(self) -> str:
-        """Its address, once it serves."""
+        """Returns the node's address, once the node serves."""
         lib, detail = self._lib, ffi.new("char[]", DETAIL_BYTES)
-        for _ in range(_PORT_TRIES):  # somebody may take a port before the node does
+        for _ in range(_PORT_TRIES):  # another process may take a port first
             addr, raft_addr = _addresses()
             options = owned(lib.drax_node_options_new(), lib.drax_node_options_destroy)
             for name, value in ((b"home", self._home), (b"addr", addr), (b"raft-addr", raft_addr)):
@@ -74,9 +74,9 @@ class _LocalClient(Client):
 
 
 def local(*, timeout: float = 5) -> Client:
-    """A client of a new, empty node in this process, for a program's tests.
+    """Returns a client of a new, empty node in this process, for a program's tests.
 
-    Other clients and processes reach it at the client's `endpoints`, on the loopback. The node and
-    its files go when this client is closed, or at exit.
+    Other clients and processes can reach the node on loopback, at the client's `endpoints`. The
+    node is stopped and its files are removed when this client is closed, or at exit.
     """
     return _LocalClient(timeout)

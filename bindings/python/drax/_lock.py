@@ -14,7 +14,7 @@ _ON_LOST = callback("drax_lock_lost_fn *", "on_lost")
 
 
 class _Claim(Listener):
-    """A lock of libdrax, from the asking to the release."""
+    """A libdrax lock, from the request to the release."""
 
     def __init__(self, store: Store, key: bytes, ttl_ms: int, value: bytes | None) -> None:
         self._store, engine = store, store._engine  # a client that holds a lock is not collected
@@ -45,7 +45,7 @@ class _Claim(Listener):
             return function(self._out[0]) if self._out[0] else 0
 
     def give_up(self) -> Call:
-        """Leaves the queue, or releases: libdrax goes on with either by itself."""
+        """Leaves the queue or releases the lock. libdrax completes either in the background."""
         with self.engine.mutex:
             self.ask(lib.drax_lock_cancel)
             release = self.submit(lib.drax_lock_release_submit)
@@ -59,7 +59,7 @@ class _Claim(Listener):
 
 
 class Locking:
-    """What both kinds of locks are made of."""
+    """The base of the blocking and the asyncio lock."""
 
     def __init__(
         self, store: Store, key: Text, ttl: float, value: Text | None, timeout: float | None
@@ -73,19 +73,21 @@ class Locking:
 
     @property
     def held(self) -> bool:
-        """For certain, at this moment. The next one may be long: give writes `fence=lock`."""
+        """Whether the lock is held right now. It may be lost later, so give writes `fence=lock`."""
         claim = self._claim
         return bool(claim and claim.ask(lib.drax_lock_held))
 
     @property
     def token(self) -> int:
-        """Grows with every grant of this key; 0: not held."""
+        """The fencing token, which grows with every grant of this key. 0 if the lock is not
+        held."""
         claim = self._claim
         return claim.ask(lib.drax_lock_token) if claim else 0
 
 
 def acquire(self: Locking, *, timeout: float | None = None) -> Steps[bool]:
-    """Waits for its turn. False when `timeout`, or else the lock's own, is up; 0 tries once."""
+    """Waits for the lock. Returns False after `timeout`, which defaults to the lock's own. A
+    timeout of 0 tries once."""
     timeout = self._timeout if timeout is None else timeout
     wait_ms = FOREVER if timeout is None else milliseconds(timeout, "timeout", zero=True)
     claim, taken = None, False
@@ -107,7 +109,7 @@ def acquire(self: Locking, *, timeout: float | None = None) -> Steps[bool]:
 
 
 def release(self: Locking) -> Steps[None]:
-    """Passes it on. Raises LockLost if it was lost before: others may have held it meanwhile."""
+    """Releases the lock. Raises LockLost if it was lost, so others may have held it meanwhile."""
     with self._engine.mutex:
         claim, self._claim = self._claim, None
         if not claim:
@@ -118,7 +120,7 @@ def release(self: Locking) -> Steps[None]:
 
 
 def wait_lost(self: Locking, timeout: float | None = None) -> Steps[bool]:
-    """Waits until it is not held any more. False: it still is, after `timeout`."""
+    """Waits until the lock is no longer held. Returns False if it still is after `timeout`."""
     claim = self._claim
     return (yield from claim.over.wait(timeout)) if claim else True
 
@@ -129,7 +131,7 @@ def enter(self: Locking) -> Steps[None]:
 
 
 def leave(self: Locking, failure: BaseException | None) -> Steps[None]:
-    """The end of a `with`, whose own exception goes first."""
+    """Leaves a `with` block. An exception from the block takes precedence."""
     try:
         if self._claim:
             yield from release(self)

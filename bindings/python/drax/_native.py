@@ -1,4 +1,4 @@
-"""libdrax through cffi: the library, and requests and results between Python and C."""
+"""Loads libdrax through cffi, and converts requests and results between Python and C."""
 
 import functools
 import os
@@ -21,7 +21,7 @@ DETAIL_BYTES = 4608
 
 @functools.cache
 def load(name: str) -> Any:
-    """A library of Drax: where the system looks, or installed with the draxd that is in PATH."""
+    """Loads a Drax library from the system's search path, or from beside the draxd in PATH."""
     places = [name]
     if draxd := shutil.which("draxd"):
         places.append(os.path.join(os.path.dirname(os.path.realpath(draxd)), "..", "lib", name))
@@ -55,7 +55,7 @@ def check(code: int, detail: str = "") -> int:
 
 
 def owned(pointer: Any, destroy: Any) -> Any:
-    """What a drax_..._new gave, destroyed with the last reference to it."""
+    """Wraps the result of a drax_..._new, so that it is destroyed with its last reference."""
     if not pointer:
         raise NoMemory("out of memory")
     holder = ffi.new(ffi.getctype(ffi.typeof(pointer), "*"), pointer)
@@ -104,7 +104,7 @@ _SETTERS = {
 
 
 def options_new(given: dict[str, Any]) -> Any:
-    """By their names in the protocol. One that is false or None is not given."""
+    """Options have their names in the protocol. Those that are false or None are omitted."""
     if not any(given.values()):
         return ffi.NULL
     options = owned(lib.drax_options_new(), lib.drax_options_destroy)
@@ -115,7 +115,7 @@ def options_new(given: dict[str, Any]) -> Any:
 
 
 def field_value(field: Any, name: str = "") -> Any:
-    """A copy in Python's types: what is named "value" stays bytes, other bytes become str."""
+    """Copies a field into Python's types. Bytes become str, except in a field named "value"."""
     kind = lib.drax_field_kind(field)
     if kind == lib.DRAX_FIELD_BYTES:
         size = ffi.new("size_t *")

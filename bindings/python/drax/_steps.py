@@ -1,4 +1,4 @@
-"""Operations that are written once and waited for in two ways.
+"""Operations that are written once, and serve both threads and asyncio tasks.
 
 An operation is a generator that yields whatever it has to wait for. A thread runs it with `block`,
 a task with `suspend`. Neither waits in C, so Ctrl-C and cancellation end every wait; the generator

@@ -17,7 +17,7 @@ Endpoints = str | os.PathLike[str] | Iterable[str] | None
 
 
 class Store:
-    """What both kinds of clients are made of."""
+    """The base of the blocking and the asyncio client."""
 
     def __init__(self, endpoints: Endpoints = None, *, timeout: float = 5) -> None:
         self._engine = Engine(_endpoints_text(endpoints), timeout)
@@ -25,7 +25,7 @@ class Store:
 
     @property
     def endpoints(self) -> str:
-        """The addresses that it uses, with commas between."""
+        """The addresses that the client uses, separated by commas."""
         return self._engine.endpoints
 
     def __repr__(self) -> str:
@@ -67,7 +67,7 @@ def _write(self: Store, what: parts.Operation, fence: Fencing | None) -> Steps[A
 def get(
     self: Store, key: Text, default: bytes | None = None, *, stale: bool = False
 ) -> Steps[bytes | None]:
-    """The value, or `default`. `stale`: from what one node has, also without a majority."""
+    """Returns the value, or `default`. With `stale`, reads one node's state without a quorum."""
     try:
         return (yield from _read(self, "get", key, stale=stale))["value"]
     except KeyNotFound:
@@ -93,7 +93,7 @@ def listing(
     keys_only: bool = False,
     stale: bool = False,
 ) -> Steps[list[Pair]]:
-    """All keys under a directory, in order. Each MiB of them is read at one revision."""
+    """Returns all keys under a directory, in order. Each page of 1 MiB is from one revision."""
     pairs: list[Pair] = []
     more = limit is None or number(limit, "limit", 0) > 0
     while more:
@@ -122,10 +122,11 @@ def put(
     if_index: int | None = None,
     fence: Fencing | None = None,
 ) -> Steps[int]:
-    """Writes, and returns the key's new index. The key goes after `ttl`, or with `lease`.
+    """Writes a key and returns its new index. The key is deleted after `ttl`, or with `lease`.
 
-    `if_index`: only if the key still has that index (KeyModified); 0: if it is missing (KeyExists).
-    `fence`: only while that lock is held (LockLost).
+    `if_index`: raises KeyModified unless the key has this index. With 0, raises KeyExists if the
+    key exists.
+    `fence`: raises LockLost unless this lock is still held.
     """
     return _write(self, parts.put(key, value, ttl=ttl, lease=lease, if_index=if_index), fence)
 
@@ -162,7 +163,7 @@ def txn(
     *,
     fence: Fencing | None = None,
 ) -> Steps[parts.Outcome]:
-    """In one step: `then` if all of `when` holds, else `otherwise`. See `drax.txn`."""
+    """Atomically runs `then` if all of `when` is true, and else `otherwise`. See `drax.txn`."""
     branches = [_all_of(parts.Operation, each, "a branch") for each in (then, otherwise)]
     params: list[object] = [[each.params for each in _all_of(parts.Compare, when, "when")]]
     for branch in branches:
@@ -177,5 +178,5 @@ def txn(
 
 
 def status(self: Store) -> Steps[Result]:
-    """What the node that answers says of itself and its cluster."""
+    """Returns the status of the node that responds, and of its cluster."""
     return _read(self, "status")

@@ -1,4 +1,4 @@
-"""What a program gives and gets, and its way to and from the protocol's bytes and numbers."""
+"""The types that a program passes and receives, and their conversion to and from the protocol."""
 
 import math
 from dataclasses import dataclass
@@ -16,7 +16,7 @@ SECONDS_MAX = 100 * 365 * 86400
 
 @dataclass(frozen=True, slots=True)
 class Pair:
-    """A key as it stands. `index` is the revision of its last change."""
+    """A key with its value. `index` is the revision of its last change."""
 
     key: str
     value: bytes
@@ -25,7 +25,7 @@ class Pair:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """What a watch tells. After "restart", forget all keys: they come anew as "current"."""
+    """An event of a watch. After "restart", discard all keys: they are sent again as "current"."""
 
     type: ChangeType
     key: str
@@ -61,7 +61,7 @@ def encode(text: Text, what: str = "a key") -> bytes:
 
 
 def decode(data: bytes) -> str:
-    """As os.fsdecode does: bytes that are not UTF-8 survive the way back."""
+    """Decodes like os.fsdecode, so that bytes that are not UTF-8 can be encoded again."""
     return data.decode("utf-8", "surrogateescape")
 
 

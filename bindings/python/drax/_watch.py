@@ -1,4 +1,4 @@
-"""Watches, as steps (_steps.py). What is not read waits in the cluster, not in this process."""
+"""Watches, as steps (_steps.py). Unread changes wait in the cluster, not in this process."""
 
 import collections
 from typing import Any
@@ -71,7 +71,7 @@ class _Stream(Listener):
 
 
 class Watching:
-    """What both kinds of watches are made of."""
+    """The base of the blocking and the asyncio watch."""
 
     def __init__(
         self, store: Store, key: Text, tree: bool | None, since: int | None, synced: bool
@@ -101,7 +101,7 @@ def begin(self: Watching) -> Steps[None]:
 
 
 def get(self: Watching, timeout: float | None = None) -> Steps[Change]:
-    """The next change. Raises Timeout when none has come by then; the watch goes on."""
+    """Returns the next change. Raises Timeout if none arrives in time; the watch continues."""
     if timeout is None and not self._stream.begun.is_set:
         yield from begin(self)
     while isinstance(found := self._stream.take(), Flag):

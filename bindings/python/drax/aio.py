@@ -117,7 +117,7 @@ class Election:
         self._client, self._key = client, key
 
     def campaign(self, name: Text, *, ttl: float = 10, timeout: float | None = None) -> Lock:
-        """A term of office, for `async with`: to hold this lock is to be elected."""
+        """Returns a lock for use in `async with`. The client that holds it is the leader."""
         return Lock(self._client, self._key, ttl, name, timeout)
 
     async def leader(self) -> str | None:
@@ -126,7 +126,7 @@ class Election:
         return None if name is None else decode(name)
 
     async def observe(self) -> AsyncIterator[str | None]:
-        """Who is elected now, then after every change."""
+        """Yields the current leader's name, and then the name after every change."""
         with contextlib.closing(_watch.Observing(self._client, self._key)) as watch:
             while True:
                 yield await _method(_watch.leader_next)(watch)
@@ -166,7 +166,7 @@ class Client(_store.Store):
         return Lease(self, ttl)
 
     async def close(self) -> None:
-        """Releases its locks. Whoever still waits gets Closed."""
+        """Releases the client's locks. Calls that are still waiting raise Closed."""
         await asyncio.to_thread(self._engine.close)
 
     async def __aenter__(self) -> Self:

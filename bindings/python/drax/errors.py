@@ -4,7 +4,7 @@ from typing import ClassVar
 
 
 class Error(Exception):
-    """Any failure of Drax. Its text is the node's own, where there is one."""
+    """The base of all Drax errors. The message comes from the node, if the node sent one."""
 
     code: ClassVar[int] = 0
 
@@ -22,43 +22,43 @@ class NoMemory(Error, MemoryError):
 
 
 class Usage(Error, ValueError):
-    """An argument or a call that could never be right."""
+    """An argument or a call is invalid."""
 
     code = -2
 
 
 class Protocol(Error):
-    """What came back is no answer of Drax."""
+    """The response is not in the Drax protocol."""
 
     code = -3
 
 
 class Full(Error):
-    """Too many locks of one client wait."""
+    """The client has too many pending lock requests."""
 
     code = -4
 
 
 class Closed(Error):
-    """The client is closed. A write that was under way may still be applied."""
+    """The client is closed. A write that was in flight may still be applied."""
 
     code = -5
 
 
 class System(Error):
-    """No socket, descriptor or thread to be had."""
+    """The process is out of sockets, file descriptors or threads."""
 
     code = -6
 
 
 class InUse(Error):
-    """A port or a home is another's."""
+    """A port or a data directory is already in use."""
 
     code = -7
 
 
 class Storage(Error):
-    """The disk failed, or what it holds is damaged."""
+    """The disk failed, or its data is damaged."""
 
     code = -8
 
@@ -76,7 +76,7 @@ class KeyNotFound(Error, LookupError):
 
 
 class KeyExists(Error):
-    """The key that was to be created is there."""
+    """The key that was to be created already exists."""
 
     code = -102
 
@@ -94,19 +94,19 @@ class PreviousNotSpecified(Error):
 
 
 class CannotLock(Error):
-    """Somebody else holds the lock."""
+    """Another client holds the lock."""
 
     code = -105
 
 
 class LockLost(Error):
-    """The lock is over, and somebody else may hold it."""
+    """The lock was lost, and another client may hold it."""
 
     code = -106
 
 
 class LeaseNotFound(Error):
-    """The lease has run out, or was revoked."""
+    """The lease has expired, or was revoked."""
 
     code = -107
 
@@ -124,19 +124,19 @@ class InvalidArgument(Error, ValueError):
 
 
 class UnknownMethod(Error):
-    """The node is of a release without this method."""
+    """The node runs a release that does not have this method."""
 
     code = -110
 
 
 class TooLarge(Error):
-    """The request is beyond a limit of the node."""
+    """The request exceeds a limit of the node."""
 
     code = -111
 
 
 class PermissionDenied(Error):
-    """The keys do not fit, or the user lacks the right."""
+    """Authentication failed, or the user lacks the permission."""
 
     code = -112
 

@@ -53,7 +53,7 @@ def _compare(key: Text, target: str, relation: Relation, operand: object) -> Com
 
 
 def value(key: Text, relation: Relation, operand: Text) -> Compare:
-    """Compares the value, by bytes. Of a missing key only != holds."""
+    """Compares the value, byte by byte. If the key is missing, only != is true."""
     return _compare(key, "value", relation, encode(operand, "a value"))
 
 
@@ -63,7 +63,7 @@ def index(key: Text, relation: Relation, operand: int) -> Compare:
 
 
 def version(key: Text, relation: Relation, operand: int) -> Compare:
-    """Compares how often the key was written since it was made; 0 for a missing key."""
+    """Compares the number of writes since the key was created; 0 for a missing key."""
     return _compare(key, "version", relation, number(operand, "a version", 0))
 
 

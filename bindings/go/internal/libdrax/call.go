@@ -1,4 +1,4 @@
-// Requests to C, and their results back.
+// Passes requests to C, and converts their results.
 
 package libdrax
 

@@ -1,8 +1,8 @@
-// Package libdrax is the C client as goroutines need it: they submit, and wait on channels.
+// Package libdrax adapts the C client to goroutines, which submit calls and wait on channels.
 //
 // Invariants
-//  1. A client, its watches and its locks are used under Conn.mutex alone, and never to wait. So a
-//     Conn has at most two threads in C: one with the mutex, and one that polls its descriptor.
+//  1. A client, its watches and its locks are used only under Conn.mutex, and never block there. So
+//     a Conn has at most two threads in C: one holds the mutex, and one polls its descriptor.
 //  2. Callbacks run under that mutex too, and never block.
 package libdrax
 
@@ -38,7 +38,7 @@ type Conn struct {
 	pumped  chan struct{} // closed when the pump has ended
 }
 
-// A part is a watch or a lock: it ends with its Conn at the latest.
+// A part is a watch or a lock. It ends when its Conn is closed, if not earlier.
 type part interface{ end(error) }
 
 func clientNew(endpoints string) (*C.drax_t, error) {
@@ -56,7 +56,7 @@ func clientNew(endpoints string) (*C.drax_t, error) {
 	return drax, failure(code)
 }
 
-// Resolve tells what endpoints stand for: a credentials file or "", and addresses.
+// Resolve splits endpoints into a credentials file ("" if there is none) and addresses.
 func Resolve(endpoints string) (credentials, addresses string, err error) {
 	drax, err := clientNew(endpoints)
 	if err != nil {
@@ -66,7 +66,7 @@ func Resolve(endpoints string) (credentials, addresses string, err error) {
 	return C.GoString(C.drax_credentials(drax)), C.GoString(C.drax_endpoints(drax)), nil
 }
 
-// Open makes a client of endpoints, as drax_new has them; "" stands for NULL.
+// Open creates a client. endpoints is as for drax_new, with "" for NULL.
 func Open(endpoints string, timeout time.Duration) (*Conn, error) {
 	drax, err := clientNew(endpoints)
 	if err != nil {
@@ -75,7 +75,7 @@ func Open(endpoints string, timeout time.Duration) (*Conn, error) {
 	return Adopt(unsafe.Pointer(drax), timeout)
 }
 
-// Adopt takes a drax_t over, also when it fails.
+// Adopt takes ownership of a drax_t, even if it fails.
 func Adopt(client unsafe.Pointer, timeout time.Duration) (*Conn, error) {
 	drax := (*C.drax_t)(client)
 	fd := C.drax_fd(drax)
@@ -114,7 +114,7 @@ func (c *Conn) process() bool {
 	return c.drax != nil
 }
 
-// Close ends every wait with ErrClosed. Locks that are held run out.
+// Close ends every wait with ErrClosed. Locks that are held expire.
 func (c *Conn) Close() {
 	c.mutex.Lock()
 	drax := c.drax
@@ -133,7 +133,7 @@ func (c *Conn) Close() {
 	C.drax_destroy(&drax)
 }
 
-// milliseconds rounds up, so that a short time does not become none.
+// milliseconds rounds up, so that a short duration does not become 0.
 func milliseconds(d time.Duration) C.uint64_t {
 	if d <= 0 {
 		return 0
@@ -141,7 +141,7 @@ func milliseconds(d time.Duration) C.uint64_t {
 	return C.uint64_t((d-1)/time.Millisecond + 1)
 }
 
-// bytesOf lends data to C for one call. Only a nil slice is NULL.
+// bytesOf copies data for one call into C. Only a nil slice gives NULL.
 func bytesOf(data []byte) (unsafe.Pointer, C.size_t) {
 	if data == nil {
 		return nil, 0
@@ -150,7 +150,7 @@ func bytesOf(data []byte) (unsafe.Pointer, C.size_t) {
 	return unsafe.Pointer(&copied[:1][0]), C.size_t(len(data))
 }
 
-// argNew makes what C may keep to name value in a callback, until argFree.
+// argNew returns a handle for value that C may keep and pass to callbacks, until argFree.
 func argNew(value any) unsafe.Pointer {
 	arg := C.malloc(C.sizeof_uintptr_t)
 	*(*cgo.Handle)(arg) = cgo.NewHandle(value)

@@ -1,4 +1,4 @@
-// From the codes of drax.h to Go's errors.
+// Converts the error codes of drax.h to Go errors.
 
 package libdrax
 
@@ -7,7 +7,7 @@ import "C"
 
 import "github.com/docker/libkv/store"
 
-// Error is a failure that libkv has no value for, or one with more to say.
+// Error is a failure that libkv has no value for, or one that has more details.
 type Error struct {
 	Code   string // the protocol's word, such as "TOO_LARGE"
 	Detail string
@@ -55,7 +55,7 @@ func Failure(code int, detail string) error {
 	return &Error{C.GoString(C.drax_error_name(C.int(code))), detail}
 }
 
-// Usage is the error for what could never be right.
+// Usage returns the error for an invalid argument or call.
 func Usage(detail string) error {
 	return Failure(C.DRAX_ERR_USAGE, detail)
 }

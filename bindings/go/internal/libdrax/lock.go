@@ -1,4 +1,4 @@
-// Locks, each from the asking to its end. The pump's drax_process renews them.
+// Locks, from the request to the release. The pump renews them by calling drax_process.
 
 package libdrax
 
@@ -15,7 +15,7 @@ import (
 	"github.com/docker/libkv/store"
 )
 
-// Grant is a lock that was had.
+// Grant is one acquisition of a lock.
 type Grant struct {
 	Fence Fence
 	conn  *Conn
@@ -25,7 +25,7 @@ type Grant struct {
 	lost  bool // over is closed
 }
 
-// Lock waits for its turn, or leaves the queue when stop fires. A nil value leaves the key's.
+// Lock waits for the lock, or leaves the queue when stop fires. A nil value keeps the key's value.
 func (c *Conn) Lock(
 	key string, value []byte, ttl time.Duration, stop <-chan struct{},
 ) (*Grant, error) {
@@ -64,7 +64,7 @@ func (g *Grant) open(value []byte, ttl time.Duration) C.int {
 	return code
 }
 
-// begin is given the outcome of the asking, which may be out of date by now.
+// begin receives the result of the lock request, which may be out of date by now.
 func (g *Grant) begin(err error) error {
 	g.conn.mutex.Lock()
 	defer g.conn.mutex.Unlock()
@@ -93,12 +93,12 @@ func (g *Grant) lose() {
 	}
 }
 
-// Over is closed when the lock is not held any more, before anybody else can have it.
+// Over is closed when the lock is no longer held, before another client can acquire it.
 func (g *Grant) Over() <-chan struct{} {
 	return g.over
 }
 
-// giveUp leaves the queue, or releases: libdrax goes on with either by itself.
+// giveUp leaves the queue or releases the lock. libdrax completes either in the background.
 func (g *Grant) giveUp() {
 	g.conn.submit(func(done *C.drax_done_fn, arg unsafe.Pointer) C.int {
 		defer g.end(nil)
@@ -109,7 +109,7 @@ func (g *Grant) giveUp() {
 	})
 }
 
-// Release passes the lock on, also after Abandon.
+// Release releases the lock. It may also be called after Abandon.
 func (g *Grant) Release() error {
 	g.Abandon()
 	params := []any{g.Fence.Key, g.Fence.Token}
@@ -117,7 +117,7 @@ func (g *Grant) Release() error {
 	return err
 }
 
-// Abandon stops the renewals, so that the lock runs out.
+// Abandon stops renewing the lock, so that it expires.
 func (g *Grant) Abandon() {
 	g.conn.mutex.Lock()
 	defer g.conn.mutex.Unlock()

@@ -1,4 +1,4 @@
-// Watches. What is not read waits in the cluster, not in this process.
+// Watches. Unread events wait in the cluster, not in this process.
 
 package libdrax
 
@@ -30,7 +30,7 @@ const (
 	Restart EventType = C.DRAX_EVENT_RESTART
 )
 
-// Event is what a watch tells.
+// Event is one change that a watch reports.
 type Event struct {
 	Type EventType
 	Pair store.KVPair
@@ -38,7 +38,7 @@ type Event struct {
 	Whole bool
 }
 
-// Watch starts over when its history is gone.
+// Watch restarts if the history that it needs is no longer retained.
 type Watch struct {
 	conn   *Conn
 	watch  *C.drax_watch_t
