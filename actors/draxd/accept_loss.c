@@ -23,7 +23,7 @@ static int exit_code(int error) {
 }
 
 int accept_loss_run(const settings_t *settings) {
-    /* The node's as a whole, and that of a storage actor that runs for itself. */
+    /* The lock of the whole node, and that of a storage actor that was started on its own. */
     static const char *const locks[] = {"lock", "run/storage.lock"};
     char detail[LIMIT_PATH_BYTES + 256] = "";
     int fd, rc = 0; /* held until the process ends */

@@ -68,7 +68,7 @@ void child_exec(const child_exec_t *self) {
         snprintf(power_loss_wait, sizeof power_loss_wait, "%ums", settings->power_loss_wait_ms);
     snprintf(ready, sizeof ready, "%d", self->ready_fd);
     snprintf(parent, sizeof parent, "%lld", (long long) self->parent);
-    /* Everything as flags: they win over the environment and the file. */
+    /* All settings are passed as flags, because flags override the environment and the file. */
     const char *argv[ARGV_WORDS] = {"draxd",
                                     child_name(self->actor),
                                     "--home",

@@ -1,30 +1,28 @@
-/* recover.c: the state that a start goes on from, whatever became of LevelDB's files.
+/* recover.c: chooses the state that the node starts from, if LevelDB's files are damaged or gone.
  *
- * The journal has all entries after a flush, and often many before it. So a state that is damaged,
- * gone or older than it was is no loss as long as the journal goes on from an earlier one:
+ * The journal has all entries since the last flush, and often many earlier ones. So a state that is
+ * damaged, missing or outdated loses nothing, as long as the journal continues from a usable one:
  *
- *   opens ------------------------------.
- *   damaged -- cut back to a whole flush +-- journal goes on from it --> used
- *        `---- no way back -------------. `-- it begins later --.
- *   gone -------------------------------+------------------------+-- it has all --> made anew
- *                                                                `-- it has not --> lost
+ *   the state        what is done
+ *   opens            it is used, if the journal continues from it
+ *   is damaged       it is truncated to its last complete flush, and then used likewise
+ *   is unusable      it is created again if the journal has all entries, and otherwise it is lost
  *
- * Before a state counts as lost, and when the last run has asked for it (damage.h), it is rebuilt
- * from what can be read of it (rebuild.c).
+ * Before a state counts as lost, and if the previous run has asked for it (damage.h), the state is
+ * rebuilt from its readable records (rebuild.c). If the disk has lost the end of the journal
+ * (loss.c) and the state is further ahead, the journal restarts after the state.
  *
- * And a journal whose end the disk lost (loss.c) goes on from the state, if that has more.
+ * A node whose state is lost still has its whole log and its vote. So it keeps acknowledging and
+ * voting, and pulls a snapshot from the leader. It also stands for election, because it may be the
+ * only node with the latest entries. If it wins, it sends those entries and transfers leadership.
+ * It reads its membership from the file `members` (open.c).
  *
- * A node whose state is lost has its whole log, and its vote. So it goes on acknowledging and
- * voting, and pulls the leader's snapshot. It stands for election, too, because it may be the only
- * one with the latest entries. If it wins, it sends them and hands over at once. It has its
- * membership from the file `members` (open.c).
- *
- * Owns: that choice. Must not know: what is damaged, or how it is cut (kv.h).
+ * Owns: that choice. Must not know: what is damaged, or how a store is truncated (kv.h).
  *
  * Invariants
- *  1. A state is used only if the journal has the entry that it ends with, or begins after it.
- *  2. Nothing is made anew unless the journal holds the first entry of the cluster. Without any
- *     entry the journal may be lost as well, and the node is refused.
+ *  1. A state is used only if the journal has the state's last entry, or begins right after it.
+ *  2. A state is created again only if the journal has the cluster's first entry. If the journal is
+ *     empty, it may have been lost too, and the node refuses to start.
  */
 #include <stdio.h>
 
@@ -43,7 +41,7 @@ int storage_detail_set(char *detail, size_t size, const char *what, int rc) {
 
 void storage_state_set(storage_actor_t *self) {
     state_history_keep(self->state, self->options.keep_bytes, self->options.keep_revisions);
-    if (self->options.memory_bytes) /* a revision is copied several times on its way to a watch */
+    if (self->options.memory_bytes) /* a watch needs several copies of a revision */
         state_history_bound(self->state, self->options.memory_bytes / 24);
     state_heads_limit(self->state, self->sizes.heads);
     state_audit_set(self->state, storage_audit_command, self);
@@ -66,7 +64,7 @@ int storage_state_open(storage_actor_t *self, bool create, char *detail, size_t 
     return 0;
 }
 
-/* What the state has is all there is. */
+/* Discards the journal, and keeps only what the state has. */
 static int state_alone(storage_actor_t *self) {
     log_warning(self->log,
                 "the write-ahead log does not continue from the state, which ends at %llu",
@@ -75,8 +73,8 @@ static int state_alone(storage_actor_t *self) {
                          state_applied_term(self->state));
 }
 
-/* Does the journal go on from the state? DRAX_ECOMPACTED: it begins later. DRAX_ECORRUPT: it has
- * lost entries. */
+/* Checks that the journal continues from the state. DRAX_ECOMPACTED: the journal begins later.
+ * DRAX_ECORRUPT: the journal has lost entries. */
 static int state_check(storage_actor_t *self, sentence_t detail) {
     uint64_t applied = state_applied(self->state), term = state_applied_term(self->state);
     uint64_t first = journal_first_index(self->journal), last = journal_last_index(self->journal);
@@ -124,7 +122,7 @@ static int state_cut(storage_actor_t *self, sentence_t detail) {
     rc = storage_state_open(self, false, detail.text, detail.size);
     if (rc)
         return rc;
-    if (!storage_loss_possible(self)) /* after a power loss it is no fault of the disk */
+    if (!storage_loss_possible(self)) /* damage is expected after a power loss */
         storage_repaired(self, "the state's last flushes are rebuilt from the write-ahead log");
     log_warning(self->log, "the state was damaged: continuing from an earlier flush index=%llu",
                 (unsigned long long) state_applied(self->state));
@@ -145,7 +143,7 @@ uint64_t storage_state_reached(storage_actor_t *self, uint64_t *term) {
     return reached;
 }
 
-/* An empty state in a directory of its own, for the journal to be applied from its first entry. */
+/* Creates an empty state in a new directory, to which the whole journal is then applied. */
 static int state_renew(storage_actor_t *self, sentence_t detail) {
     const fs_t *fs = self->options.fs;
     char path[LIMIT_PATH_BYTES];
@@ -160,11 +158,11 @@ static int state_renew(storage_actor_t *self, sentence_t detail) {
     self->damage.rebuilt = true;
     storage_state_repaired(self, "the state was replaced");
     log_warning(self->log, "the state is unusable: it is rebuilt from the write-ahead log");
-    (void) fs->remove_tree(fs->self, path); /* again at the next start */
+    (void) fs->remove_tree(fs->self, path); /* if this fails, the next start removes it */
     return 0;
 }
 
-/* An empty state in memory, until there is a snapshot. What is on the disk stays until then. */
+/* Uses an empty state in memory until a snapshot arrives. The files on disk stay until then. */
 static int state_await(storage_actor_t *self, const char *reason) {
     kv_t *kv;
     state_close(&self->state);
@@ -183,7 +181,7 @@ static int state_await(storage_actor_t *self, const char *reason) {
     return 0;
 }
 
-/* What was there cannot be used (`rc`, `detail`). */
+/* Replaces a state that cannot be used. `rc` and `detail` give the reason. */
 static int state_replace(storage_actor_t *self, int rc, sentence_t detail) {
     char reason[128];
     if (journal_last_index(self->journal) == 0)
@@ -194,7 +192,7 @@ static int state_replace(storage_actor_t *self, int rc, sentence_t detail) {
                                                    : state_await(self, reason);
 }
 
-/* A state that went back may name entries of the log that went with a later flush. */
+/* The history of an outdated state may refer to log entries that have been compacted since. */
 static int history_check(storage_actor_t *self) {
     uint64_t first = journal_first_index(self->journal);
     if (state_history_index(self->state) >= first)
@@ -226,7 +224,7 @@ static int copy_open(storage_actor_t *self, sentence_t detail) {
     return rc ? rc : state_check(self, detail);
 }
 
-/* The state is open. Takes the step that the note of its damage asks for (damage.h). */
+/* Takes the step that the damage note asks for (damage.h). The state must be open. */
 static int step_take(storage_actor_t *self, sentence_t detail) {
     home_step_t step = self->damage.note.step;
     if (step == HOME_STEP_NONE)
@@ -248,7 +246,8 @@ static int step_take(storage_actor_t *self, sentence_t detail) {
     return 0;
 }
 
-/* The state does not open (`rc`). Only if the journal lacks entries are its remains needed. */
+/* The state failed to open with `rc`. It is rebuilt from its readable records only if the journal
+ * lacks entries. */
 static int remains_open(storage_actor_t *self, int rc, sentence_t detail) {
     if (journal_first_index(self->journal) == 1 && !self->mark.lost_index)
         return rc;

@@ -1,4 +1,4 @@
-/* survey.c: see survey.h. Each member is asked by a thread of its own. */
+/* survey.c: see survey.h. Each member is queried on a separate thread. */
 #include "cli/survey/survey.h"
 
 #include <pthread.h>
@@ -69,7 +69,7 @@ static void *line_ask(void *hint) {
     return NULL;
 }
 
-/* The connection stays while the member is where it was. False: out of memory. */
+/* Keeps the connection unless the member's address has changed. False: out of memory. */
 static bool line_aim(line_t *self, const char *keys, const char *addr) {
     char *endpoints;
     if (asprintf(&endpoints, "%s%s%s", keys, keys[0] ? "," : "", addr) < 0)

@@ -1,11 +1,11 @@
-/* sync_note.c: see the header.
+/* sync_note.c: see sync_note.h.
  *
- *   file = note note seal:u64         notes are written in turn, so that one is always whole
+ *   file = note note seal:u64         the notes alternate, so that one is always complete
  *   note = number:u64 mark checksum:u64
- *   mark = the eight numbers of sync_mark_t, in the machine's byte order: it does not leave it
+ *   mark = the eight numbers of sync_mark_t, in the machine's byte order
  *
- * The note with the greater number is the last. `checksum` is the XXH3-64 of all before it, seeded
- * with the journal's salt. `seal` counts while it equals the checksum of the last note.
+ * The note with the greater number is the last. `checksum` is the XXH3-64 of the bytes before it,
+ * seeded with the journal's salt. `seal` is valid while it equals the checksum of the last note.
  */
 #include "store/journal/sync_note.h"
 
@@ -26,7 +26,7 @@ _Static_assert(MARK_WORDS == 8, "a mark is eight numbers, without padding");
 
 struct sync_note {
     const fs_t *fs;
-    volatile uint64_t *words; /* the file; volatile: written for whoever comes after this process */
+    volatile uint64_t *words; /* the mapped file; volatile, because the next process reads it */
     uint64_t salt;
     uint64_t number; /* of the last note; 0: none */
     sync_mark_t last;

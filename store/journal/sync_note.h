@@ -1,15 +1,16 @@
-/* sync_note.h: how far the journal was synced, noted outside of it.
+/* sync_note.h: records how far the journal was synced, in a file outside the journal.
  *
- * A journal whose last batch is damaged or gone looks like one whose last sync never returned. So
- * after each sync, and before anybody hears of it, its end is noted in a small file mapped into
- * memory, as commit_note.h does it: a killed process leaves its last note, a power loss an older
- * one or none. A note beyond the journal's end proves a loss, and says what the log ended with.
+ * A journal whose last batch is damaged or missing looks like one whose last sync never finished.
+ * So after each sync, and before the sync is acknowledged, the journal's end is written to a small
+ * memory-mapped file, as in commit_note.h. If the process is killed, the last note survives. A
+ * power loss may leave an older note, or none. A note that lies beyond the journal's end proves
+ * that data was lost, and says where the log ended.
  *
  * Owns: the file. Must not know: what follows from a loss.
  *
  * Invariants
- *  1. What a note speaks of had been synced.
- *  2. A note counts only with its checksum, which holds the journal's salt.
+ *  1. A note describes only data that was synced.
+ *  2. A note is valid only if its checksum, which includes the journal's salt, is correct.
  */
 #ifndef DRAX_STORE_SYNC_NOTE_H
 #define DRAX_STORE_SYNC_NOTE_H
@@ -32,10 +33,10 @@ typedef struct sync_mark {
 uint64_t sync_machine(uint64_t machine, raft_doubt_t doubt);
 raft_doubt_t sync_machine_doubt(uint64_t noted);
 
-/* Opens the note at `path`, or makes it, for the journal with `salt`. What fs_t's map says;
- * DRAX_ENOMEM. */
+/* Opens or creates the note at `path`, for the journal with `salt`. Fails with DRAX_ENOMEM, or with
+ * the errors of `map` in fs_t. */
 int sync_note_open(sync_note_t **out, const fs_t *fs, const char *path, uint64_t salt);
-/* The last mark put; false: there is none. */
+/* Gives the last mark that was put. Returns false if there is none. */
 bool sync_note_last(const sync_note_t *self, sync_mark_t *out);
 void sync_note_put(sync_note_t *self, const sync_mark_t *mark);
 /* Makes the last mark durable. Errors of the file system. */

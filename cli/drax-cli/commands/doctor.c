@@ -1,4 +1,4 @@
-/* doctor.c: the command `doctor`: it asks, doctor/ judges, and it prints. */
+/* doctor.c: the doctor command. It queries the members and prints what doctor/ finds. */
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -56,7 +56,7 @@ static int examine(const cli_t *cli, drax_t *drax, doctor_t *doctor) {
     return error;
 }
 
-/* A client of `peer` if that is in a cluster, else NULL. */
+/* Returns a client for `peer`, or NULL if that node is not in a cluster. */
 static drax_t *peer_open(const char *keys, const char *peer) {
     char *endpoints = cli_endpoints(keys[0] ? keys : NULL, peer);
     drax_t *drax = NULL;
@@ -71,7 +71,7 @@ static drax_t *peer_open(const char *keys, const char *peer) {
     return drax;
 }
 
-/* A node with an empty home knows no members, but whom it waits for. */
+/* A node with an empty data directory knows no members, so its --peer list is examined. */
 static int newcomer_examine(const cli_t *cli, const json_t *status, doctor_t *doctor) {
     char *peers = strdup(survey_text(status, "peers"));
     drax_t *member = NULL;

@@ -1,12 +1,12 @@
-/* members.c: what all members say: status --all, and health. */
+/* members.c: the commands that query every member: status --all and health. */
 #include "cli/drax-cli/commands/rows.h"
 #include "cli/drax-cli/text/json.h"
 #include "cli/survey/survey.h"
 
-/* How long each member's own status is waited for. */
+/* The timeout for each member's status. */
 #define MEMBER_TIMEOUT_MS 1000u
 
-/* Prints one member; the exit code. */
+/* Prints one member, and returns an exit code. */
 typedef int member_fn(const cli_t *cli, rows_t *rows, const json_t *report, json_t *member);
 
 static int health_run(cli_t *cli);
@@ -86,7 +86,7 @@ static int member_row(const cli_t *cli, rows_t *rows, const json_t *report, json
     cell_add(rows, member, "addr", "-");
     cell_add(rows, member, "status.role", "unreachable");
     cell_add(rows, member, "role", "-");
-    /* Each knows best whether it leads; the node asked may just have started and not know yet. */
+    /* Prefers the member's own status, because the first node may not know the leader yet. */
     bool leads = status ? survey_is(status, "role", "leader")
                         : survey_number(member, "id") == survey_number(report, "status.leader");
     rows_text(rows, leads ? "*" : "");
