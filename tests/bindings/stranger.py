@@ -1,6 +1,8 @@
-"""The bindings as a stranger has them: from a git URL, outside the checkout, on an installed Drax.
+"""Installs the bindings as a user would: from a git URL, outside the checkout, on an installed
+Drax.
 
-Owns a directory that goes at exit. Each thing is installed when a test first asks for it."""
+Owns a directory that is removed at exit. Each part is installed when a test first needs it.
+"""
 
 import atexit
 import functools
@@ -22,7 +24,7 @@ Word = str | pathlib.Path
 
 
 def run(*command: Word, env: dict[str, str] | None = None) -> str:
-    """What a command that succeeds prints."""
+    """Runs a command, which must succeed, and returns its output."""
     done = subprocess.run(
         command,
         env=environment(env),
@@ -51,7 +53,7 @@ def libraries() -> pathlib.Path:
 
 @functools.cache
 def repository() -> str:
-    """The URL of one that has the bindings as they are now, committed or not."""
+    """The URL of a repository that has the current bindings, including uncommitted changes."""
     path = top() / "repository"
     for folder in ("bindings", "tests/bindings/agent"):
         shutil.copytree(SOURCE / folder, path / folder)
@@ -63,7 +65,7 @@ def repository() -> str:
 
 @functools.cache
 def python() -> tuple[Word, ...]:
-    """An interpreter that has the package, by way of its wheel."""
+    """An interpreter in which the package is installed from its wheel."""
     pip = (sys.executable, "-m", "pip", "install", "--no-index", "--no-cache-dir", "--no-deps")
     url = f"git+{repository()}#subdirectory=bindings/python"
     run(*pip, "--no-build-isolation", "--target", top() / "python", url)
@@ -98,7 +100,8 @@ def go() -> pathlib.Path:
 
 
 def variables(endpoints: str = "") -> dict[str, str]:
-    """For programs on the bindings. Neither language frees all that it has at its end."""
+    """The environment for programs that use the bindings. Neither language frees everything at
+    exit."""
     return {
         "LD_PRELOAD": os.environ.get("DRAX_PRELOAD", ""),
         "ASAN_OPTIONS": "detect_leaks=0:quarantine_size_mb=16:malloc_context_size=5",
@@ -111,7 +114,7 @@ def variables(endpoints: str = "") -> dict[str, str]:
 
 
 class Program:
-    """Runs until its test ends, and is spoken to in lines."""
+    """A program that runs until its test ends, and exchanges lines with the test."""
 
     def __init__(self, test: DraxTestCase, endpoints: str, *command: Word) -> None:
         self.process = subprocess.Popen(

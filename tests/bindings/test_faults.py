@@ -1,4 +1,4 @@
-"""Every binding through the same faults, at the same time. agent.py says what they are asked."""
+"""Runs every binding through the same faults at the same time. agent.py describes the commands."""
 
 import contextlib
 import os
@@ -12,7 +12,7 @@ from stranger import HERE, PATIENCE_S, Program, go, python
 
 
 class Cable(Line):
-    """A way to a node that can be cut, and mended."""
+    """A relay to a node, which can be cut and restored."""
 
     whole = True
     plug = threading.Lock()
@@ -87,7 +87,7 @@ class Faults(DraxTestCase):
         self.expect("d/a=1 d/b=last")
 
     def test_an_endpoint_without_a_majority(self) -> None:
-        """Its gateway lives and keeps the connections; its raft hears nobody."""
+        """The node's gateway keeps its connections, but its raft actor is cut off."""
         nodes = self.cluster(3).nodes[::-1]
         self.agents_start(*(node.addr for node in nodes))
         self.ask("watch d last")

@@ -1,4 +1,4 @@
-"""What the bindings' pages show are their examples, which work; what they declare is libdrax's."""
+"""The bindings' pages show examples that work, and the bindings' declarations match libdrax."""
 
 import re
 import textwrap

@@ -1,4 +1,4 @@
-"""Each binding's own tests, and libkv's suite through the Go binding, in every place."""
+"""Each binding's own tests, and libkv's suite through the Go binding against each kind of node."""
 
 import concurrent.futures
 import threading
@@ -15,7 +15,8 @@ def go_test(name: str, endpoints: str = "") -> None:
 
 
 def libkv_timed(endpoints: str = "") -> None:
-    """libkv fixes its times, so any store fails it when the machine stands still for a second."""
+    """libkv's timeouts are fixed, so any store fails its suite if the machine stalls for a
+    second."""
     for _ in range(TIMED_TRIES - 1):
         try:
             return go_test("TestLibkvTimed", endpoints)

@@ -1,7 +1,7 @@
 /* slow_disk.c: a shim for LD_PRELOAD that makes syncs as slow as those of a worn or busy disk.
  *
- *   DRAX_SLOW_DISK = FILE   says how many milliseconds longer each sync takes; none while it is not
- *                           there. It is read at every sync, so a test can change its mind.
+ *   DRAX_SLOW_DISK = FILE   contains the delay of each sync in milliseconds; no delay if it is
+ *                           missing. It is read at every sync, so a test can change the delay.
  */
 #include <dlfcn.h>
 #include <stdio.h>

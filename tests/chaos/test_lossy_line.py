@@ -1,4 +1,4 @@
-"""Nodes far from each other on lines that lose packets: nobody takes that for a leader's end.
+"""Distant nodes on links that lose packets must not mistake that for a dead leader.
 
 DRAX_LINE_SECONDS sets for how long; a request may take a while, and none fails."""
 
@@ -41,7 +41,7 @@ class LossyLine(unittest.TestCase):
                     client.call("get", "far/" + node.name)
                     self.slowest = max(self.slowest, time.monotonic() - begin)
                     self.requests += 2
-        except Exception as problem:  # told by the test itself, which a thread cannot fail
+        except Exception as problem:  # reported by the main thread, which can fail the test
             self.failures.append(f"{node.name}: {problem!r}")
 
     def test_the_leader_stays(self) -> None:

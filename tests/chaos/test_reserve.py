@@ -1,5 +1,5 @@
-"""The way out of a full disk: reads, deletes, backups and restarts work out of the reserve, and
-writes resume by themselves once a delete has freed space."""
+"""Recovering from a full disk: reads, deletes, backups and restarts use the reserve, and writes
+resume automatically once a delete has freed space."""
 
 import itertools
 import os

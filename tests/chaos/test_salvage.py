@@ -1,4 +1,4 @@
-"""The home that is left of a cluster lies on a full disk, which can only be read."""
+"""The last data directory of a cluster is on a full disk, which can only be read."""
 
 import os
 import tempfile

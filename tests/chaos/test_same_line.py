@@ -14,7 +14,7 @@ def setUpModule() -> None:
 
 
 class Machine(Node):
-    """A node that is told nothing but the list, and its home as all share one file system."""
+    """A node that gets only the list, and --home because all nodes share one file system."""
 
     def argv(self, *command: str) -> list[str]:
         return [DRAXD, *command, "--home", self.home, "--peer", ",".join(self.peers)]

@@ -1,4 +1,4 @@
-"""Slow disks: who leads where the leader's alone is slow, and where all are.
+"""Slow disks: which node leads if only the leader's disk is slow, and if all disks are.
 
 A shim (slow_disk.c) makes the syncs of a node slow, while clients write through all of them."""
 

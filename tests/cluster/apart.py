@@ -1,4 +1,4 @@
-"""apart.py MODULE [CLASS…]: runs a module without these classes, which are ctests themselves."""
+"""apart.py MODULE [CLASS…]: runs a module without these classes, which are separate ctests."""
 import importlib
 import sys
 import unittest

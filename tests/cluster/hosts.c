@@ -1,14 +1,15 @@
-/* hosts.c: hosts on one machine, and lines between them as they are: long, narrow, lossy.
+/* hosts.c: simulates hosts on one machine, with network links that are slow, narrow or lossy.
  *
  *   hosts COUNT ONE_WAY_MS MBIT LOSS_PERCENT JITTER_PERCENT
  *
- * Owns: a network namespace for each host, which is 10.78.0.1, 10.78.0.2, … in it, and all packets
- * on their way. Who starts this reaches every host at once, and lossless, from 10.78.0.254. Says
- * "ready" on standard error, and ends with who started it (hosts.py, which compiles it).
+ * Owns: a network namespace for each host, with the addresses 10.78.0.1, 10.78.0.2, …, and all
+ * packets in flight. The parent process reaches every host from 10.78.0.254 without delay or loss.
+ * The program prints "ready" to standard error, and ends with its parent (hosts.py).
  *
- * All that a host sends leaves it one after the other, at MBIT, and waits up to QUEUE_NS for that;
- * what would wait longer is lost, as in a router. Packets stay in order. The kernel has the same in
- * `netem`, which is not on every machine. */
+ * A host's packets leave one after the other at MBIT. A packet that would wait for longer than
+ * QUEUE_NS is dropped, as in a router. Packets stay in order. The kernel's `netem` does the same,
+ * but not every machine has it.
+ */
 #define _GNU_SOURCE // NOLINT(bugprone-reserved-identifier)
 #include <arpa/inet.h>
 #include <err.h>
@@ -45,7 +46,7 @@ typedef struct packet {
 
 typedef struct host {
     int tun;
-    uint64_t free_ns; /* when its line has taken all that was sent */
+    uint64_t free_ns; /* when its link has sent all queued packets */
     uint64_t last_ns; /* when the last packet arrives */
     packet_t *first, *last;
 } host_t;
@@ -85,7 +86,7 @@ static void address_set(int control, unsigned long what, const char *name, uint3
     interface_set(control, what, &request);
 }
 
-/* The end of a line in the namespace that the program is in. */
+/* Creates one end of a link in the current network namespace. */
 static int line_open(unsigned last_byte) {
     int tun = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
     struct ifreq request = {.ifr_name = "line", .ifr_flags = IFF_TUN | IFF_NO_PI};
@@ -120,7 +121,7 @@ static void net_open(net_t *self) {
 
 /* ---- packets ---- */
 
-/* The host that a packet goes to; NULL for anything else, such as what the kernel tells routers. */
+/* The destination of a packet, or NULL if it is not a host, as for router solicitations. */
 static host_t *target_of(net_t *self, const packet_t *packet) {
     if (packet->size < IP_TARGET + 4 || packet->bytes[0] >> 4 != 4) {
         return NULL;
@@ -132,7 +133,7 @@ static host_t *target_of(net_t *self, const packet_t *packet) {
     return last_byte >= 1 && last_byte <= self->count ? &self->hosts[last_byte - 1] : NULL;
 }
 
-/* What the kernel does not take is lost, as on any line. */
+/* A packet that the kernel refuses is lost, as on a real link. */
 static void packet_give(host_t *target, packet_t *packet) {
     ssize_t given = write(target->tun, packet->bytes, packet->size);
     (void) given;
@@ -157,7 +158,7 @@ static void packet_send(net_t *self, host_t *source, packet_t *packet) {
     source->last = packet;
 }
 
-/* All that the host wants to send. */
+/* Reads all packets that the host has sent. */
 static void host_take(net_t *self, host_t *source) {
     for (;;) {
         packet_t *packet = malloc(sizeof *packet);
@@ -179,7 +180,7 @@ static void host_take(net_t *self, host_t *source) {
     }
 }
 
-/* Gives what has arrived; when the next packet does. */
+/* Delivers the packets that are due, and returns when the next one is. */
 static uint64_t arrived_give(net_t *self) {
     uint64_t next = UINT64_MAX;
     for (host_t *source = self->hosts; source < self->hosts + self->count; source++) {

@@ -1,7 +1,7 @@
-"""Hosts on one machine, with lines between them that are long, narrow or lossy (hosts.c).
+"""Simulated hosts on one machine, with network links that are slow, narrow or lossy (hosts.c).
 
-Owns: the program that has their networks; all of it ends with that. Must not know: what runs on
-them."""
+Owns: the process that holds their networks, which end with it. Must not know: what runs on them.
+"""
 
 import subprocess
 import tempfile
@@ -16,7 +16,7 @@ GIGABIT = 1000.0
 
 
 class Loopback:
-    """All on the machine itself, without lines."""
+    """All hosts are the machine itself, without simulated links."""
 
     rtt_s = 0.0
 
@@ -24,7 +24,7 @@ class Loopback:
         return "127.0.0.1"
 
     def prefix(self, _number: int) -> list[str]:
-        """What runs a command on that host."""
+        """The prefix that runs a command on that host."""
         return []
 
     def place(self, number: int) -> dict[str, Any]:
@@ -33,8 +33,8 @@ class Loopback:
 
 
 class Hosts(Loopback):
-    """`rtt_s`: how long a byte takes to another host and back. Who makes them reaches each host at
-    once, and is in a network of its own by then (kernel.network_enter)."""
+    """`rtt_s` is the round-trip time between two hosts. The caller must already be in its own
+    network namespace (kernel.network_enter), and reaches each host without delay."""
 
     def __init__(self, count: int, rtt_s: float, mbit: float = GIGABIT, loss: float = 0.0,
                  jitter: float = 0.0) -> None:

@@ -1,4 +1,4 @@
-"""Clusters with keys, and their users: what the tests of docs/SECURITY.md share."""
+"""Clusters with authentication and their users, for the tests of docs/SECURITY.md."""
 
 import itertools
 import os
@@ -19,7 +19,7 @@ NAMES = (f"user{number}" for number in itertools.count())
 
 
 def cli(*words: str, endpoints: str | None = None) -> str:
-    """What a drax-cli that succeeds prints."""
+    """Runs drax-cli, which must succeed, and returns its output."""
     code, out, err = cli_run(*words, endpoints=endpoints)
     assert code == 0, f"drax-cli {' '.join(words)}: {code}: {err}"
     return str(out.decode())
@@ -36,7 +36,7 @@ def curve(server: bytes, public: bytes, secret: bytes) -> dict[str, bytes]:
 
 
 def key_give(node: Node, key_file: str) -> Node:
-    """From now on the node has the file, and the harness calls it as who has the file."""
+    """Gives the node the cluster secret file, and makes the harness authenticate with it."""
     node.flags += ["--key", key_file]
     node.keys = curve(pair_read(key_file, "server")[0], *pair_read(key_file, "node"))
     return node
@@ -51,7 +51,7 @@ def keys_reload(node: Node) -> None:
 
 
 class User:
-    """A pair of keys with a name. The cluster does not know it yet."""
+    """A named key pair that the cluster does not know yet."""
 
     def __init__(self, key_file: str) -> None:
         public, secret = zmq.curve_keypair()
@@ -61,7 +61,7 @@ class User:
 
 
 class KeyedTestCase(DraxTestCase):
-    """A key file and a folder for the class, and `count` nodes that have the file."""
+    """Creates a cluster secret file, a folder for the class, and `count` nodes with that file."""
 
     count = 1
     folder: str
@@ -98,7 +98,7 @@ class KeyedTestCase(DraxTestCase):
         return client
 
     def credentials(self, node: Node, *rights: str) -> tuple[str, str]:
-        """(name, file) of a new user, made as root on the node makes it."""
+        """Adds a user through the node's local socket, and returns (name, credentials file)."""
         name = next(NAMES)
         path = os.path.join(self.folder, name + ".drax")
         cli("user", "add", name, "--file", path, *rights, endpoints=node.home)

@@ -1,6 +1,7 @@
-"""A narrow line to a port: all its connections share a rate, and each byte takes a while.
+"""A slow link to a port. All its connections share one rate, and each byte is delayed.
 
-What is on its way fills the line and QUEUE_S of queue; then the sender waits, as with TCP."""
+Once the link and a queue of QUEUE_S are full, the sender waits, as with TCP.
+"""
 
 import collections
 import contextlib
@@ -49,7 +50,7 @@ class Line:
             threading.Thread(target=way.give, daemon=True).start()
 
     def leave(self, size: int) -> float:
-        """When so many bytes have left."""
+        """Queues `size` bytes, and returns the time at which they have been sent."""
         with self.lock:
             self.free = max(self.free, time.monotonic()) + size / self.bytes_a_second
             return self.free

@@ -1,4 +1,4 @@
-"""For tests of drax-cli that give a command as the line that somebody types."""
+"""Helpers for tests of drax-cli that give a command as the line that a user types."""
 
 import shlex
 
@@ -19,7 +19,7 @@ class Typist(EmptyServerTestCase):
         self.assertEqual(self.typed(line, code)[0], wanted, line)
 
     def refused(self, line: str, why: str, code: int = 64, stdin: bytes = b"") -> None:
-        """In one line, and nothing is changed."""
+        """The command must fail with a one-line message, and change nothing."""
         before = self.held()
         said = self.typed(line, code, stdin)[1]
         self.assertIn(why, said)

@@ -1,5 +1,6 @@
-/* host_helper.h: what the tests of a client in a demanding host share: a node in a process of its
- * own, so that the test's process is quiet unless the client is busy, and ways to wait. */
+/* host_helper.h: helpers for the tests of a client in a demanding host program: functions that
+ * wait, and a node in a separate process, so that the test's process is idle unless the client is
+ * busy. */
 #ifndef DRAX_TESTS_HOST_HELPER_H
 #define DRAX_TESTS_HOST_HELPER_H
 

@@ -3,7 +3,8 @@
 
 #include "tests/embed/host_helper.h"
 
-/* How long a fault is given to show itself. On a slow machine it may hide, but nothing fails. */
+/* How long to wait for a fault to show. On a slow machine it may go unnoticed, but no test
+ * fails. */
 #define WINDOW_MS 300
 
 typedef struct {

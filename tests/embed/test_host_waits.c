@@ -1,4 +1,4 @@
-/* test_host_waits.c: waits that are ended from outside, and locks that need no waiting thread. */
+/* test_host_waits.c: waits that another thread cancels, and locks that need no waiting thread. */
 #include <poll.h>
 #include <signal.h>
 
@@ -27,7 +27,8 @@ static void a_lost_lock_fences_everything_out(void **state) {
     drax_destroy(&drax);
 }
 
-/* Before it is sent, in the queue, and when the grant is on its way. */
+/* Cancels a lock request before it is sent, while it is queued, and while its grant is in
+ * flight. */
 static void a_cancelled_lock_is_nobodys(void **state) {
     drax_t *drax = host_client(state), *other = host_client(state);
     drax_lock_t *held = host_lock(other, "cancel", HOST_TTL_MS);

@@ -1,5 +1,5 @@
-/* test_node_called.c: an embedded node that lost its home founds a cluster, and joins the old one
- * when that calls: within the host's process, where no supervisor starts anything again. */
+/* test_node_called.c: an embedded node that lost its data directory bootstraps a cluster, and joins
+ * the old one when that contacts it. This happens in the host's process, without a supervisor. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

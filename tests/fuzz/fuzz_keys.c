@@ -1,6 +1,6 @@
-/* fuzz_keys.c: any bytes as a key file, and as credentials.
+/* fuzz_keys.c: arbitrary bytes as a cluster secret file, and as a credentials file.
  *
- * Properties: what loads has its pairs, and no more than there is room for; a refusal is one
+ * Properties: a file that loads has the required key pairs, and no more than fit. An error is one
  * printable line that names the file.
  */
 #include <ctype.h>

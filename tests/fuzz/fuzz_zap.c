@@ -1,9 +1,9 @@
-/* fuzz_zap.c: any frames as a question to the ZAP handler.
+/* fuzz_zap.c: arbitrary frames as a request to the ZAP handler.
  *
  *   input = { size:u8 byte{size} }
  *
- * Property: who is let in is root or the node's user at the local socket, or has shown a key; at
- * the raft port one that the listener named.
+ * Property: the local socket accepts only root and the node's user. The other listeners require a
+ * public key, and the raft port accepts only the keys that it names.
  */
 #include "broker/link/zap.h"
 #include "tests/fuzz/fuzz.h"

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""Which files the checks look at: every page, and all sources that are not older than the checks.
+"""Lists the files to lint: every page, and all sources that were added after the linters.
 
-The older ones stand in older.txt, under the names they have now. After files have moved or gone,
-`files.py --renew` writes that list again. It asks git's history: a shallow clone will not do."""
+older.txt lists the older sources under their current names. After files were moved or removed,
+`files.py --renew` writes that list again. It needs git's history, so a shallow clone will not do.
+"""
 
 import subprocess
 import sys
@@ -23,7 +24,7 @@ def older() -> list[str]:
 
 
 def present() -> list[str]:
-    """All that git does not ignore, added to it or not."""
+    """All files that git does not ignore, whether or not they have been added."""
     names = git("ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0")
     return sorted({name for name in names if name and (TOP / name).is_file()})
 
@@ -34,7 +35,7 @@ def history_reaches() -> bool:
 
 
 def made_since() -> set[str]:
-    """By the history: files that neither stood at BEGIN nor were moved from there."""
+    """Files that neither existed at BEGIN nor were moved from such a file, by git's history."""
     names = git("diff", "--name-only", "-z", "--diff-filter=A", "-M30%", "-l0", BEGIN)
     return set(names.split("\0"))
 
@@ -58,7 +59,7 @@ KINDS = {
 
 
 def kind(name: str) -> str | None:
-    """By the suffix, else by the first line; None for what no check knows."""
+    """The kind of a file, by its suffix or else its first line. None if no linter handles it."""
     path = TOP / name
     if path.suffix in KINDS:
         return KINDS[path.suffix]

@@ -1,4 +1,4 @@
-"""drax-cli doctor names what was planted in real nodes, and nothing else."""
+"""drax-cli doctor reports the faults that were planted in real nodes, and nothing else."""
 
 import json
 import os
@@ -30,7 +30,7 @@ class Doctor(KeyedTestCase):
     count = 0
 
     def made(self, count: int = 3, keys: bool = False, **last: Any) -> Cluster:
-        """Not started yet. `last` are options of its last node."""
+        """A cluster that is not started yet. `last` has the options of its last node."""
 
         def each(at: int) -> dict[str, Any]:
             return {"base": disk(self, "400m"), **(last if at == count - 1 else {})}
@@ -42,7 +42,7 @@ class Doctor(KeyedTestCase):
         return cluster
 
     def finds(self, *wanted: tuple[str, Node | None]) -> str:
-        """Just these, once the cluster has settled; their texts."""
+        """Waits until doctor reports exactly these findings, and returns their texts."""
         places = sorted((kind, node.addr if node else "") for kind, node in wanted)
         for _ in range(3):
             code, out, err = cli_run("-o", "json", "doctor", endpoints=self.asked)

@@ -1,4 +1,4 @@
-"""drax-web at its port: figures, health, who may ask for what, and its own death."""
+"""drax-web on its port: metrics, health checks, access control, and its restart after a crash."""
 
 import base64
 import signal

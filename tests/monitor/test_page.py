@@ -101,7 +101,7 @@ class Page(DraxTestCase):
         webdriver.ActionChains(self.browser).send_keys(*keys).perform()
 
     def looks_check(self, name: str) -> None:
-        """Nothing sticks out, and dark is dark."""
+        """Nothing overflows the window, and the dark theme is dark."""
         for width, scheme in (360, "dark"), (360, "light"), (1600, "dark"), (1600, "light"):
             self.window(width, scheme)
             self.assertLessEqual(self.value("document.documentElement.scrollWidth"), width)

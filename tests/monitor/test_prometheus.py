@@ -63,7 +63,8 @@ class Prometheus(DraxTestCase):
         self.assertEqual(alerts, [("DraxNodeDown", http_addr(leader))])
 
     def names_check(self, text: str) -> None:
-        """The manual has all that a node tells, and a node all that the rules ask for."""
+        """The manual lists every metric of a node, and a node has every metric that the rules
+        use."""
         for name in re.findall(r"# TYPE drax_(\w+)", text):
             self.assertIn(f"`{name}`", (TOP / "docs/MONITORING.md").read_text())
         for name in re.findall(r"drax_\w+", RULES.read_text()):

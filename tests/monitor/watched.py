@@ -49,8 +49,8 @@ def metrics(node: Node) -> dict[str, float]:
 
 
 def disk(test: DraxTestCase, size: str) -> str:
-    """A folder on a disk of its own, which is quick whatever the machine does. It takes
-    kernel.mounts_enter."""
+    """A folder on its own file system, which is fast whatever else the machine does. The caller
+    must have called kernel.mounts_enter."""
     top = test.directory()
     kernel.command("mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", top)
     test.addCleanup(kernel.command, "umount", "--lazy", top)

@@ -1,7 +1,7 @@
 """A clean Debian in a folder, made by debootstrap from the mirror that apt uses here.
 
-Nothing of this machine is mounted there. Each command has processes and a /proc of its own, which
-end with it."""
+Nothing of this machine is mounted there. Each command gets its own pid namespace and /proc.
+"""
 
 import atexit
 import functools

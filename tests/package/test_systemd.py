@@ -1,4 +1,5 @@
-"""Three machines with systemd, from installation to purge. Each step stands on those before it."""
+"""Three machines with systemd, from installation to purge. Each step depends on the earlier
+ones."""
 
 import json
 import re
@@ -19,7 +20,7 @@ for deb in /packages/*.deb; do
     rm -r /tmp/deb
 done
 """
-# Without its random delay, so that all strike at once.
+# Removes the timer's random delay, so that it fires on all machines at once.
 PROMPT_TIMER = r"""
 systemctl is-enabled drax-backup.timer
 mkdir /run/systemd/system/timer.d
@@ -85,7 +86,7 @@ class ThreeMachines(unittest.TestCase):
         self.everywhere("systemctl reload drax")
 
     def backups(self) -> None:
-        """The clocks are set forward, and the timers strike on all three."""
+        """The clocks are set forward, and the timers fire on all three machines."""
         self.everywhere(PROMPT_TIMER)
         ran = "systemctl show --property ExecMainExitTimestamp drax-backup"
         for day in "2037-01-01", "2037-01-02":

@@ -1,4 +1,4 @@
-/* test_raft_clone.c: two nodes under one id, as the leader tells them apart. */
+/* test_raft_clone.c: how the leader distinguishes two nodes that have the same id. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -39,7 +39,7 @@ static void an_answer_to_what_was_sent_later_proves_a_copy(void **state) {
     answer(core, BOOT, early);
     assert_int_equal(raft_clone_check(core, 2, BOOT), RAFT_CLONE_NO);
     assert_int_equal(raft_clone_check(core, 2, COPY), RAFT_CLONE_UNSURE);
-    answer(core, BOOT, early); /* which may have been on its way */
+    answer(core, BOOT, early); /* this answer may have been delayed */
     assert_int_equal(raft_clone_check(core, 2, COPY), RAFT_CLONE_UNSURE);
     assert_int_equal(raft_rival(core, 2), 0);
     answer(core, BOOT, round_sent(core));
@@ -69,13 +69,13 @@ static void a_silent_member_may_be_elsewhere(void **state) {
     raft_destroy(&core);
 }
 
-/* One name may lead to either. The one that was there first is the member. */
+/* A host name may resolve to either node. The node that was there first is the member. */
 static void a_life_that_comes_back_is_not_over(void **state) {
     (void) state;
     raft_t *core = core_leader(3);
     uint64_t early = round_sent(core);
     answer(core, BOOT, early);
-    answer(core, COPY, early); /* for all one knows, it has started again */
+    answer(core, COPY, early); /* it may simply have restarted */
     answer(core, BOOT, early);
     assert_int_equal(raft_rival(core, 2), 0);
     answer(core, BOOT, round_sent(core));

@@ -1,15 +1,15 @@
-/* name_server.h: host names for a test program, which asks no real name server: whoever links this
- * has its own getaddrinfo, and so has ZeroMQ in it. */
+/* name_server.h: fake host names for a test program. Linking this replaces getaddrinfo, also for
+ * ZeroMQ, so no real name server is queried. */
 #ifndef DRAX_TESTS_NAME_SERVER_H
 #define DRAX_TESTS_NAME_SERVER_H
 
 #include <stdbool.h>
 
-/* From now on `name` has these numbers, IPv4 with commas between them. Borrowed. */
+/* Makes `name` resolve to these comma-separated IPv4 addresses. The strings are borrowed. */
 void name_server_set(const char *name, const char *numbers);
-/* While silent, nobody who asks for a name gets an answer; who did by then waits on. */
+/* While the server is silent, all lookups block. */
 void name_server_silence(bool silent);
-/* How often it was asked for a name. */
+/* The number of lookups of a name so far. */
 unsigned name_server_asked(void);
 
 #endif

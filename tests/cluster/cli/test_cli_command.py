@@ -1,4 +1,4 @@
-"""What drax-cli lock runs ends with the lock, whatever ends that, and keeps its terminal."""
+"""The command of drax-cli lock ends whenever the lock ends, and keeps its terminal."""
 
 import os
 import pty
@@ -23,7 +23,7 @@ from harness import (
 
 TIMEOUT_S = 60
 TTL = ("--ttl", "2s")
-# A tree whose leaves left the session and heed no SIGTERM; each says its pid.
+# A process tree whose leaves have left the session and ignore SIGTERM. Each prints its pid.
 STUBBORN = 'trap "" TERM; echo $$; while :; do sleep 0.05; done'
 TREE = f"setsid sh -c '{STUBBORN}' & (sleep 60 & echo $!); echo $$; wait"
 
@@ -109,7 +109,7 @@ class Terminal(EmptyServerTestCase):
         command = int(self.expect("([0-9]+) up")[1])
         self.type("\x1a")
         self.expect("Stopped")
-        # Until it stands still, too, it could read what is meant for the shell.
+        # Until it has stopped too, it could read input that is meant for the shell.
         wait_until(lambda: dict(proc_stats())[command][0] == "T", TIMEOUT_S, "a stopped command")
         self.type("fg\n")
         self.expect("lock k")

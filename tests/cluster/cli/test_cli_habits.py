@@ -1,4 +1,4 @@
-"""drax-cli does what was typed or pasted, also in other tools' words, or says what to type."""
+"""drax-cli accepts typed or pasted input, also in other tools' syntax, or says what to type."""
 
 import json
 import shlex
@@ -145,7 +145,7 @@ class Causes(Typist):
         self.refused(f"--endpoints {self.server.raft_addr} --timeout 2s get k", "raft port", 75)
 
     def test_the_port_of_another_program(self) -> None:
-        """Whether the call's time is up first, or that of the connection."""
+        """Either the call or the connection may time out first."""
         with socket.create_server(("127.0.0.1", 0)) as other:
             addr = f"127.0.0.1:{other.getsockname()[1]}"
             for timeout in "1s", "5s":

@@ -1,4 +1,4 @@
-"""What a terminal gets from drax-cli, and what Tab and Ctrl-C do there."""
+"""The output of drax-cli on a terminal, and what Tab and Ctrl-C do there."""
 
 import os
 import pathlib
@@ -39,7 +39,7 @@ class Terminal:
         test.addCleanup(process.kill)
 
     def shown(self, until: bytes | None = None) -> str:
-        """Up to a pattern, or to the program's end."""
+        """Reads until a pattern matches, or until the program ends."""
         seen = b""
         while not (until and re.search(until, seen, re.S)):
             assert select.select([self.fd], [], [], 60)[0], seen

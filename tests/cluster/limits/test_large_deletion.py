@@ -1,5 +1,5 @@
-"""As many and as long keys as the limits allow go at once: storage neither dies of it nor is taken
-for hung, and what comes after it is served."""
+"""Deletes as many and as long keys as the limits allow, all at once. Storage must neither crash nor
+be killed as hung, and later requests are served."""
 
 import unittest
 
@@ -7,7 +7,7 @@ from harness import DraxTestCase, Node, put_until_done, wait_until
 from wire import NoAnswer, RpcError
 
 KEYS = 100000  # on one lease: LIMIT_LEASE_KEYS
-IN_TREE = 139000  # so many took storage out of its memory
+IN_TREE = 139000  # this many once exhausted storage's memory
 KEY_BYTES = 4096
 TOGETHER = 200  # puts of a transaction
 UNDERWAY = 4
@@ -27,7 +27,7 @@ class LargeDeletion(DraxTestCase):
             msgid = next(iter(underway))
             try:
                 client.answer(msgid, timeout=60)
-            except RpcError as error:  # the disk is busy: once more
+            except RpcError as error:  # the disk is busy, so retry
                 self.assertIn(error.code, ("TIMEOUT", "UNAVAILABLE"))
                 todo.append(underway[msgid])
             del underway[msgid]
@@ -41,7 +41,7 @@ class LargeDeletion(DraxTestCase):
         self.fail("there are keys left")
 
     def go(self, node: Node, method: str, what: object) -> None:
-        """Its client hears of it, or gives up; all is gone, and storage is the same process."""
+        """The deletion may time out, but all keys must be gone, and storage must not restart."""
         storage = node.actors()["storage"]
         try:
             node.call(method, what, timeout=DELETED_S)

@@ -1,5 +1,5 @@
-"""What docs/PROTOCOL.md allows at the most, all at once. A node that is asked for more than it can
-do says so to everybody, and its processes live on; then it serves the same requests one by one."""
+"""The largest requests that docs/PROTOCOL.md allows, all at once. An overloaded node answers every
+client, and its processes survive. Afterwards it serves the same requests one by one."""
 
 import itertools
 import secrets
@@ -15,14 +15,14 @@ from wire import Client, RpcError, request_pack
 REQUEST = 16 << 20  # --max-request at the most
 KEY = 4096
 OPERATIONS = 1024  # compares of a transaction, and operations in each list
-KEYS = 100000  # that a transaction goes over
+KEYS = 100000  # that a transaction may visit
 TOGETHER_S = 20
 ANSWER_S = 60  # the node gives up after 4.5 s, but a busy machine may tell it late
 SERVED_S = 900
 
 
 class User:
-    """Sends a request again when the node had no time or room for it, as the protocol wants it."""
+    """Retries a request if the node had no time or space for it, as the protocol requires."""
 
     def __init__(self, client: Client, ending: threading.Event) -> None:
         self.client, self.ending = client, ending
@@ -32,7 +32,7 @@ class User:
         return {"client": self.name, "seq": next(self.seqs)}
 
     def call(self, method: str, *params: object) -> dict[str, Any]:
-        """An empty answer: it was told to end before there was one."""
+        """Returns an empty answer if it was stopped before the node responded."""
         deadline = time.monotonic() + SERVED_S
         while not self.ending.is_set():
             try:
@@ -92,7 +92,7 @@ def small(user: User) -> None:
 
 
 class Load(threading.Thread):
-    """Does one thing again and again, on a connection of its own."""
+    """Repeats one action, on its own connection."""
 
     def __init__(self, node: Node, work: Work, ending: threading.Event) -> None:
         super().__init__(daemon=True)

@@ -1,4 +1,4 @@
-"""Clients that ask for a lot and read nothing: the others are served all the same."""
+"""Clients that request a lot and read nothing do not keep other clients from being served."""
 
 from harness import DraxTestCase, Node, pid_rss
 from wire import Client
@@ -14,7 +14,7 @@ class MuteClients(DraxTestCase):
     def mute(self, node: Node, known: bool) -> Client:
         client: Client = self.client(node, RCVHWM=1)
         if known:
-            client.call("watch", "quiet")  # the node remembers who has something open
+            client.call("watch", "quiet")  # the node remembers clients with open requests
             for _ in range(ASKED):
                 client.call("get", "small")
         return client

@@ -22,7 +22,7 @@ DEAF = {"RCVHWM": 1, "RCVBUF": 4096}
 
 
 def pool(node: Node, name: str) -> dict[str, Any]:
-    """What an administrator is told of a pool; nothing while little of it is used."""
+    """The pool as `status` shows it to an administrator, or {} while little of it is used."""
     found = [each for each in node.status()["pools"] if each["pool"] == name]
     return dict(found[0]) if found else {}
 

@@ -1,4 +1,4 @@
-"""A node goes on, or ends as a whole, whatever its machine does to its processes."""
+"""Whatever the machine does to a node's processes, the node keeps running or ends as a whole."""
 
 import contextlib
 import os
@@ -39,7 +39,7 @@ class HostTest(DraxTestCase):
         self.assertEqual({"supervisor": node.pid, **node.actors()}, pids)
 
     def test_few_descriptors(self) -> None:
-        """The processes go on with those they have, and do not ask again and again for more."""
+        """The processes continue with the descriptors that they have, and do not spin."""
         node: Node = self.node(prefix=["prlimit", f"--nofile={DESCRIPTORS}", "--"])
         assert node.process
         client = self.client(node)
@@ -66,13 +66,13 @@ class HostTest(DraxTestCase):
             for _ in range(STRANGERS):
                 stranger = strangers.enter_context(socket.create_connection((host, int(port))))
                 stranger.sendall(GREETING + READY + FRAME)
-            put_until_done(node, "k", "v", TIMEOUT_S)  # it has come to all who were before
-            time.sleep(2)  # twice as long as it goes on without a look at its memory
+            put_until_done(node, "k", "v", TIMEOUT_S)  # it has handled all earlier clients
+            time.sleep(2)  # twice the longest interval between memory checks
             put_until_done(node, "k", "v", TIMEOUT_S)
             self.assertEqual(node.pid_of("gateway"), gateway)
 
     def test_busy_service_manager(self) -> None:
-        """What it has no room for when it is told first is told again."""
+        """A notification that does not fit into the queue is sent again."""
         path = os.path.join(self.directory(), "notify")
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
             manager.bind(path)
@@ -92,7 +92,7 @@ class HostTest(DraxTestCase):
 
     @unittest.skipIf(os.geteuid() != 0, "only root gives a file capabilities")
     def test_binary_with_capabilities(self) -> None:
-        """Such a one loses the tie to its parent when it is executed, unless root runs it."""
+        """Executing such a program clears the parent-death signal, unless root runs it."""
         base = self.directory()
         draxd = shutil.copy(harness.DRAXD, base)
         value = struct.pack("<5I", 0x02000001, CAP_NET_BIND_SERVICE, 0, 0, 0)

@@ -1,4 +1,4 @@
-"""Homes that run where they should not: a copy of a member's, and that of a removed node."""
+"""Data directories that must not run: a copy of a member's, and that of a removed node."""
 
 import os
 import shutil
@@ -11,13 +11,15 @@ from harness import (DRAXD, Cluster, DraxTestCase, Node, cli_run, environment, p
 
 class Copies(DraxTestCase):
     def copy_of(self, node: Node) -> Node:
-        """A node with a copy of the home of `node`, which is down for that, and other addresses."""
+        """Stops `node` to copy its data directory, and returns a node with the copy and new
+        addresses."""
         copy = self.node("copy", start=False)
         shutil.copytree(node.home, copy.home, ignore=shutil.ignore_patterns("run", "lock"))
         return copy
 
     def copied(self, cluster: Cluster, original: Node) -> None:
-        """A copy is started while its original runs: who was there stays, and both sides tell."""
+        """A copy starts while its original runs. The original stays, and both report the
+        problem."""
         number = original.status()["node"]
         places = {(node.addr, node.raft_addr) for node in cluster.nodes}
         original.stop()

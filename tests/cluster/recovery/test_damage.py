@@ -1,4 +1,4 @@
-"""Flipped bits in the data directory of a real node, whose log cannot make up for them."""
+"""Flipped bits in the data directory of a real node, which cannot be repaired from its log."""
 
 from __future__ import annotations
 

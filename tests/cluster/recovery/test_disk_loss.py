@@ -1,5 +1,5 @@
-"""A disk that loses what it had synced, or is an older copy: what was acknowledged stays, and a
-majority serves."""
+"""A disk loses synced data, or is restored from an older copy. Acknowledged writes survive, and a
+quorum keeps serving."""
 
 import os
 import shutil
@@ -11,18 +11,18 @@ from harness import (DRAXD, START_TIMEOUT_S, DraxTestCase, Node, cli_run, enviro
 from wire import NoAnswer, RpcError
 
 DOUBT_S = 4
-SERVES_S = 10  # a node that lacks a part of its log is up to date again, and counts
+SERVES_S = 10  # until a node with lost entries has caught up and votes
 
 
 def flush(node: Node, folder: str) -> None:
-    """Has the node write its state to the disk: a snapshot needs that. The next flush then is
-    seconds away."""
+    """Makes the node flush its state, by starting a snapshot. The next flush is then seconds
+    away."""
     code, _, err = cli_run("snapshot", "save", os.path.join(folder, "flushed"), endpoints=node.addr)
     assert code == 0, err
 
 
 def damage(node: Node, value: bytes) -> None:
-    """One bit flips wherever the journal of a node that is down holds `value`."""
+    """Flips one bit wherever the journal of a stopped node contains `value`."""
     hits = 0
     for segment in Path(node.home, "journal").iterdir():
         content = bytearray(segment.read_bytes())
@@ -41,7 +41,7 @@ def draxd(node: Node, *words: str) -> tuple[int, str]:
 
 
 class LoneNode(DraxTestCase):
-    """Nobody else has what it lost: it serves again when somebody has accepted that."""
+    """No other node has the lost data, so the node serves again only after accept-loss."""
 
     def accept(self, node: Node, entry: str) -> tuple[int, str]:
         return draxd(node, "accept-loss", entry)
@@ -73,7 +73,7 @@ class LoneNode(DraxTestCase):
 
 
 class PowerLoss(DraxTestCase):
-    """All nodes lose their power at once, and with it the notes of what their disks had synced."""
+    """All nodes lose power at once, and also lose their sync notes."""
 
     def cluster_without_notes(self) -> list[Node]:
         nodes = list(self.cluster(3).nodes)
@@ -122,7 +122,7 @@ class DiskLoss(DraxTestCase):
             return False
 
     def copy_of(self, node: Node) -> str:
-        """A copy of its home, which is down for that."""
+        """Stops the node, and copies its data directory."""
         node.stop()
         copy = os.path.join(self.directory(), "copy")
         shutil.copytree(node.home, copy, ignore=shutil.ignore_patterns("run", "lock"))
@@ -180,7 +180,7 @@ class DiskLoss(DraxTestCase):
         self.only_the_leader_has_it(rounds=1, timeout=2)
 
     def only_the_leader_has_it(self, rounds: int = 2, timeout: float = 6) -> None:
-        """Without it nobody says that the write never was."""
+        """Without the leader, no node may claim that the write never happened."""
         self.leader.crash()
         self.second.start(wait=False)
         self.third.start(wait=False)
@@ -192,8 +192,8 @@ class DiskLoss(DraxTestCase):
         wait_until(lambda: self.has(self.third, "key"), SERVES_S, "the write at the third node")
         put_until_done(self.second, "more", "x", SERVES_S)
 
-    # In both, the third node is up meanwhile: so the leader leads on, with all that it remembers of
-    # the second.
+    # In both tests the third node stays up. So the leader keeps leading, and remembers what the
+    # second node had acknowledged.
 
     def test_the_leader_sends_again_what_a_follower_lost(self) -> None:
         flush(self.second, self.directory())

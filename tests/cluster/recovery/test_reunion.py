@@ -1,4 +1,4 @@
-"""Homes that come back elsewhere: all nodes at new addresses at once, and one among strangers."""
+"""Nodes that restart elsewhere: all at new addresses at once, and one beside another cluster."""
 
 import unittest
 
@@ -9,7 +9,7 @@ FOUND_S = 30
 
 class Reunion(DraxTestCase):
     def moved(self, nodes: list[Node], places: list[tuple[str, str]]) -> None:
-        """All stop, and start at new addresses, which are all that they are told."""
+        """Restarts all nodes at new addresses, and tells them only those addresses."""
         put_until_done(nodes[0], "before", "1", 15)
         cluster = nodes[0].status()["cluster"]
         for node in nodes:
@@ -45,7 +45,7 @@ class Reunion(DraxTestCase):
         self.moved(nodes, places[1:] + places[:1])
 
     def test_another_clusters_home(self) -> None:
-        """It stays where it is, and says once that its --peer is elsewhere."""
+        """The node stays in its cluster, and reports once that its --peer is in another."""
         stranger, alone = self.node("stranger"), self.node("alone")
         for node in (stranger, alone):
             node.call("put", "key", node.name)

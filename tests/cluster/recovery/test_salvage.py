@@ -1,4 +1,4 @@
-"""drax-cli snapshot save --home: what is left of a cluster that lost its majority for good."""
+"""drax-cli snapshot save --home: saving the data of a cluster that has lost quorum for good."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ SOME = 200  # writes
 
 
 def files(home: str) -> dict[str, tuple[int, str]]:
-    """Of all files below `home`: when each was changed, and what it holds."""
+    """The modification time and the contents of every file under `home`."""
     top = pathlib.Path(home)
     return {
         str(path.relative_to(top)): (
@@ -54,7 +54,7 @@ class Writer(threading.Thread):
 
 class SalvageTestCase(DraxTestCase):
     def saved(self, home: str, warning: str | None = None) -> tuple[str, dict[str, int]]:
-        """The file made of a home, which stays as it was, and what was printed."""
+        """Saves a data directory, which must not change. Returns the file and the output."""
         before = files(home)
         path = os.path.join(self.directory(), "saved")
         code, out, err = cli_run("snapshot", "save", path, "--home", home)
@@ -102,7 +102,7 @@ class MajorityLost(SalvageTestCase):
         return writers
 
     def more_wait(self, writers: list[Writer]) -> None:
-        """Some more writes are acknowledged, of each writer."""
+        """Waits until more writes of each writer are acknowledged."""
         marks = [len(writer.acknowledged) + SOME // WRITERS for writer in writers]
         wait_until(
             lambda: all(len(w.acknowledged) >= mark for w, mark in zip(writers, marks)),
@@ -135,7 +135,7 @@ class MajorityLost(SalvageTestCase):
         node.call("put", "and", "on")
 
     def test_of_two_homes_the_one_with_the_last_entry(self) -> None:
-        """All die at once: any two homes are a majority, and the one to choose has everything."""
+        """All nodes die at once. Any two are a quorum, so the newer of them has every write."""
         nodes = list(self.cluster(3).nodes)
         writers = self.load(nodes)
         self.more_wait(writers)
@@ -154,7 +154,7 @@ class MajorityLost(SalvageTestCase):
 
 
 class OneHome(SalvageTestCase):
-    """What may have become of the home that is left."""
+    """Kinds of damage in the remaining data directory."""
 
     home: str
 

@@ -18,8 +18,7 @@ WRITES_APART_S = 0.02
 
 class Far(DraxTestCase):
     def far_node(self, name: str, peers: list[str]) -> Node:
-        """What others send to it is late, and what it sends is not: either way, a question and its
-        answer take FAR_S."""
+        """Delays the messages to the node but not those from it, so a round trip takes FAR_S."""
         node: Node = self.node(name, peers=peers, start=False)
         line = Line(node.raft_addr, WIDE_MBIT, FAR_S)
         self.addCleanup(line.close)

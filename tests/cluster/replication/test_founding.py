@@ -1,4 +1,4 @@
-"""One line for every machine: clusters that are founded by a list, whoever starts when."""
+"""Bootstrap from one --peer list that every node has, in any order of starting."""
 
 import os
 import shutil
@@ -23,7 +23,7 @@ class Founding(DraxTestCase):
         return node.process
 
     def founded(self, nodes: list[Node], timeout: float = FOUNDED_S) -> set[int]:
-        """Waits until all are ready, and says which cluster each is in."""
+        """Waits until all nodes are ready, and returns the cluster id of each."""
         for node in nodes:
             node.ready_wait(timeout)
         return {node.status()["cluster"] for node in nodes}
@@ -66,7 +66,7 @@ class Founding(DraxTestCase):
         self.assertEqual(len(self.founded(nodes)), 1)
 
     def test_later_starts(self) -> None:
-        """In any order, and one with an empty disk: who founded the cluster, and another one."""
+        """In any order, and with one empty disk: first the bootstrapping node's, then another's."""
         nodes, cluster = self.founded_and_stopped()
         for node in reversed(nodes):
             node.start(wait=False)
@@ -81,7 +81,8 @@ class Founding(DraxTestCase):
             self.assertEqual(lost.call("get", "key")["value"], b"value")
 
     def test_a_volume_that_comes_late(self) -> None:
-        """All start again, one before its disk is there: it does not found anything with that."""
+        """All restart, one of them before its disk is mounted. That node must not bootstrap a
+        cluster."""
         nodes, cluster = self.founded_and_stopped()
         late, volume = nodes[0], nodes[0].home + ".volume"
         os.rename(late.home, volume)
@@ -97,7 +98,8 @@ class Founding(DraxTestCase):
         self.assertEqual(late.call("get", "key")["value"], b"value")
 
     def test_a_majority_without_its_homes(self) -> None:
-        """Nobody can lead or let anybody in: that is told, and the homes may still come back."""
+        """Without a quorum no node can lead or join. That is reported, and the disks may still
+        return."""
         nodes, cluster = self.founded_and_stopped()
         for node in nodes[1:]:
             os.rename(node.home, node.home + ".volume")

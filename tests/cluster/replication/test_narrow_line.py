@@ -1,4 +1,4 @@
-"""Nodes and clients that reach each other over narrow lines: slow, and never worse than that."""
+"""Nodes and clients on low-bandwidth links: requests are slow, but do not fail."""
 
 import json
 
@@ -32,7 +32,7 @@ class NarrowLine(DraxTestCase):
 
 class ManyWrites(NarrowLine):
     def test_nothing_is_repeated_nor_lost(self) -> None:
-        """Twice as much as the line takes in a second is under way. It waits, and goes once."""
+        """Two seconds' worth of data is in flight. It is queued, and sent only once."""
         leader = self.leader()
         before = leader.status()
         load = ("--clients", str(CLIENTS), "--connections", "8", "--value-size", str(VALUE_BYTES),
@@ -46,14 +46,15 @@ class ManyWrites(NarrowLine):
         self.assertGreater(writes, 2 * CLIENTS)
         self.assertLess(after["commit"] - before["commit"], writes * 1.1)
         self.assertEqual(after["term"], before["term"])
-        leader.call("put", "small", "x", timeout=2)  # all that stood before it is gone
+        leader.call("put", "small", "x", timeout=2)  # all earlier requests have been sent
 
 
 class LargeValue(NarrowLine):
     mbit = 2.0
 
     def test_it_is_written_once(self) -> None:
-        """It takes six seconds to get to a follower: longer than any client hears nothing."""
+        """The value takes six seconds to reach a follower, which is longer than a client's
+        timeout."""
         leader = self.leader()
         term = leader.status()["term"]
         try:
@@ -69,7 +70,7 @@ class LargeValue(NarrowLine):
 
 
 class NarrowClient(DraxTestCase):
-    """Each way takes longer than a client waits for any answer, or hears nothing."""
+    """Each transfer takes longer than a client's timeouts for a response and for silence."""
 
     def test_a_large_value_is_written_and_read(self) -> None:
         node = self.node()

@@ -1,4 +1,4 @@
-"""Keys are switched on and changed under load, and no request of libdrax fails."""
+"""Authentication is enabled and secrets are rotated under load, and no libdrax request fails."""
 
 import contextlib
 import pathlib
@@ -54,7 +54,7 @@ class Writer(threading.Thread):
 
 @contextlib.contextmanager
 def load(path: str, nodes: list[Node]) -> Iterator[list[Writer]]:
-    """A writer at each node. In the end each of its writes must have counted once."""
+    """Runs a writer at each node. In the end each write must have been applied exactly once."""
     with contextlib.ExitStack() as stack:
         writers = [
             stack.enter_context(
@@ -87,7 +87,8 @@ class SwitchingOn(KeyedTestCase):
     count = 0
 
     def prepared(self) -> Cluster:
-        """A plain cluster whose nodes were given the file, one after the other."""
+        """An unencrypted cluster whose nodes were given the cluster secret file, one after the
+        other."""
         cluster: Cluster = self.cluster(3)
         for node in cluster.nodes:
             self.fails("INVALID_ARGUMENT", cluster.leader().call, "key_on")

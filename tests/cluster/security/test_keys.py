@@ -1,4 +1,4 @@
-"""What keys protect, and what is said when they do not fit (docs/SECURITY.md)."""
+"""What authentication protects, and the errors for wrong secrets (docs/SECURITY.md)."""
 
 import os
 import pathlib
@@ -18,7 +18,7 @@ EX_CONFIG = 78
 
 
 def forged_name(family: socket.AddressFamily, address: str | tuple[str, int], claim: str) -> bytes:
-    """All that comes back for a whoami over ZMTP 3.0 without keys, whose READY claims a User-Id."""
+    """Sends whoami over unencrypted ZMTP 3.0 with a User-Id in READY, and returns the response."""
 
     def field(name: bytes, value: bytes) -> bytes:
         return bytes([len(name)]) + name + len(value).to_bytes(4, "big") + value
@@ -128,7 +128,7 @@ class Clients(KeyedTestCase):
         for path in (self.first.base, self.first.home, run, os.path.join(run, "admin.ipc")):
             self.addCleanup(os.chmod, path, os.stat(path).st_mode)
             os.chmod(path, 0o777)
-        # The build may be root's alone.
+        # Only root may be able to read the build directory.
         reads_all = ["--inh-caps=+dac_override", "--ambient-caps=+dac_override"]
         done = subprocess.run(
             ["setpriv", "--reuid=65534", *reads_all, CLI, "--endpoints", self.first.home, "whoami"],

@@ -1,4 +1,4 @@
-"""Who may do what (docs/SECURITY.md), and that a right which was taken away is gone everywhere."""
+"""Permissions (docs/SECURITY.md), and that a revoked permission is gone on every node."""
 
 import itertools
 import time

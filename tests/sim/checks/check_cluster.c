@@ -1,5 +1,5 @@
-/* check_cluster.c: there is one cluster. Who founded it may lose its disk before anybody else heard
- * of it; then, and only then, there may be another one. */
+/* check_cluster.c: checks that there is only one cluster. A second one is allowed only if the node
+ * that bootstrapped the first lost its disk before any other node heard of it. */
 #include "tests/sim/checks/checks_internal.h"
 
 void check_cluster(checks_t *self, unsigned slot, uint64_t cluster) {

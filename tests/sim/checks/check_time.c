@@ -1,15 +1,15 @@
-/* check_time.c: no key, lease or lock ends before its time is over, by the clock of who has it.
+/* check_time.c: checks that no key, lease or lock expires early, by the clock of its owner.
  *
- * Its time begins with the entry that wrote, granted or renewed it. So from when a leader made that
- * entry to when one made the expiry, the time to live must have passed, whatever cluster time says.
- * Clocks may be wrong by as much as they go wrong meanwhile: what they went wrong before does not
- * count.
+ * A TTL begins with the entry that wrote, granted or renewed it. So the whole TTL must pass between
+ * the moments when a leader created that entry and when a leader created the expiry, whatever the
+ * cluster time says. The check allows for clock drift during that interval, but not for earlier
+ * drift.
  */
 #include "broker/message/block.h"
 #include "tests/sim/checks/checks_internal.h"
 
-/* The last entry up to `last` that is stamped `time_ms` or earlier: what began at that stamp began
- * no later. */
+/* The last entry up to `last` whose timestamp is `time_ms` or earlier. A TTL with that timestamp
+ * cannot have begun after this entry. */
 static const known_entry_t *entry_at(const checks_t *self, uint64_t time_ms, uint64_t last) {
     uint64_t low = 1, high = last;
     while (low < high) {

@@ -1,20 +1,21 @@
-/* serving.c: while faults go on, a majority that is up serves (the check named "service"), and no
- * other node whose disk is slow leads it for long (the check named "slow leader"). And when all of
- * a list are up, they found their cluster (the check named "founding").
+/* serving.c: checks of availability while faults are still happening.
  *
- * Owns: who is in order, since when, and the writes that are asked of them. Must not know: what a
- * leader does about the others.
+ *   "service"         a quorum of healthy voters serves writes
+ *   "slow leader"     a node with a slow disk does not lead such a quorum for long
+ *   "founding"        the nodes of a --peer list bootstrap their cluster once all are up
+ *   "learner"         with distant nodes and few faults, a healthy learner becomes a voter
+ *   "back and forth"  in the same runs, leadership does not keep changing
  *
- * A voter is in order when its processes run, its disk has room and is as quick as it should be,
- * and nothing is wrong with its links to the others in order.
+ * Owns: which nodes are healthy, since when, and the writes that are sent to them. Must not know:
+ * how a leader treats the other nodes.
  *
- * When a majority has been so for SERVING_PATIENCE_US, and nothing new has happened to anybody
- * meanwhile, each of it is asked for a write, which has to succeed within SERVING_ANSWER_US.
- * Together these are the time that docs/internals/testing.md, "Real faults", promises for the next
- * write. What is asked for changes nothing: the deletion of a key that is not there.
+ * A voter is healthy ("in order") if its processes run, its disk has space and its normal speed,
+ * and its links to the other healthy voters work.
  *
- * Where some nodes are far and little else happens, a learner in order becomes a voter in time (the
- * check named "learner"), and leadership does not go back and forth ("back and forth").
+ * When a quorum has been healthy for SERVING_PATIENCE_US without a new fault anywhere, each of its
+ * nodes is sent a write, which must succeed within SERVING_ANSWER_US. The sum is the time that
+ * docs/internals/testing.md, "Real faults", promises for the next write. The write changes nothing,
+ * because it deletes a key that does not exist.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -25,40 +26,40 @@
 #define SERVING_STEP_US 50000u
 #define SERVING_PATIENCE_US 2000000u
 #define SERVING_ANSWER_US 1000000u
-/* As long as it may take until eight writes, a second from each other, have shown it; and how many
- * times as long as the others' acknowledgements a sync then takes, at least. */
+/* How long it may take until eight samples, one second apart, have shown that a disk is slow, and
+ * the least factor by which its syncs are then slower than the other nodes' acknowledgements. */
 #define SERVING_SLOW_US 18000000u
 #define SERVING_SLOW_TIMES 6u
 #define SERVING_LEARNER_US 5000000u
-/* From when all are there, without further faults, until somebody leads. */
+/* The time to elect a first leader, once all nodes are up and no further fault happens. */
 #define SERVING_FOUNDING_US 5000000u
 /* The first leader, one more because of a disk, and one to spare. */
 #define SERVING_LEADERS_MAX 3u
 #define SERVING_MSGID (WORLD_MSGIDS + 4u * WORLD_SLOTS)
 
 typedef struct order {
-    uint32_t slots;    /* in order, as bits; 0: they are no majority */
-    uint32_t learners; /* in order but for their links */
+    uint32_t slots;    /* the healthy voters, as bits; 0 if they are not a quorum */
+    uint32_t learners; /* the healthy learners, whatever the state of their links */
     unsigned leader;   /* WORLD_SLOTS: none, or it does not matter */
-    uint64_t events;   /* a number that changes with whatever happens to anybody */
+    uint64_t events;   /* changes with every fault and every restart */
 } order_t;
 
 typedef struct serving {
     world_t *world;
     order_t order;
-    uint64_t since_us;    /* that it is so */
+    uint64_t since_us;    /* when `order` last changed */
     uint64_t asked_us;    /* 0: not asked yet */
     uint32_t served;      /* those that have answered */
-    unsigned slow;        /* who leads with a slow disk; WORLD_SLOTS: nobody */
+    unsigned slow;        /* the leader, if its disk is slow; otherwise WORLD_SLOTS */
     uint64_t slow_us;     /* since when */
     uint32_t learners;    /* in order */
-    uint64_t learners_us; /* since when it is these */
-    uint64_t founding_us; /* since when nothing happened to anybody */
+    uint64_t learners_us; /* when `learners` last changed */
+    uint64_t founding_us; /* the time of the last fault or restart */
     uint64_t founding_events;
-    unsigned leader;  /* where some nodes are far; WORLD_SLOTS: none yet */
-    unsigned leaders; /* so many since anything happened */
+    unsigned leader;  /* the last leader, in runs with distant nodes; WORLD_SLOTS: none yet */
+    unsigned leaders; /* the number of leaders since the last fault or restart */
     uint64_t events;
-    uint32_t requests; /* so far: no two have the same msgid */
+    uint32_t requests; /* the number sent so far, which makes each msgid unique */
     uint64_t connections[WORLD_SLOTS];
 } serving_t;
 
@@ -96,7 +97,7 @@ static uint64_t events_number(const world_t *self) {
     return number;
 }
 
-/* The membership in force; NULL: while nobody leads, the logs do not agree on it. */
+/* The current membership. NULL if there is no leader and the logs disagree. */
 static const config_t *config_known(const world_t *self) {
     const config_t *known = NULL;
     unsigned leader = operator_leader(self);
@@ -113,14 +114,14 @@ static const config_t *config_known(const world_t *self) {
     return known;
 }
 
-/* Does it stand, and vote? While somebody leads, it need not. */
+/* Whether the node can stand and vote. That does not matter while there is a leader. */
 static bool elects(const world_t *self, unsigned slot) {
     const raft_actor_t *raft = world_raft(self, slot);
     return operator_leader(self) < WORLD_SLOTS ||
            (raft && raft->core && raft_loss(raft->core) == RAFT_LOSS_NONE);
 }
 
-/* Logs are short here, and a snapshot takes several ways there and back. */
+/* Logs are short here, so a voter may need a snapshot, which takes several round trips. */
 static bool voter_pulls_from_afar(const world_t *self, unsigned slot, const member_t *member) {
     return member->role == MEMBER_VOTER && self->schedule->far_us &&
            world_raft(self, slot)->pull.from;
@@ -130,14 +131,14 @@ static bool linked(const world_t *self, unsigned slot, unsigned other) {
     return slot == other || (link_well(self, slot, other) && link_well(self, other, slot));
 }
 
-/* Where some nodes are far, leadership moves by itself, and what is under way to the leader before
- * may take as long again: then the time begins anew. */
+/* With distant nodes, leadership may move without a fault, and requests to the previous leader are
+ * delayed. So a new leader restarts the timer. */
 static unsigned leader_awaited(const world_t *self) {
     return self->schedule->far_us ? operator_leader(self) : WORLD_SLOTS;
 }
 
-/* Whoever has trouble with a link to another is left out, both are: a set that is whole may be
- * smaller than need be, never too large. */
+/* If a link has a fault, both of its ends are left out. So the set may be smaller than necessary,
+ * but is never too large. */
 static order_t order_find(const world_t *self) {
     order_t order = {.leader = leader_awaited(self), .events = events_number(self)};
     const config_t *config = config_known(self);
@@ -148,7 +149,7 @@ static order_t order_find(const world_t *self) {
         const machine_t *machine = &self->machines[slot];
         const member_t *member = config_member(config, machine->node);
         if (machine->inhabited && !machine->levels)
-            return (order_t){.events = order.events}; /* the release before promised less */
+            return (order_t){.events = order.events}; /* older releases promised less */
         if (member && machine_well(machine) && elects(self, slot) &&
             !voter_pulls_from_afar(self, slot, member))
             *(member->role == MEMBER_VOTER ? &order.slots : &order.learners) |= 1u << slot;
@@ -185,7 +186,7 @@ static void served(void *hint, uint64_t connection, slice_t payload) {
 }
 
 static void broken(void *hint, uint64_t connection) {
-    (void) hint, (void) connection; /* what broke it is an event */
+    (void) hint, (void) connection; /* the fault that broke it restarts the timer */
 }
 
 static void ask(serving_t *self) {
@@ -222,7 +223,7 @@ static void judge(serving_t *self) {
 
 /* ---- who leads ---- */
 
-/* An acknowledgement takes both ways and a sync, and some turns. */
+/* An acknowledgement takes a round trip, a sync and a few turns. */
 static bool much_slower(const world_t *self, unsigned slot) {
     const schedule_t *schedule = self->schedule;
     uint64_t quick_us =
@@ -266,7 +267,7 @@ static bool all_well(const world_t *self) {
             return false;
         const raft_t *core = world_raft(self, slot)->core;
         if (core && raft_loss(core) != RAFT_LOSS_NONE && self->counts.faults[FAULT_WIPE])
-            return false; /* it waits for one that will never tell, until its doubt is over */
+            return false; /* it waits for a wiped node, until the power-loss wait ends */
         for (unsigned other = 0; other < self->schedule->nodes; other++)
             if (slot != other && !link_well(self, slot, other))
                 return false;

@@ -1,7 +1,7 @@
-/* copies.c: a home is copied while its node runs, and the copy is started at another place.
+/* copies.c: a running node's data directory is copied, and the copy is started at another address.
  *
- * The copy's machine is nobody's: the operator counts it neither as a node nor as a disk, and takes
- * it away when the fault is over. What a copy must not do: checks.c, check_copy.
+ * The operator counts the copy's machine neither as a node nor as a disk, and removes it when the
+ * fault ends. check_copy in checks.c checks what a copy must not do.
  */
 #include "tests/sim/world/world_internal.h"
 

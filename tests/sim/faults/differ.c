@@ -1,5 +1,5 @@
-/* differ.c: a state that is no longer what the log makes of it. Apart from the rest of the
- * simulator, as names in the state's inside are the same as there.
+/* differ.c: makes a state differ from what its log produces. This is a separate file because the
+ * state's internal names collide with the simulator's.
  */
 #include "tests/sim/faults/differ.h"
 #include "actors/storage/internal.h"

@@ -1,4 +1,4 @@
-/* differ.h: makes the state of a running storage actor another one than its log says. */
+/* differ.h: changes the state of a running storage actor, so that it no longer matches its log. */
 #ifndef DRAX_TESTS_SIM_DIFFER_H
 #define DRAX_TESTS_SIM_DIFFER_H
 
@@ -7,7 +7,7 @@
 
 #include "actors/storage/storage_actor.h"
 
-/* `by` is not 0. False: there is no state to change. */
+/* `by` must not be 0. Returns false if there is no state to change. */
 bool storage_differ(storage_actor_t *self, uint64_t by);
 
 #endif

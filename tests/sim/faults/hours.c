@@ -1,15 +1,16 @@
-/* hours.c: hours in which nothing happens but heartbeats, in seconds of a run.
+/* hours.c: simulates idle hours, with only heartbeats, in a few seconds of a run.
  *
- * All clocks go ahead together, in steps that are shorter than an election timeout, each as fast as
- * it runs; between two steps the nodes hear of each other. In the end clocks are minutes apart, as
- * real ones are after weeks, and sessions are forgotten. One node stands still from a little before
- * on, with what users sent to it and then asked of others. Users rest meanwhile. Faults go on as
- * they are: who is cut off stays so, and those that are to come wait until it is over.
+ * All clocks jump forward together, each at its own rate, in steps that are shorter than an
+ * election timeout. Between two steps the nodes exchange heartbeats. In the end the clocks are
+ * minutes apart, as real ones are after weeks, and client sessions have expired. One node is paused
+ * from shortly before the start, while it holds requests that the users then retry on other nodes.
+ * The users send nothing during these hours. Current faults continue, and later faults are
+ * postponed.
  */
 #include "tests/sim/world/world_internal.h"
 
 #define HOURS_STEP_US UINT64_C(700000)
-/* From when the node stands still: users send again what it does not answer. */
+/* The node is paused this long before the hours start, so that users retry their requests. */
 #define HOURS_BEFORE_US 1000000u
 
 static uint64_t wait_us(const world_t *self) {
@@ -42,7 +43,7 @@ bool hours_begin(machine_t *still, uint32_t minutes, uint32_t longer_ms) {
     uint64_t steps = minutes * UINT64_C(60000000) / HOURS_STEP_US;
     const gateway_actor_t *gateway = world_gateway(self, still->slot);
     if (self->hours_over_us || !steps || !gateway || !gateway->dated)
-        return false; /* who has just started cannot tell how long it stood still */
+        return false; /* a gateway that has just started cannot measure a pause */
     uint64_t begin_us = self->now_us + HOURS_BEFORE_US;
     self->hours_us = self->now_us;
     self->hours_over_us = begin_us + steps * wait_us(self);

@@ -1,5 +1,5 @@
-/* moves.c: all nodes start at other addresses at once: none is where the log says, and only --peer
- * can tell (actors/life/reunion.h).
+/* moves.c: all nodes restart at new addresses at once. The log has none of these addresses, so the
+ * nodes can find each other only through --peer (actors/life/reunion.h).
  */
 #include "actors/storage/internal.h"
 #include "tests/sim/world/world_internal.h"
@@ -14,7 +14,7 @@ bool moves_all(world_t *self, uint32_t down_ms) {
         if (self->machines[slot].inhabited)
             machine_move(&self->machines[slot],
                          1000 * stream_range(&self->random, 1, (uint64_t) down_ms + 2));
-    /* Whose log may lack what was committed says nothing before it has settled. */
+    /* A node whose log may lack committed entries reports nothing until it has settled. */
     self->apart_us =
         self->now_us + 1000 * (uint64_t) (down_ms + STORAGE_SETTLE_MS) + MOVES_FOUND_US;
     return true;

@@ -1,7 +1,7 @@
-/* old_homes.c: a node's home is put back as it was some time ago, as people restore disks.
+/* old_homes.c: a node's data directory is replaced by an older copy, as in a disk restore.
  *
- * The machine is not started anew in between, so nothing but the home itself tells of it
- * (home_place in store/home/claim.h). What was lost by it: as with a disk that forgets.
+ * The machine does not reboot, so only the directory itself shows the restore (home_place in
+ * store/home/claim.h). The checks treat the lost data like that of a disk that forgets writes.
  */
 #include <stdlib.h>
 
@@ -10,7 +10,7 @@
 typedef struct old_home {
     machine_t *machine;
     disk_t *disk;
-    unsigned disks; /* of the machine, when it was copied */
+    unsigned disks; /* the machine's count of disks when the copy was made */
     uint32_t down_ms;
 } old_home_t;
 

@@ -1,4 +1,4 @@
-/* schedule_internal.h: what schedule.c and stories.c draw with. */
+/* schedule_internal.h: the random draws that schedule.c and stories.c share. */
 #ifndef DRAX_TESTS_SIM_SCHEDULE_INTERNAL_H
 #define DRAX_TESTS_SIM_SCHEDULE_INTERNAL_H
 
@@ -23,7 +23,7 @@ static inline uint32_t skewed(stream_t *random, uint32_t from, uint32_t to) {
 void aim_draw(fault_t *fault, stream_t *random, uint32_t nodes);
 fault_t fault_draw(stream_t *random, fault_kind_t kind, uint32_t nodes, uint32_t ends_ms);
 
-/* stories.c: some seeds get a story in the place of their faults. */
+/* stories.c: for some seeds, replaces the random faults with a story. */
 void stories_draw(schedule_t *self);
 
 #endif

@@ -1,55 +1,56 @@
-/* stories.c: schedules of a few faults that belong together, for what shows only where little else
- * is wrong. Each is drawn from a stream of its own; of several the last one counts.
+/* stories.c: a story is a schedule of a few related faults, for bugs that show only if little else
+ * is wrong. Each story has its own random stream. If a seed draws several, the last one is used.
+ * The constants ..._IN_1000 say how many of 1,000 seeds draw a story.
  */
 #include "actors/raft/raft_actor.h"
 #include "tests/sim/faults/schedule_internal.h"
 #include "tests/sim/world/world.h"
 
-/* In how many nothing is wrong but disks, and that for long. */
+/* Only disks have faults, and those last long. */
 #define DISKS_IN_1000 60u
 #define DISKS_MAX 3u
 #define DISKS_ENDS_MS 12000u
 #define SCHEDULE_DISKS_STREAM 12u
-/* In how many it is the leader's disk alone, which is slow. */
+/* Only the leader's disk is slow. */
 #define SLOW_LEADER_IN_1000 50u
 #define SLOW_LEADER_ENDS_MS 25000u
 #define SCHEDULE_SLOW_LEADER_STREAM 13u
-/* In how many some nodes are far from the others, and little else happens. */
+/* Some nodes are far from the others, and little else happens. */
 #define FAR_IN_1000 40u
 #define FAR_ENDS_MS 25000u
 #define SCHEDULE_FAR_STREAM 21u
-/* In how many a home is copied, and nothing else is wrong but that others die. */
+/* A data directory is copied, and other nodes crash. */
 #define COPIES_IN_1000 90u
 #define COPIES_DEATHS_MAX 4u
 #define COPIES_ENDS_MS 9000u
 #define SCHEDULE_COPIES_STREAM 18u
-/* In how many a home is put back as it was, and little else is wrong. */
+/* A data directory is restored from an older copy. */
 #define OLD_HOMES_IN_1000 80u
 #define OLD_HOMES_ENDS_MS 8000u
 #define SCHEDULE_OLD_HOMES_STREAM 19u
-/* In how many all nodes move at once, and some die meanwhile. */
+/* All nodes move at once, and some crash meanwhile. */
 #define MOVE_ALL_IN_1000 40u
 #define MOVE_ALL_DEATHS_MAX 3u
 #define MOVE_ALL_ENDS_MS 9000u
 #define SCHEDULE_MOVE_ALL_STREAM 20u
-/* In how many a node starts without its own home, and how many die meanwhile. */
+/* A node starts without its own data directory, and nodes crash meanwhile. */
 #define STRANGERS_IN_1000 80u
 #define STRANGERS_DEATHS_MAX 6u
 #define STRANGERS_DEATHS_MS 2500u
 #define STRANGERS_ENDS_MS 5000u
 #define SCHEDULE_STRANGERS_STREAM 22u
-/* In how many a cluster outgrows its --peer list, whose nodes then lose their disks. */
+/* A cluster outgrows its --peer list, whose nodes then lose their disks. */
 #define OUTGROWN_IN_1000 15u
 #define OUTGROWN_ADDED 4u
 #define OUTGROWN_ENDS_MS 5000u
 #define SCHEDULE_OUTGROWN_STREAM 24u
-/* In how many a disk forgets, and those who have the writes stay away for longer than the wait. */
+/* A disk loses writes, and the nodes that have them stay down for longer than the wait. */
 #define IMPATIENT_IN_1000 25u
 #define IMPATIENT_AWAY_MIN_MS 3000u
 #define IMPATIENT_AWAY_MAX_MS 8000u
 #define SCHEDULE_IMPATIENT_STREAM 25u
 
-/* What was drawn so far gives way to `count` faults of a cluster that is whole. */
+/* Replaces the faults drawn so far with `count` faults in a fully formed cluster. */
 static void story_begin(schedule_t *self, uint32_t ends_ms, size_t count) {
     self->old_ms = 0;
     self->formed = 1;
@@ -57,14 +58,14 @@ static void story_begin(schedule_t *self, uint32_t ends_ms, size_t count) {
     self->count = count;
 }
 
-/* A node or one of its processes dies, or stands still. */
+/* A node or one of its processes crashes, or is paused. */
 static fault_t death_draw(stream_t *random, uint32_t nodes, uint32_t ends_ms) {
     static const fault_kind_t kinds[] = {FAULT_POWER, FAULT_KILL_NODE, FAULT_KILL, FAULT_PAUSE};
     fault_kind_t kind = kinds[stream_range(random, 0, sizeof kinds / sizeof kinds[0])];
     return fault_draw(random, kind, nodes, ends_ms);
 }
 
-/* What a leader does about its disk shows only where nobody else is in trouble. */
+/* A leader's reaction to its disk shows only if the other nodes are healthy. */
 static void disks_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_DISKS_STREAM);
     if (!stream_chance(&random, DISKS_IN_1000))
@@ -82,7 +83,7 @@ static void disks_draw(schedule_t *self) {
     }
 }
 
-/* Users write all the time, but not much: it takes long until a disk counts as slow. */
+/* Users write steadily but little, so it takes long until a disk counts as slow. */
 static void slow_leader_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_SLOW_LEADER_STREAM);
     if (self->nodes < 3 || !stream_chance(&random, SLOW_LEADER_IN_1000))
@@ -99,9 +100,10 @@ static void slow_leader_draw(schedule_t *self) {
                                 .value = between(&random, 60, 300)};
 }
 
-/* What the old home lacks is at a bare majority with it: others are cut off while it gets old. They
- * and it may elect somebody, as the leader dies when it is back. Or the leader lives, and they stay
- * away: then it has to give the old home again what that had acknowledged. */
+/* Some nodes are cut off after the copy is taken, so only a bare majority has the writes that the
+ * copy lacks. In one variant the leader crashes at the restore, and the restored node could elect a
+ * leader with the nodes that were cut off. In the other, the leader lives and those nodes stay
+ * away, so it must resend entries that the restored node had acknowledged. */
 static void old_homes_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_OLD_HOMES_STREAM);
     if (self->nodes < 3 || !stream_chance(&random, OLD_HOMES_IN_1000))
@@ -133,8 +135,8 @@ static void old_homes_draw(schedule_t *self) {
     }
 }
 
-/* One of the first nodes is far, and is made the leader, or whoever joins later is far. A near
- * one's disk may be slow or full for a while. Users write all the time. */
+/* Either one of the initial nodes is far away and is made the leader, or the nodes that join later
+ * are far away. A near node's disk may be slow or full for a while. Users write all the time. */
 static void far_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_FAR_STREAM);
     if (self->nodes < 3 || !stream_chance(&random, FAR_IN_1000))
@@ -142,7 +144,7 @@ static void far_draw(schedule_t *self) {
     story_begin(self, FAR_ENDS_MS, 1);
     self->users = 4;
     self->pause_us = 40000;
-    self->chunk_bytes = 65536; /* each is asked for, and that takes long */
+    self->chunk_bytes = 65536; /* large, because each chunk takes a round trip */
     self->far_us = between(&random, 80, 130) * 1000;
     self->far_slots = 1u << stream_range(&random, 0, self->nodes);
     self->faults[0] = (fault_t){.at_ms = 1000, .kind = FAULT_ADD};
@@ -164,8 +166,8 @@ static void far_draw(schedule_t *self) {
                                             .value = full ? 0 : between(&random, 60, 300)};
 }
 
-/* Leaders change while the copy is there. Its original is left alone: who copies a home and then
- * stops the node has moved it. */
+/* Leaders change while the copy runs. The original node gets no faults, because copying a data
+ * directory and then stopping the original is a move. */
 static void copies_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_COPIES_STREAM);
     if (self->nodes < 3 || !stream_chance(&random, COPIES_IN_1000))
@@ -209,8 +211,9 @@ static void calls_end_draw(schedule_t *self, stream_t *random) {
     self->ends_ms = cut.at_ms + cut.lasts_ms;
 }
 
-/* Above all the stranger itself dies, on its way from one cluster to the other. Of five nodes two
- * may have homes of the same other cluster: they are its majority, and one of them leads it. */
+/* Most crashes hit the stranger, while it changes clusters. With five nodes, two may have data
+ * directories of the same foreign cluster. They are then a quorum of it, and one of them leads
+ * it. */
 static void strangers_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_STRANGERS_STREAM);
     if (self->nodes < 3 || !stream_chance(&random, STRANGERS_IN_1000))
@@ -253,8 +256,9 @@ static void outgrown_draw(schedule_t *self) {
                                                 .lasts_ms = between(&random, 1, 1000)};
 }
 
-/* A bare majority has the last writes, because the others are cut off. One of it forgets them with
- * a power loss, and the rest die. They come back before or after the wait has ended. */
+/* A bare majority has the last writes, because the other nodes are cut off. One node of that
+ * majority loses the writes in a power loss, and the rest crash. They return before or after the
+ * wait has ended. */
 static void impatient_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_IMPATIENT_STREAM);
     if (self->nodes < 3 || !stream_chance(&random, IMPATIENT_IN_1000))

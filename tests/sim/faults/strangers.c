@@ -1,12 +1,13 @@
-/* strangers.c: at a member's place runs a node of another cluster: it was started on a foreign
- * home, or without any and without --peer, so that it founds a second cluster. Or the cluster has
- * outgrown its --peer list, and all nodes of that list have lost their disks and found another one.
+/* strangers.c: a stranger is a node of another cluster that runs at a member's address. It was
+ * started on a foreign data directory, or with an empty one and without --peer, so that it
+ * bootstraps a second cluster. Or the cluster has outgrown its --peer list, and all nodes of that
+ * list have lost their disks and bootstrap another cluster.
  *
- * A stranger is hidden from users and checks, which go on to judge the others: it must cost them no
- * more than a node that is away. It must not leave a cluster that holds data (the check named
- * "strangers keep their data"). A founder has to end by itself, or the run does not settle: it
- * joins, or it stops serving, and then its operator mounts the lost disk. The nodes of a list have
- * to report a problem, and then their operator lets them join with a new list.
+ * A stranger is hidden from the users and the checks, so it must do no more harm than a node that
+ * is down. It must not leave a cluster that holds data (the check named "strangers keep their
+ * data"). A node that bootstrapped alone must resolve the conflict itself, or the run does not
+ * settle: it joins, or it stops serving and its operator mounts the lost disk. The nodes of a list
+ * must report a problem, and then their operator lets them join with a new list.
  */
 #include <string.h>
 
@@ -80,7 +81,7 @@ static void write_broken(void *hint, uint64_t connection) {
     (void) hint, (void) connection; /* nothing was acknowledged */
 }
 
-/* It goes through the log and changes no key: it may wait until the node has joined. */
+/* The write goes through the log but changes no key, so it may be delayed until after a join. */
 static void write_send(void *hint, uint64_t argument) {
     machine_t *self = hint;
     world_t *world = self->world;
@@ -126,7 +127,8 @@ static void list_stranger_begin(machine_t *self) {
     connections_gateway_ended(self); /* users must not see the second cluster */
 }
 
-/* All at once, and with those that have not joined yet: none may join the second cluster again. */
+/* Replaces the strangers and the nodes that have not joined yet all at once, so that none of them
+ * joins the second cluster again. */
 static void list_renew(void *hint, uint64_t argument) {
     world_t *self = hint;
     (void) argument;

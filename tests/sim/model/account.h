@@ -1,8 +1,7 @@
-/* account.h: users and their rights (docs/SECURITY.md) as a reference.
+/* account.h: a reference model of users and their permissions (docs/SECURITY.md).
  *
- * Account N has the name 'A' + N and one key, whose first byte is N. Grants are of a few
- * directories, and a request changes one thing at a time, or adds the account with its key and one
- * grant.
+ * Account N has the name 'A' + N and one public key, whose first byte is N. Grants cover a few
+ * fixed directories. A request changes one thing, or adds the account with its key and one grant.
  */
 #ifndef DRAX_TESTS_SIM_ACCOUNT_H
 #define DRAX_TESTS_SIM_ACCOUNT_H
@@ -26,7 +25,8 @@ typedef struct accounts {
 sender_t account_sender(unsigned number);
 /* user_add, user_grant or user_revoke. */
 rpc_code_t accounts_change(accounts_t *self, const request_t *request);
-/* By the key, directory or range that it names; fences, leases and a transaction's parts aside. */
+/* Checks the key, directory or range that the request names. Ignores fences, leases and the
+ * operations of a transaction. */
 bool accounts_permit(const accounts_t *self, const sender_t *sender, const request_t *request);
 
 #endif

@@ -1,4 +1,4 @@
-/* model_access.c: may the sender of a request have all of it done? */
+/* model_access.c: whether the sender of a request has permission for all of its parts. */
 #include "tests/sim/model/model_internal.h"
 
 typedef struct asking {

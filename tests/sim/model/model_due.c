@@ -1,4 +1,4 @@
-/* model_due.c: what an expiry would end, and since when its time runs. */
+/* model_due.c: what an expiry would delete, and when its TTL began. */
 #include "tests/sim/model/model_internal.h"
 
 static bool due_at(uint64_t time_ms, uint64_t due_ms, uint64_t ttl_ms, model_due_t *out) {

@@ -1,5 +1,5 @@
-/* users_admin.c: with keys on, the last user gives the others their accounts, takes rights and keys
- * away at any time, and mostly gives them back soon. */
+/* users_admin.c: with authentication enabled, the last user creates the others' accounts. It
+ * revokes permissions and public keys at random times, and usually grants them again soon. */
 #include "tests/sim/checks/checks.h"
 #include "tests/sim/users/users_internal.h"
 

@@ -1,11 +1,10 @@
-/* joining.c: how a node that has no cluster, or cannot find it, talks to the others: the part of
- * actors/life/join.c.
+/* joining.c: simulates actors/life/join.c: how a node contacts the others if it has no cluster, or
+ * cannot find it.
  *
- * Its --peer names all slots but its own; or, where the cluster is founded by a list, the slots of
- * that list, on each of them the same. Its operator gives it a new one only after members were
- * removed, or after the list has founded a second cluster. A stranger that founds a cluster
- * (strangers.c) has none, or in a cluster with a list a --peer that names only itself. It asks who
- * called it.
+ * A node's --peer names all slots but its own. If the cluster is bootstrapped from a list, every
+ * node has that list instead. The operator changes --peer only after members were removed, or after
+ * the list has bootstrapped a second cluster. A stranger that bootstraps a cluster (strangers.c)
+ * has no --peer, or one that names only itself, and contacts the members that called it.
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,10 +1,11 @@
-/* side_link.c: storage's own connections, which lag and fail by themselves: the one to the leader,
- * who is told what is on the disk (actors/storage/write.c), and those to its neighbours.
+/* side_link.c: the storage actor's own connections, which are delayed and fail independently of
+ * raft's. One sends acknowledgements to the leader (actors/storage/write.c), and the others lead to
+ * the node's other actors.
  *
- *   to          lags                             fails
- *   a leader    its messages come later than     they are lost; once the silence is found out,
- *               raft's                           storage is told that they do not leave
- *   neighbours  both ways                        a message had no room: both begin again
+ *   to          delay                            failure
+ *   a leader    its messages arrive later than   messages are lost; once the silence is detected,
+ *               raft's                           storage learns that it cannot send
+ *   neighbours  in both directions               a queue overflows, and both ends start again
  */
 #include "tests/sim/world/world_internal.h"
 

@@ -1,4 +1,4 @@
-/* test_reunion.c: members that are not where the log says, found by what --peer tells. */
+/* test_reunion.c: finding members through --peer if they are not at their addresses in the log. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,7 +15,7 @@
 
 #define CLUSTER 77u
 #define OWN 5u
-#define NOBODY_THERE_MS 700u /* so long after its first word, who has moved is believed */
+#define NOBODY_THERE_MS 700u /* after this time, a member's new address is believed */
 
 typedef struct fixture {
     fake_post_t post;
@@ -95,7 +95,7 @@ static int teardown(void **state) {
     return 0;
 }
 
-/* Peer number `peer` is asked, and says who it is. */
+/* Queries the peer at index `peer`, which responds with its identity. */
 static void says(fixture_t *f, size_t peer, unsigned cluster, unsigned node, const char *host) {
     buffer_t request = {0}, response = {0};
     char text[256];
@@ -125,7 +125,7 @@ static void address_expected(const fixture_t *f, uint64_t id, const char *raft_a
 static void all_that_moved_are_found(void **state) {
     fixture_t *f = *state;
     all_say_where_they_are(f);
-    address_expected(f, 6, "b:2"); /* somebody may still be there */
+    address_expected(f, 6, "b:2"); /* the member may still be at its old address */
     f->now_ms += NOBODY_THERE_MS;
     all_say_where_they_are(f);
     address_expected(f, 6, "new-b:2");

@@ -1,6 +1,6 @@
-/* test_storage_loss.c: a disk that damages what a storage actor had synced last: the next start
- * knows what is gone, keeps the vote, and tells raft until the log is as long again, or somebody
- * accepts the loss. */
+/* test_storage_loss.c: the disk damages what a storage actor synced last. The next start detects
+ * the loss and keeps the vote. It reports the loss to raft until the log has its old length again,
+ * or an operator accepts the loss. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -135,7 +135,7 @@ static void what_was_lost_is_known(void **state) {
         assert_int_equal(now->last_index, 1);
         assert_int_equal(now->lost_index, 2);
         assert_int_equal(now->lost_term, 2);
-        assert_int_equal(now->term, 2); /* its vote is lost with the batch, and given back */
+        assert_int_equal(now->term, 2); /* its vote is lost with the batch, and restored */
         assert_int_equal(now->vote, NODE);
         restart(&f);
     }

@@ -1,5 +1,5 @@
-/* test_storage_recover.c: a storage actor whose state was damaged or lost while it was down: what
- * the journal has is made up from it, and nothing else is taken for a state. */
+/* test_storage_recover.c: a storage actor whose state was damaged or lost while it was down. The
+ * state is rebuilt from the journal if possible, and an incomplete state is never used. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -93,7 +93,7 @@ static void turn(fixture_t *f) {
     assert_int_equal(storage_actor_ops.turn(f->storage, f->now_ms), 0);
 }
 
-/* Some more committed entries, each of which writes one of three keys so many times. */
+/* Commits `count` more entries. Each writes one of three keys `times` times. */
 static void puts_come(fixture_t *f, unsigned count, unsigned times) {
     for (unsigned i = 0; i < count; i++) {
         buffer_t block = {0}, command = {0};
@@ -128,7 +128,7 @@ static void puts_flush(fixture_t *f, unsigned count) {
 
 /* ---- damage ---- */
 
-/* The end of LevelDB's newest log is not what was written. */
+/* Overwrites bytes near the end of LevelDB's newest log. */
 static void log_end_damage(const fixture_t *f) {
     char pattern[512];
     glob_t found;
@@ -148,7 +148,7 @@ static void remove_below(const fixture_t *f, const char *name) {
     assert_int_equal(fs_posix()->remove_tree(fs_posix()->self, path), 0);
 }
 
-/* Starts, and applies what is committed: the same comes out as before. */
+/* Restarts, applies the committed entries, and checks that the digest is unchanged. */
 static void restart_expected(fixture_t *f, uint64_t applied, uint64_t digest) {
     assert_int_equal(start(f), 0);
     assert_int_equal(state_applied(f->storage->state), applied);
@@ -216,7 +216,7 @@ static void a_lost_state_is_made_again(void **state) {
     }
 }
 
-/* The next chunk of a snapshot of `leader`, given to `f`; what storage says of it. */
+/* Passes the next chunk of a snapshot of `leader` to `f`, and returns storage's response. */
 static message_snapshot_t chunk_pull(fixture_t *f, fixture_t *leader, uint64_t session,
                                      uint64_t chunk) {
     message_t message = {.kind = MESSAGE_SNAPSHOT_FETCH,
@@ -260,7 +260,7 @@ static void silence_expected(fixture_t *f) {
     assert_int_equal(fake_post_waiting(&f->post, MESSAGE_ANSWER), 0);
 }
 
-/* Entries that the state had are gone from the journal: only the leader has what they came to. */
+/* The journal no longer has the entries that the state had applied, so only the leader can help. */
 static void a_state_that_nothing_makes_up_comes_from_the_leader(void **state) {
     (void) state;
     fixture_t f, leader;

@@ -1,4 +1,4 @@
-/* test_home_shadow.c: another home's files, copied and linked; a disk that does not give all. */
+/* test_home_shadow.c: copying and linking a data directory's files, also with read errors. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -109,7 +109,7 @@ static void test_copies_and_links(void **state) {
     file_make(f, "state/00000003/large/0000000000000001.val", "value", 5);
     assert_int_equal(home_identity_save(fs_posix(), f->home, &identity), 0);
     assert_int_equal(home_current_save(fs_posix(), f->home, &current), 0);
-    for (int again = 0; again < 2; again++) /* what an earlier one left goes */
+    for (int again = 0; again < 2; again++) /* an earlier shadow is removed */
         assert_int_equal(home_shadow(f->home, f->to, &f->log, f->detail, sizeof f->detail), 0);
     assert_string_equal(f->warned, "");
     free(file_load(f, "journal/0000000000000001.seg", 7));

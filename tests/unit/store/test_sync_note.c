@@ -1,5 +1,5 @@
-/* test_sync_note.c: the note of each sync: the last one put is read, by its own journal alone, and
- * one that was being written or is damaged leaves the one before it. */
+/* test_sync_note.c: the last sync note is read back, and only for its own journal. If it is
+ * incomplete or damaged, the previous note is read. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -52,7 +52,7 @@ static void the_last_one_counts(void **state) {
     assert_int_equal(noted(*state, SALT), 0);
     note_puts(*state, 5, 9);
     assert_int_equal(noted(*state, SALT), 8);
-    note_puts(*state, 7, 3); /* a journal that lost its end goes on from there */
+    note_puts(*state, 7, 3); /* a journal that lost its end continues from here */
     fs_faulty_crash(*state, FS_CRASH_KEEP);
     assert_int_equal(noted(*state, SALT), 4);
     assert_int_equal(noted(*state, SALT + 1), 0);
