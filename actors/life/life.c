@@ -282,7 +282,8 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
     settings_peers(self->options.settings, self->peers);
     rc = gateway_actor_new(&self->gateway, &options);
     self->actor = self->gateway;
-    front_attach(self->front, self->gateway);
+    if (rc == 0)
+        front_attach(self->front, self->gateway);
     return rc;
 }
 
