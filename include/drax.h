@@ -23,15 +23,15 @@
  *     asked again, on any endpoint, after a lost connection or an answer UNAVAILABLE or TIMEOUT.
  *     Writes carry a client id and a counter, so the server applies each one once however often
  *     it is sent, and are sent again in the same way. Changes of the membership and leadership are
- * sent again only after UNAVAILABLE, which says that nothing was done. An endpoint that is
- *     connected and does not serve, while another one does, is left after about a second, and
- *     within half of a call's time; watches and locks move with the calls.
+ *     sent again only after UNAVAILABLE, which says that nothing was done. If a connected node does
+ *     not serve while another one does, the client fails over after about a second, or within half
+ *     of the call's timeout. Watches and locks move with it.
  *  7. A client may be used by several threads at once, which share its connection: calls of one do
  *     not wait for those of another. Nothing here prints, exits, aborts or touches signals.
- *  8. After fork() the child may use or destroy its copy of a client, which gets an identity,
- *     connections and threads of its own. Calls under way and locks stay the parent's: the child
- *     holds none and is not called back for them. Watches go on in both. drax_fd is to be asked
- *     again. What ZeroMQ had for the parent stays allocated in the child until exec or exit.
+ *  8. After fork() the child may use or destroy its copy of a client, which gets its own identity,
+ *     connections and threads. Pending calls and locks stay with the parent, and the child gets no
+ *     callbacks for them. Watches continue in both. The child must call drax_fd again. The parent's
+ *     ZeroMQ resources stay allocated in the child until exec or exit.
  */
 #ifndef DRAX_H
 #define DRAX_H
@@ -47,7 +47,7 @@ extern "C" {
 
 #define DRAX_API __attribute__((visibility("default")))
 
-/* A string that ends in NUL, as the two arguments of a key or value. It is evaluated twice. */
+/* Passes a NUL-terminated string as the two arguments of a key or value. It is evaluated twice. */
 #define DRAX_TEXT(text) (text), strlen(text)
 
 /* ---- errors ---- */
@@ -55,13 +55,13 @@ extern "C" {
 enum {
     /* Local: the request was not sent, or its answer is of no use. */
     DRAX_ERR_NO_MEMORY = -1,   /* out of memory */
-    DRAX_ERR_USAGE = -2,       /* an argument that could never be right, such as a bad endpoint */
-    DRAX_ERR_PROTOCOL = -3,    /* what came back is not an answer of this protocol */
+    DRAX_ERR_USAGE = -2,       /* an invalid argument, such as a malformed endpoint */
+    DRAX_ERR_PROTOCOL = -3,    /* the response is not in the Drax protocol */
     DRAX_ERR_FULL = -4,        /* too many calls in flight: drax_poll, then submit again */
     DRAX_ERR_CLOSED = -5,      /* the client was destroyed before the call completed */
-    DRAX_ERR_SYSTEM = -6,      /* no socket, descriptor or randomness to be had */
-    DRAX_ERR_IN_USE = -7,      /* a port, home or file is another's */
-    DRAX_ERR_STORAGE = -8,     /* the disk failed, or what it holds is damaged */
+    DRAX_ERR_SYSTEM = -6,      /* out of sockets, file descriptors or randomness */
+    DRAX_ERR_IN_USE = -7,      /* a port, data directory or file is already in use */
+    DRAX_ERR_STORAGE = -8,     /* the disk failed, or its data is damaged */
     DRAX_ERR_INTERRUPTED = -9, /* the program ended the wait; a write may still be applied */
 
     /* The store's answer; trying again gives the same. */
@@ -105,27 +105,30 @@ typedef struct drax_field drax_field_t;
 /* The version of this library, such as "0.1.0". Static storage. */
 DRAX_API const char *drax_version(void);
 
-/* Makes a client of the nodes at `endpoints`, which is one of
+/* Creates a client. `endpoints` is one of:
  *
- *   HOST:PORT[,…]        at most 16. HOST is a name, an IPv4 address, or an IPv6 address in brackets
- *                        (ipc:///PATH may be among them: the near end of a tunnel to a node)
- *   FILE                 credentials: keys and addresses. A path begins with /, ./, ../ or ~/
- *   FILE,HOST:PORT[,…]   the same keys, for these addresses
- *   DIRECTORY            the home of a node that has a key: for root and the node's own user
- *   NULL                 ~/.config/drax/default.drax; else DRAX_HOME or draxd's usual home, if such a
- *                        node runs there; else 127.0.0.1:2380
+ *   HOST:PORT[,…]        up to 16 nodes. HOST is a name, an IPv4 address, or an IPv6 address in
+ *                        brackets. An entry may also be ipc:///PATH, the local end of a tunnel
+ *   FILE                 a credentials file, which has keys and addresses. A path must begin
+ *                        with /, ./, ../ or ~/
+ *   FILE,HOST:PORT[,…]   the same credentials, with these addresses instead
+ *   DIRECTORY            the data directory of a node that runs with --key; only for root and
+ *                        the node's own user
+ *   NULL                 ~/.config/drax/default.drax; else DRAX_HOME or draxd's default data
+ *                        directory, if such a node runs there; else 127.0.0.1:2380
  *
- * Connects with the first call, so a node that is down is no error here. FILE is read for each new
- * connection. Where keys do not fit, calls end with DRAX_ERR_PERMISSION_DENIED, and
- * drax_error_detail says which key it is. DRAX_ERR_USAGE (endpoints), DRAX_ERR_NO_MEMORY,
- * DRAX_ERR_SYSTEM: *out is NULL. */
+ * The client connects on the first call, so a node that is down is not an error here. FILE is read
+ * again for each new connection. If authentication fails, calls return DRAX_ERR_PERMISSION_DENIED,
+ * and drax_error_detail says why. After DRAX_ERR_USAGE (invalid endpoints), DRAX_ERR_NO_MEMORY or
+ * DRAX_ERR_SYSTEM, *out is NULL.
+ */
 DRAX_API int drax_new(drax_t **out, const char *endpoints);
 
-/* Why drax_new says DRAX_ERR_USAGE of `endpoints`: that error, and a sentence in `detail`. */
+/* Checks `endpoints` as drax_new does. With DRAX_ERR_USAGE, `detail` gets the reason. */
 DRAX_API int drax_endpoints_check(const char *endpoints, char *detail, size_t detail_size);
 
-/* What `endpoints` came to: the addresses, or the home; and the credentials file, or NULL. Both live
- * as long as the client. */
+/* The resolved endpoints: the addresses or the data directory, and the credentials file or NULL.
+ * Both strings live as long as the client. */
 DRAX_API const char *drax_endpoints(const drax_t *self);
 DRAX_API const char *drax_credentials(const drax_t *self);
 
@@ -144,30 +147,32 @@ DRAX_API int drax_new_in(drax_t **out, void *context, const char *endpoints,
  * and no callback may destroy it. */
 DRAX_API void drax_destroy(drax_t **self);
 
-/* How long each call may take that has no timeout among its options. 5000 ms at first, and then what
- * a long value takes on its way is not counted. 0: DRAX_ERR_USAGE. */
+/* Sets the timeout of calls whose options have none. The default is 5000 ms, not counting the time
+ * that a large value takes to transfer. 0 gives DRAX_ERR_USAGE. */
 DRAX_API int drax_timeout_set(drax_t *self, uint64_t timeout_ms);
 
-/* Copies a sentence about the calling thread's last failure on this client into `out` (`size`
- * bytes, always ended by a NUL, cut when too long): the server's own text where there is one. ""
- * when it has had none. In a callback it is about the error that the callback is given. */
+/* Copies the message of the calling thread's last failure on this client into `out`, which has
+ * `size` bytes. The message is the server's own if there is one, and "" if nothing has failed. It
+ * is always NUL-terminated, and truncated if necessary. In a callback, it describes the error that
+ * the callback was given. */
 DRAX_API void drax_error_detail(drax_t *self, char *out, size_t size);
 
-/* Ends every wait on this client with DRAX_ERR_INTERRUPTED: calls, drax_poll, watches, locks and
- * elections, in all threads. Later ones end at once too, until drax_resume, so that a signal just
- * before a wait is not missed. Who waited for a lock leaves its queue. Watches, held locks and
- * submitted calls stay as they are. Both may be called by any thread, and by a signal handler. */
+/* drax_interrupt ends every wait on this client, in all threads, with DRAX_ERR_INTERRUPTED: calls,
+ * drax_poll, watches, locks and elections. Later waits also end at once until drax_resume, so that
+ * a signal just before a wait is not missed. A call that waited for a lock leaves the queue.
+ * Watches, held locks and submitted calls are not affected. Both functions may be called from any
+ * thread, and from a signal handler. */
 DRAX_API void drax_interrupt(drax_t *self);
 DRAX_API void drax_resume(drax_t *self);
 
 typedef enum {
     DRAX_THREAD_DRIVES = 1,    /* sends, receives and renews; callbacks wait for the program */
-    DRAX_THREAD_CALLS_BACK = 2 /* and a second thread makes them: a slow one costs no lock */
+    DRAX_THREAD_CALLS_BACK = 2 /* a second thread runs them, so they cannot delay renewals */
 } drax_thread_t;
 
-/* Lets a thread of the library drive the client until drax_destroy, so that locks and elections
- * live while the program computes or sleeps. It takes no signals. To call it again does no harm.
- * DRAX_ERR_USAGE, DRAX_ERR_SYSTEM. */
+/* Starts a library thread that drives the client until drax_destroy, so that locks and elections
+ * are renewed while the program computes or sleeps. The thread blocks all signals. Calling this
+ * again is harmless. DRAX_ERR_USAGE, DRAX_ERR_SYSTEM. */
 DRAX_API int drax_thread_start(drax_t *self, drax_thread_t what);
 
 /* ---- options ---- */
@@ -256,10 +261,11 @@ DRAX_API int drax_atomic_put(drax_t *self, const void *key, size_t key_size, con
 DRAX_API int drax_atomic_delete(drax_t *self, const void *key, size_t key_size, uint64_t previous,
                                 const drax_options_t *options, drax_result_t **out);
 
-/* events, first, next, revision: the changes that are still kept, oldest first, each a map of type,
- * key, value (of a put), index, by (a user's name) and time (seconds since 1970); the last two where
- * they are known. `first` is the first revision that is kept. While `next` is not above `revision`
- * there may be more from `next` on, also after a page without events. Options: from. */
+/* events, first, next, revision. `events` are the retained changes, oldest first. Each is a map of
+ * type, key, value (for a put) and index, and, if they are known, by (the user's name) and time (in
+ * seconds since 1970). `first` is the oldest retained revision. While `next` is not above
+ * `revision`, more changes may follow from `next` on, even after a page without events. Options:
+ * from. */
 DRAX_API int drax_history(drax_t *self, const void *key, size_t key_size,
                           const drax_options_t *options, drax_result_t **out);
 DRAX_API int drax_history_tree(drax_t *self, const void *directory, size_t directory_size,
@@ -310,21 +316,24 @@ DRAX_API int drax_member_promote(drax_t *self, uint64_t id, const drax_options_t
 DRAX_API int drax_leader_transfer(drax_t *self, uint64_t id, const drax_options_t *options,
                                   drax_result_t **out);
 
-/* level. All members run this release now, and none will go back to the one before: the cluster may
- * use what this one has brought. DRAX_ERR_INVALID_ARGUMENT while a member is away, or of an earlier
- * release. */
+/* level. Finishes an upgrade: raises the cluster version, which enables the features of this
+ * release. Afterwards no node can be downgraded. DRAX_ERR_INVALID_ARGUMENT if a member is
+ * unreachable or runs an earlier release. */
 DRAX_API int drax_upgrade_finish(drax_t *self, const drax_options_t *options, drax_result_t **out);
 
 /* ---- users ---- */
 
-/* A user has public keys, and grants: to read, or to read and write, a key and all under it; "/" is
- * everything. An administrator may do anything, and nobody else may make the calls drax_user_….
+/* A user has public keys and grants. A grant allows reading, or reading and writing, a key and all
+ * keys under it; "/" covers the whole store. An administrator may do anything, and only an
+ * administrator may call the drax_user_… functions.
  *
- * Results are the user: name, admin, keys, grants (maps of directory and right, "read" or "write").
- * Names end in NUL. DRAX_ERR_KEY_NOT_FOUND: there is no such user. */
+ * Their result is the user: name, admin, keys, and grants (maps of directory and right, which is
+ * "read" or "write"). Names are NUL-terminated. DRAX_ERR_KEY_NOT_FOUND: there is no such user.
+ */
 
-/* What drax_user_add, _grant, _revoke and _rekey are about. Bytes are copied. A public key is 64
- * hexadecimal digits or 40 of Z85, else DRAX_ERR_USAGE. DRAX_ERR_NO_MEMORY. */
+/* The permissions and public keys for drax_user_add, _grant, _revoke and _rekey. The bytes are
+ * copied. A public key must be 64 hexadecimal digits or 40 characters of Z85, or the result is
+ * DRAX_ERR_USAGE. DRAX_ERR_NO_MEMORY. */
 DRAX_API void drax_options_admin_set(drax_options_t *self, bool admin);
 DRAX_API int drax_options_read_add(drax_options_t *self, const void *directory,
                                    size_t directory_size);
@@ -332,62 +341,66 @@ DRAX_API int drax_options_write_add(drax_options_t *self, const void *directory,
                                     size_t directory_size);
 DRAX_API int drax_options_public_key_add(drax_options_t *self, const char *public_key);
 
-/* The caller itself; its name is nil where keys are not on. Options: stale. */
+/* The calling user. Its name is nil if authentication is disabled. Options: stale. */
 DRAX_API int drax_whoami(drax_t *self, const drax_options_t *options, drax_result_t **out);
 DRAX_API int drax_user_get(drax_t *self, const char *name, const drax_options_t *options,
                            drax_result_t **out);
 /* users, more: in the order of their names. Options: after. */
 DRAX_API int drax_user_list(drax_t *self, const drax_options_t *options, drax_result_t **out);
 
-/* A new one, with what the options name. DRAX_ERR_KEY_EXISTS. */
+/* Adds a user with the permissions and public keys in the options. DRAX_ERR_KEY_EXISTS. */
 DRAX_API int drax_user_add(drax_t *self, const char *name, const drax_options_t *options,
                            drax_result_t **out);
-/* It gets that as well. */
+/* Adds the permissions and public keys in the options to the user. */
 DRAX_API int drax_user_grant(drax_t *self, const char *name, const drax_options_t *options,
                              drax_result_t **out);
-/* It loses that, and grants below it; where it loses `write`, it may still read. Once this has
- * returned, no node serves it but to a stale read. DRAX_ERR_INVALID_ARGUMENT, and nothing is changed:
- * the user has no such grant or key, or a wider grant would still cover it. */
+/* Revokes the permissions and public keys in the options, including grants below the given
+ * directories. Revoking `write` leaves read access. Once this has returned, only stale reads can
+ * still use them. Fails with DRAX_ERR_INVALID_ARGUMENT, and changes nothing, if the user has no
+ * such grant or public key, or if a wider grant would still cover the directory. */
 DRAX_API int drax_user_revoke(drax_t *self, const char *name, const drax_options_t *options,
                               drax_result_t **out);
-/* It has these public keys, and no others. */
+/* Replaces the user's public keys with those in the options. */
 DRAX_API int drax_user_rekey(drax_t *self, const char *name, const drax_options_t *options,
                              drax_result_t **out);
 DRAX_API int drax_user_remove(drax_t *self, const char *name, const drax_options_t *options,
                               drax_result_t **out);
 
-/* ---- keys (SECURITY.md) ---- */
+/* ---- cluster secrets and credentials (SECURITY.md) ---- */
 
-/* Files are written whole or not at all, new ones for their owner alone. `detail` gets a sentence
- * about a failure. DRAX_ERR_IN_USE: a new file is there already. DRAX_ERR_USAGE: an old one is not
- * what it should be. DRAX_ERR_STORAGE: it cannot be written. */
+/* Files are written atomically, and only its owner can access a new file. On failure `detail` gets
+ * a message. DRAX_ERR_IN_USE: the file to create already exists. DRAX_ERR_USAGE: an existing file
+ * is invalid. DRAX_ERR_STORAGE: the file cannot be written. */
 
-/* Makes the key file of a cluster. */
+/* Creates a cluster secret file. */
 DRAX_API int drax_key_new(const char *file, char *detail, size_t detail_size);
 
 typedef enum { DRAX_PAIR_NODE, DRAX_PAIR_SERVER } drax_pair_t;
 typedef enum {
-    DRAX_KEY_ADD,  /* a new pair, as the second: it is believed */
-    DRAX_KEY_SWAP, /* the second becomes the first: it serves */
-    DRAX_KEY_DROP  /* the second goes */
+    DRAX_KEY_ADD,  /* adds a second pair, which nodes accept */
+    DRAX_KEY_SWAP, /* swaps the two pairs, so that nodes use the new one */
+    DRAX_KEY_DROP  /* removes the second pair */
 } drax_key_step_t;
 
-/* One step of changing a pair in a key file. All nodes must have read it before the next. */
+/* One step of rotating a key pair in a cluster secret file. All nodes must have reloaded the file
+ * before the next step. */
 DRAX_API int drax_key_change(const char *file, drax_pair_t pair, drax_key_step_t step, char *detail,
                              size_t detail_size);
 
-/* Switches keys on, for good. DRAX_ERR_INVALID_ARGUMENT: not all members have the same key file. */
+/* Enables encryption and authentication, which cannot be undone. DRAX_ERR_INVALID_ARGUMENT: not all
+ * members have the same cluster secret file. */
 DRAX_API int drax_key_on(drax_t *self, const drax_options_t *options, drax_result_t **out);
 
 #define DRAX_PUBLIC_KEY_BYTES 65 /* in hexadecimal digits, with a NUL */
 
-/* Makes a credentials file for this client's cluster, with a new pair of keys. They are a user's once
- * `public_key` is. Also the errors of drax_status. */
+/* Creates a credentials file for this client's cluster, with a new key pair. The credentials work
+ * once `public_key` has been added to a user. Can also fail like drax_status. */
 DRAX_API int drax_credentials_new(drax_t *self, const char *file,
                                   char public_key[DRAX_PUBLIC_KEY_BYTES], char *detail,
                                   size_t detail_size);
 
-/* Writes the cluster's present server keys into one, and whether keys are on. Likewise. */
+/* Updates a credentials file with the cluster's current server keys, and with whether
+ * authentication is enabled. Fails like drax_credentials_new. */
 DRAX_API int drax_credentials_refresh(drax_t *self, const char *file, char *detail,
                                       size_t detail_size);
 
@@ -460,8 +473,8 @@ DRAX_API int drax_fd(drax_t *self);
  * submitted. Returns how many calls completed, or a negative error. */
 DRAX_API int drax_process(drax_t *self);
 
-/* Submitted calls whose callback has not returned yet: at 0, what they use may be freed. Asked
- * from within a callback: those whose callback has not begun. */
+/* The number of submitted calls whose callback has not returned yet. At 0, the memory that they use
+ * may be freed. Inside a callback, it counts only the calls whose callback has not begun. */
 DRAX_API size_t drax_pending(drax_t *self);
 
 /* ---- transactions ---- */
@@ -534,7 +547,7 @@ typedef enum {
     DRAX_EVENT_PUT,     /* key, value, index */
     DRAX_EVENT_DELETE,  /* key, index; so for a key that ran out of time: */
     DRAX_EVENT_EXPIRE,
-    DRAX_EVENT_RESTART /* forget all keys: CURRENT and SYNCED come anew. No key. See below */
+    DRAX_EVENT_RESTART /* discard all keys; CURRENT and SYNCED follow again. No key. See below */
 } drax_event_type_t;
 
 /* All borrowed from the watch, until its next event is asked for or its callback returns. `index`
@@ -558,14 +571,14 @@ DRAX_API int drax_watch(drax_t *self, const void *key, size_t key_size, uint64_t
 DRAX_API int drax_watch_tree(drax_t *self, const void *directory, size_t directory_size,
                              uint64_t from, drax_watch_t **out);
 
-/* A watch starts over when its connection is lost before SYNCED. A key that was CURRENT before may
- * have been deleted meanwhile, and no DELETE will say so: a program that keeps what it hears needs
- * DRAX_EVENT_RESTART. It has to ask for that, before it reads the first event or sets a callback,
- * because programs for release 0.1.0 do not know the event. */
+/* A watch restarts if its connection is lost before SYNCED. A key that was reported as CURRENT may
+ * have been deleted meanwhile, and no DELETE event follows. So a program that keeps a copy of the
+ * keys needs DRAX_EVENT_RESTART. It must enable that event before it reads the first event or sets
+ * a callback, because programs written for release 0.1.0 do not know it. */
 typedef enum {
-    DRAX_RESTART_UNTOLD, /* as at first */
+    DRAX_RESTART_UNTOLD, /* the default: restarts are not reported */
     DRAX_RESTART_TOLD,
-    DRAX_RESTART_ALWAYS /* told, and it also starts over instead of ending with _COMPACTED */
+    DRAX_RESTART_ALWAYS /* reported, and it also restarts instead of ending with _COMPACTED */
 } drax_restart_t;
 DRAX_API void drax_watch_restart_set(drax_watch_t *self, drax_restart_t restart);
 
@@ -574,8 +587,8 @@ DRAX_API void drax_watch_restart_set(drax_watch_t *self, drax_restart_t restart)
  * close it, and two callbacks each other's watches. No thread may be in drax_watch_next. */
 DRAX_API void drax_watch_close(drax_watch_t **self);
 
-/* From any thread: ends the watch with DRAX_ERR_INTERRUPTED, after what it has received. It is
- * still to be closed. */
+/* Ends the watch with DRAX_ERR_INTERRUPTED, after the events that it has already received. May be
+ * called from any thread. The watch must still be closed. */
 DRAX_API void drax_watch_cancel(drax_watch_t *self);
 
 /* Waits for the next event. What is not read waits at the server, or here as far as 64 messages
@@ -590,7 +603,7 @@ DRAX_API int drax_watch_next(drax_watch_t *self, uint64_t timeout_ms, drax_event
 typedef void drax_event_fn(void *arg, drax_watch_t *watch, int error, const drax_event_t *event);
 DRAX_API int drax_watch_event_set(drax_watch_t *self, drax_event_fn *event, void *arg);
 
-/* While it is paused its callback gets nothing, and events wait as for a slow reader. */
+/* While a watch is paused, its callback is not called, and events wait as for a slow reader. */
 DRAX_API void drax_watch_pause_set(drax_watch_t *self, bool paused);
 
 /* What to give as `from` to a new watch, perhaps of another process, so that it goes on after the
@@ -598,8 +611,8 @@ DRAX_API void drax_watch_pause_set(drax_watch_t *self, bool paused);
  * again. 0: SYNCED has not been read yet. */
 DRAX_API uint64_t drax_watch_from(drax_watch_t *self);
 
-/* The name of who made the change that was read last, borrowed as that event and not ended by NUL.
- * NULL: nobody's, as an expiry, or keys are not on. */
+/* The name of the user who made the change that was read last. It is borrowed like that event, and
+ * is not NUL-terminated. NULL if no user made it, as for an expiry or without authentication. */
 DRAX_API const char *drax_watch_by(const drax_watch_t *self, size_t *size);
 
 /* After DRAX_ERR_COMPACTED: the first revision that is still known. */
@@ -640,8 +653,8 @@ DRAX_API int drax_lock_take(drax_lock_t *self, uint64_t wait_ms);
 /* The same without waiting, see drax_put_submit; `done` gets no result. */
 DRAX_API int drax_lock_submit(drax_lock_t *self, uint64_t wait_ms, drax_done_fn *done, void *arg);
 
-/* From any thread: ends drax_lock_take or drax_lock_submit with DRAX_ERR_INTERRUPTED, and leaves
- * the queue. False: it was not waited for, and may be held. */
+/* Ends drax_lock_take or drax_lock_submit with DRAX_ERR_INTERRUPTED, and leaves the queue. May be
+ * called from any thread. Returns false if no request was waiting; the lock may then be held. */
 DRAX_API bool drax_lock_cancel(drax_lock_t *self);
 
 /* Passes it on. DRAX_ERR_LOCK_LOST: it had been lost. DRAX_ERR_USAGE: it was not held. Any other
@@ -653,18 +666,20 @@ DRAX_API int drax_lock_release_submit(drax_lock_t *self, drax_done_fn *done, voi
 /* Held for certain at this moment, by what was renewed so far: nobody else can have it. */
 DRAX_API bool drax_lock_held(drax_lock_t *self);
 
-/* Makes writes with these options ones under this grant of the lock: they fail with
- * DRAX_ERR_LOCK_LOST once it is over, as this does when the lock is not held by now. For every
- * write that must not come late: the moment after drax_lock_held may be long.
- * DRAX_ERR_NO_MEMORY. */
+/* Fences the writes that use these options with the current grant of the lock: they fail with
+ * DRAX_ERR_LOCK_LOST once that grant has ended. This function fails likewise if the lock is not
+ * held. Use it for every write that must not be applied late, because the lock can be lost right
+ * after drax_lock_held returns true. DRAX_ERR_NO_MEMORY. */
 DRAX_API int drax_lock_fence(drax_lock_t *self, drax_options_t *options);
 
-/* Grows with every grant of this key; 0: not held. For other systems to refuse an earlier holder.
+/* The fencing token, which grows with every grant of this key; 0 if the lock is not held. Other
+ * systems can use it to refuse an earlier holder.
  *
- * It is also the number of the lock's lease. A key that is put with it (drax_options_lease_set)
- * lives as long as this grant: it goes in the revision in which the lock is released or runs out,
- * so the next holder never sees it. Set the fence too, since a lease of 0 means none. To revoke
- * that lease takes the lock away at once, and drax_lock_held learns of it with the next renewal. */
+ * It is also the id of the lock's lease. A key that is attached to it (drax_options_lease_set) is
+ * deleted in the revision in which the lock is released or expires, so the next holder never sees
+ * that key. Set the fence too, because a lease of 0 means no lease. Revoking the lease ends the
+ * lock at once, and drax_lock_held notices that at the next renewal.
+ */
 DRAX_API uint64_t drax_lock_token(drax_lock_t *self);
 
 /* Called once by drax_poll or drax_process when the lock has been lost while it was held, at the

@@ -58,7 +58,7 @@ DRAX_API void drax_node_options_destroy(drax_node_options_t **self);
  *   raft-addr       HOST:PORT for peers                         host of addr, its port + 1
  *   advertise, raft-advertise   what others are told to connect to     the two above
  *   peer            addr of active nodes to join, separated by commas; may be set more than once
- *   key             the cluster's key file (drax_key_new)      none: anybody may do anything
+ *   key             the cluster secret file (drax_key_new)      none: no authentication
  *   max-request     largest request in bytes                    1572864
  *   quota           size of the state at which writes that add data are refused     none
  *   election-timeout   how long a leader may be silent, 500ms to 10s               800ms
@@ -118,20 +118,24 @@ typedef struct drax_node_saved {
     uint64_t term, index; /* of the last entry of the node's log */
 } drax_node_saved_t;
 
-/* Saves all that a node's home holds to `file`, for drax_node_restore: for a cluster that has lost
- * its majority for good. "home" names it; its node must be stopped, and nothing in it is changed.
- * The log counts to its end: what is not known to be committed may have been acknowledged. So of
- * several homes the one with the highest term, then index, has all that any of them had
- * acknowledged. What is damaged is left out, and told to the options' log as warnings.
+/* Saves a stopped node's data to `file`, for drax_node_restore. Use it for a cluster that has
+ * permanently lost quorum. The option "home" names the data directory, which is not changed. The
+ * whole log is applied, because an entry that is not known to be committed may still have been
+ * acknowledged. So of several data directories, the one with the highest term, then the highest
+ * index, has every write that any of them acknowledged. Damaged data is left out, and is reported
+ * as warnings to the log of the options.
  *
- * `file` is replaced once it is complete and checked. Until then it is FILE.part, and there is a
- * folder FILE.part.home, about as large as the node's log. `detail` as for drax_node_start.
- * DRAX_ERR_USAGE, DRAX_ERR_IN_USE (the home), DRAX_ERR_STORAGE (there is no node, or nothing whole
- * is left; the disk of `file`), DRAX_ERR_SYSTEM, DRAX_ERR_NO_MEMORY. */
+ * `file` is replaced only when the snapshot is complete and verified. Until then the snapshot is
+ * FILE.part, beside a folder FILE.part.home that is about as large as the node's log. `detail` is
+ * as for drax_node_start. DRAX_ERR_USAGE, DRAX_ERR_IN_USE (the data directory), DRAX_ERR_STORAGE
+ * (there is no node or no consistent state, or `file` cannot be written), DRAX_ERR_SYSTEM,
+ * DRAX_ERR_NO_MEMORY.
+ */
 DRAX_API int drax_node_save(const drax_node_options_t *options, const char *file,
                             drax_node_saved_t *out, char *detail, size_t detail_size);
 
-/* Could drax_node_restore make a home of `file`? Reads all of it. `detail` and errors as there. */
+/* Reads all of `file`, and checks that drax_node_restore could restore it. `detail` and the errors
+ * are as for that function. */
 DRAX_API int drax_node_snapshot_check(const char *file, char *detail, size_t detail_size);
 
 /* ---- life ---- */
@@ -149,9 +153,10 @@ DRAX_API int drax_node_start(drax_node_t **out, const drax_node_options_t *optio
  * node's failure, when it has ended. DRAX_ERR_CLOSED: it is being stopped. */
 DRAX_API int drax_node_ready_wait(drax_node_t *self, uint64_t timeout_ms);
 
-/* Waits until the node is ready, is a voter, and knows that its cluster has at least `count`. A
- * node that joins is ready as a learner: three survive the loss of one once each of them has waited
- * for 3. Errors as drax_node_ready_wait and drax_node_store. */
+/* Waits until the node is ready, is a voter, and knows that its cluster has at least `count`
+ * voters. drax_node_ready_wait returns while a joining node is still a learner, so three nodes
+ * survive the loss of one only after each has waited here for 3. Fails like drax_node_ready_wait
+ * and drax_node_store. */
 DRAX_API int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t timeout_ms);
 
 /* Waits until the node has ended by itself, which it does when one of its actors cannot go on (the
@@ -174,8 +179,9 @@ DRAX_API void drax_node_stop(drax_node_t **self);
  * administrator. DRAX_ERR_NO_MEMORY, DRAX_ERR_SYSTEM. */
 DRAX_API int drax_node_store(drax_node_t *self, drax_t **out);
 
-/* What SIGHUP is to draxd: the node reads its key file again, in a moment. DRAX_ERR_USAGE: it has
- * none, or the file will not do and the keys stay as they are. `detail` as for drax_node_start. */
+/* Makes the node reload its cluster secret file shortly, as SIGHUP does for draxd. DRAX_ERR_USAGE:
+ * the node has no such file, or the file is invalid and the current secrets stay in use. `detail`
+ * is as for drax_node_start. */
 DRAX_API int drax_node_key_reload(drax_node_t *self, char *detail, size_t detail_size);
 
 #ifdef __cplusplus
