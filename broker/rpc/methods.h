@@ -66,7 +66,7 @@
       (PARAM_NAME), OPTIONS_USER, RESERVE, CUSTOM)                                                 \
   ROW(39, USER_REKEY, "user_rekey", user_rekey_apply, 1, ADMIN, NO_TXN, POINT,                     \
       (PARAM_NAME), OPTIONS_ONCE | OPTION_KEYS, RESERVE, CUSTOM)                                   \
-  ROW(40, USER_REMOVE, "user_remove", user_remove_apply, 1, ADMIN, NO_TXN, POINT,                  \
+  ROW(40, USER_REMOVE, "user_remove", user_remove_apply, 1, ADMIN, NO_TXN, SCAN,                   \
       (PARAM_NAME), OPTIONS_ONCE, RESERVE, CUSTOM)
 
 /* Reads of the state. The handler is a read_handler_t (store/state/internal.h). */

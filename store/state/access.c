@@ -253,6 +253,7 @@ int user_remove_apply(state_t *self, const request_t *request, outcome_t *out) {
     if (!user_copy(self, request, &user, out))
         return 0;
     succeed(self, request, &user, out);
+    bool waits = state_bounded(self) && usage_user_waits(self, &user);
     int rc = user_store(self, request->key, NULL);
-    return rc == 0 && state_bounded(self) ? waiters_deny(self) : rc;
+    return rc == 0 && waits ? waiters_deny(self) : rc;
 }

@@ -19,24 +19,28 @@ static slice_t owner_key(const uint64_t *owner) {
     return (slice_t){(const uint8_t *) owner, sizeof *owner};
 }
 
-static held_t held_get(overlay_t *sums, uint64_t owner) {
+static held_t held_find(overlay_t *sums, slice_t holder) {
     held_t held = {0};
-    const overlay_node_t *node = overlay_find(sums, owner_key(&owner));
+    const overlay_node_t *node = overlay_find(sums, holder);
     if (node)
         memcpy(&held, overlay_node_value(node).data, sizeof held);
     return held;
 }
 
-static int held_change(overlay_t *sums, uint64_t owner, size_t bytes, int change) {
+static held_t held_get(overlay_t *sums, uint64_t owner) {
+    return held_find(sums, owner_key(&owner));
+}
+
+static int held_change(overlay_t *sums, slice_t holder, size_t bytes, int change) {
     assert(change == 1 || change == -1);
-    const uint64_t owners[] = {owner, OWNER_ALL};
+    const uint64_t all = OWNER_ALL;
+    const slice_t keys[] = {holder, owner_key(&all)};
     for (size_t i = 0; sums && i < 2; i++) {
-        held_t held = held_get(sums, owners[i]);
+        held_t held = held_find(sums, keys[i]);
         assert(change > 0 || (held.count > 0 && held.bytes >= bytes));
         held = change > 0 ? (held_t){held.count + 1, held.bytes + bytes}
                           : (held_t){held.count - 1, held.bytes - bytes};
-        slice_t key = owner_key(&owners[i]);
-        uint8_t *room = overlay_put(sums, overlay_find(sums, key), key, sizeof held);
+        uint8_t *room = overlay_put(sums, overlay_find(sums, keys[i]), keys[i], sizeof held);
         if (!room)
             return DRAX_ENOMEM;
         memcpy(room, &held, sizeof held);
@@ -58,7 +62,8 @@ static uint64_t client_owner(slice_t client) {
 int usage_answer_change(state_t *state, slice_t client, size_t size, int change) {
     if (size <= USAGE_SMALL_ANSWER_BYTES)
         return 0;
-    return held_change(state->usage.answers, client_owner(client), size, change);
+    uint64_t owner = client_owner(client);
+    return held_change(state->usage.answers, owner_key(&owner), size, change);
 }
 
 bool usage_answer_fits(state_t *state, slice_t client) {
@@ -81,18 +86,40 @@ static int answer_count(state_t *state, merge_t *walk) {
 
 /* ---- waiters ---- */
 
+/* Waiters are summed by public key rather than by user, so that the sums stay valid when users
+ * change. Computing them again would visit every waiter. */
+static slice_t public_key(const curve_key_t *key) {
+    return (slice_t){(const uint8_t *) key, sizeof *key};
+}
+
+static held_t waiters_of(overlay_t *sums, const principal_t *user) {
+    held_t sum = held_get(sums, user->id);
+    for (size_t i = 0; i < user->key_count; i++) {
+        held_t held = held_find(sums, public_key(&user->keys[i]));
+        sum = (held_t){sum.count + held.count, sum.bytes + held.bytes};
+    }
+    return sum;
+}
+
 int usage_waiter_change(state_t *state, const waiter_t *waiter, int change) {
-    return held_change(state->usage.waiters, principals_id(&state->principals, &waiter->sender),
-                       waiter->key.size + waiter->value.size, change);
+    const sender_t *sender = &waiter->sender;
+    uint64_t owner = principals_id(&state->principals, sender);
+    slice_t holder = sender->kind == SENDER_USER ? public_key(&sender->key) : owner_key(&owner);
+    return held_change(state->usage.waiters, holder, waiter->key.size + waiter->value.size, change);
+}
+
+bool usage_user_waits(state_t *state, const principal_t *user) {
+    assert(state->usage.waiters); /* usage_prepare was called */
+    return waiters_of(state->usage.waiters, user).count > 0;
 }
 
 bool usage_waiter_fits(state_t *state, const sender_t *sender) {
-    uint64_t owner = principals_id(&state->principals, sender);
+    const principal_t *user = principals_find(&state->principals, sender);
     assert(state->usage.waiters); /* usage_prepare was called */
-    held_t own = held_get(state->usage.waiters, owner);
+    held_t own = user ? waiters_of(state->usage.waiters, user) : (held_t){0};
     held_t all = held_get(state->usage.waiters, OWNER_ALL);
     return share_left(own.bytes, all.bytes, LIMIT_WAITERS_BYTES) &&
-           (owner == OWNER_NOBODY || share_left(own.count, all.count, LIMIT_WAITERS));
+           (!user || user->id == OWNER_NOBODY || share_left(own.count, all.count, LIMIT_WAITERS));
 }
 
 static int waiter_count(state_t *state, merge_t *walk) {
@@ -104,7 +131,8 @@ static int waiter_count(state_t *state, merge_t *walk) {
 }
 
 void usage_users_changed(usage_t *self) {
-    overlay_destroy(&self->waiters);
+    if (self->waiters && held_get(self->waiters, OWNER_ALL).count == 0)
+        overlay_destroy(&self->waiters);
 }
 
 /* ---- adding up ---- */
@@ -131,7 +159,7 @@ static int sums_make(state_t *state, overlay_t **sums, uint8_t prefix,
 
 int usage_prepare(state_t *state, const request_t *request) {
     assert(!state->changing);
-    if (request->method == METHOD_LOCK)
+    if (request->method == METHOD_LOCK || request->method == METHOD_USER_REMOVE)
         return sums_make(state, &state->usage.waiters, PREFIX_WAITER, waiter_count);
     if (request->method == METHOD_TXN && request->client.size)
         return sums_make(state, &state->usage.answers, PREFIX_SESSION, answer_count);

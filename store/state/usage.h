@@ -13,6 +13,7 @@
 
 #include "broker/rpc/rpc.h"
 #include "store/overlay/merge.h"
+#include "store/record/principal.h"
 #include "store/record/record.h"
 
 /* Smaller responses are not counted, because each client stores a limited number of them for a
@@ -33,12 +34,14 @@ int usage_prepare(struct state *state, const request_t *request);
 bool usage_answer_fits(struct state *state, slice_t client);
 /* Whether another request of `sender` may wait for a lock. Call usage_prepare first. */
 bool usage_waiter_fits(struct state *state, const sender_t *sender);
+/* Whether a request of `user` waits for a lock. Call usage_prepare first. */
+bool usage_user_waits(struct state *state, const principal_t *user);
 
 /* Reports that a response of `size` bytes was stored (`change` 1) or dropped (-1). DRAX_ENOMEM. */
 int usage_answer_change(struct state *state, slice_t client, size_t size, int change);
 /* Reports that a request started (`change` 1) or stopped (-1) waiting. DRAX_ENOMEM. */
 int usage_waiter_change(struct state *state, const waiter_t *waiter, int change);
-/* Users have changed, so a waiter may belong to another user than before. */
+/* Users have changed. If nobody waits, this frees the sums, which may name old public keys. */
 void usage_users_changed(usage_t *self);
 
 /* Calls overlay_begin, overlay_commit or overlay_rollback on the sums. */

@@ -77,6 +77,23 @@ static void removing_a_user_ends_its_waiters(void **state) {
     assert_int_equal(world->state->meta.waiters, 1);
 }
 
+static void changing_users_does_not_visit_the_waiters_of_others(void **state) {
+    const unsigned waiters = 4096;
+    world_t *world = *state;
+    users_add(world);
+    world_apply(world, LOCK);
+    as_user(world, 1);
+    world_add(world, LOCK, waiters);
+    assert_string_equal(world_commit(world), "waits*4096");
+    uint64_t effort = state_effort(world->state);
+    world->sender = (sender_t){.kind = SENDER_LOCAL};
+    world_apply(world, CALL("user_remove", "\"b\""));
+    as_user(world, 2);
+    world_apply(world, LOCK);
+    assert_int_equal(world->state->meta.waiters, waiters + 1);
+    assert_in_range(state_effort(world->state) - effort, 0, waiters * LIMIT_KEY_COST_BYTES / 4);
+}
+
 /* A transaction that writes, and reads `key`. */
 static const char *txn_once(world_t *world, const char *key, unsigned seq) {
     char text[192];
@@ -118,6 +135,7 @@ int main(void) {
         TEST(one_user_cannot_take_all_waiter_slots),
         TEST(a_grant_that_is_rolled_back_frees_no_waiter_slot),
         TEST(removing_a_user_ends_its_waiters),
+        TEST(changing_users_does_not_visit_the_waiters_of_others),
         TEST(stored_answers_are_bounded_and_never_dropped_early),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
