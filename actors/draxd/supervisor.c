@@ -337,10 +337,10 @@ int supervisor_run(settings_t *settings, const log_t *log) {
         return code;
     self.beat_fd = watchdog_listen(self.beat_name);
     if (self.beat_fd < 0)
-        log_warning(log, "children that hang will not be noticed: %s", strerror(errno));
+        log_warning(log, "cannot start the watchdog for hung actors: %s", strerror(errno));
     self.stats = stats_share();
     if (!self.stats)
-        log_warning(log, "nothing will be counted: %s", strerror(errno));
+        log_warning(log, "cannot create the shared memory for metrics: %s", strerror(errno));
     code = supervise(&self);
     if (code == 0)
         log_info(log, "stopped");

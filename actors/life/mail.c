@@ -87,8 +87,8 @@ static bool waiting_add(neighbour_t *neighbour, message_t *message) {
  * knows no boot, before anything else that will be sent to it. */
 static void neighbour_lose(mail_t *self, actor_t actor, const char *why) {
     neighbour_t *neighbour = &self->neighbours[actor];
-    log_error(self->options.log, "%s: neighbour counts as gone neighbour=%s", why,
-              actor_name(actor));
+    log_error(self->options.log, "resetting the connection to the %s actor: %s",
+              actor_name(actor), why);
     waiting_clear(neighbour);
     neighbour->lost = neighbour->boot;
     neighbour->boot = 0;
@@ -101,7 +101,7 @@ static void waiting_push(mail_t *self, actor_t actor, message_t *message) {
     if (neighbour->count < MAIL_WAITING_MAX && waiting_add(neighbour, message))
         return;
     message_clear(message);
-    neighbour_lose(self, actor, "too much waits for it");
+    neighbour_lose(self, actor, "too many messages are queued for it");
 }
 
 static void waiting_flush(mail_t *self, actor_t actor) {
@@ -191,7 +191,7 @@ static void hello_receive(mail_t *self, const message_t *message, uint64_t now_m
     if (!message->hello.reply)
         hello_send(self, actor, true);
     if (anew) {
-        log_debug(self->options.log, "neighbour is there neighbour=%s", actor_name(actor));
+        log_debug(self->options.log, "connected to the %s actor", actor_name(actor));
         self->options.ops->neighbour(self->options.self, actor, now_ms);
     }
 }

@@ -210,7 +210,8 @@ int drax_node_store(drax_node_t *self, drax_t **out) {
 }
 
 int drax_node_key_reload(drax_node_t *self, char *detail, size_t detail_size) {
-    snprintf(detail, detail_size, "%s", self->settings.key[0] ? "" : "the node has no key");
+    snprintf(detail, detail_size, "%s",
+             self->settings.key[0] ? "" : "the node has no cluster secret file");
     if (self->process != getpid())
         return DRAX_ERR_CLOSED;
     if (!self->settings.key[0] || keys_load(&(keys_t){0}, self->settings.key, detail, detail_size))

@@ -71,7 +71,7 @@ static void moved_keep(raft_actor_t *self, const member_t *there) {
         return;
     self->moved.count += at == self->moved.count;
     *moved = *there;
-    log_info(self->log, "member id=%llu is at raft_addr=%s, and was at raft_addr=%s",
+    log_info(self->log, "member id=%llu has moved to raft_addr=%s from raft_addr=%s",
              (unsigned long long) there->id, there->raft_addr, known->raft_addr);
 }
 

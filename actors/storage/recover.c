@@ -258,7 +258,7 @@ static int remains_open(storage_actor_t *self, int rc, sentence_t detail) {
 int storage_state_recover(storage_actor_t *self, char *text, size_t size) {
     sentence_t detail = {text, size};
     if (home_differs(self->options.fs, self->home, self->current.number)) {
-        (void) snprintf(text, size, "it differed from the other nodes'");
+        (void) snprintf(text, size, "it differed from that of the other nodes");
         return state_replace(self, DRAX_ECORRUPT, detail);
     }
     int rc = storage_state_open(self, false, text, size);

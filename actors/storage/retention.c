@@ -116,7 +116,7 @@ int storage_compact(storage_actor_t *self, uint64_t pin) {
     if (rc)
         log_error(self->log, "cannot compact the write-ahead log: %s", error_text(rc));
     if (journal_first_index(self->journal) != first) {
-        log_debug(self->log, "journal compacted first_index=%llu",
+        log_debug(self->log, "write-ahead log compacted first_index=%llu",
                   (unsigned long long) journal_first_index(self->journal));
         self->written_changed = true;
     }

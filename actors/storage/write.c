@@ -218,7 +218,7 @@ int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
             break;
         }
         if (rc) {
-            log_error(self->log, "journal append failed: %s", error_text(rc));
+            log_error(self->log, "cannot append to the write-ahead log: %s", error_text(rc));
             return rc;
         }
         write_blocked_set(self, false);

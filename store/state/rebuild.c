@@ -370,7 +370,7 @@ static int range_tombstones_read(rebuild_t *self) {
     kind_end(&at);
     if (rc || !self->gap || (self->meta_read && !self->meta.tombstones))
         return rc;
-    records_lose(self, "the list of recent large deletions is damaged: their keys may be back");
+    records_lose(self, "the list of large deletions is damaged: deleted keys may reappear");
     return self->tolerance == STATE_LOSE_ANYTHING ? 0 : DRAX_ECORRUPT;
 }
 
@@ -397,7 +397,7 @@ static int others_copy(rebuild_t *self) {
                        "the writes of the node's last seconds may be left out");
     if (rc == 0)
         rc = kind_copy(self, PREFIX_SESSION, pair_ignore,
-                       "the stored answers are left out: a repeated request may be applied again");
+                       "the stored responses are left out: a retried write may be applied twice");
     if (rc == 0 && !self->gap)
         rc = kind_walk(self, PREFIX_SESSION, record_put);
     if (rc == 0)
