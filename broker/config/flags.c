@@ -81,7 +81,8 @@ const char *settings_help(void) {
            "  accept-loss INDEX\n"
            "            accept that the disk of a stopped node has lost log entries\n"
            "  confirm-restore\n"
-           "            let a stopped node serve although its former cluster still calls it\n"
+           "            mark a stopped node's restore as intended, so that it serves even if\n"
+           "            its former cluster still lists it as a member\n"
            "\n"
            "Flags, each with its environment variable:\n"
            "  --home DIR                    DRAX_HOME\n"
@@ -143,6 +144,8 @@ const char *settings_help(void) {
            "   0  stopped on request\n"
            "  64  invalid flag\n"
            "  69  a port or the data directory is in use\n"
+           "  70  not enough memory, file descriptors or processes\n"
+           "  73  the data directory cannot be created or used\n"
            "  78  invalid environment variable, configuration file or cluster secret file,\n"
            "      or the memory limit is too small\n";
 }
