@@ -365,8 +365,9 @@ static inline bool storage_settled(const storage_actor_t *self) {
 }
 
 /* open.c */
-/* Keeps the file `members` such that the journal goes on from it. */
-void storage_members_turn(storage_actor_t *self);
+/* Makes the file `members` durable at the index `dropped` or a later one. Call this before the
+ * journal drops the entries up to that index, which must have been applied. */
+void storage_members_keep(storage_actor_t *self, uint64_t dropped);
 /* Opens all that there is; an empty home stays as it is. `detail`, empty so far, gets a sentence.
  */
 int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size);

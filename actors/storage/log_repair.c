@@ -52,6 +52,7 @@ static int damage_drop(storage_actor_t *self, uint64_t upto) {
     if (self->frozen_ms <= damage->forgot_ms)
         return DRAX_EAGAIN;
     self->written_changed = true;
+    storage_members_keep(self, upto);
     return journal_compact(self->journal, upto);
 }
 

@@ -315,9 +315,8 @@ int storage_format(storage_actor_t *self, const message_t *message) {
 
 /* ---- OPEN ---- */
 
-void storage_members_turn(storage_actor_t *self) {
-    if (!self->state || self->state_lost ||
-        self->members_index + 1 >= journal_first_index(self->journal))
+void storage_members_keep(storage_actor_t *self, uint64_t dropped) {
+    if (!self->state || self->state_lost || self->members_index >= dropped)
         return;
     self->members_index = state_applied(self->state);
     int rc = home_members_save(self->options.fs, self->home, journal_salt(self->journal),

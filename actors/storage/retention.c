@@ -112,6 +112,7 @@ int storage_compact(storage_actor_t *self, uint64_t pin) {
     if (upto < first)
         return 0;
     assert(upto <= flushed && upto <= pin);
+    storage_members_keep(self, upto);
     int rc = journal_compact(self->journal, upto);
     if (rc)
         log_error(self->log, "cannot compact the write-ahead log: %s", error_text(rc));

@@ -123,7 +123,8 @@ static void upkeep_turn(storage_actor_t *self, uint64_t now_ms) {
     storage_flush_turn(self, now_ms);
     storage_scrub_turn(self, now_ms);
     storage_log_repair_turn(self);
-    storage_members_turn(self);
+    if (self->state) /* after a start or a snapshot; a compaction has done it already */
+        storage_members_keep(self, journal_first_index(self->journal) - 1);
 }
 
 static int turn(storage_actor_t *self, uint64_t now_ms) {

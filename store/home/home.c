@@ -166,13 +166,16 @@ int home_members_save(const fs_t *fs, const char *directory, uint64_t salt, uint
     snprintf(path, sizeof path, "%s/members", directory);
     fs_file_t *file;
     int rc = fs->open(fs->self, path, false, &file);
-    if (rc == DRAX_ENOTFOUND)
+    bool created = rc == DRAX_ENOTFOUND;
+    if (created)
         rc = fs->open(fs->self, path, true, &file);
     if (rc)
         return rc;
     rc = fs->pwritev(file, &(struct iovec){&content, sizeof content}, 1, 0);
+    if (rc == 0)
+        rc = fs->sync(file);
     fs->close(&file);
-    return rc;
+    return rc == 0 && created ? fs->sync_dir(fs->self, directory) : rc;
 }
 
 int home_members_load(const fs_t *fs, const char *directory, uint64_t salt, uint64_t *index,

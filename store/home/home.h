@@ -4,7 +4,7 @@
  *   keyed           its keys are on (keyed.h)
  *   confirmed-C     empty: the operator wants cluster C, although another one calls this node
  *   journal/        segments (journal.h)
- *   members         the membership at an entry that the journal still follows; never synced
+ *   members         the membership at an entry that the journal still follows
  *   commit          the commit index last known (commit_note.h)
  *   synced          how far the journal was synced (sync_note.h)
  *   state/CURRENT   the state directory in force, and where it was installed
@@ -77,7 +77,7 @@ int home_damage_save(const fs_t *fs, const char *directory, const home_damage_t 
 bool home_file_correct(const fs_t *fs, const char *directory, const char *name);
 
 /* `config` was the membership when entry `index` of the log with `salt` was applied. The file is
- * not synced, so a power loss may leave an older one, which is still true, or a damaged one. */
+ * synced. It is overwritten in place, which works on a full disk, and a torn one fails to load. */
 int home_members_save(const fs_t *fs, const char *directory, uint64_t salt, uint64_t index,
                       const config_t *config);
 int home_members_load(const fs_t *fs, const char *directory, uint64_t salt, uint64_t *index,

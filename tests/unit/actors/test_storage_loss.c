@@ -26,6 +26,7 @@ typedef struct fixture {
     storage_actor_t *storage;
     log_t log;
     uint64_t machine;
+    bool compacts; /* it has small segments, and keeps as few of them as possible */
     char detail[256];
 } fixture_t;
 
@@ -38,6 +39,8 @@ static void start(fixture_t *f) {
                                  .kv_open = kv_memory_anew,
                                  .seed = 3,
                                  .witness = "outside/witness",
+                                 .segment_bytes = f->compacts ? 4096 : 0,
+                                 .keep_bytes = f->compacts ? 1 : 0,
                                  .machine = f->machine};
     assert_int_equal(storage_actor_new(&f->storage, &options, detail, sizeof detail), 0);
 }
@@ -314,6 +317,63 @@ static void a_home_that_never_had_a_note_is_trusted(void **state) {
     fixture_clear(&f);
 }
 
+/* Commits and flushes entries until the disk stops. The first one is a membership of two voters. */
+static void log_grow(fixture_t *f) {
+    config_t config = {
+        .index = 1,
+        .count = 2,
+        .members = {{NODE, MEMBER_VOTER, "a:1", "a:2"}, {NODE + 1, MEMBER_VOTER, "b:1", "b:2"}}};
+    uint64_t last = 0;
+    for (uint64_t seq = 1; seq <= 8; seq++) {
+        uint64_t now_ms = seq * 2 * STATE_FLUSH_MS;
+        message_t message = {.kind = MESSAGE_WRITE,
+                             .actor = ACTOR_RAFT,
+                             .from_boot = f->post.boots[ACTOR_RAFT],
+                             .write = {.seq = seq, .has_hard_state = true, .term = 1}};
+        for (int i = 0; i < 40; i++) {
+            entry_t entry = {.index = ++last, .term = 1, .time_ms = 1, .kind = ENTRY_NOOP};
+            if (last == 1) {
+                entry.kind = ENTRY_CONFIG;
+                entry.config = &config;
+            }
+            assert_int_equal(entries_push(&message.write.entries, &entry), 0);
+        }
+        message.write.commit = last;
+        storage_actor_ops.receive(f->storage, &message, now_ms);
+        if (storage_actor_ops.turn(f->storage, now_ms) || fs_faulty_stopped(f->disk))
+            return;
+    }
+}
+
+/* A node without a membership never stands, and blocks elections if it has the longest log. The
+ * power fails at each disk operation in turn, and the state is lost because it is in memory. */
+static void the_membership_survives_a_power_loss_and_a_lost_state(void **state) {
+    (void) state;
+    unsigned compacted = 0;
+    bool stopped = true;
+    for (uint64_t nth = 1; stopped; nth++) {
+        fixture_t f;
+        setup_empty(&f);
+        storage_actor_destroy(&f.storage);
+        f.compacts = true;
+        start(&f);
+        comes(&f, &(message_t){.kind = MESSAGE_FORMAT, .format = {.cluster = 77, .node = NODE}});
+        (void) opened(&f);
+        fs_faulty_stop(f.disk, nth);
+        log_grow(&f);
+        stopped = fs_faulty_stopped(f.disk);
+        storage_actor_destroy(&f.storage);
+        fs_faulty_crash(f.disk, FS_CRASH_LOSE);
+        start(&f);
+        const message_opened_t *log = opened(&f);
+        compacted += log->first_index > 1;
+        if (log->last_index)
+            assert_int_equal(log->config_count, 1);
+        fixture_clear(&f);
+    }
+    assert_true(compacted > 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_was_lost_is_known),
@@ -325,6 +385,7 @@ int main(void) {
         cmocka_unit_test(a_clean_stop_counts_for_one_boot),
         cmocka_unit_test(a_clean_stop_does_not_vouch_for_a_copy),
         cmocka_unit_test(the_witness_shows_a_restore_in_place),
+        cmocka_unit_test(the_membership_survives_a_power_loss_and_a_lost_state),
         cmocka_unit_test(an_image_from_before_the_bootstrap),
         cmocka_unit_test(a_home_that_never_had_a_note_is_trusted),
     };
