@@ -143,6 +143,47 @@ static void refusals_are_reported_once_with_their_reason(void **state) {
     raft_destroy(&core);
 }
 
+/* Node 1 restarts with the log of CORE_LAST entries. */
+static raft_t *restarted(const raft_options_t *options, config_t *config, raft_doubt_t doubt) {
+    const term_run_t runs[] = {{0, 0}, {1, 1}};
+    const raft_boot_t boot = {.term = 1,
+                              .first_index = 1,
+                              .last_index = CORE_LAST,
+                              .commit = 1,
+                              .doubt = doubt,
+                              .runs = runs,
+                              .run_count = 2,
+                              .configs = config,
+                              .config_count = 1};
+    raft_t *core;
+    assert_int_equal(raft_new(&core, options, &boot, CORE_BEGIN_MS), 0);
+    return core;
+}
+
+static bool grants_pre_vote(raft_t *core, uint64_t candidate, uint64_t last) {
+    core_write(core);
+    ask(core, MESSAGE_PRE_VOTE, candidate, raft_term(core) + 1, last);
+    const message_t *answer = core_sent(raft_ready(core), MESSAGE_PRE_VOTE_RESULT, candidate);
+    assert_non_null(answer);
+    return answer->vote_result.granted;
+}
+
+/* Voter 2 refuses every pre-vote and never stands, as a node without its membership does. */
+static void a_voter_that_objects_is_awaited_for_a_limited_time(void **state) {
+    (void) state;
+    config_t config = core_config(3);
+    raft_t *core = restarted(&core_options, &config, RAFT_DOUBT_POWER);
+    uint64_t waited_ms = 0;
+    do {
+        waited_ms += RAFT_HEARTBEAT_MS;
+        assert_true(waited_ms <= RAFT_DOUBT_MS + 5 * TIMEOUT_MS);
+        raft_tick(core, CORE_BEGIN_MS + waited_ms);
+        core_step(core, core_message(MESSAGE_PRE_VOTE_RESULT, 2, raft_term(core)));
+    } while (!grants_pre_vote(core, 3, CORE_LAST));
+    assert_true(waited_ms >= RAFT_DOUBT_MS + 4 * TIMEOUT_MS);
+    raft_destroy(&core);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(slow_disks_elect_a_leader),
@@ -151,6 +192,7 @@ int main(void) {
         cmocka_unit_test(only_a_sudden_disconnect_shortens_a_long_timeout),
         cmocka_unit_test(a_node_that_may_have_lost_a_vote_waits_out_a_long_timeout),
         cmocka_unit_test(refusals_are_reported_once_with_their_reason),
+        cmocka_unit_test(a_voter_that_objects_is_awaited_for_a_limited_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
