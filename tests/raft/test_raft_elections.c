@@ -184,6 +184,26 @@ static void a_voter_that_objects_is_awaited_for_a_limited_time(void **state) {
     raft_destroy(&core);
 }
 
+/* Node 1 sent the promotion of learner 2, and crashed before it had written that entry itself. */
+static void an_only_voter_elects_no_leader_that_it_would_refuse(void **state) {
+    (void) state;
+    raft_options_t options = core_options;
+    options.patient = true;
+    config_t config = core_config(2);
+    config.members[1].role = MEMBER_LEARNER;
+    raft_t *core = restarted(&options, &config, RAFT_DOUBT_NONE);
+    assert_true(raft_refuses_leader(core, 2, 2));
+    assert_false(grants_pre_vote(core, 2, CORE_LAST + 1));
+    refusal_expect(core, 2, RAFT_REFUSAL_ONLY_VOTER);
+    ask(core, MESSAGE_VOTE, 2, 2, CORE_LAST + 1);
+    assert_int_equal(raft_vote(core), 0);
+
+    raft_tick(core, raft_deadline_ms(core));
+    core_write(core);
+    assert_int_equal(raft_role(core), RAFT_LEADER);
+    raft_destroy(&core);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(slow_disks_elect_a_leader),
@@ -193,6 +213,7 @@ int main(void) {
         cmocka_unit_test(a_node_that_may_have_lost_a_vote_waits_out_a_long_timeout),
         cmocka_unit_test(refusals_are_reported_once_with_their_reason),
         cmocka_unit_test(a_voter_that_objects_is_awaited_for_a_limited_time),
+        cmocka_unit_test(an_only_voter_elects_no_leader_that_it_would_refuse),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -34,10 +34,14 @@ bool fork_check(raft_t *self, uint64_t index, uint64_t term) {
 }
 
 /* No other node can be elected without the only voter, unless that voter's log is out of date. */
+bool fork_leads_alone(const raft_t *self) {
+    return raft_only_voter(self) && raft_loss(self) == RAFT_LOSS_NONE;
+}
+
 bool raft_refuses_leader(const raft_t *self, uint64_t leader, uint64_t term) {
     if (leader == self->fork.leader && term == self->fork.term)
         return true;
-    return raft_only_voter(self) && leader != self->leader && raft_loss(self) == RAFT_LOSS_NONE;
+    return leader != self->leader && fork_leads_alone(self);
 }
 
 bool raft_log_compared(const raft_t *self, uint64_t term) {

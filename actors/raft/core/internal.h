@@ -539,6 +539,9 @@ void fork_found(raft_t *self, uint64_t leader);
 /* The leader's log has an entry of `term` at `index`. True: that contradicts a committed entry, and
  * the leader is refused from now on. */
 bool fork_check(raft_t *self, uint64_t index, uint64_t term);
+/* Whether this node would refuse any new leader. It must then vote for none either, because it
+ * would take the leader that it has elected for a sign that its own history has forked. */
+bool fork_leads_alone(const raft_t *self);
 
 /* outbox.c: a message lost for want of memory is a message lost on the network. */
 message_t message_make(const raft_t *self, message_kind_t kind, uint64_t to);
