@@ -37,20 +37,20 @@ static push_t *push_find(raft_actor_t *self, uint64_t peer, uint64_t session) {
 
 /* Reuses the slot of the peer's previous transfer, or else the slot that has been idle longest. */
 static push_t *push_begin(raft_actor_t *self, uint64_t peer, uint64_t session) {
-    push_t *place = &self->pushes[0];
+    push_t *slot = &self->pushes[0];
     for (size_t i = 0; i < SNAPSHOT_SESSIONS; i++) {
         push_t *push = &self->pushes[i];
         if (push->peer == peer) {
-            place = push;
+            slot = push;
             break;
         }
-        if (push->used_ms < place->used_ms)
-            place = push;
+        if (push->used_ms < slot->used_ms)
+            slot = push;
     }
-    push_end(place);
-    place->peer = peer;
-    place->session = session;
-    return place;
+    push_end(slot);
+    slot->peer = peer;
+    slot->session = session;
+    return slot;
 }
 
 static void storage_ask(raft_actor_t *self, uint64_t peer, uint64_t session, uint64_t chunk) {
@@ -95,13 +95,13 @@ void raft_push_fetch(raft_actor_t *self, const message_t *message, uint64_t now_
 /* An oversized chunk replaces all other kept chunks, which bounds their memory. */
 static void chunk_keep(push_t *self, message_t *message) {
     bool large = payload_size(message->snapshot.payload) > SNAPSHOT_CHUNK_BYTES;
-    message_t *place = &self->sent[message->snapshot.chunk % RAFT_PULL_CHUNKS];
+    message_t *slot = &self->sent[message->snapshot.chunk % RAFT_PULL_CHUNKS];
     for (size_t i = 0; i < RAFT_PULL_CHUNKS; i++)
-        if (large || &self->sent[i] == place)
+        if (large || &self->sent[i] == slot)
             message_clear(&self->sent[i]);
     if (large)
         memset(self->sent, 0, sizeof self->sent);
-    *place = *message;
+    *slot = *message;
     memset(message, 0, sizeof *message);
 }
 

@@ -119,8 +119,8 @@ static bool rolled_back(const storage_actor_t *self, const sync_mark_t *was,
 static raft_doubt_t doubt_since(const storage_actor_t *self, uint64_t noted, bool clean) {
     uint64_t now = self->options.machine;
     raft_doubt_t doubt = sync_machine_doubt(noted);
-    bool other_place = (uint32_t) noted && (uint32_t) now && (uint32_t) noted != (uint32_t) now;
-    if (other_place && doubt < RAFT_DOUBT_COPY)
+    bool copied = (uint32_t) noted && (uint32_t) now && (uint32_t) noted != (uint32_t) now;
+    if (copied && doubt < RAFT_DOUBT_COPY)
         return RAFT_DOUBT_COPY;
     if (doubt || clean)
         return doubt;

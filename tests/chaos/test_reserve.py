@@ -49,7 +49,7 @@ class Reserve(DraxTestCase):
         subprocess.run([CLI, "--endpoints", node.addr, "snapshot", "save", backup],
                        check=True, capture_output=True)
 
-    def way_out_check(self, arena: Arena) -> None:
+    def full_disk_check(self, arena: Arena) -> None:
         arena.nodes[0].call("delete_tree", "data")
         for node in arena.nodes:
             put_until_done(node, "again", "v", RESUMED_S)
@@ -67,7 +67,7 @@ class Reserve(DraxTestCase):
         arena.cluster.leader()
         for batch, node in enumerate(arena.nodes):
             self.reserve_check(node, batch)
-        self.way_out_check(arena)
+        self.full_disk_check(arena)
 
     def test_one_node_whose_disk_another_program_filled(self) -> None:
         arena = self.arena_start(1)
@@ -82,7 +82,7 @@ class Reserve(DraxTestCase):
         node.crash()
         node.start()
         self.reserve_check(node, 0)
-        self.way_out_check(arena)
+        self.full_disk_check(arena)
 
     def test_restarts_while_another_program_takes_all_that_is_released(self) -> None:
         arena = self.arena_start(1)

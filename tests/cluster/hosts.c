@@ -148,8 +148,8 @@ static void packet_send(net_t *self, host_t *source, packet_t *packet) {
         return;
     }
     source->free_ns = begin + packet->size * 8 * SECOND_NS / self->bits_a_second;
-    double way = (double) self->one_way_ns * (1 + self->jitter * (2 * drand48() - 1));
-    packet->due_ns = source->free_ns + (uint64_t) way;
+    double delay_ns = (double) self->one_way_ns * (1 + self->jitter * (2 * drand48() - 1));
+    packet->due_ns = source->free_ns + (uint64_t) delay_ns;
     if (packet->due_ns < source->last_ns) {
         packet->due_ns = source->last_ns;
     }

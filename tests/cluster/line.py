@@ -45,9 +45,9 @@ class Line:
             end.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, BUFFER_BYTES)
             self.connections.append(end)
         for source, sink in ((here, there), (there, here)):
-            way = Way(self, source, sink)
-            threading.Thread(target=way.take, daemon=True).start()
-            threading.Thread(target=way.give, daemon=True).start()
+            direction = Direction(self, source, sink)
+            threading.Thread(target=direction.take, daemon=True).start()
+            threading.Thread(target=direction.give, daemon=True).start()
 
     def leave(self, size: int) -> float:
         """Queues `size` bytes, and returns the time at which they have been sent."""
@@ -62,7 +62,7 @@ class Line:
             each.close()
 
 
-class Way:
+class Direction:
     """One direction of a connection."""
 
     def __init__(self, line: Line, source: socket.socket, sink: socket.socket) -> None:

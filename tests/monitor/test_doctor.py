@@ -43,14 +43,14 @@ class Doctor(KeyedTestCase):
 
     def finds(self, *wanted: tuple[str, Node | None]) -> str:
         """Waits until doctor reports exactly these findings, and returns their texts."""
-        places = sorted((kind, node.addr if node else "") for kind, node in wanted)
+        expected = sorted((kind, node.addr if node else "") for kind, node in wanted)
         for _ in range(3):
             code, out, err = cli_run("-o", "json", "doctor", endpoints=self.asked)
             findings = [json.loads(line) for line in out.splitlines()]
             found = sorted((finding["finding"], finding.get("node", "")) for finding in findings)
-            if found == places:
+            if found == expected:
                 break
-        self.assertEqual((found, code, err), (places, int(bool(wanted)), ""), out)
+        self.assertEqual((found, code, err), (expected, int(bool(wanted)), ""), out)
         return "\n".join(finding["text"] for finding in findings)
 
     def writes(self) -> None:

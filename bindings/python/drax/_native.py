@@ -22,13 +22,13 @@ DETAIL_BYTES = 4608
 @functools.cache
 def load(name: str) -> Any:
     """Loads a Drax library from the system's search path, or from beside the draxd in PATH."""
-    places = [name]
+    paths = [name]
     if draxd := shutil.which("draxd"):
-        places.append(os.path.join(os.path.dirname(os.path.realpath(draxd)), "..", "lib", name))
+        paths.append(os.path.join(os.path.dirname(os.path.realpath(draxd)), "..", "lib", name))
     failures = []
-    for place in places:
+    for path in paths:
         try:
-            return ffi.dlopen(place)
+            return ffi.dlopen(path)
         except OSError as error:
             failures.append(error)
     advice = "install Drax, or name the library's directory in LD_LIBRARY_PATH"

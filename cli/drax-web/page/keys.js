@@ -35,9 +35,9 @@ export function keysShow() {
   else if (fromValue) row?.focus();
 }
 
-/** @param {Record<string, string>} place */
-function link(place) {
-  return `#keys?${query(place)}`;
+/** @param {Record<string, string>} params */
+function link(params) {
+  return `#keys?${query(params)}`;
 }
 
 /** @param {string} key */

@@ -15,25 +15,25 @@ export function roleOf(member) {
 
 /** @param {Member[]} members @param {Member} [leader] */
 export function pictureDraw(members, leader) {
-  const places = members.map((_, at) => place(at, members.length));
-  const from = leader && places[members.indexOf(leader)];
+  const points = members.map((_, at) => position(at, members.length));
+  const from = leader && points[members.indexOf(leader)];
   const lines = !from ? [] : members.map((member, at) => svg("line", {
     class: leader.status?.vitals?.unreached.includes(member.id) ? "unreachable" : roleOf(member),
-    x1: from.x, y1: from.y, x2: places[at].x, y2: places[at].y,
+    x1: from.x, y1: from.y, x2: points[at].x, y2: points[at].y,
   }));
   patch(byId("picture"), ...lines,
-    ...members.map((member, at) => disc(member, places[at], members.length)));
+    ...members.map((member, at) => disc(member, points[at], members.length)));
 }
 
 /** @param {number} at @param {number} total */
-function place(at, total) {
+function position(at, total) {
   if (total < 3) return { x: 220 * (at - (total - 1) / 2), y: 0 };
   const angle = 2 * Math.PI * at / total;
   const [height, middle] = total === 3 ? [98, 24] : [94, 2];
   return { x: 130 * Math.sin(angle), y: middle - height * Math.cos(angle) };
 }
 
-/** @param {Member} member @param {{x: number, y: number}} place @param {number} total */
+/** @param {Member} member @param {{x: number, y: number}} point @param {number} total */
 function disc(member, { x, y }, total) {
   const role = roleOf(member);
   const word = member.status ? role : "down";

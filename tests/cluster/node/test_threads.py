@@ -23,7 +23,7 @@ class Threads(DraxTestCase):
         self.assertNotIn(pid, node.actors().values())
         self.assertEqual(node.call("get", "k")["value"], b"v")
 
-    def test_a_home_serves_both_ways(self) -> None:
+    def test_a_data_directory_works_with_threads_and_processes(self) -> None:
         node = self.node(env={"DRAX_ACTORS": "Threads"})
         node.call("put", "k", "v")
         node.flags = ["--actors=processes"]

@@ -21,7 +21,7 @@ class Copies(DraxTestCase):
         """A copy starts while its original runs. The original stays, and both report the
         problem."""
         number = original.status()["node"]
-        places = {(node.addr, node.raft_addr) for node in cluster.nodes}
+        addresses = {(node.addr, node.raft_addr) for node in cluster.nodes}
         original.stop()
         copy = self.copy_of(original)
         original.start()
@@ -36,7 +36,8 @@ class Copies(DraxTestCase):
         self.assertIn(str(number), told)
         for node in cluster.nodes:
             members = node.call("member_list")["members"]
-            self.assertEqual({(member["addr"], member["raft_addr"]) for member in members}, places)
+            listed = {(member["addr"], member["raft_addr"]) for member in members}
+            self.assertEqual(listed, addresses)
             put_until_done(node, "after", node.name, 5)
         self.assertEqual(original.call("get", "before", stale=True)["value"], b"1")
         self.assertIn("copy", self.fails("UNAVAILABLE", copy.call, "put", "lost", "1").text)

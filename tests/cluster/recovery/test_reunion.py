@@ -8,41 +8,41 @@ FOUND_S = 30
 
 
 class Reunion(DraxTestCase):
-    def moved(self, nodes: list[Node], places: list[tuple[str, str]]) -> None:
+    def moved(self, nodes: list[Node], addresses: list[tuple[str, str]]) -> None:
         """Restarts all nodes at new addresses, and tells them only those addresses."""
         put_until_done(nodes[0], "before", "1", 15)
         cluster = nodes[0].status()["cluster"]
         for node in nodes:
             node.stop()
-        for node, place in zip(nodes, places, strict=True):
-            node.addr, node.raft_addr = place
+        for node, pair in zip(nodes, addresses, strict=True):
+            node.addr, node.raft_addr = pair
         for node in nodes:
             node.peers = [peer.addr for peer in nodes]
             node.start(wait=False)
-        for node, place in zip(nodes, places, strict=True):
+        for node, pair in zip(nodes, addresses, strict=True):
             node.ready_wait(FOUND_S)
             status = node.status()
             self.assertEqual(status["cluster"], cluster)
-            self.assertEqual((status["addr"], status["raft_addr"]), place)
+            self.assertEqual((status["addr"], status["raft_addr"]), pair)
         put_until_done(nodes[1], "after", "2", 5)
         self.assertEqual(nodes[2].call("get", "before")["value"], b"1")
 
     def test_all_move_at_once(self) -> None:
         ports = iter(ports_find(10))
-        places = [(f"127.0.0.1:{next(ports)}", f"127.0.0.1:{next(ports)}") for _ in range(5)]
+        addresses = [(f"127.0.0.1:{next(ports)}", f"127.0.0.1:{next(ports)}") for _ in range(5)]
         nodes = self.cluster(5).nodes
-        self.moved(nodes, places)
+        self.moved(nodes, addresses)
 
         def all_entered() -> bool:
             members = nodes[0].call("member_list")["members"]
-            return {(member["addr"], member["raft_addr"]) for member in members} == set(places)
+            return {(member["addr"], member["raft_addr"]) for member in members} == set(addresses)
 
         wait_until(all_entered, 30, "the log has all new addresses")
 
-    def test_all_take_the_next_ones_place(self) -> None:
+    def test_each_takes_the_address_of_the_next(self) -> None:
         nodes = self.cluster(3).nodes
-        places = [(node.addr, node.raft_addr) for node in nodes]
-        self.moved(nodes, places[1:] + places[:1])
+        addresses = [(node.addr, node.raft_addr) for node in nodes]
+        self.moved(nodes, addresses[1:] + addresses[:1])
 
     def test_another_clusters_home(self) -> None:
         """The node stays in its cluster, and reports once that its --peer is in another."""

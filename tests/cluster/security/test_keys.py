@@ -70,7 +70,7 @@ class Clients(KeyedTestCase):
         self.first.call("user_remove", name)
         self.assertIn("no user has the key", self.refusal(path))
 
-    def test_a_req_with_an_unknown_key_hears_the_way_in(self) -> None:
+    def test_a_req_with_an_unknown_key_is_told_how_to_get_access(self) -> None:
         stranger = User(self.key_file)
         client = self.connect(stranger, kind=zmq.REQ)
         advice = self.denied(client, "ping").partition("drax-cli ")[2]

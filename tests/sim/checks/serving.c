@@ -287,7 +287,7 @@ static void founding_judge(serving_t *self) {
     }
 }
 
-static void ways_judge(serving_t *self) {
+static void leader_changes_judge(serving_t *self) {
     world_t *world = self->world;
     unsigned leader = operator_leader(world);
     if (!world->schedule->far_us || leader == WORLD_SLOTS)
@@ -329,7 +329,7 @@ static void serving_step(void *hint, uint64_t argument) {
     leader_judge(self);
     learners_judge(self);
     founding_judge(self);
-    ways_judge(self);
+    leader_changes_judge(self);
     world_event(world, world->now_us + SERVING_STEP_US, serving_step, self, 0);
 }
 

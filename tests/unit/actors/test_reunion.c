@@ -143,7 +143,7 @@ static void who_was_never_reached_is_believed_at_once(void **state) {
     address_expected(f, 6, "new-b:2");
 }
 
-static void who_is_heard_at_its_place_has_not_moved(void **state) {
+static void a_member_that_answers_at_its_address_has_not_moved(void **state) {
     fixture_t *f = *state;
     raft_actor_ops.peer_event(f->raft, 6, true, f->now_ms);
     all_say_where_they_are(f);
@@ -170,7 +170,7 @@ int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
         T(all_that_moved_are_found),
         T(who_was_never_reached_is_believed_at_once),
-        T(who_is_heard_at_its_place_has_not_moved),
+        T(a_member_that_answers_at_its_address_has_not_moved),
         T(another_cluster_is_warned_of_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

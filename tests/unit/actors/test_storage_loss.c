@@ -194,7 +194,7 @@ static void a_copy_stays_one_until_the_loss_is_accepted(void **state) {
     (void) state;
     fixture_t f;
     setup_with_an_entry(&f);
-    f.machine++; /* another place */
+    f.machine++; /* a copy of the directory */
     restart(&f);
     for (unsigned starts = 0; starts < 3; starts++) {
         assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_COPY);

@@ -130,7 +130,7 @@ static void the_restart_space_is_released_only_if_that_is_enough(void **state) {
     assert_int_equal(file_bytes(f), 0);
 }
 
-static void unflushed_writes_count_and_history_gives_way(void **state) {
+static void unflushed_writes_count_and_history_shrinks(void **state) {
     fixture_t *f = *state;
     const uint64_t surplus = VOLUME_BYTES - RESERVE_BYTES;
     assert_false(low(f, surplus - 1));
@@ -218,7 +218,7 @@ int main(void) {
         T(half_of_the_restart_space_follows_when_the_working_space_is_used_up),
         T(every_start_on_a_full_volume_finds_room),
         T(the_restart_space_is_released_only_if_that_is_enough),
-        T(unflushed_writes_count_and_history_gives_way),
+        T(unflushed_writes_count_and_history_shrinks),
         T(a_file_that_cannot_grow_is_tried_again),
         T(the_quota_counts_the_state_and_unflushed_writes),
         T(a_running_compaction_does_not_count),

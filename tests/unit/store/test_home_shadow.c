@@ -73,7 +73,7 @@ static int setup(void **state) {
                                           "/state/00000003/large"};
     fixture_t *f = calloc(1, sizeof *f);
     assert_non_null(f);
-    (void) snprintf(f->top, sizeof f->top, "/tmp/drax-borrow-XXXXXX");
+    (void) snprintf(f->top, sizeof f->top, "/tmp/drax-shadow-XXXXXX");
     assert_non_null(mkdtemp(f->top));
     (void) snprintf(f->home, sizeof f->home, "%s/home", f->top);
     (void) snprintf(f->to, sizeof f->to, "%s/to", f->top);

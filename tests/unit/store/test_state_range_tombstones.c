@@ -32,7 +32,7 @@ typedef struct pair {
     uint64_t seed;
 } pair_t;
 
-static void burying_open(pair_t *self, bool create) {
+static void bulk_state_open(pair_t *self, bool create) {
     kv_t *kv;
     uint64_t seq = self->bulk.seq;
     assert_int_equal(kv_leveldb_open(&kv, self->dir.path, create), 0);
@@ -45,7 +45,7 @@ static void pair_open(pair_t *self, uint64_t seed) {
     kv_t *kv;
     *self = (pair_t){.seed = seed};
     temp_dir_make(&self->dir);
-    burying_open(self, true);
+    bulk_state_open(self, true);
     assert_int_equal(kv_memory_open(&kv), 0);
     world_open(&self->twin, kv);
     state_bulk_delete_set(self->twin.state, UINT64_MAX);
@@ -208,7 +208,7 @@ static void between(pair_t *self) {
     if (roll(self, 100) == 0) {
         world_flush(&self->bulk);
         world_close(&self->bulk);
-        burying_open(self, false);
+        bulk_state_open(self, false);
     }
 }
 
@@ -364,7 +364,7 @@ static void signs_count(void *hint) {
 }
 
 static void a_deletion_takes_no_memory_for_its_keys(void **state) {
-    const char *const ways[][3] = {
+    const char *const cases[][3] = {
         {"", "[0, 1, \"delete_tree\", [\"d\"]]", "{deleted: 20000, revision: 20001}"},
         {", {\"lease\": 1}", "[0, 1, \"lease_revoke\", [1]]", "{revision: 20001}"}};
     (void) state;
@@ -375,10 +375,10 @@ static void a_deletion_takes_no_memory_for_its_keys(void **state) {
         assert_int_equal(kv_memory_open(&kv), 0);
         world_open(&world, kv);
         world_apply(&world, "[0, 1, \"lease_grant\", [60000]]");
-        many_put(&world, 20000, ways[i][0]);
+        many_put(&world, 20000, cases[i][0]);
         state_busy_set(world.state, signs_count, &signs);
         size_t before = state_overlay_bytes(world.state);
-        assert_string_equal(world_apply(&world, ways[i][1]), ways[i][2]);
+        assert_string_equal(world_apply(&world, cases[i][1]), cases[i][2]);
         /* The history keeps the names. Tombstones would take more than as much again. */
         assert_in_range(state_overlay_bytes(world.state) - before, 0, 20000 * 15);
         assert_in_range(signs, 10, 11); /* calls that feed the watchdog */
