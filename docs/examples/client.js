@@ -1,4 +1,4 @@
-// client.js: puts and gets, also while nodes come and go, in Node with a plain socket.
+// client.js: puts and gets that survive node failures, in Node with a plain socket.
 //
 //     npm install && node client.js 127.0.0.1:2380 127.0.0.1:2390
 "use strict";
@@ -9,23 +9,23 @@ const { decode, encode } = require("@msgpack/msgpack");
 
 const PATIENCE_MS = 30000;
 
-// One request at a time, through whichever of the addresses answers.
+// Sends one request at a time, to any of the nodes that responds.
 class Drax {
     constructor(...addresses) {
         this.client = randomBytes(16);
         this.seq = 0;
         this.socket = new Request({
-            relaxed: true, // may send again when no answer has come,
-            correlate: true, // and then ignores the answers to what it sent before
+            relaxed: true, // allow a retry if no response arrives,
+            correlate: true, // and ignore late responses to earlier attempts
             receiveTimeout: 2000,
             sendTimeout: 2000,
-            immediate: true, // nothing goes to a node that is not connected
+            immediate: true, // send only to nodes that are connected
             linger: 0,
         });
         for (const address of addresses) this.socket.connect(`tcp://${address}`);
     }
 
-    // The result; an Error when the request is refused, or nobody could serve it.
+    // Returns the result. Throws if the request is refused, or if no node could serve it.
     async read(method, params, options = {}) {
         const request = encode([0, 1, method, [...params, options]]);
         const deadline = Date.now() + PATIENCE_MS;
@@ -36,7 +36,7 @@ class Drax {
                 [answer] = await this.socket.receive();
             } catch (error) {
                 if (error.code !== "EAGAIN") throw error;
-                continue; // the node may be gone: send the same again
+                continue; // the node may be down, so retry
             }
             const [, , error, result] = decode(answer);
             if (!error) return result;
@@ -46,7 +46,7 @@ class Drax {
         throw new Error(`${method}: no answer`);
     }
 
-    // The same, applied once however often it is sent: a write has a number, which it keeps.
+    // A write that is safe to retry, because it keeps its sequence number.
     write(method, params, options = {}) {
         return this.read(method, params, { ...options, client: this.client, seq: ++this.seq });
     }

@@ -1,4 +1,4 @@
-"""client.py: puts and gets, also while nodes come and go, in Python with a plain socket.
+"""client.py: puts and gets that survive node failures, in Python with a plain socket.
 
     python3 client.py 127.0.0.1:2380 127.0.0.1:2390
 """
@@ -13,18 +13,18 @@ import zmq
 
 
 class Drax:
-    """One request at a time, through whichever of the addresses answers."""
+    """Sends one request at a time, to any of the nodes that responds."""
 
     def __init__(self, *addresses: str, patience_s: float = 30) -> None:
         self.patience_s = patience_s
         self.client, self.seq = os.urandom(16), itertools.count(1)
         self.socket = zmq.Context.instance().socket(zmq.REQ)
         for option, value in (
-            (zmq.REQ_RELAXED, 1),  # may send again when no answer has come,
-            (zmq.REQ_CORRELATE, 1),  # and then ignores the answers to what it sent before
+            (zmq.REQ_RELAXED, 1),  # allow a retry if no response arrives,
+            (zmq.REQ_CORRELATE, 1),  # and ignore late responses to earlier attempts
             (zmq.RCVTIMEO, 2000),
             (zmq.SNDTIMEO, 2000),
-            (zmq.IMMEDIATE, 1),  # nothing goes to a node that is not connected
+            (zmq.IMMEDIATE, 1),  # send only to nodes that are connected
             (zmq.LINGER, 0),
         ):
             self.socket.setsockopt(option, value)
@@ -32,7 +32,7 @@ class Drax:
             self.socket.connect(f"tcp://{address}")
 
     def read(self, method: str, *params: Any, **options: Any) -> dict[str, Any]:
-        """The result; RuntimeError: refused, with the code; TimeoutError: nobody could serve it."""
+        """Returns the result. Raises RuntimeError if refused, TimeoutError if no node served it."""
         request = msgpack.packb([0, 1, method, [*params, options]])
         deadline = time.monotonic() + self.patience_s
         while time.monotonic() < deadline:
@@ -40,7 +40,7 @@ class Drax:
                 self.socket.send(request)
                 _, _, error, result = msgpack.unpackb(self.socket.recv())
             except zmq.Again:
-                continue  # the node may be gone: send the same again
+                continue  # the node may be down, so retry
             if error is None:
                 return result
             if error[0] not in ("UNAVAILABLE", "TIMEOUT"):
@@ -49,7 +49,7 @@ class Drax:
         raise TimeoutError(method)
 
     def write(self, method: str, *params: Any, **options: Any) -> dict[str, Any]:
-        """The same, applied once however often it is sent: a write has a number, which it keeps."""
+        """A write that is safe to retry, because it keeps its sequence number."""
         return self.read(method, *params, client=self.client, seq=next(self.seq), **options)
 
 

@@ -1,4 +1,4 @@
-// lock.js: waits for a lock and writes under it, whichever node is killed meanwhile.
+// lock.js: waits for a lock and writes while holding it, even if a node is killed.
 //
 //     npm install && node lock.js 127.0.0.1:2380 127.0.0.1:2390 127.0.0.1:2400
 "use strict";
@@ -23,7 +23,7 @@ function nextNode() {
     addresses.push(addresses.shift());
 }
 
-// Sends the same bytes to node after node, until one gives the store's answer.
+// Sends the same bytes to node after node, until one of them serves the request.
 async function write(method, params, options, deadline) {
     const request = encode([0, 1, method, [...params, { ...options, client, seq: ++seq }]]);
     for (; performance.now() < deadline; nextNode()) {
@@ -40,14 +40,14 @@ async function write(method, params, options, deadline) {
     throw new Error("LOCK_LOST: no node served in time");
 }
 
-// Until when the lock is held for certain: counted from the asking, not from the answer.
+// The time until which the lock is certainly held, counted from when the request was sent.
 async function renew(lease, deadline) {
     const asked = performance.now();
     await write("lease_keepalive", [lease], {}, deadline);
     return asked + TTL_MS;
 }
 
-// A grant may be old when it is heard of, so it counts once it is renewed.
+// The response that grants the lock may have been delayed, so renew the lock before using it.
 async function take() {
     for (;;) {
         try {

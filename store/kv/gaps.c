@@ -21,8 +21,8 @@ static bool ends_before(const gap_t *gap, slice_t key, bool or_at) {
     return order < 0 || (or_at && order == 0);
 }
 
-/* The place of the first gap that ends after `key` or, with `or_ends`, at it. */
-static size_t place_find(const gaps_t *self, slice_t key, bool or_ends) {
+/* The position of the first gap that ends after `key` or, with `or_ends`, at it. */
+static size_t position_find(const gaps_t *self, slice_t key, bool or_ends) {
     size_t low = 0, high = self->count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
@@ -102,7 +102,7 @@ static void item_insert(gaps_t *self, const gaps_item_t *item) {
             self->floor = self->items[evicted].worth;
         items_remove(self, evicted, 1);
     }
-    size_t at = place_find(self, item->gap.low, false);
+    size_t at = position_find(self, item->gap.low, false);
     memmove(self->items + at + 1, self->items + at, (self->count - at) * sizeof *self->items);
     self->items[at] = *item;
     self->count++;
@@ -114,7 +114,7 @@ void gaps_clear(gaps_t *self) {
 
 void gaps_add(gaps_t *self, const gap_t *gap) {
     gap_t joined = *gap;
-    size_t first = place_find(self, gap->low, true), end = first;
+    size_t first = position_find(self, gap->low, true), end = first;
     for (; end < self->count && !ends_before(gap, self->items[end].gap.low, false); end++) {
         const gap_t *other = &self->items[end].gap;
         if (kv_key_compare(other->low, joined.low) < 0)
@@ -133,7 +133,7 @@ void gaps_add(gaps_t *self, const gap_t *gap) {
 }
 
 void gaps_fill(gaps_t *self, slice_t key) {
-    size_t at = place_find(self, key, false);
+    size_t at = position_find(self, key, false);
     if (!begins_by(self, at, key))
         return;
     const gap_t *gap = &self->items[at].gap;
@@ -147,7 +147,7 @@ void gaps_fill(gaps_t *self, slice_t key) {
 }
 
 const gap_t *gaps_find(gaps_t *self, slice_t key, bool or_ends) {
-    size_t at = place_find(self, key, or_ends);
+    size_t at = position_find(self, key, or_ends);
     if (!begins_by(self, at, key))
         return NULL;
     item_use(self, &self->items[at]);

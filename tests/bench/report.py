@@ -71,7 +71,8 @@ arguments, `./run bench` skips the rows that take long.
 - Each store runs three servers on loopback with default settings, and syncs every write to disk.
   ZooKeeper has a heap of 512 MB, or of 2 GB for a million keys or 200 values of 1 MB.
 - Unless a row says otherwise, values have 256 bytes. The rows with values of 1 MB use 20 different
-  values, except for the row that uses 200.
+  values, except for the row that uses 200. The gets of 20 values were measured with a cache that
+  Drax does not have any more; without it they are about 40% slower, like the gets of 200 values.
 - For every store, 64 clients share 16 connections, 256 clients share 32, and 1,000 clients share
   64. Each client waits for its response before it sends the next request.
 - The watch rows send 500 puts a second. Unless the row says otherwise, the 100 watchers share 10

@@ -1,4 +1,4 @@
-"""Drax as a user has it after `cmake --install`, and a compiler that finds it."""
+"""Installs Drax with `cmake --install`, and runs a compiler that finds it."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ SOURCE = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(BIN).parent
 SANITIZERS = os.environ.get(
     "DRAX_CFLAGS", ""
-)  # how this build's libraries want programs to be compiled
+)  # the flags that this build's libraries require
 
 
 class Installed(unittest.TestCase):
-    """`top` is a directory that goes with the class, `variables` what programs need of it."""
+    """`top` is a directory that lasts as long as the class, and `variables` is its environment."""
 
     top: pathlib.Path
     variables: dict[str, str]
