@@ -56,7 +56,7 @@ Values have 256 bytes unless a row says otherwise.
   The figure is the time from that moment until no key is left, polled every 20 ms.
 - **`space`**: 75,000 random values of 4,000 bytes are removed by one `delete_tree`, and nothing is
   written afterwards. The figure is the largest `state/` folder of the three nodes. The deletion is
-  retried if it times out, as the client libraries do.
+  retried if it times out, as the client libraries do. At ten times the data it does time out.
 """
 
 
