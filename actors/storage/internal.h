@@ -246,6 +246,9 @@ void storage_written_send(storage_actor_t *self);
 bool storage_no_space(const storage_actor_t *self);
 
 /* retention.c */
+/* Makes the file `members` durable at the index `dropped` or a later one. Call this before the
+ * journal drops the entries up to that index, which must have been applied. */
+void storage_members_keep(storage_actor_t *self, uint64_t dropped);
 void storage_fetch(storage_actor_t *self, const message_t *message);
 /* `pin`: the last index that may go, because snapshots under way need the entries after it. */
 int storage_compact(storage_actor_t *self, uint64_t pin);
@@ -365,9 +368,6 @@ static inline bool storage_settled(const storage_actor_t *self) {
 }
 
 /* open.c */
-/* Makes the file `members` durable at the index `dropped` or a later one. Call this before the
- * journal drops the entries up to that index, which must have been applied. */
-void storage_members_keep(storage_actor_t *self, uint64_t dropped);
 /* Opens all that there is; an empty home stays as it is. `detail`, empty so far, gets a sentence.
  */
 int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size);

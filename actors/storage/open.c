@@ -315,16 +315,6 @@ int storage_format(storage_actor_t *self, const message_t *message) {
 
 /* ---- OPEN ---- */
 
-void storage_members_keep(storage_actor_t *self, uint64_t dropped) {
-    if (!self->state || self->state_lost || self->members_index >= dropped)
-        return;
-    self->members_index = state_applied(self->state);
-    int rc = home_members_save(self->options.fs, self->home, journal_salt(self->journal),
-                               self->members_index, state_config(self->state));
-    if (rc) /* it is needed only if the state is lost */
-        log_warning(self->log, "cannot write the file members: %s", error_text(rc));
-}
-
 /* The membership when `*applied` was applied. False: raft is to know none, and so never stands.
  * Without a state, a node leads only to hand its log to another voter (recover.c). */
 static bool config_base(const storage_actor_t *self, uint64_t *applied, config_t *config) {

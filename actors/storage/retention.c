@@ -89,6 +89,16 @@ static uint64_t follower_pin(const storage_actor_t *self, uint64_t first, uint64
     return oldest > pin ? oldest - 1 : pin;
 }
 
+void storage_members_keep(storage_actor_t *self, uint64_t dropped) {
+    if (!self->state || self->state_lost || self->members_index >= dropped)
+        return;
+    self->members_index = state_applied(self->state);
+    int rc = home_members_save(self->options.fs, self->home, journal_salt(self->journal),
+                               self->members_index, state_config(self->state));
+    if (rc) /* it is needed only if the state is lost */
+        log_warning(self->log, "cannot write the file members: %s", error_text(rc));
+}
+
 /* Keeps `keep_revisions` or `keep_bytes` of the log, whichever is less, and all entries that the
  * history needs. Never drops an entry that is not flushed yet or is after `pin`. */
 int storage_compact(storage_actor_t *self, uint64_t pin) {
