@@ -8,8 +8,8 @@
  *
  * Owns: who gets a pause, and for how long. Must not know: which writes wait.
  *
- * Invariant: a node gets at most CREDIT_MS in a row, and for at most half of the time overall.
- * So a node that is always slow does not set the pace of the cluster.
+ * Invariant: a pause for one node lasts at most CREDIT_MS, and its pauses take at most half of the
+ * time. So a node that is always slow does not set the pace of the cluster.
  */
 #include "actors/raft/core/internal.h"
 
