@@ -62,7 +62,8 @@ void gateway_write(gateway_actor_t *self, uint64_t token, slice_t command, uint6
     (void) command_add(self, token, command, now_ms);
 }
 
-void gateway_client_write(gateway_actor_t *self, pending_t *pending, slice_t command, bool paced) {
+void gateway_client_write(gateway_actor_t *self, pending_t *pending, slice_t command, bool paced,
+                          bool bulk) {
     uint64_t token = pendings_token(self->pendings, pending);
     if (paced && self->open && self->open->paced && !open_takes_paced(self, command.size))
         self->open = NULL;
@@ -73,6 +74,8 @@ void gateway_client_write(gateway_actor_t *self, pending_t *pending, slice_t com
     self->paced_blocks += paced && !block->paced;
     block->paced += paced;
     block->paced_bytes += paced ? command.size : 0;
+    block->bulk_bytes += bulk ? command.size : 0;
+    self->bulk_bytes += bulk ? command.size : 0;
     if (pending->deadline_ms + GATEWAY_LATE_MS < block->deadline_ms &&
         pending->deadline_ms < block->late_ms)
         block->late_ms = pending->deadline_ms;
@@ -91,7 +94,8 @@ bool gateway_blocks_take_paced(const gateway_actor_t *self, size_t size) {
 }
 
 bool gateway_blocks_full(const gateway_actor_t *self) {
-    return self->block_bytes >= proposed_most_bytes(self);
+    return self->block_bytes >= proposed_most_bytes(self) ||
+           self->bulk_bytes >= window_size(&self->window, self->now_ms, self->raft.rtt_ms);
 }
 
 bool gateway_blocks_done(const gateway_actor_t *self, uint64_t number) {
@@ -117,6 +121,7 @@ static void block_remove(gateway_actor_t *self, block_item_t *block) {
     if (self->open == block)
         self->open = NULL;
     self->block_bytes -= block->bytes;
+    self->bulk_bytes -= block->bulk_bytes;
     self->paced_blocks -= block->paced != 0;
     block_free(block);
 }
@@ -365,6 +370,8 @@ void gateway_result(gateway_actor_t *self, const message_batch_t *result, uint64
         else
             gateway_answer(self, item->token, item->outcome);
     }
+    uint64_t took_ms = now_ms + LIMIT_REQUEST_TIMEOUT_MS - block->deadline_ms;
+    window_earn(&self->window, block->bulk_bytes, took_ms, now_ms, self->raft.rtt_ms);
     block_remove(self, block);
 }
 

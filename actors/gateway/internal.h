@@ -28,6 +28,7 @@
 #include "actors/gateway/pending.h"
 #include "actors/gateway/waits.h"
 #include "actors/gateway/watches.h"
+#include "actors/gateway/window.h"
 #include "broker/error.h"
 #include "broker/message/block.h"
 #include "broker/message/message.h"
@@ -107,6 +108,7 @@ typedef struct block_item {
     size_t bytes;
     uint64_t number; /* counts the blocks of this life of the gateway, from 1 */
     size_t paced, paced_bytes; /* commands whose cost depends on the data */
+    size_t bulk_bytes;         /* of commands that count against the window */
     uint64_t late_ms; /* the earliest deadline of a command that has its own; UINT64_MAX: none */
     uint64_t *tokens;
     size_t count, capacity;
@@ -212,7 +214,8 @@ struct gateway_actor {
     uint64_t seq, confirmed;
     uint64_t propose_ms; /* not before, after a refusal */
     uint64_t block_count;
-    size_t block_bytes, paced_blocks; /* of `blocks` */
+    size_t block_bytes, bulk_bytes, paced_blocks; /* of `blocks` */
+    window_t window;
     TAILQ_HEAD(lanes, lane) lanes;    /* connections with requests that wait in order.c */
     bool crowded;                     /* one of these waited for room in the last turn */
     unsigned level;                   /* the highest cluster version known to be committed */
@@ -254,11 +257,13 @@ uint64_t gateway_wait_end(const request_t *request, uint64_t now_ms);
 
 /* blocks.c */
 void gateway_write(gateway_actor_t *self, uint64_t token, slice_t command, uint64_t now_ms);
-/* The same for a client's request, which may have waited. `paced`: its cost depends on the data. */
-void gateway_client_write(gateway_actor_t *self, pending_t *pending, slice_t command, bool paced);
+/* The same for a client's request, which may have waited. `paced`: its cost depends on the data.
+ * `bulk`: its connection sends much, so it counts against the window. */
+void gateway_client_write(gateway_actor_t *self, pending_t *pending, slice_t command, bool paced,
+                          bool bulk);
 /* May another such command of `size` bytes be written now? */
 bool gateway_blocks_take_paced(const gateway_actor_t *self, size_t size);
-/* Do the blocks hold as many bytes as may be proposed at a time? */
+/* Must a bulk write wait, because the window or the memory for proposals is used up? */
 bool gateway_blocks_full(const gateway_actor_t *self);
 /* Are all blocks up to that `number` answered? */
 bool gateway_blocks_done(const gateway_actor_t *self, uint64_t number);

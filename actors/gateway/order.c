@@ -4,8 +4,8 @@
  *   - Its cost depends on the data (a txn, for example), and GATEWAY_PACED_BLOCKS blocks with such
  *     writes are in flight. The budget limits the work of one entry, and this rule limits how many
  *     expensive entries can be ahead of another client's put.
- *   - The blocks in flight have reached their size limit, and its connection has more than
- *     LIGHT_BYTES of open requests.
+ *   - It is a bulk write, which means that its connection has more than LIGHT_BYTES of open
+ *     requests, and the blocks in flight have reached their size limit (window.h).
  *   - A voter is falling behind, the write is expensive or comes from such a connection, and
  *     its connection or its user is above the LIGHT_ limits.
  *   - It is a deletion whose keys are being counted (count_ahead.c).
@@ -48,17 +48,20 @@ typedef struct lane {
     TAILQ_ENTRY(lane) link;
 } lane_t;
 
+static bool is_bulk(const pending_t *pending) {
+    return pending->account->bytes > LIGHT_BYTES;
+}
+
 static bool needs_room(const pending_t *pending) {
-    return pending->kind == PENDING_WRITE &&
-           (method_scans(pending->method) || pending->account->bytes > LIGHT_BYTES);
+    return pending->kind == PENDING_WRITE && (method_scans(pending->method) || is_bulk(pending));
 }
 
 static bool has_room(const gateway_actor_t *self, const pending_t *pending) {
-    if (self->raft.cluster_late && (pending->account->bytes > LIGHT_BYTES ||
-                                    pending->share->held[POOL_REQUESTS] > LIGHT_REQUESTS))
+    if (self->raft.cluster_late &&
+        (is_bulk(pending) || pending->share->held[POOL_REQUESTS] > LIGHT_REQUESTS))
         return false;
     return (!method_scans(pending->method) || gateway_blocks_take_paced(self, pending->bytes)) &&
-           (pending->account->bytes <= LIGHT_BYTES || !gateway_blocks_full(self));
+           (!is_bulk(pending) || !gateway_blocks_full(self));
 }
 
 /* Have the earlier requests of its connection that it must wait for been answered? */
@@ -71,7 +74,8 @@ static bool in_order(const gateway_actor_t *self, const pending_t *pending) {
 static void request_release(gateway_actor_t *self, pending_t *pending, slice_t command) {
     uint64_t token = pendings_token(self->pendings, pending);
     if (pending->kind == PENDING_WRITE) {
-        gateway_client_write(self, pending, command, method_scans(pending->method));
+        gateway_client_write(self, pending, command, method_scans(pending->method),
+                             is_bulk(pending));
         return;
     }
     assert(pending->method == METHOD_TXN && !pending->txn_read);

@@ -123,11 +123,40 @@ static void a_write_that_waited_does_not_shorten_the_time_of_others(void **state
     no_answer_expected(f);
 }
 
+static void large_writes_send(fixture_t *f) {
+    for (size_t i = 0; i < LIMIT_PROPOSED_BYTES / 4000 + 1000; i++)
+        client_sends(f, 'A', "[0, 1, \"put\", [\"k\", \"v\"*4000]]");
+}
+
+/* All blocks in flight get their results after `took_ms`. Returns the bytes in flight after that. */
+static size_t blocks_commit(fixture_t *f, uint64_t took_ms) {
+    const char *outcomes[LIMIT_BLOCK_COMMANDS];
+    for (size_t i = 0; i < LIMIT_BLOCK_COMMANDS; i++)
+        outcomes[i] = "nil {}";
+    turn_at(f, f->now_ms + took_ms);
+    while (f->gateway->blocks)
+        result_comes(f, f->gateway->blocks->seq, f->gateway->blocks->count, outcomes);
+    turn(f);
+    fake_post_skip(&f->post);
+    return f->gateway->block_bytes;
+}
+
+static void the_window_of_large_writes_follows_the_throughput(void **state) {
+    fixture_t *f = *state;
+    f->refusing = 'A'; /* with the code 0, so its responses count as sent and are not kept */
+    status_comes(f, 5, 1);
+    large_writes_send(f);
+    assert_in_range(f->gateway->block_bytes, WINDOW_LEAST_BYTES, WINDOW_LEAST_BYTES + 100000);
+    assert_in_range(blocks_commit(f, GATEWAY_GATHER_MS), 2 * WINDOW_LEAST_BYTES, SIZE_MAX);
+    assert_in_range(blocks_commit(f, GATEWAY_GATHER_MS), 3 * WINDOW_LEAST_BYTES, SIZE_MAX);
+    assert_in_range(blocks_commit(f, 10ULL * WINDOW_MS), WINDOW_LEAST_BYTES, 2 * WINDOW_LEAST_BYTES);
+}
+
 static void a_put_passes_the_large_writes_of_another_client(void **state) {
     fixture_t *f = *state;
     status_comes(f, 5, 1);
-    for (size_t i = 0; i < LIMIT_PROPOSED_BYTES / 4000 + 1000; i++)
-        client_sends(f, 'A', "[0, 1, \"put\", [\"k\", \"v\"*4000]]");
+    window_earn(&f->gateway->window, 2ULL * LIMIT_PROPOSED_BYTES, 0, f->now_ms, 0);
+    large_writes_send(f);
     sent_alone(f, 'B', PUT);
     assert_in_range(f->gateway->block_bytes, LIMIT_PROPOSED_BYTES, LIMIT_PROPOSED_BYTES + 5000);
     const block_item_t *last = f->gateway->blocks;
@@ -197,6 +226,7 @@ int main(void) {
         TEST(heavy_writers_wait_while_a_voter_is_late),
         TEST(what_waits_too_long_is_refused),
         TEST(a_write_that_waited_does_not_shorten_the_time_of_others),
+        TEST(the_window_of_large_writes_follows_the_throughput),
         TEST(a_put_passes_the_large_writes_of_another_client),
         TEST(a_txn_without_writes_keeps_its_place_among_writes),
         TEST(the_option_count_enters_the_log_only_after_the_upgrade),
