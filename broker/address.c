@@ -5,15 +5,17 @@
  *   name    = labels of letters, digits, "-" and "_", joined by "."; not digits and dots alone
  *   port    = 1 to 65535, decimal, without sign or leading zero
  *
- * Knows nothing of sockets; only endpoint_tcp_bind asks the resolver.
+ * Only endpoint_tcp_bind and address_listen ask the resolver.
  */
 #include "broker/address.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
+#include <errno.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "broker/error.h"
 
@@ -70,6 +72,46 @@ bool address_numeric(const char *address) {
 
 bool address_ipv6(const char *address) {
     return address[0] == '[';
+}
+
+void address_local(char out[LIMIT_ADDR_BYTES], const char *address) {
+    if (address_wildcard(address))
+        snprintf(out, LIMIT_ADDR_BYTES, "%s:%u", address_ipv6(address) ? "[::1]" : "127.0.0.1",
+                 address_port(address));
+    else
+        snprintf(out, LIMIT_ADDR_BYTES, "%s", address);
+}
+
+static int listener_bind(const struct addrinfo *address) {
+    const int on = 1;
+    int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0)
+        return -1;
+    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+        bind(fd, address->ai_addr, address->ai_addrlen) == 0 && listen(fd, SOMAXCONN) == 0)
+        return fd;
+    int why = errno;
+    (void) close(fd);
+    errno = why;
+    return -1;
+}
+
+int address_listen(const char *address, const char **why) {
+    char host[LIMIT_ADDR_BYTES];
+    const char *colon = strrchr(address, ':');
+    assert(colon);
+    int bracket = address_ipv6(address);
+    snprintf(host, sizeof host, "%.*s", (int) (colon - address) - 2 * bracket, address + bracket);
+    const struct addrinfo hints = {.ai_family = bracket ? AF_INET6 : AF_INET,
+                                   .ai_socktype = SOCK_STREAM,
+                                   .ai_flags = AI_PASSIVE};
+    struct addrinfo *found;
+    int rc = getaddrinfo(host[0] == '*' ? NULL : host, colon + 1, &hints, &found);
+    int fd = rc ? -1 : listener_bind(found);
+    *why = rc ? gai_strerror(rc) : strerror(errno);
+    if (rc == 0)
+        freeaddrinfo(found);
+    return fd;
 }
 
 void endpoint_tcp(char out[ENDPOINT_BYTES], const char *address) {

@@ -61,6 +61,8 @@ DRAX_API void drax_node_options_destroy(drax_node_options_t **self);
  *   key             the cluster secret file (drax_key_new)      none: no authentication
  *   max-request     largest request in bytes                    1572864
  *   quota           size of the state at which writes that add data are refused     none
+ *   history-size    how much history to keep for watches, 1MiB to 8GiB             64MiB
+ *   history-previous   keep previous values, for reads at a revision: on or off    off
  *   election-timeout   how long a leader may be silent, 500ms to 10s               800ms
  *   power-loss-wait    how long to wait for missing members after a power loss, or forever   30s
  *   witness-dir     a directory outside `home`, for a file that detects restores of it      none

@@ -15,8 +15,10 @@ set(check
   "cluster_test_watch_(Compacted|Credit|FirstPairs|Limits)"
   "compat_(released.*|test_finish|v2.*)"
   docs_test_coming
+  "etcd_check_.*"
   "fuzz_.*"
   "monitor_test_(doctor|page|prometheus)"
+  "programs_.*"
   reconfigure
   sim_seeds
   "sweep_.*"

@@ -15,29 +15,37 @@
 #include "actors/draxd/threads.h"
 #include "actors/draxd/watchdog.h"
 
-#define ARGV_WORDS 40
+#define ARGV_WORDS 48
 
 int child_program_open(void) {
     const char *path = (const char *) getauxval(AT_EXECFN);
     return path ? open(path, O_PATH | O_CLOEXEC) : -1;
 }
 
-bool child_web_find(char out[PATH_MAX]) {
+bool child_program_find(actor_t actor, char out[PATH_MAX]) {
     char own[PATH_MAX];
     const char *path = (const char *) getauxval(AT_EXECFN);
-    snprintf(out, PATH_MAX, "%s/drax-web", path && realpath(path, own) ? dirname(own) : "/usr/bin");
+    snprintf(out, PATH_MAX, "%s/drax-%s", path && realpath(path, own) ? dirname(own) : "/usr/bin",
+             child_name(actor));
     return access(out, X_OK) == 0;
 }
 
 const char *child_name(actor_t actor) {
-    return actor == CHILD_WEB ? "web" : actor == CHILD_ACTORS ? THREADS_NAME : actor_name(actor);
+    return actor == CHILD_WEB      ? "web"
+           : actor == CHILD_ETCD   ? "etcd"
+           : actor == CHILD_ACTORS ? THREADS_NAME
+                                   : actor_name(actor);
 }
 
-static _Noreturn void web_exec(const child_exec_t *self, const char **argv) {
-    argv[0] = "drax-web";
+bool child_is_program(actor_t actor) {
+    return actor == CHILD_WEB || actor == CHILD_ETCD;
+}
+
+static _Noreturn void program_exec(const child_exec_t *self, const char **argv) {
+    argv[0] = strrchr(self->path, '/') + 1;
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == self->parent)
-        (void) execv(self->web, (char *const *) argv);
-    log_error(self->log, "cannot run %s: %s", self->web, strerror(errno));
+        (void) execv(self->path, (char *const *) argv);
+    log_error(self->log, "cannot run %s: %s", self->path, strerror(errno));
     _exit(EXIT_SOFTWARE);
 }
 
@@ -61,7 +69,9 @@ void child_exec(const child_exec_t *self) {
         snprintf(quota, sizeof quota, "%llu", (unsigned long long) settings->quota_bytes);
     if (settings->election_timeout_ms)
         snprintf(election_timeout, sizeof election_timeout, "%ums", settings->election_timeout_ms);
-    char power_loss_wait[16] = "";
+    char history[32] = "", power_loss_wait[16] = "";
+    if (settings->history_bytes)
+        snprintf(history, sizeof history, "%llu", (unsigned long long) settings->history_bytes);
     if (settings->power_loss_wait_ms == UINT32_MAX)
         strcpy(power_loss_wait, "forever");
     else if (settings->power_loss_wait_ms)
@@ -90,11 +100,15 @@ void child_exec(const child_exec_t *self) {
     flag_add(argv, "--peer", peers);
     flag_add(argv, "--key", settings->key);
     flag_add(argv, "--quota", quota);
+    flag_add(argv, "--history-size", history);
+    flag_add(argv, "--history-previous", settings->history_previous ? "on" : "off");
     flag_add(argv, "--election-timeout", election_timeout);
     flag_add(argv, "--power-loss-wait", power_loss_wait);
     flag_add(argv, "--witness-dir", settings->witness_dir[0] ? settings->witness_dir : "none");
     flag_add(argv, "--http", settings->http);
     flag_add(argv, "--http-host", settings->http_host);
+    flag_add(argv, "--etcd", settings->etcd);
+    flag_add(argv, "--etcd-advertise", settings->etcd_advertise);
     static const char *const variables[] = {
         "NOTIFY_SOCKET",       "WATCHDOG_USEC",         "WATCHDOG_PID",        "DRAX_HOME",
         "DRAX_ADDR",           "DRAX_RAFT_ADDR",        "DRAX_ADVERTISE",      "DRAX_PEER",
@@ -110,8 +124,8 @@ void child_exec(const child_exec_t *self) {
     sigprocmask(SIG_SETMASK, &none, NULL);
     /* A terminal's Ctrl-C is for the supervisor, which stops its children in order. */
     setpgid(0, 0);
-    if (self->actor == CHILD_WEB)
-        web_exec(self, argv + 1);
+    if (child_is_program(self->actor))
+        program_exec(self, argv + 1);
     (void) execv("/proc/self/exe", (char *const *) argv);
     (void) fexecve(self->program_fd, (char *const *) argv, environ);
     log_error(self->log, "cannot run draxd as %s: %s", argv[1], strerror(errno));

@@ -15,17 +15,21 @@
 
 /* In place of an actor: the program drax-web, which lies beside this one. */
 #define CHILD_WEB ACTOR_NONE
+/* Likewise: drax-etcd. */
+#define CHILD_ETCD ((actor_t) (ACTOR_END + 1))
 /* Likewise: all three in one process. */
 #define CHILD_ACTORS ACTOR_END
 
 const char *child_name(actor_t actor);
+/* Whether the child is a program of its own, drax-NAME, and not draxd. */
+bool child_is_program(actor_t actor);
 
 typedef struct child_exec {
     const settings_t *settings;
     const log_t *log;
     actor_t actor;
     int program_fd;    /* this program, for where there is no /proc */
-    const char *web;   /* from child_web_find */
+    const char *path;  /* from child_program_find, if the child is a program of its own */
     int ready_fd;      /* inherited; the child tells there that it is ready */
     pid_t parent;      /* the supervisor */
     const char *beats; /* where the child's beats go (watchdog.h); NULL: nobody listens */
@@ -35,8 +39,9 @@ typedef struct child_exec {
  * working directory changes. */
 int child_program_open(void);
 
-/* Likewise: the path of drax-web. False, with errno: it cannot be run. */
-bool child_web_find(char out[PATH_MAX]);
+/* Likewise: the path of a child that is a program of its own. False, with errno: it cannot be run.
+ */
+bool child_program_find(actor_t actor, char out[PATH_MAX]);
 
 /* In the child, right after fork. */
 _Noreturn void child_exec(const child_exec_t *self);

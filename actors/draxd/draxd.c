@@ -23,14 +23,17 @@ static bool memory_refuse(const settings_t *settings) {
     bool runs = settings->command != SETTINGS_HELP && settings->command != SETTINGS_VERSION &&
                 settings->command != SETTINGS_ACCEPT_LOSS &&
                 settings->command != SETTINGS_CONFIRM_RESTORE;
-    uint64_t limit = memory_group_limit(""), least = memory_least(settings->max_request_bytes);
+    uint64_t limit = memory_group_limit("");
+    uint64_t least = settings->etcd[0] ? memory_least_with_etcd(settings->max_request_bytes)
+                                       : memory_least(settings->max_request_bytes);
     if (!runs || limit >= least)
         return false;
     fprintf(stderr,
             "draxd: the memory limit of %llu MiB is too small, because a node needs at least %llu "
-            "MiB with --max-request %llu.\n",
+            "MiB with %s--max-request %llu.\n",
             (unsigned long long) (limit >> 20),
             (unsigned long long) ((least + (1u << 20) - 1) >> 20),
+            settings->etcd[0] ? "--etcd and " : "",
             (unsigned long long) settings->max_request_bytes);
     return true;
 }

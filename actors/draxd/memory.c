@@ -24,6 +24,8 @@
  * load. */
 #define LEAST_BYTES (48u << 20)
 #define LEAST_REQUESTS 32u
+/* drax-etcd gets about as much as the gateway, because both buffer requests and responses. */
+#define ETCD_SIXTEENTHS 3u
 
 /* ---- current usage ---- */
 
@@ -68,6 +70,15 @@ uint64_t memory_deadline(const memory_t *self) {
 
 /* ---- limits ---- */
 
+uint64_t memory_etcd_share(uint64_t node_bytes) {
+    uint64_t share = node_bytes / 16 * ETCD_SIXTEENTHS;
+    return share < LIMIT_ACTOR_BYTES ? share : LIMIT_ACTOR_BYTES;
+}
+
+uint64_t memory_for_actors(uint64_t node_bytes, bool etcd) {
+    return node_bytes - (etcd ? memory_etcd_share(node_bytes) : 0);
+}
+
 /* The shares match roughly what the actors need under load. One sixteenth is left for the
  * supervisor and the kernel. */
 uint64_t memory_share(actor_t actor, uint64_t node_bytes) {
@@ -96,6 +107,10 @@ uint64_t memory_loan(actor_t borrower, uint64_t node_bytes, const stats_t *stats
 
 uint64_t memory_least(uint64_t max_request_bytes) {
     return LEAST_BYTES + LEAST_REQUESTS * max_request_bytes;
+}
+
+uint64_t memory_least_with_etcd(uint64_t max_request_bytes) {
+    return (memory_least(max_request_bytes) / (16 - ETCD_SIXTEENTHS) + 1) * 16;
 }
 
 /* Reads a number from a file. Returns UINT64_MAX if the file says "max" or does not exist. */

@@ -122,7 +122,7 @@ int run_actor(actor_t actor, settings_t *settings, const log_t *log) {
         return EXIT_SOFTWARE;
     run_t self = {.settings = settings,
                   .actor = actor,
-                  .node_bytes = memory_group_limit(""),
+                  .node_bytes = memory_for_actors(memory_group_limit(""), settings->etcd[0]),
                   .signal_fd = process_signals(SIGHUP),
                   .notify = notify_open(),
                   .watchdog = watchdog_asked()};

@@ -17,7 +17,7 @@
 #include "broker/stats/stats.h"
 #include "store/home/keyed.h"
 
-#define CHILDREN 4
+#define CHILDREN 5
 /* How often a node that is still starting asks its service manager for more time. */
 #define STARTING_NOTIFY_MS 2000u
 
@@ -28,8 +28,9 @@ typedef struct child {
     bool ready;
     uint64_t ready_ms;
     uint64_t beat_ms;  /* when it was last heard to take turns; 0: not yet in this life */
-    uint64_t start_ms; /* when to start it, while it is not running; UINT64_MAX: never */
+    uint64_t start_ms; /* when to start it, while it is not running */
     uint32_t backoff_ms;
+    char path[PATH_MAX]; /* of a program of its own */
 } child_t;
 
 typedef struct supervisor {
@@ -38,7 +39,6 @@ typedef struct supervisor {
     child_t children[CHILDREN]; /* in the order in which they are started */
     int count;
     int program_fd; /* this one's */
-    char web[PATH_MAX];
     stats_t *stats; /* NULL: nothing is counted */
     int signal_fd;
     int beat_fd; /* hears the children's beats; -1: there is no such socket */
@@ -65,7 +65,7 @@ static void child_start(supervisor_t *self, child_t *child, uint64_t now_ms) {
             child_exec(&(child_exec_t){.settings = self->settings,
                                        .log = self->log,
                                        .program_fd = self->program_fd,
-                                       .web = self->web,
+                                       .path = child->path,
                                        .actor = child->actor,
                                        .ready_fd = fds[1],
                                        .parent = parent,
@@ -118,14 +118,18 @@ static void announce(supervisor_t *self, uint64_t now_ms) {
     notify_state(&self->notify, "READY=1");
 }
 
+static void process_count(const supervisor_t *self, const child_t *child, stats_actor_t *figures) {
+    figure_set(&figures->running, child->ready);
+    figure_add(&figures->restarts, !child->ready && !self->stopping);
+}
+
 /* It has become ready, or has ended. */
 static void child_count(const supervisor_t *self, const child_t *child) {
-    for (actor_t actor = ACTOR_NONE; self->stats && actor < ACTOR_END; actor++) {
-        if (child->actor == CHILD_ACTORS ? actor < ACTOR_STORAGE : actor != child->actor)
-            continue;
-        figure_set(&self->stats->actors[actor].running, child->ready);
-        figure_add(&self->stats->actors[actor].restarts, !child->ready && !self->stopping);
-    }
+    if (self->stats && child->actor == CHILD_ETCD)
+        process_count(self, child, &self->stats->etcd.process);
+    for (actor_t actor = ACTOR_NONE; self->stats && actor < ACTOR_END; actor++)
+        if (child->actor == CHILD_ACTORS ? actor >= ACTOR_STORAGE : actor == child->actor)
+            process_count(self, child, &self->stats->actors[actor]);
 }
 
 static void child_ready_read(supervisor_t *self, child_t *child, uint64_t now_ms) {
@@ -160,7 +164,8 @@ static void child_exited(supervisor_t *self, child_t *child, int status, uint64_
     child_count(self, child);
     if (self->stopping)
         return;
-    bool misled = child->actor != CHILD_WEB && (code == EXIT_USAGE || code == EXIT_CONFIG);
+    bool needed = child->actor == CHILD_ETCD ? !self->announced : child->actor != CHILD_WEB;
+    bool misled = needed && (code == EXIT_USAGE || code == EXIT_CONFIG);
     if (misled || (code == EXIT_UNAVAILABLE && !self->announced)) {
         end_with(self, code, now_ms);
         return;
@@ -221,7 +226,7 @@ static void hung_kill(supervisor_t *self, uint64_t now_ms) {
     }
 }
 
-/* ---- stopping: gateway, raft, storage, web, each when the one before it has gone ---- */
+/* ---- stopping: etcd, gateway, raft, storage, web, each when the one before it has gone ---- */
 
 static bool stop_step(supervisor_t *self, uint64_t now_ms) {
     for (int i = self->count; i-- > 0;) {
@@ -304,6 +309,27 @@ static int supervise(supervisor_t *self) {
     }
 }
 
+/* `flag` is the setting that asks for a program of its own. False: that program is missing. */
+static bool child_add(supervisor_t *self, actor_t actor, const char *flag) {
+    child_t *child = &self->children[self->count++];
+    *child = (child_t){.actor = actor, .ready_fd = -1};
+    if (!child_is_program(actor) || child_program_find(actor, child->path))
+        return true;
+    log_error(self->log, "%s needs %s: %s", flag, child->path, strerror(errno));
+    return false;
+}
+
+static bool children_add(supervisor_t *self) {
+    const settings_t *settings = self->settings;
+    if (settings->http[0] && !child_add(self, CHILD_WEB, "--http"))
+        return false;
+    if (settings->threads)
+        (void) child_add(self, CHILD_ACTORS, "");
+    for (actor_t actor = ACTOR_STORAGE; !settings->threads && actor <= ACTOR_GATEWAY; actor++)
+        (void) child_add(self, actor, "");
+    return !settings->etcd[0] || child_add(self, CHILD_ETCD, "--etcd");
+}
+
 int supervisor_run(settings_t *settings, const log_t *log) {
     supervisor_t self = {.settings = settings,
                          .log = log,
@@ -311,18 +337,8 @@ int supervisor_run(settings_t *settings, const log_t *log) {
                          .notify = notify_open(),
                          .watchdog = watchdog_asked(),
                          .extend_ms = clock_now_ms() + STARTING_NOTIFY_MS};
-    static const actor_t order[CHILDREN] = {CHILD_WEB, ACTOR_STORAGE, ACTOR_RAFT, ACTOR_GATEWAY};
-    static const actor_t threads[] = {CHILD_WEB, CHILD_ACTORS};
-    self.count = settings->threads ? 2 : CHILDREN;
-    for (int i = 0; i < self.count; i++)
-        self.children[i] =
-            (child_t){.actor = (settings->threads ? threads : order)[i], .ready_fd = -1};
-    if (!settings->http[0]) {
-        self.children[0].start_ms = UINT64_MAX;
-    } else if (!child_web_find(self.web)) {
-        log_error(log, "--http needs %s: %s", self.web, strerror(errno));
+    if (!children_add(&self))
         return EXIT_CONFIG;
-    }
     self.signal_fd = process_signals(SIGCHLD);
     if (self.signal_fd < 0)
         return EXIT_SOFTWARE;
@@ -341,6 +357,8 @@ int supervisor_run(settings_t *settings, const log_t *log) {
     self.stats = stats_share();
     if (!self.stats)
         log_warning(log, "cannot create the shared memory for metrics: %s", strerror(errno));
+    else
+        figure_set(&self.stats->etcd.enabled, settings->etcd[0] != '\0');
     code = supervise(&self);
     if (code == 0)
         log_info(log, "stopped");

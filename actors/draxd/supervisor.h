@@ -1,5 +1,5 @@
-/* supervisor.h: starts a node's three actors as processes, or as one (threads.h), and drax-web,
- * and keeps them alive.
+/* supervisor.h: starts a node's three actors as processes, or as one (threads.h), drax-web and
+ * drax-etcd, and keeps them alive.
  *
  * Owns: the children and the lock on the home. Carries no data and uses no ZeroMQ: it forks before
  * any context exists.
@@ -10,8 +10,8 @@
  * SUPERVISOR_BACKOFF_MAX_MS and begins anew once the child stayed up for SUPERVISOR_HEALTHY_MS.
  * A child whose loop was heard (watchdog.h) and then takes no turn for SUPERVISOR_HUNG_MS is
  * killed, which makes it one that died. Exits 64 and 78, and 69 before the node was ever ready, end
- * the node with that code, unless they are those of drax-web. Children die with the supervisor
- * (parent-death signal).
+ * the node with that code. But no exit of drax-web or drax-etcd ends a node that has been ready.
+ * Children die with the supervisor (parent-death signal).
  */
 #ifndef DRAX_ACTORS_SUPERVISOR_H
 #define DRAX_ACTORS_SUPERVISOR_H

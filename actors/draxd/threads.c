@@ -116,7 +116,8 @@ static bool threads_open(threads_t *self) {
 }
 
 static bool strands_start(threads_t *self) {
-    uint64_t node_bytes = memory_group_limit(""), bytes = 0;
+    uint64_t node_bytes = memory_for_actors(memory_group_limit(""), self->settings->etcd[0]);
+    uint64_t bytes = 0;
     for (size_t i = 0; i < STRANDS; i++) {
         strand_t *strand = &self->strands[i];
         strand->options = self->shared;

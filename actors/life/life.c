@@ -187,6 +187,8 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                                  .memory_bytes = self->options.memory_bytes,
                                  .volume_bytes = volume_bytes(self->options.home),
                                  .quota_bytes = self->options.settings->quota_bytes,
+                                 .keep_bytes = self->options.settings->history_bytes,
+                                 .keep_previous = self->options.settings->history_previous,
                                  .fs = fs_posix(),
                                  .post = mail_post(self->mail),
                                  .log = self->options.log,

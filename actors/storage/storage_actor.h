@@ -45,9 +45,11 @@ typedef struct storage_options {
     /* How the path of the witness file begins (home_witness); borrowed. NULL: there is none. */
     const char *witness;
     /* 0: JOURNAL_SEGMENT_BYTES, JOURNAL_KEEP_BYTES, JOURNAL_KEEP_REVISIONS, SNAPSHOT_CHUNK_BYTES,
-     * STATE_FLUSH_MS, STORAGE_DIGEST_STEP, as state_bulk_delete_set has it, and as scrub.c */
+     * STATE_FLUSH_MS, STORAGE_DIGEST_STEP, as state_bulk_delete_set has it, and as scrub.c.
+     * The default of keep_revisions grows in proportion to a larger keep_bytes. */
     uint64_t segment_bytes, keep_bytes, keep_revisions, chunk_bytes, flush_ms, digest_step;
     uint64_t bulk_delete_keys, scrub_ms;
+    bool keep_previous;   /* the history keeps the pair that each change replaces */
     uint64_t slice_bytes; /* effort of one attempt at a scan; 0: STORAGE_SLICE_BYTES */
     uint64_t memory_bytes; /* that this actor may use; 0: there is no limit */
     uint64_t volume_bytes; /* the size of the home's file system; 0: no reserve is kept (space.h) */

@@ -6,8 +6,9 @@
  *
  * Invariants of settings that were loaded
  *   1. home is absolute; every address is valid.
- *   2. advertise, raft_advertise and peers can be connected to: none is a wildcard.
+ *   2. advertise, raft_advertise, etcd_advertise and peers can be connected to: none is a wildcard.
  *   3. addr and raft_addr differ.
+ *   4. etcd and key are not both set.
  */
 #include "broker/config/config.h"
 
@@ -34,6 +35,7 @@ static void witness_default(loading_t *self);
 static int path_make_absolute(loading_t *self, setting_t setting, char *given);
 static int home_make_absolute(loading_t *self);
 static int advertise_default(loading_t *self);
+static int etcd_complete(loading_t *self);
 static int loading_code(const loading_t *self, setting_t setting);
 
 static int load(settings_t *out, int argc, char *const *argv, bool looks_up, char *detail,
@@ -79,6 +81,9 @@ int settings_from_pairs(settings_t *out, const settings_pair_t *pairs, size_t co
     /* Whoever embeds a node has a place for it; draxd's default is draxd's. */
     if (loading.origins[SETTING_HOME] == ORIGIN_DEFAULT)
         return loading_fail(&loading, DRAX_EUSAGE, "home is not set");
+    if (out->etcd[0])
+        return loading_fail(&loading, DRAX_EUSAGE,
+                            "etcd: an embedded node cannot serve the etcd API, only draxd can");
     return defaults_fill(&loading);
 }
 
@@ -154,7 +159,8 @@ static int defaults_fill(loading_t *self) {
     if (strcmp(settings->addr, settings->raft_addr) == 0)
         return loading_fail(self, loading_code(self, SETTING_RAFT_ADDR),
                             "addr and raft-addr are both %s: they must differ", settings->addr);
-    return advertise_default(self);
+    rc = advertise_default(self);
+    return rc ? rc : etcd_complete(self);
 }
 
 static int peer_order(const void *a, const void *b) {
@@ -280,6 +286,47 @@ static int advertise_default(loading_t *self) {
                             "raft-addr %s listens on every interface: set --raft-advertise to the "
                             "address that peers should connect to",
                             settings->raft_addr);
+    return 0;
+}
+
+/* The setting that has the same address as `etcd`, or NULL. */
+static const char *etcd_rival(const settings_t *settings) {
+    return strcmp(settings->etcd, settings->addr) == 0        ? "addr"
+           : strcmp(settings->etcd, settings->raft_addr) == 0 ? "raft-addr"
+           : strcmp(settings->etcd, settings->http) == 0      ? "http"
+                                                              : NULL;
+}
+
+/* Checks `etcd` against the other settings, and fills in the defaults that depend on it. */
+static int etcd_complete(loading_t *self) {
+    settings_t *settings = self->settings;
+    int code = loading_code(self, SETTING_ETCD);
+    if (!settings->etcd[0] && settings->etcd_advertise[0])
+        return loading_fail(self, loading_code(self, SETTING_ETCD_ADVERTISE),
+                            "--etcd-advertise needs --etcd, the address to listen on");
+    if (!settings->etcd[0])
+        return 0;
+    if (settings->key[0])
+        return loading_fail(self, code,
+                            "--etcd cannot be used with --key, because the etcd API has no TLS or "
+                            "authentication yet and would give everyone access to all keys");
+    if (etcd_rival(settings))
+        return loading_fail(self, code, "%s and etcd are both %s: they must differ",
+                            etcd_rival(settings), settings->etcd);
+    if (self->origins[SETTING_HISTORY_PREVIOUS] != ORIGIN_DEFAULT && !settings->history_previous)
+        return loading_fail(self, loading_code(self, SETTING_HISTORY_PREVIOUS),
+                            "--history-previous cannot be off, because --etcd needs it");
+    settings->history_previous = true;
+    if (!settings->history_bytes)
+        settings->history_bytes = SETTINGS_HISTORY_ETCD_BYTES;
+    if (settings->etcd_advertise[0])
+        return 0;
+    const char *host = address_wildcard(settings->etcd) ? settings->advertise : settings->etcd;
+    if (address_with_port(settings->etcd_advertise, host, address_port(settings->etcd)))
+        return loading_fail(self, code,
+                            "etcd %s listens on every interface: set --etcd-advertise to the "
+                            "address that etcd clients should connect to",
+                            settings->etcd);
     return 0;
 }
 

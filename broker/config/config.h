@@ -18,6 +18,10 @@
 
 #define SETTINGS_PEERS_MAX 16
 #define SETTINGS_QUOTA_LEAST_BYTES (16u << 20)
+#define SETTINGS_HISTORY_MIN_BYTES (UINT64_C(1) << 20)
+#define SETTINGS_HISTORY_MAX_BYTES (UINT64_C(8) << 30)
+/* The default with --etcd. It is larger because Kubernetes expects five minutes of history. */
+#define SETTINGS_HISTORY_ETCD_BYTES (UINT64_C(256) << 20)
 #define SETTINGS_ELECTION_TIMEOUT_MIN_MS 500u
 #define SETTINGS_ELECTION_TIMEOUT_MAX_MS 10000u
 
@@ -47,8 +51,12 @@ typedef struct settings {
     size_t peer_count;
     char http[LIMIT_ADDR_BYTES];      /* where drax-web listens; "": there is none */
     char http_host[LIMIT_ADDR_BYTES]; /* names under which its page is shown, with commas */
+    char etcd[LIMIT_ADDR_BYTES];      /* where drax-etcd listens; "": there is none */
+    char etcd_advertise[LIMIT_ADDR_BYTES]; /* never a wildcard; "" exactly if `etcd` is */
     uint64_t max_request_bytes;
     uint64_t quota_bytes; /* that the state may take on disk; 0: there is no quota */
+    uint64_t history_bytes; /* how much history to keep; 0: JOURNAL_KEEP_BYTES */
+    bool history_previous;  /* history keeps the previous value of each change; set if `etcd` is */
     /* 0: RAFT_ELECTION_TIMEOUT_MS */
     uint32_t election_timeout_ms;
     uint32_t power_loss_wait_ms;        /* 0: RAFT_DOUBT_MS; UINT32_MAX: forever */
@@ -81,6 +89,11 @@ int settings_from_pairs(settings_t *out, const settings_pair_t *pairs, size_t co
 
 /* The peers as one text, HOST:PORT[,HOST:PORT…]: the same for the same peers. */
 void settings_peers(const settings_t *self, char out[LIMIT_PEERS_BYTES]);
+
+/* Whether an HTTP request with this Host header is addressed to the node by a name that a malicious
+ * web page cannot control (DNS rebinding): an IP address, localhost, a name in --http-host, or the
+ * host of --etcd or --etcd-advertise. */
+bool http_host_allowed(const char *host_header, const settings_t *settings);
 
 /* Texts for --help and --version, as GNU programs print them; static storage. */
 const char *settings_help(void);

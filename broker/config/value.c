@@ -32,6 +32,10 @@ static const char *quota_set(settings_t *settings, const char *value);
 static const char *election_timeout_set(settings_t *settings, const char *value);
 static const char *power_loss_wait_set(settings_t *settings, const char *value);
 static const char *witness_dir_set(settings_t *settings, const char *value);
+static const char *etcd_set(settings_t *settings, const char *value);
+static const char *etcd_advertise_set(settings_t *settings, const char *value);
+static const char *history_size_set(settings_t *settings, const char *value);
+static const char *history_previous_set(settings_t *settings, const char *value);
 
 static const struct {
     const char *name, *environment;
@@ -56,6 +60,11 @@ static const struct {
     [SETTING_POWER_LOSS_WAIT] = {"power-loss-wait", "DRAX_POWER_LOSS_WAIT", power_loss_wait_set,
                                  false},
     [SETTING_WITNESS_DIR] = {"witness-dir", "DRAX_WITNESS_DIR", witness_dir_set, false},
+    [SETTING_ETCD] = {"etcd", "DRAX_ETCD", etcd_set, true},
+    [SETTING_ETCD_ADVERTISE] = {"etcd-advertise", "DRAX_ETCD_ADVERTISE", etcd_advertise_set, true},
+    [SETTING_HISTORY_SIZE] = {"history-size", "DRAX_HISTORY_SIZE", history_size_set, false},
+    [SETTING_HISTORY_PREVIOUS] = {"history-previous", "DRAX_HISTORY_PREVIOUS", history_previous_set,
+                                  false},
 };
 
 int setting_store(loading_t *self, setting_t setting, origin_t origin, const char *where,
@@ -69,6 +78,11 @@ int setting_store(loading_t *self, setting_t setting, origin_t origin, const cha
     if (table[setting].addresses) {
         advice = text_endpoints_clean(clean, sizeof clean, value, setting == SETTING_PEER);
         taken = advice ? "" : clean;
+    }
+    bool etcd = setting == SETTING_ETCD || setting == SETTING_ETCD_ADVERTISE;
+    if (etcd && strcasestr(value, "https://")) { /* cleaning would drop the scheme silently */
+        advice = "the etcd API has no TLS yet";
+        taken = "";
     }
     if (setting_printable(taken) || taken[0] == '\0')
         expected = table[setting].set(target, taken);
@@ -248,6 +262,31 @@ static const char *http_set(settings_t *settings, const char *value) {
 static const char *http_host_set(settings_t *settings, const char *value) {
     bool fits = path_copy(settings->http_host, sizeof settings->http_host, value);
     return fits && !strpbrk(value, ":/*") ? NULL : "NAME[,NAME...], without a port";
+}
+
+static const char *etcd_set(settings_t *settings, const char *value) {
+    return address_set(settings->etcd, value, true);
+}
+
+static const char *etcd_advertise_set(settings_t *settings, const char *value) {
+    return address_set(settings->etcd_advertise, value, false);
+}
+
+_Static_assert(SETTINGS_HISTORY_MIN_BYTES >> 20 == 1 && SETTINGS_HISTORY_MAX_BYTES >> 30 == 8,
+               "a text below says so");
+
+static const char *history_size_set(settings_t *settings, const char *value) {
+    uint64_t bytes;
+    if (!text_size_parse(value, &bytes) || bytes < SETTINGS_HISTORY_MIN_BYTES ||
+        bytes > SETTINGS_HISTORY_MAX_BYTES)
+        return "a size from 1MiB to 8GiB";
+    settings->history_bytes = bytes;
+    return NULL;
+}
+
+static const char *history_previous_set(settings_t *settings, const char *value) {
+    settings->history_previous = strcasecmp(value, "on") == 0;
+    return settings->history_previous || strcasecmp(value, "off") == 0 ? NULL : "on or off";
 }
 
 static const char *actors_set(settings_t *settings, const char *value) {

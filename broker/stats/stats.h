@@ -93,6 +93,19 @@ typedef struct stats_gateway {
     } methods[METHOD_END];
 } stats_gateway_t;
 
+#define STATS_ETCD_CODES 17u /* gRPC's status codes */
+
+typedef struct stats_etcd {
+    figure_t enabled; /* by the supervisor: the node has --etcd */
+    stats_actor_t process;
+    figure_t connections, streams, watches;
+    figure_t buffered_bytes;
+    figure_t refused;   /* connections and calls that were refused at a limit */
+    figure_t evictions; /* stalled clients that were dropped to free memory */
+    figure_t answers[STATS_ETCD_CODES];
+    timing_t took; /* of the calls that are not streams */
+} stats_etcd_t;
+
 /* All metrics start as zero. */
 typedef struct stats {
     char version[16];                        /* of the release whose layout this is */
@@ -100,6 +113,7 @@ typedef struct stats {
     stats_storage_t storage;
     stats_raft_t raft;
     stats_gateway_t gateway;
+    stats_etcd_t etcd;
 } stats_t;
 
 /* Creates the metrics for this process and its children; they are never freed. NULL, with errno. */

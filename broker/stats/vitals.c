@@ -35,12 +35,16 @@ static uint64_t sync_median_us(const stats_storage_t *storage) {
     return took_us[STATS_RECENT_SYNCS / 2];
 }
 
-/* The memory usage of the actor that is nearest to its limit. */
+static uint64_t process_memory_percent(const stats_actor_t *process) {
+    uint64_t most = figure_get(&process->memory_most_bytes);
+    return most ? 100 * figure_get(&process->memory_bytes) / most : 0;
+}
+
+/* The memory usage of the process that is nearest to its limit. */
 static uint64_t memory_percent(const stats_t *self) {
-    uint64_t highest = 0;
+    uint64_t highest = process_memory_percent(&self->etcd.process);
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++) {
-        uint64_t most = figure_get(&self->actors[actor].memory_most_bytes);
-        uint64_t percent = most ? 100 * figure_get(&self->actors[actor].memory_bytes) / most : 0;
+        uint64_t percent = process_memory_percent(&self->actors[actor]);
         highest = percent > highest ? percent : highest;
     }
     return highest;
@@ -56,6 +60,16 @@ static void unreached_pack(const stats_raft_t *raft, buffer_t *out) {
     pack_array(out, count);
     for (size_t i = 0; i < count; i++)
         pack_uint(out, ids[i]);
+}
+
+static void etcd_pack(const stats_etcd_t *etcd, buffer_t *out) {
+    pack_map(out, 3);
+    pack_str(out, "running");
+    pack_bool(out, figure_get(&etcd->process.running) != 0);
+    pack_str(out, "restarts");
+    pack_uint(out, figure_get(&etcd->process.restarts));
+    pack_str(out, "connections");
+    pack_uint(out, figure_get(&etcd->connections));
 }
 
 void stats_vitals_pack(const stats_t *self, buffer_t *out) {
@@ -87,11 +101,16 @@ void stats_vitals_pack(const stats_t *self, buffer_t *out) {
         {"writes_us", writes.took_us},
     };
     const size_t count = sizeof numbers / sizeof *numbers;
-    pack_map(out, count + 1);
+    bool etcd = figure_get(&self->etcd.enabled);
+    pack_map(out, count + 1 + etcd);
     for (size_t i = 0; i < count; i++) {
         pack_str(out, numbers[i].name);
         pack_uint(out, numbers[i].value < LIMIT_INTEGER ? numbers[i].value : LIMIT_INTEGER);
     }
     pack_str(out, "unreached");
     unreached_pack(&self->raft, out);
+    if (!etcd)
+        return;
+    pack_str(out, "etcd");
+    etcd_pack(&self->etcd, out);
 }

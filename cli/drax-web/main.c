@@ -1,8 +1,5 @@
 /* main.c: starts and stops drax-web. The supervisor runs it with the node's flags. */
-#include <errno.h>
-#include <netdb.h>
 #include <signal.h>
-#include <string.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -16,48 +13,11 @@ static const char help[] =
     "drax-web serves the metrics, health checks and web UI of a Drax node.\n"
     "Do not start it directly. draxd starts it when you give --http HOST:PORT.\n";
 
-static int listener_bind(const struct addrinfo *address) {
-    const int on = 1;
-    int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (fd < 0)
-        return -1;
-    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
-        bind(fd, address->ai_addr, address->ai_addrlen) == 0 && listen(fd, SOMAXCONN) == 0)
-        return fd;
-    int why = errno;
-    (void) close(fd);
-    errno = why;
-    return -1;
-}
-
-/* Returns the listening socket, or logs an error and returns -1. */
-static int listener_open(const char *address, const log_t *log) {
-    char host[LIMIT_ADDR_BYTES];
-    const char *colon = strrchr(address, ':');
-    int bracket = address_ipv6(address);
-    snprintf(host, sizeof host, "%.*s", (int) (colon - address) - 2 * bracket, address + bracket);
-    const struct addrinfo hints = {.ai_family = bracket ? AF_INET6 : AF_INET,
-                                   .ai_socktype = SOCK_STREAM,
-                                   .ai_flags = AI_PASSIVE};
-    struct addrinfo *found;
-    int rc = getaddrinfo(host[0] == '*' ? NULL : host, colon + 1, &hints, &found);
-    int fd = rc ? -1 : listener_bind(found);
-    if (fd < 0)
-        log_error(log, "cannot listen on %s (--http): %s", address,
-                  rc ? gai_strerror(rc) : strerror(errno));
-    if (rc == 0)
-        freeaddrinfo(found);
-    return fd;
-}
-
 static int node_connect(web_t *self) {
     const settings_t *settings = &self->settings;
-    char loopback[LIMIT_ADDR_BYTES];
-    snprintf(loopback, sizeof loopback, "%s:%u",
-             address_ipv6(settings->addr) ? "[::1]" : "127.0.0.1", address_port(settings->addr));
-    int error = drax_new(&self->drax, settings->key[0]                   ? settings->home
-                                      : address_wildcard(settings->addr) ? loopback
-                                                                         : settings->addr);
+    char local[LIMIT_ADDR_BYTES];
+    address_local(local, settings->addr);
+    int error = drax_new(&self->drax, settings->key[0] ? settings->home : local);
     if (error == 0)
         error = drax_timeout_set(self->drax, CALL_TIMEOUT_MS);
     self->survey = error ? NULL : survey_new(self->drax);
@@ -66,9 +26,12 @@ static int node_connect(web_t *self) {
 
 static int serve(web_t *self, const sigset_t *ends) {
     const log_t log = {.level = (log_level_t) self->settings.log_level, .actor = "web"};
-    int listener = listener_open(self->settings.http, &log), number;
-    if (listener < 0)
+    const char *why;
+    int listener = address_listen(self->settings.http, &why), number;
+    if (listener < 0) {
+        log_error(&log, "cannot listen on %s (--http): %s", self->settings.http, why);
         return EX_UNAVAILABLE;
+    }
     int error = node_connect(self);
     struct MHD_Daemon *server = error ? NULL : server_start(self, listener);
     if (!server) {

@@ -4,7 +4,6 @@
  * has pointed at this machine (DNS rebinding). So the web UI and its API are served only under
  * names that an attacker cannot control: an IP address, localhost, or a name in --http-host.
  */
-#include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -40,24 +39,8 @@ static const char *const headers[][2] = {
     {"X-Content-Type-Options", "nosniff"},
 };
 
-static bool name_listed(const char *list, const char *name) {
-    for (size_t size; *(list += strspn(list, ", ")); list += size) {
-        size = strcspn(list, ", ");
-        if (size == strlen(name) && strncasecmp(list, name, size) == 0)
-            return true;
-    }
-    return false;
-}
-
 static bool host_allowed(const exchange_t *exchange) {
-    char name[LIMIT_ADDR_BYTES];
-    struct in6_addr number;
-    const char *host = exchange_header(exchange, "Host");
-    bool bracket = host[0] == '[';
-    snprintf(name, sizeof name, "%s", host + bracket);
-    name[strcspn(name, bracket ? "]" : ":")] = '\0';
-    return inet_pton(bracket ? AF_INET6 : AF_INET, name, &number) == 1 ||
-           name_listed("localhost", name) || name_listed(exchange->web->settings.http_host, name);
+    return http_host_allowed(exchange_header(exchange, "Host"), &exchange->web->settings);
 }
 
 static bool reads(const char *method) {

@@ -86,6 +86,17 @@ static void test_the_least_limit_grows_with_the_largest_request(void **state) {
                 4 * (uint64_t) LIMIT_ENTRY_BYTES);
 }
 
+static void test_etcd_takes_its_share_from_the_actors(void **state) {
+    const uint64_t least = memory_least_with_etcd(LIMIT_REQUEST_DEFAULT_BYTES);
+    (void) state;
+    assert_true(memory_for_actors(160 * MIB, false) == 160 * MIB);
+    assert_true(memory_for_actors(160 * MIB, true) == 130 * MIB);
+    assert_true(memory_etcd_share(160 * MIB) == 30 * MIB);
+    assert_true(memory_etcd_share(UINT64_MAX) == LIMIT_ACTOR_BYTES);
+    assert_true(memory_for_actors(least, true) >= memory_least(LIMIT_REQUEST_DEFAULT_BYTES));
+    assert_true(least <= 128 * MIB);
+}
+
 /* The exit code of a process that has a limit of 64 MiB, maps `mapped` bytes and touches `used` of
  * them. */
 static int exit_code_of(size_t mapped, size_t used) {
@@ -116,6 +127,7 @@ int main(void) {
         cmocka_unit_test(test_group_limits),
         cmocka_unit_test(test_shares),
         cmocka_unit_test(test_loans),
+        cmocka_unit_test(test_etcd_takes_its_share_from_the_actors),
         cmocka_unit_test(test_the_least_limit_grows_with_the_largest_request),
         cmocka_unit_test(test_only_touched_memory_counts),
     };

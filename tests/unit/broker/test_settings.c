@@ -543,6 +543,50 @@ static void test_pairs(void **state) {
     assert_int_equal(from_pairs(fixture, PAIRS({"home", "/h"}, {"addr", "*:1"})), DRAX_EUSAGE);
 }
 
+static void test_etcd_defaults(void **state) {
+    fixture_t *fixture = *state;
+    const settings_t *settings = &fixture->settings;
+    assert_int_equal(LOAD(fixture, "--home", "/h"), 0);
+    assert_string_equal(settings->etcd_advertise, "");
+    assert_false(settings->history_previous || settings->history_bytes);
+    assert_int_equal(LOAD(fixture, "--etcd", "http://m1:2379"), 0);
+    assert_string_equal(settings->etcd_advertise, "m1:2379");
+    assert_true(settings->history_previous);
+    assert_int_equal(settings->history_bytes, 256 << 20);
+    assert_int_equal(load_file(fixture, "addr = m2:2380\netcd = *:79\nhistory-size = 2MiB\n"), 0);
+    assert_string_equal(settings->etcd_advertise, "m2:79");
+    assert_int_equal(settings->history_bytes, 2 << 20);
+    assert_int_equal(LOAD(fixture, "--etcd", "*:1", "--etcd-advertise", "outside:2"), 0);
+    assert_string_equal(settings->etcd_advertise, "outside:2");
+    assert_true(http_host_allowed("Outside:2", settings));
+    assert_false(http_host_allowed("outsid:2", settings) || http_host_allowed("", settings));
+    assert_int_equal(LOAD(fixture, "--history-previous", "on"), 0);
+    assert_true(settings->history_previous);
+}
+
+static void test_etcd_refusals(void **state) {
+    static const char *const cases[][6] = {
+        {"--etcd cannot be used with --key", "--etcd", "a:1", "--key", "/k"},
+        {"--etcd-advertise needs --etcd", "--etcd-advertise", "a:1"},
+        {"that others can connect to", "--etcd", "a:1", "--etcd-advertise", "0.0.0.0:1"},
+        {"the etcd API has no TLS yet", "--etcd", "https://a:1"},
+        {"addr and etcd are both", "--etcd", "127.0.0.1:2380"},
+        {"http and etcd are both", "--etcd", "a:1", "--http", "a:1"},
+        {"--history-previous cannot be off", "--etcd", "a:1", "--history-previous", "off"},
+        {"expected on or off", "--history-previous", "maybe"},
+        {"from 1MiB to 8GiB", "--history-size", "1023KiB"},
+        {"from 1MiB to 8GiB", "--history-size", "8193MiB"},
+    };
+    fixture_t *fixture = *state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        assert_int_equal(load(fixture, cases[i] + 1), DRAX_EUSAGE);
+        assert_says(fixture, cases[i][0]);
+    }
+    assert_int_equal(load_file(fixture, "key = /k\netcd = a:1\n"), DRAX_ECONFIG);
+    assert_int_equal(from_pairs(fixture, PAIRS({"home", "/h"}, {"etcd", "a:1"})), DRAX_EUSAGE);
+    assert_says(fixture, "an embedded node cannot serve the etcd API");
+}
+
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -564,6 +608,8 @@ int main(void) {
         TEST(test_same_language_as_zconfig),
         TEST(test_loading_starts_no_thread),
         TEST(test_pairs),
+        TEST(test_etcd_defaults),
+        TEST(test_etcd_refusals),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,116 @@
+/* companion.c: see companion.h. */
+#include "actors/draxd/companion.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+
+#include "actors/draxd/process.h"
+#include "broker/error.h"
+
+static const char help[] =
+    "drax-etcd serves the etcd v3 API for a Drax node, over gRPC and JSON.\n"
+    "draxd starts it when you give --etcd HOST:PORT. If you run the actors as separate\n"
+    "services, run drax-etcd as one more, with the same flags.\n";
+
+/* Returns false if the process has to end with `*exit_code`. */
+static bool settings_read(settings_t *settings, int argc, char **argv, int *exit_code) {
+    char detail[512] = "";
+    int rc = settings_load_here(settings, argc, argv, detail, sizeof detail);
+    if (rc) {
+        fprintf(stderr, "drax-etcd: %s\n", detail);
+        *exit_code = rc == DRAX_EUSAGE ? EXIT_USAGE : EXIT_CONFIG;
+    } else if (settings->command == SETTINGS_HELP) {
+        *exit_code = fputs(help, stdout) < 0;
+    } else if (settings->command == SETTINGS_VERSION) {
+        *exit_code = puts("drax-etcd (Drax) " DRAX_VERSION) < 0;
+    } else if (settings->command != SETTINGS_RUN || !settings->etcd[0]) {
+        fputs(help, stderr);
+        *exit_code = EXIT_USAGE;
+    } else {
+        return true;
+    }
+    return false;
+}
+
+/* The counters outlive a restart of this process, but its gauges do not. */
+static void stats_open(companion_t *self) {
+    stats_t *shared = stats_inherit();
+    self->stats = shared ? &shared->etcd : &self->unshared;
+    figure_set(&self->stats->connections, 0);
+    figure_set(&self->stats->streams, 0);
+    figure_set(&self->stats->watches, 0);
+    figure_set(&self->stats->buffered_bytes, 0);
+}
+
+static void gateway_find(companion_t *self) {
+    char local[LIMIT_ADDR_BYTES];
+    address_local(local, self->settings.addr);
+    endpoint_tcp_bind(self->gateway, local); /* resolves a name as the gateway does */
+    self->gateway_ipv6 = strchr(self->gateway, '[') != NULL;
+}
+
+bool companion_open(companion_t *self, int argc, char **argv, int *exit_code) {
+    memset(self, 0, sizeof *self);
+    *exit_code = EXIT_SOFTWARE;
+    if (!process_parent_tie() || !settings_read(&self->settings, argc, argv, exit_code))
+        return false;
+    self->log = (log_t){.level = (log_level_t) self->settings.log_level, .actor = "etcd"};
+    self->signal_fd = process_signals(0);
+    if (self->signal_fd < 0) {
+        log_error(&self->log, "cannot start: %s", strerror(errno));
+        return false;
+    }
+    const char *why;
+    self->listener = address_listen(self->settings.etcd, &why);
+    if (self->listener < 0) {
+        log_error(&self->log, "cannot listen on %s (--etcd): %s", self->settings.etcd, why);
+        *exit_code = EXIT_UNAVAILABLE;
+        return false;
+    }
+    process_files_raise();
+    (void) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0); /* as run.c does for the gateway */
+    gateway_find(self);
+    stats_open(self);
+    self->notify = notify_open();
+    self->watchdog = watchdog_asked();
+    self->memory_bytes = memory_etcd_share(memory_group_limit(""));
+    self->memory = memory_allow(self->memory_bytes, &self->log);
+    return true;
+}
+
+void companion_ready(companion_t *self) {
+    log_info(&self->log, "serving the etcd API on %s", self->settings.etcd);
+    /* The supervisor watches a process for hangs only after its first heartbeat. */
+    if (self->watchdog.interval_ms)
+        notify_beat(&self->notify);
+    process_ready_fd(&self->settings);
+    notify_state(&self->notify, "READY=1");
+}
+
+void companion_turn(companion_t *self, uint64_t now_ms) {
+    stats_actor_t *figures = &self->stats->process;
+    self->turn_ms = now_ms;
+    notify_turn(&self->notify);
+    watchdog_turn(&self->watchdog, &self->notify, now_ms);
+    memory_turn(&self->memory, now_ms);
+    figure_set(&figures->turn_ms, now_ms);
+    figure_set(&figures->memory_bytes, self->memory.present);
+    figure_set(&figures->memory_most_bytes, self->memory.most);
+}
+
+uint64_t companion_deadline(const companion_t *self) {
+    uint64_t at_ms = self->turn_ms + SUPERVISOR_WAIT_MS;
+    uint64_t beat_ms = self->watchdog.interval_ms ? self->watchdog.next_ms : UINT64_MAX;
+    uint64_t check_ms = memory_deadline(&self->memory);
+    at_ms = beat_ms < at_ms ? beat_ms : at_ms;
+    return check_ms < at_ms ? check_ms : at_ms;
+}
+
+bool companion_stop_requested(companion_t *self) {
+    if (!process_signal_next(self->signal_fd))
+        return false;
+    notify_state(&self->notify, "STOPPING=1");
+    return true;
+}

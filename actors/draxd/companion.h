@@ -1,0 +1,47 @@
+/* companion.h: what makes drax-etcd one of a node's processes.
+ *
+ * Owns: its settings, its signals, its listening socket, its memory limit, and what it reports to
+ * the supervisor: readiness and heartbeats (watchdog.h). Must not know: what it serves.
+ *
+ * drax-etcd also runs without draxd's supervisor, as a service with the node's flags. It then
+ * reports to the service manager, and nobody reads its metrics.
+ */
+#ifndef DRAX_ACTORS_COMPANION_H
+#define DRAX_ACTORS_COMPANION_H
+
+#include "actors/draxd/memory.h"
+#include "actors/draxd/watchdog.h"
+#include "broker/address.h"
+#include "broker/config/config.h"
+
+/* It must not be moved after companion_open. */
+typedef struct companion {
+    settings_t settings;
+    log_t log;
+    stats_etcd_t *stats;          /* never NULL */
+    int listener;                 /* listens on --etcd; non-blocking */
+    int signal_fd;                /* when it is readable, call companion_stop_requested */
+    char gateway[ENDPOINT_BYTES]; /* the ZeroMQ endpoint of the node's client port */
+    bool gateway_ipv6;
+    uint64_t memory_bytes; /* the process exits if it uses more */
+
+    /* private */
+    stats_etcd_t unshared;
+    notify_t notify;
+    watchdog_t watchdog;
+    memory_t memory;
+    uint64_t turn_ms;
+} companion_t;
+
+/* Call this first, before there is any thread. Returns false if the process has to end with
+ * `*exit_code`, after --help or --version or because of an error, which has been reported. */
+bool companion_open(companion_t *self, int argc, char **argv, int *exit_code);
+/* Call this once, when connections are being accepted. */
+void companion_ready(companion_t *self);
+/* Call this in every turn, and at companion_deadline. Exits the process if it is over its memory
+ * limit. */
+void companion_turn(companion_t *self, uint64_t now_ms);
+uint64_t companion_deadline(const companion_t *self);
+bool companion_stop_requested(companion_t *self);
+
+#endif
