@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "actors/life/acceptor.h"
+#include "actors/life/advertiser.h"
 #include "actors/life/clients.h"
 #include "actors/life/crowd.h"
 #include "actors/life/pressure.h"
@@ -44,6 +45,7 @@ struct front {
     gateway_actor_t *gateway;
     listener_t port, local;
     acceptor_t acceptor; /* for `port` */
+    advertiser_t advertiser;
     crowd_t *crowd;
     pressure_t pressure;
     uint64_t count_ms;   /* the earliest time for the next scan of the connections */
@@ -81,6 +83,8 @@ static int clients_read(void *hint, uint64_t now_ms) {
 
 int clients_respond(void *hint, const envelope_t *envelope, slice_t response, payload_t *holder) {
     front_t *self = hint;
+    if (advertiser_receive(&self->advertiser, envelope, response))
+        return 0;
     clients_t *to =
         envelope->sender.kind == SENDER_LOCAL ? self->local.clients : self->port.clients;
     loop_used(self->loop, clients_socket(to));
@@ -108,16 +112,19 @@ static void keys_status_update(front_t *self) {
 static void plain_warn(front_t *self) {
     const settings_t *settings = self->options->settings;
     const char *open = address_loopback(settings->addr) ? settings->raft_addr : settings->addr;
-    bool off = security_off(self->security);
+    bool off = security_off(self->security), etcd = settings->etcd[0];
+    if (etcd && !address_loopback(settings->etcd))
+        open = settings->etcd;
     if (self->security->on || self->options->unbound || (address_loopback(open) && !off))
         return;
     snprintf(self->warning, sizeof self->warning,
              "%s is unencrypted and has no authentication: anyone who can reach it can read, "
              "change and delete everything. %s (see SECURITY.md)",
              address_loopback(open) ? settings->addr : open,
-             off ? "When all nodes have --key, run drax-cli key on"
-                 : "Run drax-cli key new FILE, start all nodes with --key FILE, then run drax-cli "
-                   "key on");
+             off    ? "When all nodes have --key, run drax-cli key on"
+             : etcd ? "A node with --etcd cannot use --key yet, so restrict access with a firewall"
+                    : "Run drax-cli key new FILE, start all nodes with --key FILE, then run "
+                      "drax-cli key on");
     log_warning(self->options->log, "%s", self->warning);
 }
 
@@ -214,9 +221,9 @@ static int front_idle(void *hint, uint64_t now_ms) {
 
 static uint64_t front_deadline(const void *hint, uint64_t now_ms) {
     const front_t *self = hint;
-    (void) now_ms;
-    bool acceptor_first = self->acceptor.paused && self->acceptor.next_ms < self->pressure.wake_ms;
-    return acceptor_first ? self->acceptor.next_ms : self->pressure.wake_ms;
+    uint64_t at_ms = advertiser_deadline(&self->advertiser, now_ms);
+    at_ms = self->pressure.wake_ms < at_ms ? self->pressure.wake_ms : at_ms;
+    return self->acceptor.paused && self->acceptor.next_ms < at_ms ? self->acceptor.next_ms : at_ms;
 }
 
 /* ---- listening ---- */
@@ -302,6 +309,7 @@ void front_turn(front_t *self, uint64_t now_ms) {
         local_visibility_update(self);
     crowd_turn(self, now_ms);
     uploads_turn(self, now_ms);
+    advertiser_turn(&self->advertiser, self->gateway, now_ms);
     if (!self->local.clients)
         return;
     keys_status_update(self);
@@ -310,6 +318,10 @@ void front_turn(front_t *self, uint64_t now_ms) {
         self->zap_poll_ms = now_ms + FRONT_ZAP_POLL_MS;
         zap_clients_poll(self->options->zap);
     }
+}
+
+bool front_ready(const front_t *self) {
+    return advertiser_ready(&self->advertiser);
 }
 
 /* ---- creation and destruction ---- */
@@ -327,6 +339,7 @@ int front_new(front_t **out, const life_options_t *options, const security_t *se
     snprintf(self->local_path, sizeof self->local_path, "%s/" LOCAL_SOCKET, options->home);
     /* A stale socket would make clients assume that the node has --key. */
     (void) unlink(self->local_path);
+    advertiser_open(&self->advertiser, options);
     pressure_open(&self->pressure, options->memory_bytes);
     int rc = crowd_new(&self->crowd, connection_user, self);
     if (rc == 0)

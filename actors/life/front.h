@@ -31,5 +31,7 @@ uint64_t front_line(void *hint, const envelope_t *envelope);
 int front_listen(front_t *self, char *detail, size_t detail_size);
 /* Call this after each turn of the gateway. */
 void front_turn(front_t *self, uint64_t now_ms);
+/* False while the node's readiness waits for its etcd URL to be published (advertiser.h). */
+bool front_ready(const front_t *self);
 
 #endif

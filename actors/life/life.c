@@ -136,7 +136,8 @@ static int life_turn(void *hint, uint64_t now_ms) {
         return rc;
     }
     figures_turn(self, now_ms);
-    if (!self->told_ready && self->ops->ready(self->actor)) {
+    if (!self->told_ready && self->ops->ready(self->actor) &&
+        (!self->front || front_ready(self->front))) {
         self->told_ready = true;
         if (self->options.stats) /* of threads, the supervisor hears only when all are ready */
             figure_set(&self->options.stats->actors[self->options.actor].running, 1);

@@ -23,6 +23,7 @@
 
 #include "broker/error.h"
 #include "store/state/internal.h"
+#include "store/state/member_urls.h"
 #include "store/state/sum.h"
 
 #define BATCH_BYTES (4U << 20)
@@ -392,6 +393,8 @@ static int linked_copy(rebuild_t *self) {
 
 static int others_copy(rebuild_t *self) {
     int rc = kind_copy(self, PREFIX_PRINCIPAL, record_put, "some users may be left out");
+    if (rc == 0) /* losing them is harmless, because each node publishes its URL at its start */
+        rc = kind_walk(self, PREFIX_MEMBER_URLS, record_put);
     if (rc == 0)
         rc = kind_copy(self, PREFIX_ORIGIN, record_put,
                        "the writes of the node's last seconds may be left out");

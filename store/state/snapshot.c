@@ -5,9 +5,9 @@
  *   pair     = key_size:u32 value_size:u32 key value    after the meta, in the order of keys
  *
  * checksum is XXH3-64 of all that follows it; `applied` is the applied index of the whole snapshot,
- * so that chunks of two snapshots never mix. Only pairs of kinds m, a, g, h, k, l, o, s and w travel
- * (record.h). A chunk has the size asked for at most, or one pair. A history record travels with
- * all it tells; an empty one says that history begins behind it.
+ * so that chunks of two snapshots never mix. Only pairs of kinds m, a, e, g, h, k, l, o, s and w
+ * travel (record.h). A chunk has the size asked for at most, or one pair. A history record travels
+ * with all it tells; an empty one says that history begins behind it.
  *
  * Invariant: `chunk_count` chunks were made; `previous` is the last of them, and the iterator
  * stands at the first pair that is in none.
@@ -19,6 +19,7 @@
 #include "broker/error.h"
 #include "store/hash.h"
 #include "store/state/internal.h"
+#include "store/state/member_urls.h"
 #include "store/state/sum.h"
 
 struct state_snapshot {
@@ -66,6 +67,7 @@ static void derived_skip(const range_tombstones_t *tombstones, kv_iterator_t *at
             kv_iterator_next(at);
             break;
         case PREFIX_PRINCIPAL:
+        case PREFIX_MEMBER_URLS:
         case PREFIX_HISTORY:
         case PREFIX_LOCK:
         case PREFIX_LEASE:

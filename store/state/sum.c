@@ -3,6 +3,7 @@
 
 #include "broker/error.h"
 #include "store/state/internal.h"
+#include "store/state/member_urls.h"
 
 /* Adds a derived record to the sum, and writes it to `batch` unless that is NULL. */
 static void derived_add(sum_t *self, kv_batch_t *batch, const record_key_t *key, slice_t value) {
@@ -181,12 +182,19 @@ static int principal_add(sum_t *self, slice_t key, slice_t value) {
     return principal_parse(key, value, &principal);
 }
 
+static int member_urls_add(sum_t *self, slice_t key, slice_t value) {
+    self->digest += record_hash_plain(key, value);
+    return member_urls_valid(key, value) ? 0 : DRAX_ECORRUPT;
+}
+
 int sum_add(sum_t *self, kv_batch_t *derived, slice_t key, slice_t value) {
     switch (key.data[0]) {
     case PREFIX_USER:
         return user_add(self, derived, key, value);
     case PREFIX_PRINCIPAL:
         return principal_add(self, key, value);
+    case PREFIX_MEMBER_URLS:
+        return member_urls_add(self, key, value);
     case PREFIX_LOCK:
         return lock_add(self, key, value);
     case PREFIX_WAITER:

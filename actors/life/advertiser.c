@@ -1,0 +1,89 @@
+/* advertiser.c: see advertiser.h. */
+#include "actors/life/advertiser.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "broker/pack/unpack.h"
+
+/* Longer than a request can take, so that only one is under way at a time. */
+#define RETRY_MS (LIMIT_REQUEST_TIMEOUT_MS + 500u)
+/* The envelope has one frame, an empty routing id, which ZeroMQ never gives to a connection. */
+#define ENVELOPE_BYTES 2u
+
+static bool serves_etcd(const advertiser_t *self) {
+    return self->options->settings->etcd[0] != '\0';
+}
+
+void advertiser_open(advertiser_t *self, const life_options_t *options) {
+    *self = (advertiser_t){.options = options};
+    snprintf(self->path, sizeof self->path, "%s/" ADVERTISER_FILE, options->home);
+    self->due = serves_etcd(self) || access(self->path, F_OK) == 0;
+    /* Without the file, the worst case is that the URL is never withdrawn. */
+    int fd = serves_etcd(self) ? open(self->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
+    if (fd >= 0)
+        (void) close(fd);
+}
+
+static void request_pack(const advertiser_t *self, buffer_t *out) {
+    char url[sizeof "http://" + LIMIT_ADDR_BYTES] = "";
+    if (serves_etcd(self))
+        snprintf(url, sizeof url, "http://%s", self->options->settings->etcd_advertise);
+    pack_array(out, 4);
+    pack_uint(out, RPC_REQUEST);
+    pack_uint(out, 0);
+    pack_str(out, "member_advertise");
+    pack_array(out, 1);
+    pack_str(out, url);
+}
+
+void advertiser_turn(advertiser_t *self, gateway_actor_t *gateway, uint64_t now_ms) {
+    if (!self->due || now_ms < self->next_ms || !gateway_actor_ops.ready(gateway))
+        return;
+    self->next_ms = now_ms + RETRY_MS;
+    buffer_t request = {0};
+    request_pack(self, &request);
+    envelope_t *envelope = request.failed ? NULL : calloc(1, sizeof *envelope + ENVELOPE_BYTES);
+    if (envelope) {
+        envelope->sender.kind = SENDER_LOCAL;
+        envelope->size = ENVELOPE_BYTES;
+        gateway_actor_request(gateway, &envelope, (slice_t){request.data, request.size}, now_ms);
+    }
+    buffer_free(&request);
+}
+
+uint64_t advertiser_deadline(const advertiser_t *self, uint64_t now_ms) {
+    return self->due && self->next_ms > now_ms ? self->next_ms : UINT64_MAX;
+}
+
+/* `error` is at the error of a response: [code, text, ...]. */
+static void failure_log(const advertiser_t *self, unpack_t *error) {
+    (void) unpack_array(error, LIMIT_ELEMENTS);
+    (void) unpack_str(error);
+    slice_t text = unpack_str(error);
+    log_warning(self->options->log, "cannot update this node's etcd URL in the cluster yet: %.*s",
+                (int) text.size, text.size ? (const char *) text.data : "");
+}
+
+bool advertiser_receive(advertiser_t *self, const envelope_t *envelope, slice_t response) {
+    if (envelope->id_size)
+        return false;
+    unpack_t in = unpack_begin(response);
+    unpack_arity(&in, 4);
+    (void) unpack_uint(&in, RPC_NOTIFICATION);
+    (void) unpack_uint(&in, UINT32_MAX);
+    if (unpack_nil(&in))
+        self->due = false;
+    else if (!self->answered)
+        failure_log(self, &in);
+    self->answered = true;
+    if (!self->due && !serves_etcd(self))
+        (void) unlink(self->path);
+    return true;
+}
+
+bool advertiser_ready(const advertiser_t *self) {
+    return !self->due || self->answered;
+}

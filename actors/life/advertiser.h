@@ -1,0 +1,35 @@
+/* advertiser.h: publishes the node's etcd URL to its cluster, for etcd's MemberList.
+ *
+ * It is a client of the gateway inside the gateway's own thread. Once the node is ready, it sends
+ * `member_advertise` until that succeeds. A file in the data directory records that a URL may have
+ * been published, so that a node that restarts without --etcd withdraws its URL, and all other nodes
+ * without --etcd send nothing.
+ */
+#ifndef DRAX_ACTORS_ADVERTISER_H
+#define DRAX_ACTORS_ADVERTISER_H
+
+#include "actors/gateway/gateway_actor.h"
+#include "actors/life/life.h"
+
+#define ADVERTISER_FILE "run/etcd.advertised"
+
+typedef struct advertiser {
+    const life_options_t *options;
+    char path[LIMIT_PATH_BYTES + sizeof ADVERTISER_FILE];
+    bool due;         /* the cluster may have another URL than this node's settings */
+    bool answered;    /* an attempt has ended, with or without success */
+    uint64_t next_ms; /* the earliest time for the next attempt */
+} advertiser_t;
+
+/* `options` is borrowed. */
+void advertiser_open(advertiser_t *self, const life_options_t *options);
+/* Call this after each turn of the gateway, and at advertiser_deadline. */
+void advertiser_turn(advertiser_t *self, gateway_actor_t *gateway, uint64_t now_ms);
+uint64_t advertiser_deadline(const advertiser_t *self, uint64_t now_ms);
+/* Takes a response of the gateway. Returns false if it is for another client. */
+bool advertiser_receive(advertiser_t *self, const envelope_t *envelope, slice_t response);
+/* Whether the node may announce that it is ready. It waits only for the first attempt, because that
+ * cannot succeed before `upgrade finish`. */
+bool advertiser_ready(const advertiser_t *self);
+
+#endif

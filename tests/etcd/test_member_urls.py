@@ -1,0 +1,59 @@
+"""Each member's etcd URL is replicated, and follows the member's settings."""
+
+import os
+
+from etcd_harness import EtcdTestCase, call
+from harness import Node, cli_run, wait_until
+from wire import RpcError
+
+
+def urls_wait(node: Node, expected: dict[str, str | None]) -> None:
+    """`expected` maps the members' client addresses to their URLs."""
+
+    def listed() -> bool:
+        try:
+            members = node.call("member_list")["members"]
+        except RpcError as error:  # during an election
+            assert error.code in ("UNAVAILABLE", "TIMEOUT"), error
+            return False
+        return {member["addr"]: member.get("etcd_url") for member in members} == expected
+
+    wait_until(listed, 60, f"the URLs {expected}", 0.1)
+
+
+class MemberUrls(EtcdTestCase):
+    def test_they_follow_the_settings_and_outlive_their_node(self) -> None:
+        nodes = self.etcd_cluster(3).nodes
+        first, second, third = nodes
+        urls = {node.addr: node.etcd_url for node in nodes}
+        urls_wait(third, urls)
+        listed = call(third, "cluster/member/list")["members"]
+        self.assertCountEqual([member["clientURLs"][0] for member in listed], urls.values())
+
+        second.flags += ["--etcd-advertise", "outside.test:2379"]
+        second.restart()
+        third.etcd = ""
+        third.restart()
+        urls.update({second.addr: "http://outside.test:2379", third.addr: None})
+        urls_wait(first, urls)
+        marker = os.path.join(third.home, "run/etcd.advertised")
+        wait_until(lambda: not os.path.exists(marker), 30, "the end of the withdrawal")
+        first.crash()
+        urls_wait(third, urls)
+
+    def test_a_snapshot_carries_them(self) -> None:
+        node = self.etcd_node()
+        urls_wait(node, {node.addr: node.etcd_url})
+        path = os.path.join(self.directory(), "snapshot")
+        self.assertEqual(cli_run("snapshot", "save", path, endpoints=node.addr)[0], 0)
+        self.assertEqual(cli_run("snapshot", "check", path)[:2], (0, b"ok\n"))
+        with open(path, "rb") as snapshot:
+            self.assertIn(node.etcd_url.encode(), snapshot.read())
+
+    def test_only_urls_are_accepted_and_no_revision_is_used(self) -> None:
+        node = self.node()
+        for url in "a:1", "http://", "http://a", "http://0.0.0.0:1", "http://a:1\0", "h" * 300:
+            self.fails("INVALID_ARGUMENT", node.call, "member_advertise", url)
+        for url in "http://[::1]:1", "", "":
+            self.assertEqual(node.call("member_advertise", url), {"revision": 0})
+            urls_wait(node, {node.addr: url or None})
