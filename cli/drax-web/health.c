@@ -63,6 +63,8 @@ void readyz_serve(exchange_t *exchange) {
         running_check(stats, ACTOR_GATEWAY),
         {"leader", figure_get(&stats->raft.leader) != 0, "this node knows no leader"},
         {"applied", applied || figure_get(&stats->raft.no_space), "this node is seconds behind"},
+        {"etcd", figure_get(&stats->etcd.process.running) != 0, "drax-etcd is down"},
     };
-    checks_print(exchange, checks, sizeof checks / sizeof *checks);
+    size_t count = sizeof checks / sizeof *checks;
+    checks_print(exchange, checks, figure_get(&stats->etcd.enabled) ? count : count - 1);
 }

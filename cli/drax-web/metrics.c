@@ -209,25 +209,69 @@ static void clients_write(writer_t *self, const stats_gateway_t *gateway) {
     sample(self, "reason=\"denied\"", answers_sum(gateway, RPC_PERMISSION_DENIED, false));
 }
 
+static void etcd_answers_write(writer_t *self, const stats_etcd_t *etcd) {
+    static const char *const codes[STATS_ETCD_CODES] = {
+        "OK", "Canceled", "Unknown", "InvalidArgument", "DeadlineExceeded", "NotFound",
+        "AlreadyExists", "PermissionDenied", "ResourceExhausted", "FailedPrecondition", "Aborted",
+        "OutOfRange", "Unimplemented", "Internal", "Unavailable", "DataLoss", "Unauthenticated"};
+    family(self, COUNTER, "etcd_requests", "Number of etcd calls that have ended.");
+    for (size_t code = 0; code < STATS_ETCD_CODES; code++) {
+        char labels[LABELS_BYTES];
+        uint64_t count = figure_get(&etcd->answers[code]);
+        snprintf(labels, sizeof labels, "grpc_code=\"%s\"", codes[code]);
+        if (count || code == 0)
+            sample(self, labels, count);
+    }
+    family(self, HISTOGRAM, "etcd_request_duration_seconds",
+           "Time from receiving an etcd call that is not a stream to answering it.");
+    histogram(self, "", &etcd->took);
+}
+
+static void etcd_write(writer_t *self, const stats_etcd_t *etcd) {
+    single(self, GAUGE, "etcd_up", figure_get(&etcd->process.running),
+           "1 if drax-etcd is running, otherwise 0.");
+    single(self, GAUGE, "etcd_connections", figure_get(&etcd->connections),
+           "Number of open connections to the etcd API.");
+    single(self, GAUGE, "etcd_streams", figure_get(&etcd->streams),
+           "Number of etcd calls and streams that are in progress.");
+    single(self, GAUGE, "etcd_watches", figure_get(&etcd->watches),
+           "Number of active watches of etcd clients.");
+    single(self, GAUGE, "etcd_buffered_bytes", figure_get(&etcd->buffered_bytes),
+           "Size of the requests and responses that drax-etcd holds.");
+    single(self, COUNTER, "etcd_refused", figure_get(&etcd->refused),
+           "Number of connections and calls that drax-etcd refused at a limit.");
+    single(self, COUNTER, "etcd_evictions", figure_get(&etcd->evictions),
+           "Number of times that drax-etcd dropped a stalled client to free memory.");
+    etcd_answers_write(self, etcd);
+}
+
 static void actor_sample(const writer_t *self, actor_t actor, const figure_t *figure) {
     char labels[LABELS_BYTES];
     snprintf(labels, sizeof labels, "actor=\"%s\"", actor ? actor_name(actor) : "web");
     sample(self, labels, figure_get(figure));
 }
 
-static void actors_write(writer_t *self, const stats_actor_t *actors) {
+static void etcd_sample(const writer_t *self, const stats_etcd_t *etcd, const figure_t *figure) {
+    if (figure_get(&etcd->enabled))
+        sample(self, "actor=\"etcd\"", figure_get(figure));
+}
+
+static void actors_write(writer_t *self, const stats_actor_t *actors, const stats_etcd_t *etcd) {
     family(self, COUNTER, "actor_restarts",
            "Number of times that a process of this node was restarted.");
     actor_sample(self, ACTOR_NONE, &actors[ACTOR_NONE].restarts);
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++)
         actor_sample(self, actor, &actors[actor].restarts);
+    etcd_sample(self, etcd, &etcd->process.restarts);
     family(self, GAUGE, "actor_memory_bytes", "Private memory that the process uses.");
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++)
         actor_sample(self, actor, &actors[actor].memory_bytes);
+    etcd_sample(self, etcd, &etcd->process.memory_bytes);
     family(self, GAUGE, "actor_memory_limit_bytes",
            "Memory limit of the process. The process is restarted if it uses more.");
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++)
         actor_sample(self, actor, &actors[actor].memory_most_bytes);
+    etcd_sample(self, etcd, &etcd->process.memory_most_bytes);
 }
 
 void metrics_serve(exchange_t *exchange) {
@@ -244,7 +288,9 @@ void metrics_serve(exchange_t *exchange) {
     network_write(&writer, &stats->raft);
     requests_write(&writer, &stats->gateway);
     clients_write(&writer, &stats->gateway);
-    actors_write(&writer, stats->actors);
+    if (figure_get(&stats->etcd.enabled))
+        etcd_write(&writer, &stats->etcd);
+    actors_write(&writer, stats->actors, &stats->etcd);
     if (writer.open_metrics)
         fputs("# EOF\n", writer.out);
 }

@@ -132,6 +132,20 @@ static void machine_judge(doctor_t *self, const json_t *member) {
                     survey_number(vitals, "memory_percent"));
 }
 
+static bool etcd_down(const json_t *member) {
+    return json_is_false(survey_field(member, "status.vitals.etcd.running"));
+}
+
+/* It must be down in both reports, because a single restart takes only a moment. */
+static void etcd_judge(doctor_t *self, const json_t *member) {
+    const json_t *earlier;
+    for (size_t i = 0; etcd_down(member) && (earlier = doctor_member(self->before, i)); i++)
+        if (survey_number(earlier, "id") == survey_number(member, "id") && etcd_down(earlier))
+            doctor_find(self, "etcd", member,
+                        "drax-etcd is not running, so etcd clients cannot use this node. The "
+                        "node's log says why. Check that no other program has the --etcd port");
+}
+
 /* ---- comparison with the other members ---- */
 
 static long long commit_highest(const json_t *report) {
@@ -223,6 +237,7 @@ void doctor_member_judge(doctor_t *self, const json_t *member) {
     repair_judge(self, member);
     space_judge(self, member);
     machine_judge(self, member);
+    etcd_judge(self, member);
     lag_judge(self, member);
     clock_judge(self, member);
     release_judge(self, member);

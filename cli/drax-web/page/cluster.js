@@ -8,7 +8,8 @@ import { count, duration, size } from "./text.js";
 
 /**
  * As in docs/PROTOCOL.md and cli/survey/survey.h.
- * @typedef {Record<string, number> & {unreached: number[]}} Vitals
+ * @typedef {{running: boolean, connections: number}} Etcd
+ * @typedef {Record<string, number> & {unreached: number[], etcd?: Etcd}} Vitals
  * @typedef {{addr: string, role: string, leader: number?, term: number, revision: number,
  *   commit: number, applied: number, version: string, node: number, no_space: boolean,
  *   problem?: string, warning?: string, vitals?: Vitals}} Status
@@ -87,7 +88,9 @@ function verdictShow(tone, headline, meaning) {
 
 /** @param {Member} member */
 function notes({ addr, status }) {
-  return [status?.problem, status?.no_space && "its disk is full", status?.warning].filter(Boolean)
+  const etcd = status?.vitals?.etcd?.running === false && "its etcd API is down";
+  return [status?.problem, status?.no_space && "its disk is full", etcd, status?.warning]
+    .filter(Boolean)
     .map((text) => html("li", { class: "card" }, html("strong", {}, addr), `: ${text}`));
 }
 
@@ -111,5 +114,8 @@ function figures({ applied, version, vitals }, commit) {
     Sync: vitals?.sync_us ? duration(vitals.sync_us / 1000) : "–",
     "Disk free": vitals ? size(vitals.disk_free_bytes) : "–",
     Memory: vitals ? `${vitals.memory_percent}%` : "–",
+    ...(vitals?.etcd && {
+      "etcd clients": vitals.etcd.running ? count(vitals.etcd.connections) : "down",
+    }),
   });
 }
