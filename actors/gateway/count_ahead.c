@@ -1,6 +1,6 @@
 /* count_ahead.c: delays a large deletion until its keys have been counted.
  *
- * Deleting a directory, or a lease with its keys, requires a count of the keys. If that happened
+ * Deleting a directory, a range or a lease requires a count of its keys. If that happened
  * while the entry is applied, all later entries would wait. So the gateway polls storage until it
  * has counted the keys in the background, and proposes an internal command that makes the other
  * nodes count them too. Meanwhile the deletion waits in order.c.
@@ -27,11 +27,12 @@ static void storage_ask(gateway_actor_t *self, counting_t *counting) {
 static void announce(gateway_actor_t *self, counting_t *counting) {
     request_t request;
     rpc_error_t error;
+    deletion_t deletion;
     if (self->now_ms < counting->announce_ms ||
-        command_decode(payload_slice(counting->command), &request, &error) != 0)
+        command_decode(payload_slice(counting->command), &request, &error) != 0 ||
+        !request_deletion(&request, &deletion))
         return;
     counting->announce_ms = self->now_ms + GATEWAY_ANNOUNCE_MS;
-    const deletion_t deletion = {.lease = request.lease, .directory = request.key};
     buffer_reset(&self->scratch);
     count_ahead_write(&self->scratch, &deletion);
     if (!self->scratch.failed)

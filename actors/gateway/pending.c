@@ -196,7 +196,10 @@ int pendings_open(pendings_t *self, envelope_t **envelope, pending_kind_t kind,
     assert(slot < SLOTS);
     pending_t *pending = &self->slots[slot];
     uint32_t generation = again ? pending->generation : self->generation;
+    deletion_t deletion;
     *pending = (pending_t){.kind = kind,
+                           .scans = request->method != METHOD_UNKNOWN && request_scans(request),
+                           .counts_ahead = request_deletion(request, &deletion),
                            .generation = generation,
                            .msgid = request->msgid,
                            .method = request->method,

@@ -23,9 +23,9 @@ static const rpc_error_t *version_objection(const gateway_actor_t *self, const r
         "a txn that writes accepts the option count only after drax-cli upgrade finish"};
     static const rpc_error_t other = {
         RPC_INVALID_ARGUMENT, "this request is available only after drax-cli upgrade finish"};
-    /* The options of a read need no version, because a read does not reach other nodes. */
+    /* A read may have the option count at any version, because it does not reach other nodes. */
     bool read = request_kind(request) == METHOD_KIND_READ;
-    unsigned needed = read ? method_version(request->method) : request->level;
+    unsigned needed = read ? request->version : request->level;
     /* Authentication is enabled only after the version that introduced it was committed. */
     if (needed <= self->level || (self->options.keys->on && needed <= LEVEL_USERS))
         return NULL;
@@ -33,7 +33,7 @@ static const rpc_error_t *version_objection(const gateway_actor_t *self, const r
         return &starting;
     if (needed == LEVEL_USERS)
         return &users;
-    return needed == LEVEL_BOUNDS && request->method == METHOD_TXN ? &count : &other;
+    return request->version < needed ? &count : &other;
 }
 
 const rpc_error_t *gateway_objection(const gateway_actor_t *self, const request_t *request) {

@@ -126,7 +126,7 @@ static bool operation_is_lost(storage_actor_t *self, const request_t *request) {
     method_right_t right = method_right(request->method);
     if (request->method == METHOD_HISTORY || request->method == METHOD_HISTORY_TREE)
         return false; /* these report past changes, not whether a key exists */
-    if (right == METHOD_RIGHT_READ_KEY)
+    if (right == METHOD_RIGHT_READ_KEY || (right == METHOD_RIGHT_READ_RANGE && request->single))
         return key_is_lost(self, request->key);
     if (right == METHOD_RIGHT_READ_DIRECTORY)
         return directory_is_lost(self, request->key);

@@ -94,14 +94,13 @@ int storage_answer_send_as(storage_actor_t *self, const message_batch_t *as, siz
 }
 
 /* Would this deletion hold nobody up? */
-static int deletion_count_ahead(storage_actor_t *self, const request_t *request, uint64_t effort,
-                          buffer_t *out) {
-    const deletion_t deletion = {.lease = request->lease, .directory = request->key};
+static int deletion_count_ahead(storage_actor_t *self, const request_t *request,
+                                const deletion_t *deletion, uint64_t effort, buffer_t *out) {
     refusal_t refusal;
     int rc = state_admit(self->state, request, &refusal);
     bool ready = rc == STATE_REFUSED; /* the log will say so */
     if (rc == 0)
-        rc = state_count_ahead(self->state, &deletion, effort, &ready);
+        rc = state_count_ahead(self->state, deletion, effort, &ready);
     pack_bool(out, ready || rc < 0); /* damage is dealt with when the entry is applied */
     return rc < 0 ? storage_read_failed(self, rc, NULL) : 0;
 }
@@ -141,8 +140,9 @@ static int read_answer(storage_actor_t *self, const request_t *request, uint64_t
 static int request_answer(storage_actor_t *self, const request_t *request, uint64_t effort,
                           buffer_t *out) {
     refusal_t refusal;
-    if (request->method == METHOD_DELETE_TREE || request->method == METHOD_LEASE_REVOKE)
-        return deletion_count_ahead(self, request, effort, out);
+    deletion_t deletion;
+    if (request_deletion(request, &deletion))
+        return deletion_count_ahead(self, request, &deletion, effort, out);
     int rc = storage_admit(self, request, &refusal);
     if (rc == STATE_REFUSED)
         rpc_failure(out, refusal.code, refusal.text);
@@ -193,19 +193,13 @@ int storage_query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, u
     return decoded_answer(self, token, decoded ? &request : NULL, effort);
 }
 
-/* Does it visit more than one key? */
-static bool is_scan(const request_t *request) {
-    bool resumes = request->method == METHOD_WATCH_TREE && request->from; /* reads no pairs */
-    return method_scans(request->method) && !resumes;
-}
-
 /* 1: it is answered later. */
 static int query_answer(storage_actor_t *self, const query_item_t *item, uint64_t token,
                         slice_t bytes) {
     request_t request;
     rpc_error_t error;
     bool decoded = command_decode(bytes, &request, &error) == 0;
-    if (!decoded || !is_scan(&request))
+    if (!decoded || !request_scans(&request))
         return decoded_answer(self, token, decoded ? &request : NULL, UINT64_MAX);
     const message_batch_t *batch = &item->message.batch;
     scan_t *scan = scan_new(&(scan_t){.user = state_sender_id(self->state, &request.sender),

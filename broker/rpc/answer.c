@@ -56,14 +56,21 @@ void rpc_failure(buffer_t *out, rpc_code_t code, const char *text) {
     pack_nil(out);
 }
 
-void rpc_compacted(buffer_t *out, uint64_t first) {
+void rpc_failure_with(buffer_t *out, rpc_code_t code, const char *text, const char *name,
+                      uint64_t number) {
     pack_array(out, 3);
-    pack_str(out, rpc_code_name(RPC_COMPACTED));
-    pack_str(out, "the requested revision is older than the retained history");
+    pack_str(out, rpc_code_name(code));
+    pack_str(out, text);
     pack_map(out, 1);
-    pack_str(out, "compacted");
-    pack_uint(out, first);
+    pack_str(out, name);
+    pack_uint(out, number);
     pack_nil(out);
+}
+
+void rpc_compacted(buffer_t *out, uint64_t first) {
+    rpc_failure_with(out, RPC_COMPACTED,
+                     "the requested revision is older than the retained history", "compacted",
+                     first);
 }
 
 void rpc_response(buffer_t *out, uint32_t msgid, slice_t outcome) {

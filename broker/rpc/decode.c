@@ -28,7 +28,8 @@ static int head_decode(slice_t *rest, size_t *arity, request_t *out);
 static int notification_decode(slice_t rest, size_t arity, request_t *out, rpc_error_t *error);
 static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_error_t *error);
 static int options_decode(slice_t *rest, size_t count, request_t *out, rpc_error_t *error);
-static int option_decode(unsigned option, slice_t *rest, request_t *out, const char **wanted);
+static bool *flag_find(option_t option, request_t *request);
+static int option_decode(option_t option, slice_t *rest, request_t *out, const char **wanted);
 static int options_check(const request_t *out, rpc_error_t *error);
 
 static int refuse(rpc_error_t *error, rpc_code_t code, const char *text) {
@@ -53,6 +54,20 @@ static int name_refuse(rpc_error_t *error, rpc_code_t code, const char *text, sl
     else
         snprintf(error->text, sizeof error->text, "%s", text);
     return DRAX_EPROTO;
+}
+
+static int flag_refuse(rpc_error_t *error, slice_t name) {
+    error->code = RPC_INVALID_ARGUMENT;
+    snprintf(error->text, sizeof error->text, "%.*s must be true or false", (int) name.size,
+             (const char *) name.data);
+    return DRAX_EPROTO;
+}
+
+void rpc_version_need(request_t *request, unsigned version) {
+    if (request->version < version)
+        request->version = version;
+    if (request->level < version)
+        request->level = version;
 }
 
 int request_decode(slice_t payload, request_t *out, rpc_error_t *error) {
@@ -118,7 +133,7 @@ int rpc_call_decode(slice_t *rest, request_t *out, rpc_error_t *error) {
 
     const method_spec_t *spec = method_spec(out->method);
     size_t left = item.count;
-    out->level = spec->version;
+    rpc_version_need(out, spec->version);
     for (size_t i = 0; i < METHOD_POSITIONAL_MAX && spec->positional[i] != PARAM_NONE; i++) {
         slice_t peek = *rest;
         bool optional = spec->positional[i] == PARAM_ID_OR_NIL;
@@ -209,11 +224,34 @@ static int previous_decode(slice_t *rest, request_t *out) {
     return uint_decode(rest, 1, LIMIT_INTEGER, &out->previous);
 }
 
+/* The start of the range has been read. */
+static int end_decode(slice_t *rest, request_t *out) {
+    if (!nil_take(rest))
+        return rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, &out->end);
+    out->single = true;
+    rpc_version_need(out, LEVEL_BOUNDS);
+    return 0;
+}
+
 static int msgid_decode(slice_t *rest, uint32_t *out) {
     uint64_t number = 0;
     int rc = uint_decode(rest, 0, UINT32_MAX, &number);
     *out = (uint32_t) number;
     return rc;
+}
+
+static int watches_decode(slice_t *rest, slice_t *out) {
+    item_t list;
+    uint64_t watch;
+    *out = *rest;
+    if (unpack_item(rest, &list) != 0 || list.type != ITEM_ARRAY ||
+        list.count > LIMIT_CLIENT_WATCHES)
+        return DRAX_EPROTO;
+    for (size_t i = 0; i < list.count; i++)
+        if (uint_decode(rest, 1, LIMIT_INTEGER, &watch) != 0)
+            return DRAX_EPROTO;
+    out->size -= rest->size;
+    return 0;
 }
 
 static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_error_t *error) {
@@ -231,7 +269,8 @@ static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_e
     case PARAM_START:
     case PARAM_END:
         wanted = "the start and end of a range must be strings of up to 4096 bytes";
-        rc = rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, param == PARAM_END ? &out->end : &out->key);
+        rc = param == PARAM_END ? end_decode(rest, out)
+                                : rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, &out->key);
         break;
     case PARAM_VALUE:
         wanted = "a value must be a string";
@@ -269,7 +308,7 @@ static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_e
         rc = msgid_decode(rest, &out->target);
         break;
     case PARAM_COMPARES:
-        return rpc_compares_decode(rest, &out->compares, error);
+        return rpc_compares_decode(rest, out, error);
     case PARAM_THEN:
         return rpc_operations_decode(rest, "then", &out->then, out, error);
     case PARAM_ELSE:
@@ -284,6 +323,14 @@ static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_e
         wanted = "a watch must be an integer from 1 to 2^53-1";
         rc = uint_decode(rest, 1, LIMIT_INTEGER, &out->watch);
         break;
+    case PARAM_WATCHES:
+        wanted = "watches must be an array of up to 16384 integers from 1 to 2^53-1";
+        rc = watches_decode(rest, &out->watches);
+        break;
+    case PARAM_REVISION:
+        wanted = "a revision must be an integer from 1 to 2^53-1";
+        rc = uint_decode(rest, 1, LIMIT_INTEGER, &out->revision);
+        break;
     case PARAM_NAME:
         wanted = "a user name has up to 64 of the characters a-z A-Z 0-9 . _ - @, and must start "
                  "with a letter or digit";
@@ -297,12 +344,12 @@ static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_e
 
 static int options_decode(slice_t *rest, size_t count, request_t *out, rpc_error_t *error) {
     const method_spec_t *spec = method_spec(out->method);
-    unsigned seen = 0;
+    option_t seen = 0;
     for (size_t i = 0; i < count; i++) {
         item_t name;
         if (unpack_item(rest, &name) != 0 || name.type != ITEM_STR)
             return rpc_invalid(error, "the name of an option must be a string");
-        unsigned option = option_find(name.bytes) & spec->options;
+        option_t option = option_find(name.bytes) & spec->options;
         if (option == 0)
             return name_refuse(error, RPC_INVALID_ARGUMENT, "unknown option", name.bytes);
         if (seen & option)
@@ -311,12 +358,17 @@ static int options_decode(slice_t *rest, size_t count, request_t *out, rpc_error
         if (nil_take(rest))
             continue;
         const char *wanted = "";
-        if (option_decode(option, rest, out, &wanted) != 0)
+        bool *flag = flag_find(option, out);
+        if (flag && bool_decode(rest, flag) != 0)
+            return flag_refuse(error, name.bytes);
+        if (!flag && option_decode(option, rest, out, &wanted) != 0)
             return rpc_invalid(error, wanted);
     }
     out->reads_alone = seen & (OPTION_AS | OPTION_LIVES);
     if ((seen & OPTION_COUNT) && out->level < LEVEL_BOUNDS)
         out->level = LEVEL_BOUNDS;
+    if (seen & OPTIONS_VERSION_2)
+        rpc_version_need(out, LEVEL_BOUNDS);
     return options_check(out, error);
 }
 
@@ -329,36 +381,68 @@ static int fence_decode(slice_t *rest, request_t *out) {
     return rc == 0 ? uint_decode(rest, 0, LIMIT_INTEGER, &out->fence_token) : rc;
 }
 
-static int count_decode(slice_t *rest, request_t *out) {
-    bool count = true;
-    int rc = bool_decode(rest, &count);
-    out->uncounted = !count;
+/* Reads an option that is true by default, and sets `*off` if it is false. */
+static int off_decode(slice_t *rest, bool *off) {
+    bool on = true;
+    int rc = bool_decode(rest, &on);
+    *off = !on;
     return rc;
 }
 
-static int option_decode(unsigned option, slice_t *rest, request_t *out, const char **wanted) {
+/* Returns the field of an option that is simply true or false, and NULL for any other option. */
+static bool *flag_find(option_t option, request_t *request) {
+    switch (option) {
+    case OPTION_LIVES:
+        return &request->lives;
+    case OPTION_STALE:
+        return &request->stale;
+    case OPTION_KEYS_ONLY:
+        return &request->keys_only;
+    case OPTION_COUNT_ONLY:
+        return &request->count_only;
+    case OPTION_REVERSE:
+        return &request->reverse;
+    case OPTION_FORCE:
+        return &request->force;
+    case OPTION_ADMIN:
+        return &request->admin;
+    case OPTION_FULL:
+        return &request->full;
+    case OPTION_WHOLE:
+        return &request->whole;
+    case OPTION_SHALLOW:
+        return &request->shallow;
+    case OPTION_PREVIOUS:
+        return &request->with_previous;
+    case OPTION_KEEP_VALUE:
+        return &request->keep_value;
+    case OPTION_KEEP_LEASE:
+        return &request->keep_lease;
+    case OPTION_WITH_KEYS:
+        return &request->with_keys;
+    default:
+        return NULL;
+    }
+}
+
+static int option_decode(option_t option, slice_t *rest, request_t *out, const char **wanted) {
     switch (option) {
     case OPTION_AS:
         *wanted = "the option as must be the name of a user";
         return rpc_bytes_decode(rest, 0, SIZE_MAX, &out->as) || !rpc_name_valid(out->as);
-    case OPTION_LIVES:
-        *wanted = "lives must be true or false";
-        return bool_decode(rest, &out->lives);
-    case OPTION_STALE:
-        *wanted = "stale must be true or false";
-        return bool_decode(rest, &out->stale);
-    case OPTION_KEYS_ONLY:
-        *wanted = "keys_only must be true or false";
-        return bool_decode(rest, &out->keys_only);
-    case OPTION_COUNT_ONLY:
-        *wanted = "count_only must be true or false";
-        return bool_decode(rest, &out->count_only);
     case OPTION_COUNT:
         *wanted = "count must be true or false";
-        return count_decode(rest, out);
-    case OPTION_REVERSE:
-        *wanted = "reverse must be true or false";
-        return bool_decode(rest, &out->reverse);
+        return off_decode(rest, &out->uncounted);
+    case OPTION_PAIRS:
+        *wanted = "pairs must be true or false";
+        return off_decode(rest, &out->no_pairs);
+    case OPTION_CREDIT:
+        *wanted = "credit must be an integer from 0 to 2^53-1";
+        out->has_credit = true;
+        return uint_decode(rest, 0, LIMIT_INTEGER, &out->credit);
+    case OPTION_REVISION:
+        *wanted = "revision must be an integer from 1 to 2^53-1";
+        return uint_decode(rest, 1, LIMIT_INTEGER, &out->revision);
     case OPTION_LIMIT:
         *wanted = "limit must be an integer from 0 to 2^53-1";
         return uint_decode(rest, 0, LIMIT_INTEGER, &out->limit);
@@ -395,12 +479,6 @@ static int option_decode(unsigned option, slice_t *rest, request_t *out, const c
         *wanted = "wait_ms must be an integer from 0 to 2^53-1";
         out->has_wait = true;
         return uint_decode(rest, 0, LIMIT_INTEGER, &out->wait_ms);
-    case OPTION_FORCE:
-        *wanted = "force must be true or false";
-        return bool_decode(rest, &out->force);
-    case OPTION_ADMIN:
-        *wanted = "admin must be true or false";
-        return bool_decode(rest, &out->admin);
     case OPTION_KEYS:
         *wanted = "keys must be a list of up to 32 public keys, each 64 hexadecimal digits";
         return rpc_public_keys_decode(rest, &out->public_keys);
@@ -422,6 +500,14 @@ static int options_check(const request_t *out, rpc_error_t *error) {
         return rpc_invalid(error, "client and seq must be given together");
     if (out->uncounted && out->count_only)
         return rpc_invalid(error, "count_only cannot be used with count: false");
+    if (out->single && out->key.size == 0)
+        return rpc_invalid(error, "if the end of a range is nil, its start must be a key");
+    if (out->keep_value && out->value.size != 0)
+        return rpc_invalid(error, "the value must be empty with keep_value");
+    if (out->keep_lease && (out->lease != 0 || out->ttl_ms != 0))
+        return rpc_invalid(error, "keep_lease cannot be used with lease or ttl_ms");
+    if (out->method == METHOD_LEASE_GET && !out->with_keys && (out->has_after || out->limit != 0))
+        return rpc_invalid(error, "after and limit need the option with_keys");
     if (out->method == METHOD_LOCK && out->ttl_ms == 0)
         return rpc_invalid(error, "a lock needs ttl_ms");
     if (out->method == METHOD_USER_REKEY && !out->public_keys.size)

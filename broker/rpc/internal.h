@@ -11,7 +11,7 @@ typedef enum {
     PARAM_KEY,       /* 1 to LIMIT_KEY_BYTES bytes */
     PARAM_DIRECTORY, /* up to LIMIT_KEY_BYTES bytes, may be empty; so may the next two */
     PARAM_START,
-    PARAM_END,
+    PARAM_END, /* or nil, which makes the range the single key `start` */
     PARAM_VALUE,
     PARAM_PREVIOUS, /* nil, or an index of 1 or more */
     PARAM_ID,
@@ -28,46 +28,65 @@ typedef enum {
     PARAM_SNAPSHOT,
     PARAM_CHUNK,
     PARAM_WATCH,
-    PARAM_NAME
+    PARAM_NAME,
+    PARAM_REVISION,
+    PARAM_WATCHES
 } param_t;
 
-typedef enum {
-    OPTION_STALE = 1 << 0,
-    OPTION_KEYS_ONLY = 1 << 1,
-    OPTION_COUNT_ONLY = 1 << 2,
-    OPTION_REVERSE = 1 << 3,
-    OPTION_LIMIT = 1 << 4,
-    OPTION_AFTER = 1 << 5,
-    OPTION_TTL_MS = 1 << 6,
-    OPTION_LEASE = 1 << 7,
-    OPTION_CLIENT = 1 << 8,
-    OPTION_SEQ = 1 << 9,
-    OPTION_FENCE = 1 << 10,
-    OPTION_ID = 1 << 11,
-    OPTION_FROM = 1 << 12,
-    OPTION_WAIT_MS = 1 << 13,
-    OPTION_VALUE = 1 << 14,
-    OPTION_ADMIN = 1 << 15,
-    OPTION_KEYS = 1 << 16,
-    OPTION_READ = 1 << 17,
-    OPTION_WRITE = 1 << 18,
-    OPTION_AS = 1 << 19,
-    OPTION_LIVES = 1 << 20,
-    OPTION_COUNT = 1 << 21,
-    OPTION_FORCE = 1 << 22,
-    OPTIONS_NONE = 0,
-    OPTIONS_WATCH = OPTION_FROM | OPTION_WAIT_MS,
-    OPTIONS_ONCE = OPTION_CLIENT | OPTION_SEQ,
-    OPTIONS_USER = OPTIONS_ONCE | OPTION_ADMIN | OPTION_KEYS | OPTION_READ | OPTION_WRITE,
-    OPTIONS_WRITE = OPTIONS_ONCE | OPTION_FENCE,
-    OPTIONS_PUT = OPTIONS_WRITE | OPTION_TTL_MS | OPTION_LEASE
-} option_t;
+/* A set of options. The options are macros, because an enum has too few bits. */
+typedef uint64_t option_t;
+
+#define OPTION_STALE (UINT64_C(1) << 0)
+#define OPTION_KEYS_ONLY (UINT64_C(1) << 1)
+#define OPTION_COUNT_ONLY (UINT64_C(1) << 2)
+#define OPTION_REVERSE (UINT64_C(1) << 3)
+#define OPTION_LIMIT (UINT64_C(1) << 4)
+#define OPTION_AFTER (UINT64_C(1) << 5)
+#define OPTION_TTL_MS (UINT64_C(1) << 6)
+#define OPTION_LEASE (UINT64_C(1) << 7)
+#define OPTION_CLIENT (UINT64_C(1) << 8)
+#define OPTION_SEQ (UINT64_C(1) << 9)
+#define OPTION_FENCE (UINT64_C(1) << 10)
+#define OPTION_ID (UINT64_C(1) << 11)
+#define OPTION_FROM (UINT64_C(1) << 12)
+#define OPTION_WAIT_MS (UINT64_C(1) << 13)
+#define OPTION_VALUE (UINT64_C(1) << 14)
+#define OPTION_ADMIN (UINT64_C(1) << 15)
+#define OPTION_KEYS (UINT64_C(1) << 16)
+#define OPTION_READ (UINT64_C(1) << 17)
+#define OPTION_WRITE (UINT64_C(1) << 18)
+#define OPTION_AS (UINT64_C(1) << 19)
+#define OPTION_LIVES (UINT64_C(1) << 20)
+#define OPTION_COUNT (UINT64_C(1) << 21)
+#define OPTION_FORCE (UINT64_C(1) << 22)
+#define OPTION_FULL (UINT64_C(1) << 23)
+#define OPTION_WHOLE (UINT64_C(1) << 24)
+#define OPTION_SHALLOW (UINT64_C(1) << 25)
+#define OPTION_PREVIOUS (UINT64_C(1) << 26)
+#define OPTION_KEEP_VALUE (UINT64_C(1) << 27)
+#define OPTION_KEEP_LEASE (UINT64_C(1) << 28)
+#define OPTION_WITH_KEYS (UINT64_C(1) << 29)
+#define OPTION_REVISION (UINT64_C(1) << 30)
+#define OPTION_PAIRS (UINT64_C(1) << 31)
+#define OPTION_CREDIT (UINT64_C(1) << 32)
+
+#define OPTIONS_NONE 0
+#define OPTIONS_WATCH                                                                              \
+    (OPTION_FROM | OPTION_WAIT_MS | OPTION_FULL | OPTION_PREVIOUS | OPTION_PAIRS | OPTION_CREDIT)
+#define OPTIONS_ONCE (OPTION_CLIENT | OPTION_SEQ)
+#define OPTIONS_USER (OPTIONS_ONCE | OPTION_ADMIN | OPTION_KEYS | OPTION_READ | OPTION_WRITE)
+#define OPTIONS_WRITE (OPTIONS_ONCE | OPTION_FENCE)
+#define OPTIONS_PUT (OPTIONS_WRITE | OPTION_TTL_MS | OPTION_LEASE)
+/* The options that need cluster version 2. */
+#define OPTIONS_VERSION_2                                                                          \
+    (OPTION_FULL | OPTION_WHOLE | OPTION_SHALLOW | OPTION_PREVIOUS | OPTION_KEEP_VALUE |           \
+     OPTION_KEEP_LEASE | OPTION_WITH_KEYS | OPTION_REVISION | OPTION_PAIRS | OPTION_CREDIT)
 
 typedef struct method_spec {
     const char *name;
     method_kind_t kind;
     param_t positional[METHOD_POSITIONAL_MAX]; /* in order, then PARAM_NONE */
-    unsigned options;                          /* option_t bits */
+    option_t options;
     unsigned version;
     method_right_t right;
     bool in_txn, scans;
@@ -83,9 +102,12 @@ int rpc_call_decode(slice_t *rest, request_t *out, rpc_error_t *error);
 int rpc_bytes_decode(slice_t *rest, size_t min, size_t max, slice_t *out);
 /* INVALID_ARGUMENT with `text`; returns DRAX_EPROTO. */
 int rpc_invalid(rpc_error_t *error, const char *text);
-/* Reads a list of compares, or of operations, and checks each; *out is the list with its head. */
-int rpc_compares_decode(slice_t *rest, slice_t *out, rpc_error_t *error);
-/* `txn` also learns whether the operations write, and which cluster version they need. */
+/* The request uses a feature of this cluster version. */
+void rpc_version_need(request_t *request, unsigned version);
+/* Each reads a list and checks its elements: the compares into `txn`, the operations into `out`,
+ * with the head of the list. `txn` also learns which cluster version they need, and whether the
+ * operations write. */
+int rpc_compares_decode(slice_t *rest, request_t *txn, rpc_error_t *error);
 int rpc_operations_decode(slice_t *rest, const char *branch, slice_t *out, request_t *txn,
                           rpc_error_t *error);
 /* Reads a list of public keys, or of directories; *out is the list without its head. DRAX_EPROTO. */
@@ -93,6 +115,6 @@ int rpc_public_keys_decode(slice_t *rest, slice_t *out);
 int rpc_directories_decode(slice_t *rest, slice_t *out);
 
 /* The bit of the option called `name`; 0 when there is none. */
-unsigned option_find(slice_t name);
+option_t option_find(slice_t name);
 
 #endif

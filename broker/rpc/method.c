@@ -74,7 +74,12 @@ static const struct {
     {"keys", OPTION_KEYS},             {"read", OPTION_READ},
     {"write", OPTION_WRITE},           {"as", OPTION_AS},
     {"lives", OPTION_LIVES},           {"count", OPTION_COUNT},
-    {"force", OPTION_FORCE},
+    {"force", OPTION_FORCE},           {"full", OPTION_FULL},
+    {"whole", OPTION_WHOLE},           {"shallow", OPTION_SHALLOW},
+    {"previous", OPTION_PREVIOUS},     {"keep_value", OPTION_KEEP_VALUE},
+    {"keep_lease", OPTION_KEEP_LEASE}, {"with_keys", OPTION_WITH_KEYS},
+    {"revision", OPTION_REVISION},     {"pairs", OPTION_PAIRS},
+    {"credit", OPTION_CREDIT},
 };
 /* clang-format on */
 
@@ -89,7 +94,7 @@ method_t method_find(slice_t name) {
     return METHOD_UNKNOWN;
 }
 
-unsigned option_find(slice_t name) {
+option_t option_find(slice_t name) {
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)
         if (name_is(name, options[i].name))
             return options[i].option;
@@ -110,16 +115,21 @@ method_kind_t request_kind(const request_t *request) {
     return reads ? METHOD_KIND_READ : method_kind(request->method);
 }
 
-unsigned method_version(method_t method) {
-    return method_spec(method)->version;
-}
-
 method_right_t method_right(method_t method) {
     return method_spec(method)->right;
 }
 
 bool method_scans(method_t method) {
     return method_spec(method)->scans;
+}
+
+bool request_scans(const request_t *request) {
+    bool scans = method_scans(request->method) && !request->single;
+    if (method_kind(request->method) == METHOD_KIND_WRITE) /* these options read large values */
+        return scans || request->with_previous || request->keep_value;
+    if (request->method == METHOD_WATCH_TREE || request->method == METHOD_WATCH_RANGE)
+        return scans && !request->from && !request->no_pairs; /* only its first pairs are a scan */
+    return scans || request->with_keys || request->revision;
 }
 
 bool method_adds_data(method_t method) {

@@ -15,7 +15,8 @@
  *   right       the permission that a user needs: method_right_t in rpc.h, without the prefix
  *   txn         IN_TXN if the method can be an operation of a transaction, otherwise NO_TXN
  *   cost        SCAN if its work depends on how much data is stored, otherwise POINT. The gateway
- *               paces such writes, and storage schedules such reads (docs/internals/work.md)
+ *               paces such writes, and storage schedules such reads (docs/internals/work.md).
+ *               Some options change the cost of a request: see request_scans
  *   parameters  the positional parameters: param_t in internal.h
  *   options     the options that it accepts: option_t in internal.h
  *
@@ -37,7 +38,8 @@
  */
 #define METHODS_WRITE(ROW)                                                                         \
   ROW(3, PUT, "put", put_apply, 0, WRITE_KEY, IN_TXN, POINT,                                       \
-      (PARAM_KEY, PARAM_VALUE), OPTIONS_PUT, ADDS, INDEX)                                          \
+      (PARAM_KEY, PARAM_VALUE), OPTIONS_PUT | OPTION_PREVIOUS | OPTION_KEEP_VALUE |                \
+      OPTION_KEEP_LEASE, ADDS, INDEX)                                                              \
   ROW(4, DELETE, "delete", delete_apply, 0, WRITE_KEY, IN_TXN, POINT,                              \
       (PARAM_KEY), OPTIONS_WRITE, RESERVE, REVISION)                                               \
   ROW(8, DELETE_TREE, "delete_tree", delete_tree_apply, 0, WRITE_DIRECTORY, IN_TXN, SCAN,          \
@@ -49,9 +51,9 @@
   ROW(11, TXN, "txn", txn_apply, 0, OPERATIONS, NO_TXN, SCAN,                                      \
       (PARAM_COMPARES, PARAM_THEN, PARAM_ELSE), OPTIONS_WRITE, ADDS, CUSTOM)                       \
   ROW(12, LEASE_GRANT, "lease_grant", lease_grant_apply, 0, ANY_USER, NO_TXN, POINT,               \
-      (PARAM_TTL_MS), OPTIONS_WRITE, ADDS, LEASE)                                                  \
+      (PARAM_TTL_MS), OPTIONS_WRITE | OPTION_FULL, ADDS, LEASE)                                    \
   ROW(13, LEASE_KEEPALIVE, "lease_keepalive", lease_keepalive_apply, 0, OWN_LEASE, NO_TXN, POINT,  \
-      (PARAM_LEASE), OPTIONS_WRITE, RESERVE, LEASE)                                                \
+      (PARAM_LEASE), OPTIONS_WRITE | OPTION_FULL, RESERVE, LEASE)                                  \
   ROW(15, LEASE_REVOKE, "lease_revoke", lease_revoke_apply, 0, OWN_LEASE, NO_TXN, SCAN,            \
       (PARAM_LEASE), OPTIONS_WRITE, RESERVE, REVISION)                                             \
   ROW(16, LOCK, "lock", lock_apply, 0, WRITE_KEY, NO_TXN, SCAN,                                    \
@@ -67,21 +69,24 @@
   ROW(39, USER_REKEY, "user_rekey", user_rekey_apply, 1, ADMIN, NO_TXN, POINT,                     \
       (PARAM_NAME), OPTIONS_ONCE | OPTION_KEYS, RESERVE, CUSTOM)                                   \
   ROW(40, USER_REMOVE, "user_remove", user_remove_apply, 1, ADMIN, NO_TXN, SCAN,                   \
-      (PARAM_NAME), OPTIONS_ONCE, RESERVE, CUSTOM)
+      (PARAM_NAME), OPTIONS_ONCE, RESERVE, CUSTOM)                                                 \
+  ROW(42, DELETE_RANGE, "delete_range", delete_range_apply, 2, WRITE_RANGE, IN_TXN, SCAN,          \
+      (PARAM_START, PARAM_END), OPTIONS_WRITE | OPTION_PREVIOUS, RESERVE, DELETED)
 
 /* Reads of the state. The handler is a read_handler_t (store/state/internal.h). */
 #define METHODS_STATE_READ(ROW)                                                                    \
   ROW(2, GET, "get", get_answer, 0, READ_KEY, IN_TXN, POINT,                                       \
-      (PARAM_KEY), OPTION_STALE | OPTION_AS)                                                       \
+      (PARAM_KEY), OPTION_STALE | OPTION_AS | OPTION_FULL | OPTION_REVISION)                       \
   ROW(5, EXISTS, "exists", exists_answer, 0, READ_KEY, IN_TXN, POINT, (PARAM_KEY), OPTION_STALE)   \
   ROW(6, LIST, "list", list_answer, 0, READ_DIRECTORY, IN_TXN, SCAN,                               \
       (PARAM_DIRECTORY), OPTION_KEYS_ONLY | OPTION_LIMIT | OPTION_AFTER | OPTION_STALE |           \
-      OPTION_AS | OPTION_LIVES)                                                                    \
+      OPTION_AS | OPTION_LIVES | OPTION_FULL | OPTION_SHALLOW)                                     \
   ROW(7, RANGE, "range", range_answer, 0, READ_RANGE, IN_TXN, SCAN,                                \
       (PARAM_START, PARAM_END), OPTION_LIMIT | OPTION_REVERSE | OPTION_KEYS_ONLY |                 \
-      OPTION_COUNT_ONLY | OPTION_STALE | OPTION_COUNT)                                             \
+      OPTION_COUNT_ONLY | OPTION_STALE | OPTION_COUNT | OPTION_FULL | OPTION_WHOLE |               \
+      OPTION_REVISION)                                                                             \
   ROW(14, LEASE_GET, "lease_get", lease_answer, 0, OWN_LEASE, NO_TXN, POINT,                       \
-      (PARAM_LEASE), OPTIONS_NONE)                                                                 \
+      (PARAM_LEASE), OPTION_WITH_KEYS | OPTION_AFTER | OPTION_LIMIT)                               \
   ROW(20, MEMBER_LIST, "member_list", members_answer, 0, ANY_USER, NO_TXN, POINT,                  \
       (PARAM_NONE), OPTIONS_NONE)                                                                  \
   ROW(27, WATCH, "watch", watch_begin_answer, 0, READ_KEY, NO_TXN, POINT,                          \
@@ -94,7 +99,9 @@
   ROW(35, USER_LIST, "user_list", user_list_answer, 0, ADMIN, NO_TXN, POINT,                       \
       (PARAM_NONE), OPTION_AFTER)                                                                  \
   ROW(41, LEASE_LIST, "lease_list", leases_answer, 0, ADMIN, NO_TXN, SCAN,                         \
-      (PARAM_NONE), OPTION_FROM)
+      (PARAM_NONE), OPTION_FROM | OPTION_FULL)                                                     \
+  ROW(43, WATCH_RANGE, "watch_range", watch_begin_answer, 2, READ_RANGE, NO_TXN, SCAN,             \
+      (PARAM_START, PARAM_END), OPTIONS_WATCH)
 
 /* Reads that need more than the state, for example the log. The handler is a storage_handler_t
  * (actors/storage/query.c). */

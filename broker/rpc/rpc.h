@@ -46,6 +46,7 @@ typedef enum {
     METHOD_RIGHT_READ_RANGE,
     METHOD_RIGHT_WRITE_KEY,
     METHOD_RIGHT_WRITE_DIRECTORY,
+    METHOD_RIGHT_WRITE_RANGE,
     METHOD_RIGHT_OWN_LEASE, /* the request's lease belongs to the user */
     METHOD_RIGHT_OPERATIONS /* the rights for all compares and operations of the transaction */
 } method_right_t;
@@ -63,7 +64,6 @@ typedef enum {
 
 /* The columns of methods.h. `method` must not be METHOD_UNKNOWN. */
 method_kind_t method_kind(method_t method);
-unsigned method_version(method_t method);
 method_right_t method_right(method_t method);
 bool method_scans(method_t method);
 bool method_adds_data(method_t method);         /* false for all but writes */
@@ -105,13 +105,17 @@ typedef struct request {
     method_t method;
     slice_t key; /* key, directory, start of a range, or a user's name */
     slice_t end; /* range */
+    bool single; /* range: `end` was nil, so the range is `key` alone */
     slice_t value;
     bool has_previous; /* previous was given and is not nil */
     uint64_t previous;
     bool stale, keys_only, count_only, reverse, lives;
+    bool full, whole, shallow, keep_value, keep_lease, with_keys;
+    bool with_previous; /* the option previous */
     bool uncounted; /* range: `count` is false */
     bool txn_writes; /* txn: one of its branches has a write */
     unsigned level;  /* the cluster version from which on the log may hold it */
+    unsigned version; /* the cluster version from which on it is served as a read */
     uint64_t limit; /* 0: none */
     bool reads_alone; /* an option was named, if only as nil, that no entry of the log may have */
     bool has_after;
@@ -134,8 +138,11 @@ typedef struct request {
     slice_t compares, then, otherwise; /* txn: each a list, checked; see below */
     uint64_t from;                     /* watch: the first revision wanted; 0: none given */
     uint64_t snapshot, chunk;          /* snapshot: which (0: a new one), and what of it */
+    uint64_t revision;                 /* get, range: read at this one; compact: the floor */
+    bool no_pairs, has_credit;         /* watch: `pairs` is false; `credit` was given */
+    slice_t watches;                   /* watch_progress: a list of ids with its head, checked */
     uint64_t watch;                    /* watch_cancel and credit: which */
-    uint64_t credit;                   /* a notification's: how many more; 0: it is another one */
+    uint64_t credit;                   /* of a watch; of a notification, 0 if it is another */
     bool admin;                        /* users */
     slice_t public_keys, read, write;  /* users: each a list of strings, checked; size 0: none */
     slice_t as;                        /* a read with no more than this user may; size 0: none */
@@ -144,6 +151,14 @@ typedef struct request {
 
 /* As method_kind, except that a transaction without a write in either branch is a read. */
 method_kind_t request_kind(const request_t *request);
+/* As method_scans, but it takes the request's parameters and options into account. */
+bool request_scans(const request_t *request);
+
+/* If a write gets UNAVAILABLE because the disk is full, the text starts with these words. */
+#define RPC_NO_SPACE_START "no space left on disk"
+#define RPC_NO_SPACE_TEXT                                                                          \
+    RPC_NO_SPACE_START ", or the size quota is reached: writes that add data are refused until "   \
+                       "keys are deleted or space is added"
 
 /* Why a request was refused: a code of the protocol and a sentence. Static or in-struct storage. */
 typedef struct rpc_error {
@@ -178,14 +193,22 @@ bool rpc_string_next(slice_t *list, slice_t *out);
  * request_decode has checked all of it, the parameters of each operation included, so what a list
  * of a decoded request holds can be read without looking for mistakes.
  */
-typedef enum { COMPARE_INDEX, COMPARE_VERSION, COMPARE_VALUE, COMPARE_EXISTS } compare_target_t;
+typedef enum {
+    COMPARE_INDEX,
+    COMPARE_VERSION,
+    COMPARE_VALUE,
+    COMPARE_EXISTS,
+    COMPARE_CREATED, /* this target and the next need cluster version 2 */
+    COMPARE_LEASE,
+    COMPARE_TARGETS
+} compare_target_t;
 typedef enum { COMPARE_EQUAL, COMPARE_UNEQUAL, COMPARE_LESS, COMPARE_GREATER } compare_op_t;
 
 typedef struct compare {
     slice_t key;
     compare_target_t target;
     compare_op_t op;
-    uint64_t number; /* index, version; exists: 0 or 1 */
+    uint64_t number; /* of all targets but value; exists: 0 or 1 */
     slice_t value;
 } compare_t;
 
@@ -256,21 +279,30 @@ typedef struct wait_list {
 int wait_open(wait_list_t *out, slice_t command); /* as expire_open */
 int wait_next(wait_list_t *self, uint64_t *waiter);
 
-/* What a deletion takes along: all that is on a lease, or, when that is 0, in a directory. */
+/* The keys that a deletion removes: those of a lease, or else of a range, or else of a directory. */
 typedef struct deletion {
     uint64_t lease;
     slice_t directory;
+    bool is_range;
+    slice_t start, end;
 } deletion_t;
 
+/* Whether the request may delete so many keys that they should be counted ahead. If so, `out` names
+ * them, and borrows from the request's payload. */
+bool request_deletion(const request_t *request, deletion_t *out);
+
 /* What goes into the log before a large deletion, so that each node counts its keys ahead:
- * ["weigh", directory | lease]. It changes nothing, and an earlier release takes it for nonsense,
- * which changes nothing either. */
+ * ["weigh", directory | lease | [start, end]]. It changes nothing, and an earlier release takes it
+ * for nonsense, which changes nothing either. */
 void count_ahead_write(buffer_t *out, const deletion_t *deletion);
 int count_ahead_open(deletion_t *out, slice_t command); /* as expire_open */
 
 /* Outcome bytes. Success writes nil for the error; the caller then packs the result map. */
 void rpc_success(buffer_t *out);
 void rpc_failure(buffer_t *out, rpc_code_t code, const char *text);
+/* A failure with the details {name: number}. */
+void rpc_failure_with(buffer_t *out, rpc_code_t code, const char *text, const char *name,
+                      uint64_t number);
 /* COMPACTED with its details: the first revision still kept. */
 void rpc_compacted(buffer_t *out, uint64_t first);
 

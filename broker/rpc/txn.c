@@ -6,6 +6,7 @@
 
 #include "broker/error.h"
 #include "broker/limits.h"
+#include "broker/message/message.h"
 #include "broker/pack/unpack.h"
 #include "broker/rpc/internal.h"
 
@@ -51,20 +52,22 @@ static int operand_decode(slice_t *rest, compare_t *out, rpc_error_t *error) {
                          "a compare of exists needs the op = or != and the operand true or false");
     return item.type == ITEM_UINT && item.number <= LIMIT_INTEGER
                ? 0
-               : rpc_invalid(error, "the operand for index or version must be from 0 to 2^53-1");
+               : rpc_invalid(error, "the operand must be an integer from 0 to 2^53-1");
 }
 
 static int compare_decode(slice_t *rest, compare_t *out, rpc_error_t *error) {
-    static const char *const targets[] = {"index", "version", "value", "exists"};
+    static const char *const targets[COMPARE_TARGETS] = {"index",  "version", "value",
+                                                         "exists", "created", "lease"};
     static const char *const ops[] = {"=", "!=", "<", ">"};
     *out = (compare_t){0};
     if (!fields_are(rest, COMPARE_FIELDS))
         return rpc_invalid(error, "a compare must be [key, target, op, operand]");
     if (rpc_bytes_decode(rest, 1, LIMIT_KEY_BYTES, &out->key) != 0)
         return rpc_invalid(error, "a key must be a string of 1 to 4096 bytes");
-    int target = name_decode(rest, targets, 4);
+    int target = name_decode(rest, targets, COMPARE_TARGETS);
     if (target < 0)
-        return rpc_invalid(error, "a compare's target must be index, version, value or exists");
+        return rpc_invalid(
+            error, "a compare's target must be index, created, version, lease, value or exists");
     int op = name_decode(rest, ops, 4);
     if (op < 0)
         return rpc_invalid(error, "a compare's op must be =, !=, < or >");
@@ -145,7 +148,7 @@ static int place_tell(rpc_error_t *error, const char *list, size_t at, int rc) {
     return rc;
 }
 
-int rpc_compares_decode(slice_t *rest, slice_t *out, rpc_error_t *error) {
+int rpc_compares_decode(slice_t *rest, request_t *txn, rpc_error_t *error) {
     txn_list_t list;
     compare_t compare;
     if (txn_list_open(&list, *rest) != 0 || list.left > LIMIT_TXN_COMPARES)
@@ -154,8 +157,10 @@ int rpc_compares_decode(slice_t *rest, slice_t *out, rpc_error_t *error) {
         int rc = compare_decode(&list.rest, &compare, error);
         if (rc)
             return place_tell(error, "compares", at, rc);
+        if (compare.target >= COMPARE_CREATED)
+            rpc_version_need(txn, LEVEL_BOUNDS);
     }
-    list_take(rest, list.rest, out);
+    list_take(rest, list.rest, &txn->compares);
     return 0;
 }
 
@@ -171,6 +176,7 @@ int rpc_operations_decode(slice_t *rest, const char *branch, slice_t *out, reque
             return place_tell(error, branch, at, rc);
         txn->txn_writes |= method_kind(operation.method) == METHOD_KIND_WRITE;
         txn->level = operation.level > txn->level ? operation.level : txn->level;
+        rpc_version_need(txn, operation.version);
     }
     list_take(rest, list.rest, out);
     return 0;

@@ -8,7 +8,7 @@
  *  2. The revision grows by one with each command that changed a key, and by nothing else.
  *  3. A block that does not count changes nothing but the applied index and the time.
  */
-#include "store/state/internal.h"
+#include "store/state/write.h"
 
 #include <assert.h>
 
@@ -125,6 +125,7 @@ static int entry_apply(state_t *self, const entry_t *entry, state_applied_t *out
         buffer_recycle(&self->results);
         buffer_recycle(&self->pairs);
         buffer_recycle(&self->scratch);
+        buffer_recycle(&self->kept);
         buffer_recycle(&self->history.record);
         history_block(self, payload_slice(entry->payload));
         rc = block_apply(self, &block);
@@ -235,6 +236,8 @@ static int method_apply(state_t *self, const request_t *request, outcome_t *out)
     static write_handler_t *const handlers[METHOD_END] = {METHODS_WRITE(HANDLER)};
     assert(handlers[request->method]);
     self->fence_token = request->has_fence ? request->fence_token : 0;
+    if (request->with_previous)
+        return previous_apply(self, handlers[request->method], request, out, &self->outcome);
     return handlers[request->method](self, request, out);
 }
 

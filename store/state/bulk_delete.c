@@ -41,19 +41,30 @@ static void ranges_add(state_t *self, const precount_t *precount, history_type_t
 }
 
 void range_tombstone_counts_forget(state_t *self, const range_tombstone_t *tombstone) {
-    static const uint8_t all[] = {PREFIX_USER};
-    counts_forget(&self->counts,
-                  tombstone->lease ? (slice_t){all, sizeof all} : record_key(&tombstone->prefix));
+    span_t all;
+    span_of_range(&all, (slice_t){NULL, 0}, (slice_t){NULL, 0});
+    counts_forget(&self->counts, tombstone->lease ? &all : &tombstone->span);
+}
+
+static int range_tombstone_store(state_t *self, const range_tombstone_t *tombstone) {
+    record_key_t key;
+    buffer_t value = {0};
+    range_tombstone_key(tombstone, &key);
+    range_tombstone_value(tombstone, &value);
+    int rc = value.failed
+                 ? DRAX_ENOMEM
+                 : state_pair_set(self, record_key(&key), (slice_t){value.data, value.size});
+    buffer_free(&value);
+    return rc;
 }
 
 int precount_delete(state_t *self, const precount_t *precount, history_type_t type) {
     assert(precount_complete(precount));
     assert(precount != self->precount); /* that one is destroyed below */
-    record_key_t key;
     range_t sum = {0};
     ranges_add(self, precount, type, &sum);
     range_tombstone_t *tombstone = range_tombstones_add(
-        &self->tombstones, self->change_revision, precount->lease, record_key(&precount->prefix));
+        &self->tombstones, self->change_revision, precount->lease, &precount->span);
     if (!tombstone)
         return DRAX_ENOMEM;
     precount_destroy(&self->precount); /* it may have counted some of the deleted keys */
@@ -64,16 +75,15 @@ int precount_delete(state_t *self, const precount_t *precount, history_type_t ty
     self->meta.keys -= precount->keys;
     self->meta.expiring -= sum.expiring;
     range_tombstone_counts_forget(self, tombstone);
-    range_tombstone_key(tombstone, &key);
-    return state_pair_set(self, record_key(&key), record_key(&precount->prefix));
+    return range_tombstone_store(self, tombstone);
 }
 
 int lease_bulk_delete(state_t *self, uint64_t id, history_type_t type, gone_t *out) {
-    record_key_t prefix;
-    record_key_lease_key(&prefix, id, (slice_t){NULL, 0});
-    precount_t *precount = precount_take(self, record_key(&prefix));
+    span_t span;
+    span_of_deletion(&span, &(deletion_t){.lease = id});
+    precount_t *precount = precount_take(self, &span);
     if (!precount)
-        precount = precount_new(id, record_key(&prefix), self->meta.time_ms);
+        precount = precount_new(id, &span, self->meta.time_ms);
     int rc = precount ? precount_finish(self, precount) : DRAX_ENOMEM;
     if (rc == 0) {
         *out = (gone_t){precount->keys, precount->key_bytes};

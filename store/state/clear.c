@@ -38,7 +38,8 @@ static int pairs_gather(state_t *self, range_tombstone_t *tombstone, size_t most
     merge_t walk, users = {0}; /* `users` is opened only for a lease */
     *more = false;
     buffer_reset(&self->pairs);
-    int rc = state_walk_prefix(self, &walk, record_key(&tombstone->prefix));
+    const span_t *span = &tombstone->span;
+    int rc = state_walk_range(self, &walk, record_key(&span->start), record_key(&span->end));
     if (rc)
         return rc;
     rc = tombstone->lease ? state_walk(self, &users) : 0;

@@ -1,8 +1,8 @@
 /* count_ahead.c: decides whether a deletion is large, and counts its keys ahead of time if it is.
  *
  * Before a gateway proposes a deletion, it asks its own storage actor. For an expired lease, the
- * leader's storage actor checks by itself. A directory or lease is small if one step counts all its
- * keys. For a large one, a command in the log tells every node to start counting. A node counts for
+ * leader's storage actor checks by itself. A deletion is small if one step counts all its keys.
+ * For a large one, a command in the log tells every node to start counting. A node counts for
  * only one deletion at a time, and other deletions wait.
  */
 #include <assert.h>
@@ -12,14 +12,6 @@
 #include "broker/error.h"
 
 #define PRECOUNT_KEEP_MS 10000u /* of cluster time; then an unused count is dropped */
-
-static void prefix_set(record_key_t *out, const deletion_t *deletion) {
-    uint8_t scratch[LIMIT_KEY_BYTES + 1];
-    if (deletion->lease)
-        record_key_lease_key(out, deletion->lease, (slice_t){NULL, 0});
-    else
-        record_key_user(out, rpc_directory_prefix(deletion->directory, scratch));
-}
 
 static bool precount_outdated(const state_t *self) {
     assert(self->precount);
@@ -38,31 +30,31 @@ static int lease_is_small(state_t *self, const deletion_t *deletion, bool *small
 }
 
 int count_ahead_apply(state_t *self, const deletion_t *deletion) {
-    record_key_t prefix;
+    span_t span;
     bool small;
     int rc = lease_is_small(self, deletion, &small);
     if (rc || small)
         return rc;
-    prefix_set(&prefix, deletion);
-    if (precount_is_of(self->precount, record_key(&prefix)))
+    span_of_deletion(&span, deletion);
+    if (precount_is_of(self->precount, &span))
         self->precount->wanted_ms = self->meta.time_ms;
     else if (!self->precount) /* out of memory only makes the deletion slower */
-        self->precount = precount_new(deletion->lease, record_key(&prefix), self->meta.time_ms);
+        self->precount = precount_new(deletion->lease, &span, self->meta.time_ms);
     return 0;
 }
 
 int state_count_ahead(state_t *self, const deletion_t *deletion, uint64_t effort, bool *ready) {
-    record_key_t prefix;
+    span_t span;
     int rc = lease_is_small(self, deletion, ready);
     if (rc || *ready)
         return rc;
-    prefix_set(&prefix, deletion);
-    if (precount_is_of(self->precount, record_key(&prefix))) {
+    span_of_deletion(&span, deletion);
+    if (precount_is_of(self->precount, &span)) {
         self->precount->wanted_ms = self->meta.time_ms;
         *ready = precount_complete(self->precount);
         return 0;
     }
-    precount_t *trial = precount_new(deletion->lease, record_key(&prefix), self->meta.time_ms);
+    precount_t *trial = precount_new(deletion->lease, &span, self->meta.time_ms);
     budget_begin(&self->budget, effort);
     rc = trial ? precount_step(self, trial) : DRAX_ENOMEM;
     budget_begin(&self->budget, UINT64_MAX);

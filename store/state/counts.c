@@ -56,14 +56,13 @@ void counts_forget_key(counts_t *self, slice_t pair_key) {
         self->items[segment_find(self, pair_key)].known = false;
 }
 
-void counts_forget(counts_t *self, slice_t prefix) {
+void counts_forget(counts_t *self, const span_t *span) {
     if (!self->count)
         return;
-    size_t at = segment_find(self, prefix);
+    size_t at = segment_find(self, record_key(&span->start));
     do
         self->items[at++].known = false;
-    while (at < self->count && self->items[at].first_size >= prefix.size &&
-           memcmp(self->items[at].first, prefix.data, prefix.size) == 0);
+    while (at < self->count && span_has(span, first_of(self, at)));
 }
 
 void counts_free(counts_t *self) {

@@ -47,8 +47,8 @@ int counts_get(counts_t *self, const count_query_t *query, range_tombstones_t *t
 void counts_change(counts_t *self, slice_t pair_key, int change);
 /* The key may have been created or deleted. */
 void counts_forget_key(counts_t *self, slice_t pair_key);
-/* Any of the keys that start with `prefix` may have been created or deleted. */
-void counts_forget(counts_t *self, slice_t prefix);
+/* Any of the keys in `span` may have been created or deleted. */
+void counts_forget(counts_t *self, const span_t *span);
 void counts_free(counts_t *self);
 
 #endif

@@ -187,6 +187,12 @@ int lease_make(state_t *self, uint64_t ttl_ms, bool lock, uint64_t *id) {
 
 /* ---- methods ---- */
 
+/* The revision is part of the stored response, and so of the digest. It stays 0 unless the request
+ * asks for it, because release 0.2.0 stores 0. */
+static uint64_t result_revision(const state_t *self, const request_t *request) {
+    return request->full ? self->meta.revision : 0;
+}
+
 static int lease_renew(state_t *self, const lease_use_t *use, outcome_t *out) {
     lease_t lease = use->lease;
     lease.due_ms = self->meta.time_ms + lease.ttl_ms;
@@ -201,6 +207,7 @@ int lease_grant_apply(state_t *self, const request_t *request, outcome_t *out) {
     if (rc || out->code)
         return rc;
     out->number = request->ttl_ms;
+    out->revision = result_revision(self, request);
     return lease_make(self, request->ttl_ms, false, &out->index);
 }
 
@@ -219,7 +226,10 @@ static int lease_guard(state_t *self, const request_t *request, lease_use_t *use
 int lease_keepalive_apply(state_t *self, const request_t *request, outcome_t *out) {
     lease_use_t use;
     int rc = lease_guard(self, request, &use, &out->code);
-    return rc || out->code ? rc : lease_renew(self, &use, out);
+    if (rc || out->code)
+        return rc;
+    out->revision = result_revision(self, request);
+    return lease_renew(self, &use, out);
 }
 
 int lease_revoke_apply(state_t *self, const request_t *request, outcome_t *out) {

@@ -54,10 +54,12 @@ void outcome_write(const outcome_t *self, const request_t *request, buffer_t *ou
         field_write(out, "index", self->index);
         break;
     case METHOD_RESULT_LEASE:
-        pack_map(out, 2);
+        pack_map(out, 2u + request->full);
         field_write(out, "lease", self->index);
         field_write(out, "ttl_ms", self->number);
-        return;
+        if (!request->full)
+            return;
+        break;
     case METHOD_RESULT_TOKEN:
         pack_map(out, 3);
         field_write(out, "token", self->index);

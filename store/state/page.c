@@ -5,8 +5,40 @@
 
 page_t page_begin(state_t *self, const request_t *request) {
     buffer_reset(&self->pairs);
-    return (page_t){
-        .pairs = &self->pairs, .limit = request->limit, .keys_only = request->keys_only};
+    return (page_t){.pairs = &self->pairs,
+                    .limit = request->limit,
+                    .keys_only = request->keys_only,
+                    .full_pairs = request->full,
+                    .whole = request->whole};
+}
+
+/* As pair_pack, in a map that has room for `more` further fields. */
+static void pair_begin(buffer_t *out, slice_t key, const record_t *record, unsigned form,
+                       unsigned more) {
+    bool valued = form & PAIR_VALUE, full = form & PAIR_FULL, leased = full && record->lease;
+    pack_map(out, 2u + valued + 2u * full + leased + more);
+    pack_str(out, "key");
+    pack_key(out, key.data, key.size);
+    if (valued) {
+        pack_str(out, "value");
+        pack_bin(out, record->value.data, record->value.size);
+    }
+    pack_str(out, "index");
+    pack_uint(out, record->index);
+    if (full) {
+        pack_str(out, "created");
+        pack_uint(out, record->created);
+        pack_str(out, "version");
+        pack_uint(out, record->version);
+    }
+    if (leased) {
+        pack_str(out, "lease");
+        pack_uint(out, record->lease);
+    }
+}
+
+void pair_pack(buffer_t *out, slice_t key, const record_t *record, unsigned form) {
+    pair_begin(out, key, record, form, 0);
 }
 
 /* What is due but not expired yet is still there: at least 1. */
@@ -30,29 +62,40 @@ static size_t pair_bytes(const page_t *self, slice_t key, size_t value_size) {
 
 static bool page_has_room(page_t *self, size_t size) {
     self->full = self->full || (self->limit && self->count == self->limit) ||
-                 (self->count && self->pairs->size + size > LIMIT_PAGE_BYTES);
+                 (self->count && self->pairs->size + size > page_most_bytes(self));
     return !self->full;
+}
+
+bool page_too_large(const page_t *self) {
+    return self->whole && self->full && self->count != self->limit;
+}
+
+void page_key_add(page_t *self, slice_t key) {
+    if (!page_has_room(self, key.size))
+        return;
+    self->count++;
+    pack_key(self->pairs, key.data, key.size);
+}
+
+/* The data key of a stored key. */
+static slice_t data_key(slice_t key) {
+    return (slice_t){key.data + 1, key.size - 1};
+}
+
+int page_record_add(page_t *self, slice_t key, const record_t *record) {
+    if (!page_has_room(self, pair_bytes(self, key, record->value.size)))
+        return 0;
+    self->count++;
+    bool mortal = self->lives && (record->due_ms || record->lease);
+    unsigned form = (self->keys_only ? 0u : PAIR_VALUE) | (self->full_pairs ? PAIR_FULL : 0u);
+    pair_begin(self->pairs, data_key(key), record, form, 2u * mortal);
+    int rc = mortal ? life_write(self, record) : 0;
+    return self->pairs->failed ? DRAX_ENOMEM : rc;
 }
 
 int page_add(page_t *self, slice_t key, slice_t bytes) {
     record_t record;
-    if (record_parse(bytes, &record))
-        return DRAX_ECORRUPT;
-    if (!page_has_room(self, pair_bytes(self, key, record.value.size)))
-        return 0;
-    self->count++;
-    bool mortal = self->lives && (record.due_ms || record.lease);
-    pack_map(self->pairs, (self->keys_only ? 2u : 3u) + 2u * mortal);
-    pack_str(self->pairs, "key");
-    pack_key(self->pairs, key.data + 1, key.size - 1); /* without the prefix of its kind */
-    if (!self->keys_only) {
-        pack_str(self->pairs, "value");
-        pack_bin(self->pairs, record.value.data, record.value.size);
-    }
-    pack_str(self->pairs, "index");
-    pack_uint(self->pairs, record.index);
-    int rc = mortal ? life_write(self, &record) : 0;
-    return self->pairs->failed ? DRAX_ENOMEM : rc;
+    return record_parse(bytes, &record) ? DRAX_ECORRUPT : page_record_add(self, key, &record);
 }
 
 void page_write(const page_t *self, buffer_t *out) {
@@ -91,6 +134,52 @@ static int pair_take(page_t *self, state_t *state, merge_t *walk) {
 int page_fill(page_t *self, state_t *state, merge_t *walk) {
     int rc = 0;
     while (rc == 0 && walk->valid && !self->full) {
+        rc = pair_take(self, state, walk);
+        if (rc == 0 && !self->full)
+            rc = range_tombstones_next(&state->tombstones, walk);
+    }
+    return rc;
+}
+
+/* ---- one level of a directory ---- */
+
+size_t subdirectory_size(slice_t key, size_t prefix_size) {
+    /* In the root, a leading slash is part of the name, because the directory "/" is the root. */
+    size_t from = prefix_size == 1 ? 2 : prefix_size;
+    const uint8_t *slash = from < key.size ? memchr(key.data + from, '/', key.size - from) : NULL;
+    return slash ? (size_t) (slash - key.data) + 1 : 0;
+}
+
+/* Adds the subdirectory with the stored `prefix`, and moves the walk past its keys. That seek costs
+ * as much as a scan of its own. */
+static int subdirectory_take(page_t *self, state_t *state, merge_t *walk, slice_t prefix) {
+    int rc = page_keys_take(state, COST_SCAN_BYTES / LIMIT_KEY_COST_BYTES);
+    if (rc == 0)
+        rc = budget_effort(&state->budget, EFFORT_WALK_BYTES);
+    if (rc || !page_has_room(self, prefix.size))
+        return rc;
+    slice_t key = data_key(prefix);
+    self->count++;
+    pack_map(self->pairs, 2);
+    pack_str(self->pairs, "key");
+    pack_key(self->pairs, key.data, key.size);
+    pack_str(self->pairs, "directory");
+    pack_bool(self->pairs, true);
+    if (self->pairs->failed)
+        return DRAX_ENOMEM;
+    span_t span;
+    span_of_prefix(&span, prefix);
+    return range_tombstones_seek(&state->tombstones, walk, record_key(&span.end));
+}
+
+int page_shallow_fill(page_t *self, state_t *state, merge_t *walk, size_t prefix_size) {
+    int rc = 0;
+    while (rc == 0 && walk->valid && !self->full) {
+        size_t size = subdirectory_size(walk->key, prefix_size);
+        if (size) {
+            rc = subdirectory_take(self, state, walk, (slice_t){walk->key.data, size});
+            continue;
+        }
         rc = pair_take(self, state, walk);
         if (rc == 0 && !self->full)
             rc = range_tombstones_next(&state->tombstones, walk);

@@ -1,7 +1,7 @@
 /* precount.c: see precount.h.
  *
  * Invariants
- *  1. The ranges are in key order and have no gaps between them. The first one starts at `prefix`.
+ *  1. The ranges are in key order and have no gaps between them. The first one starts with `span`.
  *  2. `stale` is the number of ranges that are not `counted`.
  */
 #include "store/state/precount.h"
@@ -13,15 +13,13 @@
 
 /* ---- creation and destruction ---- */
 
-precount_t *precount_new(uint64_t lease, slice_t prefix, uint64_t time_ms) {
-    assert(prefix.size > 0 && prefix.size <= RECORD_KEY_BYTES);
+precount_t *precount_new(uint64_t lease, const span_t *span, uint64_t time_ms) {
     precount_t *self = calloc(1, sizeof *self);
     if (!self)
         return NULL;
     self->lease = lease;
-    memcpy(self->prefix.bytes, prefix.data, prefix.size);
-    self->prefix.size = prefix.size;
-    self->next = self->prefix;
+    self->span = *span;
+    self->next = span->start;
     self->wanted_ms = time_ms;
     return self;
 }
@@ -43,15 +41,14 @@ void precount_destroy(precount_t **self_p) {
     free(self);
 }
 
-bool precount_is_of(const precount_t *self, slice_t prefix) {
-    return self && kv_key_compare(record_key(&self->prefix), prefix) == 0;
+bool precount_is_of(const precount_t *self, const span_t *span) {
+    return self && span_equal(&self->span, span);
 }
 
 /* ---- writes during the count ---- */
 
 static void range_touch(precount_t *self, slice_t pair_key) {
-    slice_t prefix = record_key(&self->prefix);
-    if (pair_key.size < prefix.size || memcmp(pair_key.data, prefix.data, prefix.size) != 0 ||
+    if (!span_has(&self->span, pair_key) ||
         (!self->reached_end && kv_key_compare(pair_key, record_key(&self->next)) >= 0))
         return;
     size_t low = 0, high = self->count;

@@ -1,4 +1,4 @@
-/* precount.h: the totals of a directory's or a lease's keys, counted before they are deleted.
+/* precount.h: the totals of the keys of a span or a lease, counted before they are deleted.
  *
  * A deletion has to look at every key, for example to update the digest. A precount does this work
  * in advance, one range of keys at a time, between entries. A write into a range makes that range
@@ -11,7 +11,7 @@
 #define DRAX_STORE_STATE_PRECOUNT_H
 
 #include "store/record/history.h"
-#include "store/record/record.h"
+#include "store/state/span.h"
 
 /* Consecutive keys that are attached to the same lease (0: to none). */
 typedef struct run {
@@ -29,8 +29,8 @@ typedef struct range {
 } range_t;
 
 typedef struct precount {
-    uint64_t lease;      /* the lease whose keys are counted; 0 for a directory */
-    record_key_t prefix; /* of the directory's records, or of the lease's index records */
+    uint64_t lease;      /* the lease whose keys are counted; 0 for a span of data keys */
+    span_t span;         /* the data keys, or the lease's index records */
     record_key_t next;   /* the ranges end at this key, unless `reached_end` is set */
     bool reached_end;
     range_t *ranges;
@@ -52,16 +52,16 @@ static inline uint64_t precount_event_bytes(const precount_t *self) {
 struct state;
 
 /* Returns NULL if out of memory. */
-precount_t *precount_new(uint64_t lease, slice_t prefix, uint64_t time_ms);
+precount_t *precount_new(uint64_t lease, const span_t *span, uint64_t time_ms);
 void precount_destroy(precount_t **self);
-/* Whether `self`, which may be NULL, counts the keys with this prefix. */
-bool precount_is_of(const precount_t *self, slice_t prefix);
+/* Whether `self`, which may be NULL, counts exactly this span. */
+bool precount_is_of(const precount_t *self, const span_t *span);
 /* Counts one more range, or a stale one again. The count must not be complete. Fails with the
  * errors of state_apply. */
 int precount_step(struct state *state, precount_t *self);
-/* Removes the state's precount and returns it, if it is for this prefix. Otherwise returns NULL.
+/* Removes the state's precount and returns it, if it is for this span. Otherwise returns NULL.
  * The caller owns the result. */
-precount_t *precount_take(struct state *state, slice_t prefix);
+precount_t *precount_take(struct state *state, const span_t *span);
 /* Repeats precount_step until the count is complete. */
 int precount_finish(struct state *state, precount_t *self);
 static inline bool precount_complete(const precount_t *self) {

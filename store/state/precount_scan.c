@@ -5,7 +5,6 @@
 #include "broker/base/array.h"
 #include "broker/error.h"
 #include "store/state/internal.h"
-#include "store/state/page.h"
 
 #define RANGE_BYTES (256u << 10) /* a range also ends after reading this much */
 
@@ -54,11 +53,11 @@ static int pair_add(state_t *state, precount_t *self, range_t *range, const merg
  * to the first key after the range. */
 static int range_read(state_t *state, precount_t *self, range_t *range, const slice_t *end,
                       merge_t *walk, merge_t *users) {
-    slice_t prefix = record_key(&self->prefix), first = {range->first, range->first_size};
+    slice_t first = {range->first, range->first_size};
     uint64_t pairs = 0, most = PRECOUNT_RANGE_SHARE * state->bulk_delete_keys;
     size_t bytes = 0;
     int rc = range_tombstones_seek(&state->tombstones, walk, first);
-    while (rc == 0 && walk->valid && key_prefixed(walk->key, prefix) &&
+    while (rc == 0 && walk->valid && span_has(&self->span, walk->key) &&
            (!end || kv_key_compare(walk->key, *end) < 0)) {
         if (!end && (pairs == most || bytes > RANGE_BYTES)) {
             memcpy(self->next.bytes, walk->key.data, walk->key.size);
@@ -77,7 +76,8 @@ static int range_read(state_t *state, precount_t *self, range_t *range, const sl
 
 static int range_walk(state_t *state, precount_t *self, range_t *range, const slice_t *end) {
     merge_t walk, users = {0}; /* `users` is opened only for a lease */
-    int rc = state_walk_prefix(state, &walk, record_key(&self->prefix));
+    const span_t *span = &self->span;
+    int rc = state_walk_range(state, &walk, record_key(&span->start), record_key(&span->end));
     if (rc)
         return rc;
     rc = self->lease ? state_walk(state, &users) : 0;
@@ -157,8 +157,8 @@ int precount_step(state_t *state, precount_t *self) {
     return rc;
 }
 
-precount_t *precount_take(state_t *state, slice_t prefix) {
-    precount_t *precount = precount_is_of(state->precount, prefix) ? state->precount : NULL;
+precount_t *precount_take(state_t *state, const span_t *span) {
+    precount_t *precount = precount_is_of(state->precount, span) ? state->precount : NULL;
     if (precount)
         state->precount = NULL;
     return precount;

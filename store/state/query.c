@@ -6,17 +6,14 @@
 
 #include "broker/error.h"
 
-static read_handler_t get_answer, exists_answer, lease_answer, list_answer, range_answer,
-    members_answer, watch_begin_answer;
+static read_handler_t get_answer, exists_answer, list_answer, range_answer, members_answer,
+    watch_begin_answer;
 
 #define HANDLER(number, id, name, handler, ...) METHOD_HANDLER(read_handler_t, number, handler)
 
 int query_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
     static read_handler_t *const handlers[METHOD_END] = {METHODS_STATE_READ(HANDLER)};
-    bool scans = request->method == METHOD_LIST || request->method == METHOD_RANGE;
-    int rc = budget_cost(&self->budget, scans ? COST_SCAN_BYTES : 0);
-    if (rc)
-        return rc;
+    int rc = 0;
     if (handlers[request->method])
         rc = handlers[request->method](self, request, time_ms, out);
     else
@@ -48,13 +45,19 @@ static int get_answer(state_t *self, const request_t *request, uint64_t time_ms,
     }
     const record_t *record = &user.record;
     rpc_success(out);
-    pack_map(out, 4u + (record->due_ms != 0) + 2u * (record->lease != 0));
+    pack_map(out, 4u + 2u * request->full + (record->due_ms != 0) + 2u * (record->lease != 0));
     pack_str(out, "key");
     pack_key(out, request->key.data, request->key.size);
     pack_str(out, "value");
     pack_bin(out, record->value.data, record->value.size);
     pack_str(out, "index");
     pack_uint(out, record->index);
+    if (request->full) {
+        pack_str(out, "created");
+        pack_uint(out, record->created);
+        pack_str(out, "version");
+        pack_uint(out, record->version);
+    }
     revision_write(self, out);
     if (record->due_ms)
         ttl_write(record->due_ms, time_ms, out);
@@ -67,28 +70,6 @@ static int get_answer(state_t *self, const request_t *request, uint64_t time_ms,
     ttl_write(use.lease.due_ms, time_ms, out);
     pack_str(out, "lease");
     pack_uint(out, use.id);
-    return 0;
-}
-
-static int lease_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
-    lease_use_t use;
-    int rc = lease_load(self, request->lease, &use);
-    if (rc == DRAX_ENOTFOUND) {
-        rpc_failure(out, RPC_LEASE_NOT_FOUND, "there is no such lease");
-        return 0;
-    }
-    if (rc)
-        return rc;
-    rpc_success(out);
-    pack_map(out, 5);
-    pack_str(out, "lease");
-    pack_uint(out, use.id);
-    ttl_write(use.lease.due_ms, time_ms, out);
-    pack_str(out, "granted_ms");
-    pack_uint(out, use.lease.ttl_ms);
-    pack_str(out, "keys");
-    pack_uint(out, use.lease.keys);
-    revision_write(self, out);
     return 0;
 }
 
@@ -108,6 +89,20 @@ static int exists_answer(state_t *self, const request_t *request, uint64_t time_
 
 /* ---- pages ---- */
 
+/* Gives the first key after the option `after`. A shallow list also skips the rest of the
+ * subdirectory that `after` lies in. */
+static void after_skip(const request_t *request, slice_t prefix, record_key_t *out) {
+    record_key_user(out, request->after);
+    bool inside = request->shallow && key_prefixed(record_key(out), prefix);
+    size_t size = inside ? subdirectory_size(record_key(out), prefix.size) : 0;
+    if (size) {
+        out->size = size;
+        out->bytes[size - 1]++; /* it is a slash */
+    } else {
+        out->bytes[out->size++] = 0;
+    }
+}
+
 /* Fills the page from the directory, from the first key after `after` on. `*any`: the directory
  * holds a key, on this page or before it. */
 static int list_fill(state_t *self, merge_t *walk, slice_t prefix, const request_t *request,
@@ -118,12 +113,14 @@ static int list_fill(state_t *self, merge_t *walk, slice_t prefix, const request
     if (rc || !*any)
         return rc;
     if (request->has_after) {
-        record_key_user(&from, request->after);
-        from.bytes[from.size++] = 0; /* the smallest key after it */
+        after_skip(request, prefix, &from);
         if (kv_key_compare(record_key(&from), prefix) > 0)
             rc = range_tombstones_seek(&self->tombstones, walk, record_key(&from));
     }
-    return rc ? rc : page_fill(page, self, walk);
+    if (rc)
+        return rc;
+    return request->shallow ? page_shallow_fill(page, self, walk, prefix.size)
+                            : page_fill(page, self, walk);
 }
 
 static int list_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
@@ -136,7 +133,9 @@ static int list_answer(state_t *self, const request_t *request, uint64_t time_ms
     page.time_ms = time_ms;
     merge_t walk;
     bool any;
-    int rc = state_walk_prefix(self, &walk, record_key(&prefix));
+    int rc = budget_cost(&self->budget, COST_SCAN_BYTES);
+    if (rc == 0)
+        rc = state_walk_prefix(self, &walk, record_key(&prefix));
     if (rc)
         return rc;
     rc = list_fill(self, &walk, record_key(&prefix), request, &page, &any);
@@ -185,27 +184,47 @@ static int range_read(state_t *self, const request_t *request, count_query_t *ra
             rc = page_fill(page, self, &walk);
     }
     *count = page->count;
-    if (rc == 0 && !request->uncounted && (request->count_only || page->full))
+    bool cut = page->full && !page_too_large(page);
+    if (rc == 0 && !request->uncounted && (request->count_only || cut))
         rc = range_count(self, &walk, range, page->count + page->full, count);
     merge_close(&walk);
     return rc;
 }
 
+/* A range of one key needs no walk, so it costs as much as a get. */
+static int single_read(state_t *self, const request_t *request, page_t *page, uint64_t *count) {
+    user_t user;
+    int rc = request->keys_only || request->count_only
+                 ? user_start_load(self, request->key, 0, &user)
+                 : user_load(self, request->key, &user);
+    if (rc || !user.exists)
+        return rc;
+    *count = 1;
+    return request->count_only ? 0 : page_record_add(page, record_key(&user.key), &user.record);
+}
+
+int range_page_fill(state_t *state, const request_t *request, page_t *page, uint64_t *count) {
+    *count = 0;
+    if (request->single)
+        return single_read(state, request, page, count);
+    span_t span;
+    span_of_range(&span, request->key, request->end);
+    count_query_t range = {.start = record_key(&span.start), .end = record_key(&span.end)};
+    int rc = budget_cost(&state->budget, COST_SCAN_BYTES);
+    return rc || span_is_empty(&span) ? rc : range_read(state, request, &range, page, count);
+}
+
 static int range_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
     (void) time_ms;
     page_t page = page_begin(self, request);
-    uint64_t count = 0;
-    record_key_t start, end;
-    record_key_user(&start, request->key);
-    record_key_user(&end, request->end);
-    if (!request->end.size)
-        end.bytes[0]++; /* past all users' keys */
-    count_query_t range = {.start = record_key(&start), .end = record_key(&end)};
-    int rc = kv_key_compare(range.start, range.end) < 0
-                 ? range_read(self, request, &range, &page, &count)
-                 : 0;
+    uint64_t count;
+    int rc = range_page_fill(self, request, &page, &count);
     if (rc)
         return rc;
+    if (page_too_large(&page)) {
+        rpc_failure(out, RPC_TOO_LARGE, PAGE_TOO_LARGE_TEXT);
+        return 0;
+    }
     rpc_success(out);
     pack_map(out, request->uncounted ? 3 : 4);
     page_write(&page, out);

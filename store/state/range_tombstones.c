@@ -1,7 +1,6 @@
 /* range_tombstones.c: see range_tombstones.h.
  *
- * Invariant: if a directory's range tombstone has a `since`, it lists every live key in that
- * directory.
+ * Invariant: if a range tombstone has a `since`, that lists every live key in its span.
  */
 #include "store/state/range_tombstones.h"
 
@@ -12,6 +11,7 @@
 
 #define GAP_RECORDS 64u         /* a walk remembers a run of at least so many deleted keys */
 #define SINCE_BYTES (16u << 20) /* a larger `since` is dropped, which slows walks */
+#define SPAN_HEAD_BYTES 5u      /* of a stored span that is not a prefix */
 
 /* ---- the list ---- */
 
@@ -21,8 +21,8 @@ static void range_tombstone_free(range_tombstone_t *tombstone) {
 }
 
 range_tombstone_t *range_tombstones_add(range_tombstones_t *self, uint64_t revision, uint64_t lease,
-                                        slice_t prefix) {
-    assert(prefix.size > 0 && prefix.size <= RECORD_KEY_BYTES);
+                                        const span_t *span) {
+    assert(!span_is_empty(span));
     range_tombstone_t **items = realloc(self->items, (self->count + 1) * sizeof(void *));
     if (!items)
         return NULL;
@@ -34,15 +34,27 @@ range_tombstone_t *range_tombstones_add(range_tombstones_t *self, uint64_t revis
     tombstone->lease = lease;
     for (size_t i = self->count; !lease && i-- > 0 && items[i]->revision == revision;)
         tombstone->number += !items[i]->lease;
-    tombstone->prefix.size = prefix.size;
-    memcpy(tombstone->prefix.bytes, prefix.data, prefix.size);
-    tombstone->next = tombstone->prefix;
+    tombstone->span = *span;
+    tombstone->next = span->start;
     items[self->count++] = tombstone;
     return tombstone;
 }
 
 void range_tombstone_key(const range_tombstone_t *tombstone, record_key_t *out) {
     record_key_range_tombstone(out, tombstone->revision, tombstone->lease, tombstone->number);
+}
+
+void range_tombstone_value(const range_tombstone_t *tombstone, buffer_t *out) {
+    const span_t *span = &tombstone->span;
+    if (span_is_prefix(span)) {
+        buffer_append(out, span->start.bytes, span->start.size);
+        return;
+    }
+    uint8_t head[SPAN_HEAD_BYTES] = {0};
+    be32_write(head + 1, (uint32_t) span->start.size);
+    buffer_append(out, head, sizeof head);
+    buffer_append(out, span->start.bytes, span->start.size);
+    buffer_append(out, span->end.bytes, span->end.size);
 }
 
 bool range_tombstones_numbered(const range_tombstones_t *self) {
@@ -70,12 +82,34 @@ void range_tombstones_free(range_tombstones_t *self) {
     *self = (range_tombstones_t){0};
 }
 
+static bool bound_valid(slice_t bound) {
+    return bound.size > 0 && bound.size < RECORD_KEY_BYTES && bound.data[0] != UINT8_MAX;
+}
+
+static int span_parse(slice_t value, span_t *out) {
+    if (bound_valid(value) && value.data[0] != 0) {
+        span_of_prefix(out, value);
+        return 0;
+    }
+    if (value.size < SPAN_HEAD_BYTES || value.data[0] != 0 ||
+        be32_read(value.data + 1) > value.size - SPAN_HEAD_BYTES)
+        return DRAX_ECORRUPT;
+    slice_t start = {value.data + SPAN_HEAD_BYTES, be32_read(value.data + 1)};
+    slice_t end = {start.data + start.size, value.size - SPAN_HEAD_BYTES - start.size};
+    if (!bound_valid(start) || !bound_valid(end))
+        return DRAX_ECORRUPT;
+    record_key_copy(&out->start, start);
+    record_key_copy(&out->end, end);
+    return span_is_empty(out) ? DRAX_ECORRUPT : 0;
+}
+
 static int range_tombstone_read(range_tombstones_t *self, slice_t key, slice_t value) {
     uint64_t revision, lease, number;
-    if (record_key_range_tombstone_parse(key, &revision, &lease, &number) || !value.size ||
-        value.size >= RECORD_KEY_BYTES)
+    span_t span;
+    if (record_key_range_tombstone_parse(key, &revision, &lease, &number) ||
+        span_parse(value, &span))
         return DRAX_ECORRUPT;
-    range_tombstone_t *tombstone = range_tombstones_add(self, revision, lease, value);
+    range_tombstone_t *tombstone = range_tombstones_add(self, revision, lease, &span);
     if (tombstone)
         tombstone->number = number;
     return tombstone ? 0 : DRAX_ENOMEM;
@@ -93,10 +127,8 @@ int range_tombstones_load(range_tombstones_t *self, kv_iterator_t *at) {
 
 /* ---- which records they cover ---- */
 
-static bool in_directory(const range_tombstone_t *tombstone, slice_t pair_key) {
-    slice_t prefix = record_key(&tombstone->prefix);
-    return !tombstone->lease && pair_key.size >= prefix.size &&
-           memcmp(pair_key.data, prefix.data, prefix.size) == 0;
+static bool in_range(const range_tombstone_t *tombstone, slice_t pair_key) {
+    return !tombstone->lease && span_has(&tombstone->span, pair_key);
 }
 
 range_tombstone_t *range_tombstones_of(const range_tombstones_t *self, slice_t pair_key,
@@ -105,7 +137,7 @@ range_tombstone_t *range_tombstones_of(const range_tombstones_t *self, slice_t p
         range_tombstone_t *tombstone = self->items[i];
         bool covered = tombstone->lease ? record->lease == tombstone->lease
                                         : record->index < tombstone->revision &&
-                                              in_directory(tombstone, pair_key);
+                                              in_range(tombstone, pair_key);
         if (covered)
             return tombstone;
     }
@@ -134,7 +166,7 @@ void range_tombstones_written(range_tombstones_t *self, slice_t pair_key) {
     gaps_fill(&self->gaps, pair_key);
     for (size_t i = 0; i < self->count; i++) {
         range_tombstone_t *tombstone = self->items[i];
-        if (!tombstone->since || !in_directory(tombstone, pair_key))
+        if (!tombstone->since || !in_range(tombstone, pair_key))
             continue;
         overlay_node_t *node = overlay_find(tombstone->since, pair_key);
         if (!node && (overlay_bytes(tombstone->since) > SINCE_BYTES ||
@@ -150,24 +182,20 @@ static int range_tombstone_skip(const range_tombstone_t *tombstone, merge_t *wal
     if (!tombstone->since)
         return merge_next(walk);
     assert(!tombstone->lease);
-    record_key_t target = tombstone->prefix;
+    const span_t *span = &tombstone->span;
     overlay_node_t *node = walk->reverse ? overlay_seek_before(tombstone->since, walk->key)
                                          : overlay_seek(tombstone->since, walk->key);
-    if (!node && walk->reverse)
-        return merge_seek_before(walk, record_key(&target));
-    if (node) {
-        slice_t key = overlay_node_key(node);
-        if (kv_key_compare(key, walk->key) == 0)
-            return merge_next(walk); /* the write of this key was rolled back */
-        memcpy(target.bytes, key.data, key.size);
-        target.size = key.size;
-    } else {
-        target.bytes[target.size - 1]++; /* the first key after the directory */
-    }
+    if (!node)
+        return walk->reverse ? merge_seek_before(walk, record_key(&span->start))
+                             : merge_seek(walk, record_key(&span->end));
+    slice_t key = overlay_node_key(node);
+    if (kv_key_compare(key, walk->key) == 0)
+        return merge_next(walk); /* the write of this key was rolled back */
     if (!walk->reverse)
-        return merge_seek(walk, record_key(&target));
-    target.bytes[target.size++] = 0; /* the first key after `target` */
-    return merge_seek_before(walk, record_key(&target));
+        return merge_seek(walk, key);
+    record_key_t after;
+    record_key_after(&after, key);
+    return merge_seek_before(walk, record_key(&after));
 }
 
 static int gap_skip(const gap_t *gap, merge_t *walk) {

@@ -1,11 +1,18 @@
-/* range_tombstones.h: markers for directories and leases whose keys were deleted in bulk, while
- * their records are still in the store.
+/* range_tombstones.h: markers for ranges and leases whose keys were deleted in bulk, while their
+ * records are still in the store.
  *
  * Owns: the list of range tombstones, the rule for which records they cover, and walks that skip
  * those records. Must not know: why the keys were deleted, or who removes their records.
  *
  * The range tombstone of a lease covers the records that are attached to that lease. The range
- * tombstone of a directory covers the records in it that were written before its revision.
+ * tombstone of a range, such as a directory, covers the records in it that were written before its
+ * revision. It is stored with one of these values:
+ *
+ *   value = prefix                              its span is all keys with this prefix
+ *         | 0:u8 start_size:u32 start end       any other span
+ *
+ * Release 0.2.0 cannot read the second form. Only delete_range writes it, and that method needs
+ * cluster version 2, at which 0.2.0 does not open the state.
  *
  * A range tombstone is local to this node: responses, the digest and snapshots are the same as if
  * the keys had been deleted one by one. So its records may be removed at any time, in steps of any
@@ -18,14 +25,15 @@
 #include "store/overlay/merge.h"
 #include "store/record/record.h"
 #include "store/state/budget.h"
+#include "store/state/span.h"
 
 typedef struct range_tombstone {
     uint64_t revision;   /* at which the keys were deleted */
-    uint64_t lease;      /* the lease that ended; 0 for a directory */
-    uint64_t number;     /* distinguishes the directories that one transaction deleted */
-    record_key_t prefix; /* of the directory's records, or of the lease's index records */
+    uint64_t lease;      /* the lease that ended; 0 for a range */
+    uint64_t number;     /* distinguishes the ranges that one transaction deleted */
+    span_t span;         /* the range's records, or the lease's index records */
     record_key_t next;   /* clearing continues at this key */
-    /* The keys written in the directory after the deletion, so that a walk can jump from one to the
+    /* The keys written in the range after the deletion, so that a walk can jump from one to the
      * next; some may have been deleted again; NULL if they are not known. */
     overlay_t *since;
 } range_tombstone_t;
@@ -38,11 +46,13 @@ typedef struct range_tombstones {
     budget_t *budget; /* walks charge their effort to this; borrowed; NULL if there are no walks */
 } range_tombstones_t;
 
-/* `prefix` is a stored key, which starts with a PREFIX_ byte. Returns NULL if out of memory. */
+/* Returns NULL if out of memory. */
 range_tombstone_t *range_tombstones_add(range_tombstones_t *self, uint64_t revision, uint64_t lease,
-                                        slice_t prefix);
+                                        const span_t *span);
 /* Gives the key under which the range tombstone is stored. */
 void range_tombstone_key(const range_tombstone_t *tombstone, record_key_t *out);
+/* Appends the value with which it is stored. */
+void range_tombstone_value(const range_tombstone_t *tombstone, buffer_t *out);
 /* Whether any of them has a nonzero `number`, which needs a newer state format (meta.h). */
 bool range_tombstones_numbered(const range_tombstones_t *self);
 void range_tombstones_remove(range_tombstones_t *self, range_tombstone_t *tombstone);

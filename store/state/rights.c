@@ -33,15 +33,20 @@ static int refuse(const check_t *self, const char *what, const char *why) {
 
 /* ---- keys and leases ---- */
 
+static const char *denial_reason(const reach_t *reach, bool write) {
+    if (reach->kind == REACH_RANGE)
+        return write ? "no grant to write covers the whole range"
+                     : "no grant covers the whole range";
+    return write ? "no grant to write covers it" : "no grant covers it";
+}
+
 static int reach_check(const check_t *self, const reach_t *reach, bool write) {
     char shown[SHOWN_BYTES];
     if (principal_may(self->who, reach, write))
         return 0;
     log_escape(shown, sizeof shown, reach->key.data, reach->key.size);
     return refuse(self, shown[0] ? shown : "/",
-                  reach->kind == REACH_RANGE ? "no grant covers the whole range"
-                  : write                    ? "no grant to write covers it"
-                                             : "no grant covers it");
+                  denial_reason(reach, write));
 }
 
 static int key_check(const check_t *self, slice_t key, bool write) {
@@ -52,6 +57,12 @@ static int directory_check(const check_t *self, slice_t directory, bool write) {
     uint8_t scratch[LIMIT_KEY_BYTES + 1];
     reach_t reach = {.kind = REACH_PREFIX, .key = rpc_directory_prefix(directory, scratch)};
     return reach_check(self, &reach, write);
+}
+
+static int range_check(const check_t *self, const request_t *request, bool write) {
+    if (request->single)
+        return key_check(self, request->key, write);
+    return reach_check(self, &(reach_t){REACH_RANGE, request->key, request->end}, write);
 }
 
 /* Using a lock's lease needs the right to write the lock's key. Otherwise a user who has lost that
@@ -95,11 +106,13 @@ static int method_check(const check_t *self, const request_t *request) {
     case METHOD_RIGHT_READ_DIRECTORY:
         return directory_check(self, request->key, false);
     case METHOD_RIGHT_READ_RANGE:
-        return reach_check(self, &(reach_t){REACH_RANGE, request->key, request->end}, false);
+        return range_check(self, request, false);
     case METHOD_RIGHT_WRITE_KEY:
         return key_check(self, request->key, true);
     case METHOD_RIGHT_WRITE_DIRECTORY:
         return directory_check(self, request->key, true);
+    case METHOD_RIGHT_WRITE_RANGE:
+        return range_check(self, request, true);
     case METHOD_RIGHT_ADMIN:
         break;
     }

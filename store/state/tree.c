@@ -1,6 +1,6 @@
-/* tree.c: delete_tree, which deletes all keys of a directory at one revision.
+/* tree.c: deletes all keys of a directory or a range at one revision (delete_tree, delete_range).
  *
- * A small directory is deleted key by key. The keys of a large one are counted, unless that was
+ * A small span is deleted key by key. The keys of a large one are counted, unless that was
  * done ahead of time (count_ahead.c), and their records stay until clear.c removes them. Each node
  * chooses between these two paths by itself, so both must have the same outcome and the same cost.
  * That is why both call tree_check.
@@ -10,17 +10,16 @@
 
 #include "broker/error.h"
 #include "store/state/internal.h"
-#include "store/state/page.h"
 
 /* If a transaction exceeds its limit of keys, it still fails with CANNOT_LOCK if there is a lock
  * within the limit, rounded down to a multiple of this number. */
 #define LOCK_STEP_KEYS 1024u
 #define NO_LOCK UINT64_MAX
 
-/* A deletion of all keys that start with `prefix`. It may include a held lock only if the lock's
- * lease is one of `tokens`. */
+/* A deletion of all keys in `span`. It may include a held lock only if the lock's lease is
+ * one of `tokens`. */
 typedef struct tree {
-    record_key_t prefix;      /* with PREFIX_USER */
+    span_t span;
     uint64_t tokens[2];       /* the fencing tokens of the operation and its txn; 0: none */
     uint64_t keys, key_bytes; /* of all keys, or of enough keys to refuse the deletion */
     uint64_t first_lock;      /* the number of keys before the first lock that must stay */
@@ -69,19 +68,19 @@ static int tree_check(state_t *self, const tree_t *tree) {
     return tree->first_lock == NO_LOCK ? 0 : DRAX_EINUSE;
 }
 
-/* ---- a small directory ---- */
+/* ---- a small span ---- */
 
 /* Gathers the keys in self->pairs and adds them up. Stops and sets `*large` if they should be
  * deleted in bulk. */
 static int tree_gather(state_t *self, tree_t *tree, bool *large) {
-    slice_t prefix = record_key(&tree->prefix);
+    slice_t start = record_key(&tree->span.start);
     merge_t walk;
-    int rc = state_walk_prefix(self, &walk, prefix);
+    int rc = state_walk_range(self, &walk, start, record_key(&tree->span.end));
     if (rc)
         return rc;
     buffer_reset(&self->pairs);
-    rc = range_tombstones_seek(&self->tombstones, &walk, prefix);
-    while (rc == 0 && walk.valid && key_prefixed(walk.key, prefix) && !*large) {
+    rc = range_tombstones_seek(&self->tombstones, &walk, start);
+    while (rc == 0 && walk.valid && span_has(&tree->span, walk.key) && !*large) {
         record_t record;
         rc = record_parse(walk.value, &record);
         if (rc)
@@ -110,7 +109,7 @@ static int gathered_delete(state_t *self, const tree_t *tree) {
     return rc;
 }
 
-/* ---- a large directory ---- */
+/* ---- a large span ---- */
 
 static int run_compare(const void *a, const void *b) {
     uint64_t left = ((const run_t *) a)->lease, right = ((const run_t *) b)->lease;
@@ -148,25 +147,25 @@ static int runs_gather(const precount_t *precount, tree_t *tree, buffer_t *out) 
     return out->failed ? DRAX_ENOMEM : 0;
 }
 
-/* Whether `node` is a key in the directory that the current command has written. */
-static bool written_within(const state_t *self, const overlay_node_t *node, slice_t prefix) {
+/* Whether `node` is a key in the span that the current command has written. */
+static bool written_within(const state_t *self, const overlay_node_t *node, const span_t *span) {
     slice_t key = overlay_node_key(node);
     record_t record;
-    return !overlay_node_deleted(node) && key_prefixed(key, prefix) &&
+    return !overlay_node_deleted(node) && span_has(span, key) &&
            overlay_find(self->overlay, key) == node &&
            record_parse(overlay_node_value(node), &record) == 0 &&
            record.index == self->change_revision;
 }
 
-/* A directory's range tombstone covers only records of earlier revisions, because a transaction may
- * write into the directory again after the deletion. So the keys that the transaction wrote before
- * the deletion are erased here. */
-static int written_erase(state_t *self, slice_t prefix) {
+/* A range tombstone covers only records of earlier revisions, because a transaction may write into
+ * the span again after the deletion. So the keys that the transaction wrote before the deletion are
+ * erased here. */
+static int written_erase(state_t *self, const span_t *span) {
     const overlay_node_t *node;
     int rc = 0;
     buffer_reset(&self->pairs);
     for (size_t i = 0; rc == 0 && (node = overlay_changed(self->overlay, i)); i++)
-        if (written_within(self, node, prefix))
+        if (written_within(self, node, span))
             rc = user_gather(self, overlay_node_key(node), overlay_node_value(node));
     if (rc == 0 && self->pairs.failed)
         rc = DRAX_ENOMEM;
@@ -181,7 +180,7 @@ static int precounted_delete(state_t *self, tree_t *tree, const precount_t *prec
     if (rc == 0 && tree->keys)
         rc = precount_delete(self, precount, HISTORY_DELETE);
     if (rc == 0 && tree->keys)
-        rc = written_erase(self, record_key(&tree->prefix));
+        rc = written_erase(self, &tree->span);
     if (rc == 0 && tree->keys)
         rc = leases_update(self, &runs);
     buffer_free(&runs);
@@ -201,29 +200,30 @@ static int tree_bulk_delete(state_t *self, tree_t *tree, precount_t *precount) {
     return rc;
 }
 
-/* ---- the method ---- */
+/* ---- the methods ---- */
 
 static int tree_apply(state_t *self, tree_t *tree) {
-    slice_t prefix = record_key(&tree->prefix);
     bool large = false;
-    precount_t *precount = precount_take(self, prefix);
+    precount_t *precount = precount_take(self, &tree->span);
     if (precount)
         return tree_bulk_delete(self, tree, precount);
     int rc = tree_gather(self, tree, &large);
     if (rc)
         return rc;
-    return large ? tree_bulk_delete(self, tree, precount_new(0, prefix, self->meta.time_ms))
+    return large ? tree_bulk_delete(self, tree, precount_new(0, &tree->span, self->meta.time_ms))
                  : gathered_delete(self, tree);
 }
 
 int tree_delete(state_t *self, const request_t *request, outcome_t *out) {
-    uint8_t scratch[LIMIT_KEY_BYTES + 1];
     tree_t tree = {.first_lock = NO_LOCK};
-    record_key_user(&tree.prefix, rpc_directory_prefix(request->key, scratch));
+    deletion_t deletion = {0};
+    bool known = request_deletion(request, &deletion);
+    assert(known && !deletion.lease);
+    span_of_deletion(&tree.span, &deletion);
     tree.tokens[0] = request->has_fence ? request->fence_token : 0;
     tree.tokens[1] = self->fence_token == tree.tokens[0] ? 0 : self->fence_token;
     int rc = budget_cost(&self->budget, COST_SCAN_BYTES);
-    if (rc == 0)
+    if (rc == 0 && !span_is_empty(&tree.span))
         rc = tree_apply(self, &tree);
     for (int i = 0; rc == 0 && i < 2; i++)
         if (tree.unlocked[i])
@@ -234,7 +234,7 @@ int tree_delete(state_t *self, const request_t *request, outcome_t *out) {
     }
     if (rc)
         return rc;
-    out->code = tree.keys ? RPC_OK : RPC_KEY_NOT_FOUND;
+    out->code = tree.keys || deletion.is_range ? RPC_OK : RPC_KEY_NOT_FOUND;
     out->number = tree.keys;
     out->revision = self->meta.revision;
     return 0;

@@ -10,7 +10,7 @@
  *  2. An answer has at most LIMIT_TXN_ANSWER_BYTES, and one transaction goes over at most
  *     LIMIT_TXN_KEYS keys; what a block answers is bounded through LIMIT_BLOCK_ANSWER_BYTES.
  */
-#include "store/state/internal.h"
+#include "store/state/write.h"
 
 #include <assert.h>
 
@@ -38,21 +38,32 @@ static int number_order(uint64_t a, uint64_t b) {
     return a < b ? -1 : a > b;
 }
 
-static bool compare_holds(const compare_t *compare, const user_t *user) {
-    switch (compare->target) {
-    case COMPARE_EXISTS:
-        return order_holds(compare->op, number_order(user->exists, compare->number));
+/* The number that a compare looks at. It is 0 if the key does not exist. */
+static uint64_t target_number(compare_target_t target, const user_t *user) {
+    if (!user->exists)
+        return 0;
+    switch (target) {
     case COMPARE_INDEX:
-        return order_holds(compare->op,
-                           number_order(user->exists ? user->record.index : 0, compare->number));
+        return user->record.index;
     case COMPARE_VERSION:
-        return order_holds(compare->op,
-                           number_order(user->exists ? user->record.version : 0, compare->number));
+        return user->record.version;
+    case COMPARE_CREATED:
+        return user->record.created;
+    case COMPARE_LEASE:
+        return user->record.lease;
     default:
-        if (!user->exists)
-            return compare->op == COMPARE_UNEQUAL;
-        return order_holds(compare->op, kv_key_compare(user->record.value, compare->value));
+        assert(target == COMPARE_EXISTS);
+        return 1;
     }
+}
+
+static bool compare_holds(const compare_t *compare, const user_t *user) {
+    if (compare->target != COMPARE_VALUE)
+        return order_holds(compare->op,
+                           number_order(target_number(compare->target, user), compare->number));
+    if (!user->exists)
+        return compare->op == COMPARE_UNEQUAL;
+    return order_holds(compare->op, kv_key_compare(user->record.value, compare->value));
 }
 
 static int compares_check(state_t *self, slice_t compares, bool *hold) {
@@ -86,8 +97,10 @@ static int operation_apply(state_t *self, const request_t *operation, uint64_t t
         return query_answer(self, operation, time_ms, out);
     outcome_t outcome = {.code = RPC_OK};
     assert(handlers[operation->method]);
-    int rc = handlers[operation->method](self, operation, &outcome);
-    if (rc == 0)
+    write_handler_t *handler = handlers[operation->method];
+    int rc = operation->with_previous ? previous_apply(self, handler, operation, &outcome, out)
+                                      : handler(self, operation, &outcome);
+    if (rc == 0 && !outcome.written)
         outcome_write(&outcome, operation, out);
     return rc;
 }

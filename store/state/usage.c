@@ -161,7 +161,7 @@ int usage_prepare(state_t *state, const request_t *request) {
     assert(!state->changing);
     if (request->method == METHOD_LOCK || request->method == METHOD_USER_REMOVE)
         return sums_make(state, &state->usage.waiters, PREFIX_WAITER, waiter_count);
-    if (request->method == METHOD_TXN && request->client.size)
+    if ((request->method == METHOD_TXN || request->with_previous) && request->client.size)
         return sums_make(state, &state->usage.answers, PREFIX_SESSION, answer_count);
     return 0;
 }

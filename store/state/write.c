@@ -4,7 +4,7 @@
  *  1. A method checks first and changes then; a refusal changes nothing.
  *  2. All that a command changes has the revision change_revision (user.c).
  */
-#include "store/state/internal.h"
+#include "store/state/write.h"
 
 #include "broker/error.h"
 
@@ -46,12 +46,29 @@ static int key_guard(state_t *self, const request_t *request, user_t *user, rpc_
     return rc || *code || !request->lease ? rc : lease_check(self, request, user, code);
 }
 
+/* Copies the key's present value, because user_put must not borrow it from the state. */
+static int value_keep(state_t *self, const request_t *request, user_t *user, slice_t *out) {
+    int rc = user_load(self, request->key, user);
+    if (rc)
+        return rc;
+    buffer_reset(&self->kept);
+    buffer_append(&self->kept, user->record.value.data, user->record.value.size);
+    *out = (slice_t){self->kept.data, self->kept.size};
+    return self->kept.failed ? DRAX_ENOMEM : 0;
+}
+
 static int key_put(state_t *self, const request_t *request, user_t *user, outcome_t *out) {
+    slice_t value = request->value;
+    int rc = request->keep_value ? value_keep(self, request, user, &value) : 0;
+    if (rc)
+        return rc;
     life_t life = {.due_ms = request->ttl_ms ? self->meta.time_ms + request->ttl_ms : 0,
                    .lease = request->lease};
+    if (request->keep_lease)
+        life = (life_t){.due_ms = user->record.due_ms, .lease = user->record.lease};
     if (user->exists && user->record.locked)
         life = (life_t){.lease = user->record.lease, .locked = true};
-    int rc = user_put(self, user, request->value, life);
+    rc = user_put(self, user, value, life);
     out->index = out->revision = self->change_revision;
     return rc;
 }
@@ -70,7 +87,11 @@ static int key_delete(state_t *self, user_t *user, outcome_t *out) {
 int put_apply(state_t *self, const request_t *request, outcome_t *out) {
     user_t user;
     int rc = key_guard(self, request, &user, &out->code);
-    return rc || out->code ? rc : key_put(self, request, &user, out);
+    if (rc || out->code)
+        return rc;
+    if (!user.exists && (request->keep_value || request->keep_lease))
+        out->code = RPC_KEY_NOT_FOUND;
+    return out->code ? 0 : key_put(self, request, &user, out);
 }
 
 int atomic_put_apply(state_t *self, const request_t *request, outcome_t *out) {
@@ -112,4 +133,16 @@ int atomic_delete_apply(state_t *self, const request_t *request, outcome_t *out)
 int delete_tree_apply(state_t *self, const request_t *request, outcome_t *out) {
     int rc = write_guard(self, request, &out->code);
     return rc || out->code ? rc : tree_delete(self, request, out);
+}
+
+int delete_range_apply(state_t *self, const request_t *request, outcome_t *out) {
+    if (!request->single)
+        return delete_tree_apply(self, request, out);
+    user_t user;
+    int rc = key_guard(self, request, &user, &out->code);
+    if (rc || out->code)
+        return rc;
+    out->number = user.exists;
+    out->revision = self->meta.revision;
+    return user.exists ? key_delete(self, &user, out) : 0;
 }

@@ -29,6 +29,7 @@ drax_cluster_test(protocol test_protocol_time 20)
 drax_cluster_test(protocol test_protocol_envelope 20)
 drax_cluster_test(protocol test_protocol_keys 15)
 drax_cluster_test(protocol test_protocol_flood 10)
+drax_cluster_test(protocol test_protocol_pairs 10)
 
 drax_cluster_test(coordination test_counter 120)
 drax_cluster_test(coordination test_lock 100 ThreeNodes)

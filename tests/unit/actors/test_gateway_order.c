@@ -217,6 +217,35 @@ static void the_option_count_enters_the_log_only_after_the_upgrade(void **state)
     assert_non_null(fake_post_find(&f->post, MESSAGE_PROPOSE));
 }
 
+static void the_features_of_version_2_wait_for_the_upgrade(void **state) {
+    static const char *const requests[] = {
+        "[0, 3, \"delete_range\", [\"a\", \"b\"]]",
+        "[0, 3, \"put\", [\"k\", \"v\", {\"previous\": nil}]]",
+        "[0, 3, \"put\", [\"k\", \"\", {\"keep_value\": true}]]",
+        "[0, 3, \"lease_grant\", [1000, {\"full\": true}]]",
+        "[0, 3, \"list\", [\"d\", {\"shallow\": true}]]",
+        "[0, 3, \"txn\", [[[\"k\", \"created\", \"=\", 0]], [[\"delete\", [\"k\"]]], []]]",
+        "[0, 3, \"txn\", [[], [[\"delete\", [\"k\"]]], [[\"range\", [\"k\", nil]]]]]",
+        "[0, 3, \"txn\", [[], [[\"delete\", [\"k\"]]], [[\"get\", [\"k\", {\"full\": true}]]]]]"};
+    fixture_t *f = *state;
+    level_comes(f, LEVEL_BOUNDS - 1, 7);
+    for (size_t i = 0; i < sizeof requests / sizeof *requests; i++) {
+        sent_alone(f, 'A', requests[i]);
+        error_expected(f, 'A', 3, "INVALID_ARGUMENT");
+    }
+    nothing_expected(f);
+}
+
+static void only_a_delete_range_of_many_keys_is_counted_ahead(void **state) {
+    fixture_t *f = *state;
+    level_comes(f, LEVEL_BOUNDS, 7);
+    sent_alone(f, 'A', "[0, 3, \"delete_range\", [\"a\", \"b\"]]");
+    fake_post_expect(&f->post, MESSAGE_QUERY);
+    nothing_expected(f);
+    sent_alone(f, 'B', "[0, 3, \"delete_range\", [\"a\", nil]]");
+    propose_expected(f, 1, 0, 1);
+}
+
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)
     const struct CMUnitTest tests[] = {
@@ -230,6 +259,8 @@ int main(void) {
         TEST(a_put_passes_the_large_writes_of_another_client),
         TEST(a_txn_without_writes_keeps_its_place_among_writes),
         TEST(the_option_count_enters_the_log_only_after_the_upgrade),
+        TEST(the_features_of_version_2_wait_for_the_upgrade),
+        TEST(only_a_delete_range_of_many_keys_is_counted_ahead),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

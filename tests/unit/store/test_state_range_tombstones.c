@@ -79,11 +79,19 @@ static unsigned lease_random(pair_t *self) {
 
 /* A random write that is also allowed in a transaction. */
 static int write_random(pair_t *self, char *out, size_t size) {
-    char key[16], directory[16];
+    char key[16], end[16], directory[16];
     key_random(self, key);
+    key_random(self, end);
     directory_random(self, directory);
     unsigned lease = lease_random(self);
-    switch (roll(self, 8)) {
+    switch (roll(self, 10)) {
+    case 8:
+        return snprintf(out, size, "\"delete_range\", [\"%s\", \"%s\", {\"previous\": true}]", key,
+                        roll(self, 8) ? end : "");
+    case 9:
+        return snprintf(out, size,
+                        "\"put\", [\"%s\", \"\", {\"keep_value\": true, \"keep_lease\": true}]",
+                        key);
     case 0:
         return snprintf(out, size, "\"delete\", [\"%s\"]", key);
     case 1:
@@ -149,7 +157,11 @@ static void same(pair_t *self) {
     query_same(self, query);
     snprintf(query, sizeof query, "[0, 1, \"range\", [\"\", \"%s\", {\"reverse\": true}]]", key);
     query_same(self, query);
-    snprintf(query, sizeof query, "[0, 1, \"lease_get\", [%u]]", lease_random(self));
+    snprintf(query, sizeof query, "[0, 1, \"lease_get\", [%u, {\"with_keys\": true}]]",
+             lease_random(self));
+    query_same(self, query);
+    snprintf(query, sizeof query, "[0, 1, \"list\", [\"%s\", {\"shallow\": true}]]",
+             roll(self, 2) ? directory : "");
     query_same(self, query);
     snprintf(query, sizeof query, "[0, 1, \"watch_tree\", [\"%s\"]]", directory);
     query_same(self, query);
@@ -218,6 +230,27 @@ static void both_apply(pair_t *self, const char *command) {
     free(expected);
 }
 
+/* Counts a range ahead, and deletes it after some other commands. */
+static void counted_range_delete(pair_t *self) {
+    char start[16], end[16], command[512];
+    key_random(self, start);
+    key_random(self, end);
+    const deletion_t deletion = {.is_range = true,
+                                 .start = {(const uint8_t *) start, strlen(start)},
+                                 .end = {(const uint8_t *) end, strlen(end)}};
+    precount_destroy(&self->bulk.state->precount); /* a node counts for one deletion at a time */
+    nothing_apply(&self->bulk, &deletion);
+    nothing_apply(&self->twin, NULL);
+    assert_non_null(self->bulk.state->precount);
+    for (unsigned i = roll(self, 4); i > 0; i--) {
+        assert_int_equal(state_precount(self->bulk.state), 0);
+        command_random(self, command, sizeof command);
+        both_apply(self, command);
+    }
+    snprintf(command, sizeof command, "[0, 1, \"delete_range\", [\"%s\", \"%s\"]]", start, end);
+    both_apply(self, command);
+}
+
 static void pair_step(pair_t *self) {
     char command[512];
     self->bulk.time_ms = ++self->twin.time_ms;
@@ -225,6 +258,8 @@ static void pair_step(pair_t *self) {
         expire(self);
     if (roll(self, 8) == 0)
         count_ahead(self);
+    if (roll(self, 40) == 0)
+        counted_range_delete(self);
     command_random(self, command, sizeof command);
     both_apply(self, command);
 }
@@ -365,10 +400,11 @@ static void signs_count(void *hint) {
 
 static void a_deletion_takes_no_memory_for_its_keys(void **state) {
     const char *const cases[][3] = {
+        {"", "[0, 1, \"delete_range\", [\"c\", \"e\"]]", "{deleted: 20000, revision: 20001}"},
         {"", "[0, 1, \"delete_tree\", [\"d\"]]", "{deleted: 20000, revision: 20001}"},
         {", {\"lease\": 1}", "[0, 1, \"lease_revoke\", [1]]", "{revision: 20001}"}};
     (void) state;
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         world_t world;
         kv_t *kv;
         unsigned signs = 0;
