@@ -46,11 +46,17 @@ static int key_guard(state_t *self, const request_t *request, user_t *user, rpc_
     return rc || *code || !request->lease ? rc : lease_check(self, request, user, code);
 }
 
-/* Copies the key's present value, because user_put must not borrow it from the state. */
+/* Copies the key's present value, because user_put must not borrow it from the state. The
+ * copy counts against the keys that a transaction may visit, because otherwise a small transaction
+ * could write gigabytes. */
 static int value_keep(state_t *self, const request_t *request, user_t *user, slice_t *out) {
     int rc = user_load(self, request->key, user);
     if (rc)
         return rc;
+    uint64_t keys = user->record.value.size / LIMIT_KEY_COST_BYTES;
+    if (keys > self->keys_left)
+        return DRAX_ETOOLARGE;
+    self->keys_left -= keys;
     buffer_reset(&self->kept);
     buffer_append(&self->kept, user->record.value.data, user->record.value.size);
     *out = (slice_t){self->kept.data, self->kept.size};

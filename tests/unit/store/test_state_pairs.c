@@ -14,6 +14,7 @@
 #include "tests/unit/store/state_helper.h"
 
 #define ZEROS "00000000000000000000000000000000000000000000000000000000000000"
+#define KEEP "['put', ['k', '', {'keep_value': true}]]"
 #define WRITE(method, params, expected) assert_string_equal(apply(world, method, params), expected)
 #define READ(method, params, expected) assert_string_equal(query(world, method, params), expected)
 
@@ -251,6 +252,13 @@ static void reading_old_values_counts_against_the_budget(void **state) {
     assert_int_equal(state_revision(world->state), 9);
 }
 
+static void a_transaction_keeps_a_limited_amount_of_values(void **state) {
+    world_t *world = *state;
+    apply(world, "put", "'k', 'x'*12800000");
+    assert_non_null(strstr(apply(world, "txn", "[], [" KEEP ", " KEEP "], []"), "revision: 2}"));
+    WRITE("txn", "[], [" KEEP ", " KEEP ", " KEEP "], []", "TOO_LARGE");
+}
+
 static void stored_previous_pairs_are_bounded(void **state) {
     world_t *world = *state;
     char params[96];
@@ -328,6 +336,7 @@ int main(void) {
         TEST(put_keeps_the_value_or_the_lease),
         TEST(a_retry_gets_the_same_previous_pairs),
         TEST(reading_old_values_counts_against_the_budget),
+        TEST(a_transaction_keeps_a_limited_amount_of_values),
         TEST(stored_previous_pairs_are_bounded),
         TEST(compares_see_created_and_lease),
         TEST(grants_are_checked),
