@@ -160,6 +160,9 @@ bool request_scans(const request_t *request);
     RPC_NO_SPACE_START ", or the size quota is reached: writes that add data are refused until "   \
                        "keys are deleted or space is added"
 
+/* The text of UNAVAILABLE for a watch beyond the limits. */
+#define RPC_TOO_MANY_WATCHES_TEXT "too many watches"
+
 /* Why a request was refused: a code of the protocol and a sentence. Static or in-struct storage. */
 typedef struct rpc_error {
     rpc_code_t code;
