@@ -53,14 +53,14 @@ static bool is_bulk(const pending_t *pending) {
 }
 
 static bool needs_room(const pending_t *pending) {
-    return pending->kind == PENDING_WRITE && (method_scans(pending->method) || is_bulk(pending));
+    return pending->kind == PENDING_WRITE && (pending->scans || is_bulk(pending));
 }
 
 static bool has_room(const gateway_actor_t *self, const pending_t *pending) {
     if (self->raft.cluster_late &&
         (is_bulk(pending) || pending->share->held[POOL_REQUESTS] > LIGHT_REQUESTS))
         return false;
-    return (!method_scans(pending->method) || gateway_blocks_take_paced(self, pending->bytes)) &&
+    return (!pending->scans || gateway_blocks_take_paced(self, pending->bytes)) &&
            (!is_bulk(pending) || !gateway_blocks_full(self));
 }
 
@@ -74,7 +74,7 @@ static bool in_order(const gateway_actor_t *self, const pending_t *pending) {
 static void request_release(gateway_actor_t *self, pending_t *pending, slice_t command) {
     uint64_t token = pendings_token(self->pendings, pending);
     if (pending->kind == PENDING_WRITE) {
-        gateway_client_write(self, pending, command, method_scans(pending->method),
+        gateway_client_write(self, pending, command, pending->scans,
                              is_bulk(pending));
         return;
     }
@@ -108,7 +108,7 @@ static lane_t *lane_of(gateway_actor_t *self, account_t *account) {
 void gateway_order(gateway_actor_t *self, uint64_t token, slice_t command, uint64_t received_ms) {
     pending_t *pending = pendings_find(self->pendings, token);
     bool write = pending->kind == PENDING_WRITE;
-    bool deletion = pending->method == METHOD_DELETE_TREE || pending->method == METHOD_LEASE_REVOKE;
+    bool deletion = pending->counts_ahead;
     bool crowded = needs_room(pending) && (self->crowded || !has_room(self, pending));
     if (!pending->account->lane && !deletion && !crowded && in_order(self, pending)) {
         request_release(self, pending, command);
