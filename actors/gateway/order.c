@@ -74,8 +74,7 @@ static bool in_order(const gateway_actor_t *self, const pending_t *pending) {
 static void request_release(gateway_actor_t *self, pending_t *pending, slice_t command) {
     uint64_t token = pendings_token(self->pendings, pending);
     if (pending->kind == PENDING_WRITE) {
-        gateway_client_write(self, pending, command, pending->scans,
-                             is_bulk(pending));
+        gateway_client_write(self, pending, command, pending->scans, is_bulk(pending));
         return;
     }
     assert(pending->method == METHOD_TXN && !pending->txn_read);

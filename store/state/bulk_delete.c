@@ -63,8 +63,8 @@ int precount_delete(state_t *self, const precount_t *precount, history_type_t ty
     assert(precount != self->precount); /* that one is destroyed below */
     range_t sum = {0};
     ranges_add(self, precount, type, &sum);
-    range_tombstone_t *tombstone = range_tombstones_add(
-        &self->tombstones, self->change_revision, precount->lease, &precount->span);
+    range_tombstone_t *tombstone = range_tombstones_add(&self->tombstones, self->change_revision,
+                                                        precount->lease, &precount->span);
     if (!tombstone)
         return DRAX_ENOMEM;
     precount_destroy(&self->precount); /* it may have counted some of the deleted keys */

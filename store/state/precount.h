@@ -29,9 +29,9 @@ typedef struct range {
 } range_t;
 
 typedef struct precount {
-    uint64_t lease;      /* the lease whose keys are counted; 0 for a span of data keys */
-    span_t span;         /* the data keys, or the lease's index records */
-    record_key_t next;   /* the ranges end at this key, unless `reached_end` is set */
+    uint64_t lease;    /* the lease whose keys are counted; 0 for a span of data keys */
+    span_t span;       /* the data keys, or the lease's index records */
+    record_key_t next; /* the ranges end at this key, unless `reached_end` is set */
     bool reached_end;
     range_t *ranges;
     size_t count, capacity;

@@ -135,9 +135,9 @@ range_tombstone_t *range_tombstones_of(const range_tombstones_t *self, slice_t p
                                        const record_t *record) {
     for (size_t i = self->count; i-- > 0;) {
         range_tombstone_t *tombstone = self->items[i];
-        bool covered = tombstone->lease ? record->lease == tombstone->lease
-                                        : record->index < tombstone->revision &&
-                                              in_range(tombstone, pair_key);
+        bool covered = tombstone->lease
+                           ? record->lease == tombstone->lease
+                           : record->index < tombstone->revision && in_range(tombstone, pair_key);
         if (covered)
             return tombstone;
     }

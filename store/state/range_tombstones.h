@@ -28,11 +28,11 @@
 #include "store/state/span.h"
 
 typedef struct range_tombstone {
-    uint64_t revision;   /* at which the keys were deleted */
-    uint64_t lease;      /* the lease that ended; 0 for a range */
-    uint64_t number;     /* distinguishes the ranges that one transaction deleted */
-    span_t span;         /* the range's records, or the lease's index records */
-    record_key_t next;   /* clearing continues at this key */
+    uint64_t revision; /* at which the keys were deleted */
+    uint64_t lease;    /* the lease that ended; 0 for a range */
+    uint64_t number;   /* distinguishes the ranges that one transaction deleted */
+    span_t span;       /* the range's records, or the lease's index records */
+    record_key_t next; /* clearing continues at this key */
     /* The keys written in the range after the deletion, so that a walk can jump from one to the
      * next; some may have been deleted again; NULL if they are not known. */
     overlay_t *since;

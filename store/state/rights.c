@@ -45,8 +45,7 @@ static int reach_check(const check_t *self, const reach_t *reach, bool write) {
     if (principal_may(self->who, reach, write))
         return 0;
     log_escape(shown, sizeof shown, reach->key.data, reach->key.size);
-    return refuse(self, shown[0] ? shown : "/",
-                  denial_reason(reach, write));
+    return refuse(self, shown[0] ? shown : "/", denial_reason(reach, write));
 }
 
 static int key_check(const check_t *self, slice_t key, bool write) {

@@ -149,7 +149,8 @@ static void the_window_of_large_writes_follows_the_throughput(void **state) {
     assert_in_range(f->gateway->block_bytes, WINDOW_LEAST_BYTES, WINDOW_LEAST_BYTES + 100000);
     assert_in_range(blocks_commit(f, GATEWAY_GATHER_MS), 2 * WINDOW_LEAST_BYTES, SIZE_MAX);
     assert_in_range(blocks_commit(f, GATEWAY_GATHER_MS), 3 * WINDOW_LEAST_BYTES, SIZE_MAX);
-    assert_in_range(blocks_commit(f, 10ULL * WINDOW_MS), WINDOW_LEAST_BYTES, 2 * WINDOW_LEAST_BYTES);
+    assert_in_range(blocks_commit(f, 10ULL * WINDOW_MS), WINDOW_LEAST_BYTES,
+                    2 * WINDOW_LEAST_BYTES);
 }
 
 static void a_put_passes_the_large_writes_of_another_client(void **state) {

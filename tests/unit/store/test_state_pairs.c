@@ -92,7 +92,8 @@ static void a_range_of_one_key_may_be_empty(void **state) {
     READ("range", "'a', nil, {'count_only': true}",
          "{pairs: [], count: 1, more: false, revision: 3}");
     READ("range", "'aa', nil", "{pairs: [], count: 0, more: false, revision: 3}");
-    world_add(world, request("txn", "[], [['range', ['a', nil]], ['delete_range', ['b', nil]]], []"),
+    world_add(world,
+              request("txn", "[], [['range', ['a', nil]], ['delete_range', ['b', nil]]], []"),
               4000);
     assert_string_equal(world_commit(world), "OK*4000"); /* neither costs as much as a scan */
 }
@@ -140,7 +141,8 @@ static void a_shallow_list_pays_for_subdirectories_but_not_for_their_keys(void *
         snprintf(prefix, sizeof prefix, "d/%u/", i);
         world_fill(world, prefix, 1, "\"v\"");
     }
-    world_add(world, request("txn", "[], [['put', ['w', '']], ['list', ['d', {'shallow': true}]]], []"),
+    world_add(world,
+              request("txn", "[], [['put', ['w', '']], ['list', ['d', {'shallow': true}]]], []"),
               2);
     assert_string_equal(world_commit(world), "OK*1 UNAVAILABLE*1");
 }
@@ -172,9 +174,9 @@ static void delete_range_takes_any_bounds(void **state) {
         static const struct {
             const char *bounds;
             unsigned deleted;
-        } cases[] = {{"'c', 'a'", 0}, {"'b', 'b'", 0},     {"'x', nil", 0}, {"'b', nil", 1},
-                     {"'b', 'c'", 1}, {"b'\\xff', ''", 2}, {"'', 'a'", 1},  {"'', ''", 2},
-                     {"'', ''", 0}};
+        } cases[] = {{"'c', 'a'", 0}, {"'b', 'b'", 0}, {"'x', nil", 0},
+                     {"'b', nil", 1}, {"'b', 'c'", 1}, {"b'\\xff', ''", 2},
+                     {"'', 'a'", 1},  {"'', ''", 2},   {"'', ''", 0}};
         for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
             revision += cases[i].deleted != 0;
             snprintf(expected, sizeof expected, "{deleted: %u, revision: %llu}", cases[i].deleted,
@@ -263,9 +265,10 @@ static void stored_previous_pairs_are_bounded(void **state) {
     world_t *world = *state;
     char params[96];
     apply(world, "put", "'k', 'x'*1048576");
-    assert_int_equal(usage_prepare(world->state, &(request_t){.with_previous = true,
-                                                              .client = {(const uint8_t *) "c", 1}}),
-                     0);
+    assert_int_equal(
+        usage_prepare(world->state,
+                      &(request_t){.with_previous = true, .client = {(const uint8_t *) "c", 1}}),
+        0);
     assert_int_equal(usage_answer_change(world->state, (slice_t){NULL, 0},
                                          LIMIT_ANSWERS_BYTES / 2 - (1u << 20), 1),
                      0);
