@@ -6,13 +6,21 @@ file(GLOB DRAX_ACTOR_SOURCES CONFIGURE_DEPENDS gateway/*.c storage/*.c raft/*.c 
 add_library(drax_actors STATIC ${DRAX_ACTOR_SOURCES})
 target_link_libraries(drax_actors PUBLIC drax_raft drax_store drax_broker)
 
+# What a supervised process needs, for draxd and drax-etcd.
+add_library(drax_process STATIC
+  draxd/companion.c draxd/memory.c draxd/notify.c draxd/process.c draxd/watchdog.c
+)
+target_link_libraries(drax_process PUBLIC drax_store drax_broker)
+
 add_executable(draxd
-  draxd/accept_loss.c draxd/child_exec.c draxd/draxd.c draxd/memory.c draxd/notify.c draxd/process.c draxd/run.c draxd/supervisor.c draxd/watchdog.c
+  draxd/accept_loss.c draxd/child_exec.c draxd/draxd.c draxd/run.c draxd/supervisor.c
   draxd/pid.c draxd/strand.c draxd/threads.c
 )
-target_link_libraries(draxd PRIVATE drax_actors)
+target_link_libraries(draxd PRIVATE drax_process drax_actors)
 set_target_properties(draxd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS draxd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+
+add_subdirectory(etcd)
 
 # libdrax_node: a node inside a program. What it is made of is linked in and stays hidden; the client
 # of its store is libdrax, which it needs.

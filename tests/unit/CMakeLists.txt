@@ -11,10 +11,13 @@ add_library(unit_store STATIC store/journal_bench.c store/journal_model.c store/
 target_link_libraries(unit_store PUBLIC drax_support drax_support_broker PkgConfig::CMOCKA)
 add_library(unit_actors STATIC actors/fake_post.c actors/gateway_fixture.c)
 target_link_libraries(unit_actors PUBLIC drax_actors drax_support drax_support_broker PkgConfig::CMOCKA)
+add_library(unit_etcd STATIC etcd/port_fixture.c)
+target_link_libraries(unit_etcd PUBLIC drax_etcd_transport PkgConfig::NGHTTP2 PkgConfig::CMOCKA)
 
 drax_unit_tests(broker drax_support_broker)
 drax_unit_tests(store unit_store)
 drax_unit_tests(actors unit_actors)
+drax_unit_tests(etcd unit_etcd)
 drax_unit_tests(cli drax_cli_text drax_client drax_support_broker)
 
 foreach(name test_base test_journal_memory test_gateway_watch test_mail_memory)

@@ -1,0 +1,104 @@
+/* main.c: drax-etcd, which serves etcd's v3 API as a client of its node's gateway. This file wires
+ * the sockets, the transport and the services together, and runs their turns on one thread. */
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <sysexits.h>
+
+#include "actors/draxd/companion.h"
+#include "actors/etcd/services/services.h"
+#include "actors/etcd/sockets.h"
+#include "broker/base/clock.h"
+
+/* The parts of the process's memory limit. The rest is for malloc's overhead. */
+#define TRANSPORT_MEMORY_DIVISOR 2u
+#define SERVICES_MEMORY_DIVISOR 4u
+
+enum { FD_SIGNALS, FD_SOCKETS, FD_SERVICES, FD_COUNT };
+
+typedef struct program {
+    companion_t process;
+    services_t *services;
+    server_t *server;
+    sockets_t *sockets;
+} program_t;
+
+static bool program_open(program_t *self) {
+    companion_t *process = &self->process;
+    self->services = services_new(&process->settings, process->gateway, process->gateway_ipv6,
+                                  process->stats, &process->log,
+                                  process->memory_bytes / SERVICES_MEMORY_DIVISOR, clock_now_ms());
+    if (!self->services)
+        return false;
+    self->server = server_new(&(server_options_t){
+        .handler = services_handler(self->services),
+        .settings = &process->settings,
+        .log = &process->log,
+        .stats = process->stats,
+        .memory_bytes = (size_t) (process->memory_bytes / TRANSPORT_MEMORY_DIVISOR),
+        .max_connections = sockets_max_connections(),
+    });
+    self->sockets = self->server ? sockets_new(self->server, process->listener) : NULL;
+    if (!self->sockets)
+        log_error(&process->log, "cannot start: %s", strerror(errno));
+    return self->sockets != NULL;
+}
+
+static void program_close(program_t *self) {
+    if (self->server)
+        server_end_calls(self->server, clock_now_ms());
+    sockets_destroy(&self->sockets);
+    server_destroy(&self->server);
+    if (self->services)
+        services_destroy(&self->services);
+}
+
+static uint64_t earlier(uint64_t a_ms, uint64_t b_ms) {
+    return a_ms < b_ms ? a_ms : b_ms;
+}
+
+static int wait_ms(const program_t *self, uint64_t now_ms) {
+    uint64_t at_ms =
+        earlier(server_deadline(self->server, now_ms), services_deadline(self->services, now_ms));
+    at_ms = earlier(at_ms, companion_deadline(&self->process));
+    return at_ms > now_ms ? (int) (at_ms - now_ms) : 0;
+}
+
+/* All requests that have arrived go to the gateway together, and all responses for a client are
+ * written together. */
+static void turn(program_t *self, bool sockets_ready, uint64_t now_ms) {
+    if (sockets_ready)
+        sockets_serve(self->sockets, now_ms);
+    server_turn(self->server, now_ms);
+    services_turn(self->services, now_ms);
+    server_turn(self->server, now_ms);
+    sockets_flush(self->sockets, now_ms);
+    companion_turn(&self->process, now_ms);
+}
+
+static int program_run(program_t *self) {
+    struct pollfd fds[FD_COUNT] = {
+        [FD_SIGNALS] = {.fd = self->process.signal_fd, .events = POLLIN},
+        [FD_SOCKETS] = {.fd = sockets_fd(self->sockets), .events = POLLIN},
+        [FD_SERVICES] = {.fd = services_fd(self->services), .events = POLLIN},
+    };
+    companion_ready(&self->process);
+    while (!fds[FD_SIGNALS].revents || !companion_stop_requested(&self->process)) {
+        if (poll(fds, FD_COUNT, wait_ms(self, clock_now_ms())) < 0 && errno != EINTR) {
+            log_error(&self->process.log, "cannot wait for clients: %s", strerror(errno));
+            return EX_SOFTWARE;
+        }
+        turn(self, fds[FD_SOCKETS].revents != 0, clock_now_ms());
+    }
+    return EX_OK;
+}
+
+int main(int argc, char **argv) {
+    program_t self = {0};
+    int exit_code;
+    if (!companion_open(&self.process, argc, argv, &exit_code))
+        return exit_code;
+    exit_code = program_open(&self) ? program_run(&self) : EX_SOFTWARE;
+    program_close(&self);
+    return exit_code;
+}

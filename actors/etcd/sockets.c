@@ -1,0 +1,231 @@
+/* sockets.c: one level-triggered epoll set with the listener and all connections. A connection that
+ * has more to read or write than a turn allows is simply reported again. */
+#include "actors/etcd/sockets.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define EVENTS_PER_TURN 128
+#define ACCEPTS_PER_TURN 32u
+#define WRITES_PER_TURN 8u /* of one connection */
+#define READ_BYTES ((size_t) 64 << 10)
+#define ACCEPT_PAUSE_MS 100u
+/* Kept for surplus connections and for ZeroMQ, which aborts if it cannot open a file. */
+#define RESERVED_FILES 256u
+
+/* The kernel drops a client that has vanished, or has read nothing, for SILENCE_S. */
+#define SILENCE_S 60
+#define PROBE_AFTER_S 30
+#define PROBE_INTERVAL_S 10
+/* Output beyond this waits in the process, where it is counted, and not in the kernel. */
+#define UNSENT_BYTES (128 << 10)
+
+typedef struct client {
+    int fd;
+    connection_t *connection;
+    uint32_t events; /* that epoll reports */
+    bool shut;       /* its writing has been shut down */
+} client_t;
+
+struct sockets {
+    server_t *server;
+    int epoll, listener;
+    uint64_t resume_ms; /* when accepting is tried again; 0: it is not paused */
+    uint8_t input[READ_BYTES];
+};
+
+size_t sockets_max_connections(void) {
+    struct rlimit files;
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur > INT32_MAX)
+        return INT32_MAX;
+    size_t count = (size_t) files.rlim_cur;
+    return count / 2 > RESERVED_FILES ? count - RESERVED_FILES : count / 4;
+}
+
+static bool events_set(sockets_t *self, int operation, int fd, uint32_t events, client_t *client) {
+    struct epoll_event event = {.events = events, .data.ptr = client};
+    return epoll_ctl(self->epoll, operation, fd, &event) == 0;
+}
+
+/* ---- one connection ---- */
+
+static void client_close(client_t *client) {
+    if (client->connection)
+        connection_close(&client->connection);
+    (void) close(client->fd);
+    free(client);
+}
+
+static bool error_is_temporary(void) {
+    return errno == EAGAIN || errno == EINTR;
+}
+
+/* False if the client has closed the connection. */
+static bool socket_read(sockets_t *self, client_t *client, uint64_t now_ms) {
+    ssize_t size = recv(client->fd, self->input, sizeof self->input, 0);
+    if (size > 0)
+        connection_receive(client->connection, (slice_t){self->input, (size_t) size}, now_ms);
+    return size > 0 || (size < 0 && error_is_temporary());
+}
+
+/* False if the connection has failed. `*more` tells whether output may be left. */
+static bool socket_write(client_t *client, bool *more) {
+    *more = true;
+    for (unsigned i = 0; i < WRITES_PER_TURN; i++) {
+        slice_t output = connection_output(client->connection);
+        if (!output.size) {
+            *more = false;
+            break;
+        }
+        ssize_t size = send(client->fd, output.data, output.size, MSG_NOSIGNAL);
+        if (size < 0)
+            return error_is_temporary();
+        connection_sent(client->connection, (size_t) size);
+        if ((size_t) size < output.size)
+            break;
+    }
+    return true;
+}
+
+/* Writes, and follows the connection's state. False if the client must be closed. */
+static bool client_flush(sockets_t *self, client_t *client) {
+    bool more;
+    if (!socket_write(client, &more))
+        return false;
+    connection_state_t state = connection_state(client->connection);
+    if (state == CONNECTION_DEAD)
+        return false;
+    if (state == CONNECTION_FINISHED && !client->shut) {
+        client->shut = true;
+        (void) shutdown(client->fd, SHUT_WR);
+    }
+    uint32_t events = state == CONNECTION_WAITING ? EPOLLRDHUP : EPOLLIN;
+    events |= more ? EPOLLOUT : 0;
+    if (events == client->events)
+        return true;
+    client->events = events;
+    return events_set(self, EPOLL_CTL_MOD, client->fd, events, client);
+}
+
+static bool client_serve(sockets_t *self, client_t *client, uint32_t events, uint64_t now_ms) {
+    if (events & (EPOLLERR | EPOLLRDHUP))
+        return false;
+    if (events & (EPOLLIN | EPOLLHUP) && !socket_read(self, client, now_ms))
+        return false;
+    return !(events & EPOLLOUT) || client_flush(self, client);
+}
+
+/* ---- accepting ---- */
+
+static void options_set(int fd) {
+    static const struct {
+        int level, name, value;
+    } options[] = {
+        {IPPROTO_TCP, TCP_NODELAY, 1},
+        {IPPROTO_TCP, TCP_NOTSENT_LOWAT, UNSENT_BYTES},
+        {SOL_SOCKET, SO_KEEPALIVE, 1},
+        {IPPROTO_TCP, TCP_KEEPIDLE, PROBE_AFTER_S},
+        {IPPROTO_TCP, TCP_KEEPINTVL, PROBE_INTERVAL_S},
+        {IPPROTO_TCP, TCP_USER_TIMEOUT, SILENCE_S * 1000},
+    };
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
+        (void) setsockopt(fd, options[i].level, options[i].name, &options[i].value, sizeof(int));
+}
+
+static void client_open(sockets_t *self, int fd, uint64_t now_ms) {
+    client_t *client = malloc(sizeof *client);
+    if (!client) {
+        (void) close(fd);
+        return;
+    }
+    *client = (client_t){.fd = fd, .events = EPOLLIN};
+    client->connection = connection_open(self->server, client, now_ms);
+    if (client->connection && events_set(self, EPOLL_CTL_ADD, fd, client->events, client))
+        options_set(fd);
+    else
+        client_close(client);
+}
+
+static void listener_serve(sockets_t *self, uint64_t now_ms) {
+    for (unsigned i = 0; i < ACCEPTS_PER_TURN; i++) {
+        int fd = accept4(self->listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        if (fd >= 0) {
+            client_open(self, fd, now_ms);
+            continue;
+        }
+        /* Without files or memory the listener stays readable, and the loop would spin. */
+        if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
+            self->resume_ms = now_ms + ACCEPT_PAUSE_MS;
+            (void) events_set(self, EPOLL_CTL_MOD, self->listener, 0, NULL);
+        }
+        return;
+    }
+}
+
+/* ---- all connections ---- */
+
+sockets_t *sockets_new(server_t *server, int listener) {
+    sockets_t *self = calloc(1, sizeof *self);
+    if (!self)
+        return NULL;
+    self->server = server;
+    self->listener = listener;
+    self->epoll = epoll_create1(EPOLL_CLOEXEC);
+    if (self->epoll >= 0 && events_set(self, EPOLL_CTL_ADD, listener, EPOLLIN, NULL))
+        return self;
+    int error = errno;
+    sockets_destroy(&self);
+    errno = error;
+    return NULL;
+}
+
+static void changed_flush(sockets_t *self) {
+    for (connection_t *connection; (connection = server_next_changed(self->server));) {
+        client_t *client = connection_socket(connection);
+        if (!client_flush(self, client))
+            client_close(client);
+    }
+}
+
+void sockets_destroy(sockets_t **pointer) {
+    sockets_t *self = *pointer;
+    if (!self)
+        return;
+    changed_flush(self);
+    server_end_connections(self->server);
+    changed_flush(self);
+    if (self->epoll >= 0)
+        (void) close(self->epoll);
+    free(self);
+    *pointer = NULL;
+}
+
+int sockets_fd(const sockets_t *self) {
+    return self->epoll;
+}
+
+void sockets_serve(sockets_t *self, uint64_t now_ms) {
+    struct epoll_event events[EVENTS_PER_TURN];
+    int count = epoll_wait(self->epoll, events, EVENTS_PER_TURN, 0);
+    /* Serving one client frees no other, so the rest of the events stay valid. */
+    for (int i = 0; i < count; i++) {
+        client_t *client = events[i].data.ptr;
+        if (!client)
+            listener_serve(self, now_ms);
+        else if (!client_serve(self, client, events[i].events, now_ms))
+            client_close(client);
+    }
+}
+
+void sockets_flush(sockets_t *self, uint64_t now_ms) {
+    changed_flush(self);
+    if (self->resume_ms && now_ms >= self->resume_ms &&
+        events_set(self, EPOLL_CTL_MOD, self->listener, EPOLLIN, NULL))
+        self->resume_ms = 0;
+}

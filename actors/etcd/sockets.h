@@ -1,0 +1,25 @@
+/* sockets.h: the TCP sockets of the etcd port. It moves bytes between them and the transport, and
+ * never blocks. Only socket_read and socket_write touch the bytes, so TLS belongs there. */
+#ifndef DRAX_ACTORS_ETCD_SOCKETS_H
+#define DRAX_ACTORS_ETCD_SOCKETS_H
+
+#include "actors/etcd/transport/server.h"
+
+typedef struct sockets sockets_t;
+
+/* How many connections the process's limit on open files allows. */
+size_t sockets_max_connections(void);
+
+/* Borrows its arguments. `listener` must be listening and non-blocking. NULL, with errno. */
+sockets_t *sockets_new(server_t *server, int listener);
+/* Writes what can be written without waiting, and closes all connections. */
+void sockets_destroy(sockets_t **self);
+
+/* A file descriptor that is readable while sockets_serve has work. */
+int sockets_fd(const sockets_t *self);
+/* Accepts, reads and writes where that is possible, a bounded amount for each connection. */
+void sockets_serve(sockets_t *self, uint64_t now_ms);
+/* Writes new output, and closes the connections that have ended. Call it in every turn. */
+void sockets_flush(sockets_t *self, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,51 @@
+/* bounds.h: the limits of the etcd port. docs/ETCD.md states them for users. The size of a request
+ * is limited by the setting --max-request. */
+#ifndef DRAX_ACTORS_ETCD_BOUNDS_H
+#define DRAX_ACTORS_ETCD_BOUNDS_H
+
+#include <stddef.h>
+
+/* ---- one request ---- */
+
+#define BOUND_HEAD_BYTES ((size_t) 16 << 10) /* the path and all headers */
+#define BOUND_DEPTH 32u     /* nested messages; protobuf-c and jansson are recursive */
+#define BOUND_FIELDS 16384u /* a field takes up to 100 times its size once it is decoded */
+/* What a JSON request may take for names and spaces, beyond its keys and values in base64. */
+#define BOUND_JSON_EXTRA_BYTES ((size_t) 64 << 10)
+
+/* ---- connections and calls ---- */
+
+/* Connections may use half of the memory and calls a quarter, at these estimated costs. */
+#define BOUND_CONNECTION_BYTES ((size_t) 32 << 10)
+#define BOUND_CALL_BYTES ((size_t) 4 << 10)
+/* This much of a call's buffers is included in its cost, so a small call never lacks memory. */
+#define BOUND_SMALL_BYTES ((size_t) 3 << 10)
+#define BOUND_CALLS_PER_CONNECTION 4096u
+/* Connections and calls beyond their limits that are kept until they have been told so. */
+#define BOUND_SURPLUS_CONNECTIONS 32u
+#define BOUND_SURPLUS_CALLS 256u
+
+/* Calls that a connection may cancel, at once and per second. Ending a watch cancels a call, so
+ * nghttp2's defaults of 1,000 and 33 are too low. */
+#define BOUND_RESET_BURST 50000u
+#define BOUND_RESETS_PER_SECOND 10000u
+#define BOUND_STREAM_WINDOW_BYTES (1 << 20)
+#define BOUND_CONNECTION_WINDOW_BYTES (16 << 20)
+
+/* ---- time ---- */
+
+/* For a new connection's greeting, for the headers of a request, and for a pause in its body. */
+#define BOUND_REQUEST_MS 30000u
+/* For a client to read the last response of a connection that is being closed. */
+#define BOUND_LINGER_MS 5000u
+/* After this time, a buffer or an idle connection must make room for another client. */
+#define BOUND_GRACE_MS 1000u
+/* How often the times above and the deadlines of calls are checked. */
+#define BOUND_SWEEP_MS 250u
+
+/* ---- one turn ---- */
+
+#define BOUND_REQUESTS_PER_TURN 64u           /* of one stream */
+#define BOUND_BATCH_BYTES ((size_t) 48 << 10) /* more output waits until this much is written */
+
+#endif

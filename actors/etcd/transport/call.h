@@ -1,0 +1,95 @@
+/* call.h: a call of an etcd method, as the services see it. gRPC and JSON calls look the same.
+ *
+ * The transport owns the memory of a call. The services may use a call from its first `request`
+ * until they end it (call_reply, call_finish, call_fail) or are told `cancel`, whichever is first.
+ *
+ * Invariants
+ *  1. No call_ function calls back into the services, and none can fail. If a response cannot be
+ *     queued, the client gets an error, and the services get `cancel` later.
+ *  2. The services hear nothing more of a call that they have ended.
+ */
+#ifndef DRAX_ACTORS_ETCD_CALL_H
+#define DRAX_ACTORS_ETCD_CALL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "actors/etcd/transport/etcd.pb-c.h"
+#include "actors/etcd/transport/methods.h"
+
+/* A call with at least this many unsent bytes is congested. */
+#define CALL_CONGESTED_BYTES ((size_t) 256 << 10)
+
+typedef enum {
+    GRPC_OK = 0,
+    GRPC_CANCELLED = 1,
+    GRPC_UNKNOWN = 2,
+    GRPC_INVALID_ARGUMENT = 3,
+    GRPC_DEADLINE_EXCEEDED = 4,
+    GRPC_NOT_FOUND = 5,
+    GRPC_ALREADY_EXISTS = 6,
+    GRPC_PERMISSION_DENIED = 7,
+    GRPC_RESOURCE_EXHAUSTED = 8,
+    GRPC_FAILED_PRECONDITION = 9,
+    GRPC_ABORTED = 10,
+    GRPC_OUT_OF_RANGE = 11,
+    GRPC_UNIMPLEMENTED = 12,
+    GRPC_INTERNAL = 13,
+    GRPC_UNAVAILABLE = 14,
+    GRPC_DATA_LOSS = 15,
+    GRPC_UNAUTHENTICATED = 16,
+    GRPC_CODE_END
+} grpc_code_t;
+
+typedef struct call {
+    etcd_method_t method;
+    bool needs_leader;    /* the client sent the metadata `hasleader` */
+    uint64_t connection;  /* the same for all calls of a client's connection; never 0 or reused */
+    uint64_t deadline_ms; /* when the transport will cancel the call; UINT64_MAX: never */
+    void *data;           /* for the services; NULL at first */
+} call_t;
+
+/* What the transport asks of the services. `now_ms` is a monotonic clock. Any call_ function may be
+ * used, on any call, inside these functions. */
+typedef struct call_handler {
+    void *self;
+    /* A request of the method's type. It has no unknown fields or enum values, but a submessage may
+     * be NULL and a oneof unset. If the method's shape is STREAMS, the request is valid only until
+     * this function returns. Otherwise it is valid for as long as the call. */
+    void (*request)(void *self, call_t *call, const ProtobufCMessage *request, uint64_t now_ms);
+    /* Only for STREAMS: all requests have been delivered, and the client will send no more. */
+    void (*requests_ended)(void *self, call_t *call, uint64_t now_ms);
+    /* The call was congested, and is no longer. */
+    void (*drained)(void *self, call_t *call, uint64_t now_ms);
+    /* The call is over: the client has cancelled it or is gone, its deadline has passed, it has
+     * broken a limit, or the process stops. The call and its request are valid until this returns,
+     * and call_ functions do nothing with it. */
+    void (*cancel)(void *self, call_t *call, uint64_t now_ms);
+} call_handler_t;
+
+/* Queues one response of a stream, also if the call is congested. The response is serialized at
+ * once, so it may be on the stack and may borrow its bytes. */
+void call_send(call_t *self, const ProtobufCMessage *response);
+/* Ends the call successfully, after the responses that are queued. */
+void call_finish(call_t *self);
+/* call_send and call_finish. */
+void call_reply(call_t *self, const ProtobufCMessage *response);
+/* Ends the call with an error, after the responses that are queued. The text is cut at 255 bytes,
+ * and is sent as it is, so it must include "etcdserver: " where clients expect that. */
+void call_fail(call_t *self, grpc_code_t code, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* Whether the client is behind with reading. If so, produce nothing more that can wait, until
+ * `drained`. No requests are delivered to a congested call. */
+bool call_congested(const call_t *self);
+/* Stops or resumes the delivery of a stream's requests. Flow control then holds the client back. */
+void call_pause(call_t *self, bool paused);
+
+/* Declares that the services now hold `bytes` in total for this call, for example the pages of a
+ * range. They count against the process's buffer limit until the call ends or the number is set
+ * again. Returns false, and changes nothing, if a larger number does not fit. The services then
+ * fail the call with GRPC_RESOURCE_EXHAUSTED. */
+bool call_hold(call_t *self, size_t bytes);
+
+#endif

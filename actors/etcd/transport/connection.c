@@ -1,0 +1,200 @@
+/* connection.c: admits a connection, chooses its protocol, and buffers its bytes.
+ *
+ * Invariants
+ *  1. New output is produced only when the previous output has been written. So the responses for a
+ *     slow client wait in their streams, where the services see them as congestion.
+ *  2. A connection that is closing or dead gives its protocol no input, and asks for no output.
+ */
+#include <stdlib.h>
+
+#include "actors/etcd/transport/internal.h"
+
+#define HTTP2_START "PRI"
+/* An output buffer up to this size is kept for the next output. */
+#define KEPT_BYTES ((size_t) 4 << 10)
+
+static void connection_account(connection_t *self) {
+    size_t bytes = 0;
+    if (!self->dead) {
+        bytes = self->in.size + self->out.size;
+        if (self->protocol && self->protocol->memory)
+            bytes += self->protocol->memory(self);
+    }
+    budget_set(&self->server->budget, &self->account, bytes > KEPT_BYTES ? bytes : 0, true,
+               self->server->now_ms);
+}
+
+static void connection_kill(connection_t *self) {
+    self->dead = true;
+    connection_account(self);
+    connection_mark_idle(self);
+    connection_mark_changed(self);
+}
+
+static void connection_evict(void *owner) {
+    connection_t *self = owner;
+    server_evicted(self->server, "closed a slow connection to free memory");
+    connection_kill(self);
+}
+
+void connection_dismiss(connection_t *self) {
+    if (self->protocol && self->protocol->goodbye && !self->dead && !self->closing)
+        self->protocol->goodbye(self);
+    connection_kill(self);
+}
+
+/* ---- opening and closing ---- */
+
+/* Whether another connection fits, if necessary in place of the one that has been idle longest. */
+static bool place_find(server_t *server) {
+    if (server->connection_count - server->surplus_count < server->max_connections)
+        return true;
+    connection_t *idle = TAILQ_FIRST(&server->idle);
+    if (idle && server->now_ms >= idle->idle_ms + BOUND_GRACE_MS) {
+        server_evicted(server, "closed an idle connection, because too many are open");
+        connection_dismiss(idle);
+        return true;
+    }
+    server_refused(server, "refused a connection, because too many are open");
+    return false;
+}
+
+connection_t *connection_open(server_t *server, void *socket, uint64_t now_ms) {
+    server->now_ms = now_ms;
+    bool surplus = !place_find(server);
+    if (surplus && server->surplus_count == BOUND_SURPLUS_CONNECTIONS)
+        return NULL;
+    connection_t *self = malloc(sizeof *self);
+    if (!self)
+        return NULL;
+    *self = (connection_t){
+        .server = server,
+        .socket = socket,
+        .id = ++server->last_connection_id,
+        .deadline_ms = now_ms + (surplus ? BOUND_LINGER_MS : BOUND_REQUEST_MS),
+        .account = {.client_bytes = &self->client_bytes, .evict = connection_evict, .owner = self},
+        .surplus = surplus,
+    };
+    TAILQ_INIT(&self->streams);
+    TAILQ_INSERT_TAIL(&server->connections, self, link);
+    connection_mark_idle(self);
+    server->surplus_count += surplus;
+    server->budget.fixed += BOUND_CONNECTION_BYTES;
+    figure_set(&server->options.stats->connections, ++server->connection_count);
+    return self;
+}
+
+void connection_close(connection_t **pointer) {
+    connection_t *self = *pointer;
+    server_t *server = self->server;
+    connection_kill(self);
+    if (self->protocol)
+        self->protocol->close(self);
+    for (stream_t *stream = TAILQ_FIRST(&self->streams), *next; stream; stream = next) {
+        next = TAILQ_NEXT(stream, sibling);
+        stream_release(stream);
+    }
+    assert(self->client_bytes == 0 && !self->idle);
+    TAILQ_REMOVE(&server->changed, self, changed_link);
+    TAILQ_REMOVE(&server->connections, self, link);
+    server->surplus_count -= self->surplus;
+    server->budget.fixed -= BOUND_CONNECTION_BYTES;
+    figure_set(&server->options.stats->connections, --server->connection_count);
+    buffer_free(&self->in);
+    buffer_free(&self->out);
+    free(self);
+    *pointer = NULL;
+}
+
+void *connection_socket(const connection_t *self) {
+    return self->socket;
+}
+
+connection_state_t connection_state(const connection_t *self) {
+    if (self->dead)
+        return CONNECTION_DEAD;
+    if (self->closing)
+        return self->out.size ? CONNECTION_READING : CONNECTION_FINISHED;
+    return !self->protocol || self->protocol->wants_input(self) ? CONNECTION_READING
+                                                                : CONNECTION_WAITING;
+}
+
+/* ---- input ---- */
+
+/* Chooses the protocol if `first`, the first bytes of the connection, suffice for that. */
+static void protocol_choose(connection_t *self, slice_t first) {
+    size_t needed = strlen(HTTP2_START), size = first.size < needed ? first.size : needed;
+    bool http2 = memcmp(first.data, HTTP2_START, size) == 0;
+    if (http2 && size < needed)
+        return;
+    const protocol_t *protocol = http2 ? &protocol_http2 : &protocol_http1;
+    if (protocol->open(self))
+        self->protocol = protocol;
+    else
+        self->dead = true;
+}
+
+/* Offers input to the protocol, and keeps what is left. `bytes` may be the connection's buffer. */
+static void input_offer(connection_t *self, slice_t bytes) {
+    if (!self->protocol)
+        protocol_choose(self, bytes);
+    size_t used = self->protocol ? self->protocol->receive(self, bytes) : 0;
+    if (used == 0 && bytes.data == self->in.data)
+        return;
+    buffer_t rest = {0};
+    buffer_append(&rest, bytes.data + used, bytes.size - used);
+    buffer_free(&self->in);
+    self->in = rest;
+    self->dead |= rest.failed;
+}
+
+void connection_receive(connection_t *self, slice_t bytes, uint64_t now_ms) {
+    self->server->now_ms = now_ms;
+    if (self->closing || self->dead || !bytes.size)
+        return;
+    if (self->in.size) {
+        buffer_append(&self->in, bytes.data, bytes.size);
+        bytes = (slice_t){self->in.data, self->in.size};
+    }
+    if (self->in.failed)
+        self->dead = true;
+    else
+        input_offer(self, bytes);
+    connection_account(self);
+    connection_mark_changed(self);
+}
+
+/* ---- output ---- */
+
+static void output_produce(connection_t *self) {
+    self->protocol->produce(self);
+    if (self->closing) {
+        /* Closing a socket with unread input would discard the response on its way. */
+        self->deadline_ms = self->server->now_ms + BOUND_LINGER_MS;
+        buffer_free(&self->in);
+    } else if (self->in.size && !self->dead) {
+        input_offer(self, (slice_t){self->in.data, self->in.size});
+    }
+    if (self->out.size == 0 && self->out.capacity > KEPT_BYTES)
+        buffer_free(&self->out);
+    connection_account(self);
+}
+
+slice_t connection_output(connection_t *self) {
+    if (self->protocol && self->out.size == 0 && !self->closing && !self->dead)
+        output_produce(self);
+    self->dead |= self->out.failed;
+    if (self->out.failed || self->out.size == 0)
+        return (slice_t){0};
+    return (slice_t){self->out.data + self->out_sent, self->out.size - self->out_sent};
+}
+
+void connection_sent(connection_t *self, size_t size) {
+    assert(size <= self->out.size - self->out_sent);
+    self->out_sent += size;
+    if (self->out_sent < self->out.size)
+        return;
+    self->out_sent = 0;
+    buffer_reset(&self->out);
+    connection_account(self);
+}

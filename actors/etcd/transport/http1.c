@@ -1,0 +1,250 @@
+/* http1.c: HTTP/1.0 and 1.1, parsed by http-parser.
+ *
+ * A connection has one stream at a time. The parser stops at the end of a request, and continues
+ * when the response is complete. A method that streams sends one message in each chunk, because
+ * some clients parse each chunk by itself.
+ */
+#include <http_parser.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "actors/etcd/transport/internal.h"
+
+#define LINE_BYTES 128u
+#define HTTP_METHOD_NOT_ALLOWED 405u
+
+/* The state of one request. */
+typedef struct http1 {
+    http_parser parser;
+    head_t head;
+    buffer_t field;   /* the name and the value of the header that is arriving */
+    size_t name_size; /* SIZE_MAX while the name is arriving */
+    stream_t *stream;
+    bool parsed; /* the request has ended */
+    bool keep_alive, chunked;
+} http1_t;
+
+static slice_t text_slice(const char *text) {
+    return (slice_t){(const uint8_t *) text, strlen(text)};
+}
+
+static void text_write(connection_t *connection, const char *text) {
+    buffer_append(&connection->out, text, strlen(text));
+}
+
+static http1_t *session_of(const http_parser *parser) {
+    return ((connection_t *) parser->data)->session;
+}
+
+static void request_reset(connection_t *connection) {
+    http1_t *self = connection->session;
+    buffer_free(&self->field);
+    *self = (http1_t){0};
+    http_parser_init(&self->parser, HTTP_REQUEST);
+    self->parser.data = connection;
+}
+
+/* ---- the parser's callbacks, which return 0 to go on ---- */
+
+static int field_append(http1_t *self, const char *data, size_t size) {
+    if (self->head.bytes + self->field.size + size > BOUND_HEAD_BYTES) {
+        self->head.bytes += self->field.size + size;
+        return -1;
+    }
+    buffer_append(&self->field, data, size);
+    return self->field.failed ? -1 : 0;
+}
+
+static void field_end(http1_t *self) {
+    const buffer_t *field = &self->field;
+    if (field->size && self->name_size <= field->size)
+        head_add(&self->head, (slice_t){field->data, self->name_size},
+                 (slice_t){field->data + self->name_size, field->size - self->name_size});
+    buffer_reset(&self->field);
+    self->name_size = SIZE_MAX;
+}
+
+static int on_begin(http_parser *parser) {
+    static const char path[] = ":path"; /* the target arrives like the value of a first header */
+    connection_t *connection = parser->data;
+    http1_t *self = connection->session;
+    if (!connection->surplus)
+        connection->deadline_ms = connection->server->now_ms + BOUND_REQUEST_MS;
+    self->name_size = strlen(path);
+    return field_append(self, path, strlen(path));
+}
+
+static int on_name(http_parser *parser, const char *data, size_t size) {
+    http1_t *self = session_of(parser);
+    if (self->name_size != SIZE_MAX)
+        field_end(self);
+    return field_append(self, data, size);
+}
+
+static int on_value(http_parser *parser, const char *data, size_t size) {
+    http1_t *self = session_of(parser);
+    if (self->name_size == SIZE_MAX)
+        self->name_size = self->field.size;
+    return field_append(self, data, size);
+}
+
+static int on_head(http_parser *parser) {
+    connection_t *connection = parser->data;
+    http1_t *self = connection->session;
+    field_end(self);
+    head_add(&self->head, text_slice(":method"), text_slice(http_method_str(parser->method)));
+    if (!connection->surplus)
+        connection->deadline_ms = UINT64_MAX;
+    self->keep_alive = http_should_keep_alive(parser) && !connection->surplus;
+    self->stream = requests_begin(connection, &self->head);
+    if (!self->stream)
+        return -1;
+    if (self->head.expects_continue && !self->stream->ended && parser->http_minor > 0)
+        text_write(connection, "HTTP/1.1 100 Continue\r\n\r\n");
+    return 0;
+}
+
+static int on_body(http_parser *parser, const char *data, size_t size) {
+    stream_input(session_of(parser)->stream, (slice_t){(const uint8_t *) data, size});
+    return 0;
+}
+
+static int on_end(http_parser *parser) {
+    http1_t *self = session_of(parser);
+    self->parsed = true;
+    stream_input_end(self->stream);
+    http_parser_pause(parser, 1);
+    return 0;
+}
+
+/* ---- input ---- */
+
+static void malformed_refuse(connection_t *connection) {
+    http1_t *self = connection->session;
+    problem_t problem;
+    self->parsed = true;
+    self->keep_alive = false;
+    self->head.malformed = true;
+    if (self->stream) {
+        (void) head_check(&self->head, connection->server->options.settings, &problem);
+        stream_end(self->stream, &problem);
+        return;
+    }
+    if (HTTP_PARSER_ERRNO(&self->parser) != HPE_CB_headers_complete)
+        self->stream = requests_begin(connection, &self->head);
+    connection->dead |= !self->stream;
+}
+
+static size_t http1_receive(connection_t *connection, slice_t bytes) {
+    static const http_parser_settings callbacks = {
+        .on_message_begin = on_begin,
+        .on_url = on_value,
+        .on_header_field = on_name,
+        .on_header_value = on_value,
+        .on_headers_complete = on_head,
+        .on_body = on_body,
+        .on_message_complete = on_end,
+    };
+    http1_t *self = connection->session;
+    if (self->parsed)
+        return 0;
+    size_t used =
+        http_parser_execute(&self->parser, &callbacks, (const char *) bytes.data, bytes.size);
+    if (!self->parsed && HTTP_PARSER_ERRNO(&self->parser) != HPE_OK)
+        malformed_refuse(connection);
+    return used;
+}
+
+static bool http1_wants_input(const connection_t *connection) {
+    const http1_t *self = connection->session;
+    /* After a request, reading goes on in order to notice that the client has left. */
+    return connection->in.size == 0 && (self->parsed || !self->stream || !self->stream->backlogged);
+}
+
+/* ---- output ---- */
+
+static void head_write(connection_t *connection, stream_t *stream) {
+    http1_t *self = connection->session;
+    bool sized = stream->shape == SHAPE_UNARY, modern = self->parser.http_minor > 0;
+    self->chunked = !sized && modern;
+    /* The rest of a refused request may be huge, or may never come. */
+    self->keep_alive &= (sized || modern) && (self->parsed || !stream->ended);
+    char line[LINE_BYTES];
+    (void) snprintf(line, sizeof line, "HTTP/1.1 %u %s\r\nContent-Type: application/json\r\n",
+                    stream->http_status, problem_http_reason(stream->http_status));
+    text_write(connection, line);
+    if (stream->http_status == HTTP_METHOD_NOT_ALLOWED)
+        text_write(connection,
+                   route_is_probe(self->head.route) ? "Allow: GET, HEAD\r\n" : "Allow: POST\r\n");
+    if (!self->keep_alive)
+        text_write(connection, "Connection: close\r\n");
+    else if (!modern)
+        text_write(connection, "Connection: keep-alive\r\n");
+    (void) snprintf(line, sizeof line, "Content-Length: %zu\r\n\r\n", stream->out_bytes);
+    text_write(connection, sized           ? line
+                           : self->chunked ? "Transfer-Encoding: chunked\r\n\r\n"
+                                           : "\r\n");
+    stream->responding = true;
+}
+
+static void body_write(connection_t *connection, stream_t *stream) {
+    const http1_t *self = connection->session;
+    slice_t rest = stream_peek(stream);
+    size_t room = BOUND_BATCH_BYTES - connection->out.size;
+    size_t size = rest.size < room ? rest.size : room;
+    if (self->chunked && STAILQ_FIRST(&stream->out)->sent == 0) {
+        char line[LINE_BYTES];
+        (void) snprintf(line, sizeof line, "%zx\r\n", rest.size);
+        text_write(connection, line);
+    }
+    if (!stream->bodiless)
+        buffer_append(&connection->out, rest.data, size);
+    if (self->chunked && size == rest.size)
+        text_write(connection, "\r\n");
+    stream_consume(stream, size);
+}
+
+static void http1_produce(connection_t *connection) {
+    http1_t *self = connection->session;
+    stream_t *stream = self->stream;
+    if (!stream || stream->broken || !stream_ready(stream))
+        return;
+    if (!stream->responding)
+        head_write(connection, stream);
+    while (stream->out_bytes && connection->out.size < BOUND_BATCH_BYTES)
+        body_write(connection, stream);
+    if (stream->out_bytes || !stream->ended)
+        return;
+    if (self->chunked)
+        text_write(connection, "0\r\n\r\n");
+    connection->closing = !self->keep_alive || !self->parsed;
+    stream_release(stream);
+    request_reset(connection);
+}
+
+static void http1_update(connection_t *connection, stream_t *stream) {
+    connection->dead |= stream->broken;
+}
+
+/* ---- the rest of the protocol ---- */
+
+static bool http1_open(connection_t *connection) {
+    connection->session = calloc(1, sizeof(http1_t));
+    if (connection->session)
+        request_reset(connection);
+    return connection->session != NULL;
+}
+
+static void http1_close(connection_t *connection) {
+    request_reset(connection);
+    free(connection->session);
+}
+
+const protocol_t protocol_http1 = {
+    .open = http1_open,
+    .close = http1_close,
+    .receive = http1_receive,
+    .update = http1_update,
+    .produce = http1_produce,
+    .wants_input = http1_wants_input,
+};

@@ -1,0 +1,180 @@
+/* internal.h: the state that the files of the transport share. Each calls only those below it:
+ *
+ *   server.c          turns and timeouts
+ *   connection.c      the bytes of a connection, and the choice of its protocol
+ *   http1.c, http2.c  from bytes to streams, and back
+ *   requests.c        from the head and the body of a stream to the services
+ *   call.c            from the services to the output of a stream
+ *   stream.c          the buffers and the lifetime of a stream
+ *
+ * A stream is one HTTP request with its response, and so at most one call.
+ */
+#ifndef DRAX_ACTORS_ETCD_TRANSPORT_INTERNAL_H
+#define DRAX_ACTORS_ETCD_TRANSPORT_INTERNAL_H
+
+#include "actors/etcd/transport/bounds.h"
+#include "actors/etcd/transport/budget.h"
+#include "actors/etcd/transport/head.h"
+#include "actors/etcd/transport/jsonpb.h"
+#include "actors/etcd/transport/server.h"
+#include "broker/pack/pack.h"
+
+/* Each gRPC message starts with `compressed:u8 size:u32`, big-endian. */
+#define GRPC_PREFIX_BYTES 5u
+
+/* One response message, or the body of an error. */
+typedef struct chunk {
+    STAILQ_ENTRY(chunk) link;
+    size_t size, sent;
+    uint8_t data[];
+} chunk_t;
+
+typedef enum { FORMAT_GRPC, FORMAT_JSON, FORMAT_HEALTH } format_t;
+
+typedef struct stream {
+    call_t call; /* first, so that a call can be cast to its stream */
+    server_t *server;
+    connection_t *connection; /* NULL once the protocol has released the stream */
+    TAILQ_ENTRY(stream) sibling, due_link;
+    bool due;     /* it is in the server's list for the next turn */
+    bool serving; /* the services hold the call */
+    const route_t *route;
+    format_t format;
+    shape_t shape;
+    account_t account;
+    size_t held;       /* by the services */
+    uint64_t began_us; /* only for the metrics */
+
+    buffer_t in;
+    size_t in_used;    /* the bytes before this offset have been delivered */
+    uint64_t input_ms; /* when input last arrived */
+    jsonpb_scan_t scan;
+    arena_t arena;
+    bool input_ended; /* the client has sent everything */
+    bool delivered;   /* the services have been told everything */
+    bool paused;      /* by the services */
+    bool backlogged;  /* delivery has stopped, so the client should stop sending */
+
+    STAILQ_HEAD(, chunk) out;
+    size_t out_bytes; /* the whole size of the chunks in `out` */
+    bool was_congested;
+    bool bodiless; /* the request's method is HEAD */
+    bool ended;    /* `outcome` is final, and follows the queued output */
+    bool evicted;  /* it has given up its buffers for another client */
+    bool broken;   /* the response cannot be completed, so the protocol must abort it */
+    problem_t outcome;
+    unsigned http_status; /* 0 until it is known */
+
+    /* For the protocol. */
+    bool responding; /* the head of the response is on its way */
+    int32_t id;
+    size_t unacknowledged; /* input for which the client has not got new credit yet */
+} stream_t;
+
+/* HTTP/1 or HTTP/2. None of these functions calls the services. */
+typedef struct protocol {
+    bool (*open)(connection_t *self); /* false: out of memory */
+    void (*close)(connection_t *self);
+    /* Returns how many bytes it has taken. The rest is offered again after more output. */
+    size_t (*receive)(connection_t *self, slice_t bytes);
+    /* A stream may have new output, or room for input. Must not release any stream. */
+    void (*update)(connection_t *self, stream_t *stream);
+    /* Appends to the connection's output, until that has about BOUND_BATCH_BYTES. */
+    void (*produce)(connection_t *self);
+    /* Appends what tells the client that the connection is about to be closed. May be NULL. */
+    void (*goodbye)(connection_t *self);
+    bool (*wants_input)(const connection_t *self);
+    /* The memory that it uses beyond BOUND_CONNECTION_BYTES. May be NULL. */
+    size_t (*memory)(const connection_t *self);
+} protocol_t;
+
+extern const protocol_t protocol_http1, protocol_http2;
+
+struct connection {
+    server_t *server;
+    void *socket;
+    uint64_t id;
+    const protocol_t *protocol; /* NULL until the first bytes show which it is */
+    void *session;              /* the protocol's state */
+    TAILQ_HEAD(, stream) streams;
+    TAILQ_ENTRY(connection) link, changed_link, idle_link;
+    bool changed, idle; /* whether it is in these lists of the server */
+    uint64_t idle_ms;
+    uint64_t deadline_ms; /* it is closed at this time; UINT64_MAX: never */
+
+    buffer_t in; /* what the protocol has not taken yet */
+    buffer_t out;
+    size_t out_sent;
+    account_t account;
+    size_t client_bytes;
+
+    bool surplus; /* it is beyond the limit, so its requests are refused */
+    bool closing; /* the protocol has produced its last output */
+    bool dead;
+};
+
+struct server {
+    server_options_t options;
+    uint64_t now_ms, sweep_ms, warning_ms;
+    budget_t budget;
+    size_t max_connections, max_streams;
+    size_t connection_count, surplus_count, stream_count, due_count;
+    uint64_t last_connection_id;
+    TAILQ_HEAD(, connection) connections, changed;
+    TAILQ_HEAD(, connection) idle; /* those without streams, the longest idle first */
+    TAILQ_HEAD(, stream) due;
+};
+
+/* ---- connection.c ---- */
+
+/* Says goodbye, and asks for the connection to be closed. */
+void connection_dismiss(connection_t *self);
+
+/* ---- requests.c ---- */
+
+/* Starts a stream for a request, which may be refused already. NULL: not even a refusal fits. */
+stream_t *requests_begin(connection_t *connection, const head_t *head);
+/* Gives the services the requests that have arrived, as far as they can take them. */
+void requests_deliver(stream_t *self);
+
+/* ---- stream.c ---- */
+
+/* These count what happened at a limit, and log it unless something was logged recently. */
+void server_refused(server_t *self, const char *what);
+void server_evicted(server_t *self, const char *what);
+void connection_mark_changed(connection_t *self);
+/* Updates whether the connection is in the server's list of idle connections. */
+void connection_mark_idle(connection_t *self);
+
+stream_t *stream_new(connection_t *connection);
+/* The protocol is done with the stream. It is freed now, or after its call has been cancelled. */
+void stream_release(stream_t *self);
+void stream_free(stream_t *self);
+/* Makes the next turn look at the stream. */
+void stream_wake(stream_t *self);
+/* Takes the first stream that is due. There must be one. */
+stream_t *stream_next_due(server_t *server);
+
+/* Records the stream's memory in the budget, after it has changed. */
+void stream_account(stream_t *self);
+/* Whether `more` bytes fit, if necessary at the cost of other streams. */
+bool stream_admit(stream_t *self, size_t more);
+
+void stream_input(stream_t *self, slice_t bytes);
+void stream_input_end(stream_t *self);
+
+/* Queues `size` bytes of output, for the caller to fill. NULL: the stream has failed instead. */
+uint8_t *stream_output(stream_t *self, size_t size);
+/* The unsent part of the first chunk, which is empty if there is none. */
+slice_t stream_peek(const stream_t *self);
+/* Drops the first `size` bytes of what stream_peek has returned. */
+void stream_consume(stream_t *self, size_t size);
+/* Sets the outcome, unless there is one. Input is dropped from now on. */
+void stream_end(stream_t *self, const problem_t *outcome);
+
+/* Whether the head of the response can be sent. */
+static inline bool stream_ready(const stream_t *self) {
+    return self->ended || (self->out_bytes && self->shape != SHAPE_UNARY);
+}
+
+#endif

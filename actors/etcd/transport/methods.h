@@ -1,0 +1,69 @@
+/* methods.h: the table of the etcd methods that are served. Its columns are:
+ *
+ *   ID        gives the enumerator ETCD_METHOD_<ID>
+ *   name      in lower case, for the name of a handler
+ *   shape     UNARY; RESPONSE_STREAM: one request and many responses; STREAMS: many of both
+ *   Request   the request's type in etcd.proto, and `request`, the same in lower case
+ *   grpc      the gRPC path
+ *   json      the path in the JSON gateway, after /v3
+ *
+ * The methods that are refused are listed in routes.c.
+ */
+#ifndef DRAX_ACTORS_ETCD_METHODS_H
+#define DRAX_ACTORS_ETCD_METHODS_H
+
+/* The etcd release that Status and /version report. Kubernetes enables features by this number. */
+#define ETCD_VERSION "3.5.16"
+#define ETCD_CLUSTER_VERSION "3.5.0"
+
+#define ETCD_METHODS(ROW)                                                                          \
+    ROW(RANGE, range, UNARY, RangeRequest, range_request, "/etcdserverpb.KV/Range", "/kv/range")   \
+    ROW(PUT, put, UNARY, PutRequest, put_request, "/etcdserverpb.KV/Put", "/kv/put")               \
+    ROW(TXN, txn, UNARY, TxnRequest, txn_request, "/etcdserverpb.KV/Txn", "/kv/txn")               \
+    ROW(DELETE_RANGE, delete_range, UNARY, DeleteRangeRequest, delete_range_request,               \
+        "/etcdserverpb.KV/DeleteRange", "/kv/deleterange")                                         \
+    ROW(COMPACT, compact, UNARY, CompactionRequest, compaction_request,                            \
+        "/etcdserverpb.KV/Compact", "/kv/compaction")                                              \
+    ROW(WATCH, watch, STREAMS, WatchRequest, watch_request, "/etcdserverpb.Watch/Watch", "/watch") \
+    ROW(LEASE_GRANT, lease_grant, UNARY, LeaseGrantRequest, lease_grant_request,                   \
+        "/etcdserverpb.Lease/LeaseGrant", "/lease/grant")                                          \
+    ROW(LEASE_REVOKE, lease_revoke, UNARY, LeaseRequest, lease_request,                            \
+        "/etcdserverpb.Lease/LeaseRevoke", "/lease/revoke")                                        \
+    ROW(LEASE_KEEP_ALIVE, lease_keep_alive, STREAMS, LeaseRequest, lease_request,                  \
+        "/etcdserverpb.Lease/LeaseKeepAlive", "/lease/keepalive")                                  \
+    ROW(LEASE_TIME_TO_LIVE, lease_time_to_live, UNARY, LeaseTimeToLiveRequest,                     \
+        lease_time_to_live_request, "/etcdserverpb.Lease/LeaseTimeToLive", "/lease/timetolive")    \
+    ROW(LEASE_LEASES, lease_leases, UNARY, Empty, empty, "/etcdserverpb.Lease/LeaseLeases",        \
+        "/lease/leases")                                                                           \
+    ROW(LOCK, lock, UNARY, LockRequest, lock_request, "/v3lockpb.Lock/Lock", "/lock/lock")         \
+    ROW(UNLOCK, unlock, UNARY, UnlockRequest, unlock_request, "/v3lockpb.Lock/Unlock",             \
+        "/lock/unlock")                                                                            \
+    ROW(CAMPAIGN, campaign, UNARY, CampaignRequest, campaign_request,                              \
+        "/v3electionpb.Election/Campaign", "/election/campaign")                                   \
+    ROW(PROCLAIM, proclaim, UNARY, ProclaimRequest, proclaim_request,                              \
+        "/v3electionpb.Election/Proclaim", "/election/proclaim")                                   \
+    ROW(LEADER, leader, UNARY, LeaderRequest, leader_request, "/v3electionpb.Election/Leader",     \
+        "/election/leader")                                                                        \
+    ROW(OBSERVE, observe, RESPONSE_STREAM, LeaderRequest, leader_request,                          \
+        "/v3electionpb.Election/Observe", "/election/observe")                                     \
+    ROW(RESIGN, resign, UNARY, ResignRequest, resign_request, "/v3electionpb.Election/Resign",     \
+        "/election/resign")                                                                        \
+    ROW(MEMBER_LIST, member_list, UNARY, MemberListRequest, member_list_request,                   \
+        "/etcdserverpb.Cluster/MemberList", "/cluster/member/list")                                \
+    ROW(STATUS, status, UNARY, Empty, empty, "/etcdserverpb.Maintenance/Status",                   \
+        "/maintenance/status")                                                                     \
+    ROW(ALARM, alarm, UNARY, AlarmRequest, alarm_request, "/etcdserverpb.Maintenance/Alarm",       \
+        "/maintenance/alarm")                                                                      \
+    ROW(DEFRAGMENT, defragment, UNARY, Empty, empty, "/etcdserverpb.Maintenance/Defragment",       \
+        "/maintenance/defragment")                                                                 \
+    ROW(MOVE_LEADER, move_leader, UNARY, MoveLeaderRequest, move_leader_request,                   \
+        "/etcdserverpb.Maintenance/MoveLeader", "/maintenance/transfer-leadership")
+
+typedef enum {
+#define ROW(id, ...) ETCD_METHOD_##id,
+    ETCD_METHODS(ROW)
+#undef ROW
+        ETCD_METHOD_END
+} etcd_method_t;
+
+#endif

@@ -1,0 +1,125 @@
+/* proto.c: checks a message against its descriptor without allocating, and then unpacks it.
+ *
+ *   message = { tag:varint value }       tag = field number << 3 | wire type
+ *   value   = varint | size:varint byte{size}
+ *
+ * etcd.proto has no fields of the other wire types.
+ */
+#include "actors/etcd/transport/proto.h"
+
+#include <inttypes.h>
+
+#include "actors/etcd/transport/bounds.h"
+
+typedef struct check {
+    size_t fields; /* so far, in all nested messages */
+    problem_t *problem;
+} check_t;
+
+static bool malformed(problem_t *problem) {
+    return problem_set(problem, GRPC_INVALID_ARGUMENT, "drax: the request is not valid protobuf");
+}
+
+static bool varint_take(slice_t *rest, uint64_t *out) {
+    *out = 0;
+    for (unsigned shift = 0; shift < 64 && rest->size; shift += 7) {
+        uint8_t byte = *rest->data++;
+        rest->size--;
+        *out |= (uint64_t) (byte & 0x7f) << shift;
+        if (byte < 0x80)
+            return true;
+    }
+    return false;
+}
+
+static bool sized_take(slice_t *rest, slice_t *out) {
+    uint64_t size;
+    if (!varint_take(rest, &size) || size > rest->size)
+        return false;
+    *out = (slice_t){rest->data, (size_t) size};
+    *rest = (slice_t){rest->data + size, rest->size - (size_t) size};
+    return true;
+}
+
+static bool field_count(check_t *self) {
+    return ++self->fields <= BOUND_FIELDS || problem_too_many_fields(self->problem);
+}
+
+static bool number_check(check_t *self, const ProtobufCFieldDescriptor *field, slice_t *rest) {
+    uint64_t value;
+    if (!varint_take(rest, &value))
+        return malformed(self->problem);
+    if (field->type == PROTOBUF_C_TYPE_ENUM &&
+        (value > INT_MAX || !protobuf_c_enum_descriptor_get_value(field->descriptor, (int) value)))
+        return problem_set(self->problem, GRPC_INVALID_ARGUMENT,
+                           "drax: %" PRId64 " is not a known value of the field %s",
+                           (int64_t) value, field->name);
+    return true;
+}
+
+static bool packed_check(check_t *self, const ProtobufCFieldDescriptor *field, slice_t numbers) {
+    while (numbers.size)
+        if (!field_count(self) || !number_check(self, field, &numbers))
+            return false;
+    return true;
+}
+
+static bool message_check(check_t *self, const ProtobufCMessageDescriptor *type, slice_t rest,
+                          unsigned depth);
+
+static bool value_check(check_t *self, const ProtobufCFieldDescriptor *field, uint64_t wire_type,
+                        slice_t *rest, unsigned depth) {
+    bool number = field->type != PROTOBUF_C_TYPE_MESSAGE && field->type != PROTOBUF_C_TYPE_BYTES &&
+                  field->type != PROTOBUF_C_TYPE_STRING;
+    if (number && wire_type == PROTOBUF_C_WIRE_TYPE_VARINT)
+        return number_check(self, field, rest);
+    slice_t content;
+    if (wire_type != PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED || !sized_take(rest, &content) ||
+        (number && field->label != PROTOBUF_C_LABEL_REPEATED))
+        return malformed(self->problem);
+    if (field->type == PROTOBUF_C_TYPE_MESSAGE)
+        return message_check(self, field->descriptor, content, depth + 1);
+    return !number || packed_check(self, field, content);
+}
+
+static bool message_check(check_t *self, const ProtobufCMessageDescriptor *type, slice_t rest,
+                          unsigned depth) {
+    if (depth > BOUND_DEPTH)
+        return problem_too_deep(self->problem);
+    while (rest.size) {
+        uint64_t tag;
+        if (!varint_take(&rest, &tag) || tag > UINT32_MAX || tag >> 3 == 0)
+            return malformed(self->problem);
+        unsigned number = (unsigned) (tag >> 3);
+        const ProtobufCFieldDescriptor *field =
+            protobuf_c_message_descriptor_get_field(type, number);
+        if (!field)
+            return problem_set(self->problem, GRPC_UNIMPLEMENTED,
+                               "drax: field number %u of the message %s is not supported", number,
+                               type->short_name);
+        if (!field_count(self) || !value_check(self, field, tag & 7, &rest, depth))
+            return false;
+    }
+    return true;
+}
+
+static void *memory_take(void *arena, size_t size) {
+    return arena_alloc(arena, size);
+}
+
+static void memory_keep(void *arena, void *memory) {
+    (void) arena;
+    (void) memory;
+}
+
+ProtobufCMessage *proto_decode(const ProtobufCMessageDescriptor *type, slice_t bytes,
+                               arena_t *arena, problem_t *problem) {
+    check_t check = {.problem = problem};
+    if (!message_check(&check, type, bytes, 1))
+        return NULL;
+    ProtobufCAllocator allocator = {memory_take, memory_keep, arena};
+    ProtobufCMessage *message = protobuf_c_message_unpack(type, &allocator, bytes.size, bytes.data);
+    if (!message)
+        malformed(problem);
+    return message;
+}

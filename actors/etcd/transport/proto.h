@@ -1,0 +1,16 @@
+/* proto.h: decodes a request in protobuf's wire format, which protobuf-c alone cannot do safely. */
+#ifndef DRAX_ACTORS_ETCD_PROTO_H
+#define DRAX_ACTORS_ETCD_PROTO_H
+
+#include "actors/etcd/transport/arena.h"
+#include "actors/etcd/transport/problem.h"
+#include "broker/pack/payload.h"
+
+/* Returns the message, which lives in `arena` and does not refer to `bytes`. Returns NULL and sets
+ * `problem` if the message is malformed, exceeds BOUND_DEPTH or BOUND_FIELDS, or has a field or an
+ * enum value that `type` lacks. Encoders omit default values, so an unknown field means that the
+ * client has asked for something that would be ignored. */
+ProtobufCMessage *proto_decode(const ProtobufCMessageDescriptor *type, slice_t bytes,
+                               arena_t *arena, problem_t *problem);
+
+#endif

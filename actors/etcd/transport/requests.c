@@ -1,0 +1,270 @@
+/* requests.c: admits a request by its head, splits its body into messages, and delivers them.
+ *
+ * The body of a gRPC request is a sequence of messages with a size before each. The body of a JSON
+ * request is a sequence of objects. A method that takes one request gets it when the body has
+ * ended, so that a malformed rest cannot follow a write that has been applied.
+ */
+#include "actors/etcd/transport/base64.h"
+#include "actors/etcd/transport/internal.h"
+#include "actors/etcd/transport/proto.h"
+
+static size_t grpc_max_bytes(const stream_t *self) {
+    return (size_t) self->server->options.settings->max_request_bytes;
+}
+
+static size_t json_max_bytes(const stream_t *self) {
+    return base64_size(grpc_max_bytes(self)) + BOUND_JSON_EXTRA_BYTES;
+}
+
+/* ---- the head ---- */
+
+static void constant_reply(stream_t *self, const char *body, size_t size) {
+    uint8_t *data = stream_output(self, size);
+    if (data)
+        memcpy(data, body, size);
+    stream_end(self, &(problem_t){.code = GRPC_OK});
+}
+
+static bool room_check(stream_t *self, problem_t *problem) {
+    server_t *server = self->server;
+    if (self->connection->surplus)
+        return problem_set(problem, GRPC_UNAVAILABLE,
+                           "drax: too many connections; this node allows %zu",
+                           server->max_connections);
+    if (server->stream_count <= server->max_streams)
+        return true;
+    server_refused(server, "refused a call, because too many are open");
+    return problem_set(problem, GRPC_RESOURCE_EXHAUSTED,
+                       "drax: too many open calls; this node allows %zu", server->max_streams);
+}
+
+static bool route_follow(stream_t *self, const head_t *head, problem_t *problem) {
+    static const char version[] =
+        "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION "\"}\n";
+    static const char serving[] = {0, 0, 0, 0, 2, 0x08, 1}; /* the message {status: SERVING} */
+    const route_t *route = self->route = head->route;
+    switch (route->kind) {
+    case ROUTE_REFUSED:
+        return problem_set(problem, route->code, "%s", route->text);
+    case ROUTE_VERSION:
+        constant_reply(self, version, strlen(version));
+        break;
+    case ROUTE_GRPC_HEALTH:
+        constant_reply(self, serving, sizeof serving);
+        break;
+    case ROUTE_READY:
+    case ROUTE_ALIVE:
+        self->format = FORMAT_HEALTH;
+        break;
+    case ROUTE_METHOD:
+        if (route->shape != SHAPE_STREAMS && head->content_length > json_max_bytes(self))
+            return problem_too_large(problem);
+        break;
+    }
+    self->shape = route->shape;
+    self->call.method = route->method;
+    self->call.needs_leader = head->needs_leader || route->kind == ROUTE_READY;
+    if (head->has_timeout)
+        self->call.deadline_ms = self->server->now_ms + head->timeout_ms;
+    return true;
+}
+
+stream_t *requests_begin(connection_t *connection, const head_t *head) {
+    server_t *server = connection->server;
+    if (server->stream_count >= server->max_streams + BOUND_SURPLUS_CALLS) {
+        server_refused(server, "refused a call, because too many are open");
+        return NULL;
+    }
+    stream_t *self = stream_new(connection);
+    if (!self)
+        return NULL;
+    problem_t problem;
+    self->format = head_is_grpc(head) ? FORMAT_GRPC : FORMAT_JSON;
+    self->bodiless = head->verb == VERB_HEAD;
+    self->http_status = head_check(head, server->options.settings, &problem);
+    if (self->http_status || !room_check(self, &problem) || !route_follow(self, head, &problem))
+        stream_end(self, &problem);
+    return self;
+}
+
+/* ---- finding the next message ---- */
+
+/* A message at the start of the input. */
+typedef struct frame {
+    bool begun;  /* there is more than white space */
+    size_t size; /* in the input; 0 while the message is incomplete */
+    slice_t message;
+} frame_t;
+
+static slice_t input_rest(const stream_t *self) {
+    size_t size = self->in.size - self->in_used;
+    return (slice_t){size ? self->in.data + self->in_used : NULL, size};
+}
+
+static bool grpc_frame(stream_t *self, frame_t *out, problem_t *problem) {
+    slice_t rest = input_rest(self);
+    *out = (frame_t){.begun = rest.size > 0};
+    if (rest.size < GRPC_PREFIX_BYTES)
+        return true;
+    size_t size = 0;
+    for (unsigned i = 1; i < GRPC_PREFIX_BYTES; i++)
+        size = size << 8 | rest.data[i];
+    if (rest.data[0])
+        return problem_set(problem, GRPC_UNIMPLEMENTED,
+                           "drax: compressed requests are not supported");
+    if (size > grpc_max_bytes(self))
+        return problem_too_large(problem);
+    if (rest.size - GRPC_PREFIX_BYTES >= size)
+        *out = (frame_t){true, GRPC_PREFIX_BYTES + size, {rest.data + GRPC_PREFIX_BYTES, size}};
+    return true;
+}
+
+static bool json_frame(stream_t *self, frame_t *out, problem_t *problem) {
+    slice_t rest = input_rest(self);
+    if (!jsonpb_scan(&self->scan, rest, problem))
+        return false;
+    size_t size = jsonpb_scan_done(&self->scan) ? self->scan.size : 0;
+    *out = (frame_t){self->scan.begun, size, {rest.data, size}};
+    return self->scan.size <= json_max_bytes(self) || problem_too_large(problem);
+}
+
+static bool frame_find(stream_t *self, frame_t *out, problem_t *problem) {
+    if (!(self->format == FORMAT_GRPC ? grpc_frame : json_frame)(self, out, problem))
+        return false;
+    if (self->input_ended && out->begun && !out->size)
+        return problem_set(problem, GRPC_INVALID_ARGUMENT, "drax: the request is incomplete");
+    return true;
+}
+
+static void input_consume(stream_t *self, size_t size) {
+    self->scan = (jsonpb_scan_t){0};
+    self->in_used += size;
+    slice_t rest = input_rest(self);
+    if (rest.size > self->in_used)
+        return; /* not yet worth the copy */
+    buffer_t kept = {0};
+    buffer_append(&kept, rest.data, rest.size);
+    if (kept.failed)
+        return;
+    buffer_free(&self->in);
+    self->in = kept;
+    self->in_used = 0;
+}
+
+/* ---- decoding and delivering ---- */
+
+static ProtobufCMessage *health_request(stream_t *self, problem_t *problem) {
+    static const char key[] = "health";
+    Etcd__RangeRequest *request = arena_alloc(&self->arena, sizeof *request);
+    if (!request) {
+        problem_no_memory(problem);
+        return NULL;
+    }
+    etcd__range_request__init(request);
+    request->key = (ProtobufCBinaryData){strlen(key), (uint8_t *) key};
+    request->count_only = true;
+    request->serializable = self->route->kind == ROUTE_ALIVE;
+    return &request->base;
+}
+
+static ProtobufCMessage *message_decode(stream_t *self, slice_t bytes, problem_t *problem) {
+    const ProtobufCMessageDescriptor *type = self->route->request;
+    if (self->format == FORMAT_HEALTH)
+        return health_request(self, problem);
+    bool grpc = self->format == FORMAT_GRPC;
+    if (bytes.size > BOUND_SMALL_BYTES &&
+        !stream_admit(self, bytes.size * (grpc ? 1 : JSONPB_DECODE_FACTOR))) {
+        problem_no_memory(problem);
+        return NULL;
+    }
+    if (grpc)
+        return proto_decode(type, bytes, &self->arena, problem);
+    if (!bytes.size) /* as in etcd, an empty body is an empty request */
+        bytes = (slice_t){(const uint8_t *) "{}", 2};
+    ProtobufCMessage *request = jsonpb_decode(type, bytes, &self->arena, problem);
+    if (!request || protobuf_c_message_get_packed_size(request) <= grpc_max_bytes(self))
+        return request;
+    problem_too_large(problem);
+    return NULL;
+}
+
+static bool frame_deliver(stream_t *self, const frame_t *frame, problem_t *problem) {
+    const call_handler_t *handler = &self->server->options.handler;
+    const ProtobufCMessage *request = message_decode(self, frame->message, problem);
+    if (!request)
+        return false;
+    input_consume(self, frame->size);
+    stream_account(self);
+    /* Many small fields take more memory than was admitted for their bytes. */
+    if (self->arena.bytes > 2 * frame->size + BOUND_SMALL_BYTES && !stream_admit(self, 0))
+        return problem_no_memory(problem);
+    self->serving = true;
+    handler->request(handler->self, &self->call, request, self->server->now_ms);
+    return true;
+}
+
+static bool nothing_follows(const stream_t *self, const frame_t *frame) {
+    slice_t rest = input_rest(self);
+    for (size_t i = frame->size; i < rest.size; i++)
+        if (self->format == FORMAT_GRPC || !rest.data[i] || !strchr(" \t\r\n", rest.data[i]))
+            return false;
+    return true;
+}
+
+static bool single_deliver(stream_t *self, problem_t *problem) {
+    frame_t frame;
+    if (!frame_find(self, &frame, problem))
+        return false;
+    if (input_rest(self).size > json_max_bytes(self))
+        return problem_too_large(problem);
+    if (!self->input_ended)
+        return true;
+    if (!nothing_follows(self, &frame) || (self->format == FORMAT_GRPC && !frame.size))
+        return problem_set(problem, GRPC_INVALID_ARGUMENT,
+                           "drax: this method takes exactly one request");
+    self->delivered = true;
+    frame.size = input_rest(self).size;
+    return frame_deliver(self, &frame, problem);
+}
+
+static void many_end(stream_t *self) {
+    const call_handler_t *handler = &self->server->options.handler;
+    self->delivered = true;
+    if (self->serving)
+        handler->requests_ended(handler->self, &self->call, self->server->now_ms);
+    else
+        stream_end(self, &(problem_t){.code = GRPC_OK});
+}
+
+static bool many_deliver(stream_t *self, problem_t *problem) {
+    for (unsigned count = 0; !self->ended; count++) {
+        if (count == BOUND_REQUESTS_PER_TURN)
+            stream_wake(self);
+        self->backlogged =
+            count == BOUND_REQUESTS_PER_TURN || self->paused || call_congested(&self->call);
+        if (self->backlogged)
+            break;
+        frame_t frame;
+        if (!frame_find(self, &frame, problem))
+            return false;
+        if (!frame.size) {
+            if (self->input_ended)
+                many_end(self);
+            break;
+        }
+        if (!frame_deliver(self, &frame, problem))
+            return false;
+        arena_free(&self->arena);
+    }
+    return true;
+}
+
+void requests_deliver(stream_t *self) {
+    problem_t problem;
+    if (!self->ended && !self->delivered &&
+        !(self->shape == SHAPE_STREAMS ? many_deliver : single_deliver)(self, &problem))
+        stream_end(self, &problem);
+    if (self->ended && !self->serving)
+        arena_free(&self->arena);
+    stream_account(self);
+}

@@ -1,0 +1,38 @@
+/* routes.h: what each path of the etcd port means. */
+#ifndef DRAX_ACTORS_ETCD_ROUTES_H
+#define DRAX_ACTORS_ETCD_ROUTES_H
+
+#include "actors/etcd/transport/call.h"
+#include "broker/pack/payload.h"
+
+typedef enum { SHAPE_UNARY, SHAPE_RESPONSE_STREAM, SHAPE_STREAMS } shape_t;
+
+typedef enum {
+    ROUTE_METHOD,  /* a row of methods.h */
+    ROUTE_REFUSED, /* a method of etcd that always fails with `code` and `text` */
+    ROUTE_GRPC_HEALTH,
+    ROUTE_VERSION,
+    ROUTE_READY, /* succeeds if a linearizable read does */
+    ROUTE_ALIVE  /* succeeds if a serializable read does */
+} route_kind_t;
+
+typedef struct route {
+    route_kind_t kind;
+    etcd_method_t method;
+    shape_t shape;
+    grpc_code_t code;
+    const char *grpc_path, *json_path; /* a path that ends with a slash stands for all below it */
+    const ProtobufCMessageDescriptor *request;
+    const char *text;
+} route_t;
+
+/* Finds the route of a request's target, which may have a query. `*grpc` tells whether the path is
+ * that of gRPC. Returns static storage, or NULL. */
+const route_t *route_find(slice_t target, bool *grpc);
+
+/* Whether the route is one of the plain HTTP paths for monitoring, which are read with GET. */
+static inline bool route_is_probe(const route_t *self) {
+    return self->kind == ROUTE_VERSION || self->kind == ROUTE_READY || self->kind == ROUTE_ALIVE;
+}
+
+#endif

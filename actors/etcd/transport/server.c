@@ -1,0 +1,137 @@
+/* server.c: the turns of the transport. Everything else only marks a stream as due, and the turn
+ * then calls the services for it. So the services are never called from inside a parser, or from
+ * inside one of their own calls. */
+#include <stdlib.h>
+
+#include "actors/etcd/transport/internal.h"
+
+static size_t smaller(size_t a, size_t b) {
+    return a < b ? a : b;
+}
+
+server_t *server_new(const server_options_t *options) {
+    server_t *self = calloc(1, sizeof *self);
+    if (!self)
+        return NULL;
+    size_t memory = smaller(options->memory_bytes, INT32_MAX); /* gRPC's limit for a message */
+    self->options = *options;
+    self->max_connections = smaller(options->max_connections, memory / 2 / BOUND_CONNECTION_BYTES);
+    self->max_streams = memory / 4 / BOUND_CALL_BYTES;
+    budget_init(&self->budget, memory);
+    TAILQ_INIT(&self->connections);
+    TAILQ_INIT(&self->changed);
+    TAILQ_INIT(&self->idle);
+    TAILQ_INIT(&self->due);
+    return self;
+}
+
+void server_destroy(server_t **pointer) {
+    server_t *self = *pointer;
+    if (!self)
+        return;
+    for (connection_t *connection; (connection = TAILQ_FIRST(&self->connections));)
+        connection_close(&connection);
+    server_turn(self, self->now_ms);
+    assert(self->stream_count == 0 && self->budget.fixed == 0 && self->budget.buffered == 0);
+    free(self);
+    *pointer = NULL;
+}
+
+/* ---- timeouts ---- */
+
+static void stream_sweep(stream_t *stream, uint64_t now_ms) {
+    static const problem_t late = {GRPC_DEADLINE_EXCEEDED, "context deadline exceeded"};
+    static const problem_t stalled = {GRPC_CANCELLED,
+                                      "drax: the rest of the request did not arrive"};
+    if (now_ms >= stream->call.deadline_ms)
+        stream_end(stream, &late);
+    else if (stream->shape != SHAPE_STREAMS && !stream->input_ended &&
+             now_ms >= stream->input_ms + BOUND_REQUEST_MS)
+        stream_end(stream, &stalled);
+}
+
+static void server_sweep(server_t *self) {
+    connection_t *connection;
+    stream_t *stream;
+    self->sweep_ms = self->now_ms + BOUND_SWEEP_MS;
+    TAILQ_FOREACH(connection, &self->connections, link) {
+        if (self->now_ms >= connection->deadline_ms)
+            connection_dismiss(connection);
+        TAILQ_FOREACH(stream, &connection->streams, sibling) {
+            stream_sweep(stream, self->now_ms);
+        }
+    }
+    budget_trim(&self->budget, self->now_ms);
+}
+
+/* ---- turns ---- */
+
+static void stream_turn(server_t *self, stream_t *stream) {
+    const call_handler_t *handler = &self->options.handler;
+    if (stream->was_congested && !call_congested(&stream->call)) {
+        stream->was_congested = false;
+        if (stream->serving && !stream->ended)
+            handler->drained(handler->self, &stream->call, self->now_ms);
+    }
+    if (stream->serving && stream->ended) {
+        stream->serving = false;
+        stream->held = 0;
+        handler->cancel(handler->self, &stream->call, self->now_ms);
+    }
+    connection_t *connection = stream->connection;
+    if (!connection) {
+        stream_free(stream);
+        return;
+    }
+    requests_deliver(stream);
+    if (connection->dead || connection->closing)
+        return;
+    connection->protocol->update(connection, stream);
+    connection_mark_changed(connection);
+}
+
+void server_turn(server_t *self, uint64_t now_ms) {
+    self->now_ms = now_ms;
+    if (now_ms >= self->sweep_ms)
+        server_sweep(self);
+    /* A stream that becomes due again waits for the next turn. */
+    for (size_t count = self->due_count; count && self->due_count; count--)
+        stream_turn(self, stream_next_due(self));
+    figure_set(&self->options.stats->buffered_bytes, self->budget.buffered);
+}
+
+uint64_t server_deadline(const server_t *self, uint64_t now_ms) {
+    if (self->due_count)
+        return now_ms;
+    return self->connection_count ? self->sweep_ms : UINT64_MAX;
+}
+
+connection_t *server_next_changed(server_t *self) {
+    connection_t *connection = TAILQ_FIRST(&self->changed);
+    if (connection) {
+        TAILQ_REMOVE(&self->changed, connection, changed_link);
+        connection->changed = false;
+    }
+    return connection;
+}
+
+/* ---- stopping ---- */
+
+void server_end_calls(server_t *self, uint64_t now_ms) {
+    static const problem_t stopped = {GRPC_UNAVAILABLE, "etcdserver: server stopped"};
+    connection_t *connection;
+    stream_t *stream;
+    TAILQ_FOREACH(connection, &self->connections, link) {
+        TAILQ_FOREACH(stream, &connection->streams, sibling) {
+            stream_end(stream, &stopped);
+        }
+    }
+    server_turn(self, now_ms);
+}
+
+void server_end_connections(server_t *self) {
+    connection_t *connection;
+    TAILQ_FOREACH(connection, &self->connections, link) {
+        connection_dismiss(connection);
+    }
+}

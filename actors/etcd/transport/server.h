@@ -1,0 +1,75 @@
+/* server.h: the protocols of the etcd port. Bytes from clients become calls, and responses become
+ * bytes for clients.
+ *
+ * It knows no socket, and reads the clock only for metrics. So the bytes may come from TCP, from
+ * TLS or from a test. In each turn, its owner calls connection_receive with what has arrived, and
+ * then server_turn. For each connection from server_next_changed, it then writes the output and
+ * follows connection_state.
+ *
+ * The services are called only from server_turn and server_destroy.
+ */
+#ifndef DRAX_ACTORS_ETCD_SERVER_H
+#define DRAX_ACTORS_ETCD_SERVER_H
+
+#include "actors/etcd/transport/call.h"
+#include "broker/config/config.h"
+#include "broker/log.h"
+#include "broker/pack/payload.h"
+#include "broker/stats/stats.h"
+
+typedef struct server server_t;
+typedef struct connection connection_t;
+
+/* The pointers are borrowed for the server's lifetime. */
+typedef struct server_options {
+    call_handler_t handler;
+    const settings_t *settings;
+    const log_t *log;
+    stats_etcd_t *stats;
+    size_t memory_bytes;    /* for connections, calls and their buffers */
+    size_t max_connections; /* the memory may allow fewer */
+} server_options_t;
+
+/* NULL if memory has run out. */
+server_t *server_new(const server_options_t *options);
+/* Closes the remaining connections, and cancels their calls. */
+void server_destroy(server_t **self);
+
+/* Delivers requests and news to the services, and prepares the output of their responses. */
+void server_turn(server_t *self, uint64_t now_ms);
+/* When server_turn must be called, at the latest. */
+uint64_t server_deadline(const server_t *self, uint64_t now_ms);
+/* Takes the next connection that may have new output or a new state. NULL: there is none. */
+connection_t *server_next_changed(server_t *self);
+
+/* Stopping has two steps, and output should be written after each. The first fails all calls, so
+ * that their clients try another node. The second asks for all connections to be closed. */
+void server_end_calls(server_t *self, uint64_t now_ms);
+void server_end_connections(server_t *self);
+
+/* ---- connections ---- */
+
+typedef enum {
+    CONNECTION_READING,
+    CONNECTION_WAITING,  /* do not read for now */
+    CONNECTION_FINISHED, /* all output is written: shut down writing, but go on reading */
+    CONNECTION_DEAD      /* close it, even if output is left */
+} connection_state_t;
+
+/* Returns a new connection that remembers `socket` for its owner, or NULL if the client must be
+ * turned away without a response. */
+connection_t *connection_open(server_t *server, void *socket, uint64_t now_ms);
+/* Frees the connection. Its calls are cancelled in the next turn. */
+void connection_close(connection_t **self);
+
+void *connection_socket(const connection_t *self);
+connection_state_t connection_state(const connection_t *self);
+
+/* Takes all of `bytes`. */
+void connection_receive(connection_t *self, slice_t bytes, uint64_t now_ms);
+/* The next bytes to write, which may be none. Valid until the connection is used again. */
+slice_t connection_output(connection_t *self);
+/* Reports that the first `size` bytes of the output were written. */
+void connection_sent(connection_t *self, size_t size);
+
+#endif
