@@ -17,7 +17,8 @@
 
 typedef struct http2 {
     nghttp2_session *session;
-    head_t head; /* of the request whose headers are arriving */
+    head_t head;        /* of the request whose headers are arriving */
+    size_t block_bytes; /* the size of their frames so far */
 } http2_t;
 
 static nghttp2_session *session_of(const connection_t *connection) {
@@ -43,6 +44,16 @@ static bool is_request(const nghttp2_frame *frame) {
 static bool ends_stream(const nghttp2_frame *frame) {
     return (frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA) &&
            frame->hd.flags & NGHTTP2_FLAG_END_STREAM;
+}
+
+static int on_begin_frame(nghttp2_session *session, const nghttp2_frame_hd *frame, void *hint) {
+    (void) session;
+    http2_t *self = ((connection_t *) hint)->session;
+    if (frame->type == NGHTTP2_CONTINUATION)
+        self->block_bytes += frame->length;
+    else
+        self->block_bytes = frame->type == NGHTTP2_HEADERS ? frame->length : 0;
+    return 0;
 }
 
 static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame, void *hint) {
@@ -78,6 +89,7 @@ static void request_begin(connection_t *connection, int32_t id) {
 
 static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *hint) {
     connection_t *connection = hint;
+    ((http2_t *) connection->session)->block_bytes = 0;
     if (frame->hd.type == NGHTTP2_SETTINGS && !connection->surplus)
         connection->deadline_ms = UINT64_MAX; /* the greeting is complete */
     if (is_request(frame))
@@ -265,7 +277,10 @@ static bool http2_wants_input(const connection_t *connection) {
 }
 
 static size_t http2_memory(const connection_t *connection) {
-    return nghttp2_session_get_outbound_queue_size(session_of(connection)) * QUEUED_FRAME_BYTES;
+    const http2_t *self = connection->session;
+    /* nghttp2 buffers an incomplete header, and Huffman decoding can double its size. */
+    return nghttp2_session_get_outbound_queue_size(self->session) * QUEUED_FRAME_BYTES +
+           2 * self->block_bytes;
 }
 
 /* ---- the session ---- */
@@ -275,6 +290,7 @@ static nghttp2_session *session_new(connection_t *connection) {
     nghttp2_session_callbacks *callbacks = NULL;
     nghttp2_option *options = NULL;
     if (nghttp2_session_callbacks_new(&callbacks) == 0 && nghttp2_option_new(&options) == 0) {
+        nghttp2_session_callbacks_set_on_begin_frame_callback(callbacks, on_begin_frame);
         nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
         nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
         nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);

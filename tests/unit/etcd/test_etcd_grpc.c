@@ -208,6 +208,21 @@ static void a_healthy_stream_makes_room_only_for_a_smaller_client(void **state) 
     assert_contains(watch->headers, "grpc-status: 8\n");
 }
 
+static void headers_are_limited_and_counted(void **state) {
+    port_t *port = *state;
+    static char value[BOUND_HEAD_BYTES + 1];
+    memset(value, 'x', BOUND_HEAD_BYTES);
+    assert_contains(exchange_new(client_new(port), PUT, "name", value)->headers,
+                    "the headers are larger than 16 KiB");
+    assert_int_equal(figure_get(&port->stats.buffered_bytes), 0);
+    /* A greeting, and the first byte of a HEADERS frame of 16 KiB. */
+    static const char start[] = NGHTTP2_CLIENT_MAGIC "\0\0\0\4\0\0\0\0\0\0\x40\0\1\0\0\0\0\1\x83";
+    connection_receive(client_new(port)->connection,
+                       (slice_t){(const uint8_t *) start, sizeof start - 1}, port->now_ms);
+    port_run(port);
+    assert_true(figure_get(&port->stats.buffered_bytes) >= BOUND_HEAD_BYTES);
+}
+
 static void stopping_tells_clients_to_go_elsewhere(void **state) {
     port_t *port = *state;
     client_t *client = client_new(port);
@@ -233,6 +248,7 @@ int main(void) {
         PORT_TEST(calls_are_limited),
         PORT_TEST(a_slow_reader_makes_room_for_others),
         PORT_TEST(a_healthy_stream_makes_room_only_for_a_smaller_client),
+        PORT_TEST(headers_are_limited_and_counted),
         PORT_TEST(stopping_tells_clients_to_go_elsewhere),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
