@@ -205,9 +205,10 @@ static void group_visit(void *hint, watch_group_t *group) {
     if (!group->event_count++)
         group->event_first = visit->revision;
     group->event_last = visit->revision;
-    if (!copy_allowed(self, visit->event.size))
+    /* If the event lacks fields, the watches fall behind, and storage ends them in the right place. */
+    if (!copy_allowed(self, visit->event.size) ||
+        !event_append(&group->events, visit->event, group->filter.form))
         group->events.failed = true;
-    buffer_append(&group->events, visit->event.data, visit->event.size);
 }
 
 /* Storage is at `revision`, and what lies between is not told: those that it may concern ask. So do

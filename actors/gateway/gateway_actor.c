@@ -110,15 +110,19 @@ static void request_local(gateway_actor_t *self, envelope_t **envelope, const re
     buffer_free(&outcome);
 }
 
-static bool is_watch(method_t method) {
-    return method == METHOD_WATCH || method == METHOD_WATCH_TREE;
-}
-
 static void request_watch(gateway_actor_t *self, envelope_t **envelope, const request_t *request) {
     buffer_t outcome = {0};
     gateway_watch_cancel(self, *envelope, request);
     rpc_success(&outcome);
     pack_map(&outcome, 0);
+    answer_at_once(self, envelope, request->msgid, &outcome);
+    buffer_free(&outcome);
+}
+
+static void request_progress(gateway_actor_t *self, envelope_t **envelope,
+                             const request_t *request) {
+    buffer_t outcome = {0};
+    gateway_watch_progress(self, *envelope, request, &outcome);
     answer_at_once(self, envelope, request->msgid, &outcome);
     buffer_free(&outcome);
 }
@@ -167,7 +171,7 @@ static void request_serve(gateway_actor_t *self, envelope_t **envelope, const re
     }
     if (unchecked)
         pendings_uncheck(self->pendings, pendings_find(self->pendings, token));
-    if (is_watch(request->method))
+    if (method_watches(request->method))
         gateway_watch_begin(self, request);
     if (request->method == METHOD_LOCK)
         gateway_lock_begin(self, token, request, now_ms);

@@ -67,7 +67,7 @@ static void answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
         gateway_check_answer(self, token, outcome);
     else if (pending->kind == PENDING_WRITE)
         deletion_answer(pending, outcome);
-    else if (pending->method == METHOD_WATCH || pending->method == METHOD_WATCH_TREE)
+    else if (method_watches(pending->method))
         gateway_watch_answer(self, token, outcome);
     else if (pending->txn_read || method_kind(pending->method) == METHOD_KIND_READ)
         gateway_answer(self, token, outcome);

@@ -15,7 +15,8 @@
  *   strangers.c      writes from keys that belong to no known user
  *   pools.c          the sizes of the pools that users share, and their report
  *   answers.c        how a request ends
- *   pending.c, admission.c, grouping.c, shares.c, watches.c, waits.c: tables, which know no actor
+ *   pending.c, admission.c, grouping.c, shares.c, watches.c, intervals.c, waits.c: tables, which
+ *   know no actor
  *
  * A file calls those below it, and its own, never one above: tests/circles.py.
  */
@@ -392,6 +393,9 @@ void gateway_question_end(gateway_actor_t *self, uint64_t id);
 void gateway_credit(gateway_actor_t *self, const envelope_t *envelope, const request_t *request);
 void gateway_watch_cancel(gateway_actor_t *self, const envelope_t *envelope,
                           const request_t *request);
+/* Appends the outcome of watch_progress. */
+void gateway_watch_progress(gateway_actor_t *self, const envelope_t *envelope,
+                            const request_t *request, buffer_t *outcome);
 /* Lets a watch that is BEHIND ask for past changes, if it may be told of them. */
 void gateway_watch_ask(gateway_actor_t *self, watch_t *watch);
 /* The first revision that it has not heard of. */

@@ -7,7 +7,7 @@
 
 /* Storage may answer these later than at once, and then at a state that it does not name. */
 static bool parks(method_t method) {
-    return method == METHOD_WATCH || method == METHOD_WATCH_TREE || method == METHOD_SNAPSHOT;
+    return method_watches(method) || method == METHOD_SNAPSHOT;
 }
 
 static void query_add(gateway_actor_t *self, pending_t *pending) {

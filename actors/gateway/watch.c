@@ -96,15 +96,14 @@ static void stream_answer(buffer_t *out, const watch_t *watch, const beginning_t
 static watch_t *watch_open(gateway_actor_t *self, const pending_t *pending,
                            const request_t *request, const beginning_t *beginning) {
     uint8_t scratch[LIMIT_KEY_BYTES + 1];
-    bool tree = request->method == METHOD_WATCH_TREE;
+    uint64_t credit = request->has_credit ? request->credit : LIMIT_WATCH_CREDIT;
     watch_spec_t spec = {
         .poll = is_poll(request),
-        .tree = tree,
-        .key = tree ? rpc_directory_prefix(request->key, scratch) : request->key,
+        .filter = request_filter(request, scratch),
         .msgid = request->msgid,
         .next = beginning->next,
         .view = beginning->view,
-        .credit = is_poll(request) ? 1 : LIMIT_WATCH_CREDIT,
+        .credit = is_poll(request) ? 1 : credit,
         .due_ms = is_poll(request)
                       ? gateway_wait_end(request, pending->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS)
                       : self->now_ms + LIMIT_WATCH_IDLE_MS};
@@ -128,7 +127,7 @@ void gateway_watch_answer(gateway_actor_t *self, uint64_t token, slice_t outcome
     watch_t *watch = self->stopping ? NULL : watch_open(self, pending, &request, &beginning);
     if (!watch) {
         gateway_watch_orphan(self, outcome);
-        gateway_fail(self, token, RPC_UNAVAILABLE, "too many watches");
+        gateway_fail(self, token, RPC_UNAVAILABLE, RPC_TOO_MANY_WATCHES_TEXT);
         return;
     }
     if (watch->poll) {
@@ -221,8 +220,8 @@ static void question_put(gateway_actor_t *self, uint64_t token, const past_quest
 }
 
 static void question_add(gateway_actor_t *self, const watch_t *watch, buffer_t *scratch) {
-    past_question_t question = {.kind = watch->group->tree ? PAST_TREE : PAST_KEY,
-                                .key = {watch->group->key, watch->group->key_size},
+    past_question_t question = {.kind = PAST_CHANGES,
+                                .filter = watch->group->filter,
                                 .from = watch->next,
                                 .sender = watch->envelope->sender};
     if (watch->view) {
@@ -327,6 +326,38 @@ void gateway_watch_cancel(gateway_actor_t *self, const envelope_t *envelope,
     watch_t *watch = watch_of_client(self, envelope, request->watch);
     if (watch)
         gateway_watch_end(self, watch, NULL);
+}
+
+/* The revision up to which the stream has been sent all its events. */
+static uint64_t watch_progress(const gateway_actor_t *self, const watch_t *watch) {
+    uint64_t next = gateway_watch_next(self, watch);
+    return watch->view || !next ? 0 : next - 1;
+}
+
+void gateway_watch_progress(gateway_actor_t *self, const envelope_t *envelope,
+                            const request_t *request, buffer_t *outcome) {
+    unpack_t in = unpack_begin(request->watches);
+    size_t count = unpack_array(&in, LIMIT_CLIENT_WATCHES);
+    uint64_t progress = self->revision;
+    if (!count && share_is_strangers(shares_find(self->shares, &envelope->sender))) {
+        rpc_failure(outcome, RPC_PERMISSION_DENIED, "no user has the key of this connection");
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const watch_t *watch = watch_of_client(self, envelope, unpack_uint(&in, LIMIT_INTEGER));
+        if (!watch) {
+            rpc_failure(outcome, RPC_INVALID_ARGUMENT, "this connection has no such watch");
+            return;
+        }
+        uint64_t reached = watch_progress(self, watch);
+        progress = reached < progress ? reached : progress;
+    }
+    rpc_success(outcome);
+    pack_map(outcome, 2);
+    pack_str(outcome, "progress");
+    pack_uint(outcome, progress);
+    pack_str(outcome, "revision");
+    pack_uint(outcome, self->revision);
 }
 
 /* ---- ending ---- */

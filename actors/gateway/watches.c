@@ -1,10 +1,12 @@
-/* watches.c: tables of watches: by id and by due time (trees), by key (a hash of groups).
+/* watches.c: tables of watches: by id and by due time (trees), by filter (a hash of groups).
  *
  * The hash is one pass over a key: at each slash the hash of what came so far is that of a
  * directory. So a key of many slashes costs its length, not its square.
  */
 #include "actors/gateway/watches.h"
 
+#include <assert.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,6 +24,7 @@ struct watches {
     struct due_tree by_due;
     watch_group_t **slots; /* a power of two */
     size_t slot_count, group_count;
+    intervals_t ranges; /* of the groups that watch a range */
     uint64_t hash_seed, last_id;
     size_t count, live;
     shares_t *shares;
@@ -46,16 +49,36 @@ static uint64_t hash_add(uint64_t hash, uint8_t byte) {
     return (hash ^ byte) * HASH_PRIME;
 }
 
+static uint64_t hash_bytes(uint64_t hash, slice_t bytes) {
+    for (size_t i = 0; i < bytes.size; i++)
+        hash = hash_add(hash, bytes.data[i]);
+    return hash;
+}
+
 /* Mixes the bits at the end: slots are chosen by the low ones. */
-static uint64_t hash_end(uint64_t hash, bool tree) {
-    hash = hash_add(hash, tree);
+static uint64_t hash_end(uint64_t hash, filter_keys_t keys) {
+    hash = hash_add(hash, (uint8_t) keys);
     return hash ^ hash >> 32;
 }
 
-static watch_group_t *group_find(const watches_t *self, uint64_t hash, bool tree, slice_t key) {
+/* Groups that differ only in their form have the same hash. */
+static uint64_t filter_hash(const watches_t *self, const filter_t *filter) {
+    uint64_t hash = hash_bytes(self->hash_seed, filter->key);
+    if (filter->keys == FILTER_RANGE) /* the size tells where the key ends */
+        hash = hash_bytes((hash ^ filter->key.size) * HASH_PRIME, filter->end);
+    return hash_end(hash, filter->keys);
+}
+
+static bool group_has(const watch_group_t *group, uint64_t hash, filter_keys_t keys, slice_t key) {
+    return group->hash == hash && group->filter.keys == keys &&
+           slice_compare(group->filter.key, key) == 0;
+}
+
+static watch_group_t *group_find(const watches_t *self, uint64_t hash, const filter_t *filter) {
     watch_group_t *group = self->slots[hash & (self->slot_count - 1)];
-    while (group && (group->hash != hash || group->tree != tree || group->key_size != key.size ||
-                     (key.size && memcmp(group->key, key.data, key.size) != 0)))
+    while (group && !(group_has(group, hash, filter->keys, filter->key) &&
+                      slice_compare(group->filter.end, filter->end) == 0 &&
+                      group->filter.form == filter->form))
         group = group->chain;
     return group;
 }
@@ -79,24 +102,30 @@ static bool slots_grow(watches_t *self) {
     return true;
 }
 
-static watch_group_t *group_make(watches_t *self, bool tree, slice_t key) {
-    uint64_t hash = self->hash_seed;
-    for (size_t i = 0; i < key.size; i++)
-        hash = hash_add(hash, key.data[i]);
-    hash = hash_end(hash, tree);
-    watch_group_t *group = group_find(self, hash, tree, key);
+static slice_t slice_keep(uint8_t *room, slice_t bytes) {
+    if (bytes.size)
+        memcpy(room, bytes.data, bytes.size);
+    return (slice_t){room, bytes.size};
+}
+
+static watch_group_t *group_make(watches_t *self, const filter_t *filter) {
+    uint64_t hash = filter_hash(self, filter);
+    watch_group_t *group = group_find(self, hash, filter);
     if (group)
         return group;
     if (self->group_count == self->slot_count && !slots_grow(self))
         return NULL;
-    group = calloc(1, sizeof *group + key.size);
+    group = calloc(1, sizeof *group + filter->key.size + filter->end.size);
     if (!group)
         return NULL;
     group->hash = hash;
-    group->tree = tree;
-    group->key_size = key.size;
-    if (key.size)
-        memcpy(group->key, key.data, key.size);
+    group->filter = *filter;
+    group->filter.key = slice_keep(group->bytes, filter->key);
+    group->filter.end = slice_keep(group->bytes + filter->key.size, filter->end);
+    if (filter->keys == FILTER_RANGE) {
+        group->interval = (interval_t){.start = group->filter.key, .end = group->filter.end};
+        intervals_add(&self->ranges, &group->interval);
+    }
     TAILQ_INIT(&group->watches);
     group->chain = self->slots[hash & (self->slot_count - 1)];
     self->slots[hash & (self->slot_count - 1)] = group;
@@ -112,41 +141,60 @@ static void group_settle(watches_t *self, watch_group_t *group) {
     while (*at != group)
         at = &(*at)->chain;
     *at = group->chain;
+    if (group->filter.keys == FILTER_RANGE)
+        intervals_remove(&self->ranges, &group->interval);
     self->group_count--;
     buffer_free(&group->events);
     free(group);
 }
 
+typedef struct visitor {
+    void (*visit)(void *hint, watch_group_t *group);
+    void *hint;
+} visitor_t;
+
+/* Visits the groups of this key or prefix, one for each form. `hash` is that of its bytes. */
+static void groups_visit(const watches_t *self, uint64_t hash, filter_keys_t keys, slice_t key,
+                         const visitor_t *visitor) {
+    hash = hash_end(hash, keys);
+    for (watch_group_t *group = self->slots[hash & (self->slot_count - 1)]; group;
+         group = group->chain)
+        if (group_has(group, hash, keys, key))
+            visitor->visit(visitor->hint, group);
+}
+
+static void range_visit(void *hint, interval_t *interval) {
+    static_assert(offsetof(watch_group_t, interval) == 0, "an interval is cast to its group");
+    const visitor_t *visitor = hint;
+    visitor->visit(visitor->hint, (watch_group_t *) interval);
+}
+
 void watches_match(watches_t *self, slice_t key, void (*visit)(void *hint, watch_group_t *group),
                    void *hint) {
+    visitor_t visitor = {visit, hint};
     uint64_t hash = self->hash_seed;
-    watch_group_t *group = group_find(self, hash_end(hash, true), true, (slice_t){key.data, 0});
-    if (group)
-        visit(hint, group);
+    groups_visit(self, hash, FILTER_PREFIX, (slice_t){key.data, 0}, &visitor);
     for (size_t i = 0; i < key.size; i++) {
         hash = hash_add(hash, key.data[i]);
-        if (key.data[i] != '/')
-            continue;
-        group = group_find(self, hash_end(hash, true), true, (slice_t){key.data, i + 1});
-        if (group)
-            visit(hint, group);
+        if (key.data[i] == '/')
+            groups_visit(self, hash, FILTER_PREFIX, (slice_t){key.data, i + 1}, &visitor);
     }
-    group = group_find(self, hash_end(hash, false), false, key);
-    if (group)
-        visit(hint, group);
+    groups_visit(self, hash, FILTER_KEY, key, &visitor);
+    intervals_find(&self->ranges, key, range_visit, &visitor);
 }
 
 /* ---- watches ---- */
 
 watch_t *watches_open(watches_t *self, const watch_spec_t *spec, account_t *account,
                       envelope_t **envelope) {
-    size_t bytes = sizeof(watch_t) + sizeof(watch_group_t) + spec->key.size + (*envelope)->size;
+    size_t bytes = sizeof(watch_t) + sizeof(watch_group_t) + spec->filter.key.size +
+                   spec->filter.end.size + (*envelope)->size;
     if (account->watch_count >= LIMIT_CLIENT_WATCHES ||
         !shares_allow(self->shares, account->share, POOL_WATCHES, 1) ||
         !shares_allow(self->shares, account->share, POOL_WATCH_BYTES, bytes))
         return NULL;
     watch_t *watch = calloc(1, sizeof *watch);
-    watch_group_t *group = watch ? group_make(self, spec->tree, spec->key) : NULL;
+    watch_group_t *group = watch ? group_make(self, &spec->filter) : NULL;
     if (!group) {
         free(watch);
         return NULL;

@@ -3,8 +3,8 @@
  * Owns: watches, found by id, by key and by when something is due for them; their memory is
  * bounded (shares.h). Must not know: messages, answers.
  *
- * Watches of the same key or the same directory form a group, so a change costs as many look-ups
- * as its key has slashes, however many watches there are.
+ * Watches with the same filter form a group. A change costs as many look-ups as its key has
+ * slashes, and one search among the ranges (intervals.h), however many watches there are.
  */
 #ifndef DRAX_ACTORS_WATCHES_H
 #define DRAX_ACTORS_WATCHES_H
@@ -12,7 +12,9 @@
 #include <bsd/sys/queue.h>
 #include <bsd/sys/tree.h>
 
+#include "actors/gateway/intervals.h"
 #include "actors/gateway/pending.h"
+#include "broker/message/past.h"
 
 /* LIVE: it gets changes as they come about. BEHIND: changes from `next` on are to be asked for
  * first, when it may be told of them. */
@@ -42,6 +44,7 @@ typedef struct watch {
 } watch_t;
 
 struct watch_group {
+    interval_t interval; /* used only for a range */
     uint64_t hash;
     struct watch_group *chain; /* of the hash table */
     struct watch_queue watches;
@@ -52,9 +55,8 @@ struct watch_group {
     uint64_t event_first, event_last;
     SLIST_ENTRY(watch_group) touched;
     bool is_touched;
-    bool tree;
-    size_t key_size;
-    uint8_t key[];
+    filter_t filter; /* borrows from `bytes` */
+    uint8_t bytes[];
 };
 
 typedef struct watches watches_t;
@@ -64,8 +66,8 @@ int watches_new(watches_t **out, shares_t *shares, uint64_t seed);
 void watches_destroy(watches_t **self);
 
 typedef struct watch_spec {
-    bool poll, tree;
-    slice_t key; /* with `tree`, the prefix of the directory */
+    bool poll;
+    filter_t filter;
     uint32_t msgid;
     uint64_t next, view, credit, due_ms;
 } watch_spec_t;
@@ -93,7 +95,7 @@ watch_t *watches_first_due(watches_t *self); /* NULL: there are none */
 /* Forgets the group's events; a group without watches goes with them. */
 void watches_events_given(watches_t *self, watch_group_t *group);
 
-/* Calls `visit` for each group that a change of `key` concerns. */
+/* Calls `visit` for each group that a change of `key` concerns. It must not free a group. */
 void watches_match(watches_t *self, slice_t key, void (*visit)(void *hint, watch_group_t *group),
                    void *hint);
 

@@ -132,6 +132,11 @@ static int read_answer(storage_actor_t *self, const request_t *request, uint64_t
     static storage_handler_t *const handlers[METHOD_END] = {METHODS_STORAGE_READ(HANDLER)};
     if (handlers[request->method])
         return handlers[request->method](self, request, out);
+    if (method_watches(request->method) && request->with_previous && !self->options.keep_previous) {
+        rpc_failure(out, RPC_INVALID_ARGUMENT,
+                    "this node keeps no previous values: start it with --history-previous on");
+        return 0;
+    }
     return state_query_slice(self->state, request, storage_time_ms(self, self->now_ms), effort,
                              out);
 }

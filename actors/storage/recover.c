@@ -41,6 +41,7 @@ int storage_detail_set(char *detail, size_t size, const char *what, int rc) {
 
 void storage_state_set(storage_actor_t *self) {
     state_history_keep(self->state, self->options.keep_bytes, self->options.keep_revisions);
+    state_history_previous_set(self->state, self->options.keep_previous);
     if (self->options.memory_bytes) /* a watch needs several copies of a revision */
         state_history_bound(self->state, self->options.memory_bytes / 24);
     state_heads_limit(self->state, self->sizes.heads);

@@ -7,6 +7,26 @@
 
 #include "actors/storage/internal.h"
 
+/* Previous values are stored in the state, so they count against its quota. The history takes at
+ * most this fraction of the quota, because otherwise deleting keys might free nothing. */
+#define QUOTA_SHARE 8u
+
+static uint64_t smaller(uint64_t a, uint64_t b) {
+    return a < b ? a : b;
+}
+
+void storage_retention_settle(storage_options_t *options) {
+    if (!options->keep_bytes)
+        options->keep_bytes = JOURNAL_KEEP_BYTES;
+    if (options->keep_previous && options->quota_bytes)
+        options->keep_bytes = smaller(options->keep_bytes, 1 + options->quota_bytes / QUOTA_SHARE);
+    if (options->keep_revisions)
+        return;
+    options->keep_revisions = options->keep_bytes * JOURNAL_KEEP_REVISIONS / JOURNAL_KEEP_BYTES;
+    if (options->keep_revisions < JOURNAL_KEEP_REVISIONS)
+        options->keep_revisions = JOURNAL_KEEP_REVISIONS;
+}
+
 /* ---- entries for a peer that is behind ---- */
 
 /* Keeps the lowest index that was fetched in this period, and in the one before it. */
@@ -42,6 +62,11 @@ void storage_fetch(storage_actor_t *self, const message_t *message) {
 
 static uint64_t keep_bytes(const storage_actor_t *self) {
     return space_history_bytes(&self->space, self->options.keep_bytes);
+}
+
+/* How much of the log is kept for followers. A larger history keeps only the entries it needs. */
+static uint64_t follower_bytes(const storage_actor_t *self) {
+    return smaller(self->options.keep_bytes, JOURNAL_KEEP_BYTES);
 }
 
 /* Returns the greatest index from `low` to `high` at which at least `bytes` of the log remain, or 0
@@ -84,7 +109,7 @@ static uint64_t follower_pin(const storage_actor_t *self, uint64_t first, uint64
         if (fetched->index && fetched->period + 1 >= period && fetched->index - 1 < pin)
             pin = fetched->index - 1;
     }
-    uint64_t most = STORAGE_FETCHED_KEEP_FACTOR * self->options.keep_bytes;
+    uint64_t most = STORAGE_FETCHED_KEEP_FACTOR * follower_bytes(self);
     uint64_t oldest = index_by_bytes(self, first, flushed, space_history_bytes(&self->space, most));
     return oldest > pin ? oldest - 1 : pin;
 }
@@ -99,16 +124,17 @@ void storage_members_keep(storage_actor_t *self, uint64_t dropped) {
         log_warning(self->log, "cannot write the file members: %s", error_text(rc));
 }
 
-/* Keeps `keep_revisions` or `keep_bytes` of the log, whichever is less, and all entries that the
+/* Keeps a number of revisions or of bytes of the log, whichever is less, and all entries that the
  * history needs. Never drops an entry that is not flushed yet or is after `pin`. */
 int storage_compact(storage_actor_t *self, uint64_t pin) {
     uint64_t first = journal_first_index(self->journal);
     uint64_t flushed = state_flushed(self->state);
     uint64_t revision = state_revision(self->state);
     /* The oldest entry to keep. */
-    uint64_t oldest = index_by_bytes(self, first, flushed, keep_bytes(self));
+    uint64_t bytes = space_history_bytes(&self->space, follower_bytes(self));
+    uint64_t oldest = index_by_bytes(self, first, flushed, bytes);
     uint64_t upto = oldest ? oldest - 1 : 0;
-    uint64_t keep = self->options.keep_revisions;
+    uint64_t keep = smaller(self->options.keep_revisions, JOURNAL_KEEP_REVISIONS);
     if (revision > keep) {
         uint64_t index = state_index_of_revision(self->state, revision - keep);
         upto = index > upto ? index : upto;

@@ -287,10 +287,7 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
         self->options.kv_remains = leveldb_remains;
         self->options.kv_hint = self;
     }
-    if (!self->options.keep_bytes)
-        self->options.keep_bytes = JOURNAL_KEEP_BYTES;
-    if (!self->options.keep_revisions)
-        self->options.keep_revisions = JOURNAL_KEEP_REVISIONS;
+    storage_retention_settle(&self->options);
     if (!self->options.chunk_bytes)
         self->options.chunk_bytes = SNAPSHOT_CHUNK_BYTES;
     if (!self->options.flush_ms)

@@ -24,21 +24,26 @@
 
 /* ---- waiting for a flush ---- */
 
+static slice_t slice_keep(uint8_t *room, slice_t bytes) {
+    if (bytes.size)
+        memcpy(room, bytes.data, bytes.size);
+    return (slice_t){room, bytes.size};
+}
+
 int storage_view_wait(storage_actor_t *self, uint64_t token, const request_t *request,
                       uint64_t now_ms) {
     view_wait_t *wait = calloc(1, sizeof *wait);
     if (!wait)
         return DRAX_ENOMEM;
     uint8_t scratch[LIMIT_KEY_BYTES + 1];
-    slice_t prefix = rpc_directory_prefix(request->key, scratch);
+    wait->filter = request_filter(request, scratch);
+    wait->filter.key = slice_keep(wait->key, wait->filter.key);
+    wait->filter.end = slice_keep(wait->end, wait->filter.end);
     wait->token = token;
     wait->sender = request->sender;
     wait->backup = request->method == METHOD_SNAPSHOT;
     wait->applied = state_applied(self->state);
     wait->since_ms = now_ms;
-    wait->prefix_size = prefix.size;
-    if (prefix.size)
-        memcpy(wait->prefix, prefix.data, prefix.size);
     *self->watch.waits_last = wait;
     self->watch.waits_last = &wait->next;
     return 0;
@@ -139,7 +144,7 @@ static int first_answer(storage_actor_t *self, const view_wait_t *wait, view_slo
     slot->used_ms = now_ms;
     buffer_reset(&self->watch.events);
     buffer_reset(&self->outcome);
-    int rc = state_view_open(self->state, (slice_t){wait->prefix, wait->prefix_size}, &slot->view);
+    int rc = state_view_open(self->state, &wait->filter, &slot->view);
     if (rc == 0)
         rc = state_view_page(slot->view, &self->watch.events, &count, &more);
     if (rc == 0)
@@ -167,9 +172,9 @@ static int backup_answer(storage_actor_t *self, uint64_t token, uint64_t now_ms)
 /* What is flushed is later than the query, whose sender may have lost its rights since. */
 static int wait_answer(storage_actor_t *self, const view_wait_t *wait, view_slot_t *slot,
                        uint64_t now_ms) {
-    const request_t request = {.method = wait->backup ? METHOD_SNAPSHOT : METHOD_WATCH_TREE,
-                               .key = {wait->prefix, wait->prefix_size},
-                               .sender = wait->sender};
+    const request_t request = wait->backup
+                                  ? (request_t){.method = METHOD_SNAPSHOT, .sender = wait->sender}
+                                  : filter_request(&wait->filter, &wait->sender);
     refusal_t refusal;
     int rc = storage_admit(self, &request, &refusal);
     if (rc == 0)

@@ -67,7 +67,7 @@ int storage_changed(storage_actor_t *self, const entry_t *entry) {
     }
     while (rc == 0 && (rc = history_next(&reader, &change)) == 1) {
         buffer_reset(&self->outcome);
-        history_change_pack(&self->outcome, &change);
+        history_change_pack(&self->outcome, &change, history_change_form(&change));
         batch_add(&watch->changes, change.revision,
                   (slice_t){self->outcome.data, self->outcome.size});
         watch->count++;
@@ -143,16 +143,17 @@ static int changes_find(storage_actor_t *self, const past_question_t *question,
                         past_answer_t *out) {
     history_page_t page = {0};
     history_source_t source = {self, storage_entry_find};
-    history_query_t query = {.key = question->key,
-                             .tree = question->kind == PAST_TREE,
+    history_query_t query = {.filter = question->filter,
                              .from = question->from,
                              .bytes = LIMIT_EVENTS_BYTES,
                              .scan_bytes = STORAGE_SCAN_BYTES};
     buffer_t *events = &self->watch.events;
     int rc = state_history(self->state, &query, &source, events, &page);
     if (rc == DRAX_ECOMPACTED) {
-        out->compacted = state_history_first(self->state);
-    } else if (rc) {
+        out->compacted = page.next;
+        return 0;
+    }
+    if (rc) {
         out->compacted = state_revision(self->state) + 1;
         return storage_read_failed(self, rc, NULL);
     }
@@ -164,12 +165,9 @@ static int changes_find(storage_actor_t *self, const past_question_t *question,
 
 int storage_history_answer(storage_actor_t *self, const request_t *request, buffer_t *out) {
     uint8_t scratch[LIMIT_KEY_BYTES + 1];
-    bool tree = request->method == METHOD_HISTORY_TREE;
     uint64_t first = state_history_first(self->state);
     history_source_t source = {self, storage_entry_find};
-    history_query_t query = {.key =
-                                 tree ? rpc_directory_prefix(request->key, scratch) : request->key,
-                             .tree = tree,
+    history_query_t query = {.filter = request_filter(request, scratch),
                              .dated = true,
                              .from = request->from > first ? request->from : first,
                              .bytes = LIMIT_EVENTS_BYTES,
@@ -199,10 +197,7 @@ int storage_history_answer(storage_actor_t *self, const request_t *request, buff
 /* `refusal` is what the answer may borrow from. */
 static int question_serve(storage_actor_t *self, const past_question_t *question,
                           refusal_t *refusal, past_answer_t *out, uint64_t now_ms) {
-    const request_t request = {.method =
-                                   question->kind == PAST_KEY ? METHOD_WATCH : METHOD_WATCH_TREE,
-                               .key = question->key,
-                               .sender = question->sender};
+    const request_t request = filter_request(&question->filter, &question->sender);
     int rc = request.sender.kind == SENDER_USER ? storage_admit(self, &request, refusal) : 0;
     if (rc == STATE_REFUSED)
         out->denied = (slice_t){(const uint8_t *) refusal->text, strlen(refusal->text)};

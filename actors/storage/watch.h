@@ -22,8 +22,8 @@ typedef struct question_item {
 typedef struct view_wait {
     uint64_t token, applied, since_ms;
     bool backup;
-    size_t prefix_size;
-    uint8_t prefix[LIMIT_KEY_BYTES + 1];
+    filter_t filter; /* of a watch; borrows from the next two */
+    uint8_t key[LIMIT_KEY_BYTES + 1], end[LIMIT_KEY_BYTES];
     struct view_wait *next;
     sender_t sender;
 } view_wait_t;

@@ -1,16 +1,47 @@
 /* past.c: questions about past changes and their answers (grammar in past.h). */
 #include "broker/message/past.h"
 
+#include <string.h>
+
 #include "broker/error.h"
 #include "broker/limits.h"
 #include "broker/pack/unpack.h"
+
+bool filter_covers(const filter_t *self, slice_t key) {
+    if (self->keys == FILTER_RANGE)
+        return slice_compare(key, self->key) >= 0 &&
+               (!self->end.size || slice_compare(key, self->end) < 0);
+    if (self->keys == FILTER_PREFIX && key.size > self->key.size)
+        key.size = self->key.size;
+    return key.size == self->key.size && slice_compare(key, self->key) == 0;
+}
+
+static void filter_write(buffer_t *out, const filter_t *filter) {
+    pack_array(out, 4);
+    pack_uint(out, filter->keys);
+    pack_bin(out, filter->key.data, filter->key.size);
+    pack_bin(out, filter->end.data, filter->end.size);
+    pack_uint(out, filter->form);
+}
+
+static void filter_read(unpack_t *in, filter_t *out) {
+    unpack_arity(in, 4);
+    out->keys = (filter_keys_t) unpack_uint(in, FILTER_RANGE);
+    out->key = unpack_bin(in);
+    out->end = unpack_bin(in);
+    out->form = (event_form_t) unpack_uint(in, EVENT_PREVIOUS);
+    size_t slash =
+        out->keys == FILTER_PREFIX && out->key.size && out->key.data[out->key.size - 1] == '/';
+    if (out->key.size > LIMIT_KEY_BYTES + slash || out->end.size > LIMIT_KEY_BYTES)
+        unpack_fail(in);
+}
 
 void past_question_write(buffer_t *out, const past_question_t *question) {
     sender_write(out, &question->sender);
     pack_array(out, 3);
     pack_uint(out, question->kind);
-    pack_bin(out, question->key.data, question->key.size);
     pack_uint(out, question->from);
+    filter_write(out, &question->filter);
 }
 
 int past_question_read(past_question_t *out, slice_t bytes) {
@@ -18,11 +49,8 @@ int past_question_read(past_question_t *out, slice_t bytes) {
     unpack_t in = unpack_begin(bytes);
     unpack_arity(&in, 3);
     out->kind = (past_kind_t) unpack_uint(&in, PAST_HEARD);
-    out->key = unpack_bin(&in);
-    size_t slash = out->key.size && out->key.data[out->key.size - 1] == '/';
-    if (out->key.size > LIMIT_KEY_BYTES + slash)
-        unpack_fail(&in);
     out->from = unpack_uint(&in, LIMIT_INTEGER);
+    filter_read(&in, &out->filter);
     return unpack_end(&in);
 }
 
@@ -63,4 +91,43 @@ int event_key(slice_t event, slice_t *key) {
         rc = DRAX_EPROTO;
     *key = item.bytes;
     return rc;
+}
+
+static bool text_is(const item_t *item, const char *text) {
+    size_t size = strlen(text);
+    return item->type == ITEM_STR && item->bytes.size == size &&
+           memcmp(item->bytes.data, text, size) == 0;
+}
+
+/* The first form that has the field with this name, if the field begins that form's fields. */
+static event_form_t form_begun(const item_t *name) {
+    if (text_is(name, "previous"))
+        return EVENT_PREVIOUS;
+    return text_is(name, "created") ? EVENT_FULL : EVENT_PLAIN;
+}
+
+bool event_append(buffer_t *out, slice_t event, event_form_t form) {
+    item_t map, name, value;
+    if (unpack_item(&event, &map) != 0 || map.type != ITEM_MAP)
+        return false;
+    event_form_t has = EVENT_PLAIN;
+    size_t fields = 0;
+    for (slice_t rest = event; fields < map.count; fields++) {
+        size_t left = rest.size;
+        if (unpack_item(&rest, &name) != 0 || unpack_item(&rest, &value) != 0)
+            return false;
+        event_form_t begun = form_begun(&name);
+        if (begun > form) {
+            event.size -= left;
+            break;
+        }
+        if (fields == 0 && !text_is(&value, "put")) /* a deletion has no fields of its own */
+            begun = EVENT_FULL;
+        has = begun > has ? begun : has;
+    }
+    if (has < form)
+        return false;
+    pack_map(out, fields);
+    buffer_append(out, event.data, event.size);
+    return true;
 }

@@ -1,11 +1,12 @@
 /* past.h: what gateway and storage say to each other about changes of keys.
  *
- *   HISTORY: batch of [token, question]      question = sender [kind, key, from]   key = bin
+ *   HISTORY: batch of [token, question]      question = sender [kind, from, filter]
  *   PAST:    batch of [token, answer]        answer = [compacted, next, more, [event ...]] | denied
- *   CHANGES: batch of [revision, event]      event = {type, key, value?, index}, as clients get it
+ *   CHANGES: batch of [revision, event]      event: as clients get it, in the richest form known
+ *                                            filter = [keys, key:bin, end:bin, form]
  *
- * Changes of a key, or of all keys that begin with it, from a revision on: `compacted` is 0, or the
- * first revision still kept, when `from` is before it; `next` the first revision that was not
+ * The changes that match a filter, from a revision on: `compacted` is 0, or the next revision that
+ * is worth asking for, if `from` is not kept in that form; `next` the first revision that was not
  * looked at: an answer may be short; `more` is false.
  * The next page of the view `from` (storage/view.c): pairs instead of events, `more` when there is
  * another page, `next` as for a watch that has them all; `compacted` when the view is gone.
@@ -22,11 +23,33 @@
 #define PAST_VIEWS 16u
 #define PAST_HEARD_BYTES (512u << 10)
 
-typedef enum { PAST_KEY, PAST_TREE, PAST_PAGE, PAST_END, PAST_HEARD } past_kind_t;
+/* The fields of an event. Each form adds fields after those of the form before it. */
+typedef enum {
+    EVENT_PLAIN,   /* type, key, value?, index, by? */
+    EVENT_FULL,    /* for a put: created, version, lease? */
+    EVENT_PREVIOUS /* previous */
+} event_form_t;
+
+typedef enum {
+    FILTER_KEY,    /* `key` alone */
+    FILTER_PREFIX, /* all keys that begin with `key` */
+    FILTER_RANGE   /* from `key` up to, but not including, `end`; an empty `end` is no bound */
+} filter_keys_t;
+
+/* Which changes a watch wants, and in which form. */
+typedef struct filter {
+    filter_keys_t keys;
+    slice_t key, end;
+    event_form_t form;
+} filter_t;
+
+bool filter_covers(const filter_t *self, slice_t key);
+
+typedef enum { PAST_CHANGES, PAST_PAGE, PAST_END, PAST_HEARD } past_kind_t;
 
 typedef struct past_question {
     past_kind_t kind;
-    slice_t key;
+    filter_t filter;
     uint64_t from;
     sender_t sender;
 } past_question_t;
@@ -48,5 +71,7 @@ int past_answer_read(past_answer_t *out, slice_t bytes);
 
 /* The key of an event. */
 int event_key(slice_t event, slice_t *key);
+/* Appends the event in `form`. Returns false, and appends nothing, if it lacks such fields. */
+bool event_append(buffer_t *out, slice_t event, event_form_t form);
 
 #endif

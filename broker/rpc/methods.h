@@ -60,6 +60,8 @@
       (PARAM_KEY), OPTIONS_WRITE | OPTION_TTL_MS | OPTION_VALUE | OPTION_WAIT_MS, ADDS, TOKEN)     \
   ROW(17, UNLOCK, "unlock", unlock_apply, 0, WRITE_KEY, NO_TXN, SCAN,                              \
       (PARAM_KEY, PARAM_TOKEN), OPTIONS_WRITE, RESERVE, REVISION)                                  \
+  ROW(44, COMPACT, "compact", compact_apply, 2, ADMIN, NO_TXN, POINT,                              \
+      (PARAM_REVISION), OPTIONS_WRITE, RESERVE, REVISION)                                          \
   ROW(36, USER_ADD, "user_add", user_add_apply, 1, ADMIN, NO_TXN, POINT,                           \
       (PARAM_NAME), OPTIONS_USER, ADDS, CUSTOM)                                                    \
   ROW(37, USER_GRANT, "user_grant", user_grant_apply, 1, ADMIN, NO_TXN, POINT,                     \
@@ -141,7 +143,9 @@
   ROW(18, LOCK_CANCEL, "lock_cancel", request_lock_cancel, 0, ANY_USER, NO_TXN, POINT,             \
       (PARAM_MSGID), OPTIONS_NONE, LOCK)                                                           \
   ROW(29, WATCH_CANCEL, "watch_cancel", request_watch, 0, ANY_USER, NO_TXN, POINT,                 \
-      (PARAM_WATCH), OPTIONS_NONE, WATCH)
+      (PARAM_WATCH), OPTIONS_NONE, WATCH)                                                          \
+  ROW(45, WATCH_PROGRESS, "watch_progress", request_progress, 2, ANY_USER, NO_TXN, POINT,          \
+      (PARAM_WATCHES), OPTIONS_NONE, WATCH)
 
 #define METHODS_ALL(ROW)                                                                           \
     METHODS_WRITE(ROW) METHODS_STATE_READ(ROW) METHODS_STORAGE_READ(ROW)                           \

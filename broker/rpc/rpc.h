@@ -10,6 +10,7 @@
 #ifndef DRAX_BROKER_RPC_H
 #define DRAX_BROKER_RPC_H
 
+#include "broker/message/past.h"
 #include "broker/message/sender.h"
 #include "broker/pack/pack.h"
 #include "broker/rpc/methods.h"
@@ -177,6 +178,16 @@ typedef struct rpc_error {
 int request_decode(slice_t payload, request_t *out, rpc_error_t *error);
 /* The same of what a gateway has passed on, with its sender. */
 int command_decode(slice_t command, request_t *out, rpc_error_t *error);
+
+/* ---- watches (watch.c) ---- */
+
+/* Does the method begin a watch or a long poll? */
+bool method_watches(method_t method);
+/* The changes that a watch or a history request asks for. The filter borrows from the request and
+ * from `scratch`, which has room for LIMIT_KEY_BYTES + 1. */
+filter_t request_filter(const request_t *request, uint8_t *scratch);
+/* A request that needs the same permission as the filter's watch. It borrows from the filter. */
+request_t filter_request(const filter_t *filter, const sender_t *sender);
 
 /* ---- users (users.c) ---- */
 

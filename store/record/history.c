@@ -7,6 +7,7 @@
  */
 #include "store/record/history.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "broker/error.h"
@@ -18,7 +19,17 @@
 #define HISTORY_NEXT 4u
 #define HISTORY_KEY_HERE 8u
 #define HISTORY_VALUE_HERE 16u
-#define HEAD_BITS (TYPE_MASK | HISTORY_NEXT | HISTORY_KEY_HERE | HISTORY_VALUE_HERE)
+#define HISTORY_FULL 32u
+#define HISTORY_PREVIOUS 64u
+#define HEAD_BITS 127u
+
+static int change_take(history_reader_t *self, history_change_t *out);
+
+event_form_t history_change_form(const history_change_t *self) {
+    if (self->type == HISTORY_PUT && !self->full.version)
+        return EVENT_PLAIN;
+    return self->previous.index || history_change_creates(self) ? EVENT_PREVIOUS : EVENT_FULL;
+}
 
 void history_key(uint8_t out[HISTORY_KEY_BYTES], uint64_t first) {
     out[0] = PREFIX_HISTORY;
@@ -65,6 +76,23 @@ static void bytes_add(history_writer_t *self, slice_t bytes, bool here) {
         buffer_append(&self->record, bytes.data, bytes.size);
 }
 
+static void full_add(buffer_t *out, const history_full_t *full) {
+    uint8_t numbers[3 * VARINT_BYTES];
+    size_t size = varint_write(numbers, full->created);
+    size += varint_write(numbers + size, full->version);
+    size += varint_write(numbers + size, full->lease);
+    buffer_append(out, numbers, size);
+}
+
+static void previous_add(buffer_t *out, const history_previous_t *previous) {
+    uint8_t number[VARINT_BYTES];
+    buffer_append(out, number, varint_write(number, previous->index));
+    full_add(out, &previous->full);
+    buffer_append(out, number, varint_write(number, previous->value.size));
+    if (previous->value.size)
+        buffer_append(out, previous->value.data, previous->value.size);
+}
+
 static void stamp_add(history_writer_t *self, const history_change_t *change) {
     history_stamp_t *last = &self->now.stamp;
     if (change->wall_s == last->wall_s && change->by.size == last->by_size &&
@@ -92,12 +120,16 @@ void history_add(history_writer_t *self, const history_change_t *change) {
         return;
     stamp_add(self, change);
     bool has_value = change->type == HISTORY_PUT;
-    bool key_here = !named(self, change->key);
+    bool key_here = self->copies_keys || !named(self, change->key);
     uint8_t head = (uint8_t) change->type;
     if (change->revision != self->now.last && self->now.last)
         head |= HISTORY_NEXT;
     if (key_here)
         head |= HISTORY_KEY_HERE;
+    if (change->full.version)
+        head |= HISTORY_FULL;
+    if (change->previous.index)
+        head |= HISTORY_PREVIOUS;
     size_t head_at = self->record.size;
     buffer_append(&self->record, &head, 1);
     bytes_add(self, change->key, key_here);
@@ -107,33 +139,42 @@ void history_add(history_writer_t *self, const history_change_t *change) {
         if (value_here && !self->record.failed)
             self->record.data[head_at] |= HISTORY_VALUE_HERE;
     }
+    if (change->full.version)
+        full_add(&self->record, &change->full);
+    if (change->previous.index)
+        previous_add(&self->record, &change->previous);
     if (!self->now.first)
         self->now.first = change->revision;
     self->now.last = change->revision;
-    self->now.total += change->key.size + (has_value ? change->value.size : 0);
+    self->now.total +=
+        change->key.size + (has_value ? change->value.size : 0) + change->previous.value.size;
     self->now.size = self->record.size;
 }
 
-void history_pack_delete(buffer_t *out, slice_t key) {
+void history_pack_delete(buffer_t *out, slice_t key, const history_previous_t *previous) {
     uint8_t head[1 + VARINT_BYTES] = {HISTORY_DELETE | HISTORY_KEY_HERE};
+    if (previous->index)
+        head[0] |= HISTORY_PREVIOUS;
     buffer_append(out, head, 1 + varint_write(head + 1, key.size));
     buffer_append(out, key.data, key.size);
+    if (previous->index)
+        previous_add(out, previous);
 }
 
 /* They were packed as deletions. */
 static void packed_retype(uint8_t *bytes, size_t count, history_type_t type) {
-    for (size_t at = 0; at < count;) {
-        uint64_t size = 0;
-        bytes[at] = (uint8_t) (type | HISTORY_KEY_HERE);
-        slice_t rest = {bytes + at + 1, count - at - 1};
-        if (varint_take(&rest, &size))
+    history_reader_t reader = {.rest = {bytes, count}};
+    history_change_t change;
+    while (reader.rest.size) {
+        uint8_t *head = bytes + (count - reader.rest.size);
+        if (change_take(&reader, &change))
             return;
-        at = count - rest.size + size;
+        *head = (uint8_t) ((*head & ~TYPE_MASK) | type);
     }
 }
 
 void history_add_packed(history_writer_t *self, const history_change_t *like, slice_t changes,
-                        uint64_t key_bytes) {
+                        uint64_t bytes) {
     uint64_t revision = like->revision;
     history_type_t type = like->type;
     if (!changes.size)
@@ -150,7 +191,7 @@ void history_add_packed(history_writer_t *self, const history_change_t *like, sl
     if (!self->now.first)
         self->now.first = revision;
     self->now.last = revision;
-    self->now.total += key_bytes;
+    self->now.total += bytes;
     self->now.size = self->record.size;
 }
 
@@ -210,6 +251,10 @@ static int bytes_take(history_reader_t *self, bool here, slice_t *out) {
         return DRAX_ECORRUPT;
     if (varint_take(&self->rest, &size))
         return DRAX_ECORRUPT;
+    if (!here && self->without_payload) {
+        *out = (slice_t){NULL, 0};
+        return 0;
+    }
     slice_t *from = here ? &self->rest : &self->payload;
     int rc = take(from, gap, &skipped);
     return rc ? rc : take(from, size, out);
@@ -225,11 +270,22 @@ static int stamp_take(history_reader_t *self) {
     return self->by.size > LIMIT_USER_NAME_BYTES ? DRAX_ECORRUPT : 0;
 }
 
-int history_next(history_reader_t *self, history_change_t *out) {
+static int full_take(slice_t *rest, history_full_t *out) {
+    if (varint_take(rest, &out->created) || varint_take(rest, &out->version) ||
+        varint_take(rest, &out->lease))
+        return DRAX_ECORRUPT;
+    return out->version ? 0 : DRAX_ECORRUPT;
+}
+
+static int previous_take(history_reader_t *self, history_previous_t *out) {
+    if (varint_take(&self->rest, &out->index) || !out->index || full_take(&self->rest, &out->full))
+        return DRAX_ECORRUPT;
+    return bytes_take(self, true, &out->value);
+}
+
+static int change_take(history_reader_t *self, history_change_t *out) {
     slice_t head;
-    if (!self->rest.size)
-        return self->revision == self->last ? 0 : DRAX_ECORRUPT;
-    if (stamp_take(self) || take(&self->rest, 1, &head) || (head.data[0] & ~HEAD_BITS) ||
+    if (take(&self->rest, 1, &head) || (head.data[0] & ~HEAD_BITS) ||
         (head.data[0] & TYPE_MASK) > HISTORY_EXPIRE)
         return DRAX_ECORRUPT;
     if (head.data[0] & HISTORY_NEXT)
@@ -241,7 +297,17 @@ int history_next(history_reader_t *self, history_change_t *out) {
     int rc = bytes_take(self, head.data[0] & HISTORY_KEY_HERE, &out->key);
     if (rc == 0 && out->type == HISTORY_PUT)
         rc = bytes_take(self, head.data[0] & HISTORY_VALUE_HERE, &out->value);
-    return rc ? rc : 1;
+    if (rc == 0 && (head.data[0] & HISTORY_FULL))
+        rc = out->type == HISTORY_PUT ? full_take(&self->rest, &out->full) : DRAX_ECORRUPT;
+    if (rc == 0 && (head.data[0] & HISTORY_PREVIOUS))
+        rc = previous_take(self, &out->previous);
+    return rc;
+}
+
+int history_next(history_reader_t *self, history_change_t *out) {
+    if (!self->rest.size)
+        return self->revision == self->last ? 0 : DRAX_ECORRUPT;
+    return stamp_take(self) || change_take(self, out) ? DRAX_ECORRUPT : 1;
 }
 
 int history_copy(history_writer_t *out, history_reader_t *in) {
@@ -277,8 +343,43 @@ static void change_pack(buffer_t *out, const history_change_t *change, size_t mo
     }
 }
 
-void history_change_pack(buffer_t *out, const history_change_t *change) {
-    change_pack(out, change, 0);
+static size_t full_fields(const history_full_t *full) {
+    return 2u + (full->lease != 0);
+}
+
+static void full_pack(buffer_t *out, const history_full_t *full) {
+    pack_str(out, "created");
+    pack_uint(out, full->created);
+    pack_str(out, "version");
+    pack_uint(out, full->version);
+    if (full->lease) {
+        pack_str(out, "lease");
+        pack_uint(out, full->lease);
+    }
+}
+
+static void previous_pack(buffer_t *out, const history_previous_t *previous) {
+    pack_str(out, "previous");
+    if (!previous->index) {
+        pack_nil(out);
+        return;
+    }
+    pack_map(out, 2 + full_fields(&previous->full));
+    pack_str(out, "value");
+    pack_bin(out, previous->value.data, previous->value.size);
+    pack_str(out, "index");
+    pack_uint(out, previous->index);
+    full_pack(out, &previous->full);
+}
+
+void history_change_pack(buffer_t *out, const history_change_t *change, event_form_t form) {
+    assert(form <= history_change_form(change));
+    bool full = form >= EVENT_FULL && change->type == HISTORY_PUT;
+    change_pack(out, change, (full ? full_fields(&change->full) : 0) + (form == EVENT_PREVIOUS));
+    if (full)
+        full_pack(out, &change->full);
+    if (form == EVENT_PREVIOUS)
+        previous_pack(out, &change->previous);
 }
 
 void history_change_pack_dated(buffer_t *out, const history_change_t *change) {

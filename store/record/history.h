@@ -7,13 +7,18 @@
  *   pair   = "h" first:u64 -> record          first: revision of the record's first change
  *   record = index:u64 last:u64 total:u64 (stamp? change)*
  *   stamp  = 3:u8 wall_s:varint size:varint name   when and by whom, of the changes that follow
- *   change = head:u8 key value?               no value: delete, expire
- *   head   = type, 2 bits | HISTORY_NEXT | HISTORY_KEY_HERE | HISTORY_VALUE_HERE
+ *   change = head:u8 key value? full? previous?     no value: delete, expire
+ *   head   = type, 2 bits | HISTORY_NEXT | HISTORY_KEY_HERE | HISTORY_VALUE_HERE | HISTORY_FULL
+ *            | HISTORY_PREVIOUS
+ *   full   = created:varint version:varint lease:varint        of a put, with HISTORY_FULL
+ *   previous = index:varint full size:varint byte{size}        with HISTORY_PREVIOUS
  *   key, value = gap:varint size:varint       of the payload: `gap` bytes after the last one named
  *              | size:varint byte{size}       with its _HERE bit
  *
  * `index` is the log entry, 0 when the record needs none; `last` the revision of its last change;
- * `total` counts the bytes of keys and values of all changes up to the end of this record.
+ * `total` counts the bytes of keys, values and previous values up to the end of this record.
+ * `previous` is the pair that the change replaced or deleted. Release 0.2.0 cannot read `full` or
+ * `previous`, so they are written only from cluster version 2 on.
  * HISTORY_NEXT says that the change has the next revision, without it that of the change before. A
  * varint has 7 bits a byte, lowest first. Records are derived: equal on all nodes in what they
  * tell, not in their bytes; so they are not in the digest.
@@ -22,6 +27,7 @@
 #define DRAX_STORE_HISTORY_H
 
 #include "broker/limits.h"
+#include "broker/message/past.h"
 #include "store/kv/kv.h"
 
 #define PREFIX_HISTORY 'h'
@@ -30,13 +36,35 @@
 
 typedef enum { HISTORY_PUT = 0, HISTORY_DELETE = 1, HISTORY_EXPIRE = 2 } history_type_t;
 
+/* What a full pair has besides its key, value and index. */
+typedef struct history_full {
+    uint64_t created;
+    uint64_t version; /* 0: none of this is known */
+    uint64_t lease;   /* 0: none */
+} history_full_t;
+
+typedef struct history_previous {
+    uint64_t index; /* 0: the key did not exist, or the pair was not kept */
+    history_full_t full;
+    slice_t value;
+} history_previous_t;
+
 typedef struct history_change {
     uint64_t revision;
     history_type_t type;
     slice_t key, value; /* value: of a put */
     slice_t by;         /* a user's name; size 0: nobody's */
     uint64_t wall_s;    /* seconds since 1970; 0: not known */
+    history_full_t full; /* of a put */
+    history_previous_t previous;
 } history_change_t;
+
+static inline bool history_change_creates(const history_change_t *self) {
+    return self->type == HISTORY_PUT && self->full.version == 1;
+}
+
+/* The richest form in which the change can be given to clients. */
+event_form_t history_change_form(const history_change_t *self);
 
 void history_key(uint8_t out[HISTORY_KEY_BYTES], uint64_t first);
 int history_key_parse(slice_t key, uint64_t *first); /* DRAX_ECORRUPT */
@@ -67,6 +95,7 @@ typedef struct history_writer {
     buffer_t record;
     slice_t payload; /* of the entry; borrowed */
     uint64_t most;   /* that one revision may have of `told`; 0: any */
+    bool copies_keys; /* so that they can be read without the payload */
     history_mark_t now;
 } history_writer_t;
 
@@ -77,13 +106,13 @@ void history_begin(history_writer_t *self, uint64_t index, slice_t payload);
  * payload is named, the rest copied. */
 void history_add(history_writer_t *self, const history_change_t *change);
 /* The same for many deletions, or expiries, of one revision: each key was packed ahead, `told` says
- * how much clients are told of all of them, `key_bytes` how much of that are keys. First
- * history_room, which says whether they are kept at all, then the parts, each of them
- * but for its keys `like` this change. */
-void history_pack_delete(buffer_t *out, slice_t key);
+ * how much clients are told of all of them, `bytes` how much their keys and previous values take.
+ * First history_room, which says whether they are kept at all, then the parts, each of them
+ * but for its keys and previous pairs `like` this change. */
+void history_pack_delete(buffer_t *out, slice_t key, const history_previous_t *previous);
 bool history_room(history_writer_t *self, uint64_t revision, uint64_t told);
 void history_add_packed(history_writer_t *self, const history_change_t *like, slice_t changes,
-                        uint64_t key_bytes);
+                        uint64_t bytes);
 /* Takes back all that was added since `mark` was `self->now`. */
 void history_rewind(history_writer_t *self, const history_mark_t *mark);
 /* The record, complete: borrowed until the next begin; size 0: nothing changed. self->record.failed
@@ -99,11 +128,13 @@ typedef struct history_reader {
     uint64_t revision; /* of the last change read */
     slice_t by;        /* likewise, and the next */
     uint64_t wall_s;
+    bool without_payload; /* if set, keys and values that lie in the payload are read as empty */
 } history_reader_t;
 
 /* DRAX_ECORRUPT. `record` is borrowed. */
 int history_open(history_reader_t *out, uint64_t first, slice_t record);
-/* The payload of the entry `index`; borrowed. Needed before history_next unless index is 0. */
+/* The payload of the entry `index`; borrowed. Needed before history_next, unless index is 0 or
+ * `without_payload` is set. */
 void history_payload(history_reader_t *self, slice_t payload);
 /* 1: `out` is the next change, borrowing from record and payload. 0: no more. DRAX_ECORRUPT: the
  * record does not fit the payload. */
@@ -113,9 +144,9 @@ int history_next(history_reader_t *self, history_change_t *out);
  * DRAX_ECORRUPT. The record is history_end's. */
 int history_copy(history_writer_t *out, history_reader_t *in);
 
-/* A change as the protocol gives it to clients: {type, key, value?, index, by?}. */
-void history_change_pack(buffer_t *out, const history_change_t *change);
-/* The same with its `time`, where that is known. */
+/* A change as the protocol gives it to clients. `form` is at most history_change_form. */
+void history_change_pack(buffer_t *out, const history_change_t *change, event_form_t form);
+/* The same in the plain form, with its `time` where that is known. */
 void history_change_pack_dated(buffer_t *out, const history_change_t *change);
 
 #endif

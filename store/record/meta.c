@@ -25,14 +25,19 @@ static void size_add(buffer_t *out, size_t size) {
     buffer_append(out, bytes, sizeof bytes);
 }
 
+static uint32_t format_of(const meta_t *self) {
+    if (self->compacted || (self->tombstones && self->numbered_range_tombstones))
+        return META_FORMAT_NUMBERED;
+    if (self->tombstones)
+        return META_FORMAT_RANGE_TOMBSTONES;
+    return self->config.level ? META_FORMAT_LEVEL : META_FORMAT;
+}
+
 void meta_encode(const meta_t *self, buffer_t *out) {
     buffer_t config = {0};
     if (self->config.index && codec_config_encode(&config, &self->config))
         config.failed = true;
-    uint32_t with_range_tombstones = self->numbered_range_tombstones ? META_FORMAT_NUMBERED : META_FORMAT_RANGE_TOMBSTONES;
-    size_add(out, self->tombstones         ? with_range_tombstones
-                  : self->config.level ? META_FORMAT_LEVEL
-                                       : META_FORMAT);
+    size_add(out, format_of(self));
     number_add(out, self->applied);
     number_add(out, self->term);
     number_add(out, self->revision);
@@ -52,15 +57,23 @@ void meta_encode(const meta_t *self, buffer_t *out) {
         number_add(out, self->marks[i].revision);
         number_add(out, self->marks[i].index);
     }
+    if (self->compacted)
+        number_add(out, self->compacted);
     out->failed = out->failed || config.failed;
     buffer_free(&config);
 }
 
-static int marks_decode(meta_t *out, slice_t bytes) {
+/* The marks, and what follows them. */
+static int marks_decode(meta_t *out, slice_t bytes, uint32_t format) {
     if (bytes.size < 4)
         return DRAX_ECORRUPT;
     out->mark_count = be32_read(bytes.data);
-    if (out->mark_count > META_MARKS || bytes.size != 4 + out->mark_count * 16)
+    size_t size = 4 + out->mark_count * 16;
+    if (format >= META_FORMAT_NUMBERED && bytes.size == size + 8) {
+        out->compacted = be64_read(bytes.data + size);
+        size += 8;
+    }
+    if (out->mark_count > META_MARKS || bytes.size != size || out->compacted > out->revision)
         return DRAX_ECORRUPT;
     for (size_t i = 0; i < out->mark_count; i++) {
         const uint8_t *at = bytes.data + 4 + i * 16;
@@ -92,7 +105,7 @@ int meta_decode(meta_t *out, slice_t bytes) {
         if (rc)
             return rc == DRAX_ENOMEM || rc == DRAX_EVERSION ? rc : DRAX_ECORRUPT;
     }
-    return marks_decode(out, (slice_t){rest.data + config_size, rest.size - config_size});
+    return marks_decode(out, (slice_t){rest.data + config_size, rest.size - config_size}, format);
 }
 
 void meta_mark(meta_t *self, uint64_t index) {

@@ -7,6 +7,7 @@
  *           | "b" revision:u64 lease:u64 [number:u64] -> prefix   keys that are gone, not their
  *                                          records (range_tombstones.h); a number of 0 is left out
  *           | "d" due_ms:u64 lease:u64 -> "" derived: leases by when they are due
+ *           | "e" -> urls                  the members' etcd URLs (store/state/member_urls.h)
  *           | "g" lease:u64 -> lock        a lock that is held, by its lease
  *           | "k" key -> user              a user's key
  *           | "l" lease:u64 -> lease       a lease
@@ -39,7 +40,7 @@
  * `seq` is in page seq / ANSWERS_PAGE, at seq % ANSWERS_PAGE; those up to the session's floor stand
  * in a page until all of it goes, and do not count.
  *
- * a, g, k, l, o, s and w are the replicated state: the digest is the sum of their hashes, and a
+ * a, e, g, k, l, o, s and w are the replicated state: the digest is the sum of their hashes, and a
  * snapshot carries them alone. The others follow from them. Numbers are hashed as u64, one after
  * the other, and a whole page counts as the sum of its answers.
  *

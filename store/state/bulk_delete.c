@@ -36,7 +36,7 @@ static void ranges_add(state_t *self, const precount_t *precount, history_type_t
         if (recorded)
             history_add_packed(&self->history, &common,
                                (slice_t){range->changes.data, range->changes.size},
-                               range->key_bytes);
+                               range->key_bytes + range->previous_bytes);
     }
 }
 

@@ -5,6 +5,11 @@
  * the overlay that is flushed next. The journal keeps what the flushed records name, too, not only
  * those in memory: so no record names an entry that is gone, nor does one after a crash.
  *
+ * Records before the revision that `compact` has set go in the same way.
+ *
+ * With keep_previous, a change also holds its key and the pair that it replaced, so that reads at
+ * an older revision (query_past.c) do not need the journal.
+ *
  * A block whose commands change very much leaves several. One revision that alone is more than
  * state_history_bound allows, as clients are told of it, leaves none, and takes all before it
  * along.
@@ -23,6 +28,12 @@
 #define PRUNE_LEAST 1024u
 /* A record that has become so large between two commands is ended there. */
 #define PART_BYTES (4u << 20)
+/* An entry keeps previous pairs up to this fraction of what one revision may have. */
+#define PREVIOUS_SHARE 2u
+/* What a previous pair takes in an event besides its value, about. */
+#define PREVIOUS_PAIR_BYTES 48u
+
+_Static_assert(HISTORY_HEAD_BYTES < MEMO_HEAD_BYTES, "a walk shows the head of a record");
 
 static int history_cut(state_t *self, uint64_t first);
 
@@ -36,15 +47,19 @@ static int history_walk(state_t *self, merge_t *out) {
     return state_walk_prefix(self, out, (slice_t){prefix, sizeof prefix});
 }
 
-/* The record the walk stands at. DRAX_ENOTFOUND: it is past them. */
+/* The head of the record that the walk stands at. DRAX_ENOTFOUND: it is past them. */
 static int record_read(merge_t *walk, history_reader_t *out) {
     uint64_t first;
     if (!walk->valid)
         return DRAX_ENOTFOUND;
     int rc = history_key_parse(walk->key, &first);
-    if (rc == 0)
-        rc = merge_whole(walk);
     return rc ? rc : history_open(out, first, walk->value);
+}
+
+/* After record_read: makes the record's changes readable. */
+static int record_whole(merge_t *walk, history_reader_t *record) {
+    int rc = merge_whole(walk);
+    return rc ? rc : history_open(record, record->first, walk->value);
 }
 
 /* The record that holds `revision`: the walk stands at it, downwards. */
@@ -83,6 +98,8 @@ int history_store(state_t *self) {
 
 void history_block(state_t *self, slice_t payload) {
     self->history_apart = false;
+    self->history.copies_keys = self->keep_previous && state_bounded(self);
+    self->previous_bytes = 0;
     history_begin(&self->history, self->meta.applied + 1, payload);
 }
 
@@ -107,7 +124,8 @@ int state_changes(const state_t *self, const entry_t *entry, history_reader_t *o
 }
 
 uint64_t state_history_first(const state_t *self) {
-    return self->oldest.first ? self->oldest.first : self->meta.revision + 1;
+    uint64_t first = self->oldest.first ? self->oldest.first : self->meta.revision + 1;
+    return first > self->meta.compacted ? first : self->meta.compacted;
 }
 
 uint64_t history_names(const state_t *self) {
@@ -183,9 +201,9 @@ int history_load(state_t *self) {
     return rc == DRAX_ENOTFOUND ? 0 : rc;
 }
 
-/* Have enough changes come after the record that ends with `last` and `total`? */
+/* May the record that ends with `last` and `total` go? */
 static bool outlived(const state_t *self, uint64_t last, uint64_t total) {
-    return last + self->keep_revisions <= self->meta.revision ||
+    return last < self->meta.compacted || last + self->keep_revisions <= self->meta.revision ||
            self->history.now.total - total >= self->keep_bytes;
 }
 
@@ -256,6 +274,8 @@ static int named_copy(state_t *self, const history_source_t *source, history_wri
     if (rc)
         return rc;
     rc = oldest_read(&walk, self->named.first, &record);
+    if (rc == 0)
+        rc = record_whole(&walk, &record);
     if (rc == 0)
         rc = source->entry(source->self, record.index, &payload);
     if (rc == 0) {
@@ -352,84 +372,67 @@ int state_history_forget(state_t *self, uint64_t first) {
     return rc;
 }
 
-/* ---- reading ---- */
+/* ---- previous pairs ---- */
 
-static bool wanted(const history_query_t *query, const history_change_t *change) {
-    slice_t key = change->key;
-    if (change->revision < query->from || key.size < query->key.size ||
-        (!query->tree && key.size != query->key.size))
-        return false;
-    return !query->key.size || memcmp(key.data, query->key.data, query->key.size) == 0;
+void state_history_previous_set(state_t *self, bool keep) {
+    self->keep_previous = keep;
 }
 
-/* The changes of one record. 1: the page is full, and `next` is set; 0: all were looked at. */
-static int record_take(history_reader_t *record, const history_query_t *query, buffer_t *out,
-                       history_page_t *page) {
-    history_change_t change;
-    uint64_t taken = 0; /* the revision of the last change packed */
-    int rc;
-    while ((rc = history_next(record, &change)) == 1) {
-        if (!wanted(query, &change))
-            continue;
-        if (out->size >= query->bytes && change.revision != taken && page->count) {
-            page->next = change.revision;
-            return 1;
-        }
-        taken = change.revision;
-        if (query->dated)
-            history_change_pack_dated(out, &change);
-        else
-            history_change_pack(out, &change);
-        page->count++;
-    }
-    page->next = record->last + 1;
-    return rc ? rc : out->size >= query->bytes && page->count;
+/* A small write can replace a large value, so the budget of an entry does not limit this work.
+ * keep_bytes falls when the disk fills, and a deletion must then free space instead of moving it. */
+static bool previous_wanted(const state_t *self, uint64_t bytes) {
+    return self->history.copies_keys && bytes <= self->history.most / PREVIOUS_SHARE &&
+           bytes <= self->keep_bytes;
 }
 
-/* Stands the walk at the record that holds `from`, to go upwards. */
-static int from_seek(merge_t *walk, uint64_t from, history_reader_t *record) {
-    int rc = record_of(walk, from, record);
-    return rc ? rc : oldest_read(walk, record->first, record);
+/* `record` is the stored record of `pair_key`, or is empty if it has to be looked up. An error only
+ * leaves the pair out, because the outcome of a write must not depend on the history. */
+static history_previous_t previous_read(state_t *self, slice_t pair_key, slice_t record,
+                                        uint64_t *bytes) {
+    found_t at = {.value = record};
+    record_t old;
+    if (!previous_wanted(self, *bytes) || (!record.size && state_lookup(self, pair_key, &at)) ||
+        record_parse(at.value, &old))
+        return (history_previous_t){0};
+    *bytes += PREVIOUS_PAIR_BYTES + old.value.size;
+    (void) budget_effort(&self->budget, old.value.size);
+    if (!previous_wanted(self, *bytes))
+        return (history_previous_t){0};
+    return (history_previous_t){old.index, {old.created, old.version, old.lease}, old.value};
 }
 
-static int records_take(merge_t *walk, const history_query_t *query, const history_source_t *source,
-                        budget_t *budget, buffer_t *out, history_page_t *page) {
-    history_reader_t record;
-    size_t scanned = 0;
-    int rc = from_seek(walk, query->from, &record);
-    while (rc == 0) {
-        slice_t payload = {NULL, 0};
-        if (record.index)
-            rc = source->entry(source->self, record.index, &payload);
-        if (rc)
-            return rc;
-        history_payload(&record, payload);
-        scanned += payload.size + record.rest.size;
-        (void) budget_effort(budget, LIMIT_KEY_COST_BYTES + payload.size + record.rest.size);
-        rc = record_take(&record, query, out, page);
-        if (rc)
-            return rc < 0 ? rc : 0;
-        if (scanned >= query->scan_bytes)
-            return 0;
-        rc = merge_next(walk);
-        if (rc == 0)
-            rc = record_read(walk, &record);
-    }
-    return rc == DRAX_ENOTFOUND ? 0 : rc;
+history_previous_t history_previous_of(state_t *self, const user_t *user) {
+    if (!user->exists)
+        return (history_previous_t){0};
+    return previous_read(self, record_key(&user->key), (slice_t){NULL, 0}, &self->previous_bytes);
 }
 
-int state_history(state_t *self, const history_query_t *query, const history_source_t *source,
-                  buffer_t *out, history_page_t *page) {
-    *page = (history_page_t){.next = query->from};
-    if (query->from > self->meta.revision)
-        return 0;
-    if (query->from < state_history_first(self))
-        return DRAX_ECOMPACTED;
-    merge_t walk;
-    int rc = history_walk(self, &walk);
-    if (rc)
-        return rc;
-    rc = records_take(&walk, query, source, &self->budget, out, page);
-    merge_close(&walk);
-    return rc == 0 && out->failed ? DRAX_ENOMEM : rc;
+uint64_t history_deletion_pack(state_t *self, const merge_t *at, uint64_t *bytes, buffer_t *out) {
+    uint64_t before = *bytes;
+    history_previous_t previous = {0};
+    slice_t record = at->size == at->value.size ? at->value : (slice_t){NULL, 0};
+    if (!self->applying || previous_wanted(self, self->previous_bytes))
+        previous = previous_read(self, at->key, record, bytes);
+    if (self->applying)
+        self->previous_bytes += *bytes - before;
+    history_pack_delete(out, (slice_t){at->key.data + 1, at->key.size - 1}, &previous);
+    return *bytes - before;
+}
+
+/* ---- walking over the records ---- */
+
+int history_seek(state_t *self, uint64_t revision, merge_t *walk, history_reader_t *out) {
+    int rc = history_walk(self, walk);
+    if (rc == 0)
+        rc = record_of(walk, revision, out);
+    if (rc == 0)
+        rc = oldest_read(walk, out->first, out); /* from now on the walk goes upwards */
+    return rc ? rc : record_whole(walk, out);
+}
+
+int history_step(merge_t *walk, history_reader_t *out) {
+    int rc = merge_next(walk);
+    if (rc == 0)
+        rc = record_read(walk, out);
+    return rc ? rc : record_whole(walk, out);
 }

@@ -14,12 +14,14 @@
  *   session.c          exactly once;  answers.c   the answers kept for it
  *   rights.c           who may do what;  owned.c   whose a session is
  *   access.c           the methods about users;  access_read.c;  principals.c   users in memory
- *   history.c    what changed, for watches
+ *   history.c    what changed, for watches;  history_read.c   reading it;  compact.c   its floor
  *   expiry.c           what is due
  *   budget.c           what an entry or a read may cost;  usage.c   users' shares of the pools
  *   read.c             starting and interrupting a read;  counts.c   how many keys a range has
  *   query.c            reads;  query_watch.c   the begin of a watch;  page.c   pairs in an answer
- *   query_leases.c     the list of leases
+ *   query_leases.c     the list of leases;  previous.c   the option previous of writes
+ *   query_past.c       reads at an older revision;  old_pairs.c   the replaced pairs for its page
+ *   span.c             ranges of stored keys
  *   snapshot.c   sending what is flushed;  staging.c   receiving it;  sum.c   what both check
  *
  * Invariants besides those of state.h
@@ -127,6 +129,8 @@ struct state {
     uint64_t frozen_names, flushed_names;
     uint64_t history_added; /* records since the last pruning */
     uint64_t keep_bytes, keep_revisions;
+    bool keep_previous;
+    uint64_t previous_bytes; /* that were read for the history in the entry being applied */
 
     buffer_t scratch;   /* the record that state_lookup found in kv */
     buffer_t outcome;   /* of the command being applied */
@@ -336,6 +340,24 @@ int history_load(state_t *self);
 int history_prune(state_t *self);
 /* The first entry that a record names, the overlay's included; UINT64_MAX: none. */
 uint64_t history_names(const state_t *self);
+
+/* Gives the pair that `user` has now, if the history is to keep it. Otherwise `index` is 0. The
+ * value is borrowed until the next lookup or change. */
+history_previous_t history_previous_of(state_t *self, const user_t *user);
+/* Appends the deletion of the data key at which `at` stands, as history_pack_delete does. `*bytes`
+ * is how much the previous pairs of the whole deletion take so far. Returns what it added to that. */
+uint64_t history_deletion_pack(state_t *self, const merge_t *at, uint64_t *bytes, buffer_t *out);
+/* Opens a walk over the records, and moves it to the one that holds `revision`. The caller closes
+ * the walk, also after an error. */
+int history_seek(state_t *self, uint64_t revision, merge_t *walk, history_reader_t *out);
+/* Moves to the next record. DRAX_ENOTFOUND: there is none. */
+int history_step(merge_t *walk, history_reader_t *out);
+
+/* ---- the oldest revision that may be read (compact.c) ---- */
+
+write_handler_t compact_apply;
+/* The refusal of a revision that the store has not reached. */
+void future_refuse(const state_t *self, buffer_t *out);
 
 /* ---- exactly once (session.c) ---- */
 

@@ -17,16 +17,16 @@ static void run_add(buffer_t *runs, const record_t *record) {
         buffer_append(runs, &one, sizeof one);
 }
 
-static void key_add(const precount_t *self, range_t *range, slice_t pair_key,
+static void key_add(state_t *state, precount_t *self, range_t *range, const merge_t *at,
                     const record_t *record) {
-    slice_t key = {pair_key.data + 1, pair_key.size - 1};
     range->digest += record->hash;
     range->keys++;
     range->expiring += record->due_ms != 0;
-    range->key_bytes += key.size;
+    range->key_bytes += at->key.size - 1;
     run_add(&range->runs, record);
     if (!self->exceeds_history)
-        history_pack_delete(&range->changes, key);
+        range->previous_bytes +=
+            history_deletion_pack(state, at, &self->previous_bytes, &range->changes);
 }
 
 /* Adds the data key at the walk's position. For a lease, the walk is over its index records and
@@ -45,7 +45,7 @@ static int pair_add(state_t *state, precount_t *self, range_t *range, const merg
     if (self->lease && record.lease != self->lease)
         return DRAX_ECORRUPT;
     if (!self->lease || !range_tombstones_of(&state->tombstones, at->key, &record))
-        key_add(self, range, at->key, &record);
+        key_add(state, self, range, at, &record);
     return 0;
 }
 
@@ -59,7 +59,7 @@ static int range_read(state_t *state, precount_t *self, range_t *range, const sl
     int rc = range_tombstones_seek(&state->tombstones, walk, first);
     while (rc == 0 && walk->valid && span_has(&self->span, walk->key) &&
            (!end || kv_key_compare(walk->key, *end) < 0)) {
-        if (!end && (pairs == most || bytes > RANGE_BYTES)) {
+        if (!end && (pairs == most || bytes > RANGE_BYTES || range->previous_bytes > RANGE_BYTES)) {
             memcpy(self->next.bytes, walk->key.data, walk->key.size);
             self->next.size = walk->key.size;
             return 0;
@@ -92,7 +92,8 @@ static int range_walk(state_t *state, precount_t *self, range_t *range, const sl
 static int range_count(state_t *state, precount_t *self, range_t *range, const slice_t *end) {
     self->keys -= range->keys;
     self->key_bytes -= range->key_bytes;
-    range->digest = range->keys = range->expiring = range->key_bytes = 0;
+    self->previous_bytes -= range->previous_bytes;
+    range->digest = range->keys = range->expiring = range->key_bytes = range->previous_bytes = 0;
     buffer_reset(&range->changes);
     buffer_reset(&range->runs);
     int rc = range_walk(state, self, range, end);

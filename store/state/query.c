@@ -5,6 +5,7 @@
 #include "store/state/page.h"
 
 #include "broker/error.h"
+#include "store/state/query_past.h"
 
 static read_handler_t get_answer, exists_answer, list_answer, range_answer, members_answer,
     watch_begin_answer;
@@ -18,6 +19,8 @@ int query_answer(state_t *self, const request_t *request, uint64_t time_ms, buff
         rc = handlers[request->method](self, request, time_ms, out);
     else
         rpc_failure(out, RPC_INVALID_ARGUMENT, "not a read");
+    if (rc == STATE_REFUSED) /* the handler has appended the refusal */
+        rc = 0;
     return rc == 0 && out->failed ? DRAX_ENOMEM : rc;
 }
 
@@ -36,7 +39,8 @@ static void revision_write(state_t *self, buffer_t *out) {
 
 static int get_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
     user_t user;
-    int rc = user_load(self, request->key, &user);
+    int rc = request->revision ? past_user_load(self, request, &user, out)
+                               : user_load(self, request->key, &user);
     if (rc)
         return rc;
     if (!user.exists) {
@@ -45,7 +49,8 @@ static int get_answer(state_t *self, const request_t *request, uint64_t time_ms,
     }
     const record_t *record = &user.record;
     rpc_success(out);
-    pack_map(out, 4u + 2u * request->full + (record->due_ms != 0) + 2u * (record->lease != 0));
+    bool expires = record->due_ms || (record->lease && !request->revision);
+    pack_map(out, 4u + 2u * request->full + expires + (record->lease != 0));
     pack_str(out, "key");
     pack_key(out, request->key.data, request->key.size);
     pack_str(out, "value");
@@ -59,18 +64,15 @@ static int get_answer(state_t *self, const request_t *request, uint64_t time_ms,
         pack_uint(out, record->version);
     }
     revision_write(self, out);
-    if (record->due_ms)
-        ttl_write(record->due_ms, time_ms, out);
-    if (!record->lease)
-        return 0;
-    lease_use_t use;
-    rc = lease_load(self, record->lease, &use);
-    if (rc)
-        return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
-    ttl_write(use.lease.due_ms, time_ms, out);
-    pack_str(out, "lease");
-    pack_uint(out, use.id);
-    return 0;
+    lease_use_t use = {.lease.due_ms = record->due_ms};
+    rc = expires && record->lease ? lease_load(self, record->lease, &use) : 0;
+    if (expires)
+        ttl_write(use.lease.due_ms, time_ms, out);
+    if (record->lease) {
+        pack_str(out, "lease");
+        pack_uint(out, record->lease);
+    }
+    return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
 }
 
 static int exists_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
@@ -218,7 +220,8 @@ static int range_answer(state_t *self, const request_t *request, uint64_t time_m
     (void) time_ms;
     page_t page = page_begin(self, request);
     uint64_t count;
-    int rc = range_page_fill(self, request, &page, &count);
+    int rc = request->revision ? past_page_fill(self, request, &page, &count, out)
+                               : range_page_fill(self, request, &page, &count);
     if (rc)
         return rc;
     if (page_too_large(&page)) {

@@ -9,29 +9,31 @@
  */
 #include "broker/error.h"
 #include "store/state/page.h"
+#include "store/state/span.h"
 
 static void number_write(buffer_t *out, const char *name, uint64_t value) {
     pack_str(out, name);
     pack_uint(out, value);
 }
 
-static int key_fill(state_t *self, const request_t *request, page_t *page) {
+static int key_fill(state_t *self, slice_t key, page_t *page) {
     user_t user;
-    int rc = user_load(self, request->key, &user);
+    int rc = user_load(self, key, &user);
     if (rc || !user.exists)
         return rc;
     return page_add(page, record_key(&user.key), user.at.value);
 }
 
-static int tree_fill(state_t *self, const request_t *request, page_t *page) {
-    uint8_t scratch[LIMIT_KEY_BYTES + 1];
-    record_key_t prefix;
+static int span_fill(state_t *self, const filter_t *filter, page_t *page) {
+    span_t span;
     merge_t walk;
-    record_key_user(&prefix, rpc_directory_prefix(request->key, scratch));
-    int rc = state_walk_prefix(self, &walk, record_key(&prefix));
+    span_of_filter(&span, filter);
+    if (span_is_empty(&span))
+        return 0;
+    int rc = state_walk_range(self, &walk, record_key(&span.start), record_key(&span.end));
     if (rc)
         return rc;
-    rc = range_tombstones_seek(&self->tombstones, &walk, record_key(&prefix));
+    rc = range_tombstones_seek(&self->tombstones, &walk, record_key(&span.start));
     if (rc == 0)
         rc = page_fill(page, self, &walk);
     merge_close(&walk);
@@ -43,11 +45,14 @@ int watch_answer(state_t *self, const request_t *request, buffer_t *out) {
         rpc_compacted(out, state_history_first(self));
         return 0;
     }
+    uint8_t scratch[LIMIT_KEY_BYTES + 1];
+    filter_t filter = request_filter(request, scratch);
     page_t page = page_begin(self, request);
+    page.full_pairs = filter.form >= EVENT_FULL;
     int rc = 0;
-    if (!request->from)
-        rc = request->method == METHOD_WATCH ? key_fill(self, request, &page)
-                                             : tree_fill(self, request, &page);
+    if (!request->from && !request->no_pairs)
+        rc = filter.keys == FILTER_KEY ? key_fill(self, filter.key, &page)
+                                       : span_fill(self, &filter, &page);
     if (rc)
         return rc;
     bool whole = request->has_wait && !request->from;

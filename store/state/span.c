@@ -24,6 +24,13 @@ void span_of_range(span_t *out, slice_t start, slice_t end) {
         out->end.bytes[0]++; /* past all data keys */
 }
 
+void span_of_filter(span_t *out, const filter_t *filter) {
+    assert(filter->keys != FILTER_KEY);
+    span_of_range(out, filter->key, filter->end);
+    if (filter->keys == FILTER_PREFIX)
+        prefix_end(&out->end, record_key(&out->start));
+}
+
 void span_of_deletion(span_t *out, const deletion_t *deletion) {
     uint8_t scratch[LIMIT_KEY_BYTES + 1];
     if (deletion->is_range) {

@@ -176,7 +176,10 @@ void state_history_keep(state_t *self, uint64_t bytes, uint64_t revisions);
 /* A revision with more than `bytes` of changes is not kept, and ends history up to there. At most
  * JOURNAL_KEEP_BYTES, as from the start. */
 void state_history_bound(state_t *self, uint64_t bytes);
-/* The first revision whose changes are kept: revision + 1 when none are. */
+/* Whether each change also keeps the pair that it replaces, from cluster version 2 on. At first it
+ * does not. */
+void state_history_previous_set(state_t *self, bool keep);
+/* The first revision whose changes are kept and not compacted: revision + 1 when there is none. */
 uint64_t state_history_first(const state_t *self);
 /* The first log entry that history names, here or in what is flushed, which is where a start would
  * go on: the journal must keep it and all after it. UINT64_MAX: none. */
@@ -189,10 +192,8 @@ typedef struct history_source {
     int (*entry)(void *self, uint64_t index, slice_t *payload);
 } history_source_t;
 
-/* Which changes: of `key`, or, with `tree`, of all keys that begin with it. */
 typedef struct history_query {
-    slice_t key;
-    bool tree;
+    filter_t filter;
     uint64_t from;     /* the first revision wanted */
     size_t bytes;      /* of packed changes: no new revision is begun beyond */
     size_t scan_bytes; /* of the log, likewise */
@@ -205,8 +206,9 @@ typedef struct history_page {
 } history_page_t;
 
 /* Writes the changes, each as history_change_pack does, to `out`, which is empty; all of a revision
- * or none. DRAX_ECOMPACTED: `from` is before state_history_first. Other errors are the source's, or
- * DRAX_ECORRUPT. */
+ * or none. The page ends before a revision that is not kept in the filter's form. DRAX_ECOMPACTED:
+ * `from` is such a revision, or is before state_history_first; `next` is then the next one that is
+ * worth asking for. Other errors are the source's, or DRAX_ECORRUPT. */
 int state_history(state_t *self, const history_query_t *query, const history_source_t *source,
                   buffer_t *out, history_page_t *page);
 
@@ -222,11 +224,11 @@ int state_history_forget(state_t *self, uint64_t first);
 
 /* ---- views ---- */
 
-/* What is flushed of the keys that begin with `prefix`, to be read page by page. Open any number
+/* What is flushed of the keys that `filter` covers, to be read page by page. Open any number
  * (the caller bounds them); close all before the state, and when kv_write asks for it (kv.h).
  * DRAX_ENOTFOUND: nothing was ever flushed. */
 typedef struct state_view state_view_t;
-int state_view_open(state_t *self, slice_t prefix, state_view_t **out);
+int state_view_open(state_t *self, const filter_t *filter, state_view_t **out);
 void state_view_close(state_view_t **view);
 uint64_t state_view_revision(const state_view_t *self);
 /* Writes the next page of pairs, as `list` gives them, to `out`, which is empty. */

@@ -78,10 +78,21 @@ static slice_t user_key(const user_t *user) {
     return (slice_t){user->key.bytes + 1, user->key.size - 1};
 }
 
-static void user_changed(state_t *self, const user_t *user, history_type_t type, slice_t value) {
-    history_change_t change = {
-        self->change_revision, type,        user->given.size ? user->given : user_key(user), value,
-        self->author->name,    self->wall_s};
+/* Adds the change to the history. Call this before the key's record is replaced. `record` is the
+ * new one, or NULL for a deletion. */
+static void user_changed(state_t *self, const user_t *user, history_type_t type,
+                         const record_t *record) {
+    history_change_t change = {.revision = self->change_revision,
+                               .type = type,
+                               .key = user->given.size ? user->given : user_key(user),
+                               .by = self->author->name,
+                               .wall_s = self->wall_s};
+    if (record)
+        change.value = record->value;
+    if (record && state_bounded(self))
+        change.full = (history_full_t){record->created, record->version, record->lease};
+    if (self->keep_previous)
+        change.previous = history_previous_of(self, user);
     history_add(&self->history, &change);
 }
 
@@ -184,6 +195,7 @@ int user_put(state_t *self, user_t *user, slice_t value, life_t life) {
     uint8_t header[RECORD_HEADER_BYTES];
     record.hash = record_hash(&record, key);
     size_t size = record_header_write(&record, header);
+    user_changed(self, user, HISTORY_PUT, &record);
     uint8_t *room = overlay_put(self->overlay, user->at.node, key, size + value.size);
     if (!room)
         return DRAX_ENOMEM;
@@ -198,7 +210,6 @@ int user_put(state_t *self, user_t *user, slice_t value, life_t life) {
         range_tombstones_written(&self->tombstones, key);
     if (self->precount)
         precount_touch(self->precount, key, lease, life.lease);
-    user_changed(self, user, HISTORY_PUT, value);
     self->meta.digest += record.hash;
     self->meta.keys++;
     if (!life.due_ms)
@@ -222,6 +233,6 @@ int user_delete(state_t *self, user_t *user, history_type_t type) {
         counts_change(&self->counts, record_key(&user->key), -1);
     if (self->precount)
         precount_touch(self->precount, record_key(&user->key), user->record.lease, 0);
-    user_changed(self, user, type, (slice_t){NULL, 0});
+    user_changed(self, user, type, NULL);
     return state_pair_delete(self, &user->at, record_key(&user->key));
 }

@@ -1,15 +1,17 @@
-/* view.c: the keys of a directory as they were at one flush, page by page, while the state
- * goes on: the first pairs of a watch that do not fit in one answer.
+/* view.c: the keys of a directory or a range as they were at one flush, page by page, while the
+ * state goes on: the first pairs of a watch that do not fit in one answer.
  */
 #include <stdlib.h>
 
 #include "broker/error.h"
 #include "store/state/page.h"
+#include "store/state/span.h"
 
 struct state_view {
     kv_iterator_t *at; /* the first pair that is on no page yet */
     uint64_t revision;
-    record_key_t prefix;
+    span_t span;
+    bool full_pairs;
     range_tombstones_t tombstones; /* at that revision */
 };
 
@@ -28,12 +30,13 @@ static int revision_load(state_view_t *self) {
     return rc;
 }
 
-int state_view_open(state_t *self, slice_t prefix, state_view_t **out) {
+int state_view_open(state_t *self, const filter_t *filter, state_view_t **out) {
     *out = NULL;
     state_view_t *view = calloc(1, sizeof *view);
     if (!view)
         return DRAX_ENOMEM;
-    record_key_user(&view->prefix, prefix);
+    span_of_filter(&view->span, filter);
+    view->full_pairs = filter->form >= EVENT_FULL;
     int rc = DRAX_ENOMEM;
     view->at = kv_iterator_new(self->kv);
     if (view->at)
@@ -44,7 +47,7 @@ int state_view_open(state_t *self, slice_t prefix, state_view_t **out) {
         state_view_close(&view);
         return rc;
     }
-    kv_iterator_seek(view->at, record_key(&view->prefix));
+    kv_iterator_seek(view->at, record_key(&view->span.start));
     *out = view;
     return 0;
 }
@@ -64,11 +67,10 @@ uint64_t state_view_revision(const state_view_t *self) {
 }
 
 int state_view_page(state_view_t *self, buffer_t *out, size_t *count, bool *more) {
-    page_t page = {.pairs = out};
+    page_t page = {.pairs = out, .full_pairs = self->full_pairs};
     int rc = 0;
-    slice_t prefix = record_key(&self->prefix);
     while (rc == 0 && kv_iterator_valid(self->at) &&
-           key_prefixed(kv_iterator_key(self->at), prefix)) {
+           span_has(&self->span, kv_iterator_key(self->at))) {
         slice_t key = kv_iterator_key(self->at), value = kv_iterator_value(self->at);
         rc = range_tombstones_cover(&self->tombstones, key, value) ? 0
                                                                    : page_add(&page, key, value);

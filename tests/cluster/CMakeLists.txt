@@ -36,6 +36,7 @@ drax_cluster_test(coordination test_lock 100 ThreeNodes)
 drax_cluster_test(coordination test_txn 40)
 drax_cluster_test(coordination test_lease 40)
 drax_cluster_test(coordination test_watch_faults 40)
+drax_cluster_test(coordination test_history 15)
 drax_cluster_test(coordination test_watch 40 FirstPairs Credit Limits Compacted)
 
 drax_cluster_test(cli test_cli 80)

@@ -207,8 +207,10 @@ static void element_build(fuzz_input_t *in, message_kind_t kind, const fuzz_near
                           buffer_t *out) {
     uint8_t how = fuzz_byte(in);
     const char *word = words[how % COUNT(words)];
-    past_question_t question = {.key = {(const uint8_t *) word, strlen(word)},
-                                .kind = (past_kind_t) (how >> 5 & 3)};
+    past_question_t question = {.filter = {.keys = (filter_keys_t) (how % 3),
+                                           .key = {(const uint8_t *) word, strlen(word)},
+                                           .form = (event_form_t) (how / 3 % 3)},
+                                .kind = (past_kind_t) ((how >> 5) % 3)};
     slice_t any;
     switch (how < 0xf0 ? kind : MESSAGE_NONE) {
     case MESSAGE_QUERY:

@@ -94,6 +94,10 @@ static void past_check(slice_t bytes) {
     slice_t key;
     (void) past_question_read(&question, bytes);
     (void) event_key(bytes, &key);
+    buffer_t event = {0};
+    for (event_form_t form = EVENT_PLAIN; form <= EVENT_PREVIOUS; form++)
+        (void) event_append(&event, bytes, form);
+    buffer_free(&event);
     if (past_answer_read(&answer, bytes) != 0)
         return;
     slice_t told = answer.denied.size ? answer.denied : answer.events;

@@ -72,9 +72,10 @@ static uint64_t question_expected(fixture_t *f, uint64_t from, bool tree, const 
     uint64_t token = one_expected(f, MESSAGE_HISTORY, &bytes);
     assert_int_equal(past_question_read(&question, bytes), 0);
     assert_int_equal(question.from, from);
-    assert_int_equal(question.kind, tree ? PAST_TREE : PAST_KEY);
-    assert_int_equal(question.key.size, strlen(key));
-    assert_memory_equal(question.key.data, key, strlen(key));
+    assert_int_equal(question.kind, PAST_CHANGES);
+    assert_int_equal(question.filter.keys, tree ? FILTER_PREFIX : FILTER_KEY);
+    assert_int_equal(question.filter.key.size, strlen(key));
+    assert_memory_equal(question.filter.key.data, key, strlen(key));
     return token;
 }
 
@@ -738,6 +739,93 @@ static void streams_hear_where_they_are_when_the_node_stops(void **state) {
     no_answer_expected(f);
 }
 
+/* ---- cluster version 2 ---- */
+
+static void version_2_comes(fixture_t *f) {
+    message_t message = {.kind = MESSAGE_RAFT_STATUS};
+    message.raft_status = (message_raft_status_t){
+        .cluster = 1, .node = GATEWAY_NODE, .leader = GATEWAY_NODE, .term = 1, .commit = 7};
+    message.config = config_copy(&(config_t){.index = 7, .level = LEVEL_BOUNDS, .count = 1});
+    message_comes(f, ACTOR_RAFT, &message);
+}
+
+static void ranges_hear_what_is_within_them(void **state) {
+    fixture_t *f = *state;
+    version_2_comes(f);
+    uint64_t a = watch_begins(f, 'A', "[0, 1, \"watch_range\", [\"b\", \"d\"]]", 5);
+    uint64_t b = watch_begins(f, 'B', "[0, 1, \"watch_range\", [\"d\", \"\"]]", 5);
+    uint64_t c = watch_begins(f, 'C', "[0, 1, \"watch_range\", [\"a\", nil]]", 5);
+    (void) watch_begins(f, 'D', "[0, 1, \"watch_range\", [\"z\", \"a\"]]", 5);
+    change_comes(f, 6, EVENT("b", 6));
+    event_expected(f, 'A', a, "\"events\": [" EVENT("b", 6) "], \"next\": 7");
+    change_comes(f, 7, EVENT("d", 7));
+    event_expected(f, 'B', b, "\"events\": [" EVENT("d", 7) "], \"next\": 8");
+    change_comes(f, 8, EVENT("a", 8));
+    event_expected(f, 'C', c, "\"events\": [" EVENT("a", 8) "], \"next\": 9");
+    change_comes(f, 9, EVENT("aa", 9));
+    no_answer_expected(f);
+}
+
+#define FULL_K(index)                                                                              \
+    "{\"type\": \"put\", \"key\": \"k\", \"value\": b\"v\", \"index\": " #index                    \
+    ", \"created\": 2, \"version\": 3}"
+
+static void an_event_that_lacks_fields_is_not_sent(void **state) {
+    fixture_t *f = *state;
+    version_2_comes(f);
+    uint64_t plain = watch_begins(f, 'A', WATCH_K, 5);
+    (void) watch_begins(f, 'B', "[0, 1, \"watch\", [\"k\", {\"previous\": true}]]", 5);
+    change_comes(f, 6, FULL_K(6));
+    event_expected(f, 'A', plain, "\"events\": [" EVENT("k", 6) "], \"next\": 7");
+    no_answer_expected(f);
+    turn(f);
+    uint64_t previous = question_expected(f, 6, false, "k");
+    past_comes(f, previous, 7, 0, 0, "[]");
+    event_expected(f, 'B', previous, "\"compacted\": 7, \"events\": []");
+}
+
+static void progress_expected(fixture_t *f, uint64_t one, uint64_t other, const char *result) {
+    char text[128];
+    snprintf(text, sizeof text, "[0, 9, \"watch_progress\", [[%llu, %llu]]]",
+             (unsigned long long) one, (unsigned long long) other);
+    client_sends(f, 'A', text);
+    snprintf(text, sizeof text, "[1, 9, nil, %s]", result);
+    answer_expected(f, 'A', text);
+}
+
+static void progress_stops_before_what_was_not_sent(void **state) {
+    fixture_t *f = *state;
+    version_2_comes(f);
+    uint64_t live = watch_begins(f, 'A', TREE_A, 5);
+    uint64_t held = watch_begins(f, 'A', "[0, 1, \"watch\", [\"k\", {\"credit\": 0}]]", 5);
+    change_comes(f, 6, EVENT("other", 6));
+    progress_expected(f, live, held, "{\"progress\": 6, \"revision\": 6}");
+    change_comes(f, 7, EVENT("k", 7));
+    change_comes(f, 8, EVENT("other", 8));
+    progress_expected(f, live, held, "{\"progress\": 6, \"revision\": 8}");
+    progress_expected(f, live, live, "{\"progress\": 8, \"revision\": 8}");
+    watch_says(f, 'A', CREDIT(1), held);
+    turn(f);
+    past_comes(f, question_expected(f, 7, false, "k"), 0, 9, 1, "[" EVENT("k", 7) "]");
+    event_expected(f, 'A', held, "\"events\": [" EVENT("k", 7) "], \"next\": 9");
+    progress_expected(f, live, held, "{\"progress\": 8, \"revision\": 8}");
+    storage_is_at(f, 20); /* a gap */
+    progress_expected(f, live, live, "{\"progress\": 8, \"revision\": 20}");
+    watch_says(f, 'B', "[0, 9, \"watch_progress\", [[%llu]]]", live);
+    error_expected(f, 'B', 9, "INVALID_ARGUMENT");
+}
+
+static void progress_waits_for_the_first_pairs(void **state) {
+    fixture_t *f = *state;
+    version_2_comes(f);
+    uint64_t token = query_sent(f, 'A', TREE_A);
+    storage_is_at(f, 5);
+    answer_comes(f, token, IN_VIEW_77);
+    uint64_t watch =
+        watch_expected(f, 'A', 1, "\"next\": 6, \"revision\": 5, \"pairs\": [1], \"more\": true");
+    progress_expected(f, watch, watch, "{\"progress\": 0, \"revision\": 5}");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)
 
 int main(void) {
@@ -768,6 +856,10 @@ int main(void) {
         TEST(a_poll_without_from_is_a_read),
         TEST(polls_end_when_the_node_stops),
         TEST(streams_hear_where_they_are_when_the_node_stops),
+        TEST(ranges_hear_what_is_within_them),
+        TEST(an_event_that_lacks_fields_is_not_sent),
+        TEST(progress_stops_before_what_was_not_sent),
+        TEST(progress_waits_for_the_first_pairs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

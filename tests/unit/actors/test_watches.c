@@ -52,8 +52,10 @@ static watch_t *open_of(fixture_t *f, uint16_t client, bool tree, const char *ke
     envelope_t *envelope = envelope_make(client, more);
     account_t *account = pendings_account(f->pendings, envelope);
     assert_non_null(account);
-    watch_spec_t spec = {
-        .tree = tree, .key = {(const uint8_t *) key, strlen(key)}, .credit = 1, .due_ms = 100};
+    watch_spec_t spec = {.filter = {.keys = tree ? FILTER_PREFIX : FILTER_KEY,
+                                    .key = {(const uint8_t *) key, strlen(key)}},
+                         .credit = 1,
+                         .due_ms = 100};
     watch_t *watch = watches_open(f->watches, &spec, account, &envelope);
     assert_int_equal(envelope == NULL, watch != NULL);
     free(envelope);
@@ -63,8 +65,8 @@ static watch_t *open_of(fixture_t *f, uint16_t client, bool tree, const char *ke
 static void text_add(void *hint, watch_group_t *group) {
     char *text = hint;
     size_t at = strlen(text);
-    snprintf(text + at, 256 - at, "%c%.*s ", group->tree ? '*' : '=', (int) group->key_size,
-             (const char *) group->key);
+    snprintf(text + at, 256 - at, "%c%.*s ", group->filter.keys == FILTER_PREFIX ? '*' : '=',
+             (int) group->filter.key.size, (const char *) group->filter.key.data);
 }
 
 static void match_expected(fixture_t *f, const char *key, const char *wanted) {

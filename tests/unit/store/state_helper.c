@@ -75,7 +75,7 @@ static slice_t value_text(buffer_t *out, slice_t rest) {
 }
 
 void outcome_text(buffer_t *out, slice_t outcome) {
-    item_t error, code;
+    item_t error, code, text;
     buffer_reset(out);
     int rc = unpack_item(&outcome, &error);
     assert(rc == 0);
@@ -83,10 +83,14 @@ void outcome_text(buffer_t *out, slice_t outcome) {
         slice_t rest = value_text(out, outcome);
         assert(rest.size == 0);
     } else {
-        assert(error.type == ITEM_ARRAY && error.count == 2);
+        assert(error.type == ITEM_ARRAY && error.count >= 2);
         rc = unpack_item(&outcome, &code);
         assert(rc == 0 && code.type == ITEM_STR);
         buffer_append(out, code.bytes.data, code.bytes.size);
+        if (error.count == 3 && unpack_item(&outcome, &text) == 0) {
+            print(out, " ");
+            value_text(out, outcome);
+        }
     }
     buffer_append(out, "", 1);
 }

@@ -47,7 +47,7 @@ static void end_expected(history_reader_t *reader) {
 
 static void add(history_writer_t *history, uint64_t revision, history_type_t type, slice_t key,
                 slice_t value) {
-    history_change_t change = {revision, type, key, value, {0}, 0};
+    history_change_t change = {.revision = revision, .type = type, .key = key, .value = value};
     history_add(history, &change);
 }
 
@@ -194,16 +194,66 @@ static void changes_are_packed_for_clients(void **state) {
                                     "expire\xa3key\xc4\x01\xff\xa5index\x06";
     buffer_t out = {0};
     (void) state;
-    history_change_pack(
-        &out, &(history_change_t){5, HISTORY_PUT, elsewhere("k"), elsewhere("v"), {0}, 0});
+    history_change_t change = {.revision = 5, .key = elsewhere("k"), .value = elsewhere("v")};
+    history_change_pack(&out, &change, EVENT_PLAIN);
     assert_int_equal(out.size, sizeof put - 1);
     assert_memory_equal(out.data, put, out.size);
     buffer_reset(&out);
-    history_change_pack(
-        &out, &(history_change_t){6, HISTORY_EXPIRE, elsewhere("\xff"), {NULL, 0}, {0}, 0});
+    change = (history_change_t){.revision = 6, .type = HISTORY_EXPIRE, .key = elsewhere("\xff")};
+    history_change_pack(&out, &change, EVENT_PLAIN);
     assert_int_equal(out.size, sizeof expire - 1);
     assert_memory_equal(out.data, expire, out.size);
     buffer_free(&out);
+}
+
+/* The gateway gets the richest form, and cuts the others from it. */
+static void poorer_forms_are_cut_from_richer_ones(void **state) {
+    const history_previous_t previous = {3, {2, 2, 7}, elsewhere("old")};
+    const history_change_t changes[] = {
+        {.key = elsewhere("created"), .value = elsewhere("previous")},
+        {.key = elsewhere("k"), .full = {5, 1, 0}},
+        {.key = elsewhere("k"), .full = {2, 3, 9}, .by = elsewhere("ann")},
+        {.key = elsewhere("k"), .full = {2, 3, 9}, .by = elsewhere("ann"), .previous = previous},
+        {.key = elsewhere("put"), .type = HISTORY_DELETE},
+        {.key = elsewhere("k"), .type = HISTORY_EXPIRE, .previous = previous},
+    };
+    buffer_t richest = {0}, cut = {0}, wanted = {0};
+    (void) state;
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
+        event_form_t has = history_change_form(&changes[i]);
+        buffer_reset(&richest);
+        history_change_pack(&richest, &changes[i], has);
+        for (event_form_t form = EVENT_PLAIN; form <= EVENT_PREVIOUS; form++) {
+            buffer_reset(&cut);
+            buffer_reset(&wanted);
+            if (form <= has)
+                history_change_pack(&wanted, &changes[i], form);
+            assert_int_equal(event_append(&cut, (slice_t){richest.data, richest.size}, form),
+                             form <= has);
+            assert_int_equal(cut.size, wanted.size);
+            assert_memory_equal(cut.data, wanted.data, cut.size);
+        }
+    }
+    buffer_free(&richest);
+    buffer_free(&cut);
+    buffer_free(&wanted);
+}
+
+static void a_previous_pair_that_is_cut_off_is_refused(void **state) {
+    history_writer_t history = {0};
+    const history_change_t change = {.revision = 20,
+                                     .key = in_log("key1"),
+                                     .value = in_log("value1"),
+                                     .full = {2, 3, 900},
+                                     .previous = {3, {2, 2, 700}, elsewhere("old")}};
+    (void) state;
+    history_begin(&history, 7, payload);
+    history_add(&history, &change);
+    slice_t record = history_end(&history);
+    assert_int_equal(read_all(record, payload), 0);
+    for (size_t size = 0; size < record.size; size++)
+        assert_int_equal(read_all((slice_t){record.data, size}, payload), DRAX_ECORRUPT);
+    history_writer_free(&history);
 }
 
 int main(void) {
@@ -216,6 +266,8 @@ int main(void) {
         cmocka_unit_test(the_total_goes_on),
         cmocka_unit_test(damage_is_refused_or_harmless),
         cmocka_unit_test(changes_are_packed_for_clients),
+        cmocka_unit_test(poorer_forms_are_cut_from_richer_ones),
+        cmocka_unit_test(a_previous_pair_that_is_cut_off_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,6 +20,11 @@
 
 #define ALL SIZE_MAX
 
+static filter_t filter_of(const char *key, bool tree) {
+    return (filter_t){.keys = tree ? FILTER_PREFIX : FILTER_KEY,
+                      .key = {(const uint8_t *) key, strlen(key)}};
+}
+
 /* All pages from `from` on, joined, as text; the number of pages. */
 static size_t history_text(world_t *world, history_query_t query, buffer_t *text) {
     history_source_t source = {world, world_entry};
@@ -49,7 +54,7 @@ static size_t history_text(world_t *world, history_query_t query, buffer_t *text
 static void history_expected(world_t *world, const char *key, bool tree, uint64_t from,
                              const char *wanted) {
     buffer_t text = {0};
-    history_query_t query = {{(const uint8_t *) key, strlen(key)}, tree, from, ALL, ALL, false};
+    history_query_t query = {filter_of(key, tree), from, ALL, ALL, false};
     assert_int_equal(history_text(world, query, &text), 1);
     assert_string_equal((const char *) text.data, wanted);
     buffer_free(&text);
@@ -162,11 +167,10 @@ static void pages_end_between_revisions(void **state) {
     (void) state;
     world_begin(&world, &log);
     story_apply(&world);
-    history_query_t query = {{NULL, 0}, true, 1, 1, ALL, false};
+    history_query_t query = {filter_of("", true), 1, 1, ALL, false};
     assert_int_equal(history_text(&world, query, &text), 7);
     assert_string_equal((const char *) text.data, "[" STORY "]");
-    query = (history_query_t){
-        {(const uint8_t *) "b", 1}, false, 1, ALL, 1, false}; /* a record a page */
+    query = (history_query_t){filter_of("b", false), 1, ALL, 1, false}; /* a record a page */
     assert_int_equal(history_text(&world, query, &text), 7);
     assert_string_equal((const char *) text.data, "[" B_4 "]");
     buffer_free(&text);
@@ -195,7 +199,7 @@ static void a_block_of_many_is_told_from_its_middle(void **state) {
     history_expected(&world, "k", false, 4,
                      "[{type: \"put\", key: \"k\", value: '4', index: 4}, "
                      "{type: \"put\", key: \"k\", value: '5', index: 5}]");
-    history_query_t query = {{NULL, 0}, true, 2, 1, ALL, false};
+    history_query_t query = {filter_of("", true), 2, 1, ALL, false};
     assert_int_equal(history_text(&world, query, &text), 4);
     buffer_free(&block);
     buffer_free(&command);
@@ -258,7 +262,7 @@ static int short_log_entry(void *hint, uint64_t index, slice_t *payload) {
 static void history_text_short(world_t *world, uint64_t gone, buffer_t *text) {
     short_log_t log = {world, gone};
     history_source_t source = {&log, short_log_entry};
-    history_query_t query = {{NULL, 0}, true, state_history_first(world->state), ALL, ALL, false};
+    history_query_t query = {filter_of("", true), state_history_first(world->state), ALL, ALL, false};
     history_page_t page;
     buffer_t events = {0}, outcome = {0};
     assert_int_equal(state_history(world->state, &query, &source, &events, &page), 0);
@@ -476,7 +480,7 @@ static void a_replay_tells_the_same(void **state) {
         if (random_next(&seed) % 50 == 0)
             open_again(&crashing, directory.path);
     }
-    history_query_t query = {{NULL, 0}, true, 1, ALL, ALL, false};
+    history_query_t query = {filter_of("", true), 1, ALL, ALL, false};
     history_text(&steady, query, &one);
     history_text(&crashing, query, &other);
     assert_true(one.size > 10000);
@@ -518,7 +522,7 @@ static void puts_apply(world_t *world, unsigned count, size_t size) {
 }
 
 static void compacted_expected(world_t *world, uint64_t from) {
-    history_query_t query = {{(const uint8_t *) "k", 1}, false, from, ALL, ALL, false};
+    history_query_t query = {filter_of("k", false), from, ALL, ALL, false};
     history_source_t source = {world, world_entry};
     history_page_t page;
     buffer_t out = {0};
@@ -583,7 +587,7 @@ static void history_reaches_back_100000_revisions(void **state) {
     world_flush(&world);
     assert_int_equal(state_history_first(world.state), 201);
     buffer_t text = {0};
-    history_query_t query = {{(const uint8_t *) "none", 4}, false, 201, ALL, ALL, false};
+    history_query_t query = {filter_of("none", false), 201, ALL, ALL, false};
     history_text(&world, query, &text);
     buffer_free(&text);
     world_close(&world);
@@ -701,7 +705,8 @@ static uint64_t both_apply(world_t *world, const char *first, const char *second
 
 static size_t events_count(world_t *world, uint64_t from) {
     history_source_t source = {world, world_entry};
-    history_query_t query = {.tree = true, .from = from, .bytes = ALL, .scan_bytes = ALL};
+    history_query_t query = {
+        .filter.keys = FILTER_PREFIX, .from = from, .bytes = ALL, .scan_bytes = ALL};
     history_page_t page;
     buffer_t events = {0};
     assert_int_equal(state_history(world->state, &query, &source, &events, &page), 0);
