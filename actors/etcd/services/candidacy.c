@@ -1,0 +1,67 @@
+/* candidacy.c: see candidacy.h. */
+#include "actors/etcd/services/candidacy.h"
+
+#include "actors/etcd/services/kv.h"
+
+#define SUFFIX_BYTES 17u /* a slash and a lease id */
+
+bool candidates_open(candidates_t *self, ProtobufCBinaryData name, const feed_handler_t *handler) {
+    task_t *task = &self->reader.task;
+    if (name.len > LIMIT_KEY_BYTES - SUFFIX_BYTES) {
+        task_fail(task, &failure_key_too_long);
+        return false;
+    }
+    buffer_append(&self->bounds, name.data, name.len);
+    buffer_append(&self->bounds, "/", 1);
+    buffer_append(&self->bounds, name.data, name.len);
+    buffer_append(&self->bounds, "0", 1); /* the byte after the slash */
+    if (self->bounds.failed) {
+        task_fail(task, &failure_no_memory);
+        return false;
+    }
+    etcd__range_request__init(&self->range);
+    self->range.key = (ProtobufCBinaryData){name.len + 1, self->bounds.data};
+    self->range.range_end = (ProtobufCBinaryData){name.len + 1, self->bounds.data + name.len + 1};
+    self->range.sort_target = ETCD__SORT_TARGET__CREATE;
+    self->range.limit = 1;
+    self->feed = (feed_t){.feeds = &task->context->feeds, .handler = handler, .hint = self};
+    return task_hold(task, &self->held_bytes, 2 * self->bounds.capacity);
+}
+
+void candidates_watch(candidates_t *self, span_t span) {
+    feed_close(&self->feed);
+    self->feed.lane = feeds_lane(self->feed.feeds);
+    self->feed.span = span;
+    self->feed.next = self->reader.revision + 1;
+    feed_resume(&self->feed);
+}
+
+void candidates_fail(candidates_t *self, slice_t refusal) {
+    const native_answer_t answer = {.code = RPC_UNAVAILABLE, .text = refusal};
+    task_fail_native(&self->reader.task, &answer);
+}
+
+void candidates_release(task_t *task) {
+    candidates_t *self = (candidates_t *) task;
+    feed_close(&self->feed);
+    buffer_free(&self->bounds);
+    range_release(task);
+}
+
+void candidacy_change_encode(encoder_t *out, slice_t key, int64_t created,
+                             const Etcd__PutRequest *put) {
+    encode_method(out, METHOD_TXN, 3);
+    pack_array(&out->bytes, 1);
+    encode_compare(out, key, "created", created < 0 ? "<" : "=", created);
+    pack_array(&out->bytes, 1);
+    pack_array(&out->bytes, 2);
+    if (put) {
+        put_request_encode(put, out);
+    } else {
+        Etcd__DeleteRangeRequest deletion = ETCD__DELETE_RANGE_REQUEST__INIT;
+        deletion.key = binary_of(key);
+        delete_request_encode(&deletion, out);
+    }
+    pack_array(&out->bytes, 0);
+    encode_options(out);
+}

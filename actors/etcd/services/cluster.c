@@ -1,0 +1,245 @@
+/* cluster.c: the methods MemberList, Status, Alarm, Defragment and MoveLeader.
+ *
+ * As in etcd, they describe the node that is asked, and all but MoveLeader work without a quorum.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "actors/etcd/services/task.h"
+
+#define NAME_BYTES 32u
+
+static void status_ask(task_t *task, native_answered_fn *answered) {
+    task->lane = LANE_STATUS;
+    encode_method(&task->request.body, METHOD_STATUS, 0);
+    encode_options(&task->request.body);
+    task_ask(task, NATIVE_REPEATABLE, answered);
+}
+
+/* Returns false, and ends the task, if the request for the status has failed. */
+static bool status_take(task_t *task, const native_answer_t *answer) {
+    if (answer->code)
+        task_fail_native(task, answer);
+    else
+        node_update(&task->context->node, &answer->fields);
+    return !answer->code;
+}
+
+static void text_copy(char *out, size_t size, const char *prefix, slice_t text) {
+    snprintf(out, size, "%s%.*s", prefix, (int) text.size, (const char *) text.data);
+}
+
+/* ---- MemberList ---- */
+
+typedef struct listed_member {
+    Etcd__Member member;
+    char name[NAME_BYTES], peer_url[MEMBER_URL_BYTES], client_url[MEMBER_URL_BYTES];
+    char *peer_urls[1], *client_urls[1];
+} listed_member_t;
+
+/* This node's own URL is known before the cluster has recorded it. */
+static void client_url_find(const context_t *context, uint64_t id, char out[MEMBER_URL_BYTES]) {
+    out[0] = '\0';
+    for (size_t i = 0; i < LIMIT_MEMBERS; i++)
+        if (context->member_urls[i].id == id)
+            memcpy(out, context->member_urls[i].url, MEMBER_URL_BYTES);
+    if (id == context->node.id)
+        snprintf(out, MEMBER_URL_BYTES, "http://%s", context->settings->etcd_advertise);
+}
+
+static void member_read(listed_member_t *out, const context_t *context, const fields_t *fields) {
+    Etcd__Member *member = &out->member;
+    etcd__member__init(member);
+    member->id = field_number(fields, "id");
+    member->islearner = field_is(fields, "role", "learner");
+    snprintf(out->name, sizeof out->name, "drax-%" PRIu64, member->id);
+    member->name = out->name;
+    text_copy(out->peer_url, sizeof out->peer_url, "tcp://", field_bytes(fields, "raft_addr"));
+    out->peer_urls[0] = out->peer_url;
+    member->peerurls = out->peer_urls;
+    member->n_peerurls = 1;
+    client_url_find(context, member->id, out->client_url);
+    out->client_urls[0] = out->client_url;
+    member->clienturls = out->client_urls;
+    member->n_clienturls = out->client_url[0] != '\0';
+}
+
+/* `result` is that of member_list or of status. */
+static void members_reply(task_t *task, const fields_t *result) {
+    listed_member_t listed[LIMIT_MEMBERS];
+    Etcd__Member *members[LIMIT_MEMBERS];
+    elements_t elements = field_elements(result, "members");
+    size_t count = 0;
+    for (fields_t fields; count < LIMIT_MEMBERS && elements_next_map(&elements, &fields); count++) {
+        member_read(&listed[count], task->context, &fields);
+        members[count] = &listed[count].member;
+    }
+    Etcd__ResponseHeader header = task_header(task, result);
+    Etcd__MemberListResponse response = ETCD__MEMBER_LIST_RESPONSE__INIT;
+    response.header = &header;
+    response.members = members;
+    response.n_members = count;
+    task_reply(task, &response.base);
+}
+
+static void local_members_answered(void *hint, const native_answer_t *answer) {
+    if (status_take(hint, answer))
+        members_reply(hint, &answer->fields);
+}
+
+static void urls_remember(context_t *context, elements_t members) {
+    for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
+        struct member_url *known = &context->member_urls[i];
+        fields_t fields;
+        (void) elements_next_map(&members, &fields);
+        known->id = field_number(&fields, "id");
+        text_copy(known->url, sizeof known->url, "", field_bytes(&fields, "etcd_url"));
+    }
+}
+
+static void members_answered(void *hint, const native_answer_t *answer) {
+    task_t *task = hint;
+    if (!answer->code) {
+        urls_remember(task->context, field_elements(&answer->fields, "members"));
+        members_reply(task, &answer->fields);
+    } else if (((const Etcd__MemberListRequest *) task->message)->linearizable) {
+        task_fail_native(task, answer);
+    } else {
+        status_ask(task, local_members_answered);
+    }
+}
+
+/* Only member_list has the URLs of the other members, and it needs a quorum. */
+static void member_list_begin(task_t *task) {
+    const Etcd__MemberListRequest *request = task->message;
+    if (!request->linearizable && node_is_cut_off(&task->context->node)) {
+        status_ask(task, local_members_answered);
+        return;
+    }
+    encode_method(&task->request.body, METHOD_MEMBER_LIST, 0);
+    encode_options(&task->request.body);
+    task_ask(task, NATIVE_REPEATABLE, members_answered);
+}
+
+const service_t member_list_service = {.size = sizeof(task_t), .request = member_list_begin};
+
+/* ---- Status ---- */
+
+static void status_answered(void *hint, const native_answer_t *answer) {
+    task_t *task = hint;
+    const fields_t *status = &answer->fields;
+    if (!status_take(task, answer))
+        return;
+    fields_t vitals;
+    (void) fields_open(&vitals, field_value(status, "vitals"));
+    Etcd__ResponseHeader header = task_header(task, status);
+    Etcd__StatusResponse response = ETCD__STATUS_RESPONSE__INIT;
+    char alarm[2 * NAME_BYTES], *errors[2];
+    response.header = &header;
+    response.version = ETCD_VERSION;
+    response.dbsize = (int64_t) field_number(&vitals, "disk_bytes");
+    response.dbsizeinuse = response.dbsize; /* Defragment would free nothing */
+    response.leader = field_number(status, "leader");
+    response.raftindex = field_number(status, "commit");
+    response.raftappliedindex = field_number(status, "applied");
+    response.raftterm = header.raft_term;
+    response.islearner = field_is(status, "role", "learner");
+    response.errors = errors;
+    if (!response.leader)
+        errors[response.n_errors++] = (char *) failure_no_leader.text;
+    snprintf(alarm, sizeof alarm, "memberID:%" PRIu64 " alarm:NOSPACE ", header.member_id);
+    if (field_number(status, "no_space"))
+        errors[response.n_errors++] = alarm;
+    task_reply(task, &response.base);
+}
+
+static void status_begin(task_t *task) {
+    status_ask(task, status_answered);
+}
+
+const service_t status_service = {.size = sizeof(task_t), .request = status_begin};
+
+/* ---- Alarm ---- */
+
+/* The only alarm is this node's NOSPACE, which lasts exactly as long as its cause. */
+static void alarm_answered(void *hint, const native_answer_t *answer) {
+    static const failure_t lasting = {
+        GRPC_FAILED_PRECONDITION, "drax: the node is still out of space; the alarm ends by itself "
+                                  "when keys are deleted or space is added"};
+    task_t *task = hint;
+    const Etcd__AlarmRequest *request = task->message;
+    if (!status_take(task, answer))
+        return;
+    Etcd__ResponseHeader header = task_header(task, &answer->fields);
+    Etcd__Alarm alarm = ETCD__ALARM__INIT, *alarms[] = {&alarm};
+    alarm.memberid = header.member_id;
+    alarm.alarm = ETCD__ALARM__TYPE__NOSPACE;
+    Etcd__AlarmResponse response = ETCD__ALARM_RESPONSE__INIT;
+    response.header = &header;
+    response.alarms = alarms;
+    response.n_alarms =
+        field_number(&answer->fields, "no_space") && request->alarm != ETCD__ALARM__TYPE__CORRUPT;
+    if (response.n_alarms && request->action == ETCD__ALARM_REQUEST__ACTION__DEACTIVATE)
+        task_fail(task, &lasting);
+    else
+        task_reply(task, &response.base);
+}
+
+static void alarm_begin(task_t *task) {
+    static const failure_t raised = {GRPC_UNIMPLEMENTED,
+                                     "drax: a client cannot raise an alarm; a node raises its own"};
+    const Etcd__AlarmRequest *request = task->message;
+    if (request->action == ETCD__ALARM_REQUEST__ACTION__ACTIVATE)
+        task_fail(task, &raised);
+    else
+        status_ask(task, alarm_answered);
+}
+
+const service_t alarm_service = {.size = sizeof(task_t), .request = alarm_begin};
+
+/* ---- Defragment ---- */
+
+/* Drax frees disk space by itself, so there is nothing to do. */
+static void defragment_answered(void *hint, const native_answer_t *answer) {
+    if (status_take(hint, answer))
+        task_acknowledge(hint, answer);
+}
+
+static void defragment_begin(task_t *task) {
+    status_ask(task, defragment_answered);
+}
+
+const service_t defragment_service = {.size = sizeof(task_t), .request = defragment_begin};
+
+/* ---- MoveLeader ---- */
+
+static bool is_voter(const fields_t *status, uint64_t id) {
+    elements_t members = field_elements(status, "members");
+    for (fields_t member; elements_next_map(&members, &member);)
+        if (field_number(&member, "id") == id)
+            return field_is(&member, "role", "voter");
+    return false;
+}
+
+static void transfer_checked(void *hint, const native_answer_t *answer) {
+    task_t *task = hint;
+    uint64_t target = ((const Etcd__MoveLeaderRequest *) task->message)->targetid;
+    if (!status_take(task, answer))
+        return;
+    if (!field_is(&answer->fields, "role", "leader")) {
+        task_fail(task, &failure_not_leader);
+    } else if (!is_voter(&answer->fields, target)) {
+        task_fail(task, &failure_bad_transferee);
+    } else {
+        encode_method(&task->request.body, METHOD_LEADER_TRANSFER, 1);
+        pack_uint(&task->request.body.bytes, target);
+        encode_options(&task->request.body);
+        task_ask(task, NATIVE_REPEATABLE, task_acknowledge);
+    }
+}
+
+static void move_leader_begin(task_t *task) {
+    status_ask(task, transfer_checked);
+}
+
+const service_t move_leader_service = {.size = sizeof(task_t), .request = move_leader_begin};

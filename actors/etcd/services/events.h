@@ -1,0 +1,21 @@
+/* events.h: turns the changes of a native notification into etcd's watch responses. */
+#ifndef DRAX_ACTORS_ETCD_EVENTS_H
+#define DRAX_ACTORS_ETCD_EVENTS_H
+
+#include "actors/etcd/services/task.h"
+
+/* What a client has asked of one watch. */
+typedef struct event_options {
+    int64_t watch_id;
+    bool no_put, no_delete;
+    bool fragment; /* a response above the request size limit may be split */
+} event_options_t;
+
+/* Sends the changes that pass the filters. As in etcd, those up to the revision `past` share a
+ * response, and each later revision has its own. A response's header has a revision up to which
+ * the watch has been sent everything, and `*sent` is raised to it. Returns false, and ends the
+ * task, if there is no memory. */
+bool events_send(task_t *task, const event_options_t *options, elements_t changes, uint64_t past,
+                 uint64_t *sent);
+
+#endif

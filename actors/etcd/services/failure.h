@@ -1,0 +1,45 @@
+/* failure.h: the errors that etcd's clients recognize by their code and exact text. */
+#ifndef DRAX_ACTORS_ETCD_FAILURE_H
+#define DRAX_ACTORS_ETCD_FAILURE_H
+
+#include "actors/etcd/services/native.h"
+#include "actors/etcd/transport/call.h"
+
+typedef struct failure {
+    grpc_code_t code;
+    const char *text;
+} failure_t;
+
+#define FAILURES(ROW)                                                                              \
+    ROW(no_leader, UNAVAILABLE, "etcdserver: no leader")                                           \
+    ROW(timed_out, UNAVAILABLE, "etcdserver: request timed out")                                   \
+    ROW(compacted, OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted")         \
+    ROW(future_revision, OUT_OF_RANGE, "etcdserver: mvcc: required revision is a future revision") \
+    ROW(no_space, RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded")                 \
+    ROW(lease_not_found, NOT_FOUND, "etcdserver: requested lease not found")                       \
+    ROW(lease_too_long, OUT_OF_RANGE, "etcdserver: too large lease TTL")                           \
+    ROW(request_too_large, INVALID_ARGUMENT, "etcdserver: request is too large")                   \
+    ROW(empty_key, INVALID_ARGUMENT, "etcdserver: key is not provided")                            \
+    ROW(key_not_found, INVALID_ARGUMENT, "etcdserver: key not found")                              \
+    ROW(value_provided, INVALID_ARGUMENT, "etcdserver: value is provided")                         \
+    ROW(lease_provided, INVALID_ARGUMENT, "etcdserver: lease is provided")                         \
+    ROW(duplicate_key, INVALID_ARGUMENT, "etcdserver: duplicate key given in txn request")         \
+    ROW(too_many_operations, INVALID_ARGUMENT, "etcdserver: too many operations in txn request")   \
+    ROW(permission_denied, PERMISSION_DENIED, "etcdserver: permission denied")                     \
+    ROW(not_leader, FAILED_PRECONDITION, "etcdserver: not leader")                                 \
+    ROW(bad_transferee, FAILED_PRECONDITION, "etcdserver: bad leader transferee")                  \
+    ROW(election_not_leader, UNKNOWN, "election: not leader")                                      \
+    ROW(election_no_leader, UNKNOWN, "election: no leader")                                        \
+    ROW(election_leader_missing, UNKNOWN, "\"leader\" field must be provided")                     \
+    ROW(session_expired, UNKNOWN, "mutex: session is expired")                                     \
+    ROW(key_too_long, INVALID_ARGUMENT, "drax: a key can have at most 4096 bytes")                 \
+    ROW(no_memory, RESOURCE_EXHAUSTED, "drax: the node does not have enough memory for this call")
+
+#define ROW(name, ...) extern const failure_t failure_##name;
+FAILURES(ROW)
+#undef ROW
+
+/* The etcd error for a native error. If etcd has none, its text is NULL. */
+const failure_t *failure_of(const native_answer_t *answer, bool has_leader);
+
+#endif

@@ -1,0 +1,45 @@
+/* node.h: what drax-etcd knows about its node, for the headers of responses and for `hasleader`.
+ *
+ * It asks the gateway for its status four times a second. It also holds back the clients' requests
+ * until the store is at revision 1 or later, because an empty etcd is at revision 1 and Kubernetes
+ * relies on that. Drax starts at 0, so the first call makes a transaction put and delete
+ * NODE_FIRST_KEY.
+ */
+#ifndef DRAX_ACTORS_ETCD_NODE_H
+#define DRAX_ACTORS_ETCD_NODE_H
+
+#include "actors/etcd/services/native.h"
+#include "actors/etcd/transport/call.h"
+
+#define NODE_FIRST_KEY "drax-etcd-first-revision"
+
+typedef struct node {
+    native_t *native;
+    timeouts_t *timeouts;
+    void (*leader_lost)(void *hint); /* called when node_is_cut_off becomes true */
+    void *hint;
+
+    uint64_t cluster, id, leader;
+    uint64_t term, revision;   /* the highest that were seen */
+    unsigned leaderless_polls; /* since the last status that named a leader */
+    bool called;               /* a client has made a call */
+    bool ready;                /* the clients' requests are admitted */
+    timeout_t poll;
+    native_request_t status, first;
+} node_t;
+
+/* The first group of fields must be set, and the others zero. */
+void node_start(node_t *self);
+void node_stop(node_t *self);
+/* Takes note that a client has made a call. */
+void node_called(node_t *self);
+/* Takes note of the result of a `status` request. */
+void node_update(node_t *self, const fields_t *status);
+
+bool node_has_leader(const node_t *self);
+/* Whether the node has had no leader, or no gateway, for 3 s. */
+bool node_is_cut_off(const node_t *self);
+/* A header with a revision that the store has reached. 0 stands for the highest one seen. */
+Etcd__ResponseHeader node_header(node_t *self, uint64_t revision);
+
+#endif

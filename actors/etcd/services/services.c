@@ -1,0 +1,135 @@
+/* services.c: see services.h. Dispatches the transport's callbacks to the tasks. */
+#include "actors/etcd/services/services.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "actors/etcd/services/task.h"
+
+struct services {
+    context_t context;
+};
+
+#define ROW(id, name, ...) [ETCD_METHOD_##id] = &name##_service,
+static const service_t *const SERVICES[ETCD_METHOD_END] = {ETCD_METHODS(ROW)};
+#undef ROW
+
+static context_t *context_at(void *hint, uint64_t now_ms) {
+    services_t *self = hint;
+    self->context.timeouts.now_ms = now_ms;
+    return &self->context;
+}
+
+static void on_request(void *hint, call_t *call, const ProtobufCMessage *request, uint64_t now_ms) {
+    context_t *context = context_at(hint, now_ms);
+    task_t *task = call->data ? call->data : task_new(context, SERVICES[call->method], call);
+    if (!task)
+        return;
+    task->message = request;
+    node_called(&context->node);
+    if (call->needs_leader && node_is_cut_off(&context->node))
+        task_fail(task, &failure_no_leader);
+    else
+        task->service->request(task);
+}
+
+static void on_requests_ended(void *hint, call_t *call, uint64_t now_ms) {
+    task_t *task = call->data;
+    (void) context_at(hint, now_ms);
+    if (task && task->service->requests_ended)
+        task->service->requests_ended(task);
+}
+
+static void on_drained(void *hint, call_t *call, uint64_t now_ms) {
+    task_t *task = call->data;
+    (void) context_at(hint, now_ms);
+    if (task && task->service->drained)
+        task->service->drained(task);
+}
+
+static void on_cancel(void *hint, call_t *call, uint64_t now_ms) {
+    (void) context_at(hint, now_ms);
+    if (call->data)
+        task_abandon(call->data);
+}
+
+/* Without this, a client that watches a node that is cut off would never notice. */
+static void on_leader_lost(void *hint) {
+    context_t *context = hint;
+    for (task_t *task = LIST_FIRST(&context->tasks), *next; task; task = next) {
+        next = LIST_NEXT(task, link);
+        if (task->service->stream && task->call && task->call->needs_leader)
+            task_fail(task, &failure_no_leader);
+    }
+}
+
+call_handler_t services_handler(services_t *self) {
+    return (call_handler_t){.self = self,
+                            .request = on_request,
+                            .requests_ended = on_requests_ended,
+                            .drained = on_drained,
+                            .cancel = on_cancel};
+}
+
+int services_fd(const services_t *self) {
+    return native_fd(self->context.native);
+}
+
+void services_turn(services_t *self, uint64_t now_ms) {
+    context_t *context = context_at(self, now_ms);
+    native_receive(context->native);
+    timeouts_run(&context->timeouts);
+    native_send(context->native);
+}
+
+uint64_t services_deadline(const services_t *self, uint64_t now_ms) {
+    uint64_t due_ms = timeouts_deadline(&self->context.timeouts);
+    return due_ms < now_ms || native_busy(self->context.native) ? now_ms : due_ms;
+}
+
+services_t *services_new(const settings_t *settings, const char *gateway, bool gateway_ipv6,
+                         stats_etcd_t *stats, const log_t *log, uint64_t memory_bytes,
+                         uint64_t now_ms) {
+    services_t *self = calloc(1, sizeof *self);
+    context_t *context = self ? context_at(self, now_ms) : NULL;
+    if (context)
+        context->native =
+            native_new(&(native_options_t){.endpoint = gateway,
+                                           .ipv6 = gateway_ipv6,
+                                           .max_request_bytes = settings->max_request_bytes,
+                                           .memory_bytes = memory_bytes,
+                                           .timeouts = &context->timeouts,
+                                           .hint = &context->feeds,
+                                           .notified = feeds_notified,
+                                           .disconnected = feeds_disconnected});
+    if (!context || !context->native) {
+        log_error(log, "cannot create the client of the gateway: out of memory or descriptors");
+        free(self);
+        return NULL;
+    }
+    context->settings = settings;
+    context->stats = stats;
+    context->feeds.native = context->native;
+    context->node = (node_t){.native = context->native,
+                             .timeouts = &context->timeouts,
+                             .leader_lost = on_leader_lost,
+                             .hint = context};
+    node_start(&context->node);
+    return self;
+}
+
+void services_destroy(services_t **self_p) {
+    services_t *self = *self_p;
+    *self_p = NULL;
+    if (!self)
+        return;
+    context_t *context = &self->context;
+    for (task_t *task; (task = LIST_FIRST(&context->tasks)) != NULL;) {
+        assert(!task->call);
+        task_free(task);
+    }
+    node_stop(&context->node);
+    feeds_free(&context->feeds);
+    native_destroy(&context->native);
+    free(self);
+}

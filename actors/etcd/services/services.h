@@ -1,0 +1,37 @@
+/* services.h: serves etcd's methods by translating them to the native protocol.
+ *
+ * The services are a client of this node's gateway, and hold no data. What they keep for a call is
+ * declared with call_hold, so it counts against the transport's memory limit.
+ *
+ *   kv, txn, watch, lease, lock, election, cluster   the methods
+ *   reader, selection, pairs, events, candidacy      ranges, events and queues in etcd's form
+ *   task, failure, node                              a call's life cycle, errors and headers
+ *   feed, native, channel, encode, fields, timeout   the native client
+ */
+#ifndef DRAX_ACTORS_ETCD_SERVICES_H
+#define DRAX_ACTORS_ETCD_SERVICES_H
+
+#include "actors/etcd/transport/call.h"
+#include "broker/config/config.h"
+#include "broker/log.h"
+#include "broker/stats/stats.h"
+
+typedef struct services services_t;
+
+/* Borrows its arguments for its lifetime, and does not wait for the gateway at the endpoint
+ * `gateway`. `memory_bytes` is for ZeroMQ's queues. Returns NULL, and logs why, if it fails. */
+services_t *services_new(const settings_t *settings, const char *gateway, bool gateway_ipv6,
+                         stats_etcd_t *stats, const log_t *log, uint64_t memory_bytes,
+                         uint64_t now_ms);
+/* Every call must have ended or been cancelled. */
+void services_destroy(services_t **self);
+
+call_handler_t services_handler(services_t *self);
+/* A descriptor that becomes readable when a turn is needed. It never changes. */
+int services_fd(const services_t *self);
+/* Handles the gateway's messages and the timeouts, and sends the requests that are waiting. */
+void services_turn(services_t *self, uint64_t now_ms);
+/* The latest time of the next turn. Ask after the last call of the handler. */
+uint64_t services_deadline(const services_t *self, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,87 @@
+/* task.h: the state of one etcd call while it is served.
+ *
+ * Each method has a service_t, and a struct of its own that begins with a task_t. A task proceeds
+ * in steps, each of which is the callback of a native request, a feed or a timeout. A function that
+ * ends a task may free it, so the caller must return without touching the task.
+ */
+#ifndef DRAX_ACTORS_ETCD_TASK_H
+#define DRAX_ACTORS_ETCD_TASK_H
+
+#include "actors/etcd/services/failure.h"
+#include "actors/etcd/services/feed.h"
+#include "actors/etcd/services/node.h"
+#include "broker/config/config.h"
+#include "broker/stats/stats.h"
+
+#define MEMBER_URL_BYTES (LIMIT_ADDR_BYTES + sizeof "https://")
+
+/* What all tasks share. */
+typedef struct context {
+    const settings_t *settings;
+    stats_etcd_t *stats;
+    timeouts_t timeouts;
+    native_t *native;
+    feeds_t feeds;
+    node_t node;
+    LIST_HEAD(, task) tasks;
+    struct member_url {
+        uint64_t id;
+        char url[MEMBER_URL_BYTES];
+    } member_urls[LIMIT_MEMBERS]; /* of the last member_list, for when there is no quorum */
+} context_t;
+
+typedef struct task task_t;
+
+/* Only `size` and `request` are required. */
+typedef struct service {
+    size_t size; /* of the method's struct, which is all zeros at first */
+    bool stream; /* with `hasleader`, the call ends when the node is cut off */
+    /* Serves the task's `message`. */
+    void (*request)(task_t *task);
+    void (*requests_ended)(task_t *task);
+    void (*drained)(task_t *task);
+    /* The call has failed or was cancelled, and its message is gone. Returns true if the task
+     * continues, in order to undo something. It must then call task_free itself. */
+    bool (*abandoned)(task_t *task);
+    /* Frees what the method's struct owns. */
+    void (*release)(task_t *task);
+} service_t;
+
+#define ROW(id, name, ...) extern const service_t name##_service;
+ETCD_METHODS(ROW)
+#undef ROW
+
+struct task {
+    context_t *context;
+    const service_t *service;
+    call_t *call;        /* NULL after it was abandoned */
+    const void *message; /* the request, for as long as call.h says */
+    size_t lane;
+    size_t held_bytes, body_bytes;
+    native_request_t request;
+    LIST_ENTRY(task) link;
+};
+
+/* Returns NULL, and fails the call, if there is no memory. */
+task_t *task_new(context_t *context, const service_t *service, call_t *call);
+void task_free(task_t *self);
+
+/* Sends `request`, whose body the caller has written, on the task's lane. The callback's hint is
+ * the task. May end the task. */
+void task_ask(task_t *self, native_kind_t kind, native_answered_fn *answered);
+/* Changes a part of the memory that counts against the transport's limit from `*part` to `bytes`.
+ * Returns false, and ends the task, if a larger amount does not fit. */
+bool task_hold(task_t *self, size_t *part, size_t bytes);
+/* A header with the `revision` of a native result, or else the highest revision that was seen. */
+Etcd__ResponseHeader task_header(task_t *self, const fields_t *result);
+
+/* These end the task. */
+void task_reply(task_t *self, const ProtobufCMessage *response);
+void task_finish(task_t *self);
+void task_fail(task_t *self, const failure_t *failure);
+void task_fail_native(task_t *self, const native_answer_t *answer);
+void task_abandon(task_t *self); /* its call is over already */
+/* A native_answered_fn that ends the task with the error, or with a response that is a header. */
+void task_acknowledge(void *hint, const native_answer_t *answer);
+
+#endif

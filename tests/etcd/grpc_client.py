@@ -1,0 +1,147 @@
+"""A gRPC client for every method that drax-etcd serves, made from its own etcd.proto.
+
+tests/programs checks that file against etcd's own clients."""
+
+import queue
+import subprocess
+from pathlib import Path
+
+import grpc
+from google.protobuf import descriptor_pb2, message_factory
+
+PROTO = Path(__file__).resolve().parents[2] / "actors/etcd/transport/etcd.proto"
+TIMEOUT_S = 60
+HAS_LEADER = [("hasleader", "true")]
+# For each method: its service, its request and its response.
+METHODS = {
+    "Range": "etcdserverpb.KV RangeRequest RangeResponse",
+    "Put": "etcdserverpb.KV PutRequest PutResponse",
+    "DeleteRange": "etcdserverpb.KV DeleteRangeRequest DeleteRangeResponse",
+    "Txn": "etcdserverpb.KV TxnRequest TxnResponse",
+    "Compact": "etcdserverpb.KV CompactionRequest HeaderResponse",
+    "Watch": "etcdserverpb.Watch WatchRequest WatchResponse",
+    "LeaseGrant": "etcdserverpb.Lease LeaseGrantRequest LeaseResponse",
+    "LeaseRevoke": "etcdserverpb.Lease LeaseRequest HeaderResponse",
+    "LeaseKeepAlive": "etcdserverpb.Lease LeaseRequest LeaseResponse",
+    "LeaseTimeToLive": "etcdserverpb.Lease LeaseTimeToLiveRequest LeaseTimeToLiveResponse",
+    "LeaseLeases": "etcdserverpb.Lease Empty LeaseLeasesResponse",
+    "Lock": "v3lockpb.Lock LockRequest LockResponse",
+    "Unlock": "v3lockpb.Lock UnlockRequest HeaderResponse",
+    "Campaign": "v3electionpb.Election CampaignRequest CampaignResponse",
+    "Proclaim": "v3electionpb.Election ProclaimRequest HeaderResponse",
+    "Leader": "v3electionpb.Election LeaderRequest LeaderResponse",
+    "Observe": "v3electionpb.Election LeaderRequest LeaderResponse",
+    "Resign": "v3electionpb.Election ResignRequest HeaderResponse",
+    "MemberList": "etcdserverpb.Cluster MemberListRequest MemberListResponse",
+    "Status": "etcdserverpb.Maintenance Empty StatusResponse",
+    "Alarm": "etcdserverpb.Maintenance AlarmRequest AlarmResponse",
+    "Defragment": "etcdserverpb.Maintenance Empty HeaderResponse",
+    "MoveLeader": "etcdserverpb.Maintenance MoveLeaderRequest HeaderResponse",
+}
+
+
+def messages_load():
+    argv = ["protoc", f"-I{PROTO.parent}", "-o/dev/stdout", PROTO.name]
+    compiled = subprocess.run(argv, stdout=subprocess.PIPE, check=True).stdout
+    return message_factory.GetMessages(descriptor_pb2.FileDescriptorSet.FromString(compiled).file)
+
+
+MESSAGES = messages_load()
+
+
+def error_of(function, *arguments, **fields):
+    """The code and the text of the error that the function must raise."""
+    try:
+        result = function(*arguments, **fields)
+    except grpc.RpcError as error:
+        return f"{error.code().name} {error.details()}"
+    raise AssertionError(f"no error, but {result}")
+
+
+def prefix(key):
+    """The fields of a request for all keys that begin with `key`."""
+    return {"key": key, "range_end": key[:-1] + bytes([key[-1] + 1])}
+
+
+class Stream:
+    """A streaming call. Responses are read only on demand, so a test can be a slow reader."""
+
+    def __init__(self, channel, method, metadata, timeout_s):
+        service, request, response = METHODS[method].split()
+        self.request_type = MESSAGES[f"etcd.{request}"]
+        self.requests = queue.Queue()
+        start = channel.stream_stream(f"/{service}/{method}", self.request_type.SerializeToString,
+                                      MESSAGES[f"etcd.{response}"].FromString)
+        self.call = start(iter(self.requests.get, None), timeout_s, metadata)
+
+    def send(self, **fields):
+        self.requests.put(self.request_type(**fields))
+
+    def end_requests(self):
+        self.requests.put(None)
+
+    def next(self):
+        return next(self.call)
+
+    def close(self):
+        self.call.cancel()
+        self.end_requests()
+
+    def create(self, **fields):
+        """Creates a watch, and returns the next response."""
+        self.send(create_request=fields)
+        return self.next()
+
+    def events(self, count):
+        events = []
+        while len(events) < count:
+            response = self.next()
+            assert response.events, response
+            events += response.events
+        return events
+
+
+class GrpcClient:
+    """A connection to one node, which is closed when the test ends."""
+
+    def __init__(self, test, node):
+        options = ["enable_http_proxy", "http2.bdp_probe", "enable_retries"]
+        self.test = test
+        self.channel = grpc.insecure_channel(node.etcd, [
+            *((f"grpc.{option}", 0) for option in options),
+            ("grpc.use_local_subchannel_pool", 1), ("grpc.max_receive_message_length", -1)])
+        test.addCleanup(self.channel.close)
+
+    def start(self, method, metadata=None, **fields):
+        """Starts a unary call, and returns its future."""
+        service, request, response = METHODS[method].split()
+        message = MESSAGES[f"etcd.{request}"](**fields)
+        start = self.channel.unary_unary(f"/{service}/{method}", type(message).SerializeToString,
+                                         MESSAGES[f"etcd.{response}"].FromString)
+        return start.future(message, TIMEOUT_S, metadata)
+
+    def call(self, method, **fields):
+        return self.start(method, **fields).result()
+
+    def stream(self, method="Watch", metadata=None, timeout_s=TIMEOUT_S):
+        stream = Stream(self.channel, method, metadata, timeout_s)
+        self.test.addCleanup(stream.close)
+        return stream
+
+    def put(self, key, value=b"v", **fields):
+        """Returns the revision."""
+        return self.call("Put", key=key, value=value, **fields).header.revision
+
+    def put_all(self, keys, value=b"v", **fields):
+        """Writes the keys in transactions, and returns the last revision."""
+        for start in range(0, len(keys), 100):
+            response = self.call("Txn", success=[
+                {"request_put": {"key": key, "value": value, **fields}}
+                for key in keys[start:start + 100]])
+        return response.header.revision
+
+    def keys(self, **fields):
+        return [pair.key for pair in self.call("Range", **fields).kvs]
+
+    def grant(self, ttl=600):
+        return self.call("LeaseGrant", TTL=ttl).ID

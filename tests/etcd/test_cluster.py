@@ -1,0 +1,104 @@
+"""Three nodes: what native and etcd clients see, failures of a gateway and loss of the quorum."""
+
+import signal
+import time
+
+from etcd_harness import EtcdTestCase
+from grpc_client import HAS_LEADER, GrpcClient, error_of, prefix
+from harness import pid_signal, wait_until
+
+NO_LEADER = "UNAVAILABLE etcdserver: no leader"
+GIVE_UP_S = 7
+
+
+class Cluster(EtcdTestCase):
+    def test_native_and_etcd_clients_see_the_same(self):
+        nodes = self.etcd_cluster(3).nodes
+        clients = [GrpcClient(self, node) for node in nodes]
+        reads = [client.start("Range", key=b"k") for client in clients]
+        self.assertEqual([read.result().header.revision for read in reads], [1, 1, 1])
+        header = reads[1].result().header
+        self.assertEqual((header.cluster_id, header.member_id),
+                         (nodes[1].status()["cluster"], nodes[1].status()["node"]))
+        stream = clients[2].stream()
+        stream.create(key=b"\0", range_end=b"\0", start_revision=1)
+
+        native_lease, etcd_lease = nodes[0].call("lease_grant", 600000)["lease"], clients[0].grant()
+        self.assertEqual(nodes[0].call("put", "d/a", "1", lease=etcd_lease)["index"], 2)
+        self.assertEqual(clients[1].put(b"d/b", b"2", lease=native_lease), 3)
+        self.assertEqual(clients[1].put(b"d/a", b"3", ignore_lease=True), 4)
+        pairs = [(p.key.decode(), p.value, p.create_revision, p.mod_revision, p.version, p.lease)
+                 for p in clients[0].call("Range", **prefix(b"d/")).kvs]
+        self.assertEqual(pairs, [("d/a", b"3", 2, 4, 2, etcd_lease),
+                                 ("d/b", b"2", 3, 3, 1, native_lease)])
+        fields = ("key", "value", "created", "index", "version", "lease")
+        self.assertEqual([tuple(pair[field] for field in fields)
+                          for pair in nodes[2].call("list", "d", full=True)["pairs"]], pairs)
+        nodes[1].call("lease_revoke", etcd_lease)
+        clients[2].call("LeaseRevoke", ID=native_lease)
+
+        events = [(e.kv.key.decode(), e.kv.mod_revision, e.kv.value) for e in stream.events(5)]
+        self.assertEqual([event[1] for event in events], [2, 3, 4, 5, 6])
+        self.assertEqual([(event["key"], event["index"], event.get("value", b""))
+                          for event in nodes[0].call("history_tree", "d")["events"]], events)
+
+    def test_a_write_and_a_watch_survive_a_crash_of_the_gateway(self):
+        cluster = self.etcd_cluster(3)
+        node, other = cluster.followers()
+        etcd = GrpcClient(self, node)
+        stream = etcd.stream()
+        stream.create(key=b"once")
+        # The write is committed, but its node cannot respond before the gateway is gone.
+        storage = node.kill("storage", signal.SIGSTOP)
+        started = time.monotonic()
+        write = etcd.start("Put", key=b"once", value=b"1")
+        wait_until(lambda: other.call("exists", "once")["exists"], 30, "the commit")
+        node.kill("gateway")
+        pid_signal(storage, signal.SIGCONT)
+        if write.exception():  # only a very slow machine gets here
+            self.assertGreaterEqual(time.monotonic() - started, GIVE_UP_S)
+        other.call("put", "once", "2")
+        self.assertEqual([(event.kv.value, event.kv.version) for event in stream.events(2)],
+                         [(b"1", 1), (b"2", 2)])
+
+    def test_a_node_without_a_quorum(self):
+        cluster = self.etcd_cluster(3)
+        node, *others = cluster.nodes
+        etcd = GrpcClient(self, node)
+        strict, patient = etcd.stream(metadata=HAS_LEADER), etcd.stream()
+        strict.create(key=b"k")
+        patient.create(key=b"k")
+        etcd.put(b"stale")
+        urls = sorted(each.etcd_url for each in cluster.nodes)
+
+        def listed():
+            return sorted(url for m in etcd.call("MemberList").members for url in m.clientURLs)
+
+        wait_until(lambda: listed() == urls, 30, "the members' URLs")
+        for other in others:
+            other.crash()
+        self.assertEqual(error_of(strict.next), NO_LEADER)
+        self.assertEqual(error_of(etcd.keys, key=b"k", metadata=HAS_LEADER), NO_LEADER)
+        self.assertEqual(etcd.keys(key=b"stale", serializable=True), [b"stale"])
+        self.assertEqual(list(etcd.call("Status").errors), ["etcdserver: no leader"])
+        self.assertEqual(listed(), urls)
+        others[0].start()
+        wait_until(lambda: not etcd.start("Put", key=b"k").exception(), 60, "a write")
+        self.assertEqual(patient.events(1)[0].kv.key, b"k")
+
+    def test_status_and_moving_the_leader(self):
+        cluster = self.etcd_cluster(3)
+        target = cluster.followers()[0]
+        target_id = target.status()["node"]
+        etcd = GrpcClient(self, target)
+
+        def moved():  # an election may get in the way
+            leader = GrpcClient(self, cluster.leader())
+            failed = leader.start("MoveLeader", targetID=target_id).exception()
+            return not failed and etcd.call("Status").leader == target_id
+
+        wait_until(moved, 60, "the transfer")
+        self.assertEqual(etcd.call("Status").version, "3.5.16")
+        self.assertIn("FAILED_PRECONDITION", error_of(etcd.call, "MoveLeader", targetID=2 ** 40))
+        self.assertFalse(etcd.call("Alarm").alarms)
+        self.assertEqual(etcd.call("Defragment").header.member_id, target_id)

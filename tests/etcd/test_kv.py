@@ -1,0 +1,172 @@
+"""The KV service: ranges, transactions, compaction and etcd's error texts."""
+
+import random
+
+from etcd_harness import EtcdTestCase
+from grpc_client import GrpcClient, error_of, prefix
+
+COMPACTED = "OUT_OF_RANGE etcdserver: mvcc: required revision has been compacted"
+FUTURE = "OUT_OF_RANGE etcdserver: mvcc: required revision is a future revision"
+
+
+def put(key, **fields):
+    return {"request_put": {"key": key, **fields}}
+
+
+def get(key, **fields):
+    return {"request_range": {"key": key, **fields}}
+
+
+def delete(key, **fields):
+    return {"request_delete_range": {"key": key, **fields}}
+
+
+class Kv(EtcdTestCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.server = cls.class_etcd_node()
+
+    def setUp(self):
+        super().setUp()
+        self.etcd = GrpcClient(self, self.server)
+
+    def test_sorting_and_filters_apply_to_all_pages(self):
+        keys = [b"page/%03d" % i for i in range(300)]  # 3 MB, so three native pages
+        self.etcd.put_all(keys, b"v" * 10000)
+        first, second = self.etcd.put(keys[299], b"a"), self.etcd.put(keys[5], b"z")
+        span = prefix(b"page/")
+        for fields, wanted, more in [
+            ({}, keys, False),
+            ({"sort_order": "DESCEND"}, keys[::-1], False),
+            ({"limit": 250}, keys[:250], True),
+            ({"limit": 300}, keys, False),
+            ({"limit": 250, "sort_order": "DESCEND"}, keys[:49:-1], True),
+            ({"limit": 2, "sort_order": "DESCEND", "sort_target": "MOD"}, keys[5::294], True),
+            ({"limit": 2, "sort_order": "DESCEND", "sort_target": "CREATE"}, keys[200:202], True),
+            ({"limit": 1, "sort_target": "VALUE", "keys_only": True}, [keys[299]], True),
+            ({"limit": 1, "min_mod_revision": first}, [keys[5]], True),
+            ({"limit": 1, "min_mod_revision": second}, [keys[5]], False),
+            ({"max_create_revision": first - 3}, keys[:100], False),
+            ({"count_only": True, "limit": 1}, [], False),
+        ]:
+            with self.subTest(**fields):
+                got = self.etcd.call("Range", **span, **fields)
+                self.assertEqual(([pair.key for pair in got.kvs], got.more, got.count),
+                                 (wanted, more, 300))
+                self.assertTrue(all(bool(pair.value) != fields.get("keys_only", False)
+                                    for pair in got.kvs))
+                in_txn = self.etcd.call("Txn", success=[{"request_range": {**span, **fields}}])
+                self.assertEqual(list(in_txn.responses[0].response_range.kvs), list(got.kvs))
+
+    def test_the_pages_of_a_range_are_of_one_revision(self):
+        self.etcd.put_all([b"snap/m%03d" % i for i in range(300)], b"v" * 10000)
+        both = [put(b"snap/a"), put(b"snap/z")]
+        self.etcd.call("Txn", success=both)
+        for _ in range(10):
+            read = self.etcd.start("Range", **prefix(b"snap/"))
+            while not read.done():
+                self.etcd.call("Txn", success=both)
+            pairs = read.result().kvs
+            self.assertEqual(pairs[0].mod_revision, pairs[-1].mod_revision)
+
+    def test_keys_and_bounds_beyond_the_longest_key(self):
+        longest = b"long/" + b"\xff" * 4091
+        self.etcd.put_all([longest, b"long0"])
+        self.assertIn("INVALID_ARGUMENT drax: a key", error_of(self.etcd.put, longest + b"x"))
+        self.assertEqual(self.etcd.keys(key=longest + b"x"), [])
+        self.assertEqual(self.etcd.keys(key=b"long/", range_end=longest + b"\0"), [longest])
+        self.assertEqual(self.etcd.keys(key=longest + b"\0", range_end=b"long1"), [b"long0"])
+        self.assertEqual(self.etcd.keys(key=b"\xff" * 5000, range_end=b"\0"), [])
+        self.assertEqual(self.etcd.call("DeleteRange", key=longest + b"x").deleted, 0)
+        self.assertTrue(self.etcd.call("Txn", compare=[{"key": longest + b"x"}]).succeeded)
+
+    def test_comparisons(self):
+        lease = self.etcd.grant()
+        revision = self.etcd.put(b"compared", b"m", lease=lease)
+        for key, target, result, operand, holds in [
+            (b"compared", "CREATE", "EQUAL", {"create_revision": revision}, True),
+            (b"compared", "MOD", "LESS", {"mod_revision": 2 ** 62}, True),
+            (b"compared", "LEASE", "EQUAL", {"lease": lease}, True),
+            (b"compared", "VERSION", "EQUAL", {"mod_revision": 1}, False),
+            (b"compared", "VALUE", "GREATER", {"value": b"a"}, True),
+            (b"missing", "VALUE", "NOT_EQUAL", {"value": b"a"}, False),
+            (b"missing", "VERSION", "GREATER", {"version": -1}, True),
+            (b"missing", "VERSION", "EQUAL", {"version": -1}, False),
+        ]:
+            with self.subTest(key=key, target=target, result=result):
+                compare = {"key": key, "target": target, "result": result, **operand}
+                self.assertEqual(self.etcd.call("Txn", compare=[compare]).succeeded, holds)
+
+    def test_a_transaction_returns_previous_pairs_and_the_past(self):
+        old = self.etcd.put(b"t/a", b"1")
+        self.etcd.put(b"t/a", b"2")
+        before = self.etcd.put(b"t/b", b"3")
+        done = self.etcd.call("Txn", success=[
+            delete(b"t/none"), put(b"t/a", ignore_value=True, prev_kv=True),
+            get(b"t/a", revision=old), delete(b"t/b", prev_kv=True), get(**prefix(b"t/"))])
+        results = [getattr(each, each.WhichOneof("response")) for each in done.responses]
+        self.assertEqual([each.header.revision for each in results], [before] + [before + 1] * 4)
+        self.assertEqual((results[0].deleted, results[1].prev_kv.value, results[2].kvs[0].value,
+                          results[3].prev_kvs[0].value), (0, b"2", b"1", b"3"))
+        self.assertEqual([(pair.value, pair.version) for pair in results[4].kvs], [(b"2", 3)])
+
+    def test_an_unreadable_revision_fails_only_its_branch(self):
+        old, floor = self.etcd.put(b"c"), self.etcd.put(b"c")
+        self.etcd.call("Compact", revision=floor)
+        self.assertEqual(error_of(self.etcd.call, "Compact", revision=floor), COMPACTED)
+        self.assertEqual(error_of(self.etcd.call, "Compact", revision=2 ** 60), FUTURE)
+        for revision, error in (old, COMPACTED), (2 ** 60, FUTURE):
+            branch = [put(b"unwritten"), get(b"c", revision=revision)]
+            self.assertEqual(error_of(self.etcd.keys, key=b"c", revision=revision), error)
+            self.assertEqual(error_of(self.etcd.call, "Txn", success=branch), error)
+            self.assertTrue(self.etcd.call("Txn", failure=branch).succeeded)
+        self.assertEqual(self.etcd.keys(key=b"unwritten"), [])
+        self.assertEqual(self.etcd.keys(key=b"c", revision=floor), [b"c"])
+
+    def test_refusals(self):
+        invalid = "INVALID_ARGUMENT etcdserver: "
+        for method, fields, wanted in [
+            ("Range", {}, invalid + "key is not provided"),
+            ("DeleteRange", {}, invalid + "key is not provided"),
+            ("Put", {"key": b"r", "ignore_value": True}, invalid + "key not found"),
+            ("Put", {"key": b"r", "value": b"v", "ignore_value": True}, invalid + "value is"),
+            ("Put", {"key": b"r", "lease": 1, "ignore_lease": True}, invalid + "lease is"),
+            ("Put", {"key": b"r", "value": bytes(1572850)}, invalid + "request is too large"),
+            ("Put", {"key": b"r", "lease": -7}, "NOT_FOUND etcdserver: requested lease not found"),
+            ("Txn", {"failure": [get(b"r")] * 129}, invalid + "too many operations in txn request"),
+            ("Txn", {"failure": [put(b"r"), put(b"r")]}, invalid + "duplicate key given in txn"),
+            ("Txn", {"success": [put(b"r"), delete(b"q", range_end=b"s")]}, invalid + "duplicate"),
+            ("Txn", {"success": [{"request_txn": {}}]}, "UNIMPLEMENTED drax: "),
+            ("Txn", {"compare": [prefix(b"r")]}, "UNIMPLEMENTED drax: "),
+            ("LeaseGrant", {"TTL": 5, "ID": 7}, "UNIMPLEMENTED drax: "),
+            ("LeaseGrant", {"TTL": 9000000001}, "OUT_OF_RANGE etcdserver: too large lease TTL"),
+            ("Alarm", {"action": "ACTIVATE"}, "UNIMPLEMENTED drax: "),
+        ]:
+            with self.subTest(method=method, wanted=wanted):
+                self.assertIn(wanted, error_of(self.etcd.call, method, **fields))
+        self.assertEqual(len(self.etcd.call("Txn", success=[get(b"r")] * 128).responses), 128)
+
+    def test_a_native_lock_protects_its_key(self):
+        self.server.call("lock", "held", ttl_ms=600000)
+        self.assertIn("FAILED_PRECONDITION drax: ", error_of(self.etcd.put, b"held"))
+
+    def test_more_writes_at_once_than_a_session_remembers(self):
+        clients = [GrpcClient(self, self.server) for _ in range(7)]  # two share a native connection
+        writes = [client.start("Put", key=b"many") for client in (clients[0], clients[6]) * 800]
+        self.assertEqual(len({write.result().header.revision for write in writes}), 1600)
+        self.assertEqual(self.etcd.call("Range", key=b"many").kvs[0].version, 1600)
+
+
+class Quota(EtcdTestCase):
+    def test_a_full_store_refuses_puts_with_etcds_text(self):
+        etcd = GrpcClient(self, self.etcd_node(flags=["--quota", "16MiB"]))
+        value = random.Random(1).randbytes(100000)
+
+        def fill():
+            for number in range(1000):
+                etcd.put(b"data/%d" % number, value)
+
+        self.assertEqual(error_of(fill),
+                         "RESOURCE_EXHAUSTED etcdserver: mvcc: database space exceeded")
+        self.assertGreater(etcd.call("DeleteRange", **prefix(b"data/")).deleted, 0)

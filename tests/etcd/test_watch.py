@@ -1,0 +1,106 @@
+"""The Watch service: ids, filters, fragments, progress, compaction and slow readers."""
+
+from collections import defaultdict
+
+from etcd_harness import EtcdTestCase
+from grpc_client import GrpcClient, prefix
+from harness import pid_rss
+
+DELETE = 1
+
+
+class Watch(EtcdTestCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.server = cls.class_etcd_node()
+
+    def setUp(self):
+        super().setUp()
+        self.etcd = GrpcClient(self, self.server)
+        self.stream = self.etcd.stream()
+
+    def test_ids_and_refusals(self):
+        for fields in {}, {"watch_id": 1}, {}, {"watch_id": 1}, {"range_end": b"a"}, {}:
+            self.stream.send(create_request={"key": b"ids", **fields})
+        self.stream.send(cancel_request={"watch_id": 99})
+        self.stream.send(cancel_request={"watch_id": 2})
+        got = [self.stream.next() for _ in range(7)]
+        self.assertEqual([(r.watch_id, r.created, r.canceled, r.cancel_reason) for r in got], [
+            (0, True, False, ""), (1, True, False, ""), (2, True, False, ""),
+            (-1, True, True, "mvcc: duplicate watch ID provided on the WatchStream"),
+            (-1, True, True, "mvcc: watcher range is empty"),
+            (3, True, False, ""), (2, False, True, "")])
+        self.stream.end_requests()
+        self.etcd.put(b"ids")
+        self.etcd.put(b"ids")
+        self.assertEqual(sorted(self.stream.next().watch_id for _ in range(6)), [0, 0, 1, 1, 3, 3])
+
+    def test_the_past_with_previous_pairs_and_a_filter(self):
+        lease = self.etcd.grant()
+        start = self.etcd.put(b"past", b"1", lease=lease)
+        self.etcd.call("LeaseRevoke", ID=lease)
+        self.etcd.put(b"past", b"2")
+        self.stream.create(key=b"past", start_revision=start, prev_kv=True, filters=["NOPUT"])
+        self.etcd.call("DeleteRange", key=b"past")
+        self.assertEqual([(e.type, e.kv.mod_revision, e.kv.version, e.prev_kv.key, e.prev_kv.value,
+                           e.prev_kv.lease) for e in self.stream.events(2)],
+                         [(DELETE, start + 1, 0, b"past", b"1", lease),
+                          (DELETE, start + 3, 0, b"past", b"2", 0)])
+
+    def test_a_large_revision_is_split_only_on_request(self):
+        for name in b"1", b"2", b"3":
+            self.etcd.put(b"big/" + name, bytes(700000))
+        whole = self.etcd.stream()
+        whole.create(**prefix(b"big/"), prev_kv=True)
+        self.stream.create(**prefix(b"big/"), prev_kv=True, fragment=True)
+        self.etcd.call("DeleteRange", **prefix(b"big/"))
+        got = [whole.next(), self.stream.next(), self.stream.next()]
+        self.assertEqual([(len(r.events), r.fragment) for r in got],
+                         [(3, False), (2, True), (1, False)])
+
+    def test_a_compacted_watch_is_created_and_then_cancelled(self):
+        old, floor = self.etcd.put(b"gone"), self.etcd.put(b"gone")
+        self.etcd.call("Compact", revision=floor)
+        created, ended = self.stream.create(key=b"gone", start_revision=old), self.stream.next()
+        self.assertEqual((created.created, created.canceled), (True, False))
+        self.assertEqual((ended.canceled, ended.compact_revision), (True, floor))
+        self.stream.create(key=b"gone", start_revision=floor)
+        self.assertEqual(self.stream.events(1)[0].kv.mod_revision, floor)
+
+    def test_progress_is_not_ahead_of_the_store(self):
+        revision = self.etcd.put(b"elsewhere")
+        self.stream.create(key=b"future", start_revision=revision + 100)
+        self.stream.send(progress_request={})
+        got = self.stream.next()
+        self.assertEqual((got.watch_id, got.header.revision), (-1, revision))
+
+    def test_progress_follows_the_events_of_a_watch_that_is_catching_up(self):
+        revisions = [self.etcd.put(b"behind", bytes(150000)) for _ in range(30)]
+        self.stream.create(key=b"idle")
+        self.stream.send(create_request={"key": b"behind", "start_revision": revisions[0]})
+        self.stream.send(progress_request={})
+        self.assertTrue(self.stream.next().created)
+        self.assertEqual([event.kv.mod_revision for event in self.stream.events(30)], revisions)
+        got = self.stream.next()
+        self.assertEqual((got.watch_id, got.header.revision), (-1, revisions[-1]))
+
+    def test_a_slow_reader_costs_little_memory_and_misses_nothing(self):
+        watchers, value = 100, bytes(150000)  # 150 MB, if it were all buffered
+        for _ in range(watchers):
+            self.stream.create(key=b"slow")
+        other = GrpcClient(self, self.server)
+        prompt = other.stream()
+        prompt.create(key=b"slow")
+        before = pid_rss(self.server.etcd_pid())
+        revisions = []
+        for _ in range(10):
+            revisions.append(other.put(b"slow", value))
+            self.assertEqual(prompt.events(1)[0].kv.mod_revision, revisions[-1])
+        self.assertLess(pid_rss(self.server.etcd_pid()) - before, 80 << 20)
+        seen = defaultdict(list)
+        while sum(map(len, seen.values())) < watchers * len(revisions):
+            response = self.stream.next()
+            self.assertTrue(response.events, response)
+            seen[response.watch_id] += [event.kv.mod_revision for event in response.events]
+        self.assertEqual(seen, {watch_id: revisions for watch_id in range(watchers)})
