@@ -293,7 +293,7 @@ typedef struct wait_list {
 int wait_open(wait_list_t *out, slice_t command); /* as expire_open */
 int wait_next(wait_list_t *self, uint64_t *waiter);
 
-/* The keys that a deletion removes: those of a lease, or else of a range, or else of a directory. */
+/* The keys that a deletion removes: those of a lease, of a range, or else of a directory. */
 typedef struct deletion {
     uint64_t lease;
     slice_t directory;

@@ -1,8 +1,9 @@
 """Full pairs, delete_range, the options of put and shallow lists, on three nodes."""
 
 import unittest
+from typing import Any
 
-from harness import DraxTestCase, wait_until
+from harness import Cluster, DraxTestCase, Node, wait_until
 from wire import RpcError, pair_keys
 
 BATCHES = 6
@@ -10,18 +11,20 @@ BATCH = 1000
 
 
 class ThreeNodes(DraxTestCase):
+    all: Cluster
+
     @classmethod
-    def setUpClass(cls):
+    def setUpClass(cls) -> None:
         super().setUpClass()
         cls.all = cls.class_cluster(3)
 
-    def setUp(self):
+    def setUp(self) -> None:
         super().setUp()
         self.seq = 0
 
-    def call(self, node, method, *params, **options):
+    def call(self, node: Node, method: str, *params: Any, **options: Any) -> Any:
         """Retries a request until it has a definite result, because the leader may change."""
-        def attempt():
+        def attempt() -> Any:
             try:
                 return node.call(method, *params, **options)
             except RpcError as error:
@@ -30,11 +33,11 @@ class ThreeNodes(DraxTestCase):
                 return None
         return wait_until(attempt, 60, method)
 
-    def write(self, node, method, *params, **options):
+    def write(self, node: Node, method: str, *params: Any, **options: Any) -> Any:
         self.seq += 1
         return self.call(node, method, *params, client=self.id()[-32:], seq=self.seq, **options)
 
-    def test_options_work_through_every_node(self):
+    def test_options_work_through_every_node(self) -> None:
         a, b, c = self.all.nodes
         lease = self.write(a, "lease_grant", 600_000, full=True)["lease"]
         created = self.write(a, "put", "o/k", b"one", lease=lease)["index"]
@@ -52,7 +55,7 @@ class ThreeNodes(DraxTestCase):
         self.assertEqual(self.call(b, "lease_get", lease, with_keys=True)["attached"], ["o/k"])
         self.assertEqual(self.write(c, "delete_range", "o/k", None)["deleted"], 1)
 
-    def test_a_large_range_is_deleted_at_one_revision(self):
+    def test_a_large_range_is_deleted_at_one_revision(self) -> None:
         a, b, c = self.all.nodes
         for batch in range(BATCHES):
             puts = [["put", [f"r{batch}{i:03}", b"v" * 300]] for i in range(BATCH)]
