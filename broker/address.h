@@ -28,8 +28,8 @@ bool address_ipv6(const char *address);
 /* The same host with another port into `out`. DRAX_EINVAL. */
 int address_with_port(char out[LIMIT_ADDR_BYTES], const char *address, unsigned port);
 unsigned address_port(const char *address); /* 0 when invalid */
-/* Where a process on this machine reaches a socket that is bound to `address`: there, or on loopback
- * if it is a wildcard. */
+/* Where a process on this machine reaches a socket that is bound to `address`: there, or on
+ * loopback if it is a wildcard. */
 void address_local(char out[LIMIT_ADDR_BYTES], const char *address);
 /* A non-blocking TCP socket that listens on a valid address. Looks a name up, which may block.
  * Returns -1 on failure, with the reason in `*why` (static storage). */

@@ -34,7 +34,7 @@ static void request_pack(const advertiser_t *self, buffer_t *out) {
     pack_array(out, 4);
     pack_uint(out, RPC_REQUEST);
     pack_uint(out, 0);
-    pack_str(out, "member_advertise");
+    pack_str(out, method_name(METHOD_MEMBER_ADVERTISE));
     pack_array(out, 1);
     pack_str(out, url);
 }

@@ -2,8 +2,8 @@
  *
  * It is a client of the gateway inside the gateway's own thread. Once the node is ready, it sends
  * `member_advertise` until that succeeds. A file in the data directory records that a URL may have
- * been published, so that a node that restarts without --etcd withdraws its URL, and all other nodes
- * without --etcd send nothing.
+ * been published, so that a node that restarts without --etcd withdraws its URL, and all other
+ * nodes without --etcd send nothing.
  */
 #ifndef DRAX_ACTORS_ADVERTISER_H
 #define DRAX_ACTORS_ADVERTISER_H

@@ -73,7 +73,9 @@
   ROW(40, USER_REMOVE, "user_remove", user_remove_apply, 1, ADMIN, NO_TXN, SCAN,                   \
       (PARAM_NAME), OPTIONS_ONCE, RESERVE, CUSTOM)                                                 \
   ROW(42, DELETE_RANGE, "delete_range", delete_range_apply, 2, WRITE_RANGE, IN_TXN, SCAN,          \
-      (PARAM_START, PARAM_END), OPTIONS_WRITE | OPTION_PREVIOUS, RESERVE, DELETED)
+      (PARAM_START, PARAM_END), OPTIONS_WRITE | OPTION_PREVIOUS, RESERVE, DELETED)                 \
+  ROW(46, MEMBER_ADVERTISE, "member_advertise", member_advertise_apply, 2, ADMIN, NO_TXN, POINT,   \
+      (PARAM_VALUE), OPTIONS_ONCE, RESERVE, REVISION)
 
 /* Reads of the state. The handler is a read_handler_t (store/state/internal.h). */
 #define METHODS_STATE_READ(ROW)                                                                    \

@@ -12,7 +12,7 @@ typedef struct served {
 static served_t served_sum(const stats_gateway_t *gateway, method_kind_t kind) {
     served_t sum = {0};
     for (method_t method = METHOD_PING; method < METHOD_EXPIRE; method++) {
-        bool waits = method == METHOD_LOCK || method == METHOD_WATCH || method == METHOD_WATCH_TREE;
+        bool waits = method == METHOD_LOCK || method_watches(method);
         if (method_kind(method) != kind || waits)
             continue;
         sum.count += timing_count(&gateway->methods[method].took);

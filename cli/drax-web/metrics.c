@@ -211,9 +211,10 @@ static void clients_write(writer_t *self, const stats_gateway_t *gateway) {
 
 static void etcd_answers_write(writer_t *self, const stats_etcd_t *etcd) {
     static const char *const codes[STATS_ETCD_CODES] = {
-        "OK", "Canceled", "Unknown", "InvalidArgument", "DeadlineExceeded", "NotFound",
-        "AlreadyExists", "PermissionDenied", "ResourceExhausted", "FailedPrecondition", "Aborted",
-        "OutOfRange", "Unimplemented", "Internal", "Unavailable", "DataLoss", "Unauthenticated"};
+        "OK",       "Canceled",       "Unknown",          "InvalidArgument",   "DeadlineExceeded",
+        "NotFound", "AlreadyExists",  "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
+        "Aborted",  "OutOfRange",     "Unimplemented",    "Internal",          "Unavailable",
+        "DataLoss", "Unauthenticated"};
     family(self, COUNTER, "etcd_requests", "Number of etcd calls that have ended.");
     for (size_t code = 0; code < STATS_ETCD_CODES; code++) {
         char labels[LABELS_BYTES];

@@ -14,6 +14,7 @@
 
 #include "broker/error.h"
 #include "broker/message/block.h"
+#include "store/state/member_urls.h"
 
 #define BUFFER_KEEP_BYTES (2u << 20) /* larger buffers are not kept for the next entry */
 

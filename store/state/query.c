@@ -2,6 +2,7 @@
  *
  * Answers with pairs are pages (page.h): small, whatever is asked for.
  */
+#include "store/state/member_urls.h"
 #include "store/state/page.h"
 
 #include "broker/error.h"
@@ -248,13 +249,18 @@ static int members_answer(state_t *self, const request_t *request, uint64_t time
     (void) request;
     (void) time_ms;
     const config_t *config = &self->meta.config;
+    slice_t urls;
+    int rc = member_urls_load(self, &urls);
+    if (rc)
+        return rc;
     rpc_success(out);
     pack_map(out, 2);
     pack_str(out, "members");
     pack_array(out, config->count);
     for (size_t i = 0; i < config->count; i++) {
         const member_t *member = &config->members[i];
-        pack_map(out, 4);
+        slice_t url = member_url_find(urls, member->id);
+        pack_map(out, url.size ? 5 : 4);
         pack_str(out, "id");
         pack_uint(out, member->id);
         pack_str(out, "addr");
@@ -263,6 +269,10 @@ static int members_answer(state_t *self, const request_t *request, uint64_t time
         pack_str(out, member->raft_addr);
         pack_str(out, "role");
         pack_str(out, member->role == MEMBER_VOTER ? "voter" : "learner");
+        if (!url.size)
+            continue;
+        pack_str(out, "etcd_url");
+        pack_key(out, url.data, url.size);
     }
     revision_write(self, out);
     return 0;

@@ -1,5 +1,5 @@
-# Tests of the etcd API on real nodes. Each module is one ctest: test_*.py belongs to ./run test, and
-# check_*.py to ./run check.
+# Tests of the etcd API on real nodes. Each module is one ctest: test_*.py belongs to ./run test,
+# and check_*.py to ./run check.
 set(environment
   DRAX_BIN=${CMAKE_BINARY_DIR}/bin
   DRAX_MEMORY_LIMIT_SHIM=$<TARGET_FILE:drax_memory_limit>
