@@ -20,9 +20,6 @@ target_link_libraries(drax_etcd_transport PUBLIC drax_broker PkgConfig::PROTOBUF
   PRIVATE PkgConfig::NGHTTP2 PkgConfig::JANSSON ${HTTP_PARSER_LIBRARY})
 
 file(GLOB DRAX_ETCD_SERVICES_SOURCES CONFIGURE_DEPENDS services/*.c)
-if(NOT DRAX_ETCD_SERVICES_SOURCES)
-  return()
-endif()
 add_library(drax_etcd_services STATIC ${DRAX_ETCD_SERVICES_SOURCES})
 target_link_libraries(drax_etcd_services PUBLIC drax_etcd_transport)
 
