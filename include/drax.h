@@ -50,6 +50,10 @@ extern "C" {
 /* Passes a NUL-terminated string as the two arguments of a key or value. It is evaluated twice. */
 #define DRAX_TEXT(text) (text), strlen(text)
 
+/* Passed as the two arguments `end` and `end_size` of a range, this selects only the key `start`.
+ * It costs no more than a call for one key, and a missing key is not an error. */
+#define DRAX_ONE_KEY NULL, SIZE_MAX
+
 /* ---- errors ---- */
 
 enum {
@@ -212,6 +216,34 @@ DRAX_API void drax_options_from_set(drax_options_t *self, uint64_t revision);
  */
 DRAX_API int drax_options_after_set(drax_options_t *self, const void *key, size_t key_size);
 
+/* The options below need cluster version 2 (drax_upgrade_finish). Read the fields that they add to
+ * a result with drax_field_find. PROTOCOL.md has the details. */
+
+/* get, list, range, watch_range: each pair also has `created` (the revision that created the key),
+ * `version` (the number of writes since then) and, if the key has one, `lease`. */
+DRAX_API void drax_options_full_set(drax_options_t *self, bool full);
+/* put, delete_range, watch_range: the result or event has the field `previous`, with the full pair
+ * that was replaced (nil if there was none), or for delete_range an array of them. */
+DRAX_API void drax_options_previous_set(drax_options_t *self, bool previous);
+/* get, range: read the keys as they were at this revision; 0 means now. The call fails with
+ * DRAX_ERR_COMPACTED if the history does not reach back that far, and with
+ * DRAX_ERR_INVALID_ARGUMENT if the revision is in the future. */
+DRAX_API void drax_options_revision_set(drax_options_t *self, uint64_t revision);
+/* list: only one level. A subdirectory is a single pair, whose key ends in a slash and whose field
+ * `directory` is true. */
+DRAX_API void drax_options_shallow_set(drax_options_t *self, bool shallow);
+/* range: do not end the page at 1 MiB. Beyond 16 MiB the call fails with DRAX_ERR_TOO_LARGE. */
+DRAX_API void drax_options_whole_set(drax_options_t *self, bool whole);
+/* put: keep the key's value (pass an empty one), or keep its lease or TTL. The call fails with
+ * DRAX_ERR_KEY_NOT_FOUND if the key does not exist. */
+DRAX_API void drax_options_keep_value_set(drax_options_t *self, bool keep_value);
+DRAX_API void drax_options_keep_lease_set(drax_options_t *self, bool keep_lease);
+/* lease_get: the result also has `attached`, a page of the lease's keys, and `more`. The options
+ * limit and after select the page. */
+DRAX_API void drax_options_with_keys_set(drax_options_t *self, bool with_keys);
+/* watch_range: false starts the watch now, without DRAX_EVENT_CURRENT for the existing keys. */
+DRAX_API void drax_options_pairs_set(drax_options_t *self, bool pairs);
+
 /* ---- the store ---- */
 
 /* Every function below may also return DRAX_ERR_INVALID_ARGUMENT, _TOO_LARGE, _PERMISSION_DENIED,
@@ -250,6 +282,11 @@ DRAX_API int drax_range(drax_t *self, const void *start, size_t start_size, cons
 DRAX_API int drax_delete_tree(drax_t *self, const void *directory, size_t directory_size,
                               const drax_options_t *options, drax_result_t **out);
 
+/* deleted, revision: atomically deletes the keys with start <= key < end. An empty `end` means to
+ * the last key. It is not an error if there are none. Options: previous. */
+DRAX_API int drax_delete_range(drax_t *self, const void *start, size_t start_size, const void *end,
+                               size_t end_size, const drax_options_t *options, drax_result_t **out);
+
 /* key, value, index, revision. Writes if the key's index is `previous`; 0 creates the key. Options:
  * ttl. DRAX_ERR_KEY_EXISTS, DRAX_ERR_KEY_MODIFIED. */
 DRAX_API int drax_atomic_put(drax_t *self, const void *key, size_t key_size, const void *value,
@@ -270,6 +307,12 @@ DRAX_API int drax_history(drax_t *self, const void *key, size_t key_size,
                           const drax_options_t *options, drax_result_t **out);
 DRAX_API int drax_history_tree(drax_t *self, const void *directory, size_t directory_size,
                                const drax_options_t *options, drax_result_t **out);
+
+/* revision. Discards the history before `revision` on all nodes, so that reads and watches of
+ * earlier revisions fail. Only an administrator may call it. DRAX_ERR_COMPACTED: the history was
+ * already compacted that far. DRAX_ERR_INVALID_ARGUMENT: the revision is in the future. */
+DRAX_API int drax_compact(drax_t *self, uint64_t revision, const drax_options_t *options,
+                          drax_result_t **out);
 
 /* ---- leases ---- */
 
@@ -503,6 +546,11 @@ DRAX_API void drax_txn_compare_value(drax_txn_t *self, const void *key, size_t k
                                      drax_compare_t op, const void *value, size_t value_size);
 DRAX_API void drax_txn_compare_exists(drax_txn_t *self, const void *key, size_t key_size,
                                       bool exists);
+/* The revision that created the key, and the id of its lease. Each is 0 if there is none. */
+DRAX_API void drax_txn_compare_created(drax_txn_t *self, const void *key, size_t key_size,
+                                       drax_compare_t op, uint64_t created);
+DRAX_API void drax_txn_compare_lease(drax_txn_t *self, const void *key, size_t key_size,
+                                     drax_compare_t op, uint64_t lease);
 
 /* The next operation of a branch, with the options of the call of that name. */
 DRAX_API void drax_txn_get(drax_txn_t *self, drax_branch_t branch, const void *key,
@@ -526,6 +574,9 @@ DRAX_API void drax_txn_list(drax_txn_t *self, drax_branch_t branch, const void *
 DRAX_API void drax_txn_range(drax_txn_t *self, drax_branch_t branch, const void *start,
                              size_t start_size, const void *end, size_t end_size,
                              const drax_options_t *options);
+DRAX_API void drax_txn_delete_range(drax_txn_t *self, drax_branch_t branch, const void *start,
+                                    size_t start_size, const void *end, size_t end_size,
+                                    const drax_options_t *options);
 
 /* succeeded, results, revision: `results` are the result maps of the operations of the branch that
  * was taken (drax_result_map, drax_field_find). Options: fence. The errors of its operations. */
@@ -571,6 +622,12 @@ DRAX_API int drax_watch(drax_t *self, const void *key, size_t key_size, uint64_t
 DRAX_API int drax_watch_tree(drax_t *self, const void *directory, size_t directory_size,
                              uint64_t from, drax_watch_t **out);
 
+/* The same for the keys with start <= key < end, where an empty `end` means to the last key. It
+ * uses only the options from, pairs, full and previous. With previous, the node must run with
+ * --history-previous, or the watch ends with DRAX_ERR_INVALID_ARGUMENT. */
+DRAX_API int drax_watch_range(drax_t *self, const void *start, size_t start_size, const void *end,
+                              size_t end_size, const drax_options_t *options, drax_watch_t **out);
+
 /* A watch restarts if its connection is lost before SYNCED. A key that was reported as CURRENT may
  * have been deleted meanwhile, and no DELETE event follows. So a program that keeps a copy of the
  * keys needs DRAX_EVENT_RESTART. It must enable that event before it reads the first event or sets
@@ -614,6 +671,18 @@ DRAX_API uint64_t drax_watch_from(drax_watch_t *self);
 /* The name of the user who made the change that was read last. It is borrowed like that event, and
  * is not NUL-terminated. NULL if no user made it, as for an expiry or without authentication. */
 DRAX_API const char *drax_watch_by(const drax_watch_t *self, size_t *size);
+
+/* All fields of the event that was read last, such as `created` and `previous`. The map is borrowed
+ * like that event. NULL after DRAX_EVENT_SYNCED and DRAX_EVENT_RESTART. */
+DRAX_API const drax_field_t *drax_watch_fields(const drax_watch_t *self);
+
+/* progress, revision. Asks the watch's node how far the watch has come. All events up to the
+ * revision `progress` have been received, and can be read without waiting. `revision` is the newest
+ * that the node knows. To catch up with it, read events and ask again until `progress` has reached
+ * it. The watch must not be closed during the call. Options: timeout. Fails like drax_ping, with
+ * DRAX_ERR_FULL, or with the error that has ended the watch. */
+DRAX_API int drax_watch_progress(drax_watch_t *self, const drax_options_t *options,
+                                 drax_result_t **out);
 
 /* After DRAX_ERR_COMPACTED: the first revision that is still known. */
 DRAX_API uint64_t drax_watch_compacted(drax_watch_t *self);

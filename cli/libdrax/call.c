@@ -14,7 +14,7 @@
 
 static bool needs_majority(const call_spec_t *spec) {
     return !(spec->options && spec->options->stale) && strcmp(spec->method, "ping") != 0 &&
-           strcmp(spec->method, "status") != 0;
+           strcmp(spec->method, "status") != 0 && strcmp(spec->method, "watch_progress") != 0;
 }
 
 int call_new(call_t **out, const call_spec_t *spec, uint32_t msgid, const client_id_t *client,
@@ -73,6 +73,12 @@ void call_head_pack(buffer_t *out, uint32_t msgid, const char *method, size_t co
     pack_uint(out, msgid);
     pack_str(out, method);
     pack_array(out, count);
+}
+
+param_t call_end_param(const void *end, size_t size) {
+    if (!end && size == SIZE_MAX)
+        return (param_t){PARAM_NUMBER, {NULL, 0}, 0};
+    return (param_t){PARAM_KEY, {end, size}, 0};
 }
 
 void call_param_pack(buffer_t *out, const param_t *param) {

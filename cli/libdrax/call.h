@@ -73,6 +73,7 @@ struct call {
     uint64_t first_sent_ms; /* 0: never yet */
     uint64_t attempt_ms;    /* how long an answer may take */
     connection_t *on;       /* SENT: where to */
+    connection_t *pinned;   /* NULL, or the connection to use as long as that is ready */
     unsigned retries;
     bool of_lock;
     bool needs_majority;
@@ -99,6 +100,8 @@ int call_new(call_t **out, const call_spec_t *spec, uint32_t msgid, const client
              uint64_t seq);
 /* A request up to its `count` parameters. */
 void call_head_pack(buffer_t *out, uint32_t msgid, const char *method, size_t count);
+/* The end of a range, which is nil for DRAX_ONE_KEY. */
+param_t call_end_param(const void *end, size_t size);
 /* One parameter as it stands in a request. */
 void call_param_pack(buffer_t *out, const param_t *param);
 

@@ -58,6 +58,42 @@ void drax_options_reverse_set(drax_options_t *self, bool reverse) {
     self->reverse = reverse;
 }
 
+void drax_options_full_set(drax_options_t *self, bool full) {
+    self->full = full;
+}
+
+void drax_options_previous_set(drax_options_t *self, bool previous) {
+    self->previous = previous;
+}
+
+void drax_options_shallow_set(drax_options_t *self, bool shallow) {
+    self->shallow = shallow;
+}
+
+void drax_options_whole_set(drax_options_t *self, bool whole) {
+    self->whole = whole;
+}
+
+void drax_options_keep_value_set(drax_options_t *self, bool keep_value) {
+    self->keep_value = keep_value;
+}
+
+void drax_options_keep_lease_set(drax_options_t *self, bool keep_lease) {
+    self->keep_lease = keep_lease;
+}
+
+void drax_options_with_keys_set(drax_options_t *self, bool with_keys) {
+    self->with_keys = with_keys;
+}
+
+void drax_options_pairs_set(drax_options_t *self, bool pairs) {
+    self->no_pairs = !pairs;
+}
+
+void drax_options_revision_set(drax_options_t *self, uint64_t revision) {
+    self->revision = revision;
+}
+
 /* Replaces bytes that are owned. */
 static int bytes_set(uint8_t **to, size_t *to_size, const void *data, size_t size) {
     uint8_t *copy = NULL;
@@ -121,7 +157,9 @@ size_t options_count(const drax_options_t *self) {
         self->has_wait,    self->has_value,  self->fence_token != 0, self->stale,
         self->keys_only,   self->count_only, self->reverse,          self->after != NULL,
         self->admin,       self->read.count, self->write.count,      self->public_keys.count,
-        self->uncounted};
+        self->uncounted,   self->full,       self->previous,         self->revision != 0,
+        self->shallow,     self->whole,      self->keep_value,       self->keep_lease,
+        self->with_keys,   self->no_pairs};
     size_t count = 0;
     for (size_t i = 0; i < sizeof set / sizeof *set; i++)
         count += set[i];
@@ -142,6 +180,14 @@ static void flag_pack(buffer_t *out, const char *name, bool flag) {
     pack_bool(out, true);
 }
 
+/* For an option that is true by default. */
+static void off_pack(buffer_t *out, const char *name, bool off) {
+    if (!off)
+        return;
+    pack_str(out, name);
+    pack_bool(out, false);
+}
+
 static void strings_pack(buffer_t *out, const char *name, const strings_t *strings) {
     if (strings->count == 0)
         return;
@@ -158,6 +204,7 @@ void options_pack(buffer_t *out, const drax_options_t *self) {
     number_pack(out, "limit", self->limit);
     number_pack(out, "from", self->from);
     number_pack(out, "lease", self->lease);
+    number_pack(out, "revision", self->revision);
     if (self->has_wait) {
         pack_str(out, "wait_ms");
         pack_uint(out, self->wait_ms);
@@ -175,11 +222,16 @@ void options_pack(buffer_t *out, const drax_options_t *self) {
     flag_pack(out, "stale", self->stale);
     flag_pack(out, "keys_only", self->keys_only);
     flag_pack(out, "count_only", self->count_only);
-    if (self->uncounted) {
-        pack_str(out, "count");
-        pack_bool(out, false);
-    }
+    off_pack(out, "count", self->uncounted);
+    off_pack(out, "pairs", self->no_pairs);
     flag_pack(out, "reverse", self->reverse);
+    flag_pack(out, "full", self->full);
+    flag_pack(out, "previous", self->previous);
+    flag_pack(out, "shallow", self->shallow);
+    flag_pack(out, "whole", self->whole);
+    flag_pack(out, "keep_value", self->keep_value);
+    flag_pack(out, "keep_lease", self->keep_lease);
+    flag_pack(out, "with_keys", self->with_keys);
     flag_pack(out, "admin", self->admin);
     strings_pack(out, "keys", &self->public_keys);
     strings_pack(out, "read", &self->read);

@@ -26,6 +26,8 @@ struct drax_options {
     uint8_t *fence_key;   /* owned */
     size_t fence_key_size;
     bool stale, keys_only, count_only, uncounted, reverse;
+    bool full, previous, shallow, whole, keep_value, keep_lease, with_keys, no_pairs;
+    uint64_t revision; /* 0: none */
     uint8_t *after; /* owned; NULL: none */
     size_t after_size;
     bool admin;

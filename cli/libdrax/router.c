@@ -408,10 +408,12 @@ static void calls_send(drax_t *self, uint64_t now_ms) {
     for (call_t *call = self->pending.first; call; call = call->next) {
         if (call->state != CALL_WAITING || now_ms < call->due_ms)
             continue;
-        if (connection_send(current, (slice_t){call->request.data, call->request.size}) != 0)
+        bool pinned = call->pinned && call->pinned->state == CONNECTION_READY;
+        connection_t *to = pinned ? call->pinned : current;
+        if (connection_send(to, (slice_t){call->request.data, call->request.size}) != 0)
             return;
         call->state = CALL_SENT;
-        call->on = current;
+        call->on = to;
         call->cancel_sent = false;
         call->sent_ms = now_ms;
         if (call->first_sent_ms == 0)

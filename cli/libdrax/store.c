@@ -70,8 +70,14 @@ int drax_list(drax_t *self, const void *directory, size_t directory_size,
 
 int drax_range(drax_t *self, const void *start, size_t start_size, const void *end, size_t end_size,
                const drax_options_t *options, drax_result_t **out) {
-    return call2(self, "range", CALL_READ, key_param(start, start_size), key_param(end, end_size),
-                 options, out);
+    return call2(self, "range", CALL_READ, key_param(start, start_size),
+                 call_end_param(end, end_size), options, out);
+}
+
+int drax_delete_range(drax_t *self, const void *start, size_t start_size, const void *end,
+                      size_t end_size, const drax_options_t *options, drax_result_t **out) {
+    return call2(self, "delete_range", CALL_WRITE, key_param(start, start_size),
+                 call_end_param(end, end_size), options, out);
 }
 
 int drax_delete_tree(drax_t *self, const void *directory, size_t directory_size,
@@ -208,6 +214,11 @@ int drax_history_tree(drax_t *self, const void *directory, size_t directory_size
                       const drax_options_t *options, drax_result_t **out) {
     return call1(self, "history_tree", CALL_READ, key_param(directory, directory_size), options,
                  out);
+}
+
+int drax_compact(drax_t *self, uint64_t revision, const drax_options_t *options,
+                 drax_result_t **out) {
+    return call1(self, "compact", CALL_WRITE, number_param(revision), options, out);
 }
 
 int drax_put_submit(drax_t *self, const void *key, size_t key_size, const void *value,

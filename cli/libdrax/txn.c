@@ -93,6 +93,20 @@ void drax_txn_compare_exists(drax_txn_t *self, const void *key, size_t key_size,
         pack_bool(out, exists);
 }
 
+void drax_txn_compare_created(drax_txn_t *self, const void *key, size_t key_size, drax_compare_t op,
+                              uint64_t created) {
+    buffer_t *out = compare_begin(self, (slice_t){key, key_size}, "created", op);
+    if (out)
+        pack_uint(out, created);
+}
+
+void drax_txn_compare_lease(drax_txn_t *self, const void *key, size_t key_size, drax_compare_t op,
+                            uint64_t lease) {
+    buffer_t *out = compare_begin(self, (slice_t){key, key_size}, "lease", op);
+    if (out)
+        pack_uint(out, lease);
+}
+
 /* ---- operations ---- */
 
 typedef struct operation {
@@ -154,7 +168,15 @@ void drax_txn_list(drax_txn_t *self, drax_branch_t branch, const void *directory
 void drax_txn_range(drax_txn_t *self, drax_branch_t branch, const void *start, size_t start_size,
                     const void *end, size_t end_size, const drax_options_t *options) {
     const operation_t operation = {
-        "range", 2, {{PARAM_KEY, {start, start_size}, 0}, {PARAM_KEY, {end, end_size}, 0}}};
+        "range", 2, {{PARAM_KEY, {start, start_size}, 0}, call_end_param(end, end_size)}};
+    operation_add(self, branch, &operation, options);
+}
+
+void drax_txn_delete_range(drax_txn_t *self, drax_branch_t branch, const void *start,
+                           size_t start_size, const void *end, size_t end_size,
+                           const drax_options_t *options) {
+    const operation_t operation = {
+        "delete_range", 2, {{PARAM_KEY, {start, start_size}, 0}, call_end_param(end, end_size)}};
     operation_add(self, branch, &operation, options);
 }
 

@@ -31,8 +31,10 @@ static void stream_begin(drax_watch_t *self, connection_t *connection, uint64_t 
     self->on = connection;
     connection->streams++;
     self->id = id;
+    self->streams++;
     self->chain = *head;
     *head = self;
+    client_waiters_tell(self->client, self); /* drax_watch_progress waits for a stream */
 }
 
 static void stream_end(drax_watch_t *self, watch_state_t next) {
@@ -68,12 +70,15 @@ void watch_add(drax_t *self, drax_watch_t *watch) {
 }
 
 static int watch_ask(drax_watch_t *self) {
-    drax_options_t options = {.from = self->resume};
-    const call_spec_t spec = {.method = self->tree ? "watch_tree" : "watch",
+    drax_options_t options = {.from = self->resume,
+                              .full = self->full,
+                              .previous = self->with_previous,
+                              .no_pairs = self->no_pairs && self->resume == 0};
+    const call_spec_t spec = {.method = self->method,
                               .kind = CALL_READ,
                               .options = &options,
-                              .param_count = 1,
-                              .params = {{PARAM_KEY, {self->key.data, self->key.size}, 0}}};
+                              .param_count = self->param_count,
+                              .packed = {self->params.data, self->params.size}};
     int error = client_call_submit(self->client, &spec, client_deadline(UINT64_MAX), &self->call);
     if (error != 0)
         return error;
@@ -279,6 +284,7 @@ void watch_end(drax_watch_t *self, int error, const char *detail, uint64_t compa
     self->compacted = compacted;
     snprintf(self->detail, sizeof self->detail, "%s",
              detail && detail[0] ? detail : drax_error_text(error));
+    client_waiters_tell(self->client, self); /* drax_watch_progress, if it has a callback */
     watch_ready(self);
 }
 
@@ -378,6 +384,6 @@ void watch_free(drax_watch_t *self) {
         batch_free(self->batches);
         self->batches = next;
     }
-    buffer_free(&self->key);
+    buffer_free(&self->params);
     free(self);
 }

@@ -38,12 +38,15 @@ struct drax_watch {
     drax_watch_t *chain;           /* STREAMING: of those with the same id modulo the buckets */
     TAILQ_ENTRY(drax_watch) ready_link; /* of those with something for their callback */
     bool in_ready;
-    bool tree;
-    buffer_t key;
+    const char *method;
+    buffer_t params; /* the positional parameters of `method`, encoded */
+    size_t param_count;
+    bool full, with_previous, no_pairs; /* its options */
     watch_state_t state;
     call_t *call;     /* ASKING */
     connection_t *on; /* STREAMING: and its number there */
     uint64_t id;
+    uint64_t streams; /* how many streams it has had, including the current one */
     uint64_t heard_ms;
     uint64_t resume;     /* see above; 0: from the first state */
     uint64_t first_next; /* `resume` once the first state is complete */
@@ -54,7 +57,7 @@ struct drax_watch {
     int error;       /* ENDED */
     char detail[CLIENT_DETAIL_BYTES];
     uint64_t compacted;
-    slice_t by;           /* of the event that was given last */
+    const drax_field_t *fields; /* of the event that was given last; NULL: it has none */
     drax_event_fn *event; /* NULL: read by drax_watch_next */
     void *arg;
     drax_restart_t restart;

@@ -6,23 +6,30 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/libdrax/options.h"
 #include "cli/libdrax/watch.h"
 
-static int watch_open(drax_t *client, const void *key, size_t size, bool tree, uint64_t from,
-                      drax_watch_t **out) {
+static int watch_open(drax_t *client, const char *method, const param_t *params, size_t count,
+                      const drax_options_t *options, drax_watch_t **out) {
     *out = NULL;
-    if (!key && size > 0)
-        return client_fail(client, DRAX_ERR_USAGE);
+    for (size_t i = 0; i < count; i++)
+        if (!params[i].bytes.data && params[i].bytes.size > 0)
+            return client_fail(client, DRAX_ERR_USAGE);
     drax_watch_t *self = calloc(1, sizeof *self);
     if (!self)
         return client_fail(client, DRAX_ERR_NO_MEMORY);
-    buffer_append(&self->key, key, size);
-    if (self->key.failed) {
-        free(self);
+    for (size_t i = 0; i < count; i++)
+        call_param_pack(&self->params, &params[i]);
+    if (self->params.failed) {
+        watch_free(self);
         return client_fail(client, DRAX_ERR_NO_MEMORY);
     }
-    self->tree = tree;
-    self->resume = self->given = from;
+    self->method = method;
+    self->param_count = count;
+    self->full = options->full;
+    self->with_previous = options->previous;
+    self->no_pairs = options->no_pairs;
+    self->resume = self->given = options->from;
     client_enter(client);
     watch_add(client, self);
     client_nudge(client);
@@ -32,12 +39,21 @@ static int watch_open(drax_t *client, const void *key, size_t size, bool tree, u
 }
 
 int drax_watch(drax_t *self, const void *key, size_t key_size, uint64_t from, drax_watch_t **out) {
-    return watch_open(self, key, key_size, false, from, out);
+    const param_t param = {PARAM_KEY, {key, key_size}, 0};
+    return watch_open(self, "watch", &param, 1, &(drax_options_t){.from = from}, out);
 }
 
 int drax_watch_tree(drax_t *self, const void *directory, size_t directory_size, uint64_t from,
                     drax_watch_t **out) {
-    return watch_open(self, directory, directory_size, true, from, out);
+    const param_t param = {PARAM_KEY, {directory, directory_size}, 0};
+    return watch_open(self, "watch_tree", &param, 1, &(drax_options_t){.from = from}, out);
+}
+
+int drax_watch_range(drax_t *self, const void *start, size_t start_size, const void *end,
+                     size_t end_size, const drax_options_t *options, drax_watch_t **out) {
+    const param_t params[] = {{PARAM_KEY, {start, start_size}, 0}, call_end_param(end, end_size)};
+    const drax_options_t none = {0};
+    return watch_open(self, "watch_range", params, 2, options ? options : &none, out);
 }
 
 /* Takes it out of those with something for their callback. */
@@ -101,8 +117,11 @@ uint64_t drax_watch_compacted(drax_watch_t *self) {
 }
 
 const char *drax_watch_by(const drax_watch_t *self, size_t *size) {
-    *size = self->by.size;
-    return (const char *) self->by.data;
+    return drax_field_bytes(drax_field_find(self->fields, "by"), size);
+}
+
+const drax_field_t *drax_watch_fields(const drax_watch_t *self) {
+    return self->fields;
 }
 
 /* ---- events ---- */
@@ -141,7 +160,7 @@ static bool compacted_restart(drax_watch_t *self, drax_event_t *out) {
 
 /* The next event; false: there is none yet. */
 static bool event_take(drax_watch_t *self, drax_event_t *out) {
-    self->by = (slice_t){NULL, 0};
+    self->fields = NULL;
     if (self->restart_due && self->restart != DRAX_RESTART_UNTOLD)
         return restart_give(self, out);
     self->restart_due = false;
@@ -153,7 +172,7 @@ static bool event_take(drax_watch_t *self, drax_event_t *out) {
             const drax_field_t *item = drax_field_at(batch->items, batch->at++);
             event_read(out, item, batch->pairs);
             self->state_begun = batch->pairs;
-            self->by.data = drax_field_bytes(drax_field_find(item, "by"), &self->by.size);
+            self->fields = item;
             return true;
         }
         if (batch->completes && !batch->told) {

@@ -18,6 +18,7 @@ add_test(NAME test_install COMMAND ${DRAX_PYTHON} -B -m unittest -v test_install
 set_tests_properties(test_install PROPERTIES TIMEOUT 300 ENVIRONMENT
   "DRAX_SOURCE=${CMAKE_SOURCE_DIR};DRAX_BUILD=${CMAKE_BINARY_DIR};DRAX_CFLAGS=${DRAX_TEST_CFLAGS};DRAX_VERSION_MAJOR=${PROJECT_VERSION_MAJOR};PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster")
 drax_test(test_node_watch test_node_watch.c LIBS node_helper)
+drax_test(test_node_ranges test_node_ranges.c LIBS node_helper)
 drax_test(test_node_lock test_node_lock.c LIBS node_helper)
 drax_test(test_node_called test_node_called.c LIBS node_helper)
 

@@ -345,6 +345,60 @@ static void test_resume(void **state) {
     gateway_stop(&second);
 }
 
+static gateway_action_t tells_progress(gateway_t *self, const request_t *request, buffer_t *out) {
+    if (request->method == METHOD_GET)
+        return gateway_unavailable(self, request, out);
+    if (request->method != METHOD_WATCH_PROGRESS)
+        return request->method == METHOD_WATCH && !request->from
+                   ? three_then_dies(self, request, out)
+                   : goes_on(self, request, out);
+    answer_begin(out, request->msgid, 1);
+    pack_str(out, "progress");
+    pack_uint(out, 77);
+    return GATEWAY_ANSWER;
+}
+
+static void progress_expect(drax_watch_t *watch) {
+    drax_result_t *result;
+    drax_options_t *options = drax_options_new();
+    drax_options_timeout_set(options, PATIENCE_MS);
+    assert_int_equal(drax_watch_progress(watch, options, &result), 0);
+    assert_int_equal(drax_field_uint(drax_field_find(drax_result_map(result), "progress")), 77);
+    drax_result_destroy(&result);
+    drax_options_destroy(&options);
+}
+
+/* Progress is asked of the watch's node, although the other calls have moved to another node. */
+static void test_progress_stays_with_the_stream(void **state) {
+    (void) state;
+    fixture_t f;
+    gateway_t *second;
+    two_begin(&f, &second, tells_progress, gateway_serve);
+    expect(f.watch, DRAX_EVENT_SYNCED, NULL, 0);
+    assert_int_equal(drax_get(f.drax, "k", 1, NULL, NULL), 0);
+    progress_expect(f.watch);
+    end(&f);
+    gateway_stop(&second);
+}
+
+/* If the node dies of the question, the answer is about the stream that replaces the lost one. */
+static void test_progress_after_a_lost_stream(void **state) {
+    (void) state;
+    fixture_t f;
+    gateway_t *second;
+    two_begin(&f, &second, three_then_dies, tells_progress);
+    expect(f.watch, DRAX_EVENT_SYNCED, NULL, 0);
+    progress_expect(f.watch);
+    size_t count = gateway_count(second), watched = 0, asked = 0;
+    for (size_t i = 0; i < count; i++) {
+        watched = gateway_entry(second, i).method == METHOD_WATCH ? i + 1 : watched;
+        asked = gateway_entry(second, i).method == METHOD_WATCH_PROGRESS ? i + 1 : asked;
+    }
+    assert_true(watched > 0 && asked > watched);
+    end(&f);
+    gateway_stop(&second);
+}
+
 static gateway_action_t half_a_state(gateway_t *self, const request_t *request, buffer_t *out) {
     if (request->method != METHOD_WATCH)
         return GATEWAY_DIE;
@@ -463,6 +517,8 @@ int main(void) {
         cmocka_unit_test(test_compacted),
         cmocka_unit_test(test_odd_servers),
         cmocka_unit_test(test_resume),
+        cmocka_unit_test(test_progress_stays_with_the_stream),
+        cmocka_unit_test(test_progress_after_a_lost_stream),
         cmocka_unit_test(test_first_state_cut_short),
         cmocka_unit_test(test_first_state_given_up),
         cmocka_unit_test(test_refusals),
