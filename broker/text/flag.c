@@ -1,4 +1,4 @@
-/* flag.c: lists the flags of release 0.1.0, whose abbreviations take precedence; see flag.h. */
+/* flag.c: lists the flags of earlier releases, whose abbreviations take precedence; see flag.h. */
 #include "broker/text/flag.h"
 
 #include <assert.h>
@@ -8,12 +8,15 @@
 #include <string.h>
 
 #define LOAD_FLAGS "clients connections count duration key-size pipeline rate "
+#define RIGHTS_FLAGS "read write admin public-key "
 
-/* This table never changes. Every flag that is not in it counts as newer. */
-static const struct {
+typedef struct released {
     const char *command; /* a command, or a program whose flags apply to all of its commands */
     const char *flags;
-} released[] = {
+} released_t;
+
+/* The flags that each release added. These tables never change, and a NULL command ends each. */
+static const released_t release_0_1[] = {
     {"draxd", "home addr raft-addr advertise raft-advertise peer config max-request log-level "
               "ready-fd help version"},
     {"drax-cli", "endpoints timeout output help version"},
@@ -33,9 +36,33 @@ static const struct {
     {"bench mixed", LOAD_FLAGS "keys value-size prefill stale reads"},
     {"bench watch", LOAD_FLAGS "value-size watchers"},
     {"bench lock", LOAD_FLAGS "keys"},
+    {0},
 };
 
-/* An abbreviated flag as it was typed, and the flags of release 0.1.0 that it matches. */
+static const released_t release_0_2[] = {
+    {"draxd", "key http http-host actors"},
+    {"get", "keys limit prefix values stale raw"},
+    {"ls", "prefix values stale start before"},
+    {"count", "prefix"},
+    {"del", "prefix"},
+    {"watch", "prefix"},
+    {"history", "tree from"},
+    {"lease keepalive", "forever once"},
+    {"status", "all"},
+    {"health", "all"},
+    {"user add", RIGHTS_FLAGS "file"},
+    {"user grant", RIGHTS_FLAGS},
+    {"user revoke", RIGHTS_FLAGS},
+    {"user rekey", "keep public-key file"},
+    {"export", "full"},
+    {"snapshot save", "home"},
+    {"backup", "keep"},
+    {0},
+};
+
+static const released_t *const releases[] = {release_0_1, release_0_2};
+
+/* An abbreviated flag as it was typed, and the released flags that it matches. */
 typedef struct typed {
     const char *name;
     size_t size;
@@ -69,9 +96,10 @@ static const struct option *old_flag(const char *program, const char *command, c
     typed_t typed = {.name = word + 2, .size = strcspn(word + 2, "="), .options = options};
     if (typed.size == 0 || option_named(options, typed.name, typed.size))
         return NULL;
-    for (size_t i = 0; i < sizeof released / sizeof *released; i++)
-        if (strcmp(released[i].command, program) == 0 || strcmp(released[i].command, command) == 0)
-            flags_search(&typed, released[i].flags);
+    for (size_t i = 0; typed.count == 0 && i < sizeof releases / sizeof *releases; i++)
+        for (const released_t *row = releases[i]; row->command; row++)
+            if (strcmp(row->command, program) == 0 || strcmp(row->command, command) == 0)
+                flags_search(&typed, row->flags);
     return typed.count == 1 ? typed.found : NULL;
 }
 

@@ -4,7 +4,7 @@
  * break abbreviations that scripts use. Here a word means the first of these that exists:
  *
  * 1. the flag with exactly that name
- * 2. the only flag of release 0.1.0 with that prefix
+ * 2. the only flag of release 0.1.0 with that prefix, or else the only one of release 0.2.0
  * 3. the only flag with that prefix
  *
  * So a new flag's name must not be an abbreviation of an old flag. compat_test_surface checks this.

@@ -68,11 +68,27 @@ static void an_exact_name_always_wins(void **state) {
     assert_int_equal(taken("drax-cli", "put", "--ttl=5"), 'l');
 }
 
+static void abbreviations_of_the_second_release_keep_their_meaning(void **state) {
+    (void) state;
+    const struct option get[] = {{"revision", no_argument, NULL, 'n'},
+                                 {"raw", no_argument, NULL, 'r'},
+                                 {"values", no_argument, NULL, 'V'},
+                                 {"version", no_argument, NULL, 'v'},
+                                 {0}};
+    char words[][8] = {"--r", "--re", "--v", "--va"};
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        char *argv[] = {(char[]){"get"}, words[i], NULL};
+        opterr = optind = 0;
+        assert_int_equal(flag_next("drax-cli", "get", 2, argv, "-:", get), "rnvV"[i]);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(old_abbreviations_keep_their_meaning),
         cmocka_unit_test(other_abbreviations_are_matched_against_all_flags),
         cmocka_unit_test(an_exact_name_always_wins),
+        cmocka_unit_test(abbreviations_of_the_second_release_keep_their_meaning),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
