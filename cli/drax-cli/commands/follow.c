@@ -53,6 +53,12 @@ void follow_run(follow_t *self) {
         round_run(self, deadline_ms);
 }
 
+bool follow_interrupted(follow_t *self) {
+    if (poll(&(struct pollfd){.fd = self->interrupt_fd, .events = POLLIN}, 1, 0) > 0)
+        follow_end(self, self->code);
+    return self->done;
+}
+
 void follow_close(follow_t *self) {
     if (self->interrupt_fd >= 0)
         (void) close(self->interrupt_fd);

@@ -18,6 +18,8 @@ typedef struct follow {
 bool follow_open(follow_t *self, cli_t *cli);
 /* Makes the client's callbacks until one of them, the timeout, an error or a signal ends it. */
 void follow_run(follow_t *self);
+/* For a command that waits by itself: true, and the command has ended, if a signal has arrived. */
+bool follow_interrupted(follow_t *self);
 void follow_close(follow_t *self);
 
 /* For the callbacks: ends it with `code`. */

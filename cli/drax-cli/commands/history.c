@@ -1,4 +1,4 @@
-/* history.c: the history command, which shows who changed a key and when. */
+/* history.c: the command history, which shows who changed a key and when, and compact. */
 #include <inttypes.h>
 #include <time.h>
 
@@ -8,15 +8,16 @@
 enum { TREE, FROM };
 
 static int history_run(cli_t *cli);
+static int compact_run(cli_t *cli);
 
 const command_t commands_history[] = {
     {"history",
      "KEY | --tree DIR [--from REV]",
      "Prints who changed a key or directory, and when",
-     "Prints the retained changes, oldest first. The store retains its last 100,000\n"
-     "revisions, up to 64 MiB. Each line has these tab-separated fields: time (UTC),\n"
-     "user, type, index, key and value. A - means that the field is unknown. The exit\n"
-     "code is 1 if no change is retained.\n"
+     "Prints the retained changes, oldest first. By default, a node retains its last\n"
+     "100,000 revisions, up to 64 MiB. Each line has these tab-separated fields: time\n"
+     "(UTC), user, type, index, key and value. A - means that the field is unknown.\n"
+     "The exit code is 1 if no change is retained.\n"
      "\n"
      "  --tree       show the changes of every key under a directory\n"
      "  --from REV   start at this revision\n",
@@ -24,6 +25,17 @@ const command_t commands_history[] = {
      1,
      {{"tree", FLAG_SWITCH}, {"from", FLAG_NUMBER}},
      history_run},
+    {"compact",
+     "REV",
+     "Discards the history before a revision",
+     "Afterwards, no node serves reads or watches of revisions before REV. This cannot\n"
+     "be undone, but it does not affect the current keys. You never have to run this\n"
+     "command, because each node limits the size of its history. Only administrators\n"
+     "can run it.\n",
+     1,
+     1,
+     {{0}},
+     compact_run},
     {0}};
 
 typedef struct history {
@@ -102,4 +114,17 @@ static int history_run(cli_t *cli) {
                         self.first);
     drax_options_destroy(&options);
     return rows_end(&self.rows, code);
+}
+
+static int compact_run(cli_t *cli) {
+    uint64_t revision;
+    if (!format_number_parse(cli->arguments[0], &revision) || revision == 0)
+        return cli_fail(EXIT_USAGE, "'%s' is not a revision", cli->arguments[0]);
+    drax_result_t *result;
+    int error = drax_compact(cli->drax, revision, NULL, &result);
+    if (error != 0)
+        return cli_call_fail(cli, error);
+    int code = cli->output == OUTPUT_JSON ? cli_json_print(result) : EXIT_OK;
+    drax_result_destroy(&result);
+    return code;
 }

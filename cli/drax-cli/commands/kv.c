@@ -9,12 +9,16 @@
 #include "broker/base/array.h"
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/pages.h"
+#include "cli/drax-cli/text/format.h"
 
 /* More than any server takes; what is longer is refused by the client library. */
 #define STDIN_BYTES_MAX ((16u << 20) + 1)
 /* So many of the longest keys fit into a usual request. */
 #define DELETE_KEYS 256u
 #define DELETE_TRIES 100u
+
+enum { PUT_TTL, PUT_LEASE, PUT_KEEP_LEASE, PUT_PREVIOUS };
+enum { DEL_PREFIX, DEL_BEFORE, DEL_PREVIOUS };
 
 static int put_run(cli_t *cli);
 static int del_run(cli_t *cli);
@@ -24,27 +28,34 @@ static int cad_run(cli_t *cli);
 
 const command_t commands_kv[] = {
     {"put",
-     "KEY VALUE [--ttl DURATION] [--lease LEASE]",
+     "KEY VALUE [--ttl DURATION] [--lease LEASE] [--keep-lease] [--previous]",
      "Writes a key and prints its new index",
      "With - as VALUE, the value is read from standard input.\n"
      "\n"
      "  --ttl DURATION   delete the key after this time\n"
-     "  --lease LEASE    delete the key when this lease ends (see lease grant)\n",
+     "  --lease LEASE    delete the key when this lease ends (see lease grant)\n"
+     "  --keep-lease     keep the lease or TTL of the key, which must exist\n"
+     "  --previous       also print the key and its previous value, if it had one\n",
      2,
      2,
-     {{"ttl", FLAG_DURATION}, {"lease", FLAG_NUMBER}},
+     {{"ttl", FLAG_DURATION},
+      {"lease", FLAG_NUMBER},
+      {"keep-lease", FLAG_SWITCH},
+      {"previous", FLAG_SWITCH}},
      put_run},
     {"del",
-     "KEY [KEY...] [--prefix]",
+     "KEY [KEY...] [--prefix] [--before END] [--previous]",
      "Deletes keys",
      "If a key is missing, the command reports it, deletes the other keys, and exits\n"
      "with code 1.\n"
      "\n"
-     "  --prefix   delete all keys that begin with KEY, and print how many. This is\n"
-     "             atomic if KEY ends in a slash; otherwise it deletes 256 at a time\n",
+     "  --prefix       delete all keys that begin with KEY, and print how many\n"
+     "  --before END   delete all keys from KEY up to, but not including, END, and\n"
+     "                 print how many\n"
+     "  --previous     print the deleted keys and their values instead, as ls does\n",
      1,
      SIZE_MAX,
-     {{"prefix", FLAG_SWITCH}},
+     {{"prefix", FLAG_SWITCH}, {"before", FLAG_TEXT}, {"previous", FLAG_SWITCH}},
      del_run},
     {"rmtree",
      "DIR",
@@ -115,14 +126,29 @@ static const char *value_argument(const cli_t *cli, size_t at, size_t *size, cha
     return value;
 }
 
+/* Prints a line as ls does, or nothing if `pair` is missing or nil. */
+static void pair_print(const drax_field_t *pair) {
+    size_t key_size, value_size;
+    const void *key = drax_field_bytes(drax_field_find(pair, "key"), &key_size);
+    const void *value = drax_field_bytes(drax_field_find(pair, "value"), &value_size);
+    if (!key)
+        return;
+    format_escaped(stdout, key, key_size);
+    putchar('\t');
+    format_escaped(stdout, value, value_size);
+    putchar('\n');
+}
+
 static int index_print(cli_t *cli, int error, drax_result_t **result) {
     if (error != 0)
         return cli_call_fail(cli, error);
     int code = EXIT_OK;
-    if (cli->output == OUTPUT_JSON)
+    if (cli->output == OUTPUT_JSON) {
         code = cli_json_print(*result);
-    else
+    } else {
         printf("%" PRIu64 "\n", drax_result_index(*result));
+        pair_print(drax_field_find(drax_result_map(*result), "previous"));
+    }
     drax_result_destroy(result);
     return code;
 }
@@ -138,8 +164,10 @@ static int put_run(cli_t *cli) {
     drax_options_t *options = cli_options();
     if (options) {
         drax_result_t *result;
-        drax_options_ttl_set(options, cli->number[0]);
-        drax_options_lease_set(options, cli->number[1]);
+        drax_options_ttl_set(options, cli->number[PUT_TTL]);
+        drax_options_lease_set(options, cli->number[PUT_LEASE]);
+        drax_options_keep_lease_set(options, cli->given[PUT_KEEP_LEASE]);
+        drax_options_previous_set(options, cli->given[PUT_PREVIOUS]);
         int error = drax_put(cli->drax, key, key_size, value, value_size, options, &result);
         code = index_print(cli, error, &result);
     }
@@ -187,6 +215,51 @@ static int cad_run(cli_t *cli) {
     return silent_print(cli, error, &result);
 }
 
+/* delete_range as a command of del. DRAX_ERR_KEY_NOT_FOUND: the range had no keys. */
+static int range_call(cli_t *cli, const char *start, const void *end, size_t end_size,
+                      drax_result_t **result) {
+    drax_options_t *options = drax_options_new();
+    *result = NULL;
+    if (!options)
+        return DRAX_ERR_NO_MEMORY;
+    drax_options_previous_set(options, cli->given[DEL_PREVIOUS]);
+    int error = drax_delete_range(cli->drax, start, strlen(start), end, end_size, options, result);
+    drax_options_destroy(&options);
+    if (error != 0 || drax_result_deleted(*result) > 0)
+        return error;
+    drax_result_destroy(result);
+    return DRAX_ERR_KEY_NOT_FOUND;
+}
+
+static int deleted_print(cli_t *cli, int error, drax_result_t **result) {
+    if (error == DRAX_ERR_KEY_NOT_FOUND)
+        return cli_fail(EXIT_NOT, "KEY_NOT_FOUND: there are no such keys");
+    if (error != 0 || cli->output == OUTPUT_JSON)
+        return silent_print(cli, error, result);
+    const drax_field_t *pairs = drax_field_find(drax_result_map(*result), "previous");
+    if (!pairs)
+        printf("%" PRIu64 "\n", drax_result_deleted(*result));
+    for (size_t i = 0; i < drax_field_count(pairs); i++)
+        pair_print(drax_field_at(pairs, i));
+    drax_result_destroy(result);
+    return EXIT_OK;
+}
+
+static int range_delete(cli_t *cli, const char *start) {
+    const char *end = cli->text[DEL_BEFORE];
+    drax_result_t *result;
+    int error = range_call(cli, start, end, strlen(end), &result);
+    return deleted_print(cli, error, &result);
+}
+
+static int key_take(cli_t *cli, const char *key) {
+    drax_result_t *result;
+    int error = range_call(cli, key, DRAX_ONE_KEY, &result);
+    if (error == DRAX_ERR_KEY_NOT_FOUND)
+        return cli_fail(EXIT_NOT, "KEY_NOT_FOUND: there is no key %s", key);
+    return deleted_print(cli, error, &result);
+}
+
 static int key_delete(cli_t *cli, const char *key) {
     drax_result_t *result;
     int error = drax_delete(cli->drax, key, strlen(key), NULL, &result);
@@ -225,11 +298,10 @@ static int pages_delete(drax_t *drax, const char *prefix, long long *deleted) {
     return error == DRAX_ERR_KEY_NOT_FOUND ? 0 : error;
 }
 
-static int prefix_delete(cli_t *cli, const char *prefix) {
+/* For a cluster that does not have delete_range yet. */
+static int prefix_delete_in_pages(cli_t *cli, const char *prefix) {
     long long deleted = 0;
     int error = DRAX_ERR_KEY_MODIFIED;
-    if (prefix[1] && prefix[strlen(prefix) - 1] == '/') /* the directory / would be everything */
-        return tree_delete(cli, prefix);
     for (unsigned i = 0; i < DELETE_TRIES && error == DRAX_ERR_KEY_MODIFIED; i++)
         error = pages_delete(cli->drax, prefix, &deleted);
     if (deleted > 0)
@@ -237,6 +309,23 @@ static int prefix_delete(cli_t *cli, const char *prefix) {
     if (error != 0)
         return cli_call_fail(cli, error);
     return deleted ? EXIT_OK : cli_fail(EXIT_NOT, "KEY_NOT_FOUND: no key begins with %s", prefix);
+}
+
+static int prefix_delete(cli_t *cli, const char *prefix) {
+    bool previous = cli->given[DEL_PREVIOUS];
+    /* The directory / would be everything. */
+    if (!previous && prefix[1] && prefix[strlen(prefix) - 1] == '/')
+        return tree_delete(cli, prefix);
+    bound_t start, end;
+    drax_result_t *result = NULL;
+    int error = pages_prefix_range(prefix, &start, &end)
+                    ? range_call(cli, prefix, end.bytes, end.size, &result)
+                    : DRAX_ERR_KEY_NOT_FOUND;
+    if (!previous && (error == DRAX_ERR_UNKNOWN_METHOD || error == DRAX_ERR_INVALID_ARGUMENT))
+        return prefix_delete_in_pages(cli, prefix);
+    if (error == DRAX_ERR_KEY_NOT_FOUND)
+        return cli_fail(EXIT_NOT, "KEY_NOT_FOUND: no key begins with %s", prefix);
+    return deleted_print(cli, error, &result);
 }
 
 /* An empty word is most often a variable that was not set. */
@@ -249,7 +338,14 @@ static int named_delete(cli_t *cli, int (*each)(cli_t *cli, const char *name)) {
 }
 
 static int del_run(cli_t *cli) {
-    return named_delete(cli, cli->given[0] ? prefix_delete : key_delete);
+    if (cli->given[DEL_BEFORE] && (cli->given[DEL_PREFIX] || cli->argument_count > 1))
+        return cli_fail(EXIT_USAGE, "--before needs exactly one KEY, and no --prefix");
+    if (cli->given[DEL_BEFORE] && !cli->text[DEL_BEFORE][0])
+        return cli_fail(EXIT_USAGE, "the END of --before is empty");
+    return named_delete(cli, cli->given[DEL_BEFORE]     ? range_delete
+                             : cli->given[DEL_PREFIX]   ? prefix_delete
+                             : cli->given[DEL_PREVIOUS] ? key_take
+                                                        : key_delete);
 }
 
 static int rmtree_run(cli_t *cli) {

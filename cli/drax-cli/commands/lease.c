@@ -1,6 +1,7 @@
 /* lease.c: the lease commands. */
 #include <inttypes.h>
 #include <poll.h>
+#include <string.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
@@ -16,6 +17,7 @@ static int grant_run(cli_t *cli);
 static int keepalive_run(cli_t *cli);
 static int get_run(cli_t *cli);
 static int list_run(cli_t *cli);
+static int attach_run(cli_t *cli);
 static int revoke_run(cli_t *cli);
 
 const command_t commands_lease[] = {
@@ -48,11 +50,27 @@ const command_t commands_lease[] = {
      0,
      {{0}},
      list_run},
-    {"lease get", "LEASE", "Prints a lease's remaining milliseconds", "", 1, 1, {{0}}, get_run},
+    {"lease get",
+     "LEASE [--keys]",
+     "Prints a lease's remaining milliseconds",
+     "  --keys   print the keys that are attached to the lease instead\n",
+     1,
+     1,
+     {{"keys", FLAG_SWITCH}},
+     get_run},
+    {"lease attach",
+     "LEASE KEY",
+     "Attaches an existing key to a lease",
+     "The key keeps its value, and loses its previous lease or TTL. Prints its new\n"
+     "index.\n",
+     2,
+     2,
+     {{0}},
+     attach_run},
     {"lease revoke", "LEASE", "Revokes a lease and deletes its keys", "", 1, 1, {{0}}, revoke_run},
     {0}};
 
-typedef enum { PRINT_NOTHING, PRINT_LEASE, PRINT_TTL } print_t;
+typedef enum { PRINT_NOTHING, PRINT_LEASE, PRINT_TTL, PRINT_INDEX } print_t;
 
 static int result_print(cli_t *cli, int error, drax_result_t **result, print_t print) {
     int code = EXIT_OK;
@@ -60,6 +78,8 @@ static int result_print(cli_t *cli, int error, drax_result_t **result, print_t p
         return cli_call_fail(cli, error);
     if (cli->output == OUTPUT_JSON)
         code = cli_json_print(*result);
+    else if (print == PRINT_INDEX)
+        printf("%" PRIu64 "\n", drax_result_index(*result));
     else if (print != PRINT_NOTHING)
         printf("%" PRIu64 "\n",
                print == PRINT_LEASE ? drax_result_lease(*result) : drax_result_ttl_ms(*result));
@@ -80,10 +100,18 @@ static int grant_run(cli_t *cli) {
 typedef int lease_call_fn(drax_t *drax, uint64_t lease, const drax_options_t *options,
                           drax_result_t **out);
 
+/* Parses the first argument, or prints what is wrong with it. */
+static bool lease_parse(const cli_t *cli, uint64_t *out) {
+    if (format_number_parse(cli->arguments[0], out) && *out > 0)
+        return true;
+    cli_fail(EXIT_USAGE, "'%s' is not a lease id", cli->arguments[0]);
+    return false;
+}
+
 static int lease_call(cli_t *cli, lease_call_fn *call, print_t print) {
     uint64_t lease;
-    if (!format_number_parse(cli->arguments[0], &lease) || lease == 0)
-        return cli_fail(EXIT_USAGE, "'%s' is not a lease id", cli->arguments[0]);
+    if (!lease_parse(cli, &lease))
+        return EXIT_USAGE;
     drax_result_t *result;
     int error = call(cli->drax, lease, NULL, &result);
     return result_print(cli, error, &result, print);
@@ -160,8 +188,63 @@ static int list_run(cli_t *cli) {
     return rows_end(&rows, code);
 }
 
+/* Prints one page of the lease's keys, and sets the option `after` for the next page. */
+static int keys_print(cli_t *cli, uint64_t lease, drax_options_t *options, bool *more) {
+    drax_result_t *page;
+    int error = drax_lease_get(cli->drax, lease, options, &page);
+    if (error != 0)
+        return cli_call_fail(cli, error);
+    int code = cli->output == OUTPUT_JSON ? cli_json_print(page) : EXIT_OK;
+    const drax_field_t *keys = drax_field_find(drax_result_map(page), "attached");
+    const void *key = NULL;
+    size_t size = 0;
+    for (size_t i = 0; i < drax_field_count(keys); i++) {
+        key = drax_field_bytes(drax_field_at(keys, i), &size);
+        if (cli->output == OUTPUT_JSON)
+            continue;
+        format_escaped(stdout, key, size);
+        putchar('\n');
+    }
+    *more = key && drax_result_more(page);
+    if (drax_options_after_set(options, key, size) != 0)
+        code = cli_fail(EXIT_SYSTEM, "out of memory");
+    drax_result_destroy(&page);
+    return code;
+}
+
+static int keys_run(cli_t *cli) {
+    uint64_t lease;
+    if (!lease_parse(cli, &lease))
+        return EXIT_USAGE;
+    drax_options_t *options = cli_options();
+    if (!options)
+        return EXIT_SYSTEM;
+    drax_options_with_keys_set(options, true);
+    int code = EXIT_OK;
+    for (bool more = true; code == EXIT_OK && more;)
+        code = keys_print(cli, lease, options, &more);
+    drax_options_destroy(&options);
+    return code;
+}
+
 static int get_run(cli_t *cli) {
-    return lease_call(cli, drax_lease_get, PRINT_TTL);
+    return cli->given[0] ? keys_run(cli) : lease_call(cli, drax_lease_get, PRINT_TTL);
+}
+
+static int attach_run(cli_t *cli) {
+    const char *key = cli->arguments[1];
+    uint64_t lease;
+    if (!lease_parse(cli, &lease))
+        return EXIT_USAGE;
+    drax_options_t *options = cli_options();
+    if (!options)
+        return EXIT_SYSTEM;
+    drax_options_lease_set(options, lease);
+    drax_options_keep_value_set(options, true);
+    drax_result_t *result;
+    int error = drax_put(cli->drax, key, strlen(key), NULL, 0, options, &result);
+    drax_options_destroy(&options);
+    return result_print(cli, error, &result, PRINT_INDEX);
 }
 
 static int revoke_run(cli_t *cli) {

@@ -17,6 +17,9 @@ typedef struct pages {
     uint64_t limit, page_limit; /* pairs in all, and at a time; 0: any number */
     bool keys_only, stale;
     bool lives; /* pairs tell their ttl_ms, and whether they are a lock */
+    bool full;  /* pairs also have created, version and lease */
+    bool shallow;      /* only one level of the directory; not with `revision` */
+    uint64_t revision; /* the revision at which to read; 0: each page shows the current keys */
 
     drax_result_t *page; /* owned; NULL before the first */
     size_t count;        /* of its pairs, so many are of the listing */
@@ -35,5 +38,16 @@ int pages_next(pages_t *self, const drax_result_t **page);
 void pages_skip(pages_t *self, const char *start, size_t size);
 
 void pages_end(pages_t *self);
+
+/* One end of a range of keys. As an upper bound, size 0 means that there is none. */
+typedef struct bound {
+    char bytes[PAGES_KEY_BYTES];
+    size_t size;
+} bound_t;
+
+/* The range of the keys that begin with `prefix`, or that are in `directory`. False if the name is
+ * so long that no key can match. */
+bool pages_prefix_range(const char *prefix, bound_t *start, bound_t *end);
+bool pages_directory_range(const char *directory, bound_t *start, bound_t *end);
 
 #endif

@@ -9,21 +9,27 @@
 #include "cli/drax-cli/commands/rows.h"
 #include "cli/drax-cli/text/json.h"
 
-/* get and ls share their first five flags, and each has two more of its own. */
-enum { KEYS, LIMIT, PREFIX, VALUES, STALE, GET_INDEX, GET_RAW, LS_START = GET_INDEX, LS_END };
+/* get and ls share their first flags, and each has more of its own. */
+enum { KEYS, LIMIT, PREFIX, VALUES, STALE, FULL, REVISION, OWN_FLAGS };
+enum { GET_INDEX = OWN_FLAGS, GET_RAW };
+enum { LS_START = OWN_FLAGS, LS_END, LS_SHALLOW };
 
 #define LIST_FLAGS                                                                                 \
     {"keys", FLAG_SWITCH}, {"limit", FLAG_NUMBER}, {"prefix", FLAG_SWITCH},                        \
-        {"values", FLAG_SWITCH}, {                                                                 \
-        "stale", FLAG_SWITCH                                                                       \
+        {"values", FLAG_SWITCH}, {"stale", FLAG_SWITCH}, {"full", FLAG_SWITCH}, {                  \
+        "revision", FLAG_NUMBER                                                                    \
     }
-#define LIST_USAGE "[--keys] [--limit N] [--prefix] [--values] [--stale]"
+#define LIST_USAGE "[--keys] [--limit N] [--prefix] [--values] [--stale] [--full] [--revision N]"
 #define LIST_HELP                                                                                  \
     "  --prefix      select all keys that begin with the argument\n"                               \
     "  --keys        print only the keys\n"                                                        \
     "  --values      print only the values\n"                                                      \
     "  --limit N     list at most N keys\n"                                                        \
-    "  --stale       read from one node's local state, which may be out of date\n"
+    "  --stale       read from one node's local state, which may be out of date\n"                 \
+    "  --full        add four fields: the index, the revision that created the key,\n"             \
+    "                the number of writes since then, and the lease or -\n"                        \
+    "  --revision N  read the keys as they were at this revision; the node must run\n"             \
+    "                with --history-previous on\n"
 
 static int get_run(cli_t *cli);
 static int ls_run(cli_t *cli);
@@ -46,15 +52,17 @@ const command_t commands_read[] = {
      {LIST_FLAGS, {"index", FLAG_SWITCH}, {"raw", FLAG_SWITCH}},
      get_run},
     {"ls",
-     "[DIR] " LIST_USAGE " [--start KEY] [--before KEY]",
+     "[DIR] " LIST_USAGE " [--start KEY] [--before KEY] [--shallow]",
      "Lists the keys under a directory, or all keys",
      "Prints one line per key: key, tab, value. In keys and values, a tab, newline,\n"
      "backslash or byte that is not UTF-8 is escaped as \\t, \\n, \\\\ or \\xHH.\n"
      "\n" LIST_HELP "  --start KEY   start at this key\n"
-     "  --before KEY  stop before this key\n",
+     "  --before KEY  stop before this key\n"
+     "  --shallow     list only one level; a subdirectory is one line, whose key ends\n"
+     "                in a slash\n",
      0,
      1,
-     {LIST_FLAGS, {"start", FLAG_TEXT}, {"before", FLAG_TEXT}},
+     {LIST_FLAGS, {"start", FLAG_TEXT}, {"before", FLAG_TEXT}, {"shallow", FLAG_SWITCH}},
      ls_run},
     {"keys",
      "[PATTERN]",
@@ -89,20 +97,26 @@ const command_t commands_read[] = {
 typedef struct printer {
     cli_t *cli;
     rows_t rows;
-    bool index_first, key, value;
+    bool index_first, key, value, full;
     uint64_t count;
 } printer_t;
 
-static printer_t printer_begin(cli_t *cli, bool index_first, bool key, bool value) {
+static printer_t printer_begin(cli_t *cli, bool index_first, bool key, bool value, bool full) {
     bool table = cli->output == OUTPUT_TABLE;
-    printer_t self = {.cli = cli, .index_first = index_first && !table, .key = key, .value = value};
-    const char *head[4] = {NULL}, **next = head;
+    printer_t self = {
+        .cli = cli, .index_first = index_first && !table, .key = key, .value = value, .full = full};
+    const char *head[7] = {NULL}, **next = head;
     if (key)
         *next++ = "KEY";
     if (value)
         *next++ = "VALUE";
-    if (table || index_first)
-        *next = "INDEX";
+    if (table || index_first || full)
+        *next++ = "INDEX";
+    if (full) {
+        *next++ = "CREATED";
+        *next++ = "VERSION";
+        *next = "LEASE";
+    }
     rows_begin(&self.rows, cli, head);
     return self;
 }
@@ -114,8 +128,13 @@ static void pair_print(printer_t *self, const drax_field_t *pair) {
         rows_field(&self->rows, drax_field_find(pair, "key"), "");
     if (self->value)
         rows_field(&self->rows, drax_field_find(pair, "value"), "");
-    if (self->rows.aligned)
+    if (self->rows.aligned || (self->full && !self->index_first))
         rows_field(&self->rows, drax_field_find(pair, "index"), "");
+    if (self->full) {
+        rows_field(&self->rows, drax_field_find(pair, "created"), "");
+        rows_field(&self->rows, drax_field_find(pair, "version"), "");
+        rows_field(&self->rows, drax_field_find(pair, "lease"), "-");
+    }
 }
 
 /* ---- listings ---- */
@@ -170,17 +189,22 @@ static int listing_print(printer_t *self, pages_t *pages, const char *pattern) {
 static int flagged_print(cli_t *cli, pages_t *pages, bool index_first) {
     if (cli->given[KEYS] && cli->given[VALUES])
         return cli_fail(EXIT_USAGE, "--keys and --values cannot be used together");
-    printer_t printer = printer_begin(cli, index_first, !cli->given[VALUES], !cli->given[KEYS]);
+    printer_t printer = printer_begin(cli, index_first, !cli->given[VALUES], !cli->given[KEYS], cli->given[FULL]);
     pages->drax = cli->drax;
     pages->keys_only = cli->given[KEYS];
     pages->stale = cli->given[STALE];
     pages->limit = cli->number[LIMIT];
+    pages->full = cli->given[FULL];
+    pages->revision = cli->number[REVISION];
     return listing_print(&printer, pages, NULL);
 }
 
 static int ls_run(cli_t *cli) {
     const char *name = cli->argument_count ? cli->arguments[0] : "";
-    pages_t pages = {.start = cli->text[LS_START], .end = cli->text[LS_END]};
+    pages_t pages = {
+        .start = cli->text[LS_START], .end = cli->text[LS_END], .shallow = cli->given[LS_SHALLOW]};
+    if (pages.shallow && cli->given[REVISION])
+        return cli_fail(EXIT_USAGE, "--shallow and --revision cannot be used together");
     if (cli->given[PREFIX])
         pages.prefix = name;
     else if (cli->argument_count || !pages.start)
@@ -195,7 +219,7 @@ static int keys_run(cli_t *cli) {
     if (!prefix)
         return cli_fail(EXIT_SYSTEM, "out of memory");
     pages_t pages = {.drax = cli->drax, .prefix = prefix, .keys_only = true};
-    printer_t printer = printer_begin(cli, false, true, false);
+    printer_t printer = printer_begin(cli, false, true, false, false);
     int code = listing_print(&printer, &pages, pattern[fixed] ? pattern : NULL);
     free(prefix);
     return code;
@@ -223,7 +247,8 @@ static int key_get(printer_t *self, const char *key, const drax_options_t *optio
     self->count++;
     if (cli->output == OUTPUT_JSON)
         code = cli_json_print(result);
-    else if (cli->argument_count == 1 && !self->key && !self->index_first && !self->rows.aligned)
+    else if (cli->argument_count == 1 && !self->key && !self->index_first && !self->full &&
+             !self->rows.aligned)
         value_print(result, cli->given[GET_RAW]);
     else
         pair_print(self, drax_result_map(result));
@@ -232,8 +257,10 @@ static int key_get(printer_t *self, const char *key, const drax_options_t *optio
 }
 
 static int keys_get(cli_t *cli, const drax_options_t *options) {
-    bool named = (cli->argument_count > 1 || cli->output == OUTPUT_TABLE) && !cli->given[VALUES];
-    printer_t printer = printer_begin(cli, cli->given[GET_INDEX], named, true);
+    bool full = cli->given[FULL];
+    bool named =
+        (cli->argument_count > 1 || cli->output == OUTPUT_TABLE || full) && !cli->given[VALUES];
+    printer_t printer = printer_begin(cli, cli->given[GET_INDEX], named, true, full);
     int code = EXIT_OK;
     for (size_t i = 0; i < cli->argument_count && code <= EXIT_NOT; i++) {
         int own = key_get(&printer, cli->arguments[i], options);
@@ -257,7 +284,7 @@ static bool range_meant(const cli_t *cli, const drax_options_t *options) {
 static int get_run(cli_t *cli) {
     bool lists = cli->given[PREFIX] || cli->given[KEYS];
     if (cli->given[GET_RAW] &&
-        (lists || cli->argument_count > 1 || cli->given[GET_INDEX] || cli->output != OUTPUT_PLAIN))
+        (lists || cli->argument_count > 1 || cli->given[GET_INDEX] || cli->given[FULL] || cli->output != OUTPUT_PLAIN))
         return cli_fail(EXIT_USAGE, "--raw prints a single value and nothing else");
     if (lists ? cli->argument_count > 1 : cli->given[LIMIT])
         return cli_fail(EXIT_USAGE,
@@ -268,6 +295,8 @@ static int get_run(cli_t *cli) {
     if (!options)
         return EXIT_SYSTEM;
     drax_options_stale_set(options, cli->given[STALE]);
+    drax_options_full_set(options, cli->given[FULL]);
+    drax_options_revision_set(options, cli->number[REVISION]);
     int code = range_meant(cli, options)
                    ? cli_fail(EXIT_USAGE,
                               "neither key exists; to list a range, use ls --start %s --before %s",

@@ -27,9 +27,10 @@ const command_t commands_txn[] = {
      "   \"then\": [[\"put\", [\"k\", \"v\"]]],\n"
      "   \"else\": [[\"get\", [\"k\"]]]}\n"
      "Each comparison is [key, target, operator, operand]. The targets are index,\n"
-     "version, value and exists. The operators are =, !=, < and >. If all comparisons\n"
-     "are true, the operations in \"then\" run; otherwise those in \"else\" run. Prints\n"
-     "the result as JSON. The exit code is 1 if a comparison was false.\n",
+     "created, version, lease, value and exists. The operators are =, !=, < and >. If\n"
+     "all comparisons are true, the operations in \"then\" run; otherwise those in\n"
+     "\"else\" run. Prints the result as JSON. The exit code is 1 if a comparison was\n"
+     "false.\n",
      0,
      1,
      {{0}},

@@ -4,16 +4,21 @@
 
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/follow.h"
+#include "cli/drax-cli/commands/pages.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
 
-enum { TREE, FROM, PREFIX };
+enum { TREE, FROM, PREFIX, BEFORE, CHANGES, FULL, PREVIOUS, ONCE };
+
+/* How long --once waits for an event before it asks for the watch's progress again. */
+#define PROGRESS_PAUSE_MS 10u
 
 static int watch_run(cli_t *cli);
 
 const command_t commands_watch[] = {
     {"watch",
-     "KEY | --tree DIR [--from REV] [--prefix]",
+     "KEY | --tree DIR [--from REV] [--prefix] [--before END] [--changes] [--full] "
+     "[--previous] [--once]",
      "Prints every change of a key or directory",
      "Prints the existing keys with the type current. Then prints each change with the\n"
      "type put, delete or expire, until SIGINT. Each line has these tab-separated\n"
@@ -21,12 +26,27 @@ const command_t commands_watch[] = {
      "the existing keys are being printed, a line with the type restart tells you to\n"
      "discard the lines before it.\n"
      "\n"
-     "  --tree       watch every key under a directory\n"
-     "  --prefix     watch every key that begins with KEY\n"
-     "  --from REV   start with the changes of this revision, not the existing keys\n",
+     "  --tree         watch every key under a directory\n"
+     "  --prefix       watch every key that begins with KEY\n"
+     "  --before END   watch the keys from KEY up to, but not including, END\n"
+     "  --from REV     start with the changes of this revision, not the existing keys\n"
+     "  --changes      start with the next change, not the existing keys\n"
+     "  --full         add three fields: the revision that created the key, the number\n"
+     "                 of writes since then, and the lease\n"
+     "  --previous     add the previous index and value as the last two fields; the\n"
+     "                 node must run with --history-previous on\n"
+     "  --once         stop at the current revision, and print that as the index of a\n"
+     "                 last line with the type progress\n",
      1,
      1,
-     {{"tree", FLAG_SWITCH}, {"from", FLAG_NUMBER}, {"prefix", FLAG_SWITCH}},
+     {{"tree", FLAG_SWITCH},
+      {"from", FLAG_NUMBER},
+      {"prefix", FLAG_SWITCH},
+      {"before", FLAG_TEXT},
+      {"changes", FLAG_SWITCH},
+      {"full", FLAG_SWITCH},
+      {"previous", FLAG_SWITCH},
+      {"once", FLAG_SWITCH}},
      watch_run},
     {0}};
 
@@ -49,17 +69,42 @@ static bool has_value(const drax_event_t *event) {
     return event->type == DRAX_EVENT_CURRENT || event->type == DRAX_EVENT_PUT;
 }
 
-static void event_print(const drax_event_t *event) {
+/* A tab, and the number or a dash. */
+static void number_print(const drax_field_t *map, const char *name) {
+    uint64_t number = drax_field_uint(drax_field_find(map, name));
+    if (number)
+        printf("\t%" PRIu64, number);
+    else
+        fputs("\t-", stdout);
+}
+
+static void details_print(const cli_t *cli, const drax_field_t *fields) {
+    if (cli->given[FULL]) {
+        number_print(fields, "created");
+        number_print(fields, "version");
+        number_print(fields, "lease");
+    }
+    if (cli->given[PREVIOUS]) {
+        size_t size;
+        const drax_field_t *previous = drax_field_find(fields, "previous");
+        const void *value = drax_field_bytes(drax_field_find(previous, "value"), &size);
+        number_print(previous, "index");
+        fputc('\t', stdout);
+        format_escaped(stdout, value, size);
+    }
+}
+
+static void event_print(const cli_t *cli, const drax_watch_t *watch, const drax_event_t *event) {
     printf("%s\t%" PRIu64 "\t", type_name(event->type), event->index);
     format_escaped(stdout, event->key, event->key_size);
     fputc('\t', stdout);
     format_escaped(stdout, event->value, event->value_size);
+    details_print(cli, drax_watch_fields(watch));
     fputc('\n', stdout);
 }
 
 static bool event_json_print(const drax_watch_t *watch, const drax_event_t *event) {
-    size_t size;
-    const char *by = drax_watch_by(watch, &size);
+    static const char *const optional[] = {"by", "created", "version", "lease", "previous"};
     json_t *object =
         json_pack("{s:s, s:o, s:I}", "type", type_name(event->type), "key",
                   json_from_bytes(event->key, event->key_size), "index", (json_int_t) event->index);
@@ -69,9 +114,12 @@ static bool event_json_print(const drax_watch_t *watch, const drax_event_t *even
         json_decref(object);
         object = NULL;
     }
-    if (object && by && json_object_set_new(object, "by", json_from_bytes(by, size)) != 0) {
-        json_decref(object);
-        object = NULL;
+    for (size_t i = 0; object && i < sizeof optional / sizeof *optional; i++) {
+        const drax_field_t *field = drax_field_find(drax_watch_fields(watch), optional[i]);
+        if (field && json_object_set_new(object, optional[i], json_from_field(field)) != 0) {
+            json_decref(object);
+            object = NULL;
+        }
     }
     return json_line_print(stdout, object);
 }
@@ -82,7 +130,7 @@ static void watch_lost(follow_t *self, drax_watch_t *watch, int error) {
                                   "COMPACTED: the changes before revision %" PRIu64
                                   " are no longer retained",
                                   drax_watch_compacted(watch)));
-    else if (error == DRAX_ERR_PERMISSION_DENIED)
+    else if (error <= DRAX_ERR_KEY_NOT_FOUND) /* the node has explained why */
         follow_end(self, cli_call_fail(self->cli, error));
     else
         follow_end(self, cli_fail(cli_error_exit(error), "%s: %s", drax_error_name(error),
@@ -114,29 +162,111 @@ static void on_event(void *arg, drax_watch_t *watch, int error, const drax_event
     else if (self->cli->output == OUTPUT_JSON)
         made = event_json_print(watch, event);
     else
-        event_print(event);
+        event_print(self->cli, watch, event);
     follow_printed(self, made);
 }
 
-static int watch_run(cli_t *cli) {
+/* ---- --once ---- */
+
+/* Prints the events up to revision `last` that have arrived, and waits up to `wait_ms` for the
+ * first of them. Returns true if it saw a later event. */
+static bool arrived_print(follow_t *self, drax_watch_t *watch, uint64_t last, uint64_t wait_ms) {
+    for (drax_event_t event; !self->done; wait_ms = 0) {
+        int error = drax_watch_next(watch, wait_ms, &event);
+        if (error == DRAX_ERR_TIMEOUT)
+            break;
+        if (error == 0 && event.type != DRAX_EVENT_CURRENT && event.index > last)
+            return true;
+        on_event(self, watch, error, error ? NULL : &event);
+    }
+    return false;
+}
+
+static void catch_up(follow_t *self, drax_watch_t *watch) {
+    uint64_t last = UINT64_MAX;
+    for (bool reached = false; !reached && !follow_interrupted(self);) {
+        drax_result_t *result;
+        int error = drax_watch_progress(watch, NULL, &result);
+        if (error != 0) {
+            /* A watch that has ended may still have events, and then reports its error. */
+            if (error == DRAX_ERR_COMPACTED)
+                reached = arrived_print(self, watch, last, 0);
+            else
+                watch_lost(self, watch, error);
+            continue;
+        }
+        last = last == UINT64_MAX ? drax_result_revision(result) : last;
+        reached = drax_field_uint(drax_field_find(drax_result_map(result), "progress")) >= last;
+        drax_result_destroy(&result);
+        reached = arrived_print(self, watch, last, reached ? 0 : PROGRESS_PAUSE_MS) || reached;
+    }
+    if (self->done)
+        return;
+    if (self->cli->output == OUTPUT_JSON)
+        printf("{\"type\": \"progress\", \"index\": %" PRIu64 "}\n", last);
+    else
+        printf("progress\t%" PRIu64 "\t\t\n", last);
+    follow_printed(self, true);
+}
+
+/* ---- starting ---- */
+
+static int range_watch(const cli_t *cli, const drax_options_t *options, drax_watch_t **out) {
+    const char *key = cli->arguments[0], *before = cli->text[BEFORE];
+    if (before)
+        return drax_watch_range(cli->drax, DRAX_TEXT(key), DRAX_TEXT(before), options, out);
+    if (!cli->given[TREE] && !cli->given[PREFIX])
+        return drax_watch_range(cli->drax, DRAX_TEXT(key), DRAX_ONE_KEY, options, out);
+    bound_t start, end;
+    if (!(cli->given[PREFIX] ? pages_prefix_range : pages_directory_range)(key, &start, &end))
+        return DRAX_ERR_TOO_LARGE;
+    return drax_watch_range(cli->drax, start.bytes, start.size, end.bytes, end.size, options, out);
+}
+
+static int options_watch(const cli_t *cli, drax_watch_t **out) {
+    drax_options_t *options = drax_options_new();
+    if (!options)
+        return DRAX_ERR_NO_MEMORY;
+    drax_options_from_set(options, cli->number[FROM]);
+    drax_options_pairs_set(options, !cli->given[CHANGES]);
+    drax_options_full_set(options, cli->given[FULL]);
+    drax_options_previous_set(options, cli->given[PREVIOUS]);
+    int error = range_watch(cli, options, out);
+    drax_options_destroy(&options);
+    return error;
+}
+
+/* Uses watch_range only if a flag needs it, because it needs cluster version 2. */
+static int watch_begin(const cli_t *cli, drax_watch_t **out) {
     size_t size;
     const char *key = cli_argument(cli, 0, &size);
+    if (cli->given[BEFORE] || cli->given[CHANGES] || cli->given[FULL] || cli->given[PREVIOUS])
+        return options_watch(cli, out);
+    while (cli->given[PREFIX] && size && key[size - 1] != '/')
+        size--;
+    return cli->given[TREE] || cli->given[PREFIX]
+               ? drax_watch_tree(cli->drax, key, size, cli->number[FROM], out)
+               : drax_watch(cli->drax, key, size, cli->number[FROM], out);
+}
+
+static int watch_run(cli_t *cli) {
+    if (cli->given[BEFORE] && (cli->given[TREE] || cli->given[PREFIX]))
+        return cli_fail(EXIT_USAGE, "--before cannot be used with --tree or --prefix");
     follow_t self;
     if (!follow_open(&self, cli))
         return self.code;
     drax_watch_t *watch = NULL;
-    while (cli->given[PREFIX] && size && key[size - 1] != '/')
-        size--;
-    int error = cli->given[TREE] || cli->given[PREFIX]
-                    ? drax_watch_tree(cli->drax, key, size, cli->number[FROM], &watch)
-                    : drax_watch(cli->drax, key, size, cli->number[FROM], &watch);
-    if (error == 0) {
+    int error = watch_begin(cli, &watch);
+    if (error == 0)
         drax_watch_restart_set(watch, DRAX_RESTART_TOLD);
+    if (error == 0 && !cli->given[ONCE])
         error = drax_watch_event_set(watch, on_event, &self);
-    }
     if (error != 0)
         follow_end(&self, cli_fail(cli_error_exit(error), "%s", drax_error_text(error)));
-    follow_run(&self);
+    else if (cli->given[ONCE])
+        catch_up(&self, watch);
+    else
+        follow_run(&self);
     drax_watch_close(&watch);
     follow_close(&self);
     return self.code;
