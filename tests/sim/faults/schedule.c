@@ -54,6 +54,9 @@
 #define KEYED_IN_1000 120u
 #define SCHEDULE_KEYED_STREAM 23u
 
+#define EXTENDED_IN_1000 300u
+#define SCHEDULE_EXTENDED_STREAM 40u
+
 typedef enum {
     AIM_LINKS, /* two sets of slots */
     AIM_SLOT,
@@ -317,6 +320,11 @@ static void keyed_draw(schedule_t *self) {
     self->keyed = !self->old_ms && stream_chance(&random, KEYED_IN_1000);
 }
 
+static void extended_draw(schedule_t *self) {
+    stream_t random = stream_new(self->seed, SCHEDULE_EXTENDED_STREAM);
+    self->extended = stream_chance(&random, EXTENDED_IN_1000) ? between(&random, 1, 2) : 0;
+}
+
 /* It does harm only when few others have what is lost: one node is cut off before, and the leader
  * dies. */
 static void forget_draw(schedule_t *self) {
@@ -394,5 +402,6 @@ void schedule_draw(schedule_t *self, uint64_t seed, uint32_t nodes) {
     listed_draw(self);
     stories_draw(self);
     keyed_draw(self);
+    extended_draw(self);
     qsort(self->faults, self->count, sizeof self->faults[0], fault_order);
 }

@@ -87,6 +87,8 @@ typedef struct schedule {
     uint32_t nodes;   /* at the beginning */
     uint32_t listed;  /* 1: each is given the list of all, and they found their cluster by it */
     uint32_t keyed;   /* 1: keys are on, and users' rights change all the time */
+    uint32_t extended; /* users also send the requests of cluster version 2. 1: all nodes keep
+                        * previous pairs; 2: each start of a node's storage decides anew */
     uint32_t impatient; /* 1: the power-loss wait is short although a disk forgets (forks.c) */
     uint32_t formed;  /* 1: faults begin when the cluster is whole; 0: at their time */
     uint32_t ends_ms; /* the last fault is over; then the world is healed */
@@ -111,8 +113,8 @@ uint32_t schedule_far_us(const schedule_t *self, unsigned from, unsigned to);
 /* Draws all of it from the seed. `nodes` 0: draws that as well. */
 void schedule_draw(schedule_t *self, uint64_t seed, uint32_t nodes);
 void schedule_print(const schedule_t *self, FILE *out);
-/* Reads what schedule_print wrote; a shape's missing lines are what the seed gives. 0, or -1 with
- * the line in `error`. */
+/* Reads what schedule_print wrote; a shape's missing lines are what the seed gives, except that
+ * `extended` is then 0. 0, or -1 with the line in `error`. */
 int schedule_read(schedule_t *self, FILE *in, char *error, size_t error_size);
 const char *fault_name(fault_kind_t kind);
 void fault_print(const fault_t *self, char *out, size_t size);

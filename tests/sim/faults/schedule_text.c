@@ -73,6 +73,7 @@ static const struct {
     {"drift", offsetof(schedule_t, drift)},
     {"old_ms", offsetof(schedule_t, old_ms)},
     {"keyed", offsetof(schedule_t, keyed)},
+    {"extended", offsetof(schedule_t, extended)},
     {"codec", offsetof(schedule_t, codec)},
 };
 
@@ -136,6 +137,7 @@ static bool line_read(schedule_t *self, const char *line) {
     if (strcmp(name, "seed") == 0) {
         schedule_draw(self, number, 0);
         self->count = 0;
+        self->extended = 0; /* so that schedules from before this field still replay exactly */
         return true;
     }
     for (size_t i = 0; i < FIELDS; i++) {

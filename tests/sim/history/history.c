@@ -119,6 +119,7 @@ static operation_t *operation_add(history_t *self, const station_t *station, pay
                                .floor_index = self->told_index,
                                .floor_revision = self->told_revision,
                                .floor_lease = self->told_lease,
+                               .floor_compacted = self->told_compacted,
                                .payload = payload_ref(payload)};
     if (self->stale[station->slot].memory == station->memory)
         operation->floor_stale = self->stale[station->slot].revision;

@@ -11,6 +11,8 @@
  *   real time         no answer of before something that had been told when the request was sent
  *   stale reads       of some revision that was, never going back at one life of a node
  *   refused for good  UNAVAILABLE: the write is not applied, and never will be
+ *   levels            nothing is served before the cluster has the version that it needs
+ *   compacted         nothing is served from below a floor that had been told
  * At the end
  *   order             what one connection sent is applied in that order
  *   mutual exclusion  no two holders of a lock, nothing done under the token of an earlier one
@@ -53,6 +55,7 @@ typedef struct operation {
     uint64_t due_ms;           /* its gateway's time from which the answer is due */
     uint64_t floor_index;      /* of a command whose answer was known when it was called */
     uint64_t floor_revision, floor_stale, floor_lease;
+    uint64_t floor_compacted; /* of a `compact` whose answer was known when it was called */
     request_t request;
     payload_t *payload;
     reply_t reply;

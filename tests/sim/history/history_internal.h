@@ -19,7 +19,7 @@ struct history {
     uint64_t answered;
     bool undecided;
     /* The newest that any answer told. */
-    uint64_t told_index, told_revision, told_lease;
+    uint64_t told_index, told_revision, told_lease, told_compacted;
     struct {
         uint64_t memory, revision;
     } stale[HISTORY_SLOTS];

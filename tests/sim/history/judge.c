@@ -48,6 +48,9 @@ static void write_judge(history_t *self, operation_t *operation) {
         self->told_revision = reply->revision;
     if (reply->lease > self->told_lease)
         self->told_lease = reply->lease;
+    if (operation->request.method == METHOD_COMPACT && reply->code == RPC_OK &&
+        operation->request.revision > self->told_compacted)
+        self->told_compacted = operation->request.revision;
 }
 
 /* Is there a revision from `low` on at which the read comes to this answer? */
@@ -64,6 +67,21 @@ static bool read_fits(const history_t *self, const operation_t *operation, uint6
     return false;
 }
 
+/* The keys of a lease change only with a revision, so they can be judged exactly. */
+static void attached_judge(history_t *self, const operation_t *operation) {
+    const reply_t *reply = &operation->reply;
+    const request_t last = {
+        .method = METHOD_GET, .key = reply->last, .sender = operation->request.sender};
+    reply_t expected;
+    model_lease_keys(replay_model(self->replay), &operation->request, reply->revision, &expected);
+    if (!(reply->fields & REPLY_ATTACHED) || reply->keys != expected.keys ||
+        reply->digest != expected.digest || reply->more != expected.more)
+        history_violated(self, "exact answers", operation, "the keys are wrong at revision %llu",
+                         U(reply->revision));
+    if (reply->pairs && !replay_ever(self->replay, &last, true, operation->floor_index, 0))
+        history_violated(self, "rights", operation, "it names a key that the user may not read");
+}
+
 /* A lease may end, or be renewed, without a revision: what can be said of it is little. Leases
  * are numbered in the order of their grants. */
 static void lease_judge(history_t *self, const operation_t *operation) {
@@ -78,6 +96,26 @@ static void lease_judge(history_t *self, const operation_t *operation) {
     if (reply->code == RPC_OK &&
         (reply->revision < operation->floor_revision || reply->revision > model_revision(model)))
         history_violated(self, "real time", operation, "of revision %llu", U(reply->revision));
+    else if (reply->code == RPC_OK && operation->request.with_keys)
+        attached_judge(self, operation);
+}
+
+/* A read at a revision, or a watch from one, that was served. */
+static void floor_judge(history_t *self, const operation_t *operation, uint64_t revision) {
+    rpc_code_t code = operation->reply.code;
+    bool served = code == RPC_OK || code == RPC_KEY_NOT_FOUND;
+    if (served && revision && revision < operation->floor_compacted && !operation->request.stale)
+        history_violated(self, "compacted", operation, "revision %llu is served, below %llu",
+                         U(revision), U(operation->floor_compacted));
+}
+
+/* Each node keeps as much history as it likes, but it can always serve the current revision. */
+static void compacted_judge(history_t *self, const operation_t *operation) {
+    uint64_t asked = model_past_revision(&operation->request), oldest = operation->reply.detail;
+    if (!asked || oldest <= asked || oldest > model_revision(replay_model(self->replay)))
+        history_violated(self, "compacted", operation,
+                         "revision %llu is refused, and %llu is said to be the oldest", U(asked),
+                         U(oldest));
 }
 
 static void read_judge(history_t *self, operation_t *operation) {
@@ -87,6 +125,11 @@ static void read_judge(history_t *self, operation_t *operation) {
     if (reply->code == RPC_INVALID_ARGUMENT &&
         replay_refuses_read(self->replay, &operation->request))
         return;
+    if (reply->code == RPC_COMPACTED) {
+        compacted_judge(self, operation);
+        return;
+    }
+    floor_judge(self, operation, operation->request.revision);
     if (!(reply->fields & REPLY_REVISION)) {
         if (!read_fits(self, operation, floor))
             history_violated(self, "exact answers", operation,
@@ -144,6 +187,10 @@ static bool rights_judge(history_t *self, const operation_t *operation) {
     bool local = method_kind(request->method) == METHOD_KIND_LOCAL;
     if (reply->code == RPC_LEASE_NOT_FOUND)
         return false;
+    if (denied && request->with_keys && request->sender.kind == SENDER_USER)
+        return true; /* that depends on the keys that the lease had at an unknown revision */
+    if (reply->code == RPC_INVALID_ARGUMENT && request->with_previous)
+        return true; /* a watch on a node that does not keep previous pairs */
     uint64_t floor = local || request->stale ? 0 : operation->floor_index;
     if (!replay_ever(self->replay, request, !denied, floor, local ? 0 : reply->revision))
         history_violated(self, "rights", operation, "%s, which is right at no entry from %llu on",
@@ -151,9 +198,25 @@ static bool rights_judge(history_t *self, const operation_t *operation) {
     return denied;
 }
 
+/* True: the request needs cluster version 2, and the node may not have known of that yet. */
+static bool level_judge(history_t *self, const operation_t *operation) {
+    const reply_t *reply = &operation->reply;
+    if (operation->request.version < LEVEL_BOUNDS || refused_by_node(reply->code))
+        return false;
+    if (reply->code == RPC_INVALID_ARGUMENT && !reply->detail)
+        return replay_began_below(self->replay, LEVEL_BOUNDS) &&
+               !replay_find(self->replay, operation->request.msgid);
+    if (reply->code != RPC_PERMISSION_DENIED && replay_level(self->replay) < LEVEL_BOUNDS)
+        history_violated(self, "levels", operation, "it is served at cluster version %llu",
+                         U(replay_level(self->replay)));
+    return false;
+}
+
 void judge_answer(history_t *self, operation_t *operation, uint64_t memory) {
     if (operation->station.memory != memory)
         operation->floor_stale = 0;
+    if (level_judge(self, operation))
+        return;
     switch (request_kind(&operation->request)) {
     case METHOD_KIND_WRITE:
         write_judge(self, operation);
@@ -161,10 +224,9 @@ void judge_answer(history_t *self, operation_t *operation, uint64_t memory) {
     case METHOD_KIND_READ:
         if (refused_by_node(operation->reply.code) || rights_judge(self, operation))
             break;
-        if (operation->request.method == METHOD_WATCH ||
-            operation->request.method == METHOD_WATCH_TREE)
-            break; /* watching.h judges what it tells */
-        if (operation->request.method == METHOD_LEASE_GET)
+        if (method_watches(operation->request.method)) /* watching.h judges what it tells */
+            floor_judge(self, operation, operation->request.from);
+        else if (operation->request.method == METHOD_LEASE_GET)
             lease_judge(self, operation);
         else
             read_judge(self, operation);
@@ -176,6 +238,9 @@ void judge_answer(history_t *self, operation_t *operation, uint64_t memory) {
             local_judge(self, operation);
         break;
     case METHOD_KIND_WATCH:
+        if (operation->reply.fields & REPLY_PROGRESS)
+            local_judge(self, operation);
+        break;
     case METHOD_KIND_LOCK:
     case METHOD_KIND_ADMIN:
         break; /* who is a member is not the store's business */

@@ -540,6 +540,83 @@ static void test_watch(void **state) {
     assert_non_null(events(self, &watching, 2, 3, 4));
 }
 
+static void test_progress_that_is_too_high(void **state) {
+    bench_t *self = *state;
+    const model_t *model = replay_model(self->replay);
+    for (uint64_t revision = 1; revision <= 3; revision++)
+        put_done(self, "v", revision);
+    watching_t watching = {.key = text("k"), .next = 3, .watch = 5};
+    assert_null(watching_progress(&watching, model, &(reply_t){.progress = 2, .revision = 3}));
+    assert_non_null(watching_progress(&watching, model, &(reply_t){.progress = 3, .revision = 3}));
+    watching = (watching_t){.range = true, .key = text("a"), .end = text("k"), .next = 1};
+    assert_null(watching_progress(&watching, model, &(reply_t){.progress = 3, .revision = 3}));
+    assert_non_null(watching_progress(&watching, model, &(reply_t){.progress = 4, .revision = 4}));
+}
+
+static void test_event_without_the_fields_asked_for(void **state) {
+    bench_t *self = *state;
+    put_done(self, "v", 1);
+    watching_t watching = {.key = text("k"), .next = 1, .watch = 5, .credit = 9, .full = true};
+    assert_non_null(events(self, &watching, 1, 1, 2));
+    watching.full = false;
+    assert_null(events(self, &watching, 1, 1, 2));
+}
+
+/* ---- reads at a revision ---- */
+
+/* A cluster of version 2, in which "k" was "old" at revision 1, and is "new" at revision 2. */
+static void past_make(bench_t *self) {
+    config_t config = {.level = LEVEL_BOUNDS};
+    replay_entry(self->replay,
+                 &(entry_t){.index = ++self->index, .kind = ENTRY_CONFIG, .config = &config});
+    put_done(self, "old", 1);
+    put_done(self, "new", 2);
+}
+
+static uint32_t get_at(bench_t *self, uint64_t revision) {
+    return ask(self, &here,
+               (request_t){.method = METHOD_GET, .key = text("k"), .revision = revision});
+}
+
+static void test_present_instead_of_the_past(void **state) {
+    bench_t *self = *state;
+    past_make(self);
+    get_answer(self, get_at(self, 1), "old", 1, 2);
+    expect(self, NULL);
+    get_answer(self, get_at(self, 1), "new", 2, 2);
+    expect(self, "exact answers");
+}
+
+static void test_served_below_the_floor(void **state) {
+    bench_t *self = *state;
+    past_make(self);
+    uint32_t compact = ask(self, &here, (request_t){.method = METHOD_COMPACT, .revision = 2});
+    commit(self, compact);
+    success(self, compact, 1);
+    number(self, "revision", 2);
+    answer(self, &here);
+    get_answer(self, get_at(self, 2), "new", 2, 2);
+    expect(self, NULL);
+    get_answer(self, get_at(self, 1), "old", 1, 2);
+    expect(self, "compacted");
+}
+
+static void test_current_revision_is_compacted(void **state) {
+    bench_t *self = *state;
+    past_make(self);
+    refusal(self, get_at(self, 2), RPC_COMPACTED);
+    expect(self, "compacted");
+}
+
+static void test_served_before_the_upgrade(void **state) {
+    bench_t *self = *state;
+    put_done(self, "v", 1);
+    refusal(self, get_at(self, 1), RPC_INVALID_ARGUMENT);
+    expect(self, NULL);
+    get_answer(self, get_at(self, 1), "v", 1, 1);
+    expect(self, "levels");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, bench_open, bench_close)
 
 int main(void) {
@@ -572,6 +649,12 @@ int main(void) {
         TEST(test_done_again_when_answers_are_forgotten),
         TEST(test_wrong_request),
         TEST(test_watch),
+        TEST(test_progress_that_is_too_high),
+        TEST(test_event_without_the_fields_asked_for),
+        TEST(test_present_instead_of_the_past),
+        TEST(test_served_below_the_floor),
+        TEST(test_current_revision_is_compacted),
+        TEST(test_served_before_the_upgrade),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

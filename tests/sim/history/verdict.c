@@ -67,8 +67,11 @@ static bool counts(const history_t *self, const operation_t *operation) {
     if (operation->wrong || method_changes_user(method))
         return false;
     method_kind_t kind = request_kind(&operation->request);
-    if (method == METHOD_MEMBER_LIST || method == METHOD_WATCH || method == METHOD_WATCH_TREE ||
-        leases_only(self, operation))
+    if (method == METHOD_MEMBER_LIST || method_watches(method) || leases_only(self, operation))
+        return false;
+    /* These depend on more than the present keys, so they are judged by the log's order alone. */
+    if (method == METHOD_COMPACT ||
+        (kind == METHOD_KIND_READ && model_past_revision(&operation->request)))
         return false;
     if (kind == METHOD_KIND_READ)
         return !operation->request.stale && answered && stored(operation->reply.code);

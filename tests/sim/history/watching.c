@@ -2,7 +2,7 @@
  *
  *   answer = [1, msgid, nil, told]    notification = [2, "event", [told]]
  *   told   = {watch?, pairs?, more?, events?, next?, compacted?, revision?}
- *   event  = {type, key, value?, index, by?}
+ *   event  = {type, key, value?, index, by?, created?, version?, lease?, previous?}
  */
 #include "tests/sim/history/watching.h"
 
@@ -85,8 +85,27 @@ typedef struct cursor {
     size_t at;
 } cursor_t;
 
+request_t watching_request(const watching_t *self) {
+    method_t method = self->range  ? METHOD_WATCH_RANGE
+                      : self->tree ? METHOD_WATCH_TREE
+                                   : METHOD_WATCH;
+    return (request_t){.method = method,
+                       .key = self->key,
+                       .end = self->end,
+                       .single = self->single,
+                       .from = self->next,
+                       .full = self->full,
+                       .with_previous = self->with_previous,
+                       .no_pairs = self->no_pairs,
+                       .has_credit = self->has_credit,
+                       .credit = self->first_credit};
+}
+
 static bool concerns(const watching_t *self, slice_t key) {
     slice_t name = self->key;
+    if (self->range)
+        return model_in_range(&(request_t){.key = name, .end = self->end, .single = self->single},
+                              key);
     if (!self->tree)
         return key.size == name.size && memcmp(key.data, name.data, key.size) == 0;
     name.size -= name.size && name.data[name.size - 1] == '/';
@@ -109,7 +128,39 @@ static const change_t *cursor_next(cursor_t *self) {
     return NULL;
 }
 
-static bool event_is(unpack_t *in, const change_t *change) {
+/* The fields that the options full and previous add to an event. */
+typedef struct extra {
+    uint64_t created, version, lease, previous;
+    bool has_previous;
+} extra_t;
+
+static bool extra_read(unpack_t *in, slice_t name, extra_t *out) {
+    if (text_is(name, "created")) {
+        out->created = unpack_uint(in, LIMIT_INTEGER);
+    } else if (text_is(name, "version")) {
+        out->version = unpack_uint(in, LIMIT_INTEGER);
+    } else if (text_is(name, "lease")) {
+        out->lease = unpack_uint(in, LIMIT_INTEGER);
+    } else if (text_is(name, "previous")) {
+        out->has_previous = true;
+        if (reply_previous(any_take(in), &out->previous) != 0)
+            unpack_fail(in);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+static bool extra_fits(const watching_t *self, const extra_t *extra, const change_t *change) {
+    bool full = (self->full || self->with_previous) && change->type == CHANGE_PUT;
+    return reply_full(0, extra->created, extra->version, extra->lease) ==
+               (full ? change->full : reply_full(0, 0, 0, 0)) &&
+           extra->has_previous == self->with_previous &&
+           (!self->with_previous || extra->previous == change->previous);
+}
+
+static bool event_is(const watching_t *self, unpack_t *in, const change_t *change) {
+    extra_t extra = {0};
     static const char *const types[] = {"put", "delete", "expire"};
     slice_t type = {0}, key = {0}, value = {0};
     bool valued = false;
@@ -125,11 +176,13 @@ static bool event_is(unpack_t *in, const change_t *change) {
             index = unpack_uint(in, LIMIT_INTEGER);
         } else if (text_is(name, "by")) {
             unpack_str(in);
-        } else {
+        } else if (!extra_read(in, name, &extra)) {
             value = unpack_bin(in);
             valued = true;
         }
     }
+    if (!extra_fits(self, &extra, change))
+        return false;
     return in->code == 0 && text_is(type, types[change->type]) && index == change->revision &&
            key.size == change->key.size && memcmp(key.data, change->key.data, key.size) == 0 &&
            valued == (change->type == CHANGE_PUT) && value.size == change->value.size &&
@@ -148,7 +201,7 @@ static const char *events_check(watching_t *self, const model_t *model, const to
         const change_t *change = cursor_next(&cursor);
         if (!change)
             return "an event of nothing that changed there, or twice";
-        if (!event_is(&in, change))
+        if (!event_is(self, &in, change))
             return "an event that is not the next change";
         self->told = change->revision;
     }
@@ -163,14 +216,17 @@ static const char *events_check(watching_t *self, const model_t *model, const to
 
 static const char *pairs_check(watching_t *self, const model_t *model) {
     reply_t expected;
-    request_t request = {.method = self->tree ? METHOD_LIST : METHOD_GET, .key = self->key};
+    request_t request = {.method = self->tree ? METHOD_LIST : METHOD_RANGE,
+                         .key = self->key,
+                         .end = self->end,
+                         .single = self->single || (!self->range && !self->tree),
+                         .full = self->full || self->with_previous};
     if (self->pairs.bytes > LIMIT_PAGE_BYTES * 9 / 10)
         return NULL; /* a list of the model would end before */
     model_read(model, &request, self->next - 1, &self->pairs, &expected);
-    bool none = expected.code == RPC_KEY_NOT_FOUND;
-    size_t count = self->tree ? expected.pairs : 1;
+    bool none = expected.code == RPC_KEY_NOT_FOUND || self->no_pairs;
     bool same = none ? self->pairs.pairs == 0
-                     : self->pairs.pairs == count && self->pairs.digest == expected.digest;
+                     : self->pairs.pairs == expected.pairs && self->pairs.digest == expected.digest;
     return same ? NULL : "what is there at first is not what was there";
 }
 
@@ -223,7 +279,7 @@ const char *watching_answered(watching_t *self, const model_t *model, slice_t pa
     if (!wrong && asked && !poll && told.next != asked)
         wrong = "it does not begin where it was told to";
     self->watch = poll ? 0 : told.watch;
-    self->credit = CREDIT_AT_FIRST;
+    self->credit = self->has_credit ? self->first_credit : CREDIT_AT_FIRST;
     return wrong;
 }
 
@@ -259,6 +315,15 @@ const char *watching_notified(watching_t *self, const model_t *model, slice_t pa
         return "a notification without credit";
     self->credit -= !empty;
     return wrong;
+}
+
+const char *watching_progress(const watching_t *self, const model_t *model, const reply_t *reply) {
+    if (reply->progress > reply->revision || reply->revision > model_revision(model))
+        return "progress is ahead of what was committed";
+    if (reply->progress && self->pairs_due)
+        return "progress before the last of the pairs";
+    cursor_t cursor = {self, model, self->next, reply->progress + 1, 0};
+    return cursor_next(&cursor) ? "progress beyond a change that was not sent" : NULL;
 }
 
 void watching_ended(watching_t *self) {

@@ -10,7 +10,11 @@
 
 typedef struct watching {
     bool tree;
-    slice_t key;      /* or directory; borrowed for ever */
+    slice_t key;      /* or directory, or the start of a range; borrowed for ever */
+    bool range, single; /* watch_range, up to `end`, or of `key` alone */
+    slice_t end;
+    bool full, with_previous, no_pairs, has_credit; /* the options */
+    uint64_t first_credit;
     uint64_t next;    /* the revision to go on from; 0: not known yet */
     uint64_t watch;   /* the stream's number; 0: none */
     uint64_t credit;  /* notifications that it may still get */
@@ -20,6 +24,10 @@ typedef struct watching {
     uint64_t told;    /* the revision of the last of them; 0: none */
 } watching_t;
 
+/* The request that starts the watch or goes on with it, without a msgid. */
+request_t watching_request(const watching_t *self);
+/* The answer to a watch_progress for its stream. NULL, or what is wrong. */
+const char *watching_progress(const watching_t *self, const model_t *model, const reply_t *reply);
 /* The answer to a watch, `payload`; `poll`: it was given wait_ms. NULL, or what is wrong. */
 const char *watching_answered(watching_t *self, const model_t *model, slice_t payload, bool poll);
 /* A notification; it may be of another watch: then `*own` is false, and it is not looked into. */

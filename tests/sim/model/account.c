@@ -56,7 +56,9 @@ static bool covers(uint8_t letter, const request_t *request) {
     slice_t key = request->key;
     if (!key.size || key.data[0] != letter || (key.size > 1 && key.data[1] != '/'))
         return false;
-    if (request->method != METHOD_RANGE)
+    bool range = request->method == METHOD_RANGE || request->method == METHOD_DELETE_RANGE ||
+                 request->method == METHOD_WATCH_RANGE;
+    if (!range || request->single)
         return true;
     const uint8_t first[] = {letter, key.size > 1 ? '/' : 0};
     const uint8_t behind[] = {letter, key.size > 1 ? '/' + 1 : 0};
@@ -75,6 +77,8 @@ static may_t needed(method_t method) {
 bool accounts_permit(const accounts_t *self, const sender_t *sender, const request_t *request) {
     if (sender->kind != SENDER_USER)
         return true;
+    if (request->method == METHOD_COMPACT) /* no account is an administrator */
+        return false;
     const rights_t *account = &self->each[sender->key.bytes[0]];
     for (size_t i = 0; account->has_key && directories[i]; i++)
         if (account->grants[i] >= needed(request->method) &&

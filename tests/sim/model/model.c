@@ -69,7 +69,25 @@ void model_directory(const model_t *self, slice_t directory, size_t *low, size_t
     *high = model_seek(self, (slice_t){bound, size + 1});
 }
 
+bool model_in_range(const request_t *request, slice_t key) {
+    int order = model_compare(key, request->key);
+    if (request->single)
+        return order == 0;
+    return order >= 0 && (!request->end.size || model_compare(key, request->end) < 0);
+}
+
+void model_range(const model_t *self, const request_t *request, size_t *low, size_t *high) {
+    *low = *high = model_seek(self, request->key);
+    while (*high < self->key_count && model_in_range(request, self->keys[*high]->name))
+        ++*high;
+}
+
 /* ---- versions ---- */
+
+uint64_t model_full_pair(uint64_t before, uint64_t key_hash, const version_t *version) {
+    uint64_t pair = reply_pair(before, key_hash, version->revision, version->value_hash);
+    return reply_full(pair, version->created, version->writes, version->lease);
+}
 
 static uint64_t version_hash(const model_key_t *key, const version_t *version) {
     if (!version->exists)
@@ -108,6 +126,7 @@ static void version_push(model_t *self, model_key_t *key, change_type_t type, ve
     self->hash -= was ? version_hash(key, was) : 0;
     self->existing += version.exists;
     self->existing -= was && was->exists;
+    uint64_t previous = was && was->exists ? model_full_pair(0, reply_hash((slice_t){0}), was) : 0;
     version.revision = self->revision + 1;
     key->versions = array_room(key->versions, &key->capacity, key->count + 1, sizeof version);
     key->versions[key->count++] = version;
@@ -116,8 +135,13 @@ static void version_push(model_t *self, model_key_t *key, change_type_t type, ve
     self->changes = array_room(self->changes, &self->change_capacity, count, sizeof *self->changes);
     self->changed =
         array_room(self->changed, &self->changed_capacity, count, sizeof(model_key_t *));
-    self->changes[self->change_count] = (change_t){
-        .type = type, .key = key->name, .value = version.value, .revision = version.revision};
+    self->changes[self->change_count] =
+        (change_t){.type = type,
+                   .key = key->name,
+                   .value = version.value,
+                   .revision = version.revision,
+                   .full = reply_full(0, version.created, version.writes, version.lease),
+                   .previous = previous};
     self->changed[self->change_count++] = key;
 }
 
@@ -191,6 +215,15 @@ static void key_put(model_t *self, const request_t *request, payload_t *owner) {
                          .lease = request->lease,
                          .value = request->value,
                          .owner = owner};
+    if (was && request->keep_value) {
+        version.value = was->value;
+        version.owner = was->owner;
+    }
+    if (was && request->keep_lease) {
+        version.due_ms = was->due_ms;
+        version.ttl_ms = was->ttl_ms;
+        version.lease = was->lease;
+    }
     version.locked = was && was->locked;
     if (version.locked)
         version.lease = was->lease;
@@ -219,10 +252,15 @@ static rpc_code_t tree_check(const model_t *self, const request_t *request, size
     return RPC_OK;
 }
 
+/* delete_tree and delete_range. */
 static rpc_code_t tree_delete(model_t *self, const request_t *request, reply_t *out) {
     size_t low, high;
     uint64_t own = request->has_fence ? request->fence_token : 0, locks[2] = {0};
-    model_directory(self, request->key, &low, &high);
+    bool range = request->method == METHOD_DELETE_RANGE;
+    if (range)
+        model_range(self, request, &low, &high);
+    else
+        model_directory(self, request->key, &low, &high);
     rpc_code_t code = tree_check(self, request, low, high);
     if (code)
         return code;
@@ -232,13 +270,15 @@ static rpc_code_t tree_delete(model_t *self, const request_t *request, reply_t *
             continue;
         if (was->locked)
             locks[was->lease != own] = was->lease;
+        if (request->with_previous)
+            out->previous = model_full_pair(out->previous, self->keys[i]->hash, was);
         model_key_remove(self, self->keys[i], CHANGE_DELETE);
         out->deleted++;
     }
     for (size_t i = 0; i < 2; i++) /* the operation's own fence first, then its transaction's */
         if (locks[i])
             model_lease_end(self, locks[i], CHANGE_DELETE);
-    return out->deleted ? RPC_OK : RPC_KEY_NOT_FOUND;
+    return out->deleted || range ? RPC_OK : RPC_KEY_NOT_FOUND;
 }
 
 static rpc_code_t previous_check(const request_t *request, const version_t *was) {
@@ -252,10 +292,10 @@ static rpc_code_t previous_check(const request_t *request, const version_t *was)
     return was->revision == request->previous ? RPC_OK : RPC_KEY_MODIFIED;
 }
 
-/* A key's write that succeeded made the next revision, whatever else does. */
+/* A write that succeeded has the next revision, unless nothing has changed so far. */
 static void written(const model_t *self, const request_t *request, unsigned fields, reply_t *out) {
-    out->fields = fields | REPLY_REVISION;
-    out->revision = self->revision + 1;
+    out->fields = fields | REPLY_REVISION | (request->with_previous ? REPLY_PREVIOUS : 0);
+    out->revision = self->revision + model_changed(self);
     if (fields & REPLY_INDEX)
         out->index = out->revision;
     if (fields & REPLY_KEY)
@@ -276,6 +316,10 @@ static rpc_code_t key_write(model_t *self, const request_t *request, payload_t *
         code = previous_check(request, was);
     if (code)
         return code;
+    if (!was && (request->keep_value || request->keep_lease))
+        return RPC_KEY_NOT_FOUND;
+    if (was && request->with_previous)
+        out->previous = model_full_pair(0, key->hash, was);
     if (request->method == METHOD_PUT || request->method == METHOD_ATOMIC_PUT) {
         key_put(self, request, owner);
         written(self, request,
@@ -286,6 +330,20 @@ static rpc_code_t key_write(model_t *self, const request_t *request, payload_t *
     if (!was)
         return RPC_KEY_NOT_FOUND;
     key_delete(self, key);
+    written(self, request, 0, out);
+    return RPC_OK;
+}
+
+static rpc_code_t compact(model_t *self, const request_t *request, reply_t *out) {
+    if (request->revision > self->revision) {
+        out->detail = self->revision;
+        return RPC_INVALID_ARGUMENT;
+    }
+    if (request->revision <= self->compacted) {
+        out->detail = self->compacted;
+        return RPC_COMPACTED;
+    }
+    self->compacted = request->revision;
     written(self, request, 0, out);
     return RPC_OK;
 }
@@ -310,7 +368,10 @@ rpc_code_t model_write_do(model_t *self, const request_t *request, payload_t *ow
     case METHOD_DELETE:
     case METHOD_ATOMIC_DELETE:
         return key_write(self, request, owner, out);
+    case METHOD_COMPACT:
+        return compact(self, request, out);
     case METHOD_DELETE_TREE:
+    case METHOD_DELETE_RANGE:
         code = tree_delete(self, request, out);
         written(self, request, REPLY_DELETED, out);
         return code;
@@ -328,7 +389,7 @@ uint64_t model_write(model_t *self, const request_t *request, payload_t *owner, 
                           ? accounts_change(&self->accounts, request)
                           : model_write_do(self, request, owner, out);
     if (code)
-        *out = (reply_t){.code = code};
+        *out = (reply_t){.code = code, .detail = out->detail};
     out->msgid = request->msgid;
     model_revision_close(self);
     return self->waits;
@@ -396,6 +457,10 @@ uint64_t model_revision(const model_t *self) {
 
 uint64_t model_hash(const model_t *self) {
     return reply_mix(self->hash, self->revision);
+}
+
+uint64_t model_compacted(const model_t *self) {
+    return self->compacted;
 }
 
 size_t model_keys(const model_t *self) {

@@ -31,6 +31,7 @@ uint64_t model_revision(const model_t *self);
 /* Of all keys as they are, with their indexes and times: equal stores have equal hashes. */
 uint64_t model_hash(const model_t *self);
 size_t model_keys(const model_t *self); /* that exist now */
+uint64_t model_compacted(const model_t *self); /* the floor that `compact` has set; at first 0 */
 
 /* Applies a write at cluster time `time_ms` to the present store. `owner` holds the request's bytes
  * and is shared. `out` is the answer that the protocol demands (msgid as in the request). Not 0:
@@ -77,6 +78,15 @@ void model_undo(model_t *self);
 void model_read(const model_t *self, const request_t *request, uint64_t revision,
                 const reply_t *got, reply_t *out);
 
+/* The oldest revision that the request, or one of its operations, reads at; 0: none. model_read
+ * answers such a request as if all history were kept, because each node keeps its own amount. */
+uint64_t model_past_revision(const request_t *request);
+/* The fields keys, attached and more of a lease_get with with_keys, as of `revision`. */
+void model_lease_keys(const model_t *self, const request_t *request, uint64_t revision,
+                      reply_t *out);
+/* Is `key` in the range of a range, delete_range or watch_range? */
+bool model_in_range(const request_t *request, slice_t key);
+
 int model_compare(slice_t a, slice_t b); /* the order of keys */
 
 /* When the time that is over began, and how long it had to be. */
@@ -99,6 +109,8 @@ typedef struct change {
     change_type_t type;
     slice_t key, value; /* borrowed; no value but with CHANGE_PUT */
     uint64_t revision;  /* the change's index */
+    uint64_t full;      /* CHANGE_PUT: reply_full(0, ...) of the new pair */
+    uint64_t previous;  /* digest of the replaced pair, without its key; 0: there was none */
 } change_t;
 
 /* The changes of `revision` (1 .. present), in the order they were made; borrowed until the next

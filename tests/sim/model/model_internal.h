@@ -74,6 +74,7 @@ struct model {
     size_t key_count, key_capacity;
     size_t existing;
     uint64_t revision;
+    uint64_t compacted;
     uint64_t hash;
     change_t *changes; /* of all revisions, in order */
     model_key_t **changed;
@@ -88,6 +89,10 @@ size_t model_seek(const model_t *self, slice_t name);
 const version_t *model_at(const model_key_t *key, uint64_t revision);
 /* The keys of a directory: those from *low to below *high. */
 void model_directory(const model_t *self, slice_t directory, size_t *low, size_t *high);
+/* Likewise the keys of a request's range. */
+void model_range(const model_t *self, const request_t *request, size_t *low, size_t *high);
+/* Adds a key's version to a digest, as a full pair with its value. */
+uint64_t model_full_pair(uint64_t before, uint64_t key_hash, const version_t *version);
 
 model_key_t *model_key_make(model_t *self, slice_t name); /* found, or made without versions */
 /* Writes the key as `is` says: value (owner is shared), time, lease, locked; the rest follows. */

@@ -75,7 +75,30 @@ rpc_code_t model_lease_write(model_t *self, const request_t *request, reply_t *o
         lease->renewals++;
     }
     lease_told(id, lease, out);
+    if (request->full) {
+        out->fields |= REPLY_REVISION;
+        out->revision = self->revision;
+    }
     return RPC_OK;
+}
+
+void model_lease_keys(const model_t *self, const request_t *request, uint64_t revision,
+                      reply_t *out) {
+    *out = (reply_t){0};
+    for (size_t i = 0; i < self->key_count; i++) {
+        const model_key_t *key = self->keys[i];
+        const version_t *version = model_at(key, revision);
+        if (!version || version->lease != request->lease)
+            continue;
+        out->keys++;
+        if (request->has_after && model_compare(key->name, request->after) <= 0)
+            continue;
+        out->more = request->limit && out->pairs == request->limit;
+        if (out->more)
+            continue;
+        out->digest = reply_mix(out->digest, key->hash);
+        out->pairs++;
+    }
 }
 
 void model_lease_expire(model_t *self, uint64_t id, uint64_t renewals) {

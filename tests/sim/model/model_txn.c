@@ -32,6 +32,10 @@ static bool compare_holds(const model_t *self, const compare_t *compare, uint64_
         return number_holds(compare, version ? version->revision : 0);
     case COMPARE_VERSION:
         return number_holds(compare, version ? version->writes : 0);
+    case COMPARE_CREATED:
+        return number_holds(compare, version ? version->created : 0);
+    case COMPARE_LEASE:
+        return number_holds(compare, version ? version->lease : 0);
     default:
         break;
     }
@@ -57,6 +61,8 @@ static rpc_code_t operation_do(model_t *self, const request_t *operation, payloa
     *out = (reply_t){0};
     if (method_kind(operation->method) == METHOD_KIND_WRITE)
         return model_write_do(self, operation, owner, out);
+    if (operation->revision) /* the outcome of a log entry must not depend on the history */
+        return RPC_INVALID_ARGUMENT;
     model_read_now(self, operation, out);
     return out->code;
 }
@@ -76,6 +82,7 @@ rpc_code_t model_txn(model_t *self, const request_t *request, payload_t *owner, 
             return code;
         }
         out->digest = reply_result(out->digest, &result);
+        out->removed = out->removed || result.deleted;
         out->pairs++;
     }
     out->fields = REPLY_SUCCEEDED | REPLY_RESULTS | REPLY_REVISION;
@@ -101,7 +108,7 @@ void model_txn_read(const model_t *self, const request_t *request, uint64_t revi
         reply_t result;
         model_read(self, &operation, revision, &none, &result);
         if (result.code) {
-            *out = (reply_t){.msgid = request->msgid, .code = result.code};
+            *out = (reply_t){.msgid = request->msgid, .code = result.code, .detail = result.detail};
             return;
         }
         out->digest = reply_result(out->digest, &result);
@@ -111,22 +118,48 @@ void model_txn_read(const model_t *self, const request_t *request, uint64_t revi
     out->revision = revision;
 }
 
-/* A transaction that succeeded changed something when the list that was taken has a write: a write
- * that changes nothing is refused. */
+static uint64_t older(uint64_t a, uint64_t b) {
+    return a && (!b || a < b) ? a : b;
+}
+
+static uint64_t branch_past_revision(slice_t branch) {
+    txn_list_t list;
+    request_t operation;
+    uint64_t oldest = 0;
+    if (txn_list_open(&list, branch) != 0)
+        return 0;
+    while (txn_operation_next(&list, &operation) == 1)
+        oldest = older(oldest, operation.revision);
+    return oldest;
+}
+
+uint64_t model_past_revision(const request_t *request) {
+    if (request->method == METHOD_TXN)
+        return older(branch_past_revision(request->then), branch_past_revision(request->otherwise));
+    return request->method == METHOD_COMPACT ? 0 : request->revision;
+}
+
+/* A write that would change no key is refused, except for these. */
+static bool always_changes(method_t method) {
+    return method_kind(method) == METHOD_KIND_WRITE && method != METHOD_DELETE_RANGE &&
+           method != METHOD_COMPACT && method != METHOD_LEASE_GRANT &&
+           method != METHOD_LEASE_KEEPALIVE;
+}
+
 static bool txn_made_revision(const request_t *request, const reply_t *reply) {
     txn_list_t list;
     request_t operation;
     if (txn_list_open(&list, reply->succeeded ? request->then : request->otherwise) != 0)
         return false;
     while (txn_operation_next(&list, &operation) == 1)
-        if (method_kind(operation.method) == METHOD_KIND_WRITE)
+        if (always_changes(operation.method))
             return true;
-    return false;
+    return reply->removed;
 }
 
 bool model_made_revision(const request_t *request, const reply_t *reply) {
     if (reply->code != RPC_OK || !(reply->fields & REPLY_REVISION))
         return false;
     return request->method == METHOD_TXN ? txn_made_revision(request, reply)
-                                         : method_kind(request->method) == METHOD_KIND_WRITE;
+                                         : always_changes(request->method) || reply->deleted;
 }

@@ -35,6 +35,7 @@ struct replay {
     sessions_t *sessions;
     uint64_t applied, time_ms;
     uint64_t level;      /* the cluster version */
+    uint64_t first_level; /* that of the first configuration; UINT64_MAX: there was none yet */
     uint64_t *revisions; /* by index, from 0 */
     size_t revision_capacity;
     gateway_blocks_t *blocks;
@@ -201,6 +202,8 @@ static void request_apply(replay_t *self, const request_t *request, payload_t *o
     replayed_t replayed = {.index = self->applied, .place = ++self->places};
     uint64_t before = model_revision(self->model), waiter = 0;
     bool permitted = model_permits(self->model, model_accounts(self->model), request);
+    if (request->level >= LEVEL_BOUNDS && self->level < LEVEL_BOUNDS)
+        self->fail(self->fail_hint, "levels", "the log has a request of a later cluster version");
     if (method_changes_user(request->method))
         era_end(self);
     replayed.repeated =
@@ -296,8 +299,10 @@ void replay_entry(replay_t *self, const entry_t *entry) {
         self->time_ms = entry->time_ms;
     if (entry->kind == ENTRY_BLOCK)
         block_apply(self, entry);
-    if (entry->kind == ENTRY_CONFIG && entry->config)
+    if (entry->kind == ENTRY_CONFIG && entry->config) {
         self->level = entry->config->level;
+        self->first_level = self->first_level == UINT64_MAX ? self->level : self->first_level;
+    }
     sessions_sweep(self->sessions, self->time_ms, self->level >= LEVEL_BOUNDS);
     self->revisions = array_room(self->revisions, &self->revision_capacity, self->applied + 1,
                                  sizeof *self->revisions);
@@ -310,6 +315,7 @@ replay_t *replay_new(replay_fail_fn *fail, void *hint) {
     replay_t *self = array_new(1, sizeof *self);
     self->fail = fail;
     self->fail_hint = hint;
+    self->first_level = UINT64_MAX;
     self->model = model_new(false);
     self->sessions = sessions_new();
     self->revisions = array_room(NULL, &self->revision_capacity, 1, sizeof *self->revisions);
@@ -339,6 +345,14 @@ uint64_t replay_applied(const replay_t *self) {
 
 uint64_t replay_time_ms(const replay_t *self) {
     return self->time_ms;
+}
+
+uint64_t replay_level(const replay_t *self) {
+    return self->level;
+}
+
+bool replay_began_below(const replay_t *self, uint64_t level) {
+    return self->first_level == UINT64_MAX || self->first_level < level;
 }
 
 const model_t *replay_model(const replay_t *self) {

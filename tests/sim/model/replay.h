@@ -28,6 +28,9 @@ void replay_entry(replay_t *self, const entry_t *entry);
 
 uint64_t replay_applied(const replay_t *self);
 uint64_t replay_time_ms(const replay_t *self); /* cluster time at the last entry */
+uint64_t replay_level(const replay_t *self);   /* the cluster version at the last entry */
+/* Has the cluster ever had a version below `level`? A node that lags may still think so. */
+bool replay_began_below(const replay_t *self, uint64_t level);
 const model_t *replay_model(const replay_t *self);
 /* The store's revision once the entry at `index` (0 .. applied) is applied. */
 uint64_t replay_revision_at(const replay_t *self, uint64_t index);

@@ -28,6 +28,10 @@ uint64_t reply_pair(uint64_t before, uint64_t key_hash, uint64_t index, uint64_t
     return reply_mix(reply_mix(reply_mix(before, key_hash), index), value_hash);
 }
 
+uint64_t reply_full(uint64_t pair, uint64_t created, uint64_t version, uint64_t lease) {
+    return reply_mix(reply_mix(reply_mix(pair, created), version), lease);
+}
+
 static bool text_is(slice_t name, const char *text) {
     return name.size == strlen(text) && memcmp(name.data, text, name.size) == 0;
 }
@@ -59,8 +63,8 @@ static size_t map_read(unpack_t *in) {
 
 static void pair_read(unpack_t *in, reply_t *out) {
     slice_t key = {0}, value = {0};
-    uint64_t index = 0;
-    bool valued = false;
+    uint64_t index = 0, created = 0, version = 0, lease = 0;
+    bool valued = false, directory = false;
     size_t count = map_read(in);
     for (size_t i = 0; i < count && in->code == 0; i++) {
         slice_t name = unpack_str(in);
@@ -71,11 +75,25 @@ static void pair_read(unpack_t *in, reply_t *out) {
             valued = true;
         } else if (text_is(name, "index")) {
             index = unpack_uint(in, LIMIT_INTEGER);
+        } else if (text_is(name, "created")) {
+            created = unpack_uint(in, LIMIT_INTEGER);
+        } else if (text_is(name, "version")) {
+            version = unpack_uint(in, LIMIT_INTEGER);
+        } else if (text_is(name, "lease")) {
+            lease = unpack_uint(in, LIMIT_INTEGER);
+        } else if (text_is(name, "directory")) {
+            directory = unpack_bool(in);
         } else {
             any_skip(in);
         }
     }
-    out->digest = reply_pair(out->digest, reply_hash(key), index, valued ? reply_hash(value) : 0);
+    if (directory && (valued || index))
+        unpack_fail(in);
+    out->digest = directory ? reply_mix(out->digest, reply_hash(key))
+                            : reply_pair(out->digest, reply_hash(key), index,
+                                         valued ? reply_hash(value) : 0);
+    if (created || version || lease)
+        out->digest = reply_full(out->digest, created, version, lease);
     out->pairs++;
     out->bytes += key.size + value.size;
     out->last = key;
@@ -91,6 +109,32 @@ int reply_pairs(slice_t pairs, reply_t *out) {
     unpack_t in = unpack_begin(pairs);
     pairs_read(&in, out);
     return unpack_end(&in);
+}
+
+static uint64_t previous_read(unpack_t *in) {
+    reply_t pairs = {0};
+    slice_t peek = in->rest;
+    item_t item;
+    if (unpack_item(&peek, &item) == 0 && item.type == ITEM_ARRAY)
+        pairs_read(in, &pairs);
+    else if (!unpack_nil(in))
+        pair_read(in, &pairs);
+    return pairs.digest;
+}
+
+int reply_previous(slice_t previous, uint64_t *digest) {
+    unpack_t in = unpack_begin(previous);
+    *digest = previous_read(&in);
+    return unpack_end(&in);
+}
+
+static void attached_read(unpack_t *in, reply_t *out) {
+    size_t count = unpack_array(in, LIMIT_ELEMENTS * 64u);
+    for (size_t i = 0; i < count && in->code == 0; i++) {
+        out->last = bytes_read(in);
+        out->digest = reply_mix(out->digest, reply_hash(out->last));
+        out->pairs++;
+    }
 }
 
 static const struct {
@@ -109,13 +153,16 @@ static const struct {
     {"keys", REPLY_KEYS, offsetof(reply_t, keys)},
     {"granted_ms", REPLY_GRANTED_MS, offsetof(reply_t, granted_ms)},
     {"token", REPLY_TOKEN, offsetof(reply_t, token)},
+    {"created", REPLY_CREATED, offsetof(reply_t, created)},
+    {"version", REPLY_VERSION, offsetof(reply_t, version)},
+    {"progress", REPLY_PROGRESS, offsetof(reply_t, progress)},
 };
 
 static bool number_read(unpack_t *in, slice_t name, reply_t *out) {
     unpack_t peek = *in;
     unpack_uint(&peek, LIMIT_INTEGER);
-    if (peek.code && text_is(name, "keys"))
-        return false; /* not a lease's, but a user's or a node's */
+    if (peek.code && (text_is(name, "keys") || text_is(name, "version")))
+        return false; /* not a lease's or a key's, but a user's or a node's */
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         if (!text_is(name, numbers[i].name))
             continue;
@@ -133,6 +180,7 @@ uint64_t reply_result(uint64_t before, const reply_t *result) {
             hash = reply_mix(hash, *(const uint64_t *) (const void *) ((const char *) result +
                                                                        numbers[i].offset));
     hash = reply_mix(hash, (uint64_t) result->exists << 1 | result->more);
+    hash = reply_mix(hash, result->previous);
     return reply_mix(reply_mix(hash, result->pairs), result->digest);
 }
 
@@ -144,6 +192,7 @@ static void results_read(unpack_t *in, reply_t *out) {
         reply_t result = {0};
         result_read(in, &result);
         out->digest = reply_result(out->digest, &result);
+        out->removed = out->removed || result.deleted;
         out->pairs++;
     }
 }
@@ -178,6 +227,12 @@ static void member_read(unpack_t *in, single_t *single, reply_t *out) {
     } else if (text_is(name, "pairs")) {
         out->fields |= REPLY_PAIRS;
         pairs_read(in, out);
+    } else if (text_is(name, "previous")) {
+        out->fields |= REPLY_PREVIOUS;
+        out->previous = previous_read(in);
+    } else if (text_is(name, "attached")) {
+        out->fields |= REPLY_ATTACHED;
+        attached_read(in, out);
     } else {
         out->fields |= text_is(name, "members") ? REPLY_MEMBERS : 0;
         out->fields |= text_is(name, "leader") ? REPLY_LEADER : 0;
@@ -194,12 +249,20 @@ static void result_read(unpack_t *in, reply_t *out) {
         out->digest = reply_pair(0, reply_hash(single.key), out->index, reply_hash(single.value));
 }
 
-static rpc_code_t code_read(unpack_t *in) {
+/* The details of an error are {compacted: N} or {revision: N}. */
+static uint64_t detail_read(unpack_t *in) {
+    if (map_read(in) != 1)
+        unpack_fail(in);
+    unpack_str(in);
+    return unpack_uint(in, LIMIT_INTEGER);
+}
+
+static rpc_code_t code_read(unpack_t *in, uint64_t *detail) {
     size_t count = unpack_array(in, 3);
     slice_t name = count >= 2 ? unpack_str(in) : (slice_t){0};
     unpack_str(in); /* the sentence for people */
     if (count == 3)
-        any_skip(in);
+        *detail = detail_read(in);
     for (int code = RPC_OK + 1; code < RPC_CODE_END; code++)
         if (name.size && text_is(name, rpc_code_name((rpc_code_t) code)))
             return (rpc_code_t) code;
@@ -217,7 +280,7 @@ int reply_parse(slice_t payload, reply_t *out) {
     if (unpack_nil(&in)) {
         result_read(&in, out);
     } else {
-        out->code = code_read(&in);
+        out->code = code_read(&in, &out->detail);
         if (!unpack_nil(&in))
             unpack_fail(&in);
     }
@@ -227,6 +290,8 @@ int reply_parse(slice_t payload, reply_t *out) {
 const char *reply_differs(const reply_t *expected, const reply_t *got) {
     if (expected->code != got->code)
         return "code";
+    if (expected->detail != got->detail)
+        return "details of the error";
     if (expected->fields != got->fields)
         return "members of the result";
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
@@ -243,6 +308,8 @@ const char *reply_differs(const reply_t *expected, const reply_t *got) {
         return "more";
     if (expected->succeeded != got->succeeded)
         return "succeeded";
+    if (expected->previous != got->previous)
+        return "previous";
     if (expected->pairs != got->pairs)
         return "number of pairs or results";
     return expected->digest != got->digest ? "keys, values, indexes or results" : NULL;

@@ -6,6 +6,8 @@
  * with what the model expects by a few numbers:
  *
  *   pair digest  = mix(mix(mix(before, hash(key)), index), hash(value) or 0)    in the order given
+ *   full pair    = mix(mix(mix(pair digest, created), version), lease or 0)
+ *   subdirectory = mix(before, hash(key)); likewise a key that is attached to a lease
  *   results      = mix of each result's numbers and digest
  */
 #ifndef DRAX_TESTS_SIM_REPLY_H
@@ -35,7 +37,12 @@ enum {
     REPLY_RESULTS = 1u << 16,
     REPLY_KEYS = 1u << 17,
     REPLY_GRANTED_MS = 1u << 18,
-    REPLY_TOKEN = 1u << 19
+    REPLY_TOKEN = 1u << 19,
+    REPLY_CREATED = 1u << 20,
+    REPLY_VERSION = 1u << 21,
+    REPLY_PREVIOUS = 1u << 22,
+    REPLY_ATTACHED = 1u << 23,
+    REPLY_PROGRESS = 1u << 24
 };
 
 typedef struct reply {
@@ -43,7 +50,11 @@ typedef struct reply {
     rpc_code_t code;
     unsigned fields;
     uint64_t revision, index, deleted, count, ttl_ms, lease, node, id, keys, granted_ms, token;
+    uint64_t created, version, progress;
+    uint64_t previous; /* digest of the previous pairs; 0: there are none */
+    uint64_t detail;   /* the number in an error's details; 0: it has none */
     bool exists, more, succeeded;
+    bool removed; /* a transaction: one of its results says that keys were deleted */
     size_t pairs;
     size_t bytes;    /* keys and values in `pairs`, without what encodes them */
     uint64_t digest; /* of key and value, of the pairs, or of a transaction's results */
@@ -57,7 +68,10 @@ int reply_parse(slice_t payload, reply_t *out);
 uint64_t reply_hash(slice_t bytes);
 uint64_t reply_mix(uint64_t hash, uint64_t value);
 uint64_t reply_pair(uint64_t before, uint64_t key_hash, uint64_t index, uint64_t value_hash);
+uint64_t reply_full(uint64_t pair, uint64_t created, uint64_t version, uint64_t lease);
 
+/* The digest of a field `previous`: nil, a pair, or an array of pairs. */
+int reply_previous(slice_t previous, uint64_t *digest);
 /* Adds pairs, an array of them, to those in `out`. */
 int reply_pairs(slice_t pairs, reply_t *out);
 /* A transaction's digest with one more result; without the time that remains. */

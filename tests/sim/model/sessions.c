@@ -107,11 +107,18 @@ static uint64_t arguments_hash(const request_t *request) {
                                 request->has_value,
                                 request->has_wait,
                                 request->wait_ms,
-                                request->token};
+                                request->token,
+                                request->single,
+                                request->full,
+                                request->with_previous,
+                                request->keep_value,
+                                request->keep_lease,
+                                request->revision};
     uint64_t hash = 0;
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         hash = reply_mix(hash, numbers[i]);
     hash = reply_mix(hash, reply_hash(request->key));
+    hash = reply_mix(hash, reply_hash(request->end));
     hash = reply_mix(hash, reply_hash(request->value));
     hash = reply_mix(hash, reply_hash(request->compares));
     hash = reply_mix(hash, reply_hash(request->then));

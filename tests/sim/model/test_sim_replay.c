@@ -86,7 +86,7 @@ static void command_make(bench_t *self) {
         slice_t old = payload_slice(self->repeatable[place]);
         assert_int_equal(request_decode(old, &request, &error), 0);
         request.msgid = ++self->msgid;
-        if (stream_chance(&self->random, 100))
+        if (stream_chance(&self->random, 100) && !request.keep_value)
             request.value = (slice_t){(const uint8_t *) "another", 7};
         request_encode(&request, &self->command);
         return;
@@ -132,7 +132,8 @@ static void outcome_compare(bench_t *self, uint32_t msgid, slice_t outcome) {
     const char *differs = reply_differs(&replayed->answer, &got);
     if (differs)
         fail_msg("request %u: %s differs", msgid, differs);
-    if (got.fields == (REPLY_LEASE | REPLY_TTL_MS))
+    requests_learn_revision(&self->requests, got.revision);
+    if ((got.fields & ~(unsigned) REPLY_REVISION) == (REPLY_LEASE | REPLY_TTL_MS))
         requests_learn_lease(&self->requests, got.lease);
     if (got.fields & REPLY_TOKEN)
         requests_learn_lock(&self->requests, self->locks[msgid].key, got.token);
@@ -229,6 +230,8 @@ typedef struct past_read {
 
 static void past_compare(const bench_t *self, const past_read_t *past) {
     reply_t expected;
+    if (past->answer.code == RPC_COMPACTED)
+        return;
     model_read(replay_model(self->replay), &past->request, past->revision, &past->answer,
                &expected);
     const char *differs = reply_differs(&expected, &past->answer);
@@ -237,13 +240,30 @@ static void past_compare(const bench_t *self, const past_read_t *past) {
                  (unsigned long long) past->revision, differs);
 }
 
+/* This state keeps all of its history, so only `compact` makes a read fail. */
+static void compacted_compare(const bench_t *self, const past_read_t *past) {
+    uint64_t floor = model_compacted(replay_model(self->replay));
+    bool below = past->request.revision && past->request.revision < floor;
+    assert_int_equal(past->answer.code == RPC_COMPACTED, below);
+    if (below)
+        assert_int_equal(past->answer.detail, floor);
+}
+
+static void attached_compare(const bench_t *self, const past_read_t *past) {
+    reply_t expected;
+    model_lease_keys(replay_model(self->replay), &past->request, past->revision, &expected);
+    assert_int_equal(past->answer.keys, expected.keys);
+    assert_int_equal(past->answer.digest, expected.digest);
+    assert_int_equal(past->answer.more, expected.more);
+}
+
 static void read_step(bench_t *self, past_read_t *past) {
     request_t request;
     rpc_error_t error;
     buffer_t outcome = {0}, response = {0};
     do
         requests_read(&self->requests, &self->random, ++self->msgid, &request);
-    while (request.method == METHOD_LEASE_GET); /* not a matter of revisions */
+    while (request.method == METHOD_LEASE_GET && !request.with_keys); /* no matter of revisions */
     buffer_reset(&self->command);
     request_encode(&request, &self->command);
     payload_unref(&past->payload);
@@ -254,18 +274,36 @@ static void read_step(bench_t *self, past_read_t *past) {
     assert_int_equal(reply_parse((slice_t){response.data, response.size}, &past->answer), 0);
     past->answer.last = (slice_t){0};
     past->revision = state_revision(self->state);
-    past_compare(self, past);
+    compacted_compare(self, past);
+    if (!request.with_keys)
+        past_compare(self, past);
+    else if (past->answer.code == RPC_OK)
+        attached_compare(self, past);
     if (past->answer.fields & REPLY_INDEX)
         requests_learn(&self->requests, past->request.key, past->answer.index);
     buffer_free(&outcome);
     buffer_free(&response);
 }
 
-static void run(uint64_t seed, size_t steps, unsigned large_in_1000) {
+/* Raises the cluster version to 2, and makes the requests that need it. */
+static void bench_extend(bench_t *self) {
+    config_t config = {.level = LEVEL_BOUNDS, .count = 1};
+    config.members[0] = (member_t){7, MEMBER_VOTER, "h:1", "h:2"};
+    entry_t entry = {.index = ++self->index, .term = 1, .kind = ENTRY_CONFIG, .config = &config};
+    state_applied_t applied;
+    assert_int_equal(state_apply(self->state, &entry, &applied), 0);
+    replay_entry(self->replay, &entry);
+    state_history_previous_set(self->state, true);
+    self->requests.extended = true;
+}
+
+static void run(uint64_t seed, size_t steps, unsigned large_in_1000, bool extended) {
     bench_t bench;
     past_read_t past[64] = {0};
     bench_open(&bench, seed, steps);
     bench.requests.large_in_1000 = large_in_1000;
+    if (extended)
+        bench_extend(&bench);
     for (size_t i = 0; i < steps; i++) {
         bench.time_ms += stream_range(&bench.random, 0, 400);
         if (stream_chance(&bench.random, 2))
@@ -283,7 +321,7 @@ static void run(uint64_t seed, size_t steps, unsigned large_in_1000) {
     }
     assert_true(bench.granted > 0);
     for (size_t i = 0; i < 64; i++) {
-        if (past[i].payload)
+        if (past[i].payload && !past[i].request.with_keys)
             past_compare(&bench, &past[i]);
         payload_unref(&past[i].payload);
     }
@@ -293,20 +331,26 @@ static void run(uint64_t seed, size_t steps, unsigned large_in_1000) {
 static void test_random_logs(void **state) {
     (void) state;
     for (uint64_t seed = 1; seed <= 12; seed++)
-        run(seed, 1500, 2);
+        run(seed, 1500, 2, false);
+}
+
+static void test_requests_of_version_2(void **state) {
+    (void) state;
+    for (uint64_t seed = 1; seed <= 6; seed++)
+        run(seed, 1500, 2, true);
 }
 
 /* Clients with more answers than are kept. */
 static void test_long_log(void **state) {
     (void) state;
-    run(100, 12000, 0);
+    run(100, 12000, 0, false);
 }
 
 /* Pages that end by their size, and at a limit near it. */
 static void test_large_values(void **state) {
     (void) state;
     for (uint64_t seed = 1; seed <= 2; seed++)
-        run(seed, 300, 500);
+        run(seed, 300, 500, false);
 }
 
 /* Undoing leaves the model as it was, whatever the write. */
@@ -319,6 +363,7 @@ static void test_undo(void **state) {
     for (uint32_t i = 1; i < 3000; i++) {
         request_t request;
         reply_t answer;
+        requests.extended = i > 2000;
         requests_write(&requests, &random, i, &request);
         buffer_t bytes = {0};
         request_encode(&request, &bytes);
@@ -370,7 +415,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_random_logs),           cmocka_unit_test(test_long_log),
         cmocka_unit_test(test_large_values),          cmocka_unit_test(test_undo),
-        cmocka_unit_test(test_request_applied_twice),
+        cmocka_unit_test(test_request_applied_twice), cmocka_unit_test(test_requests_of_version_2),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -70,6 +70,26 @@ void requests_learn(requests_t *self, slice_t key, uint64_t index) {
     }
 }
 
+void requests_learn_revision(requests_t *self, uint64_t revision) {
+    if (revision > self->revision)
+        self->revision = revision;
+}
+
+void requests_range(stream_t *random, request_t *out) {
+    uint64_t draw = stream_range(random, 0, 10);
+    out->key = key_of(key_pick(random));
+    out->end = key_of(key_pick(random));
+    out->single = draw < 2;
+    if (draw < 3)
+        out->end = (slice_t){NULL, 0};
+    else if (draw == 3)
+        out->key = (slice_t){NULL, 0};
+    if (draw == 4) { /* the directory "a", which a grant may cover */
+        out->key = key_of(1);
+        out->end = key_of(6);
+    }
+}
+
 void requests_init(requests_t *self) {
     *self = (requests_t){.large_in_1000 = 2, .ttl_in_1000 = 100, .fence_in_1000 = 60};
     self->scratch = array_new(1, REQUEST_VALUE_BYTES);
@@ -128,9 +148,51 @@ void requests_fence(const requests_t *self, stream_t *random, request_t *out) {
     out->fence_key = lock_key(self->fences[at].lock);
     out->fence_token = self->fences[at].token;
     bool keyed = out->method == METHOD_PUT || out->method == METHOD_DELETE ||
-                 out->method == METHOD_ATOMIC_PUT || out->method == METHOD_ATOMIC_DELETE;
+                 out->method == METHOD_ATOMIC_PUT || out->method == METHOD_ATOMIC_DELETE ||
+                 out->single;
     if (keyed && stream_chance(random, 500))
         out->key = out->fence_key;
+}
+
+/* Mostly a recent revision, and sometimes a future one. */
+static uint64_t revision_pick(const requests_t *self, stream_t *random) {
+    uint64_t back = stream_range(random, 0, stream_chance(random, 700) ? 8 : 60);
+    return back < self->revision + 2 ? self->revision + 2 - back : 1;
+}
+
+/* Turns a write into one that needs cluster version 2, or leaves it as it is. */
+static void write_extend(const requests_t *self, stream_t *random, request_t *out) {
+    if (!self->extended || !stream_chance(random, 500))
+        return;
+    if (out->method == METHOD_PUT) {
+        out->with_previous = stream_chance(random, 600);
+        out->keep_value = stream_chance(random, 250);
+        out->keep_lease = !out->lease && !out->ttl_ms && stream_chance(random, 400);
+        out->value.size = out->keep_value ? 0 : out->value.size;
+    } else if (out->method == METHOD_DELETE || out->method == METHOD_DELETE_TREE) {
+        out->single = out->method == METHOD_DELETE && stream_chance(random, 600);
+        out->method = METHOD_DELETE_RANGE;
+        out->with_previous = stream_chance(random, 500);
+        if (!out->single)
+            requests_range(random, out);
+    }
+}
+
+/* The same for a read. Its answer stays as short as it was. */
+static void read_extend(const requests_t *self, stream_t *random, request_t *out) {
+    if (!self->extended || !stream_chance(random, 600))
+        return;
+    if (out->method == METHOD_EXISTS && stream_chance(random, 700)) {
+        out->method = METHOD_RANGE;
+        out->single = true;
+        out->keys_only = stream_chance(random, 200);
+    }
+    bool past = out->method == METHOD_GET || out->method == METHOD_RANGE;
+    out->full = (past || out->method == METHOD_LIST) && stream_chance(random, 600);
+    out->shallow = out->method == METHOD_LIST && stream_chance(random, 700);
+    out->whole = out->method == METHOD_RANGE && stream_chance(random, 200);
+    if (past && stream_chance(random, 500))
+        out->revision = revision_pick(self, random);
 }
 
 /* A write of one key, or of a directory. */
@@ -177,16 +239,19 @@ static void operation_read(stream_t *random, request_t *out) {
 }
 
 static void compare_make(requests_t *self, stream_t *random, buffer_t *out) {
-    static const char *const targets[] = {"index", "version", "value", "exists"};
+    static const char *const targets[] = {"index",  "version", "value",
+                                          "exists", "created", "lease"};
     static const char *const ops[] = {"=", "!=", "<", ">"};
     unsigned key = key_pick(random);
-    uint64_t target = stream_range(random, 0, 4);
+    uint64_t target = stream_range(random, 0, self->extended ? 6 : 4);
     slice_t name = key_of(key);
     pack_array(out, 4);
     pack_key(out, name.data, name.size);
     pack_str(out, targets[target]);
     pack_str(out, ops[stream_range(random, 0, target == 3 ? 2 : 4)]);
-    if (target == 0)
+    if (target == 5)
+        pack_uint(out, stream_chance(random, 500) ? lease_pick(self, random) : 0);
+    else if (target == 0 || target == 4)
         pack_uint(out, self->seen[key]);
     else if (target == 1)
         pack_uint(out, stream_range(random, 0, 3));
@@ -207,6 +272,7 @@ static void operations_make(requests_t *self, stream_t *random, uint32_t msgid, 
             key_write(self, random, msgid, &operation);
         else
             operation_read(random, &operation);
+        (writes ? write_extend : read_extend)(self, random, &operation);
         if (writes && stream_chance(random, 2 * self->fence_in_1000))
             requests_fence(self, random, &operation);
         pack_array(out, 2);
@@ -273,9 +339,15 @@ static void write_make(requests_t *self, stream_t *random, uint32_t msgid, reque
                            .method = stream_chance(random, 700) ? METHOD_LEASE_KEEPALIVE
                                                                 : METHOD_LEASE_REVOKE,
                            .lease = lease_pick(self, random)};
+    } else if (self->extended && draw < 205) {
+        *out = (request_t){
+            .msgid = msgid, .method = METHOD_COMPACT, .revision = revision_pick(self, random)};
     } else {
         key_write(self, random, msgid, out);
+        write_extend(self, random, out);
     }
+    if (out->method == METHOD_LEASE_GRANT || out->method == METHOD_LEASE_KEEPALIVE)
+        out->full = self->extended && stream_chance(random, 500);
 }
 
 void requests_write(requests_t *self, stream_t *random, uint32_t msgid, request_t *out) {
@@ -290,7 +362,7 @@ static void page_pick(stream_t *random, request_t *out) {
         out->limit = stream_range(random, 0, 6);
 }
 
-void requests_read(requests_t *self, stream_t *random, uint32_t msgid, request_t *out) {
+static void read_make(requests_t *self, stream_t *random, uint32_t msgid, request_t *out) {
     uint64_t draw = stream_range(random, 0, 100);
     *out = (request_t){.msgid = msgid, .method = METHOD_GET, .key = key_of(key_pick(random))};
     if (draw < 55)
@@ -320,6 +392,21 @@ void requests_read(requests_t *self, stream_t *random, uint32_t msgid, request_t
     }
 }
 
+void requests_read(requests_t *self, stream_t *random, uint32_t msgid, request_t *out) {
+    if (!self->extended || !stream_chance(random, 50)) {
+        read_make(self, random, msgid, out);
+        read_extend(self, random, out);
+        return;
+    }
+    *out = (request_t){.msgid = msgid,
+                       .method = METHOD_LEASE_GET,
+                       .lease = lease_pick(self, random),
+                       .with_keys = true,
+                       .limit = stream_range(random, 0, 3),
+                       .has_after = stream_chance(random, 300)};
+    out->after = key_of(key_pick(random));
+}
+
 /* ---- encoding ---- */
 
 typedef struct field {
@@ -331,17 +418,26 @@ static void options_encode(const request_t *request, buffer_t *out) {
     const field_t flags[] = {{"stale", request->stale},
                              {"keys_only", request->keys_only},
                              {"count_only", request->count_only},
-                             {"reverse", request->reverse}};
+                             {"reverse", request->reverse},
+                             {"full", request->full},
+                             {"whole", request->whole},
+                             {"shallow", request->shallow},
+                             {"previous", request->with_previous},
+                             {"keep_value", request->keep_value},
+                             {"keep_lease", request->keep_lease},
+                             {"with_keys", request->with_keys}};
     const field_t numbers[] = {{"limit", request->limit},
                                {"ttl_ms", request->ttl_ms},
                                {"lease", request->lease},
                                {"seq", request->seq},
-                               {"from", request->from}};
+                               {"from", request->from},
+                               {"revision", request->revision}};
     const bool waits = request->has_wait || request->wait_ms;
     const size_t flag_count = sizeof flags / sizeof *flags;
     const size_t number_count = sizeof numbers / sizeof *numbers;
     size_t count = (size_t) request->has_after + (request->client.size != 0) + waits +
-                   request->uncounted + request->has_fence + request->has_value;
+                   request->uncounted + request->has_fence + request->has_value +
+                   request->no_pairs + request->has_credit;
     for (size_t i = 0; i < flag_count; i++)
         count += flags[i].number != 0;
     for (size_t i = 0; i < number_count; i++)
@@ -364,6 +460,14 @@ static void options_encode(const request_t *request, buffer_t *out) {
     if (request->uncounted) {
         pack_str(out, "count");
         pack_bool(out, false);
+    }
+    if (request->no_pairs) {
+        pack_str(out, "pairs");
+        pack_bool(out, false);
+    }
+    if (request->has_credit) {
+        pack_str(out, "credit");
+        pack_uint(out, request->credit);
     }
     if (request->has_after) {
         pack_str(out, "after");
@@ -401,6 +505,8 @@ static bool keyed(method_t method) {
     case METHOD_LEASE_REVOKE:
     case METHOD_LEASE_GET:
     case METHOD_WATCH_CANCEL:
+    case METHOD_WATCH_PROGRESS:
+    case METHOD_COMPACT:
     case METHOD_LOCK_CANCEL:
         return false;
     default:
@@ -424,8 +530,12 @@ static size_t key_params_encode(const request_t *request, buffer_t *out) {
     method_t method = request->method;
     bool valued = method == METHOD_PUT || method == METHOD_ATOMIC_PUT;
     bool compared = method == METHOD_ATOMIC_PUT || method == METHOD_ATOMIC_DELETE;
+    bool range =
+        method == METHOD_RANGE || method == METHOD_DELETE_RANGE || method == METHOD_WATCH_RANGE;
     pack_key(out, request->key.data, request->key.size);
-    if (method == METHOD_RANGE)
+    if (range && request->single)
+        pack_nil(out);
+    else if (range)
         pack_key(out, request->end.data, request->end.size);
     if (valued)
         pack_bin(out, request->value.data, request->value.size);
@@ -435,7 +545,7 @@ static size_t key_params_encode(const request_t *request, buffer_t *out) {
         pack_uint(out, request->previous);
     else if (compared)
         pack_nil(out);
-    bool second = method == METHOD_RANGE || method == METHOD_UNLOCK || valued;
+    bool second = range || method == METHOD_UNLOCK || valued;
     return (size_t) 1 + second + compared;
 }
 
@@ -461,6 +571,13 @@ void request_call_encode(const request_t *request, buffer_t *out) {
         count = key_params_encode(request, &params);
     } else if (request->method == METHOD_WATCH_CANCEL) {
         pack_uint(&params, request->watch);
+        count = 1;
+    } else if (request->method == METHOD_WATCH_PROGRESS) {
+        buffer_append(&params, request->watches.data, request->watches.size);
+        count = 1;
+    } else if (request->method == METHOD_COMPACT) {
+        pack_uint(&params, request->revision);
+        rest.revision = 0;
         count = 1;
     } else if (request->method == METHOD_LOCK_CANCEL) {
         pack_uint(&params, request->target);

@@ -19,6 +19,10 @@ typedef struct requests {
     unsigned large_in_1000; /* values of some ten to some hundred kilobytes */
     unsigned ttl_in_1000;
     unsigned fence_in_1000;
+    /* Also make the requests that need cluster version 2. While this is false, no random number is
+     * drawn for them, so a run without them is not affected by how they are made. */
+    bool extended;
+    uint64_t revision; /* the newest that an answer told */
     uint64_t seen[REQUEST_KEYS];
     uint64_t leases[REQUEST_LEASES]; /* granted last; 0: none */
     size_t lease_next;
@@ -39,6 +43,9 @@ void requests_write(requests_t *self, stream_t *random, uint32_t msgid, request_
 void requests_read(requests_t *self, stream_t *random, uint32_t msgid, request_t *out);
 /* An answer told that `key` was changed at `index`. */
 void requests_learn(requests_t *self, slice_t key, uint64_t index);
+void requests_learn_revision(requests_t *self, uint64_t revision);
+/* Sets `key`, `end` and `single` to some range. The slices are static. */
+void requests_range(stream_t *random, request_t *out);
 
 /* A lock request for some lock, or an unlock with some token that was granted lately. */
 void requests_lock(requests_t *self, stream_t *random, uint32_t msgid, request_t *out);

@@ -60,6 +60,7 @@ static void link_received(void *hint, uint64_t connection, slice_t payload) {
         return;
     flight_t ended = *flight;
     flight_end(self, flight);
+    requests_learn_revision(&users->requests, operation->reply.revision);
     if (operation->reply.fields & REPLY_INDEX)
         requests_learn(&users->requests, operation->request.key, operation->reply.index);
     if (operation->request.method == METHOD_LEASE_GRANT && operation->reply.code == RPC_OK)
@@ -223,6 +224,7 @@ users_t *users_new(world_t *world, const users_options_t *options) {
     self->random = world_stream(world, USERS_LABEL);
     self->history = history_new(checks_replay(world_checks(world)), users_violated, self);
     requests_init(&self->requests);
+    self->requests.extended = options->extended;
     self->each = array_new(options->users, sizeof *self->each);
     for (unsigned i = 0; i < options->users; i++) {
         user_t *user = &self->each[i];

@@ -262,6 +262,8 @@ static void process_log(void *hint, log_level_t level, const char *actor, const 
 static int storage_make(process_t *self, char *detail, size_t detail_size) {
     const schedule_t *shape = self->world->schedule;
     bool hours = schedule_has(shape, FAULT_HOURS);
+    stream_t setting = stream_new(self->boot, self->machine->slot);
+    bool keep_previous = shape->extended == 1 || (shape->extended && stream_chance(&setting, 700));
     storage_options_t options = {.home = PROCESS_HOME,
                                  .fs = disk_fs(self->machine->disk),
                                  .post = &self->post,
@@ -277,6 +279,7 @@ static int storage_make(process_t *self, char *detail, size_t detail_size) {
                                  .segment_bytes = shape->segment_bytes,
                                  .keep_bytes = shape->keep_bytes,
                                  .keep_revisions = shape->keep_revisions,
+                                 .keep_previous = keep_previous,
                                  .chunk_bytes = shape->chunk_bytes,
                                  .flush_ms = PROCESS_FLUSH_MS,
                                  .bulk_delete_keys = PROCESS_BULK_DELETE_KEYS,

@@ -167,6 +167,7 @@ static void world_init(world_t *self, const schedule_t *schedule, const run_opti
     users_options_t users = {.slots = WORLD_SLOTS,
                              .users = schedule->users + schedule->keyed,
                              .keyed = schedule->keyed,
+                             .extended = schedule->extended,
                              .pause_us = schedule->pause_us,
                              .broken_on_test = options->broken_on_test};
     self->users = users_new(self, &users);
