@@ -107,6 +107,7 @@ def keys_only(burst: Burst) -> None:
     for directory in STOCK:
         reads.append(request("list", f"{TOP}/{directory}", keys_only=True, lives=True))
         reads.append(request("range", *bounds(directory), keys_only=True))
+    reads.append(request("list", TOP, shallow=True, full=True))
     burst.flood(repeat(burst, reads, 600), window=100)
 
 
@@ -214,6 +215,7 @@ def deleted_range(burst: Burst) -> None:
         request("range", *bounds("queue"), limit=1),
         request("range", *bounds("queue"), limit=1, reverse=True),
         request("delete_tree", before),
+        request("delete_range", before, before + "z", previous=True),
         txn([["put", [before + "/x", ""]], ["delete_tree", [before]]] * 500),
     ]
     burst.flood(repeat(burst, requests, 600), window=200)
@@ -287,6 +289,7 @@ def full_lease(burst: Burst) -> None:
     lease = burst.call("lease_grant", int(burst.seconds * 2000) + 5000).get("lease", 1)
     burst.flood(puts(keys("leased", LEASE_KEYS), SMALL, lambda: {"lease": lease}))
     uses = [request("lease_get", lease), request("lease_keepalive", lease)]
+    uses.append(request("lease_get", lease, with_keys=True, limit=1000))
     burst.flood(repeat(burst, uses, 600), window=200)
     if burst.random.random() < 0.5:  # the full lease is left to expire
         lease = burst.call("lease_grant", 5000).get("lease", 1)
@@ -337,6 +340,8 @@ def history(burst: Burst) -> None:
         request("history_tree", TOP),
         request("watch", unchanged, wait_ms=100, **start),
         request("watch_tree", TOP, wait_ms=100, **start),
+        request("watch_range", *bounds("unchanged"), wait_ms=100, full=True, **start),
+        request("watch_progress", []),
     ]
     burst.flood(repeat(burst, reads, 300), window=100)
     burst.call("watch_cancel", burst.call("watch", unchanged).get("watch", 1))
@@ -398,6 +403,8 @@ def membership(burst: Burst) -> None:
     burst.keys = burst.target.administrator
     burst.call("key_on")
     burst.call("upgrade_finish")
+    burst.call("compact", 1)  # no further, because other kinds search the whole history
+    burst.call("member_advertise", "")
     burst.call("member_add", *burst.target.spare_addrs)
     for member in burst.call("member_list").get("members", []):
         if member["addr"] == burst.target.spare_addrs[0]:
