@@ -48,6 +48,7 @@ drax_cluster_test(cli test_cli_shell 20)
 drax_cluster_test(cli test_cli_habits 20)
 drax_cluster_test(cli test_cli_files 15)
 drax_cluster_test(cli test_cli_looks 10)
+drax_cluster_test(cli test_cli_ranges 10)
 
 drax_cluster_test(replication test_cluster 100 Killing)
 drax_cluster_test(replication test_membership 60)
