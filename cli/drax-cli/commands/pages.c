@@ -43,7 +43,8 @@ bool pages_directory_range(const char *directory, bound_t *start, bound_t *end) 
 }
 
 static int bound_compare(const bound_t *self, const bound_t *other) {
-    int order = memcmp(self->bytes, other->bytes, self->size < other->size ? self->size : other->size);
+    int order =
+        memcmp(self->bytes, other->bytes, self->size < other->size ? self->size : other->size);
     return order ? order : (self->size > other->size) - (self->size < other->size);
 }
 

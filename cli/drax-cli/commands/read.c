@@ -189,7 +189,8 @@ static int listing_print(printer_t *self, pages_t *pages, const char *pattern) {
 static int flagged_print(cli_t *cli, pages_t *pages, bool index_first) {
     if (cli->given[KEYS] && cli->given[VALUES])
         return cli_fail(EXIT_USAGE, "--keys and --values cannot be used together");
-    printer_t printer = printer_begin(cli, index_first, !cli->given[VALUES], !cli->given[KEYS], cli->given[FULL]);
+    printer_t printer =
+        printer_begin(cli, index_first, !cli->given[VALUES], !cli->given[KEYS], cli->given[FULL]);
     pages->drax = cli->drax;
     pages->keys_only = cli->given[KEYS];
     pages->stale = cli->given[STALE];
@@ -283,8 +284,8 @@ static bool range_meant(const cli_t *cli, const drax_options_t *options) {
 
 static int get_run(cli_t *cli) {
     bool lists = cli->given[PREFIX] || cli->given[KEYS];
-    if (cli->given[GET_RAW] &&
-        (lists || cli->argument_count > 1 || cli->given[GET_INDEX] || cli->given[FULL] || cli->output != OUTPUT_PLAIN))
+    if (cli->given[GET_RAW] && (lists || cli->argument_count > 1 || cli->given[GET_INDEX] ||
+                                cli->given[FULL] || cli->output != OUTPUT_PLAIN))
         return cli_fail(EXIT_USAGE, "--raw prints a single value and nothing else");
     if (lists ? cli->argument_count > 1 : cli->given[LIMIT])
         return cli_fail(EXIT_USAGE,

@@ -90,7 +90,7 @@ class Keeping(Typist):
 
     def test_more_keys_on_a_lease_than_a_page(self) -> None:
         lease, names = self.lease(), [f"{number:04000}" for number in range(300)]
-        for msgid in [self.c.send("put", name, "", lease=lease) for name in names]:
+        for msgid in [self.c.send("put", name, "", {"lease": lease}) for name in names]:
             self.c.answer(msgid, 60)
         self.assertEqual(self.typed(f"lease get {lease} --keys")[0].split(), names)
 

@@ -17,7 +17,7 @@ typedef struct bench {
     replay_t *replay;
     history_t *history;
     const char *violated; /* the first violated check; NULL: none */
-    uint64_t index;
+    uint64_t index, blocks;
     buffer_t bytes;
 } bench_t;
 
@@ -84,7 +84,8 @@ static void commit_at(bench_t *self, uint32_t msgid, uint64_t time_ms) {
     buffer_t block = {0};
     const operation_t *operation = history_operation(self->history, msgid);
     self->index++;
-    block_begin(&block, 7, 1, self->index, self->index - 1, 1);
+    self->blocks++;
+    block_begin(&block, 7, 1, self->blocks, self->blocks - 1, 1);
     block_add(&block, payload_slice(operation->payload));
     entry_t entry = {.index = self->index, .term = 1, .time_ms = time_ms, .kind = ENTRY_BLOCK};
     entry.payload = buffer_take(&block);
