@@ -224,10 +224,14 @@ static int previous_decode(slice_t *rest, request_t *out) {
     return uint_decode(rest, 1, LIMIT_INTEGER, &out->previous);
 }
 
-/* The start of the range has been read. */
+/* `false` makes the range a single key. Nil stays an error, as in earlier releases, because a
+ * client could mean "no upper bound" by it. */
 static int end_decode(slice_t *rest, request_t *out) {
-    if (!nil_take(rest))
+    slice_t peek = *rest;
+    bool has_end = true;
+    if (!nil_take(&peek) && (bool_decode(&peek, &has_end) != 0 || has_end))
         return rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, &out->end);
+    *rest = peek;
     out->single = true;
     rpc_version_need(out, LEVEL_BOUNDS);
     return 0;
@@ -501,7 +505,7 @@ static int options_check(const request_t *out, rpc_error_t *error) {
     if (out->uncounted && out->count_only)
         return rpc_invalid(error, "count_only cannot be used with count: false");
     if (out->single && out->key.size == 0)
-        return rpc_invalid(error, "if the end of a range is nil, its start must be a key");
+        return rpc_invalid(error, "if the end of a range is false, its start must be a key");
     if (out->keep_value && out->value.size != 0)
         return rpc_invalid(error, "the value must be empty with keep_value");
     if (out->keep_lease && (out->lease != 0 || out->ttl_ms != 0))

@@ -11,7 +11,7 @@ typedef enum {
     PARAM_KEY,       /* 1 to LIMIT_KEY_BYTES bytes */
     PARAM_DIRECTORY, /* up to LIMIT_KEY_BYTES bytes, may be empty; so may the next two */
     PARAM_START,
-    PARAM_END, /* or nil, which makes the range the single key `start` */
+    PARAM_END, /* or false, which makes the range the single key `start` */
     PARAM_VALUE,
     PARAM_PREVIOUS, /* nil, or an index of 1 or more */
     PARAM_ID,

@@ -106,7 +106,7 @@ typedef struct request {
     method_t method;
     slice_t key; /* key, directory, start of a range, or a user's name */
     slice_t end; /* range */
-    bool single; /* range: `end` was nil, so the range is `key` alone */
+    bool single; /* range: `end` was false, so the range is `key` alone */
     slice_t value;
     bool has_previous; /* previous was given and is not nil */
     uint64_t previous;

@@ -44,7 +44,7 @@ class ThreeNodes(DraxTestCase):
         self.write(b, "put", "o/sub/\xff", b"")
         got = self.write(c, "txn", [["o/k", "created", "=", created], ["o/k", "lease", "=", lease]],
                          [["put", ["o/k", b"two", {"keep_lease": True, "previous": True}]],
-                          ["range", ["o/none", None]], ["delete_range", ["o/none", None]]], [])
+                          ["range", ["o/none", False]], ["delete_range", ["o/none", False]]], [])
         self.assertEqual(got["results"][0]["previous"], {
             "key": "o/k", "value": b"one", "index": created, "created": created, "version": 1,
             "lease": lease})
@@ -53,7 +53,7 @@ class ThreeNodes(DraxTestCase):
              "version": 2, "lease": lease},
             {"key": "o/sub/", "directory": True}])
         self.assertEqual(self.call(b, "lease_get", lease, with_keys=True)["attached"], ["o/k"])
-        self.assertEqual(self.write(c, "delete_range", "o/k", None)["deleted"], 1)
+        self.assertEqual(self.write(c, "delete_range", "o/k", False)["deleted"], 1)
 
     def test_a_large_range_is_deleted_at_one_revision(self) -> None:
         a, b, c = self.all.nodes

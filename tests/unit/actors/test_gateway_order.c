@@ -226,7 +226,7 @@ static void the_features_of_version_2_wait_for_the_upgrade(void **state) {
         "[0, 3, \"lease_grant\", [1000, {\"full\": true}]]",
         "[0, 3, \"list\", [\"d\", {\"shallow\": true}]]",
         "[0, 3, \"txn\", [[[\"k\", \"created\", \"=\", 0]], [[\"delete\", [\"k\"]]], []]]",
-        "[0, 3, \"txn\", [[], [[\"delete\", [\"k\"]]], [[\"range\", [\"k\", nil]]]]]",
+        "[0, 3, \"txn\", [[], [[\"delete\", [\"k\"]]], [[\"range\", [\"k\", false]]]]]",
         "[0, 3, \"txn\", [[], [[\"delete\", [\"k\"]]], [[\"get\", [\"k\", {\"full\": true}]]]]]"};
     fixture_t *f = *state;
     level_comes(f, LEVEL_BOUNDS - 1, 7);
@@ -243,7 +243,7 @@ static void only_a_delete_range_of_many_keys_is_counted_ahead(void **state) {
     sent_alone(f, 'A', "[0, 3, \"delete_range\", [\"a\", \"b\"]]");
     fake_post_expect(&f->post, MESSAGE_QUERY);
     nothing_expected(f);
-    sent_alone(f, 'B', "[0, 3, \"delete_range\", [\"a\", nil]]");
+    sent_alone(f, 'B', "[0, 3, \"delete_range\", [\"a\", false]]");
     propose_expected(f, 1, 0, 1);
 }
 

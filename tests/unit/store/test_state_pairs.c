@@ -77,7 +77,7 @@ static void full_pairs_have_created_version_and_lease(void **state) {
         READ("list", "'d', {'full': true, 'keys_only': true, 'lives': true, 'limit': 1}",
              "{pairs: [{key: d/a, index: 3, created: 1, version: 2, lease: 1, ttl_ms: 5000, "
              "lock: false}], more: true, revision: 3}");
-        READ("range", "'d/a', nil, {'full': true, 'keys_only': true}",
+        READ("range", "'d/a', false, {'full': true, 'keys_only': true}",
              "{pairs: [{key: d/a, index: 3, created: 1, version: 2, lease: 1}], count: 1, "
              "more: false, revision: 3}");
     }
@@ -87,13 +87,13 @@ static void full_pairs_have_created_version_and_lease(void **state) {
 static void a_range_of_one_key_may_be_empty(void **state) {
     world_t *world = *state;
     keys_put(world, "a a\\x00 ab");
-    READ("range", "'a', nil",
+    READ("range", "'a', false",
          "{pairs: [{key: a, value: v, index: 1}], count: 1, more: false, revision: 3}");
-    READ("range", "'a', nil, {'count_only': true}",
+    READ("range", "'a', false, {'count_only': true}",
          "{pairs: [], count: 1, more: false, revision: 3}");
-    READ("range", "'aa', nil", "{pairs: [], count: 0, more: false, revision: 3}");
+    READ("range", "'aa', false", "{pairs: [], count: 0, more: false, revision: 3}");
     world_add(world,
-              request("txn", "[], [['range', ['a', nil]], ['delete_range', ['b', nil]]], []"),
+              request("txn", "[], [['range', ['a', false]], ['delete_range', ['b', false]]], []"),
               4000);
     assert_string_equal(world_commit(world), "OK*4000"); /* neither costs as much as a scan */
 }
@@ -174,9 +174,9 @@ static void delete_range_takes_any_bounds(void **state) {
         static const struct {
             const char *bounds;
             unsigned deleted;
-        } cases[] = {{"'c', 'a'", 0}, {"'b', 'b'", 0}, {"'x', nil", 0},
-                     {"'b', nil", 1}, {"'b', 'c'", 1}, {"b'\\xff', ''", 2},
-                     {"'', 'a'", 1},  {"'', ''", 2},   {"'', ''", 0}};
+        } cases[] = {{"'c', 'a'", 0},   {"'b', 'b'", 0}, {"'x', false", 0},
+                     {"'b', false", 1}, {"'b', 'c'", 1}, {"b'\\xff', ''", 2},
+                     {"'', 'a'", 1},    {"'', ''", 2},   {"'', ''", 0}};
         for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
             revision += cases[i].deleted != 0;
             snprintf(expected, sizeof expected, "{deleted: %u, revision: %llu}", cases[i].deleted,
@@ -203,8 +203,8 @@ static void delete_range_respects_locks(void **state) {
     keys_put(world, "a");
     apply(world, "lock", "'l', {'ttl_ms': 1000}");
     WRITE("delete_range", "'', ''", "CANNOT_LOCK");
-    WRITE("delete_range", "'l', nil, {'previous': true}", "CANNOT_LOCK");
-    WRITE("delete_range", "'a', nil, {'fence': ['l', 9]}", "LOCK_LOST");
+    WRITE("delete_range", "'l', false, {'previous': true}", "CANNOT_LOCK");
+    WRITE("delete_range", "'a', false, {'fence': ['l', 9]}", "LOCK_LOST");
     WRITE("delete_range", "'', '', {'fence': ['l', 1]}", "{deleted: 2, revision: 3}");
     READ("lease_get", "1", "LEASE_NOT_FOUND");
 }
@@ -235,7 +235,7 @@ static void a_retry_gets_the_same_previous_pairs(void **state) {
     for (int again = 0; again < 2; again++) {
         WRITE("put", "'k', 'v', {'previous': true, 'client': 'c', 'seq': 1}",
               "{index: 1, previous: nil, revision: 1}");
-        WRITE("delete_range", "'k', nil, {'previous': true, 'client': 'c', 'seq': 2}",
+        WRITE("delete_range", "'k', false, {'previous': true, 'client': 'c', 'seq': 2}",
               "{deleted: 1, previous: [{key: k, value: v, index: 1, created: 1, version: 1}], "
               "revision: 2}");
     }
@@ -249,7 +249,7 @@ static void reading_old_values_counts_against_the_budget(void **state) {
     apply(world, "put", "'k', 'x'*1048576");
     world_add(world, request("put", "'k', '', {'keep_value': true}"), 20);
     world_add(world, request("put", "'k', '', {'previous': true}"), 1);
-    world_add(world, request("delete_range", "'k', nil, {'previous': true}"), 1);
+    world_add(world, request("delete_range", "'k', false, {'previous': true}"), 1);
     assert_string_equal(world_commit(world), "OK*8 UNAVAILABLE*14");
     assert_int_equal(state_revision(world->state), 9);
 }
@@ -310,12 +310,12 @@ static void grants_are_checked(void **state) {
     apply(world, "user_add", "'u', {'write': ['w'], 'read': ['r'], 'keys': ['01" ZEROS "']}");
     world->sender = user;
     WRITE("delete_range", "'w/', 'w0'", "{deleted: 0, revision: 0}");
-    WRITE("delete_range", "'w', nil", "{deleted: 0, revision: 0}");
+    WRITE("delete_range", "'w', false", "{deleted: 0, revision: 0}");
     WRITE("delete_range", "'w/', ''", "PERMISSION_DENIED");
     WRITE("delete_range", "'w', 'w0'", "PERMISSION_DENIED");
     WRITE("delete_range", "'r/a', 'r/b'", "PERMISSION_DENIED");
-    WRITE("txn", "[], [], [['delete_range', ['r/a', nil]]]", "PERMISSION_DENIED");
-    WRITE("txn", "[], [['range', ['x', nil]], ['put', ['w', '']]], []", "PERMISSION_DENIED");
+    WRITE("txn", "[], [], [['delete_range', ['r/a', false]]]", "PERMISSION_DENIED");
+    WRITE("txn", "[], [['range', ['x', false]], ['put', ['w', '']]], []", "PERMISSION_DENIED");
     apply(world, "lease_grant", "5000");
     world->sender = admin;
     apply(world, "put", "'secret', 'v', {'lease': 1}");
