@@ -7,7 +7,7 @@ WATCHES_OF_A_STREAM = 12288
 
 
 class WatchLimits(EtcdTestCase):
-    def test_the_limit_of_a_stream_and_progress_notifications(self):
+    def test_the_limit_of_a_stream_and_progress_notifications(self) -> None:
         node = self.etcd_node()
         etcd = GrpcClient(self, node)
         idle, full = etcd.stream(timeout_s=500), etcd.stream(timeout_s=500)

@@ -4,10 +4,15 @@ tests/programs checks that file against etcd's own clients."""
 
 import queue
 import subprocess
+from collections.abc import Callable
 from pathlib import Path
+from typing import Any
+from unittest import TestCase
 
 import grpc
-from google.protobuf import descriptor_pb2, message_factory
+from google.protobuf import descriptor_pb2, message_factory  # type: ignore[import]
+
+from etcd_harness import EtcdNode
 
 PROTO = Path(__file__).resolve().parents[2] / "actors/etcd/transport/etcd.proto"
 TIMEOUT_S = 60
@@ -40,7 +45,7 @@ METHODS = {
 }
 
 
-def messages_load():
+def messages_load() -> Any:
     argv = ["protoc", f"-I{PROTO.parent}", "-o/dev/stdout", PROTO.name]
     compiled = subprocess.run(argv, stdout=subprocess.PIPE, check=True).stdout
     return message_factory.GetMessages(descriptor_pb2.FileDescriptorSet.FromString(compiled).file)
@@ -49,7 +54,7 @@ def messages_load():
 MESSAGES = messages_load()
 
 
-def error_of(function, *arguments, **fields):
+def error_of(function: Callable[..., Any], *arguments: Any, **fields: Any) -> str:
     """The code and the text of the error that the function must raise."""
     try:
         result = function(*arguments, **fields)
@@ -58,7 +63,7 @@ def error_of(function, *arguments, **fields):
     raise AssertionError(f"no error, but {result}")
 
 
-def prefix(key):
+def prefix(key: bytes) -> dict[str, Any]:
     """The fields of a request for all keys that begin with `key`."""
     return {"key": key, "range_end": key[:-1] + bytes([key[-1] + 1])}
 
@@ -66,34 +71,34 @@ def prefix(key):
 class Stream:
     """A streaming call. Responses are read only on demand, so a test can be a slow reader."""
 
-    def __init__(self, channel, method, metadata, timeout_s):
+    def __init__(self, channel: Any, method: str, metadata: Any, timeout_s: int) -> None:
         service, request, response = METHODS[method].split()
         self.request_type = MESSAGES[f"etcd.{request}"]
-        self.requests = queue.Queue()
+        self.requests: queue.Queue[Any] = queue.Queue()
         start = channel.stream_stream(f"/{service}/{method}", self.request_type.SerializeToString,
                                       MESSAGES[f"etcd.{response}"].FromString)
         self.call = start(iter(self.requests.get, None), timeout_s, metadata)
 
-    def send(self, **fields):
+    def send(self, **fields: Any) -> None:
         self.requests.put(self.request_type(**fields))
 
-    def end_requests(self):
+    def end_requests(self) -> None:
         self.requests.put(None)
 
-    def next(self):
+    def next(self) -> Any:
         return next(self.call)
 
-    def close(self):
+    def close(self) -> None:
         self.call.cancel()
         self.end_requests()
 
-    def create(self, **fields):
+    def create(self, **fields: Any) -> Any:
         """Creates a watch, and returns the next response."""
         self.send(create_request=fields)
         return self.next()
 
-    def events(self, count):
-        events = []
+    def events(self, count: int) -> list[Any]:
+        events: list[Any] = []
         while len(events) < count:
             response = self.next()
             assert response.events, response
@@ -104,7 +109,7 @@ class Stream:
 class GrpcClient:
     """A connection to one node, which is closed when the test ends."""
 
-    def __init__(self, test, node):
+    def __init__(self, test: TestCase, node: EtcdNode) -> None:
         options = ["enable_http_proxy", "http2.bdp_probe", "enable_retries"]
         self.test = test
         self.channel = grpc.insecure_channel(node.etcd, [
@@ -112,7 +117,7 @@ class GrpcClient:
             ("grpc.use_local_subchannel_pool", 1), ("grpc.max_receive_message_length", -1)])
         test.addCleanup(self.channel.close)
 
-    def start(self, method, metadata=None, **fields):
+    def start(self, method: str, metadata: Any = None, **fields: Any) -> Any:
         """Starts a unary call, and returns its future."""
         service, request, response = METHODS[method].split()
         message = MESSAGES[f"etcd.{request}"](**fields)
@@ -120,19 +125,20 @@ class GrpcClient:
                                          MESSAGES[f"etcd.{response}"].FromString)
         return start.future(message, TIMEOUT_S, metadata)
 
-    def call(self, method, **fields):
+    def call(self, method: str, **fields: Any) -> Any:
         return self.start(method, **fields).result()
 
-    def stream(self, method="Watch", metadata=None, timeout_s=TIMEOUT_S):
+    def stream(self, method: str = "Watch", metadata: Any = None,
+               timeout_s: int = TIMEOUT_S) -> Stream:
         stream = Stream(self.channel, method, metadata, timeout_s)
         self.test.addCleanup(stream.close)
         return stream
 
-    def put(self, key, value=b"v", **fields):
+    def put(self, key: bytes, value: bytes = b"v", **fields: Any) -> int:
         """Returns the revision."""
         return self.call("Put", key=key, value=value, **fields).header.revision
 
-    def put_all(self, keys, value=b"v", **fields):
+    def put_all(self, keys: list[bytes], value: bytes = b"v", **fields: Any) -> int:
         """Writes the keys in transactions, and returns the last revision."""
         for start in range(0, len(keys), 100):
             response = self.call("Txn", success=[
@@ -140,8 +146,8 @@ class GrpcClient:
                 for key in keys[start:start + 100]])
         return response.header.revision
 
-    def keys(self, **fields):
+    def keys(self, **fields: Any) -> list[bytes]:
         return [pair.key for pair in self.call("Range", **fields).kvs]
 
-    def grant(self, ttl=600):
+    def grant(self, ttl: int = 600) -> int:
         return self.call("LeaseGrant", TTL=ttl).ID

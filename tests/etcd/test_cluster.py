@@ -2,6 +2,7 @@
 
 import signal
 import time
+from typing import Any
 
 from etcd_harness import EtcdTestCase
 from grpc_client import HAS_LEADER, GrpcClient, error_of, prefix
@@ -12,8 +13,8 @@ GIVE_UP_S = 7
 
 
 class Cluster(EtcdTestCase):
-    def test_native_and_etcd_clients_see_the_same(self):
-        nodes = self.etcd_cluster(3).nodes
+    def test_native_and_etcd_clients_see_the_same(self) -> None:
+        nodes: list[Any] = self.etcd_cluster(3).nodes
         clients = [GrpcClient(self, node) for node in nodes]
         reads = [client.start("Range", key=b"k") for client in clients]
         self.assertEqual([read.result().header.revision for read in reads], [1, 1, 1])
@@ -42,7 +43,7 @@ class Cluster(EtcdTestCase):
         self.assertEqual([(event["key"], event["index"], event.get("value", b""))
                           for event in nodes[0].call("history_tree", "d")["events"]], events)
 
-    def test_a_write_and_a_watch_survive_a_crash_of_the_gateway(self):
+    def test_a_write_and_a_watch_survive_a_crash_of_the_gateway(self) -> None:
         cluster = self.etcd_cluster(3)
         node, other = cluster.followers()
         etcd = GrpcClient(self, node)
@@ -61,17 +62,17 @@ class Cluster(EtcdTestCase):
         self.assertEqual([(event.kv.value, event.kv.version) for event in stream.events(2)],
                          [(b"1", 1), (b"2", 2)])
 
-    def test_a_node_without_a_quorum(self):
-        cluster = self.etcd_cluster(3)
-        node, *others = cluster.nodes
+    def test_a_node_without_a_quorum(self) -> None:
+        nodes: list[Any] = self.etcd_cluster(3).nodes
+        node, *others = nodes
         etcd = GrpcClient(self, node)
         strict, patient = etcd.stream(metadata=HAS_LEADER), etcd.stream()
         strict.create(key=b"k")
         patient.create(key=b"k")
         etcd.put(b"stale")
-        urls = sorted(each.etcd_url for each in cluster.nodes)
+        urls = sorted(each.etcd_url for each in nodes)
 
-        def listed():
+        def listed() -> list[str]:
             return sorted(url for m in etcd.call("MemberList").members for url in m.clientURLs)
 
         wait_until(lambda: listed() == urls, 30, "the members' URLs")
@@ -86,13 +87,13 @@ class Cluster(EtcdTestCase):
         wait_until(lambda: not etcd.start("Put", key=b"k").exception(), 60, "a write")
         self.assertEqual(patient.events(1)[0].kv.key, b"k")
 
-    def test_status_and_moving_the_leader(self):
+    def test_status_and_moving_the_leader(self) -> None:
         cluster = self.etcd_cluster(3)
         target = cluster.followers()[0]
         target_id = target.status()["node"]
         etcd = GrpcClient(self, target)
 
-        def moved():  # an election may get in the way
+        def moved() -> bool:  # an election may get in the way
             leader = GrpcClient(self, cluster.leader())
             failed = leader.start("MoveLeader", targetID=target_id).exception()
             return not failed and etcd.call("Status").leader == target_id

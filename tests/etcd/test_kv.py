@@ -1,42 +1,45 @@
 """The KV service: ranges, transactions, compaction and etcd's error texts."""
 
 import random
+from typing import Any
 
-from etcd_harness import EtcdTestCase
+from etcd_harness import EtcdNode, EtcdTestCase
 from grpc_client import GrpcClient, error_of, prefix
 
 COMPACTED = "OUT_OF_RANGE etcdserver: mvcc: required revision has been compacted"
 FUTURE = "OUT_OF_RANGE etcdserver: mvcc: required revision is a future revision"
 
 
-def put(key, **fields):
+def put(key: bytes, **fields: Any) -> dict[str, Any]:
     return {"request_put": {"key": key, **fields}}
 
 
-def get(key, **fields):
+def get(key: bytes, **fields: Any) -> dict[str, Any]:
     return {"request_range": {"key": key, **fields}}
 
 
-def delete(key, **fields):
+def delete(key: bytes, **fields: Any) -> dict[str, Any]:
     return {"request_delete_range": {"key": key, **fields}}
 
 
 class Kv(EtcdTestCase):
+    server: EtcdNode
+
     @classmethod
-    def setUpClass(cls):
+    def setUpClass(cls) -> None:
         super().setUpClass()
         cls.server = cls.class_etcd_node()
 
-    def setUp(self):
+    def setUp(self) -> None:
         super().setUp()
         self.etcd = GrpcClient(self, self.server)
 
-    def test_sorting_and_filters_apply_to_all_pages(self):
+    def test_sorting_and_filters_apply_to_all_pages(self) -> None:
         keys = [b"page/%03d" % i for i in range(300)]  # 3 MB, so three native pages
         self.etcd.put_all(keys, b"v" * 10000)
         first, second = self.etcd.put(keys[299], b"a"), self.etcd.put(keys[5], b"z")
         span = prefix(b"page/")
-        for fields, wanted, more in [
+        cases: list[tuple[dict[str, Any], list[bytes], bool]] = [
             ({}, keys, False),
             ({"sort_order": "DESCEND"}, keys[::-1], False),
             ({"limit": 250}, keys[:250], True),
@@ -49,7 +52,8 @@ class Kv(EtcdTestCase):
             ({"limit": 1, "min_mod_revision": second}, [keys[5]], False),
             ({"max_create_revision": first - 3}, keys[:100], False),
             ({"count_only": True, "limit": 1}, [], False),
-        ]:
+        ]
+        for fields, wanted, more in cases:
             with self.subTest(**fields):
                 got = self.etcd.call("Range", **span, **fields)
                 self.assertEqual(([pair.key for pair in got.kvs], got.more, got.count),
@@ -59,7 +63,7 @@ class Kv(EtcdTestCase):
                 in_txn = self.etcd.call("Txn", success=[{"request_range": {**span, **fields}}])
                 self.assertEqual(list(in_txn.responses[0].response_range.kvs), list(got.kvs))
 
-    def test_the_pages_of_a_range_are_of_one_revision(self):
+    def test_the_pages_of_a_range_are_of_one_revision(self) -> None:
         self.etcd.put_all([b"snap/m%03d" % i for i in range(300)], b"v" * 10000)
         both = [put(b"snap/a"), put(b"snap/z")]
         self.etcd.call("Txn", success=both)
@@ -70,7 +74,7 @@ class Kv(EtcdTestCase):
             pairs = read.result().kvs
             self.assertEqual(pairs[0].mod_revision, pairs[-1].mod_revision)
 
-    def test_keys_and_bounds_beyond_the_longest_key(self):
+    def test_keys_and_bounds_beyond_the_longest_key(self) -> None:
         longest = b"long/" + b"\xff" * 4091
         self.etcd.put_all([longest, b"long0"])
         self.assertIn("INVALID_ARGUMENT drax: a key", error_of(self.etcd.put, longest + b"x"))
@@ -81,10 +85,10 @@ class Kv(EtcdTestCase):
         self.assertEqual(self.etcd.call("DeleteRange", key=longest + b"x").deleted, 0)
         self.assertTrue(self.etcd.call("Txn", compare=[{"key": longest + b"x"}]).succeeded)
 
-    def test_comparisons(self):
+    def test_comparisons(self) -> None:
         lease = self.etcd.grant()
         revision = self.etcd.put(b"compared", b"m", lease=lease)
-        for key, target, result, operand, holds in [
+        cases: list[tuple[bytes, str, str, dict[str, Any], bool]] = [
             (b"compared", "CREATE", "EQUAL", {"create_revision": revision}, True),
             (b"compared", "MOD", "LESS", {"mod_revision": 2 ** 62}, True),
             (b"compared", "LEASE", "EQUAL", {"lease": lease}, True),
@@ -93,12 +97,13 @@ class Kv(EtcdTestCase):
             (b"missing", "VALUE", "NOT_EQUAL", {"value": b"a"}, False),
             (b"missing", "VERSION", "GREATER", {"version": -1}, True),
             (b"missing", "VERSION", "EQUAL", {"version": -1}, False),
-        ]:
+        ]
+        for key, target, result, operand, holds in cases:
             with self.subTest(key=key, target=target, result=result):
                 compare = {"key": key, "target": target, "result": result, **operand}
                 self.assertEqual(self.etcd.call("Txn", compare=[compare]).succeeded, holds)
 
-    def test_a_transaction_returns_previous_pairs_and_the_past(self):
+    def test_a_transaction_returns_previous_pairs_and_the_past(self) -> None:
         old = self.etcd.put(b"t/a", b"1")
         self.etcd.put(b"t/a", b"2")
         before = self.etcd.put(b"t/b", b"3")
@@ -111,7 +116,7 @@ class Kv(EtcdTestCase):
                           results[3].prev_kvs[0].value), (0, b"2", b"1", b"3"))
         self.assertEqual([(pair.value, pair.version) for pair in results[4].kvs], [(b"2", 3)])
 
-    def test_an_unreadable_revision_fails_only_its_branch(self):
+    def test_an_unreadable_revision_fails_only_its_branch(self) -> None:
         old, floor = self.etcd.put(b"c"), self.etcd.put(b"c")
         self.etcd.call("Compact", revision=floor)
         self.assertEqual(error_of(self.etcd.call, "Compact", revision=floor), COMPACTED)
@@ -124,9 +129,9 @@ class Kv(EtcdTestCase):
         self.assertEqual(self.etcd.keys(key=b"unwritten"), [])
         self.assertEqual(self.etcd.keys(key=b"c", revision=floor), [b"c"])
 
-    def test_refusals(self):
+    def test_refusals(self) -> None:
         invalid = "INVALID_ARGUMENT etcdserver: "
-        for method, fields, wanted in [
+        cases: list[tuple[str, dict[str, Any], str]] = [
             ("Range", {}, invalid + "key is not provided"),
             ("DeleteRange", {}, invalid + "key is not provided"),
             ("Put", {"key": b"r", "ignore_value": True}, invalid + "key not found"),
@@ -142,16 +147,17 @@ class Kv(EtcdTestCase):
             ("LeaseGrant", {"TTL": 5, "ID": 7}, "UNIMPLEMENTED drax: "),
             ("LeaseGrant", {"TTL": 9000000001}, "OUT_OF_RANGE etcdserver: too large lease TTL"),
             ("Alarm", {"action": "ACTIVATE"}, "UNIMPLEMENTED drax: "),
-        ]:
+        ]
+        for method, fields, wanted in cases:
             with self.subTest(method=method, wanted=wanted):
                 self.assertIn(wanted, error_of(self.etcd.call, method, **fields))
         self.assertEqual(len(self.etcd.call("Txn", success=[get(b"r")] * 128).responses), 128)
 
-    def test_a_native_lock_protects_its_key(self):
+    def test_a_native_lock_protects_its_key(self) -> None:
         self.server.call("lock", "held", ttl_ms=600000)
         self.assertIn("FAILED_PRECONDITION drax: ", error_of(self.etcd.put, b"held"))
 
-    def test_more_writes_at_once_than_a_session_remembers(self):
+    def test_more_writes_at_once_than_a_connection_carries(self) -> None:
         clients = [GrpcClient(self, self.server) for _ in range(7)]  # two share a native connection
         writes = [client.start("Put", key=b"many") for client in (clients[0], clients[6]) * 800]
         self.assertEqual(len({write.result().header.revision for write in writes}), 1600)
@@ -159,11 +165,11 @@ class Kv(EtcdTestCase):
 
 
 class Quota(EtcdTestCase):
-    def test_a_full_store_refuses_puts_with_etcds_text(self):
+    def test_a_full_store_refuses_puts_with_etcds_text(self) -> None:
         etcd = GrpcClient(self, self.etcd_node(flags=["--quota", "16MiB"]))
         value = random.Random(1).randbytes(100000)
 
-        def fill():
+        def fill() -> None:
             for number in range(1000):
                 etcd.put(b"data/%d" % number, value)
 

@@ -1,32 +1,34 @@
 """The Lease, Lock and Election services."""
 
-from etcd_harness import EtcdTestCase
+from etcd_harness import EtcdNode, EtcdTestCase
 from grpc_client import GrpcClient, error_of, prefix
 from harness import wait_until
 
 
 class LeasesAndLocks(EtcdTestCase):
+    server: EtcdNode
+
     @classmethod
-    def setUpClass(cls):
+    def setUpClass(cls) -> None:
         super().setUpClass()
         cls.server = cls.class_etcd_node()
 
-    def setUp(self):
+    def setUp(self) -> None:
         super().setUp()
         self.etcd = GrpcClient(self, self.server)
 
-    def queue_wait(self, name, length):
+    def queue_wait(self, name: bytes, length: int) -> None:
         wait_until(lambda: len(self.etcd.keys(**prefix(name + b"/"))) == length, 30,
                    f"a queue of {length}")
 
-    def test_a_lost_lease_is_not_an_error(self):
+    def test_a_lost_lease_is_not_an_error(self) -> None:
         lease = self.etcd.call("LeaseGrant", TTL=0)
         self.assertEqual(lease.TTL, 2)
         wait_until(lambda: self.etcd.call("LeaseTimeToLive", ID=lease.ID).TTL == -1, 30, "expiry")
         self.assertEqual(error_of(self.etcd.call, "LeaseRevoke", ID=lease.ID),
                          "NOT_FOUND etcdserver: requested lease not found")
 
-    def test_renewals_are_answered_in_order(self):
+    def test_renewals_are_answered_in_order(self) -> None:
         wanted = [(self.etcd.grant(600), 600), (-5, 0), (self.etcd.grant(700), 700), (0, 0)] * 100
         stream = self.etcd.stream("LeaseKeepAlive")
         for lease, _ in wanted:
@@ -34,7 +36,7 @@ class LeasesAndLocks(EtcdTestCase):
         stream.end_requests()
         self.assertEqual([(response.ID, response.TTL) for response in stream.call], wanted)
 
-    def test_keys_and_leases_beyond_one_page(self):
+    def test_keys_and_leases_beyond_one_page(self) -> None:
         grants = [self.etcd.start("LeaseGrant", TTL=600) for _ in range(1001)]
         leases = {grant.result().ID for grant in grants}
         self.assertLessEqual(leases, {lease.ID for lease in self.etcd.call("LeaseLeases").leases})
@@ -43,7 +45,7 @@ class LeasesAndLocks(EtcdTestCase):
         got = self.etcd.call("LeaseTimeToLive", ID=min(leases), keys=True)
         self.assertEqual((list(got.keys), got.grantedTTL), (keys, 600))
 
-    def test_a_lock_is_passed_on_in_order_and_skips_who_gave_up(self):
+    def test_a_lock_is_passed_on_in_order_and_skips_who_gave_up(self) -> None:
         leases = [self.etcd.grant() for _ in range(4)]
         held = self.etcd.call("Lock", name=b"l", lease=leases[0])
         self.assertEqual(held.key, b"l/%x" % leases[0])
@@ -60,7 +62,7 @@ class LeasesAndLocks(EtcdTestCase):
         revoked = self.etcd.call("LeaseRevoke", ID=leases[2]).header.revision
         self.assertGreaterEqual(waiters[2].result().header.revision, revoked)
 
-    def test_a_waiter_whose_lease_has_ended_does_not_get_the_lock(self):
+    def test_a_waiter_whose_lease_has_ended_does_not_get_the_lock(self) -> None:
         held, lease = self.etcd.call("Lock", name=b"x"), self.etcd.grant()
         waiter = self.etcd.start("Lock", name=b"x", lease=lease)
         self.queue_wait(b"x", 2)
@@ -68,7 +70,7 @@ class LeasesAndLocks(EtcdTestCase):
         self.etcd.call("Unlock", key=held.key)
         self.assertEqual(error_of(waiter.result), "UNKNOWN mutex: session is expired")
 
-    def test_an_election(self):
+    def test_an_election(self) -> None:
         self.assertEqual(error_of(self.etcd.call, "Leader", name=b"e"),
                          "UNKNOWN election: no leader")
         observer = self.etcd.stream("Observe")

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 
-from etcd_harness import EtcdTestCase
+from etcd_harness import EtcdNode, EtcdTestCase
 from grpc_client import GrpcClient, prefix
 from harness import pid_rss
 
@@ -10,19 +10,21 @@ DELETE = 1
 
 
 class Watch(EtcdTestCase):
+    server: EtcdNode
+
     @classmethod
-    def setUpClass(cls):
+    def setUpClass(cls) -> None:
         super().setUpClass()
         cls.server = cls.class_etcd_node()
 
-    def setUp(self):
+    def setUp(self) -> None:
         super().setUp()
         self.etcd = GrpcClient(self, self.server)
         self.stream = self.etcd.stream()
 
-    def test_ids_and_refusals(self):
-        for fields in {}, {"watch_id": 1}, {}, {"watch_id": 1}, {"range_end": b"a"}, {}:
-            self.stream.send(create_request={"key": b"ids", **fields})
+    def test_ids_and_refusals(self) -> None:
+        for chosen, end in (0, b""), (1, b""), (0, b""), (1, b""), (0, b"a"), (0, b""):
+            self.stream.send(create_request={"key": b"ids", "watch_id": chosen, "range_end": end})
         self.stream.send(cancel_request={"watch_id": 99})
         self.stream.send(cancel_request={"watch_id": 2})
         got = [self.stream.next() for _ in range(7)]
@@ -36,7 +38,7 @@ class Watch(EtcdTestCase):
         self.etcd.put(b"ids")
         self.assertEqual(sorted(self.stream.next().watch_id for _ in range(6)), [0, 0, 1, 1, 3, 3])
 
-    def test_the_past_with_previous_pairs_and_a_filter(self):
+    def test_the_past_with_previous_pairs_and_a_filter(self) -> None:
         lease = self.etcd.grant()
         start = self.etcd.put(b"past", b"1", lease=lease)
         self.etcd.call("LeaseRevoke", ID=lease)
@@ -48,7 +50,7 @@ class Watch(EtcdTestCase):
                          [(DELETE, start + 1, 0, b"past", b"1", lease),
                           (DELETE, start + 3, 0, b"past", b"2", 0)])
 
-    def test_a_large_revision_is_split_only_on_request(self):
+    def test_a_large_revision_is_split_only_on_request(self) -> None:
         for name in b"1", b"2", b"3":
             self.etcd.put(b"big/" + name, bytes(700000))
         whole = self.etcd.stream()
@@ -59,7 +61,7 @@ class Watch(EtcdTestCase):
         self.assertEqual([(len(r.events), r.fragment) for r in got],
                          [(3, False), (2, True), (1, False)])
 
-    def test_a_compacted_watch_is_created_and_then_cancelled(self):
+    def test_a_compacted_watch_is_created_and_then_cancelled(self) -> None:
         old, floor = self.etcd.put(b"gone"), self.etcd.put(b"gone")
         self.etcd.call("Compact", revision=floor)
         created, ended = self.stream.create(key=b"gone", start_revision=old), self.stream.next()
@@ -68,14 +70,14 @@ class Watch(EtcdTestCase):
         self.stream.create(key=b"gone", start_revision=floor)
         self.assertEqual(self.stream.events(1)[0].kv.mod_revision, floor)
 
-    def test_progress_is_not_ahead_of_the_store(self):
+    def test_progress_is_not_ahead_of_the_store(self) -> None:
         revision = self.etcd.put(b"elsewhere")
         self.stream.create(key=b"future", start_revision=revision + 100)
         self.stream.send(progress_request={})
         got = self.stream.next()
         self.assertEqual((got.watch_id, got.header.revision), (-1, revision))
 
-    def test_progress_follows_the_events_of_a_watch_that_is_catching_up(self):
+    def test_progress_follows_the_events_of_a_watch_that_is_catching_up(self) -> None:
         revisions = [self.etcd.put(b"behind", bytes(150000)) for _ in range(30)]
         self.stream.create(key=b"idle")
         self.stream.send(create_request={"key": b"behind", "start_revision": revisions[0]})
@@ -85,7 +87,7 @@ class Watch(EtcdTestCase):
         got = self.stream.next()
         self.assertEqual((got.watch_id, got.header.revision), (-1, revisions[-1]))
 
-    def test_a_slow_reader_costs_little_memory_and_misses_nothing(self):
+    def test_a_slow_reader_costs_little_memory_and_misses_nothing(self) -> None:
         watchers, value = 100, bytes(150000)  # 150 MB, if it were all buffered
         for _ in range(watchers):
             self.stream.create(key=b"slow")
@@ -98,7 +100,7 @@ class Watch(EtcdTestCase):
             revisions.append(other.put(b"slow", value))
             self.assertEqual(prompt.events(1)[0].kv.mod_revision, revisions[-1])
         self.assertLess(pid_rss(self.server.etcd_pid()) - before, 80 << 20)
-        seen = defaultdict(list)
+        seen: dict[int, list[int]] = defaultdict(list)
         while sum(map(len, seen.values())) < watchers * len(revisions):
             response = self.stream.next()
             self.assertTrue(response.events, response)

@@ -388,8 +388,10 @@ static void watch_release(task_t *task) {
     stream_t *self = (stream_t *) task;
     timeout_stop(&self->reopen);
     timeout_stop(&self->progress.retry);
-    while (!RB_EMPTY(&self->watchers))
-        watcher_free(RB_ROOT(&self->watchers));
+    watcher_t *watcher, *next;
+    RB_FOREACH_SAFE(watcher, watcher_tree, &self->watchers, next) {
+        watcher_free(watcher);
+    }
 }
 
 const service_t watch_service = {.size = sizeof(stream_t),
