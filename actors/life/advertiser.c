@@ -4,12 +4,15 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "broker/pack/unpack.h"
 
 /* Longer than a request can take, so that only one is under way at a time. */
 #define RETRY_MS (LIMIT_REQUEST_TIMEOUT_MS + 500u)
+/* A gateway that has just started refuses the request until it knows the cluster version. */
+#define STARTING_RETRY_MS 50u
 /* The envelope has one frame, an empty routing id, which ZeroMQ never gives to a connection. */
 #define ENVELOPE_BYTES 2u
 
@@ -42,6 +45,8 @@ static void request_pack(const advertiser_t *self, buffer_t *out) {
 void advertiser_turn(advertiser_t *self, gateway_actor_t *gateway, uint64_t now_ms) {
     if (!self->due || now_ms < self->next_ms || !gateway_actor_ops.ready(gateway))
         return;
+    self->first_ms = self->first_ms ? self->first_ms : now_ms;
+    self->last_ms = now_ms;
     self->next_ms = now_ms + RETRY_MS;
     buffer_t request = {0};
     request_pack(self, &request);
@@ -59,12 +64,20 @@ uint64_t advertiser_deadline(const advertiser_t *self, uint64_t now_ms) {
 }
 
 /* `error` is at the error of a response: [code, text, ...]. */
-static void failure_log(const advertiser_t *self, unpack_t *error) {
+static void failure_take(advertiser_t *self, unpack_t *error) {
+    static const char passing[] = "UNAVAILABLE";
     (void) unpack_array(error, LIMIT_ELEMENTS);
-    (void) unpack_str(error);
-    slice_t text = unpack_str(error);
-    log_warning(self->options->log, "cannot update this node's etcd URL in the cluster yet: %.*s",
-                (int) text.size, text.size ? (const char *) text.data : "");
+    slice_t code = unpack_str(error), text = unpack_str(error);
+    if (code.size == strlen(passing) && memcmp(code.data, passing, code.size) == 0 &&
+        self->last_ms < self->first_ms + RETRY_MS) {
+        self->next_ms = self->last_ms + STARTING_RETRY_MS;
+        return;
+    }
+    if (!self->failed)
+        log_warning(self->options->log,
+                    "cannot update this node's etcd URL in the cluster yet: %.*s", (int) text.size,
+                    text.size ? (const char *) text.data : "");
+    self->failed = true;
 }
 
 bool advertiser_receive(advertiser_t *self, const envelope_t *envelope, slice_t response) {
@@ -76,14 +89,13 @@ bool advertiser_receive(advertiser_t *self, const envelope_t *envelope, slice_t 
     (void) unpack_uint(&in, UINT32_MAX);
     if (unpack_nil(&in))
         self->due = false;
-    else if (!self->answered)
-        failure_log(self, &in);
-    self->answered = true;
+    else
+        failure_take(self, &in);
     if (!self->due && !serves_etcd(self))
         (void) unlink(self->path);
     return true;
 }
 
 bool advertiser_ready(const advertiser_t *self) {
-    return !self->due || self->answered;
+    return !self->due || self->failed;
 }

@@ -16,9 +16,10 @@
 typedef struct advertiser {
     const life_options_t *options;
     char path[LIMIT_PATH_BYTES + sizeof ADVERTISER_FILE];
-    bool due;         /* the cluster may have another URL than this node's settings */
-    bool answered;    /* an attempt has ended, with or without success */
-    uint64_t next_ms; /* the earliest time for the next attempt */
+    bool due;                   /* the cluster may have another URL than this node's settings */
+    bool failed;                /* a failure has been logged, and readiness no longer waits */
+    uint64_t first_ms, last_ms; /* the times of the first and the latest attempt; 0: none yet */
+    uint64_t next_ms;           /* the earliest time for the next attempt */
 } advertiser_t;
 
 /* `options` is borrowed. */
@@ -28,8 +29,8 @@ void advertiser_turn(advertiser_t *self, gateway_actor_t *gateway, uint64_t now_
 uint64_t advertiser_deadline(const advertiser_t *self, uint64_t now_ms);
 /* Takes a response of the gateway. Returns false if it is for another client. */
 bool advertiser_receive(advertiser_t *self, const envelope_t *envelope, slice_t response);
-/* Whether the node may announce that it is ready. It waits only for the first attempt, because that
- * cannot succeed before `upgrade finish`. */
+/* Whether the node may announce that it is ready. It does not wait for success for more than a few
+ * seconds, because no attempt can succeed before `upgrade finish`. */
 bool advertiser_ready(const advertiser_t *self);
 
 #endif

@@ -25,6 +25,8 @@ class EtcdError(Exception):
 class EtcdNode(Node):
     """`etcd` is the address of its etcd API. Set it to "" to start the node without --etcd."""
 
+    process: Any  # None only before the first start
+
     def __init__(self, name: str = "node", **options: Any) -> None:
         super().__init__(name, **options)
         self.etcd = f"127.0.0.1:{ports_find(1)[0]}"
@@ -46,6 +48,8 @@ class EtcdNode(Node):
 
 
 class EtcdCluster(Cluster):
+    nodes: list[Any]
+
     def __init__(self, count: int, **options: Any) -> None:
         super().__init__(0)
         self.nodes = [EtcdNode(f"node{i}", **options) for i in range(count)]
@@ -54,17 +58,19 @@ class EtcdCluster(Cluster):
 
 
 class EtcdTestCase(DraxTestCase):
+    shared: Any  # the nodes of the whole class
+
     @classmethod
     def class_etcd_node(cls, name: str = "node", **options: Any) -> EtcdNode:
         node = EtcdNode(name, **options)
-        cls.shared += (node,)
+        cls.shared.append(node)
         cls.addClassCleanup(node.close)
         return node.start()
 
     @classmethod
     def class_etcd_cluster(cls, count: int, **options: Any) -> EtcdCluster:
         cluster = EtcdCluster(count, **options)
-        cls.shared += tuple(cluster.nodes)
+        cls.shared += cluster.nodes
         cls.addClassCleanup(cluster.close)
         return cluster.start()
 

@@ -41,6 +41,17 @@ class MemberUrls(EtcdTestCase):
         first.crash()
         urls_wait(third, urls)
 
+    def test_nodes_that_bootstrap_together_publish_them_at_once(self) -> None:
+        """Their gateways can be ready just before they know the cluster version."""
+        nodes = [self.etcd_node(f"node{number}", start=False) for number in range(3)]
+        for node in nodes:
+            node.peers = [each.addr for each in nodes]
+            node.start(wait=False)
+        for node in nodes:
+            node.ready_wait()
+            self.assertNotIn("cluster yet: the node is starting", "\n".join(node.log))
+        urls_wait(nodes[0], {node.addr: node.etcd_url for node in nodes})
+
     def test_a_snapshot_carries_them(self) -> None:
         node = self.etcd_node()
         urls_wait(node, {node.addr: node.etcd_url})

@@ -90,7 +90,7 @@ class Starting(EtcdTestCase):
 
 class Running(EtcdTestCase):
     def test_a_crash_costs_only_connections(self) -> None:
-        node = self.etcd_node(**with_http())
+        node = self.etcd_node(flags=with_http()["flags"])
         call(node, "kv/put", key=b64("k"), value=b64("v"))
         actors = node.actors()
         pid_signal(node.etcd_pid(), signal.SIGKILL)
@@ -103,7 +103,7 @@ class Running(EtcdTestCase):
         node.ended_wait(10)
 
     def test_a_lost_port_is_reported_and_taken_again(self) -> None:
-        node = self.etcd_node(**with_http())
+        node = self.etcd_node(flags=with_http()["flags"])
         pid = node.etcd_pid()
         node.kill("supervisor", signal.SIGSTOP)  # or it would restart drax-etcd first
         pid_signal(pid, signal.SIGKILL)
@@ -128,7 +128,7 @@ class Running(EtcdTestCase):
         self.assertIn("[+]etcd ok", fetch(http_addr(node), "/readyz?verbose").text)
 
     def test_the_manual_lists_its_metrics_and_it_has_a_share_of_the_memory(self) -> None:
-        node = self.etcd_node(env=limited(2048 * MIB), **with_http())
+        node = self.etcd_node(env=limited(2048 * MIB), flags=with_http()["flags"])
         with open("../../docs/MONITORING.md", encoding="utf-8") as page:
             manual = page.read()
         for line in fetch(http_addr(node), "/metrics").text.splitlines():
