@@ -26,3 +26,4 @@ drax_manual(drax_cli drax-cli 1 "use and administer a Drax cluster" CLI.md)
 drax_manual(draxd draxd 8 "a node of a Drax cluster" INSTALL.md OPERATING.md RECOVERY.md
             SECURITY.md)
 drax_manual(drax_web drax-web 8 "metrics, health checks and web UI of a Drax node" MONITORING.md)
+drax_manual(drax_etcd drax-etcd 8 "the etcd v3 API of a Drax node" ETCD.md)

@@ -10,7 +10,7 @@ help=$("$program" --help)
 {
     printf '# NAME\n\n%s - %s\n\n# SYNOPSIS\n\n~~~\n%s\n~~~\n\n' "$name" "$summary" "$help"
     awk -f "$(dirname "$0")/document.awk" "$@"
-    printf '\n# SEE ALSO\n\n**draxd**(8), **drax-cli**(1), **drax-web**(8)\n'
+    printf '\n# SEE ALSO\n\n**draxd**(8), **drax-cli**(1), **drax-etcd**(8), **drax-web**(8)\n'
 } | lowdown -s -Tman --out-no-smarty --parse-no-autolink --parse-no-super \
     -M "title=$name" -M "section=$section" -M "volume=Drax" \
     -M "source=Drax $("$program" --version | sed 's/.* //')" \

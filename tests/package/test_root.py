@@ -49,7 +49,12 @@ class Installed(unittest.TestCase):
         self.assertEqual(said.split(), wanted.split())
 
     def test_manual_pages(self) -> None:
-        for name, word in ("drax-cli", "rmtree"), ("draxd", "--raft-addr"), ("drax-web", "/readyz"):
+        for name, word in {
+            "drax-cli": "rmtree",
+            "draxd": "--raft-addr",
+            "drax-etcd": "etcdctl",
+            "drax-web": "/readyz",
+        }.items():
             page = self.root.run(f"MANWIDTH=100 man {name}")  # of which man keeps no copy
             self.assertIn(word, page)
             self.assertNotRegex(page, r"<!--|\]\(|\|---")
