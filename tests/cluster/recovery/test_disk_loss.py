@@ -34,6 +34,10 @@ def damage(node: Node, value: bytes) -> None:
     assert hits, f"the journal of {node.name} does not hold {value!r}"
 
 
+def loss_wait(node: Node, loss: str) -> None:
+    wait_until(lambda: node.status()["loss"] == loss, SERVES_S, f"{node.name} reports loss={loss}")
+
+
 def draxd(node: Node, *words: str) -> tuple[int, str]:
     done = subprocess.run([DRAXD, *words, "--home", node.home], text=True, capture_output=True,
                           env=environment(), timeout=60, check=False)
@@ -57,7 +61,7 @@ class LoneNode(DraxTestCase):
         line = node.process.line_wait(lambda line: "the disk lost what it had synced" in line,
                                       START_TIMEOUT_S)
         entry = line.rpartition(" ")[2]
-        self.assertEqual(wait_until(lambda: node.status(), SERVES_S, "its status")["loss"], "known")
+        loss_wait(node, "known")
         self.fails("UNAVAILABLE", node.call, "put", "more", "x", timeout=15)
         self.assertEqual(self.accept(node, entry)[0], 69)  # it runs
         node.stop()
@@ -96,11 +100,10 @@ class PowerLoss(DraxTestCase):
         for node in nodes[1:]:
             node.flags += ["--power-loss-wait", f"{DOUBT_S}s"]
             node.start(wait=False)
-        status = wait_until(nodes[1].status, SERVES_S, "its status")
-        self.assertEqual(status["loss"], "possible")
+        loss_wait(nodes[1], "possible")
         put_until_done(nodes[1], "more", "x", DOUBT_S + SERVES_S)
         self.assertEqual(nodes[2].call("get", "key")["value"], b"x")
-        self.assertEqual(nodes[2].status()["loss"], "none")
+        loss_wait(nodes[2], "none")
 
 
 class DiskLoss(DraxTestCase):
@@ -151,8 +154,9 @@ class DiskLoss(DraxTestCase):
 
     def test_a_copy_waits_for_the_operator(self) -> None:
         copy = self.copy_of(self.second)
+        self.put_back(self.second, copy)  # first, so that it cannot help to elect the third node
         self.leader.crash()
-        self.put_back(self.second, copy)
+        wait_until(lambda: self.third.status()["leader"] is None, SERVES_S, "no leader")
         self.second.start(wait=False)
         told = wait_until(lambda: self.second.status()["problem"], SERVES_S, "why it waits")
         self.second.stop()
