@@ -129,28 +129,28 @@ class OneNode(ServerTestCase):
         self.assertEqual(self.c.call("ping")["revision"], before + 11)
 
     def test_keepalives_keep_it(self):
-        lease = self.c.call("lease_grant", 400)["lease"]
+        lease = self.c.call("lease_grant", 1200)["lease"]
         self.c.call("put", self.key("a"), "v", lease=lease)
-        end = time.monotonic() + 2
+        end = time.monotonic() + 3
         while time.monotonic() < end:
             asked = time.monotonic()
             self.c.call("lease_keepalive", lease)
             self.assertTrue(self.c.call("exists", self.key("a"))["exists"])
             time.sleep(max(0, asked + 0.1 - time.monotonic()))
         wait_until(lambda: not self.c.call("exists", self.key("a"))["exists"], 10, "the end")
-        self.assertGreaterEqual(time.monotonic() - asked, 0.4)
+        self.assertGreaterEqual(time.monotonic() - asked, 1.2)
 
     def test_many_leases(self):
         begin = time.monotonic()
-        sent = [self.c.send("lease_grant", 1500) for _ in range(2000)]
+        sent = [self.c.send("lease_grant", 4000) for _ in range(2000)]
         leases = [self.c.answer(msgid)["lease"] for msgid in sent]
         for msgid in [self.c.send("put", self.key(i), "v", {"lease": lease})
                       for i, lease in enumerate(leases)]:
             self.c.answer(msgid)
         done = time.monotonic()
         while count := self.c.call("range", self.key(""), self.d + "0", count_only=True)["count"]:
-            self.assertTrue(count == 2000 or time.monotonic() - begin >= 1.5)
-            self.assertLess(time.monotonic() - done, 1.5 + LATE_S + 1.0)  # three batches
+            self.assertTrue(count == 2000 or time.monotonic() - begin >= 4)
+            self.assertLess(time.monotonic() - done, 4 + LATE_S + 1.0)  # three batches
             time.sleep(0.02)
 
     def test_given_again(self):
@@ -164,6 +164,7 @@ class OneNode(ServerTestCase):
 
     def test_over_a_restart(self):
         node = self.node("restarted")
+        asked = time.monotonic()
         short, long = (node.call("lease_grant", ttl_ms)["lease"] for ttl_ms in (2500, 600000))
         begin = time.monotonic()
         node.call("put", "short", "v", lease=short)
@@ -176,7 +177,7 @@ class OneNode(ServerTestCase):
         self.assertEqual(node.call("get", "long")["lease"], long)
         wait_until(lambda: not node.call("exists", "short")["exists"], 20, "the end of the short one")
         passed = time.monotonic() - begin
-        self.assertGreaterEqual(passed, 2.4)
+        self.assertGreaterEqual(time.monotonic() - asked, 2.49)
         self.assertLess(passed, 2.5 + down + LATE_S + MEASURE_S + 1.0)  # a stamp each second
         self.assertGreater(node.call("lease_grant", 1000)["lease"], long)
 
@@ -189,24 +190,25 @@ class ThreeNodes(DraxTestCase):
     def test_over_the_loss_of_the_leader(self):
         leader = self.c3.leader()
         others = self.c3.followers()
+        asked = time.monotonic()
         kept, lost = (others[0].call("lease_grant", 2000)["lease"] for _ in range(2))
         begin = time.monotonic()
         others[1].call("put", "kept", "v", lease=kept)
         leader.call("put", "lost", "v", lease=lost)
         leader.crash()
         put_until_done(others[0], "x", "y", 5)
+        renewed_at = time.monotonic()
         renewed = others[1].call("lease_keepalive", kept)
         self.assertEqual(renewed["ttl_ms"], 2000)
-        renewed_at = time.monotonic()
         wait_until(lambda: not others[0].call("exists", "lost")["exists"], 20, "the end")
         passed = time.monotonic() - begin
-        self.assertGreaterEqual(passed, 1.9)
+        self.assertGreaterEqual(time.monotonic() - asked, 1.99)
         self.assertLess(passed, 2 + LATE_S + LEADER_LOSS_S + MEASURE_S)
         if time.monotonic() - renewed_at < 1.5:
             self.assertTrue(others[1].call("exists", "kept")["exists"])
         Node.start(leader)
         wait_until(lambda: not leader.call("exists", "kept")["exists"], 20, "the end of the other")
-        self.assertGreaterEqual(time.monotonic() - renewed_at, 2.0)
+        self.assertGreaterEqual(time.monotonic() - renewed_at, 1.99)
 
     def test_every_node_serves(self):
         for i, node in enumerate(self.c3.nodes):

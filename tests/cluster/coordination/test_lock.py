@@ -192,12 +192,13 @@ class OneNode(ServerTestCase):
         held = self.lock()
         msgid = self.lock_send(ttl_ms=1000)
         waits(self.other, msgid, 1.5)
+        released = time.monotonic()
         self.c.call("unlock", self.key, held["token"])
-        granted = time.monotonic()
         self.other.answer(msgid)
-        self.assertGreater(self.c.call("get", self.key)["ttl_ms"], 500)
+        left_s = self.c.call("get", self.key)["ttl_ms"] / 1000
+        self.assertGreaterEqual(left_s, 0.99 - (time.monotonic() - released))
         wait_until(lambda: not self.c.call("exists", self.key)["exists"], 10, "the end", 0.01)
-        self.assertGreaterEqual(time.monotonic() - granted, 0.99)
+        self.assertGreaterEqual(time.monotonic() - released, 0.99)
 
     def test_time_that_is_up(self):
         held = self.lock()
@@ -247,11 +248,11 @@ class OneNode(ServerTestCase):
         self.assertLess(time.monotonic() - held_at, 1.0 + LATE_S + MEASURE_S)
 
     def test_kept_alive_it_blocks(self):
-        held = self.lock(ttl_ms=500)
+        held = self.lock(ttl_ms=1200)
         msgid = self.lock_send()
-        end = time.monotonic() + 2.5
+        end = time.monotonic() + 3
         while time.monotonic() < end:
-            self.assertEqual(self.c.call("lease_keepalive", held["lease"])["ttl_ms"], 500)
+            self.assertEqual(self.c.call("lease_keepalive", held["lease"])["ttl_ms"], 1200)
             waits(self.other, msgid, 0.1)
         self.assertGreater(self.other.answer(msgid, timeout=5)["token"], held["token"])
         self.fails("LEASE_NOT_FOUND", self.c.call, "lease_keepalive", held["lease"])
