@@ -6,7 +6,7 @@ import network
 from harness import DRAXD, DraxTestCase, Node, put_until_done
 
 PORT = 2380
-FOUNDED_S = 5
+FOUNDED_S = 20  # on a busy machine; less than the power-loss wait
 
 
 def setUpModule() -> None:

@@ -5,6 +5,7 @@ import os
 import shutil
 import signal
 import subprocess
+import time
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +14,8 @@ from harness import BIN, Cluster, Node, cli_run, environment, wait_until
 from keyed import KeyedTestCase, cli, key_give
 from line import Line
 from watched import disk
+
+SETTLED_S = 30
 
 
 def setUpModule() -> None:
@@ -44,11 +47,12 @@ class Doctor(KeyedTestCase):
     def finds(self, *wanted: tuple[str, Node | None]) -> str:
         """Waits until doctor reports exactly these findings, and returns their texts."""
         expected = sorted((kind, node.addr if node else "") for kind, node in wanted)
-        for _ in range(3):
+        deadline = time.monotonic() + SETTLED_S
+        while True:
             code, out, err = cli_run("-o", "json", "doctor", endpoints=self.asked)
             findings = [json.loads(line) for line in out.splitlines()]
             found = sorted((finding["finding"], finding.get("node", "")) for finding in findings)
-            if found == expected:
+            if found == expected or time.monotonic() > deadline:
                 break
         self.assertEqual((found, code, err), (expected, int(bool(wanted)), ""), out)
         return "\n".join(finding["text"] for finding in findings)

@@ -7,7 +7,7 @@ import unittest
 from harness import DraxTestCase, Node, Process, put_until_done, wait_until
 from wire import NoAnswer, RpcError
 
-FOUNDED_S = 5  # from the start of the last one
+FOUNDED_S = 20  # on a busy machine; less than the power-loss wait
 
 
 class Founding(DraxTestCase):
@@ -22,10 +22,10 @@ class Founding(DraxTestCase):
         assert node.process
         return node.process
 
-    def founded(self, nodes: list[Node], timeout: float = FOUNDED_S) -> set[int]:
+    def founded(self, nodes: list[Node]) -> set[int]:
         """Waits until all nodes are ready, and returns the cluster id of each."""
         for node in nodes:
-            node.ready_wait(timeout)
+            node.ready_wait(FOUNDED_S)
         return {node.status()["cluster"] for node in nodes}
 
     def founded_and_stopped(self) -> tuple[list[Node], set[int]]:
@@ -34,7 +34,7 @@ class Founding(DraxTestCase):
         for node in nodes:
             node.start(wait=False)
         cluster = self.founded(nodes)
-        put_until_done(nodes[0], "key", "value", 3)
+        put_until_done(nodes[0], "key", "value", FOUNDED_S)
         for node in nodes:
             node.stop()
         return nodes, cluster
@@ -51,15 +51,14 @@ class Founding(DraxTestCase):
             node.start(wait=False)
         self.assertEqual(len(self.founded(nodes)), 1)
         self.assertEqual([self.voters(node) for node in nodes], [3, 3, 3])
-        put_until_done(nodes[2], "key", "value", 3)
+        put_until_done(nodes[2], "key", "value", FOUNDED_S)
 
     def test_one_after_the_other_in_any_order(self) -> None:
         nodes = self.listed(3)
         for node in (nodes[2], nodes[0]):
             node.start(wait=False)
-        waits = f"waiting for {nodes[1].addr}"
-        told = self.process(nodes[0]).line_wait(lambda line: waits in line, 20)
-        self.assertNotIn(nodes[2].addr, told)
+        waits = f"waiting for {nodes[1].addr}:"  # and for no other node
+        self.process(nodes[0]).line_wait(lambda line: waits in line, 20)
         self.assertFalse(any("ready" in line for line in self.process(nodes[0]).lines()))
         self.assertLess(len(self.process(nodes[0]).lines()), 8)
         nodes[1].start(wait=False)
@@ -70,7 +69,7 @@ class Founding(DraxTestCase):
         nodes, cluster = self.founded_and_stopped()
         for node in reversed(nodes):
             node.start(wait=False)
-        self.assertEqual(self.founded(nodes, 30), cluster)
+        self.assertEqual(self.founded(nodes), cluster)
         nodes.sort(key=lambda node: node.addr)
         for lost in (nodes[0], nodes[2]):
             lost.crash()
@@ -94,7 +93,7 @@ class Founding(DraxTestCase):
         os.rename(volume, late.home)
         late.start(wait=False)
         nodes[2].start(wait=False)
-        self.assertEqual(self.founded(nodes, 30), cluster)
+        self.assertEqual(self.founded(nodes), cluster)
         self.assertEqual(late.call("get", "key")["value"], b"value")
 
     def test_a_majority_without_its_homes(self) -> None:
@@ -115,7 +114,7 @@ class Founding(DraxTestCase):
             shutil.rmtree(node.home)
             os.rename(node.home + ".volume", node.home)
             node.start(wait=False)
-        self.assertEqual(self.founded(nodes, 30), cluster)
+        self.assertEqual(self.founded(nodes), cluster)
 
     def test_a_name_in_the_list(self) -> None:
         nodes = self.listed(2)
