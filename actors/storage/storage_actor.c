@@ -150,7 +150,8 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
     bool long_reads = self->behind % STORAGE_BEHIND_TURNS == 0;
     if (rc == 0 && long_reads)
         rc = storage_scan_turn(self, now_ms);
-    if (rc == 0 && long_reads)
+    /* Until the log is applied again, the state may lack the user of a watch, or its grants. */
+    if (rc == 0 && long_reads && storage_settled(self))
         rc = storage_history_turn(self, now_ms);
     if (rc == 0 && self->state)
         rc = storage_view_turn(self, now_ms);

@@ -530,6 +530,30 @@ static void a_stale_read_does_not_wait_for_ever(void **state) {
     answer_expected(f, 42, "one");
 }
 
+static void a_watch_waits_until_the_log_is_applied_again(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    put_comes(f, 1, 1, "one", 1);
+    put_comes(f, 2, 2, "two", 1);
+    turn(f);
+    restart(f);
+    open_now(f);
+    buffer_t question = {0}, batch = {0};
+    slice_t key = {(const uint8_t *) "k", 1};
+    past_question_write(&question, &(past_question_t){.key = key, .from = 1});
+    batch_begin(&batch, 1);
+    batch_add(&batch, 42, (slice_t){question.data, question.size});
+    comes(f, ACTOR_GATEWAY,
+          &(message_t){.kind = MESSAGE_HISTORY, .batch = {.payload = buffer_take(&batch)}});
+    buffer_free(&question);
+    buffer_free(&batch);
+    turn(f);
+    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_PAST), 0);
+    commit_comes(f, 2);
+    turn(f);
+    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_PAST), 1);
+}
+
 static void a_stop_flushes(void **state) {
     fixture_t *f = *state;
     format(f);
@@ -1443,6 +1467,7 @@ int main(void) {
         T(what_is_committed_is_applied),
         T(a_restart_replays_the_log),
         T(a_stale_read_does_not_wait_for_ever),
+        T(a_watch_waits_until_the_log_is_applied_again),
         T(a_stop_flushes),
         T(a_read_does_not_wait_for_the_index_of_an_earlier_one),
         T(a_read_waits_until_it_is_safe),
