@@ -36,6 +36,9 @@
 #define RAFT_PULL_RETRY_MS 1000u
 #define RAFT_PULL_RETRY_MAX_MS 8000u
 #define RAFT_PULL_CHUNKS 8u /* snapshot chunks in flight at once */
+/* The pause between two attempts to replace a damaged state that still serves (receive.c). */
+#define RAFT_REPAIR_PAUSE_MS 500u
+#define RAFT_REPAIR_PAUSE_MAX_MS 30000u
 #define RAFT_ADMIN_MS 3500u
 #define RAFT_ADMIN_HEAR_MS 2000u /* the longest wait to hear a member that has just started */
 #define RAFT_ADMIN_RETRY_MS 20u
@@ -141,6 +144,7 @@ typedef struct digests {
     uint64_t wanted;      /* by the leader */
     uint64_t unsound_ms;  /* since when its state is known to be damaged; 0: it is not */
     damage_kind_t damage; /* as storage last reported */
+    uint64_t repair_ms, repair_pause_ms; /* the next attempt to replace it, and the last pause */
     /* Used by the leader: */
     uint64_t asked; /* about this index; 0: none */
     uint64_t round_ms;

@@ -60,17 +60,30 @@ static void staged(raft_actor_t *self, const message_snapshot_t *staged, uint64_
     raft_pull_staged(self, staged, now_ms);
 }
 
-/* Storage has lost its state, though its log may be whole: it needs the leader's snapshot. A node
- * that leads all the same hands that on. */
-static void state_wanted(raft_actor_t *self, uint64_t now_ms) {
+/* Pulls the leader's snapshot, or transfers leadership so that there is a leader to pull it from.
+ * Returns false if neither can begin now. */
+static bool repair_begin(raft_actor_t *self, uint64_t now_ms) {
     uint64_t leader = self->core ? raft_leader(self->core) : 0;
-    if (!leader)
+    if (!leader || leader == self->pull.from)
+        return false;
+    if (leader == self->node)
+        return raft_transfer_rotate(self->core) == 0;
+    raft_pull_begin(self, leader, now_ms);
+    return true;
+}
+
+/* Storage needs a new state, though its log may be whole, and says so every second. A node that
+ * still serves pauses longer after each attempt, because all nodes may be damaged. Time in which it
+ * could make no attempt does not count, so the repair begins as soon as a peer is back. */
+static void state_wanted(raft_actor_t *self, uint64_t now_ms) {
+    digests_t *digests = &self->digests;
+    bool serves = digests->damage == DAMAGE_UNSOUND || digests->damage == DAMAGE_UNREADABLE;
+    if ((serves && now_ms < digests->repair_ms) || !repair_begin(self, now_ms))
         return;
-    if (leader == self->node) {
-        (void) raft_transfer_rotate(self->core);
-    } else if (leader != self->pull.from) {
-        raft_pull_begin(self, leader, now_ms);
-    }
+    uint64_t pause_ms = digests->repair_pause_ms * 3 / 2 + RAFT_REPAIR_PAUSE_MS;
+    digests->repair_pause_ms =
+        pause_ms < RAFT_REPAIR_PAUSE_MAX_MS ? pause_ms : RAFT_REPAIR_PAUSE_MAX_MS;
+    digests->repair_ms = now_ms + digests->repair_pause_ms;
 }
 
 void raft_local_receive(raft_actor_t *self, message_t *message, uint64_t now_ms) {

@@ -117,7 +117,6 @@ void storage_repaired(storage_actor_t *self, const char *how) {
 void storage_state_repaired(storage_actor_t *self, const char *how) {
     damage_t *damage = &self->damage;
     damage->found = DAMAGE_NONE;
-    damage->ask_pause_ms = 0;
     damage->note.step = HOME_STEP_NONE;
     storage_repaired(self, how);
 }

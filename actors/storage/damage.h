@@ -35,7 +35,6 @@ typedef struct damage {
     bool stalled;        /* nothing is flushed, and no entry after stall_index is applied */
     uint64_t stall_index;
     uint64_t snapshot_least; /* a snapshot with a lower index would stall again */
-    uint64_t ask_pause_ms;   /* added to the time between two requests for a snapshot */
     bool log_damaged;        /* the log was damaged or lost entries, and is not repaired yet */
     uint64_t forgot_ms;      /* when the history in the damaged part was dropped; 0: not yet */
     bool data_lost;          /* a rebuild left something out, and nobody has accepted that yet */

@@ -84,9 +84,6 @@
 #define STORAGE_DIGEST_STEP 64u
 /* How often raft is told that a snapshot is wanted. */
 #define STORAGE_ASK_MS 1000u
-/* A damaged node that still serves asks less often each time, because a leader that asks hands over
- * its leadership, and all nodes may be damaged. */
-#define STORAGE_ASK_PAUSE_MOST_MS 30000u
 
 typedef struct write_item {
     message_t message; /* WRITE */

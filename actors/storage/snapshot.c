@@ -308,16 +308,13 @@ static int install(storage_actor_t *self) {
 uint64_t storage_ask_ms(const storage_actor_t *self) {
     if (!storage_state_wanted(self) || !self->opened)
         return UINT64_MAX;
-    return self->state_asked_ms + STORAGE_ASK_MS + self->damage.ask_pause_ms;
+    return self->state_asked_ms + STORAGE_ASK_MS;
 }
 
 /* Raft knows who leads; a pull that is under way goes on. */
 static void state_ask(storage_actor_t *self, uint64_t now_ms) {
-    damage_t *damage = &self->damage;
     if (now_ms < storage_ask_ms(self))
         return;
-    if (!self->state_lost && !damage->stalled && damage->ask_pause_ms < STORAGE_ASK_PAUSE_MOST_MS)
-        damage->ask_pause_ms += damage->ask_pause_ms / 2 + STORAGE_ASK_MS / 4;
     self->state_asked_ms = now_ms;
     message_t message = {.kind = MESSAGE_SNAPSHOT_FETCH};
     self->post->local(self->post->self, ACTOR_RAFT, &message);

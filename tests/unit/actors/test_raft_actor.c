@@ -1615,6 +1615,34 @@ static void a_damaged_state_is_replaced_when_others_agree(void **state) {
     assert_int_equal(fake_post_waiting(&f->post, MESSAGE_DIGEST), 1);
 }
 
+/* How often the node begins to pull a snapshot in this many seconds, if each pull fails. */
+static unsigned repairs_count(fixture_t *f, unsigned seconds, bool has_leader) {
+    unsigned count = 0;
+    for (unsigned second = 0; second < seconds; second++) {
+        f->now_ms += 1000;
+        if (has_leader)
+            digest_asked(f, 0, 0, 0);
+        fake_post_skip(&f->post);
+        state_wanted_comes(f);
+        count += fake_post_waiting(&f->post, MESSAGE_SNAPSHOT_FETCH) != 0;
+        chunk_comes(f, LEADER, 0, 0, DRAX_EUNSOUND);
+    }
+    return count;
+}
+
+static void only_failed_repairs_delay_the_next_one(void **state) {
+    fixture_t *f = *state;
+    follows(f, "own:1");
+    digest_told(f, 0, DAMAGE_UNREADABLE);
+    f->now_ms += 2 * RAFT_ELECTION_TIMEOUT_MS;
+    assert_int_equal(repairs_count(f, 100, false), 0);
+    assert_int_equal(repairs_count(f, 2, true), 2);
+    (void) repairs_count(f, 100, true);
+    assert_int_equal(repairs_count(f, 90, true), 3);
+    digest_told(f, 0, DAMAGE_STALLED); /* it no longer serves */
+    assert_int_equal(repairs_count(f, 5, true), 5);
+}
+
 static void a_follower_says_that_no_state_has_a_majority(void **state) {
     fixture_t *f = *state;
     follows(f, "own:1");
@@ -1696,6 +1724,7 @@ int main(void) {
         J(who_does_not_lead_stops_at_once),
         J(a_state_that_differs_is_found_out),
         J(a_damaged_state_is_replaced_when_others_agree),
+        J(only_failed_repairs_delay_the_next_one),
         J(a_follower_says_that_no_state_has_a_majority),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
