@@ -246,6 +246,13 @@ static void own_term_check(checks_t *self, unsigned slot, const raft_t *core, ui
                    slot, U(commit), U(term), U(core->term));
 }
 
+/* One write takes at most LIMIT_WRITE_ENTRIES, so a follower may commit entries that its storage
+ * has not been given yet. */
+static uint64_t commit_term(const slot_checks_t *at, const raft_t *core) {
+    bool unwritten = core->commit > core->log.offered && core->commit <= core->log.last;
+    return unwritten ? log_term(&core->log, core->commit) : log_terms_at(&at->view, core->commit);
+}
+
 static void commit_check(checks_t *self, unsigned slot, const raft_t *core) {
     slot_checks_t *at = &self->slots[slot];
     if (core->commit < at->commit)
@@ -260,10 +267,10 @@ static void commit_check(checks_t *self, unsigned slot, const raft_t *core) {
         entry_choose(self, slot, self->chosen.last + 1, core->commit);
     }
     uint64_t term = log_terms_at(&self->chosen, core->commit);
-    if (core->commit >= at->view.base && log_terms_at(&at->view, core->commit) != term)
+    if (core->commit >= at->view.base && commit_term(at, core) != term)
         world_fail(self->world, "state-machine safety",
                    "slot %u commits %llu/%llu, others have it of term %llu", slot, U(core->commit),
-                   U(log_terms_at(&at->view, core->commit)), U(term));
+                   U(commit_term(at, core)), U(term));
 }
 
 /* A majority must have it as soon as this node has. */

@@ -262,6 +262,31 @@ static void test_another_entry_is_committed(void **state) {
     expect(self, "state-machine safety");
 }
 
+/* The core of `slot` commits entry 1, of `term`, before it has given that entry to storage. */
+static void commits_unwritten(bench_t *self, unsigned slot, uint64_t term) {
+    term_run_t runs[] = {{0, 0}, {1, term}};
+    raft_log_t *log = &self->world.cores[slot].log;
+    log->first = log->last = 1;
+    log->runs = runs;
+    log->run_count = 2;
+    commits(self, slot, 1);
+    log->runs = NULL;
+}
+
+static void test_commit_before_the_write(void **state) {
+    bench_t *self = *state;
+    first_entry(self);
+    commits_unwritten(self, 2, 1);
+    expect(self, NULL);
+}
+
+static void test_another_entry_is_committed_before_the_write(void **state) {
+    bench_t *self = *state;
+    first_entry(self);
+    commits_unwritten(self, 2, 2);
+    expect(self, "state-machine safety");
+}
+
 /* ---- commitment ---- */
 
 static void test_commit_of_a_minority(void **state) {
@@ -549,6 +574,8 @@ int main(void) {
         TEST(test_leader_without_what_is_committed),
         TEST(test_committed_entry_is_replaced),
         TEST(test_another_entry_is_committed),
+        TEST(test_commit_before_the_write),
+        TEST(test_another_entry_is_committed_before_the_write),
         TEST(test_commit_of_a_minority),
         TEST(test_commit_before_the_sync),
         TEST(test_commit_of_an_old_term),
