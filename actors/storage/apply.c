@@ -434,6 +434,7 @@ void storage_flush_turn(storage_actor_t *self, uint64_t now_ms) {
         self->fatal = rc;
         return;
     }
+    self->watch.flushed_bytes += self->space.frozen_bytes;
     self->flushing = true;
     self->frozen_ms = now_ms;
     self->release_ms = 0;

@@ -8,6 +8,9 @@
  * Users share the views (broker/message/share.h). A query that has to wait for a view holds up
  * neither the queries of other users nor snapshots.
  *
+ * A view keeps LevelDB's write buffers of that moment in memory. Views of one generation, between
+ * which less than a buffer was written, keep the same buffers. So the generations are a second pool.
+ *
  *   query -- too large --> waits -- flushed --> view: answer with page 1, page 2 … last page
  */
 #include <assert.h>
@@ -21,6 +24,7 @@
 #define VIEW_IDLE_MS 600000u
 /* After so long it is closed already if a watch waits whose user has no more views than its own. */
 #define VIEW_STALLED_MS 3000u
+#define VIEW_GENERATIONS 4u
 
 /* ---- waiting for a flush ---- */
 
@@ -76,6 +80,34 @@ static pool_use_t views_use(const storage_actor_t *self, sender_kind_t kind, uin
     return use;
 }
 
+static uint64_t generation_now(const storage_actor_t *self) {
+    return self->watch.flushed_bytes / self->sizes.buffer;
+}
+
+/* Counts the earlier generations that have views: those of all users if `owner` is NULL. */
+static size_t generations_count(const storage_actor_t *self, const view_slot_t *owner) {
+    uint64_t seen[STORAGE_VIEWS];
+    size_t count = 0;
+    for (size_t i = 0; i < STORAGE_VIEWS; i++) {
+        const view_slot_t *slot = &self->watch.views[i];
+        bool counts = slot->id && slot->generation != generation_now(self) &&
+                      (!owner || (slot->kind == owner->kind && slot->user == owner->user));
+        for (size_t j = 0; counts && j < count; j++)
+            counts = seen[j] != slot->generation;
+        if (counts)
+            seen[count++] = slot->generation;
+    }
+    return count;
+}
+
+static bool view_allowed(const storage_actor_t *self, const view_slot_t *owner) {
+    pool_use_t generations = {.size = VIEW_GENERATIONS,
+                              .used = generations_count(self, NULL),
+                              .held = generations_count(self, owner)};
+    return share_allows(owner->kind, views_use(self, owner->kind, owner->user), 1) &&
+           share_allows(owner->kind, generations, 1);
+}
+
 /* Closes the view that has stalled longest, among those of users who have at least `held`. */
 static void stalled_close(storage_actor_t *self, size_t held, uint64_t now_ms) {
     const view_slot_t *oldest = NULL;
@@ -92,18 +124,19 @@ static void stalled_close(storage_actor_t *self, size_t held, uint64_t now_ms) {
 
 /* A free slot that `sender` may take, with its owner filled in; NULL: it has to wait. */
 static view_slot_t *slot_free(storage_actor_t *self, const sender_t *sender, uint64_t now_ms) {
-    uint64_t user = state_user_id(self->state, sender);
-    pool_use_t use = views_use(self, sender->kind, user);
-    if (!share_allows(sender->kind, use, 1)) {
-        stalled_close(self, use.held, now_ms);
-        if (!share_allows(sender->kind, views_use(self, sender->kind, user), 1))
+    const view_slot_t owner = {.kind = sender->kind,
+                               .user = state_user_id(self->state, sender),
+                               .generation = generation_now(self)};
+    if (!view_allowed(self, &owner)) {
+        stalled_close(self, views_use(self, owner.kind, owner.user).held, now_ms);
+        if (!view_allowed(self, &owner))
             return NULL;
     }
     view_slot_t *slot = self->watch.views;
     while (slot->id)
         slot++;
     assert(slot < self->watch.views + STORAGE_VIEWS);
-    *slot = (view_slot_t){.kind = sender->kind, .user = user};
+    *slot = owner;
     return slot;
 }
 

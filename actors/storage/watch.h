@@ -34,6 +34,7 @@ typedef struct view_slot {
     uint64_t used_ms;
     sender_kind_t kind; /* with `user`: the sender whose share it counts against */
     uint64_t user;
+    uint64_t generation; /* of the store's write buffer when the view was opened */
 } view_slot_t;
 
 /* The state for serving the gateway's watches. */
@@ -51,6 +52,7 @@ typedef struct storage_watch {
     view_wait_t *waits, **waits_last;
     view_slot_t views[STORAGE_VIEWS];
     uint64_t view_count;
+    uint64_t flushed_bytes; /* since the start; it determines the generation of a new view */
     uint64_t users_told; /* the digest of the users that the gateway knows */
 } storage_watch_t;
 

@@ -1,15 +1,17 @@
 """Under a memory limit, one user's largest loads do not end the gateway, and a second user's small
 puts succeed. The node is only told the limit (memory_limit.c)."""
 
+import contextlib
+import functools
 import os
 import time
 import unittest
 from collections.abc import Callable
 
-from harness import put_until_done
+from harness import put_until_done, wait_until
 from keyed import KeyedTestCase, key_give
 from watching import Watcher
-from wire import Client, request_pack
+from wire import Client, RpcError, request_pack
 
 LIMIT_BYTES = int(os.environ.get("DRAX_GATEWAY_LIMIT_MIB", "512")) << 20
 TIMEOUT_S = 60
@@ -17,6 +19,8 @@ LOAD_S = 2
 CONNECTIONS = 200
 DEAF_CONNECTIONS = 40
 LARGE = bytes(1_500_000)
+PAGES = 30  # more than the buffers of a connection hold
+BUFFER_BYTES = LIMIT_BYTES // 32  # a little more than the write buffer of storage
 
 
 class GatewayMemory(KeyedTestCase):
@@ -103,6 +107,27 @@ class GatewayMemory(KeyedTestCase):
         self.first.process.line_wait(lambda line: "some are dropped" in line, TIMEOUT_S)
         self.other_is_served(LOAD_S)
         self.assertEqual(self.other.call("get", "other/large")["value"], LARGE)
+
+    def test_stalled_watches_keep_only_two_write_buffers_of_storage(self) -> None:
+        """A view keeps the write buffer of its moment, so the third one displaces the first."""
+        for page in range(PAGES):
+            self.first.call("put", f"app/pages/{page}", LARGE)
+
+        def begins(watcher: Watcher) -> bool:
+            with contextlib.suppress(RpcError):  # it may time out while it waits for a view
+                return bool(watcher.watch("watch_tree", "app/pages")["more"])
+            return False
+
+        options = {**self.heavy.keys, "RCVHWM": 1, "RCVBUF": 4096}
+        watchers = [self.enterContext(Watcher(self.first.addr, **options)) for _ in range(3)]
+        for watcher in watchers:
+            wait_until(functools.partial(begins, watcher), TIMEOUT_S, "a view")
+            for number in range(BUFFER_BYTES // len(LARGE) + 2):
+                self.first.call("put", f"app/filler/{number}", LARGE)
+        pairs = 0
+        while "compacted" not in (note := watchers[0].note(TIMEOUT_S)):
+            pairs += len(note.get("pairs", []))
+            self.assertLess(pairs, PAGES - 1, "the first watch has kept its view")
 
 
 if __name__ == "__main__":
