@@ -205,7 +205,7 @@ static void group_visit(void *hint, watch_group_t *group) {
     if (!group->event_count++)
         group->event_first = visit->revision;
     group->event_last = visit->revision;
-    /* If the event lacks fields, the watches fall behind, and storage ends them in the right place. */
+    /* If the event lacks fields, the watches fall behind, and storage ends them at it. */
     if (!copy_allowed(self, visit->event.size) ||
         !event_append(&group->events, visit->event, group->filter.form))
         group->events.failed = true;

@@ -1,7 +1,7 @@
 /* intervals.h: a set of key ranges that finds the ranges that contain a key.
  *
- * It is an interval tree: an AVL tree that is ordered by the start of the ranges, in which each node
- * also knows the greatest end below it. Adding or removing a range takes O(log n), and so does
+ * It is an interval tree: an AVL tree that is ordered by the start of the ranges, in which each
+ * node also knows the greatest end below it. Adding or removing a range takes O(log n), and so does
  * finding each range that contains a key.
  *
  * Owns: no memory, because the caller embeds the nodes. Must not know: what a range is for.

@@ -379,7 +379,7 @@ void state_history_previous_set(state_t *self, bool keep) {
 }
 
 /* A small write can replace a large value, so the budget of an entry does not limit this work.
- * keep_bytes falls when the disk fills, and a deletion must then free space instead of moving it. */
+ * keep_bytes falls when the disk fills, and a deletion must then free space, not move it. */
 static bool previous_wanted(const state_t *self, uint64_t bytes) {
     return self->history.copies_keys && bytes <= self->history.most / PREVIOUS_SHARE &&
            bytes <= self->keep_bytes;

@@ -345,7 +345,7 @@ uint64_t history_names(const state_t *self);
  * value is borrowed until the next lookup or change. */
 history_previous_t history_previous_of(state_t *self, const user_t *user);
 /* Appends the deletion of the data key at which `at` stands, as history_pack_delete does. `*bytes`
- * is how much the previous pairs of the whole deletion take so far. Returns what it added to that. */
+ * is how much the previous pairs of the whole deletion take so far. Returns the increase. */
 uint64_t history_deletion_pack(state_t *self, const merge_t *at, uint64_t *bytes, buffer_t *out);
 /* Opens a walk over the records, and moves it to the one that holds `revision`. The caller closes
  * the walk, also after an error. */

@@ -24,9 +24,9 @@ typedef struct range {
     size_t first_size;
     bool counted;
     uint64_t digest, keys, expiring, key_bytes;
-    buffer_t changes; /* the deletions, encoded for the history (history_deletion_pack) */
+    buffer_t changes;        /* the deletions, encoded for the history (history_deletion_pack) */
     uint64_t previous_bytes; /* that were read for the previous pairs in `changes` */
-    buffer_t runs;    /* an array of run_t */
+    buffer_t runs;           /* an array of run_t */
 } range_t;
 
 typedef struct precount {
@@ -36,10 +36,10 @@ typedef struct precount {
     bool reached_end;
     range_t *ranges;
     size_t count, capacity;
-    size_t stale;             /* the number of ranges that must be counted again */
+    size_t stale;                             /* the number of ranges that must be counted again */
     uint64_t keys, key_bytes, previous_bytes; /* the sums over all ranges */
-    bool exceeds_history;     /* the history cannot keep so much, so `changes` stay empty */
-    uint64_t wanted_ms;       /* the cluster time at which the count was last requested */
+    bool exceeds_history; /* the history cannot keep so much, so `changes` stay empty */
+    uint64_t wanted_ms;   /* the cluster time at which the count was last requested */
 } precount_t;
 
 /* The size of all the deletions as watch events. */

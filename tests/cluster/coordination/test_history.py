@@ -1,4 +1,4 @@
-"""Range watches, previous pairs, progress, reads at an older revision, and compact, on real nodes."""
+"""Range watches, previous pairs, progress, reads at an older revision, and compact."""
 
 import itertools
 import os
@@ -11,6 +11,20 @@ from wire import RpcError
 
 PREVIOUS = ("--history-previous", "on")
 Pair = dict[str, Any]
+
+
+def version_wait(node: Node) -> Node:
+    """Waits until the node's gateway knows that cluster version 2 is committed."""
+
+    def knows() -> bool:
+        try:
+            return bool(node.call("watch_progress", []))
+        except RpcError as error:
+            assert error.code == "UNAVAILABLE", error
+            return False
+
+    wait_until(knows, 30, "the cluster version")
+    return node
 
 
 def events_take(watcher: Watcher, count: int) -> list[Pair]:
@@ -50,7 +64,7 @@ def fill(node: Node, prefix: str, count: int, value: bytes) -> int:
 class OneNode(DraxTestCase):
     def setUp(self) -> None:
         super().setUp()
-        self.server = self.node(flags=PREVIOUS)
+        self.server = version_wait(self.node(flags=PREVIOUS))
         self.watcher = Watcher(self.server.addr)
         self.addCleanup(self.watcher.close)
 
@@ -64,10 +78,10 @@ class OneNode(DraxTestCase):
         call("put", "d", "outside")
         call("put", "c", "3")
         call("lease_revoke", lease)
-        first = {"value": b"1", "index": 1, "created": 1, "version": 1}
+        first: Pair = {"value": b"1", "index": 1, "created": 1, "version": 1}
         second = {"value": b"2", "index": 2, "created": 1, "version": 2, "lease": lease}
         third = {"value": b"3", "index": 4, "created": 4, "version": 1}
-        wanted = [
+        wanted: list[Pair] = [
             {"type": "put", "key": "b", **second, "previous": first},
             {"type": "put", "key": "c", **third, "previous": None},
             {"type": "delete", "key": "b", "index": 5, "previous": second},
@@ -98,7 +112,7 @@ class OneNode(DraxTestCase):
         fill(self.server, "t/", 10, b"new")
         self.assertTrue(pairs_read(self.server, "t/", "t0", revision=revision + 1) == then)
         self.server.crash()
-        self.server.start()
+        version_wait(self.server.start())
         self.assertTrue(pairs_read(self.server, "t/", "t0", revision=revision) == then[:-1])
 
     def test_progress_does_not_pass_an_event_that_was_not_sent(self) -> None:
@@ -111,7 +125,8 @@ class OneNode(DraxTestCase):
         wait_until(lambda: progress() == 1, 15, "progress")
         self.server.call("put", "k", "1")
         self.server.call("put", "other", "2")
-        self.assertEqual(self.watcher.call("watch_progress", [watch]), {"progress": 1, "revision": 3})
+        result = self.watcher.call("watch_progress", [watch])
+        self.assertEqual(result, {"progress": 1, "revision": 3})
         self.watcher.credit(watch, 1)
         wait_until(lambda: progress() == 3, 15, "progress")
         events = [event for note in self.watcher.notes for event in note["events"]]
@@ -144,7 +159,8 @@ class OneNode(DraxTestCase):
 
 class ThreeNodes(DraxTestCase):
     def test_nodes_with_different_settings_agree(self) -> None:
-        nodes = self.cluster(3, each=lambda i: {"flags": PREVIOUS if i else ()}).nodes
+        cluster = self.cluster(3, each=lambda i: {"flags": PREVIOUS if i else ()})
+        nodes = [version_wait(node) for node in cluster.nodes]
         for value in "1234":
             nodes[0].call("put", "k", value)
         self.fails("COMPACTED", nodes[0].call, "get", "k", revision=2)
@@ -159,7 +175,8 @@ class ThreeNodes(DraxTestCase):
         while "compacted" not in note:
             note = watcher.note()
         self.assertEqual((note["compacted"], note["events"]), (2, []))
-        nodes[1].restart()
+        version_wait(nodes[1].restart())
+        cluster.leader()
         for node in nodes[1:]:
             self.assertEqual(node.call("get", "k", revision=2)["value"], b"2")
             error = self.fails("COMPACTED", node.call, "get", "k", revision=1)
@@ -171,14 +188,14 @@ class ThreeNodes(DraxTestCase):
 
 class Rights(KeyedTestCase):
     def test_one_grant_must_cover_what_is_watched_or_read(self) -> None:
-        self.first.call("put", "r/a", "1")
+        version_wait(self.first).call("put", "r/a", "1")
         user = self.user(read=["r"])
         client = self.connect(user)
         self.assertEqual(client.call("range", "r/", "r0", revision=1)["count"], 1)
         for end in ("r1", ""):
             self.denied(client, "watch_range", "r/", end)
             self.denied(client, "range", "r/", end, revision=1)
-        self.denied(client, "watch_range", "s", None)
+        self.denied(client, "watch_range", "s", False)
         self.denied(client, "get", "s", revision=1)
         self.denied(client, "compact", 1)
 

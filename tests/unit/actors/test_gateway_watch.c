@@ -754,7 +754,7 @@ static void ranges_hear_what_is_within_them(void **state) {
     version_2_comes(f);
     uint64_t a = watch_begins(f, 'A', "[0, 1, \"watch_range\", [\"b\", \"d\"]]", 5);
     uint64_t b = watch_begins(f, 'B', "[0, 1, \"watch_range\", [\"d\", \"\"]]", 5);
-    uint64_t c = watch_begins(f, 'C', "[0, 1, \"watch_range\", [\"a\", nil]]", 5);
+    uint64_t c = watch_begins(f, 'C', "[0, 1, \"watch_range\", [\"a\", false]]", 5);
     (void) watch_begins(f, 'D', "[0, 1, \"watch_range\", [\"z\", \"a\"]]", 5);
     change_comes(f, 6, EVENT("b", 6));
     event_expected(f, 'A', a, "\"events\": [" EVENT("b", 6) "], \"next\": 7");

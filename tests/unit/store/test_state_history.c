@@ -262,7 +262,8 @@ static int short_log_entry(void *hint, uint64_t index, slice_t *payload) {
 static void history_text_short(world_t *world, uint64_t gone, buffer_t *text) {
     short_log_t log = {world, gone};
     history_source_t source = {&log, short_log_entry};
-    history_query_t query = {filter_of("", true), state_history_first(world->state), ALL, ALL, false};
+    history_query_t query = {
+        filter_of("", true), state_history_first(world->state), ALL, ALL, false};
     history_page_t page;
     buffer_t events = {0}, outcome = {0};
     assert_int_equal(state_history(world->state, &query, &source, &events, &page), 0);

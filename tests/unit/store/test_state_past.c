@@ -217,8 +217,8 @@ static const char *const reads[] = {
     "'range', ['a/1', '', {'limit': 3, 'reverse': true, 'keys_only': true, 'full': true",
     "'range', ['b', 'c', {'count_only': true",
     "'range', ['', 'b', {'limit': 1, 'count': false",
-    "'range', ['a/1', nil, {'full': true",
-    "'range', ['b/2', nil, {'keys_only': true",
+    "'range', ['a/1', false, {'full': true",
+    "'range', ['b/2', false, {'keys_only': true",
 };
 
 static const char *write_random(const world_t *world, uint64_t *seed) {
