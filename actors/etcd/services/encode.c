@@ -47,7 +47,7 @@ void encode_span(encoder_t *self, span_t span) {
     }
     pack_bin(&self->bytes, start.data, start.size);
     if (span.single) {
-        pack_nil(&self->bytes);
+        pack_bool(&self->bytes, false);
         return;
     }
     slice_t end = bound_shorten(span.end, false, scratch);
