@@ -1,0 +1,109 @@
+"""What the tests of third-party programs share: three nodes, processes and HTTP requests."""
+
+import http.client
+import json
+import os
+import shutil
+import ssl
+import sys
+import urllib.parse
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from etcd_harness import EtcdTestCase
+from harness import Process, log_tail, put_until_done, wait_until
+
+PATIENCE_S = 120
+# The programs use no proxy, look for no updates, and report to nobody.
+ENVIRONMENT = {
+    "no_proxy": "*",
+    "NO_PROXY": "*",
+    "CHECKPOINT_DISABLE": "1",
+    "OPTOUT_LICENSE_REPORTING": "true",
+    "DBUS_SESSION_BUS_ADDRESS": "disabled:",
+}
+
+
+class Response(NamedTuple):
+    status: int  # 0 if there was no response
+    text: str
+
+    @property
+    def ok(self) -> bool:
+        return 200 <= self.status < 300
+
+    def json(self) -> Any:
+        return json.loads(self.text)
+
+
+def fetch(url: str, method: str = "GET", body: Any = None, headers: dict[str, str] | None = None,
+          ca_file: str | None = None) -> Response:
+    """One HTTP request with a JSON body. An HTTPS server must have a certificate from `ca_file`."""
+    parts = urllib.parse.urlsplit(url)
+    connection = http.client.HTTPConnection(parts.netloc, timeout=30)
+    try:
+        if parts.scheme == "https":
+            context = ssl.create_default_context(cafile=ca_file)
+            connection = http.client.HTTPSConnection(parts.netloc, timeout=30, context=context)
+        connection.request(method, url.partition(parts.netloc)[2],
+                           None if body is None else json.dumps(body),
+                           {"Content-Type": "application/json", **(headers or {})})
+        response = connection.getresponse()
+        return Response(response.status, response.read().decode())
+    except (OSError, http.client.HTTPException) as error:
+        return Response(0, str(error))
+    finally:
+        connection.close()
+
+
+def etcd_addrs(nodes: list[Any]) -> list[str]:
+    return [node.etcd for node in nodes]
+
+
+class ProgramTestCase(EtcdTestCase):
+    """Each test has three new nodes, `drax`, and a directory, `folder`."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.drax = self.etcd_cluster(3)
+        self.addrs = etcd_addrs(self.drax.nodes)
+        self.urls = [f"http://{addr}" for addr in self.addrs]
+        self.folder: str = self.directory()
+        self.processes: list[Process] = []
+
+    def file_write(self, name: str, text: str) -> str:
+        path = os.path.join(self.folder, name)
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(text)
+        return path
+
+    def start(self, *argv: str, env: dict[str, str] | None = None) -> Process:
+        """Starts a program that ends with the test. Its log has both of its output streams."""
+        self.assertTrue(shutil.which(argv[0]), f"{argv[0]} is missing; ./run interop installs it")
+        process = Process(["sh", "-c", 'exec "$@" >&2', "sh", *argv],
+                          {**ENVIRONMENT, "HOME": self.folder, **(env or {})}, cwd=self.folder)
+        self.addCleanup(process.close)
+        self.processes.append(process)
+        return process
+
+    def finish(self, process: Process, timeout: float = PATIENCE_S) -> str:
+        """Waits until a program has ended successfully, and returns its output."""
+        code = process.wait(timeout)
+        process.close()
+        self.assertEqual(code, 0, log_tail(process.log))
+        return "\n".join(process.lines())
+
+    def eventually(self, what: str, condition: Callable[[], Any]) -> Any:
+        try:
+            return wait_until(condition, PATIENCE_S, what, interval=0.2)
+        except AssertionError:
+            for process in self.processes:
+                print(f"\n{process.log[0]}\n{log_tail(process.log[1:], 20)}", file=sys.stderr)
+            raise
+
+    def drax_leader_kill(self) -> None:
+        """Kills the node that leads, and waits until the other two accept writes."""
+        self.drax.leader().crash()
+        for node in self.drax.nodes:
+            if node.alive():
+                put_until_done(node, "leader-killed", "", PATIENCE_S)

@@ -1,0 +1,47 @@
+#!/usr/bin/env bash
+# run.sh BUILD [TEST...]: tests the programs in BUILD/bin with third-party programs (./run interop).
+# run.sh --packages: prints the Debian packages that must be installed first.
+#
+# Programs that Debian 12 lacks are installed into BUILD/programs. Without a TEST, such as
+# test_vault, all tests in this folder run.
+set -euo pipefail
+here=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
+
+PACKAGES=(etcd-server python3-etcd3 python3-tooz python3-testtools python3-fixtures
+    patroni python3-etcd postgresql golang-go golang-etcd-server-dev openssl)
+CONDA_PACKAGES=(kubernetes-server=1.34 vault=2.0 traefik=3.7 coredns=1.8)
+NPM_PACKAGE=etcd3@1.1.2
+
+if [ "$1" = --packages ]; then
+    printf '%s\n' "${PACKAGES[@]}"
+    exit
+fi
+build=$(realpath "$1")
+programs=$build/programs
+shift
+
+programs_install() {
+    local wanted="${CONDA_PACKAGES[*]} $NPM_PACKAGE"
+    [ "$(cat "$programs/installed" 2>/dev/null)" != "$wanted" ] || return 0
+    if ! command -v micromamba >/dev/null; then
+        echo "run: micromamba is needed to install ${CONDA_PACKAGES[*]} from conda-forge." >&2
+        echo "Put it on the PATH and try again. See https://mamba.readthedocs.io/ for how." >&2
+        exit 1
+    fi
+    micromamba create -y -q -p "$programs/conda" --override-channels -c conda-forge \
+        "${CONDA_PACKAGES[@]}"
+    npm install --prefix "$programs" --ignore-scripts --no-audit --no-fund --no-update-notifier \
+        "$NPM_PACKAGE"
+    echo "$wanted" >"$programs/installed"
+}
+
+programs_install
+"$here/../bench/etcd.sh" "$build/etcd"
+
+export PATH=$programs/conda/bin:$PATH NODE_PATH=$programs/node_modules
+export PYTHONPATH=$here/../cluster:$here/../etcd DRAX_BIN=$build/bin
+export DRAX_TEST_BUILT=$programs/etcd-suite DRAX_TEST_TIMED=1
+# ./run check compares with Debian 12's etcd 3.4. This is 3.5.16, the version that Drax reports.
+export DRAX_TEST_ETCD=$build/etcd/usr/bin/etcd DRAX_TEST_SEEDS=${DRAX_TEST_SEEDS:-1,10}
+cd "$here"
+exec /usr/bin/python3 -B -m unittest -v "$@"

@@ -1,0 +1,228 @@
+"""Sends the same random requests and watches to etcd and to three Drax nodes, and compares every
+field of every response. differences.py has the differences that are allowed.
+
+DRAX_TEST_SEEDS=FIRST,COUNT chooses other seeds, and DRAX_TEST_ETCD names another etcd program.
+"""
+
+import contextlib
+import copy
+import os
+from collections.abc import Callable
+from typing import Any
+
+import differences
+from api_client import Client, Leases, Message, WatchStream
+from etcd_harness import EtcdTestCase
+from harness import Process, ports_find, wait_until
+from programs import etcd_addrs, fetch
+from random_requests import FEW_KEYS, MANY_KEYS, TXN_OPERATIONS_MAX, Requests
+
+FIRST_SEED, SEEDS = map(int, os.environ.get("DRAX_TEST_SEEDS", "1,1").split(","))
+NODES = 3
+REPORTS_MAX = 10
+
+
+def brief(value: Any) -> Any:
+    """Shortens long values for a report."""
+    if isinstance(value, dict):
+        return {name: brief(inner) for name, inner in value.items()}
+    if isinstance(value, list):
+        return [brief(inner) for inner in value]
+    return value[:8] + b"..." if isinstance(value, bytes) and len(value) > 16 else value
+
+
+def first_difference(etcd: Any, drax: Any, path: str = "response") -> str | None:
+    if etcd == drax:
+        return None
+    if isinstance(etcd, dict) and isinstance(drax, dict) and ("code" in etcd) == ("code" in drax):
+        name = next(name for name in {**etcd, **drax} if etcd.get(name) != drax.get(name))
+        return first_difference(etcd.get(name), drax.get(name), f"{path}.{name}")
+    if isinstance(etcd, list) and isinstance(drax, list):
+        for index, (left, right) in enumerate(zip(etcd, drax)):
+            if left != right:
+                return first_difference(left, right, f"{path}[{index}]")
+        path += f" ({len(etcd)} and {len(drax)} items)"
+    return f"{path}\n    etcd: {brief(etcd)!s:.800}\n    Drax: {brief(drax)!s:.800}"
+
+
+class Store:
+    """A client and a watch stream for each node of one store."""
+
+    def __init__(self, addrs: list[str], stack: contextlib.ExitStack) -> None:
+        leases = Leases()
+        self.clients = [stack.enter_context(contextlib.closing(Client(a, leases))) for a in addrs]
+        self.streams = [stack.enter_context(contextlib.closing(WatchStream(client)))
+                        for client in self.clients]
+
+
+class Run:
+    """One seed's steps. Each step sends one request to etcd and to a random node of Drax."""
+
+    def __init__(self, requests: Requests, etcd: Store, drax: Store) -> None:
+        self.requests = requests
+        self.etcd, self.drax = etcd, drax
+        self.node = 0
+        self.step = 0
+        self.watches: dict[tuple[int, int], Message] = {}  # by node and watch id
+        self.reports: list[str] = []
+
+    def play(self, steps: int) -> None:
+        requests = self.requests
+        weights: dict[Callable[[], object], int] = {
+            lambda: self.call("Put", requests.put()): 24,
+            lambda: self.call("Range", requests.range()): 25,
+            lambda: self.call("DeleteRange", requests.delete_range()): 5,
+            lambda: self.call("Txn", requests.txn()): 28,
+            self.lease_grant: 2,
+            lambda: self.call("LeaseRevoke", {"ID": requests.lease()}): 1,
+            lambda: self.call("LeaseKeepAlive", {"ID": requests.lease()}): 1,
+            lambda: self.call("LeaseTimeToLive", requests.time_to_live()): 3,
+            lambda: self.call("LeaseLeases", {}): 1,
+            self.compact: 1,
+            self.watch_create: 4,
+            self.watch_cancel: 2,
+            self.progress_request: 1,
+        }
+        for self.step in range(steps):
+            self.node = requests.random.randrange(NODES)
+            requests.random.choices(list(weights), list(weights.values()))[0]()
+        self.events_compare()
+
+    def compare(self, what: str, etcd: Message, drax: Message) -> None:
+        found = first_difference(differences.response_normalize(etcd),
+                                 differences.response_normalize(drax))
+        if found:
+            self.reports.append(f"step {self.step}, node {self.node}, revision "
+                                f"{self.requests.revision}: {what:.1200}\n  {found}")
+            assert len(self.reports) < REPORTS_MAX, "too many differences"
+
+    def node_catch_up(self) -> None:
+        """Needed before a request that a node answers from its own state, which may be behind."""
+        response = self.drax.clients[self.node].call("Range", {"key": b"a", "count_only": True})
+        assert response["header"]["revision"] == self.requests.revision, "the stores have diverged"
+
+    def call(self, method: str, request: Message) -> Message:
+        """Compares the two responses, and returns etcd's."""
+        if method.startswith("Lease") or "serializable" in str(request):
+            self.node_catch_up()
+        as_json = self.requests.chance(0.25)
+        adapted = differences.request_adapt(copy.deepcopy(request))
+        etcd = self.etcd.clients[self.node].call(method, adapted, as_json)
+        drax = self.drax.clients[self.node].call(method, request, as_json)
+        if not differences.another_error_of_the_same_txn(request, etcd, drax):
+            self.compare(f"{method} {'as JSON ' * as_json}{brief(request)}", etcd, drax)
+        if "header" in etcd:
+            self.requests.revision = etcd["header"]["revision"]
+        if etcd != drax:
+            self.node_catch_up()
+        return etcd
+
+    def fill(self) -> None:
+        keys = self.requests.keys
+        for first in range(0, len(keys), TXN_OPERATIONS_MAX):
+            self.call("Txn", self.requests.bulk_put(keys[first:first + TXN_OPERATIONS_MAX]))
+
+    def lease_grant(self) -> None:
+        response = self.call("LeaseGrant", self.requests.lease_grant())
+        if "ID" in response:
+            self.requests.leases.append(response["ID"])
+
+    def compact(self) -> None:
+        self.events_compare()  # because a compaction cancels the watches that are behind
+        request = self.requests.compaction()
+        if "header" in self.call("Compact", request):
+            self.requests.compacted = request["revision"]
+
+    # ---- watches ----
+
+    def stream_call(self, what: str, call: Callable[[WatchStream], Message]) -> Message:
+        self.node_catch_up()
+        etcd, drax = (call(store.streams[self.node]) for store in (self.etcd, self.drax))
+        self.compare(what, etcd, drax)
+        return etcd
+
+    def watch_create(self) -> None:
+        request = self.requests.watch()
+        if 0 < request.get("start_revision", 0) < self.requests.compacted:
+            self.compacted_watch_create(request)
+            return
+        response = self.stream_call(f"watch {request}", lambda stream: stream.create(request))
+        if "canceled" not in response:
+            start = {"start_revision": self.requests.revision + 1}
+            self.watches[self.node, response.get("watch_id", 0)] = start | request
+
+    def compacted_watch_create(self, request: Message) -> None:
+        """Uses a new stream, because etcd 3.5 reports no progress on a stream with such a watch."""
+        self.node_catch_up()
+        results = []
+        for store in (self.etcd, self.drax):
+            with contextlib.closing(WatchStream(store.clients[self.node])) as stream:
+                first = stream.create(request)
+                results.append({"first": first, "second": "canceled" in first or stream.control()})
+        self.compare(f"watch {request}", *results)
+
+    def watch_cancel(self) -> None:
+        if self.watches:
+            self.events_compare()
+            self.node, watch_id = self.requests.pick(*self.watches)
+            del self.watches[self.node, watch_id]
+            self.stream_call(f"cancel watch {watch_id}", lambda stream: stream.cancel(watch_id))
+
+    def progress_request(self) -> None:
+        """etcd 3.5 answers only if the stream has watches, and all of them have caught up."""
+        self.events_compare()
+        starts = [w["start_revision"] for (node, _), w in self.watches.items() if node == self.node]
+        if starts and max(starts) < self.requests.revision:
+            self.stream_call("progress request", WatchStream.progress)
+
+    def events_compare(self) -> None:
+        """Puts and deletes a key of each watch, so that it is known which event comes last."""
+        keys = sorted({watch["key"] or b"\0" for watch in self.watches.values()})
+        self.call("Txn", self.requests.bulk_put(keys))
+        self.call("Txn", {"success": [{"request_delete_range": {"key": key}} for key in keys]})
+        for (node, watch_id), watch in self.watches.items():
+            last = self.requests.revision - (watch.get("filters") == ["NODELETE"])
+            awaited = last if watch["start_revision"] <= last else 0
+            etcd, drax = (
+                differences.events_at_compaction(store.streams[node].events_take(watch_id, awaited),
+                                                 self.requests.compacted)
+                for store in (self.etcd, self.drax))
+            differences.key_changed_twice(etcd, drax)
+            self.compare(f"events of watch {watch}", {"events": etcd}, {"events": drax})
+
+
+class Differential(EtcdTestCase):
+    def etcd_start(self, stack: contextlib.ExitStack) -> str:
+        client, peer = (f"http://127.0.0.1:{port}" for port in ports_find(2))
+        process = Process([
+            os.environ.get("DRAX_TEST_ETCD", "etcd"), "--data-dir", self.directory(),
+            "--listen-client-urls", client, "--advertise-client-urls", client,
+            "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+            "--initial-cluster", f"default={peer}", "--unsafe-no-fsync"], {"no_proxy": "*"})
+        stack.callback(process.close)
+        return client.removeprefix("http://")
+
+    def seed_play(self, seed: int, keys: list[bytes], steps: int) -> None:
+        with self.subTest(seed=seed), contextlib.ExitStack() as stack:
+            etcd = self.etcd_start(stack)
+            cluster = self.etcd_cluster(NODES)
+            stack.callback(cluster.close)
+            wait_until(lambda: fetch(f"http://{etcd}/health").ok, 60, "etcd serves")
+            drax = Store(etcd_addrs(cluster.nodes), stack)
+            run = Run(Requests(seed, keys), Store([etcd] * NODES, stack), drax)
+            try:
+                if keys is MANY_KEYS:
+                    run.fill()
+                run.play(steps)
+            except AssertionError as error:
+                run.reports.append(f"step {run.step}: {error}")
+            if run.reports:
+                self.fail("\n".join([f"replay with DRAX_TEST_SEEDS={seed},1", *run.reports]))
+
+    def test_few_keys(self) -> None:
+        for seed in range(FIRST_SEED, FIRST_SEED + SEEDS):
+            self.seed_play(seed, FEW_KEYS, 1000)
+
+    def test_ranges_of_several_pages(self) -> None:
+        for seed in range(FIRST_SEED, FIRST_SEED + SEEDS):
+            self.seed_play(seed, MANY_KEYS, 40)
