@@ -77,7 +77,7 @@ void call_head_pack(buffer_t *out, uint32_t msgid, const char *method, size_t co
 
 param_t call_end_param(const void *end, size_t size) {
     if (!end && size == SIZE_MAX)
-        return (param_t){PARAM_NUMBER, {NULL, 0}, 0};
+        return (param_t){PARAM_FALSE, {NULL, 0}, 0};
     return (param_t){PARAM_KEY, {end, size}, 0};
 }
 
@@ -89,6 +89,9 @@ void call_param_pack(buffer_t *out, const param_t *param) {
         break;
     case PARAM_VALUE:
         pack_bin(out, param->bytes.data, param->bytes.size);
+        break;
+    case PARAM_FALSE:
+        pack_bool(out, false);
         break;
     case PARAM_NUMBER:
         if (param->number == 0)

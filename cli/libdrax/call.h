@@ -25,7 +25,7 @@ typedef enum {
 
 typedef enum { CALL_WAITING, CALL_SENT, CALL_DONE } call_state_t;
 
-typedef enum { PARAM_KEY, PARAM_VALUE, PARAM_TEXT, PARAM_NUMBER } param_kind_t;
+typedef enum { PARAM_KEY, PARAM_VALUE, PARAM_TEXT, PARAM_NUMBER, PARAM_FALSE } param_kind_t;
 
 typedef struct param {
     param_kind_t kind;
@@ -100,7 +100,7 @@ int call_new(call_t **out, const call_spec_t *spec, uint32_t msgid, const client
              uint64_t seq);
 /* A request up to its `count` parameters. */
 void call_head_pack(buffer_t *out, uint32_t msgid, const char *method, size_t count);
-/* The end of a range, which is nil for DRAX_ONE_KEY. */
+/* The end of a range, which is false for DRAX_ONE_KEY. */
 param_t call_end_param(const void *end, size_t size);
 /* One parameter as it stands in a request. */
 void call_param_pack(buffer_t *out, const param_t *param);

@@ -534,7 +534,7 @@ static size_t key_params_encode(const request_t *request, buffer_t *out) {
         method == METHOD_RANGE || method == METHOD_DELETE_RANGE || method == METHOD_WATCH_RANGE;
     pack_key(out, request->key.data, request->key.size);
     if (range && request->single)
-        pack_nil(out);
+        pack_bool(out, false);
     else if (range)
         pack_key(out, request->end.data, request->end.size);
     if (valued)
