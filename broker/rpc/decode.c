@@ -229,7 +229,7 @@ static int previous_decode(slice_t *rest, request_t *out) {
 static int end_decode(slice_t *rest, request_t *out) {
     slice_t peek = *rest;
     bool has_end = true;
-    if (!nil_take(&peek) && (bool_decode(&peek, &has_end) != 0 || has_end))
+    if (bool_decode(&peek, &has_end) != 0 || has_end)
         return rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, &out->end);
     *rest = peek;
     out->single = true;

@@ -333,6 +333,8 @@ static void refused_table(void **unused) {
         {"range", "[\"a\"]"},
         {"range", "[\"a\", {}]"},
         {"range", "[\"\", false]"},
+        {"range", "[\"a\", nil]"},
+        {"range", "[\"a\", true]"},
         {"range", "[nil, \"a\"]"},
         {"range", "[\"a\", \"b\", {\"whole\": 1}]"},
         {"range", "[\"a\", \"b\", {\"revision\": 0}]"},
