@@ -110,7 +110,7 @@ void rpc_version_need(request_t *request, unsigned version);
 int rpc_compares_decode(slice_t *rest, request_t *txn, rpc_error_t *error);
 int rpc_operations_decode(slice_t *rest, const char *branch, slice_t *out, request_t *txn,
                           rpc_error_t *error);
-/* Reads a list of public keys, or of directories; *out is the list without its head. DRAX_EPROTO. */
+/* Reads a list of public keys or directories; *out is the list without its head. DRAX_EPROTO. */
 int rpc_public_keys_decode(slice_t *rest, slice_t *out);
 int rpc_directories_decode(slice_t *rest, slice_t *out);
 

@@ -29,9 +29,9 @@ typedef struct page {
     uint64_t limit; /* 0: none */
     bool keys_only;
     bool full_pairs, whole; /* the options `full` and `whole` */
-    state_t *lives;   /* not NULL: pairs tell what is left of theirs, */
-    uint64_t time_ms; /* at this time */
-    bool full; /* `more` */
+    state_t *lives;         /* not NULL: pairs tell what is left of theirs, */
+    uint64_t time_ms;       /* at this time */
+    bool full;              /* `more` */
 } page_t;
 
 static inline size_t page_most_bytes(const page_t *self) {
