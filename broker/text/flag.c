@@ -60,7 +60,7 @@ static const released_t release_0_2[] = {
     {0},
 };
 
-static const released_t *const releases[] = {release_0_1, release_0_2};
+static const released_t *const releases[] = {release_0_1, release_0_2, NULL};
 
 /* An abbreviated flag as it was typed, and the released flags that it matches. */
 typedef struct typed {
@@ -96,7 +96,7 @@ static const struct option *old_flag(const char *program, const char *command, c
     typed_t typed = {.name = word + 2, .size = strcspn(word + 2, "="), .options = options};
     if (typed.size == 0 || option_named(options, typed.name, typed.size))
         return NULL;
-    for (size_t i = 0; typed.count == 0 && i < sizeof releases / sizeof *releases; i++)
+    for (size_t i = 0; typed.count == 0 && releases[i]; i++)
         for (const released_t *row = releases[i]; row->command; row++)
             if (strcmp(row->command, program) == 0 || strcmp(row->command, command) == 0)
                 flags_search(&typed, row->flags);

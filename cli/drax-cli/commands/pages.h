@@ -16,8 +16,8 @@ typedef struct pages {
     const char *start, *end; /* only those from start on, and before end */
     uint64_t limit, page_limit; /* pairs in all, and at a time; 0: any number */
     bool keys_only, stale;
-    bool lives; /* pairs tell their ttl_ms, and whether they are a lock */
-    bool full;  /* pairs also have created, version and lease */
+    bool lives;        /* pairs tell their ttl_ms, and whether they are a lock */
+    bool full;         /* pairs also have created, version and lease */
     bool shallow;      /* only one level of the directory; not with `revision` */
     uint64_t revision; /* the revision at which to read; 0: each page shows the current keys */
 

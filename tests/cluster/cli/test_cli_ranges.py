@@ -4,6 +4,7 @@ import json
 import unittest
 
 from cli.test_cli_watch import Watcher
+from harness import ServerTestCase
 from typist import Typist
 
 
@@ -12,7 +13,7 @@ class Keeping(Typist):
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.shared = []
+        super(ServerTestCase, cls).setUpClass()  # skips the node without the flag
         cls.server = cls.class_node(flags=["--history-previous", "on"])
 
     def put(self, key: str | bytes, value: str | bytes, **options: int) -> int:
