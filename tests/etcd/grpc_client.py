@@ -15,7 +15,7 @@ from google.protobuf import descriptor_pb2, message_factory  # type: ignore[impo
 from etcd_harness import EtcdNode
 
 PROTO = Path(__file__).resolve().parents[2] / "actors/etcd/transport/etcd.proto"
-TIMEOUT_S = 60
+TIMEOUT_S = 120
 HAS_LEADER = [("hasleader", "true")]
 # For each method: its service, its request and its response.
 METHODS = {

@@ -82,10 +82,11 @@ class Watch(EtcdTestCase):
         self.stream.create(key=b"idle")
         self.stream.send(create_request={"key": b"behind", "start_revision": revisions[0]})
         self.stream.send(progress_request={})
+        self.stream.send(progress_request={})
         self.assertTrue(self.stream.next().created)
         self.assertEqual([event.kv.mod_revision for event in self.stream.events(30)], revisions)
-        got = self.stream.next()
-        self.assertEqual((got.watch_id, got.header.revision), (-1, revisions[-1]))
+        for got in self.stream.next(), self.stream.next():
+            self.assertEqual((got.watch_id, got.header.revision), (-1, revisions[-1]))
 
     def test_a_slow_reader_costs_little_memory_and_misses_nothing(self) -> None:
         watchers, value = 100, bytes(150000)  # 150 MB, if it were all buffered

@@ -53,6 +53,7 @@ typedef struct stream {
     uint64_t sent_revision; /* the highest from which the client may resume any watcher */
     struct {
         bool wanted;
+        bool again;      /* the client has asked again while it was waiting */
         bool outdated;   /* a feed has begun again since watch_progress was sent */
         uint64_t target; /* the store's revision when the client asked; 0: not known yet */
         timeout_t retry;
@@ -129,8 +130,12 @@ static void progress_answered(void *hint, const native_answer_t *answer) {
         progress_retry(self);
         return;
     }
-    self->progress.wanted = false;
     response_send(self, response_of(NO_WATCH_ID), reached);
+    self->progress.wanted = self->progress.again;
+    self->progress.again = false;
+    self->progress.target = 0;
+    if (self->progress.wanted)
+        progress_retry(self);
 }
 
 static void progress_ask(void *hint) {
@@ -352,9 +357,12 @@ static void watch_request(task_t *task) {
     } else if (request->request_case == ETCD__WATCH_REQUEST__REQUEST_CANCEL_REQUEST) {
         cancel_serve(self, request->cancel_request->watch_id);
     } else if (request->request_case == ETCD__WATCH_REQUEST__REQUEST_PROGRESS_REQUEST) {
+        /* The earlier request keeps its target, which a lagging stream might never reach if it
+         * moved with every request. */
+        self->progress.again = self->progress.wanted;
         self->progress.wanted = true;
-        self->progress.target = 0;
-        progress_ask(self);
+        if (!self->progress.again)
+            progress_ask(self);
     }
 }
 
