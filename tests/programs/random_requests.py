@@ -145,7 +145,11 @@ class Requests:
 
     def watch(self) -> Message:
         request = self.interval(single=0.3) | self.flags(prev_kv=0.5)
-        if self.chance(0.6):
+        if self.chance(0.05):
+            request["range_end"] = request["key"]
+        if self.chance(0.2):
+            request["start_revision"] = max(1, self.compacted - self.pick(0, 1))
+        elif self.chance(0.5):
             request["start_revision"] = self.some_revision() + self.pick(0, 0, 0, 5)
         if self.chance(0.3):
             request["filters"] = [self.pick("NOPUT", "NODELETE")]
