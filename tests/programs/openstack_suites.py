@@ -15,6 +15,8 @@ TIMED = {"test_timeout", "test_watch_key", "test_watch_prefix", "test_watch_unic
          "test_sequential_watch_prefix_once", "test_get_lock_concurrency_locking_same_lock"}
 # This test connects to another port, and not to the store.
 UNRELATED = {"test_connection_error_bad_host"}
+# This test fails with etcd too, because Debian's python3-etcd3 cannot wait for a lock.
+BROKEN_WITH_GRPC = {"test_get_lock_concurrency_locking_same_lock"}
 
 
 def etcd3gw_cases(addr: str) -> list[type[unittest.TestCase]]:
@@ -40,6 +42,8 @@ def tooz_cases(url: str) -> list[type[unittest.TestCase]]:
 def main(suite: str, addr: str, which: str = "") -> int:
     cases = etcd3gw_cases(addr) if suite == "etcd3gw" else tooz_cases(f"{suite}://{addr}")
     omitted = UNRELATED if which == "all" else UNRELATED | TIMED
+    if suite == "etcd3":
+        omitted = omitted | BROKEN_WITH_GRPC
     tests = [case(name) for case in cases
              for name in unittest.defaultTestLoader.getTestCaseNames(case) if name not in omitted]
     result = unittest.TextTestRunner().run(unittest.TestSuite(tests))

@@ -16,7 +16,7 @@ class OpenStack(ProgramTestCase):
     def test_suites(self) -> None:
         addr = self.drax.followers()[0].etcd
         # tooz skips the tests of features that a driver lacks, so count the tests that remain.
-        for suite, at_least in (("etcd3gw", 18), ("etcd3+http", 40), ("etcd3", 40)):
+        for suite, at_least in (("etcd3gw", 18), ("etcd3+http", 49), ("etcd3", 52)):
             with self.subTest(suite):
                 runner = self.start(sys.executable, "-B", RUNNER, suite, addr, *WHICH)
                 output = self.finish(runner, timeout=300)
