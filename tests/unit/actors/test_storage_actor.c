@@ -540,7 +540,7 @@ static void a_watch_waits_until_the_log_is_applied_again(void **state) {
     open_now(f);
     buffer_t question = {0}, batch = {0};
     slice_t key = {(const uint8_t *) "k", 1};
-    past_question_write(&question, &(past_question_t){.key = key, .from = 1});
+    past_question_write(&question, &(past_question_t){.filter.key = key, .from = 1});
     batch_begin(&batch, 1);
     batch_add(&batch, 42, (slice_t){question.data, question.size});
     comes(f, ACTOR_GATEWAY,
