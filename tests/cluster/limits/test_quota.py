@@ -1,9 +1,8 @@
 """--quota: a cluster whose state has reached it takes deletes only, until they have freed space."""
 
-import subprocess
 import unittest
 
-from harness import CLI, DraxTestCase, put_until_done
+from harness import DraxTestCase, cli_run, put_until_done, wait_until
 from wire import RpcError
 
 QUOTA_BYTES = 16 << 20
@@ -16,17 +15,21 @@ class Quota(DraxTestCase):
         cluster = self.cluster(3, flags=["--quota", "16MiB"])
         node = cluster.followers()[0]
         client = self.client(node)
-        with self.assertRaises(RpcError) as refused:
-            for number in range(2 * QUOTA_BYTES // len(VALUE)):
-                client.call("put", f"data/{number}", VALUE)
-        self.assertEqual(refused.exception.code, "UNAVAILABLE")
-        self.assertIn("space", refused.exception.text)
-        self.assertGreater(number * len(VALUE), QUOTA_BYTES // 4)
-        self.assertEqual(client.call("get", "data/0")["value"], VALUE)
+        numbers = iter(range(2 * QUOTA_BYTES // len(VALUE)))
 
-        doctor = subprocess.run([CLI, "--endpoints", node.addr, "doctor"], capture_output=True,
-                                text=True, check=False)
-        self.assertIn("quota: ", doctor.stdout)
+        def reported() -> bool:
+            """The size may fall below the quota again, when LevelDB removes a file that it has
+            just rewritten. So this fills the state again before each look."""
+            with self.assertRaises(RpcError) as refused:
+                for number in numbers:
+                    client.call("put", f"data/{number}", VALUE)
+            self.assertEqual(refused.exception.code, "UNAVAILABLE")
+            self.assertIn("space", refused.exception.text)
+            self.assertGreater(number * len(VALUE), QUOTA_BYTES // 4)
+            return b"quota: " in cli_run("doctor", endpoints=node.addr)[1]
+
+        wait_until(reported, RESUMED_S, "that doctor names the quota")
+        self.assertEqual(client.call("get", "data/0")["value"], VALUE)
 
         client.call("delete_tree", "data")
         put_until_done(node, "again", "v", RESUMED_S)
