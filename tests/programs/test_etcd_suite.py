@@ -10,10 +10,10 @@ import os
 import subprocess
 import sys
 from pathlib import Path
-from typing import Any
 
-from etcd_harness import EtcdTestCase, b64, call
-from harness import Cluster, environment
+from etcd_harness import EtcdTestCase
+from harness import Cluster, environment, wait_until
+from programs import etcd_addrs, fetch
 
 GOPATH = "/usr/share/gocode"
 SOURCES = Path(GOPATH, "src/go.etcd.io/etcd/integration")
@@ -46,19 +46,18 @@ class EtcdSuite(EtcdTestCase):
     drax: Cluster | None = None
     stores = 0
 
-    def store_empty(self, fresh: bool) -> str:
-        """Returns the address of each node in turn. A fresh store is at revision 1."""
-        if self.drax and fresh:
+    def store_start(self) -> str:
+        """Replaces the cluster by a new one. Returns the address of each of the nodes in turn."""
+        if self.drax:
             self.drax.close()
-        if not self.drax or fresh:
-            self.nodes.clear()  # only the last cluster's logs are of interest
-            self.drax = self.etcd_cluster(3)
+        self.nodes.clear()  # only the last cluster's logs are of interest
+        self.drax = self.etcd_cluster(3)
         self.stores += 1
-        node: Any = self.drax.nodes[self.stores % 3]
-        call(node, "kv/deleterange", key=b64("\0"), range_end=b64("\0"))
-        return node.etcd
+        addr = etcd_addrs(self.drax.nodes)[self.stores % 3]
+        wait_until(lambda: fetch(f"http://{addr}/health").ok, 60, "the etcd API serves")
+        return addr
 
-    def failure(self, program: Path, name: str, fresh: bool) -> str:
+    def failure(self, program: Path, name: str) -> str:
         """Runs one test. Returns the lines that explain its failure, or "" if it has passed."""
         folder, lines = self.directory(), []
         argv = [str(program), "-test.v", f"-test.run=^{name}$", "-test.timeout=60s"]
@@ -70,7 +69,7 @@ class EtcdSuite(EtcdTestCase):
             for line in process.stdout:
                 lines.append(line)
                 if QUESTION in line:
-                    print(self.store_empty(fresh), file=process.stdin, flush=True)
+                    print(self.store_start(), file=process.stdin, flush=True)
         if any(line.startswith(f"--- PASS: {name} ") for line in lines):
             return ""
         reasons = [line for line in lines if "_test.go:" in line or line.startswith("panic")]
@@ -81,10 +80,10 @@ class EtcdSuite(EtcdTestCase):
         built.mkdir(parents=True, exist_ok=True)
         tests_build(built)
         rows = Path(__file__).with_name("etcd_suite.txt").read_text(encoding="utf-8").splitlines()
-        for package, name, store in (row.split() for row in rows if row and row[0] != "#"):
+        for package, name in (row.split() for row in rows if row and row[0] != "#"):
             with self.subTest(name):
                 for attempt in range(1, ATTEMPTS + 1):
-                    failure = self.failure(built / f"{package}.test", name, store == "fresh")
+                    failure = self.failure(built / f"{package}.test", name)
                     if not failure:
                         break
                     print(f"{name}, attempt {attempt}:\n{failure}", file=sys.stderr)
