@@ -208,7 +208,7 @@ class OneHome(SalvageTestCase):
         self.whole_check("rebuilt from the write-ahead log")
 
     def test_its_state_is_damaged(self) -> None:
-        self.flip("state/*/*.ldb", b"early/100")
+        self.flip("state/*/*.ldb", b"v" * 1000)  # a value, because tables abbreviate keys
         self.whole_check("rebuilt from the write-ahead log")
 
     def test_a_large_value_is_gone(self) -> None:
