@@ -53,7 +53,7 @@ typedef struct storage_watch {
     view_slot_t views[STORAGE_VIEWS];
     uint64_t view_count;
     uint64_t flushed_bytes; /* since the start; it determines the generation of a new view */
-    uint64_t users_told; /* the digest of the users that the gateway knows */
+    uint64_t users_told;    /* the digest of the users that the gateway knows */
 } storage_watch_t;
 
 /* watch.c */

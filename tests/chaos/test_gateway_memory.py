@@ -118,7 +118,7 @@ class GatewayMemory(KeyedTestCase):
                 return bool(watcher.watch("watch_tree", "app/pages")["more"])
             return False
 
-        options = {**self.heavy.keys, "RCVHWM": 1, "RCVBUF": 4096}
+        options: dict[str, object] = {**self.heavy.keys, "RCVHWM": 1, "RCVBUF": 4096}
         watchers = [self.enterContext(Watcher(self.first.addr, **options)) for _ in range(3)]
         for watcher in watchers:
             wait_until(functools.partial(begins, watcher), TIMEOUT_S, "a view")

@@ -128,7 +128,7 @@ static void large_writes_send(fixture_t *f) {
         client_sends(f, 'A', "[0, 1, \"put\", [\"k\", \"v\"*4000]]");
 }
 
-/* All blocks in flight get their results after `took_ms`. Returns the bytes in flight after that. */
+/* All blocks in flight get their results after `took_ms`. Returns the bytes in flight then. */
 static size_t blocks_commit(fixture_t *f, uint64_t took_ms) {
     const char *outcomes[LIMIT_BLOCK_COMMANDS];
     for (size_t i = 0; i < LIMIT_BLOCK_COMMANDS; i++)
