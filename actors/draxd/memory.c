@@ -14,6 +14,7 @@
 #define BYTES_PER_MS (1u << 20)
 #define CHECK_MIN_MS 10u
 #define CHECK_MAX_MS 1000u
+#define TRIM_MS 1000u
 #define GROUP_BYTES 512
 /* If a process's limit is below TIGHT_BYTES, malloc maps each allocation of at least MAPPED_BYTES
  * separately. That is slower, but returns the memory to the kernel as soon as it is freed. */
@@ -48,11 +49,22 @@ memory_t memory_allow(uint64_t bytes, const log_t *log) {
     return (memory_t){.log = log, .most = present ? present + bytes : UINT64_MAX};
 }
 
+/* malloc keeps what a past load has freed. That memory would count against the limit, and could not
+ * be lent to another actor, so it goes back to the kernel when memory is short. */
+static uint64_t used_bytes(memory_t *self, uint64_t most, uint64_t now_ms) {
+    uint64_t present = resident_bytes();
+    if (present <= most && (present <= self->most / 2 || now_ms < self->trim_ms))
+        return present;
+    (void) malloc_trim(0);
+    self->trim_ms = now_ms + TRIM_MS;
+    return resident_bytes();
+}
+
 void memory_turn(memory_t *self, uint64_t now_ms) {
     if (self->most == UINT64_MAX || now_ms < self->next_ms)
         return;
-    uint64_t present = self->present = resident_bytes();
     uint64_t most = self->most + self->lent;
+    uint64_t present = self->present = used_bytes(self, most, now_ms);
     if (present > most) {
         log_error(self->log,
                   "this process uses %llu MiB of memory, but its limit is %llu MiB, so it ends",

@@ -22,6 +22,7 @@ typedef struct memory {
     uint64_t lent;    /* extra bytes that it may use for now; set by the caller */
     uint64_t present; /* usage at the last check */
     uint64_t next_ms;
+    uint64_t trim_ms; /* the earliest time to return free memory, unless the limit is exceeded */
 } memory_t;
 
 /* Allows the process to use `bytes` more than it uses now. */

@@ -19,6 +19,7 @@
 #include "tests/support/kv_helper.h"
 
 #define MIB (1ull << 20)
+#define BLOCK_BYTES (32u << 10)
 
 static const log_t log_none = {.actor = "gateway"};
 
@@ -122,6 +123,29 @@ static void test_only_touched_memory_counts(void **state) {
     assert_int_equal(exit_code_of(1024 * MIB, 96 * MIB), EXIT_SOFTWARE);
 }
 
+/* The allocator of glibc, which a sanitizer does not replace. */
+void *glibc_malloc(size_t size) __asm__("__libc_malloc");
+void glibc_free(void *block) __asm__("__libc_free");
+
+static void test_freed_memory_does_not_count(void **state) {
+    (void) state;
+    static char *blocks[96 * MIB / BLOCK_BYTES];
+    const size_t count = sizeof blocks / sizeof blocks[0];
+    int status;
+    pid_t pid = fork();
+    if (pid == 0) {
+        memory_t memory = memory_allow(64 * MIB, &log_none);
+        for (size_t i = 0; i < count; i++)
+            blocks[i] = memset(glibc_malloc(BLOCK_BYTES), 1, BLOCK_BYTES);
+        for (size_t i = 0; i < count - 1; i++) /* the last block keeps the heap from shrinking */
+            glibc_free(blocks[i]);
+        memory_turn(&memory, 1);
+        _exit(0);
+    }
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    assert_int_equal(status, 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_group_limits),
@@ -130,6 +154,7 @@ int main(void) {
         cmocka_unit_test(test_etcd_takes_its_share_from_the_actors),
         cmocka_unit_test(test_the_least_limit_grows_with_the_largest_request),
         cmocka_unit_test(test_only_touched_memory_counts),
+        cmocka_unit_test(test_freed_memory_does_not_count),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
