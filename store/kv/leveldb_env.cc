@@ -6,6 +6,10 @@
  * error. Reading is not slower either, because LevelDB caches only blocks that were read, not
  * mapped ones, and does not verify the checksum of a cached block again.
  *
+ * The exception is an index that is a large part of its table. LevelDB keeps the index of every open
+ * table in memory, with up to a whole key for each block. With keys of the maximum length, that is
+ * as much as the keys themselves. Such an index is mapped, so that the kernel can reclaim it.
+ *
  * A limited number of tables keep their file descriptor open, so that the kernel reads ahead in
  * them. The other tables are opened for each read.
  *
@@ -16,6 +20,7 @@
 #include <assert.h>
 #include <fcntl.h>
 #include <leveldb/env.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -47,6 +52,9 @@ constexpr rlim_t kDescriptorsMax = 1000;
 /* Freeing space is faster than writing, so a file shrinks by this many pieces at a time. */
 constexpr uint64_t kPiecesPerTruncate = 4;
 constexpr off_t kFooterBytes = 48;
+/* An index is mapped if it takes more than 1/16 of its table, and at least 64 KiB. */
+constexpr uint64_t kMappedIndexShare = 16;
+constexpr uint64_t kMappedIndexMinBytes = 64 << 10;
 
 uint64_t now_us() {
     auto now = std::chrono::steady_clock::now().time_since_epoch();
@@ -82,35 +90,75 @@ int table_open(const std::string &path) {
     return open(path.c_str(), O_RDONLY | O_CLOEXEC);
 }
 
-/* Checks a table's footer, because it has no checksum and LevelDB allocates whatever size it finds
- * there. The footer starts with four varints: the offsets and sizes of two blocks. */
-bool footer_plausible(int fd) {
+struct Footer {
+    uint64_t table_bytes = 0;
+    uint64_t meta_offset = 0, meta_bytes = 0, index_offset = 0, index_bytes = 0;
+};
+
+/* Returns false if the footer points beyond its table. It has no checksum, and LevelDB allocates
+ * whatever size it finds there. The footer starts with four varints. */
+bool footer_read(int fd, Footer *out) {
     struct stat found;
     uint8_t footer[kFooterBytes];
     if (fstat(fd, &found) != 0 || found.st_size < kFooterBytes ||
         pread(fd, footer, kFooterBytes, found.st_size - kFooterBytes) != kFooterBytes)
         return true; /* LevelDB's own read will report the error */
+    out->table_bytes = static_cast<uint64_t>(found.st_size);
     const uint8_t *at = footer;
-    for (int i = 0; i < 4; i++) {
-        uint64_t number = 0;
+    for (uint64_t *number :
+         {&out->meta_offset, &out->meta_bytes, &out->index_offset, &out->index_bytes}) {
         unsigned shift = 0;
         for (bool more = true; more; shift += 7, at++) {
             if (shift > 56)
                 return false;
-            number |= static_cast<uint64_t>(*at & 0x7f) << shift;
+            *number |= static_cast<uint64_t>(*at & 0x7f) << shift;
             more = *at & 0x80;
         }
-        if (number > static_cast<uint64_t>(found.st_size))
+        if (*number > out->table_bytes)
             return false;
     }
     return true;
 }
 
+/* The mapping of a table's end, from its index on. It is empty unless the index is large. */
+class MappedIndex final {
+  public:
+    MappedIndex(int fd, const Footer &footer) : offset_(footer.index_offset) {
+        if (footer.index_bytes < kMappedIndexMinBytes ||
+            footer.index_bytes <= footer.table_bytes / kMappedIndexShare)
+            return;
+        skipped_ = offset_ % static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+        bytes_ = footer.table_bytes - offset_ + skipped_;
+        start_ = mmap(nullptr, bytes_, PROT_READ, MAP_SHARED, fd,
+                      static_cast<off_t>(offset_ - skipped_));
+    }
+
+    MappedIndex(const MappedIndex &) = delete;
+    MappedIndex &operator=(const MappedIndex &) = delete;
+
+    ~MappedIndex() {
+        if (start_ != MAP_FAILED)
+            munmap(start_, bytes_);
+    }
+
+    /* Returns the mapped index if it is the block at `offset`, and otherwise `copy`. */
+    const char *Find(uint64_t offset, const char *copy) const {
+        bool found = start_ != MAP_FAILED && offset == offset_;
+        return found ? static_cast<const char *>(start_) + skipped_ : copy;
+    }
+
+  private:
+    const uint64_t offset_;
+    size_t skipped_ = 0, bytes_ = 0;
+    void *start_ = MAP_FAILED;
+};
+
 class Table final : public leveldb::RandomAccessFile {
   public:
     /* Takes ownership of `fd`. `left` counts how many more descriptors may be kept open. */
-    Table(const std::string &path, int fd, std::atomic<int> *left, const Shared *shared)
-        : path_(path), left_(left), shared_(shared) {
+    Table(const std::string &path, int fd, const Footer &footer, std::atomic<int> *left,
+          const Shared *shared)
+        : path_(path), index_(fd, footer), left_(left), shared_(shared) {
         if (left_->fetch_sub(1) > 0) {
             fd_ = fd;
             return;
@@ -143,13 +191,15 @@ class Table final : public leveldb::RandomAccessFile {
             close(fd);
         if (got < 0)
             return error_status(path_, error);
-        /* LevelDB detects a short read. */
-        *result = leveldb::Slice(scratch, static_cast<size_t>(got));
+        /* LevelDB detects a short read, and frees `scratch` if the result is elsewhere. A mapped
+         * index is read too, so that an unreadable one is an ordinary error when its table opens. */
+        *result = leveldb::Slice(index_.Find(offset, scratch), static_cast<size_t>(got));
         return leveldb::Status::OK();
     }
 
   private:
     const std::string path_;
+    const MappedIndex index_;
     std::atomic<int> *const left_;
     const Shared *const shared_;
     int fd_ = -1; /* -1: opened for each read */
@@ -251,11 +301,12 @@ class Environment final : public leveldb::EnvWrapper {
         *result = nullptr;
         if (fd < 0)
             return error_status(path, errno);
-        if (!footer_plausible(fd)) {
+        Footer footer;
+        if (!footer_read(fd, &footer)) {
             close(fd);
             return leveldb::Status::Corruption(path, "the footer points beyond the table");
         }
-        *result = new Table(path, fd, &left_, &shared_);
+        *result = new Table(path, fd, footer, &left_, &shared_);
         return leveldb::Status::OK();
     }
 

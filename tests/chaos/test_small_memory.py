@@ -16,6 +16,8 @@ MIB = 1 << 20
 LIMIT_BYTES = 128 * MIB * (4 if os.environ.get("DRAX_SANITIZED") == "1" else 1)
 WRITTEN_BYTES = 20 * MIB  # through each node, of each size of value
 PIPELINE = 4
+KEY_BYTES = 4096
+LONG_KEYS = 40_000
 CAUGHT_UP_S = 60
 
 
@@ -65,6 +67,15 @@ class SmallMemory(DraxTestCase):
         self.assertTrue(any("sending a snapshot" in line for node in writing for line in node.log))
         for node in cluster.nodes:
             self.assertEqual([line for line in node.log if "MiB of memory" in line], [])
+
+    def test_long_keys_may_take_more_space_than_the_limit(self) -> None:
+        node = self.node(env=limited(LIMIT_BYTES))
+        keys = [str(number).rjust(KEY_BYTES, "k") for number in range(LONG_KEYS)]
+        with node.client() as client:
+            for first in range(0, LONG_KEYS, 250):
+                client.call("txn", [], [["put", [key, ""]] for key in keys[first:first + 250]], [])
+            self.assertEqual(client.call("range", "k", "l", count_only=True)["count"], LONG_KEYS)
+        self.assertEqual([line for line in node.log if "MiB of memory" in line], [])
 
     def test_a_limit_that_is_too_small_is_refused_in_one_sentence(self) -> None:
         for limit, flags, needed in ((64, [], 96), (512, ["--max-request", "16MiB"], 560)):

@@ -152,11 +152,50 @@ static void few_descriptors(void **state) {
     temp_dir_remove(&dir);
 }
 
+static bool a_table_is_mapped(void) {
+    char line[4096];
+    bool found = false;
+    FILE *maps = fopen("/proc/self/maps", "re");
+    while (fgets(line, sizeof line, maps))
+        found = found || strstr(line, ".ldb");
+    (void) fclose(maps);
+    return found;
+}
+
+static void the_index_of_long_keys_is_mapped(void **state) {
+    enum { LONG_KEYS = 100 };
+    char key[4096] = {0}, *number = key + sizeof key - 16;
+    const slice_t whole = {(uint8_t *) key, sizeof key};
+    temp_dir_t dir;
+    kv_t *kv;
+    (void) state;
+    temp_dir_make(&dir);
+    assert_int_equal(kv_leveldb_open(&kv, dir.path, true), 0);
+    kv_batch_t *batch = kv_batch_new(kv);
+    for (int i = 0; i < LONG_KEYS; i++)
+        kv_batch_put(batch, whole, key_make(number, i));
+    assert_int_equal(kv_write(kv, batch, false), 0);
+    kv_batch_destroy(&batch);
+    assert_int_equal(kv_leveldb_compact(kv), 0);
+    buffer_t value = {0};
+    for (int i = 0; i < LONG_KEYS; i++) {
+        slice_t expected = key_make(number, i);
+        assert_int_equal(kv_get(kv, whole, &value), 0);
+        assert_memory_equal(value.data, expected.data, expected.size);
+    }
+    buffer_free(&value);
+    assert_true(a_table_is_mapped());
+    kv_close(&kv);
+    assert_false(a_table_is_mapped());
+    temp_dir_remove(&dir);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_table_that_cannot_be_read),
         cmocka_unit_test(a_full_disk_in_any_language),
         cmocka_unit_test(few_descriptors),
+        cmocka_unit_test(the_index_of_long_keys_is_mapped),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
