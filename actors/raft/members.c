@@ -71,8 +71,9 @@ static void moved_keep(raft_actor_t *self, const member_t *there) {
         return;
     self->moved.count += at == self->moved.count;
     *moved = *there;
-    log_info(self->log, "member id=%llu has moved to raft_addr=%s from raft_addr=%s",
-             (unsigned long long) there->id, there->raft_addr, known->raft_addr);
+    if (strcmp(known->raft_addr, there->raft_addr) != 0)
+        log_info(self->log, "member id=%llu has moved to raft_addr=%s from raft_addr=%s",
+                 (unsigned long long) there->id, there->raft_addr, known->raft_addr);
 }
 
 /* Forgets those that are where the log says. */
