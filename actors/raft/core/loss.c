@@ -21,6 +21,10 @@
 
 /* A member without a leader starts an election at least every second election timeout. */
 #define LOSS_VOICE_TIMEOUTS 4u
+/* An only voter that hears another leader does not know which entries it has lost. It records that
+ * leader's term with one of these indexes, which every entry of that term reaches. */
+#define LOST_PERHAPS 1u
+#define LOST_SURELY 2u
 
 static bool reaches(log_end_t self, log_end_t other) {
     return self.term > other.term || (self.term == other.term && self.index >= other.index);
@@ -95,9 +99,12 @@ void loss_leader_hear(raft_t *self, uint64_t held) {
             loss->doubt = RAFT_DOUBT_COPY; /* a rollback that storage did not detect */
         lost_raise(loss, self->term, held);
     }
-    /* Another node leads, so a log that names this node as the only voter is an old one. */
-    if (loss->doubt && raft_only_voter(self))
-        lost_raise(loss, self->term, 1);
+    /* Another node leads, so a log that names this node as the only voter is an old one. The
+     * exception is a learner that has won a unanimous election because it had the longest log. */
+    if (loss->doubt && raft_only_voter(self)) {
+        bool learner = config_member(log_config(&self->log), self->leader) != NULL;
+        lost_raise(loss, self->term, learner ? LOST_PERHAPS : LOST_SURELY);
+    }
 }
 
 /* ---- votes ---- */
@@ -105,7 +112,7 @@ void loss_leader_hear(raft_t *self, uint64_t held) {
 vote_t loss_vote(const raft_t *self, log_end_t end) {
     const loss_t *loss = &self->loss;
     if (!reaches(end, loss->lost))
-        return VOTE_LACKING;
+        return loss->lost.index == LOST_PERHAPS && self->log.last ? VOTE_UNSURE : VOTE_LACKING;
     if (loss->doubt && !loss->given_up)
         return VOTE_UNSURE;
     for (size_t i = 0; i < loss->voice_count; i++) {
