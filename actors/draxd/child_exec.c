@@ -1,5 +1,6 @@
 #include "actors/draxd/child_exec.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -15,7 +16,7 @@
 #include "actors/draxd/threads.h"
 #include "actors/draxd/watchdog.h"
 
-#define ARGV_WORDS 48
+#define ARGV_WORDS 64
 
 int child_program_open(void) {
     const char *path = (const char *) getauxval(AT_EXECFN);
@@ -109,6 +110,10 @@ void child_exec(const child_exec_t *self) {
     flag_add(argv, "--http-host", settings->http_host);
     flag_add(argv, "--etcd", settings->etcd);
     flag_add(argv, "--etcd-advertise", settings->etcd_advertise);
+    flag_add(argv, "--etcd-cert", settings->etcd_cert);
+    flag_add(argv, "--etcd-key", settings->etcd_key);
+    flag_add(argv, "--etcd-ca", settings->etcd_ca);
+    assert(!argv[ARGV_WORDS - 1]);
     static const char *const variables[] = {
         "NOTIFY_SOCKET",       "WATCHDOG_USEC",         "WATCHDOG_PID",        "DRAX_HOME",
         "DRAX_ADDR",           "DRAX_RAFT_ADDR",        "DRAX_ADVERTISE",      "DRAX_PEER",

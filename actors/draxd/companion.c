@@ -2,17 +2,20 @@
 #include "actors/draxd/companion.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
 
 #include "actors/draxd/process.h"
 #include "broker/error.h"
+#include "broker/keys/local.h"
 
 static const char help[] =
     "drax-etcd serves the etcd v3 API for a Drax node, over gRPC and JSON.\n"
     "draxd starts it when you give --etcd HOST:PORT. If you run the actors as separate\n"
-    "services, run drax-etcd as one more, with the same flags.\n";
+    "services, run drax-etcd as one more, with the same flags.\n"
+    "SIGHUP reloads the TLS certificates.\n";
 
 /* Returns false if the process has to end with `*exit_code`. */
 static bool settings_read(settings_t *settings, int argc, char **argv, int *exit_code) {
@@ -42,10 +45,17 @@ static void stats_open(companion_t *self) {
     figure_set(&self->stats->streams, 0);
     figure_set(&self->stats->watches, 0);
     figure_set(&self->stats->buffered_bytes, 0);
+    figure_set(&self->stats->client_expiry_s, 0);
+    figure_set(&self->stats->reload_failed, 0);
 }
 
+/* The local socket needs no credentials, and stays as it is when authentication is enabled. */
 static void gateway_find(companion_t *self) {
     char local[LIMIT_ADDR_BYTES];
+    if (self->settings.key[0]) {
+        (void) local_endpoint(self->gateway, self->settings.home); /* open until the exit */
+        return;
+    }
     address_local(local, self->settings.addr);
     endpoint_tcp_bind(self->gateway, local); /* resolves a name as the gateway does */
     self->gateway_ipv6 = strchr(self->gateway, '[') != NULL;
@@ -57,7 +67,7 @@ bool companion_open(companion_t *self, int argc, char **argv, int *exit_code) {
     if (!process_parent_tie() || !settings_read(&self->settings, argc, argv, exit_code))
         return false;
     self->log = (log_t){.level = (log_level_t) self->settings.log_level, .actor = "etcd"};
-    self->signal_fd = process_signals(0);
+    self->signal_fd = process_signals(SIGHUP);
     if (self->signal_fd < 0) {
         log_error(&self->log, "cannot start: %s", strerror(errno));
         return false;
@@ -81,7 +91,8 @@ bool companion_open(companion_t *self, int argc, char **argv, int *exit_code) {
 }
 
 void companion_ready(companion_t *self) {
-    log_info(&self->log, "serving the etcd API on %s", self->settings.etcd);
+    log_info(&self->log, "serving the etcd API on %s%s", self->settings.etcd,
+             self->settings.etcd_cert[0] ? " with TLS" : "");
     /* The supervisor watches a process for hangs only after its first heartbeat. */
     if (self->watchdog.interval_ms)
         notify_beat(&self->notify);
@@ -109,8 +120,16 @@ uint64_t companion_deadline(const companion_t *self) {
 }
 
 bool companion_stop_requested(companion_t *self) {
-    if (!process_signal_next(self->signal_fd))
-        return false;
-    notify_state(&self->notify, "STOPPING=1");
-    return true;
+    int number;
+    while ((number = process_signal_next(self->signal_fd)) == SIGHUP)
+        self->reload = true;
+    if (number)
+        notify_state(&self->notify, "STOPPING=1");
+    return number != 0;
+}
+
+bool companion_reload_requested(companion_t *self) {
+    bool reload = self->reload;
+    self->reload = false;
+    return reload;
 }

@@ -21,7 +21,7 @@ typedef struct companion {
     stats_etcd_t *stats;          /* never NULL */
     int listener;                 /* listens on --etcd; non-blocking */
     int signal_fd;                /* when it is readable, call companion_stop_requested */
-    char gateway[ENDPOINT_BYTES]; /* the ZeroMQ endpoint of the node's client port */
+    char gateway[ENDPOINT_BYTES]; /* its ZeroMQ endpoint; the local socket if there is --key */
     bool gateway_ipv6;
     uint64_t memory_bytes; /* the process exits if it uses more */
 
@@ -31,6 +31,7 @@ typedef struct companion {
     watchdog_t watchdog;
     memory_t memory;
     uint64_t turn_ms;
+    bool reload; /* a SIGHUP has been read and not yet reported */
 } companion_t;
 
 /* Call this first, before there is any thread. Returns false if the process has to end with
@@ -42,6 +43,9 @@ void companion_ready(companion_t *self);
  * limit. */
 void companion_turn(companion_t *self, uint64_t now_ms);
 uint64_t companion_deadline(const companion_t *self);
+/* Reads the pending signals. */
 bool companion_stop_requested(companion_t *self);
+/* True once after companion_stop_requested has read a SIGHUP. */
+bool companion_reload_requested(companion_t *self);
 
 #endif

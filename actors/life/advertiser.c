@@ -31,9 +31,10 @@ void advertiser_open(advertiser_t *self, const life_options_t *options) {
 }
 
 static void request_pack(const advertiser_t *self, buffer_t *out) {
-    char url[sizeof "http://" + LIMIT_ADDR_BYTES] = "";
+    const settings_t *settings = self->options->settings;
+    char url[sizeof "https://" + LIMIT_ADDR_BYTES] = "";
     if (serves_etcd(self))
-        snprintf(url, sizeof url, "http://%s", self->options->settings->etcd_advertise);
+        snprintf(url, sizeof url, "%s%s", settings_etcd_scheme(settings), settings->etcd_advertise);
     pack_array(out, 4);
     pack_uint(out, RPC_REQUEST);
     pack_uint(out, 0);

@@ -8,7 +8,7 @@
  *   1. home is absolute; every address is valid.
  *   2. advertise, raft_advertise, etcd_advertise and peers can be connected to: none is a wildcard.
  *   3. addr and raft_addr differ.
- *   4. etcd and key are not both set.
+ *   4. If etcd and key are both set, etcd has TLS or is a loopback address.
  */
 #include "broker/config/config.h"
 
@@ -297,19 +297,62 @@ static const char *etcd_rival(const settings_t *settings) {
                                                               : NULL;
 }
 
+/* Refuses a setting of the etcd API that would have no effect without another one. */
+static int etcd_needs_check(loading_t *self) {
+    static const struct {
+        setting_t setting, needed;
+        const char *what;
+    } needs[] = {
+        {SETTING_ETCD_ADVERTISE, SETTING_ETCD, "the address to listen on"},
+        {SETTING_ETCD_CERT, SETTING_ETCD, "the address to listen on"},
+        {SETTING_ETCD_CERT, SETTING_ETCD_KEY, "the certificate's private key"},
+        {SETTING_ETCD_KEY, SETTING_ETCD_CERT, "the server's certificate"},
+        {SETTING_ETCD_CA, SETTING_ETCD_CERT, "the server's certificate"},
+    };
+    for (size_t i = 0; i < sizeof needs / sizeof *needs; i++)
+        if (self->origins[needs[i].setting] != ORIGIN_DEFAULT &&
+            self->origins[needs[i].needed] == ORIGIN_DEFAULT)
+            return loading_fail(self, loading_code(self, needs[i].setting), "--%s needs --%s, %s",
+                                setting_name(needs[i].setting), setting_name(needs[i].needed),
+                                needs[i].what);
+    return 0;
+}
+
+/* TLS is required as soon as the node has --key, because `key on` can follow at any time. */
+static int etcd_tls_complete(loading_t *self) {
+    settings_t *settings = self->settings;
+    int code = loading_code(self, SETTING_ETCD);
+    if (!settings->etcd_cert[0] && self->etcd_https)
+        return loading_fail(self, code, "an https:// address needs --etcd-cert and --etcd-key");
+    if (!settings->etcd_cert[0] && settings->key[0] && !address_loopback(settings->etcd))
+        return loading_fail(self, code,
+                            "with --key, --etcd must be a loopback address or use TLS, because "
+                            "passwords would cross the network unencrypted. Set --etcd-cert and "
+                            "--etcd-key; drax-cli cert new creates these files");
+    if (!settings->etcd_cert[0])
+        return 0;
+    int rc = path_make_absolute(self, SETTING_ETCD_CERT, settings->etcd_cert);
+    if (!rc)
+        rc = path_make_absolute(self, SETTING_ETCD_KEY, settings->etcd_key);
+    if (!rc && settings->etcd_ca[0])
+        rc = path_make_absolute(self, SETTING_ETCD_CA, settings->etcd_ca);
+    return rc;
+}
+
+const char *settings_etcd_scheme(const settings_t *self) {
+    return self->etcd_cert[0] ? "https://" : "http://";
+}
+
 /* Checks `etcd` against the other settings, and fills in the defaults that depend on it. */
 static int etcd_complete(loading_t *self) {
     settings_t *settings = self->settings;
     int code = loading_code(self, SETTING_ETCD);
-    if (!settings->etcd[0] && settings->etcd_advertise[0])
-        return loading_fail(self, loading_code(self, SETTING_ETCD_ADVERTISE),
-                            "--etcd-advertise needs --etcd, the address to listen on");
-    if (!settings->etcd[0])
-        return 0;
-    if (settings->key[0])
-        return loading_fail(self, code,
-                            "--etcd cannot be used with --key, because the etcd API has no TLS or "
-                            "authentication yet and would give everyone access to all keys");
+    int rc = etcd_needs_check(self);
+    if (rc || !settings->etcd[0])
+        return rc;
+    rc = etcd_tls_complete(self);
+    if (rc)
+        return rc;
     if (etcd_rival(settings))
         return loading_fail(self, code, "%s and etcd are both %s: they must differ",
                             etcd_rival(settings), settings->etcd);

@@ -53,6 +53,9 @@ typedef struct settings {
     char http_host[LIMIT_ADDR_BYTES]; /* names under which its page is shown, with commas */
     char etcd[LIMIT_ADDR_BYTES];      /* where drax-etcd listens; "": there is none */
     char etcd_advertise[LIMIT_ADDR_BYTES]; /* never a wildcard; "" exactly if `etcd` is */
+    /* PEM files for TLS on `etcd`, absolute; "": none. The first two are set together. */
+    char etcd_cert[LIMIT_PATH_BYTES], etcd_key[LIMIT_PATH_BYTES];
+    char etcd_ca[LIMIT_PATH_BYTES]; /* verifies client certificates; only with `etcd_cert` */
     uint64_t max_request_bytes;
     uint64_t quota_bytes; /* that the state may take on disk; 0: there is no quota */
     uint64_t history_bytes; /* how much history to keep; 0: JOURNAL_KEEP_BYTES */
@@ -89,6 +92,9 @@ int settings_from_pairs(settings_t *out, const settings_pair_t *pairs, size_t co
 
 /* The peers as one text, HOST:PORT[,HOST:PORT…]: the same for the same peers. */
 void settings_peers(const settings_t *self, char out[LIMIT_PEERS_BYTES]);
+
+/* How this node's etcd URL begins: "https://" or "http://". */
+const char *settings_etcd_scheme(const settings_t *self);
 
 /* Whether an HTTP request with this Host header is addressed to the node by a name that a malicious
  * web page cannot control (DNS rebinding): an IP address, localhost, a name in --http-host, or the

@@ -107,10 +107,18 @@ const char *settings_help(void) {
            "      The cluster secret file for encryption and authentication, created by\n"
            "      drax-cli key new. Without it, anyone who can connect has full access.\n"
            "  --etcd HOST:PORT              DRAX_ETCD\n"
-           "      The address for the etcd v3 API, over gRPC and JSON. It cannot be used\n"
-           "      with --key. Default: off.\n"
+           "      The address for the etcd v3 API, over gRPC and JSON. With --key, it must\n"
+           "      be a loopback address or use TLS. Default: off.\n"
            "  --etcd-advertise HOST:PORT    DRAX_ETCD_ADVERTISE\n"
            "      The address that etcd clients are told to connect to. Default: --etcd.\n"
+           "  --etcd-cert FILE              DRAX_ETCD_CERT\n"
+           "      The server certificate for TLS on the --etcd port, in PEM format, created\n"
+           "      for example by drax-cli cert new. Default: no TLS.\n"
+           "  --etcd-key FILE               DRAX_ETCD_KEY\n"
+           "      The private key of --etcd-cert.\n"
+           "  --etcd-ca FILE                DRAX_ETCD_CA\n"
+           "      The certificate authorities that sign the certificates of etcd clients.\n"
+           "      Default: none, so clients cannot log in with a certificate.\n"
            "  --http HOST:PORT              DRAX_HTTP\n"
            "      The address for metrics, health checks and the web UI. Default: off.\n"
            "  --http-host NAME[,...]        DRAX_HTTP_HOST\n"
@@ -151,6 +159,7 @@ const char *settings_help(void) {
            "      Print the version and exit.\n"
            "\n"
            "A flag overrides its environment variable, which overrides the file.\n"
+           "SIGHUP reloads the cluster secret file and the certificates.\n"
            "\n"
            "Exit codes:\n"
            "   0  stopped on request\n"
@@ -158,8 +167,8 @@ const char *settings_help(void) {
            "  69  a port or the data directory is in use\n"
            "  70  not enough memory, file descriptors or processes\n"
            "  73  the data directory cannot be created or used\n"
-           "  78  invalid environment variable, configuration file or cluster secret file,\n"
-           "      or the memory limit is too small\n";
+           "  78  invalid environment variable, configuration file, cluster secret file or\n"
+           "      certificate, or the memory limit is too small\n";
 }
 
 const char *settings_version(void) {

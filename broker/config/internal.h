@@ -30,6 +30,9 @@ typedef enum {
     SETTING_WITNESS_DIR,
     SETTING_ETCD,
     SETTING_ETCD_ADVERTISE,
+    SETTING_ETCD_CERT,
+    SETTING_ETCD_KEY,
+    SETTING_ETCD_CA,
     SETTING_HISTORY_SIZE,
     SETTING_HISTORY_PREVIOUS,
     SETTING_COUNT
@@ -42,6 +45,7 @@ typedef struct loading {
     settings_t *settings;
     origin_t origins[SETTING_COUNT];
     bool looks_up;      /* names, to find this node among the peers */
+    bool etcd_https;    /* an etcd address was written with https:// */
     const char *config; /* the value of --config, borrowed from argv; NULL when not given */
     char *detail;
     size_t detail_size;

@@ -34,6 +34,9 @@ static const char *power_loss_wait_set(settings_t *settings, const char *value);
 static const char *witness_dir_set(settings_t *settings, const char *value);
 static const char *etcd_set(settings_t *settings, const char *value);
 static const char *etcd_advertise_set(settings_t *settings, const char *value);
+static const char *etcd_cert_set(settings_t *settings, const char *value);
+static const char *etcd_key_set(settings_t *settings, const char *value);
+static const char *etcd_ca_set(settings_t *settings, const char *value);
 static const char *history_size_set(settings_t *settings, const char *value);
 static const char *history_previous_set(settings_t *settings, const char *value);
 
@@ -62,6 +65,9 @@ static const struct {
     [SETTING_WITNESS_DIR] = {"witness-dir", "DRAX_WITNESS_DIR", witness_dir_set, false},
     [SETTING_ETCD] = {"etcd", "DRAX_ETCD", etcd_set, true},
     [SETTING_ETCD_ADVERTISE] = {"etcd-advertise", "DRAX_ETCD_ADVERTISE", etcd_advertise_set, true},
+    [SETTING_ETCD_CERT] = {"etcd-cert", "DRAX_ETCD_CERT", etcd_cert_set, false},
+    [SETTING_ETCD_KEY] = {"etcd-key", "DRAX_ETCD_KEY", etcd_key_set, false},
+    [SETTING_ETCD_CA] = {"etcd-ca", "DRAX_ETCD_CA", etcd_ca_set, false},
     [SETTING_HISTORY_SIZE] = {"history-size", "DRAX_HISTORY_SIZE", history_size_set, false},
     [SETTING_HISTORY_PREVIOUS] = {"history-previous", "DRAX_HISTORY_PREVIOUS", history_previous_set,
                                   false},
@@ -80,10 +86,8 @@ int setting_store(loading_t *self, setting_t setting, origin_t origin, const cha
         taken = advice ? "" : clean;
     }
     bool etcd = setting == SETTING_ETCD || setting == SETTING_ETCD_ADVERTISE;
-    if (etcd && strcasestr(value, "https://")) { /* cleaning would drop the scheme silently */
-        advice = "the etcd API has no TLS yet";
-        taken = "";
-    }
+    if (etcd && target == self->settings && strcasestr(value, "https://"))
+        self->etcd_https = true; /* cleaning has dropped the scheme */
     if (setting_printable(taken) || taken[0] == '\0')
         expected = table[setting].set(target, taken);
     if (expected) {
@@ -250,9 +254,12 @@ static const char *log_level_set(settings_t *settings, const char *value) {
     return NULL;
 }
 
+static const char *file_set(char out[LIMIT_PATH_BYTES], const char *value) {
+    return path_copy(out, LIMIT_PATH_BYTES, value) ? NULL : "the path of a file";
+}
+
 static const char *key_set(settings_t *settings, const char *value) {
-    bool fits = path_copy(settings->key, sizeof settings->key, value);
-    return fits ? NULL : "the path of a file";
+    return file_set(settings->key, value);
 }
 
 static const char *http_set(settings_t *settings, const char *value) {
@@ -270,6 +277,18 @@ static const char *etcd_set(settings_t *settings, const char *value) {
 
 static const char *etcd_advertise_set(settings_t *settings, const char *value) {
     return address_set(settings->etcd_advertise, value, false);
+}
+
+static const char *etcd_cert_set(settings_t *settings, const char *value) {
+    return file_set(settings->etcd_cert, value);
+}
+
+static const char *etcd_key_set(settings_t *settings, const char *value) {
+    return file_set(settings->etcd_key, value);
+}
+
+static const char *etcd_ca_set(settings_t *settings, const char *value) {
+    return file_set(settings->etcd_ca, value);
 }
 
 _Static_assert(SETTINGS_HISTORY_MIN_BYTES >> 20 == 1 && SETTINGS_HISTORY_MAX_BYTES >> 30 == 8,

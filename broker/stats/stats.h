@@ -102,6 +102,11 @@ typedef struct stats_etcd {
     figure_t buffered_bytes;
     figure_t refused;   /* connections and calls that were refused at a limit */
     figure_t evictions; /* stalled clients that were dropped to free memory */
+    figure_t handshakes_failed, logins_failed;
+    /* When the first certificate expires, in seconds since 1970, or 0 if there is none: in
+     * --etcd-cert, in --etcd-ca, and among the clients that are connected. */
+    figure_t cert_expiry_s, ca_expiry_s, client_expiry_s;
+    figure_t reload_failed; /* the last reload of the certificates failed */
     figure_t answers[STATS_ETCD_CODES];
     timing_t took; /* of the calls that are not streams */
 } stats_etcd_t;

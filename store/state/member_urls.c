@@ -7,7 +7,6 @@
 #include "broker/error.h"
 
 #define ENTRY_HEAD_BYTES 12u
-#define URL_SCHEME "http://"
 
 static const uint8_t prefix[] = {PREFIX_MEMBER_URLS};
 
@@ -15,11 +14,16 @@ static slice_t urls_key(void) {
     return (slice_t){prefix, sizeof prefix};
 }
 
+/* The size of `scheme` if the URL begins with it, or else 0. */
+static size_t scheme_size(slice_t url, const char *scheme) {
+    size_t size = strlen(scheme);
+    return url.size >= size && memcmp(url.data, scheme, size) == 0 ? size : 0;
+}
+
 static bool url_valid(slice_t url) {
     char address[LIMIT_ADDR_BYTES];
-    const size_t scheme = strlen(URL_SCHEME);
-    if (url.size < scheme || url.size - scheme >= sizeof address ||
-        memcmp(url.data, URL_SCHEME, scheme) != 0 || memchr(url.data, '\0', url.size))
+    const size_t scheme = scheme_size(url, "http://") + scheme_size(url, "https://");
+    if (!scheme || url.size - scheme >= sizeof address || memchr(url.data, '\0', url.size))
         return false;
     memcpy(address, url.data + scheme, url.size - scheme);
     address[url.size - scheme] = '\0';
@@ -92,7 +96,7 @@ static int urls_replace(state_t *self, uint64_t member, slice_t new_url) {
 int member_advertise_apply(state_t *self, const request_t *request, outcome_t *out) {
     out->revision = self->meta.revision;
     if (request->value.size && !url_valid(request->value))
-        out->text = "the URL must be http://HOST:PORT, or empty";
+        out->text = "the URL must be http://HOST:PORT, https://HOST:PORT, or empty";
     else if (!config_member(&self->meta.config, self->block_node))
         out->text = "this node is not a member";
     else

@@ -564,12 +564,39 @@ static void test_etcd_defaults(void **state) {
     assert_true(settings->history_previous);
 }
 
+static void test_etcd_tls(void **state) {
+    fixture_t *fixture = *state;
+    const settings_t *settings = &fixture->settings;
+    assert_int_equal(LOAD(fixture, "--etcd", "localhost:2379", "--key", "/k"), 0);
+    assert_string_equal(settings_etcd_scheme(settings), "http://");
+    assert_int_equal(load_file(fixture, "key = /k\netcd = https://m1:2379\netcd-cert = /c\n"
+                                        "etcd-key = /p\netcd-ca = /a\n"),
+                     0);
+    assert_string_equal(settings_etcd_scheme(settings), "https://");
+    assert_string_equal(settings->etcd_advertise, "m1:2379");
+    assert_string_equal(settings->etcd_cert, "/c");
+    assert_string_equal(settings->etcd_key, "/p");
+    assert_string_equal(settings->etcd_ca, "/a");
+    /* The node's processes run in the data directory. */
+    assert_int_equal(
+        LOAD(fixture, "--etcd", "a:1", "--etcd-cert", "c", "--etcd-key", "p", "--etcd-ca", "a"), 0);
+    assert_true(settings->etcd_cert[0] == '/' && settings->etcd_key[0] == '/');
+    assert_true(settings->etcd_ca[0] == '/');
+}
+
 static void test_etcd_refusals(void **state) {
     static const char *const cases[][6] = {
-        {"--etcd cannot be used with --key", "--etcd", "a:1", "--key", "/k"},
+        {"must be a loopback address or use TLS", "--etcd", "a:1", "--key", "/k"},
+        {"must be a loopback address or use TLS", "--etcd", "*:1", "--key", "/k"},
+        {"--etcd-cert needs --etcd,", "--etcd-cert", "c", "--etcd-key", "k"},
+        {"--etcd-cert needs --etcd-key", "--etcd", "a:1", "--etcd-cert", "c"},
+        {"--etcd-key needs --etcd-cert", "--etcd", "a:1", "--etcd-key", "k"},
+        {"--etcd-ca needs --etcd-cert", "--etcd", "a:1", "--etcd-ca", "a"},
+        {"expected the path of a file", "--etcd", "a:1", "--etcd-cert", ""},
         {"--etcd-advertise needs --etcd", "--etcd-advertise", "a:1"},
         {"that others can connect to", "--etcd", "a:1", "--etcd-advertise", "0.0.0.0:1"},
-        {"the etcd API has no TLS yet", "--etcd", "https://a:1"},
+        {"https:// address needs --etcd-cert", "--etcd", "https://a:1"},
+        {"https:// address needs --etcd-cert", "--etcd", "a:1", "--etcd-advertise", "https://b:1"},
         {"addr and etcd are both", "--etcd", "127.0.0.1:2380"},
         {"http and etcd are both", "--etcd", "a:1", "--http", "a:1"},
         {"--history-previous cannot be off", "--etcd", "a:1", "--history-previous", "off"},
@@ -609,6 +636,7 @@ int main(void) {
         TEST(test_loading_starts_no_thread),
         TEST(test_pairs),
         TEST(test_etcd_defaults),
+        TEST(test_etcd_tls),
         TEST(test_etcd_refusals),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
