@@ -1,5 +1,6 @@
 """What the tests of third-party programs share: three nodes, processes and HTTP requests."""
 
+import contextlib
 import http.client
 import json
 import os
@@ -7,13 +8,14 @@ import shutil
 import ssl
 import sys
 import urllib.parse
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from etcd_harness import EtcdTestCase
 from harness import Process, log_tail, put_until_done, wait_until
 
 PATIENCE_S = 120
+HTTP_ERRORS = (OSError, http.client.HTTPException)
 # The programs use no proxy, look for no updates, and report to nobody.
 ENVIRONMENT = {
     "no_proxy": "*",
@@ -36,24 +38,29 @@ class Response(NamedTuple):
         return json.loads(self.text)
 
 
-def fetch(url: str, method: str = "GET", body: Any = None, headers: dict[str, str] | None = None,
-          ca_file: str | None = None) -> Response:
+@contextlib.contextmanager
+def exchange(url: str, method: str = "GET", body: Any = None, headers: dict[str, str] | None = None,
+             ca_file: str | None = None) -> Iterator[http.client.HTTPResponse]:
     """One HTTP request with a JSON body. An HTTPS server must have a certificate from `ca_file`."""
     parts = urllib.parse.urlsplit(url)
     connection = http.client.HTTPConnection(parts.netloc, timeout=30)
-    try:
-        if parts.scheme == "https":
-            context = ssl.create_default_context(cafile=ca_file)
-            connection = http.client.HTTPSConnection(parts.netloc, timeout=30, context=context)
+    if parts.scheme == "https":
+        context = ssl.create_default_context(cafile=ca_file)
+        connection = http.client.HTTPSConnection(parts.netloc, timeout=30, context=context)
+    with contextlib.closing(connection):
         connection.request(method, url.partition(parts.netloc)[2],
                            None if body is None else json.dumps(body),
                            {"Content-Type": "application/json", **(headers or {})})
-        response = connection.getresponse()
-        return Response(response.status, response.read().decode())
-    except (OSError, http.client.HTTPException) as error:
+        yield connection.getresponse()
+
+
+def fetch(*request: Any, **options: Any) -> Response:
+    """Takes the arguments of exchange(), and reads the whole response."""
+    try:
+        with exchange(*request, **options) as response:
+            return Response(response.status, response.read().decode())
+    except HTTP_ERRORS as error:
         return Response(0, str(error))
-    finally:
-        connection.close()
 
 
 def etcd_addrs(nodes: list[Any]) -> list[str]:
@@ -65,11 +72,14 @@ class ProgramTestCase(EtcdTestCase):
 
     def setUp(self) -> None:
         super().setUp()
-        self.drax = self.etcd_cluster(3)
+        self.drax = self.drax_start()
         self.addrs = etcd_addrs(self.drax.nodes)
-        self.urls = [f"http://{addr}" for addr in self.addrs]
+        self.urls = [node.etcd_url for node in self.drax.nodes]
         self.folder: str = self.directory()
         self.processes: list[Process] = []
+
+    def drax_start(self) -> Any:
+        return self.etcd_cluster(3)
 
     def file_write(self, name: str, text: str) -> str:
         path = os.path.join(self.folder, name)

@@ -1,29 +1,17 @@
 """kube-apiserver keeps the promises of its API on Drax: pages, watches, conflicts and expiry."""
 
 import json
-import os
 from typing import Any
 
-from harness import ports_find
-from programs import ProgramTestCase, Response, fetch
-
-MAPS = "/api/v1/namespaces/default/configmaps"
-EVENTS = "/api/v1/namespaces/default/events"
-SECRETS = "/api/v1/namespaces/default/secrets"
+from apiserver import EVENTS, MAPS, SECRETS, ApiServerTestCase
+from programs import Response
 
 
 def versions(items: list[Any]) -> list[str]:
     return [item["metadata"]["name"] + item["data"]["v"] for item in items]
 
 
-class Kubernetes(ProgramTestCase):
-    def api(self, path: str, method: str = "GET", body: Any = None) -> Response:
-        headers = {"Authorization": "Bearer secret"}
-        if method == "PATCH":
-            headers["Content-Type"] = "application/merge-patch+json"
-        certificate = os.path.join(self.folder, "certs/apiserver.crt")
-        return fetch(f"https://127.0.0.1:{self.port}{path}", method, body, headers, certificate)
-
+class Kubernetes(ApiServerTestCase):
     def map_create(self, name: str) -> Response:
         metadata = {"name": name, "labels": {"l": "in"}}
         return self.api(MAPS, "POST", {"metadata": metadata, "data": {"v": "1"}})
@@ -31,21 +19,6 @@ class Kubernetes(ProgramTestCase):
     def watch(self, query: str) -> list[tuple[str, ...]]:
         lines = self.api(f"{MAPS}?watch=1&timeoutSeconds=2&{query}").text.splitlines()
         return [(event["type"], *versions([event["object"]])) for event in map(json.loads, lines)]
-
-    def server_start(self, cache: str) -> None:
-        self.port = ports_find(1)[0]
-        self.finish(self.start("openssl", "genrsa", "-out", "sa.key", "2048"))
-        self.server = self.start(
-            "kube-apiserver", f"--etcd-servers={','.join(self.urls)}", f"--watch-cache={cache}",
-            "--etcd-compaction-interval=15s", "--event-ttl=3s", "--cert-dir=certs",
-            "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
-            f"--secure-port={self.port}", "--permit-address-sharing",
-            "--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.0.0.0/24",
-            "--service-account-issuer=https://localhost", "--service-account-key-file=sa.key",
-            "--service-account-signing-key-file=sa.key", "--authorization-mode=RBAC",
-            "--token-auth-file", self.file_write("tokens", "secret,admin,1,system:masters\n"))
-        for path in ("/readyz", "/api/v1/namespaces/default"):
-            self.eventually(f"kube-apiserver serves {path}", lambda: self.api(path).ok)
 
     def pages_and_watches_check(self) -> str:
         """Returns the resource version of the list that it has read."""
@@ -86,7 +59,8 @@ class Kubernetes(ProgramTestCase):
                         lambda: self.watch(f"resourceVersion={version}") == [("ADDED", "f1")])
 
     def scenario_run(self, cache: str) -> None:
-        self.server_start(cache)
+        self.server_start(f"--watch-cache={cache}", "--etcd-compaction-interval=15s",
+                          "--event-ttl=3s")
         version = self.pages_and_watches_check()
         self.consistent_list_check()
         self.expiry_check()
