@@ -123,7 +123,8 @@ static const char *argument_name(const completion_t *self) {
 static bool argument_offer(completion_t *self, drax_t *drax) {
     const char *name = argument_name(self);
     drax_t *named = NULL;
-    if (begins(name, "FILE") || begins(name, "HOME") || self->command == commands_backup)
+    if (begins(name, "FILE") || begins(name, "HOME") || self->command == commands_backup ||
+        self->command == commands_cert)
         return false;
     if (!begins(name, "KEY") && !begins(name, "DIR"))
         return true;
