@@ -63,13 +63,21 @@ static void unreached_pack(const stats_raft_t *raft, buffer_t *out) {
 }
 
 static void etcd_pack(const stats_etcd_t *etcd, buffer_t *out) {
-    pack_map(out, 3);
+    pack_map(out, 7);
     pack_str(out, "running");
     pack_bool(out, figure_get(&etcd->process.running) != 0);
     pack_str(out, "restarts");
     pack_uint(out, figure_get(&etcd->process.restarts));
     pack_str(out, "connections");
     pack_uint(out, figure_get(&etcd->connections));
+    pack_str(out, "cert_expiry_s");
+    pack_uint(out, figure_get(&etcd->cert_expiry_s));
+    pack_str(out, "ca_expiry_s");
+    pack_uint(out, figure_get(&etcd->ca_expiry_s));
+    pack_str(out, "client_expiry_s");
+    pack_uint(out, figure_get(&etcd->client_expiry_s));
+    pack_str(out, "reload_failed");
+    pack_bool(out, figure_get(&etcd->reload_failed) != 0);
 }
 
 void stats_vitals_pack(const stats_t *self, buffer_t *out) {

@@ -228,6 +228,28 @@ static void etcd_answers_write(writer_t *self, const stats_etcd_t *etcd) {
     histogram(self, "", &etcd->took);
 }
 
+static void expiry_sample(const writer_t *self, const char *labels, const figure_t *expiry_s) {
+    uint64_t at_s = figure_get(expiry_s);
+    if (at_s)
+        sample(self, labels, at_s);
+}
+
+static void etcd_security_write(writer_t *self, const stats_etcd_t *etcd) {
+    single(self, COUNTER, "etcd_logins_failed", figure_get(&etcd->logins_failed),
+           "Number of logins to the etcd API that failed.");
+    if (!figure_get(&etcd->cert_expiry_s))
+        return;
+    single(self, COUNTER, "etcd_tls_handshakes_failed", figure_get(&etcd->handshakes_failed),
+           "Number of TLS handshakes that failed.");
+    single(self, GAUGE, "etcd_certificate_reload_failed", figure_get(&etcd->reload_failed),
+           "1 if the last reload of the certificates failed, otherwise 0.");
+    family(self, GAUGE, "etcd_certificate_expiry_timestamp_seconds",
+           "When the first certificate of this kind expires, in seconds since 1970.");
+    expiry_sample(self, "certificate=\"server\"", &etcd->cert_expiry_s);
+    expiry_sample(self, "certificate=\"ca\"", &etcd->ca_expiry_s);
+    expiry_sample(self, "certificate=\"client\"", &etcd->client_expiry_s);
+}
+
 static void etcd_write(writer_t *self, const stats_etcd_t *etcd) {
     single(self, GAUGE, "etcd_up", figure_get(&etcd->process.running),
            "1 if drax-etcd is running, otherwise 0.");
@@ -244,6 +266,7 @@ static void etcd_write(writer_t *self, const stats_etcd_t *etcd) {
     single(self, COUNTER, "etcd_evictions", figure_get(&etcd->evictions),
            "Number of times that drax-etcd dropped a stalled client to free memory.");
     etcd_answers_write(self, etcd);
+    etcd_security_write(self, etcd);
 }
 
 static void actor_sample(const writer_t *self, actor_t actor, const figure_t *figure) {

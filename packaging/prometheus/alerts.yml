@@ -98,3 +98,19 @@ groups:
           summary: >-
             The {{ $labels.actor }} process on {{ $labels.instance }} keeps restarting. Check the
             node's log.
+      - alert: DraxCertificateExpiry
+        expr: drax_etcd_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A {{ $labels.certificate }} certificate of the etcd API on {{ $labels.instance }}
+            expires in less than 30 days, or has expired. Run drax-cli doctor.
+      - alert: DraxCertificateReloadFailed
+        expr: drax_etcd_certificate_reload_failed == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} could not reload its TLS certificates, and may not start again.
+            Check the node's log.

@@ -174,3 +174,27 @@ tests:
         eval_time: 45m
         exp_samples:
           - {labels: '{alertname="DraxActorRestarts", instance="a"}', value: 1}
+  - name: a certificate that has 30 days left after 20 minutes, and one that is renewed in time
+    interval: 1m
+    input_series:
+      - series: drax_etcd_certificate_expiry_timestamp_seconds{job="drax", instance="a"}
+        values: 2593200+0x50
+      - series: drax_etcd_certificate_expiry_timestamp_seconds{job="drax", instance="b"}
+        values: 2593200+0x20 31536000+0x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxCertificateExpiry", instance="a"}', value: 1}
+  - name: a reload that fails
+    interval: 1m
+    input_series:
+      - series: drax_etcd_certificate_reload_failed{job="drax", instance="a"}
+        values: 0+0x20 1+0x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxCertificateReloadFailed", instance="a"}', value: 1}

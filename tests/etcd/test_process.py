@@ -67,9 +67,14 @@ class Starting(EtcdTestCase):
         node = self.etcd_node(start=False, draxd=shutil.copy(DRAXD, folder))
         self.refused(node, 78, f"--etcd needs {folder}/drax-etcd: No such file or directory")
 
-    def test_a_cluster_secret_file(self) -> None:
-        node = self.etcd_node(start=False, flags=["--key", f"{self.directory()}/drax.key"])
-        self.refused(node, 64, "--etcd cannot be used with --key")
+    def test_authentication_without_tls_on_another_address_than_loopback(self) -> None:
+        node = self.etcd_node(start=False, key=True, flags=["--etcd", "outside.test:2379"])
+        self.refused(node, 64, "with --key, --etcd must be a loopback address or use TLS")
+
+    def test_a_missing_certificate(self) -> None:
+        path = f"{self.directory()}/missing.crt"
+        node = self.etcd_node(start=False, tls=True, flags=["--etcd-cert", path])
+        self.refused(node, 78, path)
 
     def test_too_little_memory(self) -> None:
         node = self.etcd_node(start=False, env=limited(100 * MIB))
@@ -82,6 +87,7 @@ class Starting(EtcdTestCase):
         service.line_wait(lambda line: "serving the etcd API" in line, 60)
         node.process = Process(node.argv("actors"), node.env, node.log)
         wait_until(lambda: cli_run("put", "k", "v", endpoints=node.addr)[0] == 0, 60, "a write")
+        service.signal(signal.SIGHUP)  # there is nothing to reload
         self.assertEqual(read(node, "k"), b"v")
         service.signal(signal.SIGTERM)
         self.assertEqual(service.wait(30), 0)

@@ -5,7 +5,7 @@ import re
 import subprocess
 from pathlib import Path
 
-from harness import DraxTestCase, Process, ports_find, wait_until
+from harness import DraxTestCase, Process, cli_run, ports_find, wait_until
 from watched import api, fetch, http_addr, with_http
 
 TOP = Path(__file__).resolve().parents[2]
@@ -39,12 +39,20 @@ class Prometheus(DraxTestCase):
     def until(self, query: str) -> None:
         wait_until(lambda: self.series(query), 120, query, 0.5)
 
+    def with_etcd(self, _: int) -> dict[str, list[str]]:
+        """The options of a node that has all metrics, including those of TLS."""
+        folder = self.directory()
+        self.assertEqual(cli_run("cert", "new", folder, "--server", "a")[0], 0)
+        etcd = ["--etcd", f"127.0.0.1:{ports_find(1)[0]}"]
+        etcd += ["--etcd-cert", f"{folder}/server-a.crt", "--etcd-key", f"{folder}/server-a.key"]
+        return {"flags": with_http()["flags"] + etcd}
+
     def test_the_rules(self) -> None:
         self.promtool("check", "rules", RULES)
         self.promtool("test", "rules", RULES.with_name("alerts_test.yml"))
 
     def test_an_alert_fires_for_a_killed_node_and_only_then(self) -> None:
-        leader = self.cluster(3, each=with_http).leader()
+        leader = self.cluster(3, each=self.with_etcd).leader()
         leader.call("put", "k", "v")
         text = fetch(http_addr(leader), "/metrics").text
         self.promtool("check", "metrics", text=text)

@@ -2,6 +2,7 @@
  * which causes no finding. */
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "cli/drax-cli/doctor/doctor.h"
 
@@ -13,6 +14,8 @@
 #define CLOCK_OFF_MS 1000
 #define QUOTA_HIGH_PERCENT 80
 #define REPAIR_RECENT_S 86400
+#define DAY_S 86400
+#define EXPIRY_NEAR_DAYS 30
 
 /* ---- connectivity ---- */
 
@@ -146,6 +149,36 @@ static void etcd_judge(doctor_t *self, const json_t *member) {
                         "node's log says why. Check that no other program has the --etcd port");
 }
 
+/* `field` is in the member's `vitals.etcd`. */
+static void expiry_judge(doctor_t *self, const json_t *member, const char *field, const char *what,
+                         const char *advice) {
+    long long expiry_s = survey_number(survey_field(member, "status.vitals.etcd"), field);
+    long long left_s = expiry_s - survey_number(member, "status.vitals.time_ms") / 1000;
+    if (!expiry_s || left_s / DAY_S >= EXPIRY_NEAR_DAYS)
+        return;
+    char when[32] = "";
+    struct tm utc;
+    if (gmtime_r(&(time_t){(time_t) expiry_s}, &utc))
+        (void) strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &utc);
+    doctor_find(self, "certificate", member,
+                "%s %s on %s. Renew it, for example with drax-cli cert new DIR --renew, and %s",
+                what, left_s > 0 ? "expires" : "expired", when, advice);
+}
+
+static void certificates_judge(doctor_t *self, const json_t *member) {
+    if (json_is_true(survey_field(member, "status.vitals.etcd.reload_failed")))
+        doctor_find(self, "certificate", member,
+                    "the node could not reload its TLS certificates and still uses the previous "
+                    "ones, so it may not start again. Its log says why. Correct the files, and "
+                    "reload the node");
+    expiry_judge(self, member, "cert_expiry_s", "the certificate in --etcd-cert",
+                 "reload the node with the new file");
+    expiry_judge(self, member, "ca_expiry_s", "a certificate in --etcd-ca",
+                 "give the new file to all nodes and clients");
+    expiry_judge(self, member, "client_expiry_s", "the certificate of a connected etcd client",
+                 "restart that client with the new file");
+}
+
 /* ---- comparison with the other members ---- */
 
 static long long commit_highest(const json_t *report) {
@@ -238,6 +271,7 @@ void doctor_member_judge(doctor_t *self, const json_t *member) {
     space_judge(self, member);
     machine_judge(self, member);
     etcd_judge(self, member);
+    certificates_judge(self, member);
     lag_judge(self, member);
     clock_judge(self, member);
     release_judge(self, member);
