@@ -49,11 +49,11 @@ static void stats_open(companion_t *self) {
     figure_set(&self->stats->reload_failed, 0);
 }
 
-/* The local socket needs no credentials, and stays as it is when authentication is enabled. */
+/* On the proxy socket, each request says on whose behalf it is made. */
 static void gateway_find(companion_t *self) {
     char local[LIMIT_ADDR_BYTES];
     if (self->settings.key[0]) {
-        (void) local_endpoint(self->gateway, self->settings.home); /* open until the exit */
+        (void) proxy_endpoint(self->gateway, self->settings.home); /* open until the exit */
         return;
     }
     address_local(local, self->settings.addr);

@@ -21,7 +21,7 @@ typedef struct companion {
     stats_etcd_t *stats;          /* never NULL */
     int listener;                 /* listens on --etcd; non-blocking */
     int signal_fd;                /* when it is readable, call companion_stop_requested */
-    char gateway[ENDPOINT_BYTES]; /* its ZeroMQ endpoint; the local socket if there is --key */
+    char gateway[ENDPOINT_BYTES]; /* its ZeroMQ endpoint; the proxy socket if there is --key */
     bool gateway_ipv6;
     uint64_t memory_bytes; /* the process exits if it uses more */
 
