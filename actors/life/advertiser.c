@@ -46,6 +46,9 @@ static void request_pack(const advertiser_t *self, buffer_t *out) {
 void advertiser_turn(advertiser_t *self, gateway_actor_t *gateway, uint64_t now_ms) {
     if (!self->due || now_ms < self->next_ms || !gateway_actor_ops.ready(gateway))
         return;
+    self->held = gateway_actor_unused(gateway);
+    if (self->held)
+        return;
     self->first_ms = self->first_ms ? self->first_ms : now_ms;
     self->last_ms = now_ms;
     self->next_ms = now_ms + RETRY_MS;
@@ -98,5 +101,5 @@ bool advertiser_receive(advertiser_t *self, const envelope_t *envelope, slice_t 
 }
 
 bool advertiser_ready(const advertiser_t *self) {
-    return !self->due || self->failed;
+    return !self->due || self->held || self->failed;
 }

@@ -4,6 +4,10 @@
  * `member_advertise` until that succeeds. A file in the data directory records that a URL may have
  * been published, so that a node that restarts without --etcd withdraws its URL, and all other
  * nodes without --etcd send nothing.
+ *
+ * Publishing is a write, and a node that bootstrapped alone by mistake can rejoin its cluster only
+ * while it has no writes (actors/raft/foreign.c). So the URL is held back until the cluster has a
+ * write or a second member. Until then only this node's drax-etcd needs it, and knows it anyway.
  */
 #ifndef DRAX_ACTORS_ADVERTISER_H
 #define DRAX_ACTORS_ADVERTISER_H
@@ -17,6 +21,7 @@ typedef struct advertiser {
     const life_options_t *options;
     char path[LIMIT_PATH_BYTES + sizeof ADVERTISER_FILE];
     bool due;                   /* the cluster may have another URL than this node's settings */
+    bool held;                  /* it is due, but the cluster is still unused */
     bool failed;                /* a failure has been logged, and readiness no longer waits */
     uint64_t first_ms, last_ms; /* the times of the first and the latest attempt; 0: none yet */
     uint64_t next_ms;           /* the earliest time for the next attempt */

@@ -31,10 +31,11 @@ class MemberUrls(EtcdTestCase):
         self.assertCountEqual([member["clientURLs"][0] for member in listed], urls.values())
 
         second.flags += ["--etcd-advertise", "outside.test:2379"]
+        second.tls = True
         second.restart()
         third.etcd = ""
         third.restart()
-        urls.update({second.addr: "http://outside.test:2379", third.addr: None})
+        urls.update({second.addr: "https://outside.test:2379", third.addr: None})
         urls_wait(first, urls)
         marker = os.path.join(third.home, "run/etcd.advertised")
         wait_until(lambda: not os.path.exists(marker), 30, "the end of the withdrawal")
@@ -52,8 +53,24 @@ class MemberUrls(EtcdTestCase):
             self.assertNotIn("cluster yet: the node is starting", "\n".join(node.log))
         urls_wait(nodes[0], {node.addr: node.etcd_url for node in nodes})
 
+    def test_a_node_that_bootstraps_alone_by_mistake_still_rejoins(self) -> None:
+        """It could not if it had written its URL to the second cluster."""
+        nodes = self.etcd_cluster(3).nodes
+        first, others = nodes[0], nodes[1:]
+        cluster = first.status()["cluster"]
+        for node in nodes:
+            node.crash()
+        first.wipe()
+        listed = call(first.start(), "cluster/member/list")["members"]
+        self.assertEqual([member["clientURLs"] for member in listed], [[first.etcd_url]])
+        for node in others:
+            node.start(wait=False)
+        wait_until(lambda: first.status()["cluster"] == cluster, 60, "that it has rejoined")
+        urls_wait(first, {node.addr: node.etcd_url for node in nodes})
+
     def test_a_snapshot_carries_them(self) -> None:
         node = self.etcd_node()
+        node.call("put", "k", "v")
         urls_wait(node, {node.addr: node.etcd_url})
         path = os.path.join(self.directory(), "snapshot")
         self.assertEqual(cli_run("snapshot", "save", path, endpoints=node.addr)[0], 0)
@@ -63,8 +80,9 @@ class MemberUrls(EtcdTestCase):
 
     def test_only_urls_are_accepted_and_no_revision_is_used(self) -> None:
         node = self.node()
-        for url in "a:1", "http://", "http://a", "http://0.0.0.0:1", "http://a:1\0", "h" * 300:
+        incomplete = "a:1", "http://", "https://", "http://a"
+        for url in *incomplete, "http://0.0.0.0:1", "http://a:1\0", "h" * 300:
             self.fails("INVALID_ARGUMENT", node.call, "member_advertise", url)
-        for url in "http://[::1]:1", "", "":
+        for url in "http://[::1]:1", "https://a:1", "", "":
             self.assertEqual(node.call("member_advertise", url), {"revision": 0})
             urls_wait(node, {node.addr: url or None})
