@@ -70,7 +70,9 @@ void child_exec(const child_exec_t *self) {
         snprintf(quota, sizeof quota, "%llu", (unsigned long long) settings->quota_bytes);
     if (settings->election_timeout_ms)
         snprintf(election_timeout, sizeof election_timeout, "%ums", settings->election_timeout_ms);
-    char history[32] = "", power_loss_wait[16] = "";
+    char history[32] = "", power_loss_wait[16] = "", token_ttl[16] = "";
+    if (settings->etcd[0])
+        snprintf(token_ttl, sizeof token_ttl, "%us", settings->etcd_token_ttl_s);
     if (settings->history_bytes)
         snprintf(history, sizeof history, "%llu", (unsigned long long) settings->history_bytes);
     if (settings->power_loss_wait_ms == UINT32_MAX)
@@ -113,6 +115,7 @@ void child_exec(const child_exec_t *self) {
     flag_add(argv, "--etcd-cert", settings->etcd_cert);
     flag_add(argv, "--etcd-key", settings->etcd_key);
     flag_add(argv, "--etcd-ca", settings->etcd_ca);
+    flag_add(argv, "--etcd-token-ttl", token_ttl);
     assert(!argv[ARGV_WORDS - 1]);
     static const char *const variables[] = {
         "NOTIFY_SOCKET",       "WATCHDOG_USEC",         "WATCHDOG_PID",        "DRAX_HOME",

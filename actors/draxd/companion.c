@@ -10,6 +10,7 @@
 #include "actors/draxd/process.h"
 #include "broker/error.h"
 #include "broker/keys/local.h"
+#include "store/home/keyed.h"
 
 static const char help[] =
     "drax-etcd serves the etcd v3 API for a Drax node, over gRPC and JSON.\n"
@@ -82,6 +83,7 @@ bool companion_open(companion_t *self, int argc, char **argv, int *exit_code) {
     process_files_raise();
     (void) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0); /* as run.c does for the gateway */
     gateway_find(self);
+    self->keyed = self->settings.key[0] && home_keyed(self->settings.home);
     stats_open(self);
     self->notify = notify_open();
     self->watchdog = watchdog_asked();

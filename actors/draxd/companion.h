@@ -23,6 +23,7 @@ typedef struct companion {
     int signal_fd;                /* when it is readable, call companion_stop_requested */
     char gateway[ENDPOINT_BYTES]; /* its ZeroMQ endpoint; the proxy socket if there is --key */
     bool gateway_ipv6;
+    bool keyed;            /* authentication was already enabled when this process started */
     uint64_t memory_bytes; /* the process exits if it uses more */
 
     /* private */

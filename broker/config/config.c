@@ -93,6 +93,7 @@ static loading_t loading_begin(settings_t *settings, char *detail, size_t detail
     *settings = (settings_t){.command = SETTINGS_RUN,
                              .addr = "127.0.0.1:2380",
                              .max_request_bytes = LIMIT_REQUEST_DEFAULT_BYTES,
+                             .etcd_token_ttl_s = SETTINGS_TOKEN_TTL_DEFAULT_S,
                              .log_level = LOG_LEVEL_INFO,
                              .ready_fd = -1};
     return (loading_t){.settings = settings, .detail = detail, .detail_size = detail_size};
@@ -304,6 +305,7 @@ static int etcd_needs_check(loading_t *self) {
         const char *what;
     } needs[] = {
         {SETTING_ETCD_ADVERTISE, SETTING_ETCD, "the address to listen on"},
+        {SETTING_ETCD_TOKEN_TTL, SETTING_ETCD, "the address to listen on"},
         {SETTING_ETCD_CERT, SETTING_ETCD, "the address to listen on"},
         {SETTING_ETCD_CERT, SETTING_ETCD_KEY, "the certificate's private key"},
         {SETTING_ETCD_KEY, SETTING_ETCD_CERT, "the server's certificate"},

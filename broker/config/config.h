@@ -22,6 +22,7 @@
 #define SETTINGS_HISTORY_MAX_BYTES (UINT64_C(8) << 30)
 /* The default with --etcd. It is larger because Kubernetes expects five minutes of history. */
 #define SETTINGS_HISTORY_ETCD_BYTES (UINT64_C(256) << 20)
+#define SETTINGS_TOKEN_TTL_DEFAULT_S 3600u
 #define SETTINGS_ELECTION_TIMEOUT_MIN_MS 500u
 #define SETTINGS_ELECTION_TIMEOUT_MAX_MS 10000u
 
@@ -56,6 +57,7 @@ typedef struct settings {
     /* PEM files for TLS on `etcd`, absolute; "": none. The first two are set together. */
     char etcd_cert[LIMIT_PATH_BYTES], etcd_key[LIMIT_PATH_BYTES];
     char etcd_ca[LIMIT_PATH_BYTES]; /* verifies client certificates; only with `etcd_cert` */
+    uint32_t etcd_token_ttl_s;      /* how long the token of a login is valid */
     uint64_t max_request_bytes;
     uint64_t quota_bytes; /* that the state may take on disk; 0: there is no quota */
     uint64_t history_bytes; /* how much history to keep; 0: JOURNAL_KEEP_BYTES */

@@ -119,6 +119,8 @@ const char *settings_help(void) {
            "  --etcd-ca FILE                DRAX_ETCD_CA\n"
            "      The certificate authorities that sign the certificates of etcd clients.\n"
            "      Default: none, so clients cannot log in with a certificate.\n"
+           "  --etcd-token-ttl TIME         DRAX_ETCD_TOKEN_TTL\n"
+           "      How long a login with a password is valid on the etcd API. Default: 1h.\n"
            "  --http HOST:PORT              DRAX_HTTP\n"
            "      The address for metrics, health checks and the web UI. Default: off.\n"
            "  --http-host NAME[,...]        DRAX_HTTP_HOST\n"

@@ -37,6 +37,7 @@ static const char *etcd_advertise_set(settings_t *settings, const char *value);
 static const char *etcd_cert_set(settings_t *settings, const char *value);
 static const char *etcd_key_set(settings_t *settings, const char *value);
 static const char *etcd_ca_set(settings_t *settings, const char *value);
+static const char *etcd_token_ttl_set(settings_t *settings, const char *value);
 static const char *history_size_set(settings_t *settings, const char *value);
 static const char *history_previous_set(settings_t *settings, const char *value);
 
@@ -68,6 +69,7 @@ static const struct {
     [SETTING_ETCD_CERT] = {"etcd-cert", "DRAX_ETCD_CERT", etcd_cert_set, false},
     [SETTING_ETCD_KEY] = {"etcd-key", "DRAX_ETCD_KEY", etcd_key_set, false},
     [SETTING_ETCD_CA] = {"etcd-ca", "DRAX_ETCD_CA", etcd_ca_set, false},
+    [SETTING_ETCD_TOKEN_TTL] = {"etcd-token-ttl", "DRAX_ETCD_TOKEN_TTL", etcd_token_ttl_set, false},
     [SETTING_HISTORY_SIZE] = {"history-size", "DRAX_HISTORY_SIZE", history_size_set, false},
     [SETTING_HISTORY_PREVIOUS] = {"history-previous", "DRAX_HISTORY_PREVIOUS", history_previous_set,
                                   false},
@@ -289,6 +291,15 @@ static const char *etcd_key_set(settings_t *settings, const char *value) {
 
 static const char *etcd_ca_set(settings_t *settings, const char *value) {
     return file_set(settings->etcd_ca, value);
+}
+
+static const char *etcd_token_ttl_set(settings_t *settings, const char *value) {
+    const uint64_t least_ms = 1000, most_ms = UINT64_C(30) * 24 * 3600 * 1000;
+    uint64_t ms;
+    if (!text_duration_parse(value, &ms) || ms < least_ms || ms > most_ms)
+        return "a duration from 1s to 30 days, for example 1h";
+    settings->etcd_token_ttl_s = (uint32_t) (ms / 1000);
+    return NULL;
 }
 
 _Static_assert(SETTINGS_HISTORY_MIN_BYTES >> 20 == 1 && SETTINGS_HISTORY_MAX_BYTES >> 30 == 8,

@@ -560,6 +560,9 @@ static void test_etcd_defaults(void **state) {
     assert_string_equal(settings->etcd_advertise, "outside:2");
     assert_true(http_host_allowed("Outside:2", settings));
     assert_false(http_host_allowed("outsid:2", settings) || http_host_allowed("", settings));
+    assert_int_equal(settings->etcd_token_ttl_s, 3600);
+    assert_int_equal(LOAD(fixture, "--etcd", "a:1", "--etcd-token-ttl", "5m"), 0);
+    assert_int_equal(settings->etcd_token_ttl_s, 300);
     assert_int_equal(LOAD(fixture, "--history-previous", "on"), 0);
     assert_true(settings->history_previous);
 }
@@ -590,6 +593,8 @@ static void test_etcd_refusals(void **state) {
         {"must be a loopback address or use TLS", "--etcd", "*:1", "--key", "/k"},
         {"--etcd-cert needs --etcd,", "--etcd-cert", "c", "--etcd-key", "k"},
         {"--etcd-cert needs --etcd-key", "--etcd", "a:1", "--etcd-cert", "c"},
+        {"--etcd-token-ttl needs --etcd", "--etcd-token-ttl", "5m"},
+        {"from 1s to 30 days", "--etcd", "a:1", "--etcd-token-ttl", "999ms"},
         {"--etcd-key needs --etcd-cert", "--etcd", "a:1", "--etcd-key", "k"},
         {"--etcd-ca needs --etcd-cert", "--etcd", "a:1", "--etcd-ca", "a"},
         {"expected the path of a file", "--etcd", "a:1", "--etcd-cert", ""},
