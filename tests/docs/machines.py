@@ -51,6 +51,8 @@ class Machines:
     def moved(self, name: str, text: str) -> str:
         """A page's text with the paths of machine `name`, and addresses in place of host names."""
         text = ABSOLUTE_PATH.sub(f"{self.top / name}/", text)
+        text = text.replace("0.0.0.0:", f"{name}:")
+        text = re.sub(r"--server m(\d)", r"\g<0>,127.0.0.1\1", text)
         return re.sub(r"\bm(\d):(?=\d)", r"127.0.0.1\1:", text)
 
     def moved_back(self, text: str) -> str:

@@ -24,6 +24,7 @@ PAGES = {
         "docs/RECOVERY.md",
         "docs/SECURITY.md",
         "docs/MONITORING.md",
+        "docs/ETCD.md",
         "docs/CLI.md",
         "docs/EMBEDDING.md",
         "docs/PROTOCOL.md",
@@ -117,7 +118,8 @@ class TestPages(Installed):
 
     def test_pages_for_operators(self) -> None:
         """They run at the same time, because they spend most of it waiting for nodes."""
-        names = [f"docs/{page}.md" for page in ("OPERATING", "RECOVERY", "SECURITY", "MONITORING")]
+        pages = "OPERATING", "RECOVERY", "SECURITY", "MONITORING", "ETCD"
+        names = [f"docs/{page}.md" for page in pages]
         pool = ThreadPoolExecutor(len(names))
         self.addCleanup(pool.shutdown)
         for name, check in [(name, pool.submit(self.page_check, name)) for name in names]:
