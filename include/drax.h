@@ -309,7 +309,7 @@ DRAX_API int drax_history_tree(drax_t *self, const void *directory, size_t direc
                                const drax_options_t *options, drax_result_t **out);
 
 /* revision. Discards the history before `revision` on all nodes, so that reads and watches of
- * earlier revisions fail. Only an administrator may call it. DRAX_ERR_COMPACTED: the history was
+ * earlier revisions fail. It needs the right to compact. DRAX_ERR_COMPACTED: the history was
  * already compacted that far. DRAX_ERR_INVALID_ARGUMENT: the revision is in the future. */
 DRAX_API int drax_compact(drax_t *self, uint64_t revision, const drax_options_t *options,
                           drax_result_t **out);
@@ -367,11 +367,13 @@ DRAX_API int drax_upgrade_finish(drax_t *self, const drax_options_t *options, dr
 /* ---- users ---- */
 
 /* A user has public keys and grants. A grant allows reading, or reading and writing, a key and all
- * keys under it; "/" covers the whole store. An administrator may do anything, and only an
- * administrator may call the drax_user_… functions.
+ * keys under it; "/" covers the whole store. A grant of a prefix covers all keys that start with
+ * those bytes. An administrator may do anything, and only an administrator may call the
+ * drax_user_… functions.
  *
- * Their result is the user: name, admin, keys, and grants (maps of directory and right, which is
- * "read" or "write"). Names are NUL-terminated. DRAX_ERR_KEY_NOT_FOUND: there is no such user.
+ * Their result is the user: name, admin, compact (only if it is true), keys, and grants (maps of
+ * directory or prefix, and right, which is "read" or "write"). Names are NUL-terminated.
+ * DRAX_ERR_KEY_NOT_FOUND: there is no such user.
  */
 
 /* The permissions and public keys for drax_user_add, _grant, _revoke and _rekey. The bytes are
@@ -383,6 +385,13 @@ DRAX_API int drax_options_read_add(drax_options_t *self, const void *directory,
 DRAX_API int drax_options_write_add(drax_options_t *self, const void *directory,
                                     size_t directory_size);
 DRAX_API int drax_options_public_key_add(drax_options_t *self, const char *public_key);
+/* The same for grants of a raw prefix, and for the right to call drax_compact. They need cluster
+ * version 2. */
+DRAX_API int drax_options_read_prefix_add(drax_options_t *self, const void *prefix,
+                                          size_t prefix_size);
+DRAX_API int drax_options_write_prefix_add(drax_options_t *self, const void *prefix,
+                                           size_t prefix_size);
+DRAX_API void drax_options_compact_set(drax_options_t *self, bool compact);
 
 /* The calling user. Its name is nil if authentication is disabled. Options: stale. */
 DRAX_API int drax_whoami(drax_t *self, const drax_options_t *options, drax_result_t **out);
@@ -435,6 +444,12 @@ DRAX_API int drax_key_change(const char *file, drax_pair_t pair, drax_key_step_t
 DRAX_API int drax_key_on(drax_t *self, const drax_options_t *options, drax_result_t **out);
 
 #define DRAX_PUBLIC_KEY_BYTES 65 /* in hexadecimal digits, with a NUL */
+#define DRAX_PASSWORD_BYTES 65   /* likewise */
+
+/* Gives the password with which the owner of a credentials file logs in to the etcd API. It is the
+ * file's secret key, so it must be protected like the file. */
+DRAX_API int drax_credentials_password(const char *file, char password[DRAX_PASSWORD_BYTES],
+                                       char *detail, size_t detail_size);
 
 /* Creates a credentials file for this client's cluster, with a new key pair. The credentials work
  * once `public_key` has been added to a user. Can also fail like drax_status. */

@@ -7,6 +7,11 @@
 
 #include "broker/rpc/rpc.h"
 
+/* The `connection` of all messages on the local socket, and on the proxy socket. A message on the
+ * proxy socket begins with its sender (sender.h), which the gateway moves to the envelope. */
+#define CONNECTION_LOCAL UINT64_C(1)
+#define CONNECTION_PROXY UINT64_MAX
+
 /* The frames before a payload, the routing id first:  envelope = { u16 size, bytes } */
 typedef struct envelope {
     uint64_t connection; /* distinguishes connections that reuse a routing id; 0 if unencrypted */

@@ -146,6 +146,24 @@ static void denied_tell(gateway_actor_t *self, watch_t *watch, slice_t why) {
     buffer_free(&outcome);
 }
 
+/* When authentication is enabled, the client port closes its connections. The proxy socket keeps
+ * them, so the watches that began there without a login are ended one by one. */
+static void anonymous_watches_end(gateway_actor_t *self) {
+    static const char why[] = SENDER_NO_LOGIN_TEXT;
+    bool before = self->watch.logins_required;
+    self->watch.logins_required = gateway_requires_logins(self);
+    if (before || !self->watch.logins_required)
+        return;
+    watch_t *next;
+    for (watch_t *watch = watches_first(self->watch.table); watch; watch = next) {
+        next = watches_next(self->watch.table, watch);
+        if (!gateway_proxy_lacks_login(self, watch->envelope))
+            continue;
+        watch->next = gateway_watch_next(self, watch);
+        denied_tell(self, watch, (slice_t){(const uint8_t *) why, sizeof why - 1});
+    }
+}
+
 /* ---- as it comes about ---- */
 
 struct visit {
@@ -232,6 +250,7 @@ static void live_jump(gateway_actor_t *self, uint64_t revision) {
 void gateway_changes(gateway_actor_t *self, const message_batch_t *changes) {
     batch_t batch;
     struct visit visit = {.self = self};
+    anonymous_watches_end(self);
     self->watch.heard_bytes += payload_size(changes->payload);
     if (self->watch.heard_bytes >= PAST_HEARD_BYTES) {
         gateway_storage_notify(self, PAST_HEARD, self->watch.heard_bytes);
@@ -326,13 +345,15 @@ void gateway_history_first(gateway_actor_t *self, uint64_t first) {
 
 /* Those that ask are refused by storage. The others would stay until their client has read. */
 void gateway_events_strangers_end(gateway_actor_t *self) {
-    static const char why[] =
+    static const char no_key[] =
         "the credentials of this connection were revoked: no user has the key any more";
+    static const char no_name[] = "the user of this connection was removed";
     watch_t *next;
     for (watch_t *watch = watches_first(self->watch.table); watch; watch = next) {
         next = watches_next(self->watch.table, watch);
+        const char *why = watch->account->sender.name_size ? no_name : no_key;
         if (share_is_strangers(watch->account->share) && !watch->asked && !watch->queued)
-            denied_tell(self, watch, (slice_t){(const uint8_t *) why, sizeof why - 1});
+            denied_tell(self, watch, (slice_t){(const uint8_t *) why, strlen(why)});
     }
 }
 
@@ -340,6 +361,7 @@ void gateway_past(gateway_actor_t *self, const message_batch_t *answers) {
     batch_t batch;
     uint64_t token;
     slice_t bytes;
+    anonymous_watches_end(self);
     if (batch_open(&batch, payload_slice(answers->payload)) != 0)
         return;
     while (batch_next(&batch, &token, &bytes) == 1) {
@@ -366,6 +388,7 @@ static bool due_wait(gateway_actor_t *self, watch_t *watch) {
 void gateway_events_turn(gateway_actor_t *self) {
     watch_t *watch;
     self->watch.copied_bytes = 0;
+    anonymous_watches_end(self);
     while ((watch = watches_first_due(self->watch.table)) != NULL && watch->due_ms <= self->now_ms)
         if (!due_wait(self, watch))
             watch_idle(self, watch);

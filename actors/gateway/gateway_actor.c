@@ -189,12 +189,15 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
                            uint64_t now_ms) {
     request_t request;
     rpc_error_t error;
+    gateway_proxy_sender_take(self, *envelope, &payload);
     int rc = request_decode(payload, &request, &error);
     request.sender = (*envelope)->sender;
     (*envelope)->method = request.method;
     (*envelope)->came_us = stats_now_us(self->options.stats);
     const rpc_error_t *objection =
-        rc ? &error : gateway_objection(self, &request);
+        rc ? &error : gateway_proxy_objection(self, *envelope);
+    if (!objection)
+        objection = gateway_objection(self, &request);
     if (!objection) /* so the request was decoded */
         objection = gateway_space_objection(&self->raft, &request);
     now_set(self, now_ms);

@@ -72,10 +72,12 @@ void gateway_actor_destroy(gateway_actor_t **self);
 void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t payload,
                            uint64_t now_ms);
 
-/* The id of the user who has the sender's key, as far as the gateway knows; 0 if there is none. */
+/* The id of the sender's user, as far as the gateway knows; 0 if there is none. */
 uint64_t gateway_actor_user(gateway_actor_t *self, const sender_t *sender);
 /* For `status`: how many connections there are, and which sender has the most. */
 void gateway_actor_connections(gateway_actor_t *self, const sender_t *largest, pool_use_t use);
+/* Whether this node is its cluster's only member and has never proposed a write. */
+bool gateway_actor_unused(const gateway_actor_t *self);
 
 extern const actor_ops_t gateway_actor_ops;
 

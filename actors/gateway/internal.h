@@ -10,6 +10,7 @@
  *   watch.c          watches and long polls: how they begin, wait and end
  *   locks.c          requests that wait for a lock
  *   senders.c        who asks: told to the state, or asked of it
+ *   proxy.c          requests that drax-etcd makes on behalf of users
  *   local.c          ping, status and the membership methods
  *   readiness.c      when the node is ready, and what it logs until then
  *   strangers.c      writes from keys that belong to no known user
@@ -143,6 +144,7 @@ typedef struct gateway_watches {
     watches_t *table;
     bool subscribed;          /* storage is to tell changes */
     bool live_known;          /* it has told where it is */
+    bool logins_required;     /* the watches without a login have been ended */
     uint64_t live;            /* the revision up to which it told all */
     uint64_t history_first;   /* the first revision that it keeps, as last told */
     uint64_t unsubscribe_ms;  /* when there are no watches */
@@ -353,6 +355,16 @@ void gateway_check_answer(gateway_actor_t *self, uint64_t token, slice_t outcome
 /* A line for the log. `name`: of a user. */
 void gateway_audit(const gateway_actor_t *self, const request_t *request, slice_t name);
 
+/* proxy.c */
+/* Is authentication enabled, or about to be? */
+bool gateway_requires_logins(const gateway_actor_t *self);
+/* For a message on the proxy socket, moves the sender from the payload to the envelope. */
+void gateway_proxy_sender_take(const gateway_actor_t *self, envelope_t *envelope, slice_t *payload);
+/* Is it a message on the proxy socket that names no user, although it must? */
+bool gateway_proxy_lacks_login(const gateway_actor_t *self, const envelope_t *envelope);
+/* Why the envelope's sender is not acceptable; NULL if it is, as on all other sockets. */
+const rpc_error_t *gateway_proxy_objection(const gateway_actor_t *self, const envelope_t *envelope);
+
 /* strangers.c */
 /* Must a write in this envelope wait until storage has confirmed that a user has its key? */
 bool gateway_write_needs_check(gateway_actor_t *self, const envelope_t *envelope);
@@ -413,7 +425,7 @@ uint64_t gateway_watches_deadline(const gateway_actor_t *self);
 void gateway_changes(gateway_actor_t *self, const message_batch_t *changes);
 void gateway_past(gateway_actor_t *self, const message_batch_t *answers);
 void gateway_history_first(gateway_actor_t *self, uint64_t first);
-/* Ends the watches of keys that no user has any more. */
+/* Ends the watches of public keys and names that no user has any more. */
 void gateway_events_strangers_end(gateway_actor_t *self);
 /* Tells watches for which nothing came about where they are; before gateway_watches_turn. */
 void gateway_events_turn(gateway_actor_t *self);

@@ -30,14 +30,19 @@ struct pendings {
 /* Accounts are their own keys: the hash reads the id in them. FNV-1a. */
 static size_t account_hash(const void *key) {
     const account_t *account = key;
-    return routing_id_hash(account->id, account->id_size);
+    slice_t user = sender_identity(&account->sender); /* a proxy's connection has many users */
+    return routing_id_hash(account->id, account->id_size) ^
+           (account->connection == CONNECTION_PROXY ? routing_id_hash(user.data, user.size) : 0);
 }
 
 static int account_compare(const void *a, const void *b) {
     const account_t *one = a, *other = b;
     if (one->connection != other->connection)
         return one->connection < other->connection ? -1 : 1;
-    return routing_id_compare(one->id, one->id_size, other->id, other->id_size);
+    int order = routing_id_compare(one->id, one->id_size, other->id, other->id_size);
+    if (order || one->connection != CONNECTION_PROXY)
+        return order;
+    return sender_compare(&one->sender, &other->sender);
 }
 
 static account_t *account_new(const envelope_t *envelope) {

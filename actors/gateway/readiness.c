@@ -43,6 +43,10 @@ bool gateway_ready(const void *hint) {
     return !awaited(hint);
 }
 
+bool gateway_actor_unused(const gateway_actor_t *self) {
+    return self->members.count <= 1 && !self->raft.gateway_boot;
+}
+
 void gateway_readiness_turn(gateway_actor_t *self, uint64_t now_ms) {
     if (self->readiness_ms == UINT64_MAX)
         return;

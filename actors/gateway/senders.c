@@ -26,6 +26,9 @@ static const rpc_error_t *version_objection(const gateway_actor_t *self, const r
     /* A read may have the option count at any version, because it does not reach other nodes. */
     bool read = request_kind(request) == METHOD_KIND_READ;
     unsigned needed = read ? request->version : request->level;
+    bool named = request->sender.name_size != 0; /* earlier releases cannot decode such a sender */
+    if (named && needed < LEVEL_BOUNDS)
+        needed = LEVEL_BOUNDS;
     /* Authentication is enabled only after the version that introduced it was committed. */
     if (needed <= self->level || (self->options.keys->on && needed <= LEVEL_USERS))
         return NULL;
@@ -33,7 +36,7 @@ static const rpc_error_t *version_objection(const gateway_actor_t *self, const r
         return &starting;
     if (needed == LEVEL_USERS)
         return &users;
-    return request->version < needed ? &count : &other;
+    return request->version < needed && !named ? &count : &other;
 }
 
 const rpc_error_t *gateway_objection(const gateway_actor_t *self, const request_t *request) {

@@ -1,27 +1,30 @@
-/* shares.c: see shares.h. Shares are found by id and by key, in two sorted arrays. */
+/* shares.c: see shares.h. Shares are found by id and by identity, in two sorted arrays. */
 #include "actors/gateway/shares.h"
 
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "broker/error.h"
 #include "broker/message/roster.h"
 
 #define SENDER_KINDS (SENDER_USER + 1)
 
-typedef struct user_key {
-    const curve_key_t *key; /* in the roster */
+/* A public key or the name of a user. */
+typedef struct identity {
+    const uint8_t *bytes; /* in the roster */
+    size_t name_size;     /* 0 for a public key */
     share_t *share;
-} user_key_t;
+} identity_t;
 
 struct shares {
     size_t size[POOL_COUNT], used[POOL_COUNT];
     share_t common[SENDER_KINDS]; /* SENDER_USER: the share of all unknown public keys */
     share_t **users;              /* sorted by id */
     size_t user_count;
-    user_key_t *keys; /* sorted by key */
-    size_t key_count;
+    identity_t *identities; /* sorted */
+    size_t identity_count;
     payload_t *roster;
 };
 
@@ -66,8 +69,11 @@ const share_t *shares_largest(const shares_t *self, pool_t pool) {
 
 /* ---- finding a share ---- */
 
-static int key_compare(const void *left, const void *right) {
-    return curve_compare(((const user_key_t *) left)->key, ((const user_key_t *) right)->key);
+static int identity_compare(const void *left, const void *right) {
+    const identity_t *one = left, *other = right;
+    if (one->name_size != other->name_size)
+        return one->name_size < other->name_size ? -1 : 1;
+    return memcmp(one->bytes, other->bytes, one->name_size ? one->name_size : CURVE_KEY_BYTES);
 }
 
 static int id_compare(const void *left, const void *right) {
@@ -76,9 +82,11 @@ static int id_compare(const void *left, const void *right) {
 }
 
 share_t *shares_find(shares_t *self, const sender_t *sender) {
-    const user_key_t wanted = {.key = &sender->key}, *found = NULL;
-    if (sender->kind == SENDER_USER && self->key_count)
-        found = bsearch(&wanted, self->keys, self->key_count, sizeof wanted, key_compare);
+    const identity_t wanted = {sender_identity(sender).data, sender->name_size, NULL};
+    const identity_t *found = NULL;
+    if (sender->kind == SENDER_USER && self->identity_count)
+        found = bsearch(&wanted, self->identities, self->identity_count, sizeof wanted,
+                        identity_compare);
     return found ? found->share : &self->common[sender->kind];
 }
 
@@ -136,20 +144,23 @@ static int users_add(shares_t *self, batch_t roster, size_t *key_count) {
     return rc;
 }
 
-/* Fills self->keys, which has room, and marks the users that `roster` does not list. */
-static void keys_index(shares_t *self, batch_t roster) {
+/* Fills self->identities, which has room, and marks the users that `roster` does not list. */
+static void identities_index(shares_t *self, batch_t roster) {
     for (size_t i = 0; i < self->user_count; i++)
         self->users[i]->removed = true;
-    self->key_count = 0;
+    identity_t *next = self->identities;
     for (roster_user_t user; roster_next(&roster, &user);) {
         share_t *share = user_find(self, self->user_count, user.id);
         assert(share);
         share->removed = false;
         share->admin = user.admin;
         for (size_t i = 0; i < user.key_count; i++)
-            self->keys[self->key_count++] = (user_key_t){&user.keys[i], share};
+            *next++ = (identity_t){user.keys[i].bytes, 0, share};
+        if (user.name.size)
+            *next++ = (identity_t){user.name.data, user.name.size, share};
     }
-    qsort(self->keys, self->key_count, sizeof *self->keys, key_compare);
+    self->identity_count = (size_t) (next - self->identities);
+    qsort(self->identities, self->identity_count, sizeof *next, identity_compare);
 }
 
 static void removed_free(shares_t *self) {
@@ -170,14 +181,14 @@ int shares_users_set(shares_t *self, payload_t *roster) {
     if (batch_open(&users, payload_slice(roster)) != 0 || users.count > LIMIT_USERS)
         return DRAX_EPROTO;
     int rc = users_add(self, users, &key_count);
-    user_key_t *keys = rc ? NULL : calloc(key_count + 1, sizeof *keys);
-    if (!keys)
+    identity_t *identities = rc ? NULL : calloc(key_count + users.count + 1, sizeof *identities);
+    if (!identities)
         return DRAX_ENOMEM;
-    free(self->keys);
-    self->keys = keys;
+    free(self->identities);
+    self->identities = identities;
     payload_unref(&self->roster);
     self->roster = payload_ref(roster);
-    keys_index(self, users);
+    identities_index(self, users);
     removed_free(self);
     return 0;
 }
@@ -207,7 +218,7 @@ void shares_destroy(shares_t **self_p) {
     for (size_t i = 0; i < self->user_count; i++)
         free(self->users[i]);
     free((void *) self->users);
-    free(self->keys);
+    free(self->identities);
     payload_unref(&self->roster);
     free(self);
 }

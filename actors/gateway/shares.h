@@ -1,10 +1,11 @@
 /* shares.h: the gateway's pools, and how much of each pool every user holds.
  *
- * Owns: the sizes of the pools, one share for each user, and which public key belongs to which
- * share. Must not know: what the units of a pool stand for. The rule is in broker/message/share.h.
+ * Owns: the sizes of the pools, one share for each user, and which public key or name belongs to
+ * which share. Must not know: what the units of a pool stand for. The rule is in
+ * broker/message/share.h.
  *
- * Each kind of sender that is not a user also has one share. All public keys that belong to no user
- * ("strangers") have one share together.
+ * Each kind of sender that is not a user also has one share. All public keys and names that belong
+ * to no user ("strangers") have one share together.
  *
  * Invariant: a share is not freed while it holds anything, even if its user was removed.
  */

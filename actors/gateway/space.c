@@ -1,20 +1,15 @@
 /* space.c: see space.h. */
 #include "actors/gateway/space.h"
 
-static bool branch_adds_data(slice_t branch) {
-    txn_list_t list;
-    request_t operation;
-    if (txn_list_open(&list, branch) != 0)
-        return false;
-    while (txn_operation_next(&list, &operation) == 1)
-        if (method_adds_data(operation.method))
-            return true;
-    return false;
+static int part_adds_data(void *hint, const request_t *part, bool compare) {
+    (void) hint;
+    (void) compare;
+    return method_adds_data(part->method);
 }
 
 bool request_adds_data(const request_t *request) {
     if (request->method == METHOD_TXN)
-        return branch_adds_data(request->then) || branch_adds_data(request->otherwise);
+        return txn_visit(request, part_adds_data, NULL) != 0;
     return method_adds_data(request->method);
 }
 

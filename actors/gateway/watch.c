@@ -124,6 +124,11 @@ void gateway_watch_answer(gateway_actor_t *self, uint64_t token, slice_t outcome
         gateway_answer(self, token, outcome);
         return;
     }
+    if (gateway_proxy_lacks_login(self, pending->envelope)) { /* it came before `key on` */
+        gateway_watch_orphan(self, outcome);
+        gateway_fail(self, token, RPC_UNAVAILABLE, RPC_KEYS_ON_TEXT);
+        return;
+    }
     watch_t *watch = self->stopping ? NULL : watch_open(self, pending, &request, &beginning);
     if (!watch) {
         gateway_watch_orphan(self, outcome);
@@ -308,7 +313,8 @@ static watch_t *watch_of_client(gateway_actor_t *self, const envelope_t *envelop
     watch_t *watch = watches_find(self->watch.table, id);
     bool own = watch && !watch->poll && watch->envelope->connection == envelope->connection &&
                watch->envelope->id_size == envelope->id_size &&
-               memcmp(watch->envelope->bytes + 2, envelope->bytes + 2, envelope->id_size) == 0;
+               memcmp(watch->envelope->bytes + 2, envelope->bytes + 2, envelope->id_size) == 0 &&
+               sender_compare(&watch->envelope->sender, &envelope->sender) == 0;
     return own ? watch : NULL;
 }
 

@@ -20,7 +20,6 @@
 /* A connection whose other end has vanished is given up after about this long. */
 #define CLIENTS_VANISHED_S 60
 #define CLIENTS_KEYED_HANDSHAKE_MS 4000 /* as long as libdrax waits */
-#define LOCAL_CONNECTION 1u
 
 /* The routing id and the client's own frames, with two bytes of length each. */
 #define ENVELOPE_BYTES (UINT8_MAX + LIMIT_ENVELOPE_BYTES + 2 * (1 + LIMIT_ENVELOPE_FRAMES))
@@ -30,7 +29,7 @@ struct clients {
     zap_t *zap; /* NULL: without keys */
     const keys_t *keys;
     bool looked; /* for connections that have ended, since the socket was last read */
-    bool local;
+    uint64_t connection; /* of all its envelopes, if `zap` is NULL */
     outgoing_t *outgoing;
     zmq_msg_t frame; /* the last payload */
     uint8_t envelope[ENVELOPE_BYTES];
@@ -131,9 +130,17 @@ int clients_new_keyed(clients_t **out, void *context, const char *address, zap_t
     return rc;
 }
 
-int clients_bind_local(clients_t *self, const char *endpoint) {
-    self->local = true;
+static int ipc_bind(clients_t *self, const char *endpoint, uint64_t connection) {
+    self->connection = connection;
     return zap_local_secure(self->socket) || zmq_bind(self->socket, endpoint) ? DRAX_EIO : 0;
+}
+
+int clients_bind_local(clients_t *self, const char *endpoint) {
+    return ipc_bind(self, endpoint, CONNECTION_LOCAL);
+}
+
+int clients_bind_proxy(clients_t *self, const char *endpoint) {
+    return ipc_bind(self, endpoint, CONNECTION_PROXY);
 }
 
 void clients_polled(clients_t *self) {
@@ -208,8 +215,8 @@ static int frames_read(clients_t *self, uint32_t *size, uint32_t *id_size) {
 
 /* Only where the ZAP handler has said who it is: elsewhere a client may claim any User-Id. */
 static int sender_read(clients_t *self, sender_t *out, uint64_t *connection) {
-    *out = (sender_t){.kind = self->local ? SENDER_LOCAL : SENDER_ANYBODY};
-    *connection = self->local ? LOCAL_CONNECTION : 0;
+    *out = (sender_t){.kind = self->connection == CONNECTION_LOCAL ? SENDER_LOCAL : SENDER_ANYBODY};
+    *connection = self->connection;
     if (!self->zap)
         return 0;
     if (!zap_client(&self->frame, &out->key, connection))

@@ -36,6 +36,7 @@
 typedef struct listener {
     front_t *front;
     clients_t *clients; /* NULL if this listener is not open */
+    char path[LIMIT_PATH_BYTES + sizeof LOCAL_SOCKET + sizeof PROXY_SOCKET]; /* of a Unix socket */
 } listener_t;
 
 struct front {
@@ -43,7 +44,7 @@ struct front {
     const security_t *security;
     loop_t *loop;
     gateway_actor_t *gateway;
-    listener_t port, local;
+    listener_t port, local, proxy;
     acceptor_t acceptor; /* for `port` */
     advertiser_t advertiser;
     crowd_t *crowd;
@@ -56,7 +57,6 @@ struct front {
     uint64_t zap_poll_ms;
     gateway_keys_t keys;
     char warning[LIMIT_PROBLEM_BYTES];
-    char local_path[LIMIT_PATH_BYTES + sizeof LOCAL_SOCKET];
 };
 
 /* ---- requests and responses ---- */
@@ -81,20 +81,23 @@ static int clients_read(void *hint, uint64_t now_ms) {
     return LOOP_MORE;
 }
 
+static clients_t *clients_of(const front_t *self, const envelope_t *envelope) {
+    if (envelope->connection == CONNECTION_PROXY)
+        return self->proxy.clients;
+    return envelope->sender.kind == SENDER_LOCAL ? self->local.clients : self->port.clients;
+}
+
 int clients_respond(void *hint, const envelope_t *envelope, slice_t response, payload_t *holder) {
     front_t *self = hint;
     if (advertiser_receive(&self->advertiser, envelope, response))
         return 0;
-    clients_t *to =
-        envelope->sender.kind == SENDER_LOCAL ? self->local.clients : self->port.clients;
+    clients_t *to = clients_of(self, envelope);
     loop_used(self->loop, clients_socket(to));
     return clients_send(to, envelope, response, holder);
 }
 
 uint64_t front_line(void *hint, const envelope_t *envelope) {
-    const front_t *self = hint;
-    bool local = envelope->sender.kind == SENDER_LOCAL;
-    return clients_line(local ? self->local.clients : self->port.clients);
+    return clients_line(clients_of(hint, envelope));
 }
 
 /* ---- reporting the security status ---- */
@@ -112,19 +115,21 @@ static void keys_status_update(front_t *self) {
 static void plain_warn(front_t *self) {
     const settings_t *settings = self->options->settings;
     const char *open = address_loopback(settings->addr) ? settings->raft_addr : settings->addr;
-    bool off = security_off(self->security), etcd = settings->etcd[0];
-    if (etcd && !address_loopback(settings->etcd))
+    bool off = security_off(self->security);
+    /* With --etcd-ca, the etcd port accepts only clients that have a certificate. */
+    bool etcd = settings->etcd[0] && !settings->etcd_ca[0] && !address_loopback(settings->etcd);
+    if (etcd)
         open = settings->etcd;
     if (self->security->on || self->options->unbound || (address_loopback(open) && !off))
         return;
     snprintf(self->warning, sizeof self->warning,
-             "%s is unencrypted and has no authentication: anyone who can reach it can read, "
-             "change and delete everything. %s (see SECURITY.md)",
+             "%s %shas no authentication: anyone who can reach it can read, change and delete "
+             "everything. %s (see SECURITY.md)",
              address_loopback(open) ? settings->addr : open,
-             off    ? "When all nodes have --key, run drax-cli key on"
-             : etcd ? "A node with --etcd cannot use --key yet, so restrict access with a firewall"
-                    : "Run drax-cli key new FILE, start all nodes with --key FILE, then run "
-                      "drax-cli key on");
+             etcd && settings->etcd_cert[0] ? "" : "is unencrypted and ",
+             off ? "When all nodes have --key, run drax-cli key on"
+                 : "Run drax-cli key new FILE, start all nodes with --key FILE, then run "
+                   "drax-cli key on");
     log_warning(self->options->log, "%s", self->warning);
 }
 
@@ -274,32 +279,46 @@ int front_listen(front_t *self, char *detail, size_t detail_size) {
     return rc ? rc : listener_register(self, &self->port);
 }
 
-static int local_listen(front_t *self, char *detail, size_t detail_size) {
+/* `listener` is the local socket or the proxy socket. */
+static int local_listen(front_t *self, listener_t *listener, char *detail, size_t detail_size) {
     char endpoint[ENDPOINT_BYTES];
-    int rc = clients_new(&self->local.clients, self->options->context, NULL, detail, detail_size);
+    const char *home = self->options->home;
+    bool proxy = listener == &self->proxy;
+    int rc = clients_new(&listener->clients, self->options->context, NULL, detail, detail_size);
     if (rc)
         return rc;
-    int home_fd = local_endpoint(endpoint, self->options->home);
-    rc = clients_bind_local(self->local.clients, endpoint);
+    int home_fd = proxy ? proxy_endpoint(endpoint, home) : local_endpoint(endpoint, home);
+    rc = proxy ? clients_bind_proxy(listener->clients, endpoint)
+               : clients_bind_local(listener->clients, endpoint);
     if (rc)
-        snprintf(detail, detail_size, "cannot listen on %s: %s", self->local_path,
+        snprintf(detail, detail_size, "cannot listen on %s: %s", listener->path,
                  zmq_strerror(errno));
     if (home_fd >= 0)
         (void) close(home_fd);
-    return rc ? rc : listener_register(self, &self->local);
+    return rc ? rc : listener_register(self, listener);
 }
 
-/* ZeroMQ aborts if it has no descriptor for a new ipc connection. So the local socket is renamed
+static void listener_hide(const listener_t *listener, bool hide) {
+    char hidden[sizeof listener->path + 8];
+    snprintf(hidden, sizeof hidden, "%s.shut", listener->path);
+    if (listener->clients)
+        (void) (hide ? rename(listener->path, hidden) : rename(hidden, listener->path));
+}
+
+static void sockets_unlink(const front_t *self) {
+    (void) unlink(self->local.path);
+    (void) unlink(self->proxy.path);
+}
+
+/* ZeroMQ aborts if it has no descriptor for a new ipc connection. So the Unix sockets are renamed
  * while descriptors are short, which stops new connections and keeps the existing ones. */
 static void local_visibility_update(front_t *self) {
-    char hidden[sizeof self->local_path + 8];
     bool hide = self->acceptor.paused && !acceptor_descriptors_left(FRONT_LOCAL_DESCRIPTORS);
     if (self->local_hidden == hide)
         return;
     self->local_hidden = hide;
-    snprintf(hidden, sizeof hidden, "%s.shut", self->local_path);
-    (void) (self->local_hidden ? rename(self->local_path, hidden)
-                               : rename(hidden, self->local_path));
+    listener_hide(&self->local, hide);
+    listener_hide(&self->proxy, hide);
 }
 
 void front_turn(front_t *self, uint64_t now_ms) {
@@ -336,9 +355,10 @@ int front_new(front_t **out, const life_options_t *options, const security_t *se
     self->security = security;
     self->loop = loop;
     acceptor_open(&self->acceptor, NULL, options->log);
-    snprintf(self->local_path, sizeof self->local_path, "%s/" LOCAL_SOCKET, options->home);
+    snprintf(self->local.path, sizeof self->local.path, "%s/" LOCAL_SOCKET, options->home);
+    snprintf(self->proxy.path, sizeof self->proxy.path, "%s/" PROXY_SOCKET, options->home);
     /* A stale socket would make clients assume that the node has --key. */
-    (void) unlink(self->local_path);
+    sockets_unlink(self);
     advertiser_open(&self->advertiser, options);
     pressure_open(&self->pressure, options->memory_bytes);
     int rc = crowd_new(&self->crowd, connection_user, self);
@@ -347,7 +367,9 @@ int front_new(front_t **out, const life_options_t *options, const security_t *se
     if (rc == 0)
         rc = front_listen(self, detail, detail_size);
     if (rc == 0 && security->keys.node.count)
-        rc = local_listen(self, detail, detail_size);
+        rc = local_listen(self, &self->local, detail, detail_size);
+    if (rc == 0 && security->keys.node.count && options->settings->etcd[0])
+        rc = local_listen(self, &self->proxy, detail, detail_size);
     if (rc == 0 && inproc)
         rc = clients_bind_inproc(self->local.clients ? self->local.clients : self->port.clients,
                                  inproc);
@@ -370,10 +392,11 @@ void front_destroy(front_t **self_p) {
     *self_p = NULL;
     if (!self)
         return;
-    (void) unlink(self->local_path);
+    sockets_unlink(self);
     acceptor_unregister(self);
     listener_close(self, &self->port);
     listener_close(self, &self->local);
+    listener_close(self, &self->proxy);
     pressure_close(&self->pressure);
     crowd_destroy(&self->crowd);
     free(self);

@@ -53,6 +53,8 @@ typedef struct credentials {
 
 bool pair_generate(pair_t *out);     /* false if ZeroMQ was built without CURVE */
 bool pair_valid(const pair_t *self); /* whether the public key matches the secret key */
+/* Computes the public key from the secret key. False if ZeroMQ was built without CURVE. */
+bool pair_complete(pair_t *self);
 bool pairs_contain(const pairs_t *self, const curve_key_t *public_key);
 
 typedef struct z85 {

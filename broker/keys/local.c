@@ -6,12 +6,20 @@
 #include <string.h>
 #include <sys/un.h>
 
-int local_endpoint(char out[ENDPOINT_BYTES], const char *home) {
-    if (strlen(home) + sizeof "/" LOCAL_SOCKET <= sizeof((struct sockaddr_un){0}).sun_path) {
-        snprintf(out, ENDPOINT_BYTES, "ipc://%s/" LOCAL_SOCKET, home);
+static int endpoint_write(char out[ENDPOINT_BYTES], const char *home, const char *name) {
+    if (strlen(home) + strlen("/") + strlen(name) < sizeof((struct sockaddr_un){0}).sun_path) {
+        snprintf(out, ENDPOINT_BYTES, "ipc://%s/%s", home, name);
         return -1;
     }
     int fd = open(home, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    snprintf(out, ENDPOINT_BYTES, "ipc:///proc/self/fd/%d/" LOCAL_SOCKET, fd);
+    snprintf(out, ENDPOINT_BYTES, "ipc:///proc/self/fd/%d/%s", fd, name);
     return fd;
+}
+
+int local_endpoint(char out[ENDPOINT_BYTES], const char *home) {
+    return endpoint_write(out, home, LOCAL_SOCKET);
+}
+
+int proxy_endpoint(char out[ENDPOINT_BYTES], const char *home) {
+    return endpoint_write(out, home, PROXY_SOCKET);
 }

@@ -15,10 +15,15 @@ bool pair_generate(pair_t *out) {
            zmq_z85_decode(out->secret_key.bytes, secret_key.text);
 }
 
-bool pair_valid(const pair_t *self) {
+bool pair_complete(pair_t *self) {
     z85_t derived;
     return zmq_curve_public(derived.text, keys_z85(&self->secret_key).text) == 0 &&
-           strcmp(derived.text, keys_z85(&self->public_key).text) == 0;
+           zmq_z85_decode(self->public_key.bytes, derived.text);
+}
+
+bool pair_valid(const pair_t *self) {
+    pair_t derived = *self;
+    return pair_complete(&derived) && curve_compare(&derived.public_key, &self->public_key) == 0;
 }
 
 bool pairs_contain(const pairs_t *self, const curve_key_t *public_key) {

@@ -1,31 +1,55 @@
 /* sender.h: the authenticated identity behind a request, which the gateway passes to the state.
  *
- *   command = [0xc1 kind:u8 [key]] request        key: 32 bytes, only for SENDER_USER
+ *   command = [0xc1 sender] request
+ *   sender  = 1 | 2                   SENDER_LOCAL, SENDER_NODE
+ *           | 3 key                   SENDER_USER, by its public key of 32 bytes
+ *           | 4 size:u8 name          SENDER_USER, by its name; from cluster version 2 on
  *
- * Blocks, queries and history requests use this format. A client cannot forge a sender, because no
- * MessagePack value begins with 0xc1 and the gateway forwards only requests that it could decode.
+ * Blocks, queries and history requests use this format, and so does drax-etcd on the proxy socket.
+ * A client cannot forge a sender, because no MessagePack value begins with 0xc1 and the gateway
+ * forwards only requests that it could decode.
  */
 #ifndef DRAX_BROKER_SENDER_H
 #define DRAX_BROKER_SENDER_H
 
 #include "broker/curve.h"
+#include "broker/limits.h"
 #include "broker/pack/pack.h"
 
 typedef enum {
     SENDER_ANYBODY = 0, /* a client of a listener without authentication */
     SENDER_LOCAL,       /* an administrator: a client of the local socket, or the host program */
     SENDER_NODE,        /* an administrator: a client that has the cluster secret file */
-    SENDER_USER         /* the owner of `key`; the state knows which user that is */
+    SENDER_USER         /* the user who has `key` or `name`; the state knows which user that is */
 } sender_kind_t;
 
 /* No real user can have these names. */
 #define SENDER_NAME_LOCAL "@local"
 #define SENDER_NAME_NODE "@node"
 
+/* The size of the longest prefix. */
+#define SENDER_BYTES (3u + LIMIT_USER_NAME_BYTES)
+/* Why the proxy socket refuses a request without a sender while authentication is enabled. */
+#define SENDER_NO_LOGIN_TEXT "authentication is enabled, and the request names no user"
+/* How the refusals of an unknown public key and of an unknown name begin. */
+#define SENDER_UNKNOWN_KEY_START "no user has the key"
+#define SENDER_UNKNOWN_NAME_START "no user is called"
+
 typedef struct sender {
     sender_kind_t kind;
-    curve_key_t key;
+    uint8_t name_size; /* 0 unless it is a SENDER_USER that is identified by its name */
+    union {
+        curve_key_t key;
+        uint8_t name[LIMIT_USER_NAME_BYTES]; /* padded with zeros */
+    };
 } sender_t;
+
+/* The user called `name`, which must have 1 to LIMIT_USER_NAME_BYTES bytes. */
+sender_t sender_named(slice_t name);
+/* The name or the public key of a user, borrowed from `self`. Empty for the other kinds. */
+slice_t sender_identity(const sender_t *self);
+/* Compares like memcmp. A user's name and its public keys are different senders. */
+int sender_compare(const sender_t *a, const sender_t *b);
 
 /* Appends the sender's prefix, which is empty for SENDER_ANYBODY. */
 void sender_write(buffer_t *out, const sender_t *self);

@@ -113,12 +113,26 @@ int drax_credentials_new(drax_t *self, const char *file, char public_key[DRAX_PU
     return file_error(credentials_save(&credentials, file, false, detail, detail_size));
 }
 
-int drax_credentials_refresh(drax_t *self, const char *file, char *detail, size_t detail_size) {
-    credentials_t credentials, told;
-    int error = file_error(credentials_load(&credentials, file, detail, detail_size));
-    if (error == 0 && credentials.of_node)
+static int user_file_load(credentials_t *out, const char *file, char *detail, size_t detail_size) {
+    int error = file_error(credentials_load(out, file, detail, detail_size));
+    if (error == 0 && out->of_node)
         return refuse(file, "this is the cluster secret file, not a user's credentials", detail,
                       detail_size);
+    return error;
+}
+
+int drax_credentials_password(const char *file, char password[DRAX_PASSWORD_BYTES], char *detail,
+                              size_t detail_size) {
+    credentials_t credentials;
+    int error = user_file_load(&credentials, file, detail, detail_size);
+    if (error == 0)
+        memcpy(password, curve_hex(&credentials.ticket.own.secret_key).text, DRAX_PASSWORD_BYTES);
+    return error;
+}
+
+int drax_credentials_refresh(drax_t *self, const char *file, char *detail, size_t detail_size) {
+    credentials_t credentials, told;
+    int error = user_file_load(&credentials, file, detail, detail_size);
     if (error == 0)
         error = cluster_ask(self, &told, detail, detail_size);
     if (error != 0)

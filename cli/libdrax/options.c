@@ -17,6 +17,8 @@ void drax_options_destroy(drax_options_t **self) {
         buffer_free(&(*self)->public_keys.packed);
         buffer_free(&(*self)->read.packed);
         buffer_free(&(*self)->write.packed);
+        buffer_free(&(*self)->read_prefix.packed);
+        buffer_free(&(*self)->write_prefix.packed);
     }
     free(*self);
     *self = NULL;
@@ -128,6 +130,10 @@ void drax_options_admin_set(drax_options_t *self, bool admin) {
     self->admin = admin;
 }
 
+void drax_options_compact_set(drax_options_t *self, bool compact) {
+    self->compact = compact;
+}
+
 static int strings_add(strings_t *self, const void *data, size_t size) {
     pack_key(&self->packed, data, size);
     self->count++;
@@ -140,6 +146,14 @@ int drax_options_read_add(drax_options_t *self, const void *directory, size_t di
 
 int drax_options_write_add(drax_options_t *self, const void *directory, size_t directory_size) {
     return strings_add(&self->write, directory, directory_size);
+}
+
+int drax_options_read_prefix_add(drax_options_t *self, const void *prefix, size_t prefix_size) {
+    return strings_add(&self->read_prefix, prefix, prefix_size);
+}
+
+int drax_options_write_prefix_add(drax_options_t *self, const void *prefix, size_t prefix_size) {
+    return strings_add(&self->write_prefix, prefix, prefix_size);
 }
 
 int drax_options_public_key_add(drax_options_t *self, const char *public_key) {
@@ -159,7 +173,8 @@ size_t options_count(const drax_options_t *self) {
         self->admin,       self->read.count, self->write.count,      self->public_keys.count,
         self->uncounted,   self->full,       self->previous,         self->revision != 0,
         self->shallow,     self->whole,      self->keep_value,       self->keep_lease,
-        self->with_keys,   self->no_pairs};
+        self->with_keys,   self->no_pairs,   self->compact,          self->read_prefix.count,
+        self->write_prefix.count};
     size_t count = 0;
     for (size_t i = 0; i < sizeof set / sizeof *set; i++)
         count += set[i];
@@ -233,9 +248,12 @@ void options_pack(buffer_t *out, const drax_options_t *self) {
     flag_pack(out, "keep_lease", self->keep_lease);
     flag_pack(out, "with_keys", self->with_keys);
     flag_pack(out, "admin", self->admin);
+    flag_pack(out, "compact", self->compact);
     strings_pack(out, "keys", &self->public_keys);
     strings_pack(out, "read", &self->read);
     strings_pack(out, "write", &self->write);
+    strings_pack(out, "read_prefix", &self->read_prefix);
+    strings_pack(out, "write_prefix", &self->write_prefix);
     if (self->after) {
         pack_str(out, "after");
         pack_key(out, self->after, self->after_size);

@@ -30,8 +30,8 @@ struct drax_options {
     uint64_t revision; /* 0: none */
     uint8_t *after; /* owned; NULL: none */
     size_t after_size;
-    bool admin;
-    strings_t public_keys, read, write;
+    bool admin, compact;
+    strings_t public_keys, read, write, read_prefix, write_prefix;
 };
 
 size_t options_count(const drax_options_t *self);             /* names that options_pack writes */

@@ -2,8 +2,10 @@
  * principal because elsewhere in the store "user" means a data key with its value.
  *
  *   pair      = "a" name -> principal
- *   principal = id:u64 admin:u8 key_count:u8 key{key_count} right*
- *   right     = write:u8 size:varint directory      no trailing slash; empty for all keys
+ *   principal = id:u64 flags:u8 key_count:u8 key{key_count} right*     flags: 1 admin, 2 compact
+ *   right     = flags:u8 size:varint path                              flags: 1 write, 2 prefix
+ *
+ * The flags with the value 2 are written only from cluster version 2 on.
  *
  * An id is never reused, so a new user with the name of a removed one inherits nothing.
  */
@@ -13,8 +15,9 @@
 #include "store/record/record.h"
 
 typedef struct right {
-    slice_t directory;
-    bool write;
+    /* A raw prefix, or a directory. A directory has no trailing slash, and is empty for all keys. */
+    slice_t path;
+    bool write, prefix;
 } right_t;
 
 /* The slices point into the record that was parsed. */
@@ -22,6 +25,7 @@ typedef struct principal {
     uint64_t id;
     slice_t name;
     bool admin;
+    bool compact; /* it may compact the history */
     size_t key_count, right_count;
     curve_key_t keys[LIMIT_USER_KEYS];
     right_t rights[LIMIT_USER_GRANTS];
@@ -38,8 +42,9 @@ typedef struct reach {
     slice_t end; /* the end of the range, exclusive; empty for no bound */
 } reach_t;
 
-/* Whether each of these keys is `directory` itself or lies under it. */
-bool reach_within(const reach_t *self, slice_t directory);
+/* Whether each of these keys starts with the right's prefix, or else is its directory itself or
+ * lies under it. */
+bool reach_within(const reach_t *self, const right_t *right);
 /* Whether a single grant of the user covers all these keys. Always true for an administrator. */
 bool principal_may(const principal_t *self, const reach_t *reach, bool write);
 

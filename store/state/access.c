@@ -14,6 +14,8 @@
 #include "broker/log.h"
 #include "store/state/internal.h"
 
+#define STILL_ADMIN_TEXT "the user is an administrator: revoke that as well"
+
 /* Why a request is refused, or NULL if it is not. */
 typedef const char *why_t;
 
@@ -58,57 +60,78 @@ static why_t keys_take(principal_t *self, slice_t list) {
 
 /* ---- rights ---- */
 
-static bool directory_next(slice_t *list, slice_t *out) {
-    if (!rpc_string_next(list, out))
+/* One of the request's lists of directories or prefixes. */
+typedef struct right_list {
+    slice_t paths;
+    bool write, prefix;
+} right_list_t;
+
+static bool right_next(right_list_t *list, right_t *out) {
+    *out = (right_t){.write = list->write, .prefix = list->prefix};
+    if (!rpc_string_next(&list->paths, &out->path))
         return false;
-    assert(out->size); /* the decoder refuses empty directories */
-    out->size -= out->data[out->size - 1] == '/';
+    assert(out->path.size); /* the decoder refuses empty directories and prefixes */
+    out->path.size -= !out->prefix && out->path.data[out->path.size - 1] == '/';
     return true;
 }
 
-static why_t rights_give(principal_t *self, slice_t list, bool write) {
-    for (slice_t directory; directory_next(&list, &directory);) {
-        size_t at = 0;
-        while (at < self->right_count && kv_key_compare(self->rights[at].directory, directory) != 0)
-            at++;
+static size_t right_index(const principal_t *self, const right_t *right) {
+    size_t at = 0;
+    while (at < self->right_count && (self->rights[at].prefix != right->prefix ||
+                                      kv_key_compare(self->rights[at].path, right->path) != 0))
+        at++;
+    return at;
+}
+
+static why_t rights_give(principal_t *self, right_list_t list) {
+    for (right_t right; right_next(&list, &right);) {
+        size_t at = right_index(self, &right);
         if (at == LIMIT_USER_GRANTS)
             return "a user has 64 grants at most";
         if (at == self->right_count)
-            self->rights[self->right_count++] = (right_t){.directory = directory};
-        self->rights[at].write |= write;
+            self->rights[self->right_count++] = right;
+        self->rights[at].write |= right.write;
     }
     return NULL;
 }
 
-/* Removes the grants for `directory` and below. With `write`, they only become read-only. Returns
- * false if there was no such grant. */
-static bool rights_cut(principal_t *self, slice_t directory, bool write) {
+/* Removes the grants that lie within `revoked`. If that is a right to write, they only become
+ * read-only. Returns false if there was no such grant. */
+static bool rights_cut(principal_t *self, const right_t *revoked) {
     size_t kept = 0;
     bool any = false;
     for (size_t i = 0; i < self->right_count; i++) {
         right_t right = self->rights[i];
-        bool meant = reach_within(&(reach_t){.kind = REACH_KEY, .key = right.directory}, directory);
+        reach_t reach = {.kind = right.prefix ? REACH_PREFIX : REACH_KEY, .key = right.path};
+        bool meant = reach_within(&reach, revoked);
         any |= meant;
         right.write &= !meant;
-        if (write || !meant)
+        if (revoked->write || !meant)
             self->rights[kept++] = right;
     }
     self->right_count = kept;
     return any;
 }
 
-/* Refuses a directory that has no grant, because a typo must not look like a success. */
-static why_t rights_take(principal_t *self, const principal_t *before, slice_t list, bool write) {
-    slice_t directory;
-    for (slice_t rest = list; directory_next(&rest, &directory);)
-        (void) rights_cut(self, directory, write);
-    while (directory_next(&list, &directory)) {
+static void rights_take(principal_t *self, right_list_t list) {
+    for (right_t right; right_next(&list, &right);)
+        (void) rights_cut(self, &right);
+}
+
+/* Refuses a right that the user still has. A remaining grant that overlaps the right always covers
+ * the key that equals its path. Also refuses a right for which the user had no grant `before`,
+ * because a typo must not look like a success. */
+static why_t taken_check(const principal_t *self, const principal_t *before, right_list_t list) {
+    for (right_t right; right_next(&list, &right);) {
         principal_t whole = *before;
-        if (principal_may(self, &(reach_t){.kind = REACH_KEY, .key = directory}, write))
-            return self->admin ? "the user is an administrator: revoke that as well"
-                               : "a wider grant covers this directory: revoke that one";
-        if (!rights_cut(&whole, directory, write))
-            return "the user has no grant for this directory";
+        if (self->admin)
+            return STILL_ADMIN_TEXT;
+        if (principal_may(self, &(reach_t){.kind = REACH_KEY, .key = right.path}, right.write))
+            return right.prefix ? "a wider grant covers this prefix: revoke that one"
+                                : "a wider grant covers this directory: revoke that one";
+        if (!rights_cut(&whole, &right))
+            return right.prefix ? "the user has no grant for this prefix"
+                                : "the user has no grant for this directory";
     }
     return NULL;
 }
@@ -116,20 +139,39 @@ static why_t rights_take(principal_t *self, const principal_t *before, slice_t l
 /* ---- changing and storing a user ---- */
 
 static why_t give(principal_t *self, principals_t *all, const request_t *request) {
+    const right_list_t lists[] = {{request->write, true, false},
+                                  {request->read, false, false},
+                                  {request->write_prefix, true, true},
+                                  {request->read_prefix, false, true}};
     self->admin |= request->admin;
+    self->compact |= request->compact;
     why_t why = keys_give(self, all, request->public_keys);
-    if (!why)
-        why = rights_give(self, request->write, true);
-    return why ? why : rights_give(self, request->read, false);
+    for (size_t i = 0; !why && i < sizeof lists / sizeof *lists; i++)
+        why = rights_give(self, lists[i]);
+    return why;
+}
+
+/* Directories and prefixes are taken together, because either can be the other's wider grant. */
+static why_t access_take(principal_t *self, const principal_t *before, slice_t directories,
+                         slice_t prefixes, bool write) {
+    const right_list_t directory_list = {directories, write, false};
+    const right_list_t prefix_list = {prefixes, write, true};
+    rights_take(self, directory_list);
+    rights_take(self, prefix_list);
+    why_t why = taken_check(self, before, directory_list);
+    return why ? why : taken_check(self, before, prefix_list);
 }
 
 static why_t take(principal_t *self, const request_t *request) {
     const principal_t before = *self;
     self->admin &= !request->admin;
+    self->compact &= !request->compact;
     why_t why = keys_take(self, request->public_keys);
+    if (!why && request->compact && self->admin)
+        why = STILL_ADMIN_TEXT;
     if (!why)
-        why = rights_take(self, &before, request->read, false);
-    return why ? why : rights_take(self, &before, request->write, true);
+        why = access_take(self, &before, request->read, request->read_prefix, false);
+    return why ? why : access_take(self, &before, request->write, request->write_prefix, true);
 }
 
 /* Replaces the user called `name` by `user`, or removes it if `user` is NULL. `user` may point into
@@ -173,11 +215,14 @@ static void words_add(char line[STATE_LINE_BYTES], const char *name, slice_t lis
 static void audit(state_t *self, const request_t *request) {
     char line[STATE_LINE_BYTES];
     slice_t by = self->author->name.size ? self->author->name : (slice_t){(const uint8_t *) "-", 1};
-    snprintf(line, sizeof line, "%s by=%.*s user=%.*s%s", method_name(request->method),
+    snprintf(line, sizeof line, "%s by=%.*s user=%.*s%s%s", method_name(request->method),
              (int) by.size, (const char *) by.data, (int) request->key.size,
-             (const char *) request->key.data, request->admin ? " admin" : "");
+             (const char *) request->key.data, request->admin ? " admin" : "",
+             request->compact ? " compact" : "");
     words_add(line, "write", request->write);
     words_add(line, "read", request->read);
+    words_add(line, "write_prefix", request->write_prefix);
+    words_add(line, "read_prefix", request->read_prefix);
     words_add(line, "key", request->public_keys);
     state_audit(self, false, line);
 }

@@ -1,14 +1,18 @@
 /* access_read.c: the methods that report users: whoami, user_get and user_list.
  *
- *   user = {name, admin, keys: [digits ...], grants: [{directory, right: "read" | "write"} ...]}
+ *   user  = {name, admin, compact?, keys: [digits ...], grants: [grant ...]}
+ *   grant = {directory | prefix, right: "read" | "write"}
+ *
+ * `compact` is left out unless it is true, because a stored response must be the same as in earlier
+ * releases.
  */
 #include "store/state/internal.h"
 
 static void right_pack(buffer_t *out, const right_t *right) {
     pack_map(out, 2);
-    pack_str(out, "directory");
-    if (right->directory.size)
-        pack_key(out, right->directory.data, right->directory.size);
+    pack_str(out, right->prefix ? "prefix" : "directory");
+    if (right->path.size)
+        pack_key(out, right->path.data, right->path.size);
     else
         pack_str(out, "/");
     pack_str(out, "right");
@@ -16,7 +20,7 @@ static void right_pack(buffer_t *out, const right_t *right) {
 }
 
 void access_pack(buffer_t *out, const principal_t *principal) {
-    pack_map(out, 4);
+    pack_map(out, 4u + principal->compact);
     pack_str(out, "name");
     if (principal->name.size)
         pack_key(out, principal->name.data, principal->name.size);
@@ -24,6 +28,10 @@ void access_pack(buffer_t *out, const principal_t *principal) {
         pack_nil(out);
     pack_str(out, "admin");
     pack_bool(out, principal->admin);
+    if (principal->compact) {
+        pack_str(out, "compact");
+        pack_bool(out, true);
+    }
     pack_str(out, "keys");
     pack_array(out, principal->key_count);
     for (size_t i = 0; i < principal->key_count; i++)

@@ -50,6 +50,8 @@ const principal_t *principals_find(principals_t *self, const sender_t *sender) {
         return &principal_anybody;
     if (sender->kind != SENDER_USER)
         return sender->kind == SENDER_LOCAL ? &principal_local : &principal_peer;
+    if (sender->name_size)
+        return principals_named(self, sender_identity(sender));
     key_node_t wanted = {.key = &sender->key};
     const key_node_t *found = RB_FIND(by_key, &self->by_key, &wanted);
     return found ? found->principal : NULL;

@@ -98,7 +98,7 @@ static int method_check(const check_t *self, const request_t *request) {
     switch (method_right(request->method)) {
     case METHOD_RIGHT_ANY_USER:
     case METHOD_RIGHT_OWN_LEASE:  /* request_check checks the lease of every request */
-    case METHOD_RIGHT_OPERATIONS: /* txn_check checks them */
+    case METHOD_RIGHT_OPERATIONS: /* part_check checks them */
         return 0;
     case METHOD_RIGHT_READ_KEY:
         return key_check(self, request->key, false);
@@ -112,6 +112,8 @@ static int method_check(const check_t *self, const request_t *request) {
         return directory_check(self, request->key, true);
     case METHOD_RIGHT_WRITE_RANGE:
         return range_check(self, request, true);
+    case METHOD_RIGHT_COMPACT:
+        return self->who->compact ? 0 : refuse(self, "", "that needs the right to compact");
     case METHOD_RIGHT_ADMIN:
         break;
     }
@@ -127,35 +129,32 @@ static int request_check(check_t *self, const request_t *request) {
     return rc == 0 && request->lease ? lease_check(self, request->lease) : rc;
 }
 
-static int operations_check(check_t *self, slice_t operations) {
-    txn_list_t list;
-    request_t operation;
-    int rc = txn_list_open(&list, operations);
-    while (rc == 0 && txn_operation_next(&list, &operation) == 1)
-        rc = request_check(self, &operation);
-    return rc;
+/* Checks a compare or an operation of a transaction, at any depth. */
+static int part_check(void *hint, const request_t *part, bool compare) {
+    check_t *self = hint;
+    if (!compare)
+        return request_check(self, part);
+    self->method = METHOD_TXN; /* for the text of the refusal */
+    return method_check(self, part);
 }
 
-static int txn_check(check_t *self, const request_t *request) {
-    txn_list_t list;
-    compare_t compare;
-    int rc = txn_list_open(&list, request->compares);
-    while (rc == 0 && txn_compare_next(&list, &compare) == 1)
-        rc = key_check(self, compare.key, false);
-    if (rc == 0)
-        rc = operations_check(self, request->then);
-    return rc ? rc : operations_check(self, request->otherwise);
+static int stranger_refuse(const sender_t *sender, refusal_t *out) {
+    if (sender->name_size) {
+        snprintf(out->text, sizeof out->text, SENDER_UNKNOWN_NAME_START " %.*s",
+                 (int) sender->name_size, (const char *) sender->name);
+        return STATE_REFUSED;
+    }
+    curve_hex_t hex = curve_hex(&sender->key);
+    snprintf(out->text, sizeof out->text,
+             SENDER_UNKNOWN_KEY_START " %.8s...; drax-cli user add NAME --public-key %s", hex.text,
+             hex.text);
+    return STATE_REFUSED;
 }
 
 int rights_check(state_t *self, const principal_t *who, const request_t *request, refusal_t *out) {
     out->code = RPC_PERMISSION_DENIED;
-    if (!who) {
-        curve_hex_t hex = curve_hex(&request->sender.key);
-        snprintf(out->text, sizeof out->text,
-                 "no user has the key %.8s...; drax-cli user add NAME --public-key %s", hex.text,
-                 hex.text);
-        return STATE_REFUSED;
-    }
+    if (!who)
+        return stranger_refuse(&request->sender, out);
     if (who == &principal_anybody && self->meta.config.keyed) {
         *out = (refusal_t){RPC_UNAVAILABLE, RPC_KEYS_ON_TEXT};
         return STATE_REFUSED;
@@ -165,7 +164,7 @@ int rights_check(state_t *self, const principal_t *who, const request_t *request
     check_t check = {.state = self, .who = who, .refusal = out};
     int rc = request_check(&check, request);
     bool has_operations = method_right(request->method) == METHOD_RIGHT_OPERATIONS;
-    return rc == 0 && has_operations ? txn_check(&check, request) : rc;
+    return rc == 0 && has_operations ? txn_visit(request, part_check, &check) : rc;
 }
 
 /* Checks the option `as`. An unknown name counts as a user without grants. */

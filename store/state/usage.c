@@ -86,17 +86,28 @@ static int answer_count(state_t *state, merge_t *walk) {
 
 /* ---- waiters ---- */
 
-/* Waiters are summed by public key rather than by user, so that the sums stay valid when users
- * change. Computing them again would visit every waiter. */
+/* Waiters are summed by public key or name rather than by user, so that the sums stay valid when
+ * users change. Computing them again would visit every waiter. */
 static slice_t public_key(const curve_key_t *key) {
     return (slice_t){(const uint8_t *) key, sizeof *key};
 }
 
+/* A name is taken with its padding, so that it has another size than a public key or an id. */
+static slice_t user_key(const sender_t *user) {
+    return user->name_size ? (slice_t){user->name, sizeof user->name} : public_key(&user->key);
+}
+
+static held_t held_add(held_t a, held_t b) {
+    return (held_t){a.count + b.count, a.bytes + b.bytes};
+}
+
 static held_t waiters_of(overlay_t *sums, const principal_t *user) {
     held_t sum = held_get(sums, user->id);
-    for (size_t i = 0; i < user->key_count; i++) {
-        held_t held = held_find(sums, public_key(&user->keys[i]));
-        sum = (held_t){sum.count + held.count, sum.bytes + held.bytes};
+    for (size_t i = 0; i < user->key_count; i++)
+        sum = held_add(sum, held_find(sums, public_key(&user->keys[i])));
+    if (user->name.size) {
+        sender_t named = sender_named(user->name);
+        sum = held_add(sum, held_find(sums, user_key(&named)));
     }
     return sum;
 }
@@ -104,7 +115,7 @@ static held_t waiters_of(overlay_t *sums, const principal_t *user) {
 int usage_waiter_change(state_t *state, const waiter_t *waiter, int change) {
     const sender_t *sender = &waiter->sender;
     uint64_t owner = principals_id(&state->principals, sender);
-    slice_t holder = sender->kind == SENDER_USER ? public_key(&sender->key) : owner_key(&owner);
+    slice_t holder = sender->kind == SENDER_USER ? user_key(sender) : owner_key(&owner);
     return held_change(state->usage.waiters, holder, waiter->key.size + waiter->value.size, change);
 }
 

@@ -13,21 +13,28 @@
 #include "cli/drax-cli/text/json.h"
 
 #define WEB_USER "web"
-#define RIGHTS_USAGE "[--read DIR]... [--write DIR]... [--admin] [--public-key KEY]..."
+#define RIGHTS_USAGE                                                                               \
+    "[--read DIR]... [--write DIR]... [--read-prefix P]... [--write-prefix P]... [--compact] "     \
+    "[--admin] [--public-key KEY]..."
 #define RIGHTS_FLAGS                                                                               \
-    {"read", FLAG_TEXT}, {"write", FLAG_TEXT}, {"admin", FLAG_SWITCH}, {                           \
+    {"read", FLAG_TEXT}, {"write", FLAG_TEXT}, {"read-prefix", FLAG_TEXT},                         \
+        {"write-prefix", FLAG_TEXT}, {"compact", FLAG_SWITCH}, {"admin", FLAG_SWITCH}, {           \
         "public-key", FLAG_TEXT                                                                    \
     }
 #define RIGHTS_HELP                                                                                \
     "  --read DIR         read access to the key DIR and all keys under DIR/; the\n"               \
     "                     directory / is the whole store\n"                                        \
     "  --write DIR        read and write access to the same keys\n"                                \
+    "  --read-prefix P    read access to all keys that start with P\n"                             \
+    "  --write-prefix P   read and write access to the same keys\n"                                \
+    "  --compact          the right to compact the history of all keys\n"                          \
     "  --admin            full access, including members, snapshots and users\n"                   \
     "  --public-key KEY   a public key generated elsewhere, in hexadecimal or Z85\n"
 #define FILE_HELP "  --file FILE        write the credentials to FILE instead of NAME.drax\n"
 #define LINES_HELP                                                                                 \
-    "Each line has the user name and one of: admin, read DIR, write DIR, key KEY or\n"             \
-    "none. The fields are separated by tabs.\n"
+    "Each line has the user name and one of: admin, compact, read DIR, write DIR,\n"               \
+    "read-prefix P, write-prefix P, key KEY or none. The fields are separated by\n"                \
+    "tabs.\n"
 
 typedef int user_call_fn(drax_t *self, const char *name, const drax_options_t *options,
                          drax_result_t **out);
@@ -40,6 +47,7 @@ static int grant_run(cli_t *cli);
 static int revoke_run(cli_t *cli);
 static int rekey_run(cli_t *cli);
 static int remove_run(cli_t *cli);
+static int password_run(cli_t *cli);
 
 const command_t commands_user[] = {
     {"whoami", "", "Prints your user name and permissions", LINES_HELP, 0, 0, {{0}}, whoami_run},
@@ -74,10 +82,13 @@ const command_t commands_user[] = {
     {"user revoke",
      "NAME [DIR...] " RIGHTS_USAGE,
      "Revokes a user's permissions or public keys",
-     "The command is refused if a wider grant would still cover DIR.\n"
+     "The command is refused if a wider grant would still cover DIR or P.\n"
      "\n"
      "  --read DIR         revoke all grants on DIR and below, like DIR without a flag\n"
      "  --write DIR        revoke write access on DIR and below, but keep read access\n"
+     "  --read-prefix P    revoke all grants on keys that start with P\n"
+     "  --write-prefix P   revoke write access to those keys, but keep read access\n"
+     "  --compact          revoke the right to compact\n"
      "  --admin            revoke administrator access\n"
      "  --public-key KEY   revoke one of the user's public keys\n",
      1,
@@ -98,6 +109,15 @@ const command_t commands_user[] = {
      {{"keep", FLAG_SWITCH}, {"public-key", FLAG_TEXT}, {"file", FLAG_TEXT}},
      rekey_run},
     {"user remove", "NAME", "Removes a user", "", 1, 1, {{0}}, remove_run},
+    {"user password",
+     "FILE",
+     "Prints a user's password for the etcd API",
+     "FILE is the user's credentials file. The password is its secret key, so protect\n"
+     "it like the file. It stops working when you run user rekey.\n",
+     1,
+     1,
+     {{0}},
+     password_run},
     {0}};
 
 /* ---- printing ---- */
@@ -111,21 +131,30 @@ static void row_add(rows_t *rows, const drax_field_t *user, const char *has,
     rows_field(rows, what, "");
 }
 
+static void grant_print(rows_t *rows, const drax_field_t *user, const drax_field_t *grant) {
+    const drax_field_t *prefix = drax_field_find(grant, "prefix");
+    size_t size;
+    const char *right = drax_field_bytes(drax_field_find(grant, "right"), &size);
+    char has[32];
+    snprintf(has, sizeof has, "%.*s%s", (int) size, right ? right : "", prefix ? "-prefix" : "");
+    row_add(rows, user, has, prefix ? prefix : drax_field_find(grant, "directory"));
+}
+
 static int user_print(const cli_t *cli, rows_t *rows, const drax_field_t *user, bool with_keys) {
     const drax_field_t *grants = drax_field_find(user, "grants"),
                        *keys = drax_field_find(user, "keys");
     bool admin = drax_field_bool(drax_field_find(user, "admin"));
+    bool compact = drax_field_bool(drax_field_find(user, "compact"));
     if (cli->output == OUTPUT_JSON)
         return json_line_print(stdout, json_from_field(user))
                    ? EXIT_OK
                    : cli_fail(EXIT_SYSTEM, "out of memory");
-    if (admin || !drax_field_count(grants))
+    if (admin || (!compact && !drax_field_count(grants)))
         row_add(rows, user, admin ? "admin" : "none", NULL);
-    for (size_t i = 0; i < drax_field_count(grants); i++) {
-        rows_field(rows, drax_field_find(user, "name"), "-");
-        rows_field(rows, drax_field_find(drax_field_at(grants, i), "right"), "");
-        rows_field(rows, drax_field_find(drax_field_at(grants, i), "directory"), "");
-    }
+    if (compact)
+        row_add(rows, user, "compact", NULL);
+    for (size_t i = 0; i < drax_field_count(grants); i++)
+        grant_print(rows, user, drax_field_at(grants, i));
     for (size_t i = 0; with_keys && i < drax_field_count(keys); i++)
         row_add(rows, user, "key", drax_field_at(keys, i));
     return EXIT_OK;
@@ -194,10 +223,17 @@ static const char *flag_value(const cli_t *cli, const char *name) {
 }
 
 static int option_add(drax_options_t *options, const char *flag, const char *text) {
-    int error = strcmp(flag, "read") == 0    ? drax_options_read_add(options, text, strlen(text))
-                : strcmp(flag, "write") == 0 ? drax_options_write_add(options, text, strlen(text))
-                : strcmp(flag, "public-key") == 0 ? drax_options_public_key_add(options, text)
-                                                  : 0;
+    static const struct {
+        const char *flag;
+        int (*add)(drax_options_t *options, const void *path, size_t path_size);
+    } grants[] = {{"read", drax_options_read_add},
+                  {"write", drax_options_write_add},
+                  {"read-prefix", drax_options_read_prefix_add},
+                  {"write-prefix", drax_options_write_prefix_add}};
+    int error = strcmp(flag, "public-key") == 0 ? drax_options_public_key_add(options, text) : 0;
+    for (size_t i = 0; i < sizeof grants / sizeof *grants; i++)
+        if (strcmp(flag, grants[i].flag) == 0)
+            error = grants[i].add(options, text, strlen(text));
     if (error == DRAX_ERR_USAGE)
         return cli_fail(EXIT_USAGE,
                         "--public-key needs 64 hexadecimal digits, or 40 characters of Z85");
@@ -210,6 +246,7 @@ static int change(cli_t *cli, user_call_fn *call, const char *public_key) {
     if (!options)
         return EXIT_SYSTEM;
     drax_options_admin_set(options, flag_value(cli, "admin") != NULL);
+    drax_options_compact_set(options, flag_value(cli, "compact") != NULL);
     int code = public_key ? option_add(options, "public-key", public_key) : EXIT_OK;
     for (size_t i = 0; code == EXIT_OK && i < cli->text_count; i++)
         code =
@@ -226,7 +263,8 @@ static int change(cli_t *cli, user_call_fn *call, const char *public_key) {
 }
 
 static int rights_change(cli_t *cli, user_call_fn *call) {
-    if (cli->text_count || cli->argument_count > 1 || flag_value(cli, "admin"))
+    if (cli->text_count || cli->argument_count > 1 || flag_value(cli, "admin") ||
+        flag_value(cli, "compact"))
         return change(cli, call, NULL);
     return cli_fail(EXIT_USAGE, "give at least one permission or public key; usage: drax-cli %s %s",
                     cli->command->name, cli->command->usage);
@@ -250,6 +288,18 @@ static int revoke_run(cli_t *cli) {
 
 static int remove_run(cli_t *cli) {
     return change(cli, drax_user_remove, NULL);
+}
+
+static int password_run(cli_t *cli) {
+    char password[DRAX_PASSWORD_BYTES], detail[1024];
+    int error = drax_credentials_password(cli->arguments[0], password, detail, sizeof detail);
+    if (error != 0)
+        return cli_file_fail(error, detail);
+    if (cli->output == OUTPUT_JSON)
+        printf("{\"password\":\"%s\"}\n", password);
+    else
+        puts(password);
+    return EXIT_OK;
 }
 
 /* ---- commands that create credentials ---- */

@@ -10,7 +10,7 @@
 static const char directories[] = ACCOUNT_DIRECTORIES;
 
 sender_t account_sender(unsigned number) {
-    return (sender_t){SENDER_USER, {{(uint8_t) number, 1}}};
+    return (sender_t){.kind = SENDER_USER, .key = {{(uint8_t) number, 1}}};
 }
 
 /* ---- changes ---- */

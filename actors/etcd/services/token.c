@@ -1,0 +1,90 @@
+/* token.c: see token.h. */
+#include "actors/etcd/services/token.h"
+
+#include <assert.h>
+#include <endian.h>
+#include <openssl/crypto.h>
+#include <openssl/hmac.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/error.h"
+
+/* Keeps the sealing key apart from any other use of the node's secret key. */
+#define DERIVATION_LABEL "drax etcd token 1"
+#define CLAIM_BYTES (CURVE_KEY_BYTES + sizeof(uint64_t))
+#define TOKEN_BYTES (CLAIM_BYTES + TOKEN_MAC_BYTES)
+
+static_assert(TOKEN_MAC_BYTES == CURVE_KEY_BYTES, "both are keys for mac_compute");
+
+bool password_key(curve_key_t *public_key, slice_t password) {
+    pair_t pair = {0};
+    bool valid = keys_text_parse(&pair.secret_key, (const char *) password.data, password.size) &&
+                 pair_complete(&pair);
+    *public_key = pair.public_key;
+    OPENSSL_cleanse(&pair, sizeof pair);
+    return valid;
+}
+
+static bool mac_compute(const uint8_t *key, const void *data, size_t size, uint8_t *out) {
+    return HMAC(EVP_sha256(), key, TOKEN_MAC_BYTES, data, size, out, NULL) != NULL;
+}
+
+int token_keys_load(token_keys_t *self, const char *path, char *detail, size_t detail_size) {
+    keys_t secrets;
+    token_keys_t derived = {0};
+    int rc = keys_load(&secrets, path, detail, detail_size);
+    for (; rc == 0 && derived.count < secrets.node.count; derived.count++) {
+        if (mac_compute(secrets.node.items[derived.count].secret_key.bytes, DERIVATION_LABEL,
+                        strlen(DERIVATION_LABEL), derived.items[derived.count]))
+            continue;
+        snprintf(detail, detail_size, "%s: OpenSSL cannot compute HMAC-SHA256", path);
+        rc = DRAX_ECONFIG;
+    }
+    OPENSSL_cleanse(&secrets, sizeof secrets);
+    if (rc == 0)
+        *self = derived;
+    return rc;
+}
+
+bool token_seal(const token_keys_t *keys, const token_t *token, char out[TOKEN_TEXT_BYTES]) {
+    uint8_t bytes[TOKEN_BYTES];
+    const uint64_t expires_s = htobe64(token->expires_s);
+    memcpy(bytes, token->key.bytes, CURVE_KEY_BYTES);
+    memcpy(bytes + CURVE_KEY_BYTES, &expires_s, sizeof expires_s);
+    return keys->count && mac_compute(keys->items[0], bytes, CLAIM_BYTES, bytes + CLAIM_BYTES) &&
+           OPENSSL_buf2hexstr_ex(out, TOKEN_TEXT_BYTES, NULL, bytes, sizeof bytes, '\0');
+}
+
+static bool hex_parse(slice_t text, uint8_t out[TOKEN_BYTES]) {
+    if (text.size != 2 * TOKEN_BYTES)
+        return false;
+    for (size_t i = 0; i < TOKEN_BYTES; i++) {
+        int high = OPENSSL_hexchar2int(text.data[2 * i]);
+        int low = OPENSSL_hexchar2int(text.data[2 * i + 1]);
+        if (high < 0 || low < 0)
+            return false;
+        out[i] = (uint8_t) (high << 4 | low);
+    }
+    return true;
+}
+
+static bool is_sealed(const token_keys_t *keys, const uint8_t bytes[TOKEN_BYTES]) {
+    uint8_t mac[TOKEN_MAC_BYTES];
+    for (size_t i = 0; i < keys->count; i++)
+        if (mac_compute(keys->items[i], bytes, CLAIM_BYTES, mac) &&
+            CRYPTO_memcmp(mac, bytes + CLAIM_BYTES, sizeof mac) == 0)
+            return true;
+    return false;
+}
+
+bool token_open(const token_keys_t *keys, slice_t text, uint64_t now_s, token_t *out) {
+    uint8_t bytes[TOKEN_BYTES];
+    uint64_t expires_s;
+    if (!hex_parse(text, bytes) || !is_sealed(keys, bytes))
+        return false;
+    memcpy(out->key.bytes, bytes, CURVE_KEY_BYTES);
+    memcpy(&expires_s, bytes + CURVE_KEY_BYTES, sizeof expires_s);
+    out->expires_s = be64toh(expires_s);
+    return now_s < out->expires_s;
+}

@@ -1,0 +1,45 @@
+/* token.h: passwords and tokens (docs/SECURITY.md).
+ *
+ * A password is a user's secret key, and a token names the matching public key. So nothing is
+ * stored for a login, and both stop working when the user loses that key. A token is valid at every
+ * node, because the key that seals it is derived from the cluster secrets.
+ *
+ *   token = hexadecimal(public_key expires_s:u64 mac)
+ *   mac   = HMAC-SHA256(sealing key, public_key expires_s)
+ *
+ * There is one sealing key for each `node` key pair. As with those pairs, the first one is used and
+ * both are accepted, so tokens stay valid until the last step of a rotation.
+ */
+#ifndef DRAX_ACTORS_ETCD_TOKEN_H
+#define DRAX_ACTORS_ETCD_TOKEN_H
+
+#include "broker/keys/keys.h"
+#include "broker/pack/payload.h"
+
+#define TOKEN_MAC_BYTES 32u
+#define TOKEN_TEXT_BYTES (2 * (CURVE_KEY_BYTES + sizeof(uint64_t) + TOKEN_MAC_BYTES) + 1)
+
+/* A zeroed struct seals no token and accepts none. */
+typedef struct token_keys {
+    size_t count;
+    uint8_t items[KEYS_AT_ONCE][TOKEN_MAC_BYTES];
+} token_keys_t;
+
+typedef struct token {
+    curve_key_t key;
+    uint64_t expires_s; /* seconds since 1970 */
+} token_t;
+
+/* Computes the public key of a password, which is a secret key in hexadecimal or Z85. Returns false
+ * for any other text. Whether a user has that public key is for the state to say. */
+bool password_key(curve_key_t *public_key, slice_t password);
+
+/* Derives the keys from the cluster secret file. Returns 0, or DRAX_ECONFIG with `detail`, in which
+ * case `self` is unchanged. */
+int token_keys_load(token_keys_t *self, const char *path, char *detail, size_t detail_size);
+/* Writes the token as NUL-terminated text. Returns false if there is no key or no memory. */
+bool token_seal(const token_keys_t *keys, const token_t *token, char out[TOKEN_TEXT_BYTES]);
+/* Returns false if the text is malformed, was not sealed with one of the keys, or has expired. */
+bool token_open(const token_keys_t *keys, slice_t text, uint64_t now_s, token_t *out);
+
+#endif
