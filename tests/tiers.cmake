@@ -28,7 +28,7 @@ set(check
 
 # These take too long for every change, or repeat what a test of an earlier tier covers.
 set(release
-  chaos_test_mixed
+  "chaos_test_(etcd_)?mixed"
   cluster_bench_compare_TestRows
   "cluster_test_(counter|large_deletion|maxima)"
   "compat_(test|v2)_rolling"
@@ -45,7 +45,7 @@ set(release
 
 # These take their numbers from the environment: ./run release runs them again, with larger ones.
 set(more
-  "chaos_test_(kills|mixed|partition|power)"
+  "chaos_test_(etcd_mixed|kills|mixed|partition|power)"
   "cluster_test_(counter|protocol_flood|watch_faults)"
   "compat_(test|v2)_rolling"
   sweep_node

@@ -9,7 +9,7 @@ function(drax_chaos_test module seconds) # what it takes; the longest begin firs
   math(EXPR cost "500 + ${seconds}")
   set_tests_properties(chaos_${module} PROPERTIES TIMEOUT 900 COST ${cost} RESOURCE_LOCK chaos
                        SKIP_REGULAR_EXPRESSION "as DRAX_TEST_WITHOUT says"
-                       ENVIRONMENT "DRAX_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster")
+                       ENVIRONMENT "DRAX_BIN=${CMAKE_BINARY_DIR}/bin;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster:${CMAKE_SOURCE_DIR}/tests/etcd")
 endfunction()
 
 drax_chaos_test(test_kills 100)
@@ -24,6 +24,11 @@ drax_chaos_test(test_same_line 15)
 drax_chaos_test(test_lossy_line 25)
 drax_chaos_test(test_reserve 20)
 drax_chaos_test(test_salvage 10)
+
+drax_chaos_test(test_etcd_faults 35)
+drax_chaos_test(test_etcd_mixed 40)
+add_test(NAME chaos_test_revisions COMMAND ${DRAX_PYTHON} -B -m unittest -v test_revisions
+         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 
 add_library(drax_slow_disk SHARED slow_disk.c)
 target_link_libraries(drax_slow_disk PRIVATE drax_options ${CMAKE_DL_LIBS})

@@ -25,10 +25,13 @@ class Arena:
         try:
             self.network = Network(count) if network else None
             self.disks = [Disk(disks) for _ in range(count)] if disks else []
-            self.cluster = Cluster(count, each=self.options)
+            self.cluster = self.cluster_new(count)
         except BaseException:
             self.close()
             raise
+
+    def cluster_new(self, count):
+        return Cluster(count, each=self.options)
 
     def options(self, number):
         found = {}

@@ -10,21 +10,35 @@ All of it runs in the main thread, which alone may start nodes.
 import signal
 
 import partitions
-from harness import KINDS, pid_is_alive, pid_signal
+from harness import pid_is_alive, pid_signal
 from slow import SlowPaths
 
 FULL_LEAVES = 1 << 20  # what a foreign file leaves free; the journal's spares are more than that anyway
 
 
 class Fault:
-    def __init__(self, arena, leader, chance):
-        """leader: a function that gives the node that leads as far as is known, or None."""
+    """As a context manager, a fault lasts for the `with` block and must strike something."""
+
+    def __init__(self, arena, leader=None, chance=None, node=None, kind=None):
+        """leader: a function that gives the node that leads as far as is known, or None.
+        node, kind: the node and the kind of process to strike, instead of random ones."""
         self.arena = arena
         self.leader = leader
         self.chance = chance
+        self.node = node
+        self.kind = kind
+
+    def __enter__(self):
+        assert self.begin(), f"{type(self).__name__} found nothing to strike"
+        return self
+
+    def __exit__(self, *exception):
+        self.end()
 
     def victim(self):
         """A node that is up, every second time the one that leads; None: there is none."""
+        if self.node:
+            return self.node
         nodes = [node for node in self.arena.nodes if node.alive()]
         leader = self.leader()
         if leader in nodes and self.chance.random() < 0.5:
@@ -36,8 +50,10 @@ class Fault:
         node = self.victim()
         if not node:
             return None
+        if self.kind:
+            return node, self.kind, node.pid_of(self.kind, 60)
         found = [("supervisor", node.pid), *sorted(node.actors().items())]
-        return node, *self.chance.choice([pair for pair in found if pair[0] in KINDS])
+        return node, *self.chance.choice(found)
 
     def begin(self):
         """Whether it struck anything."""
@@ -93,6 +109,45 @@ class Partition(Fault):
         self.arena.network.heal()
 
 
+class Crash(Fault):
+    """kill -9 of all processes of a node, which starts again at the end."""
+
+    def begin(self):
+        self.struck = self.victim()
+        self.struck.crash()
+        return True
+
+    def end(self):
+        self.struck.start()
+
+
+class Freeze(Fault):
+    """SIGSTOP of all processes of a node, as if its machine were suspended."""
+
+    def begin(self):
+        node = self.victim()
+        self.pids = [node.pid, *node.actors().values()]
+        for pid in self.pids:
+            pid_signal(pid, signal.SIGSTOP)
+        return True
+
+    def end(self):
+        for pid in reversed(self.pids):
+            pid_signal(pid, signal.SIGCONT)
+
+
+class Isolation(Fault):
+    """A node is cut off from the other nodes, but clients still reach it."""
+
+    def begin(self):
+        centre = self.arena.number(self.victim())
+        self.arena.network.cut_between([centre], partitions.others(len(self.arena.nodes), centre))
+        return True
+
+    def end(self):
+        self.arena.network.heal()
+
+
 class Slow(Fault):
     """All paths delay, lose, repeat and reorder. One at a time."""
 
@@ -111,9 +166,11 @@ class Slow(Fault):
 class Power(Fault):
     """The power of one node, or of all, fails; it returns at the end."""
 
+    ALL_SHARE = 0.3
+
     def begin(self):
         nodes = [node for node in self.arena.nodes if node.alive()]
-        self.struck = nodes if self.chance.random() < 0.3 else [self.victim()] if nodes else []
+        self.struck = nodes if not self.node and self.chance.random() < self.ALL_SHARE else [self.victim()] if nodes else []
         for node in self.struck:
             self.arena.disk(node).cut()
         for node in self.struck:
@@ -125,6 +182,10 @@ class Power(Fault):
         for node in self.struck:
             if not node.alive():
                 node.start(wait=False)
+
+
+class Blackout(Power):
+    ALL_SHARE = 1
 
 
 class FullDisk(Fault):

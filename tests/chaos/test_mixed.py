@@ -72,6 +72,7 @@ class Figures:
 
 class Mixed(LoadTestCase):
     LED_S = 2
+    ARENA = Arena
 
     def test_campaigns(self):
         figures = Figures()
@@ -93,7 +94,7 @@ class Mixed(LoadTestCase):
             figures.print()
 
     def campaign(self, count, steps, figures):
-        arena = Arena(count, network=True, disks=disk.IMAGE_BYTES)
+        arena = self.ARENA(count, network=True, disks=disk.IMAGE_BYTES)
         self.nodes = arena.nodes
         try:
             arena.start()

@@ -65,6 +65,8 @@ class Record:
 class Worker(threading.Thread):
     """One client of all three nodes."""
 
+    RETRY_SHARE = 0.5  # of its writes
+
     def __init__(self, number, nodes, record, large_share):
         super().__init__(daemon=True)
         self.number = number
@@ -132,7 +134,7 @@ class Worker(threading.Thread):
             value += b"." * LARGE_BYTES
         method, params = {"put": ("put", [key, value]), "create": ("atomic_put", [key, value, None]),
                           "swap": ("atomic_put", [key, value, index]), "delete": ("delete", [key])}[kind]
-        again = self.random.random() < 0.5
+        again = self.random.random() < self.RETRY_SHARE
         if again:
             params = [*params, {"client": f"worker {self.number}", "seq": next(self.sequence)}]
         op = Op(kind, time.monotonic(), INFINITY, value, UNKNOWN, previous, self.number)
@@ -215,12 +217,17 @@ class LoadTestCase(DraxTestCase):
 
     def load_start(self, nodes):
         self.loaded = list(nodes)
-        self.record = Record()
+        self.record = self.record_new()
         self.watcher = Watcher(self.loaded, self.record, self.LED_S)
-        self.threads = [self.watcher] + [Worker(number, self.loaded, self.record, self.LARGE_SHARE)
-                                         for number in range(WORKERS)]
+        self.threads = [self.watcher] + [self.worker_new(number) for number in range(WORKERS)]
         for thread in self.threads:
             thread.start()
+
+    def record_new(self):
+        return Record()
+
+    def worker_new(self, number):
+        return Worker(number, self.loaded, self.record, self.LARGE_SHARE)
 
     def threads_end(self):
         if self.record:

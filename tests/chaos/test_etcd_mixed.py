@@ -1,0 +1,13 @@
+"""The campaigns of test_mixed.py, with etcd clients and with drax-etcd among the victims.
+
+DRAX_CHAOS_SECONDS sets the length of the run."""
+
+import test_mixed
+from etcd_arena import EtcdArena
+from etcd_load import EtcdLoadTestCase
+
+setUpModule = test_mixed.setUpModule
+
+
+class EtcdMixed(EtcdLoadTestCase, test_mixed.Mixed):
+    ARENA = EtcdArena
