@@ -21,6 +21,10 @@
 #define LIMIT_WAITERS 65536u /* requests that wait for a lock, in the whole cluster */
 #define LIMIT_TXN_COMPARES 1024u
 #define LIMIT_TXN_OPERATIONS 1024u /* in each of `then` and `else` */
+/* Transactions within each other, the outermost included. The response to one more would be nested
+ * more deeply than the 32 levels that msgpack-c can read. */
+#define LIMIT_TXN_LEVELS 14u
+#define LIMIT_TXN_NESTING (3 * LIMIT_TXN_LEVELS + 4) /* in place of LIMIT_NESTING, for a txn */
 #define LIMIT_TXN_KEYS 100000u     /* that its lists, ranges and delete_trees go over */
 #define LIMIT_TXN_ANSWER_BYTES (LIMIT_REQUEST_MAX_BYTES + (32u << 10))
 #define LIMIT_ENVELOPE_FRAMES 32u /* frames before the payload */

@@ -134,26 +134,14 @@ static bool operation_is_lost(storage_actor_t *self, const request_t *request) {
            range_is_lost(self, (key_range_t){request->key, request->end});
 }
 
-static bool branch_is_lost(storage_actor_t *self, slice_t operations) {
-    txn_list_t at;
-    request_t operation;
-    (void) txn_list_open(&at, operations);
-    while (txn_operation_next(&at, &operation) == 1)
-        if (operation_is_lost(self, &operation))
-            return true;
-    return false;
+static int part_is_lost(void *hint, const request_t *part, bool compare) {
+    (void) compare;
+    return operation_is_lost(hint, part);
 }
 
 bool storage_lost_touched(storage_actor_t *self, const request_t *request) {
-    txn_list_t at;
-    compare_t compare;
     if (!self->damage.lost_keys.size)
         return false;
-    if (request->method != METHOD_TXN)
-        return operation_is_lost(self, request);
-    (void) txn_list_open(&at, request->compares);
-    while (txn_compare_next(&at, &compare) == 1)
-        if (key_is_lost(self, compare.key))
-            return true;
-    return branch_is_lost(self, request->then) || branch_is_lost(self, request->otherwise);
+    return request->method == METHOD_TXN ? txn_visit(request, part_is_lost, self) != 0
+                                         : operation_is_lost(self, request);
 }

@@ -17,7 +17,7 @@
 
 #include "broker/error.h"
 
-#define SCAN_DEPTH_MAX 16u
+#define SCAN_DEPTH_MAX 64u
 
 /* What follows the first byte: `head` bytes that hold a value, a length or a count. */
 typedef struct shape {

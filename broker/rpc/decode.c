@@ -8,7 +8,8 @@
  * Invariants
  *  1. The outcome depends on the bytes alone, so every node decodes a command in the log alike.
  *  2. Nothing is allocated; slices point into the payload.
- *  3. The pre-scan has accepted the whole payload before anything but the msgid is looked at.
+ *  3. The pre-scan has accepted the whole payload before anything but the msgid and the method is
+ *     looked at.
  */
 #include <stdio.h>
 #include <string.h>
@@ -70,13 +71,21 @@ void rpc_version_need(request_t *request, unsigned version) {
         request->level = version;
 }
 
+/* `rest` starts at the method. Only a txn needs more levels, for the transactions inside it. */
+static size_t nesting_limit(slice_t rest) {
+    item_t method;
+    bool txn = unpack_item(&rest, &method) == 0 && method.type == ITEM_STR &&
+               rpc_name_is(method.bytes, method_name(METHOD_TXN));
+    return txn ? LIMIT_TXN_NESTING : LIMIT_NESTING;
+}
+
 int request_decode(slice_t payload, request_t *out, rpc_error_t *error) {
     memset(out, 0, sizeof *out);
     slice_t rest = payload;
     size_t arity, used;
     /* The msgid is read first: it is echoed even when what follows it is damaged. */
     int head = head_decode(&rest, &arity, out);
-    int rc = pack_scan(payload, LIMIT_NESTING, LIMIT_ELEMENTS, &used);
+    int rc = pack_scan(payload, nesting_limit(rest), LIMIT_ELEMENTS, &used);
     if (rc == DRAX_ETOOLARGE)
         return rpc_invalid(
             error, "the message is nested too deeply, or declares more data than it contains");
@@ -224,17 +233,22 @@ static int previous_decode(slice_t *rest, request_t *out) {
     return uint_decode(rest, 1, LIMIT_INTEGER, &out->previous);
 }
 
-/* `false` makes the range a single key. Nil stays an error, as in earlier releases, because a
- * client could mean "no upper bound" by it. */
-static int end_decode(slice_t *rest, request_t *out) {
+/* Nil stays an error, as in earlier releases, because a client could mean "no upper bound". */
+int rpc_end_decode(slice_t *rest, slice_t *end, bool *single) {
     slice_t peek = *rest;
     bool has_end = true;
-    if (bool_decode(&peek, &has_end) != 0 || has_end)
-        return rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, &out->end);
+    *single = bool_decode(&peek, &has_end) == 0 && !has_end;
+    if (!*single)
+        return rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, end);
     *rest = peek;
-    out->single = true;
-    rpc_version_need(out, LEVEL_BOUNDS);
     return 0;
+}
+
+static int end_decode(slice_t *rest, request_t *out) {
+    int rc = rpc_end_decode(rest, &out->end, &out->single);
+    if (out->single)
+        rpc_version_need(out, LEVEL_BOUNDS);
+    return rc;
 }
 
 static int msgid_decode(slice_t *rest, uint32_t *out) {
@@ -410,6 +424,8 @@ static bool *flag_find(option_t option, request_t *request) {
         return &request->force;
     case OPTION_ADMIN:
         return &request->admin;
+    case OPTION_COMPACT:
+        return &request->compact;
     case OPTION_FULL:
         return &request->full;
     case OPTION_WHOLE:
@@ -491,6 +507,12 @@ static int option_decode(option_t option, slice_t *rest, request_t *out, const c
         *wanted = "read and write must be lists of up to 64 directories of 1 to 512 bytes; / means "
                   "all keys";
         return rpc_directories_decode(rest, option == OPTION_READ ? &out->read : &out->write);
+    case OPTION_READ_PREFIX:
+    case OPTION_WRITE_PREFIX:
+        *wanted =
+            "read_prefix and write_prefix must be lists of up to 64 prefixes of 1 to 512 bytes";
+        return rpc_directories_decode(rest, option == OPTION_READ_PREFIX ? &out->read_prefix
+                                                                         : &out->write_prefix);
     default:
         return DRAX_EPROTO;
     }

@@ -2,6 +2,8 @@
 #ifndef DRAX_BROKER_RPC_INTERNAL_H
 #define DRAX_BROKER_RPC_INTERNAL_H
 
+#include <string.h>
+
 #include "broker/rpc/rpc.h"
 
 #define METHOD_POSITIONAL_MAX 3
@@ -69,18 +71,24 @@ typedef uint64_t option_t;
 #define OPTION_REVISION (UINT64_C(1) << 30)
 #define OPTION_PAIRS (UINT64_C(1) << 31)
 #define OPTION_CREDIT (UINT64_C(1) << 32)
+#define OPTION_READ_PREFIX (UINT64_C(1) << 33)
+#define OPTION_WRITE_PREFIX (UINT64_C(1) << 34)
+#define OPTION_COMPACT (UINT64_C(1) << 35)
 
 #define OPTIONS_NONE 0
 #define OPTIONS_WATCH                                                                              \
     (OPTION_FROM | OPTION_WAIT_MS | OPTION_FULL | OPTION_PREVIOUS | OPTION_PAIRS | OPTION_CREDIT)
 #define OPTIONS_ONCE (OPTION_CLIENT | OPTION_SEQ)
-#define OPTIONS_USER (OPTIONS_ONCE | OPTION_ADMIN | OPTION_KEYS | OPTION_READ | OPTION_WRITE)
+#define OPTIONS_USER                                                                               \
+    (OPTIONS_ONCE | OPTION_ADMIN | OPTION_KEYS | OPTION_READ | OPTION_WRITE | OPTION_READ_PREFIX | \
+     OPTION_WRITE_PREFIX | OPTION_COMPACT)
 #define OPTIONS_WRITE (OPTIONS_ONCE | OPTION_FENCE)
 #define OPTIONS_PUT (OPTIONS_WRITE | OPTION_TTL_MS | OPTION_LEASE)
 /* The options that need cluster version 2. */
 #define OPTIONS_VERSION_2                                                                          \
     (OPTION_FULL | OPTION_WHOLE | OPTION_SHALLOW | OPTION_PREVIOUS | OPTION_KEEP_VALUE |           \
-     OPTION_KEEP_LEASE | OPTION_WITH_KEYS | OPTION_REVISION | OPTION_PAIRS | OPTION_CREDIT)
+     OPTION_KEEP_LEASE | OPTION_WITH_KEYS | OPTION_REVISION | OPTION_PAIRS | OPTION_CREDIT |       \
+     OPTION_READ_PREFIX | OPTION_WRITE_PREFIX | OPTION_COMPACT)
 
 typedef struct method_spec {
     const char *name;
@@ -100,19 +108,25 @@ method_spec(method_t method); /* `method` must be one of the enum, not UNKNOWN *
 int rpc_call_decode(slice_t *rest, request_t *out, rpc_error_t *error);
 /* Reads a str or bin of `min` to `max` bytes. DRAX_EPROTO. */
 int rpc_bytes_decode(slice_t *rest, size_t min, size_t max, slice_t *out);
+/* Reads the end of a range, or else `false`, which makes the range a single key. DRAX_EPROTO. */
+int rpc_end_decode(slice_t *rest, slice_t *end, bool *single);
 /* INVALID_ARGUMENT with `text`; returns DRAX_EPROTO. */
 int rpc_invalid(rpc_error_t *error, const char *text);
 /* The request uses a feature of this cluster version. */
 void rpc_version_need(request_t *request, unsigned version);
 /* Each reads a list and checks its elements: the compares into `txn`, the operations into `out`,
  * with the head of the list. `txn` also learns which cluster version they need, and whether the
- * operations write. */
+ * operations write or nest. Nested transactions are checked too, and count as part of `txn`. */
 int rpc_compares_decode(slice_t *rest, request_t *txn, rpc_error_t *error);
 int rpc_operations_decode(slice_t *rest, const char *branch, slice_t *out, request_t *txn,
                           rpc_error_t *error);
 /* Reads a list of public keys or directories; *out is the list without its head. DRAX_EPROTO. */
 int rpc_public_keys_decode(slice_t *rest, slice_t *out);
 int rpc_directories_decode(slice_t *rest, slice_t *out);
+
+static inline bool rpc_name_is(slice_t name, const char *text) {
+    return name.size == strlen(text) && memcmp(name.data, text, name.size) == 0;
+}
 
 /* The bit of the option called `name`; 0 when there is none. */
 option_t option_find(slice_t name);

@@ -79,24 +79,21 @@ static const struct {
     {"previous", OPTION_PREVIOUS},     {"keep_value", OPTION_KEEP_VALUE},
     {"keep_lease", OPTION_KEEP_LEASE}, {"with_keys", OPTION_WITH_KEYS},
     {"revision", OPTION_REVISION},     {"pairs", OPTION_PAIRS},
-    {"credit", OPTION_CREDIT},
+    {"credit", OPTION_CREDIT},         {"read_prefix", OPTION_READ_PREFIX},
+    {"compact", OPTION_COMPACT},       {"write_prefix", OPTION_WRITE_PREFIX},
 };
 /* clang-format on */
 
-static bool name_is(slice_t name, const char *text) {
-    return name.size == strlen(text) && memcmp(name.data, text, name.size) == 0;
-}
-
 method_t method_find(slice_t name) {
     for (int i = METHOD_PING; i < METHOD_EXPIRE; i++)
-        if (name_is(name, methods[i].name))
+        if (rpc_name_is(name, methods[i].name))
             return (method_t) i;
     return METHOD_UNKNOWN;
 }
 
 option_t option_find(slice_t name) {
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)
-        if (name_is(name, options[i].name))
+        if (rpc_name_is(name, options[i].name))
             return options[i].option;
     return 0;
 }

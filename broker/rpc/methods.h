@@ -48,7 +48,7 @@
       (PARAM_KEY, PARAM_VALUE, PARAM_PREVIOUS), OPTIONS_PUT, ADDS, PAIR)                           \
   ROW(10, ATOMIC_DELETE, "atomic_delete", atomic_delete_apply, 0, WRITE_KEY, IN_TXN, POINT,        \
       (PARAM_KEY, PARAM_PREVIOUS), OPTIONS_WRITE, RESERVE, REVISION)                               \
-  ROW(11, TXN, "txn", txn_apply, 0, OPERATIONS, NO_TXN, SCAN,                                      \
+  ROW(11, TXN, "txn", txn_apply, 0, OPERATIONS, IN_TXN, SCAN,                                      \
       (PARAM_COMPARES, PARAM_THEN, PARAM_ELSE), OPTIONS_WRITE, ADDS, CUSTOM)                       \
   ROW(12, LEASE_GRANT, "lease_grant", lease_grant_apply, 0, ANY_USER, NO_TXN, POINT,               \
       (PARAM_TTL_MS), OPTIONS_WRITE | OPTION_FULL, ADDS, LEASE)                                    \
@@ -60,7 +60,7 @@
       (PARAM_KEY), OPTIONS_WRITE | OPTION_TTL_MS | OPTION_VALUE | OPTION_WAIT_MS, ADDS, TOKEN)     \
   ROW(17, UNLOCK, "unlock", unlock_apply, 0, WRITE_KEY, NO_TXN, SCAN,                              \
       (PARAM_KEY, PARAM_TOKEN), OPTIONS_WRITE, RESERVE, REVISION)                                  \
-  ROW(44, COMPACT, "compact", compact_apply, 2, ADMIN, NO_TXN, POINT,                              \
+  ROW(44, COMPACT, "compact", compact_apply, 2, COMPACT, NO_TXN, POINT,                            \
       (PARAM_REVISION), OPTIONS_WRITE, RESERVE, REVISION)                                          \
   ROW(36, USER_ADD, "user_add", user_add_apply, 1, ADMIN, NO_TXN, POINT,                           \
       (PARAM_NAME), OPTIONS_USER, ADDS, CUSTOM)                                                    \

@@ -49,6 +49,7 @@ typedef enum {
     METHOD_RIGHT_WRITE_DIRECTORY,
     METHOD_RIGHT_WRITE_RANGE,
     METHOD_RIGHT_OWN_LEASE, /* the request's lease belongs to the user */
+    METHOD_RIGHT_COMPACT,   /* the right to compact the history */
     METHOD_RIGHT_OPERATIONS /* the rights for all compares and operations of the transaction */
 } method_right_t;
 
@@ -114,7 +115,8 @@ typedef struct request {
     bool full, whole, shallow, keep_value, keep_lease, with_keys;
     bool with_previous; /* the option previous */
     bool uncounted; /* range: `count` is false */
-    bool txn_writes; /* txn: one of its branches has a write */
+    bool txn_writes; /* txn: one of its branches has a write, possibly in a nested txn */
+    bool txn_nests;  /* txn: one of its branches has a txn */
     unsigned level;  /* the cluster version from which on the log may hold it */
     unsigned version; /* the cluster version from which on it is served as a read */
     uint64_t limit; /* 0: none */
@@ -146,6 +148,8 @@ typedef struct request {
     uint64_t credit;                   /* of a watch; of a notification, 0 if it is another */
     bool admin;                        /* users */
     slice_t public_keys, read, write;  /* users: each a list of strings, checked; size 0: none */
+    slice_t read_prefix, write_prefix; /* users: likewise */
+    bool compact;                      /* users: the right to compact */
     slice_t as;                        /* a read with no more than this user may; size 0: none */
     sender_t sender;                   /* from command_decode */
 } request_t;
@@ -201,8 +205,9 @@ bool rpc_string_next(slice_t *list, slice_t *out);
 
 /* ---- transactions (txn.c) ----
  *
- *   compares        = [[key, target, op, operand] ...]
- *   then, otherwise = [[method, [positional..., {options}?]] ...]
+ *   compares        = [[key, target, op, operand] | [start, end, target, op, operand] ...]
+ *   then, otherwise = [[method, [positional..., {options}?]] | nested ...]
+ *   nested          = ["txn", [compares, then, otherwise]]
  *
  * request_decode has checked all of it, the parameters of each operation included, so what a list
  * of a decoded request holds can be read without looking for mistakes.
@@ -219,7 +224,10 @@ typedef enum {
 typedef enum { COMPARE_EQUAL, COMPARE_UNEQUAL, COMPARE_LESS, COMPARE_GREATER } compare_op_t;
 
 typedef struct compare {
-    slice_t key;
+    slice_t key;   /* or the start of the range */
+    bool has_end;  /* it has the form with an end, which needs cluster version 2 */
+    bool is_range; /* and that end is not false */
+    slice_t end;   /* of the range; size 0: no upper bound */
     compare_target_t target;
     compare_op_t op;
     uint64_t number; /* of all targets but value; exists: 0 or 1 */
@@ -235,7 +243,14 @@ typedef struct txn_list {
 int txn_list_open(txn_list_t *out, slice_t list); /* DRAX_EPROTO: not an array */
 /* 1: the next one. 0: no more. DRAX_EPROTO: malformed. */
 int txn_compare_next(txn_list_t *self, compare_t *out);
+/* Likewise. Of a nested txn, only the method and the three lists are set. */
 int txn_operation_next(txn_list_t *self, request_t *out);
+
+/* `part` is an operation, or else the get or range that reads the keys of a compare. */
+typedef int txn_visit_fn(void *hint, const request_t *part, bool compare);
+/* Visits the compares and both branches of a decoded txn, in that order. In place of a nested txn
+ * it visits the parts of that txn. Stops at the first result that is not 0, and returns it. */
+int txn_visit(const request_t *txn, txn_visit_fn *visit, void *hint);
 
 /* The one command that no client sends: what is due, each as storage found it then: a key with its
  * revision (index), a lease with how often it was renewed.

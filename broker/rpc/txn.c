@@ -1,5 +1,8 @@
 /* txn.c: the lists of a transaction (grammar in rpc.h): checked when the request is decoded,
  * read again when it is applied. An operation is a call as any other, without client and seq.
+ *
+ * A nested transaction is checked once, with the outermost one. After that, reading its operation
+ * only finds the ends of its lists, so deep nesting does not multiply the work of decoding.
  */
 #include <stdio.h>
 #include <string.h>
@@ -12,10 +15,7 @@
 
 #define COMPARE_FIELDS 4u
 #define OPERATION_FIELDS 2u
-
-static bool name_is(slice_t name, const char *text) {
-    return name.size == strlen(text) && memcmp(name.data, text, name.size) == 0;
-}
+#define TXN_LISTS 3u
 
 /* Reads a string that is one of `names`; its place among them, or -1. */
 static int name_decode(slice_t *rest, const char *const *names, int count) {
@@ -23,7 +23,7 @@ static int name_decode(slice_t *rest, const char *const *names, int count) {
     if (unpack_item(rest, &item) != 0 || item.type != ITEM_STR)
         return -1;
     for (int i = 0; i < count; i++)
-        if (name_is(item.bytes, names[i]))
+        if (rpc_name_is(item.bytes, names[i]))
             return i;
     return -1;
 }
@@ -55,15 +55,31 @@ static int operand_decode(slice_t *rest, compare_t *out, rpc_error_t *error) {
                : rpc_invalid(error, "the operand must be an integer from 0 to 2^53-1");
 }
 
+/* Reads the head of a compare, and its key or its range. */
+static int keys_decode(slice_t *rest, compare_t *out, rpc_error_t *error) {
+    slice_t peek = *rest;
+    bool has_end = fields_are(&peek, COMPARE_FIELDS + 1), single = !has_end;
+    if (!fields_are(rest, COMPARE_FIELDS + has_end))
+        return rpc_invalid(error, "a compare must be [key, target, op, operand] or "
+                                  "[start, end, target, op, operand]");
+    int rc = rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, &out->key);
+    if (rc == 0 && has_end && rpc_end_decode(rest, &out->end, &single) != 0)
+        return rpc_invalid(error, "the end of a range must be a string of up to 4096 bytes");
+    if (rc || (single && !out->key.size))
+        return rpc_invalid(error, "a key must be a string of 1 to 4096 bytes");
+    out->has_end = has_end;
+    out->is_range = !single;
+    return 0;
+}
+
 static int compare_decode(slice_t *rest, compare_t *out, rpc_error_t *error) {
     static const char *const targets[COMPARE_TARGETS] = {"index",  "version", "value",
                                                          "exists", "created", "lease"};
     static const char *const ops[] = {"=", "!=", "<", ">"};
     *out = (compare_t){0};
-    if (!fields_are(rest, COMPARE_FIELDS))
-        return rpc_invalid(error, "a compare must be [key, target, op, operand]");
-    if (rpc_bytes_decode(rest, 1, LIMIT_KEY_BYTES, &out->key) != 0)
-        return rpc_invalid(error, "a key must be a string of 1 to 4096 bytes");
+    int rc = keys_decode(rest, out, error);
+    if (rc)
+        return rc;
     int target = name_decode(rest, targets, COMPARE_TARGETS);
     if (target < 0)
         return rpc_invalid(
@@ -78,13 +94,30 @@ static int compare_decode(slice_t *rest, compare_t *out, rpc_error_t *error) {
 
 /* ---- operations ---- */
 
-/* The method alone comes first: a transaction within a transaction is never decoded. */
-static bool method_fits(slice_t rest) {
+static method_t method_take(slice_t *rest) {
     item_t item;
-    if (unpack_item(&rest, &item) != 0 || item.type != ITEM_STR)
+    bool named = unpack_item(rest, &item) == 0 && item.type == ITEM_STR;
+    return named ? method_find(item.bytes) : METHOD_UNKNOWN;
+}
+
+/* Takes a whole value off `rest`, without looking at what it means. */
+static bool value_take(slice_t *rest, slice_t *out) {
+    size_t size;
+    if (pack_scan(*rest, LIMIT_TXN_NESTING, LIMIT_ELEMENTS, &size) != 0)
         return false;
-    method_t method = method_find(item.bytes);
-    return method != METHOD_UNKNOWN && method_spec(method)->in_txn;
+    *out = (slice_t){rest->data, size};
+    *rest = (slice_t){rest->data + size, rest->size - size};
+    return true;
+}
+
+static int nested_decode(slice_t *rest, request_t *out, rpc_error_t *error) {
+    out->method = METHOD_TXN;
+    rpc_version_need(out, LEVEL_BOUNDS);
+    bool taken = fields_are(rest, TXN_LISTS) && value_take(rest, &out->compares) &&
+                 value_take(rest, &out->then) && value_take(rest, &out->otherwise);
+    if (!taken)
+        return rpc_invalid(error, "a nested txn takes compares, then and else, and no options");
+    return 0;
 }
 
 /* The names of the methods that can be operations, each after a space. */
@@ -96,7 +129,13 @@ static int operation_decode(slice_t *rest, request_t *out, rpc_error_t *error) {
     memset(out, 0, sizeof *out);
     if (!fields_are(rest, OPERATION_FIELDS))
         return rpc_invalid(error, "an operation must be [method, [parameters]]");
-    if (!method_fits(*rest))
+    slice_t params = *rest;
+    method_t method = method_take(&params);
+    if (method == METHOD_TXN) {
+        *rest = params;
+        return nested_decode(rest, out, error);
+    }
+    if (method == METHOD_UNKNOWN || !method_spec(method)->in_txn)
         return rpc_invalid(error, "the method of an operation must be one of:" METHODS_ALL(NAME));
     int rc = rpc_call_decode(rest, out, error);
     if (rc == 0 && out->client.size)
@@ -135,20 +174,20 @@ int txn_operation_next(txn_list_t *self, request_t *out) {
     return rc == 0 ? 1 : rc;
 }
 
-/* Takes the list off `rest` once all of it was read to `end`. */
-static void list_take(slice_t *rest, slice_t end, slice_t *out) {
-    *out = (slice_t){rest->data, rest->size - end.size};
-    *rest = end;
-}
+/* ---- checking ---- */
 
-/* Puts where it is before what is wrong. */
+/* Puts where it is before what is wrong. The outer places are left out if the text is too long. */
 static int place_tell(rpc_error_t *error, const char *list, size_t at, int rc) {
     const rpc_error_t inner = *error;
-    snprintf(error->text, sizeof error->text, "%.8s[%u]: %.136s", list, (unsigned) at, inner.text);
+    int size = snprintf(error->text, sizeof error->text, "%s[%zu]: %s", list, at, inner.text);
+    if (size < 0 || (size_t) size >= sizeof error->text)
+        *error = inner;
     return rc;
 }
 
-int rpc_compares_decode(slice_t *rest, request_t *txn, rpc_error_t *error) {
+/* Each of these takes a list off `rest`, and tells the outermost `txn` what the list needs. */
+
+static int compares_check(slice_t *rest, request_t *txn, rpc_error_t *error) {
     txn_list_t list;
     compare_t compare;
     if (txn_list_open(&list, *rest) != 0 || list.left > LIMIT_TXN_COMPARES)
@@ -157,27 +196,84 @@ int rpc_compares_decode(slice_t *rest, request_t *txn, rpc_error_t *error) {
         int rc = compare_decode(&list.rest, &compare, error);
         if (rc)
             return place_tell(error, "compares", at, rc);
-        if (compare.target >= COMPARE_CREATED)
+        if (compare.target >= COMPARE_CREATED || compare.has_end)
             rpc_version_need(txn, LEVEL_BOUNDS);
     }
-    list_take(rest, list.rest, &txn->compares);
+    *rest = list.rest;
     return 0;
 }
 
-int rpc_operations_decode(slice_t *rest, const char *branch, slice_t *out, request_t *txn,
-                          rpc_error_t *error) {
+static int nested_check(request_t *nested, unsigned depth, request_t *txn, rpc_error_t *error);
+
+/* `depth` is the number of transactions around the list. */
+static int operations_check(slice_t *rest, const char *branch, unsigned depth, request_t *txn,
+                            rpc_error_t *error) {
     txn_list_t list;
     request_t operation;
     if (txn_list_open(&list, *rest) != 0 || list.left > LIMIT_TXN_OPERATIONS)
         return rpc_invalid(error, "operations must be an array of up to 1024 elements");
     for (size_t at = 0; at < list.left; at++) {
         int rc = operation_decode(&list.rest, &operation, error);
+        if (rc == 0 && operation.method == METHOD_TXN)
+            rc = nested_check(&operation, depth + 1, txn, error);
         if (rc)
             return place_tell(error, branch, at, rc);
-        txn->txn_writes |= method_kind(operation.method) == METHOD_KIND_WRITE;
+        txn->txn_writes |= request_kind(&operation) == METHOD_KIND_WRITE;
         txn->level = operation.level > txn->level ? operation.level : txn->level;
         rpc_version_need(txn, operation.version);
     }
-    list_take(rest, list.rest, out);
+    *rest = list.rest;
     return 0;
+}
+
+static int nested_check(request_t *nested, unsigned depth, request_t *txn, rpc_error_t *error) {
+    if (depth > LIMIT_TXN_LEVELS)
+        return rpc_invalid(error, "transactions can be nested up to 14 levels deep");
+    txn->txn_nests = true;
+    int rc = compares_check(&nested->compares, txn, error);
+    if (rc == 0)
+        rc = operations_check(&nested->then, "then", depth, txn, error);
+    return rc ? rc : operations_check(&nested->otherwise, "else", depth, txn, error);
+}
+
+int rpc_compares_decode(slice_t *rest, request_t *txn, rpc_error_t *error) {
+    const slice_t start = *rest;
+    int rc = compares_check(rest, txn, error);
+    txn->compares = (slice_t){start.data, start.size - rest->size};
+    return rc;
+}
+
+int rpc_operations_decode(slice_t *rest, const char *branch, slice_t *out, request_t *txn,
+                          rpc_error_t *error) {
+    const slice_t start = *rest;
+    int rc = operations_check(rest, branch, 1, txn, error);
+    *out = (slice_t){start.data, start.size - rest->size};
+    return rc;
+}
+
+/* ---- visiting ---- */
+
+static int branch_visit(slice_t branch, txn_visit_fn *visit, void *hint) {
+    txn_list_t list;
+    request_t operation;
+    int rc = txn_list_open(&list, branch);
+    while (rc == 0 && txn_operation_next(&list, &operation) == 1)
+        rc = operation.method == METHOD_TXN ? txn_visit(&operation, visit, hint)
+                                            : visit(hint, &operation, false);
+    return rc;
+}
+
+int txn_visit(const request_t *txn, txn_visit_fn *visit, void *hint) {
+    txn_list_t list;
+    compare_t compare;
+    int rc = txn_list_open(&list, txn->compares);
+    while (rc == 0 && txn_compare_next(&list, &compare) == 1) {
+        const request_t read = {.method = compare.is_range ? METHOD_RANGE : METHOD_GET,
+                                .key = compare.key,
+                                .end = compare.end};
+        rc = visit(hint, &read, true);
+    }
+    if (rc == 0)
+        rc = branch_visit(txn->then, visit, hint);
+    return rc ? rc : branch_visit(txn->otherwise, visit, hint);
 }

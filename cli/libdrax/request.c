@@ -12,13 +12,14 @@
 
 /* The payload and the list of parameters are two levels themselves. */
 #define REQUEST_DEPTH (LIMIT_NESTING - 2)
+#define TXN_DEPTH (LIMIT_TXN_NESTING - 2)
 
 struct drax_request {
     char method[CLIENT_METHOD_BYTES];
     call_kind_t kind;
     buffer_t params;
     size_t count; /* of parameters */
-    size_t left[REQUEST_DEPTH + 1];
+    size_t left[TXN_DEPTH + 1];
     size_t depth;
     int error; /* the first: what could never be sent */
 };
@@ -110,7 +111,8 @@ void drax_request_nil_add(drax_request_t *self) {
 
 /* The next `items` lie in it. */
 static void container_open(drax_request_t *self, size_t items) {
-    if (items > 0 && self->depth == REQUEST_DEPTH)
+    size_t deepest = strcmp(self->method, "txn") == 0 ? TXN_DEPTH : REQUEST_DEPTH;
+    if (items > 0 && self->depth == deepest)
         self->error = DRAX_ERR_USAGE;
     else if (items > 0)
         self->left[++self->depth] = items;

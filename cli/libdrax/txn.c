@@ -1,8 +1,8 @@
 /* txn.c: transactions, made step by step.
  *
  *   txn       = [compares, then, else]
- *   compare   = [key, target, op, operand]
- *   operation = [method, [param..., {options}?]]
+ *   compare   = [key, target, op, operand] | [start, end, target, op, operand]
+ *   operation = [method, [param..., {options}?]] | ["txn", txn]
  */
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +19,7 @@ typedef struct list {
 struct drax_txn {
     list_t compares;
     list_t branches[2]; /* by drax_branch_t */
+    buffer_t end;       /* packed, for the next compare; empty: that compare has no end */
     int error;          /* the first: what could never be sent */
 };
 
@@ -32,6 +33,7 @@ void drax_txn_destroy(drax_txn_t **self_p) {
     if (!self)
         return;
     buffer_free(&self->compares.items);
+    buffer_free(&self->end);
     buffer_free(&self->branches[DRAX_THEN].items);
     buffer_free(&self->branches[DRAX_ELSE].items);
     free(self);
@@ -58,11 +60,23 @@ static buffer_t *compare_begin(drax_txn_t *self, slice_t key, const char *target
         return NULL;
     buffer_t *out = &self->compares.items;
     self->compares.count++;
-    pack_array(out, 4);
+    pack_array(out, self->end.size ? 5 : 4);
     pack_key(out, key.data, key.size);
+    buffer_append(out, self->end.data, self->end.size);
+    buffer_reset(&self->end);
     pack_str(out, target);
     pack_str(out, names[op]);
     return out;
+}
+
+void drax_txn_compare_until(drax_txn_t *self, const void *end, size_t end_size) {
+    const param_t param = call_end_param(end, end_size);
+    if (!bytes_good(self, param.bytes))
+        return;
+    buffer_reset(&self->end);
+    call_param_pack(&self->end, &param);
+    if (self->end.failed)
+        self->error = DRAX_ERR_NO_MEMORY;
 }
 
 void drax_txn_compare_index(drax_txn_t *self, const void *key, size_t key_size, drax_compare_t op,
@@ -217,7 +231,26 @@ static int params_pack(const drax_txn_t *self, buffer_t *out) {
         pack_array(out, lists[i]->count);
         buffer_append(out, lists[i]->items.data, lists[i]->items.size);
     }
+    if (self->error == 0 && self->end.size)
+        return DRAX_ERR_USAGE; /* no compare followed drax_txn_compare_until */
     return self->error != 0 ? self->error : out->failed ? DRAX_ERR_NO_MEMORY : 0;
+}
+
+void drax_txn_nest(drax_txn_t *self, drax_branch_t branch, const drax_txn_t *inner) {
+    buffer_t params = {0}; /* a copy, because `inner` may be `self` */
+    int error = branch == DRAX_THEN || branch == DRAX_ELSE ? params_pack(inner, &params)
+                                                           : DRAX_ERR_USAGE;
+    if (self->error == 0)
+        self->error = error;
+    if (bytes_good(self, (slice_t){params.data, params.size})) {
+        list_t *list = &self->branches[branch];
+        list->count++;
+        pack_array(&list->items, 2);
+        pack_str(&list->items, "txn");
+        pack_array(&list->items, 3);
+        buffer_append(&list->items, params.data, params.size);
+    }
+    buffer_free(&params);
 }
 
 static call_spec_t spec_of(const buffer_t *params, const drax_options_t *options) {

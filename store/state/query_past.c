@@ -40,8 +40,9 @@ static int revision_check(const past_t *self) {
     if (oldest < state->meta.compacted)
         oldest = state->meta.compacted;
     if (state->applying) /* the outcome of an entry must not depend on the history */
-        rpc_failure(self->refusal, RPC_INVALID_ARGUMENT,
-                    "the option revision is not allowed in a transaction that writes");
+        rpc_failure_with(self->refusal, RPC_INVALID_ARGUMENT,
+                         "the option revision is not allowed in a transaction that writes",
+                         "requested", revision);
     else if (revision > state->meta.revision)
         future_refuse(state, self->refusal);
     else if (revision < oldest)

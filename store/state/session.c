@@ -48,6 +48,8 @@ static uint64_t compares_hash(slice_t list, uint64_t hash) {
         hash = numbers_hash(numbers, 3, hash);
         hash = slice_hash(compare.key, hash);
         hash = slice_hash(compare.value, hash);
+        if (compare.is_range)
+            hash = slice_hash(compare.end, hash);
     }
     return hash;
 }
@@ -73,7 +75,11 @@ static uint64_t strings_hash(slice_t list, uint64_t hash) {
 
 static uint64_t access_hash(const request_t *request, uint64_t hash) {
     hash = strings_hash(request->public_keys, hash + request->admin);
-    return strings_hash(request->write, strings_hash(request->read, hash));
+    hash = strings_hash(request->write, strings_hash(request->read, hash));
+    if (!request->compact && !request->read_prefix.size && !request->write_prefix.size)
+        return hash; /* as in cluster version 1 */
+    hash = strings_hash(request->read_prefix, hash + request->compact);
+    return strings_hash(request->write_prefix, hash);
 }
 
 /* Of what the request asks for, however it was encoded. */

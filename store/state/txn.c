@@ -4,6 +4,9 @@
  * An operation is applied as its method would be, and sees what those before it did. When one is
  * refused, the overlay and what the meta record counts go back to where they were.
  *
+ * Transactions may be nested. All compares see the state before the outermost one, so they are
+ * evaluated first, and their results are kept for when the operations run.
+ *
  * Invariants
  *  1. Either every operation succeeded and is kept, or nothing of the transaction is left, and its
  *     answer is the refusal.
@@ -16,72 +19,36 @@
 
 #include "broker/error.h"
 #include "broker/pack/unpack.h"
+#include "store/state/compare.h"
 
 #define WRITE_RESULT_BYTES 48u /* at most, of an operation that returns no key and no value */
+#define NESTED_ELEMENTS 6u     /* at least, that a nested transaction has in a request */
 
-/* ---- compares ---- */
+typedef struct txn {
+    state_t *state;
+    uint64_t time_ms;
+    /* Whether the compares held, for each transaction that runs, in the order of their starts. */
+    bool held[1 + LIMIT_ELEMENTS / NESTED_ELEMENTS];
+    size_t decided, started;
+    size_t operations; /* in all the branches that were started */
+} txn_t;
 
-static bool order_holds(compare_op_t op, int order) {
-    switch (op) {
-    case COMPARE_EQUAL:
-        return order == 0;
-    case COMPARE_UNEQUAL:
-        return order != 0;
-    case COMPARE_LESS:
-        return order < 0;
-    default:
-        return order > 0;
-    }
-}
+/* ---- choosing the branches ---- */
 
-static int number_order(uint64_t a, uint64_t b) {
-    return a < b ? -1 : a > b;
-}
-
-/* The number that a compare looks at. It is 0 if the key does not exist. */
-static uint64_t target_number(compare_target_t target, const user_t *user) {
-    if (!user->exists)
-        return 0;
-    switch (target) {
-    case COMPARE_INDEX:
-        return user->record.index;
-    case COMPARE_VERSION:
-        return user->record.version;
-    case COMPARE_CREATED:
-        return user->record.created;
-    case COMPARE_LEASE:
-        return user->record.lease;
-    default:
-        assert(target == COMPARE_EXISTS);
-        return 1;
-    }
-}
-
-static bool compare_holds(const compare_t *compare, const user_t *user) {
-    if (compare->target != COMPARE_VALUE)
-        return order_holds(compare->op,
-                           number_order(target_number(compare->target, user), compare->number));
-    if (!user->exists)
-        return compare->op == COMPARE_UNEQUAL;
-    return order_holds(compare->op, kv_key_compare(user->record.value, compare->value));
-}
-
-static int compares_check(state_t *self, slice_t compares, bool *hold) {
+/* `nests` is false if the request is known to contain no transaction. */
+static int branches_choose(txn_t *self, const request_t *request, bool nests) {
     txn_list_t list;
-    compare_t compare;
-    *hold = true;
-    int rc = txn_list_open(&list, compares);
-    if (rc)
+    request_t operation;
+    assert(self->decided < sizeof self->held);
+    bool *held = &self->held[self->decided++];
+    int rc = compares_check(self->state, request->compares, held);
+    if (rc || !nests)
         return rc;
-    while (*hold && (rc = txn_compare_next(&list, &compare)) == 1) {
-        user_t user;
-        size_t bytes = compare.target == COMPARE_VALUE ? compare.value.size + 1 : 0;
-        rc = user_start_load(self, compare.key, bytes, &user); /* they decide the order */
-        if (rc)
-            return rc;
-        *hold = compare_holds(&compare, &user);
-    }
-    return rc < 0 ? rc : 0;
+    rc = txn_list_open(&list, *held ? request->then : request->otherwise);
+    while (rc == 0 && txn_operation_next(&list, &operation) == 1)
+        if (operation.method == METHOD_TXN)
+            rc = branches_choose(self, &operation, true);
+    return rc;
 }
 
 /* ---- operations ---- */
@@ -96,7 +63,7 @@ static int operation_apply(state_t *self, const request_t *operation, uint64_t t
     if (method_kind(operation->method) == METHOD_KIND_READ)
         return query_answer(self, operation, time_ms, out);
     outcome_t outcome = {.code = RPC_OK};
-    assert(handlers[operation->method]);
+    assert(handlers[operation->method] && operation->method != METHOD_TXN);
     write_handler_t *handler = handlers[operation->method];
     int rc = operation->with_previous ? previous_apply(self, handler, operation, &outcome, out)
                                       : handler(self, operation, &outcome);
@@ -112,65 +79,84 @@ static bool outcome_success(const buffer_t *outcome, slice_t *map) {
     return unpack_item(map, &error) == 0 && error.type == ITEM_NIL;
 }
 
-/* Applies one list after the other operation; `*kept` is false after a refusal, which then stands
- * in self->operation. Results go to `out`. */
-static int operations_apply(state_t *self, txn_list_t *list, uint64_t time_ms, buffer_t *out,
-                            bool *kept) {
-    request_t operation;
-    int rc;
-    *kept = true;
-    while ((rc = txn_operation_next(list, &operation)) == 1) {
-        slice_t result;
-        buffer_reset(&self->operation);
-        rc = operation_apply(self, &operation, time_ms, &self->operation);
-        if (rc == 0 && self->operation.failed)
-            rc = DRAX_ENOMEM;
-        if (rc == 0 && out->size + self->operation.size > LIMIT_TXN_ANSWER_BYTES)
-            rc = DRAX_ETOOLARGE;
-        if (rc == DRAX_ETOOLARGE) {
-            buffer_reset(&self->operation);
-            rpc_failure(&self->operation, RPC_TOO_LARGE,
-                        "the transaction answers or goes over too much");
-        } else if (rc) {
-            return rc;
-        }
-        *kept = outcome_success(&self->operation, &result);
-        if (!*kept)
-            return 0;
-        buffer_append(out, result.data, result.size);
-    }
-    return rc;
+/* Nesting lifts the limit on the number of operations, so a scan in a nested transaction counts as
+ * the keys that would cost as much. */
+static int nested_scan_take(state_t *state, const request_t *operation) {
+    if (!method_scans(operation->method) || operation->single)
+        return 0;
+    if (state->keys_left < COST_SCAN_KEYS)
+        return DRAX_ETOOLARGE;
+    state->keys_left -= COST_SCAN_KEYS;
+    return 0;
 }
 
-/* Writes the whole answer to self->outcome. `*kept` is false when that is a refusal. */
-static int branch_apply(state_t *self, const request_t *request, uint64_t time_ms, bool *kept,
-                        size_t *operations) {
-    buffer_t *answer = &self->outcome;
-    txn_list_t list;
-    bool hold;
-    int rc = compares_check(self, request->compares, &hold);
+/* Appends the result to the answer. STATE_REFUSED: the refusal is in state->operation. */
+static int operation_run(txn_t *self, const request_t *operation, bool nested) {
+    state_t *state = self->state;
+    slice_t result;
+    buffer_reset(&state->operation);
+    int rc = nested ? nested_scan_take(state, operation) : 0;
     if (rc == 0)
-        rc = txn_list_open(&list, hold ? request->then : request->otherwise);
+        rc = operation_apply(state, operation, self->time_ms, &state->operation);
     if (rc)
         return rc;
-    rpc_success(answer);
+    if (state->operation.failed)
+        return DRAX_ENOMEM;
+    if (state->outcome.size + state->operation.size > LIMIT_TXN_ANSWER_BYTES)
+        return DRAX_ETOOLARGE;
+    if (!outcome_success(&state->operation, &result))
+        return STATE_REFUSED;
+    buffer_append(&state->outcome, result.data, result.size);
+    return 0;
+}
+
+/* Runs the branch that was chosen, and appends the transaction's result to the answer. */
+static int branch_run(txn_t *self, const request_t *request, bool nested) {
+    buffer_t *answer = &self->state->outcome;
+    txn_list_t list;
+    request_t operation;
+    assert(self->started < self->decided);
+    bool held = self->held[self->started++];
+    int rc = txn_list_open(&list, held ? request->then : request->otherwise);
+    if (rc)
+        return rc;
     pack_map(answer, 3);
     pack_str(answer, "succeeded");
-    pack_bool(answer, hold);
+    pack_bool(answer, held);
     pack_str(answer, "results");
     pack_array(answer, list.left);
-    *operations = list.left;
-    self->keys_left = LIMIT_TXN_KEYS;
-    rc = operations_apply(self, &list, time_ms, answer, kept);
-    if (rc)
-        return rc;
-    if (*kept) {
-        pack_str(answer, "revision");
-        pack_uint(answer, self->meta.revision);
-    } else {
+    self->operations += list.left;
+    while (rc == 0 && txn_operation_next(&list, &operation) == 1)
+        rc = operation.method == METHOD_TXN ? branch_run(self, &operation, true)
+                                            : operation_run(self, &operation, nested);
+    pack_str(answer, "revision");
+    pack_uint(answer, self->state->meta.revision);
+    return rc == 0 && nested && answer->size > LIMIT_TXN_ANSWER_BYTES ? DRAX_ETOOLARGE : rc;
+}
+
+/* Writes the whole answer to state->outcome. `*kept` is false when that is a refusal. */
+static int txn_run(state_t *state, const request_t *request, uint64_t time_ms, bool *kept,
+                   size_t *operations) {
+    buffer_t *answer = &state->outcome;
+    txn_t txn; /* `held` is large, and is written before it is read */
+    txn.state = state;
+    txn.time_ms = time_ms;
+    txn.decided = txn.started = txn.operations = 0;
+    state->keys_left = LIMIT_TXN_KEYS;
+    rpc_success(answer);
+    int rc = branches_choose(&txn, request, request->txn_nests);
+    if (rc == 0)
+        rc = branch_run(&txn, request, false);
+    *kept = rc == 0;
+    *operations = txn.operations;
+    if (!*kept)
         buffer_reset(answer);
-        buffer_append(answer, self->operation.data, self->operation.size);
-    }
+    if (rc == DRAX_ETOOLARGE)
+        rpc_failure(answer, RPC_TOO_LARGE, "the transaction answers or goes over too much");
+    else if (rc == STATE_REFUSED)
+        buffer_append(answer, state->operation.data, state->operation.size);
+    else if (rc)
+        return rc;
     return answer->failed ? DRAX_ENOMEM : 0;
 }
 
@@ -194,7 +180,7 @@ int txn_apply(state_t *self, const request_t *request, outcome_t *out) {
     if (rc || out->code)
         return rc;
     savepoint_t before = changes_begin(self);
-    rc = branch_apply(self, request, self->meta.time_ms, &kept, &operations);
+    rc = txn_run(self, request, self->meta.time_ms, &kept, &operations);
     out->written = true;
     if (rc == 0 && kept && !answer_storable(self, request, operations)) {
         kept = false;
@@ -233,7 +219,7 @@ int txn_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer
     if (rc == 0 && refusal.code)
         outcome_write(&refusal, request, &self->outcome);
     else if (rc == 0)
-        rc = branch_apply(self, request, time_ms, &kept, &operations);
+        rc = txn_run(self, request, time_ms, &kept, &operations);
     if (rc == 0)
         buffer_append(out, self->outcome.data, self->outcome.size);
     return rc == 0 && (out->failed || self->outcome.failed) ? DRAX_ENOMEM : rc;

@@ -5,27 +5,32 @@
  * opens can be read to its end; no payload is both a request and an expire command.
  */
 #include "broker/error.h"
+#include "broker/limits.h"
 #include "broker/message/block.h"
 #include "broker/message/past.h"
 #include "broker/rpc/rpc.h"
 #include "tests/fuzz/fuzz.h"
 
 /* What was accepted can be read again to its end. */
-static void txn_check(const request_t *request) {
+static void txn_check(const request_t *request, unsigned level) {
     const slice_t operations[] = {request->then, request->otherwise};
     txn_list_t list;
     compare_t compare;
     request_t operation;
+    assert(level <= LIMIT_TXN_LEVELS);
     int rc = txn_list_open(&list, request->compares);
     assert(rc == 0);
     while ((rc = txn_compare_next(&list, &compare)) == 1)
-        assert(compare.key.size > 0);
+        assert(compare.key.size > 0 || compare.is_range);
     assert(rc == 0);
     for (int i = 0; i < 2; i++) {
         rc = txn_list_open(&list, operations[i]);
         assert(rc == 0);
-        while ((rc = txn_operation_next(&list, &operation)) == 1)
-            assert(operation.method != METHOD_TXN && operation.client.size == 0);
+        while ((rc = txn_operation_next(&list, &operation)) == 1) {
+            assert(operation.client.size == 0);
+            if (operation.method == METHOD_TXN)
+                txn_check(&operation, level + 1);
+        }
         assert(rc == 0);
     }
 }
@@ -38,7 +43,7 @@ static int request_check(slice_t bytes) {
     if (rc == 0)
         assert(request.method > METHOD_UNKNOWN && request.method < METHOD_EXPIRE);
     if (rc == 0 && request.method == METHOD_TXN)
-        txn_check(&request);
+        txn_check(&request, 1);
     if (rc == DRAX_EPROTO)
         assert(error.code == RPC_INVALID_ARGUMENT || error.code == RPC_UNKNOWN_METHOD);
     if (rc == DRAX_EPROTO)

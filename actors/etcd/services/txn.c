@@ -2,121 +2,46 @@
  *
  * A native transaction that writes cannot read at an older revision, because its outcome must not
  * depend on how much history a node keeps. But the past does not change, so such ranges are read
- * first. If one of them cannot be read, its branch is sent empty, and the call fails only if the
- * comparisons choose that branch.
+ * first. One that cannot be read is sent with its revision. The native transaction then fails and
+ * changes nothing, but only if the comparisons choose that range's branch.
  */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "actors/etcd/services/kv.h"
 #include "actors/etcd/services/reader.h"
-
-#define OPERATIONS_MAX 128u /* comparisons, and operations in each branch: etcd's default */
+#include "actors/etcd/services/txn_check.h"
 
 typedef struct operation {
     const Etcd__RequestOp *request;
-    selection_t selection; /* of a range */
-    pair_list_t previous;  /* of a write */
+    selection_t selection;       /* of a range */
+    bool read_ahead;             /* a range at an older revision: `selection` has its result */
+    const failure_t *unreadable; /* or else why not */
+    pair_list_t previous;        /* of a write */
+    size_t first;                /* of a nested transaction: the index of its first operation */
     Etcd__ResponseOp response;
     Etcd__ResponseHeader header;
     union {
         Etcd__RangeResponse range;
         Etcd__PutResponse put;
         Etcd__DeleteRangeResponse deletion;
+        Etcd__TxnResponse txn;
     };
 } operation_t;
 
-typedef struct branch {
-    operation_t *operations;
-    size_t count;
-    const failure_t *failure; /* of a range at an older revision */
-} branch_t;
-
 typedef struct txn {
     reader_t reader;
-    operation_t *operations; /* of both branches */
+    /* Of all levels. Those of one transaction are adjacent, in the order of txn_operation, and the
+     * outermost transaction is first. */
+    operation_t *operations;
+    Etcd__ResponseOp **responses; /* of the operations at the same indexes */
     size_t count;
-    branch_t success, failure;
     size_t next;       /* the operations before it have read the past */
     size_t held_bytes; /* by the operations */
 } txn_t;
 
-static const Etcd__RangeRequest *range_of(const Etcd__RequestOp *op) {
-    return op->request_case == ETCD__REQUEST_OP__REQUEST_REQUEST_RANGE ? op->request_range : NULL;
-}
-
-static const Etcd__PutRequest *put_of(const Etcd__RequestOp *op) {
-    return op->request_case == ETCD__REQUEST_OP__REQUEST_REQUEST_PUT ? op->request_put : NULL;
-}
-
-static const Etcd__DeleteRangeRequest *deletion_of(const Etcd__RequestOp *op) {
-    return op->request_case == ETCD__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE
-               ? op->request_delete_range
-               : NULL;
-}
-
 static bool reads_past(const Etcd__RequestOp *op) {
     return range_of(op) && range_of(op)->revision > 0;
-}
-
-/* ---- validation ---- */
-
-static const failure_t *operation_check(const Etcd__RequestOp *op) {
-    static const failure_t nested = {GRPC_UNIMPLEMENTED,
-                                     "drax: a transaction inside a transaction is not supported"};
-    if (put_of(op))
-        return put_request_check(put_of(op));
-    if (range_of(op))
-        return range_of(op)->key.len ? NULL : &failure_empty_key;
-    if (deletion_of(op))
-        return deletion_of(op)->key.len ? NULL : &failure_empty_key;
-    return op->request_case == ETCD__REQUEST_OP__REQUEST_REQUEST_TXN ? &nested
-                                                                     : &failure_key_not_found;
-}
-
-/* As in etcd, the `range_end` "\0" is taken literally here, so such a deletion conflicts with no
- * put. */
-static bool operation_writes(const Etcd__RequestOp *op, slice_t key) {
-    const Etcd__DeleteRangeRequest *deletion = deletion_of(op);
-    if (!deletion)
-        return put_of(op) && slice_compare(slice_of(put_of(op)->key), key) == 0;
-    int order = slice_compare(slice_of(deletion->key), key);
-    if (!deletion->range_end.len)
-        return order == 0;
-    return order <= 0 && slice_compare(key, slice_of(deletion->range_end)) < 0;
-}
-
-static bool has_duplicate_key(Etcd__RequestOp *const *ops, size_t count) {
-    for (size_t i = 0; i < count; i++)
-        for (size_t j = 0; put_of(ops[i]) && j < count; j++)
-            if (j != i && operation_writes(ops[j], slice_of(put_of(ops[i])->key)))
-                return true;
-    return false;
-}
-
-static const failure_t *compare_check(const Etcd__Compare *compare) {
-    static const failure_t range = {
-        GRPC_UNIMPLEMENTED, "drax: a comparison with range_end is not supported; compare each key"};
-    if (!compare->key.len)
-        return &failure_empty_key;
-    return compare->range_end.len ? &range : NULL;
-}
-
-/* The checks are in etcd's order, so that a request with several faults gets the same error. */
-static const failure_t *txn_check(const Etcd__TxnRequest *request) {
-    const failure_t *failure = NULL;
-    if (request->n_compare > OPERATIONS_MAX || request->n_success > OPERATIONS_MAX ||
-        request->n_failure > OPERATIONS_MAX)
-        return &failure_too_many_operations;
-    for (size_t i = 0; !failure && i < request->n_compare; i++)
-        failure = compare_check(request->compare[i]);
-    for (size_t i = 0; !failure && i < request->n_success; i++)
-        failure = operation_check(request->success[i]);
-    for (size_t i = 0; !failure && i < request->n_failure; i++)
-        failure = operation_check(request->failure[i]);
-    if (!failure && (has_duplicate_key(request->success, request->n_success) ||
-                     has_duplicate_key(request->failure, request->n_failure)))
-        return &failure_duplicate_key;
-    return failure;
 }
 
 /* ---- comparisons ---- */
@@ -141,54 +66,57 @@ static bool has_operand(const Etcd__Compare *compare) {
     return compare->operand_case == TARGETS[compare->target].operand;
 }
 
-static bool holds_for_zero(Etcd__Compare__Result relation, int64_t operand) {
-    if (relation == ETCD__COMPARE__RESULT__GREATER)
-        return 0 > operand;
-    if (relation == ETCD__COMPARE__RESULT__LESS)
-        return 0 < operand;
-    return (operand == 0) == (relation == ETCD__COMPARE__RESULT__EQUAL);
+/* Writes a comparison up to its operand. */
+static void compare_begin(const Etcd__Compare *compare, const char *target, const char *relation,
+                          encoder_t *out) {
+    pack_array(&out->bytes, 5);
+    encode_span(out, span_of(compare->key, compare->range_end));
+    pack_str(&out->bytes, target);
+    pack_str(&out->bytes, relation);
 }
 
-/* The native comparison "!=" holds for a missing key, whereas none does in etcd. */
+/* The native comparison "!=" of a value holds for a missing key, whereas none does in etcd. */
+static bool needs_exists(const Etcd__Compare *compare) {
+    return compare->target == ETCD__COMPARE__TARGET__VALUE &&
+           compare->result == ETCD__COMPARE__RESULT__NOT_EQUAL;
+}
+
 static void value_compare_encode(const Etcd__Compare *compare, encoder_t *out) {
     slice_t value = has_operand(compare) ? slice_of(compare->value) : slice_of_text("");
-    encode_compare(out, slice_of(compare->key), "index", ">", 0);
-    pack_array(&out->bytes, 4);
-    pack_bin(&out->bytes, compare->key.data, compare->key.len);
-    pack_str(&out->bytes, "value");
-    pack_str(&out->bytes, RELATIONS[compare->result]);
+    if (needs_exists(compare)) {
+        compare_begin(compare, "exists", "=", out);
+        pack_bool(&out->bytes, true);
+    }
+    compare_begin(compare, "value", RELATIONS[compare->result], out);
     pack_bin(&out->bytes, value.data, value.size);
 }
 
-static bool is_value_compare(const Etcd__Compare *compare) {
-    return compare->target == ETCD__COMPARE__TARGET__VALUE && compare->key.len <= LIMIT_KEY_BYTES;
-}
-
-/* A comparison with a negative operand, or of a key that is too long to exist, has a fixed result.
- * It is sent as a comparison that always or never holds. */
-static void compare_encode(const Etcd__Compare *compare, encoder_t *out) {
-    slice_t key = slice_of(compare->key);
-    bool numeric = compare->target != ETCD__COMPARE__TARGET__VALUE;
-    int64_t operand = numeric && has_operand(compare) ? compare->version : 0; /* any of the union */
-    if (is_value_compare(compare)) {
-        value_compare_encode(compare, out);
-    } else if (operand >= 0 && key.size <= LIMIT_KEY_BYTES) {
-        encode_compare(out, key, TARGETS[compare->target].name, RELATIONS[compare->result],
-                       operand);
-    } else {
-        key.size = key.size < LIMIT_KEY_BYTES ? key.size : LIMIT_KEY_BYTES;
-        encode_compare(out, key, "index", "<",
-                       numeric && holds_for_zero(compare->result, operand) ? INT64_MAX : 0);
+/* A negative operand is less than any key's number, so the result is fixed. It is sent as a
+ * comparison that always or never holds. */
+static void number_compare_encode(const Etcd__Compare *compare, encoder_t *out) {
+    int64_t operand = has_operand(compare) ? compare->version : 0; /* any of the union */
+    if (operand >= 0) {
+        compare_begin(compare, TARGETS[compare->target].name, RELATIONS[compare->result], out);
+        pack_uint(&out->bytes, native_integer(operand));
+        return;
     }
+    bool holds = compare->result == ETCD__COMPARE__RESULT__GREATER ||
+                 compare->result == ETCD__COMPARE__RESULT__NOT_EQUAL;
+    compare_begin(compare, "index", "<", out);
+    pack_uint(&out->bytes, native_integer(holds ? INT64_MAX : 0));
 }
 
 static void compares_encode(const Etcd__TxnRequest *request, encoder_t *out) {
     size_t count = request->n_compare;
     for (size_t i = 0; i < request->n_compare; i++)
-        count += is_value_compare(request->compare[i]);
+        count += needs_exists(request->compare[i]);
     pack_array(&out->bytes, count);
-    for (size_t i = 0; i < request->n_compare; i++)
-        compare_encode(request->compare[i], out);
+    for (size_t i = 0; i < request->n_compare; i++) {
+        if (request->compare[i]->target == ETCD__COMPARE__TARGET__VALUE)
+            value_compare_encode(request->compare[i], out);
+        else
+            number_compare_encode(request->compare[i], out);
+    }
 }
 
 /* ---- the response ---- */
@@ -214,7 +142,7 @@ static bool result_read(operation_t *self, const fields_t *result) {
         return read;
     }
     slice_t last;
-    if (!reads_past(self->request) && !selection_add(&self->selection, result, &last))
+    if (!self->read_ahead && !selection_add(&self->selection, result, &last))
         return false;
     self->range = selection_response(&self->selection);
     self->range.header = &self->header;
@@ -223,66 +151,121 @@ static bool result_read(operation_t *self, const fields_t *result) {
     return true;
 }
 
+static bool nested_read(txn_t *self, operation_t *operation, const fields_t *result);
+
+/* Makes the response, without its header, of the transaction whose operations start at `first`.
+ * False: out of memory. */
+static bool response_read(txn_t *self, const Etcd__TxnRequest *request, size_t first,
+                          const fields_t *fields, Etcd__TxnResponse *out) {
+    etcd__txn_response__init(out);
+    out->succeeded = field_number(fields, "succeeded") != 0;
+    size_t count = out->succeeded ? request->n_success : request->n_failure;
+    first += out->succeeded ? 0 : request->n_success;
+    out->responses = &self->responses[first];
+    elements_t results = field_elements(fields, "results");
+    for (fields_t result; out->n_responses < count && elements_next_map(&results, &result);) {
+        operation_t *operation = &self->operations[first + out->n_responses];
+        out->responses[out->n_responses++] = &operation->response;
+        if (txn_of(operation->request) ? !nested_read(self, operation, &result)
+                                       : !result_read(operation, &result))
+            return false;
+    }
+    return true;
+}
+
+/* As in etcd, the header of a nested transaction is empty. */
+static bool nested_read(txn_t *self, operation_t *operation, const fields_t *result) {
+    bool read =
+        response_read(self, txn_of(operation->request), operation->first, result, &operation->txn);
+    etcd__response_header__init(&operation->header);
+    operation->txn.header = &operation->header;
+    etcd__response_op__init(&operation->response);
+    operation->response.response_case = ETCD__RESPONSE_OP__RESPONSE_RESPONSE_TXN;
+    operation->response.response_txn = &operation->txn;
+    return read;
+}
+
+/* If a range at an older revision has stopped the transaction, returns why it was unreadable. */
+static const failure_t *unreadable_find(const txn_t *self, const native_answer_t *answer) {
+    uint64_t revision = field_number(&answer->fields, "requested");
+    for (size_t i = 0; i < self->count; i++) {
+        const operation_t *operation = &self->operations[i];
+        if (operation->unreadable &&
+            native_integer(range_of(operation->request)->revision) == revision)
+            return operation->unreadable;
+    }
+    return NULL;
+}
+
 static void txn_answered(void *hint, const native_answer_t *answer) {
     txn_t *self = hint;
     task_t *task = &self->reader.task;
-    if (answer->code) {
+    Etcd__TxnResponse response;
+    const failure_t *unreadable = answer->code ? unreadable_find(self, answer) : NULL;
+    if (unreadable) {
+        task_fail(task, unreadable);
+    } else if (answer->code) {
         task_fail_native(task, answer);
-        return;
-    }
-    Etcd__ResponseHeader header = task_header(task, &answer->fields);
-    Etcd__ResponseOp *responses[OPERATIONS_MAX];
-    Etcd__TxnResponse response = ETCD__TXN_RESPONSE__INIT;
-    response.header = &header;
-    response.succeeded = field_number(&answer->fields, "succeeded") != 0;
-    response.responses = responses;
-    const branch_t *branch = response.succeeded ? &self->success : &self->failure;
-    const failure_t *failure = branch->failure;
-    elements_t results = field_elements(&answer->fields, "results");
-    for (fields_t result; !failure && response.n_responses < branch->count &&
-                          elements_next_map(&results, &result);) {
-        operation_t *operation = &branch->operations[response.n_responses];
-        responses[response.n_responses++] = &operation->response;
-        if (!result_read(operation, &result))
-            failure = &failure_no_memory;
-    }
-    if (failure)
-        task_fail(task, failure);
-    else
+    } else if (response_read(self, task->message, 0, &answer->fields, &response)) {
+        Etcd__ResponseHeader header = task_header(task, &answer->fields);
+        response.header = &header;
         task_reply(task, &response.base);
+    } else {
+        task_fail(task, &failure_no_memory);
+    }
 }
 
 /* ---- the native transaction ---- */
 
 static void operation_encode(const operation_t *self, encoder_t *out) {
-    pack_array(&out->bytes, 2);
+    const Etcd__RangeRequest *range = range_of(self->request);
     if (put_of(self->request)) {
         put_request_encode(put_of(self->request), out);
     } else if (deletion_of(self->request)) {
         delete_request_encode(deletion_of(self->request), out);
-    } else if (reads_past(self->request)) { /* a cheap read, for the revision in the header */
+    } else if (self->read_ahead) { /* a cheap read, for the revision in the header */
         encode_method(out, METHOD_EXISTS, 1);
-        slice_t key = slice_of(range_of(self->request)->key);
+        slice_t key = slice_of(range->key);
         pack_bin(&out->bytes, key.data, key.size < LIMIT_KEY_BYTES ? key.size : LIMIT_KEY_BYTES);
         encode_options(out);
     } else {
         selection_encode(&self->selection, (slice_t){NULL, 0}, out);
         encode_flag(out, "whole", true);
+        encode_number(out, "revision", range->revision);
     }
 }
 
-static void branch_encode(const branch_t *self, encoder_t *out) {
-    size_t count = self->failure ? 0 : self->count;
+static void lists_encode(const txn_t *self, const Etcd__TxnRequest *request, size_t first,
+                         encoder_t *out);
+
+static void branch_encode(const txn_t *self, size_t first, size_t count, encoder_t *out) {
     pack_array(&out->bytes, count);
-    for (size_t i = 0; i < count; i++)
-        operation_encode(&self->operations[i], out);
+    for (size_t i = first; i < first + count; i++) {
+        const operation_t *operation = &self->operations[i];
+        pack_array(&out->bytes, 2);
+        if (!txn_of(operation->request)) {
+            operation_encode(operation, out);
+            continue;
+        }
+        pack_str(&out->bytes, method_name(METHOD_TXN));
+        pack_array(&out->bytes, 3); /* a nested transaction has no options */
+        lists_encode(self, txn_of(operation->request), operation->first, out);
+    }
+}
+
+/* Writes the three parameters of the transaction whose operations start at `first`. */
+static void lists_encode(const txn_t *self, const Etcd__TxnRequest *request, size_t first,
+                         encoder_t *out) {
+    compares_encode(request, out);
+    branch_encode(self, first, request->n_success, out);
+    branch_encode(self, first + request->n_success, request->n_failure, out);
 }
 
 static native_kind_t txn_kind(const txn_t *self) {
     bool writes = false, reads = false;
     for (size_t i = 0; i < self->count; i++) {
         const Etcd__RequestOp *op = self->operations[i].request;
-        writes = writes || !range_of(op);
+        writes = writes || put_of(op) || deletion_of(op);
         reads = reads || range_of(op) || (put_of(op) && put_of(op)->prev_kv) ||
                 (deletion_of(op) && deletion_of(op)->prev_kv);
     }
@@ -295,9 +278,7 @@ static void txn_send(txn_t *self) {
     task_t *task = &self->reader.task;
     encoder_t *body = &task->request.body;
     encode_method(body, METHOD_TXN, 3);
-    compares_encode(task->message, body);
-    branch_encode(&self->success, body);
-    branch_encode(&self->failure, body);
+    lists_encode(self, task->message, 0, body);
     encode_options(body);
     task_ask(task, txn_kind(self), txn_answered);
 }
@@ -317,37 +298,47 @@ static void txn_continue(txn_t *self) {
 
 static void past_read(task_t *task, const failure_t *failure) {
     txn_t *self = (txn_t *) task;
-    branch_t *branch = self->next < self->success.count ? &self->success : &self->failure;
-    if (!branch->failure)
-        branch->failure = failure;
-    self->operations[self->next++].selection = self->reader.selection;
+    operation_t *operation = &self->operations[self->next++];
+    operation->unreadable = failure;
+    operation->read_ahead = !failure;
+    operation->selection = self->reader.selection;
+    if (failure)
+        selection_clear(&operation->selection);
     self->reader.selection = (selection_t){0};
     self->held_bytes += self->reader.held_bytes;
     self->reader.held_bytes = 0;
     txn_continue(self);
 }
 
+/* Appends the operations of one transaction, without those of the transactions inside it. */
+static void operations_add(txn_t *self, const Etcd__TxnRequest *request) {
+    for (size_t i = 0; i < txn_width(request); i++) {
+        operation_t *operation = &self->operations[self->count++];
+        operation->request = txn_operation(request, i);
+        operation->selection.request = range_of(operation->request);
+    }
+}
+
 static void txn_begin(task_t *task) {
     txn_t *self = (txn_t *) task;
-    const Etcd__TxnRequest *request = task->message;
-    const failure_t *failure = txn_check(request);
-    size_t count = request->n_success + request->n_failure;
-    if (!failure && !(self->operations = calloc(count + 1, sizeof *self->operations)))
-        failure = &failure_no_memory;
-    if (failure) {
-        task_fail(task, failure);
+    size_t count;
+    const failure_t *failure = txn_check(task->message, &count);
+    if (!failure) {
+        self->operations = calloc(count + 1, sizeof *self->operations);
+        self->responses = (Etcd__ResponseOp **) calloc(count + 1, sizeof(Etcd__ResponseOp *));
+    }
+    if (failure || !self->operations || !self->responses) {
+        task_fail(task, failure ? failure : &failure_no_memory);
         return;
     }
-    self->count = count;
-    self->success = (branch_t){self->operations, request->n_success, NULL};
-    self->failure = (branch_t){self->operations + request->n_success, request->n_failure, NULL};
-    for (size_t i = 0; i < count; i++) {
-        const Etcd__RequestOp *op =
-            i < request->n_success ? request->success[i] : request->failure[i - request->n_success];
-        self->operations[i].request = op;
-        self->operations[i].selection.request = range_of(op);
+    operations_add(self, task->message);
+    for (size_t i = 0; i < self->count; i++) {
+        self->operations[i].first = self->count;
+        if (txn_of(self->operations[i].request))
+            operations_add(self, txn_of(self->operations[i].request));
     }
-    if (task_hold(task, &self->held_bytes, count * sizeof *self->operations))
+    assert(self->count == count);
+    if (task_hold(task, &self->held_bytes, count * (sizeof(operation_t) + sizeof(void *))))
         txn_continue(self);
 }
 
@@ -358,6 +349,7 @@ static void txn_release(task_t *task) {
         pair_list_free(&self->operations[i].previous);
     }
     free(self->operations);
+    free((void *) self->responses);
     range_release(task);
 }
 

@@ -30,7 +30,10 @@ const command_t commands_txn[] = {
      "created, version, lease, value and exists. The operators are =, !=, < and >. If\n"
      "all comparisons are true, the operations in \"then\" run; otherwise those in\n"
      "\"else\" run. Prints the result as JSON. The exit code is 1 if a comparison was\n"
-     "false.\n",
+     "false.\n"
+     "A comparison [start, end, target, operator, operand] must be true for every key\n"
+     "in that range. The operation [\"txn\", [compares, then, else]] is a nested\n"
+     "transaction. All comparisons see the keys as they were before any operation.\n",
      0,
      1,
      {{0}},

@@ -104,7 +104,7 @@ class OneNode(ServerTestCase):
                        [[[self.key("a"), "index", "~", 1]], [put], [put]],
                        [[[self.key("a"), "size", "=", 1]], [put], [put]],
                        [[["", "index", "=", 1]], [put], [put]],
-                       [[], [put, ["ping", []]], []], [[], [put, ["txn", [[], [], []]]], []],
+                       [[], [put, ["ping", []]], []], [[], [put, ["txn", [[], []]]], []],
                        [[], [put, ["put", [self.key("b")]]], []],
                        [[], [put], [["get", ["", {}]]]],
                        [[], [["put", [self.key("a"), "v", {"client": "c", "seq": 1}]]], []],

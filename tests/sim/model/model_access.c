@@ -29,12 +29,14 @@ static bool call_permitted(const asking_t *self, const request_t *request) {
            lease_permitted(self, request);
 }
 
+static bool txn_permitted(const asking_t *self, const request_t *request);
+
 static bool branch_permitted(const asking_t *self, slice_t branch) {
     txn_list_t list;
     request_t operation;
     bool all = txn_list_open(&list, branch) == 0;
     while (all && txn_operation_next(&list, &operation) == 1)
-        all = call_permitted(self, &operation);
+        all = (operation.method == METHOD_TXN ? txn_permitted : call_permitted)(self, &operation);
     return all;
 }
 
@@ -42,8 +44,12 @@ static bool txn_permitted(const asking_t *self, const request_t *request) {
     txn_list_t list;
     compare_t compare;
     bool all = txn_list_open(&list, request->compares) == 0;
-    while (all && txn_compare_next(&list, &compare) == 1)
-        all = key_permitted(self, METHOD_GET, compare.key);
+    while (all && txn_compare_next(&list, &compare) == 1) {
+        const request_t read = {.method = compare.is_range ? METHOD_RANGE : METHOD_GET,
+                                .key = compare.key,
+                                .end = compare.end};
+        all = accounts_permit(self->accounts, self->sender, &read);
+    }
     return all && branch_permitted(self, request->then) &&
            branch_permitted(self, request->otherwise);
 }

@@ -23,8 +23,7 @@ static const version_t *version_at(const model_t *self, slice_t name, uint64_t r
     return key ? model_at(key, revision) : NULL;
 }
 
-static bool compare_holds(const model_t *self, const compare_t *compare, uint64_t revision) {
-    const version_t *version = version_at(self, compare->key, revision);
+static bool version_holds(const compare_t *compare, const version_t *version) {
     switch (compare->target) {
     case COMPARE_EXISTS:
         return number_holds(compare, version != NULL);
@@ -45,6 +44,18 @@ static bool compare_holds(const model_t *self, const compare_t *compare, uint64_
     return holds(compare->op, order<0, order> 0);
 }
 
+static bool compare_holds(const model_t *self, const compare_t *compare, uint64_t revision) {
+    request_t range = {.key = compare->key, .end = compare->end, .single = !compare->is_range};
+    size_t low, high, found = 0, passed = 0;
+    model_range(self, &range, &low, &high);
+    for (size_t i = low; i < high; i++) {
+        const version_t *version = model_at(self->keys[i], revision);
+        found += version != NULL;
+        passed += version && version_holds(compare, version);
+    }
+    return found ? passed == found : version_holds(compare, NULL);
+}
+
 static bool compares_hold(const model_t *self, slice_t compares, uint64_t revision) {
     txn_list_t list;
     compare_t compare;
@@ -56,39 +67,53 @@ static bool compares_hold(const model_t *self, slice_t compares, uint64_t revisi
     return true;
 }
 
+static rpc_code_t branch_do(model_t *self, const request_t *request, payload_t *owner,
+                            reply_t *out);
+
 static rpc_code_t operation_do(model_t *self, const request_t *operation, payload_t *owner,
                                reply_t *out) {
     *out = (reply_t){0};
+    if (operation->method == METHOD_TXN)
+        return branch_do(self, operation, owner, out);
     if (method_kind(operation->method) == METHOD_KIND_WRITE)
         return model_write_do(self, operation, owner, out);
-    if (operation->revision) /* the outcome of a log entry must not depend on the history */
+    if (operation->revision) { /* the outcome of a log entry must not depend on the history */
+        out->detail = operation->revision;
         return RPC_INVALID_ARGUMENT;
+    }
     model_read_now(self, operation, out);
     return out->code;
 }
 
-rpc_code_t model_txn(model_t *self, const request_t *request, payload_t *owner, reply_t *out) {
+/* The model's revision stays the one before the transaction, so nested compares see that state. */
+static rpc_code_t branch_do(model_t *self, const request_t *request, payload_t *owner,
+                            reply_t *out) {
     txn_list_t list;
     request_t operation;
     bool succeeded = compares_hold(self, request->compares, self->revision);
-    self->fence_token = request->has_fence ? request->fence_token : 0;
     if (txn_list_open(&list, succeeded ? request->then : request->otherwise) != 0)
         return RPC_INVALID_ARGUMENT;
     while (txn_operation_next(&list, &operation) == 1) {
         reply_t result;
         rpc_code_t code = operation_do(self, &operation, owner, &result);
         if (code) {
-            model_command_drop(self);
+            out->detail = result.detail;
             return code;
         }
-        out->digest = reply_result(out->digest, &result);
-        out->removed = out->removed || result.deleted;
-        out->pairs++;
+        reply_result_add(out, &result);
     }
     out->fields = REPLY_SUCCEEDED | REPLY_RESULTS | REPLY_REVISION;
     out->succeeded = succeeded;
     out->revision = self->revision + model_changed(self);
     return RPC_OK;
+}
+
+rpc_code_t model_txn(model_t *self, const request_t *request, payload_t *owner, reply_t *out) {
+    self->fence_token = request->has_fence ? request->fence_token : 0;
+    rpc_code_t code = branch_do(self, request, owner, out);
+    if (code)
+        model_command_drop(self);
+    return code;
 }
 
 void model_txn_read(const model_t *self, const request_t *request, uint64_t revision,
@@ -111,8 +136,7 @@ void model_txn_read(const model_t *self, const request_t *request, uint64_t revi
             *out = (reply_t){.msgid = request->msgid, .code = result.code, .detail = result.detail};
             return;
         }
-        out->digest = reply_result(out->digest, &result);
-        out->pairs++;
+        reply_result_add(out, &result);
     }
     out->fields = REPLY_SUCCEEDED | REPLY_RESULTS | REPLY_REVISION;
     out->revision = revision;
@@ -129,7 +153,7 @@ static uint64_t branch_past_revision(slice_t branch) {
     if (txn_list_open(&list, branch) != 0)
         return 0;
     while (txn_operation_next(&list, &operation) == 1)
-        oldest = older(oldest, operation.revision);
+        oldest = older(oldest, model_past_revision(&operation));
     return oldest;
 }
 
@@ -146,15 +170,24 @@ static bool always_changes(method_t method) {
            method != METHOD_LEASE_KEEPALIVE;
 }
 
-static bool txn_made_revision(const request_t *request, const reply_t *reply) {
+/* Does the branch that ran always change a key? Each nested transaction takes a bit off `path`. */
+static bool branch_changes(const request_t *request, bool succeeded, uint64_t *path) {
     txn_list_t list;
     request_t operation;
-    if (txn_list_open(&list, reply->succeeded ? request->then : request->otherwise) != 0)
+    if (txn_list_open(&list, succeeded ? request->then : request->otherwise) != 0)
         return false;
-    while (txn_operation_next(&list, &operation) == 1)
-        if (always_changes(operation.method))
+    while (txn_operation_next(&list, &operation) == 1) {
+        bool nested = operation.method == METHOD_TXN, held = *path & 1;
+        *path >>= nested;
+        if (nested ? branch_changes(&operation, held, path) : always_changes(operation.method))
             return true;
-    return reply->removed;
+    }
+    return false;
+}
+
+static bool txn_made_revision(const request_t *request, const reply_t *reply) {
+    uint64_t path = reply->path;
+    return reply->removed || branch_changes(request, reply->succeeded, &path);
 }
 
 bool model_made_revision(const request_t *request, const reply_t *reply) {

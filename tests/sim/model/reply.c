@@ -6,6 +6,7 @@
  */
 #include "tests/sim/model/reply.h"
 
+#include <assert.h>
 #include <string.h>
 #include <xxhash.h>
 
@@ -173,15 +174,27 @@ static bool number_read(unpack_t *in, slice_t name, reply_t *out) {
     return false;
 }
 
-uint64_t reply_result(uint64_t before, const reply_t *result) {
+static uint64_t result_digest(uint64_t before, const reply_t *result) {
     uint64_t hash = reply_mix(before, result->fields);
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
         if (numbers[i].field != REPLY_TTL_MS)
             hash = reply_mix(hash, *(const uint64_t *) (const void *) ((const char *) result +
                                                                        numbers[i].offset));
     hash = reply_mix(hash, (uint64_t) result->exists << 1 | result->more);
+    hash = reply_mix(hash, result->succeeded);
     hash = reply_mix(hash, result->previous);
     return reply_mix(reply_mix(hash, result->pairs), result->digest);
+}
+
+void reply_result_add(reply_t *txn, const reply_t *result) {
+    txn->digest = result_digest(txn->digest, result);
+    txn->removed = txn->removed || result->deleted || result->removed;
+    txn->pairs++;
+    if (!(result->fields & REPLY_SUCCEEDED))
+        return;
+    assert(txn->nested + result->nested < 64); /* the simulator's users nest less */
+    txn->path |= (result->path << 1 | result->succeeded) << txn->nested;
+    txn->nested += 1 + result->nested;
 }
 
 static void result_read(unpack_t *in, reply_t *out);
@@ -191,9 +204,7 @@ static void results_read(unpack_t *in, reply_t *out) {
     for (size_t i = 0; i < count && in->code == 0; i++) {
         reply_t result = {0};
         result_read(in, &result);
-        out->digest = reply_result(out->digest, &result);
-        out->removed = out->removed || result.deleted;
-        out->pairs++;
+        reply_result_add(out, &result);
     }
 }
 
@@ -249,7 +260,7 @@ static void result_read(unpack_t *in, reply_t *out) {
         out->digest = reply_pair(0, reply_hash(single.key), out->index, reply_hash(single.value));
 }
 
-/* The details of an error are {compacted: N} or {revision: N}. */
+/* The details of an error are {compacted: N}, {revision: N} or {requested: N}. */
 static uint64_t detail_read(unpack_t *in) {
     if (map_read(in) != 1)
         unpack_fail(in);

@@ -55,6 +55,10 @@ typedef struct reply {
     uint64_t detail;   /* the number in an error's details; 0: it has none */
     bool exists, more, succeeded;
     bool removed; /* a transaction: one of its results says that keys were deleted */
+    /* A transaction: how many nested ones ran, and a bit for each, in the order of their starts and
+     * from the lowest on, that says whether it succeeded. */
+    unsigned nested;
+    uint64_t path;
     size_t pairs;
     size_t bytes;    /* keys and values in `pairs`, without what encodes them */
     uint64_t digest; /* of key and value, of the pairs, or of a transaction's results */
@@ -74,8 +78,8 @@ uint64_t reply_full(uint64_t pair, uint64_t created, uint64_t version, uint64_t 
 int reply_previous(slice_t previous, uint64_t *digest);
 /* Adds pairs, an array of them, to those in `out`. */
 int reply_pairs(slice_t pairs, reply_t *out);
-/* A transaction's digest with one more result; without the time that remains. */
-uint64_t reply_result(uint64_t before, const reply_t *result);
+/* Adds the result of an operation to its transaction's, without the time that remains. */
+void reply_result_add(reply_t *txn, const reply_t *result);
 
 /* The name of the first thing in which two answers to one request differ; NULL: none. The time that
  * remains (ttl_ms) may be anything from 1 to what `expected` has; `msgid` and `last` are not

@@ -244,9 +244,16 @@ static void compare_make(requests_t *self, stream_t *random, buffer_t *out) {
     static const char *const ops[] = {"=", "!=", "<", ">"};
     unsigned key = key_pick(random);
     uint64_t target = stream_range(random, 0, self->extended ? 6 : 4);
-    slice_t name = key_of(key);
-    pack_array(out, 4);
-    pack_key(out, name.data, name.size);
+    request_t range = {.key = key_of(key)};
+    bool has_end = self->extended && stream_chance(random, 300);
+    if (has_end)
+        requests_range(random, &range);
+    pack_array(out, has_end ? 5 : 4);
+    pack_key(out, range.key.data, range.key.size);
+    if (has_end && range.single)
+        pack_bool(out, false);
+    else if (has_end)
+        pack_key(out, range.end.data, range.end.size);
     pack_str(out, targets[target]);
     pack_str(out, ops[stream_range(random, 0, target == 3 ? 2 : 4)]);
     if (target == 5)
@@ -261,33 +268,53 @@ static void compare_make(requests_t *self, stream_t *random, buffer_t *out) {
         pack_bool(out, stream_chance(random, 500));
 }
 
-static void operations_make(requests_t *self, stream_t *random, uint32_t msgid, buffer_t *out) {
+static void compares_make(requests_t *self, stream_t *random, buffer_t *out) {
+    size_t count = stream_range(random, 0, 3);
+    pack_array(out, count);
+    for (size_t i = 0; i < count; i++)
+        compare_make(self, random, out);
+}
+
+static void operation_make(requests_t *self, stream_t *random, uint32_t msgid, buffer_t *out) {
+    request_t operation;
+    bool writes = stream_chance(random, 700);
+    if (writes)
+        key_write(self, random, msgid, &operation);
+    else
+        operation_read(random, &operation);
+    (writes ? write_extend : read_extend)(self, random, &operation);
+    if (writes && stream_chance(random, 2 * self->fence_in_1000))
+        requests_fence(self, random, &operation);
+    request_call_encode(&operation, out);
+}
+
+/* `levels` is how deeply transactions may be nested in the branch. */
+static void operations_make(requests_t *self, stream_t *random, uint32_t msgid, unsigned levels,
+                            buffer_t *out) {
     size_t count = stream_range(random, 0, 4);
-    buffer_reset(out);
     pack_array(out, count);
     for (size_t i = 0; i < count; i++) {
-        request_t operation;
-        bool writes = stream_chance(random, 700);
-        if (writes)
-            key_write(self, random, msgid, &operation);
-        else
-            operation_read(random, &operation);
-        (writes ? write_extend : read_extend)(self, random, &operation);
-        if (writes && stream_chance(random, 2 * self->fence_in_1000))
-            requests_fence(self, random, &operation);
         pack_array(out, 2);
-        request_call_encode(&operation, out);
+        if (!levels || !stream_chance(random, 200)) {
+            operation_make(self, random, msgid, out);
+            continue;
+        }
+        pack_str(out, "txn");
+        pack_array(out, 3);
+        compares_make(self, random, out);
+        operations_make(self, random, msgid, levels - 1, out);
+        operations_make(self, random, msgid, levels - 1, out);
     }
 }
 
 static void txn_make(requests_t *self, stream_t *random, uint32_t msgid, request_t *out) {
-    size_t compares = stream_range(random, 0, 3);
+    unsigned levels = self->extended ? 2 : 0;
     buffer_reset(&self->compares);
-    pack_array(&self->compares, compares);
-    for (size_t i = 0; i < compares; i++)
-        compare_make(self, random, &self->compares);
-    operations_make(self, random, msgid, &self->then);
-    operations_make(self, random, msgid, &self->otherwise);
+    buffer_reset(&self->then);
+    buffer_reset(&self->otherwise);
+    compares_make(self, random, &self->compares);
+    operations_make(self, random, msgid, levels, &self->then);
+    operations_make(self, random, msgid, levels, &self->otherwise);
     *out = (request_t){.msgid = msgid,
                        .method = METHOD_TXN,
                        .compares = {self->compares.data, self->compares.size},
