@@ -24,7 +24,10 @@ bool candidates_open(candidates_t *self, ProtobufCBinaryData name, const feed_ha
     self->range.range_end = (ProtobufCBinaryData){name.len + 1, self->bounds.data + name.len + 1};
     self->range.sort_target = ETCD__SORT_TARGET__CREATE;
     self->range.limit = 1;
-    self->feed = (feed_t){.feeds = &task->context->feeds, .handler = handler, .hint = self};
+    self->feed = (feed_t){.feeds = &task->context->feeds,
+                          .requester = &task->requester,
+                          .handler = handler,
+                          .hint = self};
     return task_hold(task, &self->held_bytes, 2 * self->bounds.capacity);
 }
 
@@ -34,11 +37,6 @@ void candidates_watch(candidates_t *self, span_t span) {
     self->feed.span = span;
     self->feed.next = self->reader.revision + 1;
     feed_resume(&self->feed);
-}
-
-void candidates_fail(candidates_t *self, slice_t refusal) {
-    const native_answer_t answer = {.code = RPC_UNAVAILABLE, .text = refusal};
-    task_fail_native(&self->reader.task, &answer);
 }
 
 void candidates_release(task_t *task) {

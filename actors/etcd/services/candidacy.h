@@ -23,8 +23,6 @@ typedef struct candidates {
 bool candidates_open(candidates_t *self, ProtobufCBinaryData name, const feed_handler_t *handler);
 /* Follows the changes of `span` after the revision of the last read. */
 void candidates_watch(candidates_t *self, span_t span);
-/* Ends the task, because its feed was refused. */
-void candidates_fail(candidates_t *self, slice_t refusal);
 /* The `release` of such a method. */
 void candidates_release(task_t *task);
 

@@ -9,22 +9,6 @@
 
 #define NAME_BYTES 32u
 
-static void status_ask(task_t *task, native_answered_fn *answered) {
-    task->lane = LANE_STATUS;
-    encode_method(&task->request.body, METHOD_STATUS, 0);
-    encode_options(&task->request.body);
-    task_ask(task, NATIVE_REPEATABLE, answered);
-}
-
-/* Returns false, and ends the task, if the request for the status has failed. */
-static bool status_take(task_t *task, const native_answer_t *answer) {
-    if (answer->code)
-        task_fail_native(task, answer);
-    else
-        node_update(&task->context->node, &answer->fields);
-    return !answer->code;
-}
-
 static void text_copy(char *out, size_t size, const char *prefix, slice_t text) {
     snprintf(out, size, "%s%.*s", prefix, (int) text.size, (const char *) text.data);
 }
@@ -44,7 +28,8 @@ static void client_url_find(const context_t *context, uint64_t id, char out[MEMB
         if (context->member_urls[i].id == id)
             memcpy(out, context->member_urls[i].url, MEMBER_URL_BYTES);
     if (id == context->node.id)
-        snprintf(out, MEMBER_URL_BYTES, "http://%s", context->settings->etcd_advertise);
+        snprintf(out, MEMBER_URL_BYTES, "%s%s", settings_etcd_scheme(context->settings),
+                 context->settings->etcd_advertise);
 }
 
 static void member_read(listed_member_t *out, const context_t *context, const fields_t *fields) {
@@ -83,7 +68,7 @@ static void members_reply(task_t *task, const fields_t *result) {
 }
 
 static void local_members_answered(void *hint, const native_answer_t *answer) {
-    if (status_take(hint, answer))
+    if (task_status_take(hint, answer))
         members_reply(hint, &answer->fields);
 }
 
@@ -105,7 +90,7 @@ static void members_answered(void *hint, const native_answer_t *answer) {
     } else if (((const Etcd__MemberListRequest *) task->message)->linearizable) {
         task_fail_native(task, answer);
     } else {
-        status_ask(task, local_members_answered);
+        task_status_ask(task, local_members_answered);
     }
 }
 
@@ -113,7 +98,7 @@ static void members_answered(void *hint, const native_answer_t *answer) {
 static void member_list_begin(task_t *task) {
     const Etcd__MemberListRequest *request = task->message;
     if (!request->linearizable && node_is_cut_off(&task->context->node)) {
-        status_ask(task, local_members_answered);
+        task_status_ask(task, local_members_answered);
         return;
     }
     encode_method(&task->request.body, METHOD_MEMBER_LIST, 0);
@@ -121,14 +106,15 @@ static void member_list_begin(task_t *task) {
     task_ask(task, NATIVE_REPEATABLE, members_answered);
 }
 
-const service_t member_list_service = {.size = sizeof(task_t), .request = member_list_begin};
+const service_t member_list_service = {
+    .size = sizeof(task_t), .access = ACCESS_OPEN, .request = member_list_begin};
 
 /* ---- Status ---- */
 
 static void status_answered(void *hint, const native_answer_t *answer) {
     task_t *task = hint;
     const fields_t *status = &answer->fields;
-    if (!status_take(task, answer))
+    if (!task_status_take(task, answer))
         return;
     fields_t vitals;
     (void) fields_open(&vitals, field_value(status, "vitals"));
@@ -154,7 +140,7 @@ static void status_answered(void *hint, const native_answer_t *answer) {
 }
 
 static void status_begin(task_t *task) {
-    status_ask(task, status_answered);
+    task_status_ask(task, status_answered);
 }
 
 const service_t status_service = {.size = sizeof(task_t), .request = status_begin};
@@ -168,7 +154,7 @@ static void alarm_answered(void *hint, const native_answer_t *answer) {
                                   "when keys are deleted or space is added"};
     task_t *task = hint;
     const Etcd__AlarmRequest *request = task->message;
-    if (!status_take(task, answer))
+    if (!task_status_take(task, answer))
         return;
     Etcd__ResponseHeader header = task_header(task, &answer->fields);
     Etcd__Alarm alarm = ETCD__ALARM__INIT, *alarms[] = {&alarm};
@@ -192,7 +178,7 @@ static void alarm_begin(task_t *task) {
     if (request->action == ETCD__ALARM_REQUEST__ACTION__ACTIVATE)
         task_fail(task, &raised);
     else
-        status_ask(task, alarm_answered);
+        task_status_ask(task, alarm_answered);
 }
 
 const service_t alarm_service = {.size = sizeof(task_t), .request = alarm_begin};
@@ -201,12 +187,12 @@ const service_t alarm_service = {.size = sizeof(task_t), .request = alarm_begin}
 
 /* Drax frees disk space by itself, so there is nothing to do. */
 static void defragment_answered(void *hint, const native_answer_t *answer) {
-    if (status_take(hint, answer))
+    if (task_status_take(hint, answer))
         task_acknowledge(hint, answer);
 }
 
 static void defragment_begin(task_t *task) {
-    status_ask(task, defragment_answered);
+    task_status_ask(task, defragment_answered);
 }
 
 const service_t defragment_service = {.size = sizeof(task_t), .request = defragment_begin};
@@ -224,7 +210,7 @@ static bool is_voter(const fields_t *status, uint64_t id) {
 static void transfer_checked(void *hint, const native_answer_t *answer) {
     task_t *task = hint;
     uint64_t target = ((const Etcd__MoveLeaderRequest *) task->message)->targetid;
-    if (!status_take(task, answer))
+    if (!task_status_take(task, answer))
         return;
     if (!field_is(&answer->fields, "role", "leader")) {
         task_fail(task, &failure_not_leader);
@@ -239,7 +225,7 @@ static void transfer_checked(void *hint, const native_answer_t *answer) {
 }
 
 static void move_leader_begin(task_t *task) {
-    status_ask(task, transfer_checked);
+    task_status_ask(task, transfer_checked);
 }
 
 const service_t move_leader_service = {.size = sizeof(task_t), .request = move_leader_begin};

@@ -125,11 +125,11 @@ static void observed_changed(void *hint, elements_t changes, uint64_t from) {
         feed_resume(&self->feed);
 }
 
-static void observed_lost(void *hint, uint64_t compacted, slice_t refusal) {
+static void observed_lost(void *hint, uint64_t compacted, const native_answer_t *refusal) {
     if (compacted)
         observer_restart(hint);
     else
-        candidates_fail(hint, refusal);
+        task_fail_native(hint, refusal);
 }
 
 static void observe_begin(task_t *task) {

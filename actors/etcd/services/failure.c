@@ -33,7 +33,10 @@ const failure_t *failure_of(const native_answer_t *answer, bool has_leader) {
     case RPC_LEASE_NOT_FOUND:
         return &failure_lease_not_found;
     case RPC_PERMISSION_DENIED:
-        return &failure_permission_denied;
+        if (answer->cause == CAUSE_NO_LOGIN)
+            return &failure_no_login;
+        return answer->cause == CAUSE_UNKNOWN_KEY ? &failure_invalid_token
+                                                  : &failure_permission_denied;
     case RPC_CANNOT_LOCK:
         return &locked;
     default:

@@ -17,6 +17,7 @@ typedef struct failure {
     ROW(future_revision, OUT_OF_RANGE, "etcdserver: mvcc: required revision is a future revision") \
     ROW(no_space, RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded")                 \
     ROW(lease_not_found, NOT_FOUND, "etcdserver: requested lease not found")                       \
+    ROW(lease_exists, FAILED_PRECONDITION, "etcdserver: lease already exists")                     \
     ROW(lease_too_long, OUT_OF_RANGE, "etcdserver: too large lease TTL")                           \
     ROW(request_too_large, INVALID_ARGUMENT, "etcdserver: request is too large")                   \
     ROW(empty_key, INVALID_ARGUMENT, "etcdserver: key is not provided")                            \
@@ -26,6 +27,12 @@ typedef struct failure {
     ROW(duplicate_key, INVALID_ARGUMENT, "etcdserver: duplicate key given in txn request")         \
     ROW(too_many_operations, INVALID_ARGUMENT, "etcdserver: too many operations in txn request")   \
     ROW(permission_denied, PERMISSION_DENIED, "etcdserver: permission denied")                     \
+    ROW(no_login, INVALID_ARGUMENT, "etcdserver: user name is empty")                              \
+    ROW(wrong_password, INVALID_ARGUMENT,                                                          \
+        "etcdserver: authentication failed, invalid user ID or password")                          \
+    ROW(invalid_token, UNAUTHENTICATED, "etcdserver: invalid auth token")                          \
+    ROW(logins_disabled, FAILED_PRECONDITION, "etcdserver: authentication is not enabled")         \
+    ROW(too_many_requests, RESOURCE_EXHAUSTED, "etcdserver: too many requests")                    \
     ROW(not_leader, FAILED_PRECONDITION, "etcdserver: not leader")                                 \
     ROW(bad_transferee, FAILED_PRECONDITION, "etcdserver: bad leader transferee")                  \
     ROW(election_not_leader, UNKNOWN, "election: not leader")                                      \
@@ -33,6 +40,9 @@ typedef struct failure {
     ROW(election_leader_missing, UNKNOWN, "\"leader\" field must be provided")                     \
     ROW(session_expired, UNKNOWN, "mutex: session is expired")                                     \
     ROW(key_too_long, INVALID_ARGUMENT, "drax: a key can have at most 4096 bytes")                 \
+    ROW(login_outdated, UNAVAILABLE,                                                               \
+        "drax: the cluster's authentication has changed; log in again")                            \
+    ROW(share_used, RESOURCE_EXHAUSTED, "drax: this user has used up its share of the node")       \
     ROW(no_memory, RESOURCE_EXHAUSTED, "drax: the node does not have enough memory for this call")
 
 #define ROW(name, ...) extern const failure_t failure_##name;

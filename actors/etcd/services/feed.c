@@ -11,7 +11,7 @@ static int feed_compare(const feed_t *left, const feed_t *right) {
 
 RB_GENERATE_INTERNAL(feed_tree, feed, link, feed_compare, static __attribute__((unused)))
 
-static void cancel_post(feeds_t *self, size_t lane, uint64_t id) {
+static void cancel_post(feeds_t *self, size_t lane, const sender_t *sender, uint64_t id) {
     buffer_t *out = &self->message;
     buffer_reset(out);
     pack_array(out, 4);
@@ -20,7 +20,7 @@ static void cancel_post(feeds_t *self, size_t lane, uint64_t id) {
     pack_str(out, method_name(METHOD_WATCH_CANCEL));
     pack_array(out, 1);
     pack_uint(out, id);
-    native_post(self->native, lane, out);
+    native_post(self->native, lane, sender, out);
 }
 
 static void credit_post(feed_t *self) {
@@ -32,7 +32,7 @@ static void credit_post(feed_t *self) {
     pack_array(out, 2);
     pack_uint(out, self->id);
     pack_uint(out, FEED_CREDIT - self->credit);
-    native_post(self->feeds->native, self->lane, out);
+    native_post(self->feeds->native, self->lane, &self->requester->sender, out);
     self->credit = FEED_CREDIT;
 }
 
@@ -41,14 +41,14 @@ void feed_close(feed_t *self) {
         return;
     if (self->state == FEED_OPEN) {
         RB_REMOVE(feed_tree, &self->feeds->open, self);
-        cancel_post(self->feeds, self->lane, self->id);
+        cancel_post(self->feeds, self->lane, &self->requester->sender, self->id);
     }
     native_cancel(&self->request);
     self->feeds->counts[self->lane]--;
     self->state = FEED_CLOSED;
 }
 
-static void feed_end(feed_t *self, uint64_t compacted, slice_t refusal) {
+static void feed_end(feed_t *self, uint64_t compacted, const native_answer_t *refusal) {
     feed_close(self);
     self->handler->ended(self->hint, compacted, refusal);
 }
@@ -63,13 +63,14 @@ static void feed_answered(void *hint, const native_answer_t *answer) {
         return;
     }
     if (answer->code) {
-        feed_end(self, field_number(&answer->fields, "compacted"), answer->text);
+        feed_end(self, field_number(&answer->fields, "compacted"), answer);
         return;
     }
     self->id = field_number(&answer->fields, "watch");
     self->next = field_number(&answer->fields, "next");
     if (RB_INSERT(feed_tree, &self->feeds->open, self)) {
-        feed_end(self, 0, slice_of_text("the gateway gave two watches the same id"));
+        slice_t text = slice_of_text("the gateway gave two watches the same id");
+        feed_end(self, 0, &(native_answer_t){.code = RPC_UNAVAILABLE, .text = text});
         return;
     }
     self->state = FEED_OPEN;
@@ -89,8 +90,8 @@ static void feed_ask(feed_t *self) {
     encode_flag(body, self->previous ? "previous" : "full", true);
     encode_option(body, "pairs");
     pack_bool(&body->bytes, false);
-    native_ask(self->feeds->native, &self->request, self->lane, NATIVE_REPEATABLE, feed_answered,
-               self);
+    native_ask(self->feeds->native, self->requester, &self->request, self->lane, NATIVE_REPEATABLE,
+               feed_answered, self);
 }
 
 void feed_resume(feed_t *self) {
@@ -102,11 +103,20 @@ void feed_resume(feed_t *self) {
     }
 }
 
+/* The gateway has ended the watch of an open feed. */
+static void feed_reopen(feed_t *self) {
+    RB_REMOVE(feed_tree, &self->feeds->open, self);
+    feed_ask(self);
+}
+
 static void feed_notified(feed_t *self, const fields_t *fields) {
     uint64_t compacted = field_number(fields, "compacted"), from = self->next;
-    slice_t denied = field_bytes(fields, "denied");
+    if (field_bytes(fields, "denied").size) {
+        feed_reopen(self);
+        return;
+    }
     if (compacted) {
-        feed_end(self, denied.size ? 0 : compacted, denied);
+        feed_end(self, compacted, NULL);
         return;
     }
     elements_t changes = field_elements(fields, "events");
@@ -122,17 +132,19 @@ void feeds_notified(void *hint, size_t lane, const fields_t *fields) {
     feed_t *feed = RB_FIND(feed_tree, &self->open, &wanted);
     if (feed)
         feed_notified(feed, fields);
-    else if (wanted.id)
-        cancel_post(self, lane, wanted.id);
+}
+
+void feeds_orphaned(void *hint, size_t lane, const sender_t *sender, const fields_t *result) {
+    uint64_t id = field_number(result, "watch");
+    if (id)
+        cancel_post(hint, lane, sender, id);
 }
 
 void feeds_disconnected(void *hint, size_t lane) {
     feeds_t *self = hint;
     feed_t first = {.lane = lane}, *feed;
-    while ((feed = RB_NFIND(feed_tree, &self->open, &first)) && feed->lane == lane) {
-        RB_REMOVE(feed_tree, &self->open, feed);
-        feed_ask(feed);
-    }
+    while ((feed = RB_NFIND(feed_tree, &self->open, &first)) && feed->lane == lane)
+        feed_reopen(feed);
 }
 
 size_t feeds_lane(const feeds_t *self) {

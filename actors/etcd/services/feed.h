@@ -2,7 +2,8 @@
  *
  * A feed delivers each change of a range of keys once and in order. If its connection ends, for
  * example because the gateway restarts, it watches again from the first revision that it has not
- * delivered, and keeps trying while the node has no quorum.
+ * delivered, and keeps trying while the node has no quorum. It also watches again if the gateway
+ * withdraws the watch because rights have changed, so every refusal arrives in the same way.
  *
  * A feed buffers nothing. The gateway sends at most FEED_CREDIT notifications after the last
  * feed_resume, and serves a feed that has fallen behind from the history.
@@ -22,7 +23,7 @@ typedef struct feed_handler {
     void (*changed)(void *hint, elements_t changes, uint64_t from);
     /* The feed is closed. `compacted` is the oldest revision that can be watched, or else it is 0
      * and `refusal` says why the watch is not possible. */
-    void (*ended)(void *hint, uint64_t compacted, slice_t refusal);
+    void (*ended)(void *hint, uint64_t compacted, const native_answer_t *refusal);
 } feed_handler_t;
 
 typedef struct feeds {
@@ -35,6 +36,7 @@ typedef struct feeds {
 /* The owner sets the first group of fields while the feed is closed. */
 typedef struct feed {
     feeds_t *feeds;
+    const requester_t *requester;
     const feed_handler_t *handler;
     void *hint;
     size_t lane;
@@ -56,8 +58,9 @@ void feed_close(feed_t *self);
 
 /* The lane with the fewest feeds. */
 size_t feeds_lane(const feeds_t *self);
-/* The two callbacks of native_options_t. `hint` is the feeds_t. */
+/* The callbacks of native_options_t. `hint` is the feeds_t. */
 void feeds_notified(void *hint, size_t lane, const fields_t *fields);
+void feeds_orphaned(void *hint, size_t lane, const sender_t *sender, const fields_t *result);
 void feeds_disconnected(void *hint, size_t lane);
 /* All feeds must be closed. */
 void feeds_free(feeds_t *self);

@@ -6,7 +6,7 @@
  *
  * A call that fails or is cancelled deletes its key, so that it does not block the queue until its
  * lease ends. But a key that existed before and was not seen waiting is kept, because its owner may
- * be holding the lock.
+ * be holding the lock. If the user has lost its rights meanwhile, drax-etcd itself deletes the key.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -23,6 +23,7 @@ typedef struct waiter {
     Etcd__RangeRequest own;
     bool joining;    /* the transaction that creates the key is in progress */
     bool withdraws;  /* the key is deleted if the call does not succeed */
+    bool waited;     /* since the user's right to write the key was checked */
     int64_t created; /* the revision that created the key */
     uint64_t joined; /* the revision of that transaction */
 } waiter_t;
@@ -38,8 +39,13 @@ static const Etcd__CampaignRequest *campaign_of(waiter_t *self) {
 /* ---- leaving the queue ---- */
 
 static void withdrawn(void *hint, const native_answer_t *answer) {
-    (void) answer; /* after a failure, the key goes with its lease */
-    task_free(hint);
+    task_t *task = hint;
+    if (answer->code == RPC_PERMISSION_DENIED && task->requester.sender.kind != SENDER_LOCAL) {
+        task->requester.sender = (sender_t){.kind = SENDER_LOCAL};
+        task_abandon(task);
+    } else {
+        task_free(task); /* after a failure, the key goes with its lease */
+    }
 }
 
 static bool waiter_abandoned(task_t *task) {
@@ -90,20 +96,40 @@ static void own_key_read(task_t *task, const failure_t *failure) {
         lock_reply(self);
 }
 
+static void own_key_find(waiter_t *self) {
+    etcd__range_request__init(&self->own);
+    self->own.key = self->put.key;
+    self->own.keys_only = true;
+    range_read(&self->candidates.reader, &self->own, own_key_read);
+}
+
+static void right_checked(void *hint, const native_answer_t *answer) {
+    if (answer->code && answer->cause != CAUSE_NO_SPACE)
+        task_fail_native(hint, answer);
+    else
+        own_key_find(hint);
+}
+
+/* Waiting needs only the right to read. This transaction needs the right to write the key, but its
+ * compare never holds. */
+static void right_check(waiter_t *self) {
+    candidacy_change_encode(&task_of(self)->request.body, slice_of(self->put.key), -1, NULL);
+    task_ask(task_of(self), NATIVE_REPEATABLE, right_checked);
+}
+
 static void ahead_read(task_t *task, const failure_t *failure) {
     waiter_t *self = (waiter_t *) task;
     const pair_list_t *found = &self->candidates.reader.selection.pairs;
     if (failure) {
         task_fail(task, failure);
     } else if (found->count) {
-        self->withdraws = true;
+        self->withdraws = self->waited = true;
         candidates_watch(&self->candidates,
                          (span_t){.start = slice_of(found->items[0]->key), .single = true});
+    } else if (self->waited && task->context->node.authenticates) {
+        right_check(self);
     } else {
-        etcd__range_request__init(&self->own);
-        self->own.key = self->put.key;
-        self->own.keys_only = true;
-        range_read(&self->candidates.reader, &self->own, own_key_read);
+        own_key_find(self);
     }
 }
 
@@ -129,12 +155,12 @@ static void ahead_changed(void *hint, elements_t changes, uint64_t from) {
     feed_resume(&self->candidates.feed);
 }
 
-static void ahead_lost(void *hint, uint64_t compacted, slice_t refusal) {
+static void ahead_lost(void *hint, uint64_t compacted, const native_answer_t *refusal) {
     waiter_t *self = hint;
     if (compacted)
         ahead_find(self);
     else
-        candidates_fail(&self->candidates, refusal);
+        task_fail_native(hint, refusal);
 }
 
 /* ---- joining the queue ---- */

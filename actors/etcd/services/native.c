@@ -13,9 +13,10 @@
 
 #include "actors/etcd/services/channel.h"
 #include "broker/limits.h"
+#include "broker/message/share.h"
 
 #define SLOTS 1024u                /* requests in flight on one lane */
-#define IN_FLIGHT_BYTES (8u << 20) /* their size at most, unless one alone is larger */
+#define IN_FLIGHT_BYTES (8u << 20) /* their size at most, but a user may always send one */
 #define TURN_MESSAGES 256u         /* received from one lane in one turn, or else ... */
 #define TURN_BYTES (4u << 20)      /* ... this many bytes */
 #define FRAMING_BYTES 48u          /* added to a body: the msgid, `client` and `seq` */
@@ -24,23 +25,24 @@
 #define RECONNECT_MS 100u
 #define SILENCE_MS 10000u /* the gateway responds within 5 s, so the connection is broken */
 
+typedef struct native_queue queue_t;
+
 typedef struct slot {
     native_request_t *request; /* NULL if it was cancelled */
-    uint32_t msgid;            /* 0 if the slot is free */
+    queue_t *queue;
+    sender_t sender; /* of a cancelled request */
+    uint32_t msgid;  /* 0 if the slot is free */
     uint32_t bytes;
     uint64_t sent_ms;
 } slot_t;
 
-TAILQ_HEAD(request_list, native_request);
-
 typedef struct lane {
     native_t *native;
     channel_t channel;
-    timeout_t timeout; /* closed: to connect; open: to look for silence */
-    bool broken;       /* a message could not be sent */
-    struct request_list queue;
-    struct request_list session; /* the writes that have a seq, oldest first */
-    uint8_t client[16];
+    timeout_t timeout;                /* closed: to connect; open: to look for silence */
+    bool broken;                      /* a message could not be sent */
+    TAILQ_HEAD(, native_queue) turns; /* the queues in which requests wait */
+    uint64_t client[2];               /* random; a session's name also has the user's id in it */
     uint64_t next_seq;
     uint32_t msgid;
     size_t in_flight, in_flight_bytes;
@@ -50,7 +52,7 @@ typedef struct lane {
 struct native {
     native_options_t options;
     dialer_t dialer;
-    bool admitted;
+    size_t last_lane; /* that may send */
     size_t in_flight_bytes_max;
     buffer_t head;
     lane_t lanes[LANE_COUNT];
@@ -66,17 +68,44 @@ static timeouts_t *lane_timeouts(const lane_t *lane) {
 
 /* ---- requests ---- */
 
+static queue_t *queue_of(const native_request_t *request) {
+    return &request->requester->user->queues[lane_index(request->lane)];
+}
+
+/* A write that has a seq goes first, because later writes may be waiting for it to end. */
+static void queue_add(native_request_t *request) {
+    queue_t *queue = queue_of(request);
+    if (TAILQ_EMPTY(&queue->waiting))
+        TAILQ_INSERT_TAIL(&request->lane->turns, queue, in_turns);
+    if (request->seq)
+        TAILQ_INSERT_HEAD(&queue->waiting, request, in_queue);
+    else
+        TAILQ_INSERT_TAIL(&queue->waiting, request, in_queue);
+}
+
+/* This also ends the queue's turn. */
+static void queue_remove(native_request_t *request) {
+    queue_t *queue = queue_of(request);
+    TAILQ_REMOVE(&queue->waiting, request, in_queue);
+    TAILQ_REMOVE(&request->lane->turns, queue, in_turns);
+    if (!TAILQ_EMPTY(&queue->waiting))
+        TAILQ_INSERT_TAIL(&request->lane->turns, queue, in_turns);
+}
+
 static void seq_release(native_request_t *request) {
     if (request->seq)
-        TAILQ_REMOVE(&request->lane->session, request, in_session);
+        TAILQ_REMOVE(&queue_of(request)->session, request, in_session);
     request->seq = 0;
 }
 
 void native_cancel(native_request_t *request) {
     if (request->state == REQUEST_QUEUED)
-        TAILQ_REMOVE(&request->lane->queue, request, in_queue);
-    if (request->state == REQUEST_SENT)
-        request->lane->slots[request->msgid % SLOTS].request = NULL;
+        queue_remove(request);
+    if (request->state == REQUEST_SENT) {
+        slot_t *slot = &request->lane->slots[request->msgid % SLOTS];
+        slot->request = NULL;
+        slot->sender = request->requester->sender;
+    }
     seq_release(request);
     timeout_stop(&request->timeout);
     buffer_free(&request->body.bytes);
@@ -128,11 +157,7 @@ static void request_enqueue(void *hint) {
         request_give_up(request);
         return;
     }
-    /* A write that has a seq goes first, because later writes may be waiting for it to end. */
-    if (request->seq)
-        TAILQ_INSERT_HEAD(&lane->queue, request, in_queue);
-    else
-        TAILQ_INSERT_TAIL(&lane->queue, request, in_queue);
+    queue_add(request);
     request->state = REQUEST_QUEUED;
     timeout_start(&request->timeout, lane_timeouts(lane), NATIVE_GIVE_UP_MS - age_ms,
                   request_give_up, request);
@@ -169,9 +194,10 @@ static bool request_refused(native_request_t *request, native_cause_t cause) {
     return true;
 }
 
-void native_ask(native_t *self, native_request_t *request, size_t lane, native_kind_t kind,
-                native_answered_fn *answered, void *hint) {
+void native_ask(native_t *self, const requester_t *requester, native_request_t *request,
+                size_t lane, native_kind_t kind, native_answered_fn *answered, void *hint) {
     assert(request->state == REQUEST_IDLE && lane < LANE_COUNT);
+    request->requester = requester;
     request->lane = &self->lanes[lane];
     request->kind = kind;
     request->answered = answered;
@@ -187,6 +213,14 @@ void native_ask(native_t *self, native_request_t *request, size_t lane, native_k
 
 static void lane_connect(void *hint);
 
+static void slot_release(lane_t *lane, slot_t *slot) {
+    lane->in_flight--;
+    lane->in_flight_bytes -= slot->bytes;
+    slot->queue->in_flight--;
+    slot->queue->in_flight_bytes -= slot->bytes;
+    slot->msgid = 0;
+}
+
 static void lane_disconnect(lane_t *lane) {
     native_t *self = lane->native;
     channel_close(&lane->channel, &self->dialer);
@@ -195,10 +229,8 @@ static void lane_disconnect(lane_t *lane) {
             continue;
         if (slot->request)
             request_lost(slot->request);
-        *slot = (slot_t){0};
-        lane->in_flight--;
+        slot_release(lane, slot);
     }
-    lane->in_flight_bytes = 0;
     lane->broken = false;
     timeout_start(&lane->timeout, lane_timeouts(lane), RECONNECT_MS, lane_connect, lane);
     self->options.disconnected(self->options.hint, lane_index(lane));
@@ -232,19 +264,31 @@ static bool needs_seq(const native_request_t *request) {
     return request->kind != NATIVE_REPEATABLE && !request->untracked && !request->seq;
 }
 
+/* Whether the lane, which has a free slot, has room for the first request of a queue. */
+static bool request_fits(const lane_t *lane, const native_request_t *request) {
+    const queue_t *queue = queue_of(request);
+    const native_request_t *oldest = TAILQ_FIRST(&queue->session);
+    if (needs_seq(request) && oldest && queue->writes - oldest->ordinal >= SESSION_ANSWERS)
+        return false;
+    sender_kind_t kind = request->requester->user->limited ? SENDER_USER : SENDER_ANYBODY;
+    const pool_use_t slots = {SLOTS, lane->in_flight, queue->in_flight};
+    const pool_use_t bytes = {lane->native->in_flight_bytes_max, lane->in_flight_bytes,
+                              queue->in_flight_bytes};
+    return !queue->in_flight ||
+           (share_allows(kind, slots, 1) && share_allows(kind, bytes, request->body.bytes.size));
+}
+
 /* The request that the lane can send now, or NULL. */
 static native_request_t *lane_next(const lane_t *lane) {
-    native_request_t *request = TAILQ_FIRST(&lane->queue);
-    const native_request_t *oldest = TAILQ_FIRST(&lane->session);
-    const native_t *self = lane->native;
-    if (!request || !lane->channel.up || lane->broken || lane->in_flight == SLOTS)
+    if (!lane->channel.up || lane->broken || lane->in_flight == SLOTS ||
+        lane_index(lane) > lane->native->last_lane)
         return NULL;
-    if (!self->admitted && lane_index(lane) != LANE_STATUS)
-        return NULL;
-    if (needs_seq(request) && oldest && lane->next_seq - oldest->seq >= SESSION_ANSWERS)
-        return NULL;
-    size_t bytes = lane->in_flight_bytes + request->body.bytes.size;
-    return !lane->in_flight || bytes <= self->in_flight_bytes_max ? request : NULL;
+    const queue_t *queue;
+    TAILQ_FOREACH(queue, &lane->turns, in_turns) {
+        if (request_fits(lane, TAILQ_FIRST(&queue->waiting)))
+            return TAILQ_FIRST(&queue->waiting);
+    }
+    return NULL;
 }
 
 static slot_t *slot_take(lane_t *lane, native_request_t *request) {
@@ -252,27 +296,40 @@ static slot_t *slot_take(lane_t *lane, native_request_t *request) {
         lane->msgid++;
     while (!lane->msgid || lane->slots[lane->msgid % SLOTS].msgid);
     slot_t *slot = &lane->slots[lane->msgid % SLOTS];
-    *slot = (slot_t){request, lane->msgid, (uint32_t) request->body.bytes.size,
-                     lane_timeouts(lane)->now_ms};
+    *slot = (slot_t){.request = request,
+                     .queue = queue_of(request),
+                     .msgid = lane->msgid,
+                     .bytes = (uint32_t) request->body.bytes.size,
+                     .sent_ms = lane_timeouts(lane)->now_ms};
     lane->in_flight++;
     lane->in_flight_bytes += slot->bytes;
+    slot->queue->in_flight++;
+    slot->queue->in_flight_bytes += slot->bytes;
     return slot;
+}
+
+/* Begins a message in the scratch buffer. */
+static buffer_t *head_begin(native_t *self, const sender_t *sender) {
+    buffer_reset(&self->head);
+    if (self->options.proxy)
+        sender_write(&self->head, sender);
+    return &self->head;
 }
 
 /* Sends [0, msgid, body ...], with `client` and `seq` added to the options at the body's end. */
 static bool message_send(lane_t *lane, const native_request_t *request) {
-    buffer_t *head = &lane->native->head;
+    buffer_t *head = head_begin(lane->native, &request->requester->sender);
     const uint8_t *body = request->body.bytes.data;
     size_t options_at = request->body.options_at;
     const uint8_t options = (uint8_t) (body[options_at] + (request->seq ? 2 : 0));
-    buffer_reset(head);
     pack_array(head, 4);
     pack_uint(head, RPC_REQUEST);
     pack_uint(head, request->msgid);
     size_t front = head->size;
     if (request->seq) {
+        const uint64_t client[] = {lane->client[0], lane->client[1] ^ request->requester->user->id};
         pack_str(head, "client");
-        pack_bin(head, lane->client, sizeof lane->client);
+        pack_bin(head, client, sizeof client);
         pack_str(head, "seq");
         pack_uint(head, request->seq);
     }
@@ -287,19 +344,23 @@ static bool message_send(lane_t *lane, const native_request_t *request) {
 }
 
 static void request_send(lane_t *lane, native_request_t *request) {
-    TAILQ_REMOVE(&lane->queue, request, in_queue);
+    queue_t *queue = queue_of(request);
+    queue_remove(request);
     if (needs_seq(request)) {
         request->seq = lane->next_seq++;
-        TAILQ_INSERT_TAIL(&lane->session, request, in_session);
+        request->ordinal = queue->writes++;
+        TAILQ_INSERT_TAIL(&queue->session, request, in_session);
     }
     request->state = REQUEST_SENT;
     request->msgid = slot_take(lane, request)->msgid;
     lane->broken = !message_send(lane, request);
 }
 
-void native_post(native_t *self, size_t lane, const buffer_t *message) {
-    const slice_t bytes = {message->data, message->size};
-    if (message->failed || !channel_send(&self->lanes[lane].channel, &bytes, 1))
+void native_post(native_t *self, size_t lane, const sender_t *sender, const buffer_t *message) {
+    buffer_t *head = head_begin(self, sender);
+    buffer_append(head, message->data, message->size);
+    const slice_t bytes = {head->data, head->size};
+    if (message->failed || head->failed || !channel_send(&self->lanes[lane].channel, &bytes, 1))
         self->lanes[lane].broken = true;
 }
 
@@ -317,7 +378,17 @@ static bool text_begins(slice_t text, const char *prefix) {
     return text.size >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
 }
 
+static native_cause_t denial_cause(slice_t text) {
+    if (text_begins(text, SENDER_NO_LOGIN_TEXT))
+        return CAUSE_NO_LOGIN;
+    if (text_begins(text, SENDER_UNKNOWN_KEY_START))
+        return CAUSE_UNKNOWN_KEY;
+    return text_begins(text, SENDER_UNKNOWN_NAME_START) ? CAUSE_UNKNOWN_NAME : CAUSE_OTHER;
+}
+
 static native_cause_t cause_of(const native_answer_t *answer) {
+    if (answer->code == RPC_PERMISSION_DENIED)
+        return denial_cause(answer->text);
     if (answer->code == RPC_INVALID_ARGUMENT && field_value(&answer->fields, "revision").size)
         return CAUSE_FUTURE_REVISION;
     if (answer->code != RPC_UNAVAILABLE)
@@ -346,15 +417,16 @@ static void response_take(lane_t *lane, elements_t *response) {
     if (!msgid || slot->msgid != msgid)
         return; /* the response to a native_post */
     native_request_t *request = slot->request;
-    lane->in_flight--;
-    lane->in_flight_bytes -= slot->bytes;
-    *slot = (slot_t){0};
+    slot_release(lane, slot);
     native_answer_t answer;
     answer_read(&answer, response);
     if (!request)
-        options->notified(options->hint, lane_index(lane), &answer.fields);
+        options->orphaned(options->hint, lane_index(lane), &slot->sender, &answer.fields);
     else if (answer.code == RPC_TIMEOUT)
         request_lost(request);
+    else if (answer.code == RPC_PERMISSION_DENIED && request->uncertain &&
+             request->kind != NATIVE_REPEATABLE)
+        request_give_up(request); /* the earlier attempt may have come before the revocation */
     else if (answer.code != RPC_UNAVAILABLE || !request_refused(request, answer.cause))
         request_finish(request, &answer);
 }
@@ -422,8 +494,7 @@ native_t *native_new(const native_options_t *options) {
         lane->native = self;
         lane->next_seq = 1;
         arc4random_buf(lane->client, sizeof lane->client);
-        TAILQ_INIT(&lane->queue);
-        TAILQ_INIT(&lane->session);
+        TAILQ_INIT(&lane->turns);
         lane_connect(lane);
     }
     return self;
@@ -435,7 +506,7 @@ void native_destroy(native_t **self_p) {
     if (!self)
         return;
     for (lane_t *lane = self->lanes; lane < self->lanes + LANE_COUNT; lane++) {
-        assert(TAILQ_EMPTY(&lane->queue) && TAILQ_EMPTY(&lane->session));
+        assert(TAILQ_EMPTY(&lane->turns));
         timeout_stop(&lane->timeout);
         channel_close(&lane->channel, &self->dialer);
     }
@@ -444,8 +515,23 @@ void native_destroy(native_t **self_p) {
     free(self);
 }
 
-void native_admit(native_t *self, bool admitted) {
-    self->admitted = admitted;
+void native_admit(native_t *self, size_t last_lane) {
+    self->last_lane = last_lane;
+}
+
+void native_user_init(native_user_t *self, uint64_t id, bool limited) {
+    *self = (native_user_t){.id = id, .limited = limited};
+    for (queue_t *queue = self->queues; queue < self->queues + LANE_COUNT; queue++) {
+        TAILQ_INIT(&queue->waiting);
+        TAILQ_INIT(&queue->session);
+    }
+}
+
+bool native_user_busy(const native_user_t *self) {
+    for (size_t lane = 0; lane < LANE_COUNT; lane++)
+        if (self->queues[lane].in_flight)
+            return true;
+    return false;
 }
 
 int native_fd(const native_t *self) {

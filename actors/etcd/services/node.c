@@ -6,11 +6,16 @@
 #define SILENT_POLLS 4u
 #define CUT_OFF_POLLS 13u
 
+static void node_ask(node_t *self, native_request_t *request, native_answered_fn *answered) {
+    native_ask(self->native, &self->requester, request, LANE_STATUS, NATIVE_REPEATABLE, answered,
+               self);
+}
+
 /* ---- the first revision ---- */
 
 static void ready_set(node_t *self, bool ready) {
     self->ready = ready;
-    native_admit(self->native, ready);
+    native_admit(self->native, ready ? LANE_COUNT - 1 : LANE_OPEN);
 }
 
 static void first_written(void *hint, const native_answer_t *answer) {
@@ -41,7 +46,7 @@ static void first_write(node_t *self) {
     encode_option(body, "client");
     pack_str(&body->bytes, NODE_FIRST_KEY);
     encode_number(body, "seq", 1);
-    native_ask(self->native, &self->first, LANE_STATUS, NATIVE_REPEATABLE, first_written, self);
+    node_ask(self, &self->first, first_written);
 }
 
 static void first_read_answered(void *hint, const native_answer_t *answer) {
@@ -61,8 +66,7 @@ static void first_read(node_t *self) {
     encode_method(body, METHOD_EXISTS, 1);
     pack_str(&body->bytes, NODE_FIRST_KEY);
     encode_options(body);
-    native_ask(self->native, &self->first, LANE_STATUS, NATIVE_REPEATABLE, first_read_answered,
-               self);
+    node_ask(self, &self->first, first_read_answered);
 }
 
 void node_called(node_t *self) {
@@ -83,6 +87,7 @@ void node_update(node_t *self, const fields_t *status) {
         self->term = self->revision = 1;
         ready_set(self, false);
     }
+    self->authenticates = self->authenticates || field_is(status, "keys", "on");
     self->id = field_number(status, "node");
     self->leader = field_number(status, "leader");
     raise_to(&self->term, field_number(status, "term"));
@@ -102,7 +107,7 @@ static void status_answered(void *hint, const native_answer_t *answer) {
 static void status_ask(node_t *self) {
     encode_method(&self->status.body, METHOD_STATUS, 0);
     encode_options(&self->status.body);
-    native_ask(self->native, &self->status, LANE_STATUS, NATIVE_REPEATABLE, status_answered, self);
+    node_ask(self, &self->status, status_answered);
 }
 
 static void poll_due(void *hint) {
@@ -115,6 +120,8 @@ static void poll_due(void *hint) {
 }
 
 void node_start(node_t *self) {
+    native_user_init(&self->user, 0, false);
+    self->requester = (requester_t){.sender.kind = SENDER_LOCAL, .user = &self->user};
     self->revision = 1;
     poll_due(self);
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "actors/etcd/services/task.h"
+#include "broker/base/clock.h"
 
 struct services {
     context_t context;
@@ -20,13 +21,27 @@ static context_t *context_at(void *hint, uint64_t now_ms) {
     return &self->context;
 }
 
+/* Returns NULL if the call has been refused. */
+static task_t *task_begin(context_t *context, call_t *call) {
+    const service_t *service = SERVICES[call->method];
+    const login_t login =
+        logins_check(&context->logins, call, service->access, context->node.authenticates,
+                     context->timeouts.now_ms, clock_wall_ms() / 1000);
+    if (login.denial && service->access != ACCESS_WATCH) {
+        call_fail(call, login.denial->code, "%s", login.denial->text);
+        return NULL;
+    }
+    if (!login.open && !login.denial)
+        node_called(&context->node);
+    return task_new(context, service, call, &login);
+}
+
 static void on_request(void *hint, call_t *call, const ProtobufCMessage *request, uint64_t now_ms) {
     context_t *context = context_at(hint, now_ms);
-    task_t *task = call->data ? call->data : task_new(context, SERVICES[call->method], call);
+    task_t *task = call->data ? call->data : task_begin(context, call);
     if (!task)
         return;
     task->message = request;
-    node_called(&context->node);
     if (call->needs_leader && node_is_cut_off(&context->node))
         task_fail(task, &failure_no_leader);
     else
@@ -63,6 +78,21 @@ static void on_leader_lost(void *hint) {
     }
 }
 
+void services_reload(services_t *self) {
+    context_t *context = &self->context;
+    logins_reload(&context->logins);
+    for (task_t *task = LIST_FIRST(&context->tasks), *next; task; task = next) {
+        next = LIST_NEXT(task, link);
+        if (task->call && task->service->access != ACCESS_OPEN &&
+            logins_outdated(&context->logins, task->call, &task->requester.sender))
+            task_fail(task, &failure_login_outdated);
+    }
+}
+
+bool services_logins_required(const services_t *self) {
+    return self->context.node.authenticates;
+}
+
 call_handler_t services_handler(services_t *self) {
     return (call_handler_t){.self = self,
                             .request = on_request,
@@ -92,15 +122,21 @@ services_t *services_new(const settings_t *settings, const char *gateway, bool g
                          uint64_t now_ms) {
     services_t *self = calloc(1, sizeof *self);
     context_t *context = self ? context_at(self, now_ms) : NULL;
+    if (context && !logins_open(&context->logins, settings, log, stats)) {
+        free(self);
+        return NULL;
+    }
     if (context)
         context->native =
             native_new(&(native_options_t){.endpoint = gateway,
                                            .ipv6 = gateway_ipv6,
+                                           .proxy = settings->key[0] != '\0',
                                            .max_request_bytes = settings->max_request_bytes,
                                            .memory_bytes = memory_bytes,
                                            .timeouts = &context->timeouts,
                                            .hint = &context->feeds,
                                            .notified = feeds_notified,
+                                           .orphaned = feeds_orphaned,
                                            .disconnected = feeds_disconnected});
     if (!context || !context->native) {
         log_error(log, "cannot create the client of the gateway: out of memory or descriptors");
@@ -109,6 +145,7 @@ services_t *services_new(const settings_t *settings, const char *gateway, bool g
     }
     context->settings = settings;
     context->stats = stats;
+    context->tenants.timeouts = &context->timeouts;
     context->feeds.native = context->native;
     context->node = (node_t){.native = context->native,
                              .timeouts = &context->timeouts,
@@ -131,5 +168,6 @@ void services_destroy(services_t **self_p) {
     node_stop(&context->node);
     feeds_free(&context->feeds);
     native_destroy(&context->native);
+    tenants_free(&context->tenants);
     free(self);
 }

@@ -4,6 +4,7 @@
  * declared with call_hold, so it counts against the transport's memory limit.
  *
  *   kv, txn, watch, lease, lock, election, cluster   the methods
+ *   auth, login, token, throttle, tenant             users: their logins and their fair shares
  *   reader, selection, pairs, events, candidacy      ranges, events and queues in etcd's form
  *   task, failure, node                              a call's life cycle, errors and headers
  *   feed, native, channel, encode, fields, timeout   the native client
@@ -25,6 +26,12 @@ services_t *services_new(const settings_t *settings, const char *gateway, bool g
                          uint64_t now_ms);
 /* Every call must have ended or been cancelled. */
 void services_destroy(services_t **self);
+
+/* Reads the cluster secret file again, and ends the calls whose tokens are no longer valid. If the
+ * file is invalid, logs an error and changes nothing. */
+void services_reload(services_t *self);
+/* Whether authentication is known to be enabled. Once it is, it stays enabled. */
+bool services_logins_required(const services_t *self);
 
 call_handler_t services_handler(services_t *self);
 /* A descriptor that becomes readable when a turn is needed. It never changes. */

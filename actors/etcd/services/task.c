@@ -4,19 +4,24 @@
 #include <assert.h>
 #include <stdlib.h>
 
-task_t *task_new(context_t *context, const service_t *service, call_t *call) {
+task_t *task_new(context_t *context, const service_t *service, call_t *call, const login_t *login) {
     assert(service->size >= sizeof(task_t) && !call->data);
+    const failure_t *failure = &failure_no_memory;
     task_t *self = call_hold(call, service->size) ? calloc(1, service->size) : NULL;
-    if (!self) {
-        call_fail(call, failure_no_memory.code, "%s", failure_no_memory.text);
+    if (self)
+        failure = seat_take(&self->seat, &context->tenants, login, call);
+    if (!self || failure) {
+        call_fail(call, failure->code, "%s", failure->text);
+        free(self);
         return NULL;
     }
     self->context = context;
     self->service = service;
     self->call = call;
-    self->held_bytes = service->size;
+    self->requester = (requester_t){login->sender, seat_user(self->seat)};
+    self->denial = login->denial;
     /* The gateway serves its connections in turn, so this keeps busy clients apart from others. */
-    self->lane = LANE_REQUESTS + call->connection % LANE_REQUESTS_COUNT;
+    self->lane = login->open ? LANE_OPEN : LANE_REQUESTS + call->connection % LANE_REQUESTS_COUNT;
     LIST_INSERT_HEAD(&context->tasks, self, link);
     call->data = self;
     return self;
@@ -27,6 +32,8 @@ void task_free(task_t *self) {
     if (self->service->release)
         self->service->release(self);
     native_cancel(&self->request);
+    seat_hold(self->seat, self->held_bytes, 0);
+    seat_leave(self->seat);
     LIST_REMOVE(self, link);
     free(self);
 }
@@ -34,22 +41,59 @@ void task_free(task_t *self) {
 bool task_hold(task_t *self, size_t *part, size_t bytes) {
     assert(*part <= self->held_bytes);
     size_t total = self->held_bytes - *part + bytes;
-    if (self->call && !call_hold(self->call, total) && bytes > *part) {
+    if (self->call && bytes > *part && !seat_may_hold(self->seat, self->call, bytes - *part)) {
+        task_fail(self, &failure_share_used);
+        return false;
+    }
+    if (self->call && !call_hold(self->call, self->service->size + total) && bytes > *part) {
         task_fail(self, &failure_no_memory);
         return false;
     }
+    seat_hold(self->seat, self->held_bytes, total);
     self->held_bytes = total;
     *part = bytes;
     return true;
 }
 
+void task_send(task_t *self, native_request_t *request, size_t lane, native_kind_t kind,
+               native_answered_fn *answered, void *hint) {
+    assert(!self->denial);
+    native_ask(self->context->native, &self->requester, request, lane, kind, answered, hint);
+}
+
 void task_ask(task_t *self, native_kind_t kind, native_answered_fn *answered) {
     if (task_hold(self, &self->body_bytes, self->request.body.bytes.size))
-        native_ask(self->context->native, &self->request, self->lane, kind, answered, self);
+        task_send(self, &self->request, self->lane, kind, answered, self);
+}
+
+void task_status_ask(task_t *self, native_answered_fn *answered) {
+    self->lane = LANE_STATUS;
+    encode_method(&self->request.body, METHOD_STATUS, 0);
+    encode_options(&self->request.body);
+    task_ask(self, NATIVE_REPEATABLE, answered);
+}
+
+bool task_status_take(task_t *self, const native_answer_t *answer) {
+    if (answer->code)
+        task_fail_native(self, answer);
+    else
+        node_update(&self->context->node, &answer->fields);
+    return !answer->code;
 }
 
 Etcd__ResponseHeader task_header(task_t *self, const fields_t *result) {
     return node_header(&self->context->node, field_number(result, "revision"));
+}
+
+const failure_t *task_failure(task_t *self, const native_answer_t *answer) {
+    logins_t *logins = &self->context->logins;
+    uint64_t now_ms = self->context->timeouts.now_ms;
+    if (answer->cause == CAUSE_UNKNOWN_KEY)
+        logins_log_failure(logins, self->call, "the token's password was revoked", "", now_ms);
+    if (answer->cause == CAUSE_UNKNOWN_NAME)
+        logins_log_failure(logins, self->call, LOGIN_UNKNOWN_NAME_TEXT, self->call->common_name,
+                           now_ms);
+    return failure_of(answer, node_has_leader(&self->context->node));
 }
 
 void task_reply(task_t *self, const ProtobufCMessage *response) {
@@ -75,7 +119,7 @@ void task_fail(task_t *self, const failure_t *failure) {
 }
 
 void task_fail_native(task_t *self, const native_answer_t *answer) {
-    const failure_t *failure = failure_of(answer, node_has_leader(&self->context->node));
+    const failure_t *failure = task_failure(self, answer);
     if (failure->text) {
         task_fail(self, failure);
         return;

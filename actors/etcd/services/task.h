@@ -9,7 +9,9 @@
 
 #include "actors/etcd/services/failure.h"
 #include "actors/etcd/services/feed.h"
+#include "actors/etcd/services/login.h"
 #include "actors/etcd/services/node.h"
+#include "actors/etcd/services/tenant.h"
 #include "broker/config/config.h"
 #include "broker/stats/stats.h"
 
@@ -23,6 +25,8 @@ typedef struct context {
     native_t *native;
     feeds_t feeds;
     node_t node;
+    logins_t logins;
+    tenants_t tenants;
     LIST_HEAD(, task) tasks;
     struct member_url {
         uint64_t id;
@@ -36,6 +40,7 @@ typedef struct task task_t;
 typedef struct service {
     size_t size; /* of the method's struct, which is all zeros at first */
     bool stream; /* with `hasleader`, the call ends when the node is cut off */
+    access_t access;
     /* Serves the task's `message`. */
     void (*request)(task_t *task);
     void (*requests_ended)(task_t *task);
@@ -56,24 +61,36 @@ struct task {
     const service_t *service;
     call_t *call;        /* NULL after it was abandoned */
     const void *message; /* the request, for as long as call.h says */
+    requester_t requester;
+    const failure_t *denial; /* only with ACCESS_WATCH: why the call has no valid login */
+    seat_t *seat;
     size_t lane;
     size_t held_bytes, body_bytes;
     native_request_t request;
     LIST_ENTRY(task) link;
 };
 
-/* Returns NULL, and fails the call, if there is no memory. */
-task_t *task_new(context_t *context, const service_t *service, call_t *call);
+/* Returns NULL, and fails the call, if there is no memory or the user has used up its share. */
+task_t *task_new(context_t *context, const service_t *service, call_t *call, const login_t *login);
 void task_free(task_t *self);
 
 /* Sends `request`, whose body the caller has written, on the task's lane. The callback's hint is
  * the task. May end the task. */
 void task_ask(task_t *self, native_kind_t kind, native_answered_fn *answered);
+/* Asks for the node's status, and moves the task to LANE_STATUS. May end the task. */
+void task_status_ask(task_t *self, native_answered_fn *answered);
+/* Passes that status to the node_t. Returns false, and ends the task, if the request has failed. */
+bool task_status_take(task_t *self, const native_answer_t *answer);
+/* Sends a further request on behalf of the task's user. The caller accounts for its memory. */
+void task_send(task_t *self, native_request_t *request, size_t lane, native_kind_t kind,
+               native_answered_fn *answered, void *hint);
 /* Changes a part of the memory that counts against the transport's limit from `*part` to `bytes`.
  * Returns false, and ends the task, if a larger amount does not fit. */
 bool task_hold(task_t *self, size_t *part, size_t bytes);
 /* A header with the `revision` of a native result, or else the highest revision that was seen. */
 Etcd__ResponseHeader task_header(task_t *self, const fields_t *result);
+/* The etcd error for a native one (failure_of). Logs it if it means that the login has failed. */
+const failure_t *task_failure(task_t *self, const native_answer_t *answer);
 
 /* These end the task. */
 void task_reply(task_t *self, const ProtobufCMessage *response);

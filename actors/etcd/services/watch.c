@@ -7,6 +7,10 @@
  * and their feeds are closed. Such a watcher is stalled until the stream has drained, and then
  * continues from the history. So a slow client costs bounded memory, however many watchers it has.
  *
+ * As in etcd, a watch that is not allowed is refused in a response, and the stream goes on. But the
+ * stream ends with the error if its login ceases to be valid, or if the client can send no more
+ * requests and has no watcher left, because some clients ignore such a response and would wait.
+ *
  * Invariants
  *  1. All feeds of a stream use one lane, so a response to watch_progress follows their events.
  *  2. A reported progress is a revision up to which every watcher has been sent everything, and is
@@ -47,8 +51,11 @@ typedef struct stream {
     TAILQ_HEAD(, watcher) stalled;
     size_t count;
     int64_t next_id;
-    bool creating;       /* a watcher has not been announced yet */
-    size_t excess_bytes; /* of the notifications that were sent on while it was congested */
+    bool creating; /* a watcher has not been announced yet */
+    bool admitted; /* the gateway has accepted the stream's login before */
+    bool requests_ended;
+    const failure_t *denial; /* why a watcher was last refused, if that was for lack of a right */
+    size_t excess_bytes;     /* of the notifications that were sent on while it was congested */
     timeout_t reopen;
     uint64_t sent_revision; /* the highest from which the client may resume any watcher */
     struct {
@@ -100,6 +107,35 @@ static void refusal_send(stream_t *self, int64_t watch_id, const char *reason) {
     response_send(self, response, 0);
 }
 
+/* May end the task. */
+static void denied_end(stream_t *self) {
+    if (self->denial && self->requests_ended && !self->count)
+        task_fail(&self->task, self->denial);
+}
+
+static const char *denial_code_name(const failure_t *denial) {
+    if (denial->code == GRPC_PERMISSION_DENIED)
+        return "PermissionDenied";
+    return denial->code == GRPC_UNAUTHENTICATED ? "Unauthenticated" : "InvalidArgument";
+}
+
+/* clientv3 compares the whole reason with the text that Go makes of the error. */
+static void denial_send(stream_t *self, int64_t watch_id, const failure_t *denial) {
+    char reason[LIMIT_PROBLEM_BYTES];
+    snprintf(reason, sizeof reason, "rpc error: code = %s desc = %s", denial_code_name(denial),
+             denial->text);
+    self->denial = denial;
+    refusal_send(self, watch_id, reason);
+}
+
+/* Ends the task. After `key on`, clientv3 opens another stream only if it is told UNAVAILABLE. */
+static void login_lost(stream_t *self, const native_answer_t *answer) {
+    if (answer->cause == CAUSE_NO_LOGIN)
+        task_fail(&self->task, &failure_login_outdated);
+    else
+        task_fail_native(&self->task, answer);
+}
+
 /* ---- progress on request ---- */
 
 static void progress_ask(void *hint);
@@ -122,6 +158,10 @@ static void progress_retry(stream_t *self) {
 static void progress_answered(void *hint, const native_answer_t *answer) {
     stream_t *self = hint;
     uint64_t reached = field_number(&answer->fields, "progress");
+    if (answer->code == RPC_PERMISSION_DENIED) {
+        login_lost(self, answer);
+        return;
+    }
     if (!self->progress.target)
         self->progress.target = field_number(&answer->fields, "revision");
     pause_update(self);
@@ -184,6 +224,7 @@ static void watcher_announce(watcher_t *self, uint64_t revision) {
         self->stream->sent_revision = revision;
     self->sent_ms = self->stream->task.context->timeouts.now_ms;
     self->stream->creating = false;
+    self->stream->admitted = true;
     pause_update(self->stream);
 }
 
@@ -241,25 +282,44 @@ static void watcher_changed(void *hint, elements_t changes, uint64_t from) {
         watcher_continue(self);
 }
 
-static void watcher_ended(void *hint, uint64_t compacted, slice_t refusal) {
+static void watcher_compacted(watcher_t *self, uint64_t compacted) {
+    if (!self->created_revision)
+        watcher_announce(self, self->stream->task.context->node.revision);
+    Etcd__WatchResponse response = response_of(self->options.watch_id);
+    response.canceled = true;
+    response.compact_revision = (int64_t) compacted;
+    response_send(self->stream, response, 0);
+}
+
+static void watcher_refused(watcher_t *self, const native_answer_t *refusal) {
+    stream_t *stream = self->stream;
+    int64_t id = self->created_revision ? self->options.watch_id : NO_WATCH_ID;
+    if (refusal->code == RPC_PERMISSION_DENIED) {
+        denial_send(stream, id, task_failure(&stream->task, refusal));
+    } else {
+        char reason[LIMIT_PROBLEM_BYTES];
+        snprintf(reason, sizeof reason, "drax: %.*s", (int) refusal->text.size,
+                 (const char *) refusal->text.data);
+        refusal_send(stream, id, reason);
+    }
+    stream->creating = stream->creating && self->created_revision;
+    pause_update(stream);
+}
+
+static void watcher_ended(void *hint, uint64_t compacted, const native_answer_t *refusal) {
     watcher_t *self = hint;
     stream_t *stream = self->stream;
     if (compacted) {
-        if (!self->created_revision)
-            watcher_announce(self, stream->task.context->node.revision);
-        Etcd__WatchResponse response = response_of(self->options.watch_id);
-        response.canceled = true;
-        response.compact_revision = (int64_t) compacted;
-        response_send(stream, response, 0);
+        watcher_compacted(self, compacted);
+    } else if (stream->admitted && refusal->code == RPC_PERMISSION_DENIED &&
+               refusal->cause != CAUSE_OTHER) {
+        login_lost(stream, refusal);
+        return;
     } else {
-        char reason[LIMIT_PROBLEM_BYTES];
-        snprintf(reason, sizeof reason, "drax: %.*s", (int) refusal.size,
-                 (const char *) refusal.data);
-        refusal_send(stream, self->created_revision ? self->options.watch_id : NO_WATCH_ID, reason);
-        stream->creating = stream->creating && self->created_revision;
-        pause_update(stream);
+        watcher_refused(self, refusal);
     }
     watcher_free(self);
+    denied_end(stream);
 }
 
 /* Returns NULL if there is no memory. */
@@ -281,6 +341,7 @@ static watcher_t *watcher_new(stream_t *stream, const Etcd__WatchCreateRequest *
         self->options.no_delete |= request->filters[i] == ETCD__FILTER__NODELETE;
     }
     self->feed = (feed_t){.feeds = &stream->task.context->feeds,
+                          .requester = &stream->task.requester,
                           .handler = &handler,
                           .hint = self,
                           .lane = stream->task.lane,
@@ -352,7 +413,12 @@ static void watch_request(task_t *task) {
     stream_t *self = (stream_t *) task;
     const Etcd__WatchRequest *request = task->message;
     assert(!self->creating && task->request.state == REQUEST_IDLE);
-    if (request->request_case == ETCD__WATCH_REQUEST__REQUEST_CREATE_REQUEST) {
+    bool creates = request->request_case == ETCD__WATCH_REQUEST__REQUEST_CREATE_REQUEST;
+    if (task->denial && creates) {
+        denial_send(self, NO_WATCH_ID, task->denial);
+    } else if (task->denial) {
+        task_fail(task, task->denial);
+    } else if (creates) {
         create_serve(self, request->create_request);
     } else if (request->request_case == ETCD__WATCH_REQUEST__REQUEST_CANCEL_REQUEST) {
         cancel_serve(self, request->cancel_request->watch_id);
@@ -364,6 +430,12 @@ static void watch_request(task_t *task) {
         if (!self->progress.again)
             progress_ask(self);
     }
+}
+
+static void watch_requests_ended(task_t *task) {
+    stream_t *self = (stream_t *) task;
+    self->requests_ended = true;
+    denied_end(self);
 }
 
 /* Closed feeds are reopened in batches. Otherwise they would all deliver at once, and most would be
@@ -404,6 +476,8 @@ static void watch_release(task_t *task) {
 
 const service_t watch_service = {.size = sizeof(stream_t),
                                  .stream = true,
+                                 .access = ACCESS_WATCH,
                                  .request = watch_request,
+                                 .requests_ended = watch_requests_ended,
                                  .drained = watch_drained,
                                  .release = watch_release};

@@ -1,0 +1,71 @@
+/* login.h: finds out on whose behalf a call is made, and limits and logs failed logins.
+ *
+ * It checks only what needs no replicated state: that a token is authentic and has not expired.
+ * Whether the user exists, and what it may do, is checked by the state for every native request. So
+ * nothing about a user is cached here. The gateway also refuses requests without a login, so it is
+ * harmless that drax-etcd learns of `key on` a moment late.
+ *
+ * A password is a random key of 256 bits, which cannot be guessed. The limits on failed logins
+ * therefore only protect the node and its log, and never delay a correct password from another
+ * connection, even one from the same address.
+ */
+#ifndef DRAX_ACTORS_ETCD_LOGIN_H
+#define DRAX_ACTORS_ETCD_LOGIN_H
+
+#include "actors/etcd/services/failure.h"
+#include "actors/etcd/services/throttle.h"
+#include "actors/etcd/services/token.h"
+#include "broker/config/config.h"
+#include "broker/log.h"
+#include "broker/stats/stats.h"
+
+#define LOGIN_UNKNOWN_NAME_TEXT "the certificate names no user"
+
+/* What a method requires while authentication is enabled. */
+typedef enum {
+    ACCESS_LOGIN, /* the default */
+    /* A login, but its token may have expired. Patroni's primary does nothing but renew its lease,
+     * and if that fails, it demotes itself instead of logging in again. */
+    ACCESS_RENEWAL,
+    ACCESS_WATCH, /* a login, but the method reports a denial in its own way */
+    ACCESS_OPEN   /* nothing; drax-etcd makes the native requests in its own name */
+} access_t;
+
+typedef struct login {
+    sender_t sender;
+    const failure_t *denial; /* NULL if the call may proceed */
+    bool open;               /* the call needs no login */
+    bool required;           /* authentication is known to be enabled */
+} login_t;
+
+typedef struct logins {
+    const settings_t *settings;
+    const log_t *log;
+    stats_etcd_t *stats;
+    token_keys_t keys;
+    uint64_t seed; /* of the hashes of addresses */
+    throttle_t address_failures, connection_failures, address_lines, all_lines;
+    uint64_t unlogged; /* failures since the last line in the log */
+} logins_t;
+
+/* `self` must be all zeros. Borrows its arguments. Returns false, and logs why, if the node has a
+ * cluster secret file that cannot be read. */
+bool logins_open(logins_t *self, const settings_t *settings, const log_t *log, stats_etcd_t *stats);
+void logins_reload(logins_t *self);
+
+/* Identifies a new call by its token, or else by its certificate. `now_ms` is the monotonic clock,
+ * and `wall_s` the time since 1970. */
+login_t logins_check(logins_t *self, const call_t *call, access_t access, bool required,
+                     uint64_t now_ms, uint64_t wall_s);
+/* Whether `sender` comes from the call's token, and the secret that sealed it has been dropped. */
+bool logins_outdated(const logins_t *self, const call_t *call, const sender_t *sender);
+
+/* Counts a failed login, and logs it unless there are too many. `name` may be empty. */
+void logins_log_failure(logins_t *self, const call_t *call, const char *reason, const char *name,
+                        uint64_t now_ms);
+/* Takes note of a wrong password, and returns how long its response must wait. */
+uint64_t logins_penalty_ms(logins_t *self, const call_t *call, uint64_t now_ms);
+/* Whether the call's connection has sent so many wrong passwords that no more are checked. */
+bool logins_blocked(const logins_t *self, const call_t *call, uint64_t now_ms);
+
+#endif
