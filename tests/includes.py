@@ -36,7 +36,7 @@ SHOWS = {
     "actors/gateway": "envelope gateway_actor",
     "actors/life": "life loop",
     "actors/draxd": "companion",
-    "actors/etcd/transport": "call methods server",
+    "actors/etcd/transport": "call certificates methods server",
     "actors/etcd/services": "services",
     "actors/etcd": "",
     "actors/node": "",

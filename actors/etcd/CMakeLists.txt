@@ -1,4 +1,4 @@
-# drax-etcd. No other program or library links nghttp2, protobuf-c or http-parser.
+# drax-etcd. No other program or library links libssl, nghttp2, protobuf-c or http-parser.
 
 # The code for etcd.proto is generated while the tree is configured, because the linters need its
 # header and build nothing. The files are replaced only if they have changed.
@@ -16,12 +16,13 @@ endforeach()
 file(GLOB DRAX_ETCD_TRANSPORT_SOURCES CONFIGURE_DEPENDS transport/*.c)
 add_library(drax_etcd_transport STATIC ${DRAX_ETCD_TRANSPORT_SOURCES} ${generated}/${proto}.pb-c.c)
 target_include_directories(drax_etcd_transport PUBLIC ${generated} PRIVATE ${HTTP_PARSER_INCLUDE})
-target_link_libraries(drax_etcd_transport PUBLIC drax_broker PkgConfig::PROTOBUF_C
+target_link_libraries(drax_etcd_transport PUBLIC drax_broker PkgConfig::PROTOBUF_C OpenSSL::SSL
   PRIVATE PkgConfig::NGHTTP2 PkgConfig::JANSSON ${HTTP_PARSER_LIBRARY})
 
 file(GLOB DRAX_ETCD_SERVICES_SOURCES CONFIGURE_DEPENDS services/*.c)
 add_library(drax_etcd_services STATIC ${DRAX_ETCD_SERVICES_SOURCES})
-target_link_libraries(drax_etcd_services PUBLIC drax_etcd_transport)
+target_link_libraries(drax_etcd_services PUBLIC drax_etcd_transport
+  PRIVATE OpenSSL::Crypto PkgConfig::XXHASH)
 
 add_executable(drax_etcd main.c sockets.c)
 set_target_properties(drax_etcd PROPERTIES

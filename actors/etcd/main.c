@@ -18,10 +18,24 @@ enum { FD_SIGNALS, FD_SOCKETS, FD_SERVICES, FD_COUNT };
 
 typedef struct program {
     companion_t process;
+    certificates_t *certificates; /* NULL without TLS */
     services_t *services;
     server_t *server;
     sockets_t *sockets;
 } program_t;
+
+static uint64_t wall_s(void) {
+    return clock_wall_ms() / 1000;
+}
+
+static bool certificates_open(program_t *self) {
+    companion_t *process = &self->process;
+    if (!process->settings.etcd_cert[0])
+        return true;
+    self->certificates =
+        certificates_new(&process->settings, &process->log, process->stats, wall_s());
+    return self->certificates != NULL;
+}
 
 static bool program_open(program_t *self) {
     companion_t *process = &self->process;
@@ -35,6 +49,7 @@ static bool program_open(program_t *self) {
         .settings = &process->settings,
         .log = &process->log,
         .stats = process->stats,
+        .certificates = self->certificates,
         .memory_bytes = (size_t) (process->memory_bytes / TRANSPORT_MEMORY_DIVISOR),
         .max_connections = sockets_max_connections(),
     });
@@ -51,6 +66,13 @@ static void program_close(program_t *self) {
     server_destroy(&self->server);
     if (self->services)
         services_destroy(&self->services);
+    certificates_destroy(&self->certificates);
+}
+
+static void program_reload(program_t *self) {
+    services_reload(self->services);
+    if (self->certificates)
+        certificates_reload(self->certificates, wall_s());
 }
 
 static uint64_t earlier(uint64_t a_ms, uint64_t b_ms) {
@@ -67,6 +89,8 @@ static int wait_ms(const program_t *self, uint64_t now_ms) {
 /* All requests that have arrived go to the gateway together, and all responses for a client are
  * written together. */
 static void turn(program_t *self, bool sockets_ready, uint64_t now_ms) {
+    server_set_logins_required(self->server,
+                               self->process.keyed || services_logins_required(self->services));
     if (sockets_ready)
         sockets_serve(self->sockets, now_ms);
     server_turn(self->server, now_ms);
@@ -84,6 +108,8 @@ static int program_run(program_t *self) {
     };
     companion_ready(&self->process);
     while (!fds[FD_SIGNALS].revents || !companion_stop_requested(&self->process)) {
+        if (companion_reload_requested(&self->process))
+            program_reload(self);
         if (poll(fds, FD_COUNT, wait_ms(self, clock_now_ms())) < 0 && errno != EINTR) {
             log_error(&self->process.log, "cannot wait for clients: %s", strerror(errno));
             return EX_SOFTWARE;
@@ -98,6 +124,8 @@ int main(int argc, char **argv) {
     int exit_code;
     if (!companion_open(&self.process, argc, argv, &exit_code))
         return exit_code;
+    if (!certificates_open(&self))
+        return EX_CONFIG;
     exit_code = program_open(&self) ? program_run(&self) : EX_SOFTWARE;
     program_close(&self);
     return exit_code;

@@ -2,6 +2,7 @@
  * has more to read or write than a turn allows is simply reported again. */
 #include "actors/etcd/sockets.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -13,6 +14,8 @@
 
 #define EVENTS_PER_TURN 128
 #define ACCEPTS_PER_TURN 32u
+/* A step of a TLS handshake signs or verifies, which takes milliseconds with a large RSA key. */
+#define HANDSHAKE_STEPS_PER_TURN 8u
 #define WRITES_PER_TURN 8u /* of one connection */
 #define READ_BYTES ((size_t) 64 << 10)
 #define ACCEPT_PAUSE_MS 100u
@@ -138,14 +141,33 @@ static void options_set(int fd) {
         (void) setsockopt(fd, options[i].level, options[i].name, &options[i].value, sizeof(int));
 }
 
-static void client_open(sockets_t *self, int fd, uint64_t now_ms) {
+typedef union peer {
+    struct sockaddr any;
+    struct sockaddr_in v4;
+    struct sockaddr_in6 v6;
+} peer_t;
+
+/* An IPv4 client has the same text whether the listener is IPv4 or IPv6. */
+static const char *peer_text(const peer_t *peer, char out[CALL_PEER_BYTES]) {
+    const struct in6_addr *v6 = &peer->v6.sin6_addr;
+    if (peer->any.sa_family == AF_INET)
+        return inet_ntop(AF_INET, &peer->v4.sin_addr, out, CALL_PEER_BYTES);
+    if (IN6_IS_ADDR_V4MAPPED(v6))
+        return inet_ntop(AF_INET, v6->s6_addr + sizeof *v6 - sizeof(struct in_addr), out,
+                         CALL_PEER_BYTES);
+    return inet_ntop(AF_INET6, v6, out, CALL_PEER_BYTES);
+}
+
+static void client_open(sockets_t *self, int fd, const peer_t *peer, uint64_t now_ms) {
+    char text[CALL_PEER_BYTES];
+    _Static_assert(sizeof text >= INET6_ADDRSTRLEN, "inet_ntop cannot fail");
     client_t *client = malloc(sizeof *client);
     if (!client) {
         (void) close(fd);
         return;
     }
     *client = (client_t){.fd = fd, .events = EPOLLIN};
-    client->connection = connection_open(self->server, client, now_ms);
+    client->connection = connection_open(self->server, client, peer_text(peer, text), now_ms);
     if (client->connection && events_set(self, EPOLL_CTL_ADD, fd, client->events, client))
         options_set(fd);
     else
@@ -154,9 +176,11 @@ static void client_open(sockets_t *self, int fd, uint64_t now_ms) {
 
 static void listener_serve(sockets_t *self, uint64_t now_ms) {
     for (unsigned i = 0; i < ACCEPTS_PER_TURN; i++) {
-        int fd = accept4(self->listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        peer_t peer = {.v6 = {0}};
+        socklen_t size = sizeof peer;
+        int fd = accept4(self->listener, &peer.any, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd >= 0) {
-            client_open(self, fd, now_ms);
+            client_open(self, fd, &peer, now_ms);
             continue;
         }
         /* Without files or memory the listener stays readable, and the loop would spin. */
@@ -213,9 +237,13 @@ int sockets_fd(const sockets_t *self) {
 void sockets_serve(sockets_t *self, uint64_t now_ms) {
     struct epoll_event events[EVENTS_PER_TURN];
     int count = epoll_wait(self->epoll, events, EVENTS_PER_TURN, 0);
+    unsigned handshake_steps = 0;
     /* Serving one client frees no other, so the rest of the events stay valid. */
     for (int i = 0; i < count; i++) {
         client_t *client = events[i].data.ptr;
+        if (client && connection_is_handshaking(client->connection) &&
+            ++handshake_steps > HANDSHAKE_STEPS_PER_TURN)
+            continue;
         if (!client)
             listener_serve(self, now_ms);
         else if (!client_serve(self, client, events[i].events, now_ms))

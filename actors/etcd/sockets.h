@@ -1,5 +1,5 @@
 /* sockets.h: the TCP sockets of the etcd port. It moves bytes between them and the transport, and
- * never blocks. Only socket_read and socket_write touch the bytes, so TLS belongs there. */
+ * never blocks. */
 #ifndef DRAX_ACTORS_ETCD_SOCKETS_H
 #define DRAX_ACTORS_ETCD_SOCKETS_H
 

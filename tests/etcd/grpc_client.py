@@ -12,7 +12,7 @@ from unittest import TestCase
 import grpc
 from google.protobuf import descriptor_pb2, message_factory  # type: ignore[import]
 
-from etcd_harness import EtcdNode
+from etcd_harness import EtcdNode, EtcdUser
 
 PROTO = Path(__file__).resolve().parents[2] / "actors/etcd/transport/etcd.proto"
 TIMEOUT_S = 120
@@ -42,6 +42,8 @@ METHODS = {
     "Alarm": "etcdserverpb.Maintenance AlarmRequest AlarmResponse",
     "Defragment": "etcdserverpb.Maintenance Empty HeaderResponse",
     "MoveLeader": "etcdserverpb.Maintenance MoveLeaderRequest HeaderResponse",
+    "Authenticate": "etcdserverpb.Auth AuthenticateRequest AuthenticateResponse",
+    "AuthStatus": "etcdserverpb.Auth Empty AuthStatusResponse",
 }
 
 
@@ -106,15 +108,21 @@ class Stream:
         return events
 
 
-class GrpcClient:
-    """A connection to one node, which is closed when the test ends."""
+def credentials_load(node: EtcdNode, cert_of: EtcdUser | None) -> Any:
+    paths = [node.secrets.ca, *((cert_of.key, cert_of.cert) if cert_of else ())]
+    return grpc.ssl_channel_credentials(*(Path(path).read_bytes() for path in paths))
 
-    def __init__(self, test: TestCase, node: EtcdNode) -> None:
-        options = ["enable_http_proxy", "http2.bdp_probe", "enable_retries"]
+
+class GrpcClient:
+    """A connection to one node, with TLS if the node has it. It is closed when the test ends."""
+
+    def __init__(self, test: TestCase, node: EtcdNode, cert_of: EtcdUser | None = None) -> None:
+        disabled = ["enable_http_proxy", "http2.bdp_probe", "enable_retries"]
+        options = [*((f"grpc.{option}", 0) for option in disabled),
+                   ("grpc.use_local_subchannel_pool", 1), ("grpc.max_receive_message_length", -1)]
         self.test = test
-        self.channel = grpc.insecure_channel(node.etcd, [
-            *((f"grpc.{option}", 0) for option in options),
-            ("grpc.use_local_subchannel_pool", 1), ("grpc.max_receive_message_length", -1)])
+        self.channel = (grpc.secure_channel(node.etcd, credentials_load(node, cert_of), options)
+                        if node.tls else grpc.insecure_channel(node.etcd, options))
         test.addCleanup(self.channel.close)
 
     def start(self, method: str, metadata: Any = None, **fields: Any) -> Any:

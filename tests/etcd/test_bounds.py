@@ -104,7 +104,7 @@ class Bounds(EtcdTestCase):
         txn = b""
         for _ in range(5000):
             txn = field(2, field(4, txn))
-        with self.refused(3, "nested more than 32 levels"):
+        with self.refused(3, "nested more than 64 levels"):
             self.grpc_call("Txn", txn)
         with self.refused(3, "more than 16384 fields"):
             self.grpc_call("Txn", b"\x0a\x00" * 500000)

@@ -70,7 +70,8 @@ drax_fuzz(answer SOURCES ${CMAKE_SOURCE_DIR}/cli/libdrax/result.c ${CMAKE_SOURCE
   ${CMAKE_SOURCE_DIR}/cli/libdrax/error.c LIBS drax_cli_text drax_broker)
 drax_fuzz(import LIBS drax_cli_text)
 drax_fuzz(etcd_request LIBS drax_etcd_transport)
-drax_fuzz(etcd_port LIBS drax_etcd_transport)
+drax_fuzz(etcd_port SOURCES ${CMAKE_SOURCE_DIR}/tests/unit/etcd/tls_client.c
+  LIBS drax_etcd_transport)
 
 add_library(fuzz_post STATIC fuzz_post.c)
 target_link_libraries(fuzz_post PUBLIC fuzz_forge drax_actors)

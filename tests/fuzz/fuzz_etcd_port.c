@@ -1,17 +1,26 @@
 /* fuzz_etcd_port.c: drax-etcd's transport between arbitrary clients and arbitrary services, with
  * little memory.
  *
- *   input = { step:u8 arguments }      the step's two highest bits choose a client or a call
+ *   input = [ "TLS" ] { step:u8 arguments }
+ *
+ * A step's two highest bits choose a client or a call. With TLS, the first two clients encrypt all
+ * that they send, the third all but its STEP_BYTES, and the fourth makes no handshake.
  *
  * Properties: the services hear of a call only while they hold it, and get back every call that
  * they do not end themselves. server_destroy checks that no memory is still accounted for.
+ * A client can decrypt all that it receives.
  */
+#include <openssl/err.h>
 #include <stdio.h>
+#include <time.h>
 
 #include "actors/etcd/transport/server.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/unit/etcd/tls_client.h"
 
 #define CLIENTS 4u
+#define TLS_CLIENTS 3u
+#define HANDSHAKES_MAX 4u /* of an input, because each takes milliseconds */
 #define CALLS 64u
 #define MEMORY_BYTES ((size_t) 512 << 10)
 #define VALUE_UNIT_BYTES 1100u
@@ -34,11 +43,14 @@ enum {
 typedef struct client {
     connection_t *connection;
     uint8_t streams; /* that STEP_GRPC has opened */
+    SSL *ssl;
+    bool tls_ended;
 } client_t;
 
 typedef struct world {
     server_t *server;
     uint64_t now_ms;
+    unsigned handshakes_left;
     client_t clients[CLIENTS];
     call_t *calls[CALLS]; /* that the services hold; `data` points to the slot */
 } world_t;
@@ -48,6 +60,11 @@ static const char *const paths[][2] = {
     ETCD_METHODS(ROW)
 #undef ROW
 };
+
+static const log_t quiet = {.level = LOG_LEVEL_ERROR, .actor = "etcd"};
+static stats_etcd_t stats;
+static settings_t tls_settings = {.max_request_bytes = 128};
+static credential_t credential; /* of the port, of its CA and of its first client */
 
 /* ---- the services ---- */
 
@@ -94,11 +111,57 @@ static void call_step(call_t **slot, unsigned step, uint8_t number) {
 
 /* ---- the clients ---- */
 
-static void client_write(world_t *self, client_t *client, const void *data, size_t size) {
+static void client_decrypt(client_t *client, slice_t bytes) {
+    buffer_t plain = {0};
+    int reason = client->tls_ended ? 0 : tls_client_receive(client->ssl, bytes, &plain);
+    assert(!reason || reason >= SSL_AD_REASON_OFFSET); /* an alert from the server */
+    client->tls_ended |= reason != 0;
+    buffer_free(&plain);
+}
+
+static void client_read(client_t *client, unsigned batches) {
+    for (slice_t output; batches-- && (output = connection_output(client->connection)).size;) {
+        output.size = batches ? output.size : output.size / 2;
+        if (client->ssl)
+            client_decrypt(client, output);
+        connection_sent(client->connection, output.size);
+    }
+}
+
+static void encrypted_send(world_t *self, client_t *client) {
+    buffer_t bytes = {0};
+    tls_client_take(client->ssl, &bytes);
+    connection_receive(client->connection, (slice_t){bytes.data, bytes.size}, self->now_ms);
+    buffer_free(&bytes);
+}
+
+static void client_open(world_t *self, client_t *client) {
+    SSL_free(client->ssl);
+    *client = (client_t){.connection = connection_open(self->server, client, "::1", self->now_ms)};
+    if (!client->connection || !self->handshakes_left || client >= self->clients + TLS_CLIENTS)
+        return;
+    self->handshakes_left--;
+    client->ssl = tls_client_new(client == self->clients ? &credential : NULL);
+    client_decrypt(client, (slice_t){0});
+    encrypted_send(self, client);
+    client_read(client, UINT8_MAX);
+    encrypted_send(self, client);
+}
+
+static void raw_write(world_t *self, client_t *client, slice_t bytes) {
     if (!client->connection)
-        *client = (client_t){.connection = connection_open(self->server, client, self->now_ms)};
+        client_open(self, client);
     if (client->connection)
-        connection_receive(client->connection, (slice_t){data, size}, self->now_ms);
+        connection_receive(client->connection, bytes, self->now_ms);
+}
+
+static void client_write(world_t *self, client_t *client, const void *data, size_t size) {
+    raw_write(self, client, (slice_t){0});
+    if (!client->ssl)
+        raw_write(self, client, (slice_t){data, size});
+    else if (size && SSL_write(client->ssl, data, (int) size) > 0)
+        encrypted_send(self, client);
+    ERR_clear_error();
 }
 
 static void frame_write(world_t *self, client_t *client, uint8_t type, uint8_t flags, uint8_t id,
@@ -135,13 +198,10 @@ static void grpc_write(world_t *self, client_t *client, uint8_t choice) {
                 (slice_t){(const uint8_t *) "\0\0\0\0", 5});
 }
 
-static void client_read(client_t *client, unsigned batches) {
-    for (slice_t output; batches-- && (output = connection_output(client->connection)).size;)
-        connection_sent(client->connection, batches ? output.size : output.size / 2);
-}
-
 static void client_step(world_t *self, client_t *client, unsigned step, fuzz_input_t *in) {
-    if (step == STEP_BYTES) {
+    if (step == STEP_BYTES && client == &self->clients[TLS_CLIENTS - 1]) {
+        raw_write(self, client, fuzz_short(in));
+    } else if (step == STEP_BYTES) {
         slice_t bytes = fuzz_short(in);
         client_write(self, client, bytes.data, bytes.size);
     } else if (step == STEP_POST) {
@@ -185,23 +245,42 @@ static void step_take(world_t *self, fuzz_input_t *in) {
         turn(self);
 }
 
+static const certificates_t *certificates_get(void) {
+    static certificates_t *certificates;
+    if (certificates)
+        return certificates;
+    pem_files_t files = pem_files_new(&tls_settings);
+    credential = credential_new((credential_options_t){.names = "fuzzer,", .authority = true});
+    pem_chain_write(files.cert, &credential);
+    pem_chain_write(files.ca, &credential);
+    pem_key_write(files.key, &credential, NULL);
+    certificates = certificates_new(&tls_settings, &quiet, &stats, (uint64_t) time(NULL));
+    pem_files_close(&files);
+    return certificates;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static const settings_t settings = {.max_request_bytes = 128};
-    static const log_t log = {.level = LOG_LEVEL_ERROR, .actor = "etcd"};
-    static stats_etcd_t stats;
-    world_t self = {0};
+    fuzz_input_t in = {{data, size}};
+    bool tls = size >= 3 && memcmp(data, "TLS", 3) == 0;
+    (void) fuzz_bytes(&in, tls ? 3 : 0);
+    world_t self = {.handshakes_left = tls ? HANDSHAKES_MAX : 0};
     self.server = server_new(&(server_options_t){
         .handler = {&self, on_request, on_news, on_news, on_cancel},
-        .settings = &settings,
-        .log = &log,
+        .settings = tls ? &tls_settings : &settings,
+        .log = &quiet,
         .stats = &stats,
+        .certificates = tls ? certificates_get() : NULL,
         .memory_bytes = MEMORY_BYTES,
         .max_connections = CLIENTS - 1,
     });
     assert(self.server);
-    for (fuzz_input_t in = {{data, size}}; in.rest.size;)
+    server_set_logins_required(self.server, true);
+    while (in.rest.size)
         step_take(&self, &in);
     server_destroy(&self.server);
+    for (size_t i = 0; i < CLIENTS; i++)
+        SSL_free(self.clients[i].ssl);
     for (size_t i = 0; i < CALLS; i++)
         assert(!self.calls[i]);
     return 0;

@@ -8,7 +8,7 @@
 /* ---- one request ---- */
 
 #define BOUND_HEAD_BYTES ((size_t) 16 << 10) /* the path and all headers */
-#define BOUND_DEPTH 32u     /* nested messages; protobuf-c and jansson are recursive */
+#define BOUND_DEPTH 64u     /* nested messages; protobuf-c and jansson are recursive */
 #define BOUND_FIELDS 16384u /* a field takes up to 100 times its size once it is decoded */
 /* What a JSON request may take for names and spaces, beyond its keys and values in base64. */
 #define BOUND_JSON_EXTRA_BYTES ((size_t) 64 << 10)
@@ -32,7 +32,20 @@
 #define BOUND_STREAM_WINDOW_BYTES (1 << 20)
 #define BOUND_CONNECTION_WINDOW_BYTES (16 << 20)
 
+/* ---- TLS ---- */
+
+/* What a session adds to the estimated cost of its connection, and what its handshake adds to that.
+ * While a ClientHello is incomplete, OpenSSL has allocated the size that its header claims. */
+#define BOUND_TLS_BYTES ((size_t) 32 << 10)
+#define BOUND_HANDSHAKE_BYTES ((size_t) 64 << 10)
+#define BOUND_HELLO_BYTES ((size_t) 192 << 10)
+#define BOUND_HANDSHAKE_INPUT_BYTES ((size_t) 32 << 10) /* all that the client sends in it */
+/* Reading stops while this much encrypted output waits, because TLS responds to some records. */
+#define BOUND_TLS_OUTPUT_BYTES ((size_t) 128 << 10)
+
 /* ---- time ---- */
+
+#define BOUND_HANDSHAKE_MS 10000u
 
 /* For a new connection's greeting, for the headers of a request, and for a pause in its body. */
 #define BOUND_REQUEST_MS 30000u

@@ -61,7 +61,7 @@ static void call_end(stream_t *self, const problem_t *outcome) {
     assert(self->serving || self->ended);
     if (self->serving && is_timed(self))
         timing_add(&self->server->options.stats->took, clock_now_us() - self->began_us);
-    self->serving = false;
+    stream_set_serving(self, false);
     self->held = 0;
     stream_end(self, outcome);
     stream_account(self);
@@ -105,4 +105,9 @@ bool call_hold(call_t *self, size_t bytes) {
     stream->held = bytes;
     stream_account(stream);
     return true;
+}
+
+call_limits_t call_limits(const call_t *self) {
+    const server_t *server = ((const stream_t *) self)->server;
+    return (call_limits_t){server->max_connections, server->max_streams, server->budget.limit};
 }

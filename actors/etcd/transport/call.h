@@ -20,6 +20,10 @@
 
 /* A call with at least this many unsent bytes is congested. */
 #define CALL_CONGESTED_BYTES ((size_t) 256 << 10)
+/* The sizes of a call's texts, with their NUL. */
+#define CALL_TOKEN_BYTES 320u
+#define CALL_NAME_BYTES 65u
+#define CALL_PEER_BYTES 46u
 
 typedef enum {
     GRPC_OK = 0,
@@ -48,6 +52,16 @@ typedef struct call {
     uint64_t connection;  /* the same for all calls of a client's connection; never 0 or reused */
     uint64_t deadline_ms; /* when the transport will cancel the call; UINT64_MAX: never */
     void *data;           /* for the services; NULL at first */
+
+    /* Who is calling. None of this changes during a call. */
+    bool probe;     /* the call is the read behind /health, /readyz or /livez */
+    bool certified; /* the client has presented a certificate that is valid for --etcd-ca */
+    /* The certificate's CN. "" if it has none or several, or one that is too long or has a NUL. */
+    char common_name[CALL_NAME_BYTES];
+    /* From the metadata `token` or the header Authorization, without "Bearer ". "" if there is
+     * none, and "?" if it is too long or not printable ASCII. */
+    char token[CALL_TOKEN_BYTES];
+    char peer[CALL_PEER_BYTES]; /* the client's IP address */
 } call_t;
 
 /* What the transport asks of the services. `now_ms` is a monotonic clock. Any call_ function may be
@@ -91,5 +105,12 @@ void call_pause(call_t *self, bool paused);
  * again. Returns false, and changes nothing, if a larger number does not fit. The services then
  * fail the call with GRPC_RESOURCE_EXHAUSTED. */
 bool call_hold(call_t *self, size_t bytes);
+
+/* What all clients together may have. */
+typedef struct call_limits {
+    size_t connections, calls, bytes;
+} call_limits_t;
+
+call_limits_t call_limits(const call_t *self);
 
 #endif

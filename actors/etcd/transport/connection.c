@@ -1,10 +1,11 @@
-/* connection.c: admits a connection, chooses its protocol, and buffers its bytes.
+/* connection.c: admits a connection, chooses its protocol, and buffers and encrypts its bytes.
  *
  * Invariants
  *  1. New output is produced only when the previous output has been written. So the responses for a
  *     slow client wait in their streams, where the services see them as congestion.
  *  2. A connection that is closing or dead gives its protocol no input, and asks for no output.
  */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "actors/etcd/transport/internal.h"
@@ -16,7 +17,7 @@
 static void connection_account(connection_t *self) {
     size_t bytes = 0;
     if (!self->dead) {
-        bytes = self->in.size + self->out.size;
+        bytes = self->in.size + self->out.size + (self->tls ? tls_memory(self->tls) : 0);
         if (self->protocol && self->protocol->memory)
             bytes += self->protocol->memory(self);
     }
@@ -43,6 +44,12 @@ void connection_dismiss(connection_t *self) {
     connection_kill(self);
 }
 
+void connection_expire(connection_t *self) {
+    if (self->tls && connection_is_handshaking(self))
+        handshake_report(self, "the client did not finish it in time");
+    connection_dismiss(self);
+}
+
 /* ---- opening and closing ---- */
 
 /* Whether another connection fits, if necessary in place of the one that has been idle longest. */
@@ -59,7 +66,7 @@ static bool place_find(server_t *server) {
     return false;
 }
 
-connection_t *connection_open(server_t *server, void *socket, uint64_t now_ms) {
+connection_t *connection_open(server_t *server, void *socket, const char *peer, uint64_t now_ms) {
     server->now_ms = now_ms;
     bool surplus = !place_find(server);
     if (surplus && server->surplus_count == BOUND_SURPLUS_CONNECTIONS)
@@ -67,19 +74,21 @@ connection_t *connection_open(server_t *server, void *socket, uint64_t now_ms) {
     connection_t *self = malloc(sizeof *self);
     if (!self)
         return NULL;
+    uint64_t greeting_ms = server->options.certificates ? BOUND_HANDSHAKE_MS : BOUND_REQUEST_MS;
     *self = (connection_t){
         .server = server,
         .socket = socket,
         .id = ++server->last_connection_id,
-        .deadline_ms = now_ms + (surplus ? BOUND_LINGER_MS : BOUND_REQUEST_MS),
+        .deadline_ms = now_ms + (surplus ? BOUND_LINGER_MS : greeting_ms),
         .account = {.client_bytes = &self->client_bytes, .evict = connection_evict, .owner = self},
         .surplus = surplus,
     };
+    (void) snprintf(self->peer, sizeof self->peer, "%s", peer);
     TAILQ_INIT(&self->streams);
     TAILQ_INSERT_TAIL(&server->connections, self, link);
     connection_mark_idle(self);
     server->surplus_count += surplus;
-    server->budget.fixed += BOUND_CONNECTION_BYTES;
+    server->budget.fixed += server->connection_bytes;
     figure_set(&server->options.stats->connections, ++server->connection_count);
     return self;
 }
@@ -87,6 +96,10 @@ connection_t *connection_open(server_t *server, void *socket, uint64_t now_ms) {
 void connection_close(connection_t **pointer) {
     connection_t *self = *pointer;
     server_t *server = self->server;
+    /* A load balancer's check of the port sends nothing, and is not worth a report. */
+    if (self->tls && connection_is_handshaking(self))
+        handshake_report(self, "the client closed the connection; it may have rejected this node's "
+                               "certificate");
     connection_kill(self);
     if (self->protocol)
         self->protocol->close(self);
@@ -98,10 +111,11 @@ void connection_close(connection_t **pointer) {
     TAILQ_REMOVE(&server->changed, self, changed_link);
     TAILQ_REMOVE(&server->connections, self, link);
     server->surplus_count -= self->surplus;
-    server->budget.fixed -= BOUND_CONNECTION_BYTES;
+    server->budget.fixed -= server->connection_bytes;
     figure_set(&server->options.stats->connections, --server->connection_count);
     buffer_free(&self->in);
     buffer_free(&self->out);
+    tls_destroy(&self->tls);
     free(self);
     *pointer = NULL;
 }
@@ -113,10 +127,18 @@ void *connection_socket(const connection_t *self) {
 connection_state_t connection_state(const connection_t *self) {
     if (self->dead)
         return CONNECTION_DEAD;
+    size_t encrypted = self->tls ? tls_output(self->tls).size : 0;
     if (self->closing)
-        return self->out.size ? CONNECTION_READING : CONNECTION_FINISHED;
+        return self->out.size || encrypted ? CONNECTION_READING : CONNECTION_FINISHED;
+    if (encrypted >= BOUND_TLS_OUTPUT_BYTES)
+        return CONNECTION_WAITING;
     return !self->protocol || self->protocol->wants_input(self) ? CONNECTION_READING
                                                                 : CONNECTION_WAITING;
+}
+
+bool connection_is_handshaking(const connection_t *self) {
+    return self->server->options.certificates && !self->closing && !self->dead &&
+           (!self->tls || tls_state(self->tls) == TLS_HANDSHAKING);
 }
 
 /* ---- input ---- */
@@ -127,6 +149,8 @@ static void protocol_choose(connection_t *self, slice_t first) {
     bool http2 = memcmp(first.data, HTTP2_START, size) == 0;
     if (http2 && size < needed)
         return;
+    if (!self->tls && first.data[0] == TLS_HANDSHAKE_RECORD)
+        handshake_report(self, "this node has no --etcd-cert, so its URL must begin with http://");
     const protocol_t *protocol = http2 ? &protocol_http2 : &protocol_http1;
     if (protocol->open(self))
         self->protocol = protocol;
@@ -148,10 +172,7 @@ static void input_offer(connection_t *self, slice_t bytes) {
     self->dead |= rest.failed;
 }
 
-void connection_receive(connection_t *self, slice_t bytes, uint64_t now_ms) {
-    self->server->now_ms = now_ms;
-    if (self->closing || self->dead || !bytes.size)
-        return;
+static void plain_receive(connection_t *self, slice_t bytes) {
     if (self->in.size) {
         buffer_append(&self->in, bytes.data, bytes.size);
         bytes = (slice_t){self->in.data, self->in.size};
@@ -160,7 +181,32 @@ void connection_receive(connection_t *self, slice_t bytes, uint64_t now_ms) {
         self->dead = true;
     else
         input_offer(self, bytes);
+}
+
+static void encrypted_receive(connection_t *self, slice_t bytes) {
+    if (connection_is_handshaking(self))
+        handshake_receive(self, &bytes);
+    if (self->closing || self->dead)
+        return;
+    uint8_t record[TLS_RECORD_BYTES];
+    for (size_t size; !self->dead && (size = tls_read(self->tls, &bytes, record));)
+        plain_receive(self, (slice_t){record, size});
+    self->dead |= tls_state(self->tls) == TLS_ENDED;
+}
+
+void connection_receive(connection_t *self, slice_t bytes, uint64_t now_ms) {
+    server_t *server = self->server;
+    server->now_ms = now_ms;
+    if (self->closing || self->dead || !bytes.size)
+        return;
+    (server->options.certificates ? encrypted_receive : plain_receive)(self, bytes);
     connection_account(self);
+    /* A few bytes can start a handshake that takes much memory, so it must fit at once. */
+    if (connection_is_handshaking(self) &&
+        !budget_admit(&server->budget, &self->account, 0, now_ms)) {
+        server_refused(server, "refused a TLS handshake for lack of memory");
+        connection_kill(self);
+    }
     connection_mark_changed(self);
 }
 
@@ -180,7 +226,7 @@ static void output_produce(connection_t *self) {
     connection_account(self);
 }
 
-slice_t connection_output(connection_t *self) {
+static slice_t plain_output(connection_t *self) {
     if (self->protocol && self->out.size == 0 && !self->closing && !self->dead)
         output_produce(self);
     self->dead |= self->out.failed;
@@ -189,12 +235,40 @@ slice_t connection_output(connection_t *self) {
     return (slice_t){self->out.data + self->out_sent, self->out.size - self->out_sent};
 }
 
-void connection_sent(connection_t *self, size_t size) {
+static void plain_sent(connection_t *self, size_t size) {
     assert(size <= self->out.size - self->out_sent);
     self->out_sent += size;
     if (self->out_sent < self->out.size)
         return;
     self->out_sent = 0;
     buffer_reset(&self->out);
+}
+
+static void output_encrypt(connection_t *self) {
+    slice_t plain = plain_output(self);
+    tls_write(self->tls, plain);
+    plain_sent(self, plain.size);
+    if (self->out.capacity > KEPT_BYTES)
+        buffer_free(&self->out);
+    if (self->closing || self->dead)
+        tls_end(self->tls);
+    else
+        self->dead = tls_state(self->tls) == TLS_ENDED;
+    connection_account(self);
+}
+
+slice_t connection_output(connection_t *self) {
+    if (!self->tls)
+        return plain_output(self);
+    if (!tls_output(self->tls).size)
+        output_encrypt(self);
+    return tls_output(self->tls);
+}
+
+void connection_sent(connection_t *self, size_t size) {
+    if (self->tls)
+        tls_sent(self->tls, size);
+    else
+        plain_sent(self, size);
     connection_account(self);
 }

@@ -2,7 +2,8 @@
  *
  * A malicious web page can make a browser send requests here. Browsers add the header Origin to
  * every POST, and no page is served from this port, so each request with an Origin is refused. As
- * in drax-web, JSON is also served only under host names that an attacker cannot control.
+ * in drax-web, JSON is also served only under host names that an attacker cannot control. TLS makes
+ * that unnecessary, because the browser checks the name against the node's certificate.
  */
 #include "actors/etcd/transport/head.h"
 
@@ -59,12 +60,24 @@ static bool content_is_grpc(slice_t type) {
     return is(type, "application/grpc") || is(type, "application/grpc+proto");
 }
 
-static void host_read(head_t *self, slice_t value) {
-    if (value.size >= sizeof self->host) /* its start alone must not pass for an allowed name */
+/* Stores "?" for a value that would be cut, because its start alone must not pass for it. */
+static void text_read(char *out, size_t room, slice_t value) {
+    bool fits = value.size < room;
+    for (size_t i = 0; fits && i < value.size; i++)
+        fits = value.data[i] >= ' ' && value.data[i] <= '~';
+    if (!fits)
         value = (slice_t){(const uint8_t *) "?", 1};
     if (value.size)
-        memcpy(self->host, value.data, value.size);
-    self->host[value.size] = '\0';
+        memcpy(out, value.data, value.size);
+    out[value.size] = '\0';
+}
+
+static void token_read(head_t *self, slice_t value) {
+    static const char scheme[] = "Bearer ";
+    size_t size = strlen(scheme);
+    if (value.size >= size && is((slice_t){value.data, size}, scheme))
+        value = (slice_t){value.data + size, value.size - size};
+    text_read(self->token, sizeof self->token, value);
 }
 
 void head_add(head_t *self, slice_t name, slice_t value) {
@@ -74,7 +87,10 @@ void head_add(head_t *self, slice_t name, slice_t value) {
     } else if (is(name, ":path")) {
         self->route = route_find(value, &self->grpc_path);
     } else if (is(name, ":authority") || is(name, "host")) {
-        host_read(self, value);
+        text_read(self->host, sizeof self->host, value);
+    } else if (is(name, "token") || is(name, "grpc-metadata-token") ||
+               (is(name, "authorization") && !self->token[0])) {
+        token_read(self, value);
     } else if (is(name, "content-type")) {
         self->grpc_content = content_is_grpc(value);
     } else if (is(name, "grpc-timeout")) {
@@ -109,7 +125,7 @@ static unsigned json_check(const head_t *self, const settings_t *settings, probl
                    : refuse(problem, 405, GRPC_UNIMPLEMENTED, "this path needs the method GET");
     if (self->verb != VERB_POST)
         return refuse(problem, 405, GRPC_UNIMPLEMENTED, "this path needs the method POST");
-    if (self->host[0] && !http_host_allowed(self->host, settings))
+    if (self->host[0] && !settings->etcd_cert[0] && !http_host_allowed(self->host, settings))
         return refuse(problem, 421, GRPC_PERMISSION_DENIED,
                       "the JSON API is not served under this host name; use the node's IP address, "
                       "or name the host in the node's --http-host");

@@ -19,6 +19,7 @@ typedef struct head {
     bool has_origin, compressed, expects_continue, needs_leader, has_timeout;
     uint64_t timeout_ms, content_length;
     char host[LIMIT_ADDR_BYTES];
+    char token[CALL_TOKEN_BYTES];
 } head_t;
 
 /* Takes one header. The method and the path are given as HTTP/2's `:method` and `:path`. */

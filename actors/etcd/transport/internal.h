@@ -2,6 +2,7 @@
  *
  *   server.c          turns and timeouts
  *   connection.c      the bytes of a connection, and the choice of its protocol
+ *   handshake.c       admits a client by its TLS handshake
  *   http1.c, http2.c  from bytes to streams, and back
  *   requests.c        from the head and the body of a stream to the services
  *   call.c            from the services to the output of a stream
@@ -17,6 +18,7 @@
 #include "actors/etcd/transport/head.h"
 #include "actors/etcd/transport/jsonpb.h"
 #include "actors/etcd/transport/server.h"
+#include "actors/etcd/transport/tls.h"
 #include "broker/pack/pack.h"
 
 /* Each gRPC message starts with `compressed:u8 size:u32`, big-endian. */
@@ -35,9 +37,10 @@ typedef struct stream {
     call_t call; /* first, so that a call can be cast to its stream */
     server_t *server;
     connection_t *connection; /* NULL once the protocol has released the stream */
-    TAILQ_ENTRY(stream) sibling, due_link;
-    bool due;     /* it is in the server's list for the next turn */
-    bool serving; /* the services hold the call */
+    TAILQ_ENTRY(stream) sibling, due_link, unserved_link;
+    bool due;             /* it is in the server's list for the next turn */
+    bool serving;         /* the services hold the call */
+    uint64_t unserved_ms; /* when it joined the server's list of that name; UINT64_MAX: not in it */
     const route_t *route;
     format_t format;
     shape_t shape;
@@ -94,16 +97,19 @@ struct connection {
     server_t *server;
     void *socket;
     uint64_t id;
+    char peer[CALL_PEER_BYTES];
+    tls_t *tls;                 /* NULL without TLS, and until the client's first bytes */
     const protocol_t *protocol; /* NULL until the first bytes show which it is */
     void *session;              /* the protocol's state */
     TAILQ_HEAD(, stream) streams;
+    size_t serving_count; /* of these, how many the services hold */
     TAILQ_ENTRY(connection) link, changed_link, idle_link;
     bool changed, idle; /* whether it is in these lists of the server */
     uint64_t idle_ms;
     uint64_t deadline_ms; /* it is closed at this time; UINT64_MAX: never */
 
-    buffer_t in; /* what the protocol has not taken yet */
-    buffer_t out;
+    buffer_t in;  /* what the protocol has not taken yet */
+    buffer_t out; /* before encryption */
     size_t out_sent;
     account_t account;
     size_t client_bytes;
@@ -117,18 +123,38 @@ struct server {
     server_options_t options;
     uint64_t now_ms, sweep_ms, warning_ms;
     budget_t budget;
+    size_t connection_bytes; /* the estimated cost of each */
     size_t max_connections, max_streams;
     size_t connection_count, surplus_count, stream_count, due_count;
     uint64_t last_connection_id;
     TAILQ_HEAD(, connection) connections, changed;
-    TAILQ_HEAD(, connection) idle; /* those without streams, the longest idle first */
+    /* What the services do not hold waits for its client, and may belong to no user. So it makes
+     * room for newcomers, the oldest first. */
+    TAILQ_HEAD(, connection) idle;
+    TAILQ_HEAD(, stream) unserved;
     TAILQ_HEAD(, stream) due;
+    bool logins_required;
+    struct {
+        uint64_t until_ms;
+        unsigned logged;
+        size_t suppressed; /* since the last line */
+    } handshake_log;
 };
 
 /* ---- connection.c ---- */
 
 /* Says goodbye, and asks for the connection to be closed. */
 void connection_dismiss(connection_t *self);
+/* Dismisses a connection whose deadline has passed. */
+void connection_expire(connection_t *self);
+
+/* ---- handshake.c ---- */
+
+/* Takes the client's part of the handshake from the front of `*bytes`. If the handshake fails, the
+ * connection is closing or dead. */
+void handshake_receive(connection_t *connection, slice_t *bytes);
+/* Counts a failed handshake, and logs it unless too many have been logged recently. */
+void handshake_report(connection_t *connection, const char *why);
 
 /* ---- requests.c ---- */
 
@@ -143,13 +169,16 @@ void requests_deliver(stream_t *self);
 void server_refused(server_t *self, const char *what);
 void server_evicted(server_t *self, const char *what);
 void connection_mark_changed(connection_t *self);
-/* Updates whether the connection is in the server's list of idle connections. */
+/* Updates whether the connection is in the server's list of idle connections, and moves it last. */
 void connection_mark_idle(connection_t *self);
 
 stream_t *stream_new(connection_t *connection);
 /* The protocol is done with the stream. It is freed now, or after its call has been cancelled. */
 void stream_release(stream_t *self);
 void stream_free(stream_t *self);
+void stream_set_serving(stream_t *self, bool serving);
+/* Aborts the stream that has been unserved longest, if for BOUND_GRACE_MS. False if there is none. */
+bool stream_displace(server_t *server);
 /* Makes the next turn look at the stream. */
 void stream_wake(stream_t *self);
 /* Takes the first stream that is due. There must be one. */

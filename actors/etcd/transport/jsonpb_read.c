@@ -110,6 +110,18 @@ static bool bytes_read(reader_t *self, const ProtobufCFieldDescriptor *field, co
            field_refuse(self, field, "a string in base64");
 }
 
+/* jansson has refused a string that has a NUL or is not UTF-8. */
+static bool string_read(reader_t *self, const ProtobufCFieldDescriptor *field, const json_t *value,
+                        char **out) {
+    if (!json_is_string(value))
+        return field_refuse(self, field, "a string");
+    size_t size = json_string_length(value) + 1;
+    *out = reader_alloc(self, size);
+    if (*out)
+        memcpy(*out, json_string_value(value), size);
+    return *out != NULL;
+}
+
 static ProtobufCMessage *message_read(reader_t *self, const ProtobufCMessageDescriptor *type,
                                       const json_t *object);
 
@@ -128,8 +140,10 @@ static bool value_read(reader_t *self, const ProtobufCFieldDescriptor *field, co
                field_refuse(self, field, "the name or number of a known value");
     case PROTOBUF_C_TYPE_BYTES:
         return bytes_read(self, field, value, out);
+    case PROTOBUF_C_TYPE_STRING:
+        return string_read(self, field, value, out);
     default:
-        assert(field->type == PROTOBUF_C_TYPE_MESSAGE); /* no request has a string */
+        assert(field->type == PROTOBUF_C_TYPE_MESSAGE);
         if (!json_is_object(value))
             return field_refuse(self, field, "an object");
         *(ProtobufCMessage **) out = message_read(self, field->descriptor, value);

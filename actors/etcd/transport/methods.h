@@ -57,7 +57,11 @@
     ROW(DEFRAGMENT, defragment, UNARY, Empty, empty, "/etcdserverpb.Maintenance/Defragment",       \
         "/maintenance/defragment")                                                                 \
     ROW(MOVE_LEADER, move_leader, UNARY, MoveLeaderRequest, move_leader_request,                   \
-        "/etcdserverpb.Maintenance/MoveLeader", "/maintenance/transfer-leadership")
+        "/etcdserverpb.Maintenance/MoveLeader", "/maintenance/transfer-leadership")                \
+    ROW(AUTHENTICATE, authenticate, UNARY, AuthenticateRequest, authenticate_request,              \
+        "/etcdserverpb.Auth/Authenticate", "/auth/authenticate")                                   \
+    ROW(AUTH_STATUS, auth_status, UNARY, Empty, empty, "/etcdserverpb.Auth/AuthStatus",            \
+        "/auth/status")
 
 typedef enum {
 #define ROW(id, ...) ETCD_METHOD_##id,

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 
 #include "actors/etcd/transport/bounds.h"
+#include "broker/base/utf8.h"
 
 typedef struct check {
     size_t fields; /* so far, in all nested messages */
@@ -64,6 +65,14 @@ static bool packed_check(check_t *self, const ProtobufCFieldDescriptor *field, s
     return true;
 }
 
+/* protobuf-c makes a C string of it, which a NUL would cut short. */
+static bool string_check(check_t *self, const ProtobufCFieldDescriptor *field, slice_t text) {
+    if (!memchr(text.data, '\0', text.size) && utf8_valid(text.data, text.size))
+        return true;
+    return problem_set(self->problem, GRPC_INVALID_ARGUMENT,
+                       "drax: the field %s must be UTF-8 without NUL", field->name);
+}
+
 static bool message_check(check_t *self, const ProtobufCMessageDescriptor *type, slice_t rest,
                           unsigned depth);
 
@@ -79,6 +88,8 @@ static bool value_check(check_t *self, const ProtobufCFieldDescriptor *field, ui
         return malformed(self->problem);
     if (field->type == PROTOBUF_C_TYPE_MESSAGE)
         return message_check(self, field->descriptor, content, depth + 1);
+    if (field->type == PROTOBUF_C_TYPE_STRING)
+        return string_check(self, field, content);
     return !number || packed_check(self, field, content);
 }
 

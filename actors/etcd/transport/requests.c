@@ -25,13 +25,13 @@ static void constant_reply(stream_t *self, const char *body, size_t size) {
     stream_end(self, &(problem_t){.code = GRPC_OK});
 }
 
-static bool room_check(stream_t *self, problem_t *problem) {
+static bool room_check(stream_t *self, bool fits, problem_t *problem) {
     server_t *server = self->server;
     if (self->connection->surplus)
         return problem_set(problem, GRPC_UNAVAILABLE,
                            "drax: too many connections; this node allows %zu",
                            server->max_connections);
-    if (server->stream_count <= server->max_streams)
+    if (fits)
         return true;
     server_refused(server, "refused a call, because too many are open");
     return problem_set(problem, GRPC_RESOURCE_EXHAUSTED,
@@ -64,6 +64,8 @@ static bool route_follow(stream_t *self, const head_t *head, problem_t *problem)
     self->shape = route->shape;
     self->call.method = route->method;
     self->call.needs_leader = head->needs_leader || route->kind == ROUTE_READY;
+    self->call.probe = route_is_probe(route);
+    memcpy(self->call.token, head->token, sizeof head->token);
     if (head->has_timeout)
         self->call.deadline_ms = self->server->now_ms + head->timeout_ms;
     return true;
@@ -71,6 +73,8 @@ static bool route_follow(stream_t *self, const head_t *head, problem_t *problem)
 
 stream_t *requests_begin(connection_t *connection, const head_t *head) {
     server_t *server = connection->server;
+    bool fits = server->stream_count < server->max_streams ||
+                (!connection->surplus && stream_displace(server));
     if (server->stream_count >= server->max_streams + BOUND_SURPLUS_CALLS) {
         server_refused(server, "refused a call, because too many are open");
         return NULL;
@@ -82,7 +86,8 @@ stream_t *requests_begin(connection_t *connection, const head_t *head) {
     self->format = head_is_grpc(head) ? FORMAT_GRPC : FORMAT_JSON;
     self->bodiless = head->verb == VERB_HEAD;
     self->http_status = head_check(head, server->options.settings, &problem);
-    if (self->http_status || !room_check(self, &problem) || !route_follow(self, head, &problem))
+    if (self->http_status || !room_check(self, fits, &problem) ||
+        !route_follow(self, head, &problem))
         stream_end(self, &problem);
     return self;
 }
@@ -198,7 +203,7 @@ static bool frame_deliver(stream_t *self, const frame_t *frame, problem_t *probl
     /* Many small fields take more memory than was admitted for their bytes. */
     if (self->arena.bytes > 2 * frame->size + BOUND_SMALL_BYTES && !stream_admit(self, 0))
         return problem_no_memory(problem);
-    self->serving = true;
+    stream_set_serving(self, true);
     handler->request(handler->self, &self->call, request, self->server->now_ms);
     return true;
 }

@@ -18,13 +18,7 @@ static const route_t methods[] = {
      .request = &etcd__##message##__descriptor},
     ETCD_METHODS(ROW)
 #undef ROW
-    /* Clients that were given a password go on without one if they get this error. */
-    {.kind = ROUTE_REFUSED,
-     .grpc_path = "/etcdserverpb.Auth/Authenticate",
-     .json_path = "/auth/authenticate",
-     .code = GRPC_FAILED_PRECONDITION,
-     .text = "etcdserver: authentication is not enabled"},
-    REFUSED("Auth/", "/auth/", "etcd's users and roles are not supported; see `drax-cli user`"),
+        REFUSED("Auth/", "/auth/", "etcd's users and roles are not supported; see `drax-cli user`"),
     REFUSED("Cluster/", "/cluster/member/",
             "members cannot be changed through the etcd API; use `drax-cli member`"),
     REFUSED("Maintenance/Snapshot", "/maintenance/snapshot",

@@ -10,18 +10,21 @@ static size_t smaller(size_t a, size_t b) {
 }
 
 server_t *server_new(const server_options_t *options) {
+    assert(!options->certificates == !options->settings->etcd_cert[0]);
     server_t *self = calloc(1, sizeof *self);
     if (!self)
         return NULL;
     size_t memory = smaller(options->memory_bytes, INT32_MAX); /* gRPC's limit for a message */
     self->options = *options;
-    self->max_connections = smaller(options->max_connections, memory / 2 / BOUND_CONNECTION_BYTES);
+    self->connection_bytes = BOUND_CONNECTION_BYTES + (options->certificates ? BOUND_TLS_BYTES : 0);
+    self->max_connections = smaller(options->max_connections, memory / 2 / self->connection_bytes);
     self->max_streams = memory / 4 / BOUND_CALL_BYTES;
     budget_init(&self->budget, memory);
     TAILQ_INIT(&self->connections);
     TAILQ_INIT(&self->changed);
     TAILQ_INIT(&self->idle);
     TAILQ_INIT(&self->due);
+    TAILQ_INIT(&self->unserved);
     return self;
 }
 
@@ -37,6 +40,10 @@ void server_destroy(server_t **pointer) {
     *pointer = NULL;
 }
 
+void server_set_logins_required(server_t *self, bool required) {
+    self->logins_required = required;
+}
+
 /* ---- timeouts ---- */
 
 static void stream_sweep(stream_t *stream, uint64_t now_ms) {
@@ -50,18 +57,32 @@ static void stream_sweep(stream_t *stream, uint64_t now_ms) {
         stream_end(stream, &stalled);
 }
 
+/* When the first certificate of a connected client expires, or 0 if none has presented one. */
+static uint64_t client_expiry_s(const server_t *self) {
+    const connection_t *connection;
+    uint64_t first_s = 0;
+    TAILQ_FOREACH(connection, &self->connections, link) {
+        uint64_t its_s = connection->tls ? tls_identity(connection->tls)->expiry_s : 0;
+        if (its_s && (!first_s || its_s < first_s))
+            first_s = its_s;
+    }
+    return first_s;
+}
+
 static void server_sweep(server_t *self) {
     connection_t *connection;
     stream_t *stream;
     self->sweep_ms = self->now_ms + BOUND_SWEEP_MS;
     TAILQ_FOREACH(connection, &self->connections, link) {
         if (self->now_ms >= connection->deadline_ms)
-            connection_dismiss(connection);
+            connection_expire(connection);
         TAILQ_FOREACH(stream, &connection->streams, sibling) {
             stream_sweep(stream, self->now_ms);
         }
     }
     budget_trim(&self->budget, self->now_ms);
+    if (self->options.certificates)
+        figure_set(&self->options.stats->client_expiry_s, client_expiry_s(self));
 }
 
 /* ---- turns ---- */
@@ -74,7 +95,7 @@ static void stream_turn(server_t *self, stream_t *stream) {
             handler->drained(handler->self, &stream->call, self->now_ms);
     }
     if (stream->serving && stream->ended) {
-        stream->serving = false;
+        stream_set_serving(stream, false);
         stream->held = 0;
         handler->cancel(handler->self, &stream->call, self->now_ms);
     }

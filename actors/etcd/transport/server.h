@@ -1,10 +1,10 @@
 /* server.h: the protocols of the etcd port. Bytes from clients become calls, and responses become
  * bytes for clients.
  *
- * It knows no socket, and reads the clock only for metrics. So the bytes may come from TCP, from
- * TLS or from a test. In each turn, its owner calls connection_receive with what has arrived, and
- * then server_turn. For each connection from server_next_changed, it then writes the output and
- * follows connection_state.
+ * It knows no socket, and reads the clock only for metrics and to check certificates. So the bytes
+ * may come from TCP or from a test. In each turn, its owner calls connection_receive with what has
+ * arrived, and then server_turn. For each connection from server_next_changed, it then writes the
+ * output and follows connection_state.
  *
  * The services are called only from server_turn and server_destroy.
  */
@@ -12,6 +12,7 @@
 #define DRAX_ACTORS_ETCD_SERVER_H
 
 #include "actors/etcd/transport/call.h"
+#include "actors/etcd/transport/certificates.h"
 #include "broker/config/config.h"
 #include "broker/log.h"
 #include "broker/pack/payload.h"
@@ -26,14 +27,19 @@ typedef struct server_options {
     const settings_t *settings;
     const log_t *log;
     stats_etcd_t *stats;
-    size_t memory_bytes;    /* for connections, calls and their buffers */
-    size_t max_connections; /* the memory may allow fewer */
+    const certificates_t *certificates; /* NULL exactly if the settings name no certificate */
+    size_t memory_bytes;                /* for connections, calls and their buffers */
+    size_t max_connections;             /* the memory may allow fewer */
 } server_options_t;
 
 /* NULL if memory has run out. */
 server_t *server_new(const server_options_t *options);
 /* Closes the remaining connections, and cancels their calls. */
 void server_destroy(server_t **self);
+
+/* Tells whether the services demand a login. Until they do, --etcd-ca is all that keeps strangers
+ * out, so a handshake then needs a client certificate. */
+void server_set_logins_required(server_t *self, bool required);
 
 /* Delivers requests and news to the services, and prepares the output of their responses. */
 void server_turn(server_t *self, uint64_t now_ms);
@@ -57,13 +63,15 @@ typedef enum {
 } connection_state_t;
 
 /* Returns a new connection that remembers `socket` for its owner, or NULL if the client must be
- * turned away without a response. */
-connection_t *connection_open(server_t *server, void *socket, uint64_t now_ms);
+ * turned away without a response. `peer` is the client's IP address. */
+connection_t *connection_open(server_t *server, void *socket, const char *peer, uint64_t now_ms);
 /* Frees the connection. Its calls are cancelled in the next turn. */
 void connection_close(connection_t **self);
 
 void *connection_socket(const connection_t *self);
 connection_state_t connection_state(const connection_t *self);
+/* Whether its next input belongs to a TLS handshake, which can take milliseconds of CPU time. */
+bool connection_is_handshaking(const connection_t *self);
 
 /* Takes all of `bytes`. */
 void connection_receive(connection_t *self, slice_t bytes, uint64_t now_ms);

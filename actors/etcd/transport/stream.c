@@ -43,14 +43,30 @@ void connection_mark_changed(connection_t *self) {
 }
 
 void connection_mark_idle(connection_t *self) {
-    bool idle = TAILQ_EMPTY(&self->streams) && !self->dead && !self->surplus;
-    if (idle && !self->idle) {
-        self->idle_ms = self->server->now_ms;
-        TAILQ_INSERT_TAIL(&self->server->idle, self, idle_link);
-    } else if (!idle && self->idle) {
+    if (self->idle)
         TAILQ_REMOVE(&self->server->idle, self, idle_link);
+    self->idle = !self->serving_count && !self->dead && !self->surplus;
+    self->idle_ms = self->server->now_ms;
+    if (self->idle)
+        TAILQ_INSERT_TAIL(&self->server->idle, self, idle_link);
+}
+
+static void unserved_set(stream_t *self, bool unserved) {
+    if (self->unserved_ms != UINT64_MAX)
+        TAILQ_REMOVE(&self->server->unserved, self, unserved_link);
+    self->unserved_ms = unserved ? self->server->now_ms : UINT64_MAX;
+    if (unserved)
+        TAILQ_INSERT_TAIL(&self->server->unserved, self, unserved_link);
+}
+
+void stream_set_serving(stream_t *self, bool serving) {
+    connection_t *connection = self->connection;
+    if (connection && serving != self->serving) {
+        connection->serving_count = connection->serving_count + serving - self->serving;
+        connection_mark_idle(connection);
+        unserved_set(self, !serving);
     }
-    self->idle = idle;
+    self->serving = serving;
 }
 
 void stream_wake(stream_t *self) {
@@ -117,7 +133,7 @@ static void stream_evict(void *owner) {
     stream_t *self = owner;
     server_evicted(self->server, "cancelled a slow call to free memory");
     self->evicted = true;
-    self->broken = self->responding;
+    self->broken |= self->responding;
     output_drop(self);
     /* A success that the client has not seen yet is replaced. */
     self->ended = false;
@@ -126,6 +142,16 @@ static void stream_evict(void *owner) {
 }
 
 /* ---- lifetime ---- */
+
+/* The texts are copied, because a call can outlive its connection. */
+static void caller_set(call_t *call, const connection_t *connection) {
+    memcpy(call->peer, connection->peer, sizeof call->peer);
+    if (!connection->tls)
+        return;
+    const tls_identity_t *identity = tls_identity(connection->tls);
+    call->certified = identity->certified;
+    memcpy(call->common_name, identity->common_name, sizeof call->common_name);
+}
 
 stream_t *stream_new(connection_t *connection) {
     server_t *server = connection->server;
@@ -140,12 +166,15 @@ stream_t *stream_new(connection_t *connection) {
                     .evict = stream_evict,
                     .owner = self},
         .began_us = clock_now_us(),
+        .unserved_ms = UINT64_MAX,
         .input_ms = server->now_ms,
         .outcome = {.code = GRPC_CANCELLED},
     };
+    caller_set(&self->call, connection);
     STAILQ_INIT(&self->out);
     TAILQ_INSERT_TAIL(&connection->streams, self, sibling);
     connection_mark_idle(connection);
+    unserved_set(self, true);
     server->budget.fixed += BOUND_CALL_BYTES;
     figure_set(&server->options.stats->streams, ++server->stream_count);
     return self;
@@ -166,7 +195,9 @@ void stream_free(stream_t *self) {
 void stream_release(stream_t *self) {
     connection_t *connection = self->connection;
     TAILQ_REMOVE(&connection->streams, self, sibling);
+    connection->serving_count -= self->serving;
     connection_mark_idle(connection);
+    unserved_set(self, false);
     self->connection = NULL;
     self->ended = true;
     input_drop(self);
@@ -176,6 +207,25 @@ void stream_release(stream_t *self) {
         stream_wake(self);
     else
         stream_free(self);
+}
+
+bool stream_displace(server_t *server) {
+    static const problem_t displaced = {GRPC_UNAVAILABLE, "drax: too many calls are open"};
+    stream_t *self = TAILQ_FIRST(&server->unserved);
+    if (!self || server->now_ms < self->unserved_ms + BOUND_GRACE_MS)
+        return false;
+    connection_t *connection = self->connection;
+    server_evicted(server,
+                   "cancelled a call that waited for its client, because too many are open");
+    unserved_set(self, false);
+    /* Only a reset is sure to end it, and only if the client reads from its socket. */
+    self->broken = true;
+    stream_end(self, &displaced);
+    stream_wake(self);
+    connection->dead |=
+        connection->out.size || (connection->tls && tls_output(connection->tls).size);
+    connection_mark_changed(connection);
+    return true;
 }
 
 /* ---- input ---- */

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 #define EMPTY_MESSAGE "\0\0\0\0\0"
 
@@ -60,26 +61,57 @@ void port_reply(port_t *self, call_t *call, size_t size) {
 
 /* ---- the port ---- */
 
-int port_setup(void **state) {
-    port_t *self = *state = calloc(1, sizeof *self);
+static void log_keep(void *hint, log_level_t level, const char *actor, const char *text) {
+    (void) level;
+    (void) actor;
+    port_t *self = hint;
+    size_t used = strlen(self->logged);
+    (void) snprintf(self->logged + used, sizeof self->logged - used, "%s\n", text);
+}
+
+static port_t *port_new(void) {
+    port_t *self = calloc(1, sizeof *self);
     assert(self);
     self->now_ms = 1000;
     self->settings.max_request_bytes = PORT_REQUEST_BYTES;
     strcpy(self->settings.http_host, "db.example");
-    self->log = (log_t){.level = LOG_LEVEL_ERROR, .actor = "etcd"};
+    self->log = (log_t){.level = LOG_LEVEL_INFO, .actor = "etcd", .sink = log_keep, .hint = self};
+    return self;
+}
+
+static int port_start(port_t *self) {
     self->server = server_new(&(server_options_t){
         .handler = {self, on_request, on_requests_ended, on_drained, on_cancel},
         .settings = &self->settings,
         .log = &self->log,
         .stats = &self->stats,
+        .certificates = self->certificates,
         .memory_bytes = PORT_MEMORY_BYTES,
         .max_connections = PORT_MAX_CONNECTIONS,
     });
     return self->server ? 0 : -1;
 }
 
+int port_setup(void **state) {
+    return port_start(*state = port_new());
+}
+
+int port_setup_tls(void **state) {
+    port_t *self = *state = port_new();
+    self->authority = credential_new((credential_options_t){.names = "ca,", .authority = true});
+    self->own = credential_new((credential_options_t){.issuer = &self->authority, .names = "m1,"});
+    self->files = pem_files_new(&self->settings);
+    pem_chain_write(self->files.ca, &self->authority);
+    pem_chain_write(self->files.cert, &self->own);
+    pem_key_write(self->files.key, &self->own, NULL);
+    self->certificates =
+        certificates_new(&self->settings, &self->log, &self->stats, (uint64_t) time(NULL));
+    return self->certificates ? port_start(self) : -1;
+}
+
 static void client_free(client_t *self) {
     nghttp2_session_del(self->session);
+    SSL_free(self->ssl);
     for (exchange_t *exchange = self->exchanges, *next; exchange; exchange = next) {
         next = exchange->next;
         buffer_free(&exchange->upload);
@@ -97,29 +129,53 @@ int port_teardown(void **state) {
         next = client->next;
         client_free(client);
     }
+    if (self->certificates) {
+        certificates_destroy(&self->certificates);
+        pem_files_close(&self->files);
+        credential_free(&self->own);
+        credential_free(&self->authority);
+    }
     free(self);
     return 0;
 }
 
-/* Each of these two returns whether any bytes have moved. */
+/* Each of these three returns whether any bytes have moved. */
+static bool client_send(client_t *self, slice_t bytes) {
+    buffer_t encrypted = {0};
+    if (self->ssl) {
+        assert_true(!bytes.size || SSL_write(self->ssl, bytes.data, (int) bytes.size) > 0);
+        tls_client_take(self->ssl, &encrypted);
+        bytes = (slice_t){encrypted.data, encrypted.size};
+    }
+    connection_receive(self->connection, bytes, self->port->now_ms);
+    buffer_free(&encrypted);
+    return bytes.size > 0;
+}
+
 static bool client_upload(client_t *self) {
-    const uint8_t *data;
-    if (!self->session || connection_state(self->connection) != CONNECTION_READING)
+    const uint8_t *data = NULL;
+    if (connection_state(self->connection) != CONNECTION_READING)
         return false;
-    ssize_t size = nghttp2_session_mem_send(self->session, &data);
+    ssize_t size = self->session ? nghttp2_session_mem_send(self->session, &data) : 0;
     assert_true(size >= 0);
-    connection_receive(self->connection, (slice_t){data, (size_t) size}, self->port->now_ms);
-    return size > 0;
+    return client_send(self, (slice_t){data, (size_t) size});
 }
 
 static bool client_download(client_t *self) {
-    slice_t output = connection_output(self->connection);
+    slice_t output = connection_output(self->connection), plain = output;
     if (self->stalled || !output.size)
         return false;
+    buffer_t decrypted = {0};
+    if (self->ssl) {
+        int error = tls_client_receive(self->ssl, output, &decrypted);
+        self->tls_error = self->tls_error ? self->tls_error : error;
+        plain = (slice_t){decrypted.data, decrypted.size};
+    }
     if (self->session)
-        assert_true(nghttp2_session_mem_recv(self->session, output.data, output.size) >= 0);
+        assert_true(nghttp2_session_mem_recv(self->session, plain.data, plain.size) >= 0);
     else
-        buffer_append(&self->received, output.data, output.size);
+        buffer_append(&self->received, plain.data, plain.size);
+    buffer_free(&decrypted);
     connection_sent(self->connection, output.size);
     return true;
 }
@@ -152,7 +208,15 @@ client_t *client_new(port_t *port) {
     assert(self);
     *self = (client_t){.next = port->clients, .port = port};
     port->clients = self;
-    self->connection = connection_open(port->server, self, port->now_ms);
+    self->connection = connection_open(port->server, self, "192.0.2.7", port->now_ms);
+    port_run(port);
+    return self;
+}
+
+client_t *client_new_tls(port_t *port, SSL *ssl) {
+    client_t *self = client_new(port);
+    self->ssl = ssl;
+    assert_int_equal(tls_client_receive(ssl, (slice_t){0}, &self->received), 0);
     port_run(port);
     return self;
 }
@@ -164,8 +228,7 @@ void client_vanish(client_t *self) {
 
 void client_write(client_t *self, const char *text) {
     assert_non_null(self->connection);
-    connection_receive(self->connection, (slice_t){(const uint8_t *) text, strlen(text)},
-                       self->port->now_ms);
+    client_send(self, (slice_t){(const uint8_t *) text, strlen(text)});
     port_run(self->port);
 }
 

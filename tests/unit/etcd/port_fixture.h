@@ -14,6 +14,7 @@
 #include "actors/etcd/transport/bounds.h"
 #include "actors/etcd/transport/server.h"
 #include "broker/pack/pack.h"
+#include "tests/unit/etcd/tls_client.h"
 
 #define PORT_MEMORY_BYTES ((size_t) 4 << 20)
 #define PORT_MAX_CONNECTIONS 8u
@@ -25,8 +26,14 @@ typedef struct port {
     settings_t settings;
     stats_etcd_t stats;
     log_t log;
+    char logged[4096]; /* the lines of the log; a test may empty it */
     uint64_t now_ms;
     struct client *clients;
+
+    /* Only with TLS. `authority` has issued the port's certificate, and is its --etcd-ca. */
+    certificates_t *certificates;
+    pem_files_t files;
+    credential_t authority, own;
 
     /* What the services have been told. */
     call_t *call; /* of the last request */
@@ -43,6 +50,8 @@ typedef struct client {
     nghttp2_session *session; /* only in HTTP/2 */
     struct exchange *exchanges;
     bool goaway;
+    SSL *ssl;      /* only with TLS */
+    int tls_error; /* the first result of tls_client_receive that was not 0 */
 } client_t;
 
 /* An HTTP/2 stream, from the client's side. */
@@ -64,6 +73,8 @@ typedef struct exchange {
 int port_setup(void **state);
 int port_teardown(void **state);
 #define PORT_TEST(name) cmocka_unit_test_setup_teardown(name, port_setup, port_teardown)
+int port_setup_tls(void **state);
+#define TLS_TEST(name) cmocka_unit_test_setup_teardown(name, port_setup_tls, port_teardown)
 
 /* Takes turns and moves bytes until nothing more happens. The functions below end with this. */
 void port_run(port_t *self);
@@ -75,6 +86,8 @@ void port_reply(port_t *self, call_t *call, size_t size);
 
 /* The fixture frees its clients and their exchanges. */
 client_t *client_new(port_t *port);
+/* A client that speaks through `ssl`, which it then owns. Its handshake is over, or has failed. */
+client_t *client_new_tls(port_t *port, SSL *ssl);
 void client_vanish(client_t *self);
 
 void client_write(client_t *self, const char *text);

@@ -43,7 +43,6 @@ static void bad_requests_never_reach_the_services(void **state) {
         {"/etcdserverpb.Cluster/MemberAdd", "", 0, false, "drax-cli member"},
         {"/etcdserverpb.Maintenance/Snapshot", "", 0, false, "drax-cli snapshot save"},
         {"/etcdserverpb.Auth/UserAdd", "", 0, false, "drax-cli user"},
-        {"/etcdserverpb.Auth/Authenticate", "", 0, false, "9\ngrpc-message: etcdserver: authen"},
     };
     port_t *port = *state;
     client_t *client = client_new(port);
@@ -161,6 +160,59 @@ static void calls_are_limited(void **state) {
     assert_int_equal(port->requests, PORT_MAX_CALLS + 1);
 }
 
+static void a_call_that_sends_nothing_makes_room(void **state) {
+    port_t *port = *state;
+    client_t *clients[] = {client_new(port), client_new(port), client_new(port)};
+    exchange_t *watch = exchange_watch(clients[0]);
+    exchange_t *oldest = exchange_new(clients[1], "/etcdserverpb.Watch/Watch", NULL, NULL);
+    for (unsigned i = 2; i < PORT_MAX_CALLS; i++)
+        exchange_new(clients[i % 2], "/etcdserverpb.Watch/Watch", NULL, NULL);
+    assert_contains(exchange_put(clients[2])->headers, "too many open calls");
+    port_wait(port, BOUND_GRACE_MS);
+    exchange_put(clients[2]);
+    assert_true(port->requests == 2 && oldest->closed && !watch->closed);
+    assert_int_equal(figure_get(&port->stats.streams), PORT_MAX_CALLS);
+}
+
+static void a_connection_whose_calls_send_nothing_is_idle(void **state) {
+    port_t *port = *state;
+    for (unsigned i = 1; i < PORT_MAX_CONNECTIONS; i++)
+        exchange_watch(client_new(port));
+    client_t *silent = client_new(port);
+    exchange_new(silent, "/etcdserverpb.Watch/Watch", NULL, NULL);
+    port_wait(port, BOUND_GRACE_MS);
+    exchange_put(client_new(port));
+    assert_true(!silent->connection && port->requests == PORT_MAX_CONNECTIONS && !port->cancelled);
+}
+
+static void the_token_stays_with_its_call(void **state) {
+    static char too_long[CALL_TOKEN_BYTES + 1];
+    memset(too_long, 'x', CALL_TOKEN_BYTES);
+    const char *const cases[][3] = {
+        {"token", "a.1", "a.1"},
+        {"authorization", "b.2", "b.2"},
+        {"authorization", "bearer c", "c"},
+        {"grpc-metadata-token", "d", "d"},
+        {"other", "e", ""},
+        {"token", "f\tg", "?"},
+        {"token", too_long + 1, too_long + 1},
+        {"token", too_long, "?"},
+    };
+    port_t *port = *state;
+    client_t *client = client_new(port);
+    const call_t *calls[sizeof cases / sizeof *cases];
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        exchange_write(exchange_new(client, "/etcdserverpb.Watch/Watch", cases[i][0], cases[i][1]),
+                       "\0\0\0\0", 5, false);
+        calls[i] = port->call;
+    }
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        assert_string_equal(calls[i]->token, cases[i][2]);
+        assert_string_equal(calls[i]->peer, "192.0.2.7");
+        assert_false(calls[i]->certified || calls[i]->probe);
+    }
+}
+
 static exchange_t *stalled_reply(client_t *client, size_t size) {
     exchange_t *exchange = exchange_put(client);
     exchange->stalled = true;
@@ -246,6 +298,9 @@ int main(void) {
         PORT_TEST(a_slow_stream_holds_back_only_itself),
         PORT_TEST(a_paused_stream_stops_its_sender),
         PORT_TEST(calls_are_limited),
+        PORT_TEST(a_call_that_sends_nothing_makes_room),
+        PORT_TEST(a_connection_whose_calls_send_nothing_is_idle),
+        PORT_TEST(the_token_stays_with_its_call),
         PORT_TEST(a_slow_reader_makes_room_for_others),
         PORT_TEST(a_healthy_stream_makes_room_only_for_a_smaller_client),
         PORT_TEST(headers_are_limited_and_counted),

@@ -60,7 +60,7 @@ static void health_is_a_read(void **state) {
     port_t *port = *state;
     client_t *client = client_new(port);
     client_write(client, "GET /health HTTP/1.1\r\nHost: any.example\r\n\r\n");
-    assert_int_equal(port->call->method, ETCD_METHOD_RANGE);
+    assert_true(port->call->method == ETCD_METHOD_RANGE && port->call->probe);
     port_reply(port, port->call, 0);
     assert_contains(client_read(client), "{\"health\":\"true\"");
     client_write(client, "HEAD /readyz HTTP/1.1\r\n\r\n");
@@ -68,6 +68,16 @@ static void health_is_a_read(void **state) {
     port_run(port);
     assert_string_equal(client_read(client),
                         "HTTP/1.1 503 Service Unavailable\r\n" JSON "Content-Length: 34\r\n\r\n");
+}
+
+static void a_token_belongs_to_one_request(void **state) {
+    port_t *port = *state;
+    client_t *client = client_new(port);
+    client_post(client, PUT, "Authorization: Bearer a.1\r\n", "{}");
+    assert_string_equal(port->call->token, "a.1");
+    port_reply(port, port->call, 0);
+    client_post(client, PUT, "", "{}");
+    assert_string_equal(port->call->token, "");
 }
 
 static void bad_requests_never_reach_the_services(void **state) {
@@ -113,6 +123,7 @@ static void a_refusal_does_not_wait_for_the_rest(void **state) {
     memset(long_header + strlen(long_header), 'x', BOUND_HEAD_BYTES);
     refused_check(port, long_header, "431 Request Header");
     refused_check(port, "\x16\x03\x01", "400 Bad Request");
+    assert_contains(port->logged, "this node has no --etcd-cert");
     refused_check(port, "POST " PUT " HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nx",
                   "malformed");
     refused_check(port,
@@ -177,6 +188,7 @@ int main(void) {
         PORT_TEST(pipelined_requests_wait_for_their_turn),
         PORT_TEST(a_stream_sends_one_message_in_each_chunk),
         PORT_TEST(health_is_a_read),
+        PORT_TEST(a_token_belongs_to_one_request),
         PORT_TEST(bad_requests_never_reach_the_services),
         PORT_TEST(a_refusal_does_not_wait_for_the_rest),
         PORT_TEST(unfinished_requests_time_out),

@@ -95,7 +95,7 @@ static void txn_nested_check(unsigned levels, bool accepted) {
     arena_t arena = {0};
     problem_t problem;
     assert_int_equal(proto_decode(TXN, (slice_t){bytes, size}, &arena, &problem) != NULL, accepted);
-    assert_true(accepted || strstr(problem.text, "nested more than 32 levels"));
+    assert_true(accepted || strstr(problem.text, "nested more than 64 levels"));
     arena_free(&arena);
     free(bytes);
 }
@@ -116,7 +116,7 @@ static void depth_and_fields_are_limited(void **state) {
     buffer_append(&deep, "", 1);
     buffer_append(&many, "", 1);
     proto_check(TXN, (slice_t){wide.data, wide.size}, "more than 16384 fields");
-    json_check(TXN, (char *) deep.data, "nested more than 32 levels");
+    json_check(TXN, (char *) deep.data, "nested more than 64 levels");
     json_check(TXN, (char *) many.data, "more than 16384 fields");
     buffer_free(&wide);
     buffer_free(&deep);
@@ -174,6 +174,18 @@ static void strings_are_escaped(void **state) {
                   "{\"cancel_reason\":\"\\u0022\\u005c\\u000a\xc3\xa9\\ufffd\"}");
 }
 
+static void a_string_is_taken_whole_or_refused(void **state) {
+    (void) state;
+    const ProtobufCMessageDescriptor *login = &etcd__authenticate_request__descriptor;
+    const char *both = "{\"name\":\"a\",\"password\":\"b\"}";
+    proto_check(login, BYTES("\x0a\1a\x12\1b"), both);
+    proto_check(login, BYTES("\x0a\3a\0b"), "name must be UTF-8 without NUL");
+    proto_check(login, BYTES("\x12\1\xff"), "password must be UTF-8 without NUL");
+    json_check(login, both, both);
+    json_check(login, "{\"name\":\"a\\u0000b\"}", "not valid JSON");
+    json_check(login, "{\"password\":1}", "password must be a string");
+}
+
 static void base64_round_trips(void **state) {
     (void) state;
     uint8_t bytes[256], text[344], back[258];
@@ -203,6 +215,7 @@ int main(void) {
         cmocka_unit_test(wrong_json_is_refused_by_name),
         cmocka_unit_test(the_end_of_an_object_is_found_in_parts),
         cmocka_unit_test(strings_are_escaped),
+        cmocka_unit_test(a_string_is_taken_whole_or_refused),
         cmocka_unit_test(base64_round_trips),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,64 @@
+/* handshake.c: decides what a client's TLS handshake must prove, and reports those that fail. */
+#include <ctype.h>
+
+#include "actors/etcd/transport/internal.h"
+
+#define LOG_INTERVAL_MS 10000u
+#define LOG_LINES 5u /* in each interval */
+#define WHY_BYTES 200u
+
+void handshake_report(connection_t *connection, const char *why) {
+    server_t *server = connection->server;
+    figure_add(&server->options.stats->handshakes_failed, 1);
+    if (server->now_ms >= server->handshake_log.until_ms) {
+        server->handshake_log.until_ms = server->now_ms + LOG_INTERVAL_MS;
+        server->handshake_log.logged = 0;
+    }
+    if (server->handshake_log.logged == LOG_LINES) {
+        server->handshake_log.suppressed++;
+        return;
+    }
+    log_warning(server->options.log, "a TLS handshake failed: %s client=%s suppressed=%zu", why,
+                connection->peer, server->handshake_log.suppressed);
+    server->handshake_log.logged++;
+    server->handshake_log.suppressed = 0;
+}
+
+/* The connection lingers, so that the client can read why it was refused. */
+static void handshake_fail(connection_t *connection, const char *why) {
+    handshake_report(connection, why);
+    connection->closing = true;
+    connection->deadline_ms = connection->server->now_ms + BOUND_LINGER_MS;
+}
+
+static void plain_text_refuse(connection_t *connection) {
+    static const char response[] =
+        "HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain\r\n\r\n"
+        "drax: this port needs TLS, so its URL must begin with https://\n";
+    buffer_append(&connection->out, response, sizeof response - 1);
+    handshake_fail(connection, "the client sent plain text, but its URL must begin with https://");
+}
+
+static tls_verify_t verify_choose(const server_t *server) {
+    if (!server->options.settings->etcd_ca[0])
+        return TLS_VERIFY_NONE;
+    return server->logins_required ? TLS_VERIFY_OPTIONAL : TLS_VERIFY_REQUIRED;
+}
+
+void handshake_receive(connection_t *connection, slice_t *bytes) {
+    server_t *server = connection->server;
+    char why[WHY_BYTES];
+    if (!connection->tls && isupper(bytes->data[0])) { /* HTTP/1 and HTTP/2 begin with a method */
+        plain_text_refuse(connection);
+        return;
+    }
+    if (!connection->tls)
+        connection->tls =
+            tls_new(certificates_context(server->options.certificates), verify_choose(server));
+    if (!connection->tls)
+        connection->dead = true;
+    else if (!tls_handshake(connection->tls, bytes, why, sizeof why))
+        handshake_fail(connection, why);
+    else if (tls_state(connection->tls) == TLS_OPEN && !connection->surplus)
+        connection->deadline_ms = server->now_ms + BOUND_REQUEST_MS;
+}
