@@ -81,6 +81,30 @@ static void a_transaction_compares_and_deletes_ranges(void **state) {
     drax_txn_destroy(&txn);
 }
 
+static void transactions_nest_and_compare_ranges(void **state) {
+    fixture_t *f = *state;
+    drax_txn_t *txn = drax_txn_new();
+    drax_txn_compare_until(txn, DRAX_TEXT("b"));
+    assert_int_equal(drax_txn_call(f->store, txn, NULL, NULL), DRAX_ERR_USAGE);
+    drax_txn_compare_exists(txn, NULL, 0, true);
+    drax_txn_compare_index(txn, DRAX_TEXT("b"), DRAX_EQUAL, 2); /* one key again */
+    drax_txn_range(txn, DRAX_THEN, NULL, 0, NULL, 0, NULL);     /* the deepest result */
+    for (int level = 1; level < 14; level++) {
+        drax_txn_t *outer = drax_txn_new();
+        drax_txn_nest(outer, DRAX_THEN, txn);
+        drax_txn_destroy(&txn);
+        txn = outer;
+    }
+    assert_int_equal(drax_txn_call(f->store, txn, NULL, &f->result), 0);
+    const drax_field_t *result = drax_result_map(f->result);
+    for (int level = 0; level < 14; level++)
+        result = drax_field_at(drax_field_find(result, "results"), 0);
+    assert_int_equal(number_of(result, "count"), 3);
+    drax_txn_nest(txn, DRAX_ELSE, txn);
+    assert_int_equal(drax_txn_call(f->store, txn, NULL, NULL), DRAX_ERR_INVALID_ARGUMENT);
+    drax_txn_destroy(&txn);
+}
+
 static void event_expect(drax_watch_t *watch, uint64_t wait_ms, drax_event_type_t type) {
     drax_event_t event;
     assert_int_equal(drax_watch_next(watch, wait_ms, &event), 0);
@@ -126,6 +150,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(one_key_is_not_an_open_range),
         TEST(a_transaction_compares_and_deletes_ranges),
+        TEST(transactions_nest_and_compare_ranges),
         TEST(events_up_to_the_progress_have_arrived),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -22,6 +22,11 @@ def delete(key: bytes, **fields: Any) -> dict[str, Any]:
     return {"request_delete_range": {"key": key, **fields}}
 
 
+def nested(*operations: dict[str, Any], levels: int = 1, **fields: Any) -> dict[str, Any]:
+    txn = {"request_txn": {"success": list(operations), **fields}}
+    return txn if levels == 1 else nested(txn, levels=levels - 1)
+
+
 class Kv(EtcdTestCase):
     server: EtcdNode
 
@@ -126,8 +131,21 @@ class Kv(EtcdTestCase):
             self.assertEqual(error_of(self.etcd.keys, key=b"c", revision=revision), error)
             self.assertEqual(error_of(self.etcd.call, "Txn", success=branch), error)
             self.assertTrue(self.etcd.call("Txn", failure=branch).succeeded)
+            inner = nested(branch[1], failure=[get(b"c", revision=2 ** 60 + old - revision)])
+            self.assertEqual(error_of(self.etcd.call, "Txn", success=[branch[0], inner]), error)
         self.assertEqual(self.etcd.keys(key=b"unwritten"), [])
         self.assertEqual(self.etcd.keys(key=b"c", revision=floor), [b"c"])
+
+    def test_nested_transactions_at_their_limits(self) -> None:
+        wide = [nested(*(put(b"wide/%d/%d" % (i, j)) for j in range(64))) for i in range(64)]
+        revision = self.etcd.call("Txn", success=wide).header.revision
+        unchanged = {**prefix(b"wide/"), "target": "MOD", "mod_revision": revision}
+        deep = nested(get(**prefix(b"wide/"), limit=1), levels=13, compare=[unchanged])
+        response = self.etcd.call("Txn", success=[put(b"wide/new"), deep])
+        for _ in range(13):
+            response = response.responses[-1].response_txn
+        self.assertTrue(response.succeeded)
+        self.assertEqual(response.responses[0].response_range.count, 64 * 64 + 1)
 
     def test_refusals(self) -> None:
         invalid = "INVALID_ARGUMENT etcdserver: "
@@ -142,9 +160,10 @@ class Kv(EtcdTestCase):
             ("Txn", {"failure": [get(b"r")] * 129}, invalid + "too many operations in txn request"),
             ("Txn", {"failure": [put(b"r"), put(b"r")]}, invalid + "duplicate key given in txn"),
             ("Txn", {"success": [put(b"r"), delete(b"q", range_end=b"s")]}, invalid + "duplicate"),
-            ("Txn", {"success": [{"request_txn": {}}]}, "UNIMPLEMENTED drax: "),
-            ("Txn", {"compare": [prefix(b"r")]}, "UNIMPLEMENTED drax: "),
-            ("LeaseGrant", {"TTL": 5, "ID": 7}, "UNIMPLEMENTED drax: "),
+            ("Txn", {"success": [put(b"r"), nested(put(b"r"))]}, invalid + "duplicate"),
+            ("Txn", {"success": [nested(delete(b"r")), nested(put(b"r"))]}, invalid + "duplicate"),
+            ("Txn", {"success": [nested(*[get(b"r")] * 128)]}, invalid + "too many operations"),
+            ("Txn", {"success": [nested(levels=14)]}, "INVALID_ARGUMENT drax: transactions can be"),
             ("LeaseGrant", {"TTL": 9000000001}, "OUT_OF_RANGE etcdserver: too large lease TTL"),
             ("Alarm", {"action": "ACTIVATE"}, "UNIMPLEMENTED drax: "),
         ]

@@ -66,7 +66,7 @@ static void query_step(state_t *state, fuzz_input_t *in, buffer_t *scratch, buff
     assert(rc == 0 && !answer->failed);
     size_t used = 0;
     for (size_t at = 0, i = 0; i < 2; i++, at += used) { /* error and result, and no more */
-        rc = pack_scan((slice_t){answer->data + at, answer->size - at}, 16, 1u << 20, &used);
+        rc = pack_scan((slice_t){answer->data + at, answer->size - at}, 32, 1u << 20, &used);
         assert(rc == 0 && (i == 0 || at + used == answer->size));
     }
 }

@@ -69,8 +69,9 @@ def events_at_compaction(events: list[Message], compacted: int) -> list[Message]
 
 
 def key_changed_twice(etcd: list[Message], drax: list[Message]) -> None:
-    """A txn may put a key and then delete it with a range that has no end. The previous pair of
-    that deletion is the one that was put in Drax, and the one from before the txn in etcd."""
+    """A txn may put a key and then delete it, with a range that has no end or in a later nested
+    txn. The previous pair of that deletion is the one that was put in Drax, and the one from
+    before the txn in etcd."""
     for etcd_event, drax_event in zip(etcd, drax):
         if drax_event.get("prev_kv", {}).get("mod_revision") == drax_event["kv"]["mod_revision"]:
             del drax_event["prev_kv"]

@@ -15,6 +15,7 @@ FEW_KEYS = [b"\0", b"/", b"/a", b"a", b"a\0", b"a/", b"a/b", b"a/b/c", b"a0", b"
 MANY_KEYS = [b"many/%04d" % number for number in range(1536)]
 LARGE_VALUE_BYTES = 1500
 TXN_OPERATIONS_MAX = 128
+TXN_LEVELS = 4
 UNKNOWN_LEASE = 987654321987
 COMPARE_FIELDS = {"VERSION": "version", "CREATE": "create_revision", "MOD": "mod_revision",
                   "VALUE": "value", "LEASE": "lease"}
@@ -110,24 +111,39 @@ class Requests:
         elif target == "LEASE":
             operand = self.pick(0, self.lease())
             results = results[:2] if operand else results  # lease ids have no common order
-        request = {"key": self.key(), "target": target, "result": self.pick(*results)}
+        request = self.interval(single=0.6) | {"target": target, "result": self.pick(*results)}
         return request if self.chance(0.05) else request | {COMPARE_FIELDS[target]: operand}
 
-    def operation(self) -> Message:
+    def operation(self, level: int) -> Message:
         if self.chance(0.003):
             return {}
+        if level < TXN_LEVELS and self.chance(0.2):
+            return {"request_txn": self.txn(level + 1)}
         kind = self.pick("put", "put", "range", "range", "delete_range")
         return {f"request_{kind}": getattr(self, kind)()}
 
-    def txn(self) -> Message:
-        if self.chance(0.02):
-            count = TXN_OPERATIONS_MAX + self.pick(0, 1)
+    def txn(self, level: int = 1) -> Message:
+        if self.chance(0.02):  # the outer transactions use up some of the limit
+            count = TXN_OPERATIONS_MAX + self.random.randint(3 - 3 * level, 1)
             return {"success": [{"request_range": {"key": self.keys[0]}}] * count}
+        most = 4 if level == 1 else 2
         return {
             "compare": [self.compare() for _ in range(self.pick(0, 1, 1, 1, 2, 3))],
-            "success": [self.operation() for _ in range(self.random.randint(0, 4))],
-            "failure": [self.operation() for _ in range(self.random.randint(0, 3))],
+            "success": [self.operation(level) for _ in range(self.random.randint(0, most))],
+            "failure": [self.operation(level) for _ in range(self.random.randint(0, most))],
         }
+
+    def overlapping_txn(self, level: int = 1) -> Message:
+        """Only writes, mostly in nested transactions, for the rules about duplicate keys."""
+        def write() -> Message:
+            if level < TXN_LEVELS and self.chance(0.8 / level ** 2):
+                return {"request_txn": self.overlapping_txn(level + 1)}
+            if self.chance(0.5):
+                return {"request_put": {"key": self.random.choice(self.keys)}}
+            return {"request_delete_range": self.interval(single=0.4)}
+
+        return {"success": [write() for _ in range(self.random.randint(1, 3))],
+                "failure": [write() for _ in range(self.random.randint(0, 1))]}
 
     def bulk_put(self, keys: list[bytes]) -> Message:
         return {"success": [{"request_put": {"key": key, "value": self.value()}} for key in keys]}

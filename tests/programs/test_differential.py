@@ -73,6 +73,7 @@ class Run:
             lambda: self.call("Range", requests.range()): 25,
             lambda: self.call("DeleteRange", requests.delete_range()): 5,
             lambda: self.call("Txn", requests.txn()): 28,
+            lambda: self.call("Txn", requests.overlapping_txn()): 6,
             self.lease_grant: 2,
             lambda: self.call("LeaseRevoke", {"ID": requests.lease()}): 1,
             lambda: self.call("LeaseKeepAlive", {"ID": requests.lease()}): 1,

@@ -36,6 +36,14 @@ class Saved(Typist):
         puts = [["put", pair] for pair in HELD.items()]
         self.forms_check("txn", json.dumps({"then": puts}, indent=2, ensure_ascii=False))
 
+    def test_nested_txn(self) -> None:
+        operations: list[object] = [["put", pair] for pair in HELD.items()]
+        for _ in range(13):
+            operations = [["txn", [[["", "", "exists", "=", False]], operations, []]]]
+        self.typed("txn", stdin=json.dumps({"then": operations}).encode())
+        self.assertEqual(self.held(), HELD)
+        self.c.call("delete_tree", "/")
+
     def test_scripts(self) -> None:
         self.forms_check("shell", f"put a '{VALUE}'\n# a comment\nput b dGV4dA==\n")
 

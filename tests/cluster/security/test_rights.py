@@ -26,6 +26,8 @@ def calls_of(key: str) -> list[tuple[int, Call]]:
         ("txn", [], [["get", [key]]], []),
         ("txn", [], [], [["get", [key]]]),
         ("txn", [], [], [], {"fence": [key, 1]}),
+        ("txn", [[key, key + "\0", "index", ">", 0]], [], []),
+        ("txn", [], [], [["txn", [[[key, "exists", "=", True]], [], []]]]),
     ]
     writes: list[Call] = [
         ("put", key, "v"),
@@ -34,6 +36,7 @@ def calls_of(key: str) -> list[tuple[int, Call]]:
         ("delete", key),
         ("txn", [], [["put", [key, "v"]]], []),
         ("txn", [], [], [["delete", [key]]]),
+        ("txn", [], [["txn", [[], [], [["delete", [key]]]]]], []),
         ("lock", key, {"ttl_ms": 1000, "wait_ms": 0}),
         ("unlock", key, 1),
         ("delete_tree", key),
@@ -117,6 +120,7 @@ class Rights(KeyedTestCase):
         )
         self.assertIn(f"user {user.name} may not put top", text)
         self.assertFalse(self.first.call("exists", "t/a")["exists"])
+        self.denied(self.connect(user), "txn", [["t/a", "u", "index", ">", 0]], [], [])
 
     def test_a_lease_is_its_owners_and_not_its_namesakes(self) -> None:
         owner = self.user(write=["l"])

@@ -19,7 +19,7 @@ static bool lease_permitted(const asking_t *self, const request_t *request) {
     const model_lease_t *lease = &self->model->leases[request->lease - 1];
     if (!lease->held && request->method != METHOD_LEASE_GET)
         return true;
-    return curve_compare(&lease->sender.key, &self->sender->key) == 0 &&
+    return sender_compare(&lease->sender, self->sender) == 0 &&
            (!lease->lock || key_permitted(self, METHOD_LOCK, lease->lock->name));
 }
 

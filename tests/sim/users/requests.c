@@ -578,13 +578,21 @@ static size_t key_params_encode(const request_t *request, buffer_t *out) {
 
 /* Each list has one item at most. */
 static void rights_encode(const request_t *request, buffer_t *out) {
-    static const char *const names[] = {"keys", "read", "write"};
-    const slice_t lists[] = {request->public_keys, request->read, request->write};
-    pack_map(out, sizeof lists / sizeof *lists);
-    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
+    static const char *const names[] = {"keys", "read", "write", "read_prefix", "write_prefix"};
+    const slice_t lists[] = {request->public_keys, request->read, request->write,
+                             request->read_prefix, request->write_prefix};
+    /* The prefixes and `compact` need cluster version 2, so they are named only if used. */
+    bool extended = request->compact || request->read_prefix.size || request->write_prefix.size;
+    size_t count = extended ? sizeof lists / sizeof *lists : 3;
+    pack_map(out, count + extended);
+    for (size_t i = 0; i < count; i++) {
         pack_str(out, names[i]);
         pack_array(out, lists[i].size != 0);
         buffer_append(out, lists[i].data, lists[i].size);
+    }
+    if (extended) {
+        pack_str(out, "compact");
+        pack_bool(out, request->compact);
     }
 }
 

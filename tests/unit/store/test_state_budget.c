@@ -168,6 +168,8 @@ static void command_random(uint64_t *seed, char *out, size_t size) {
         TXN("[\"range\", [\"\", \"%c0\", {\"limit\": 100, \"reverse\": true}]]"),
         TXN("[\"list\", [\"%c\", {\"keys_only\": true}]]"),
         TXN("[\"put\", [\"%c/new\", \"\"]], [\"range\", [\"\", \"\", {\"limit\": 1}]]"),
+        TXN("[\"txn\", [[[\"%c\", \"\", \"index\", \">\", 0]], [[\"list\", [\"a\"]]], []]]"),
+        CALL("txn", "[[\"%c\", \"e\", \"value\", \"=\", \"v\"]], [" WRITE "], []"),
         CALL("lock", "\"%c/000100\", {\"ttl_ms\": 1000, \"wait_ms\": 0}"),
     };
     const char *form = forms[random_next(seed) % (sizeof forms / sizeof *forms)];

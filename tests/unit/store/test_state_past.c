@@ -402,7 +402,7 @@ static void only_a_transaction_without_writes_reads_the_past(void **state) {
          "{succeeded: true, results: [{key: \"k\", value: '1', index: 1, revision: 2}], "
          "revision: 2}");
     APPLIED(world, "'txn', [[], [['put', ['k', '3']], ['get', ['k', {'revision': 1}]]], []]",
-            "INVALID_ARGUMENT");
+            "INVALID_ARGUMENT {requested: 1}");
     assert_int_equal(state_revision(world->state), 2);
 }
 
