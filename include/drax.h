@@ -506,7 +506,7 @@ DRAX_API void drax_request_array_add(drax_request_t *self, size_t count);
 DRAX_API void drax_request_map_add(drax_request_t *self, size_t count);
 
 /* Makes the call and waits. DRAX_ERR_USAGE: also for a name that is too long, an array that is not
- * complete, or arrays deeper than 6. Else as the method. */
+ * complete, or arrays deeper than 6 (44 for a txn). Else as the method. */
 DRAX_API int drax_request_call(drax_t *self, const drax_request_t *request,
                                const drax_options_t *options, drax_result_t **out);
 
@@ -566,6 +566,9 @@ DRAX_API void drax_txn_compare_created(drax_txn_t *self, const void *key, size_t
                                        drax_compare_t op, uint64_t created);
 DRAX_API void drax_txn_compare_lease(drax_txn_t *self, const void *key, size_t key_size,
                                      drax_compare_t op, uint64_t lease);
+/* Makes the next compare cover the range from its key up to `end`, which is as for drax_range. It
+ * then holds if it holds for every key in the range. An empty range counts as one missing key. */
+DRAX_API void drax_txn_compare_until(drax_txn_t *self, const void *end, size_t end_size);
 
 /* The next operation of a branch, with the options of the call of that name. */
 DRAX_API void drax_txn_get(drax_txn_t *self, drax_branch_t branch, const void *key,
@@ -592,6 +595,10 @@ DRAX_API void drax_txn_range(drax_txn_t *self, drax_branch_t branch, const void 
 DRAX_API void drax_txn_delete_range(drax_txn_t *self, drax_branch_t branch, const void *start,
                                     size_t start_size, const void *end, size_t end_size,
                                     const drax_options_t *options);
+/* Adds a copy of `inner` as the next operation of a branch. Its compares see the state before the
+ * outermost transaction, and its result has succeeded, results and revision. Up to 14 transactions
+ * can be nested in each other. */
+DRAX_API void drax_txn_nest(drax_txn_t *self, drax_branch_t branch, const drax_txn_t *inner);
 
 /* succeeded, results, revision: `results` are the result maps of the operations of the branch that
  * was taken (drax_result_map, drax_field_find). Options: fence. The errors of its operations. */
