@@ -2,8 +2,8 @@
  *
  *   input = { who:u8 command }        a block each
  *
- * Properties: only an administrator changes users; a key that no user has changes nothing, and nor
- * does a command without a sender.
+ * Properties: only an administrator changes users; a key or name that no user has changes nothing,
+ * and nor does a command without a sender.
  */
 #include <stdlib.h>
 
@@ -35,20 +35,29 @@ static void change_build(fuzz_input_t *in, buffer_t *out) {
     pack_str(out, methods[how & 3u]);
     pack_array(out, 2);
     pack_str(out, how & 4 ? "a" : "b");
-    pack_map(out, how & 8 ? 1 : 4);
+    pack_map(out, how & 8 ? 1 : 5);
     list_build(in, out, "keys");
     if (how & 8)
         return;
-    list_build(in, out, "read");
-    list_build(in, out, "write");
+    list_build(in, out, how & 16 ? "read_prefix" : "read");
+    list_build(in, out, how & 32 ? "write_prefix" : "write");
+    pack_str(out, "compact");
+    pack_bool(out, how & 64);
     pack_str(out, "admin");
     pack_bool(out, how >= 0xe0);
+}
+
+static sender_t sender_choose(uint8_t who) {
+    const uint8_t number = who >> 2 & 3, name = (uint8_t) ('a' + number);
+    if ((who & 3) == SENDER_USER && (who & 32))
+        return sender_named((slice_t){&name, 1});
+    return (sender_t){.kind = (sender_kind_t) (who & 3), .key = {{number}}};
 }
 
 static void block_step(state_t *state, fuzz_input_t *in, uint64_t seq) {
     static buffer_t command, block;
     uint8_t who = fuzz_byte(in);
-    const sender_t sender = {(sender_kind_t) (who & 3), {{who >> 2 & 3}}};
+    const sender_t sender = sender_choose(who);
     buffer_reset(&command);
     buffer_reset(&block);
     sender_write(&command, &sender);
@@ -61,7 +70,7 @@ static void block_step(state_t *state, fuzz_input_t *in, uint64_t seq) {
     refusal_t refusal;
     bool admin = state_admit(state, &question, &refusal) == 0;
     bool stranger = question.sender.kind == SENDER_ANYBODY ||
-                    (sender.kind == SENDER_USER && sender.key.bytes[0] == KEYS);
+                    (sender.kind == SENDER_USER && (who >> 2 & 3) == KEYS);
     uint64_t revision = state_revision(state);
     entry_t entry = {.index = seq + 1,
                      .term = 1,

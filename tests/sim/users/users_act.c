@@ -306,7 +306,8 @@ void user_init(user_t *self, unsigned number) {
         self->kind = number <= ACCOUNTS ? USER_ADMIN : self->kind;
         self->sender.kind = SENDER_LOCAL;
     } else if (options->keyed) {
-        self->sender = account_sender(number);
+        bool named = options->extended && number % 3 == 1;
+        self->sender = named ? account_sender_named(number) : account_sender(number);
     }
     snprintf(self->client, sizeof self->client, "user-%u", number);
     user_watch_init(self);

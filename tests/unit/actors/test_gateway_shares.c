@@ -22,7 +22,7 @@ static const sender_t ANYBODY = {.kind = SENDER_ANYBODY};
 
 /* Users are named by a small letter. Each has that letter and its capital as keys. */
 static sender_t user(char letter) {
-    return (sender_t){SENDER_USER, {{(uint8_t) letter}}};
+    return (sender_t){.kind = SENDER_USER, .key = {{(uint8_t) letter}}};
 }
 
 static void roster_comes(fixture_t *fixture, const char *letters) {

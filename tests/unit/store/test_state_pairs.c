@@ -303,7 +303,7 @@ static void compares_see_created_and_lease(void **state) {
 }
 
 static void grants_are_checked(void **state) {
-    const sender_t user = {SENDER_USER, {{1}}}, admin = {.kind = SENDER_LOCAL};
+    const sender_t user = {.kind = SENDER_USER, .key = {{1}}}, admin = {.kind = SENDER_LOCAL};
     world_t *world = *state;
     world_level(world, LEVEL_BOUNDS, true);
     world->sender = admin;

@@ -16,7 +16,7 @@
 #define ZEROS "00000000000000000000000000000000000000000000000000000000000000"
 
 static void as_user(world_t *world, uint8_t key) {
-    world->sender = (sender_t){SENDER_USER, {{key}}};
+    world->sender = (sender_t){.kind = SENDER_USER, .key = {{key}}};
 }
 
 /* The user "a" has the public keys 1 and 2, and "b" has the public key 3. */

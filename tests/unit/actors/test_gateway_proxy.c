@@ -1,0 +1,181 @@
+/* test_gateway_proxy.c: which sender a request on the proxy socket gets, and whose share it uses. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "actors/gateway/internal.h"
+#include "broker/message/roster.h"
+#include "tests/support/text_msgpack.h"
+#include "tests/unit/actors/gateway_fixture.h"
+
+#define POOL_SIZE 32U
+#define CLIENT 'p'
+#define PUT "[0, 1, \"put\", [\"k\", \"v\"]]"
+
+static const sender_t ANYBODY = {.kind = SENDER_ANYBODY};
+static const sender_t KEY_OF_A = {.kind = SENDER_USER, .key = {{'a'}}};
+
+static sender_t named(const char *name) {
+    return sender_named((slice_t){(const uint8_t *) name, strlen(name)});
+}
+
+/* A committed membership. */
+static void cluster_becomes(fixture_t *fixture, unsigned level, bool keyed) {
+    gateway_actor_t *gateway = fixture->gateway;
+    gateway->members.count = 1;
+    gateway->members.level = gateway->level = level;
+    gateway->members.keyed = keyed;
+}
+
+static void sends_on(fixture_t *fixture, uint64_t connection, sender_t sender, const char *call) {
+    const uint8_t frame[] = {1, 0, CLIENT};
+    buffer_t bytes = {0};
+    envelope_t *envelope = calloc(1, sizeof *envelope + sizeof frame);
+    assert_non_null(envelope);
+    envelope->connection = connection;
+    envelope->size = sizeof frame;
+    envelope->id_size = 1;
+    memcpy(envelope->bytes, frame, sizeof frame);
+    sender_write(&bytes, &sender);
+    text_msgpack(&bytes, call);
+    gateway_actor_request(fixture->gateway, &envelope, (slice_t){bytes.data, bytes.size},
+                          fixture->now_ms);
+    buffer_free(&bytes);
+}
+
+static void sends(fixture_t *fixture, sender_t sender, const char *call) {
+    sends_on(fixture, CONNECTION_PROXY, sender, call);
+}
+
+static void proposed_as(fixture_t *fixture, sender_t expected) {
+    block_t block;
+    slice_t command;
+    turn(fixture);
+    const message_t *message = propose_expected(fixture, 1, 0, 1);
+    assert_int_equal(block_open(&block, payload_slice(message->propose.payload)), 0);
+    assert_int_equal(block_next(&block, &command), 1);
+    const sender_t sender = sender_take(&command);
+    assert_int_equal(sender_compare(&sender, &expected), 0);
+}
+
+static void refused_with(fixture_t *fixture, const char *code) {
+    error_expected(fixture, CLIENT, 1, code);
+    turn(fixture);
+    nothing_expected(fixture);
+}
+
+/* The users are "a", who has a public key, and "b", who has none. */
+static int setup(void **state) {
+    int rc = fixture_new(state);
+    fixture_t *fixture = *state;
+    if (rc)
+        return rc;
+    status_comes(fixture, GATEWAY_NODE, 1);
+    cluster_becomes(fixture, LEVEL_BOUNDS, true);
+    const uint8_t *names = (const uint8_t *) "ab";
+    buffer_t roster = {0};
+    batch_begin(&roster, 2);
+    roster_add(&roster, &(roster_user_t){2, false, {names, 1}, 1, &KEY_OF_A.key});
+    roster_add(&roster, &(roster_user_t){3, false, {names + 1, 1}, 0, &KEY_OF_A.key});
+    message_t message = {.kind = MESSAGE_STORE_STATUS};
+    message.batch.payload = buffer_take(&roster);
+    buffer_free(&roster);
+    message_comes(fixture, ACTOR_STORAGE, &message);
+    return 0;
+}
+
+static void a_write_is_proposed_with_its_sender(void **state) {
+    sends(*state, named("b"), PUT);
+    proposed_as(*state, named("b"));
+}
+
+static void a_request_without_a_sender_is_refused(void **state) {
+    sends(*state, ANYBODY, PUT);
+    refused_with(*state, "PERMISSION_DENIED");
+    sends(*state, ANYBODY, "[0, 1, \"status\", []]");
+    refused_with(*state, "PERMISSION_DENIED");
+    sends(*state, named("@local"), PUT);
+    refused_with(*state, "PERMISSION_DENIED");
+}
+
+static void users_are_ignored_without_authentication(void **state) {
+    cluster_becomes(*state, LEVEL_BOUNDS, false);
+    sends(*state, named("unknown"), PUT);
+    proposed_as(*state, ANYBODY);
+}
+
+static void no_other_socket_takes_a_sender(void **state) {
+    fixture_t *fixture = *state;
+    sends_on(fixture, 0, (sender_t){.kind = SENDER_LOCAL}, PUT);
+    error_expected(fixture, CLIENT, 0, "INVALID_ARGUMENT");
+    sends_on(fixture, CONNECTION_LOCAL, named("a"), PUT);
+    error_expected(fixture, CLIENT, 0, "INVALID_ARGUMENT");
+}
+
+static void nothing_new_is_proposed_before_cluster_version_2(void **state) {
+    static const gateway_keys_t keys = {.file = "key", .on = true};
+    static const char *const grants[] = {
+        "[0, 1, \"user_grant\", [\"a\", {\"read_prefix\": [\"p\"]}]]",
+        "[0, 1, \"user_add\", [\"c\", {\"write_prefix\": [\"p\"]}]]",
+        "[0, 1, \"user_revoke\", [\"a\", {\"compact\": true}]]"};
+    fixture_t *fixture = *state;
+    fixture->gateway->options.keys = &keys;
+    cluster_becomes(fixture, LEVEL_USERS, true);
+    sends(fixture, named("a"), PUT);
+    refused_with(fixture, "INVALID_ARGUMENT");
+    for (size_t i = 0; i < sizeof grants / sizeof *grants; i++) {
+        sends(fixture, (sender_t){.kind = SENDER_LOCAL}, grants[i]);
+        refused_with(fixture, "INVALID_ARGUMENT");
+    }
+}
+
+/* How many requests are taken before the first one is refused. */
+static unsigned fill(fixture_t *fixture, sender_t sender) {
+    unsigned taken = 0;
+    for (sends(fixture, sender, PUT); fixture->answer_at == fixture->answer_count; taken++)
+        sends(fixture, sender, PUT);
+    error_expected(fixture, CLIENT, 1, "UNAVAILABLE");
+    return taken;
+}
+
+static void each_user_of_a_connection_has_its_own_share(void **state) {
+    fixture_t *fixture = *state;
+    shares_resize(fixture->gateway->shares, POOL_REQUESTS, POOL_SIZE);
+    assert_int_equal(fill(fixture, named("a")), POOL_SIZE / 2);
+    assert_int_equal(fill(fixture, KEY_OF_A), 0);
+    assert_int_equal(fill(fixture, named("b")), POOL_SIZE / 4);
+    assert_int_equal(fill(fixture, named("x")), POOL_SIZE / 8);
+    assert_int_equal(fill(fixture, named("y")), 0); /* unknown names share one share */
+}
+
+static void a_watch_that_is_overtaken_by_key_on_does_not_begin(void **state) {
+    fixture_t *fixture = *state;
+    cluster_becomes(fixture, LEVEL_BOUNDS, false);
+    sends(fixture, ANYBODY, "[0, 1, \"watch\", [\"k\"]]");
+    turn(fixture);
+    const message_t *query;
+    while ((query = fake_post_next(&fixture->post))->kind != MESSAGE_QUERY)
+        continue;
+    cluster_becomes(fixture, LEVEL_BOUNDS, true);
+    answer_comes(fixture, query_token(query), "nil {\"next\": 1, \"view\": 0, \"revision\": 0}");
+    error_expected(fixture, CLIENT, 1, "UNAVAILABLE");
+    assert_int_equal(watches_count(fixture->gateway->watch.table), 0);
+}
+
+int main(void) {
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, fixture_destroy)
+    const struct CMUnitTest tests[] = {
+        TEST(a_write_is_proposed_with_its_sender),
+        TEST(a_request_without_a_sender_is_refused),
+        TEST(users_are_ignored_without_authentication),
+        TEST(no_other_socket_takes_a_sender),
+        TEST(nothing_new_is_proposed_before_cluster_version_2),
+        TEST(each_user_of_a_connection_has_its_own_share),
+        TEST(a_watch_that_is_overtaken_by_key_on_does_not_begin),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,113 @@
+/* test_etcd_token.c: passwords, and tokens across a rotation of the cluster secrets. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "actors/etcd/services/token.h"
+#include "broker/error.h"
+
+#define EXPIRES_S 1000u
+
+static const token_t TOKEN = {.key = {{1, 2, 3}}, .expires_s = EXPIRES_S};
+
+static slice_t text(const char *bytes) {
+    return (slice_t){(const uint8_t *) bytes, strlen(bytes)};
+}
+
+static pair_t pair_new(void) {
+    pair_t pair;
+    assert_true(pair_generate(&pair));
+    return pair;
+}
+
+/* The token keys of a node whose cluster secret file has these `node` pairs. */
+static token_keys_t keys_of(pairs_t node) {
+    char folder[] = "/tmp/drax-test-XXXXXX", path[64], detail[256];
+    token_keys_t keys = {0};
+    assert_non_null(mkdtemp(folder));
+    snprintf(path, sizeof path, "%s/key", folder);
+    const keys_t secrets = {.node = node, .server = {1, {pair_new()}}};
+    assert_int_equal(keys_make(path, detail, sizeof detail), 0);
+    assert_int_equal(keys_replace(&secrets, path, detail, sizeof detail), 0);
+    assert_int_equal(token_keys_load(&keys, path, detail, sizeof detail), 0);
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(rmdir(folder), 0);
+    assert_int_equal(token_keys_load(&keys, path, detail, sizeof detail), DRAX_ECONFIG);
+    return keys;
+}
+
+static bool accepts(const token_keys_t *opener, const token_keys_t *sealer) {
+    char sealed[TOKEN_TEXT_BYTES];
+    token_t token;
+    assert_true(token_seal(sealer, &TOKEN, sealed));
+    return token_open(opener, text(sealed), 0, &token);
+}
+
+static void a_password_gives_its_public_key(void **state) {
+    const pair_t pair = pair_new();
+    const curve_hex_t hex = curve_hex(&pair.secret_key);
+    const z85_t z85 = keys_z85(&pair.secret_key);
+    curve_key_t key;
+    (void) state;
+    assert_true(password_key(&key, text(hex.text)));
+    assert_memory_equal(&key, &pair.public_key, sizeof key);
+    assert_true(password_key(&key, text(z85.text)));
+    assert_memory_equal(&key, &pair.public_key, sizeof key);
+    assert_false(password_key(&key, text(hex.text + 1)));
+    assert_false(password_key(&key, (slice_t){NULL, 0}));
+}
+
+static void a_token_expires(void **state) {
+    const token_keys_t keys = keys_of((pairs_t){1, {pair_new()}});
+    char sealed[TOKEN_TEXT_BYTES];
+    token_t token;
+    (void) state;
+    assert_true(token_seal(&keys, &TOKEN, sealed));
+    assert_true(token_open(&keys, text(sealed), EXPIRES_S - 1, &token));
+    assert_memory_equal(&token.key, &TOKEN.key, sizeof token.key);
+    assert_false(token_open(&keys, text(sealed), EXPIRES_S, &token));
+}
+
+static void a_changed_token_is_refused(void **state) {
+    const token_keys_t keys = keys_of((pairs_t){1, {pair_new()}}), none = {0};
+    char sealed[TOKEN_TEXT_BYTES];
+    token_t token;
+    (void) state;
+    for (size_t i = 0; i + 1 < sizeof sealed; i++) {
+        assert_true(token_seal(&keys, &TOKEN, sealed));
+        assert_false(token_open(&keys, (slice_t){(const uint8_t *) sealed, i}, 0, &token));
+        sealed[i] = sealed[i] == '0' ? '1' : '0';
+        assert_false(token_open(&keys, text(sealed), 0, &token));
+    }
+    assert_false(accepts(&none, &keys));
+    assert_false(token_seal(&none, &TOKEN, sealed));
+}
+
+static void nodes_that_are_one_step_apart_accept_each_others_tokens(void **state) {
+    const pair_t old = pair_new(), fresh = pair_new();
+    const token_keys_t steps[] = {keys_of((pairs_t){1, {old}}), keys_of((pairs_t){2, {old, fresh}}),
+                                  keys_of((pairs_t){2, {fresh, old}}),
+                                  keys_of((pairs_t){1, {fresh}})};
+    (void) state;
+    for (size_t i = 1; i < sizeof steps / sizeof *steps; i++)
+        assert_true(accepts(&steps[i], &steps[i - 1]) && accepts(&steps[i - 1], &steps[i]));
+    assert_false(accepts(&steps[3], &steps[0]));
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_password_gives_its_public_key),
+        cmocka_unit_test(a_token_expires),
+        cmocka_unit_test(a_changed_token_is_refused),
+        cmocka_unit_test(nodes_that_are_one_step_apart_accept_each_others_tokens),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,254 @@
+/* test_state_rights.c: grants of a prefix, the right to compact, senders that are names, and the
+ * rights that the requests of the etcd API need. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <stdio.h>
+#include <string.h>
+
+#include "store/state/internal.h"
+#include "tests/support/text_msgpack.h"
+#include "tests/unit/store/state_helper.h"
+
+#define ZEROS "00000000000000000000000000000000000000000000000000000000000000"
+#define COUNT(array) (sizeof(array) / sizeof *(array))
+#define DENIED "PERMISSION_DENIED"
+#define REFUSED "INVALID_ARGUMENT"
+
+static slice_t text(const char *bytes) {
+    return (slice_t){(const uint8_t *) bytes, strlen(bytes)};
+}
+
+/* The text of a request. In `call`, single quotes stand for double quotes. */
+static const char *request(const char *call) {
+    static char whole[512];
+    snprintf(whole, sizeof whole, "[0, 1, %s]", call);
+    for (char *quote = whole; (quote = strchr(quote, '\'')) != NULL;)
+        *quote = '"';
+    return whole;
+}
+
+/* The error code, or "OK". */
+static const char *code(const char *outcome) {
+    return outcome[0] == '{' ? "OK" : outcome;
+}
+
+/* Makes a write as the user with this name, or as the local administrator for NULL. */
+static const char *apply(world_t *world, const char *name, const char *call) {
+    world->sender = name ? sender_named(text(name)) : (sender_t){.kind = SENDER_LOCAL};
+    return world_apply(world, request(call));
+}
+
+static const char *admin(world_t *world, const char *call) {
+    return code(apply(world, NULL, call));
+}
+
+/* Whether the state would serve the request of the user with this name. */
+static bool admits(world_t *world, const char *name, const char *call) {
+    buffer_t bytes = {0};
+    request_t decoded;
+    rpc_error_t error;
+    refusal_t refusal;
+    text_msgpack(&bytes, request(call));
+    assert_int_equal(request_decode((slice_t){bytes.data, bytes.size}, &decoded, &error), 0);
+    decoded.sender = sender_named(text(name));
+    int rc = state_admit(world->state, &decoded, &refusal);
+    buffer_free(&bytes);
+    assert_true(rc == 0 || rc == STATE_REFUSED);
+    return rc == 0;
+}
+
+static int setup(void **state) {
+    int rc = world_bounded_setup(state);
+    if (rc == 0)
+        world_level(*state, LEVEL_BOUNDS, true);
+    return rc;
+}
+
+/* ---- what a prefix covers ---- */
+
+static void a_prefix_covers_exactly_its_keys(void **state) {
+    static const struct {
+        const char *prefix, *start, *end;
+        bool covered;
+    } cases[] = {
+        {"ab", "ab", "ac", true},          {"ab", "abc", "abd", true},
+        {"ab", "ab", "aca", false},        {"ab", "ab", "b", false},
+        {"ab", "ab", "", false},           {"ab", "a", "abc", false},
+        {"ab", "", "ac", false},           {"a\xff", "a\xff", "b", true},
+        {"a\xff", "a\xff", "bb", false},   {"a\xff", "a\xff", "", false},
+        {"\xff", "\xff", "", true},        {"\xff\xff", "\xff", "", false},
+        {"\xff", "\xff", "\xff\xff", true}};
+    (void) state;
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        const right_t right = {.path = text(cases[i].prefix), .prefix = true};
+        const reach_t range = {REACH_RANGE, text(cases[i].start), text(cases[i].end)};
+        assert_int_equal(reach_within(&range, &right), cases[i].covered);
+    }
+}
+
+/* Each call accesses the keys that start with "tra". All others in it start with "own". */
+static void each_feature_needs_its_right(void **state) {
+    static const char *const reads[] = {
+        "'get', ['traefik', {'revision': 1, 'full': true}]",
+        "'range', ['tra', 'trb', {'revision': 1}]",
+        "'range', ['traefik', false, {'count_only': true}]",
+        "'list', ['traefik', {'shallow': true}]",
+        "'watch_range', ['tra', 'trb', {'previous': true, 'from': 1}]",
+        "'history_tree', ['tra']",
+        "'txn', [[['tra', 'version', '>', 0, 'trb']], [], []]",
+        "'txn', [[], [], [['txn', [[['tra', 'created', '=', 0, 'trb']], [], []]]]]",
+        "'txn', [[], [['put', ['own', '']], ['txn', [[], [], [['range', ['tra', 'trb']]]]]], []]"};
+    static const char *const writes[] = {
+        "'put', ['traefik', 'v', {'previous': true}]",
+        "'put', ['tra', '', {'keep_value': true, 'keep_lease': true}]",
+        "'delete_range', ['tra', 'trb', {'previous': true}]",
+        "'delete_tree', ['tra']",
+        "'txn', [[], [], [['txn', [[], [], [['txn', [[], [], [['put', ['tra', '']]]]]]]]]]"};
+    world_t *world = *state;
+    admin(world, "'user_add', ['none', {'write': ['own', 'tr'], 'write_prefix': ['traefik/x']}]");
+    admin(world, "'user_add', ['reader', {'write': ['own'], 'read_prefix': ['tra']}]");
+    admin(world, "'user_add', ['writer', {'write': ['own'], 'write_prefix': ['tra']}]");
+    for (size_t i = 0; i < COUNT(reads) + COUNT(writes); i++) {
+        const char *call = i < COUNT(reads) ? reads[i] : writes[i - COUNT(reads)];
+        assert_false(admits(world, "none", call));
+        assert_int_equal(admits(world, "reader", call), i < COUNT(reads));
+        assert_true(admits(world, "writer", call));
+        assert_false(admits(world, "unknown", call));
+    }
+    assert_false(admits(world, "writer", "'txn', [[['tra', 'version', '>', 0, 'u']], [], []]"));
+    assert_false(admits(world, "writer", "'txn', [[['tra', 'version', '>', 0, '']], [], []]"));
+    assert_false(admits(world, "writer", "'watch_range', ['tra', '']"));
+}
+
+static void a_lease_belongs_to_its_user(void **state) {
+    static const char *const calls[] = {
+        "'lease_get', [1, {'with_keys': true}]", "'lease_keepalive', [1]", "'lease_revoke', [1]",
+        "'put', ['k', '', {'lease': 1}]",
+        "'txn', [[], [], [['txn', [[], [], [['put', ['k', '', {'lease': 1}]]]]]]]"};
+    world_t *world = *state;
+    admin(world, "'user_add', ['owner', {'write': ['/'], 'keys': ['01" ZEROS "']}]");
+    admin(world, "'user_add', ['other', {'write': ['/']}]");
+    world->sender = (sender_t){.kind = SENDER_USER, .key = {{1}}};
+    world_apply(world, request("'lease_grant', [5000]"));
+    for (size_t i = 0; i < COUNT(calls); i++) {
+        assert_true(admits(world, "owner", calls[i]));
+        assert_false(admits(world, "other", calls[i]));
+    }
+}
+
+static void compacting_needs_its_own_right(void **state) {
+    world_t *world = *state;
+    admin(world, "'user_add', ['u', {'write': ['/']}]");
+    for (int i = 0; i < 3; i++)
+        apply(world, "u", "'put', ['k', 'v']");
+    assert_string_equal(apply(world, "u", "'compact', [1]"), DENIED);
+    assert_non_null(
+        strstr(apply(world, NULL, "'user_grant', ['u', {'compact': true}]"), "compact: true"));
+    assert_string_equal(code(apply(world, "u", "'compact', [2]")), "OK");
+    assert_null(strstr(apply(world, NULL, "'user_revoke', ['u', {'compact': true}]"), "compact"));
+    assert_string_equal(apply(world, "u", "'compact', [3]"), DENIED);
+    admin(world, "'user_grant', ['u', {'admin': true}]");
+    assert_string_equal(admin(world, "'user_revoke', ['u', {'compact': true}]"), REFUSED);
+}
+
+/* ---- changing grants ---- */
+
+static void a_revoked_right_is_gone_whichever_grant_gave_it(void **state) {
+    world_t *world = *state;
+    admin(world, "'user_add', ['u', {'write': ['app'], 'write_prefix': ['app', 'app/x']}]");
+    assert_string_equal(admin(world, "'user_revoke', ['u', {'read': ['app']}]"), REFUSED);
+    assert_string_equal(admin(world, "'user_revoke', ['u', {'read_prefix': ['app/x']}]"), REFUSED);
+    assert_string_equal(admin(world, "'user_revoke', ['u', {'read_prefix': ['b']}]"), REFUSED);
+    assert_string_equal(admin(world, "'user_revoke', ['u', {'write_prefix': ['ap']}]"), "OK");
+    assert_false(admits(world, "u", "'put', ['app/x', '']"));
+    assert_true(admits(world, "u", "'get', ['apple']"));
+    assert_string_equal(
+        admin(world, "'user_revoke', ['u', {'read': ['app'], 'read_prefix': ['app']}]"), "OK");
+    assert_false(admits(world, "u", "'get', ['app/x']"));
+}
+
+static void a_trailing_slash_is_part_of_a_prefix(void **state) {
+    world_t *world = *state;
+    admin(world, "'user_add', ['u', {'read_prefix': ['app/', '/']}]");
+    assert_true(admits(world, "u", "'list', ['app']"));
+    assert_true(admits(world, "u", "'get', ['/registry']"));
+    assert_false(admits(world, "u", "'get', ['app']"));
+    assert_false(admits(world, "u", "'list', ['/']"));
+}
+
+static void a_retry_must_name_the_same_rights(void **state) {
+    world_t *world = *state;
+    admin(world, "'user_add', ['u', {'client': 'c', 'seq': 1}]");
+    assert_string_equal(admin(world, "'user_add', ['u', {'client': 'c', 'seq': 1}]"), "OK");
+    assert_string_equal(
+        admin(world, "'user_add', ['u', {'client': 'c', 'seq': 1, 'read_prefix': ['p']}]"),
+        REFUSED);
+}
+
+/* ---- names ---- */
+
+static void removing_a_user_ends_the_waiters_that_name_it(void **state) {
+    const char *lock = "'lock', ['l', {'ttl_ms': 1000}]";
+    world_t *world = *state;
+    admin(world, "'user_add', ['u', {'write': ['l']}]");
+    admin(world, lock);
+    assert_string_equal(apply(world, "u", lock), "waits 1");
+    usage_free(&world->state->usage); /* as after a restart */
+    admin(world, "'user_remove', ['u']");
+    assert_string_equal(world_settled(world), "1 PERMISSION_DENIED; ");
+    assert_string_equal(apply(world, "u", lock), DENIED);
+}
+
+static void a_malformed_name_is_no_sender(void **state) {
+    static const uint8_t whole[] = {0xc1, 4, 2, 'a', 'b', 0x90}, empty[] = {0xc1, 4, 0, 0x90};
+    static const uint8_t too_long[4 + LIMIT_USER_NAME_BYTES] = {0xc1, 4, LIMIT_USER_NAME_BYTES + 1};
+    slice_t wrong[] = {{whole, 2}, {whole, 4}, {empty, sizeof empty}, {too_long, sizeof too_long}};
+    (void) state;
+    for (size_t i = 0; i < COUNT(wrong); i++) {
+        size_t size = wrong[i].size;
+        assert_int_equal(sender_take(&wrong[i]).kind, SENDER_ANYBODY);
+        assert_int_equal(wrong[i].size, size);
+    }
+    slice_t bytes = {whole, sizeof whole};
+    const sender_t taken = sender_take(&bytes), expected = sender_named(text("ab"));
+    assert_int_equal(sender_compare(&taken, &expected), 0);
+    assert_int_equal(bytes.size, 1);
+}
+
+/* ---- records ---- */
+
+static void a_user_of_release_0_2_keeps_its_bytes(void **state) {
+    static const uint8_t stored[] = {0, 0, 0, 0, 0, 0, 0, 9, 1, 0, 1, 3, 'a', 'p', 'p', 0, 0};
+    principal_t user;
+    buffer_t written = {0};
+    (void) state;
+    assert_int_equal(principal_parse(text("au"), (slice_t){stored, sizeof stored}, &user), 0);
+    assert_true(user.admin && !user.compact && user.right_count == 2);
+    assert_true(user.rights[0].write && !user.rights[0].prefix && !user.rights[1].write);
+    principal_write(&user, &written);
+    assert_int_equal(written.size, sizeof stored);
+    assert_memory_equal(written.data, stored, sizeof stored);
+    buffer_free(&written);
+}
+
+int main(void) {
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_bounded_teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(a_prefix_covers_exactly_its_keys),
+        TEST(each_feature_needs_its_right),
+        TEST(a_lease_belongs_to_its_user),
+        TEST(compacting_needs_its_own_right),
+        TEST(a_revoked_right_is_gone_whichever_grant_gave_it),
+        TEST(a_trailing_slash_is_part_of_a_prefix),
+        TEST(a_retry_must_name_the_same_rights),
+        TEST(removing_a_user_ends_the_waiters_that_name_it),
+        TEST(a_malformed_name_is_no_sender),
+        TEST(a_user_of_release_0_2_keeps_its_bytes),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
