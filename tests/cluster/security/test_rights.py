@@ -5,8 +5,10 @@ import time
 from typing import Any
 
 import msgpack
+import zmq
+import zmq.utils.z85
 
-from harness import wait_until
+from harness import cli_run, wait_until
 from keyed import KeyedTestCase, User, cli
 from wire import Client, RpcError
 
@@ -98,6 +100,40 @@ class Rights(KeyedTestCase):
             if self.passes(user, call) != (has >= needs)
         ]
         self.assertEqual(wrong, [])
+
+    def test_each_method_with_each_right_to_a_prefix(self) -> None:
+        users = [self.user(), self.user(read_prefix=["pre"]), self.user(write_prefix=["pre"])]
+        table = [row for key in ("pre", "prefix") for row in calls_of(key)]
+        table += [(ADMIN, call) for key in ("pr", "prf") for _, call in calls_of(key)]
+        wrong = [
+            (has, call)
+            for (has, user), (needs, call) in itertools.product(enumerate(users), table)
+            if self.passes(user, call) != (has >= needs)
+        ]
+        self.assertEqual(wrong, [])
+
+    def test_prefixes_and_compact_on_the_command_line(self) -> None:
+        name, path = self.credentials(self.first, "--write-prefix", "tra", "--compact")
+        cli("user", "grant", name, "--read-prefix", "x/", endpoints=self.first.home)
+        self.assertEqual(
+            [line.split("\t")[1:] for line in cli("whoami", endpoints=path).splitlines()],
+            [["compact", ""], ["write-prefix", "tra"], ["read-prefix", "x/"]],
+        )
+        cli("put", "traefik", "v", endpoints=path)
+        revision = cli("put", "traefik", "v", endpoints=path).strip()
+        cli("compact", revision, endpoints=path)
+        cli("user", "revoke", name, "--compact", endpoints=self.first.home)
+        self.assertIn("right to compact", cli_run("compact", revision, endpoints=path)[2])
+        cli("user", "revoke", name, "--write-prefix", "tra", endpoints=self.first.home)
+        self.assertIn("may not put", cli_run("put", "traefik", "v", endpoints=path)[2])
+
+    def test_the_password_is_the_secret_key_of_a_user(self) -> None:
+        name, path = self.credentials(self.first)
+        secret = zmq.utils.z85.encode(bytes.fromhex(cli("user", "password", path)))
+        public = zmq.utils.z85.decode(zmq.curve_public(secret)).hex()
+        self.assertEqual(self.first.call("user_get", name)["keys"], [public])
+        code, out, _ = cli_run("user", "password", self.key_file)
+        self.assertTrue(code and not out)
 
     def test_an_unknown_key_may_nothing(self) -> None:
         stranger = User(self.key_file)
