@@ -83,7 +83,9 @@ static void password_check(task_t *task) {
 
 static void enabled_found(void *hint, const native_answer_t *answer) {
     task_t *task = hint;
-    if (!task_status_take(task, answer))
+    if (answer->cause == CAUSE_NO_LOGIN)
+        task->context->node.authenticates = true;
+    else if (!task_status_take(task, answer))
         return;
     task->lane = LANE_OPEN;
     if (task->context->node.authenticates)
@@ -92,9 +94,10 @@ static void enabled_found(void *hint, const native_answer_t *answer) {
         task_fail(task, &failure_logins_disabled);
 }
 
-/* A client that is told that authentication is not enabled goes on without a login. So that answer
- * must not come from an old status. */
+/* A client that is told that authentication is not enabled goes on without a login. So the gateway
+ * is asked without a login, which it refuses a moment before its status shows `key on`. */
 static void authenticate_begin(task_t *task) {
+    task->requester.sender = (sender_t){0};
     if (task->context->node.authenticates)
         password_check(task);
     else if (task->context->settings->key[0])

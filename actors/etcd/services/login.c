@@ -50,7 +50,7 @@ static uint64_t address_of(const logins_t *self, const call_t *call) {
     return XXH3_64bits_withSeed(call->peer, strlen(call->peer), self->seed);
 }
 
-/* The name comes last and is escaped, so it can neither forge a line nor add a field to this one. */
+/* The name is escaped and comes last, so it cannot forge a line or hide a field. */
 void logins_log_failure(logins_t *self, const call_t *call, const char *reason, const char *name,
                         uint64_t now_ms) {
     figure_add(&self->stats->logins_failed, 1);

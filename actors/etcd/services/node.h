@@ -3,7 +3,7 @@
  * It asks the gateway for its status four times a second. It also holds back the clients' requests
  * until the store is at revision 1 or later, because an empty etcd is at revision 1 and Kubernetes
  * relies on that. Drax starts at 0, so the first call makes a transaction put and delete
- * NODE_FIRST_KEY. Calls that need no login do not count, and wait only until the node has a cluster.
+ * NODE_FIRST_KEY. Calls that need no login do not count, and wait only for a cluster.
  */
 #ifndef DRAX_ACTORS_ETCD_NODE_H
 #define DRAX_ACTORS_ETCD_NODE_H

@@ -22,6 +22,9 @@ typedef struct fixture {
     unsigned answers, disconnections;
     rpc_code_t code; /* of the last answer */
     native_request_t first, second;
+    sender_t orphan_sender;
+    native_user_t users[2];
+    requester_t alice, bob;
 } fixture_t;
 
 /* A request as the gateway has received it. */
@@ -30,6 +33,8 @@ typedef struct received {
     size_t peer_size;
     uint32_t msgid;
     uint64_t seq;
+    sender_t sender;
+    uint8_t client[16];
 } received_t;
 
 static void answered(void *hint, const native_answer_t *answer) {
@@ -40,6 +45,12 @@ static void answered(void *hint, const native_answer_t *answer) {
 
 static void disconnected(void *hint, size_t lane) {
     ((fixture_t *) hint)->disconnections += lane == LANE_REQUESTS;
+}
+
+static void orphaned(void *hint, size_t lane, const sender_t *sender, const fields_t *result) {
+    (void) lane;
+    (void) result;
+    ((fixture_t *) hint)->orphan_sender = *sender;
 }
 
 static int fixture_open(void **state) {
@@ -56,9 +67,15 @@ static int fixture_open(void **state) {
                                                   .memory_bytes = 256u << 20,
                                                   .timeouts = &self->timeouts,
                                                   .hint = self,
+                                                  .proxy = true,
+                                                  .orphaned = orphaned,
                                                   .disconnected = disconnected});
     assert_non_null(self->native);
-    native_admit(self->native, true);
+    native_admit(self->native, LANE_COUNT - 1);
+    native_user_init(&self->users[0], 1, true);
+    native_user_init(&self->users[1], 2, true);
+    self->alice = (requester_t){sender_named(slice_of_text("alice")), &self->users[0]};
+    self->bob = (requester_t){sender_named(slice_of_text("bob")), &self->users[1]};
     return 0;
 }
 
@@ -90,16 +107,21 @@ static bool step(fixture_t *self, int *steps) {
     return items[0].revents != 0;
 }
 
-static void put(fixture_t *self, native_request_t *request, native_kind_t kind) {
+static void put_as(fixture_t *self, const requester_t *requester, native_request_t *request,
+                   native_kind_t kind) {
     encode_method(&request->body, METHOD_PUT, 2);
     pack_str(&request->body.bytes, "key");
     pack_str(&request->body.bytes, "value");
     encode_options(&request->body);
-    native_ask(self->native, request, LANE_REQUESTS, kind, answered, self);
+    native_ask(self->native, requester, request, LANE_REQUESTS, kind, answered, self);
+}
+
+static void put(fixture_t *self, native_request_t *request, native_kind_t kind) {
+    put_as(self, &self->alice, request, kind);
 }
 
 static received_t receive(fixture_t *self) {
-    received_t out;
+    received_t out = {0};
     uint8_t bytes[LIMIT_REQUEST_MIN_BYTES];
     request_t request;
     rpc_error_t error;
@@ -107,7 +129,11 @@ static received_t receive(fixture_t *self) {
         continue;
     out.peer_size = (size_t) zmq_recv(self->gateway, out.peer, sizeof out.peer, 0);
     size_t size = (size_t) zmq_recv(self->gateway, bytes, sizeof bytes, 0);
-    assert_int_equal(request_decode((slice_t){bytes, size}, &request, &error), 0);
+    slice_t message = {bytes, size};
+    out.sender = sender_take(&message);
+    assert_int_equal(request_decode(message, &request, &error), 0);
+    if (request.client.size == sizeof out.client)
+        memcpy(out.client, request.client.data, sizeof out.client);
     out.msgid = request.msgid;
     out.seq = request.seq;
     return out;
@@ -205,6 +231,51 @@ static void a_silent_connection_is_replaced(void **state) {
     assert_int_equal(self->code, RPC_OK);
 }
 
+static void a_denial_does_not_hide_that_a_write_may_have_been_applied(void **state) {
+    fixture_t *self = *state;
+    put(self, &self->first, NATIVE_WRITE);
+    received_t attempt = retried(self, receive(self), RPC_TIMEOUT);
+    assert_int_equal(sender_compare(&attempt.sender, &self->alice.sender), 0);
+    respond(self, &self->first, attempt, RPC_PERMISSION_DENIED);
+    assert_int_equal(self->answers, 1);
+    assert_int_equal(self->code, RPC_TIMEOUT);
+}
+
+static void an_open_write_does_not_hold_up_another_user(void **state) {
+    fixture_t *self = *state;
+    put(self, &self->first, NATIVE_WRITE);
+    received_t open = receive(self);
+    for (unsigned i = 0; i <= SESSION_ANSWERS; i++) {
+        put_as(self, &self->bob, &self->second, NATIVE_WRITE);
+        received_t other = receive(self);
+        assert_memory_not_equal(other.client, open.client, sizeof open.client);
+        respond(self, &self->second, other, RPC_OK);
+    }
+}
+
+static void cancelled_requests_count_against_their_users_share(void **state) {
+    fixture_t *self = *state;
+    put(self, &self->first, NATIVE_REPEATABLE);
+    received_t oldest = receive(self);
+    while (self->first.state == REQUEST_SENT) {
+        native_cancel(&self->first);
+        put(self, &self->first, NATIVE_REPEATABLE);
+        turn(self, 0);
+        if (self->first.state == REQUEST_SENT)
+            (void) receive(self);
+    }
+    put_as(self, &self->bob, &self->second, NATIVE_REPEATABLE);
+    received_t other = receive(self);
+    assert_int_equal(sender_compare(&other.sender, &self->bob.sender), 0);
+    assert_int_equal(self->first.state, REQUEST_QUEUED);
+    assert_true(native_user_busy(self->alice.user));
+
+    respond(self, &self->first, oldest, RPC_OK);
+    respond(self, &self->second, other, RPC_OK);
+    assert_int_equal(sender_compare(&self->orphan_sender, &self->alice.sender), 0);
+    assert_int_equal(self->first.state, REQUEST_SENT);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_open, fixture_close)
 
 int main(void) {
@@ -214,6 +285,9 @@ int main(void) {
         TEST(a_write_without_a_seq_is_never_repeated),
         TEST(later_writes_do_not_push_an_open_one_out_of_the_session),
         TEST(a_silent_connection_is_replaced),
+        TEST(a_denial_does_not_hide_that_a_write_may_have_been_applied),
+        TEST(an_open_write_does_not_hold_up_another_user),
+        TEST(cancelled_requests_count_against_their_users_share),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
