@@ -60,6 +60,7 @@ bool put_response_read(Etcd__PutResponse *out, const fields_t *result, pair_list
     if (!fields_open(&fields, field_value(result, "previous")))
         return true;
     Etcd__KeyValue pair = pair_of(&fields);
+    previous->borrows = true;
     if (!pair_list_add(previous, &pair))
         return false;
     out->prev_kv = previous->items[0];
@@ -107,6 +108,7 @@ void delete_request_encode(const Etcd__DeleteRangeRequest *request, encoder_t *o
 bool delete_response_read(Etcd__DeleteRangeResponse *out, const fields_t *result,
                           pair_list_t *previous) {
     elements_t pairs = field_elements(result, "previous");
+    previous->borrows = true;
     for (fields_t fields; elements_next_map(&pairs, &fields);) {
         Etcd__KeyValue pair = pair_of(&fields);
         if (!pair_list_add(previous, &pair))

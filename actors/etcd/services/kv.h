@@ -12,8 +12,8 @@ const failure_t *put_request_check(const Etcd__PutRequest *request);
 void put_request_encode(const Etcd__PutRequest *request, encoder_t *out);
 void delete_request_encode(const Etcd__DeleteRangeRequest *request, encoder_t *out);
 
-/* Make the response, without its header, from the native result. The previous pairs are kept in
- * `previous`, which must be empty, and which the caller frees. False: out of memory. */
+/* Make the response, without its header. It borrows from the native result. The previous pairs are
+ * listed in `previous`, which must be empty, and which the caller frees. False: out of memory. */
 bool put_response_read(Etcd__PutResponse *out, const fields_t *result, pair_list_t *previous);
 bool delete_response_read(Etcd__DeleteRangeResponse *out, const fields_t *result,
                           pair_list_t *previous);

@@ -31,13 +31,16 @@ Etcd__KeyValue pair_of(const fields_t *fields) {
 bool pair_list_add(pair_list_t *self, const Etcd__KeyValue *pair) {
     if (!ARRAY_RESERVE(self->items, self->capacity, self->count + 1))
         return false;
-    Etcd__KeyValue *copy = malloc(sizeof *copy + pair->key.len + pair->value.len);
+    size_t content_bytes = self->borrows ? 0 : pair->key.len + pair->value.len;
+    Etcd__KeyValue *copy = malloc(sizeof *copy + content_bytes);
     if (!copy)
         return false;
     *copy = *pair;
-    copy->key.data = (uint8_t *) (copy + 1);
-    copy->value.data = mempcpy(copy->key.data, slice_of(pair->key).data, pair->key.len);
-    memcpy(copy->value.data, slice_of(pair->value).data, pair->value.len);
+    if (!self->borrows) {
+        copy->key.data = (uint8_t *) (copy + 1);
+        copy->value.data = mempcpy(copy->key.data, slice_of(pair->key).data, pair->key.len);
+        memcpy(copy->value.data, slice_of(pair->value).data, pair->value.len);
+    }
     self->items[self->count++] = copy;
     self->bytes += PAIR_OVERHEAD_BYTES + pair->key.len + pair->value.len;
     return true;

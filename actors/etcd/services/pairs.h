@@ -10,7 +10,10 @@
 typedef struct pair_list {
     Etcd__KeyValue **items;
     size_t count, capacity;
-    size_t bytes; /* the memory that the list takes */
+    size_t bytes; /* the memory that the list takes, if it does not borrow */
+    /* Keys and values stay in their message. That is for a list that is used only while the message
+     * is there, because a copy would take up to 16 MiB that no limit counts. */
+    bool borrows;
 } pair_list_t;
 
 static inline slice_t slice_of(ProtobufCBinaryData bytes) {
