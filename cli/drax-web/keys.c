@@ -174,7 +174,8 @@ static void grants_serve(exchange_t *exchange) {
     for (size_t i = 0, size; i < drax_field_count(grants); i++) {
         const drax_field_t *directory = drax_field_find(drax_field_at(grants, i), "directory");
         const void *bytes = drax_field_bytes(directory, &size);
-        (void) json_array_append_new(list, bytes_json(bytes, size));
+        if (directory) /* a grant of a prefix has none */
+            (void) json_array_append_new(list, bytes_json(bytes, size));
     }
     drax_result_destroy(&user);
     exchange_json(exchange, json_pack("{s:o}", "grants", list));
