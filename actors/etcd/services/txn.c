@@ -142,6 +142,7 @@ static bool result_read(operation_t *self, const fields_t *result) {
         return read;
     }
     slice_t last;
+    self->selection.pairs.borrows = !self->read_ahead; /* the response is sent at once */
     if (!self->read_ahead && !selection_add(&self->selection, result, &last))
         return false;
     self->range = selection_response(&self->selection);
