@@ -1,4 +1,7 @@
 /* fields.c: the fields of a result that most callers want, by name. */
+#include <endian.h>
+#include <string.h>
+
 #include "drax.h"
 
 static const drax_field_t *field(const drax_result_t *self, const char *name) {
@@ -19,6 +22,15 @@ uint64_t drax_result_ttl_ms(const drax_result_t *self) {
 
 uint64_t drax_result_lease(const drax_result_t *self) {
     return drax_field_uint(field(self, "lease"));
+}
+
+int64_t drax_result_alias(const drax_result_t *self) {
+    uint64_t alias = 0;
+    size_t size = 0;
+    const void *bytes = drax_field_bytes(field(self, "alias"), &size);
+    if (size == sizeof alias)
+        memcpy(&alias, bytes, size);
+    return (int64_t) be64toh(alias);
 }
 
 bool drax_result_succeeded(const drax_result_t *self) {

@@ -1,4 +1,5 @@
 /* store.c: the calls of drax.h, each as what it asks. */
+#include <endian.h>
 #include <string.h>
 
 #include "cli/libdrax/client.h"
@@ -120,6 +121,12 @@ int drax_lease_get(drax_t *self, uint64_t lease, const drax_options_t *options,
     return call1(self, "lease_get", CALL_READ, number_param(lease), options, out);
 }
 
+int drax_lease_find(drax_t *self, int64_t alias, const drax_options_t *options,
+                    drax_result_t **out) {
+    uint64_t bytes = htobe64((uint64_t) alias);
+    return call1(self, "lease_get", CALL_READ, value_param(&bytes, sizeof bytes), options, out);
+}
+
 int drax_lease_revoke(drax_t *self, uint64_t lease, const drax_options_t *options,
                       drax_result_t **out) {
     return call1(self, "lease_revoke", CALL_WRITE, number_param(lease), options, out);
@@ -219,6 +226,11 @@ int drax_history_tree(drax_t *self, const void *directory, size_t directory_size
 int drax_compact(drax_t *self, uint64_t revision, const drax_options_t *options,
                  drax_result_t **out) {
     return call1(self, "compact", CALL_WRITE, number_param(revision), options, out);
+}
+
+int drax_revision_raise(drax_t *self, uint64_t revision, const drax_options_t *options,
+                        drax_result_t **out) {
+    return call1(self, "revision_raise", CALL_WRITE, number_param(revision), options, out);
 }
 
 int drax_put_submit(drax_t *self, const void *key, size_t key_size, const void *value,

@@ -22,6 +22,8 @@
 #define HISTORY_FULL 32u
 #define HISTORY_PREVIOUS 64u
 #define HEAD_BITS 127u
+#define HISTORY_SKIP (HISTORY_STAMP | HISTORY_NEXT)
+#define HISTORY_ALIASED (UINT64_C(1) << 62)
 
 static int change_take(history_reader_t *self, history_change_t *out);
 
@@ -77,10 +79,12 @@ static void bytes_add(history_writer_t *self, slice_t bytes, bool here) {
 }
 
 static void full_add(buffer_t *out, const history_full_t *full) {
-    uint8_t numbers[3 * VARINT_BYTES];
+    uint8_t numbers[4 * VARINT_BYTES];
     size_t size = varint_write(numbers, full->created);
     size += varint_write(numbers + size, full->version);
-    size += varint_write(numbers + size, full->lease);
+    size += varint_write(numbers + size, full->lease | (full->alias ? HISTORY_ALIASED : 0));
+    if (full->alias)
+        size += varint_write(numbers + size, full->alias);
     buffer_append(out, numbers, size);
 }
 
@@ -148,6 +152,17 @@ void history_add(history_writer_t *self, const history_change_t *change) {
     self->now.last = change->revision;
     self->now.total +=
         change->key.size + (has_value ? change->value.size : 0) + change->previous.value.size;
+    self->now.size = self->record.size;
+}
+
+void history_skip(history_writer_t *self, uint64_t first, uint64_t last) {
+    uint8_t skip[1 + VARINT_BYTES] = {HISTORY_SKIP};
+    if (last < first || self->now.lost)
+        return;
+    buffer_append(&self->record, skip, 1 + varint_write(skip + 1, last));
+    if (!self->now.first)
+        self->now.first = first;
+    self->now.last = last;
     self->now.size = self->record.size;
 }
 
@@ -260,6 +275,18 @@ static int bytes_take(history_reader_t *self, bool here, slice_t *out) {
     return rc ? rc : take(from, size, out);
 }
 
+static int skips_take(history_reader_t *self) {
+    while (self->rest.size && self->rest.data[0] == HISTORY_SKIP) {
+        slice_t head;
+        uint64_t last;
+        if (take(&self->rest, 1, &head) || varint_take(&self->rest, &last) ||
+            last < self->revision || last > self->last)
+            return DRAX_ECORRUPT;
+        self->revision = last;
+    }
+    return 0;
+}
+
 static int stamp_take(history_reader_t *self) {
     slice_t head;
     if (self->rest.data[0] != HISTORY_STAMP)
@@ -274,6 +301,9 @@ static int full_take(slice_t *rest, history_full_t *out) {
     if (varint_take(rest, &out->created) || varint_take(rest, &out->version) ||
         varint_take(rest, &out->lease))
         return DRAX_ECORRUPT;
+    if ((out->lease & HISTORY_ALIASED) && varint_take(rest, &out->alias))
+        return DRAX_ECORRUPT;
+    out->lease &= ~HISTORY_ALIASED;
     return out->version ? 0 : DRAX_ECORRUPT;
 }
 
@@ -305,6 +335,8 @@ static int change_take(history_reader_t *self, history_change_t *out) {
 }
 
 int history_next(history_reader_t *self, history_change_t *out) {
+    if (skips_take(self))
+        return DRAX_ECORRUPT;
     if (!self->rest.size)
         return self->revision == self->last ? 0 : DRAX_ECORRUPT;
     return stamp_take(self) || change_take(self, out) ? DRAX_ECORRUPT : 1;
@@ -312,10 +344,15 @@ int history_next(history_reader_t *self, history_change_t *out) {
 
 int history_copy(history_writer_t *out, history_reader_t *in) {
     history_change_t change;
+    uint64_t next = in->first;
     int rc;
     history_begin(out, 0, (slice_t){NULL, 0});
-    while ((rc = history_next(in, &change)) == 1)
+    while ((rc = history_next(in, &change)) == 1) {
+        history_skip(out, next, change.revision - 1);
         history_add(out, &change);
+        next = change.revision + 1;
+    }
+    history_skip(out, next, in->last);
     out->now.total = in->total;
     return rc;
 }
@@ -344,7 +381,7 @@ static void change_pack(buffer_t *out, const history_change_t *change, size_t mo
 }
 
 static size_t full_fields(const history_full_t *full) {
-    return 2u + (full->lease != 0);
+    return 2u + (full->lease != 0) + (full->alias != 0);
 }
 
 static void full_pack(buffer_t *out, const history_full_t *full) {
@@ -356,6 +393,7 @@ static void full_pack(buffer_t *out, const history_full_t *full) {
         pack_str(out, "lease");
         pack_uint(out, full->lease);
     }
+    alias_field_pack(out, full->alias);
 }
 
 static void previous_pack(buffer_t *out, const history_previous_t *previous) {

@@ -5,20 +5,22 @@
  * it holds itself. Must not know: the journal, queries.
  *
  *   pair   = "h" first:u64 -> record          first: revision of the record's first change
- *   record = index:u64 last:u64 total:u64 (stamp? change)*
+ *   record = index:u64 last:u64 total:u64 (stamp? change | skip)*
+ *   skip   = 7:u8 revision:varint             the revisions up to this one have no changes
  *   stamp  = 3:u8 wall_s:varint size:varint name   when and by whom, of the changes that follow
  *   change = head:u8 key value? full? previous?     no value: delete, expire
  *   head   = type, 2 bits | HISTORY_NEXT | HISTORY_KEY_HERE | HISTORY_VALUE_HERE | HISTORY_FULL
  *            | HISTORY_PREVIOUS
- *   full   = created:varint version:varint lease:varint        of a put, with HISTORY_FULL
+ *   full   = created:varint version:varint lease:varint [alias:varint]   of a put, with
+ *            HISTORY_FULL; HISTORY_ALIASED is added to `lease` if an alias follows
  *   previous = index:varint full size:varint byte{size}        with HISTORY_PREVIOUS
  *   key, value = gap:varint size:varint       of the payload: `gap` bytes after the last one named
  *              | size:varint byte{size}       with its _HERE bit
  *
- * `index` is the log entry, 0 when the record needs none; `last` the revision of its last change;
+ * `index` is the log entry, 0 when the record needs none; `last` the revision at which it ends;
  * `total` counts the bytes of keys, values and previous values up to the end of this record.
- * `previous` is the pair that the change replaced or deleted. Release 0.2.0 cannot read `full` or
- * `previous`, so they are written only from cluster version 2 on.
+ * `previous` is the pair that the change replaced or deleted. Release 0.2.0 cannot read `skip`,
+ * `full` or `previous`, so they are written only from cluster version 2 on.
  * HISTORY_NEXT says that the change has the next revision, without it that of the change before. A
  * varint has 7 bits a byte, lowest first. Records are derived: equal on all nodes in what they
  * tell, not in their bytes; so they are not in the digest.
@@ -41,6 +43,7 @@ typedef struct history_full {
     uint64_t created;
     uint64_t version; /* 0: none of this is known */
     uint64_t lease;   /* 0: none */
+    uint64_t alias;   /* of that lease; 0: none */
 } history_full_t;
 
 typedef struct history_previous {
@@ -105,10 +108,13 @@ void history_begin(history_writer_t *self, uint64_t index, slice_t payload);
 /* Revisions never fall, and grow by one at the most. What of `key` and `value` lies within the
  * payload is named, the rest copied. */
 void history_add(history_writer_t *self, const history_change_t *change);
-/* The same for many deletions, or expiries, of one revision: each key was packed ahead, `told` says
- * how much clients are told of all of them, `bytes` how much their keys and previous values take.
- * First history_room, which says whether they are kept at all, then the parts, each of them
- * but for its keys and previous pairs `like` this change. */
+/* Adds the revisions from `first` to `last`, which have no changes. `first` follows the last
+ * revision that was added. Does nothing if `last` is below `first`. */
+void history_skip(history_writer_t *self, uint64_t first, uint64_t last);
+/* As history_add, for many deletions, or expiries, of one revision: each key was packed ahead,
+ * `told` says how much clients are told of all of them, `bytes` how much their keys and previous
+ * values take. First history_room, which says whether they are kept at all, then the parts, each of
+ * them but for its keys and previous pairs `like` this change. */
 void history_pack_delete(buffer_t *out, slice_t key, const history_previous_t *previous);
 bool history_room(history_writer_t *self, uint64_t revision, uint64_t told);
 void history_add_packed(history_writer_t *self, const history_change_t *like, slice_t changes,

@@ -26,7 +26,7 @@ static void size_add(buffer_t *out, size_t size) {
 }
 
 static uint32_t format_of(const meta_t *self) {
-    if (self->compacted || (self->tombstones && self->numbered_range_tombstones))
+    if (self->compacted || self->raised || (self->tombstones && self->numbered_range_tombstones))
         return META_FORMAT_NUMBERED;
     if (self->tombstones)
         return META_FORMAT_RANGE_TOMBSTONES;
@@ -57,8 +57,10 @@ void meta_encode(const meta_t *self, buffer_t *out) {
         number_add(out, self->marks[i].revision);
         number_add(out, self->marks[i].index);
     }
-    if (self->compacted)
+    if (self->compacted || self->raised)
         number_add(out, self->compacted);
+    if (self->raised)
+        number_add(out, self->raised);
     out->failed = out->failed || config.failed;
     buffer_free(&config);
 }
@@ -69,11 +71,13 @@ static int marks_decode(meta_t *out, slice_t bytes, uint32_t format) {
         return DRAX_ECORRUPT;
     out->mark_count = be32_read(bytes.data);
     size_t size = 4 + out->mark_count * 16;
-    if (format >= META_FORMAT_NUMBERED && bytes.size == size + 8) {
-        out->compacted = be64_read(bytes.data + size);
+    uint64_t *const optional[] = {&out->compacted, &out->raised};
+    for (size_t i = 0; i < 2 && format >= META_FORMAT_NUMBERED && bytes.size >= size + 8; i++) {
+        *optional[i] = be64_read(bytes.data + size);
         size += 8;
     }
-    if (out->mark_count > META_MARKS || bytes.size != size || out->compacted > out->revision)
+    if (out->mark_count > META_MARKS || bytes.size != size || out->compacted > out->revision ||
+        out->raised > out->revision)
         return DRAX_ECORRUPT;
     for (size_t i = 0; i < out->mark_count; i++) {
         const uint8_t *at = bytes.data + 4 + i * 16;

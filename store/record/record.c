@@ -7,6 +7,7 @@
 #include "store/hash.h"
 
 #define LEASE_OWNER_AT 33u
+#define LEASE_ALIAS_AT 41u
 #define LOCKED_BIT (1ull << 63)
 
 /* ---- keys ---- */
@@ -76,6 +77,11 @@ void record_key_outcome(record_key_t *out, slice_t client, uint64_t seq) {
 void record_key_lease(record_key_t *out, uint64_t lease) {
     key_begin(out, PREFIX_LEASE);
     key_add_number(out, lease);
+}
+
+void record_key_alias(record_key_t *out, uint64_t alias) {
+    key_begin(out, PREFIX_ALIAS);
+    key_add_number(out, alias);
 }
 
 void record_key_lease_key(record_key_t *out, uint64_t lease, slice_t key) {
@@ -228,7 +234,26 @@ int record_parse(slice_t bytes, record_t *out) {
     out->locked = out->lease & 1;
     out->lease >>= 1;
     out->value = rest;
+    if (out->lease) {
+        out->alias = out->due_ms;
+        out->due_ms = 0;
+    }
     return 0;
+}
+
+/* What is stored in the field due_ms. */
+static uint64_t due_or_alias(const record_t *self) {
+    assert(self->lease ? !self->due_ms : !self->alias);
+    return self->lease ? self->alias : self->due_ms;
+}
+
+void alias_field_pack(buffer_t *out, uint64_t alias) {
+    uint8_t bytes[sizeof alias];
+    if (!alias)
+        return;
+    be64_write(bytes, alias);
+    pack_str(out, "alias");
+    pack_bin(out, bytes, sizeof bytes);
 }
 
 size_t record_header_write(const record_t *self, uint8_t out[RECORD_HEADER_BYTES]) {
@@ -237,7 +262,7 @@ size_t record_header_write(const record_t *self, uint8_t out[RECORD_HEADER_BYTES
     size += varint_write(out + size, self->index);
     size += varint_write(out + size, self->created);
     size += varint_write(out + size, self->version);
-    size += varint_write(out + size, self->due_ms);
+    size += varint_write(out + size, due_or_alias(self));
     return size + varint_write(out + size, self->lease << 1 | self->locked);
 }
 
@@ -246,7 +271,7 @@ uint64_t record_hash(const record_t *self, slice_t key) {
     be64_write(numbers, self->index);
     be64_write(numbers + 8, self->created);
     be64_write(numbers + 16, self->version);
-    be64_write(numbers + 24, self->due_ms);
+    be64_write(numbers + 24, due_or_alias(self));
     be64_write(numbers + 32, self->lease | (self->locked ? LOCKED_BIT : 0));
     uint64_t hash = XXH3_64bits(key.data, key.size);
     hash = XXH3_64bits_withSeed(numbers, sizeof numbers, hash);
@@ -257,18 +282,25 @@ uint64_t record_hash_plain(slice_t key, slice_t value) {
     return XXH3_64bits_withSeed(value.data, value.size, XXH3_64bits(key.data, key.size));
 }
 
+static size_t lease_size(uint64_t owner, uint64_t alias) {
+    if (alias)
+        return LEASE_BYTES;
+    return owner ? LEASE_ALIAS_AT : LEASE_OWNER_AT;
+}
+
 int lease_parse(slice_t bytes, lease_t *out) {
     uint64_t numbers[4];
-    uint64_t owner = bytes.size == LEASE_BYTES ? be64_read(bytes.data + LEASE_OWNER_AT) : 0;
-    if (numbers_parse(bytes, owner ? LEASE_BYTES : LEASE_OWNER_AT, numbers, 4) ||
-        bytes.data[32] > 1)
+    uint64_t owner = bytes.size >= LEASE_ALIAS_AT ? be64_read(bytes.data + LEASE_OWNER_AT) : 0;
+    uint64_t alias = bytes.size >= LEASE_BYTES ? be64_read(bytes.data + LEASE_ALIAS_AT) : 0;
+    if (numbers_parse(bytes, lease_size(owner, alias), numbers, 4) || bytes.data[32] > 1)
         return DRAX_ECORRUPT;
     *out = (lease_t){.ttl_ms = numbers[0],
                      .due_ms = numbers[1],
                      .renewals = numbers[2],
                      .keys = numbers[3],
                      .lock = bytes.data[32],
-                     .owner = owner};
+                     .owner = owner,
+                     .alias = alias};
     return 0;
 }
 
@@ -279,7 +311,8 @@ size_t lease_write(const lease_t *self, uint8_t out[LEASE_BYTES]) {
     be64_write(out + 24, self->keys);
     out[32] = self->lock;
     be64_write(out + LEASE_OWNER_AT, self->owner);
-    return self->owner ? LEASE_BYTES : LEASE_OWNER_AT;
+    be64_write(out + LEASE_ALIAS_AT, self->alias);
+    return lease_size(self->owner, self->alias);
 }
 
 int origin_parse(slice_t bytes, origin_t *out) {

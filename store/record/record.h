@@ -6,6 +6,7 @@
  *   pair    = "a" name -> principal        who may do what (principal.h)
  *           | "b" revision:u64 lease:u64 [number:u64] -> prefix   keys that are gone, not their
  *                                          records (range_tombstones.h); a number of 0 is left out
+ *           | "c" alias:u64 -> lease:u64   derived: leases by the ids that clients chose
  *           | "d" due_ms:u64 lease:u64 -> "" derived: leases by when they are due
  *           | "e" -> urls                  the members' etcd URLs (store/state/member_urls.h)
  *           | "g" lease:u64 -> lock        a lock that is held, by its lease
@@ -25,7 +26,7 @@
  *   client  = length:u8 byte{length}       its own name; or, with keys on, 41 bytes: that name
  *                                          filled up with zeros, its length:u8, its owner:u64
  *   user    = hash:u64 index:varint created:varint version:varint due_ms:varint life:varint value
- *   lease   = ttl_ms:u64 due_ms:u64 renewals:u64 keys:u64 lock:u8 [owner:u64]
+ *   lease   = ttl_ms:u64 due_ms:u64 renewals:u64 keys:u64 lock:u8 [owner:u64 [alias:u64]]
  *   lock    = waiter:u64 taken:u8 key
  *   waiter  = lease:u64 revision:u64 node:u64 ttl_ms:u64 arguments:u64 seq:u64 has:u8
  *             [sender] client key_size:u16 key value      has: 1 a value, 2 a sender (sender.h)
@@ -36,9 +37,10 @@
  *           | at:u8 255:u8 arguments:u64   its outcome stands apart
  *
  * A varint has 7 bits a byte, lowest first (bytes.h). `life` is lease * 2, and 1 more while the
- * key is a lock that is held; then it names the lock's lease, which is also its token. The request
- * `seq` is in page seq / ANSWERS_PAGE, at seq % ANSWERS_PAGE; those up to the session's floor stand
- * in a page until all of it goes, and do not count.
+ * key is a lock that is held; then it names the lock's lease, which is also its token. A key on a
+ * lease has no `due_ms`, so that field holds the lease's alias instead, also in the hash. The
+ * request `seq` is in page seq / ANSWERS_PAGE, at seq % ANSWERS_PAGE; those up to the session's
+ * floor stand in a page until all of it goes, and do not count.
  *
  * a, e, g, k, l, o, s and w are the replicated state: the digest is the sum of their hashes, and a
  * snapshot carries them alone. The others follow from them. Numbers are hashed as u64, one after
@@ -61,6 +63,7 @@
 
 #define PREFIX_PRINCIPAL 'a'
 #define PREFIX_RANGE_TOMBSTONE 'b'
+#define PREFIX_ALIAS 'c'
 #define PREFIX_LEASE_DUE 'd'
 #define PREFIX_LOCK 'g'
 #define PREFIX_USER 'k'
@@ -99,6 +102,7 @@ void record_key_session(record_key_t *out, slice_t client);
 void record_key_answers(record_key_t *out, slice_t client, uint64_t page);
 void record_key_outcome(record_key_t *out, slice_t client, uint64_t seq);
 void record_key_lease(record_key_t *out, uint64_t lease);
+void record_key_alias(record_key_t *out, uint64_t alias);
 void record_key_lock(record_key_t *out, uint64_t lease);
 void record_key_waiter(record_key_t *out, uint64_t waiter);
 void record_key_next(record_key_t *out, slice_t key, uint64_t waiter);
@@ -135,10 +139,19 @@ typedef struct record {
     uint64_t version; /* writes since then */
     uint64_t due_ms;  /* cluster time; 0: never */
     uint64_t lease;   /* 0: none */
+    uint64_t alias;   /* of that lease; 0: none */
     bool locked;      /* a lock that is held, by `lease` */
     uint64_t hash;
     slice_t value;
 } record_t;
+
+/* The id by which etcd clients know the key's lease; 0: it has no lease. */
+static inline uint64_t record_alias(const record_t *self) {
+    return self->alias ? self->alias : self->lease;
+}
+
+/* Packs `"alias": bytes` into a map that the caller has begun, unless `alias` is 0. */
+void alias_field_pack(buffer_t *out, uint64_t alias);
 
 int record_parse(slice_t bytes, record_t *out); /* DRAX_ECORRUPT; `value` borrows */
 /* For the pair key `key`. */
@@ -146,7 +159,7 @@ uint64_t record_hash(const record_t *self, slice_t key);
 /* Writes what stands before the value, and returns its size. */
 size_t record_header_write(const record_t *self, uint8_t out[RECORD_HEADER_BYTES]);
 
-#define LEASE_BYTES 41u /* at most */
+#define LEASE_BYTES 49u /* at most */
 
 typedef struct lease {
     uint64_t ttl_ms;   /* as granted */
@@ -155,6 +168,7 @@ typedef struct lease {
     uint64_t keys;     /* that live by it */
     bool lock;         /* it is that of a lock: one of its keys, named in the lock's record */
     uint64_t owner;    /* the id of a principal; 0: it was made without keys */
+    uint64_t alias;    /* the id that its client chose; 0: none */
 } lease_t;
 
 int lease_parse(slice_t bytes, lease_t *out);

@@ -1,6 +1,7 @@
-/* compact.c: the method compact, which raises the revision below which reads and watches fail.
+/* compact.c: the methods that move the ends of the history: compact raises the revision below which
+ * reads and watches fail, and revision_raise raises the current revision.
  *
- * That floor is replicated, whereas each node keeps as much history as its own settings allow. So
+ * The floor is replicated, whereas each node keeps as much history as its own settings allow. So
  * the outcome depends only on the floor and the revision. history.c drops the records later.
  */
 #include "store/state/internal.h"
@@ -26,5 +27,18 @@ int compact_apply(state_t *self, const request_t *request, outcome_t *out) {
         self->meta.compacted = request->revision;
         out->revision = self->meta.revision;
     }
+    return 0;
+}
+
+int revision_raise_apply(state_t *self, const request_t *request, outcome_t *out) {
+    int rc = write_guard(self, request, &out->code);
+    if (rc || out->code)
+        return rc;
+    if (request->revision > self->meta.revision) {
+        history_skip(&self->history, self->meta.revision + 1, request->revision);
+        self->history_apart = true; /* no event would tell live watches of the new revision */
+        self->meta.revision = self->meta.raised = request->revision;
+    }
+    out->revision = self->meta.revision;
     return 0;
 }

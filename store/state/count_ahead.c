@@ -18,13 +18,17 @@ static bool precount_outdated(const state_t *self) {
     return self->meta.time_ms > self->precount->wanted_ms + PRECOUNT_KEEP_MS;
 }
 
-/* Sets `*small` if the deletion ends a lease that has few keys or no longer exists. */
-static int lease_is_small(state_t *self, const deletion_t *deletion, bool *small) {
+/* Sets `*small` if the deletion ends a lease that has few keys or no longer exists. Otherwise the
+ * deletion names its lease by number afterwards. */
+static int lease_is_small(state_t *self, deletion_t *deletion, bool *small) {
     lease_use_t use;
     *small = false;
     if (!deletion->lease)
         return 0;
-    int rc = lease_load(self, deletion->lease, &use);
+    int rc = deletion->by_alias ? lease_alias_load(self, deletion->lease, &use)
+                                : lease_load(self, deletion->lease, &use);
+    if (rc == 0)
+        *deletion = (deletion_t){.lease = use.id};
     *small = rc == DRAX_ENOTFOUND || (rc == 0 && !lease_large(self, &use.lease));
     return rc == DRAX_ENOTFOUND ? 0 : rc;
 }
@@ -32,29 +36,31 @@ static int lease_is_small(state_t *self, const deletion_t *deletion, bool *small
 int count_ahead_apply(state_t *self, const deletion_t *deletion) {
     span_t span;
     bool small;
-    int rc = lease_is_small(self, deletion, &small);
+    deletion_t found = *deletion;
+    int rc = lease_is_small(self, &found, &small);
     if (rc || small)
         return rc;
-    span_of_deletion(&span, deletion);
+    span_of_deletion(&span, &found);
     if (precount_is_of(self->precount, &span))
         self->precount->wanted_ms = self->meta.time_ms;
     else if (!self->precount) /* out of memory only makes the deletion slower */
-        self->precount = precount_new(deletion->lease, &span, self->meta.time_ms);
+        self->precount = precount_new(found.lease, &span, self->meta.time_ms);
     return 0;
 }
 
 int state_count_ahead(state_t *self, const deletion_t *deletion, uint64_t effort, bool *ready) {
     span_t span;
-    int rc = lease_is_small(self, deletion, ready);
+    deletion_t found = *deletion;
+    int rc = lease_is_small(self, &found, ready);
     if (rc || *ready)
         return rc;
-    span_of_deletion(&span, deletion);
+    span_of_deletion(&span, &found);
     if (precount_is_of(self->precount, &span)) {
         self->precount->wanted_ms = self->meta.time_ms;
         *ready = precount_complete(self->precount);
         return 0;
     }
-    precount_t *trial = precount_new(deletion->lease, &span, self->meta.time_ms);
+    precount_t *trial = precount_new(found.lease, &span, self->meta.time_ms);
     budget_begin(&self->budget, effort);
     rc = trial ? precount_step(self, trial) : DRAX_ENOMEM;
     budget_begin(&self->budget, UINT64_MAX);

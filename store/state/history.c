@@ -201,9 +201,11 @@ int history_load(state_t *self) {
     return rc == DRAX_ENOTFOUND ? 0 : rc;
 }
 
-/* May the record that ends with `last` and `total` go? */
+/* May the record that ends with `last` and `total` go? Skipped revisions must not age the history,
+ * so the age of a record from before a revision_raise counts from there. */
 static bool outlived(const state_t *self, uint64_t last, uint64_t total) {
-    return last < self->meta.compacted || last + self->keep_revisions <= self->meta.revision ||
+    uint64_t since = last > self->meta.raised ? last : self->meta.raised;
+    return last < self->meta.compacted || since + self->keep_revisions <= self->meta.revision ||
            self->history.now.total - total >= self->keep_bytes;
 }
 
@@ -398,7 +400,8 @@ static history_previous_t previous_read(state_t *self, slice_t pair_key, slice_t
     (void) budget_effort(&self->budget, old.value.size);
     if (!previous_wanted(self, *bytes))
         return (history_previous_t){0};
-    return (history_previous_t){old.index, {old.created, old.version, old.lease}, old.value};
+    return (history_previous_t){
+        old.index, {old.created, old.version, old.lease, old.alias}, old.value};
 }
 
 history_previous_t history_previous_of(state_t *self, const user_t *user) {

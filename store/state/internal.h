@@ -220,6 +220,7 @@ int user_head_load(state_t *self, slice_t key, user_t *out);
 /* How long a key lives: until due_ms, as long as a lease, or for ever (both 0). */
 typedef struct life {
     uint64_t due_ms, lease;
+    uint64_t alias; /* of the lease */
     bool locked; /* the lease is that of a lock, and this its key */
 } life_t;
 
@@ -353,9 +354,9 @@ int history_seek(state_t *self, uint64_t revision, merge_t *walk, history_reader
 /* Moves to the next record. DRAX_ENOTFOUND: there is none. */
 int history_step(merge_t *walk, history_reader_t *out);
 
-/* ---- the oldest revision that may be read (compact.c) ---- */
+/* ---- the oldest revision that may be read, and the newest (compact.c) ---- */
 
-write_handler_t compact_apply;
+write_handler_t compact_apply, revision_raise_apply;
 /* The refusal of a revision that the store has not reached. */
 void future_refuse(const state_t *self, buffer_t *out);
 
@@ -411,8 +412,13 @@ typedef struct lease_use {
 
 /* 0, DRAX_ENOTFOUND, or an error. */
 int lease_load(state_t *self, uint64_t id, lease_use_t *out);
+/* The same for the lease that etcd clients know by this id: its alias, or its number if it has no
+ * alias. */
+int lease_alias_load(state_t *self, uint64_t alias, lease_use_t *out);
+/* The same for the lease that the request names, in either way. */
+int lease_find(state_t *self, const request_t *request, lease_use_t *out);
 write_handler_t lease_grant_apply, lease_keepalive_apply, lease_revoke_apply;
-/* A new one; `*id` is its number. */
+/* A new one, without an alias; `*id` is its number. */
 int lease_make(state_t *self, uint64_t ttl_ms, bool lock, uint64_t *id);
 /* Ends the lease, with all its keys; as `type` tells watches; a lock goes on to the
  * next. */

@@ -1,11 +1,16 @@
 /* lease.c: leases: time that is granted, renewed and revoked, and the keys that live by it.
  *
- * A lease's number is one more than the last one's, so it is the same on every node. Granting and
+ * A lease's number is higher than the last one's, and the same on every node. Granting and
  * renewing change no key and so no revision; when a lease ends, all its keys go at one revision.
+ *
+ * A client may choose an alias for its lease. etcd clients know a lease by its alias if it has one,
+ * and otherwise by its number. An alias can be used again when its lease has ended. A number never
+ * is, so all other records refer to a lease by its number.
  *
  * Invariants
  *  1. lease.keys is the number of records under the lease (kind x), at most LIMIT_LEASE_KEYS.
  *  2. A lease's due record moves with due_ms.
+ *  3. No two leases have the same id for etcd clients. Each alias has one record of kind c.
  */
 #include "store/state/internal.h"
 
@@ -23,6 +28,45 @@ int lease_load(state_t *self, uint64_t id, lease_use_t *out) {
     record_key_lease(&key, id);
     int rc = state_lookup(self, record_key(&key), &out->at);
     return rc == 0 ? lease_parse(out->at.value, &out->lease) : rc;
+}
+
+/* The number of the lease that has this alias. DRAX_ENOTFOUND. */
+static int alias_lookup(state_t *self, uint64_t alias, uint64_t *id) {
+    record_key_t key;
+    found_t at;
+    record_key_alias(&key, alias);
+    int rc = state_lookup(self, record_key(&key), &at);
+    if (rc || at.value.size != sizeof *id)
+        return rc ? rc : DRAX_ECORRUPT;
+    *id = be64_read(at.value.data);
+    return 0;
+}
+
+/* An `id` of 0 removes the alias. */
+static int alias_save(state_t *self, uint64_t alias, uint64_t id) {
+    record_key_t key;
+    uint8_t bytes[sizeof id];
+    record_key_alias(&key, alias);
+    be64_write(bytes, id);
+    return id ? state_pair_set(self, record_key(&key), (slice_t){bytes, sizeof bytes})
+              : state_pair_clear(self, record_key(&key));
+}
+
+int lease_alias_load(state_t *self, uint64_t alias, lease_use_t *out) {
+    int rc = alias <= self->meta.granted ? lease_load(self, alias, out) : DRAX_ENOTFOUND;
+    if (rc == 0 ? !out->lease.alias : rc != DRAX_ENOTFOUND)
+        return rc;
+    uint64_t id = 0;
+    rc = alias_lookup(self, alias, &id);
+    if (rc)
+        return rc;
+    rc = lease_load(self, id, out);
+    return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
+}
+
+int lease_find(state_t *self, const request_t *request, lease_use_t *out) {
+    return request->by_alias ? lease_alias_load(self, request->lease, out)
+                             : lease_load(self, request->lease, out);
 }
 
 /* `was` (NULL: none) becomes `is` (NULL: none), with all that follows. */
@@ -165,24 +209,46 @@ int lease_end(state_t *self, const lease_use_t *use, history_type_t type) {
     if (rc)
         return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
     self->meta.leases--;
-    return lease_save(self, &last, &last.lease, NULL);
+    rc = lease_save(self, &last, &last.lease, NULL);
+    return rc == 0 && last.lease.alias ? alias_save(self, last.lease.alias, 0) : rc;
 }
 
 bool lease_large(const state_t *self, const lease_t *lease) {
     return lease->keys > PRECOUNT_RANGE_SHARE * self->bulk_delete_keys;
 }
 
-int lease_make(state_t *self, uint64_t ttl_ms, bool lock, uint64_t *id) {
+/* The next number that is not an alias. Clients may have chosen a long run of consecutive aliases.
+ * No run is longer than the number of leases, so a step of that size passes it at once. */
+static int number_next(state_t *self, uint64_t *out) {
+    uint64_t other;
+    int rc;
+    *out = self->meta.granted + 1;
+    while ((rc = alias_lookup(self, *out, &other)) == 0)
+        *out += self->meta.leases + 1;
+    return rc == DRAX_ENOTFOUND ? 0 : rc;
+}
+
+/* Completes `lease`, and stores it under a new number. */
+static int lease_create(state_t *self, lease_t lease, uint64_t *id) {
     record_key_t key;
-    lease_use_t use = {.id = self->meta.granted + 1};
-    lease_t lease = {.ttl_ms = ttl_ms, .due_ms = self->meta.time_ms + ttl_ms, .lock = lock};
+    lease_use_t use = {0};
+    int rc = number_next(self, &use.id);
+    if (rc == 0 && lease.alias)
+        rc = alias_save(self, lease.alias, use.id);
+    if (rc)
+        return rc;
+    lease.due_ms = self->meta.time_ms + lease.ttl_ms;
     lease.owner = self->meta.config.keyed ? self->author->id : 0;
     record_key_lease(&key, use.id);
     use.at.node = overlay_find(self->overlay, record_key(&key));
-    self->meta.granted++;
+    self->meta.granted = use.id;
     self->meta.leases++;
     *id = use.id;
     return lease_save(self, &use, NULL, &lease);
+}
+
+int lease_make(state_t *self, uint64_t ttl_ms, bool lock, uint64_t *id) {
+    return lease_create(self, (lease_t){.ttl_ms = ttl_ms, .lock = lock}, id);
 }
 
 /* ---- methods ---- */
@@ -202,13 +268,27 @@ static int lease_renew(state_t *self, const lease_use_t *use, outcome_t *out) {
     return lease_save(self, use, &use->lease, &lease);
 }
 
+/* Refuses an alias by which etcd clients know a lease already. */
+static int alias_check(state_t *self, uint64_t alias, outcome_t *out) {
+    lease_use_t use;
+    int rc = lease_alias_load(self, alias, &use);
+    if (rc)
+        return rc == DRAX_ENOTFOUND ? 0 : rc;
+    *out = (outcome_t){.code = RPC_KEY_EXISTS, .written = true};
+    rpc_failure(&self->outcome, out->code, "a lease with this id exists already");
+    return 0;
+}
+
 int lease_grant_apply(state_t *self, const request_t *request, outcome_t *out) {
     int rc = write_guard(self, request, &out->code);
+    if (rc == 0 && !out->code && request->alias)
+        rc = alias_check(self, request->alias, out);
     if (rc || out->code)
         return rc;
     out->number = request->ttl_ms;
     out->revision = result_revision(self, request);
-    return lease_make(self, request->ttl_ms, false, &out->index);
+    return lease_create(self, (lease_t){.ttl_ms = request->ttl_ms, .alias = request->alias},
+                        &out->index);
 }
 
 /* Checks the fence, and loads the request's lease. */
@@ -217,7 +297,7 @@ static int lease_guard(state_t *self, const request_t *request, lease_use_t *use
     int rc = write_guard(self, request, code);
     if (rc || *code)
         return rc;
-    rc = lease_load(self, request->lease, use);
+    rc = lease_find(self, request, use);
     if (rc == DRAX_ENOTFOUND)
         *code = RPC_LEASE_NOT_FOUND;
     return *code ? 0 : rc;

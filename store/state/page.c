@@ -16,7 +16,7 @@ page_t page_begin(state_t *self, const request_t *request) {
 static void pair_begin(buffer_t *out, slice_t key, const record_t *record, unsigned form,
                        unsigned more) {
     bool valued = form & PAIR_VALUE, full = form & PAIR_FULL, leased = full && record->lease;
-    pack_map(out, 2u + valued + 2u * full + leased + more);
+    pack_map(out, 2u + valued + 2u * full + leased + (leased && record->alias) + more);
     pack_str(out, "key");
     pack_key(out, key.data, key.size);
     if (valued) {
@@ -34,6 +34,7 @@ static void pair_begin(buffer_t *out, slice_t key, const record_t *record, unsig
     if (leased) {
         pack_str(out, "lease");
         pack_uint(out, record->lease);
+        alias_field_pack(out, record->alias);
     }
 }
 

@@ -51,7 +51,8 @@ static int get_answer(state_t *self, const request_t *request, uint64_t time_ms,
     const record_t *record = &user.record;
     rpc_success(out);
     bool expires = record->due_ms || (record->lease && !request->revision);
-    pack_map(out, 4u + 2u * request->full + expires + (record->lease != 0));
+    uint64_t alias = request->full ? record->alias : 0;
+    pack_map(out, 4u + 2u * request->full + expires + (record->lease != 0) + (alias != 0));
     pack_str(out, "key");
     pack_key(out, request->key.data, request->key.size);
     pack_str(out, "value");
@@ -72,6 +73,7 @@ static int get_answer(state_t *self, const request_t *request, uint64_t time_ms,
     if (record->lease) {
         pack_str(out, "lease");
         pack_uint(out, record->lease);
+        alias_field_pack(out, alias);
     }
     return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
 }

@@ -33,12 +33,13 @@ static int attached_add(state_t *self, const principal_t *who, const merge_t *wa
     return page->pairs->failed ? DRAX_ENOMEM : 0;
 }
 
-static int attached_fill(state_t *self, const request_t *request, page_t *page, bool *denied) {
+static int attached_fill(state_t *self, const request_t *request, uint64_t lease, page_t *page,
+                         bool *denied) {
     const principal_t *who = principals_find(&self->principals, &request->sender);
     record_key_t prefix, from;
     merge_t walk;
-    record_key_lease_key(&prefix, request->lease, (slice_t){NULL, 0});
-    record_key_lease_key(&from, request->lease, request->after);
+    record_key_lease_key(&prefix, lease, (slice_t){NULL, 0});
+    record_key_lease_key(&from, lease, request->after);
     record_key_after(&from, record_key(&from));
     int rc = state_walk_prefix(self, &walk, record_key(&prefix));
     if (rc)
@@ -57,13 +58,13 @@ int lease_answer(state_t *self, const request_t *request, uint64_t time_ms, buff
     lease_use_t use;
     page_t page = page_begin(self, request);
     bool denied = false;
-    int rc = lease_load(self, request->lease, &use);
+    int rc = lease_find(self, request, &use);
     if (rc == DRAX_ENOTFOUND) {
         rpc_failure(out, RPC_LEASE_NOT_FOUND, "there is no such lease");
         return 0;
     }
     if (rc == 0 && request->with_keys)
-        rc = attached_fill(self, request, &page, &denied);
+        rc = attached_fill(self, request, use.id, &page, &denied);
     if (rc)
         return rc;
     if (denied) {
@@ -71,9 +72,10 @@ int lease_answer(state_t *self, const request_t *request, uint64_t time_ms, buff
         return 0;
     }
     rpc_success(out);
-    pack_map(out, request->with_keys ? 7 : 5);
+    pack_map(out, 5u + 2u * request->with_keys + (use.lease.alias != 0));
     pack_str(out, "lease");
     pack_uint(out, use.id);
+    alias_field_pack(out, use.lease.alias);
     ttl_write(use.lease.due_ms, time_ms, out);
     pack_str(out, "granted_ms");
     pack_uint(out, use.lease.ttl_ms);
@@ -96,9 +98,10 @@ static int lease_add(buffer_t *out, const merge_t *walk, uint64_t time_ms) {
     lease_t lease;
     if (walk->key.size != 1 + sizeof(uint64_t) || lease_parse(walk->value, &lease) != 0)
         return DRAX_ECORRUPT;
-    pack_map(out, 5);
+    pack_map(out, 5u + (lease.alias != 0));
     pack_str(out, "lease");
     pack_uint(out, be64_read(walk->key.data + 1));
+    alias_field_pack(out, lease.alias);
     ttl_write(lease.due_ms, time_ms, out);
     pack_str(out, "granted_ms");
     pack_uint(out, lease.ttl_ms);

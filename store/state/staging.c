@@ -7,7 +7,7 @@
  *  1. Each chunk is one synced batch: LevelDB may lose unsynced writes from before a synced one.
  *  2. The meta record is written last, so a store that holds less than the whole snapshot has none,
  * and state_open refuses it.
- *  3. Derived records (d, n, p, t, u, x) are made from the replicated ones; what a peer says of
+ *  3. Derived records (c, d, n, p, t, u, x) are made from the replicated ones; what a peer says of
  * them is refused.
  */
 #include "store/state/snapshot.h"

@@ -75,6 +75,11 @@ static int lease_add(sum_t *self, kv_batch_t *batch, slice_t key, slice_t value)
     record_key_t due;
     record_key_lease_due(&due, lease.due_ms, id);
     derived_put(self, batch, &due);
+    if (lease.alias) {
+        record_key_t alias;
+        record_key_alias(&alias, lease.alias);
+        derived_add(self, batch, &alias, (slice_t){key.data + 1, sizeof id});
+    }
     self->digest += record_hash_plain(key, value);
     self->leases++;
     return 0;
@@ -227,5 +232,6 @@ void sum_adopt(const sum_t *self, meta_t *meta) {
 
 bool sum_kind_derived(uint8_t kind) {
     return kind == PREFIX_LEASE_DUE || kind == PREFIX_NEXT || kind == PREFIX_WAITING ||
-           kind == PREFIX_DUE || kind == PREFIX_USED || kind == PREFIX_LEASE_KEY;
+           kind == PREFIX_DUE || kind == PREFIX_USED || kind == PREFIX_LEASE_KEY ||
+           kind == PREFIX_ALIAS;
 }

@@ -21,21 +21,23 @@ static rpc_code_t lock_check(const state_t *self, const request_t *request, cons
     return RPC_OK;
 }
 
-/* Can the key be put on the request's lease? */
-static int lease_check(state_t *self, const request_t *request, const user_t *user,
+/* Can the key be put on the request's lease? If so, that lease becomes its `life`. */
+static int lease_check(state_t *self, const request_t *request, const user_t *user, life_t *life,
                        rpc_code_t *code) {
     lease_use_t use;
-    int rc = lease_load(self, request->lease, &use);
+    int rc = lease_find(self, request, &use);
     /* Another's was made by this very transaction, when it handed a lock on (rights.c). */
     if (rc == DRAX_ENOTFOUND || (rc == 0 && !principal_owns(self->author, &use.lease)))
         *code = RPC_LEASE_NOT_FOUND;
     else if (rc == 0 && use.lease.keys >= LIMIT_LEASE_KEYS &&
-             !(user->exists && user->record.lease == request->lease))
+             !(user->exists && user->record.lease == use.id))
         *code = RPC_TOO_LARGE;
+    else if (rc == 0)
+        *life = (life_t){.lease = use.id, .alias = use.lease.alias};
     return rc == DRAX_ENOTFOUND ? 0 : rc;
 }
 
-/* Loads the key, and checks what every write of a key must satisfy: fence, lock and lease. */
+/* Loads the key, and checks what every write of a key must satisfy: fence and lock. */
 static int key_guard(state_t *self, const request_t *request, user_t *user, rpc_code_t *code) {
     int rc = write_guard(self, request, code);
     if (rc || *code)
@@ -43,7 +45,15 @@ static int key_guard(state_t *self, const request_t *request, user_t *user, rpc_
     rc = user_head_load(self, request->key, user);
     if (rc == 0 && user->exists && user->record.locked)
         *code = lock_check(self, request, user);
-    return rc || *code || !request->lease ? rc : lease_check(self, request, user, code);
+    return rc;
+}
+
+/* The same for a put. `life` is the lease or TTL that the request asks for. */
+static int put_guard(state_t *self, const request_t *request, user_t *user, life_t *life,
+                     rpc_code_t *code) {
+    *life = (life_t){.due_ms = request->ttl_ms ? self->meta.time_ms + request->ttl_ms : 0};
+    int rc = key_guard(self, request, user, code);
+    return rc || *code || !request->lease ? rc : lease_check(self, request, user, life, code);
 }
 
 /* Copies the key's present value, because user_put must not borrow it from the state. The
@@ -63,15 +73,16 @@ static int value_keep(state_t *self, const request_t *request, user_t *user, sli
     return self->kept.failed ? DRAX_ENOMEM : 0;
 }
 
-static int key_put(state_t *self, const request_t *request, user_t *user, outcome_t *out) {
+static int key_put(state_t *self, const request_t *request, user_t *user, life_t life,
+                   outcome_t *out) {
     slice_t value = request->value;
     int rc = request->keep_value ? value_keep(self, request, user, &value) : 0;
     if (rc)
         return rc;
-    life_t life = {.due_ms = request->ttl_ms ? self->meta.time_ms + request->ttl_ms : 0,
-                   .lease = request->lease};
     if (request->keep_lease)
-        life = (life_t){.due_ms = user->record.due_ms, .lease = user->record.lease};
+        life = (life_t){.due_ms = user->record.due_ms,
+                        .lease = user->record.lease,
+                        .alias = user->record.alias};
     if (user->exists && user->record.locked)
         life = (life_t){.lease = user->record.lease, .locked = true};
     rc = user_put(self, user, value, life);
@@ -92,24 +103,26 @@ static int key_delete(state_t *self, user_t *user, outcome_t *out) {
 
 int put_apply(state_t *self, const request_t *request, outcome_t *out) {
     user_t user;
-    int rc = key_guard(self, request, &user, &out->code);
+    life_t life;
+    int rc = put_guard(self, request, &user, &life, &out->code);
     if (rc || out->code)
         return rc;
     if (!user.exists && (request->keep_value || request->keep_lease))
         out->code = RPC_KEY_NOT_FOUND;
-    return out->code ? 0 : key_put(self, request, &user, out);
+    return out->code ? 0 : key_put(self, request, &user, life, out);
 }
 
 int atomic_put_apply(state_t *self, const request_t *request, outcome_t *out) {
     user_t user;
-    int rc = key_guard(self, request, &user, &out->code);
+    life_t life;
+    int rc = put_guard(self, request, &user, &life, &out->code);
     if (rc || out->code)
         return rc;
     if (!request->has_previous && user.exists)
         out->code = RPC_KEY_EXISTS;
     else if (request->has_previous && !(user.exists && user.record.index == request->previous))
         out->code = RPC_KEY_MODIFIED;
-    return out->code ? 0 : key_put(self, request, &user, out);
+    return out->code ? 0 : key_put(self, request, &user, life, out);
 }
 
 int delete_apply(state_t *self, const request_t *request, outcome_t *out) {

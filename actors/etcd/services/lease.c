@@ -1,4 +1,5 @@
-/* lease.c: the methods of the Lease service. An etcd lease is a native lease, with the same id. */
+/* lease.c: the methods of the Lease service. An etcd lease is a native lease. Its id is the native
+ * number, or the native alias if the client has chosen it. */
 #include <stdlib.h>
 
 #include "actors/etcd/services/pairs.h"
@@ -23,6 +24,11 @@ static int64_t field_seconds(const fields_t *fields, const char *name) {
 
 static void grant_answered(void *hint, const native_answer_t *answer) {
     task_t *task = hint;
+    const Etcd__LeaseGrantRequest *request = task->message;
+    if (answer->code == RPC_KEY_EXISTS) {
+        task_fail(task, &failure_lease_exists);
+        return;
+    }
     if (answer->code) {
         task_fail_native(task, answer);
         return;
@@ -30,18 +36,16 @@ static void grant_answered(void *hint, const native_answer_t *answer) {
     Etcd__ResponseHeader header = task_header(task, &answer->fields);
     Etcd__LeaseResponse response = ETCD__LEASE_RESPONSE__INIT;
     response.header = &header;
-    response.id = (int64_t) field_number(&answer->fields, "lease");
+    response.id = request->id ? request->id : field_lease(&answer->fields);
     response.ttl = field_seconds(&answer->fields, "ttl_ms");
     task_reply(task, &response.base);
 }
 
 static void grant_begin(task_t *task) {
-    static const failure_t chosen_id = {
-        GRPC_UNIMPLEMENTED, "drax: a client cannot choose the ID of a lease; leave ID at 0"};
     const Etcd__LeaseGrantRequest *request = task->message;
     encoder_t *body = &task->request.body;
-    if (request->ttl > TTL_MAX_S || request->id) {
-        task_fail(task, request->ttl > TTL_MAX_S ? &failure_lease_too_long : &chosen_id);
+    if (request->ttl > TTL_MAX_S) {
+        task_fail(task, &failure_lease_too_long);
         return;
     }
     encode_method(body, METHOD_LEASE_GRANT, 1);
@@ -49,6 +53,10 @@ static void grant_begin(task_t *task) {
               1000 * (uint64_t) (request->ttl < TTL_MIN_S ? TTL_MIN_S : request->ttl));
     encode_options(body);
     encode_flag(body, "full", true);
+    if (request->id) {
+        encode_option(body, "alias");
+        encode_alias(body, request->id);
+    }
     task_ask(task, NATIVE_WRITE, grant_answered);
 }
 
@@ -132,8 +140,7 @@ static void keep_alive_request(task_t *task) {
     renewal->lease = request->id;
     lease_request_encode(&renewal->request.body, METHOD_LEASE_KEEPALIVE, request->id);
     encode_flag(&renewal->request.body, "full", true);
-    native_ask(task->context->native, &renewal->request, LANE_RENEWALS, NATIVE_REPEATABLE,
-               renewal_answered, renewal);
+    task_send(task, &renewal->request, LANE_RENEWALS, NATIVE_REPEATABLE, renewal_answered, renewal);
     keeper_continue(self);
 }
 
@@ -151,6 +158,7 @@ static void keep_alive_release(task_t *task) {
 
 const service_t lease_keep_alive_service = {.size = sizeof(keeper_t),
                                             .stream = true,
+                                            .access = ACCESS_RENEWAL,
                                             .request = keep_alive_request,
                                             .requests_ended = keep_alive_requests_ended,
                                             .release = keep_alive_release};
@@ -234,6 +242,7 @@ const service_t lease_time_to_live_service = {
 typedef struct listing {
     task_t task;
     Etcd__LeaseStatus *leases;
+    int64_t from; /* the native number at which the next page begins */
     size_t count, capacity, held_bytes;
 } listing_t;
 
@@ -245,7 +254,7 @@ static void listing_ask(task_t *task) {
     encode_method(body, METHOD_LEASE_LIST, 0);
     encode_options(body);
     encode_flag(body, "full", true);
-    encode_number(body, "from", self->count ? self->leases[self->count - 1].id + 1 : 0);
+    encode_number(body, "from", self->from);
     task_ask(task, NATIVE_REPEATABLE, listing_answered);
 }
 
@@ -280,7 +289,8 @@ static void listing_answered(void *hint, const native_answer_t *answer) {
     }
     for (fields_t lease; elements_next_map(&leases, &lease); self->count++) {
         etcd__lease_status__init(&self->leases[self->count]);
-        self->leases[self->count].id = (int64_t) field_number(&lease, "lease");
+        self->leases[self->count].id = field_lease(&lease);
+        self->from = (int64_t) field_number(&lease, "lease") + 1;
     }
     if (!field_number(&answer->fields, "more"))
         listing_reply(self, &answer->fields);

@@ -1,4 +1,5 @@
-/* history.c: the command history, which shows who changed a key and when, and compact. */
+/* history.c: the command history, which shows who changed a key and when; compact; and
+ * revision raise. */
 #include <inttypes.h>
 #include <time.h>
 
@@ -9,6 +10,7 @@ enum { TREE, FROM };
 
 static int history_run(cli_t *cli);
 static int compact_run(cli_t *cli);
+static int raise_run(cli_t *cli);
 
 const command_t commands_history[] = {
     {"history",
@@ -36,6 +38,16 @@ const command_t commands_history[] = {
      1,
      {{0}},
      compact_run},
+    {"revision raise",
+     "REV",
+     "Raises the store's revision",
+     "The next write gets a revision above REV. Use this if clients remember revisions\n"
+     "of another store. It changes no key, and does nothing if the revision is that\n"
+     "high already. It cannot be undone. Only administrators can run it.\n",
+     1,
+     1,
+     {{0}},
+     raise_run},
     {0}};
 
 typedef struct history {
@@ -116,15 +128,26 @@ static int history_run(cli_t *cli) {
     return rows_end(&self.rows, code);
 }
 
-static int compact_run(cli_t *cli) {
+typedef int revision_call_fn(drax_t *drax, uint64_t revision, const drax_options_t *options,
+                             drax_result_t **out);
+
+static int revision_call(cli_t *cli, revision_call_fn *call) {
     uint64_t revision;
     if (!format_number_parse(cli->arguments[0], &revision) || revision == 0)
         return cli_fail(EXIT_USAGE, "'%s' is not a revision", cli->arguments[0]);
     drax_result_t *result;
-    int error = drax_compact(cli->drax, revision, NULL, &result);
+    int error = call(cli->drax, revision, NULL, &result);
     if (error != 0)
         return cli_call_fail(cli, error);
     int code = cli->output == OUTPUT_JSON ? cli_json_print(result) : EXIT_OK;
     drax_result_destroy(&result);
     return code;
+}
+
+static int compact_run(cli_t *cli) {
+    return revision_call(cli, drax_compact);
+}
+
+static int raise_run(cli_t *cli) {
+    return revision_call(cli, drax_revision_raise);
 }

@@ -1,6 +1,7 @@
 /* lease.c: the lease commands. */
 #include <inttypes.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
@@ -22,13 +23,16 @@ static int revoke_run(cli_t *cli);
 
 const command_t commands_lease[] = {
     {"lease grant",
-     "DURATION",
+     "DURATION [--alias ID]",
      "Creates a lease and prints its id",
      "The lease expires after DURATION unless it is renewed. Keys that are attached to\n"
-     "it (put --lease) are deleted when it ends.\n",
+     "it (put --lease) are deleted when it ends.\n"
+     "\n"
+     "  --alias ID   the id by which etcd clients know the lease: 0x and up to 16\n"
+     "               hexadecimal digits. The other lease commands accept it as LEASE.\n",
      1,
      1,
-     {{0}},
+     {{"alias", FLAG_TEXT}},
      grant_run},
     {"lease keepalive",
      "LEASE [--forever] [--once]",
@@ -87,31 +91,57 @@ static int result_print(cli_t *cli, int error, drax_result_t **result, print_t p
     return code;
 }
 
+static bool alias_parse(const char *text, int64_t *out) {
+    size_t digits = strncmp(text, "0x", 2) == 0 ? strspn(text + 2, "0123456789abcdefABCDEF") : 0;
+    if (digits == 0 || digits > 2 * sizeof *out || text[2 + digits])
+        return false;
+    *out = (int64_t) strtoull(text, NULL, 16);
+    return *out != 0;
+}
+
 static int grant_run(cli_t *cli) {
     uint64_t ttl_ms;
+    int64_t alias = 0;
     if (!format_duration_parse(cli->arguments[0], &ttl_ms) || ttl_ms == 0)
         return cli_fail(EXIT_USAGE, "'%s' is not a duration such as " CLI_DURATIONS,
                         cli->arguments[0]);
+    if (cli->given[0] && !alias_parse(cli->text[0], &alias))
+        return cli_fail(EXIT_USAGE, "'%s' is not an alias such as 0x694d77aa9e38260f",
+                        cli->text[0]);
+    drax_options_t *options = cli_options();
+    if (!options)
+        return EXIT_SYSTEM;
+    drax_options_alias_set(options, alias);
     drax_result_t *result;
-    int error = drax_lease_grant(cli->drax, ttl_ms, NULL, &result);
+    int error = drax_lease_grant(cli->drax, ttl_ms, options, &result);
+    drax_options_destroy(&options);
     return result_print(cli, error, &result, PRINT_LEASE);
 }
 
 typedef int lease_call_fn(drax_t *drax, uint64_t lease, const drax_options_t *options,
                           drax_result_t **out);
 
-/* Parses the first argument, or prints what is wrong with it. */
-static bool lease_parse(const cli_t *cli, uint64_t *out) {
+/* Finds the number of the lease that the first argument names. Returns an exit code. */
+static int lease_parse(cli_t *cli, uint64_t *out) {
+    int64_t alias;
+    drax_result_t *result;
     if (format_number_parse(cli->arguments[0], out) && *out > 0)
-        return true;
-    cli_fail(EXIT_USAGE, "'%s' is not a lease id", cli->arguments[0]);
-    return false;
+        return EXIT_OK;
+    if (!alias_parse(cli->arguments[0], &alias))
+        return cli_fail(EXIT_USAGE, "'%s' is not a lease id", cli->arguments[0]);
+    int error = drax_lease_find(cli->drax, alias, NULL, &result);
+    if (error != 0)
+        return cli_call_fail(cli, error);
+    *out = drax_result_lease(result);
+    drax_result_destroy(&result);
+    return EXIT_OK;
 }
 
 static int lease_call(cli_t *cli, lease_call_fn *call, print_t print) {
-    uint64_t lease;
-    if (!lease_parse(cli, &lease))
-        return EXIT_USAGE;
+    uint64_t lease = 0;
+    int code = lease_parse(cli, &lease);
+    if (code != EXIT_OK)
+        return code;
     drax_result_t *result;
     int error = call(cli->drax, lease, NULL, &result);
     return result_print(cli, error, &result, print);
@@ -213,14 +243,14 @@ static int keys_print(cli_t *cli, uint64_t lease, drax_options_t *options, bool 
 }
 
 static int keys_run(cli_t *cli) {
-    uint64_t lease;
-    if (!lease_parse(cli, &lease))
-        return EXIT_USAGE;
+    uint64_t lease = 0;
+    int code = lease_parse(cli, &lease);
+    if (code != EXIT_OK)
+        return code;
     drax_options_t *options = cli_options();
     if (!options)
         return EXIT_SYSTEM;
     drax_options_with_keys_set(options, true);
-    int code = EXIT_OK;
     for (bool more = true; code == EXIT_OK && more;)
         code = keys_print(cli, lease, options, &more);
     drax_options_destroy(&options);
@@ -233,9 +263,10 @@ static int get_run(cli_t *cli) {
 
 static int attach_run(cli_t *cli) {
     const char *key = cli->arguments[1];
-    uint64_t lease;
-    if (!lease_parse(cli, &lease))
-        return EXIT_USAGE;
+    uint64_t lease = 0;
+    int code = lease_parse(cli, &lease);
+    if (code != EXIT_OK)
+        return code;
     drax_options_t *options = cli_options();
     if (!options)
         return EXIT_SYSTEM;

@@ -141,6 +141,8 @@ static bool extra_read(unpack_t *in, slice_t name, extra_t *out) {
         out->version = unpack_uint(in, LIMIT_INTEGER);
     } else if (text_is(name, "lease")) {
         out->lease = unpack_uint(in, LIMIT_INTEGER);
+    } else if (text_is(name, "alias")) {
+        unpack_bin(in);
     } else if (text_is(name, "previous")) {
         out->has_previous = true;
         if (reply_previous(any_take(in), &out->previous) != 0)

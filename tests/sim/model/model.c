@@ -173,13 +173,17 @@ void model_key_remove(model_t *self, model_key_t *key, change_type_t type) {
 
 /* ---- revisions ---- */
 
-bool model_revision_close(model_t *self) {
-    if (!model_changed(self))
-        return false;
+static void revision_add(model_t *self) {
     self->revision++;
     self->starts =
         array_room(self->starts, &self->start_capacity, self->revision + 2, sizeof *self->starts);
     self->starts[self->revision + 1] = self->change_count;
+}
+
+bool model_revision_close(model_t *self) {
+    if (!model_changed(self))
+        return false;
+    revision_add(self);
     return true;
 }
 
@@ -227,6 +231,7 @@ static void key_put(model_t *self, const request_t *request, payload_t *owner) {
     version.locked = was && was->locked;
     if (version.locked)
         version.lease = was->lease;
+    version.alias = model_lease_alias(self, version.lease);
     if (version.lease)
         version.ttl_ms = model_lease_ttl_ms(self, version.lease);
     model_key_put(self, key, &version);
@@ -348,10 +353,24 @@ static rpc_code_t compact(model_t *self, const request_t *request, reply_t *out)
     return RPC_OK;
 }
 
+/* Each skipped revision is one without changes. */
+static rpc_code_t revision_raise(model_t *self, const request_t *request, reply_t *out) {
+    while (self->revision < request->revision)
+        revision_add(self);
+    written(self, request, 0, out);
+    return RPC_OK;
+}
+
 rpc_code_t model_write_do(model_t *self, const request_t *request, payload_t *owner, reply_t *out) {
     rpc_code_t code = model_fence_check(self, request);
     if (code)
         return code;
+    request_t numbered = *request;
+    if (request->by_alias) {
+        uint64_t id = model_lease_known_as(self, request->lease);
+        numbered.lease = id ? id : LIMIT_INTEGER;
+        request = &numbered;
+    }
     switch (request->method) {
     case METHOD_TXN:
         return model_txn(self, request, owner, out);
@@ -370,6 +389,8 @@ rpc_code_t model_write_do(model_t *self, const request_t *request, payload_t *ow
         return key_write(self, request, owner, out);
     case METHOD_COMPACT:
         return compact(self, request, out);
+    case METHOD_REVISION_RAISE:
+        return revision_raise(self, request, out);
     case METHOD_DELETE_TREE:
     case METHOD_DELETE_RANGE:
         code = tree_delete(self, request, out);

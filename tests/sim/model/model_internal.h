@@ -19,6 +19,7 @@ typedef struct version {
     uint64_t created, writes; /* revision that made the key; writes since then */
     uint64_t due_ms, ttl_ms;  /* due_ms 0: never by itself; ttl_ms also of a lease */
     uint64_t lease;           /* 0: none */
+    uint64_t alias;           /* of that lease; 0: none */
     bool locked;              /* a lock that is held, under the token `lease` */
     slice_t value;
     uint64_t value_hash;
@@ -32,11 +33,13 @@ typedef struct model_key {
     size_t count, capacity;
 } model_key_t;
 
-/* Granted leases are numbered from 1; they stay here when they have ended. */
+/* Granted leases are numbered from 1; they stay here when they have ended. A number that was
+ * skipped has an entry that was never held. */
 typedef struct model_lease {
     bool held;
     sender_t sender;
     uint64_t ttl_ms, due_ms, renewals;
+    uint64_t alias;    /* 0: none */
     model_key_t *lock; /* the lock that it holds; NULL: none */
     bool taken;        /* that lock took over a plain key */
 } model_lease_t;
@@ -131,6 +134,9 @@ void model_lock_end(model_t *self, model_key_t *key, bool taken, change_type_t t
 
 /* model_lease.c */
 uint64_t model_lease_add(model_t *self, uint64_t ttl_ms);
+/* The held lease that etcd clients know by this id; 0: none. */
+uint64_t model_lease_known_as(const model_t *self, uint64_t alias);
+uint64_t model_lease_alias(const model_t *self, uint64_t id);
 /* With the lock that it holds and all its keys. */
 void model_lease_end(model_t *self, uint64_t id, change_type_t type);
 /* What is left at the most of a key's time that is on a lease. */

@@ -34,9 +34,35 @@ static void lease_told(uint64_t id, const model_lease_t *lease, reply_t *out) {
     out->ttl_ms = lease->ttl_ms;
 }
 
+uint64_t model_lease_known_as(const model_t *self, uint64_t alias) {
+    for (uint64_t id = 1; id <= self->lease_count; id++) {
+        const model_lease_t *lease = lease_find(self, id);
+        if (lease && alias == (lease->alias ? lease->alias : id))
+            return id;
+    }
+    return 0;
+}
+
+uint64_t model_lease_alias(const model_t *self, uint64_t id) {
+    const model_lease_t *lease = lease_find(self, id);
+    return lease ? lease->alias : 0;
+}
+
+/* After a number that is an alias, as many numbers are skipped as there are leases. */
+static uint64_t number_next(const model_t *self) {
+    uint64_t id = self->lease_count + 1, held = 0;
+    for (size_t i = 0; i < self->lease_count; i++)
+        held += self->leases[i].held;
+    while (model_lease_known_as(self, id))
+        id += 1 + held;
+    return id;
+}
+
 uint64_t model_lease_add(model_t *self, uint64_t ttl_ms) {
-    self->leases = array_room(self->leases, &self->lease_capacity, self->lease_count + 1,
-                              sizeof *self->leases);
+    uint64_t id = number_next(self);
+    self->leases = array_room(self->leases, &self->lease_capacity, id, sizeof *self->leases);
+    while (self->lease_count + 1 < id)
+        self->leases[self->lease_count++] = (model_lease_t){.held = false};
     self->leases[self->lease_count++] = (model_lease_t){
         .held = true, .sender = self->sender, .ttl_ms = ttl_ms, .due_ms = self->time_ms + ttl_ms};
     return self->lease_count;
@@ -57,10 +83,14 @@ void model_lease_end(model_t *self, uint64_t id, change_type_t type) {
 
 rpc_code_t model_lease_write(model_t *self, const request_t *request, reply_t *out) {
     uint64_t id = request->lease;
-    if (request->method == METHOD_LEASE_GRANT)
+    if (request->method == METHOD_LEASE_GRANT) {
+        if (request->alias && model_lease_known_as(self, request->alias))
+            return RPC_KEY_EXISTS;
         id = model_lease_add(self, request->ttl_ms);
-    else if (!model_lease_held(self, id))
+        self->leases[id - 1].alias = request->alias;
+    } else if (!model_lease_held(self, id)) {
         return RPC_LEASE_NOT_FOUND;
+    }
     if (request->method == METHOD_LEASE_REVOKE) {
         model_lease_end(self, id, CHANGE_DELETE);
         out->fields = REPLY_REVISION;

@@ -113,6 +113,8 @@ static uint64_t arguments_hash(const request_t *request) {
                                 request->with_previous,
                                 request->keep_value,
                                 request->keep_lease,
+                                request->by_alias,
+                                request->alias,
                                 request->revision};
     uint64_t hash = 0;
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)

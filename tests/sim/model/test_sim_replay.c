@@ -294,7 +294,7 @@ static void bench_extend(bench_t *self) {
     assert_int_equal(state_apply(self->state, &entry, &applied), 0);
     replay_entry(self->replay, &entry);
     state_history_previous_set(self->state, true);
-    self->requests.extended = true;
+    self->requests.extended = self->requests.replayed = true;
 }
 
 static void run(uint64_t seed, size_t steps, unsigned large_in_1000, bool extended) {

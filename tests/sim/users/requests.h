@@ -22,6 +22,9 @@ typedef struct requests {
     /* Also make the requests that need cluster version 2. While this is false, no random number is
      * drawn for them, so a run without them is not affected by how they are made. */
     bool extended;
+    /* Also name leases by their aliases, and raise the revision. Only a replay of the log can judge
+     * these, because the search for an order knows no leases and takes one revision at a time. */
+    bool replayed;
     uint64_t revision; /* the newest that an answer told */
     uint64_t seen[REQUEST_KEYS];
     uint64_t leases[REQUEST_LEASES]; /* granted last; 0: none */

@@ -28,8 +28,9 @@ static record_t record_of(uint64_t index) {
                       .created = index / 2,
                       .version = index % 7,
                       .hash = ~index,
-                      .due_ms = index % 10 ? 0 : index,
+                      .due_ms = index % 10 || index % 11 == 0 ? 0 : index,
                       .lease = index % 11 ? 0 : index,
+                      .alias = index % 33 ? 0 : index << 40,
                       .locked = index % 22 == 0};
 }
 
@@ -40,7 +41,7 @@ static bool record_known(const heads_t *heads, slice_t key, uint64_t index) {
     assert_true(found.index == made.index && found.created == made.created);
     assert_true(found.version == made.version && found.hash == made.hash);
     assert_true(found.due_ms == made.due_ms && found.lease == made.lease);
-    assert_true(found.locked == made.locked && !found.value.size);
+    assert_true(found.alias == made.alias && found.locked == made.locked && !found.value.size);
     return true;
 }
 
@@ -99,7 +100,7 @@ static void large_numbers_are_kept(void **unused) {
                        .created = UINT64_MAX,
                        .version = UINT64_MAX,
                        .hash = UINT64_MAX,
-                       .due_ms = UINT64_MAX,
+                       .alias = UINT64_MAX,
                        .lease = UINT64_MAX >> 1},
              found;
     for (unsigned i = 0; i < 100; i++) {

@@ -208,12 +208,12 @@ static void changes_are_packed_for_clients(void **state) {
 
 /* The gateway gets the richest form, and cuts the others from it. */
 static void poorer_forms_are_cut_from_richer_ones(void **state) {
-    const history_previous_t previous = {3, {2, 2, 7}, elsewhere("old")};
+    const history_previous_t previous = {3, {2, 2, 7, 70}, elsewhere("old")};
     const history_change_t changes[] = {
         {.key = elsewhere("created"), .value = elsewhere("previous")},
-        {.key = elsewhere("k"), .full = {5, 1, 0}},
-        {.key = elsewhere("k"), .full = {2, 3, 9}, .by = elsewhere("ann")},
-        {.key = elsewhere("k"), .full = {2, 3, 9}, .by = elsewhere("ann"), .previous = previous},
+        {.key = elsewhere("k"), .full = {5, 1, 0, 0}},
+        {.key = elsewhere("k"), .full = {2, 3, 9, 0}, .by = elsewhere("ann")},
+        {.key = elsewhere("k"), .full = {2, 3, 9, 8}, .by = elsewhere("ann"), .previous = previous},
         {.key = elsewhere("put"), .type = HISTORY_DELETE},
         {.key = elsewhere("k"), .type = HISTORY_EXPIRE, .previous = previous},
     };
@@ -244,8 +244,8 @@ static void a_previous_pair_that_is_cut_off_is_refused(void **state) {
     const history_change_t change = {.revision = 20,
                                      .key = in_log("key1"),
                                      .value = in_log("value1"),
-                                     .full = {2, 3, 900},
-                                     .previous = {3, {2, 2, 700}, elsewhere("old")}};
+                                     .full = {2, 3, 900, UINT64_MAX},
+                                     .previous = {3, {2, 2, 700, 0}, elsewhere("old")}};
     (void) state;
     history_begin(&history, 7, payload);
     history_add(&history, &change);
