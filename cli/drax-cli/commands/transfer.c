@@ -1,4 +1,4 @@
-/* transfer.c: import, of what text/records.h reads.
+/* transfer.c: import, of what text/records.h reads, and the flags of import_etcd.h.
  *
  * Import keeps a window of records in flight. Invariants
  *  1. Two records of one key are never in flight together, so the later line wins.
@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/commands/import_etcd.h"
 #include "cli/drax-cli/commands/input.h"
 #include "cli/drax-cli/commands/progress.h"
 #include "cli/drax-cli/text/records.h"
@@ -20,13 +21,28 @@
  * meanwhile. */
 #define IMPORT_TIMEOUT_MS 30000u
 #define IMPORT_POLL_MS 200u
+/* An idle kube-apiserver or Patroni writes, or renews a lease, every 10 s. */
+#define OBSERVE_MS 12000u
+
+enum {
+    PROGRESS,
+    FROM_ETCD, /* the following flags need this one */
+    PREFIX,
+    ETCD_CA,
+    ETCD_CERT,
+    ETCD_KEY,
+    ETCD_USER,
+    OBSERVE,
+    ALLOW_WRITES,
+    FLAG_COUNT
+};
 
 static int import_run(cli_t *cli);
 
 const command_t commands_transfer[] = {
     {"import",
-     "[FILE] [--progress]",
-     "Imports keys from a file of JSON lines",
+     "[FILE | --from-etcd URL] [--progress]",
+     "Imports keys from JSON lines, or from a running etcd",
      "Each line is {\"key\": ..., \"value\": ...}. A key or value that is not UTF-8 is\n"
      "written as {\"base64\": \"...\"}. The output of `etcdctl get -w json` and of\n"
      "`consul kv export` is accepted too. Without FILE, or with -, reads standard\n"
@@ -36,10 +52,31 @@ const command_t commands_transfer[] = {
      "is not acknowledged, the error names the first such line, and it is safe to\n"
      "import the file again.\n"
      "\n"
-     "  --progress   show progress on standard error even if it is not a terminal\n",
+     "--from-etcd copies the keys and leases of a running etcd into an empty store.\n"
+     "It raises the revision above etcd's, discards Drax's history, and needs an\n"
+     "administrator. Stop etcd's clients first. If it fails, run it again.\n"
+     "\n"
+     "  --progress         show progress on standard error even without a terminal\n"
+     "  --from-etcd URL    the client URL of one member of etcd\n"
+     "  --prefix PREFIX    copy only these keys; only this prefix must be empty\n"
+     "  --etcd-ca FILE     the authority that signed etcd's certificate\n"
+     "  --etcd-cert FILE   a client certificate for etcd\n"
+     "  --etcd-key FILE    its private key\n"
+     "  --etcd-user NAME   log in, with NAME:PASSWORD or $ETCDCTL_PASSWORD\n"
+     "  --observe TIME     fail if a client uses etcd during the import, which takes\n"
+     "                     at least this long (default 12s)\n"
+     "  --allow-writes     do not check that, and copy one revision of a busy etcd\n",
      0,
      1,
-     {{"progress", FLAG_SWITCH}},
+     {{"progress", FLAG_SWITCH},
+      {"from-etcd", FLAG_TEXT},
+      {"prefix", FLAG_TEXT},
+      {"etcd-ca", FLAG_TEXT},
+      {"etcd-cert", FLAG_TEXT},
+      {"etcd-key", FLAG_TEXT},
+      {"etcd-user", FLAG_TEXT},
+      {"observe", FLAG_WAIT},
+      {"allow-writes", FLAG_SWITCH}},
      import_run},
     {0}};
 
@@ -176,8 +213,59 @@ static int import_tell(import_t *self, const records_t *records) {
     return EXIT_OK;
 }
 
+static const char *flag_text(const cli_t *cli, size_t flag) {
+    return cli->given[flag] ? cli->text[flag] : NULL;
+}
+
+/* What is wrong with the flags for etcd, or NULL. */
+static const char *etcd_flags_problem(const cli_t *cli) {
+    if (!cli->given[FROM_ETCD])
+        return "these flags need --from-etcd URL";
+    if (cli->argument_count)
+        return "import reads either a file or --from-etcd, not both";
+    if (!cli->text[FROM_ETCD][0] || strchr(cli->text[FROM_ETCD], ','))
+        return "--from-etcd needs the URL of one member of etcd";
+    if (cli->given[ETCD_CERT] != cli->given[ETCD_KEY])
+        return "--etcd-cert and --etcd-key must be given together";
+    if ((cli->given[ETCD_CA] || cli->given[ETCD_CERT]) &&
+        strncasecmp(cli->text[FROM_ETCD], "http://", strlen("http://")) == 0)
+        return "--etcd-ca and --etcd-cert need a URL that begins with https://";
+    if (cli->given[ETCD_USER] && !strchr(cli->text[ETCD_USER], ':') && !getenv("ETCDCTL_PASSWORD"))
+        return "--etcd-user needs NAME:PASSWORD, or the password in ETCDCTL_PASSWORD";
+    return NULL;
+}
+
+static int etcd_import_run(cli_t *cli) {
+    const char *problem = etcd_flags_problem(cli), *login = flag_text(cli, ETCD_USER);
+    if (problem)
+        return cli_fail(EXIT_USAGE, "%s", problem);
+    const char *colon = login ? strchr(login, ':') : NULL;
+    char *user = login ? strndup(login, strcspn(login, ":")) : NULL;
+    if (login && !user)
+        return cli_fail(EXIT_SYSTEM, "out of memory");
+    const migration_settings_t settings = {
+        .etcd = {.url = cli->text[FROM_ETCD],
+                 .ca = flag_text(cli, ETCD_CA),
+                 .cert = flag_text(cli, ETCD_CERT),
+                 .key = flag_text(cli, ETCD_KEY),
+                 .timeout_ms = cli->timeout_given ? cli->timeout_ms : IMPORT_TIMEOUT_MS},
+        .user = user,
+        .password = colon ? colon + 1 : getenv("ETCDCTL_PASSWORD"),
+        .prefix = cli->given[PREFIX] ? cli->text[PREFIX] : "",
+        .observe_ms = cli->given[OBSERVE] ? cli->number[OBSERVE] : OBSERVE_MS,
+        .allow_writes = cli->given[ALLOW_WRITES],
+        .progress = cli->given[PROGRESS]};
+    (void) drax_timeout_set(cli->drax, settings.etcd.timeout_ms);
+    int code = migration_run(cli->drax, &settings);
+    free(user);
+    return code;
+}
+
 static int import_run(cli_t *cli) {
     input_t input;
+    for (size_t flag = FROM_ETCD; flag < FLAG_COUNT; flag++)
+        if (cli->given[flag])
+            return etcd_import_run(cli);
     int code = input_open(&input, cli);
     if (code != EXIT_OK)
         return code;
@@ -185,7 +273,7 @@ static int import_run(cli_t *cli) {
     import_t self = {.drax = cli->drax, .options = cli_options()};
     if (!cli->timeout_given)
         (void) drax_timeout_set(cli->drax, IMPORT_TIMEOUT_MS);
-    progress_begin(&self.progress, "imported", input.bytes, cli->given[0]);
+    progress_begin(&self.progress, "imported", input.bytes, cli->given[PROGRESS]);
     if (self.options)
         import_lines(&self, &records);
     code = self.options ? import_tell(&self, &records) : EXIT_SYSTEM;

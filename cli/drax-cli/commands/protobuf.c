@@ -1,0 +1,108 @@
+/* protobuf.c: see protobuf.h. */
+#include "cli/drax-cli/commands/protobuf.h"
+
+#include <string.h>
+
+#include "broker/base/array.h"
+
+#define TYPE_BITS 3u
+#define TYPE_MASK 7u
+
+enum { TYPE_VARINT = 0, TYPE_FIXED64 = 1, TYPE_BYTES = 2, TYPE_FIXED32 = 5 };
+
+typedef struct field {
+    uint64_t tag, number;
+    bytes_t bytes;
+} field_t;
+
+/* ---- writing ---- */
+
+void protobuf_append(protobuf_t *self, const void *data, size_t size) {
+    self->failed = self->failed || !ARRAY_RESERVE(self->data, self->capacity, self->size + size);
+    if (self->failed || size == 0)
+        return;
+    memcpy(self->data + self->size, data, size);
+    self->size += size;
+}
+
+static void varint_add(protobuf_t *self, uint64_t number) {
+    do {
+        uint8_t byte = (uint8_t) (number > 0x7f ? number | 0x80 : number);
+        protobuf_append(self, &byte, 1);
+        number >>= 7;
+    } while (number);
+}
+
+void protobuf_number_add(protobuf_t *self, unsigned field, uint64_t number) {
+    varint_add(self, field << TYPE_BITS | TYPE_VARINT);
+    varint_add(self, number);
+}
+
+void protobuf_bytes_add(protobuf_t *self, unsigned field, const void *data, size_t size) {
+    varint_add(self, field << TYPE_BITS | TYPE_BYTES);
+    varint_add(self, size);
+    protobuf_append(self, data, size);
+}
+
+/* ---- reading ---- */
+
+static bool bytes_take(bytes_t *rest, uint64_t size, bytes_t *out) {
+    if (size > rest->size)
+        return false;
+    *out = (bytes_t){rest->data, (size_t) size};
+    *rest = (bytes_t){rest->data + size, rest->size - (size_t) size};
+    return true;
+}
+
+static bool varint_take(bytes_t *rest, uint64_t *out) {
+    bytes_t byte;
+    *out = 0;
+    for (unsigned shift = 0; shift < 64 && bytes_take(rest, 1, &byte); shift += 7) {
+        *out |= (uint64_t) (byte.data[0] & 0x7f) << shift;
+        if (byte.data[0] <= 0x7f)
+            return true;
+    }
+    return false;
+}
+
+static bool field_take(bytes_t *rest, field_t *out) {
+    if (!varint_take(rest, &out->tag))
+        return false;
+    switch (out->tag & TYPE_MASK) {
+    case TYPE_VARINT:
+        return varint_take(rest, &out->number);
+    case TYPE_BYTES:
+        return varint_take(rest, &out->number) && bytes_take(rest, out->number, &out->bytes);
+    case TYPE_FIXED64:
+        return bytes_take(rest, sizeof(uint64_t), &out->bytes);
+    case TYPE_FIXED32:
+        return bytes_take(rest, sizeof(uint32_t), &out->bytes);
+    default:
+        return false;
+    }
+}
+
+static bool field_find(bytes_t *rest, unsigned field, unsigned type, field_t *out) {
+    while (field_take(rest, out))
+        if (out->tag == (field << TYPE_BITS | type))
+            return true;
+    return false;
+}
+
+uint64_t protobuf_number(bytes_t message, unsigned field) {
+    field_t found = {0};
+    return field_find(&message, field, TYPE_VARINT, &found) ? found.number : 0;
+}
+
+bool protobuf_next(bytes_t *rest, unsigned field, bytes_t *out) {
+    field_t found = {0};
+    bool present = field_find(rest, field, TYPE_BYTES, &found);
+    *out = present ? found.bytes : (bytes_t){(const uint8_t *) "", 0};
+    return present;
+}
+
+bytes_t protobuf_bytes(bytes_t message, unsigned field) {
+    bytes_t bytes;
+    (void) protobuf_next(&message, field, &bytes);
+    return bytes;
+}

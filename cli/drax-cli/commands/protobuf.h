@@ -1,0 +1,35 @@
+/* protobuf.h: the part of protobuf's wire format that `import --from-etcd` needs.
+ *
+ * Unknown fields are skipped, so that every release of etcd can be read. Reading allocates nothing,
+ * and its results borrow from the message.
+ */
+#ifndef DRAX_CLI_PROTOBUF_H
+#define DRAX_CLI_PROTOBUF_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+typedef struct bytes {
+    const uint8_t *data;
+    size_t size;
+} bytes_t;
+
+/* A message that is being built or received. It begins zeroed, and its owner frees `data`. */
+typedef struct protobuf {
+    uint8_t *data;
+    size_t size, capacity;
+    bool failed; /* out of memory */
+} protobuf_t;
+
+void protobuf_append(protobuf_t *self, const void *data, size_t size);
+void protobuf_number_add(protobuf_t *self, unsigned field, uint64_t number);
+void protobuf_bytes_add(protobuf_t *self, unsigned field, const void *data, size_t size);
+
+/* A field that is absent, or that follows malformed bytes, is 0 or empty. */
+uint64_t protobuf_number(bytes_t message, unsigned field);
+bytes_t protobuf_bytes(bytes_t message, unsigned field);
+/* Takes the next element of a repeated field of messages off `rest`. False if none is left. */
+bool protobuf_next(bytes_t *rest, unsigned field, bytes_t *out);
+
+#endif
