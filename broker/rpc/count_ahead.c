@@ -10,7 +10,7 @@
 
 bool request_deletion(const request_t *request, deletion_t *out) {
     if (request->method == METHOD_LEASE_REVOKE)
-        *out = (deletion_t){.lease = request->lease};
+        *out = (deletion_t){.lease = request->lease, .by_alias = request->by_alias};
     else if (request->method == METHOD_DELETE_TREE)
         *out = (deletion_t){.directory = request->key};
     else if (request->method == METHOD_DELETE_RANGE && !request->single)
@@ -23,7 +23,10 @@ bool request_deletion(const request_t *request, deletion_t *out) {
 void count_ahead_write(buffer_t *out, const deletion_t *deletion) {
     pack_array(out, 2);
     pack_str(out, COUNT_AHEAD_NAME);
-    if (deletion->lease) {
+    if (deletion->by_alias) {
+        pack_array(out, 1);
+        pack_uint(out, deletion->lease);
+    } else if (deletion->lease) {
         pack_uint(out, deletion->lease);
     } else if (deletion->is_range) {
         pack_array(out, 2);
@@ -40,6 +43,21 @@ static bool next_is(const unpack_t *in, item_type_t type) {
     return unpack_item(&rest, &item) == 0 && item.type == type;
 }
 
+/* [alias] or [start, end]. */
+static void list_read(unpack_t *in, deletion_t *out) {
+    size_t count = unpack_array(in, 2);
+    if (count == 1) {
+        out->by_alias = true;
+        out->lease = unpack_uint(in, UINT64_MAX);
+    } else if (count == 2) {
+        out->is_range = true;
+        out->start = unpack_bin(in);
+        out->end = unpack_bin(in);
+    }
+    if (!out->is_range && !out->lease)
+        unpack_fail(in);
+}
+
 int count_ahead_open(deletion_t *out, slice_t command) {
     unpack_t in = unpack_begin(command);
     *out = (deletion_t){0};
@@ -51,10 +69,7 @@ int count_ahead_open(deletion_t *out, slice_t command) {
     if (next_is(&in, ITEM_UINT)) {
         out->lease = unpack_uint(&in, LIMIT_INTEGER);
     } else if (next_is(&in, ITEM_ARRAY)) {
-        unpack_arity(&in, 2);
-        out->is_range = true;
-        out->start = unpack_bin(&in);
-        out->end = unpack_bin(&in);
+        list_read(&in, out);
     } else {
         out->directory = unpack_bin(&in);
     }

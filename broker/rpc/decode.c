@@ -23,6 +23,8 @@
 
 #define ID_MAX UINT32_MAX
 #define REFUSED_NAME_BYTES 40u
+#define RAISE_MAX (UINT64_C(1) << 52) /* leaves as many revisions for later writes */
+#define LEASE_WANTED "a lease must be an integer from 1 to 2^53-1, or an alias of 8 bytes"
 #define CREDIT_NAME "credit"
 
 static int head_decode(slice_t *rest, size_t *arity, request_t *out);
@@ -181,6 +183,27 @@ static int uint_decode(slice_t *rest, uint64_t min, uint64_t max, uint64_t *out)
     return 0;
 }
 
+int rpc_alias_decode(slice_t *rest, uint64_t *out) {
+    item_t item;
+    if (unpack_item(rest, &item) != 0 || item.type != ITEM_BIN || item.bytes.size != sizeof *out)
+        return DRAX_EPROTO;
+    *out = 0;
+    for (size_t i = 0; i < sizeof *out; i++)
+        *out = *out << 8 | item.bytes.data[i];
+    return 0;
+}
+
+/* A lease's number, or its alias. */
+static int lease_decode(slice_t *rest, request_t *out) {
+    slice_t peek = *rest;
+    out->by_alias = rpc_alias_decode(&peek, &out->lease) == 0 && out->lease != 0;
+    if (!out->by_alias)
+        return uint_decode(rest, 1, LIMIT_INTEGER, &out->lease);
+    *rest = peek;
+    rpc_version_need(out, LEVEL_BOUNDS);
+    return 0;
+}
+
 static int bool_decode(slice_t *rest, bool *out) {
     item_t item;
     if (unpack_item(rest, &item) != 0 || item.type != ITEM_BOOL)
@@ -310,8 +333,8 @@ static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_e
         rc = addr_decode(rest, param == PARAM_ADDR ? &out->addr : &out->raft_addr);
         break;
     case PARAM_LEASE:
-        wanted = "a lease must be an integer from 1 to 2^53-1";
-        rc = uint_decode(rest, 1, LIMIT_INTEGER, &out->lease);
+        wanted = LEASE_WANTED;
+        rc = lease_decode(rest, out);
         break;
     case PARAM_TTL_MS:
         wanted = "ttl_ms must be an integer from 1 to 2^53-1";
@@ -474,8 +497,11 @@ static int option_decode(option_t option, slice_t *rest, request_t *out, const c
         *wanted = "ttl_ms must be an integer from 1 to 2^53-1";
         return uint_decode(rest, 1, LIMIT_INTEGER, &out->ttl_ms);
     case OPTION_LEASE:
-        *wanted = "lease must be an integer from 1 to 2^53-1";
-        return uint_decode(rest, 1, LIMIT_INTEGER, &out->lease);
+        *wanted = LEASE_WANTED;
+        return lease_decode(rest, out);
+    case OPTION_ALIAS:
+        *wanted = "alias must be a bin of 8 bytes, which are not all 0";
+        return rpc_alias_decode(rest, &out->alias) || !out->alias;
     case OPTION_CLIENT:
         *wanted = "client must be a string of 1 to 32 bytes";
         return rpc_bytes_decode(rest, 1, LIMIT_CLIENT_ID_BYTES, &out->client);
@@ -534,6 +560,8 @@ static int options_check(const request_t *out, rpc_error_t *error) {
         return rpc_invalid(error, "keep_lease cannot be used with lease or ttl_ms");
     if (out->method == METHOD_LEASE_GET && !out->with_keys && (out->has_after || out->limit != 0))
         return rpc_invalid(error, "after and limit need the option with_keys");
+    if (out->method == METHOD_REVISION_RAISE && out->revision > RAISE_MAX)
+        return rpc_invalid(error, "the revision can be raised to at most 2^52");
     if (out->method == METHOD_LOCK && out->ttl_ms == 0)
         return rpc_invalid(error, "a lock needs ttl_ms");
     if (out->method == METHOD_USER_REKEY && !out->public_keys.size)

@@ -74,6 +74,7 @@ typedef uint64_t option_t;
 #define OPTION_READ_PREFIX (UINT64_C(1) << 33)
 #define OPTION_WRITE_PREFIX (UINT64_C(1) << 34)
 #define OPTION_COMPACT (UINT64_C(1) << 35)
+#define OPTION_ALIAS (UINT64_C(1) << 36)
 
 #define OPTIONS_NONE 0
 #define OPTIONS_WATCH                                                                              \
@@ -88,7 +89,7 @@ typedef uint64_t option_t;
 #define OPTIONS_VERSION_2                                                                          \
     (OPTION_FULL | OPTION_WHOLE | OPTION_SHALLOW | OPTION_PREVIOUS | OPTION_KEEP_VALUE |           \
      OPTION_KEEP_LEASE | OPTION_WITH_KEYS | OPTION_REVISION | OPTION_PAIRS | OPTION_CREDIT |       \
-     OPTION_READ_PREFIX | OPTION_WRITE_PREFIX | OPTION_COMPACT)
+     OPTION_READ_PREFIX | OPTION_WRITE_PREFIX | OPTION_COMPACT | OPTION_ALIAS)
 
 typedef struct method_spec {
     const char *name;
@@ -110,6 +111,8 @@ int rpc_call_decode(slice_t *rest, request_t *out, rpc_error_t *error);
 int rpc_bytes_decode(slice_t *rest, size_t min, size_t max, slice_t *out);
 /* Reads the end of a range, or else `false`, which makes the range a single key. DRAX_EPROTO. */
 int rpc_end_decode(slice_t *rest, slice_t *end, bool *single);
+/* Reads a lease's alias: a bin of 8 bytes, big-endian. It may be 0. DRAX_EPROTO. */
+int rpc_alias_decode(slice_t *rest, uint64_t *out);
 /* INVALID_ARGUMENT with `text`; returns DRAX_EPROTO. */
 int rpc_invalid(rpc_error_t *error, const char *text);
 /* The request uses a feature of this cluster version. */

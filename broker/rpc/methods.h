@@ -51,7 +51,7 @@
   ROW(11, TXN, "txn", txn_apply, 0, OPERATIONS, IN_TXN, SCAN,                                      \
       (PARAM_COMPARES, PARAM_THEN, PARAM_ELSE), OPTIONS_WRITE, ADDS, CUSTOM)                       \
   ROW(12, LEASE_GRANT, "lease_grant", lease_grant_apply, 0, ANY_USER, NO_TXN, POINT,               \
-      (PARAM_TTL_MS), OPTIONS_WRITE | OPTION_FULL, ADDS, LEASE)                                    \
+      (PARAM_TTL_MS), OPTIONS_WRITE | OPTION_FULL | OPTION_ALIAS, ADDS, LEASE)                     \
   ROW(13, LEASE_KEEPALIVE, "lease_keepalive", lease_keepalive_apply, 0, OWN_LEASE, NO_TXN, POINT,  \
       (PARAM_LEASE), OPTIONS_WRITE | OPTION_FULL, RESERVE, LEASE)                                  \
   ROW(15, LEASE_REVOKE, "lease_revoke", lease_revoke_apply, 0, OWN_LEASE, NO_TXN, SCAN,            \
@@ -62,6 +62,8 @@
       (PARAM_KEY, PARAM_TOKEN), OPTIONS_WRITE, RESERVE, REVISION)                                  \
   ROW(44, COMPACT, "compact", compact_apply, 2, COMPACT, NO_TXN, POINT,                            \
       (PARAM_REVISION), OPTIONS_WRITE, RESERVE, REVISION)                                          \
+  ROW(47, REVISION_RAISE, "revision_raise", revision_raise_apply, 2, ADMIN, NO_TXN, POINT,         \
+      (PARAM_REVISION), OPTIONS_WRITE, ADDS, REVISION)                                             \
   ROW(36, USER_ADD, "user_add", user_add_apply, 1, ADMIN, NO_TXN, POINT,                           \
       (PARAM_NAME), OPTIONS_USER, ADDS, CUSTOM)                                                    \
   ROW(37, USER_GRANT, "user_grant", user_grant_apply, 1, ADMIN, NO_TXN, POINT,                     \

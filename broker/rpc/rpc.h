@@ -125,6 +125,8 @@ typedef struct request {
     slice_t after;
     uint64_t ttl_ms; /* 0: none */
     uint64_t lease;  /* 0: none */
+    bool by_alias;   /* `lease` is not a number, but the id by which etcd clients know the lease */
+    uint64_t alias;  /* lease_grant: the id that the client chose; 0: none */
     slice_t client;  /* exactly once; size 0: none */
     uint64_t seq;
     bool has_fence;
@@ -217,11 +219,17 @@ typedef enum {
     COMPARE_VERSION,
     COMPARE_VALUE,
     COMPARE_EXISTS,
-    COMPARE_CREATED, /* this target and the next need cluster version 2 */
+    COMPARE_CREATED, /* this target and the following need cluster version 2 */
     COMPARE_LEASE,
+    COMPARE_ALIAS, /* its `number` is an alias_rank */
     COMPARE_TARGETS
 } compare_target_t;
 typedef enum { COMPARE_EQUAL, COMPARE_UNEQUAL, COMPARE_LESS, COMPARE_GREATER } compare_op_t;
+
+/* Aliases are compared as signed numbers, as in etcd. Their ranks have that order unsigned. */
+static inline uint64_t alias_rank(uint64_t alias) {
+    return alias ^ (UINT64_C(1) << 63);
+}
 
 typedef struct compare {
     slice_t key;   /* or the start of the range */
@@ -311,6 +319,7 @@ int wait_next(wait_list_t *self, uint64_t *waiter);
 /* The keys that a deletion removes: those of a lease, of a range, or else of a directory. */
 typedef struct deletion {
     uint64_t lease;
+    bool by_alias; /* as in a request */
     slice_t directory;
     bool is_range;
     slice_t start, end;
@@ -321,8 +330,8 @@ typedef struct deletion {
 bool request_deletion(const request_t *request, deletion_t *out);
 
 /* What goes into the log before a large deletion, so that each node counts its keys ahead:
- * ["weigh", directory | lease | [start, end]]. It changes nothing, and an earlier release takes it
- * for nonsense, which changes nothing either. */
+ * ["weigh", directory | lease | [alias] | [start, end]]. It changes nothing, and an earlier release
+ * takes it for nonsense, which changes nothing either. */
 void count_ahead_write(buffer_t *out, const deletion_t *deletion);
 int count_ahead_open(deletion_t *out, slice_t command); /* as expire_open */
 

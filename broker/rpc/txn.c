@@ -40,6 +40,11 @@ static int operand_decode(slice_t *rest, compare_t *out, rpc_error_t *error) {
         return rpc_bytes_decode(rest, 0, SIZE_MAX, &out->value) == 0
                    ? 0
                    : rpc_invalid(error, "the operand for value must be a string");
+    if (out->target == COMPARE_ALIAS) {
+        int rc = rpc_alias_decode(rest, &out->number);
+        out->number = alias_rank(out->number);
+        return rc == 0 ? 0 : rpc_invalid(error, "the operand for alias must be a bin of 8 bytes");
+    }
     item_t item;
     if (unpack_item(rest, &item) != 0)
         return rpc_invalid(error, "a compare needs an operand");
@@ -73,8 +78,8 @@ static int keys_decode(slice_t *rest, compare_t *out, rpc_error_t *error) {
 }
 
 static int compare_decode(slice_t *rest, compare_t *out, rpc_error_t *error) {
-    static const char *const targets[COMPARE_TARGETS] = {"index",  "version", "value",
-                                                         "exists", "created", "lease"};
+    static const char *const targets[COMPARE_TARGETS] = {"index",   "version", "value", "exists",
+                                                         "created", "lease",   "alias"};
     static const char *const ops[] = {"=", "!=", "<", ">"};
     *out = (compare_t){0};
     int rc = keys_decode(rest, out, error);
@@ -83,7 +88,8 @@ static int compare_decode(slice_t *rest, compare_t *out, rpc_error_t *error) {
     int target = name_decode(rest, targets, COMPARE_TARGETS);
     if (target < 0)
         return rpc_invalid(
-            error, "a compare's target must be index, created, version, lease, value or exists");
+            error,
+            "a compare's target must be index, created, version, lease, alias, value or exists");
     int op = name_decode(rest, ops, 4);
     if (op < 0)
         return rpc_invalid(error, "a compare's op must be =, !=, < or >");

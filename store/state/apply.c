@@ -5,7 +5,8 @@
  *
  * Invariants
  *  1. A refusal changes nothing but the session that keeps it.
- *  2. The revision grows by one with each command that changed a key, and by nothing else.
+ *  2. The revision grows by one with each command that changed a key. Only revision_raise moves
+ *     it otherwise.
  *  3. A block that does not count changes nothing but the applied index and the time.
  */
 #include "store/state/write.h"

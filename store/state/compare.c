@@ -34,6 +34,8 @@ static uint64_t target_number(compare_target_t target, const record_t *record) {
         return record->created;
     case COMPARE_LEASE:
         return record->lease;
+    case COMPARE_ALIAS:
+        return alias_rank(record_alias(record));
     default:
         assert(target == COMPARE_EXISTS);
         return 1;
@@ -43,7 +45,8 @@ static uint64_t target_number(compare_target_t target, const record_t *record) {
 /* `record` is NULL if the key does not exist. */
 static bool compare_holds(const compare_t *compare, const record_t *record) {
     if (compare->target != COMPARE_VALUE) {
-        uint64_t number = record ? target_number(compare->target, record) : 0;
+        uint64_t none = compare->target == COMPARE_ALIAS ? alias_rank(0) : 0;
+        uint64_t number = record ? target_number(compare->target, record) : none;
         return order_holds(compare->op, number_order(number, compare->number));
     }
     if (!record)

@@ -103,6 +103,7 @@ static record_t record_of(const history_previous_t *previous) {
                       .created = previous->full.created,
                       .version = previous->full.version,
                       .lease = previous->full.lease,
+                      .alias = previous->full.alias,
                       .value = previous->value};
 }
 

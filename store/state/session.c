@@ -91,7 +91,8 @@ static uint64_t arguments_hash(const request_t *request, uint64_t seed) {
                      (uint64_t) request->uncounted << 8 | (uint64_t) request->single << 9 |
                      (uint64_t) request->full << 10 | (uint64_t) request->whole << 11 |
                      (uint64_t) request->shallow << 12 | (uint64_t) request->with_previous << 13 |
-                     (uint64_t) request->keep_value << 14 | (uint64_t) request->keep_lease << 15;
+                     (uint64_t) request->keep_value << 14 | (uint64_t) request->keep_lease << 15 |
+                     (uint64_t) request->by_alias << 24;
     const uint64_t numbers[HASHED_NUMBERS] = {
         request->method, flags,          request->previous,    request->ttl_ms,
         request->lease,  request->limit, request->fence_token,
@@ -103,6 +104,8 @@ static uint64_t arguments_hash(const request_t *request, uint64_t seed) {
     hash = slice_hash(request->fence_key, hash);
     if (request->revision)
         hash = numbers_hash(&request->revision, 1, hash);
+    if (request->alias)
+        hash = numbers_hash(&request->alias, 1, hash);
     if (request->method == METHOD_LIST)
         hash = slice_hash(request->after, hash);
     if (request->method == METHOD_LOCK || request->method == METHOD_UNLOCK)

@@ -154,7 +154,9 @@ class Requests:
 
     def lease_grant(self) -> Message:
         """No lease expires during a run, because the stores would expire it at different steps."""
-        return {"TTL": 9_000_000_001 if self.chance(0.05) else self.pick(3600, 7200, 86400)}
+        chosen = {"ID": self.pick(2**62 + 1, 2**63 - 1, -5)} if self.chance(0.4) else {}
+        ttl = 9_000_000_001 if self.chance(0.05) else self.pick(3600, 7200, 86400)
+        return chosen | {"TTL": ttl}
 
     def time_to_live(self) -> Message:
         return self.flags(keys=0.7) | {"ID": self.lease()}

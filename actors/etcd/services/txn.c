@@ -59,7 +59,7 @@ static const struct {
     [ETCD__COMPARE__TARGET__CREATE] = {"created", ETCD__COMPARE__OPERAND_CREATE_REVISION},
     [ETCD__COMPARE__TARGET__MOD] = {"index", ETCD__COMPARE__OPERAND_MOD_REVISION},
     [ETCD__COMPARE__TARGET__VALUE] = {"value", ETCD__COMPARE__OPERAND_VALUE},
-    [ETCD__COMPARE__TARGET__LEASE] = {"lease", ETCD__COMPARE__OPERAND_LEASE}};
+    [ETCD__COMPARE__TARGET__LEASE] = {"alias", ETCD__COMPARE__OPERAND_LEASE}};
 
 /* An operand that belongs to another target counts as absent. */
 static bool has_operand(const Etcd__Compare *compare) {
@@ -91,13 +91,17 @@ static void value_compare_encode(const Etcd__Compare *compare, encoder_t *out) {
     pack_bin(&out->bytes, value.data, value.size);
 }
 
-/* A negative operand is less than any key's number, so the result is fixed. It is sent as a
+/* Only a lease id can be negative. Any other negative operand has a fixed result, and is sent as a
  * comparison that always or never holds. */
 static void number_compare_encode(const Etcd__Compare *compare, encoder_t *out) {
     int64_t operand = has_operand(compare) ? compare->version : 0; /* any of the union */
-    if (operand >= 0) {
+    bool of_lease = compare->target == ETCD__COMPARE__TARGET__LEASE;
+    if (operand >= 0 || of_lease) {
         compare_begin(compare, TARGETS[compare->target].name, RELATIONS[compare->result], out);
-        pack_uint(&out->bytes, native_integer(operand));
+        if (of_lease)
+            encode_alias(out, operand);
+        else
+            pack_uint(&out->bytes, native_integer(operand));
         return;
     }
     bool holds = compare->result == ETCD__COMPARE__RESULT__GREATER ||

@@ -35,6 +35,10 @@ static bool version_holds(const compare_t *compare, const version_t *version) {
         return number_holds(compare, version ? version->created : 0);
     case COMPARE_LEASE:
         return number_holds(compare, version ? version->lease : 0);
+    case COMPARE_ALIAS:
+        if (!version)
+            return number_holds(compare, alias_rank(0));
+        return number_holds(compare, alias_rank(version->alias ? version->alias : version->lease));
     default:
         break;
     }

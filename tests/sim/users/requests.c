@@ -1,6 +1,7 @@
 /* requests.c: see requests.h. */
 #include "tests/sim/users/requests.h"
 
+#include <endian.h>
 #include <string.h>
 
 #include "broker/limits.h"
@@ -142,6 +143,23 @@ static uint64_t lease_pick(const requests_t *self, stream_t *random) {
     return lease && stream_chance(random, 950) ? lease : stream_range(random, 1, 1000);
 }
 
+/* A few fixed aliases, and the numbers of recent leases and of those that come next. */
+static uint64_t alias_pick(const requests_t *self, stream_t *random) {
+    if (stream_chance(random, 500))
+        return (uint64_t) INT64_MAX - 1 + stream_range(random, 0, 4);
+    return lease_pick(self, random) + stream_range(random, 0, 8);
+}
+
+static void lease_name(const requests_t *self, stream_t *random, request_t *out) {
+    out->by_alias = self->replayed && stream_chance(random, 500);
+    out->lease = (out->by_alias ? alias_pick : lease_pick)(self, random);
+}
+
+static void alias_pack(buffer_t *out, uint64_t alias) {
+    uint64_t bytes = htobe64(alias);
+    pack_bin(out, &bytes, sizeof bytes);
+}
+
 void requests_fence(const requests_t *self, stream_t *random, request_t *out) {
     size_t at = stream_range(random, 0, REQUEST_FENCES);
     out->has_fence = true;
@@ -221,7 +239,7 @@ static void key_write(requests_t *self, stream_t *random, uint32_t msgid, reques
     if (stream_chance(random, self->ttl_in_1000))
         out->ttl_ms = stream_range(random, 1, 3000);
     else if (stream_chance(random, self->ttl_in_1000))
-        out->lease = lease_pick(self, random);
+        lease_name(self, random, out);
 }
 
 /* Reads that a transaction may hold: with short answers, so that none is cut by its size. */
@@ -239,11 +257,11 @@ static void operation_read(stream_t *random, request_t *out) {
 }
 
 static void compare_make(requests_t *self, stream_t *random, buffer_t *out) {
-    static const char *const targets[] = {"index",  "version", "value",
-                                          "exists", "created", "lease"};
+    static const char *const targets[] = {"index",   "version", "value", "exists",
+                                          "created", "lease",   "alias"};
     static const char *const ops[] = {"=", "!=", "<", ">"};
     unsigned key = key_pick(random);
-    uint64_t target = stream_range(random, 0, self->extended ? 6 : 4);
+    uint64_t target = stream_range(random, 0, self->extended ? 6u + self->replayed : 4);
     request_t range = {.key = key_of(key)};
     bool has_end = self->extended && stream_chance(random, 300);
     if (has_end)
@@ -256,7 +274,9 @@ static void compare_make(requests_t *self, stream_t *random, buffer_t *out) {
         pack_key(out, range.end.data, range.end.size);
     pack_str(out, targets[target]);
     pack_str(out, ops[stream_range(random, 0, target == 3 ? 2 : 4)]);
-    if (target == 5)
+    if (target == 6)
+        alias_pack(out, stream_chance(random, 700) ? alias_pick(self, random) : 0);
+    else if (target == 5)
         pack_uint(out, stream_chance(random, 500) ? lease_pick(self, random) : 0);
     else if (target == 0 || target == 4)
         pack_uint(out, self->seen[key]);
@@ -361,14 +381,20 @@ static void write_make(requests_t *self, stream_t *random, uint32_t msgid, reque
     } else if (draw < 150) {
         *out = (request_t){
             .msgid = msgid, .method = METHOD_LEASE_GRANT, .ttl_ms = stream_range(random, 1, 5000)};
+        if (self->extended && stream_chance(random, 500))
+            out->alias = alias_pick(self, random);
     } else if (draw < 190) {
         *out = (request_t){.msgid = msgid,
                            .method = stream_chance(random, 700) ? METHOD_LEASE_KEEPALIVE
-                                                                : METHOD_LEASE_REVOKE,
-                           .lease = lease_pick(self, random)};
+                                                                : METHOD_LEASE_REVOKE};
+        lease_name(self, random, out);
     } else if (self->extended && draw < 205) {
         *out = (request_t){
             .msgid = msgid, .method = METHOD_COMPACT, .revision = revision_pick(self, random)};
+    } else if (self->replayed && draw < 220) {
+        *out = (request_t){.msgid = msgid,
+                           .method = METHOD_REVISION_RAISE,
+                           .revision = revision_pick(self, random) + stream_range(random, 0, 20)};
     } else {
         key_write(self, random, msgid, out);
         write_extend(self, random, out);
@@ -455,7 +481,7 @@ static void options_encode(const request_t *request, buffer_t *out) {
                              {"with_keys", request->with_keys}};
     const field_t numbers[] = {{"limit", request->limit},
                                {"ttl_ms", request->ttl_ms},
-                               {"lease", request->lease},
+                               {"lease", request->by_alias ? 0 : request->lease},
                                {"seq", request->seq},
                                {"from", request->from},
                                {"revision", request->revision}};
@@ -464,7 +490,7 @@ static void options_encode(const request_t *request, buffer_t *out) {
     const size_t number_count = sizeof numbers / sizeof *numbers;
     size_t count = (size_t) request->has_after + (request->client.size != 0) + waits +
                    request->uncounted + request->has_fence + request->has_value +
-                   request->no_pairs + request->has_credit;
+                   request->no_pairs + request->has_credit + (request->by_alias || request->alias);
     for (size_t i = 0; i < flag_count; i++)
         count += flags[i].number != 0;
     for (size_t i = 0; i < number_count; i++)
@@ -483,6 +509,10 @@ static void options_encode(const request_t *request, buffer_t *out) {
             pack_str(out, numbers[i].name);
             pack_uint(out, numbers[i].number);
         }
+    }
+    if (request->by_alias || request->alias) {
+        pack_str(out, request->by_alias ? "lease" : "alias");
+        alias_pack(out, request->by_alias ? request->lease : request->alias);
     }
     if (request->uncounted) {
         pack_str(out, "count");
@@ -534,6 +564,7 @@ static bool keyed(method_t method) {
     case METHOD_WATCH_CANCEL:
     case METHOD_WATCH_PROGRESS:
     case METHOD_COMPACT:
+    case METHOD_REVISION_RAISE:
     case METHOD_LOCK_CANCEL:
         return false;
     default:
@@ -542,7 +573,10 @@ static bool keyed(method_t method) {
 }
 
 static size_t lease_params_encode(const request_t *request, buffer_t *out) {
-    pack_uint(out, request->method == METHOD_LEASE_GRANT ? request->ttl_ms : request->lease);
+    if (request->by_alias)
+        alias_pack(out, request->lease);
+    else
+        pack_uint(out, request->method == METHOD_LEASE_GRANT ? request->ttl_ms : request->lease);
     return 1;
 }
 
@@ -610,7 +644,7 @@ void request_call_encode(const request_t *request, buffer_t *out) {
     } else if (request->method == METHOD_WATCH_PROGRESS) {
         buffer_append(&params, request->watches.data, request->watches.size);
         count = 1;
-    } else if (request->method == METHOD_COMPACT) {
+    } else if (request->method == METHOD_COMPACT || request->method == METHOD_REVISION_RAISE) {
         pack_uint(&params, request->revision);
         rest.revision = 0;
         count = 1;
@@ -620,6 +654,7 @@ void request_call_encode(const request_t *request, buffer_t *out) {
     } else if (request->method >= METHOD_LEASE_GRANT && request->method <= METHOD_LEASE_REVOKE) {
         count = lease_params_encode(request, &params);
         rest.ttl_ms = rest.lease = 0;
+        rest.by_alias = false;
     }
     if (method_changes_user(request->method))
         rights_encode(request, &options);
