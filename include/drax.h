@@ -241,6 +241,9 @@ DRAX_API void drax_options_keep_lease_set(drax_options_t *self, bool keep_lease)
 /* lease_get: the result also has `attached`, a page of the lease's keys, and `more`. The options
  * limit and after select the page. */
 DRAX_API void drax_options_with_keys_set(drax_options_t *self, bool with_keys);
+/* lease_grant: the lease gets this alias, which is the id by which etcd clients know it; 0: none.
+ * The call fails with DRAX_ERR_KEY_EXISTS if they know another lease by that id. */
+DRAX_API void drax_options_alias_set(drax_options_t *self, int64_t alias);
 /* watch_range: false starts the watch now, without DRAX_EVENT_CURRENT for the existing keys. */
 DRAX_API void drax_options_pairs_set(drax_options_t *self, bool pairs);
 
@@ -314,6 +317,11 @@ DRAX_API int drax_history_tree(drax_t *self, const void *directory, size_t direc
 DRAX_API int drax_compact(drax_t *self, uint64_t revision, const drax_options_t *options,
                           drax_result_t **out);
 
+/* revision. Raises the store's revision to `revision`, which may be up to 2^52, unless it is that
+ * high already. No key changes, and it cannot be undone. Only an administrator may call it. */
+DRAX_API int drax_revision_raise(drax_t *self, uint64_t revision, const drax_options_t *options,
+                                 drax_result_t **out);
+
 /* ---- leases ---- */
 
 /* A lease lives for its ttl_ms from the grant or the last keepalive on, and takes the keys that are
@@ -328,6 +336,10 @@ DRAX_API int drax_lease_keepalive(drax_t *self, uint64_t lease, const drax_optio
 /* lease, ttl_ms (what remains) and what else the server tells of it. DRAX_ERR_LEASE_NOT_FOUND. */
 DRAX_API int drax_lease_get(drax_t *self, uint64_t lease, const drax_options_t *options,
                             drax_result_t **out);
+/* As drax_lease_get, for the lease that etcd clients know by this id: its alias, or its number if
+ * it has no alias. Needs cluster version 2. */
+DRAX_API int drax_lease_find(drax_t *self, int64_t alias, const drax_options_t *options,
+                             drax_result_t **out);
 /* revision. Its keys are deleted. DRAX_ERR_LEASE_NOT_FOUND. */
 DRAX_API int drax_lease_revoke(drax_t *self, uint64_t lease, const drax_options_t *options,
                                drax_result_t **out);
@@ -856,6 +868,7 @@ DRAX_API uint64_t drax_result_index(const drax_result_t *self);
 DRAX_API uint64_t drax_result_revision(const drax_result_t *self);
 DRAX_API uint64_t drax_result_ttl_ms(const drax_result_t *self);
 DRAX_API uint64_t drax_result_lease(const drax_result_t *self);
+DRAX_API int64_t drax_result_alias(const drax_result_t *self);
 DRAX_API bool drax_result_succeeded(const drax_result_t *self); /* of a txn: its compares held */
 DRAX_API const void *drax_result_key(const drax_result_t *self, size_t *size);
 DRAX_API const void *drax_result_value(const drax_result_t *self, size_t *size);

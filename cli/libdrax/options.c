@@ -1,6 +1,7 @@
 /* options.c: the options of a call. Those that were not set are not sent. */
 #include "cli/libdrax/options.h"
 
+#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -126,6 +127,10 @@ void drax_options_lease_set(drax_options_t *self, uint64_t lease) {
     self->lease = lease;
 }
 
+void drax_options_alias_set(drax_options_t *self, int64_t alias) {
+    self->alias = alias;
+}
+
 void drax_options_admin_set(drax_options_t *self, bool admin) {
     self->admin = admin;
 }
@@ -174,7 +179,7 @@ size_t options_count(const drax_options_t *self) {
         self->uncounted,   self->full,       self->previous,         self->revision != 0,
         self->shallow,     self->whole,      self->keep_value,       self->keep_lease,
         self->with_keys,   self->no_pairs,   self->compact,          self->read_prefix.count,
-        self->write_prefix.count};
+        self->write_prefix.count, self->alias != 0};
     size_t count = 0;
     for (size_t i = 0; i < sizeof set / sizeof *set; i++)
         count += set[i];
@@ -220,6 +225,11 @@ void options_pack(buffer_t *out, const drax_options_t *self) {
     number_pack(out, "from", self->from);
     number_pack(out, "lease", self->lease);
     number_pack(out, "revision", self->revision);
+    if (self->alias) {
+        uint64_t bytes = htobe64((uint64_t) self->alias);
+        pack_str(out, "alias");
+        pack_bin(out, &bytes, sizeof bytes);
+    }
     if (self->has_wait) {
         pack_str(out, "wait_ms");
         pack_uint(out, self->wait_ms);

@@ -18,6 +18,7 @@ struct drax_options {
     uint64_t limit;      /* 0: none */
     uint64_t from;       /* watches: 0: none */
     uint64_t lease;      /* 0: none */
+    int64_t alias;       /* 0: none */
     bool has_wait;
     uint64_t wait_ms;
     bool has_value;

@@ -80,15 +80,15 @@ static int lock_check(const check_t *self, uint64_t lease) {
 }
 
 /* A lease that does not exist passes, because the method itself reports LEASE_NOT_FOUND. */
-static int lease_check(const check_t *self, uint64_t lease) {
+static int lease_check(const check_t *self, const request_t *request) {
     lease_use_t use;
     char shown[SHOWN_BYTES];
-    int rc = lease_load(self->state, lease, &use);
+    int rc = lease_find(self->state, request, &use);
     if (rc)
         return rc == DRAX_ENOTFOUND ? 0 : rc;
     if (principal_owns(self->who, &use.lease))
-        return use.lease.lock ? lock_check(self, lease) : 0;
-    snprintf(shown, sizeof shown, "with lease %llu", (unsigned long long) lease);
+        return use.lease.lock ? lock_check(self, use.id) : 0;
+    snprintf(shown, sizeof shown, "with lease %llu", (unsigned long long) use.id);
     return refuse(self, shown, "it is another user's");
 }
 
@@ -126,7 +126,7 @@ static int request_check(check_t *self, const request_t *request) {
     int rc = method_check(self, request);
     if (rc == 0 && request->has_fence)
         rc = key_check(self, request->fence_key, false);
-    return rc == 0 && request->lease ? lease_check(self, request->lease) : rc;
+    return rc == 0 && request->lease ? lease_check(self, request) : rc;
 }
 
 /* Checks a compare or an operation of a transaction, at any depth. */

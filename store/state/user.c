@@ -90,7 +90,8 @@ static void user_changed(state_t *self, const user_t *user, history_type_t type,
     if (record)
         change.value = record->value;
     if (record && state_bounded(self))
-        change.full = (history_full_t){record->created, record->version, record->lease};
+        change.full =
+            (history_full_t){record->created, record->version, record->lease, record->alias};
     if (self->keep_previous)
         change.previous = history_previous_of(self, user);
     history_add(&self->history, &change);
@@ -188,6 +189,7 @@ int user_put(state_t *self, user_t *user, slice_t value, life_t life) {
         .version = user->exists ? user->record.version + 1 : 1,
         .due_ms = life.due_ms,
         .lease = life.lease,
+        .alias = life.alias,
         .locked = life.locked,
         .value = value,
     };
