@@ -1,0 +1,47 @@
+"""`drax-cli import --from-etcd` connects to a real etcd, with a client certificate or a password.
+test_import.py has everything else about the import."""
+
+from etcd_harness import EtcdTestCase, etcdctl
+from harness import cli_run
+from real_etcd import RealEtcd
+
+EXIT_DENIED, EXIT_CONFIG = 77, 78
+
+
+class RealSource(EtcdTestCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.drax = self.etcd_node()
+
+    def run_import(self, etcd: RealEtcd, *flags: str) -> tuple[int, str]:
+        code, _, err = cli_run("import", "--from-etcd", etcd.url, "--observe=0", *flags,
+                               endpoints=self.drax.addr)
+        return code, err
+
+    def test_client_certificate(self) -> None:
+        etcd = RealEtcd(self, tls=True)
+        lease = etcd.ctl("lease", "grant", "600").split()[1]
+        etcd.ctl("put", "leased", "1", "--lease", lease)
+        certificate = "--etcd-cert", etcd.cert, "--etcd-key", etcd.key
+        code, err = self.run_import(etcd, "--etcd-ca", self.drax.secrets.ca, *certificate)
+        self.assertEqual(code, EXIT_CONFIG, err)
+        code, err = self.run_import(etcd, "--etcd-ca", etcd.ca)
+        self.assertNotEqual(code, 0)
+        self.assertIn("--etcd-cert", err)
+        code, err = self.run_import(etcd, "--etcd-ca", etcd.ca, *certificate)
+        self.assertEqual(code, 0, err)
+        self.assertRegex(etcdctl(self.drax, "lease", "timetolive", "--keys", lease),
+                         rf"{lease} granted with TTL\(600s\).*\[leased\]")
+
+    def test_password(self) -> None:
+        etcd = RealEtcd(self)
+        etcd.ctl("put", "app/k", "1")
+        etcd.ctl("put", "other", "2")
+        etcd.login_require("app", "se:cret", "app/")
+        for flags in (["--prefix=app/"], ["--prefix=app/", "--etcd-user=app:wrong"],
+                      ["--etcd-user=app:se:cret"]):
+            code, err = self.run_import(etcd, *flags)
+            self.assertEqual(code, EXIT_DENIED, err)
+        code, err = self.run_import(etcd, "--prefix=app/", "--etcd-user=app:se:cret")
+        self.assertEqual(code, 0, err)
+        self.assertEqual(etcdctl(self.drax, "get", "--prefix", "").split(), ["app/k", "1"])
