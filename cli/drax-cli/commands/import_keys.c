@@ -203,8 +203,10 @@ static bool pairs_write(migration_t *self, const pair_t *pairs, size_t count) {
 /* etcd's locks and elections have one key for each waiter, which ends with the id of its lease. The
  * key that was created first is the holder's. */
 static bool is_waiter(const pair_t *pair) {
-    char suffix[2 * sizeof pair->lease + 2];
-    size_t size = (size_t) snprintf(suffix, sizeof suffix, "/%" PRIx64, (uint64_t) pair->lease);
+    char suffix[sizeof "/-" + 2 * sizeof pair->lease];
+    uint64_t id = (uint64_t) pair->lease;
+    size_t size = (size_t) snprintf(suffix, sizeof suffix, "/%s%" PRIx64,
+                                    pair->lease < 0 ? "-" : "", pair->lease < 0 ? -id : id);
     return pair->lease && pair->key.size >= size &&
            memcmp(pair->key.data + pair->key.size - size, suffix, size) == 0;
 }

@@ -41,8 +41,8 @@ static int import_run(cli_t *cli);
 
 const command_t commands_transfer[] = {
     {"import",
-     "[FILE | --from-etcd URL] [--progress]",
-     "Imports keys from JSON lines, or from a running etcd",
+     "[FILE] [--from-etcd URL] [--progress]",
+     "Imports keys from JSON lines or a running etcd",
      "Each line is {\"key\": ..., \"value\": ...}. A key or value that is not UTF-8 is\n"
      "written as {\"base64\": \"...\"}. The output of `etcdctl get -w json` and of\n"
      "`consul kv export` is accepted too. Without FILE, or with -, reads standard\n"
