@@ -99,6 +99,7 @@ static void call_step(call_t **slot, unsigned step, uint8_t number) {
     } else if (step == STEP_PAUSE) {
         call_pause(call, number & 1);
     } else if (step == STEP_HOLD) {
+        call_set_owner(call, 1 + number % 3u);
         (void) call_hold(call, pair.value.len);
     } else {
         *slot = NULL;

@@ -107,6 +107,12 @@ bool call_hold(call_t *self, size_t bytes) {
     return true;
 }
 
+void call_set_owner(call_t *self, uint64_t id) {
+    stream_t *stream = stream_of(self);
+    if (stream->connection)
+        budget_assign(&stream->server->budget, &stream->connection->client, id);
+}
+
 call_limits_t call_limits(const call_t *self) {
     const server_t *server = ((const stream_t *) self)->server;
     return (call_limits_t){server->max_connections, server->max_streams, server->budget.limit};

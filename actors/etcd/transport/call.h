@@ -106,6 +106,10 @@ void call_pause(call_t *self, bool paused);
  * fail the call with GRPC_RESOURCE_EXHAUSTED. */
 bool call_hold(call_t *self, size_t bytes);
 
+/* Declares that the call's connection belongs to the user `id`, which is not 0. When memory runs
+ * short, the user that holds most must make room, however many connections it has. */
+void call_set_owner(call_t *self, uint64_t id);
+
 /* What all clients together may have. */
 typedef struct call_limits {
     size_t connections, calls, bytes;

@@ -80,7 +80,7 @@ connection_t *connection_open(server_t *server, void *socket, const char *peer, 
         .socket = socket,
         .id = ++server->last_connection_id,
         .deadline_ms = now_ms + (surplus ? BOUND_LINGER_MS : greeting_ms),
-        .account = {.client_bytes = &self->client_bytes, .evict = connection_evict, .owner = self},
+        .account = {.client = &self->client, .evict = connection_evict, .owner = self},
         .surplus = surplus,
     };
     (void) snprintf(self->peer, sizeof self->peer, "%s", peer);
@@ -107,7 +107,8 @@ void connection_close(connection_t **pointer) {
         next = TAILQ_NEXT(stream, sibling);
         stream_release(stream);
     }
-    assert(self->client_bytes == 0 && !self->idle);
+    assert(self->client.bytes == 0 && !self->idle);
+    budget_assign(&server->budget, &self->client, 0);
     TAILQ_REMOVE(&server->changed, self, changed_link);
     TAILQ_REMOVE(&server->connections, self, link);
     server->surplus_count -= self->surplus;

@@ -112,7 +112,7 @@ struct connection {
     buffer_t out; /* before encryption */
     size_t out_sent;
     account_t account;
-    size_t client_bytes;
+    budget_client_t client;
 
     bool surplus; /* it is beyond the limit, so its requests are refused */
     bool closing; /* the protocol has produced its last output */

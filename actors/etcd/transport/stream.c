@@ -162,7 +162,7 @@ stream_t *stream_new(connection_t *connection) {
         .call = {.connection = connection->id, .deadline_ms = UINT64_MAX},
         .server = server,
         .connection = connection,
-        .account = {.client_bytes = &connection->client_bytes,
+        .account = {.client = &connection->client,
                     .evict = stream_evict,
                     .owner = self},
         .began_us = clock_now_us(),

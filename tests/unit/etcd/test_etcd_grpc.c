@@ -260,6 +260,24 @@ static void a_healthy_stream_makes_room_only_for_a_smaller_client(void **state) 
     assert_contains(watch->headers, "grpc-status: 8\n");
 }
 
+static void a_user_gains_no_memory_from_many_connections(void **state) {
+    port_t *port = *state;
+    exchange_t *watch = exchange_watch(client_new(port));
+    call_t *large = port->call;
+    call_set_owner(large, 1);
+    assert_true(call_hold(large, 3 * MIB / 2));
+    for (unsigned i = 0; i < 5; i++) {
+        exchange_put(client_new(port));
+        call_set_owner(port->call, 2);
+        assert_int_equal(call_hold(port->call, MIB / 2), i < 4);
+    }
+    port_run(port);
+    assert_false(watch->closed);
+    assert_true(call_hold(large, 3 * MIB / 2 + 3 * MIB / 8));
+    port_run(port);
+    assert_int_equal(port->cancelled, 1);
+}
+
 static void headers_are_limited_and_counted(void **state) {
     port_t *port = *state;
     static char value[BOUND_HEAD_BYTES + 1];
@@ -303,6 +321,7 @@ int main(void) {
         PORT_TEST(the_token_stays_with_its_call),
         PORT_TEST(a_slow_reader_makes_room_for_others),
         PORT_TEST(a_healthy_stream_makes_room_only_for_a_smaller_client),
+        PORT_TEST(a_user_gains_no_memory_from_many_connections),
         PORT_TEST(headers_are_limited_and_counted),
         PORT_TEST(stopping_tells_clients_to_go_elsewhere),
     };
