@@ -241,6 +241,9 @@ DRAX_API void drax_options_keep_lease_set(drax_options_t *self, bool keep_lease)
 /* lease_get: the result also has `attached`, a page of the lease's keys, and `more`. The options
  * limit and after select the page. */
 DRAX_API void drax_options_with_keys_set(drax_options_t *self, bool with_keys);
+/* lease_grant: the lease gets this alias, which is the id by which etcd clients know it; 0: none.
+ * The call fails with DRAX_ERR_KEY_EXISTS if they know another lease by that id. */
+DRAX_API void drax_options_alias_set(drax_options_t *self, int64_t alias);
 /* watch_range: false starts the watch now, without DRAX_EVENT_CURRENT for the existing keys. */
 DRAX_API void drax_options_pairs_set(drax_options_t *self, bool pairs);
 
@@ -309,10 +312,15 @@ DRAX_API int drax_history_tree(drax_t *self, const void *directory, size_t direc
                                const drax_options_t *options, drax_result_t **out);
 
 /* revision. Discards the history before `revision` on all nodes, so that reads and watches of
- * earlier revisions fail. Only an administrator may call it. DRAX_ERR_COMPACTED: the history was
+ * earlier revisions fail. It needs the right to compact. DRAX_ERR_COMPACTED: the history was
  * already compacted that far. DRAX_ERR_INVALID_ARGUMENT: the revision is in the future. */
 DRAX_API int drax_compact(drax_t *self, uint64_t revision, const drax_options_t *options,
                           drax_result_t **out);
+
+/* revision. Raises the store's revision to `revision`, which may be up to 2^52, unless it is that
+ * high already. No key changes, and it cannot be undone. Only an administrator may call it. */
+DRAX_API int drax_revision_raise(drax_t *self, uint64_t revision, const drax_options_t *options,
+                                 drax_result_t **out);
 
 /* ---- leases ---- */
 
@@ -328,6 +336,10 @@ DRAX_API int drax_lease_keepalive(drax_t *self, uint64_t lease, const drax_optio
 /* lease, ttl_ms (what remains) and what else the server tells of it. DRAX_ERR_LEASE_NOT_FOUND. */
 DRAX_API int drax_lease_get(drax_t *self, uint64_t lease, const drax_options_t *options,
                             drax_result_t **out);
+/* As drax_lease_get, for the lease that etcd clients know by this id: its alias, or its number if
+ * it has no alias. Needs cluster version 2. */
+DRAX_API int drax_lease_find(drax_t *self, int64_t alias, const drax_options_t *options,
+                             drax_result_t **out);
 /* revision. Its keys are deleted. DRAX_ERR_LEASE_NOT_FOUND. */
 DRAX_API int drax_lease_revoke(drax_t *self, uint64_t lease, const drax_options_t *options,
                                drax_result_t **out);
@@ -367,11 +379,13 @@ DRAX_API int drax_upgrade_finish(drax_t *self, const drax_options_t *options, dr
 /* ---- users ---- */
 
 /* A user has public keys and grants. A grant allows reading, or reading and writing, a key and all
- * keys under it; "/" covers the whole store. An administrator may do anything, and only an
- * administrator may call the drax_user_… functions.
+ * keys under it; "/" covers the whole store. A grant of a prefix covers all keys that start with
+ * those bytes. An administrator may do anything, and only an administrator may call the
+ * drax_user_… functions.
  *
- * Their result is the user: name, admin, keys, and grants (maps of directory and right, which is
- * "read" or "write"). Names are NUL-terminated. DRAX_ERR_KEY_NOT_FOUND: there is no such user.
+ * Their result is the user: name, admin, compact (only if it is true), keys, and grants (maps of
+ * directory or prefix, and right, which is "read" or "write"). Names are NUL-terminated.
+ * DRAX_ERR_KEY_NOT_FOUND: there is no such user.
  */
 
 /* The permissions and public keys for drax_user_add, _grant, _revoke and _rekey. The bytes are
@@ -383,6 +397,13 @@ DRAX_API int drax_options_read_add(drax_options_t *self, const void *directory,
 DRAX_API int drax_options_write_add(drax_options_t *self, const void *directory,
                                     size_t directory_size);
 DRAX_API int drax_options_public_key_add(drax_options_t *self, const char *public_key);
+/* The same for grants of a raw prefix, and for the right to call drax_compact. They need cluster
+ * version 2. */
+DRAX_API int drax_options_read_prefix_add(drax_options_t *self, const void *prefix,
+                                          size_t prefix_size);
+DRAX_API int drax_options_write_prefix_add(drax_options_t *self, const void *prefix,
+                                           size_t prefix_size);
+DRAX_API void drax_options_compact_set(drax_options_t *self, bool compact);
 
 /* The calling user. Its name is nil if authentication is disabled. Options: stale. */
 DRAX_API int drax_whoami(drax_t *self, const drax_options_t *options, drax_result_t **out);
@@ -435,6 +456,12 @@ DRAX_API int drax_key_change(const char *file, drax_pair_t pair, drax_key_step_t
 DRAX_API int drax_key_on(drax_t *self, const drax_options_t *options, drax_result_t **out);
 
 #define DRAX_PUBLIC_KEY_BYTES 65 /* in hexadecimal digits, with a NUL */
+#define DRAX_PASSWORD_BYTES 65   /* likewise */
+
+/* Gives the password with which the owner of a credentials file logs in to the etcd API. It is the
+ * file's secret key, so it must be protected like the file. */
+DRAX_API int drax_credentials_password(const char *file, char password[DRAX_PASSWORD_BYTES],
+                                       char *detail, size_t detail_size);
 
 /* Creates a credentials file for this client's cluster, with a new key pair. The credentials work
  * once `public_key` has been added to a user. Can also fail like drax_status. */
@@ -491,7 +518,7 @@ DRAX_API void drax_request_array_add(drax_request_t *self, size_t count);
 DRAX_API void drax_request_map_add(drax_request_t *self, size_t count);
 
 /* Makes the call and waits. DRAX_ERR_USAGE: also for a name that is too long, an array that is not
- * complete, or arrays deeper than 6. Else as the method. */
+ * complete, or arrays deeper than 6 (44 for a txn). Else as the method. */
 DRAX_API int drax_request_call(drax_t *self, const drax_request_t *request,
                                const drax_options_t *options, drax_result_t **out);
 
@@ -551,6 +578,9 @@ DRAX_API void drax_txn_compare_created(drax_txn_t *self, const void *key, size_t
                                        drax_compare_t op, uint64_t created);
 DRAX_API void drax_txn_compare_lease(drax_txn_t *self, const void *key, size_t key_size,
                                      drax_compare_t op, uint64_t lease);
+/* Makes the next compare cover the range from its key up to `end`, which is as for drax_range. It
+ * then holds if it holds for every key in the range. An empty range counts as one missing key. */
+DRAX_API void drax_txn_compare_until(drax_txn_t *self, const void *end, size_t end_size);
 
 /* The next operation of a branch, with the options of the call of that name. */
 DRAX_API void drax_txn_get(drax_txn_t *self, drax_branch_t branch, const void *key,
@@ -577,6 +607,10 @@ DRAX_API void drax_txn_range(drax_txn_t *self, drax_branch_t branch, const void 
 DRAX_API void drax_txn_delete_range(drax_txn_t *self, drax_branch_t branch, const void *start,
                                     size_t start_size, const void *end, size_t end_size,
                                     const drax_options_t *options);
+/* Adds a copy of `inner` as the next operation of a branch. Its compares see the state before the
+ * outermost transaction, and its result has succeeded, results and revision. Up to 14 transactions
+ * can be nested in each other. */
+DRAX_API void drax_txn_nest(drax_txn_t *self, drax_branch_t branch, const drax_txn_t *inner);
 
 /* succeeded, results, revision: `results` are the result maps of the operations of the branch that
  * was taken (drax_result_map, drax_field_find). Options: fence. The errors of its operations. */
@@ -834,6 +868,7 @@ DRAX_API uint64_t drax_result_index(const drax_result_t *self);
 DRAX_API uint64_t drax_result_revision(const drax_result_t *self);
 DRAX_API uint64_t drax_result_ttl_ms(const drax_result_t *self);
 DRAX_API uint64_t drax_result_lease(const drax_result_t *self);
+DRAX_API int64_t drax_result_alias(const drax_result_t *self);
 DRAX_API bool drax_result_succeeded(const drax_result_t *self); /* of a txn: its compares held */
 DRAX_API const void *drax_result_key(const drax_result_t *self, size_t *size);
 DRAX_API const void *drax_result_value(const drax_result_t *self, size_t *size);

@@ -31,9 +31,10 @@ void advertiser_open(advertiser_t *self, const life_options_t *options) {
 }
 
 static void request_pack(const advertiser_t *self, buffer_t *out) {
-    char url[sizeof "http://" + LIMIT_ADDR_BYTES] = "";
+    const settings_t *settings = self->options->settings;
+    char url[sizeof "https://" + LIMIT_ADDR_BYTES] = "";
     if (serves_etcd(self))
-        snprintf(url, sizeof url, "http://%s", self->options->settings->etcd_advertise);
+        snprintf(url, sizeof url, "%s%s", settings_etcd_scheme(settings), settings->etcd_advertise);
     pack_array(out, 4);
     pack_uint(out, RPC_REQUEST);
     pack_uint(out, 0);
@@ -44,6 +45,9 @@ static void request_pack(const advertiser_t *self, buffer_t *out) {
 
 void advertiser_turn(advertiser_t *self, gateway_actor_t *gateway, uint64_t now_ms) {
     if (!self->due || now_ms < self->next_ms || !gateway_actor_ops.ready(gateway))
+        return;
+    self->held = gateway_actor_unused(gateway);
+    if (self->held)
         return;
     self->first_ms = self->first_ms ? self->first_ms : now_ms;
     self->last_ms = now_ms;
@@ -97,5 +101,5 @@ bool advertiser_receive(advertiser_t *self, const envelope_t *envelope, slice_t 
 }
 
 bool advertiser_ready(const advertiser_t *self) {
-    return !self->due || self->failed;
+    return !self->due || self->held || self->failed;
 }

@@ -8,7 +8,8 @@
  * Invariants
  *  1. The outcome depends on the bytes alone, so every node decodes a command in the log alike.
  *  2. Nothing is allocated; slices point into the payload.
- *  3. The pre-scan has accepted the whole payload before anything but the msgid is looked at.
+ *  3. The pre-scan has accepted the whole payload before anything but the msgid and the method is
+ *     looked at.
  */
 #include <stdio.h>
 #include <string.h>
@@ -22,6 +23,8 @@
 
 #define ID_MAX UINT32_MAX
 #define REFUSED_NAME_BYTES 40u
+#define RAISE_MAX (UINT64_C(1) << 52) /* leaves as many revisions for later writes */
+#define LEASE_WANTED "a lease must be an integer from 1 to 2^53-1, or an alias of 8 bytes"
 #define CREDIT_NAME "credit"
 
 static int head_decode(slice_t *rest, size_t *arity, request_t *out);
@@ -70,13 +73,21 @@ void rpc_version_need(request_t *request, unsigned version) {
         request->level = version;
 }
 
+/* `rest` starts at the method. Only a txn needs more levels, for the transactions inside it. */
+static size_t nesting_limit(slice_t rest) {
+    item_t method;
+    bool txn = unpack_item(&rest, &method) == 0 && method.type == ITEM_STR &&
+               rpc_name_is(method.bytes, method_name(METHOD_TXN));
+    return txn ? LIMIT_TXN_NESTING : LIMIT_NESTING;
+}
+
 int request_decode(slice_t payload, request_t *out, rpc_error_t *error) {
     memset(out, 0, sizeof *out);
     slice_t rest = payload;
     size_t arity, used;
     /* The msgid is read first: it is echoed even when what follows it is damaged. */
     int head = head_decode(&rest, &arity, out);
-    int rc = pack_scan(payload, LIMIT_NESTING, LIMIT_ELEMENTS, &used);
+    int rc = pack_scan(payload, nesting_limit(rest), LIMIT_ELEMENTS, &used);
     if (rc == DRAX_ETOOLARGE)
         return rpc_invalid(
             error, "the message is nested too deeply, or declares more data than it contains");
@@ -172,6 +183,27 @@ static int uint_decode(slice_t *rest, uint64_t min, uint64_t max, uint64_t *out)
     return 0;
 }
 
+int rpc_alias_decode(slice_t *rest, uint64_t *out) {
+    item_t item;
+    if (unpack_item(rest, &item) != 0 || item.type != ITEM_BIN || item.bytes.size != sizeof *out)
+        return DRAX_EPROTO;
+    *out = 0;
+    for (size_t i = 0; i < sizeof *out; i++)
+        *out = *out << 8 | item.bytes.data[i];
+    return 0;
+}
+
+/* A lease's number, or its alias. */
+static int lease_decode(slice_t *rest, request_t *out) {
+    slice_t peek = *rest;
+    out->by_alias = rpc_alias_decode(&peek, &out->lease) == 0 && out->lease != 0;
+    if (!out->by_alias)
+        return uint_decode(rest, 1, LIMIT_INTEGER, &out->lease);
+    *rest = peek;
+    rpc_version_need(out, LEVEL_BOUNDS);
+    return 0;
+}
+
 static int bool_decode(slice_t *rest, bool *out) {
     item_t item;
     if (unpack_item(rest, &item) != 0 || item.type != ITEM_BOOL)
@@ -224,17 +256,22 @@ static int previous_decode(slice_t *rest, request_t *out) {
     return uint_decode(rest, 1, LIMIT_INTEGER, &out->previous);
 }
 
-/* `false` makes the range a single key. Nil stays an error, as in earlier releases, because a
- * client could mean "no upper bound" by it. */
-static int end_decode(slice_t *rest, request_t *out) {
+/* Nil stays an error, as in earlier releases, because a client could mean "no upper bound". */
+int rpc_end_decode(slice_t *rest, slice_t *end, bool *single) {
     slice_t peek = *rest;
     bool has_end = true;
-    if (bool_decode(&peek, &has_end) != 0 || has_end)
-        return rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, &out->end);
+    *single = bool_decode(&peek, &has_end) == 0 && !has_end;
+    if (!*single)
+        return rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, end);
     *rest = peek;
-    out->single = true;
-    rpc_version_need(out, LEVEL_BOUNDS);
     return 0;
+}
+
+static int end_decode(slice_t *rest, request_t *out) {
+    int rc = rpc_end_decode(rest, &out->end, &out->single);
+    if (out->single)
+        rpc_version_need(out, LEVEL_BOUNDS);
+    return rc;
 }
 
 static int msgid_decode(slice_t *rest, uint32_t *out) {
@@ -296,8 +333,8 @@ static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_e
         rc = addr_decode(rest, param == PARAM_ADDR ? &out->addr : &out->raft_addr);
         break;
     case PARAM_LEASE:
-        wanted = "a lease must be an integer from 1 to 2^53-1";
-        rc = uint_decode(rest, 1, LIMIT_INTEGER, &out->lease);
+        wanted = LEASE_WANTED;
+        rc = lease_decode(rest, out);
         break;
     case PARAM_TTL_MS:
         wanted = "ttl_ms must be an integer from 1 to 2^53-1";
@@ -410,6 +447,8 @@ static bool *flag_find(option_t option, request_t *request) {
         return &request->force;
     case OPTION_ADMIN:
         return &request->admin;
+    case OPTION_COMPACT:
+        return &request->compact;
     case OPTION_FULL:
         return &request->full;
     case OPTION_WHOLE:
@@ -458,8 +497,11 @@ static int option_decode(option_t option, slice_t *rest, request_t *out, const c
         *wanted = "ttl_ms must be an integer from 1 to 2^53-1";
         return uint_decode(rest, 1, LIMIT_INTEGER, &out->ttl_ms);
     case OPTION_LEASE:
-        *wanted = "lease must be an integer from 1 to 2^53-1";
-        return uint_decode(rest, 1, LIMIT_INTEGER, &out->lease);
+        *wanted = LEASE_WANTED;
+        return lease_decode(rest, out);
+    case OPTION_ALIAS:
+        *wanted = "alias must be a bin of 8 bytes, which are not all 0";
+        return rpc_alias_decode(rest, &out->alias) || !out->alias;
     case OPTION_CLIENT:
         *wanted = "client must be a string of 1 to 32 bytes";
         return rpc_bytes_decode(rest, 1, LIMIT_CLIENT_ID_BYTES, &out->client);
@@ -491,6 +533,12 @@ static int option_decode(option_t option, slice_t *rest, request_t *out, const c
         *wanted = "read and write must be lists of up to 64 directories of 1 to 512 bytes; / means "
                   "all keys";
         return rpc_directories_decode(rest, option == OPTION_READ ? &out->read : &out->write);
+    case OPTION_READ_PREFIX:
+    case OPTION_WRITE_PREFIX:
+        *wanted =
+            "read_prefix and write_prefix must be lists of up to 64 prefixes of 1 to 512 bytes";
+        return rpc_directories_decode(rest, option == OPTION_READ_PREFIX ? &out->read_prefix
+                                                                         : &out->write_prefix);
     default:
         return DRAX_EPROTO;
     }
@@ -512,6 +560,8 @@ static int options_check(const request_t *out, rpc_error_t *error) {
         return rpc_invalid(error, "keep_lease cannot be used with lease or ttl_ms");
     if (out->method == METHOD_LEASE_GET && !out->with_keys && (out->has_after || out->limit != 0))
         return rpc_invalid(error, "after and limit need the option with_keys");
+    if (out->method == METHOD_REVISION_RAISE && out->revision > RAISE_MAX)
+        return rpc_invalid(error, "the revision can be raised to at most 2^52");
     if (out->method == METHOD_LOCK && out->ttl_ms == 0)
         return rpc_invalid(error, "a lock needs ttl_ms");
     if (out->method == METHOD_USER_REKEY && !out->public_keys.size)

@@ -49,6 +49,7 @@ typedef enum {
     METHOD_RIGHT_WRITE_DIRECTORY,
     METHOD_RIGHT_WRITE_RANGE,
     METHOD_RIGHT_OWN_LEASE, /* the request's lease belongs to the user */
+    METHOD_RIGHT_COMPACT,   /* the right to compact the history */
     METHOD_RIGHT_OPERATIONS /* the rights for all compares and operations of the transaction */
 } method_right_t;
 
@@ -114,7 +115,8 @@ typedef struct request {
     bool full, whole, shallow, keep_value, keep_lease, with_keys;
     bool with_previous; /* the option previous */
     bool uncounted; /* range: `count` is false */
-    bool txn_writes; /* txn: one of its branches has a write */
+    bool txn_writes; /* txn: one of its branches has a write, possibly in a nested txn */
+    bool txn_nests;  /* txn: one of its branches has a txn */
     unsigned level;  /* the cluster version from which on the log may hold it */
     unsigned version; /* the cluster version from which on it is served as a read */
     uint64_t limit; /* 0: none */
@@ -123,6 +125,8 @@ typedef struct request {
     slice_t after;
     uint64_t ttl_ms; /* 0: none */
     uint64_t lease;  /* 0: none */
+    bool by_alias;   /* `lease` is not a number, but the id by which etcd clients know the lease */
+    uint64_t alias;  /* lease_grant: the id that the client chose; 0: none */
     slice_t client;  /* exactly once; size 0: none */
     uint64_t seq;
     bool has_fence;
@@ -146,6 +150,8 @@ typedef struct request {
     uint64_t credit;                   /* of a watch; of a notification, 0 if it is another */
     bool admin;                        /* users */
     slice_t public_keys, read, write;  /* users: each a list of strings, checked; size 0: none */
+    slice_t read_prefix, write_prefix; /* users: likewise */
+    bool compact;                      /* users: the right to compact */
     slice_t as;                        /* a read with no more than this user may; size 0: none */
     sender_t sender;                   /* from command_decode */
 } request_t;
@@ -201,8 +207,9 @@ bool rpc_string_next(slice_t *list, slice_t *out);
 
 /* ---- transactions (txn.c) ----
  *
- *   compares        = [[key, target, op, operand] ...]
- *   then, otherwise = [[method, [positional..., {options}?]] ...]
+ *   compares        = [[key, target, op, operand] | [start, end, target, op, operand] ...]
+ *   then, otherwise = [[method, [positional..., {options}?]] | nested ...]
+ *   nested          = ["txn", [compares, then, otherwise]]
  *
  * request_decode has checked all of it, the parameters of each operation included, so what a list
  * of a decoded request holds can be read without looking for mistakes.
@@ -212,14 +219,23 @@ typedef enum {
     COMPARE_VERSION,
     COMPARE_VALUE,
     COMPARE_EXISTS,
-    COMPARE_CREATED, /* this target and the next need cluster version 2 */
+    COMPARE_CREATED, /* this target and the following need cluster version 2 */
     COMPARE_LEASE,
+    COMPARE_ALIAS, /* its `number` is an alias_rank */
     COMPARE_TARGETS
 } compare_target_t;
 typedef enum { COMPARE_EQUAL, COMPARE_UNEQUAL, COMPARE_LESS, COMPARE_GREATER } compare_op_t;
 
+/* Aliases are compared as signed numbers, as in etcd. Their ranks have that order unsigned. */
+static inline uint64_t alias_rank(uint64_t alias) {
+    return alias ^ (UINT64_C(1) << 63);
+}
+
 typedef struct compare {
-    slice_t key;
+    slice_t key;   /* or the start of the range */
+    bool has_end;  /* it has the form with an end, which needs cluster version 2 */
+    bool is_range; /* and that end is not false */
+    slice_t end;   /* of the range; size 0: no upper bound */
     compare_target_t target;
     compare_op_t op;
     uint64_t number; /* of all targets but value; exists: 0 or 1 */
@@ -235,7 +251,14 @@ typedef struct txn_list {
 int txn_list_open(txn_list_t *out, slice_t list); /* DRAX_EPROTO: not an array */
 /* 1: the next one. 0: no more. DRAX_EPROTO: malformed. */
 int txn_compare_next(txn_list_t *self, compare_t *out);
+/* Likewise. Of a nested txn, only the method and the three lists are set. */
 int txn_operation_next(txn_list_t *self, request_t *out);
+
+/* `part` is an operation, or else the get or range that reads the keys of a compare. */
+typedef int txn_visit_fn(void *hint, const request_t *part, bool compare);
+/* Visits the compares and both branches of a decoded txn, in that order. In place of a nested txn
+ * it visits the parts of that txn. Stops at the first result that is not 0, and returns it. */
+int txn_visit(const request_t *txn, txn_visit_fn *visit, void *hint);
 
 /* The one command that no client sends: what is due, each as storage found it then: a key with its
  * revision (index), a lease with how often it was renewed.
@@ -296,6 +319,7 @@ int wait_next(wait_list_t *self, uint64_t *waiter);
 /* The keys that a deletion removes: those of a lease, of a range, or else of a directory. */
 typedef struct deletion {
     uint64_t lease;
+    bool by_alias; /* as in a request */
     slice_t directory;
     bool is_range;
     slice_t start, end;
@@ -306,8 +330,8 @@ typedef struct deletion {
 bool request_deletion(const request_t *request, deletion_t *out);
 
 /* What goes into the log before a large deletion, so that each node counts its keys ahead:
- * ["weigh", directory | lease | [start, end]]. It changes nothing, and an earlier release takes it
- * for nonsense, which changes nothing either. */
+ * ["weigh", directory | lease | [alias] | [start, end]]. It changes nothing, and an earlier release
+ * takes it for nonsense, which changes nothing either. */
 void count_ahead_write(buffer_t *out, const deletion_t *deletion);
 int count_ahead_open(deletion_t *out, slice_t command); /* as expire_open */
 

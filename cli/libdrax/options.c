@@ -1,6 +1,7 @@
 /* options.c: the options of a call. Those that were not set are not sent. */
 #include "cli/libdrax/options.h"
 
+#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,6 +18,8 @@ void drax_options_destroy(drax_options_t **self) {
         buffer_free(&(*self)->public_keys.packed);
         buffer_free(&(*self)->read.packed);
         buffer_free(&(*self)->write.packed);
+        buffer_free(&(*self)->read_prefix.packed);
+        buffer_free(&(*self)->write_prefix.packed);
     }
     free(*self);
     *self = NULL;
@@ -124,8 +127,16 @@ void drax_options_lease_set(drax_options_t *self, uint64_t lease) {
     self->lease = lease;
 }
 
+void drax_options_alias_set(drax_options_t *self, int64_t alias) {
+    self->alias = alias;
+}
+
 void drax_options_admin_set(drax_options_t *self, bool admin) {
     self->admin = admin;
+}
+
+void drax_options_compact_set(drax_options_t *self, bool compact) {
+    self->compact = compact;
 }
 
 static int strings_add(strings_t *self, const void *data, size_t size) {
@@ -140,6 +151,14 @@ int drax_options_read_add(drax_options_t *self, const void *directory, size_t di
 
 int drax_options_write_add(drax_options_t *self, const void *directory, size_t directory_size) {
     return strings_add(&self->write, directory, directory_size);
+}
+
+int drax_options_read_prefix_add(drax_options_t *self, const void *prefix, size_t prefix_size) {
+    return strings_add(&self->read_prefix, prefix, prefix_size);
+}
+
+int drax_options_write_prefix_add(drax_options_t *self, const void *prefix, size_t prefix_size) {
+    return strings_add(&self->write_prefix, prefix, prefix_size);
 }
 
 int drax_options_public_key_add(drax_options_t *self, const char *public_key) {
@@ -159,7 +178,8 @@ size_t options_count(const drax_options_t *self) {
         self->admin,       self->read.count, self->write.count,      self->public_keys.count,
         self->uncounted,   self->full,       self->previous,         self->revision != 0,
         self->shallow,     self->whole,      self->keep_value,       self->keep_lease,
-        self->with_keys,   self->no_pairs};
+        self->with_keys,   self->no_pairs,   self->compact,          self->read_prefix.count,
+        self->write_prefix.count, self->alias != 0};
     size_t count = 0;
     for (size_t i = 0; i < sizeof set / sizeof *set; i++)
         count += set[i];
@@ -205,6 +225,11 @@ void options_pack(buffer_t *out, const drax_options_t *self) {
     number_pack(out, "from", self->from);
     number_pack(out, "lease", self->lease);
     number_pack(out, "revision", self->revision);
+    if (self->alias) {
+        uint64_t bytes = htobe64((uint64_t) self->alias);
+        pack_str(out, "alias");
+        pack_bin(out, &bytes, sizeof bytes);
+    }
     if (self->has_wait) {
         pack_str(out, "wait_ms");
         pack_uint(out, self->wait_ms);
@@ -233,9 +258,12 @@ void options_pack(buffer_t *out, const drax_options_t *self) {
     flag_pack(out, "keep_lease", self->keep_lease);
     flag_pack(out, "with_keys", self->with_keys);
     flag_pack(out, "admin", self->admin);
+    flag_pack(out, "compact", self->compact);
     strings_pack(out, "keys", &self->public_keys);
     strings_pack(out, "read", &self->read);
     strings_pack(out, "write", &self->write);
+    strings_pack(out, "read_prefix", &self->read_prefix);
+    strings_pack(out, "write_prefix", &self->write_prefix);
     if (self->after) {
         pack_str(out, "after");
         pack_key(out, self->after, self->after_size);

@@ -48,6 +48,8 @@ static uint64_t compares_hash(slice_t list, uint64_t hash) {
         hash = numbers_hash(numbers, 3, hash);
         hash = slice_hash(compare.key, hash);
         hash = slice_hash(compare.value, hash);
+        if (compare.is_range)
+            hash = slice_hash(compare.end, hash);
     }
     return hash;
 }
@@ -73,7 +75,11 @@ static uint64_t strings_hash(slice_t list, uint64_t hash) {
 
 static uint64_t access_hash(const request_t *request, uint64_t hash) {
     hash = strings_hash(request->public_keys, hash + request->admin);
-    return strings_hash(request->write, strings_hash(request->read, hash));
+    hash = strings_hash(request->write, strings_hash(request->read, hash));
+    if (!request->compact && !request->read_prefix.size && !request->write_prefix.size)
+        return hash; /* as in cluster version 1 */
+    hash = strings_hash(request->read_prefix, hash + request->compact);
+    return strings_hash(request->write_prefix, hash);
 }
 
 /* Of what the request asks for, however it was encoded. */
@@ -85,7 +91,8 @@ static uint64_t arguments_hash(const request_t *request, uint64_t seed) {
                      (uint64_t) request->uncounted << 8 | (uint64_t) request->single << 9 |
                      (uint64_t) request->full << 10 | (uint64_t) request->whole << 11 |
                      (uint64_t) request->shallow << 12 | (uint64_t) request->with_previous << 13 |
-                     (uint64_t) request->keep_value << 14 | (uint64_t) request->keep_lease << 15;
+                     (uint64_t) request->keep_value << 14 | (uint64_t) request->keep_lease << 15 |
+                     (uint64_t) request->by_alias << 24;
     const uint64_t numbers[HASHED_NUMBERS] = {
         request->method, flags,          request->previous,    request->ttl_ms,
         request->lease,  request->limit, request->fence_token,
@@ -97,6 +104,8 @@ static uint64_t arguments_hash(const request_t *request, uint64_t seed) {
     hash = slice_hash(request->fence_key, hash);
     if (request->revision)
         hash = numbers_hash(&request->revision, 1, hash);
+    if (request->alias)
+        hash = numbers_hash(&request->alias, 1, hash);
     if (request->method == METHOD_LIST)
         hash = slice_hash(request->after, hash);
     if (request->method == METHOD_LOCK || request->method == METHOD_UNLOCK)

@@ -5,12 +5,19 @@
 #define POLL_MS 250u
 #define SILENT_POLLS 4u
 #define CUT_OFF_POLLS 13u
+#define PROBE_POLLS 4u
+#define STALLED_POLLS 24u /* the pause between probes, and the 5 s that a read may take */
+
+static void node_ask(node_t *self, native_request_t *request, native_answered_fn *answered) {
+    native_ask(self->native, &self->requester, request, LANE_STATUS, NATIVE_REPEATABLE, answered,
+               self);
+}
 
 /* ---- the first revision ---- */
 
 static void ready_set(node_t *self, bool ready) {
     self->ready = ready;
-    native_admit(self->native, ready);
+    native_admit(self->native, ready ? LANE_COUNT - 1 : LANE_OPEN);
 }
 
 static void first_written(void *hint, const native_answer_t *answer) {
@@ -41,7 +48,7 @@ static void first_write(node_t *self) {
     encode_option(body, "client");
     pack_str(&body->bytes, NODE_FIRST_KEY);
     encode_number(body, "seq", 1);
-    native_ask(self->native, &self->first, LANE_STATUS, NATIVE_REPEATABLE, first_written, self);
+    node_ask(self, &self->first, first_written);
 }
 
 static void first_read_answered(void *hint, const native_answer_t *answer) {
@@ -53,16 +60,20 @@ static void first_read_answered(void *hint, const native_answer_t *answer) {
         first_write(hint);
 }
 
+/* Makes a linearizable read, unless the request is still in use. */
+static void read_ask(node_t *self, native_request_t *request, native_answered_fn *answered) {
+    if (request->state != REQUEST_IDLE)
+        return;
+    encode_method(&request->body, METHOD_EXISTS, 1);
+    pack_str(&request->body.bytes, NODE_FIRST_KEY);
+    encode_options(&request->body);
+    node_ask(self, request, answered);
+}
+
 /* A node at revision 0 may merely be behind, so a linearizable read decides. */
 static void first_read(node_t *self) {
-    encoder_t *body = &self->first.body;
-    if (self->ready || !self->called || !self->cluster || self->first.state != REQUEST_IDLE)
-        return;
-    encode_method(body, METHOD_EXISTS, 1);
-    pack_str(&body->bytes, NODE_FIRST_KEY);
-    encode_options(body);
-    native_ask(self->native, &self->first, LANE_STATUS, NATIVE_REPEATABLE, first_read_answered,
-               self);
+    if (!self->ready && self->called && self->cluster)
+        read_ask(self, &self->first, first_read_answered);
 }
 
 void node_called(node_t *self) {
@@ -83,6 +94,7 @@ void node_update(node_t *self, const fields_t *status) {
         self->term = self->revision = 1;
         ready_set(self, false);
     }
+    self->authenticates = self->authenticates || field_is(status, "keys", "on");
     self->id = field_number(status, "node");
     self->leader = field_number(status, "leader");
     raise_to(&self->term, field_number(status, "term"));
@@ -102,19 +114,35 @@ static void status_answered(void *hint, const native_answer_t *answer) {
 static void status_ask(node_t *self) {
     encode_method(&self->status.body, METHOD_STATUS, 0);
     encode_options(&self->status.body);
-    native_ask(self->native, &self->status, LANE_STATUS, NATIVE_REPEATABLE, status_answered, self);
+    node_ask(self, &self->status, status_answered);
+}
+
+static void probe_answered(void *hint, const native_answer_t *answer) {
+    node_t *self = hint;
+    if (answer->code != RPC_UNAVAILABLE && answer->code != RPC_TIMEOUT)
+        self->stalled_polls = 0;
 }
 
 static void poll_due(void *hint) {
     node_t *self = hint;
+    bool was_cut_off = node_is_cut_off(self);
     timeout_start(&self->poll, self->timeouts, POLL_MS, poll_due, self);
     if (self->status.state == REQUEST_IDLE)
         status_ask(self);
-    if (self->leaderless_polls < CUT_OFF_POLLS && ++self->leaderless_polls == CUT_OFF_POLLS)
+    if (self->leaderless_polls < CUT_OFF_POLLS)
+        self->leaderless_polls++;
+    if (self->called && self->stalled_polls < STALLED_POLLS)
+        self->stalled_polls++;
+    /* A node can know the leader and still get no changes, for example if its disk is full. */
+    if (self->stalled_polls >= PROBE_POLLS)
+        read_ask(self, &self->probe, probe_answered);
+    if (!was_cut_off && node_is_cut_off(self))
         self->leader_lost(self->hint);
 }
 
 void node_start(node_t *self) {
+    native_user_init(&self->user, 0, false);
+    self->requester = (requester_t){.sender.kind = SENDER_LOCAL, .user = &self->user};
     self->revision = 1;
     poll_due(self);
 }
@@ -123,6 +151,7 @@ void node_stop(node_t *self) {
     timeout_stop(&self->poll);
     native_cancel(&self->status);
     native_cancel(&self->first);
+    native_cancel(&self->probe);
 }
 
 bool node_has_leader(const node_t *self) {
@@ -130,7 +159,7 @@ bool node_has_leader(const node_t *self) {
 }
 
 bool node_is_cut_off(const node_t *self) {
-    return self->leaderless_polls >= CUT_OFF_POLLS;
+    return self->leaderless_polls >= CUT_OFF_POLLS || self->stalled_polls >= STALLED_POLLS;
 }
 
 Etcd__ResponseHeader node_header(node_t *self, uint64_t revision) {
