@@ -20,6 +20,7 @@ KEY_BYTES = 4096
 VALUE_BYTES = 1_500_000  # nearly the default of --max-request
 TXN_OPERATIONS = 1024
 TXN_KEYS = 100_000
+TXN_LEVELS = 14
 LEASE_KEYS = 100_000
 WAITERS = 65_536
 CONNECTION_PENDING = 8192
@@ -172,6 +173,29 @@ def txn_value_compares(burst: Burst) -> None:
 def txn_index_compares(burst: Burst) -> None:
     names = burst.random.choices(stock("large") + stock("medium")[:50], k=TXN_OPERATIONS)
     txns_flood(burst, 300, [], [[name, "index", ">", 0] for name in names])
+
+
+@kind
+def txn_range_compares(burst: Burst) -> None:
+    """Each list of compares holds, and counts as nearly all the keys that a txn may visit."""
+    compares = burst.random.choice([
+        [[*bounds("small"), "value", "=", SMALL]],
+        [[*bounds("medium"), "index", ">", 0], [*bounds("large"), "version", ">", 0]] * 140,
+        [[stock("large")[0], stock("large")[16], "value", "!=", SMALL]],
+    ])
+    txns_flood(burst, 90, [], compares)
+
+
+@kind
+def nested_txns(burst: Burst) -> None:
+    """As many operations as fit into a request, as deeply nested as they may be."""
+    names = burst.random.choices(stock("large") + stock("medium"), k=TXN_OPERATIONS)
+    operations: list[Operation] = [["txn", [[], [["exists", [name]] for name in names], []]]] * 10
+    scans = [["range", [name, name + "0", {"keys_only": True}]] for name in names[:750]]
+    operations += [["txn", [[], scans, []]]] * 2
+    for _ in range(TXN_LEVELS - 2):
+        operations = [["txn", [[], operations, []]]]
+    txns_flood(burst, 60, operations)
 
 
 # ---- writes and deletions ----
