@@ -3,7 +3,7 @@
 
 #include "actors/etcd/services/kv.h"
 
-#define SUFFIX_BYTES 17u /* a slash and a lease id */
+#define SUFFIX_BYTES 18u /* a slash, and a lease id with its sign */
 
 bool candidates_open(candidates_t *self, ProtobufCBinaryData name, const feed_handler_t *handler) {
     task_t *task = &self->reader.task;

@@ -2,6 +2,7 @@
 #include "actors/etcd/services/encode.h"
 
 #include <assert.h>
+#include <endian.h>
 
 #include "broker/limits.h"
 
@@ -54,8 +55,16 @@ void encode_span(encoder_t *self, span_t span) {
     pack_bin(&self->bytes, end.data, end.size);
 }
 
+void encode_alias(encoder_t *self, int64_t lease) {
+    uint64_t bytes = htobe64((uint64_t) lease);
+    pack_bin(&self->bytes, &bytes, sizeof bytes);
+}
+
 void encode_lease(encoder_t *self, int64_t lease) {
-    pack_uint(&self->bytes, lease > 0 ? native_integer(lease) : LIMIT_INTEGER);
+    if (lease)
+        encode_alias(self, lease);
+    else
+        pack_uint(&self->bytes, LIMIT_INTEGER);
 }
 
 void encode_options(encoder_t *self) {

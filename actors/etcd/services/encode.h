@@ -24,7 +24,9 @@ typedef struct span {
 void encode_method(encoder_t *self, method_t method, size_t positional);
 /* Writes two positional parameters: the start and the end. */
 void encode_span(encoder_t *self, span_t span);
-/* Writes an etcd lease id. An id that no native lease can have becomes one that none has. */
+/* Writes an etcd lease id as the native protocol's alias. */
+void encode_alias(encoder_t *self, int64_t lease);
+/* The same where a lease is required. The id 0 becomes a number that no lease has. */
 void encode_lease(encoder_t *self, int64_t lease);
 
 void encode_options(encoder_t *self);

@@ -1,6 +1,8 @@
 /* fields.c: see fields.h. */
 #include "actors/etcd/services/fields.h"
 
+#include <endian.h>
+
 #include "broker/pack/unpack.h"
 
 /* Takes the head of a value off `rest`. Malformed bytes are all taken, and read as nil. */
@@ -103,6 +105,15 @@ slice_t field_bytes(const fields_t *self, const char *name) {
 
 elements_t field_elements(const fields_t *self, const char *name) {
     return elements_open(field_value(self, name));
+}
+
+int64_t field_lease(const fields_t *self) {
+    uint64_t lease = field_number(self, "lease");
+    slice_t alias = lease ? field_bytes(self, "alias") : (slice_t){NULL, 0};
+    if (alias.size != sizeof lease)
+        return (int64_t) lease;
+    memcpy(&lease, alias.data, sizeof lease);
+    return (int64_t) be64toh(lease);
 }
 
 bool field_is(const fields_t *self, const char *name, const char *text) {

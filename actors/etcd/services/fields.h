@@ -39,6 +39,8 @@ slice_t field_value(const fields_t *self, const char *name);
 uint64_t field_number(const fields_t *self, const char *name); /* also of true and false */
 slice_t field_bytes(const fields_t *self, const char *name);   /* of a str or a bin */
 elements_t field_elements(const fields_t *self, const char *name);
+/* The etcd id of the lease in a pair or in a result: its `alias`, or else its number `lease`. */
+int64_t field_lease(const fields_t *self);
 /* Whether the field is the string `text`. */
 bool field_is(const fields_t *self, const char *name, const char *text);
 

@@ -222,8 +222,10 @@ static void join_encode(const waiter_t *self, encoder_t *out) {
 }
 
 static void join(waiter_t *self) {
-    char lease[2 * sizeof(uint64_t) + 1];
-    snprintf(lease, sizeof lease, "%" PRIx64, (uint64_t) self->put.lease);
+    char lease[2 * sizeof(uint64_t) + 2];
+    uint64_t id = (uint64_t) self->put.lease;
+    bool negative = self->put.lease < 0; /* etcd writes the id with its sign */
+    snprintf(lease, sizeof lease, "%s%" PRIx64, negative ? "-" : "", negative ? -id : id);
     buffer_append(&self->key, self->candidates.range.key.data, self->candidates.range.key.len);
     buffer_append(&self->key, lease, strlen(lease));
     if (self->key.failed) {

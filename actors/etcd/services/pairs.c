@@ -24,7 +24,7 @@ Etcd__KeyValue pair_of(const fields_t *fields) {
     pair.mod_revision = (int64_t) field_number(fields, "index");
     pair.create_revision = (int64_t) field_number(fields, "created");
     pair.version = (int64_t) field_number(fields, "version");
-    pair.lease = (int64_t) field_number(fields, "lease");
+    pair.lease = field_lease(fields);
     return pair;
 }
 
