@@ -76,6 +76,8 @@ class Passwords(EtcdTestCase):
                 connection.request("GET", path)
                 self.assertEqual(connection.getresponse().status, 200, path)
         self.assertEqual(error_of(UserClient(self, self.server).put, b"app/k"), NO_LOGIN)
+        self.assertEqual(error_of(UserClient(self, self.server).first_response, "Watch",
+                                  progress_request={}), NO_LOGIN)
         self.assertEqual(self.server.call("exists", "app/k")["revision"], 0)
         UserClient(self, self.server, token).put(b"app/k")
         self.assertEqual(self.server.call("history", "app/k", **{"from": 1})["events"][0]["by"],

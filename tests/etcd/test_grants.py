@@ -88,7 +88,6 @@ TABLE: list[tuple[str, Fields, set[str]]] = [
     ("Watch", {"create_request": {"key": b"app/k"}}, READERS),
     ("Watch", {"create_request": prefix(b"app/")}, READERS),
     ("Watch", {"create_request": {"key": b"\0", "range_end": b"\0"}}, READERS_OF_ALL),
-    ("Watch", {"progress_request": {}}, ANY_USER),
     ("LeaseGrant", {"TTL": 600}, ANY_USER),
     ("LeaseRevoke", own_lease, ANY_USER),
     ("LeaseRevoke", other_lease, ADMINS),

@@ -4,17 +4,25 @@
 #include <assert.h>
 #include <stdlib.h>
 
+/* Leaves the seat if there is no memory. */
+static task_t *task_allocate(const service_t *service, call_t *call, seat_t *seat) {
+    task_t *self = call_hold(call, service->size) ? calloc(1, service->size) : NULL;
+    if (!self)
+        seat_leave(seat);
+    return self;
+}
+
 task_t *task_new(context_t *context, const service_t *service, call_t *call, const login_t *login) {
     assert(service->size >= sizeof(task_t) && !call->data);
-    const failure_t *failure = &failure_no_memory;
-    task_t *self = call_hold(call, service->size) ? calloc(1, service->size) : NULL;
-    if (self)
-        failure = seat_take(&self->seat, &context->tenants, login, call);
-    if (!self || failure) {
+    seat_t *seat = NULL;
+    const failure_t *failure = seat_take(&seat, &context->tenants, login, call);
+    task_t *self = failure ? NULL : task_allocate(service, call, seat);
+    if (!self) {
+        failure = failure ? failure : &failure_no_memory;
         call_fail(call, failure->code, "%s", failure->text);
-        free(self);
         return NULL;
     }
+    self->seat = seat;
     self->context = context;
     self->service = service;
     self->call = call;

@@ -123,8 +123,7 @@ static seat_t *seat_new(tenant_t *tenant, uint64_t connection) {
     return self;
 }
 
-const failure_t *seat_take(seat_t **out, tenants_t *tenants, const login_t *login,
-                           const call_t *call) {
+const failure_t *seat_take(seat_t **out, tenants_t *tenants, const login_t *login, call_t *call) {
     tenant_t *tenant = tenant_find(tenants, login, call);
     if (!tenant)
         return &failure_no_memory;
@@ -137,6 +136,8 @@ const failure_t *seat_take(seat_t **out, tenants_t *tenants, const login_t *logi
     self = self ? self : seat_new(tenant, call->connection);
     if (!self)
         return &failure_no_memory;
+    if (login->required && login->sender.kind == SENDER_USER)
+        call_set_owner(call, tenant->user.id | 1);
     self->calls++;
     tenant_count(tenant, TENANT_CALLS, 0, 1);
     *out = self;

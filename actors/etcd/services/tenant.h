@@ -27,9 +27,8 @@ typedef struct tenants {
 /* All seats must have been left, and the native client destroyed. */
 void tenants_free(tenants_t *self);
 
-/* Counts a new call. Returns NULL, or why the call cannot be served. */
-const failure_t *seat_take(seat_t **out, tenants_t *tenants, const login_t *login,
-                           const call_t *call);
+/* Counts a new call, and tells the transport whose it is. Returns NULL, or why it is refused. */
+const failure_t *seat_take(seat_t **out, tenants_t *tenants, const login_t *login, call_t *call);
 /* The call has ended, and holds no memory. */
 void seat_leave(seat_t *self);
 native_user_t *seat_user(seat_t *self);
