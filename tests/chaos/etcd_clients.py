@@ -17,7 +17,7 @@ from workload import ATTEMPT_S, KEYS_AT_ONCE, REFUSALS, SEED, Record, Worker
 
 NO_LEADER = "etcdserver: no leader"
 # After these errors a write has not been applied, and must never be.
-REFUSED = (NO_LEADER, "etcdserver: mvcc: database space exceeded", "failed to connect")
+REFUSED = (NO_LEADER, "failed to connect")
 TRANSIENT = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED)
 THINK_S = 0.01  # between two requests of a client, to leave processor time to the nodes
 REPLAY_REVISIONS = 100

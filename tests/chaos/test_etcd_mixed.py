@@ -11,3 +11,5 @@ setUpModule = test_mixed.setUpModule
 
 class EtcdMixed(EtcdLoadTestCase, test_mixed.Mixed):
     ARENA = EtcdArena
+    # A node with a full disk discards the history that the checks need.
+    WEIGHTS = test_mixed.WEIGHTS | {"full disk": 0}

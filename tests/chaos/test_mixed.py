@@ -36,7 +36,7 @@ def setUpModule():
     disk.enter()
 
 
-def schedule(chance, seconds):
+def schedule(chance, seconds, weights):
     """Steps in the order of their beginnings; no more than AT_ONCE last at the same time."""
     steps, at = [], 0.0
     while True:
@@ -46,7 +46,7 @@ def schedule(chance, seconds):
             at = lasting[0]
         if at > seconds:
             return steps
-        kind = chance.choices(list(WEIGHTS), list(WEIGHTS.values()))[0]
+        kind = chance.choices(list(weights), list(weights.values()))[0]
         steps.append(Step(at, kind, chance.uniform(*LASTS_S[kind]), chance.randrange(2**32)))
 
 
@@ -73,6 +73,7 @@ class Figures:
 class Mixed(LoadTestCase):
     LED_S = 2
     ARENA = Arena
+    WEIGHTS = WEIGHTS
 
     def test_campaigns(self):
         figures = Figures()
@@ -80,7 +81,7 @@ class Mixed(LoadTestCase):
         while (left := figures.begin + SECONDS - time.monotonic()) > 0 or number == 0:
             chance = random.Random(f"{SEED} campaign {number}")
             count = 3 if number % 2 == 0 else 5
-            steps = schedule(chance, max(10, min(left, CAMPAIGN_S)))
+            steps = schedule(chance, max(10, min(left, CAMPAIGN_S)), self.WEIGHTS)
             try:
                 self.campaign(count, steps, figures)
             except BaseException:
