@@ -428,6 +428,7 @@ def membership(burst: Burst) -> None:
     burst.call("key_on")
     burst.call("upgrade_finish")
     burst.call("compact", 1)  # no further, because other kinds search the whole history
+    burst.call("revision_raise", burst.call("ping").get("revision", 0) + 1000)
     burst.call("member_advertise", "")
     burst.call("member_add", *burst.target.spare_addrs)
     for member in burst.call("member_list").get("members", []):
