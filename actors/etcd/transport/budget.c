@@ -73,14 +73,15 @@ static bool budget_fits(const budget_t *self, size_t more) {
     return self->fixed + self->buffered + more <= self->limit;
 }
 
-static bool holds_more(budget_t *self, const budget_client_t *client, const budget_client_t *asker, size_t more) {
+static bool holds_more(budget_t *self, const budget_client_t *client, const budget_client_t *asker,
+                       size_t more) {
     if (client->user == asker->user)
         return client->bytes > asker->bytes + more;
     return *user_bytes(self, client) > *user_bytes(self, asker) + more;
 }
 
-static bool must_yield(budget_t *self, const account_t *account, const account_t *asker, size_t more,
-                       uint64_t now_ms) {
+static bool must_yield(budget_t *self, const account_t *account, const account_t *asker,
+                       size_t more, uint64_t now_ms) {
     if (account == asker)
         return false;
     return (account->waiting && now_ms >= account->since_ms + BOUND_GRACE_MS) ||
