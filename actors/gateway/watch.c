@@ -345,6 +345,10 @@ void gateway_watch_progress(gateway_actor_t *self, const envelope_t *envelope,
     unpack_t in = unpack_begin(request->watches);
     size_t count = unpack_array(&in, LIMIT_CLIENT_WATCHES);
     uint64_t progress = self->revision;
+    if (self->stopping) { /* its streams have ended, but their clients do not know that yet */
+        rpc_failure(outcome, RPC_UNAVAILABLE, "the node is stopping");
+        return;
+    }
     if (!count && share_is_strangers(shares_find(self->shares, &envelope->sender))) {
         rpc_failure(outcome, RPC_PERMISSION_DENIED, "no user has the key of this connection");
         return;

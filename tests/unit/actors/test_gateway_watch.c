@@ -826,6 +826,16 @@ static void progress_waits_for_the_first_pairs(void **state) {
     progress_expected(f, watch, watch, "{\"progress\": 0, \"revision\": 5}");
 }
 
+static void progress_is_unavailable_while_the_node_stops(void **state) {
+    fixture_t *f = *state;
+    version_2_comes(f);
+    uint64_t watch = watch_begins(f, 'A', TREE_A, 5);
+    gateway_actor_ops.stop(f->gateway, f->now_ms);
+    event_expected(f, 'A', watch, "\"events\": [], \"next\": 6");
+    watch_says(f, 'A', "[0, 9, \"watch_progress\", [[%llu]]]", watch);
+    error_expected(f, 'A', 9, "UNAVAILABLE");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)
 
 int main(void) {
@@ -860,6 +870,7 @@ int main(void) {
         TEST(an_event_that_lacks_fields_is_not_sent),
         TEST(progress_stops_before_what_was_not_sent),
         TEST(progress_waits_for_the_first_pairs),
+        TEST(progress_is_unavailable_while_the_node_stops),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
