@@ -6,10 +6,15 @@
  */
 #include "actors/raft/core/internal.h"
 
+/* The target has been told to start an election. A second target would split the vote. */
+static bool transfer_announced(const raft_t *self) {
+    return self->transfer_to && self->transfer_sent;
+}
+
 int raft_transfer(raft_t *self, uint64_t id) {
     if (self->role != RAFT_LEADER)
         return DRAX_ENOTLEADER;
-    if (id == self->options.id)
+    if (id == self->options.id || (!id && transfer_announced(self)))
         return 0;
     const progress_t *heir = id ? peer_get(self, id) : leadership_target(self, 0, false);
     if (!heir || !raft_voter(self, heir->id))
@@ -25,6 +30,8 @@ int raft_transfer(raft_t *self, uint64_t id) {
 int raft_transfer_rotate(raft_t *self) {
     if (self->role != RAFT_LEADER)
         return DRAX_ENOTLEADER;
+    if (transfer_announced(self))
+        return 0;
     const progress_t *target = leadership_target(self, self->term_start, true);
     return target ? raft_transfer(self, target->id) : DRAX_ENOTFOUND;
 }
