@@ -202,6 +202,8 @@ static const char *refusal_text(raft_refusal_reason_t reason) {
         return "this node has voted for another candidate in this term";
     case RAFT_REFUSAL_OLD_LOG:
         return "the candidate's log is behind this node's log";
+    case RAFT_REFUSAL_FORKED_LOG:
+        return "the candidate's log contradicts this node's log";
     case RAFT_REFUSAL_ONLY_VOTER:
         return "this node is the only voter";
     case RAFT_REFUSAL_WRITING:

@@ -22,5 +22,7 @@ if(TARGET drax_raft)
   file(GLOB RAFT_SCENARIOS CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/scenarios/*.txt)
   add_test(NAME test_raft_scenarios COMMAND test_raft_scenarios ${RAFT_SCENARIOS})
   add_test(NAME test_raft_random COMMAND test_raft_random)
+  # In this seed, a majority elects a node whose log contradicts what the majority has committed.
+  add_test(NAME test_raft_random_forked_majority COMMAND test_raft_random 1 6007354)
   set_tests_properties(test_raft_scenarios test_raft_random test_raft_hostile PROPERTIES TIMEOUT 300)
 endif()

@@ -302,6 +302,8 @@ static raft_refusal_reason_t pre_vote_refusal(const raft_t *self, const message_
         return RAFT_REFUSAL_OLD_TERM;
     if (!election_log_fresh(self, &message->vote))
         return RAFT_REFUSAL_OLD_LOG;
+    if (fork_continues(self, message->vote.last_term))
+        return RAFT_REFUSAL_FORKED_LOG;
     if (fork_leads_alone(self))
         return RAFT_REFUSAL_ONLY_VOTER;
     if (!raft_hard_durable(self) && raft_disk_stalled(self))
@@ -316,6 +318,8 @@ static raft_refusal_reason_t vote_refusal(const raft_t *self, const message_t *m
         return RAFT_REFUSAL_HAS_LEADER;
     if (!election_log_fresh(self, &message->vote))
         return RAFT_REFUSAL_OLD_LOG;
+    if (fork_continues(self, message->vote.last_term))
+        return RAFT_REFUSAL_FORKED_LOG;
     if (fork_leads_alone(self))
         return RAFT_REFUSAL_ONLY_VOTER;
     return RAFT_REFUSAL_NONE;

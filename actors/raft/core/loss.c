@@ -117,7 +117,8 @@ vote_t loss_vote(const raft_t *self, log_end_t end) {
         return VOTE_UNSURE;
     for (size_t i = 0; i < loss->voice_count; i++) {
         const voice_t *voice = &loss->voices[i];
-        if (voice_recent(self, voice) && (voice_awaited(self, voice) || !reaches(end, voice->end)))
+        bool better = !reaches(end, voice->end) && !fork_continues(self, voice->end.term);
+        if (voice_recent(self, voice) && (voice_awaited(self, voice) || better))
             return VOTE_UNSURE;
     }
     return VOTE_FULL;

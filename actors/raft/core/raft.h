@@ -252,6 +252,7 @@ typedef enum {
     RAFT_REFUSAL_HAS_LEADER,
     RAFT_REFUSAL_VOTED,
     RAFT_REFUSAL_OLD_LOG,
+    RAFT_REFUSAL_FORKED_LOG,
     RAFT_REFUSAL_ONLY_VOTER,
     RAFT_REFUSAL_WRITING, /* this node's term or vote has been waiting for its disk for too long */
     RAFT_REFUSAL_RIVAL    /* this node is a candidate itself, and goes first */
