@@ -19,6 +19,8 @@ class ArenaNode(EtcdNode):
 
 
 class EtcdArena(Arena):
+    cluster: Any
+
     def cluster_new(self, count: int) -> Cluster:
         cluster = Cluster(0)
         for number in range(count):

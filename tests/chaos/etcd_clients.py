@@ -28,6 +28,11 @@ def channel_open(node: Any) -> Any:
     return grpc.insecure_channel(node.etcd, [(f"grpc.{k}", v) for k, v in options.items()])
 
 
+def is_transient(error: Any) -> bool:
+    """gRPC reports some lost connections with the code UNKNOWN."""
+    return error.code() in TRANSIENT or error.details() == "Stream removed"
+
+
 class JointRecord(Record):
     """Also has the revision of each read and write, for revisions.py."""
 
@@ -84,7 +89,7 @@ class EtcdWorker(Worker):
             self.clients.pop(node).close()  # a new channel connects without gRPC's backoff
             if error.details().startswith(REFUSED):
                 raise Failure("UNAVAILABLE") from error
-            if error.code() in TRANSIENT:
+            if is_transient(error):
                 raise Failure("TIMEOUT") from error
             raise
 
@@ -205,7 +210,7 @@ class EtcdWatcher(threading.Thread):
             try:
                 self.stream_follow()
             except Exception as error:
-                if not isinstance(error, grpc.RpcError) or error.code() not in TRANSIENT:
+                if not isinstance(error, grpc.RpcError) or not is_transient(error):
                     self.problems.append(f"an etcd watcher: {error!r}")
                     return
 

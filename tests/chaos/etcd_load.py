@@ -27,6 +27,7 @@ class EtcdLoadTestCase(LoadTestCase):
     """Needs the nodes of an EtcdArena."""
 
     LED_S = 2
+    record: Any  # None only before the load starts
 
     def setUp(self) -> None:
         super().setUp()

@@ -67,7 +67,7 @@ def writes_check(log: list[Change], writes: list[Request]) -> None:
     unknown = collections.Counter(write.pairs for write in writes if write.revision is None)
     for write in writes:
         if write.revision is not None:
-            found = written.pop(write.revision, None)
+            found = frozenset(written.pop(write.revision, ()))
             assert found == write.pairs, f"a write was lost or torn: {write}; the log has {found}"
     for revision, pairs in written.items():
         unknown[frozenset(pairs)] -= 1

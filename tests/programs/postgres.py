@@ -7,6 +7,7 @@ import os
 import shutil
 import signal
 import subprocess
+from typing import Any
 
 from harness import Process, pid_is_alive, pid_signal, ports_find, wait_until
 from programs import ProgramTestCase, fetch
@@ -26,7 +27,7 @@ class PatroniTestCase(ProgramTestCase):
         if AS_POSTGRES:
             shutil.chown(self.folder, "postgres")
 
-    def member_start(self, index: int, **etcd3: str) -> Process:
+    def member_start(self, index: int, **etcd3: Any) -> Process:
         rest, sql = (f"127.0.0.1:{ports[index]}" for ports in (self.rest_ports, self.sql_ports))
         configuration = {
             "scope": "pg",

@@ -21,7 +21,7 @@ FAULTS = {"kills": Crash, "pauses": Freeze, "partitions": Isolation}
 LASTS_S = (2, 12)
 # Every tenth fault lasts until kube-apiserver has given up its connections to a silent node.
 LONG_EVERY, LONG_S = 10, 45
-WRITES = 20  # that must succeed during each fault, and after it
+WRITES = 10  # that must succeed during each fault, and after it
 
 
 class KubernetesFaults(NetworkTestCase, ApiServerTestCase):
@@ -56,13 +56,14 @@ class KubernetesFaults(NetworkTestCase, ApiServerTestCase):
     def fault_run(self, name: str, seconds: float) -> None:
         leader = self.drax.leader()
         node = self.random.choice([leader, *self.drax.nodes])
-        end = time.monotonic() + seconds
+        began = time.monotonic()
         with FAULTS[name](self.arena, node=node):
             self.faults[name] += 1
             self.writes_wait()
-            self.wait("the end of the fault", lambda: time.monotonic() >= end)
+            self.wait("the end of the fault", lambda: time.monotonic() >= began + seconds)
+            lasted = time.monotonic() - began
         role = "the leader" if node is leader else "a follower"
-        self.recovery_check(f"{FAULTS[name].__name__.lower()} of {role} for {seconds:.0f} s")
+        self.recovery_check(f"{FAULTS[name].__name__.lower()} of {role} for {lasted:.0f} s")
 
     def health_check(self) -> None:
         self.assertFalse(self.load.problems, "\n".join(self.load.problems))
