@@ -54,7 +54,8 @@ static bool admits(world_t *world, const char *name, const char *call) {
     rpc_error_t error;
     refusal_t refusal;
     text_msgpack(&bytes, request(call));
-    assert_int_equal(request_decode((slice_t){bytes.data, bytes.size}, &decoded, &error), 0);
+    if (request_decode((slice_t){bytes.data, bytes.size}, &decoded, &error) != 0)
+        fail_msg("%s: %s", call, error.text);
     decoded.sender = sender_named(text(name));
     int rc = state_admit(world->state, &decoded, &refusal);
     buffer_free(&bytes);
@@ -100,8 +101,8 @@ static void each_feature_needs_its_right(void **state) {
         "'list', ['traefik', {'shallow': true}]",
         "'watch_range', ['tra', 'trb', {'previous': true, 'from': 1}]",
         "'history_tree', ['tra']",
-        "'txn', [[['tra', 'version', '>', 0, 'trb']], [], []]",
-        "'txn', [[], [], [['txn', [[['tra', 'created', '=', 0, 'trb']], [], []]]]]",
+        "'txn', [[['tra', 'trb', 'version', '>', 0]], [], []]",
+        "'txn', [[], [], [['txn', [[['tra', 'trb', 'created', '=', 0]], [], []]]]]",
         "'txn', [[], [['put', ['own', '']], ['txn', [[], [], [['range', ['tra', 'trb']]]]]], []]"};
     static const char *const writes[] = {
         "'put', ['traefik', 'v', {'previous': true}]",
@@ -120,8 +121,8 @@ static void each_feature_needs_its_right(void **state) {
         assert_true(admits(world, "writer", call));
         assert_false(admits(world, "unknown", call));
     }
-    assert_false(admits(world, "writer", "'txn', [[['tra', 'version', '>', 0, 'u']], [], []]"));
-    assert_false(admits(world, "writer", "'txn', [[['tra', 'version', '>', 0, '']], [], []]"));
+    assert_false(admits(world, "writer", "'txn', [[['tra', 'u', 'version', '>', 0]], [], []]"));
+    assert_false(admits(world, "writer", "'txn', [[['tra', '', 'version', '>', 0]], [], []]"));
     assert_false(admits(world, "writer", "'watch_range', ['tra', '']"));
 }
 
