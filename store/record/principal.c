@@ -31,8 +31,9 @@ static int rights_parse(slice_t rest, principal_t *out) {
             size > LIMIT_GRANT_BYTES || (!size && (flags & RIGHT_PREFIX)) ||
             out->right_count == LIMIT_USER_GRANTS)
             return DRAX_ECORRUPT;
-        out->rights[out->right_count++] = (right_t){
-            .path = {rest.data, size}, .write = flags & RIGHT_WRITE, .prefix = flags & RIGHT_PREFIX};
+        out->rights[out->right_count++] = (right_t){.path = {rest.data, size},
+                                                    .write = flags & RIGHT_WRITE,
+                                                    .prefix = flags & RIGHT_PREFIX};
         rest = after(rest, size);
     }
     return 0;

@@ -15,7 +15,7 @@
 #include "store/record/record.h"
 
 typedef struct right {
-    /* A raw prefix, or a directory. A directory has no trailing slash, and is empty for all keys. */
+    /* A raw prefix, or a directory without its trailing slash, which is empty for all keys. */
     slice_t path;
     bool write, prefix;
 } right_t;

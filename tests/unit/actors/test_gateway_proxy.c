@@ -1,4 +1,4 @@
-/* test_gateway_proxy.c: which sender a request on the proxy socket gets, and whose share it uses. */
+/* test_gateway_proxy.c: the sender and the share of a request on the proxy socket. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

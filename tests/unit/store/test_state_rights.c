@@ -76,14 +76,13 @@ static void a_prefix_covers_exactly_its_keys(void **state) {
     static const struct {
         const char *prefix, *start, *end;
         bool covered;
-    } cases[] = {
-        {"ab", "ab", "ac", true},          {"ab", "abc", "abd", true},
-        {"ab", "ab", "aca", false},        {"ab", "ab", "b", false},
-        {"ab", "ab", "", false},           {"ab", "a", "abc", false},
-        {"ab", "", "ac", false},           {"a\xff", "a\xff", "b", true},
-        {"a\xff", "a\xff", "bb", false},   {"a\xff", "a\xff", "", false},
-        {"\xff", "\xff", "", true},        {"\xff\xff", "\xff", "", false},
-        {"\xff", "\xff", "\xff\xff", true}};
+    } cases[] = {{"ab", "ab", "ac", true},          {"ab", "abc", "abd", true},
+                 {"ab", "ab", "aca", false},        {"ab", "ab", "b", false},
+                 {"ab", "ab", "", false},           {"ab", "a", "abc", false},
+                 {"ab", "", "ac", false},           {"a\xff", "a\xff", "b", true},
+                 {"a\xff", "a\xff", "bb", false},   {"a\xff", "a\xff", "", false},
+                 {"\xff", "\xff", "", true},        {"\xff\xff", "\xff", "", false},
+                 {"\xff", "\xff", "\xff\xff", true}};
     (void) state;
     for (size_t i = 0; i < COUNT(cases); i++) {
         const right_t right = {.path = text(cases[i].prefix), .prefix = true};
@@ -107,8 +106,7 @@ static void each_feature_needs_its_right(void **state) {
     static const char *const writes[] = {
         "'put', ['traefik', 'v', {'previous': true}]",
         "'put', ['tra', '', {'keep_value': true, 'keep_lease': true}]",
-        "'delete_range', ['tra', 'trb', {'previous': true}]",
-        "'delete_tree', ['tra']",
+        "'delete_range', ['tra', 'trb', {'previous': true}]", "'delete_tree', ['tra']",
         "'txn', [[], [], [['txn', [[], [], [['txn', [[], [], [['put', ['tra', '']]]]]]]]]]"};
     world_t *world = *state;
     admin(world, "'user_add', ['none', {'write': ['own', 'tr'], 'write_prefix': ['traefik/x']}]");
