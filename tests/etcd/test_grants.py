@@ -133,6 +133,7 @@ class Grants(EtcdTestCase):
     server: EtcdNode
     users: dict[str, EtcdUser]
     root: EtcdUser
+    owner: UserClient
 
     @classmethod
     def setUpClass(cls) -> None:

@@ -104,8 +104,10 @@ static void tenant_count(tenant_t *self, size_t pool, size_t given_back, size_t 
 }
 
 void tenants_free(tenants_t *self) {
-    while (!RB_EMPTY(&self->tree))
-        tenant_free(RB_ROOT(&self->tree));
+    tenant_t *tenant, *next;
+    RB_FOREACH_SAFE(tenant, tenant_tree, &self->tree, next) {
+        tenant_free(tenant);
+    }
     buffer_free(&self->name);
 }
 
