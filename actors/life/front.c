@@ -123,10 +123,11 @@ static void plain_warn(front_t *self) {
     if (self->security->on || self->options->unbound || (address_loopback(open) && !off))
         return;
     snprintf(self->warning, sizeof self->warning,
-             "%s %shas no authentication: anyone who can reach it can read, change and delete "
-             "everything. %s (see SECURITY.md)",
+             "%s%sanyone who can reach it can read, change and delete everything. %s (see "
+             "SECURITY.md)",
              address_loopback(open) ? settings->addr : open,
-             etcd && settings->etcd_cert[0] ? "" : "is unencrypted and ",
+             etcd && settings->etcd_cert[0] ? " has no authentication: "
+                                            : " is unencrypted and has no authentication: ",
              off ? "When all nodes have --key, run drax-cli key on"
                  : "Run drax-cli key new FILE, start all nodes with --key FILE, then run "
                    "drax-cli key on");
