@@ -28,6 +28,7 @@ struct grpc {
     FUNCTIONS(MEMBER)
     CURL *curl; /* NULL before the first call */
     protobuf_t request, response;
+    bool connected; /* the last call was answered, so its connection should be open */
     bool too_large;
     long status; /* the server's; -1: it has sent none */
     char problem[2 * CURL_ERROR_SIZE];
@@ -127,7 +128,6 @@ static int curl_open(grpc_t *self) {
         return fail(self, GRPC_NO_SYSTEM, "out of memory");
     self->easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
     self->easy_setopt(curl, CURLOPT_PROXY, ""); /* an HTTP proxy cannot pass gRPC on */
-    self->easy_setopt(curl, CURLOPT_HTTP_VERSION, (long) CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE);
     self->easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long) settings->timeout_ms);
     self->easy_setopt(curl, CURLOPT_ERRORBUFFER, self->curl_problem);
     self->easy_setopt(curl, CURLOPT_WRITEFUNCTION, body_received);
@@ -179,6 +179,21 @@ static struct curl_slist *headers_new(const grpc_t *self, const char *token) {
     return NULL;
 }
 
+/* A new connection without TLS must begin with HTTP/2 ("prior knowledge"). But libcurl 7.88 then
+ * sends the preface again if it reuses a connection, so only new connections get that option. */
+static CURLcode transfer(grpc_t *self) {
+    long version = self->connected ? CURL_HTTP_VERSION_2 : CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
+    self->response.size = 0;
+    self->too_large = false;
+    self->status = -1;
+    self->problem[0] = '\0';
+    self->easy_setopt(self->curl, CURLOPT_HTTP_VERSION, version);
+    self->easy_setopt(self->curl, CURLOPT_FRESH_CONNECT, (long) !self->connected);
+    CURLcode result = self->easy_perform(self->curl);
+    self->connected = result == CURLE_OK && self->status >= 0;
+    return result;
+}
+
 int grpc_call(grpc_t *self, const char *method, const char *token, const protobuf_t *request,
               bytes_t *response) {
     int code = self->curl ? GRPC_OK : curl_open(self);
@@ -188,12 +203,11 @@ int grpc_call(grpc_t *self, const char *method, const char *token, const protobu
         request_set(self, method, request) ? headers_new(self, token) : NULL;
     if (!headers)
         return fail(self, GRPC_NO_SYSTEM, "out of memory");
-    self->response.size = 0;
-    self->too_large = false;
-    self->status = -1;
-    self->problem[0] = '\0';
     self->easy_setopt(self->curl, CURLOPT_HTTPHEADER, headers);
-    CURLcode result = self->easy_perform(self->curl);
+    bool reused = self->connected;
+    CURLcode result = transfer(self);
+    if (reused && !self->connected && !self->too_large) /* the server may have closed it */
+        result = transfer(self);
     self->easy_setopt(self->curl, CURLOPT_HTTPHEADER, (struct curl_slist *) NULL);
     self->slist_free_all(headers);
     return result == CURLE_OK || self->status > 0 ? response_open(self, response)

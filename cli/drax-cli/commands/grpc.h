@@ -12,8 +12,8 @@
 
 /* A call's result is one of gRPC's status codes, or one of the negative codes. */
 enum {
-    GRPC_NO_SYSTEM = -4,   /* out of memory, or libcurl is missing */
-    GRPC_TOO_LARGE = -3,   /* the response has more than GRPC_RESPONSE_BYTES */
+    GRPC_NO_SYSTEM = -4,     /* out of memory, or libcurl is missing */
+    GRPC_TOO_LARGE = -3,     /* the response has more than GRPC_RESPONSE_BYTES */
     GRPC_MISCONFIGURED = -2, /* a wrong URL or file, a failed TLS handshake, or no gRPC server */
     GRPC_UNREACHABLE = -1,
     GRPC_OK = 0,
@@ -38,7 +38,8 @@ grpc_t *grpc_new(const grpc_settings_t *settings);
 void grpc_destroy(grpc_t **client);
 
 /* Calls `method`, such as "etcdserverpb.KV/Range". A `token` that is not NULL is sent as the
- * metadata of that name. `response` is borrowed until the next call. */
+ * metadata of that name. `response` is borrowed until the next call. The request may be sent
+ * twice. */
 int grpc_call(grpc_t *self, const char *method, const char *token, const protobuf_t *request,
               bytes_t *response);
 /* Why the last call has failed. */

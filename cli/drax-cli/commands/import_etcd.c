@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 #include <poll.h>
-#include <stdarg.h>
 #include <stdlib.h>
 
 #include "broker/base/clock.h"
@@ -11,32 +10,6 @@
 
 #define OBSERVE_STEP_MS 100
 #define SHOWN_KEY_BYTES 100u
-
-/* ---- failures ---- */
-
-bool migration_fail(migration_t *self, int code, const char *format, ...) {
-    if (self->code != EXIT_OK)
-        return false;
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(self->failure, sizeof self->failure, format, arguments);
-    va_end(arguments);
-    self->code = code;
-    return false;
-}
-
-bool migration_out_of_memory(migration_t *self) {
-    return migration_fail(self, EXIT_SYSTEM, "out of memory");
-}
-
-bool migration_check(migration_t *self, int error, const char *action) {
-    char detail[256];
-    if (error == 0)
-        return true;
-    drax_error_detail(self->drax, detail, sizeof detail);
-    return migration_fail(self, cli_error_exit(error), "cannot %s: %s: %s", action,
-                          drax_error_name(error), detail[0] ? detail : drax_error_text(error));
-}
 
 /* ---- is etcd still in use? ----
  *
@@ -127,7 +100,7 @@ static bool page_import(migration_t *self, pairs_t *page, void *census) {
 
 static bool data_copy(migration_t *self, const source_state_t *source, census_t *census) {
     bool whole = !self->settings->prefix[0]; /* then also the leases that have no keys */
-    if (!keys_begin(self) || (whole && !source_leases_import(self)) ||
+    if (!keys_begin(self) || (whole && !leases_import_all(self)) ||
         !source_pages_visit(self, source, page_import, census) || !keys_waiters_write(self))
         return false;
     return !self->refused ||
@@ -159,8 +132,8 @@ static void success_report(migration_t *self, const source_state_t *source) {
     for (size_t i = 0; i < self->lease_count; i++)
         leases += self->leases[i]->number != 0;
     progress_end(&self->progress, self->written);
-    fprintf(stderr, "imported %zu leases; etcd was at revision %" PRIu64 ", and Drax is at %" PRIu64
-                    "\n",
+    fprintf(stderr,
+            "imported %zu leases; etcd was at revision %" PRIu64 ", and Drax is at %" PRIu64 "\n",
             leases, source->revision, self->marker_index);
     if (self->expired)
         fprintf(stderr, "left out %" PRIu64 " keys whose leases had expired\n", self->expired);

@@ -1,9 +1,11 @@
 /* import_etcd.h: `import --from-etcd`, which copies the keys and leases of a running etcd.
  *
  *   import_etcd.c     the steps, and the check that nobody still uses etcd
- *   import_source.c   reading from etcd
  *   import_keys.c     writing keys, and the marker of an unfinished import
- *   import_leases.c   granting leases, and renewing them until the import ends
+ *   import_leases.c   granting leases
+ *   import_source.c   reading from etcd
+ *   import_renewals.c renewing the leases until the import ends
+ *   import_failure.c  the first failure
  *
  * A function that returns bool has called migration_fail if it returns false.
  *
@@ -36,7 +38,7 @@ typedef struct migration_settings {
 /* Returns an exit code. */
 int migration_run(drax_t *drax, const migration_settings_t *settings);
 
-/* ---- the rest is shared by the four files ---- */
+/* ---- the rest is shared by those files ---- */
 
 /* A key of etcd. It borrows its bytes. */
 typedef struct pair {
@@ -82,12 +84,21 @@ typedef struct migration {
     uint64_t renew_ms; /* no lease has to be renewed earlier */
 } migration_t;
 
+/* ---- import_failure.c ---- */
+
 /* Keeps the first failure. Each returns false. */
 bool migration_fail(migration_t *self, int code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 bool migration_out_of_memory(migration_t *self);
 /* The same for a call to Drax, but it returns true if `error` is 0. */
 bool migration_check(migration_t *self, int error, const char *action);
+
+/* ---- import_renewals.c ---- */
+
+/* Call this when the lease has been granted or renewed. */
+void renewal_schedule(migration_t *self, imported_lease_t *lease);
+/* Renews the leases for which it is time, or all of them. */
+bool leases_renew(migration_t *self, bool all);
 
 /* ---- import_source.c ---- */
 
@@ -102,6 +113,7 @@ typedef struct source_lease {
 
 /* The pairs are borrowed until it returns. It may call the source_ functions. */
 typedef bool source_page_fn(migration_t *self, pairs_t *page, void *hint);
+typedef bool source_lease_fn(migration_t *self, int64_t id);
 
 bool source_login(migration_t *self);
 bool source_state_read(migration_t *self, source_state_t *out);
@@ -109,8 +121,7 @@ bool source_state_read(migration_t *self, source_state_t *out);
 bool source_pages_visit(migration_t *self, const source_state_t *state, source_page_fn *visit,
                         void *hint);
 bool source_lease_read(migration_t *self, int64_t id, source_lease_t *out);
-/* Calls lease_import for each lease of etcd. */
-bool source_leases_import(migration_t *self);
+bool source_leases_visit(migration_t *self, source_lease_fn *visit);
 
 /* ---- import_keys.c ---- */
 
@@ -130,8 +141,8 @@ void keys_free(migration_t *self);
 
 /* Grants the lease in Drax, unless that has been done. NULL after a failure. */
 const imported_lease_t *lease_import(migration_t *self, int64_t id);
-/* Renews the leases for which it is time, or all of them. */
-bool leases_renew(migration_t *self, bool all);
+/* The same for all leases of etcd. */
+bool leases_import_all(migration_t *self);
 /* Finds a lease that a client has renewed in etcd since it was imported; 0: there is none. */
 bool leases_renewed_find(migration_t *self, int64_t *id);
 void leases_free(migration_t *self);

@@ -155,8 +155,8 @@ bool keys_finish(migration_t *self) {
 /* Reports a key that Drax cannot store. The import goes on, in order to find the others. */
 static bool key_refuse(migration_t *self, const pair_t *pair, const char *reason) {
     bytes_t key = pair->key;
-    char *shown = format_escaped_new(key.data, key.size < SHOWN_KEY_BYTES ? key.size
-                                                                          : SHOWN_KEY_BYTES);
+    char *shown =
+        format_escaped_new(key.data, key.size < SHOWN_KEY_BYTES ? key.size : SHOWN_KEY_BYTES);
     progress_wipe(&self->progress);
     cli_fail(EXIT_USAGE, "cannot import '%s' (a key of %zu bytes with a value of %zu bytes): %s",
              shown ? shown : "", key.size, pair->value.size, reason);

@@ -1,5 +1,5 @@
-/* import_leases.c: gives each lease of etcd a lease in Drax, with etcd's id as its alias, and keeps
- * it alive until the import ends (see import_etcd.h).
+/* import_leases.c: gives each lease of etcd a lease in Drax, with etcd's id as its alias (see
+ * import_etcd.h).
  *
  * A lease begins again with its full TTL, as it does when etcd restarts or elects a leader. */
 #include <inttypes.h>
@@ -12,20 +12,10 @@
 #include "cli/drax-cli/commands/import_etcd.h"
 
 #define MS_PER_S 1000u
-#define RENEWALS_PER_TTL 3u
-#define POLL_MS 200u
-
-/* ---- granting ---- */
 
 static int lease_order(const void *a, const void *b) {
     int64_t left = ((const imported_lease_t *) a)->id, right = ((const imported_lease_t *) b)->id;
     return (left > right) - (left < right);
-}
-
-static void renewal_schedule(migration_t *self, imported_lease_t *lease) {
-    lease->renew_ms = clock_now_ms() + lease->ttl_ms / RENEWALS_PER_TTL;
-    if (lease->renew_ms < self->renew_ms)
-        self->renew_ms = lease->renew_ms;
 }
 
 /* Takes over the lease that an earlier import has granted. DRAX_ERR_KEY_EXISTS: it is another. */
@@ -36,9 +26,9 @@ static int lease_adopt(const migration_t *self, const imported_lease_t *lease,
     if (error != 0)
         return error;
     uint64_t number = drax_result_lease(found);
-    bool same = drax_result_alias(found) == lease->id &&
-                drax_field_uint(drax_field_find(drax_result_map(found), "granted_ms")) ==
-                    lease->ttl_ms;
+    bool same =
+        drax_result_alias(found) == lease->id &&
+        drax_field_uint(drax_field_find(drax_result_map(found), "granted_ms")) == lease->ttl_ms;
     drax_result_destroy(&found);
     return same ? drax_lease_keepalive(self->drax, number, NULL, out) : DRAX_ERR_KEY_EXISTS;
 }
@@ -96,55 +86,17 @@ const imported_lease_t *lease_import(migration_t *self, int64_t id) {
     return lease_copy(self, lease) && leases_renew(self, false) ? lease : NULL;
 }
 
+static bool lease_visit(migration_t *self, int64_t id) {
+    return lease_import(self, id) != NULL;
+}
+
+bool leases_import_all(migration_t *self) {
+    return source_leases_visit(self, lease_visit);
+}
+
 void leases_free(migration_t *self) {
     tdestroy(self->leases_by_id, free);
     free((void *) self->leases);
-}
-
-/* ---- renewing ---- */
-
-static void renewal_done(void *hint, int error, const char *detail, const drax_result_t *result) {
-    imported_lease_t *lease = hint;
-    (void) result;
-    if (error != 0)
-        migration_fail(lease->migration, cli_error_exit(error),
-                       "cannot renew the lease 0x%" PRIx64 ": %s: %s", (uint64_t) lease->id,
-                       drax_error_name(error), detail);
-}
-
-/* Renewals overlap, because one at a time could not keep many short leases alive. */
-static int renewal_submit(migration_t *self, imported_lease_t *lease) {
-    drax_request_t *request = drax_request_new("lease_keepalive", DRAX_READ);
-    if (!request)
-        return DRAX_ERR_NO_MEMORY;
-    drax_request_uint_add(request, lease->number);
-    renewal_schedule(self, lease);
-    int error = drax_request_submit(self->drax, request, NULL, renewal_done, lease);
-    while (error == DRAX_ERR_FULL && drax_poll(self->drax, POLL_MS) >= 0)
-        error = drax_request_submit(self->drax, request, NULL, renewal_done, lease);
-    drax_request_destroy(&request);
-    return error;
-}
-
-bool leases_renew(migration_t *self, bool all) {
-    uint64_t now_ms = clock_now_ms();
-    int error = 0;
-    if (!all && now_ms < self->renew_ms)
-        return true;
-    self->renew_ms = UINT64_MAX;
-    for (size_t i = 0; error == 0 && i < self->lease_count; i++) {
-        imported_lease_t *lease = self->leases[i];
-        /* Renewing a little early keeps these passes over all leases rare. */
-        if (lease->number && (all || lease->renew_ms <= now_ms + POLL_MS))
-            error = renewal_submit(self, lease);
-        else if (lease->number && lease->renew_ms < self->renew_ms)
-            self->renew_ms = lease->renew_ms;
-    }
-    for (int polled = 0; polled >= 0 && drax_pending(self->drax) > 0;) {
-        polled = drax_poll(self->drax, POLL_MS);
-        error = polled < 0 ? polled : error;
-    }
-    return migration_check(self, error, "renew a lease") && self->code == EXIT_OK;
 }
 
 bool leases_renewed_find(migration_t *self, int64_t *id) {

@@ -222,14 +222,14 @@ bool source_lease_read(migration_t *self, int64_t id, source_lease_t *out) {
     return true;
 }
 
-bool source_leases_import(migration_t *self) {
+bool source_leases_visit(migration_t *self, source_lease_fn *visit) {
     protobuf_t request = {0}, copy = {0};
     bytes_t response;
     bool ok =
         status_check(self, call(self, "etcdserverpb.Lease/LeaseLeases", &request, &response)) &&
         response_keep(self, &response, &copy);
     for (bytes_t lease; ok && protobuf_next(&response, LEASE_LIST, &lease);)
-        ok = lease_import(self, (int64_t) protobuf_number(lease, LEASE_ID)) != NULL;
+        ok = visit(self, (int64_t) protobuf_number(lease, LEASE_ID));
     free(copy.data);
     return ok;
 }
