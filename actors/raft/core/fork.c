@@ -33,11 +33,6 @@ bool fork_check(raft_t *self, uint64_t index, uint64_t term) {
     return differs;
 }
 
-/* With two leaders in one term, this node's own history may end in that term too. */
-bool fork_continues(const raft_t *self, uint64_t last_term) {
-    return self->fork.leader && last_term == self->fork.term && raft_last_term(self) < last_term;
-}
-
 /* No other node can be elected without the only voter, unless that voter's log is out of date. */
 bool fork_leads_alone(const raft_t *self) {
     return raft_only_voter(self) && raft_loss(self) == RAFT_LOSS_NONE;

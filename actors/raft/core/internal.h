@@ -540,8 +540,12 @@ void fork_found(raft_t *self, uint64_t leader);
  * the leader is refused from now on. */
 bool fork_check(raft_t *self, uint64_t index, uint64_t term);
 /* Whether a log that ends in `last_term` continues the history of the leader that was refused. This
- * node would refuse such a candidate too, so electing it would leave the cluster without a quorum. */
-bool fork_continues(const raft_t *self, uint64_t last_term);
+ * node would refuse such a candidate too, so electing it would leave the cluster without a quorum.
+ * After two leaders in one term, this node's own history may end in that term as well. */
+static inline bool fork_continues(const raft_t *self, uint64_t last_term) {
+    return self->fork.leader && last_term == self->fork.term &&
+           log_term(&self->log, self->log.last) < last_term;
+}
 /* Whether this node would refuse any new leader. It must then vote for none either, because it
  * would take the leader that it has elected for a sign that its own history has forked. */
 bool fork_leads_alone(const raft_t *self);
