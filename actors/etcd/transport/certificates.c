@@ -48,7 +48,13 @@ static bool attempt_fail(attempt_t *self, const char *why) {
 }
 
 static bool openssl_fail(attempt_t *self) {
-    const char *reason = ERR_reason_error_string(ERR_peek_last_error());
+    unsigned long error = ERR_peek_last_error();
+    int code = ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0;
+    if (code == SSL_R_EE_KEY_TOO_SMALL || code == SSL_R_CA_KEY_TOO_SMALL ||
+        code == SSL_R_CA_MD_TOO_WEAK)
+        return attempt_fail(self,
+                            "a key or a signature in it is too weak for this system's OpenSSL");
+    const char *reason = ERR_reason_error_string(error);
     return attempt_fail(self, reason ? reason : "OpenSSL gives no reason");
 }
 

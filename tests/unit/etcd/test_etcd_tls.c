@@ -1,4 +1,5 @@
 /* test_etcd_tls.c: TLS on the etcd port: who is admitted, its limits, and its certificate files. */
+#include <openssl/pem.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -74,6 +75,7 @@ static void one_port_serves_grpc_and_json(void **state) {
     protocol_check(json, "http/1.1");
     client_post(json, PUT, "Origin: https://db.example\r\n", "{}");
     assert_contains(client_read(json), "403 Forbidden");
+    assert_true(SSL_key_update(json->ssl, SSL_KEY_UPDATE_REQUESTED));
     client_post(json, PUT, "Host: any.example\r\nConnection: close\r\n", "{}");
     port_reply(port, port->call, 300000);
     assert_contains(client_read(json), "AAAA\"}\n");
@@ -265,6 +267,23 @@ static void handshakes_count_against_the_memory(void **state) {
     assert_int_equal(port->requests, 1);
 }
 
+static void reading_stops_while_much_output_waits(void **state) {
+    port_t *port = *state;
+    BIO *chain = BIO_new_fd(port->files.cert, BIO_NOCLOSE);
+    size_t size = (size_t) i2d_X509(port->authority.certificate, NULL);
+    for (size_t total = 0; total < BOUND_TLS_OUTPUT_BYTES; total += size)
+        assert_true(PEM_write_bio_X509(chain, port->authority.certificate));
+    BIO_free(chain);
+    certificates_reload(port->certificates, now_s());
+    client_t *client = client_new(port);
+    client->stalled = true;
+    client->ssl = tls_client_new(NULL);
+    assert_int_equal(tls_client_receive(client->ssl, (slice_t){0}, &client->received), 0);
+    port_run(port);
+    assert_int_equal(connection_state(client->connection), CONNECTION_WAITING);
+    assert_true(figure_get(&port->stats.buffered_bytes) >= BOUND_TLS_OUTPUT_BYTES);
+}
+
 /* ---- files ---- */
 
 static void own_write(port_t *port, const credential_t *own) {
@@ -380,6 +399,7 @@ int main(void) {
         TLS_TEST(a_handshake_has_a_deadline),
         TLS_TEST(a_handshake_has_a_size_limit),
         TLS_TEST(handshakes_count_against_the_memory),
+        TLS_TEST(reading_stops_while_much_output_waits),
         TLS_TEST(a_reload_keeps_the_connections),
         TLS_TEST(a_bad_file_changes_nothing),
         TLS_TEST(a_certificate_that_clients_reject_never_replaces_a_good_one),
