@@ -26,6 +26,7 @@ import tempfile
 import threading
 import time
 import unittest
+from typing import Any
 
 from wire import Client, NoAnswer, RpcError
 
@@ -42,7 +43,7 @@ SANITIZER_MARKS = ("ERROR: AddressSanitizer", "runtime error:", "LeakSanitizer",
                    "AddressSanitizer:DEADLYSIGNAL")
 
 
-UNCLOSED = []  # what has processes or files, in the order in which it was made
+UNCLOSED: list[Any] = []  # what has processes or files, in the order in which it was made
 
 
 def unclosed_close():
