@@ -4,6 +4,7 @@ test_etcd_mixed.py is the long form, in which faults overlap. DRAX_TEST_SEED set
 
 import contextlib
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import grpc
@@ -11,14 +12,15 @@ import grpc
 import disk
 import network
 from etcd_arena import EtcdArena
-from etcd_clients import NO_LEADER, stream_open
+from etcd_clients import NO_LEADER, EtcdWorker, stream_open
 from etcd_load import EtcdLoadTestCase
 from faults import Blackout, Fault, Freeze, Isolation, Kill, Partition, Pause, Power
 from grpc_client import HAS_LEADER, Stream, error_of
 from harness import KINDS, wait_until
+from workload import WORKERS
 
 WRITES_BETWEEN = 25
-LASTS_S = (0.3, 1.5)
+LASTS_S = (0.3, 1)
 
 
 def setUpModule() -> None:
@@ -48,6 +50,8 @@ class EtcdFaults(EtcdLoadTestCase):
                     self.record.ending.wait(self.random.uniform(*LASTS_S))
 
         self.recovery_wait()
+        self.response_lose()
+        self.recovery_wait()
         self.hasleader_check(self.fault(Isolation, node=self.arena.cluster.leader()))
         # This node still hears the leader but applies nothing, like a node whose disk is full.
         follower = self.arena.cluster.followers()[0]
@@ -60,6 +64,19 @@ class EtcdFaults(EtcdLoadTestCase):
     def recovery_wait(self) -> None:
         wait_until(self.whole, 60, "all processes are back", 0.1)
         self.progress_wait(WRITES_BETWEEN)
+
+    def response_lose(self) -> None:
+        """The other nodes commit a follower's write, but its gateway dies before it can respond.
+        drax-etcd then repeats the write."""
+        follower = self.arena.cluster.followers()[0]
+        worker = EtcdWorker(WORKERS, [follower], self.record, 0)
+        with contextlib.closing(worker), ThreadPoolExecutor() as pool:
+            worker.write_all()  # connects
+            with self.fault(Pause, node=follower, kind="storage"):
+                write = pool.submit(worker.write_all)
+                self.record.ending.wait(LASTS_S[0])
+                follower.kill("gateway")
+            write.result()
 
     def hasleader_check(self, fault: Fault) -> None:
         with self.hasleader_stream(fault.node) as stream, fault:

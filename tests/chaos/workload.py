@@ -83,6 +83,9 @@ class Worker(threading.Thread):
                 self.turn()
         except Exception as problem:
             self.record.problems.append(f"worker {self.number}: {problem!r}")
+        self.close()
+
+    def close(self):
         for client in self.clients.values():
             client.close()
 
