@@ -1,11 +1,14 @@
-"""`drax-cli import --from-etcd` connects to a real etcd, with a client certificate or a password.
-test_import.py has everything else about the import."""
+"""`drax-cli import --from-etcd` connects to a real etcd, with a client certificate or a password,
+and meets what only etcd can store. test_import.py has everything else about the import."""
+
+from typing import Any
 
 from etcd_harness import EtcdTestCase, etcdctl
+from grpc_client import GrpcClient
 from harness import cli_run
 from real_etcd import RealEtcd
 
-EXIT_DENIED, EXIT_CONFIG = 77, 78
+EXIT_USAGE, EXIT_DENIED, EXIT_CONFIG = 64, 77, 78
 
 
 class RealSource(EtcdTestCase):
@@ -45,3 +48,18 @@ class RealSource(EtcdTestCase):
         code, err = self.run_import(etcd, "--prefix=app/", "--etcd-user=app:se:cret")
         self.assertEqual(code, 0, err)
         self.assertEqual(etcdctl(self.drax, "get", "--prefix", "").split(), ["app/k", "1"])
+
+    def test_a_long_key_and_a_page_that_is_too_large(self) -> None:
+        etcd: Any = RealEtcd(self)
+        client = GrpcClient(self, etcd)
+        client.put(b"a" * 4097)
+        code, err = self.run_import(etcd)
+        self.assertEqual(code, EXIT_USAGE, err)
+        self.assertIn("a key of 4097 bytes", err)
+        client.call("DeleteRange", key=b"a" * 4097)
+        client.put_all([b"a%d" % i for i in range(16 + 32)])  # two pages; the third has 64 keys
+        for i in range(33):
+            client.put(b"b%d" % i, bytes(1 << 20))
+        code, err = self.run_import(etcd)
+        self.assertEqual(code, 0, err)
+        self.assertIn("imported 81 keys", err)

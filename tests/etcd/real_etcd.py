@@ -12,6 +12,7 @@ class RealEtcd:
 
     def __init__(self, test: DraxTestCase, tls: bool = False) -> None:
         client, peer = (f"127.0.0.1:{port}" for port in ports_find(2))
+        self.etcd, self.tls = client, tls  # as in an EtcdNode, for GrpcClient
         self.url = f"{'https' if tls else 'http'}://{client}"
         self.secrets = Secrets()
         test.addCleanup(self.secrets.close)

@@ -10,13 +10,20 @@
 
 #define LIBRARY "libcurl.so.4"
 #define FRAME_HEAD_BYTES 5u /* a flag for compression, and the message's size */
+#define POLL_MS 2
 #define STATUS_HEADER "grpc-status:"
 #define MESSAGE_HEADER "grpc-message:"
 
 #define FUNCTIONS(ROW)                                                                             \
     ROW(easy_init)                                                                                 \
     ROW(easy_setopt)                                                                               \
-    ROW(easy_perform)                                                                              \
+    ROW(multi_init)                                                                                \
+    ROW(multi_add_handle)                                                                          \
+    ROW(multi_perform)                                                                             \
+    ROW(multi_poll)                                                                                \
+    ROW(multi_info_read)                                                                           \
+    ROW(multi_remove_handle)                                                                       \
+    ROW(multi_cleanup)                                                                             \
     ROW(easy_cleanup)                                                                              \
     ROW(easy_strerror)                                                                             \
     ROW(slist_append)                                                                              \
@@ -26,7 +33,8 @@ struct grpc {
     grpc_settings_t settings;
 #define MEMBER(name) __typeof__(curl_##name) *(name);
     FUNCTIONS(MEMBER)
-    CURL *curl; /* NULL before the first call */
+    CURLM *multi; /* it and `curl` are NULL before the first call */
+    CURL *curl;
     protobuf_t request, response;
     bool connected; /* the last call was answered, so its connection should be open */
     bool too_large;
@@ -123,7 +131,8 @@ static int curl_open(grpc_t *self) {
     const grpc_settings_t *settings = &self->settings;
     if (!library_load(self))
         return fail(self, GRPC_NO_SYSTEM, "cannot load " LIBRARY "; install the package libcurl4");
-    CURL *curl = self->curl = self->easy_init();
+    self->multi = self->multi ? self->multi : self->multi_init();
+    CURL *curl = self->curl = self->multi ? self->easy_init() : NULL;
     if (!curl)
         return fail(self, GRPC_NO_SYSTEM, "out of memory");
     self->easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
@@ -179,6 +188,20 @@ static struct curl_slist *headers_new(const grpc_t *self, const char *token) {
     return NULL;
 }
 
+/* As curl_easy_perform, which in libcurl 7.88 often sleeps for a second although it has already
+ * read the end of the response. */
+static CURLcode perform(grpc_t *self) {
+    int running = 0, left;
+    if (self->multi_add_handle(self->multi, self->curl) != CURLM_OK)
+        return CURLE_OUT_OF_MEMORY;
+    while (self->multi_perform(self->multi, &running) == CURLM_OK && running)
+        (void) self->multi_poll(self->multi, NULL, 0, POLL_MS, NULL);
+    const CURLMsg *message = self->multi_info_read(self->multi, &left);
+    CURLcode result = message ? message->data.result : CURLE_OUT_OF_MEMORY;
+    (void) self->multi_remove_handle(self->multi, self->curl);
+    return result;
+}
+
 /* A new connection without TLS must begin with HTTP/2 ("prior knowledge"). But libcurl 7.88 then
  * sends the preface again if it reuses a connection, so only new connections get that option. */
 static CURLcode transfer(grpc_t *self) {
@@ -186,10 +209,10 @@ static CURLcode transfer(grpc_t *self) {
     self->response.size = 0;
     self->too_large = false;
     self->status = -1;
-    self->problem[0] = '\0';
+    self->problem[0] = self->curl_problem[0] = '\0';
     self->easy_setopt(self->curl, CURLOPT_HTTP_VERSION, version);
     self->easy_setopt(self->curl, CURLOPT_FRESH_CONNECT, (long) !self->connected);
-    CURLcode result = self->easy_perform(self->curl);
+    CURLcode result = perform(self);
     self->connected = result == CURLE_OK && self->status >= 0;
     return result;
 }
@@ -232,6 +255,8 @@ void grpc_destroy(grpc_t **client) {
         return;
     if (self->curl)
         self->easy_cleanup(self->curl);
+    if (self->multi)
+        (void) self->multi_cleanup(self->multi);
     free(self->request.data);
     free(self->response.data);
     free(self);
