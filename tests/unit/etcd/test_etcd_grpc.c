@@ -269,7 +269,7 @@ static void a_user_gains_no_memory_from_many_connections(void **state) {
     for (unsigned i = 0; i < 5; i++) {
         exchange_put(client_new(port));
         call_set_owner(port->call, 2);
-        assert_int_equal(call_hold(port->call, MIB / 2 + i * 1024), i < 4);
+        assert_int_equal(call_hold(port->call, MIB / 2 + (i << 10)), i < 4);
     }
     port_run(port);
     assert_false(watch->closed);
