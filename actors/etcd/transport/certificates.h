@@ -22,7 +22,7 @@ certificates_t *certificates_new(const settings_t *settings, const log_t *log, s
 void certificates_destroy(certificates_t **self);
 
 /* Reads all files again, and logs the outcome. Changes nothing if a file is unusable, or if clients
- * would reject the new certificate but accept the current one. Open connections are not affected. */
+ * would reject the new certificate but accept the current one. Open connections continue. */
 void certificates_reload(certificates_t *self, uint64_t now_s);
 
 /* The context for new connections. Valid until the next reload. */

@@ -177,7 +177,7 @@ stream_t *stream_new(connection_t *connection);
 void stream_release(stream_t *self);
 void stream_free(stream_t *self);
 void stream_set_serving(stream_t *self, bool serving);
-/* Aborts the stream that has been unserved longest, if for BOUND_GRACE_MS. False if there is none. */
+/* Aborts the oldest stream that has been unserved for BOUND_GRACE_MS. False if there is none. */
 bool stream_displace(server_t *server);
 /* Makes the next turn look at the stream. */
 void stream_wake(stream_t *self);

@@ -49,13 +49,13 @@ SSL_CTX *tls_context_new(void) {
     SSL_CTX *context = SSL_CTX_new(TLS_server_method());
     if (!context)
         return NULL;
-    /* A resumed session would skip the check of the client's certificate against the current CAs. */
+    /* A resumed session would not check the client's certificate against the current CAs. */
     (void) SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
     (void) SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     (void) SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
     (void) SSL_CTX_set_max_cert_list(context, (long) BOUND_HANDSHAKE_INPUT_BYTES);
     SSL_CTX_set_alpn_select_cb(context, protocol_select, NULL);
-    /* The system's configuration may demand a newer version. As in etcd, a CA need not be a root. */
+    /* The system may demand a newer version. As in etcd, a CA need not be a root. */
     if ((SSL_CTX_get_min_proto_version(context) >= TLS1_2_VERSION ||
          SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION)) &&
         SSL_CTX_set_num_tickets(context, 0) && SSL_CTX_set_cipher_list(context, CIPHERS) &&

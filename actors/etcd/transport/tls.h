@@ -40,7 +40,7 @@ const tls_identity_t *tls_identity(const tls_t *self);
 size_t tls_memory(const tls_t *self);
 
 /* Continues the handshake with the bytes that it removes from the front of `*input`. Returns false,
- * and writes the reason to `why`, if the handshake has failed. An alert may then be left to send. */
+ * and writes the reason to `why`, if the handshake has failed. The output may have an alert. */
 bool tls_handshake(tls_t *self, slice_t *input, char *why, size_t why_size);
 /* Decrypts the next record from the front of `*input`, and returns its size. Returns 0 if all input
  * has been taken, or if the session is not open. */
