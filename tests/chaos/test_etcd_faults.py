@@ -19,7 +19,7 @@ from grpc_client import HAS_LEADER, Stream, error_of
 from harness import KINDS, wait_until
 from workload import WORKERS
 
-WRITES_BETWEEN = 25
+WRITES_BETWEEN = 12
 LASTS_S = (0.3, 1)
 
 
