@@ -1,5 +1,7 @@
 """Leases whose ids the client has chosen, and a revision that was raised, on real nodes."""
 
+from typing import Any
+
 import keyed
 from etcd_harness import EtcdError, EtcdTestCase, b64, call, login
 from grpc_client import GrpcClient, error_of, prefix
@@ -49,8 +51,9 @@ class ChosenIds(EtcdTestCase):
         node = self.etcd_node(key=True)
         ann, bob = (login(node, node.user_add(name, write=["k"])) for name in ("ann", "bob"))
         call(node, "lease/grant", ann, TTL=600, ID=IDS[0])
-        for path, fields in (("lease/revoke", {"ID": IDS[0]}), ("lease/timetolive", {"ID": IDS[0]}),
-                             ("kv/put", {"key": b64("k"), "lease": IDS[0]})):
+        uses: dict[str, Any] = {"lease/revoke": {"ID": IDS[0]}, "lease/timetolive": {"ID": IDS[0]},
+                                "kv/put": {"key": b64("k"), "lease": IDS[0]}}
+        for path, fields in uses.items():
             with self.assertRaisesRegex(EtcdError, "permission denied"):
                 call(node, path, bob, None, **fields)
         call(node, "lease/revoke", ann, ID=IDS[0])
