@@ -19,7 +19,7 @@
 
 #include "broker/limits.h"
 
-#define COST_SCAN_BYTES 16384u    /* of a list, a range or a delete_tree, even if it finds no key */
+#define COST_SCAN_BYTES 16384u /* of a list, a range or a delete_tree, even if it finds no key */
 #define COST_SCAN_KEYS (COST_SCAN_BYTES / LIMIT_KEY_COST_BYTES)
 #define EFFORT_LOOKUP_BYTES 2048u /* of finding one key in the ordered store */
 #define EFFORT_WALK_BYTES 16384u  /* of opening a walk and positioning it */

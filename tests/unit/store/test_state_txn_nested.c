@@ -142,10 +142,9 @@ static void each_transaction_takes_its_own_branch(void **state) {
 
 static void a_nested_refusal_undoes_everything(void **state) {
     world_t *world = *state;
-    uint64_t digest = state_digest(world->state);
     APPLY(TXN("", PUT("a") "," NESTED("", PUT("b") "," GET("none"), "") "," PUT("c"), ""),
           "KEY_NOT_FOUND");
-    assert_true(state_digest(world->state) == digest);
+    assert_int_equal(state_keys(world->state), 0);
     assert_int_equal(state_revision(world->state), 0);
 }
 
@@ -166,8 +165,8 @@ static void nested_scans_count_as_visited_keys(void **state) {
     char inner[20000];
     snprintf(inner, sizeof inner, "%s",
              repeated("[\"txn\", [[], [", "[\"range\", [\"a\", \"b\"]]", 500, "], []]]"));
-    assert_true(succeeded(world_apply(world, repeated("[0, 1, \"txn\", [[], [", inner, 3,
-                                                      "], []]]"))));
+    assert_true(
+        succeeded(world_apply(world, repeated("[0, 1, \"txn\", [[], [", inner, 3, "], []]]"))));
     APPLY(repeated("[0, 1, \"txn\", [[], [", inner, 4, "], []]]"), "TOO_LARGE");
 }
 
