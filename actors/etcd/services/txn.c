@@ -338,9 +338,11 @@ static void txn_begin(task_t *task) {
     }
     operations_add(self, task->message);
     for (size_t i = 0; i < self->count; i++) {
-        self->operations[i].first = self->count;
-        if (txn_of(self->operations[i].request))
-            operations_add(self, txn_of(self->operations[i].request));
+        operation_t *operation = &self->operations[i];
+        assert(operation->request);
+        operation->first = self->count;
+        if (txn_of(operation->request))
+            operations_add(self, txn_of(operation->request));
     }
     assert(self->count == count);
     if (task_hold(task, &self->held_bytes, count * (sizeof(operation_t) + sizeof(void *))))
