@@ -68,10 +68,12 @@ typedef struct admin_request {
 /* A snapshot that this node fetches (pull.c). */
 typedef struct pull {
     uint64_t from; /* 0: none */
+    uint64_t term; /* in which `from` was last asked as the leader */
     uint64_t session;
     uint64_t chunk, next, asked;
     bool staging; /* storage has `chunk` */
     bool ended;   /* the last chunk has arrived */
+    bool resumed; /* the leader was elected again during this transfer */
     uint64_t window;
     uint64_t news_ms, patience_ms;
     message_t waiting[RAFT_PULL_CHUNKS];

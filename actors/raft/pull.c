@@ -51,6 +51,7 @@ static void ask(raft_actor_t *self, uint64_t now_ms) {
 void raft_pull_begin(raft_actor_t *self, uint64_t from, uint64_t now_ms) {
     raft_pull_end(self);
     self->pull.from = from;
+    self->pull.term = raft_term(self->core);
     self->pull.window = 1;
     self->pull.patience_ms = RAFT_PULL_RETRY_MS;
     ask(self, now_ms);
@@ -65,8 +66,22 @@ static void ask_again(raft_actor_t *self, uint64_t now_ms) {
     ask(self, now_ms);
 }
 
+/* A leader that was elected again may have restarted, and so forgotten this transfer. It is asked
+ * at once, because the timeout has grown while it was away. */
+static void reelection_follow(raft_actor_t *self, uint64_t now_ms) {
+    pull_t *pull = &self->pull;
+    if (!pull->from || pull->staging || !self->core || raft_leader(self->core) != pull->from ||
+        raft_term(self->core) == pull->term)
+        return;
+    pull->term = raft_term(self->core);
+    pull->resumed = true;
+    pull->patience_ms = RAFT_PULL_RETRY_MS;
+    ask_again(self, now_ms);
+}
+
 void raft_pull_turn(raft_actor_t *self, uint64_t now_ms) {
     pull_t *pull = &self->pull;
+    reelection_follow(self, now_ms);
     if (!pull->from || now_ms < pull->news_ms + pull->patience_ms)
         return;
     if (pull->patience_ms < RAFT_PULL_RETRY_MAX_MS)
@@ -108,7 +123,10 @@ void raft_pull_chunk(raft_actor_t *self, message_t *message, uint64_t now_ms) {
         pull->ended)
         return;
     if (chunk->code) {
-        raft_pull_end(self); /* the leader offers again */
+        if (pull->resumed)
+            raft_pull_begin(self, pull->from, now_ms);
+        else
+            raft_pull_end(self); /* the leader offers again */
         return;
     }
     if (pull->session && chunk->session != pull->session)
