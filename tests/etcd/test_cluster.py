@@ -100,6 +100,7 @@ class Cluster(EtcdTestCase):
 
         wait_until(moved, 60, "the transfer")
         self.assertEqual(etcd.call("Status").version, "3.5.16")
+        self.assertLess(etcd.call("Status").dbSize, 64 << 20)
         self.assertIn("FAILED_PRECONDITION", error_of(etcd.call, "MoveLeader", targetID=2 ** 40))
         self.assertFalse(etcd.call("Alarm").alarms)
         self.assertEqual(etcd.call("Defragment").header.member_id, target_id)

@@ -123,7 +123,7 @@ static void status_answered(void *hint, const native_answer_t *answer) {
     char alarm[2 * NAME_BYTES], *errors[2];
     response.header = &header;
     response.version = ETCD_VERSION;
-    response.dbsize = (int64_t) field_number(&vitals, "disk_bytes");
+    response.dbsize = (int64_t) field_number(&vitals, "quota_used_bytes");
     response.dbsizeinuse = response.dbsize; /* Defragment would free nothing */
     response.leader = field_number(status, "leader");
     response.raftindex = field_number(status, "commit");
