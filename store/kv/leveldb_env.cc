@@ -6,9 +6,9 @@
  * error. Reading is not slower either, because LevelDB caches only blocks that were read, not
  * mapped ones, and does not verify the checksum of a cached block again.
  *
- * The exception is an index that is a large part of its table. LevelDB keeps the index of every open
- * table in memory, with up to a whole key for each block. With keys of the maximum length, that is
- * as much as the keys themselves. Such an index is mapped, so that the kernel can reclaim it.
+ * The exception is an index that is a large part of its table. LevelDB keeps the index of every
+ * open table in memory, with up to a whole key for each block. With the longest keys, that is as
+ * much as the keys themselves. Such an index is mapped, so that the kernel can reclaim it.
  *
  * A limited number of tables keep their file descriptor open, so that the kernel reads ahead in
  * them. The other tables are opened for each read.
@@ -192,7 +192,7 @@ class Table final : public leveldb::RandomAccessFile {
         if (got < 0)
             return error_status(path_, error);
         /* LevelDB detects a short read, and frees `scratch` if the result is elsewhere. A mapped
-         * index is read too, so that an unreadable one is an ordinary error when its table opens. */
+         * index is read too, so that an unreadable one is an ordinary error at the start. */
         *result = leveldb::Slice(index_.Find(offset, scratch), static_cast<size_t>(got));
         return leveldb::Status::OK();
     }
