@@ -178,12 +178,12 @@ def txn_index_compares(burst: Burst) -> None:
 @kind
 def txn_range_compares(burst: Burst) -> None:
     """Each list of compares holds, and counts as nearly all the keys that a txn may visit."""
-    compares = burst.random.choice([
+    choices: list[list[Operation]] = [
         [[*bounds("small"), "value", "=", SMALL]],
         [[*bounds("medium"), "index", ">", 0], [*bounds("large"), "version", ">", 0]] * 140,
         [[stock("large")[0], stock("large")[16], "value", "!=", SMALL]],
-    ])
-    txns_flood(burst, 90, [], compares)
+    ]
+    txns_flood(burst, 90, [], burst.random.choice(choices))
 
 
 @kind
