@@ -25,7 +25,7 @@ function(drax_fuzz name)
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
     add_dependencies(fuzzers fuzz_${name})
     set(runs 20000)
-    if(name MATCHES "^(apply|cut|raft)$") # these would take as long as all the others
+    if(name MATCHES "^(apply|cut|raft|etcd_port)$") # these would take as long as all the others
       set(runs 6000)
     endif()
     add_test(NAME fuzz_${name}
