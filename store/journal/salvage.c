@@ -6,6 +6,8 @@
  * The state already has all entries up to `reached`, so damage in these entries loses nothing.
  * Reading starts at the last segment that begins at or before entry `reached` + 1. It skips damage
  * if an intact entry with an index of at most `reached` + 1 follows, and stops at any other damage.
+ * If there is no such segment, a copy is read from its oldest intact segment, and a member keeps
+ * only what its state has.
  *
  * Owns: these rules. Must not know: how an undamaged journal is opened (recovery.c).
  */
@@ -24,15 +26,20 @@ static bool header_find(recovery_t *self, size_t i, header_t *out) {
 }
 
 int salvage_begin(recovery_t *self) {
+    const journal_t *journal = self->journal;
     size_t begin = self->count;
-    for (size_t i = self->count; i-- > 0;) {
+    bool gap = true; /* between the state and the segment at `begin` */
+    for (size_t i = self->count; gap && i-- > 0;) {
         header_t header;
         if (!header_find(self, i, &header))
             continue;
         begin = i;
-        if (header.last_index <= self->journal->reached)
-            break;
+        gap = header.last_index > journal->reached;
     }
+    /* A member counts all entries before its log as committed, but those in the gap may not be.
+     * Without any state, a gap before the oldest file is what compaction leaves. */
+    if (gap && journal->repair && (journal->reached || begin > 0))
+        begin = self->count;
     self->count -= begin;
     memmove(self->sequences, self->sequences + begin, self->count * sizeof *self->sequences);
     return 0;
