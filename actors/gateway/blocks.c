@@ -71,6 +71,9 @@ void gateway_client_write(gateway_actor_t *self, pending_t *pending, slice_t com
     if (!block)
         return;
     pending->account->last_block = block->number;
+    /* A request that has waited in order.c is older than the block. */
+    if (pending->taken_ms && pending->taken_ms < block->taken_ms)
+        block->taken_ms = pending->taken_ms;
     self->paced_blocks += paced && !block->paced;
     block->paced += paced;
     block->paced_bytes += paced ? command.size : 0;

@@ -169,8 +169,10 @@ static void request_serve(gateway_actor_t *self, envelope_t **envelope, const re
         refuse(self, envelope, request->msgid, RPC_UNAVAILABLE, "too many requests are waiting");
         return;
     }
+    pending_t *pending = pendings_find(self->pendings, token);
+    pending->taken_ms = self->taken_ms;
     if (unchecked)
-        pendings_uncheck(self->pendings, pendings_find(self->pendings, token));
+        pendings_uncheck(self->pendings, pending);
     if (method_watches(request->method))
         gateway_watch_begin(self, request);
     if (request->method == METHOD_LOCK)

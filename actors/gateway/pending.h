@@ -86,6 +86,7 @@ typedef struct pending {
     payload_t *request;     /* reads: to ask again when storage comes anew */
     size_t bytes;
     uint64_t deadline_ms;
+    uint64_t taken_ms;     /* writes: the gateway's taken_ms when the request arrived */
     uint32_t older, newer; /* list by age, of all but writes; index + 1, 0 = none */
 } pending_t;
 
