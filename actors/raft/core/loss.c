@@ -111,8 +111,14 @@ void loss_leader_hear(raft_t *self, uint64_t held) {
 
 vote_t loss_vote(const raft_t *self, log_end_t end) {
     const loss_t *loss = &self->loss;
-    if (!reaches(end, loss->lost))
-        return loss->lost.index == LOST_PERHAPS && self->log.last ? VOTE_UNSURE : VOTE_LACKING;
+    if (!reaches(end, loss->lost)) {
+        if (loss->lost.index != LOST_PERHAPS || !self->log.last)
+            return VOTE_LACKING;
+        /* Giving up covers this possible loss too, but only in favour of a longer log, because the
+         * node must not lead alone after it has heard another leader. */
+        if (!loss->given_up || reaches(own_end(self), end))
+            return VOTE_UNSURE;
+    }
     if (loss->doubt && !loss->given_up)
         return VOTE_UNSURE;
     for (size_t i = 0; i < loss->voice_count; i++) {
