@@ -137,7 +137,9 @@ static size_t sessions_merge(history_t *self, linear_op_t *ops, size_t count) {
             history_violated(self, "exactly once", history_operation(self, ops[i].request.msgid),
                              "done again: it made revision %llu, and %llu before",
                              U(ops[i].likely), U(last->likely));
-        if (ops[i].returned < last->returned) {
+        /* Attempts differ if a user has reused a seq. Only the one that was applied counts. */
+        bool applied = ops[i].likely && last->returned == LINEAR_OPEN;
+        if (ops[i].returned < last->returned || applied) {
             last->returned = ops[i].returned;
             last->reply = ops[i].reply;
             last->request = ops[i].request;
