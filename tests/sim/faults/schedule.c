@@ -365,7 +365,8 @@ bool schedule_has(const schedule_t *self, fault_kind_t kind) {
 }
 
 uint32_t schedule_doubt_ms(const schedule_t *self) {
-    bool forgets = schedule_has(self, FAULT_FORGET) || schedule_has(self, FAULT_OLD_HOME);
+    bool forgets = schedule_has(self, FAULT_FORGET) || schedule_has(self, FAULT_OLD_HOME) ||
+                   schedule_has(self, FAULT_FLIP) || schedule_has(self, FAULT_CUT);
     return forgets && !self->impatient ? 8000 : 2000;
 }
 
