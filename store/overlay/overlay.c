@@ -13,7 +13,8 @@
  * any: going back over the changes undoes them without a copy.
  *  4. The nodes in the table are those in the tree and those that wait; there are never more of
  * them than buckets.
- *  5. What overlay_sorted reads is changed by overlay_put, overlay_delete and rollback alone.
+ *  5. A bucket's filter has the bits of all its nodes, and perhaps those of nodes that have left.
+ *  6. What overlay_sorted reads is changed by overlay_put, overlay_delete and rollback alone.
  */
 #include "store/overlay/overlay.h"
 
@@ -35,6 +36,8 @@
 #define CHANGES_KEPT 4096u  /* room for more is not kept for the next time */
 #define KINDS 256u          /* first bytes of keys */
 #define SORTED_LEAST 64u    /* fewer nodes go into the tree as they come */
+#define PREFETCH_AHEAD ((size_t) 16)
+#define PREFETCH_KEY_BYTES 32u
 
 struct overlay_node {
     union {
@@ -65,6 +68,7 @@ struct overlay {
     struct node_tree tree;
     overlay_node_t *waiting[KINDS]; /* for the tree */
     overlay_node_t **buckets;
+    uint16_t *filters;   /* one for each bucket, in the same allocation */
     size_t bucket_count; /* a power of two */
     arena_t arena;       /* all nodes, those set aside included */
     size_t count, bytes;
@@ -91,7 +95,17 @@ static overlay_node_t **bucket_of(const overlay_t *self, uint32_t hash) {
     return &self->buckets[hash & (self->bucket_count - 1)];
 }
 
+/* Most searches are for absent keys. A Bloom filter spares them the cache misses of a chain. */
+static uint16_t *filter_of(const overlay_t *self, uint32_t hash) {
+    return &self->filters[hash & (self->bucket_count - 1)];
+}
+
+static uint16_t filter_bits(uint32_t hash) {
+    return (uint16_t) (1u << (hash >> 28) | 1u << (hash >> 24 & 15));
+}
+
 static void bucket_add(const overlay_t *self, overlay_node_t *node) {
+    *filter_of(self, node->hash) |= filter_bits(node->hash);
     node->at = bucket_of(self, node->hash);
     node->next = *node->at;
     if (node->next)
@@ -105,21 +119,37 @@ static void bucket_remove(const overlay_node_t *node) {
         node->next->at = node->at;
 }
 
+/* For a pass over all buckets, which is at `i`: loads the first two nodes of later chains. */
+static void chains_prefetch(overlay_node_t *const *buckets, size_t i, size_t count) {
+    if (i + 2 * PREFETCH_AHEAD >= count)
+        return;
+    const overlay_node_t *far = buckets[i + 2 * PREFETCH_AHEAD];
+    const overlay_node_t *near = buckets[i + PREFETCH_AHEAD];
+    if (far)
+        __builtin_prefetch(&far->next);
+    if (near && near->next)
+        __builtin_prefetch(&near->next->next);
+}
+
 /* Room for one more node. */
 static bool buckets_grow(overlay_t *self) {
     if (self->count < self->bucket_count)
         return true;
     size_t was = self->bucket_count, count = was ? was * 2 : BUCKETS_LEAST;
-    overlay_node_t **old = self->buckets, **buckets = calloc(count, sizeof *buckets);
+    overlay_node_t **old = self->buckets;
+    overlay_node_t **buckets = calloc(count, sizeof *buckets + sizeof *self->filters);
     if (!buckets)
         return false;
     self->buckets = buckets;
+    self->filters = (uint16_t *) (buckets + count);
     self->bucket_count = count;
-    for (size_t i = 0; i < was; i++)
+    for (size_t i = 0; i < was; i++) {
+        chains_prefetch(old, i, was);
         for (overlay_node_t *node = old[i], *next; node; node = next) {
             next = node->next;
             bucket_add(self, node);
         }
+    }
     free(old);
     return true;
 }
@@ -196,18 +226,31 @@ static overlay_node_t *tree_find(overlay_t *self, slice_t key) {
 overlay_sorted_t *overlay_sorted(const overlay_t *self) {
     overlay_sorted_t *nodes = malloc((self->count + 1) * sizeof *nodes);
     size_t count = 0;
-    for (size_t i = 0; nodes && i < self->bucket_count; i++)
+    for (size_t i = 0; nodes && i < self->bucket_count; i++) {
+        chains_prefetch(self->buckets, i, self->bucket_count);
         for (overlay_node_t *node = self->buckets[i]; node; node = node->next)
             nodes[count++].node = node;
+    }
     if (nodes)
         overlay_sort(nodes, count);
     return nodes;
+}
+
+const overlay_node_t *overlay_sorted_at(const overlay_sorted_t *nodes, size_t count, size_t i) {
+    if (i + PREFETCH_AHEAD < count) {
+        const char *ahead = (const char *) &nodes[i + PREFETCH_AHEAD].node->key_size;
+        __builtin_prefetch(ahead);
+        __builtin_prefetch(ahead + PREFETCH_KEY_BYTES);
+    }
+    return nodes[i].node;
 }
 
 overlay_node_t *overlay_find(overlay_t *self, slice_t key) {
     if (!self->count)
         return NULL;
     uint32_t hash = key_hash(key);
+    if ((*filter_of(self, hash) & filter_bits(hash)) != filter_bits(hash))
+        return NULL;
     size_t searched = 0;
     for (overlay_node_t *node = *bucket_of(self, hash); node; node = node->next) {
         if (node->hash == hash && node->key_size == key.size &&

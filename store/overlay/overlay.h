@@ -70,5 +70,8 @@ typedef struct overlay_sorted {
 /* All nodes in order, overlay_count of them, in memory for the caller to free. NULL: out of memory.
  */
 overlay_sorted_t *overlay_sorted(const overlay_t *self);
+/* nodes[i].node, for a pass over all `count` nodes. It prefetches the later ones, which are
+ * scattered in memory. */
+const overlay_node_t *overlay_sorted_at(const overlay_sorted_t *nodes, size_t count, size_t i);
 
 #endif

@@ -147,7 +147,7 @@ int state_flush_write(state_t *self) {
         return DRAX_ENOMEM;
     }
     for (size_t i = 0; i < overlay_count(self->frozen); i++) {
-        const overlay_node_t *node = nodes[i].node;
+        const overlay_node_t *node = overlay_sorted_at(nodes, overlay_count(self->frozen), i);
         if (overlay_node_deleted(node))
             kv_batch_delete(batch, overlay_node_key(node));
         else
