@@ -48,7 +48,7 @@ static uint32_t answer_expected(const admission_t *self, const pending_t *pendin
     const account_t *account = pending->account;
     bool small = account->window && account->answer_bytes <= ADMISSION_SMALL_BYTES;
     if (self->wary && pending->method == METHOD_TXN && !pending->unchecked)
-        return small ? ADMISSION_GUESS_BYTES : ADMISSION_BYTES; /* it may read many values */
+        return small ? ADMISSION_GUESS_BYTES : ADMISSION_TXN_GUESS_BYTES; /* of many values */
     uint32_t guess = self->wary ? ADMISSION_GUESS_BYTES : ADMISSION_SMALL_BYTES;
     return account->window ? (uint32_t) account->answer_bytes : guess;
 }

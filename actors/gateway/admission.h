@@ -16,13 +16,14 @@
 
 #include "actors/gateway/pending.h"
 
-#define ADMISSION_BYTES (4u << 20)
+#define ADMISSION_BYTES (2u << 20)
+#define ADMISSION_TXN_GUESS_BYTES (4u << 20)
 #define ADMISSION_ALL_BYTES (16u << 20)
 #define ADMISSION_GUESS_BYTES 250000u
 #define ADMISSION_SMALL_BYTES 4096u
 #define ADMISSION_WARY 1024u
 #define ADMISSION_START 64u
-#define ADMISSION_LEAST 4u
+#define ADMISSION_LEAST 2u
 #define ADMISSION_MOST 4096u
 
 typedef struct admission {

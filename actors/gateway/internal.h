@@ -55,7 +55,7 @@
 #define GATEWAY_MIXED_READS 3u
 /* Answers are held for so many reads, and when they are no larger in all. */
 #define GATEWAY_HELD_READS 16u
-#define GATEWAY_HELD_BYTES ADMISSION_BYTES
+#define GATEWAY_HELD_BYTES (4u << 20)
 /* A larger response takes its buffer along to ZeroMQ; a smaller one is copied, and leaves it. */
 #define GATEWAY_COPY_BYTES (256u << 10)
 #define GATEWAY_UNSENT_RETRY_MS 5u

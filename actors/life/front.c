@@ -17,7 +17,7 @@
 
 #define FRONT_ZAP_POLL_MS 1000u
 /* A turn stops reading requests once their total size reaches this. */
-#define FRONT_TURN_BYTES (8u << 20)
+#define FRONT_TURN_BYTES (1u << 20) /* so much of txns takes about 5 ms to decode */
 /* The memory that ZeroMQ needs per connection, and the descriptors needed for everything else. */
 #define FRONT_CONNECTION_BYTES (40u << 10)
 #define FRONT_OTHER_DESCRIPTORS 128u

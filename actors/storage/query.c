@@ -8,6 +8,8 @@
 
 #include "actors/storage/internal.h"
 
+#define EFFORT_PER_QUERY_BYTE 16u /* of decoding it, which is much for a txn of many operations */
+
 void storage_batch_stamp(const storage_actor_t *self, message_t *message) {
     message->batch.no_space = storage_no_space(self);
     if (!self->state)
@@ -227,7 +229,7 @@ static bool item_open(query_item_t *item) {
 
 /* Answers what is left of one query message, as far as the budget goes. 1: there is more of it. */
 static int item_answer(storage_actor_t *self, query_item_t *item, size_t *budget,
-                       uint64_t until_effort) {
+                       uint64_t *until_effort) {
     if (!item_open(item))
         return 0;
     uint64_t seq = item->message.batch.seq;
@@ -236,7 +238,7 @@ static int item_answer(storage_actor_t *self, query_item_t *item, size_t *budget
     batch_count_begin(&self->scratch);
     size_t head = self->scratch.size;
     while (rc >= 0 && self->scratch.size - head < *budget &&
-           state_effort(self->state) < until_effort) {
+           state_effort(self->state) < *until_effort) {
         uint64_t token;
         slice_t bytes;
         int more = batch_next(&item->cursor, &token, &bytes);
@@ -246,6 +248,8 @@ static int item_answer(storage_actor_t *self, query_item_t *item, size_t *budget
         }
         rc = query_answer(self, item, token, bytes);
         count += rc == 0;
+        uint64_t decoding = bytes.size * EFFORT_PER_QUERY_BYTE;
+        *until_effort -= decoding < *until_effort ? decoding : *until_effort;
     }
     if (rc < 0)
         return rc;
@@ -293,7 +297,7 @@ int storage_query_turn(storage_actor_t *self, uint64_t now_ms) {
         bool keep = !query_safe(self, item) && now_ms < item->received_ms + STORAGE_QUERY_MS;
         bool over = false;
         if (query_safe(self, item)) {
-            int rc = item_answer(self, item, &budget, until_effort);
+            int rc = item_answer(self, item, &budget, &until_effort);
             if (rc < 0)
                 return rc;
             keep = over = rc == 1;

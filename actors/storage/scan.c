@@ -15,7 +15,7 @@
 
 #include "actors/storage/internal.h"
 
-#define TURN_EFFORT_BYTES (2u << 20) /* a turn starts no further scan after this */
+#define TURN_EFFORT_BYTES (512u << 10) /* a turn starts no further scan after this */
 
 /* The answers of one ANSWER message, which are gathered in self->scratch. */
 typedef struct answers {
@@ -72,7 +72,7 @@ static int scan_hand_back(storage_actor_t *self, const scan_t *scan, answers_t *
  * while there are long scans, which have all failed one. */
 static uint64_t slice_of(const storage_actor_t *self) {
     bool crowded = self->scans.long_ones.first || self->scans.reader.scan;
-    return self->options.slice_bytes / (crowded ? 4 : 1);
+    return self->options.slice_bytes / (crowded ? 8 : 1);
 }
 
 static int waiting_serve(storage_actor_t *self, answers_t *answers, uint64_t now_ms) {
