@@ -247,9 +247,19 @@ static void leader_judge(serving_t *self) {
     }
 }
 
+/* The slots, as bits, that cannot exchange any message with the leader. */
+static uint32_t cut_off(const world_t *self) {
+    unsigned leader = operator_leader(self);
+    uint32_t slots = 0;
+    for (unsigned slot = 0; slot < WORLD_SLOTS && leader < WORLD_SLOTS; slot++)
+        if (self->links[slot][leader].cut || self->links[leader][slot].cut)
+            slots |= 1u << slot;
+    return slots;
+}
+
 static void learners_judge(serving_t *self) {
     world_t *world = self->world;
-    uint32_t learners = self->order.slots ? self->order.learners : 0;
+    uint32_t learners = self->order.slots ? self->order.learners & ~cut_off(world) : 0;
     if (learners != self->learners) {
         self->learners = learners;
         self->learners_us = world->now_us;
