@@ -10,7 +10,7 @@ import sys
 # What each folder shows to others.
 SHOWS = {
     "include": "drax drax_node",
-    "broker/base": "array clock utf8",
+    "broker/base": "array clock outfile utf8",
     "broker": "address curve error lateness limits log lookup memory thread",
     "broker/text": "flag text zpl",
     "broker/keys": "handshake keys local",
