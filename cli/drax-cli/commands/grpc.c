@@ -135,7 +135,11 @@ static int curl_open(grpc_t *self) {
     CURL *curl = self->curl = self->multi ? self->easy_init() : NULL;
     if (!curl)
         return fail(self, GRPC_NO_SYSTEM, "out of memory");
+#if CURL_AT_LEAST_VERSION(7, 85, 0)
     self->easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
+#else
+    self->easy_setopt(curl, CURLOPT_PROTOCOLS, (long) (CURLPROTO_HTTP | CURLPROTO_HTTPS));
+#endif
     self->easy_setopt(curl, CURLOPT_PROXY, ""); /* an HTTP proxy cannot pass gRPC on */
     self->easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long) settings->timeout_ms);
     self->easy_setopt(curl, CURLOPT_ERRORBUFFER, self->curl_problem);
