@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "cli/drax-cli/internal.h"
@@ -15,6 +16,7 @@ static int output_close(int code);
 
 int main(int argc, char **argv) {
     cli_t cli = {.timeout_ms = 5000};
+    (void) prctl(PR_SET_DUMPABLE, 0); /* keeps credentials and values out of core files */
     descriptors_hold();
     /* Treat keys as UTF-8 in widths, patterns and the shell. */
     (void) setlocale(LC_CTYPE, "C.UTF-8");
