@@ -26,7 +26,8 @@ add_library(drax_cli_text STATIC ${DRAX_CLI_TEXT_SOURCES} drax-cli/bench/histogr
 target_link_libraries(drax_cli_text PUBLIC drax_options drax_client drax_text PkgConfig::JANSSON)
 
 # The status of all members, for drax-cli and drax-web.
-add_library(drax_survey STATIC survey/survey.c)
+file(GLOB DRAX_SURVEY_SOURCES CONFIGURE_DEPENDS survey/*.c)
+add_library(drax_survey STATIC ${DRAX_SURVEY_SOURCES})
 target_link_libraries(drax_survey PUBLIC drax_cli_text Threads::Threads)
 
 # drax-cli: stands on include/ alone, and on ZeroMQ for the context that the connections of bench share; on
