@@ -4,7 +4,6 @@
 #include "cli/drax-cli/doctor/doctor.h"
 #include "cli/drax-cli/text/words.h"
 
-#define BACKUP_STALE_H 36
 /* A leader counts as distant if its quorum round-trip time is at least twice another voter's, plus
  * this margin. */
 #define DISTANT_MARGIN_MS 30
@@ -93,15 +92,6 @@ static void rescue_add(doctor_t *self, const json_t *member) {
         self->incomplete = true;
 }
 
-static void backup_judge(doctor_t *self) {
-    long long age_h = (self->now_s - survey_number(self->backup, "time")) / 3600;
-    if (self->backup && age_h >= BACKUP_STALE_H)
-        doctor_find(self, "backup", NULL,
-                    "the last backup is %lld hours old (%s on %s). Check journalctl -u drax-backup "
-                    "for the cause, or run drax-cli backup DIR",
-                    age_h, survey_text(self->backup, "file"), survey_text(self->backup, "host"));
-}
-
 void doctor_judge(doctor_t *self) {
     summary_t summary = summary_make(self->report);
     bool lost = !summary.has_leader && 2 * summary.answering <= summary.voters;
@@ -131,7 +121,6 @@ void doctor_judge(doctor_t *self) {
                     "all nodes run the new release, but its new features are still off. When you "
                     "are sure that you will not downgrade, run drax-cli upgrade finish");
     distance_judge(self);
-    backup_judge(self);
     if (lost && summary.newest)
         rescue_add(self, summary.newest);
 }
