@@ -31,6 +31,8 @@ struct state_staging {
     uint64_t history_lost; /* the first revision of the last record that did not come; 0: all did */
     config_t config; /* of the cluster that it is to be the beginning of; count 0: it stays */
     uint64_t skip;   /* then: how much higher its revision goes on */
+    state_staging_visit_fn *visit; /* NULL: none */
+    void *visit_hint;
 };
 
 /* A snapshot that is only checked is kept nowhere. */
@@ -128,7 +130,10 @@ static int pairs_take(state_staging_t *self, kv_batch_t *batch, slice_t rest) {
         rest = (slice_t){at, rest.size - 8};
         if (key_size > rest.size || value_size > rest.size - key_size)
             return DRAX_ECORRUPT;
-        rc = pair_take(self, batch, (slice_t){at, key_size}, (slice_t){at + key_size, value_size});
+        slice_t key = {at, key_size}, value = {at + key_size, value_size};
+        rc = pair_take(self, batch, key, value);
+        if (rc == 0 && self->visit)
+            rc = self->visit(self->visit_hint, key, value);
         rest = (slice_t){at + key_size + value_size, rest.size - key_size - value_size};
     }
     return rc;
@@ -227,6 +232,11 @@ int state_staging_open(state_staging_t **out, kv_t **kv) {
         kv_close(kv);
     }
     return rc;
+}
+
+void state_staging_visit(state_staging_t *self, state_staging_visit_fn *visit, void *hint) {
+    self->visit = visit;
+    self->visit_hint = hint;
 }
 
 void state_staging_refound(state_staging_t *self, const config_t *config, uint64_t skip) {

@@ -44,7 +44,7 @@ typedef struct state_applied {
         last_boot; /* the greatest boot of that node's gateways so far, this block's included */
     const buffer_t *results;
     bool changed; /* keys: state_changes tells which */
-    bool access_changed; /* a user */
+    bool access_changed; /* a user was changed, or authentication was enabled */
     /* What requests that waited came to, of whatever gateways: elements of a batch, as many as
      * settled_count, each with the waiter's number as its token; no bytes: not known any more. */
     const buffer_t *settled;
@@ -268,6 +268,10 @@ typedef struct state_staging state_staging_t;
 int state_staging_open(state_staging_t **out, kv_t **kv);
 /* Whether a chunk says that it is the last one; whatever else is in it is not looked at. */
 bool state_chunk_last(slice_t chunk);
+/* Calls `visit` for each valid pair of the chunks that are added from now on (record.h). If it
+ * returns an error, state_staging_add fails with it. */
+typedef int state_staging_visit_fn(void *hint, slice_t key, slice_t value);
+void state_staging_visit(state_staging_t *self, state_staging_visit_fn *visit, void *hint);
 int state_staging_add(state_staging_t *self, uint64_t chunk, slice_t bytes, bool last);
 /* Before it is finished: the snapshot is to be the beginning of another cluster, of `config`'s
  * members. Its revision, and the numbers of leases, locks and waiters, go on `skip` higher; unless
