@@ -217,6 +217,10 @@ ProtobufCMessage *jsonpb_decode(const ProtobufCMessageDescriptor *type, slice_t 
                                 arena_t *arena, problem_t *problem) {
     json_error_t error;
     json_t *object = json_loadb((const char *) text.data, text.size, 0, &error);
+    if (!object && !error.text[0]) { /* jansson sets no text when it runs out of memory */
+        problem_set(problem, GRPC_RESOURCE_EXHAUSTED, "drax: out of memory");
+        return NULL;
+    }
     if (!object) {
         problem_set(problem, GRPC_INVALID_ARGUMENT, "drax: the request is not valid JSON: %s",
                     error.text);
