@@ -14,6 +14,11 @@ int security_open(security_t *out, const settings_t *settings, const log_t *log,
                   size_t detail_size) {
     *out = (security_t){.settings = settings, .log = log};
     int rc = home_keys_open(settings, &out->keys, detail, detail_size);
+    if (rc == 0 && out->keys.node.count && keys_world_readable(settings->key))
+        log_warning(log,
+                    "every user who can reach %s can read the cluster secrets: mount the file "
+                    "with mode 0440",
+                    settings->key);
     out->on = out->keys.node.count && home_keyed(settings->home);
     return rc;
 }

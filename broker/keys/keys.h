@@ -70,15 +70,27 @@ ticket_t keys_ticket(const keys_t *self, const pairs_t *listeners);
 
 /* ---- reading (load.c); these functions return 0 or DRAX_ECONFIG ---- */
 
-/* Refuses a file that anyone other than its owner can access. */
+/* Refuses a file that anyone other than its owner can write. It also refuses one that others can
+ * read, unless it is a mounted secret, whose mode the operator may be unable to change: a file with
+ * mode 0440, or one behind a symbolic link. */
 int keys_load(keys_t *out, const char *path, char *detail, size_t detail_size);
+/* Whether the file's mode lets every user read it. */
+bool keys_world_readable(const char *path);
 /* Also accepts a cluster secret file. */
 int credentials_load(credentials_t *out, const char *path, char *detail, size_t detail_size);
+/* The same for the text of such a file. Messages call it `name`. */
+int credentials_parse(credentials_t *out, const char *text, const char *name, char *detail,
+                      size_t detail_size);
 
-/* ---- writing (save.c); these functions write atomically and durably, or return DRAX_EIO ----
+/* Stops the kernel from writing a core file of this process, until it executes another program.
+ * Excluding only some memory would not do, because ZeroMQ and OpenSSL copy secret keys to the heap.
+ * Call it from main(); a library must not make this decision for its host. */
+void keys_core_files_disable(void);
+
+/* ---- writing (save.c); these functions follow the rules of outfile.h, or return DRAX_EIO ----
  *
  * A new file gets mode 0600, and the result is DRAX_EEXIST if it already exists. A file that is
- * replaced must exist, and keeps its owner and mode.
+ * replaced keeps its owner, group and mode. The path "-" means standard output.
  */
 
 int keys_make(const char *path, char *detail, size_t detail_size);

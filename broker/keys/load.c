@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 
 #include "broker/error.h"
@@ -15,7 +16,7 @@ typedef struct content {
     keys_t keys;
     credentials_t credentials;
     size_t public_count, secret_count;
-    mode_t mode;
+    bool exposed; /* the file's mode is too permissive for cluster secrets */
 } content_t;
 
 /* ---- lines; each function returns NULL, or a description of the problem ---- */
@@ -73,20 +74,44 @@ static const char *line_take(content_t *self, const char *name, const char *valu
 
 /* ---- files ---- */
 
+/* Kubernetes mounts a Secret as a symbolic link to a file of mode 0644 or 0440, and systemd gives a
+ * credential the mode 0440. */
+static bool is_mounted_secret(const char *path, mode_t mode) {
+    struct stat link;
+    return (mode & ACCESSPERMS) == (S_IRUSR | S_IRGRP) ||
+           (lstat(path, &link) == 0 && S_ISLNK(link.st_mode));
+}
+
+static bool is_exposed(const char *path, mode_t mode) {
+    if (mode & (S_IWGRP | S_IWOTH))
+        return true;
+    return (mode & (S_IRWXG | S_IRWXO)) && !is_mounted_secret(path, mode);
+}
+
+/* Modifies `text`. */
+static int content_parse(content_t *self, char *text, const char *name, char *detail,
+                         size_t detail_size) {
+    zpl_t at = {0};
+    at.rest = text;
+    while (zpl_next(&at))
+        at.problem = line_take(self, at.name, at.value);
+    if (at.problem)
+        snprintf(detail, detail_size, "%s:%u: the line %s", name, at.line, at.problem);
+    return at.problem ? DRAX_ECONFIG : 0;
+}
+
 static int content_load(content_t *self, const char *path, char *detail, size_t detail_size) {
     char *text = NULL;
-    const char *unread = zpl_load(path, &text, &self->mode);
-    zpl_t at = {.rest = text};
-    while (!unread && zpl_next(&at))
-        at.problem = line_take(self, at.name, at.value);
+    mode_t mode = 0;
+    const char *unread = zpl_load(path, &text, &mode);
+    if (unread)
+        snprintf(detail, detail_size, "%s: cannot be read: %s", path, unread);
+    int rc = unread ? DRAX_ECONFIG : content_parse(self, text, path, detail, detail_size);
+    self->exposed = is_exposed(path, mode);
     if (text)
         explicit_bzero(text, LIMIT_CONFIG_BYTES);
     free(text);
-    if (unread)
-        snprintf(detail, detail_size, "%s: cannot be read: %s", path, unread);
-    else if (at.problem)
-        snprintf(detail, detail_size, "%s:%u: the line %s", path, at.line, at.problem);
-    return unread || at.problem ? DRAX_ECONFIG : 0;
+    return rc;
 }
 
 static const char *keys_problem(const content_t *self) {
@@ -95,7 +120,7 @@ static const char *keys_problem(const content_t *self) {
                "new)";
     if (!self->keys.node.count || !self->keys.server.count)
         return "a cluster secret file needs a 'node' line and a 'server' line (drax-cli key new)";
-    if (self->mode & (S_IRWXG | S_IRWXO))
+    if (self->exposed)
         return "users other than its owner can read or write this file: run chmod 600 on it";
     return NULL;
 }
@@ -124,18 +149,43 @@ int keys_load(keys_t *out, const char *path, char *detail, size_t detail_size) {
     return rc;
 }
 
-int credentials_load(credentials_t *out, const char *path, char *detail, size_t detail_size) {
-    content_t content = {0};
-    int rc = content_load(&content, path, detail, detail_size);
-    bool of_node = content.keys.node.count || content.keys.server.count;
-    if (rc == 0)
-        rc = problem_report(of_node ? keys_problem(&content) : credentials_problem(&content), path,
+bool keys_world_readable(const char *path) {
+    struct stat status;
+    return stat(path, &status) == 0 && (status.st_mode & S_IROTH);
+}
+
+static int credentials_take(credentials_t *out, const content_t *content, const char *name,
+                            char *detail, size_t detail_size) {
+    bool of_node = content->keys.node.count || content->keys.server.count;
+    int rc = problem_report(of_node ? keys_problem(content) : credentials_problem(content), name,
                             detail, detail_size);
     if (rc)
         return rc;
-    *out = content.credentials;
+    *out = content->credentials;
     out->of_node = of_node;
     if (of_node)
-        out->ticket = keys_ticket(&content.keys, &content.keys.server);
+        out->ticket = keys_ticket(&content->keys, &content->keys.server);
     return 0;
+}
+
+int credentials_load(credentials_t *out, const char *path, char *detail, size_t detail_size) {
+    content_t content = {0};
+    int rc = content_load(&content, path, detail, detail_size);
+    return rc ? rc : credentials_take(out, &content, path, detail, detail_size);
+}
+
+int credentials_parse(credentials_t *out, const char *text, const char *name, char *detail,
+                      size_t detail_size) {
+    content_t content = {0};
+    char *copy = strdup(text);
+    if (!copy)
+        return problem_report("out of memory", name, detail, detail_size);
+    int rc = content_parse(&content, copy, name, detail, detail_size);
+    explicit_bzero(copy, strlen(text));
+    free(copy);
+    return rc ? rc : credentials_take(out, &content, name, detail, detail_size);
+}
+
+void keys_core_files_disable(void) {
+    (void) prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); /* cannot fail with these arguments */
 }

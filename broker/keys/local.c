@@ -2,9 +2,11 @@
 #include "broker/keys/local.h"
 
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/un.h>
+#include <unistd.h>
 
 static int endpoint_write(char out[ENDPOINT_BYTES], const char *home, const char *name) {
     if (strlen(home) + strlen("/") + strlen(name) < sizeof((struct sockaddr_un){0}).sun_path) {
@@ -22,4 +24,18 @@ int local_endpoint(char out[ENDPOINT_BYTES], const char *home) {
 
 int proxy_endpoint(char out[ENDPOINT_BYTES], const char *home) {
     return endpoint_write(out, home, PROXY_SOCKET);
+}
+
+static bool home_has(const char *home, const char *name) {
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s", home, name);
+    return access(path, F_OK) == 0;
+}
+
+bool local_home_used(const char *home) {
+    return home_has(home, "run");
+}
+
+bool local_home_encrypted(const char *home) {
+    return home_has(home, LOCAL_KEYED_FILE);
 }

@@ -1,7 +1,9 @@
-/* local.h: the locations of the Unix sockets in the data directory of a node that has a cluster
- * secret file. */
+/* local.h: what a client finds in a node's data directory: the Unix sockets of a node that has a
+ * cluster secret file, and whether the node is encrypted. */
 #ifndef DRAX_BROKER_LOCAL_H
 #define DRAX_BROKER_LOCAL_H
+
+#include <stdbool.h>
 
 #include "broker/address.h"
 
@@ -9,6 +11,8 @@
 #define LOCAL_SOCKET "run/admin.ipc"
 /* On this socket, drax-etcd says for each request on whose behalf it asks. */
 #define PROXY_SOCKET "run/proxy.ipc"
+/* This file exists if the node has encryption and authentication enabled. */
+#define LOCAL_KEYED_FILE "keyed"
 
 /* Each writes its socket's endpoint to `out`. A socket path is limited to 107 bytes, so a longer
  * one is reached through /proc/self/fd and a descriptor of the data directory. Returns that
@@ -17,5 +21,10 @@
  * work. */
 int local_endpoint(char out[ENDPOINT_BYTES], const char *home);
 int proxy_endpoint(char out[ENDPOINT_BYTES], const char *home);
+
+/* Whether a node has ever run in this directory, and whether that node requires encryption. Both
+ * work while the node is down, and are false if the caller may not look into the directory. */
+bool local_home_used(const char *home);
+bool local_home_encrypted(const char *home);
 
 #endif

@@ -22,7 +22,7 @@ const command_t commands_key[] = {
      "FILE",
      "Creates a cluster secret file",
      "Copy the file to every node and start each node with --key FILE. Anyone who can\n"
-     "read the file has full access to the cluster.\n",
+     "read the file has full access to the cluster. A FILE of - means standard output.\n",
      1,
      1,
      {{0}},
