@@ -146,10 +146,24 @@ static void denied_tell(gateway_actor_t *self, watch_t *watch, slice_t why) {
     buffer_free(&outcome);
 }
 
-/* When authentication is enabled, the client port closes its connections. The proxy socket keeps
- * them, so the watches that began there without a login are ended one by one. */
-static void anonymous_watches_end(gateway_actor_t *self) {
+/* Ends a watch without credentials, because authentication was enabled. The client port is about to
+ * close its connections, so a stream there is not told: a client that has credentials reconnects
+ * with them and resumes its watch. The proxy socket keeps its connections. */
+static void anonymous_watch_end(gateway_actor_t *self, watch_t *watch) {
     static const char why[] = SENDER_NO_LOGIN_TEXT;
+    if (watch->envelope->connection == CONNECTION_PROXY) {
+        denied_tell(self, watch, (slice_t){(const uint8_t *) why, sizeof why - 1});
+        return;
+    }
+    buffer_t outcome = {0};
+    rpc_failure(&outcome, RPC_UNAVAILABLE, RPC_KEYS_ON_TEXT);
+    gateway_watch_end(self, watch, &outcome);
+    buffer_free(&outcome);
+}
+
+/* Ends the watches on the proxy socket that began without a login, also those that ask storage for
+ * nothing because they have no credit. */
+static void anonymous_watches_end(gateway_actor_t *self) {
     bool before = self->watch.logins_required;
     self->watch.logins_required = gateway_requires_logins(self);
     if (before || !self->watch.logins_required)
@@ -160,7 +174,7 @@ static void anonymous_watches_end(gateway_actor_t *self) {
         if (!gateway_proxy_lacks_login(self, watch->envelope))
             continue;
         watch->next = gateway_watch_next(self, watch);
-        denied_tell(self, watch, (slice_t){(const uint8_t *) why, sizeof why - 1});
+        anonymous_watch_end(self, watch);
     }
 }
 
@@ -229,13 +243,19 @@ static void group_visit(void *hint, watch_group_t *group) {
         group->events.failed = true;
 }
 
+/* A user's rights can be revoked, and a client without credentials loses all with `key on`. */
+static bool may_lose_access(const gateway_actor_t *self, const watch_t *watch) {
+    sender_kind_t kind = watch->envelope->sender.kind;
+    return kind == SENDER_USER || (kind == SENDER_ANYBODY && self->options.keys->file);
+}
+
 /* Storage is at `revision`, and what lies between is not told: those that it may concern ask. So do
- * those of users, whose rights may be others now. */
+ * those whose rights may be others now, because storage checks them with each question. */
 static void live_jump(gateway_actor_t *self, uint64_t revision) {
     for (watch_t *watch = watches_first(self->watch.table); watch;
          watch = watches_next(self->watch.table, watch)) {
         watch->next = gateway_watch_next(self, watch);
-        bool ahead = watch->next > revision && watch->envelope->sender.kind != SENDER_USER;
+        bool ahead = watch->next > revision && !may_lose_access(self, watch);
         watches_state_set(self->watch.table, watch,
                           ahead && !watch->asked && !watch->queued && !watch->view ? WATCH_LIVE
                                                                                    : WATCH_BEHIND);
@@ -298,6 +318,10 @@ static void pairs_take(gateway_actor_t *self, watch_t *watch, const past_answer_
 
 static void past_take(gateway_actor_t *self, watch_t *watch, const past_answer_t *answer) {
     watch->asked = false;
+    if (answer->denied.size && watch->envelope->sender.kind == SENDER_ANYBODY) {
+        anonymous_watch_end(self, watch);
+        return;
+    }
     if (answer->denied.size) {
         denied_tell(self, watch, answer->denied);
         return;

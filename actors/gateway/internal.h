@@ -202,6 +202,7 @@ struct gateway_actor {
     config_t members;           /* likewise */
     uint64_t raft_ms;
     bool raft_known;
+    bool key_on_done; /* raft has reported that a key_on is committed */
     bool dated; /* blocks tell when they were taken */
     bool store_known;
     uint64_t revision, applied, digest; /* as last told by storage */
@@ -389,6 +390,9 @@ void gateway_local_answer(gateway_actor_t *self, uint64_t token);
 /* Answers those that waited, once raft and storage have told what there is to tell. */
 void gateway_local_turn(gateway_actor_t *self);
 bool gateway_node_known(const gateway_actor_t *self);
+/* Whether the response to ping, status or key_on must wait, because the node is starting or has not
+ * yet switched its client port to encryption. */
+bool gateway_local_waits(const gateway_actor_t *self, const sender_t *asker);
 void gateway_admin(gateway_actor_t *self, uint64_t token, const request_t *request);
 void gateway_admin_result(gateway_actor_t *self, const message_t *message);
 

@@ -107,6 +107,20 @@ bool gateway_node_known(const gateway_actor_t *self) {
     return self->raft_known && self->store_known;
 }
 
+/* Whether the cluster has enabled authentication, but the client port is still unencrypted. That
+ * lasts a fraction of a second (actors/life/security.h). */
+static bool port_switching(const gateway_actor_t *self) {
+    const config_t *members = &self->members;
+    bool committed = members->index <= self->raft.commit || members->index <= self->applied;
+    return (self->key_on_done || (members->keyed && committed)) && self->options.keys->file &&
+           !self->options.keys->on;
+}
+
+/* A client of the port cannot wait for the switch, because that closes its connection. */
+bool gateway_local_waits(const gateway_actor_t *self, const sender_t *asker) {
+    return !gateway_node_known(self) || (asker->kind == SENDER_LOCAL && port_switching(self));
+}
+
 void gateway_local_turn(gateway_actor_t *self) {
     if (!gateway_node_known(self))
         return;
@@ -114,7 +128,8 @@ void gateway_local_turn(gateway_actor_t *self) {
     for (pending_t *pending = pendings_oldest(self->pendings);
          pending && pendings_count_kind(self->pendings, PENDING_LOCAL); pending = next) {
         next = pendings_newer(self->pendings, pending);
-        if (pending->kind == PENDING_LOCAL)
+        if (pending->kind == PENDING_LOCAL &&
+            !gateway_local_waits(self, &pending->envelope->sender))
             gateway_local_answer(self, pendings_token(self->pendings, pending));
     }
 }
@@ -147,9 +162,12 @@ typedef void local_handler_t(const gateway_actor_t *self, const sender_t *asker,
 void gateway_local(gateway_actor_t *self, method_t method, const sender_t *asker,
                    buffer_t *outcome) {
     static local_handler_t *const handlers[METHOD_END] = {METHODS_LOCAL(HANDLER)};
-    assert(handlers[method]);
+    assert(handlers[method] || method == METHOD_KEY_ON);
     rpc_success(outcome);
-    handlers[method](self, asker, outcome);
+    if (method == METHOD_KEY_ON) /* it was committed, and has only waited for the port */
+        pack_map(outcome, 0);
+    else
+        handlers[method](self, asker, outcome);
 }
 
 /* ---- membership ---- */
@@ -248,11 +266,16 @@ static void admin_fail(gateway_actor_t *self, uint64_t token, const message_t *r
 
 void gateway_admin_result(gateway_actor_t *self, const message_t *message) {
     const message_admin_t *admin = &message->admin;
-    const pending_t *pending = pendings_find(self->pendings, admin->token);
+    pending_t *pending = pendings_find(self->pendings, admin->token);
     if (!pending || pending->kind != PENDING_ADMIN)
         return;
     if (admin->code) {
         admin_fail(self, admin->token, message);
+        return;
+    }
+    if (admin->op == ADMIN_KEY_ON) {
+        self->key_on_done = true;
+        pendings_turn_into(self->pendings, pending, PENDING_LOCAL);
         return;
     }
     buffer_t outcome = {0};
@@ -260,8 +283,6 @@ void gateway_admin_result(gateway_actor_t *self, const message_t *message) {
     if (admin->op == ADMIN_TRANSFER) {
         pack_map(&outcome, 1);
         pack_id(&outcome, "leader", admin->leader);
-    } else if (admin->op == ADMIN_KEY_ON) {
-        pack_map(&outcome, 0);
     } else if (admin->op == ADMIN_UPGRADE) {
         pack_map(&outcome, 1);
         pack_named(&outcome, "level", message_config(message)->level);

@@ -2,8 +2,9 @@
  * subscribed, and past ones when it asks (past.h).
  *
  * Invariant: CHANGES of one subscription follow each other without a gap; where one would be (a
- * snapshot was installed), an empty one says where storage is now. So it does when users changed,
- * and when the gateway has no room for the changes: its watches then ask at their own pace.
+ * snapshot was installed), an empty one says where storage is now. So it does when users changed or
+ * authentication was enabled, and when the gateway has no room for the changes: its watches then
+ * ask at their own pace.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -198,7 +199,7 @@ int storage_history_answer(storage_actor_t *self, const request_t *request, buff
 static int question_serve(storage_actor_t *self, const past_question_t *question,
                           refusal_t *refusal, past_answer_t *out, uint64_t now_ms) {
     const request_t request = filter_request(&question->filter, &question->sender);
-    int rc = request.sender.kind == SENDER_USER ? storage_admit(self, &request, refusal) : 0;
+    int rc = storage_admit(self, &request, refusal);
     if (rc == STATE_REFUSED)
         out->denied = (slice_t){(const uint8_t *) refusal->text, strlen(refusal->text)};
     if (rc)

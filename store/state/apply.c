@@ -108,6 +108,7 @@ static int entry_apply(state_t *self, const entry_t *entry, state_applied_t *out
         return 0;
     case ENTRY_CONFIG:
         if (entry->config) {
+            out->access_changed = entry->config->keyed && !self->meta.config.keyed;
             self->meta.config = *entry->config;
             self->meta.config.index = entry->index;
         }
