@@ -449,6 +449,8 @@ static bool *flag_find(option_t option, request_t *request) {
         return &request->admin;
     case OPTION_COMPACT:
         return &request->compact;
+    case OPTION_BACKUP:
+        return &request->backup;
     case OPTION_FULL:
         return &request->full;
     case OPTION_WHOLE:

@@ -75,6 +75,7 @@ typedef uint64_t option_t;
 #define OPTION_WRITE_PREFIX (UINT64_C(1) << 34)
 #define OPTION_COMPACT (UINT64_C(1) << 35)
 #define OPTION_ALIAS (UINT64_C(1) << 36)
+#define OPTION_BACKUP (UINT64_C(1) << 37)
 
 #define OPTIONS_NONE 0
 #define OPTIONS_WATCH                                                                              \
@@ -82,14 +83,14 @@ typedef uint64_t option_t;
 #define OPTIONS_ONCE (OPTION_CLIENT | OPTION_SEQ)
 #define OPTIONS_USER                                                                               \
     (OPTIONS_ONCE | OPTION_ADMIN | OPTION_KEYS | OPTION_READ | OPTION_WRITE | OPTION_READ_PREFIX | \
-     OPTION_WRITE_PREFIX | OPTION_COMPACT)
+     OPTION_WRITE_PREFIX | OPTION_COMPACT | OPTION_BACKUP)
 #define OPTIONS_WRITE (OPTIONS_ONCE | OPTION_FENCE)
 #define OPTIONS_PUT (OPTIONS_WRITE | OPTION_TTL_MS | OPTION_LEASE)
 /* The options that need cluster version 2. */
 #define OPTIONS_VERSION_2                                                                          \
     (OPTION_FULL | OPTION_WHOLE | OPTION_SHALLOW | OPTION_PREVIOUS | OPTION_KEEP_VALUE |           \
      OPTION_KEEP_LEASE | OPTION_WITH_KEYS | OPTION_REVISION | OPTION_PAIRS | OPTION_CREDIT |       \
-     OPTION_READ_PREFIX | OPTION_WRITE_PREFIX | OPTION_COMPACT | OPTION_ALIAS)
+     OPTION_READ_PREFIX | OPTION_WRITE_PREFIX | OPTION_COMPACT | OPTION_ALIAS | OPTION_BACKUP)
 
 typedef struct method_spec {
     const char *name;

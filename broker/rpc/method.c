@@ -81,7 +81,7 @@ static const struct {
     {"revision", OPTION_REVISION},     {"pairs", OPTION_PAIRS},
     {"credit", OPTION_CREDIT},         {"read_prefix", OPTION_READ_PREFIX},
     {"compact", OPTION_COMPACT},       {"write_prefix", OPTION_WRITE_PREFIX},
-    {"alias", OPTION_ALIAS},
+    {"alias", OPTION_ALIAS},           {"backup", OPTION_BACKUP},
 };
 /* clang-format on */
 

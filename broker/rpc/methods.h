@@ -112,7 +112,7 @@
 /* Reads that need more than the state, for example the log. The handler is a storage_handler_t
  * (actors/storage/query.c). */
 #define METHODS_STORAGE_READ(ROW)                                                                  \
-  ROW(21, SNAPSHOT, "snapshot", snapshot_answer, 0, ADMIN, NO_TXN, POINT,                          \
+  ROW(21, SNAPSHOT, "snapshot", snapshot_answer, 0, BACKUP, NO_TXN, POINT,                         \
       (PARAM_SNAPSHOT, PARAM_CHUNK), OPTIONS_NONE)                                                 \
   ROW(30, HISTORY, "history", storage_history_answer, 0, READ_KEY, NO_TXN, SCAN,                   \
       (PARAM_KEY), OPTION_FROM)                                                                    \

@@ -50,6 +50,7 @@ typedef enum {
     METHOD_RIGHT_WRITE_RANGE,
     METHOD_RIGHT_OWN_LEASE, /* the request's lease belongs to the user */
     METHOD_RIGHT_COMPACT,   /* the right to compact the history */
+    METHOD_RIGHT_BACKUP,    /* the right to take backups */
     METHOD_RIGHT_OPERATIONS /* the rights for all compares and operations of the transaction */
 } method_right_t;
 
@@ -152,6 +153,7 @@ typedef struct request {
     slice_t public_keys, read, write;  /* users: each a list of strings, checked; size 0: none */
     slice_t read_prefix, write_prefix; /* users: likewise */
     bool compact;                      /* users: the right to compact */
+    bool backup;                       /* users: the right to take backups */
     slice_t as;                        /* a read with no more than this user may; size 0: none */
     sender_t sender;                   /* from command_decode */
 } request_t;

@@ -5,7 +5,8 @@
 
 #define HEAD_BYTES 10u
 
-enum { USER_ADMIN = 1, USER_COMPACT = 2, USER_FLAGS = USER_ADMIN | USER_COMPACT };
+enum { USER_ADMIN = 1, USER_COMPACT = 2, USER_BACKUP = 4 };
+enum { USER_FLAGS = USER_ADMIN | USER_COMPACT | USER_BACKUP };
 enum { RIGHT_WRITE = 1, RIGHT_PREFIX = 2, RIGHT_FLAGS = RIGHT_WRITE | RIGHT_PREFIX };
 
 /* ---- the record ---- */
@@ -47,6 +48,7 @@ int principal_parse(slice_t key, slice_t value, principal_t *out) {
                          .name = after(key, 1),
                          .admin = value.data[8] & USER_ADMIN,
                          .compact = value.data[8] & USER_COMPACT,
+                         .backup = value.data[8] & USER_BACKUP,
                          .key_count = value.data[9]};
     size_t keys_size = out->key_count * CURVE_KEY_BYTES;
     if (value.size < HEAD_BYTES + keys_size)
@@ -57,7 +59,8 @@ int principal_parse(slice_t key, slice_t value, principal_t *out) {
 
 void principal_write(const principal_t *self, buffer_t *out) {
     assert(self->key_count <= LIMIT_USER_KEYS && self->right_count <= LIMIT_USER_GRANTS);
-    int flags = (self->admin ? USER_ADMIN : 0) | (self->compact ? USER_COMPACT : 0);
+    int flags = (self->admin ? USER_ADMIN : 0) | (self->compact ? USER_COMPACT : 0) |
+                (self->backup ? USER_BACKUP : 0);
     uint8_t head[HEAD_BYTES] = {[8] = (uint8_t) flags, [9] = (uint8_t) self->key_count};
     be64_write(head, self->id);
     buffer_append(out, head, sizeof head);
@@ -121,9 +124,17 @@ bool reach_within(const reach_t *self, const right_t *right) {
     return right->prefix ? prefix_covers(right->path, self) : directory_covers(right->path, self);
 }
 
-bool principal_may(const principal_t *self, const reach_t *reach, bool write) {
+const right_t *principal_grant_find(const principal_t *self, const reach_t *reach, bool write) {
+    static const right_t backup = {
+        .path = {(const uint8_t *) PRINCIPAL_BACKUP_PREFIX, sizeof PRINCIPAL_BACKUP_PREFIX - 1},
+        .write = true,
+        .prefix = true};
     for (size_t i = 0; i < self->right_count; i++)
         if ((self->rights[i].write || !write) && reach_within(reach, &self->rights[i]))
-            return true;
-    return self->admin;
+            return &self->rights[i];
+    return self->backup && reach_within(reach, &backup) ? &backup : NULL;
+}
+
+bool principal_may(const principal_t *self, const reach_t *reach, bool write) {
+    return self->admin || principal_grant_find(self, reach, write);
 }

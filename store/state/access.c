@@ -145,6 +145,7 @@ static why_t give(principal_t *self, principals_t *all, const request_t *request
                                   {request->read_prefix, false, true}};
     self->admin |= request->admin;
     self->compact |= request->compact;
+    self->backup |= request->backup;
     why_t why = keys_give(self, all, request->public_keys);
     for (size_t i = 0; !why && i < sizeof lists / sizeof *lists; i++)
         why = rights_give(self, lists[i]);
@@ -166,8 +167,9 @@ static why_t take(principal_t *self, const request_t *request) {
     const principal_t before = *self;
     self->admin &= !request->admin;
     self->compact &= !request->compact;
+    self->backup &= !request->backup;
     why_t why = keys_take(self, request->public_keys);
-    if (!why && request->compact && self->admin)
+    if (!why && (request->compact || request->backup) && self->admin)
         why = STILL_ADMIN_TEXT;
     if (!why)
         why = access_take(self, &before, request->read, request->read_prefix, false);
@@ -215,10 +217,10 @@ static void words_add(char line[STATE_LINE_BYTES], const char *name, slice_t lis
 static void audit(state_t *self, const request_t *request) {
     char line[STATE_LINE_BYTES];
     slice_t by = self->author->name.size ? self->author->name : (slice_t){(const uint8_t *) "-", 1};
-    snprintf(line, sizeof line, "%s by=%.*s user=%.*s%s%s", method_name(request->method),
+    snprintf(line, sizeof line, "%s by=%.*s user=%.*s%s%s%s", method_name(request->method),
              (int) by.size, (const char *) by.data, (int) request->key.size,
              (const char *) request->key.data, request->admin ? " admin" : "",
-             request->compact ? " compact" : "");
+             request->compact ? " compact" : "", request->backup ? " backup" : "");
     words_add(line, "write", request->write);
     words_add(line, "read", request->read);
     words_add(line, "write_prefix", request->write_prefix);

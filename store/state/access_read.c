@@ -1,10 +1,10 @@
 /* access_read.c: the methods that report users: whoami, user_get and user_list.
  *
- *   user  = {name, admin, compact?, keys: [digits ...], grants: [grant ...]}
+ *   user  = {name, admin, compact?, backup?, keys: [digits ...], grants: [grant ...]}
  *   grant = {directory | prefix, right: "read" | "write"}
  *
- * `compact` is left out unless it is true, because a stored response must be the same as in earlier
- * releases.
+ * `compact` and `backup` are left out unless they are true, because a stored response must be the
+ * same as in earlier releases.
  */
 #include "store/state/internal.h"
 
@@ -20,7 +20,7 @@ static void right_pack(buffer_t *out, const right_t *right) {
 }
 
 void access_pack(buffer_t *out, const principal_t *principal) {
-    pack_map(out, 4u + principal->compact);
+    pack_map(out, 4u + principal->compact + principal->backup);
     pack_str(out, "name");
     if (principal->name.size)
         pack_key(out, principal->name.data, principal->name.size);
@@ -30,6 +30,10 @@ void access_pack(buffer_t *out, const principal_t *principal) {
     pack_bool(out, principal->admin);
     if (principal->compact) {
         pack_str(out, "compact");
+        pack_bool(out, true);
+    }
+    if (principal->backup) {
+        pack_str(out, "backup");
         pack_bool(out, true);
     }
     pack_str(out, "keys");

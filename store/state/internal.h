@@ -13,6 +13,7 @@
  *   user.c             users' keys and what follows from them: digest, counts, expiries
  *   session.c          exactly once;  answers.c   the answers kept for it
  *   rights.c           who may do what;  owned.c   whose a session is
+ *   lease_rights.c     whether a user may write all keys of a lease
  *   access.c           the methods about users;  access_read.c;  principals.c   users in memory
  *   history.c    what changed, for watches;  history_read.c   reading it;  compact.c   its floor
  *   expiry.c           what is due
@@ -282,12 +283,15 @@ typedef int write_handler_t(state_t *self, const request_t *request, outcome_t *
 typedef int read_handler_t(state_t *self, const request_t *request, uint64_t time_ms,
                            buffer_t *out);
 
-/* ---- users (rights.c, access.c, access_read.c, owned.c) ---- */
+/* ---- users (rights.c, lease_rights.c, access.c, access_read.c, owned.c) ---- */
 
 #define ACCESS_NOBODY_TEXT "there is no such user"
 
 /* As state_admit. `who` NULL: no user has the sender's key. */
 int rights_check(state_t *self, const principal_t *who, const request_t *request, refusal_t *out);
+/* Finds out whether the grants of `who` allow it to write every key of the lease. The work depends
+ * on the number of grants, not of keys. Returns 0, or an error of the kv store. */
+int lease_keys_writable(state_t *self, const principal_t *who, uint64_t lease, bool *out);
 write_handler_t user_add_apply, user_grant_apply, user_revoke_apply, user_rekey_apply,
     user_remove_apply;
 read_handler_t whoami_answer, user_get_answer, user_list_answer;

@@ -17,6 +17,16 @@
 
 static int lock_take(state_t *self, slice_t key, const grant_t *grant, uint64_t *token);
 
+/* A transaction that releases a lock may hand it on to another user. The fence of that new grant
+ * could not be checked in advance (rights.c), so it does not hold within that transaction. */
+static int new_grant_guard(state_t *self, uint64_t token, rpc_code_t *code) {
+    lease_use_t use;
+    int rc = lease_load(self, token, &use);
+    if (rc == 0 && !principal_owns(self->author, &use.lease))
+        *code = RPC_LOCK_LOST;
+    return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
+}
+
 int write_guard(state_t *self, const request_t *request, rpc_code_t *code) {
     user_t user;
     if (!request->has_fence)
@@ -25,6 +35,8 @@ int write_guard(state_t *self, const request_t *request, rpc_code_t *code) {
     if (rc == 0 &&
         (!user.exists || !user.record.locked || user.record.lease != request->fence_token))
         *code = RPC_LOCK_LOST;
+    else if (rc == 0 && state_bounded(self) && user.record.index == self->change_revision)
+        rc = new_grant_guard(self, request->fence_token, code);
     return rc;
 }
 

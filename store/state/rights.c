@@ -13,6 +13,7 @@
 
 #include "broker/log.h"
 #include "store/state/internal.h"
+#include "store/state/span.h"
 
 #define SHOWN_BYTES 100u /* of a key */
 
@@ -22,6 +23,7 @@ typedef struct check {
     const principal_t *who;
     method_t method;
     refusal_t *refusal;
+    const request_t *whole; /* the request, or the transaction whose part is being checked */
 } check_t;
 
 static int refuse(const check_t *self, const char *what, const char *why) {
@@ -79,6 +81,20 @@ static int lock_check(const check_t *self, uint64_t lease) {
     return key_check(self, lock.key, true);
 }
 
+/* Renewing a lease keeps its keys alive, and ending it deletes them. So from cluster version 2 on,
+ * both need the right to write all of them. The caller has checked the key of a lock. */
+static int lease_keys_check(const check_t *self, const lease_use_t *use) {
+    char shown[SHOWN_BYTES];
+    bool writable;
+    if (!state_bounded(self->state) || use->lease.keys <= (use->lease.lock ? 1u : 0u))
+        return 0;
+    int rc = lease_keys_writable(self->state, self->who, use->id, &writable);
+    if (rc || writable)
+        return rc;
+    snprintf(shown, sizeof shown, "with lease %llu", (unsigned long long) use->id);
+    return refuse(self, shown, "it has a key that no grant to write covers");
+}
+
 /* A lease that does not exist passes, because the method itself reports LEASE_NOT_FOUND. */
 static int lease_check(const check_t *self, const request_t *request) {
     lease_use_t use;
@@ -86,10 +102,69 @@ static int lease_check(const check_t *self, const request_t *request) {
     int rc = lease_find(self->state, request, &use);
     if (rc)
         return rc == DRAX_ENOTFOUND ? 0 : rc;
-    if (principal_owns(self->who, &use.lease))
-        return use.lease.lock ? lock_check(self, use.id) : 0;
-    snprintf(shown, sizeof shown, "with lease %llu", (unsigned long long) use.id);
-    return refuse(self, shown, "it is another user's");
+    if (!principal_owns(self->who, &use.lease)) {
+        snprintf(shown, sizeof shown, "with lease %llu", (unsigned long long) use.id);
+        return refuse(self, shown, "it is another user's");
+    }
+    rc = use.lease.lock ? lock_check(self, use.id) : 0;
+    bool affects_keys =
+        request->method == METHOD_LEASE_KEEPALIVE || request->method == METHOD_LEASE_REVOKE;
+    return rc == 0 && affects_keys ? lease_keys_check(self, &use) : rc;
+}
+
+/* ---- locks ---- */
+
+/* Checks a request that releases the lock on `key`, or writes that key. Every reader of the key can
+ * learn the token, so the token does not prove who holds the lock. A token that is not the current
+ * one passes, because the method itself reports LOCK_LOST. */
+static int holder_check(const check_t *self, slice_t key, uint64_t token) {
+    user_t user;
+    lease_use_t use;
+    char shown[SHOWN_BYTES];
+    int rc = user_head_load(self->state, key, &user);
+    if (rc || !user.exists || !user.record.locked || user.record.lease != token)
+        return rc;
+    rc = lease_load(self->state, token, &use);
+    if (rc)
+        return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
+    if (!principal_owns(self->who, &use.lease))
+        return refuse(self, log_escape(shown, sizeof shown, key.data, key.size),
+                      "another user holds this lock");
+    bool releases = self->method != METHOD_PUT && self->method != METHOD_ATOMIC_PUT;
+    return releases ? lease_keys_check(self, &use) : 0;
+}
+
+/* Whether the request puts or deletes this key, if the key exists. */
+static bool writes_key(const request_t *request, slice_t key) {
+    method_right_t right = method_right(request->method);
+    if (request->method == METHOD_LOCK || request->method == METHOD_UNLOCK)
+        return false;
+    if (right == METHOD_RIGHT_WRITE_KEY || (right == METHOD_RIGHT_WRITE_RANGE && request->single))
+        return kv_key_compare(request->key, key) == 0;
+    deletion_t deletion;
+    if (!request_deletion(request, &deletion) || deletion.lease)
+        return false;
+    span_t span;
+    record_key_t stored;
+    span_of_deletion(&span, &deletion);
+    record_key_user(&stored, key);
+    return span_has(&span, record_key(&stored));
+}
+
+/* Checks `request` against the fence that `fenced` carries. Any reader of a lock may use its fence
+ * to write other keys. */
+static int fence_check(const check_t *self, const request_t *request, const request_t *fenced) {
+    if (!fenced->has_fence || !writes_key(request, fenced->fence_key))
+        return 0;
+    return holder_check(self, fenced->fence_key, fenced->fence_token);
+}
+
+/* An operation has both its own fence and that of its transaction. */
+static int locks_check(const check_t *self, const request_t *request) {
+    if (request->method == METHOD_UNLOCK)
+        return holder_check(self, request->key, request->token);
+    int rc = fence_check(self, request, request);
+    return rc == 0 && request != self->whole ? fence_check(self, request, self->whole) : rc;
 }
 
 /* ---- requests ---- */
@@ -114,6 +189,8 @@ static int method_check(const check_t *self, const request_t *request) {
         return range_check(self, request, true);
     case METHOD_RIGHT_COMPACT:
         return self->who->compact ? 0 : refuse(self, "", "that needs the right to compact");
+    case METHOD_RIGHT_BACKUP:
+        return self->who->backup ? 0 : refuse(self, "", "that needs the right to take backups");
     case METHOD_RIGHT_ADMIN:
         break;
     }
@@ -126,6 +203,8 @@ static int request_check(check_t *self, const request_t *request) {
     int rc = method_check(self, request);
     if (rc == 0 && request->has_fence)
         rc = key_check(self, request->fence_key, false);
+    if (rc == 0 && state_bounded(self->state))
+        rc = locks_check(self, request);
     return rc == 0 && request->lease ? lease_check(self, request) : rc;
 }
 
@@ -161,7 +240,7 @@ int rights_check(state_t *self, const principal_t *who, const request_t *request
     }
     if (who->admin)
         return 0;
-    check_t check = {.state = self, .who = who, .refusal = out};
+    check_t check = {.state = self, .who = who, .refusal = out, .whole = request};
     int rc = request_check(&check, request);
     bool has_operations = method_right(request->method) == METHOD_RIGHT_OPERATIONS;
     return rc == 0 && has_operations ? txn_visit(request, part_check, &check) : rc;
@@ -171,7 +250,7 @@ int rights_check(state_t *self, const principal_t *who, const request_t *request
 static int as_check(state_t *self, const principal_t *who, const request_t *request,
                     refusal_t *out) {
     if (!who->admin)
-        return refuse(&(check_t){self, who, request->method, out}, "as another user",
+        return refuse(&(check_t){self, who, request->method, out, request}, "as another user",
                       "that is for administrators");
     const principal_t *other = principals_named(&self->principals, request->as);
     return rights_check(self, other ? other : &(principal_t){.name = request->as}, request, out);

@@ -76,9 +76,10 @@ static uint64_t strings_hash(slice_t list, uint64_t hash) {
 static uint64_t access_hash(const request_t *request, uint64_t hash) {
     hash = strings_hash(request->public_keys, hash + request->admin);
     hash = strings_hash(request->write, strings_hash(request->read, hash));
-    if (!request->compact && !request->read_prefix.size && !request->write_prefix.size)
+    uint64_t flags = (uint64_t) request->compact | (uint64_t) request->backup << 1;
+    if (!flags && !request->read_prefix.size && !request->write_prefix.size)
         return hash; /* as in cluster version 1 */
-    hash = strings_hash(request->read_prefix, hash + request->compact);
+    hash = strings_hash(request->read_prefix, hash + flags);
     return strings_hash(request->write_prefix, hash);
 }
 

@@ -248,6 +248,18 @@ class OpenStreams(EtcdTestCase):
         self.admin.put(b"public/k")
         self.assertEqual(self.watch.events(1)[0].kv.key, b"public/k")
 
+    def test_a_lease_needs_the_right_to_write_its_keys(self) -> None:
+        user = self.server.user_add("leaser", write=["leaser"])
+        client = UserClient(self, self.server, cert_of=user)
+        lease = client.grant()
+        client.put(b"leaser/k", lease=lease)
+        keeper, _ = client.first_response("LeaseKeepAlive", ID=lease)
+        self.server.call("user_revoke", "leaser", write=["leaser"])
+        keeper.send(ID=lease)
+        self.assertEqual(error_of(keeper.next), DENIED)
+        self.assertEqual(error_of(client.call, "LeaseRevoke", ID=lease), DENIED)
+        self.assertEqual(client.call("Range", key=b"leaser/k").count, 1)
+
     def test_a_waiter_that_may_only_read_does_not_get_the_lock(self) -> None:
         self.calls_open("reader")
         self.server.call("user_revoke", "reader", write=["reader"])

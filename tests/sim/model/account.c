@@ -146,8 +146,9 @@ bool accounts_permit(const accounts_t *self, const sender_t *sender, const reque
     if (sender->kind != SENDER_USER)
         return true;
     const rights_t *account = account_find(self, sender);
-    if (!account || method_right(request->method) == METHOD_RIGHT_ADMIN)
-        return false; /* no account is an administrator */
+    method_right_t right = method_right(request->method);
+    if (!account || right == METHOD_RIGHT_ADMIN || right == METHOD_RIGHT_BACKUP)
+        return false; /* no account has these rights */
     if (request->method == METHOD_COMPACT)
         return account->compact;
     for (scope_t scope = 0; scope < SCOPES; scope++)

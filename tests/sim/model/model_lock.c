@@ -18,8 +18,16 @@ static bool held_under(const model_t *self, slice_t name, uint64_t token) {
     return version && version->locked && version->lease == token;
 }
 
+/* Has the command at hand granted this token to another user than its own? */
+static bool handed_to_another(const model_t *self, uint64_t token) {
+    return self->sender.kind == SENDER_USER && model_changed(self) && token > self->leases_before &&
+           model_lease_granted(self, token) &&
+           sender_compare(&self->leases[token - 1].sender, &self->sender) != 0;
+}
+
 rpc_code_t model_fence_check(const model_t *self, const request_t *request) {
     bool lost = request->has_fence && !held_under(self, request->fence_key, request->fence_token);
+    lost = lost || (request->has_fence && handed_to_another(self, request->fence_token));
     return lost ? RPC_LOCK_LOST : RPC_OK;
 }
 

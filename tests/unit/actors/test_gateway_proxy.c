@@ -121,6 +121,7 @@ static void nothing_new_is_proposed_before_cluster_version_2(void **state) {
     static const char *const grants[] = {
         "[0, 1, \"user_grant\", [\"a\", {\"read_prefix\": [\"p\"]}]]",
         "[0, 1, \"user_add\", [\"c\", {\"write_prefix\": [\"p\"]}]]",
+        "[0, 1, \"user_add\", [\"c\", {\"backup\": true}]]",
         "[0, 1, \"user_revoke\", [\"a\", {\"compact\": true}]]"};
     fixture_t *fixture = *state;
     fixture->gateway->options.keys = &keys;

@@ -1,5 +1,5 @@
-/* test_state_rights.c: grants of a prefix, the right to compact, senders that are names, and the
- * rights that the requests of the etcd API need. */
+/* test_state_rights.c: grants of a prefix, the rights to compact and to take backups, the rights
+ * that leases and locks need, senders that are names, and the requests of the etcd API. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -155,6 +155,191 @@ static void compacting_needs_its_own_right(void **state) {
     assert_string_equal(admin(world, "'user_revoke', ['u', {'compact': true}]"), REFUSED);
 }
 
+static void the_right_to_take_backups_gives_nothing_else(void **state) {
+    static const char *const refused[] = {"'get', ['k']",
+                                          "'put', ['.drax/other', '']",
+                                          "'delete_tree', ['.drax']",
+                                          "'list', ['/']",
+                                          "'compact', [1]",
+                                          "'user_list', []",
+                                          "'member_remove', [1]",
+                                          "'lease_list', []"};
+    world_t *world = *state;
+    admin(world, "'user_add', ['writer', {'write': ['/'], 'compact': true}]");
+    assert_false(admits(world, "writer", "'snapshot', [0, 0]"));
+    assert_non_null(
+        strstr(apply(world, NULL, "'user_add', ['u', {'backup': true}]"), "backup: true"));
+    assert_true(admits(world, "u", "'snapshot', [0, 0]"));
+    assert_true(admits(world, "u", "'put', ['.drax/backup', '']"));
+    assert_true(admits(world, "u", "'lock', ['.drax/backup-lock', {'ttl_ms': 1000}]"));
+    for (size_t i = 0; i < COUNT(refused); i++)
+        assert_false(admits(world, "u", refused[i]));
+    assert_null(strstr(apply(world, NULL, "'user_revoke', ['u', {'backup': true}]"), "backup"));
+    assert_false(admits(world, "u", "'snapshot', [0, 0]"));
+    assert_false(admits(world, "u", "'put', ['.drax/backup', '']"));
+}
+
+/* ---- leases and locks do not reach beyond grants ---- */
+
+#define RENEW "'lease_keepalive', [1]"
+
+static void a_lease_needs_the_right_to_write_its_keys(void **state) {
+    world_t *world = *state;
+    admin(world, "'user_add', ['u', {'write': ['a', 'b']}]");
+    apply(world, "u", "'lease_grant', [5000]");
+    apply(world, "u", "'put', ['a/k', '', {'lease': 1}]");
+    apply(world, "u", "'put', ['b/k', '', {'lease': 1}]");
+    admin(world, "'user_revoke', ['u', {'write': ['b']}]");
+    assert_string_equal(apply(world, "u", RENEW), DENIED);
+    assert_string_equal(apply(world, "u", "'lease_revoke', [1]"), DENIED);
+    assert_true(admits(world, "u", "'lease_get', [1]"));
+    assert_string_equal(admin(world, RENEW), "OK");
+    admin(world, "'user_grant', ['u', {'write_prefix': ['b/k']}]");
+    assert_string_equal(code(apply(world, "u", RENEW)), "OK");
+    admin(world, "'put', ['c', '', {'lease': 1}]");
+    assert_string_equal(apply(world, "u", RENEW), DENIED);
+    admin(world, "'put', ['c', '']");
+    assert_string_equal(code(apply(world, "u", "'lease_revoke', [1]")), "OK");
+}
+
+static void a_lease_from_before_authentication_needs_it_too(void **state) {
+    world_t *world = *state;
+    world_level(world, LEVEL_BOUNDS, false);
+    admin(world, "'user_add', ['writer', {'write': ['k']}]");
+    admin(world, "'user_add', ['reader', {'read': ['k']}]");
+    admin(world, "'lease_grant', [5000]");
+    admin(world, "'put', ['k', '', {'lease': 1}]");
+    world_level(world, LEVEL_BOUNDS, true);
+    assert_true(admits(world, "writer", "'lease_revoke', [1]"));
+    assert_false(admits(world, "reader", "'lease_revoke', [1]"));
+}
+
+static void attach(world_t *world, const char *key, const char *options) {
+    char call[64];
+    snprintf(call, sizeof call, "'put', ['%s', '', {%s}]", key, options);
+    assert_string_equal(admin(world, call), "OK");
+}
+
+static void a_key_between_two_grants_is_not_skipped(void **state) {
+    static const char *const inside[] = {"b", "b/x", "d", "dz", "f\xff", "f\xff\xff", "\xff"};
+    static const char *const outside[] = {"a", "b.", "b0", "c", "e", "f", "g", "\xfe"};
+    world_t *world = *state;
+    admin(world, "'user_add', ['u', {'read': ['/'], 'write': ['b'], "
+                 "'write_prefix': ['d', 'f\xff', '\xff']}]");
+    apply(world, "u", "'lease_grant', [5000]");
+    admin(world, "'lease_grant', [5000]");
+    attach(world, "z", "'lease': 2");
+    for (size_t i = 0; i < COUNT(inside); i++)
+        attach(world, inside[i], "'lease': 1");
+    world_flush(world);
+    for (size_t i = 0; i < COUNT(outside); i++) {
+        assert_true(admits(world, "u", RENEW));
+        attach(world, outside[i], "'lease': 1");
+        assert_false(admits(world, "u", RENEW));
+        attach(world, outside[i], "");
+    }
+}
+
+/* Nodes clear the records of such keys at different times, and must still agree. */
+static void keys_that_were_deleted_in_bulk_do_not_count(void **state) {
+    world_t *world = *state;
+    state_bulk_delete_set(world->state, 2);
+    admin(world, "'user_add', ['u', {'write': ['z']}]");
+    apply(world, "u", "'lease_grant', [5000]");
+    attach(world, "z", "'lease': 1");
+    world_fill(world, "gone/", 20, "\"\", {\"lease\": 1}");
+    world_flush(world);
+    assert_false(admits(world, "u", RENEW));
+    admin(world, "'delete_tree', ['gone']");
+    assert_true(world->state->tombstones.count > 0);
+    assert_true(admits(world, "u", RENEW));
+}
+
+static uint64_t renewal_effort(world_t *world) {
+    uint64_t before = state_effort(world->state);
+    assert_true(admits(world, "u", RENEW));
+    return state_effort(world->state) - before;
+}
+
+static void a_renewal_does_not_visit_every_key(void **state) {
+    world_t *world = *state;
+    admin(world, "'user_add', ['u', {'write': ['a']}]");
+    apply(world, "u", "'lease_grant', [5000]");
+    attach(world, "a/first", "'lease': 1");
+    uint64_t of_one_key = renewal_effort(world);
+    world_fill(world, "a/", 2000, "\"\", {\"lease\": 1}");
+    assert_int_equal(renewal_effort(world), of_one_key);
+}
+
+/* These release the lock on l/k, whose token is 1. */
+static const char *const releases[] = {
+    "'unlock', ['l/k', 1]",
+    "'delete', ['l/k', {'fence': ['l/k', 1]}]",
+    "'atomic_delete', ['l/k', 1, {'fence': ['l/k', 1]}]",
+    "'delete_tree', ['l', {'fence': ['l/k', 1]}]",
+    "'txn', [[], [['delete', ['l/k']]], [], {'fence': ['l/k', 1]}]",
+    "'txn', [[], [], [['delete', ['l/k', {'fence': ['l/k', 1]}]]]]"};
+
+static void lock_prepare(world_t *world) {
+    admin(world, "'user_add', ['holder', {'write': ['l', 'own']}]");
+    admin(world, "'user_add', ['other', {'write': ['l']}]");
+    apply(world, "holder", "'lock', ['l/k', {'ttl_ms': 5000}]");
+    apply(world, "holder", "'put', ['own', '', {'lease': 1}]");
+}
+
+static void only_its_holder_releases_a_lock_or_writes_its_key(void **state) {
+    static const char *const writes[] = {
+        "'put', ['l/k', '', {'fence': ['l/k', 1]}]",
+        "'delete_range', ['l/a', 'l/z', {'fence': ['l/k', 1]}]",
+        "'delete_range', ['l/k', false, {'fence': ['l/k', 1]}]",
+        "'txn', [[], [['txn', [[], [['put', ['l/k', '']]], []]]], [], {'fence': ['l/k', 1]}]"};
+    world_t *world = *state;
+    lock_prepare(world);
+    for (size_t i = 0; i < COUNT(releases) + COUNT(writes); i++) {
+        const char *call = i < COUNT(writes) ? writes[i] : releases[i - COUNT(writes)];
+        assert_true(admits(world, "holder", call));
+        assert_string_equal(apply(world, "other", call), DENIED);
+    }
+    assert_true(admits(world, "other", "'put', ['l/data', '', {'fence': ['l/k', 1]}]"));
+    assert_true(admits(world, "other", "'delete_tree', ['l/data', {'fence': ['l/k', 1]}]"));
+    assert_string_equal(apply(world, "other", "'unlock', ['l/k', 2]"), "LOCK_LOST");
+    assert_string_equal(admin(world, releases[0]), "OK");
+}
+
+static void releasing_a_lock_needs_the_right_to_write_its_leases_keys(void **state) {
+    world_t *world = *state;
+    lock_prepare(world);
+    admin(world, "'user_revoke', ['holder', {'write': ['own']}]");
+    for (size_t i = 0; i < COUNT(releases); i++)
+        assert_string_equal(apply(world, "holder", releases[i]), DENIED);
+    assert_string_equal(apply(world, "holder", RENEW), DENIED);
+    assert_true(admits(world, "holder", "'put', ['l/k', '', {'fence': ['l/k', 1]}]"));
+}
+
+static void a_transaction_cannot_use_the_fence_of_the_next_holder(void **state) {
+    world_t *world = *state;
+    lock_prepare(world);
+    assert_string_equal(apply(world, "other", "'lock', ['l/k', {'ttl_ms': 5000}]"), "waits 1");
+    assert_string_equal(apply(world, "holder",
+                              "'txn', [[], [['delete', ['l/k', {'fence': ['l/k', 1]}]], "
+                              "['delete', ['l/k', {'fence': ['l/k', 2]}]]], []]"),
+                        "LOCK_LOST");
+}
+
+static void cluster_version_1_keeps_its_rules_for_leases_and_locks(void **state) {
+    world_t *world = *state;
+    world_level(world, LEVEL_USERS, true);
+    admin(world, "'user_add', ['holder', {'write': ['l', 'own'], 'keys': ['01" ZEROS "']}]");
+    admin(world, "'user_add', ['other', {'write': ['l'], 'keys': ['02" ZEROS "']}]");
+    world->sender = (sender_t){.kind = SENDER_USER, .key = {{1}}};
+    world_apply(world, request("'lock', ['l/k', {'ttl_ms': 5000}]"));
+    world_apply(world, request("'put', ['own', '', {'lease': 1}]"));
+    admin(world, "'user_revoke', ['holder', {'write': ['own']}]");
+    assert_true(admits(world, "holder", RENEW));
+    for (size_t i = 0; i < COUNT(releases); i++)
+        assert_true(admits(world, "other", releases[i]));
+}
+
 /* ---- changing grants ---- */
 
 static void a_revoked_right_is_gone_whichever_grant_gave_it(void **state) {
@@ -242,6 +427,16 @@ int main(void) {
         TEST(each_feature_needs_its_right),
         TEST(a_lease_belongs_to_its_user),
         TEST(compacting_needs_its_own_right),
+        TEST(the_right_to_take_backups_gives_nothing_else),
+        TEST(a_lease_needs_the_right_to_write_its_keys),
+        TEST(a_lease_from_before_authentication_needs_it_too),
+        TEST(a_key_between_two_grants_is_not_skipped),
+        TEST(keys_that_were_deleted_in_bulk_do_not_count),
+        TEST(a_renewal_does_not_visit_every_key),
+        TEST(only_its_holder_releases_a_lock_or_writes_its_key),
+        TEST(releasing_a_lock_needs_the_right_to_write_its_leases_keys),
+        TEST(a_transaction_cannot_use_the_fence_of_the_next_holder),
+        TEST(cluster_version_1_keeps_its_rules_for_leases_and_locks),
         TEST(a_revoked_right_is_gone_whichever_grant_gave_it),
         TEST(a_trailing_slash_is_part_of_a_prefix),
         TEST(a_retry_must_name_the_same_rights),
