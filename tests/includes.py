@@ -28,7 +28,7 @@ SHOWS = {
     "store/overlay": "merge",
     "store/record": "history meta principal record",
     "store/state": "state users",
-    "store/home": "accept claim home keyed restore saved shadow",
+    "store/home": "accept claim contents home keyed restore saved shadow",
     "actors": "actor",
     "actors/raft/core": "raft",
     "actors/raft": "raft_actor",
@@ -42,11 +42,11 @@ SHOWS = {
     "actors/node": "",
     "cli/libdrax": "",
     "cli/drax-cli": "cli interrupt",
-    "cli/drax-cli/text": "format json records words",
+    "cli/drax-cli/text": "format json keylist records words",
     "cli/drax-cli/bench": "bench",
     "cli/drax-cli/commands": "",
     "cli/drax-cli/doctor": "doctor",
-    "cli/survey": "survey",
+    "cli/survey": "backups survey",
     "cli/drax-web": "",
 }
 
@@ -95,7 +95,7 @@ MAY_SEE = {
     "cli/drax-cli/commands": "include broker/text cli/drax-cli cli/drax-cli/text cli/drax-cli/bench cli/drax-cli/doctor cli/survey",
     "cli/drax-cli/doctor": "include cli/drax-cli/text cli/survey",
     "cli/survey": "include cli/drax-cli/text",
-    "cli/drax-web": "include broker broker/config broker/stats cli/survey cli/drax-cli/text",
+    "cli/drax-web": "include broker broker/keys broker/config broker/stats cli/survey cli/drax-cli/text",
 }
 
 CORE = "actors/raft/core"
