@@ -38,57 +38,7 @@ endif()
 include(GNUInstallDirs)
 find_package(Threads REQUIRED)
 
-# Everything that is missing is said at once, with the names of its Debian packages. Without
-# pkg-config that is all it would look for.
-set(DRAX_MISSING "")
-macro(drax_package prefix debian) # MODULE...: any of these
-  # CMake 3.25 orders -isystem flags differently when it takes them from its cache, which would
-  # rebuild everything after the second configuration of a tree.
-  unset(${prefix}_FOUND CACHE)
-  pkg_search_module(${prefix} QUIET IMPORTED_TARGET ${ARGN})
-  if(NOT ${prefix}_FOUND)
-    list(APPEND DRAX_MISSING ${debian})
-  endif()
-endmacro()
-find_package(PkgConfig QUIET)
-if(NOT PKG_CONFIG_FOUND)
-  list(APPEND DRAX_MISSING pkg-config)
-endif()
-drax_package(ZMQ libzmq3-dev libzmq)
-drax_package(CZMQ libczmq-dev libczmq)
-drax_package(MSGPACK libmsgpack-dev msgpack-c msgpack)
-drax_package(XXHASH libxxhash-dev libxxhash)
-drax_package(BSD libbsd-dev libbsd)
-drax_package(JANSSON libjansson-dev jansson)
-drax_package(EDIT libedit-dev libedit)
-drax_package(HTTPD libmicrohttpd-dev libmicrohttpd)
-drax_package(CURL libcurl4-openssl-dev libcurl)
-drax_package(NGHTTP2 libnghttp2-dev libnghttp2)
-drax_package(PROTOBUF_C libprotobuf-c-dev libprotobuf-c)
-find_package(OpenSSL 3 QUIET)
-if(NOT OpenSSL_FOUND)
-  list(APPEND DRAX_MISSING libssl-dev)
-endif()
-find_program(PROTOC_C protoc-c)
-if(NOT PROTOC_C)
-  list(APPEND DRAX_MISSING protobuf-c-compiler)
-endif()
-find_library(HTTP_PARSER_LIBRARY http_parser)
-find_path(HTTP_PARSER_INCLUDE http_parser.h)
-if(NOT HTTP_PARSER_LIBRARY OR NOT HTTP_PARSER_INCLUDE)
-  list(APPEND DRAX_MISSING libhttp-parser-dev)
-endif()
-# Debian's LevelDB CMake package needs snappy's; the library and its C header are all we need.
-find_library(LEVELDB_LIBRARY leveldb)
-find_path(LEVELDB_INCLUDE leveldb/c.h)
-if(NOT LEVELDB_LIBRARY OR NOT LEVELDB_INCLUDE)
-  list(APPEND DRAX_MISSING libleveldb-dev)
-endif()
-if(DRAX_MISSING)
-  list(JOIN DRAX_MISSING " " DRAX_MISSING)
-  message(FATAL_ERROR "Drax is built with libraries that are not here. On Debian, this installs them:\n"
-    "  apt-get install ${DRAX_MISSING}\n")
-endif()
+include(packaging/dependencies.cmake)
 
 # The library may choose its code by the processor (store/hash.h).
 include(CheckCSourceCompiles)
@@ -103,6 +53,10 @@ target_include_directories(drax_options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_SO
 target_compile_definitions(drax_options INTERFACE _GNU_SOURCE DRAX_VERSION="${PROJECT_VERSION}")
 target_compile_options(drax_options INTERFACE -Wall -Wextra -Wconversion -Wshadow
   $<$<COMPILE_LANGUAGE:C>:-Wstrict-prototypes>)
+if(NOT DRAX_LIBC_ARC4RANDOM) # before glibc 2.36
+  target_compile_options(drax_options INTERFACE "$<$<COMPILE_LANGUAGE:C>:SHELL:-include bsd/stdlib.h>")
+  target_link_libraries(drax_options INTERFACE PkgConfig::BSD)
+endif()
 if(DRAX_FUZZ)
   target_compile_options(drax_options INTERFACE -fsanitize=fuzzer-no-link
     -fsanitize-coverage-ignorelist=${CMAKE_SOURCE_DIR}/tests/fuzz/uncounted.txt)

@@ -1,0 +1,96 @@
+# Finds the libraries and tools that Drax is built with, and checks their versions. Everything that
+# is missing or too old is reported in one message. The minimums are met by RHEL 9 with EPEL, and
+# docs/INSTALL.md lists them.
+include(CheckSymbolExists)
+
+set(DRAX_MISSING "")
+set(DRAX_MISSING_DEBIAN "")
+
+# FOUND is the version that is installed, and is empty if there is none.
+macro(drax_require name minimum found debian)
+  if("${found}" STREQUAL "")
+    string(APPEND DRAX_MISSING "  ${name} ${minimum} or later\n")
+    list(APPEND DRAX_MISSING_DEBIAN ${debian})
+  elseif("${found}" VERSION_LESS ${minimum})
+    string(APPEND DRAX_MISSING "  ${name} ${minimum} or later (found ${found})\n")
+    list(APPEND DRAX_MISSING_DEBIAN ${debian})
+  endif()
+endmacro()
+
+# msgpack-c 6.0's pkg-config file names its include directory relative to its prefix, which CMake
+# refuses.
+function(drax_includes_make_absolute prefix)
+  get_property(directories TARGET PkgConfig::${prefix} PROPERTY INTERFACE_INCLUDE_DIRECTORIES)
+  list(TRANSFORM directories PREPEND "${${prefix}_PREFIX}/" REGEX "^[^/]")
+  set_property(TARGET PkgConfig::${prefix} PROPERTY INTERFACE_INCLUDE_DIRECTORIES ${directories})
+endfunction()
+
+# Defines the target PkgConfig::PREFIX for MODULE, or for one of the further names that follow it.
+macro(drax_package prefix minimum debian module)
+  # CMake 3.25 orders -isystem flags differently when it takes them from its cache, which would
+  # rebuild everything after the second configuration of a tree.
+  unset(${prefix}_FOUND CACHE)
+  if(PKG_CONFIG_FOUND)
+    pkg_search_module(${prefix} QUIET IMPORTED_TARGET ${module} ${ARGN})
+  endif()
+  if(${prefix}_FOUND)
+    drax_includes_make_absolute(${prefix})
+  endif()
+  drax_require(${module} ${minimum} "${${prefix}_VERSION}" ${debian})
+endmacro()
+
+# For a library without a pkg-config file. Sets PREFIX_LIBRARY and PREFIX_INCLUDE. The lines of
+# HEADER that match PATTERN hold the major and the minor version.
+macro(drax_library prefix minimum debian library header pattern)
+  find_library(${prefix}_LIBRARY ${library})
+  find_path(${prefix}_INCLUDE ${header})
+  set(${prefix}_VERSION "")
+  if(${prefix}_LIBRARY AND ${prefix}_INCLUDE)
+    file(STRINGS ${${prefix}_INCLUDE}/${header} ${prefix}_VERSION REGEX "${pattern}")
+    string(REGEX MATCHALL "[0-9]+" ${prefix}_VERSION "${${prefix}_VERSION}")
+    list(JOIN ${prefix}_VERSION . ${prefix}_VERSION)
+  endif()
+  drax_require(${library} ${minimum} "${${prefix}_VERSION}" ${debian})
+endmacro()
+
+find_package(PkgConfig QUIET)
+drax_require(pkg-config 0.29 "${PKG_CONFIG_VERSION_STRING}" pkgconf)
+drax_package(ZMQ 4.3.4 libzmq3-dev libzmq)
+drax_package(CZMQ 4.2.1 libczmq-dev libczmq)
+drax_package(MSGPACK 3.1 libmsgpack-dev msgpack-c msgpack)
+drax_package(XXHASH 0.8 libxxhash-dev libxxhash) # earlier versions compute other XXH3 checksums
+drax_package(BSD 0.11 libbsd-dev libbsd)
+drax_package(JANSSON 2.14 libjansson-dev jansson)
+drax_package(EDIT 3.1 libedit-dev libedit)
+drax_package(HTTPD 0.9.72 libmicrohttpd-dev libmicrohttpd)
+drax_package(CURL 7.74 libcurl4-openssl-dev libcurl)
+drax_package(NGHTTP2 1.43 libnghttp2-dev libnghttp2)
+drax_package(PROTOBUF_C 1.3.3 libprotobuf-c-dev libprotobuf-c)
+find_package(OpenSSL QUIET)
+drax_require(OpenSSL 3.0 "${OPENSSL_VERSION}" libssl-dev)
+drax_library(HTTP_PARSER 2.9 libhttp-parser-dev http_parser http_parser.h
+  "^#define HTTP_PARSER_VERSION_M")
+# Debian's CMake package for LevelDB needs the one for snappy, so it is not used.
+drax_library(LEVELDB 1.23 libleveldb-dev leveldb leveldb/db.h "const int kM..orVersion =")
+
+find_program(PROTOC_C protoc-c)
+if(NOT PROTOC_C)
+  drax_require(protoc-c 1.3.3 "" protobuf-c-compiler)
+endif()
+
+set(CMAKE_REQUIRED_DEFINITIONS -D_GNU_SOURCE)
+check_symbol_exists(close_range unistd.h DRAX_LIBC_CLOSE_RANGE)
+check_symbol_exists(arc4random_uniform stdlib.h DRAX_LIBC_ARC4RANDOM)
+unset(CMAKE_REQUIRED_DEFINITIONS)
+if(NOT DRAX_LIBC_CLOSE_RANGE)
+  unset(DRAX_LIBC_CLOSE_RANGE CACHE)
+  drax_require(glibc 2.34 "" libc6-dev)
+endif()
+
+if(DRAX_MISSING)
+  list(JOIN DRAX_MISSING_DEBIAN " " DRAX_MISSING_DEBIAN)
+  message(FATAL_ERROR "These dependencies, or their headers, are missing or too old:\n"
+    "${DRAX_MISSING}"
+    "On Debian 12 and 13, this installs them:\n"
+    "  apt-get install ${DRAX_MISSING_DEBIAN}\n")
+endif()
