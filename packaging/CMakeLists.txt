@@ -5,6 +5,12 @@ install(FILES completion/drax-cli.bash DESTINATION ${data}/bash-completion/compl
 install(FILES completion/_drax-cli DESTINATION ${data}/zsh/site-functions)
 install(FILES prometheus/alerts.yml DESTINATION ${data}/drax)
 
+# For `./run dist`. It is static, so it takes no sanitizer from drax_options.
+add_executable(drax_launcher EXCLUDE_FROM_ALL archive/launcher.c)
+target_compile_definitions(drax_launcher PRIVATE _GNU_SOURCE)
+target_compile_options(drax_launcher PRIVATE -Wall -Wextra -Wconversion)
+target_link_options(drax_launcher PRIVATE -static -s)
+
 find_program(DRAX_LOWDOWN lowdown)
 if(NOT DRAX_LOWDOWN OR CMAKE_CROSSCOMPILING)
   return()
