@@ -117,13 +117,6 @@ const char *cli_argument(const cli_t *cli, size_t at, size_t *size) {
     return cli->arguments[at];
 }
 
-bool cli_id(const cli_t *cli, size_t at, uint64_t *out) {
-    if (format_number_parse(cli->arguments[at], out) && *out > 0)
-        return true;
-    cli_fail(EXIT_USAGE, "'%s' is not a member id", cli->arguments[at]);
-    return false;
-}
-
 int cli_json_print(const drax_result_t *result) {
     if (json_line_print(stdout, json_from_field(drax_result_map(result))))
         return EXIT_OK;

@@ -61,12 +61,15 @@ struct cli {
     uint64_t timeout_ms;
     bool timeout_given;
     output_t output;
+    bool output_given;
     bool inside; /* a shell, whose client this is */
     FILE *script; /* the rest of standard input, where a shell reads that; else NULL */
     const command_t *command;
     /* Of the command: */
     const char **arguments;
     size_t argument_count;
+    bool dashes;          /* the command line has "--" */
+    size_t before_dashes; /* the number of arguments before it */
     bool given[CLI_FLAGS];
     uint64_t number[CLI_FLAGS]; /* a FLAG_NUMBER's, or milliseconds */
     const char *text[CLI_FLAGS];
@@ -152,9 +155,6 @@ int cli_salvage(const cli_t *cli, const char *file, const char *home);
 
 /* Argument `at` of the command, and its size. */
 const char *cli_argument(const cli_t *cli, size_t at, size_t *size);
-
-/* A member id from argument `at`; false after saying what is wrong. */
-bool cli_id(const cli_t *cli, size_t at, uint64_t *out);
 
 /* Prints the whole result map as one line of JSON. */
 int cli_json_print(const drax_result_t *result);

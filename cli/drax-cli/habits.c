@@ -62,6 +62,7 @@ static const struct {
     {"elect", "listen|l", "observe"},
     {"status|health", "cluster", "all"},
     {"snapshot save", "data-dir", "home"},
+    {"export", "snapshot", "from-snapshot"},
 };
 
 static const advice_t command_advice[] = {
@@ -134,7 +135,6 @@ static const advice_t flag_advice[] = {
 
 static const advice_t surplus_advice[] = {
     {"put|cas|expire|lease grant", "put quotes around an argument that contains spaces"},
-    {"watch", "use --prefix to watch several keys, and pipe the output to run a command"},
     {"ls|count", "put quotes around a name that contains spaces or *"},
 };
 

@@ -108,6 +108,7 @@ static parse_t output_take(cli_t *cli, const char *name) {
         if (strcasecmp(strcmp(name, "simple") == 0 ? "plain" : name, names[i]) != 0)
             continue;
         cli->output = (output_t) i;
+        cli->output_given = true;
         return PARSE_ON;
     }
     cli_fail(EXIT_USAGE, "-o must be plain, json or table, not '%s'", name);
@@ -244,6 +245,8 @@ parse_t command_parse(cli_t *cli, char **words, const char *implied) {
     parse_t parse = implied ? option_take(cli, option_named(cli, implied + 2), "") : PARSE_ON;
     while (parse == PARSE_ON && *words && !command_begun(cli)) {
         if (strcmp(*words, "--") == 0) {
+            cli->dashes = true;
+            cli->before_dashes = cli->argument_count;
             words++;
             break;
         }

@@ -3,10 +3,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "broker/text/text.h"
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
+
+#define ADDRESS_BYTES 300
 
 static int member_list_run(cli_t *cli);
 static int member_add_run(cli_t *cli);
@@ -37,8 +41,9 @@ const command_t commands_cluster[] = {
      {{0}},
      member_add_run},
     {"member remove",
-     "ID [--force]",
+     "ID | ADDR [--force]",
      "Removes a member",
+     "ADDR is the member's client or raft address, as member list prints it.\n"
      "The removal of a voter is refused if the remaining voters that are up would not\n"
      "form a quorum. Remove dead members first.\n"
      "\n"
@@ -48,12 +53,20 @@ const command_t commands_cluster[] = {
      1,
      {{"force", FLAG_SWITCH}},
      member_remove_run},
-    {"member promote", "ID", "Promotes a learner to a voter", "", 1, 1, {{0}}, member_promote_run},
+    {"member promote",
+     "ID | ADDR",
+     "Promotes a learner to a voter",
+     "",
+     1,
+     1,
+     {{0}},
+     member_promote_run},
     {"leader", "", "Prints the leader's id and address", "", 0, 0, {{0}}, leader_run},
     {"leader transfer",
      "[ID]",
      "Transfers leadership; prints the new leader's id",
-     "Without ID, the current leader chooses the transfer target.\n",
+     "Without ID, the current leader chooses the transfer target. A member's address\n"
+     "can be given instead of its id.\n",
      0,
      1,
      {{0}},
@@ -76,7 +89,7 @@ const command_t commands_cluster[] = {
      "name, tab, value. Each member has a line with the word member, its id, role,\n"
      "addr and raft_addr. The leader also reports what each learner is waiting for.\n"
      "With -o table, queries every member at its advertised address and prints one row\n"
-     "per member.\n"
+     "per member. That is the default on a terminal.\n"
      "\n"
      "  --all   query every member in the other formats too, one line per member\n",
      0,
@@ -196,6 +209,45 @@ static int member_add_run(cli_t *cli) {
     return field_finish(cli, error, &result, "id");
 }
 
+static bool text_is(const drax_field_t *field, const char *text) {
+    size_t size;
+    const char *own = drax_field_bytes(field, &size);
+    return own && size == strlen(text) && strncasecmp(own, text, size) == 0;
+}
+
+static int address_find(cli_t *cli, const char *address, uint64_t *id) {
+    drax_result_t *result;
+    size_t found = 0;
+    int error = drax_member_list(cli->drax, NULL, &result);
+    if (error != 0)
+        return cli_call_fail(cli, error);
+    for (size_t i = 0; i < drax_field_count(members_of(result)); i++) {
+        const drax_field_t *member = drax_field_at(members_of(result), i);
+        if (!text_is(drax_field_find(member, "addr"), address) &&
+            !text_is(drax_field_find(member, "raft_addr"), address))
+            continue;
+        *id = drax_field_uint(drax_field_find(member, "id"));
+        found++;
+    }
+    drax_result_destroy(&result);
+    if (found > 1)
+        return cli_fail(EXIT_USAGE, "%zu members have the address %s; give an id from member list",
+                        found, address);
+    return found ? EXIT_OK
+                 : cli_fail(EXIT_NOT, "no member has the address %s; see member list", address);
+}
+
+/* Finds the member that the first argument names by its id or address. Returns an exit code. */
+static int member_named(cli_t *cli, uint64_t *id) {
+    const char *text = cli->arguments[0];
+    char address[ADDRESS_BYTES];
+    if (format_number_parse(text, id) && *id > 0)
+        return EXIT_OK;
+    if (!strpbrk(text, ":.") || text_endpoints_clean(address, sizeof address, text, true))
+        return cli_fail(EXIT_USAGE, "'%s' is not a member id or a HOST:PORT address", text);
+    return address_find(cli, address, id);
+}
+
 static int member_remove_forced(drax_t *drax, uint64_t id, drax_result_t **out) {
     drax_request_t *request = drax_request_new("member_remove", DRAX_ONCE);
     *out = NULL;
@@ -212,9 +264,10 @@ static int member_remove_forced(drax_t *drax, uint64_t id, drax_result_t **out) 
 
 static int member_remove_run(cli_t *cli) {
     drax_result_t *result;
-    uint64_t id;
-    if (!cli_id(cli, 0, &id))
-        return EXIT_USAGE;
+    uint64_t id = 0;
+    int code = member_named(cli, &id);
+    if (code != EXIT_OK)
+        return code;
     int error = cli->given[0] ? member_remove_forced(cli->drax, id, &result)
                               : drax_member_remove(cli->drax, id, NULL, &result);
     return field_finish(cli, error, &result, NULL);
@@ -222,9 +275,10 @@ static int member_remove_run(cli_t *cli) {
 
 static int member_promote_run(cli_t *cli) {
     drax_result_t *result;
-    uint64_t id;
-    if (!cli_id(cli, 0, &id))
-        return EXIT_USAGE;
+    uint64_t id = 0;
+    int code = member_named(cli, &id);
+    if (code != EXIT_OK)
+        return code;
     int error = drax_member_promote(cli->drax, id, NULL, &result);
     return field_finish(cli, error, &result, NULL);
 }
@@ -232,8 +286,9 @@ static int member_promote_run(cli_t *cli) {
 static int leader_transfer_run(cli_t *cli) {
     drax_result_t *result;
     uint64_t id = 0;
-    if (cli->argument_count > 0 && !cli_id(cli, 0, &id))
-        return EXIT_USAGE;
+    int code = cli->argument_count > 0 ? member_named(cli, &id) : EXIT_OK;
+    if (code != EXIT_OK)
+        return code;
     int error = drax_leader_transfer(cli->drax, id, NULL, &result);
     return field_finish(cli, error, &result, "leader");
 }
@@ -294,9 +349,27 @@ static void status_print(const drax_result_t *status) {
     }
 }
 
+/* The table, and below it the fields of the status that ask the operator to do something. */
+static int overview_print(cli_t *cli, const drax_result_t *status) {
+    static const char *const names[] = {"problem", "loss", "no_space", "upgrade_due"};
+    cli->output = OUTPUT_TABLE;
+    int code = cli_status_all(cli);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const drax_field_t *field = drax_field_find(drax_result_map(status), names[i]);
+        bool text = drax_field_kind(field) == DRAX_FIELD_BYTES && !text_is(field, "none");
+        if (!text && !drax_field_bool(field))
+            continue;
+        printf("%s: ", names[i]);
+        field_print(field);
+        fputc('\n', stdout);
+    }
+    return code;
+}
+
 static int status_run(cli_t *cli) {
     drax_result_t *status;
-    if (cli->given[0] || cli->output == OUTPUT_TABLE)
+    bool overview = !cli->output_given && isatty(STDOUT_FILENO);
+    if ((cli->given[0] && !overview) || cli->output == OUTPUT_TABLE)
         return cli_status_all(cli);
     int error = drax_status(cli->drax, NULL, &status);
     if (error != 0)
@@ -304,6 +377,8 @@ static int status_run(cli_t *cli) {
     int code = EXIT_OK;
     if (cli->output == OUTPUT_JSON)
         code = cli_json_print(status);
+    else if (overview && drax_field_count(members_of(status))) /* a joining node knows none */
+        code = overview_print(cli, status);
     else
         status_print(status);
     drax_result_destroy(&status);

@@ -4,6 +4,7 @@
 
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/follow.h"
+#include "cli/drax-cli/commands/handler.h"
 #include "cli/drax-cli/commands/pages.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
@@ -18,13 +19,18 @@ static int watch_run(cli_t *cli);
 const command_t commands_watch[] = {
     {"watch",
      "KEY | --tree DIR [--from REV] [--prefix] [--before END] [--changes] [--full] "
-     "[--previous] [--once]",
+     "[--previous] [--once] [-- COMMAND [ARG...]]",
      "Prints every change of a key or directory",
      "Prints the existing keys with the type current. Then prints each change with the\n"
      "type put, delete or expire, until SIGINT. Each line has these tab-separated\n"
      "fields: type, index, key and value. If the connection to the node is lost while\n"
      "the existing keys are being printed, a line with the type restart tells you to\n"
      "discard the lines before it.\n"
+     "\n"
+     "With COMMAND, prints nothing, and runs COMMAND once for each change, one at a\n"
+     "time. COMMAND gets the value on standard input, and the environment variables\n"
+     "DRAX_WATCH_TYPE, DRAX_WATCH_INDEX, DRAX_WATCH_KEY and DRAX_WATCH_VALUE. If it\n"
+     "fails, the watch prints a warning and goes on.\n"
      "\n"
      "  --tree         watch every key under a directory\n"
      "  --prefix       watch every key that begins with KEY\n"
@@ -38,7 +44,7 @@ const command_t commands_watch[] = {
      "  --once         stop at the current revision, and print that as the index of a\n"
      "                 last line with the type progress\n",
      1,
-     1,
+     SIZE_MAX,
      {{"tree", FLAG_SWITCH},
       {"from", FLAG_NUMBER},
       {"prefix", FLAG_SWITCH},
@@ -145,6 +151,15 @@ static bool event_beside(const cli_t *cli, const drax_event_t *event) {
            (event->key_size < size || memcmp(event->key, prefix, size) != 0);
 }
 
+/* COMMAND and its arguments, ended by NULL; NULL if there is none. A KEY that begins with a dash
+ * has the first "--" before it, and then a second one follows it. */
+static const char **command_of(const cli_t *cli) {
+    if (cli->dashes && cli->before_dashes == 1 && cli->argument_count > 1)
+        return cli->arguments + 1;
+    bool second = cli->argument_count > 2 && strcmp(cli->arguments[1], "--") == 0;
+    return second ? cli->arguments + 2 : NULL;
+}
+
 /* The deadline holds until the first state is complete. */
 static void on_event(void *arg, drax_watch_t *watch, int error, const drax_event_t *event) {
     follow_t *self = arg;
@@ -159,6 +174,8 @@ static void on_event(void *arg, drax_watch_t *watch, int error, const drax_event
         self->answered = true;
     else if (event_beside(self->cli, event))
         return;
+    else if (command_of(self->cli))
+        handler_run(self, command_of(self->cli), type_name(event->type), event);
     else if (self->cli->output == OUTPUT_JSON)
         made = event_json_print(watch, event);
     else
@@ -200,7 +217,7 @@ static void catch_up(follow_t *self, drax_watch_t *watch) {
         drax_result_destroy(&result);
         reached = arrived_print(self, watch, last, reached ? 0 : PROGRESS_PAUSE_MS) || reached;
     }
-    if (self->done)
+    if (self->done || command_of(self->cli))
         return;
     if (self->cli->output == OUTPUT_JSON)
         printf("{\"type\": \"progress\", \"index\": %" PRIu64 "}\n", last);
@@ -252,6 +269,9 @@ static int watch_begin(const cli_t *cli, drax_watch_t **out) {
 static int watch_run(cli_t *cli) {
     if (cli->given[BEFORE] && (cli->given[TREE] || cli->given[PREFIX]))
         return cli_fail(EXIT_USAGE, "--before cannot be used with --tree or --prefix");
+    if (cli->argument_count > 1 && !command_of(cli))
+        return cli_fail(EXIT_USAGE, "too many arguments; use --prefix to watch several keys, and "
+                                    "put -- before a command to run");
     follow_t self;
     if (!follow_open(&self, cli))
         return self.code;
