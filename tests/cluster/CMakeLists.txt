@@ -47,6 +47,7 @@ drax_cluster_test(cli test_cli_watch 25)
 drax_cluster_test(cli test_cli_shell 20)
 drax_cluster_test(cli test_cli_habits 20)
 drax_cluster_test(cli test_cli_files 15)
+drax_cluster_test(cli test_cli_import 15)
 drax_cluster_test(cli test_cli_looks 10)
 drax_cluster_test(cli test_cli_ranges 10)
 

@@ -9,7 +9,7 @@
 #include "broker/text/text.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
-#include "cli/drax-cli/text/records.h"
+#include "cli/drax-cli/text/keylist.h"
 #include "tests/fuzz/fuzz.h"
 
 static void pair_check(void *key, size_t key_size, void *value) {
@@ -31,6 +31,19 @@ static void records_check(char *text, size_t size) {
     for (imported_t pair; records_next(&records, &pair);)
         pair_check(pair.key, pair.key_size, pair.value);
     assert(records.problem[0] || feof(records.file));
+    records_end(&records);
+    (void) fclose(records.file);
+}
+
+static void keylist_check(char *text, size_t size, bool dotenv) {
+    records_t records = {.file = fmemopen(text, size, "r")};
+    keylist_t list = {0};
+    const char *nested = dotenv ? NULL : records_nested(&records, true);
+    bool read = dotenv ? keylist_dotenv_read(&list, records.file, 1)
+                       : nested && keylist_nested_read(&list, nested);
+    read = read && keylist_finish(&list);
+    assert(read == !(list.problem[0] || records.problem[0]));
+    keylist_end(&list);
     records_end(&records);
     (void) fclose(records.file);
 }
@@ -74,6 +87,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     switch (how % 4) {
     case 0:
         records_check(text, body.size);
+        keylist_check(text, body.size, false);
+        keylist_check(text, body.size, true);
         break;
     case 1:
         base64_check(text, body.size);

@@ -35,3 +35,7 @@ void input_close(input_t *self) {
     if (self->fd > STDIN_FILENO)
         (void) close(self->fd);
 }
+
+int input_fault_exit(fault_t fault) {
+    return fault == FAULT_NO_MEMORY ? EXIT_SYSTEM : fault == FAULT_IO ? EXIT_IO : EXIT_USAGE;
+}

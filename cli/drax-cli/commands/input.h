@@ -3,6 +3,7 @@
 #define DRAX_CLI_INPUT_H
 
 #include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/text/records.h"
 
 typedef struct input {
     FILE *text;     /* a stream from text_file_open */
@@ -14,5 +15,8 @@ typedef struct input {
  * "-". Returns an exit code. */
 int input_open(input_t *out, const cli_t *cli);
 void input_close(input_t *self);
+
+/* The exit code for input that could not be read. */
+int input_fault_exit(fault_t fault);
 
 #endif

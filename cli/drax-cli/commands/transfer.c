@@ -1,4 +1,4 @@
-/* transfer.c: import, of what text/records.h reads, and the flags of import_etcd.h.
+/* transfer.c: import, of what import_input.h reads, and the flags of import_etcd.h.
  *
  * Import keeps a window of records in flight. Invariants
  *  1. Two records of one key are never in flight together, so the later line wins.
@@ -12,9 +12,10 @@
 
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/import_etcd.h"
-#include "cli/drax-cli/commands/input.h"
+#include "cli/drax-cli/commands/import_input.h"
 #include "cli/drax-cli/commands/progress.h"
-#include "cli/drax-cli/text/records.h"
+#include "cli/drax-cli/text/format.h"
+#include "cli/drax-cli/text/json.h"
 
 #define IMPORT_WINDOW 256u
 /* Without --timeout a record is tried for this long: a cluster may lose its leader and a gateway
@@ -26,6 +27,9 @@
 
 enum {
     PROGRESS,
+    FORMAT,
+    INTO,
+    DRY_RUN,
     FROM_ETCD, /* the following flags need this one */
     PREFIX,
     ETCD_CA,
@@ -41,12 +45,19 @@ static int import_run(cli_t *cli);
 
 const command_t commands_transfer[] = {
     {"import",
-     "[FILE] [--from-etcd URL] [--progress]",
-     "Imports keys from JSON lines or a running etcd",
-     "Each line is {\"key\": ..., \"value\": ...}. A key or value that is not UTF-8 is\n"
-     "written as {\"base64\": \"...\"}. The output of `etcdctl get -w json` and of\n"
-     "`consul kv export` is accepted too. Without FILE, or with -, reads standard\n"
-     "input. If several lines have the same key, the last one wins.\n"
+     "[FILE] [--format FORMAT] [--into DIR] [--dry-run] [--from-etcd URL] [--progress]",
+     "Imports keys from files or a running etcd",
+     "Without FILE, or with -, reads standard input. If a key occurs several times,\n"
+     "the last value wins. The format is recognized, and an ambiguous file gets a\n"
+     "warning. The formats are:\n"
+     "\n"
+     "  drax        lines of {\"key\": ..., \"value\": ...}, as export writes them; bytes\n"
+     "              that are not UTF-8 are {\"base64\": \"...\"}\n"
+     "  etcd        the output of `etcdctl get -w json`\n"
+     "  consul      the output of `consul kv export`, with values in base64\n"
+     "  nested      one JSON object: {\"db\": {\"port\": 5432}} is the key db/port\n"
+     "  env         a .env file, with lines of NAME=VALUE\n"
+     "  directory   FILE is a directory, and each file below it is a key\n"
      "\n"
      "Each write is retried for 30 s, or for the time given with --timeout. If a write\n"
      "is not acknowledged, the error names the first such line, and it is safe to\n"
@@ -56,6 +67,9 @@ const command_t commands_transfer[] = {
      "It raises the revision above etcd's, discards Drax's history, and needs an\n"
      "administrator. Stop etcd's clients first. If it fails, run it again.\n"
      "\n"
+     "  --format FORMAT    read the input in this format\n"
+     "  --into DIR         put the keys under DIR\n"
+     "  --dry-run          print the keys and values, and write nothing\n"
      "  --progress         show progress on standard error even without a terminal\n"
      "  --from-etcd URL    the client URL of one member of etcd\n"
      "  --prefix PREFIX    copy only these keys; only this prefix must be empty\n"
@@ -69,6 +83,9 @@ const command_t commands_transfer[] = {
      0,
      1,
      {{"progress", FLAG_SWITCH},
+      {"format", FLAG_TEXT},
+      {"into", FLAG_TEXT},
+      {"dry-run", FLAG_SWITCH},
       {"from-etcd", FLAG_TEXT},
       {"prefix", FLAG_TEXT},
       {"etcd-ca", FLAG_TEXT},
@@ -176,10 +193,11 @@ static void record_submit(import_t *self, void *key, size_t key_size, const void
     free(key);
 }
 
-static void import_lines(import_t *self, records_t *records) {
+static void import_lines(import_t *self, import_input_t *input) {
+    const records_t *records = &input->records;
     imported_t pair;
-    for (uint64_t count = 1; self->failed_line == 0 && records_next(records, &pair); count++) {
-        self->line = records->line;
+    for (uint64_t count = 1; self->failed_line == 0 && import_input_next(input, &pair); count++) {
+        self->line = pair.position;
         self->bytes_read = records->bytes;
         drax_options_ttl_set(self->options, pair.ttl_ms);
         record_submit(self, pair.key, pair.key_size, pair.value, pair.value_size);
@@ -190,26 +208,77 @@ static void import_lines(import_t *self, records_t *records) {
             (void) import_poll(self, 0);
     }
     if (records->problem[0])
-        import_fail(self, records->line, ferror(records->file) ? EXIT_IO : EXIT_USAGE,
-                    records->problem);
+        import_fail(self, records->line, input_fault_exit(records->fault), records->problem);
     while (drax_pending(self->drax) > 0 && import_poll(self, IMPORT_POLL_MS))
         ;
 }
 
-static int import_tell(import_t *self, const records_t *records) {
+static int import_tell(import_t *self, const import_input_t *input) {
+    char place[200];
     progress_wipe(&self->progress);
-    if (self->failed_line != 0)
-        return cli_fail(self->failed_code, "line %" PRIu64 ": %s (%" PRIu64 " keys imported)",
-                        self->failed_line, self->failure, self->acknowledged);
+    if (self->failed_line != 0) {
+        import_input_place(input, self->failed_line, place, sizeof place);
+        return cli_fail(self->failed_code, "%s: %s (%" PRIu64 " keys imported)", place,
+                        self->failure, self->acknowledged);
+    }
     progress_end(&self->progress, self->acknowledged);
-    if (records->leased)
-        cli_fail(EXIT_OK,
-                 "warning: %" PRIu64 " of them had a lease in etcd, but will not expire in Drax",
-                 records->leased);
-    if (records->flagged)
-        cli_fail(EXIT_OK,
-                 "warning: %" PRIu64 " of them had flags in Consul, which were not imported",
-                 records->flagged);
+    import_input_warn(input);
+    return EXIT_OK;
+}
+
+static int keys_write(cli_t *cli, import_input_t *input) {
+    import_t self = {.drax = cli->drax, .options = cli_options()};
+    if (!self.options)
+        return EXIT_SYSTEM;
+    if (!cli->timeout_given)
+        (void) drax_timeout_set(cli->drax, IMPORT_TIMEOUT_MS);
+    progress_begin(&self.progress, "imported", input->list.count ? 0 : input->input.bytes,
+                   cli->given[PROGRESS]);
+    import_lines(&self, input);
+    int code = import_tell(&self, input);
+    if (drax_pending(cli->drax) > 0) /* the client is broken, and its calls refer to the records */
+        exit(code);
+    drax_options_destroy(&self.options);
+    return code;
+}
+
+/* Prints the pair as ls does, or in JSON as export does. False: out of memory. */
+static bool pair_print(const cli_t *cli, const imported_t *pair) {
+    if (cli->output == OUTPUT_JSON)
+        return json_line_print(
+            stdout, json_pack("{s:o, s:o, s:o*}", "key", json_from_bytes(pair->key, pair->key_size),
+                              "value", json_from_bytes(pair->value, pair->value_size), "ttl_ms",
+                              pair->ttl_ms ? json_integer((json_int_t) pair->ttl_ms) : NULL));
+    format_escaped(stdout, pair->key, pair->key_size);
+    putchar('\t');
+    format_escaped(stdout, pair->value, pair->value_size);
+    putchar('\n');
+    return true;
+}
+
+/* --dry-run, which needs no node. */
+static int keys_print(const cli_t *cli, import_input_t *input) {
+    const records_t *records = &input->records;
+    uint64_t count = 0;
+    int code = EXIT_OK;
+    for (imported_t pair; code == EXIT_OK && import_input_next(input, &pair); count++) {
+        char place[200];
+        import_input_place(input, pair.position, place, sizeof place);
+        if (pair.key_size == 0 || pair.key_size > KEYLIST_KEY_BYTES)
+            code = cli_fail(EXIT_USAGE, "%s: a key must have 1 to %u bytes", place,
+                            KEYLIST_KEY_BYTES);
+        else if (!pair_print(cli, &pair))
+            code = cli_fail(EXIT_SYSTEM, "out of memory");
+        free(pair.key);
+        free(pair.value);
+    }
+    if (records->problem[0])
+        return cli_fail(input_fault_exit(records->fault), "line %" PRIu64 ": %s", records->line,
+                        records->problem);
+    if (code != EXIT_OK || fflush(stdout) != 0)
+        return code;
+    fprintf(stderr, "would import %" PRIu64 " keys\n", count);
+    import_input_warn(input);
     return EXIT_OK;
 }
 
@@ -220,7 +289,10 @@ static const char *flag_text(const cli_t *cli, size_t flag) {
 /* What is wrong with the flags for etcd, or NULL. */
 static const char *etcd_flags_problem(const cli_t *cli) {
     if (!cli->given[FROM_ETCD])
-        return "these flags need --from-etcd URL";
+        return cli->given[PREFIX] ? "--prefix needs --from-etcd URL; for a file, use --into DIR"
+                                  : "these flags need --from-etcd URL";
+    if (cli->given[FORMAT] || cli->given[INTO] || cli->given[DRY_RUN])
+        return "--format, --into and --dry-run cannot be used with --from-etcd";
     if (cli->argument_count)
         return "import reads either a file or --from-etcd, not both";
     if (!cli->text[FROM_ETCD][0] || strchr(cli->text[FROM_ETCD], ','))
@@ -262,25 +334,13 @@ static int etcd_import_run(cli_t *cli) {
 }
 
 static int import_run(cli_t *cli) {
-    input_t input;
+    import_input_t input;
     for (size_t flag = FROM_ETCD; flag < FLAG_COUNT; flag++)
         if (cli->given[flag])
             return etcd_import_run(cli);
-    int code = input_open(&input, cli);
-    if (code != EXIT_OK)
-        return code;
-    records_t records = {.file = input.text};
-    import_t self = {.drax = cli->drax, .options = cli_options()};
-    if (!cli->timeout_given)
-        (void) drax_timeout_set(cli->drax, IMPORT_TIMEOUT_MS);
-    progress_begin(&self.progress, "imported", input.bytes, cli->given[PROGRESS]);
-    if (self.options)
-        import_lines(&self, &records);
-    code = self.options ? import_tell(&self, &records) : EXIT_SYSTEM;
-    if (drax_pending(cli->drax) > 0) /* the client is broken, and its calls refer to the records */
-        exit(code);
-    drax_options_destroy(&self.options);
-    records_end(&records);
-    input_close(&input);
+    int code = import_input_open(&input, cli, flag_text(cli, FORMAT), flag_text(cli, INTO));
+    if (code == EXIT_OK)
+        code = cli->given[DRY_RUN] ? keys_print(cli, &input) : keys_write(cli, &input);
+    import_input_close(&input);
     return code;
 }

@@ -124,7 +124,7 @@ static json_t *txn_load(const cli_t *cli, int *code) {
     json_t *second = txn && input.text != cli->script ? records_object(&file) : NULL;
     if (file.problem[0] || !txn || second) {
         *code =
-            cli_fail(ferror(input.text) ? EXIT_IO : EXIT_USAGE,
+            cli_fail(input_fault_exit(file.fault),
                      "line %llu: %s; a transaction is " TXN_FORM, (unsigned long long) file.line,
                      file.problem[0] ? file.problem
                      : txn           ? "a second object"

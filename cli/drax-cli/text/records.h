@@ -8,7 +8,8 @@
  *   answer = {"header", "kvs"?: [record...]}          from etcdctl get -w json
  *          | {"pairs": [record...]}                   from ls -o json
  *
- * A record's format is recognized by its field names, never by whether its text looks like base64.
+ * Unless the caller sets `format`, a record's format is recognized by its field names, never by
+ * whether its text looks like base64. What suggests another reading is counted, for warnings.
  */
 #ifndef DRAX_CLI_RECORDS_H
 #define DRAX_CLI_RECORDS_H
@@ -18,17 +19,40 @@
 #include <stdint.h>
 #include <stdio.h>
 
-/* A reader. Initialize only `file`. */
+#define RECORDS_SNAPSHOT "not JSON, but a snapshot; use snapshot restore, or export --from-snapshot"
+
+typedef enum { RECORDS_ANY, RECORDS_DRAX, RECORDS_ETCD, RECORDS_CONSUL } records_format_t;
+
+/* The cause of a problem. */
+typedef enum { FAULT_INVALID, FAULT_IO, FAULT_NO_MEMORY } fault_t;
+
+/* A reader. Initialize only `file`, and optionally `format`. */
 typedef struct records {
     FILE *file;
+    records_format_t format;
     uint64_t line; /* where the last record, or the problem, begins */
     uint64_t newlines, bytes, value_bytes;
     uint64_t array_line; /* the line of the last bracket */
     bool in_array;
-    json_t *answer, *list;    /* `list` is borrowed from `answer` */
-    size_t next;              /* an index into `list` */
-    uint64_t leased, flagged; /* the number of records whose lease or flags were dropped */
-    char problem[300];        /* empty if there is none */
+    json_t *answer, *list; /* `list` is borrowed from `answer` */
+    size_t next;           /* an index into `list` */
+    bool unread;           /* records_nested has read `answer` ahead */
+    bool keeps_text;       /* while it does, the object's bytes are kept in `text` */
+    char *text;
+    size_t text_capacity;
+
+    /* Numbers of records: */
+    uint64_t leased, flagged; /* whose lease or flags were dropped */
+    uint64_t etcd, valueless; /* from etcd; of those, without a value */
+    uint64_t decoded;         /* from etcd or Consul */
+    uint64_t encoded;         /* taken as text, although the value is valid base64 */
+    uint64_t likely;          /* of those, in an array or the base64 of readable text */
+    uint64_t plain;           /* that cannot be from etcd or Consul */
+    uint64_t left, missing;   /* that the last answer lacks, and that earlier ones lack */
+    char ignored[64];         /* the first unknown field of an answer */
+
+    fault_t fault;
+    char problem[300]; /* empty if there is none */
 } records_t;
 
 /* The caller frees `key` and `value`. */
@@ -36,7 +60,19 @@ typedef struct imported {
     void *key, *value;
     size_t key_size, value_size;
     uint64_t ttl_ms;
+    uint64_t position; /* in the input, from 1; a record's line */
 } imported_t;
+
+/* Before any other call: skips blank lines and # comments, and returns the next byte without taking
+ * it, or EOF. */
+int records_peek(records_t *self);
+/* Before records_next: if the file is one object that is neither a record nor an answer, returns
+ * its text, which is borrowed until records_end. With `forced`, any other file is a problem. */
+const char *records_nested(records_t *self, bool forced);
+/* Whether the records that were taken as text may well be from etcd or Consul. */
+bool records_ambiguous(const records_t *self);
+/* Sets the problem, and returns false. */
+bool records_no_memory(records_t *self);
 
 /* Reads the next key. Returns false at the end of the file, or if `problem` is set. */
 bool records_next(records_t *self, imported_t *out);
