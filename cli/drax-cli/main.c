@@ -1,6 +1,7 @@
 /* main.c: finds the command, opens the client, runs the command and returns its exit code. */
 #include <errno.h>
 #include <fcntl.h>
+#include <jansson.h>
 #include <locale.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,11 +14,13 @@
 static int client_open(cli_t *cli);
 static void descriptors_hold(void);
 static int output_close(int code);
+static void *json_allocate(size_t size);
 
 int main(int argc, char **argv) {
     cli_t cli = {.timeout_ms = 5000};
     (void) prctl(PR_SET_DUMPABLE, 0); /* keeps credentials and values out of core files */
     descriptors_hold();
+    json_set_alloc_funcs(json_allocate, free);
     /* Treat keys as UTF-8 in widths, patterns and the shell. */
     (void) setlocale(LC_CTYPE, "C.UTF-8");
     cli.arguments = calloc((size_t) argc + 1, sizeof *cli.arguments);
@@ -93,6 +96,15 @@ static int client_open(cli_t *cli) {
     if (error != 0)
         return cli_fail(cli_error_exit(error), "%s", drax_error_text(error));
     return EXIT_OK;
+}
+
+/* Ends the program if memory runs out. jansson would go on without the bytes that it could not
+ * store, and then report a syntax error, or an error without any text. */
+static void *json_allocate(size_t size) {
+    void *memory = malloc(size);
+    if (!memory)
+        exit(cli_fail(EXIT_SYSTEM, "out of memory"));
+    return memory;
 }
 
 /* If a standard descriptor is closed, the next socket would get its number and receive our output.

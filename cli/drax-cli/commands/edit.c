@@ -5,9 +5,9 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
+#include "broker/base/outfile.h"
 #include "broker/base/utf8.h"
 #include "broker/text/text.h"
 #include "cli/drax-cli/commands/complete.h"
@@ -163,15 +163,22 @@ edit_t *edit_new(cli_t *cli, FILE *script) {
     return self;
 }
 
+static void history_save(const edit_t *self) {
+    HistEvent event;
+    outfile_t output;
+    if (!self->file || !outfile_open(&output, self->file, 0))
+        return;
+    if (history(self->history, &event, H_SAVE_FP, output.file) < 0)
+        outfile_abort(&output);
+    else
+        (void) outfile_commit(&output);
+}
+
 void edit_destroy(edit_t **self_p) {
     edit_t *self = *self_p;
     *self_p = NULL;
     if (self->history) {
-        HistEvent event;
-        mode_t mask = umask(0077); /* values may be secrets */
-        if (self->file)
-            (void) history(self->history, &event, H_SAVE, self->file);
-        (void) umask(mask);
+        history_save(self);
         history_end(self->history);
     }
     if (self->editor)
@@ -185,6 +192,8 @@ static edit_result_t script_line(edit_t *self, const char **out) {
     ssize_t size = getline(&self->line, &self->room, self->script);
     *out = self->line;
     self->lines++;
+    if (size < 0 && errno == ENOMEM && !feof(self->script)) /* which need not set ferror */
+        return EDIT_NO_MEMORY;
     if (ferror(self->script) || (size > 0 && strlen(self->line) < (size_t) size)) {
         cli_fail(EXIT_IO, "line %zu cannot be read: %s", self->lines,
                  ferror(self->script) ? text_file_problem(errno) : "it contains a NUL byte");
@@ -205,6 +214,8 @@ edit_result_t edit_line(edit_t *self, bool more, const char **out) {
     *out = el_gets(self->editor, &count);
     if (*out)
         return EDIT_LINE;
+    if (count < 0 && errno == ENOMEM)
+        return EDIT_NO_MEMORY;
     bool dropped = self->dropped || (count < 0 && errno == EINTR);
     putchar('\n');
     return dropped ? EDIT_DROPPED : EDIT_END;

@@ -11,7 +11,7 @@
 typedef struct edit edit_t;
 
 /* DROPPED: by Ctrl-C. FAILED: why has been said. */
-typedef enum { EDIT_LINE, EDIT_DROPPED, EDIT_END, EDIT_FAILED } edit_result_t;
+typedef enum { EDIT_LINE, EDIT_DROPPED, EDIT_END, EDIT_FAILED, EDIT_NO_MEMORY } edit_result_t;
 
 /* `cli` is borrowed: keys are completed from its store. So is `script`; without one, the terminal
  * is read. NULL: out of memory. */

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "broker/base/array.h"
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/edit.h"
 #include "cli/drax-cli/commands/input.h"
@@ -29,16 +30,16 @@ const command_t commands_shell[] = {
 /* Text to which lines are added until it is a whole command. */
 typedef struct text {
     char *bytes;
-    size_t size;
+    size_t size, capacity;
+    words_state_t state; /* at its end */
 } text_t;
 
 static bool text_add(text_t *self, const char *line) {
     size_t size = strlen(line);
-    char *bytes = realloc(self->bytes, self->size + size + 1);
-    if (!bytes)
+    if (!ARRAY_RESERVE(self->bytes, self->capacity, self->size + size + 1))
         return false;
-    memcpy(bytes + self->size, line, size + 1);
-    self->bytes = bytes;
+    memcpy(self->bytes + self->size, line, size + 1);
+    self->state = words_scan(self->size ? self->state : WORDS_COMPLETE, line);
     self->size += size;
     return true;
 }
@@ -50,6 +51,7 @@ static int command_run(const cli_t *shell, words_t *words) {
                  .timeout_ms = shell->timeout_ms,
                  .timeout_given = shell->timeout_given,
                  .output = shell->output,
+                 .output_given = shell->output_given,
                  .inside = true,
                  .script = shell->script};
     sigset_t mask;
@@ -77,8 +79,9 @@ static bool command_read(edit_t *edit, text_t *text, words_t *words, int *code) 
             text->size = 0;
             continue;
         }
-        words_result_t result =
-            text_add(text, line) ? words_split(words, text->bytes) : WORDS_NO_MEMORY;
+        words_result_t result = WORDS_NO_MEMORY;
+        if (got == EDIT_LINE && text_add(text, line))
+            result = text->state == WORDS_COMPLETE ? words_split(words, text->bytes) : WORDS_OPEN;
         if (result == WORDS_OK)
             return true;
         if (result == WORDS_NO_MEMORY) {
@@ -95,7 +98,7 @@ static int commands_run(cli_t *cli, FILE *script) {
     edit_t *edit = edit_new(cli, script);
     if (!edit)
         return cli_fail(EXIT_SYSTEM, "out of memory");
-    text_t text = {NULL, 0};
+    text_t text = {0};
     words_t words;
     int code = EXIT_OK;
     bool on = true;

@@ -73,6 +73,30 @@ words_result_t words_split(words_t *out, const char *line) {
     return result;
 }
 
+/* The state after the character at `at`, which is not an escaping backslash. */
+static words_state_t state_next(words_state_t state, const char *at) {
+    if (state == WORDS_SINGLE || state == WORDS_DOUBLE)
+        return *at == (state == WORDS_SINGLE ? '\'' : '"') ? WORDS_WITHIN : state;
+    if (*at == '\'' || *at == '"')
+        return *at == '"' ? WORDS_DOUBLE : WORDS_SINGLE;
+    return blank(*at) ? WORDS_BETWEEN : WORDS_WITHIN;
+}
+
+words_state_t words_scan(words_state_t state, const char *line) {
+    state = state == WORDS_COMPLETE ? WORDS_BETWEEN : state;
+    for (const char *at = line; *at; at++) {
+        if (state == WORDS_BETWEEN && *at == '#')
+            return WORDS_COMPLETE;
+        if (*at != '\\' || state == WORDS_SINGLE)
+            state = state_next(state, at);
+        else if (!at[1] || (at[1] == '\n' && !at[2]))
+            return state;
+        else if (*++at != '\n' && state == WORDS_BETWEEN)
+            state = WORDS_WITHIN;
+    }
+    return state == WORDS_SINGLE || state == WORDS_DOUBLE ? state : WORDS_COMPLETE;
+}
+
 void words_free(words_t *self) {
     for (size_t i = 0; i < self->count; i++)
         free(self->list[i]);

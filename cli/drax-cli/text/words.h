@@ -17,6 +17,20 @@ typedef enum { WORDS_OK, WORDS_OPEN, WORDS_NO_MEMORY } words_result_t;
  * quote or backslash at the end is not complete. `out` is to be ended by words_free only after OK.
  */
 words_result_t words_split(words_t *out, const char *line);
+
+/* Where a line has ended. The last four mean that the command goes on in the next line. */
+typedef enum {
+    WORDS_COMPLETE,
+    WORDS_BETWEEN, /* after a backslash between words */
+    WORDS_WITHIN,  /* after a backslash in a word */
+    WORDS_SINGLE,  /* in '...' */
+    WORDS_DOUBLE   /* in "..." */
+} words_state_t;
+
+/* Returns the state after `line`, given the state after the previous line. So a command of many
+ * lines has to be split only once, when it is complete. */
+words_state_t words_scan(words_state_t state, const char *line);
+
 /* Adds a copy. False: out of memory. */
 bool word_add(words_t *self, const char *word);
 void words_free(words_t *self);

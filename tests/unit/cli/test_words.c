@@ -51,7 +51,31 @@ static void test_open(void **state) {
     }
 }
 
+/* For every short text, scanning it line by line agrees with splitting all of it. */
+static void test_scan(void **state) {
+    (void) state;
+    static const char alphabet[] = "a '\"\\#\n";
+    enum { LETTERS = sizeof alphabet - 1, LENGTH = 6, TEXTS = 117649 };
+    for (unsigned number = 0; number < TEXTS; number++) {
+        char text[LENGTH + 2] = "";
+        words_state_t scanned = WORDS_COMPLETE;
+        for (unsigned at = 0, rest = number, line = 0; at <= LENGTH; at++, rest /= LETTERS) {
+            text[at] = alphabet[at < LENGTH ? rest % LETTERS : LETTERS - 1];
+            if (text[at] != '\n')
+                continue;
+            words_t words;
+            scanned = words_scan(scanned, text + line);
+            line = at + 1;
+            assert_int_equal(words_split(&words, text) == WORDS_OK, scanned == WORDS_COMPLETE);
+            words_free(&words);
+            if (scanned == WORDS_COMPLETE)
+                break;
+        }
+    }
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_words), cmocka_unit_test(test_open)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_words), cmocka_unit_test(test_open),
+                                       cmocka_unit_test(test_scan)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
