@@ -24,7 +24,8 @@ add_subdirectory(etcd)
 
 # libdrax_node: a node inside a program. What it is made of is linked in and stays hidden; the client
 # of its store is libdrax, which it needs.
-add_library(drax_node SHARED node/node.c node/options.c node/part.c node/restore.c node/save.c)
+file(GLOB DRAX_NODE_SOURCES CONFIGURE_DEPENDS node/*.c)
+add_library(drax_node SHARED ${DRAX_NODE_SOURCES})
 set_target_properties(drax_node PROPERTIES
   VERSION ${PROJECT_VERSION}
   SOVERSION ${PROJECT_VERSION_MAJOR}

@@ -75,6 +75,26 @@ DRAX_API int drax_node_options_set(drax_node_options_t *self, const char *name, 
  * addr and raft-addr say is recorded all the same, and counts when the home is opened otherwise. */
 DRAX_API void drax_node_options_unbound_set(drax_node_options_t *self, bool unbound);
 
+/* A node has a port for clients and joining nodes (addr), and one for its peers (raft-addr). */
+typedef enum { DRAX_PORT_CLIENTS, DRAX_PORT_PEERS } drax_node_port_t;
+
+/* Tells the node how to reach `port` of another node, whose advertised HOST:PORT is `address`.
+ * Writes the path of a listening Unix stream socket to `path`, or @NAME for an abstract one. The
+ * program forwards each connection to that socket to the other node, and closes it if it cannot.
+ * After false, the node asks again later.
+ *
+ * The node asks repeatedly, and the socket must stay open until drax_node_stop has returned. Called
+ * by the node's threads: it must be thread-safe, must not wait, and must not call the node. */
+typedef bool drax_node_route_fn(void *hint, drax_node_port_t port, const char *address, char *path,
+                                size_t path_size);
+
+/* Makes the program carry all of the node's connections, for example over TLS. The node binds no
+ * TCP port, opens no TCP connection and resolves no name. It connects through `route`, and the
+ * program passes incoming connections to drax_node_connect. The settings "advertise" and
+ * "raft-advertise" are what other nodes pass to their `route`, and may be equal. NULL: use TCP. */
+DRAX_API void drax_node_options_transport_set(drax_node_options_t *self, drax_node_route_fn *route,
+                                              void *hint);
+
 typedef enum { DRAX_LOG_ERROR, DRAX_LOG_WARNING, DRAX_LOG_INFO, DRAX_LOG_DEBUG } drax_log_level_t;
 
 /* Gets the node's log: `actor` is "storage", "raft" or "gateway", `text` one line of printable
@@ -127,11 +147,12 @@ typedef struct drax_node_saved {
  * index, has every write that any of them acknowledged. Damaged data is left out, and is reported
  * as warnings to the log of the options.
  *
- * `file` is replaced only when the snapshot is complete and verified. Until then the snapshot is
- * FILE.part, beside a folder FILE.part.home that is about as large as the node's log. `detail` is
- * as for drax_node_start. DRAX_ERR_USAGE, DRAX_ERR_IN_USE (the data directory), DRAX_ERR_STORAGE
- * (there is no node or no consistent state, or `file` cannot be written), DRAX_ERR_SYSTEM,
- * DRAX_ERR_NO_MEMORY.
+ * `file` is written as drax-cli writes its files (docs/CLI.md), so "-" means standard output. It is
+ * written only when the snapshot is complete and verified. Until then the snapshot is FILE.part,
+ * beside a folder FILE.part.home that is about as large as the node's log; for a stream, both are
+ * in $TMPDIR. `detail` is as for drax_node_start. DRAX_ERR_USAGE, DRAX_ERR_IN_USE (the data
+ * directory), DRAX_ERR_STORAGE (there is no node or no consistent state, or `file` cannot be
+ * written), DRAX_ERR_SYSTEM, DRAX_ERR_NO_MEMORY.
  */
 DRAX_API int drax_node_save(const drax_node_options_t *options, const char *file,
                             drax_node_saved_t *out, char *detail, size_t detail_size);
@@ -139,6 +160,28 @@ DRAX_API int drax_node_save(const drax_node_options_t *options, const char *file
 /* Reads all of `file`, and checks that drax_node_restore could restore it. `detail` and the errors
  * are as for that function. */
 DRAX_API int drax_node_snapshot_check(const char *file, char *detail, size_t detail_size);
+
+typedef struct drax_node_snapshot {
+    uint64_t revision, keys, leases;
+    uint64_t time_s; /* Unix time of the last change; 0 if the file does not record it */
+} drax_node_snapshot_t;
+
+typedef struct drax_node_pair {
+    const void *key, *value; /* valid during the callback */
+    size_t key_size, value_size;
+    uint64_t ttl_ms; /* what was left of its TTL or lease; 0 if it does not expire */
+    bool lock;       /* the key is a held lock */
+} drax_node_pair_t;
+
+/* Returns false to stop the reading, which then succeeds. */
+typedef bool drax_node_pair_fn(void *hint, const drax_node_pair_t *pair);
+
+/* Checks `file` as drax_node_snapshot_check does, and describes it in `out`. Unless `each` is NULL,
+ * it then reads the file a second time, which a pipe does not allow, and calls `each` for every key
+ * in order. Wherever a snapshot is read, the name "-" means standard input. */
+DRAX_API int drax_node_snapshot_read(const char *file, drax_node_snapshot_t *out,
+                                     drax_node_pair_fn *each, void *hint, char *detail,
+                                     size_t detail_size);
 
 /* ---- life ---- */
 
@@ -161,6 +204,12 @@ DRAX_API int drax_node_ready_wait(drax_node_t *self, uint64_t timeout_ms);
  * and drax_node_store. */
 DRAX_API int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t timeout_ms);
 
+/* Writes one sentence about the node's state to `out`, which says why a wait above has timed out:
+ * for example that a peer does not answer or has other secrets, that there is no quorum, or that
+ * the node is still a learner. After a failure it is the reason for that failure. The text is for
+ * people, and may change between releases. Takes up to a second. */
+DRAX_API void drax_node_explain(drax_node_t *self, char *out, size_t size);
+
 /* Waits until the node has ended by itself, which it does when one of its actors cannot go on (the
  * disk failed; memory ran out): nothing that was not durable has been acknowledged then, the others
  * of the cluster go on without it, and the threads are gone. It is not started again by itself: the
@@ -180,6 +229,13 @@ DRAX_API void drax_node_stop(drax_node_t **self);
  * linearizable as anywhere, but when the node is cut off, so is this client. It is an
  * administrator. DRAX_ERR_NO_MEMORY, DRAX_ERR_SYSTEM. */
 DRAX_API int drax_node_store(drax_node_t *self, drax_t **out);
+
+/* Opens a connection to a port of a node that has a transport, without waiting. Returns a
+ * non-blocking descriptor, which the caller must close, or a negative error. The program copies the
+ * bytes between it and an incoming connection. DRAX_ERR_USAGE: the node has no transport.
+ * DRAX_ERR_SYSTEM: fewer than 32 descriptors are free. DRAX_ERR_UNAVAILABLE: the port takes no
+ * connection at the moment. DRAX_ERR_CLOSED: the node has ended. */
+DRAX_API int drax_node_connect(drax_node_t *self, drax_node_port_t port);
 
 /* Makes the node reload its cluster secret file shortly, as SIGHUP does for draxd. DRAX_ERR_USAGE:
  * the node has no such file, or the file is invalid and the current secrets stay in use. `detail`

@@ -8,6 +8,7 @@
 #include <zmq.h>
 
 #include "actors/life/outgoing.h"
+#include "actors/life/transport.h"
 #include "broker/address.h"
 #include "broker/error.h"
 #include "broker/limits.h"
@@ -75,9 +76,9 @@ static int options_set(void *context, void *socket, const char *address) {
     return rc ? DRAX_EIO : 0;
 }
 
-static int tcp_bind(void *socket, const char *address, char *detail, size_t detail_size) {
+static int port_bind(void *socket, const char *address, char *detail, size_t detail_size) {
     char endpoint[ENDPOINT_BYTES];
-    endpoint_tcp_bind(endpoint, address);
+    transport_bind_endpoint(endpoint, address);
     if (zmq_bind(socket, endpoint) == 0)
         return 0;
     int rc = errno == EADDRINUSE ? DRAX_EINUSE : DRAX_EINVAL;
@@ -102,7 +103,7 @@ int clients_new(clients_t **out, void *context, const char *address, char *detai
         snprintf(detail, detail_size, "cannot create a socket for clients: %s",
                  zmq_strerror(errno));
     else if (address)
-        rc = tcp_bind(self->socket, address, detail, detail_size);
+        rc = port_bind(self->socket, address, detail, detail_size);
     if (rc) {
         clients_destroy(&self);
         return rc;
@@ -124,7 +125,7 @@ int clients_new_keyed(clients_t **out, void *context, const char *address, zap_t
                    zap_clients_secure(zap, socket, &keys->server.items[0]) == 0;
     if (!secured)
         snprintf(detail, detail_size, "cannot enable encryption: %s", zmq_strerror(errno));
-    rc = secured ? tcp_bind(socket, address, detail, detail_size) : DRAX_EIO;
+    rc = secured ? port_bind(socket, address, detail, detail_size) : DRAX_EIO;
     if (rc)
         clients_destroy(out);
     return rc;

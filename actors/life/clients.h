@@ -14,8 +14,8 @@
 
 typedef struct clients clients_t;
 
-/* Binds tcp://ADDRESS; NULL: no port. `detail` gets a sentence: DRAX_EINUSE, DRAX_EINVAL, DRAX_EIO,
- * DRAX_ENOMEM. */
+/* Binds tcp://ADDRESS, or a transport's ipc:// endpoint; NULL: no port. `detail` gets a sentence:
+ * DRAX_EINUSE, DRAX_EINVAL, DRAX_EIO, DRAX_ENOMEM. */
 int clients_new(clients_t **out, void *context, const char *address, char *detail,
                 size_t detail_size);
 /* The same for those alone that know the first `server` key. Envelopes tell who they are. `zap` and

@@ -120,7 +120,7 @@ static void plain_warn(front_t *self) {
     bool etcd = settings->etcd[0] && !settings->etcd_ca[0] && !address_loopback(settings->etcd);
     if (etcd)
         open = settings->etcd;
-    if (self->security->on || self->options->unbound || (address_loopback(open) && !off))
+    if (self->security->on || !life_binds_tcp(self->options) || (address_loopback(open) && !off))
         return;
     snprintf(self->warning, sizeof self->warning,
              "%s%sanyone who can reach it can read, change and delete everything. %s (see "
@@ -266,7 +266,9 @@ static void listener_close(front_t *self, listener_t *listener) {
 
 int front_listen(front_t *self, char *detail, size_t detail_size) {
     const life_options_t *options = self->options;
-    const char *address = options->unbound ? NULL : options->settings->addr;
+    const char *address = options->transport ? options->transport->listen[TRANSPORT_CLIENTS]
+                          : options->unbound ? NULL
+                                             : options->settings->addr;
     acceptor_unregister(self);
     listener_close(self, &self->port);
     keys_status_update(self);
@@ -276,7 +278,8 @@ int front_listen(front_t *self, char *detail, size_t detail_size) {
                  : clients_new(&self->port.clients, options->context, address, detail, detail_size);
     if (rc)
         return rc;
-    rc = acceptor_register(self, address ? clients_socket(self->port.clients) : NULL);
+    rc = acceptor_register(self,
+                           life_binds_tcp(options) ? clients_socket(self->port.clients) : NULL);
     return rc ? rc : listener_register(self, &self->port);
 }
 

@@ -1,6 +1,7 @@
 #include "actors/life/join.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <zmq.h>
@@ -46,6 +47,7 @@ struct join {
     raft_actor_t *raft;
     settings_t settings; /* a copy of the node's settings, because peers may be added to it */
     security_t *security;
+    const transport_t *transport; /* NULL for TCP */
     const log_t *log;
     newcomer_t *newcomer; /* NULL once the node is in a cluster */
     reunion_t reunion;    /* makes the requests when `newcomer` is NULL */
@@ -108,6 +110,9 @@ static int handshake_read(void *hint, uint64_t now_ms) {
 /* Returns DRAX_EAGAIN while the host name is being resolved. */
 static int contact_endpoint(contact_t *self, char out[ENDPOINT_BYTES], uint64_t now_ms) {
     const char *address = self->join->settings.peers[self->peer];
+    const transport_t *transport = self->join->transport;
+    if (transport)
+        return transport->route(transport->hint, TRANSPORT_CLIENTS, address, out) ? 0 : DRAX_EIO;
     if (address_numeric(address)) {
         endpoint_tcp(out, address);
         return 0;
@@ -286,7 +291,7 @@ static uint64_t join_deadline(const void *hint, uint64_t now_ms) {
 }
 
 int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, security_t *security,
-             const log_t *log) {
+             const transport_t *transport, const log_t *log) {
     join_t *self = calloc(1, sizeof *self);
     *out = self;
     if (!self)
@@ -296,11 +301,27 @@ int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, secu
     self->raft = raft;
     self->settings = *security->settings;
     self->security = security;
+    self->transport = transport;
     self->log = log;
     self->reunion = (reunion_t){.raft = raft, .settings = &self->settings, .log = log};
     for (size_t i = 0; i < SETTINGS_PEERS_MAX; i++)
         self->contacts[i] = (contact_t){.join = self, .peer = i};
     return loop_each_turn(loop, join_turn, join_deadline, self);
+}
+
+void join_obstacle(const join_t *self, char out[JOIN_OBSTACLE_BYTES]) {
+    out[0] = '\0';
+    if (!self->newcomer)
+        return;
+    for (size_t i = 0; i < self->settings.peer_count; i++) {
+        handshake_verdict_t verdict = self->contacts[i].handshake.verdict;
+        if (!verdict)
+            continue;
+        snprintf(out, JOIN_OBSTACLE_BYTES, "not joining: %s %s", self->settings.peers[i],
+                 handshake_advice(verdict));
+        return;
+    }
+    newcomer_obstacle(self->newcomer, out, JOIN_OBSTACLE_BYTES);
 }
 
 void join_destroy(join_t **self) {

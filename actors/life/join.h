@@ -15,13 +15,20 @@
 
 #include "actors/life/loop.h"
 #include "actors/life/security.h"
+#include "actors/life/transport.h"
 #include "actors/raft/raft_actor.h"
+
+#define JOIN_OBSTACLE_BYTES 1024u
 
 typedef struct join join_t;
 
-/* `security`, including its settings, and `log` are borrowed. Returns 0 or DRAX_ENOMEM. */
+/* `security`, including its settings, `transport` (NULL for TCP) and `log` are borrowed. Returns 0
+ * or DRAX_ENOMEM. */
 int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, security_t *security,
-             const log_t *log);
+             const transport_t *transport, const log_t *log);
 void join_destroy(join_t **self);
+
+/* Writes why the node has not joined a cluster yet, or "" if it is not trying to. */
+void join_obstacle(const join_t *self, char out[JOIN_OBSTACLE_BYTES]);
 
 #endif

@@ -59,10 +59,15 @@ static int worker_read(void *hint, uint64_t now_ms) {
 
 /* ---- keys ---- */
 
+static void peers_accept(life_t *self) {
+    void *socket = life_binds_tcp(&self->options) ? mail_peers_socket(self->mail) : NULL;
+    acceptor_open(&self->acceptor, socket, self->options.log);
+}
+
 static int peers_listen(life_t *self, char *detail, size_t detail_size) {
     acceptor_close(&self->acceptor);
     int rc = mail_keys_change(self->mail, self->loop, detail, detail_size);
-    acceptor_open(&self->acceptor, mail_peers_socket(self->mail), self->options.log);
+    peers_accept(self);
     return rc;
 }
 
@@ -121,6 +126,14 @@ static void figures_turn(life_t *self, uint64_t now_ms) {
     figure_set(&stats->storage.disk_bytes, (uint64_t) disk.f_blocks * disk.f_frsize);
 }
 
+static void obstacle_report(const life_t *self) {
+    char obstacle[JOIN_OBSTACLE_BYTES];
+    if (self->told_ready || !self->join || !self->options.hindered)
+        return;
+    join_obstacle(self->join, obstacle);
+    self->options.hindered(self->options.hint, obstacle);
+}
+
 static int life_turn(void *hint, uint64_t now_ms) {
     life_t *self = hint;
     acceptor_turn(&self->acceptor, now_ms);
@@ -136,6 +149,7 @@ static int life_turn(void *hint, uint64_t now_ms) {
         return rc;
     }
     figures_turn(self, now_ms);
+    obstacle_report(self);
     if (!self->told_ready && self->ops->ready(self->actor) &&
         (!self->front || front_ready(self->front))) {
         self->told_ready = true;
@@ -247,7 +261,7 @@ static int raft_make(life_t *self) {
         rc = raft_keys_turn(self);
     if (rc == 0)
         rc = join_new(&self->join, self->options.context, self->loop, self->raft, &self->security,
-                      self->options.log);
+                      self->options.transport, self->options.log);
     return rc;
 }
 
@@ -322,12 +336,15 @@ static uint64_t boot_id(void) {
 
 static int life_open(life_t *self, char *detail, size_t detail_size) {
     const life_options_t *own = &self->options;
-    bool listens = own->actor == ACTOR_RAFT && !own->unbound;
+    bool listens = own->actor == ACTOR_RAFT && (own->transport || !own->unbound);
+    const char *raft_bind =
+        own->transport ? own->transport->listen[TRANSPORT_PEERS] : own->settings->raft_addr;
     mail_options_t options = {.context = own->context,
                               .actor = own->actor,
                               .inproc = own->inproc,
                               .queues = own->queues,
-                              .raft_bind = listens ? own->settings->raft_addr : NULL,
+                              .raft_bind = listens ? raft_bind : NULL,
+                              .transport = own->transport,
                               .boot = self->boot,
                               .log = own->log,
                               .security = &self->security,
@@ -343,7 +360,7 @@ static int life_open(life_t *self, char *detail, size_t detail_size) {
         return rc;
     mail_attach(self->mail, self->actor);
     if (listens)
-        acceptor_open(&self->acceptor, mail_peers_socket(self->mail), own->log);
+        peers_accept(self);
     rc = mail_join(self->mail, self->loop);
     return rc ? rc : loop_each_turn(self->loop, life_turn, life_deadline, self);
 }

@@ -8,6 +8,7 @@
 #define DRAX_ACTORS_LIFE_H
 
 #include "actors/life/loop.h"
+#include "actors/life/transport.h"
 #include "broker/config/config.h"
 #include "broker/link/queue.h"
 #include "broker/link/zap.h"
@@ -29,14 +30,24 @@ typedef struct life_options {
     const char *inproc;    /* the name of an embedded node, for inproc; NULL: neighbours over ipc */
     bool unbound;          /* embedded: no port for clients or peers */
     uint64_t memory_bytes; /* as in gateway_options_t */
+    /* Carries the node's connections instead of TCP; may be NULL. */
+    const transport_t *transport;
     /* Of each actor, where all three are threads of a draxd; else NULL. */
     link_queue_t *const *queues;
     /* Called once, when the actor can do its part. */
     void (*ready)(void *hint);
     /* Called now and then within a turn that takes long; may be NULL. */
     void (*busy)(void *hint);
+    /* Called in the raft actor's turns until it is ready, with what keeps the node from joining a
+     * cluster, or with "" if nothing does; may be NULL. */
+    void (*hindered)(void *hint, const char *obstacle);
     void *hint;
 } life_options_t;
+
+/* Whether the node listens on TCP ports. */
+static inline bool life_binds_tcp(const life_options_t *options) {
+    return !options->unbound && !options->transport;
+}
 
 /* Opens the disk, binds the ports, and looks for the neighbours. `detail` gets a sentence or "".
  * DRAX_EINUSE and DRAX_EINVAL (a port), DRAX_ECONFIG (keys), DRAX_ECORRUPT, DRAX_EIO,

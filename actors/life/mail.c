@@ -316,7 +316,7 @@ static int peer_inbox_open(mail_t *self, char *detail, size_t detail_size) {
     char endpoint[ENDPOINT_BYTES];
     if (!self->options.raft_bind)
         return 0;
-    endpoint_tcp_bind(endpoint, self->options.raft_bind);
+    transport_bind_endpoint(endpoint, self->options.raft_bind);
     return link_inbox_new_keyed(&self->peer_inbox, self->options.context, LINK_PEER, endpoint,
                                 security && security->on ? &security->keys.node : NULL, detail,
                                 detail_size);
@@ -356,6 +356,7 @@ int mail_new(mail_t **out, const mail_options_t *options, char *detail, size_t d
     if (rc == 0)
         rc = peers_new(&self->peers, &(peers_options_t){.context = options->context,
                                                         .log = options->log,
+                                                        .transport = options->transport,
                                                         .large = options->actor == ACTOR_RAFT,
                                                         .event = peer_event,
                                                         .hint = self});

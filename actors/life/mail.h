@@ -19,6 +19,7 @@
 #include "actors/actor.h"
 #include "actors/life/security.h"
 #include "actors/life/loop.h"
+#include "actors/life/transport.h"
 #include "broker/link/queue.h"
 #include "broker/log.h"
 
@@ -30,10 +31,11 @@ typedef struct mail_options {
     const char
         *inproc; /* name of an embedded node, or NULL: ipc relative to the working directory */
     link_queue_t *const *queues; /* of each actor, instead of either; or NULL */
-    const char *raft_bind; /* HOST:PORT to bind for peers; NULL for all but raft */
+    const char *raft_bind; /* HOST:PORT or ipc://PATH for peers; NULL for all but raft */
     uint64_t boot;         /* not 0 */
     const log_t *log;
     const security_t *security; /* NULL: no keys */
+    const transport_t *transport; /* NULL: peers are reached over TCP */
     const actor_ops_t *ops;
     void *self; /* the actor; may be set later through mail_attach */
 } mail_options_t;

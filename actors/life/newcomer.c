@@ -369,6 +369,13 @@ void newcomer_miss(newcomer_t *self, size_t peer) {
     decide(self);
 }
 
+void newcomer_obstacle(const newcomer_t *self, char *out, size_t size) {
+    if (self->logged[0])
+        snprintf(out, size, "%s", self->logged);
+    else
+        snprintf(out, size, "waiting for an answer from %s", self->list);
+}
+
 /* ---- creation and destruction ---- */
 
 int newcomer_new(newcomer_t **out, raft_actor_t *raft, const settings_t *settings,

@@ -36,4 +36,7 @@ bool newcomer_hear(newcomer_t *self, size_t peer, slice_t payload);
 /* Records that the peer did not respond in time. */
 void newcomer_miss(newcomer_t *self, size_t peer);
 
+/* Writes the latest reason why the node has not joined yet. */
+void newcomer_obstacle(const newcomer_t *self, char *out, size_t size);
+
 #endif

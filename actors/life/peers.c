@@ -86,9 +86,18 @@ static void channel_close(peer_t *self, channel_t channel) {
     link_outlet_destroy(&self->outlets[channel]);
 }
 
+/* Whether the peer's endpoint comes from resolving its host name. */
+static bool peer_resolves(const peer_t *self) {
+    return !self->peers->options.transport && !address_numeric(self->raft_addr);
+}
+
 static bool channels_open(peer_t *self) {
+    const transport_t *transport = self->peers->options.transport;
     self->refused_ms = 0;
     handshake_end(&self->handshake);
+    if (transport &&
+        !transport->route(transport->hint, TRANSPORT_PEERS, self->raft_addr, self->endpoint))
+        return false;
     return channel_open(self, CHANNEL_SMALL) &&
            (!self->peers->options.large || channel_open(self, CHANNEL_LARGE));
 }
@@ -151,7 +160,7 @@ static void end_check(peer_t *self, uint64_t now_ms) {
         if (node && self->end != END_WRONG)
             wrong_node_answered(self, node, now_ms);
     }
-    if (self->end == END_WRONG && now_ms >= self->lookup_ms && address_numeric(self->raft_addr))
+    if (self->end == END_WRONG && now_ms >= self->lookup_ms && !peer_resolves(self))
         channels_renew(self, now_ms); /* a proxy or a NAT rule may lead elsewhere by now */
     if (self->end != END_ON_TRIAL || now_ms < self->trusted_ms || !channels_connected(self))
         return;
@@ -215,7 +224,7 @@ static void lookup_open(peer_t *self) {
 }
 
 static bool lookup_wanted(const peer_t *self) {
-    return !peer_reached(self) && !self->lookup && !address_numeric(self->raft_addr);
+    return !peer_reached(self) && !self->lookup && peer_resolves(self);
 }
 
 static int peers_turn(void *hint, uint64_t now_ms) {
@@ -271,7 +280,9 @@ static void peer_open(peers_t *self, const member_t *member) {
     peer->id = member->id;
     peer->wanted = true;
     memcpy(peer->raft_addr, member->raft_addr, sizeof peer->raft_addr);
-    bool numeric = address_numeric(peer->raft_addr);
+    bool numeric = !self->options.transport && address_numeric(peer->raft_addr);
+    if (self->options.transport)
+        channels_renew(peer, clock_now_ms());
     if (numeric)
         endpoint_tcp(peer->endpoint, peer->raft_addr);
     if (numeric && !channels_open(peer)) {

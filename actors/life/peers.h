@@ -21,6 +21,7 @@
 #define DRAX_ACTORS_PEERS_H
 
 #include "actors/life/loop.h"
+#include "actors/life/transport.h"
 #include "broker/keys/keys.h"
 #include "broker/log.h"
 #include "broker/message/message.h"
@@ -30,7 +31,8 @@ typedef struct peers peers_t;
 typedef struct peers_options {
     void *context; /* the ZeroMQ context */
     const log_t *log;
-    bool large; /* whether this actor also sends large messages */
+    const transport_t *transport; /* NULL: peers are reached over TCP */
+    bool large;                   /* whether this actor also sends large messages */
     /* Reports that a peer went up or down. Down is repeated whenever a wrong node responds. */
     void (*event)(void *hint, uint64_t peer, bool up, uint64_t now_ms);
     void *hint;

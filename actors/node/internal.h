@@ -13,6 +13,7 @@
 
 #include "actors/life/life.h"
 #include "actors/node/options.h"
+#include "actors/node/ports.h"
 
 #define NODE_PARTS 3
 #define NODE_LOCKS (NODE_PARTS + 1)
@@ -20,8 +21,6 @@
 #define NODE_INPROC "node"
 /* A stop in good order may take so long; then the actors end where they are. */
 #define NODE_STOP_MS 4500u
-/* Between two looks at the members. */
-#define NODE_VOTERS_LOOK_MS 20u
 
 typedef enum { PART_MAKING, PART_MADE, PART_ENDED } part_state_t;
 
@@ -42,6 +41,7 @@ struct drax_node {
     pid_t process; /* that has the threads: not the child of a fork */
     settings_t settings;
     bool unbound;
+    ports_t ports;
     drax_node_log_fn *log; /* NULL: none */
     void *log_hint;
     drax_node_ended_fn *ended; /* NULL: none */
@@ -59,6 +59,7 @@ struct drax_node {
     bool forced; /* to end without good order */
     int error;   /* DRAX_ERR_…, of the first failure */
     char detail[DRAX_NODE_DETAIL_BYTES];
+    char obstacle[DRAX_NODE_DETAIL_BYTES]; /* why the node has not joined yet, or "" */
 };
 
 /* The code of drax.h for one of broker/error.h. */

@@ -119,54 +119,6 @@ int drax_node_ready_wait(drax_node_t *self, uint64_t timeout_ms) {
     return node_wait(self, node_ready, timeout_ms, NULL, 0);
 }
 
-static uint64_t number_of(const drax_field_t *map, const char *name) {
-    return drax_field_uint(drax_field_find(map, name));
-}
-
-static bool is_voter(const drax_field_t *member) {
-    size_t size;
-    const char *role = drax_field_bytes(drax_field_find(member, "role"), &size);
-    return size == strlen("voter") && memcmp(role, "voter", size) == 0;
-}
-
-static bool voters_reached(const drax_field_t *status, size_t count) {
-    const drax_field_t *members = drax_field_find(status, "members");
-    size_t voters = 0;
-    bool votes = false;
-    for (size_t i = 0; i < drax_field_count(members); i++) {
-        const drax_field_t *member = drax_field_at(members, i);
-        voters += is_voter(member);
-        if (number_of(member, "id") == number_of(status, "node"))
-            votes = is_voter(member);
-    }
-    bool committed = number_of(status, "members_index") <= number_of(status, "commit");
-    return votes && voters >= count && committed;
-}
-
-static int voters_await(drax_node_t *self, drax_t *store, size_t count, uint64_t timeout_ms) {
-    uint64_t begin_ms = clock_now_ms();
-    int error = drax_node_ready_wait(self, timeout_ms);
-    if (error != 0)
-        return error;
-    do {
-        drax_result_t *status;
-        bool reached = drax_status(store, NULL, &status) == 0 &&
-                       voters_reached(drax_result_map(status), count);
-        drax_result_destroy(&status);
-        error = reached ? 0 : drax_node_end_wait(self, NODE_VOTERS_LOOK_MS, NULL, 0);
-    } while (error == DRAX_ERR_TIMEOUT && clock_now_ms() - begin_ms < timeout_ms);
-    return error;
-}
-
-int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t timeout_ms) {
-    drax_t *store; /* its reference keeps the node, should another thread stop it */
-    int error = drax_node_store(self, &store);
-    if (error == 0)
-        error = voters_await(self, store, count, timeout_ms);
-    drax_destroy(&store);
-    return error;
-}
-
 int drax_node_end_wait(drax_node_t *self, uint64_t timeout_ms, char *detail, size_t detail_size) {
     return node_wait(self, node_over, timeout_ms, detail, detail_size);
 }
@@ -191,6 +143,7 @@ void drax_node_stop(drax_node_t **self_p) {
     }
     pthread_mutex_unlock(&self->lock);
     threads_join(self);
+    ports_close(&self->ports);
     node_unref(self);
 }
 
@@ -207,6 +160,17 @@ int drax_node_store(drax_node_t *self, drax_t **out) {
     if (error)
         node_unref(self);
     return error;
+}
+
+int drax_node_connect(drax_node_t *self, drax_node_port_t port) {
+    if (self->process != getpid())
+        return DRAX_ERR_CLOSED;
+    if (!self->ports.route || (port != DRAX_PORT_CLIENTS && port != DRAX_PORT_PEERS))
+        return DRAX_ERR_USAGE;
+    pthread_mutex_lock(&self->lock); /* after its end, the sockets may be another node's */
+    int fd = node_over(self) ? DRAX_ERR_CLOSED : ports_connect(&self->ports, port);
+    pthread_mutex_unlock(&self->lock);
+    return fd;
 }
 
 int drax_node_key_reload(drax_node_t *self, char *detail, size_t detail_size) {
@@ -322,6 +286,8 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, char 
     self->references = 1;
     self->process = getpid();
     self->unbound = options->unbound;
+    self->ports =
+        (ports_t){.route = options->route, .route_hint = options->route_hint, .folder = -1};
     self->log = options->log;
     self->log_hint = options->log_hint;
     self->ended = options->ended;
@@ -355,6 +321,8 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
         rc = home_lock(&self->locks[i], home, names[i], detail, detail_size);
     if (rc == 0)
         rc = home_keys_open(&self->settings, &(keys_t){0}, detail, detail_size);
+    if (rc == 0 && self->ports.route)
+        rc = ports_open(&self->ports, home, detail, detail_size);
     if (rc)
         return node_error(rc);
     self->context = life_context_new(true);

@@ -41,6 +41,12 @@ void drax_node_options_unbound_set(drax_node_options_t *self, bool unbound) {
     self->unbound = unbound;
 }
 
+void drax_node_options_transport_set(drax_node_options_t *self, drax_node_route_fn *route,
+                                     void *hint) {
+    self->route = route;
+    self->route_hint = hint;
+}
+
 void drax_node_options_log_set(drax_node_options_t *self, drax_node_log_fn *log, void *hint) {
     self->log = log;
     self->log_hint = hint;

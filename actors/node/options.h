@@ -9,6 +9,8 @@ struct drax_node_options {
     settings_pair_t *pairs; /* their texts are owned */
     size_t count;
     bool unbound;
+    drax_node_route_fn *route;
+    void *route_hint;
     drax_node_log_fn *log; /* NULL: none */
     void *log_hint;
     drax_node_ended_fn *ended; /* NULL: none */

@@ -22,8 +22,17 @@ static void part_ready(void *hint) {
     part_t *self = hint;
     pthread_mutex_lock(&self->node->lock);
     self->ready = true;
+    if (self->actor == ACTOR_RAFT)
+        self->node->obstacle[0] = '\0';
     pthread_cond_broadcast(&self->node->changed);
     pthread_mutex_unlock(&self->node->lock);
+}
+
+static void part_hindered(void *hint, const char *obstacle) {
+    drax_node_t *node = ((part_t *) hint)->node;
+    pthread_mutex_lock(&node->lock);
+    snprintf(node->obstacle, sizeof node->obstacle, "%s", obstacle);
+    pthread_mutex_unlock(&node->lock);
 }
 
 static int part_make(part_t *self, char *detail, size_t detail_size) {
@@ -36,7 +45,9 @@ static int part_make(part_t *self, char *detail, size_t detail_size) {
                               .home = node->settings.home,
                               .inproc = NODE_INPROC,
                               .unbound = node->unbound,
+                              .transport = node->ports.route ? &node->ports.transport : NULL,
                               .ready = part_ready,
+                              .hindered = part_hindered,
                               .hint = self};
     int rc = life_new(&self->life, &options, detail, detail_size);
     return rc ? rc : loop_add(life_loop(self->life), NULL, self->stop_fd, stop_read, self);

@@ -8,11 +8,13 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "broker/address.h"
 
 #define SCHEME "tcp://"
+#define UNIX_SCHEME "ipc://"
 #define MECHANISM_AT 12u
 
 /* Returns NULL unless `endpoint` is a numeric TCP endpoint. */
@@ -29,15 +31,35 @@ static struct addrinfo *endpoint_parse(const char *endpoint) {
     return getaddrinfo(host, colon + 1, &wanted, &found) == 0 ? found : NULL;
 }
 
+static void probe_connect(greeting_t *self, const struct sockaddr *to, socklen_t size) {
+    self->fd = socket(to->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    self->open = self->fd >= 0;
+    if (self->open && connect(self->fd, to, size) != 0 && errno != EINPROGRESS)
+        greeting_end(self);
+}
+
+static void probe_connect_unix(greeting_t *self, const char *path) {
+    struct sockaddr_un to = {.sun_family = AF_UNIX};
+    size_t size = strlen(path);
+    if (size >= sizeof to.sun_path)
+        return;
+    memcpy(to.sun_path, path, size);
+    if (path[0] == '@')
+        to.sun_path[0] = '\0';
+    probe_connect(self, (const struct sockaddr *) &to,
+                  (socklen_t) (offsetof(struct sockaddr_un, sun_path) + size));
+}
+
 void greeting_begin(greeting_t *self, const char *endpoint) {
     greeting_end(self);
+    if (strncmp(endpoint, UNIX_SCHEME, strlen(UNIX_SCHEME)) == 0) {
+        probe_connect_unix(self, endpoint + strlen(UNIX_SCHEME));
+        return;
+    }
     struct addrinfo *to = endpoint_parse(endpoint);
     if (!to)
         return;
-    self->fd = socket(to->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    self->open = self->fd >= 0;
-    if (self->open && connect(self->fd, to->ai_addr, to->ai_addrlen) != 0 && errno != EINPROGRESS)
-        greeting_end(self);
+    probe_connect(self, to->ai_addr, to->ai_addrlen);
     freeaddrinfo(to);
 }
 

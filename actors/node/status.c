@@ -1,0 +1,145 @@
+/* status.c: what an embedded node's own `status` says about its membership.
+ *
+ * Owns: waiting for voters, and explaining what the node waits for. It asks through a client from
+ * drax_node_store, whose reference keeps the node valid if another thread stops it.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "actors/node/internal.h"
+#include "broker/base/clock.h"
+
+/* The interval between two looks at the members. */
+#define STATUS_POLL_MS 20u
+#define STATUS_EXPLAIN_TIMEOUT_MS 1000u
+
+typedef struct {
+    size_t voters;
+    bool member, voter; /* of this node */
+    bool committed;     /* the membership is known to be committed */
+    char others[LIMIT_PEERS_BYTES + 2 * LIMIT_MEMBERS]; /* the addresses of the other voters */
+} membership_t;
+
+static uint64_t number_of(const drax_field_t *map, const char *name) {
+    return drax_field_uint(drax_field_find(map, name));
+}
+
+/* The text is not NUL-terminated, and `*size` is for "%.*s". */
+static const char *text_of(const drax_field_t *map, const char *name, int *size) {
+    size_t bytes;
+    const char *text = drax_field_bytes(drax_field_find(map, name), &bytes);
+    *size = (int) bytes;
+    return text ? text : "";
+}
+
+static bool is_voter(const drax_field_t *member) {
+    int size;
+    const char *role = text_of(member, "role", &size);
+    return size == strlen("voter") && memcmp(role, "voter", strlen("voter")) == 0;
+}
+
+static void other_add(membership_t *self, const drax_field_t *member) {
+    int size;
+    const char *address = text_of(member, "addr", &size);
+    size_t used = strlen(self->others);
+    snprintf(self->others + used, sizeof self->others - used, "%s%.*s", used ? ", " : "", size,
+             address);
+}
+
+static void membership_read(membership_t *out, const drax_field_t *status) {
+    const drax_field_t *members = drax_field_find(status, "members");
+    *out = (membership_t){.committed =
+                              number_of(status, "members_index") <= number_of(status, "commit")};
+    for (size_t i = 0; i < drax_field_count(members); i++) {
+        const drax_field_t *member = drax_field_at(members, i);
+        out->voters += is_voter(member);
+        if (number_of(member, "id") == number_of(status, "node")) {
+            out->member = number_of(status, "cluster") != 0;
+            out->voter = is_voter(member);
+        } else if (is_voter(member)) {
+            other_add(out, member);
+        }
+    }
+}
+
+/* ---- waiting for voters ---- */
+
+static bool voters_reached(drax_t *store, size_t count) {
+    drax_result_t *status;
+    membership_t membership;
+    if (drax_status(store, NULL, &status) != 0)
+        return false;
+    membership_read(&membership, drax_result_map(status));
+    drax_result_destroy(&status);
+    return membership.voter && membership.voters >= count && membership.committed;
+}
+
+static int voters_await(drax_node_t *self, drax_t *store, size_t count, uint64_t timeout_ms) {
+    uint64_t begin_ms = clock_now_ms();
+    int error = drax_node_ready_wait(self, timeout_ms);
+    if (error != 0)
+        return error;
+    do
+        error =
+            voters_reached(store, count) ? 0 : drax_node_end_wait(self, STATUS_POLL_MS, NULL, 0);
+    while (error == DRAX_ERR_TIMEOUT && clock_now_ms() - begin_ms < timeout_ms);
+    return error;
+}
+
+int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t timeout_ms) {
+    drax_t *store;
+    int error = drax_node_store(self, &store);
+    if (error == 0)
+        error = voters_await(self, store, count, timeout_ms);
+    drax_destroy(&store);
+    return error;
+}
+
+/* ---- explaining ---- */
+
+static void status_explain(const drax_field_t *status, char *out, size_t size) {
+    membership_t membership;
+    membership_read(&membership, status);
+    int problem_size;
+    const char *problem = text_of(status, "problem", &problem_size);
+    const char *others = membership.others[0] ? membership.others : "none";
+    if (problem_size)
+        snprintf(out, size, "%.*s", problem_size, problem);
+    else if (!membership.member)
+        snprintf(out, size, "the node is not a member of a cluster yet");
+    else if (!number_of(status, "leader"))
+        snprintf(out, size,
+                 "the node knows no leader: an election needs %zu of %zu voters (other voters: %s)",
+                 membership.voters / 2 + 1, membership.voters, others);
+    else if (!membership.voter)
+        snprintf(out, size, "the node is a learner until it has caught up (voters: %s)", others);
+    else
+        snprintf(out, size, "the node is a voter, and the cluster has %zu (other voters: %s)",
+                 membership.voters, others);
+}
+
+/* Returns false if neither a failure nor an attempt to join explains the node's state. */
+static bool obstacle_explain(drax_node_t *self, char *out, size_t size) {
+    pthread_mutex_lock(&self->lock);
+    const char *text = self->error ? self->detail : self->obstacle;
+    bool explains = text[0] != '\0';
+    snprintf(out, size, "%s", text);
+    pthread_mutex_unlock(&self->lock);
+    return explains;
+}
+
+void drax_node_explain(drax_node_t *self, char *out, size_t size) {
+    drax_t *store;
+    drax_result_t *status = NULL;
+    int error = drax_node_store(self, &store);
+    if (error == 0 && !obstacle_explain(self, out, size)) {
+        (void) drax_timeout_set(store, STATUS_EXPLAIN_TIMEOUT_MS);
+        error = drax_status(store, NULL, &status);
+    }
+    if (status)
+        status_explain(drax_result_map(status), out, size);
+    if (error)
+        snprintf(out, size, "cannot read the node's status: %s", drax_error_text(error));
+    drax_result_destroy(&status);
+    drax_destroy(&store);
+}
