@@ -12,10 +12,9 @@ add_library(drax_process STATIC
 )
 target_link_libraries(drax_process PUBLIC drax_store drax_broker)
 
-add_executable(draxd
-  draxd/accept_loss.c draxd/child_exec.c draxd/draxd.c draxd/run.c draxd/supervisor.c
-  draxd/pid.c draxd/strand.c draxd/threads.c
-)
+file(GLOB DRAX_DAEMON_SOURCES CONFIGURE_DEPENDS draxd/*.c)
+list(FILTER DRAX_DAEMON_SOURCES EXCLUDE REGEX "/(companion|memory|notify|process|watchdog)\\.c$")
+add_executable(draxd ${DRAX_DAEMON_SOURCES})
 target_link_libraries(draxd PRIVATE drax_process drax_actors)
 set_target_properties(draxd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS draxd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
