@@ -9,6 +9,6 @@ endif()
 set(environment DRAX_BIN=${CMAKE_BINARY_DIR}/bin DRAX_PRELOAD=${preload}
     PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster)
 # One process, so that they are installed once.
-add_test(NAME bindings COMMAND ${DRAX_PYTHON} -B -m unittest -v test_suites test_faults test_manual
+add_test(NAME bindings COMMAND ${DRAX_PYTHON} -B -m unittest discover -v
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 set_tests_properties(bindings PROPERTIES COST 200 TIMEOUT 1500 ENVIRONMENT "${environment}")

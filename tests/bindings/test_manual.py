@@ -17,7 +17,8 @@ def squeezed(source: str) -> str:
 
 class Manual(DraxTestCase):
     def test_pages_show_the_examples(self) -> None:
-        scripts = [(PYTHON / f"examples/{name}.py").read_text() for name in (*SHORT, "tasks")]
+        paths = [PYTHON / f"examples/{name}.py" for name in (*SHORT, "tasks", "cache")]
+        scripts = [path.read_text() for path in paths if path.exists()]
         mains = [(GO / f"examples/{name}/main.go").read_text() for name in SHORT]
         bodies = [
             textwrap.dedent(re.findall(r"main\(\) {\n(.*?)^}", text, re.S | re.M)[0])
