@@ -221,7 +221,7 @@ static void doubt_count(records_t *self, const json_t *record) {
              : NULL;
     self->plain += !bytes;
     self->encoded += bytes && size;
-    self->likely += bytes && size && (self->in_array || is_readable(bytes, size));
+    self->likely += bytes && size && (self->in_array || size % 3 || is_readable(bytes, size));
     free(bytes);
 }
 

@@ -46,7 +46,7 @@ typedef struct records {
     uint64_t etcd, valueless; /* from etcd; of those, without a value */
     uint64_t decoded;         /* from etcd or Consul */
     uint64_t encoded;         /* taken as text, although the value is valid base64 */
-    uint64_t likely;          /* of those, in an array or the base64 of readable text */
+    uint64_t likely;          /* of those, in an array, padded, or from readable text */
     uint64_t plain;           /* that cannot be from etcd or Consul */
     uint64_t left, missing;   /* that the last answer lacks, and that earlier ones lack */
     char ignored[64];         /* the first unknown field of an answer */

@@ -45,6 +45,9 @@ class Dumps(Importer):
             decoded = {"port": "5432", "dir/": ""}
             self.assertEqual(self.imported(form, "--format consul"), (decoded, ""))
 
+    def test_binary_values_in_lines(self) -> None:
+        self.warns('{"key": "a", "value": "/w=="}', {"a": "/w=="}, "look like base64")
+
     def test_consul_with_some_flags(self) -> None:
         records = [{"key": "a", "value": "dg==", "flags": 0}, {"key": "b", "value": "dg=="}]
         self.warns(json.dumps(records), {"a": "v", "b": "dg=="}, "1 values look like base64")
