@@ -1,9 +1,9 @@
-/* save.c: saves a snapshot from the data directory of a stopped node.
+/* save.c: saves a snapshot from the data directory of a stopped node, and reads saved snapshots.
  *
- * Two temporary names are used next to the output FILE. FILE.part is the snapshot until it is
- * complete. FILE.part.home is a shadow of the data directory, which is opened instead of the
- * original.
+ * The snapshot is in a temporary file until it is complete (broker/base/outfile.h). The same name
+ * with ".home" appended is a shadow of the data directory, which is opened instead of the original.
  */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +11,7 @@
 
 #include "actors/node/internal.h"
 #include "actors/storage/salvage.h"
+#include "broker/base/outfile.h"
 #include "broker/error.h"
 #include "store/fs/fs.h"
 #include "store/home/claim.h"
@@ -24,7 +25,8 @@ typedef struct save {
     const drax_node_options_t *options;
     log_t log;
     int locks[LOCKS];
-    char part[LIMIT_PATH_BYTES], home[LIMIT_PATH_BYTES];
+    outfile_t output;
+    char home[LIMIT_PATH_BYTES];
     saved_t file;
     char *detail;
     size_t detail_size;
@@ -64,15 +66,11 @@ static int home_claim(save_t *self) {
 
 static int chunk_take(void *hint, uint64_t number, slice_t bytes) {
     save_t *self = hint;
-    int rc = 0;
-    if (number == 0) {
-        saved_close(&self->file);
-        rc = saved_create(&self->file);
-    }
+    int rc = number == 0 ? saved_begin(&self->file) : 0;
     return rc ? rc : saved_add(&self->file, bytes);
 }
 
-static int file_make(save_t *self, const char *name, drax_node_saved_t *out) {
+static int file_make(save_t *self, drax_node_saved_t *out) {
     salvaged_t found = {0};
     int rc =
         home_shadow(self->settings.home, self->home, &self->log, self->detail, self->detail_size);
@@ -82,36 +80,44 @@ static int file_make(save_t *self, const char *name, drax_node_saved_t *out) {
         shadow_path_replace(self, self->detail, self->detail_size);
     }
     if (rc == 0)
-        rc = saved_sync(&self->file);
+        rc = saved_flush(&self->file);
     if (rc == 0)
-        rc = saved_check(self->part, self->detail, self->detail_size);
-    if (rc == 0)
-        rc = fs_posix()->rename(NULL, self->part, name);
+        rc = saved_check(self->output.temporary, self->detail, self->detail_size);
     *out = (drax_node_saved_t){found.revision, found.term, found.index};
     return rc;
 }
 
-static int paths_make(save_t *self, const char *name) {
-    int part = snprintf(self->part, sizeof self->part, "%s.part", name);
-    int home = snprintf(self->home, sizeof self->home, "%s.part.home", name);
-    return (size_t) part < sizeof self->part && (size_t) home <= LIMIT_HOME_BYTES ? 0 : DRAX_EINVAL;
+static int output_fail(save_t *self) {
+    snprintf(self->detail, self->detail_size, "cannot write %s: %s", self->file.path,
+             outfile_problem(errno));
+    return DRAX_EIO;
+}
+
+/* Fills the opened output, and removes the shadow while the output's name is still reserved. */
+static int output_fill(save_t *self, drax_node_saved_t *out) {
+    const fs_t *fs = fs_posix();
+    int size = snprintf(self->home, sizeof self->home, "%s.home", self->output.temporary);
+    if ((size_t) size > LIMIT_HOME_BYTES)
+        return DRAX_EINVAL;
+    self->file.file = self->output.file;
+    int rc = file_make(self, out);
+    (void) fs->remove_tree(fs->self, self->home); /* if this fails, the next save removes it */
+    return rc;
 }
 
 static int save_run(save_t *self, const char *name, drax_node_saved_t *out) {
-    const fs_t *fs = fs_posix();
     int rc = settings_from_pairs(&self->settings, self->options->pairs, self->options->count,
                                  self->detail, self->detail_size);
-    if (rc == 0)
-        rc = paths_make(self, name);
     if (rc == 0)
         rc = home_claim(self);
     if (rc)
         return rc;
-    rc = file_make(self, name, out);
-    saved_close(&self->file);
-    (void) fs->remove_tree(fs->self, self->home); /* if this fails, the next save removes it */
-    if (rc)
-        (void) fs->remove(fs->self, self->part);
+    if (!outfile_open(&self->output, name, OUTFILE_STAGED))
+        return output_fail(self);
+    rc = output_fill(self, out);
+    if (rc == 0 && !outfile_commit(&self->output))
+        rc = output_fail(self);
+    outfile_abort(&self->output);
     return rc;
 }
 
@@ -134,8 +140,7 @@ int drax_node_save(const drax_node_options_t *options, const char *file, drax_no
     self->detail = detail_size ? detail : self->scratch;
     self->detail_size = detail_size ? detail_size : sizeof self->scratch;
     self->detail[0] = '\0';
-    self->file =
-        (saved_t){.path = self->part, .detail = self->detail, .detail_size = self->detail_size};
+    self->file = (saved_t){.path = file, .detail = self->detail, .detail_size = self->detail_size};
     int rc = save_run(self, file, out);
     int error = error_report(rc, self->detail, self->detail_size);
     for (size_t i = 0; i < LOCKS; i++)
@@ -145,12 +150,40 @@ int drax_node_save(const drax_node_options_t *options, const char *file, drax_no
     return error;
 }
 
-int drax_node_snapshot_check(const char *file, char *detail, size_t detail_size) {
+/* ---- reading ---- */
+
+typedef struct visitor {
+    drax_node_pair_fn *each;
+    void *hint;
+} visitor_t;
+
+static bool key_pass(void *hint, const saved_key_t *key) {
+    const visitor_t *visitor = hint;
+    const drax_node_pair_t pair = {.key = key->key.data,
+                                   .key_size = key->key.size,
+                                   .value = key->value.data,
+                                   .value_size = key->value.size,
+                                   .ttl_ms = key->ttl_ms,
+                                   .lock = key->lock};
+    return visitor->each(visitor->hint, &pair);
+}
+
+int drax_node_snapshot_read(const char *file, drax_node_snapshot_t *out, drax_node_pair_fn *each,
+                            void *hint, char *detail, size_t detail_size) {
     char scratch[DRAX_NODE_DETAIL_BYTES];
     if (detail_size == 0) {
         detail = scratch;
         detail_size = sizeof scratch;
     }
-    int rc = saved_check(file, detail, detail_size);
+    detail[0] = '\0';
+    saved_t saved = {.path = file, .detail = detail, .detail_size = detail_size};
+    saved_summary_t summary;
+    int rc = saved_read(&saved, &summary, each ? key_pass : NULL, &(visitor_t){each, hint});
+    *out = (drax_node_snapshot_t){summary.revision, summary.keys, summary.leases, summary.time_s};
     return error_report(rc, detail, detail_size);
+}
+
+int drax_node_snapshot_check(const char *file, char *detail, size_t detail_size) {
+    drax_node_snapshot_t snapshot;
+    return drax_node_snapshot_read(file, &snapshot, NULL, NULL, detail, detail_size);
 }

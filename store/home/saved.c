@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -29,11 +30,12 @@ static int system_fail(saved_t *self) {
 
 /* ---- writing ---- */
 
-int saved_create(saved_t *self) {
+int saved_begin(saved_t *self) {
     uint8_t head[HEAD_BYTES] = MAGIC;
     be32_write(head + sizeof MAGIC - 1, VERSION);
-    self->file = fopen(self->path, "we");
-    return self->file && fwrite(head, 1, sizeof head, self->file) == sizeof head
+    rewind(self->file);
+    return ftruncate(fileno(self->file), 0) == 0 &&
+                   fwrite(head, 1, sizeof head, self->file) == sizeof head
                ? 0
                : system_fail(self);
 }
@@ -48,8 +50,8 @@ int saved_add(saved_t *self, slice_t chunk) {
                : system_fail(self);
 }
 
-int saved_sync(saved_t *self) {
-    return fflush(self->file) == 0 && fsync(fileno(self->file)) == 0 ? 0 : system_fail(self);
+int saved_flush(saved_t *self) {
+    return fflush(self->file) == 0 ? 0 : system_fail(self);
 }
 
 /* ---- reading ---- */
@@ -61,9 +63,17 @@ static int file_read(saved_t *self, void *data, size_t size) {
                               : fail(self, DRAX_ECORRUPT, "the file is truncated");
 }
 
+static FILE *input_open(void) {
+    int fd = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0);
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
+    if (!file && fd >= 0)
+        (void) close(fd);
+    return file;
+}
+
 int saved_open(saved_t *self) {
     uint8_t head[HEAD_BYTES];
-    self->file = fopen(self->path, "re");
+    self->file = strcmp(self->path, "-") == 0 ? input_open() : fopen(self->path, "re");
     if (!self->file)
         return system_fail(self);
     int rc = file_read(self, head, sizeof head);
@@ -112,9 +122,30 @@ int saved_stage(saved_t *self, state_staging_t *staging) {
                : fail(self, DRAX_ECORRUPT, "unexpected data after the snapshot");
 }
 
+int saved_verify(saved_t *self, state_staging_visit_fn *visit, void *hint) {
+    state_staging_t *staging = NULL;
+    kv_t *nowhere = NULL;
+    int rc = state_staging_open(&staging, &nowhere);
+    if (rc == 0) {
+        state_staging_visit(staging, visit, hint);
+        rc = saved_stage(self, staging);
+    }
+    if (rc == 0)
+        rc = state_staging_finish(&staging, &nowhere);
+    else
+        state_staging_abort(&staging, &nowhere);
+    return rc ? fail(self, rc, error_text(rc)) : 0;
+}
+
+int saved_rewind(saved_t *self) {
+    if (fseek(self->file, HEAD_BYTES, SEEK_SET) == 0)
+        return 0;
+    return fail(self, DRAX_EIO, "a pipe cannot be read twice; save the snapshot to a file first");
+}
+
 void saved_close(saved_t *self) {
     if (self->file)
-        (void) fclose(self->file); /* the data is already synced, or no longer needed */
+        (void) fclose(self->file); /* cannot lose data, because it was only read */
     free(self->room);
     self->file = NULL;
     self->room = NULL;
@@ -122,18 +153,10 @@ void saved_close(saved_t *self) {
 
 int saved_check(const char *path, char *detail, size_t detail_size) {
     saved_t self = {.path = path, .detail = detail, .detail_size = detail_size};
-    state_staging_t *staging = NULL;
-    kv_t *nowhere = NULL;
     detail[0] = '\0';
     int rc = saved_open(&self);
     if (rc == 0)
-        rc = state_staging_open(&staging, &nowhere);
-    if (rc == 0)
-        rc = saved_stage(&self, staging);
-    if (rc == 0)
-        rc = state_staging_finish(&staging, &nowhere);
-    else
-        state_staging_abort(&staging, &nowhere);
+        rc = saved_verify(&self, NULL, NULL);
     saved_close(&self);
-    return rc ? fail(&self, rc, error_text(rc)) : 0;
+    return rc;
 }

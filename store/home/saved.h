@@ -21,22 +21,45 @@ typedef struct saved {
     size_t detail_size;
 } saved_t;
 
-/* Writing: saved_create replaces any file at `path`, saved_add appends a chunk, and saved_sync
- * makes the file durable. DRAX_EIO, DRAX_ENOSPC. Call saved_close afterwards, also after a
- * failure. */
-int saved_create(saved_t *self);
+/* Writing, to a `file` that the caller opens, syncs and closes: saved_begin empties it, saved_add
+ * appends a chunk, and saved_flush lets others read it. DRAX_EIO, DRAX_ENOSPC. */
+int saved_begin(saved_t *self);
 int saved_add(saved_t *self, slice_t chunk);
-int saved_sync(saved_t *self);
+int saved_flush(saved_t *self);
 
-/* Reading: saved_stage passes all chunks of the opened file to `staging`. DRAX_EIO, DRAX_ECORRUPT,
- * DRAX_EVERSION, DRAX_ENOMEM, and the errors of state_staging_add. */
+/* Reading: saved_open opens `path`, or standard input for "-". saved_stage passes all chunks to
+ * `staging`. saved_verify checks them and keeps nothing; `visit` may be NULL. saved_rewind prepares
+ * for another pass, which a pipe does not allow. DRAX_EIO, DRAX_ECORRUPT, DRAX_EVERSION,
+ * DRAX_ENOMEM, and the errors of state_staging_add. Call saved_close afterwards. */
 int saved_open(saved_t *self);
 int saved_stage(saved_t *self, state_staging_t *staging);
+int saved_verify(saved_t *self, state_staging_visit_fn *visit, void *hint);
+int saved_rewind(saved_t *self);
 
 void saved_close(saved_t *self);
 
 /* Checks that the file at `path` can be restored. Fails like saved_stage, with a message in
  * `detail`. */
 int saved_check(const char *path, char *detail, size_t detail_size);
+
+/* ---- saved_read.c ---- */
+
+typedef struct saved_summary {
+    uint64_t revision, keys, leases;
+    uint64_t time_s; /* Unix time of the last change; 0 if the history does not have it */
+} saved_summary_t;
+
+typedef struct saved_key {
+    slice_t key, value;
+    uint64_t ttl_ms; /* what was left of its TTL or lease; 0 if it does not expire */
+    bool lock;
+} saved_key_t;
+
+/* Returns false if it wants no more keys. */
+typedef bool saved_key_fn(void *hint, const saved_key_t *key);
+
+/* Opens, verifies, describes and closes the file. If it is valid, calls `each` for every key in
+ * order, unless `each` is NULL. Fails like saved_stage. */
+int saved_read(saved_t *file, saved_summary_t *out, saved_key_fn *each, void *hint);
 
 #endif

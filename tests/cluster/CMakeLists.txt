@@ -48,6 +48,8 @@ drax_cluster_test(cli test_cli_shell 20)
 drax_cluster_test(cli test_cli_habits 20)
 drax_cluster_test(cli test_cli_files 15)
 drax_cluster_test(cli test_cli_import 15)
+drax_cluster_test(cli test_cli_output 15)
+drax_cluster_test(cli test_cli_everyday 15)
 drax_cluster_test(cli test_cli_looks 10)
 drax_cluster_test(cli test_cli_ranges 10)
 

@@ -24,12 +24,12 @@
 
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/certificate.h"
+#include "cli/drax-cli/commands/output.h"
 
 #define DAYS_DEFAULT 365
 #define DAYS_CA 3650
 #define DAYS_MAX 36500
 #define FILE_STEM_BYTES 200 /* how much of a host name fits into a file name */
-#define TEMPORARY_FILE ".new"
 
 enum { OPTION_SERVER, OPTION_USER, OPTION_DAYS, OPTION_RENEW };
 
@@ -101,22 +101,17 @@ static int file_read(const folder_t *self, const char *name, X509 **certificate,
 
 /* Writes a certificate or a key, depending on which of the two is not NULL. */
 static int file_write(const folder_t *self, const char *name, X509 *certificate, EVP_PKEY *key) {
-    (void) unlinkat(self->fd, TEMPORARY_FILE, 0); /* left by a crash */
-    int fd = openat(self->fd, TEMPORARY_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return file_fail(self, "write", name);
-    BIO *out = BIO_new_fd(fd, BIO_NOCLOSE);
-    bool written = out && (key ? PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL)
-                               : PEM_write_bio_X509(out, certificate));
-    written = written && fchmod(fd, key ? 0600 : 0644) == 0 && fsync(fd) == 0 &&
-              renameat(self->fd, TEMPORARY_FILE, self->fd, name) == 0 && fsync(self->fd) == 0;
-    int code = written ? EXIT_OK : file_fail(self, "write", name);
-    BIO_free(out);
-    (void) close(fd);
-    if (written)
-        printf("%s/%s\n", self->path, name);
-    else
-        (void) unlinkat(self->fd, TEMPORARY_FILE, 0);
+    char path[PATH_MAX + NAME_MAX + 2];
+    outfile_t output;
+    snprintf(path, sizeof path, "%s/%s", self->path, name);
+    int code = output_begin(&output, path, key ? OUTFILE_NEW : OUTFILE_PUBLIC);
+    if (code != EXIT_OK)
+        return code;
+    bool written = key ? PEM_write_PrivateKey(output.file, key, NULL, NULL, 0, NULL, NULL)
+                       : PEM_write_X509(output.file, certificate);
+    code = output_end(&output, written ? EXIT_OK : openssl_fail(self, name));
+    if (code == EXIT_OK)
+        puts(path);
     return code;
 }
 

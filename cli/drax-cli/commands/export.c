@@ -1,30 +1,35 @@
-/* export.c: exports keys as JSON lines, in the format that import reads. */
-#include <errno.h>
+/* export.c: exports the keys of a cluster or a snapshot as JSON lines, which import reads. */
 #include <inttypes.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/commands/output.h"
 #include "cli/drax-cli/commands/pages.h"
 #include "cli/drax-cli/commands/progress.h"
 #include "cli/drax-cli/text/json.h"
+#include "drax_node.h"
 
-enum { PROGRESS, FULL };
+enum { PROGRESS, FULL, FROM_SNAPSHOT };
 
 static int export_run(cli_t *cli);
 
 const command_t commands_export[] = {
     {"export",
-     "[DIR] [FILE] [--progress] [--full]",
+     "[DIR] [FILE] [--progress] [--full] [--from-snapshot SNAPSHOT]",
      "Exports keys to a file as JSON lines",
      "Without DIR, exports every key. Without FILE, or with -, writes to standard\n"
      "output. The lines are sorted by key, in the format that import reads.\n"
      "\n"
-     "  --full       include the remaining time of TTLs and leases, and skip locks.\n"
-     "               Without this flag, the keys never expire after an import\n"
-     "  --progress   show progress on standard error even if it is not a terminal\n",
+     "  --full                     include the remaining time of TTLs and leases, and\n"
+     "                             skip locks. Without this flag, the keys never\n"
+     "                             expire after an import\n"
+     "  --from-snapshot SNAPSHOT   read this snapshot file, not the cluster\n"
+     "  --progress                 show progress on standard error even if it is not\n"
+     "                             a terminal\n",
      0,
      2,
-     {{"progress", FLAG_SWITCH}, {"full", FLAG_SWITCH}},
+     {{"progress", FLAG_SWITCH}, {"full", FLAG_SWITCH}, {"from-snapshot", FLAG_TEXT}},
      export_run},
     {0}};
 
@@ -34,20 +39,42 @@ typedef struct exporting {
     FILE *file;
     progress_t progress;
     uint64_t keys, with_ttl, locks;
+    bound_t prefix; /* of the keys that are taken from a snapshot */
+    bool no_memory;
 } exporting_t;
 
-static bool pair_export(exporting_t *self, const drax_field_t *pair) {
-    const drax_field_t *ttl = drax_field_find(pair, "ttl_ms");
-    bool lock = drax_field_bool(drax_field_find(pair, "lock")), full = self->cli->given[FULL];
-    self->locks += lock;
-    self->with_ttl += ttl && !lock;
-    if (full && lock)
+/* Returns false if memory runs out. */
+static bool pair_export(exporting_t *self, const drax_node_pair_t *pair) {
+    bool full = self->cli->given[FULL];
+    self->locks += pair->lock;
+    self->with_ttl += pair->ttl_ms && !pair->lock;
+    if (full && pair->lock)
         return true;
     self->keys++;
-    json_t *line = json_pack("{s:o, s:o}", "key", json_from_field(drax_field_find(pair, "key")),
-                             "value", json_from_field(drax_field_find(pair, "value")));
-    bool whole = !full || !ttl || json_object_set_new(line, "ttl_ms", json_from_field(ttl)) == 0;
+    json_t *line = json_pack("{s:o, s:o}", "key", json_from_bytes(pair->key, pair->key_size),
+                             "value", json_from_bytes(pair->value, pair->value_size));
+    bool whole = !full || !pair->ttl_ms ||
+                 json_object_set_new(line, "ttl_ms", json_integer((json_int_t) pair->ttl_ms)) == 0;
     return json_line_print(self->file, line) && whole;
+}
+
+/* Exporting an empty store succeeds, but exporting a directory that does not exist is an error. */
+static int nothing_found(const char *directory) {
+    if (!directory[0] || strcmp(directory, "/") == 0)
+        return EXIT_OK;
+    return cli_fail(
+        EXIT_NOT, "KEY_NOT_FOUND: there is nothing under %s; use export / FILE to export all keys",
+        directory);
+}
+
+/* ---- from the cluster ---- */
+
+static bool field_export(exporting_t *self, const drax_field_t *field) {
+    drax_node_pair_t pair = {.ttl_ms = drax_field_uint(drax_field_find(field, "ttl_ms")),
+                             .lock = drax_field_bool(drax_field_find(field, "lock"))};
+    pair.key = drax_field_bytes(drax_field_find(field, "key"), &pair.key_size);
+    pair.value = drax_field_bytes(drax_field_find(field, "value"), &pair.value_size);
+    return pair_export(self, &pair);
 }
 
 /* Exports `page` and all later pages, and returns the exit code. The caller checks the file for
@@ -57,7 +84,7 @@ static int export_pages(exporting_t *self, const drax_result_t *page) {
     while (error == 0 && page && !ferror(self->file)) {
         const drax_field_t *pairs = drax_field_find(drax_result_map(page), "pairs");
         for (size_t i = 0; i < self->pages.count; i++)
-            if (!pair_export(self, drax_field_at(pairs, i)))
+            if (!field_export(self, drax_field_at(pairs, i)))
                 return cli_fail(EXIT_SYSTEM, "out of memory");
         progress_show(&self->progress, self->keys, 0);
         error = pages_next(&self->pages, &page);
@@ -66,25 +93,54 @@ static int export_pages(exporting_t *self, const drax_result_t *page) {
     return error ? cli_call_fail(self->cli, error) : EXIT_OK;
 }
 
-static int export_begin(exporting_t *self, const drax_result_t **page) {
-    const char *directory = self->pages.directory;
-    int error = pages_next(&self->pages, page);
+static int cluster_export(exporting_t *self) {
+    const drax_result_t *page;
+    int error = pages_next(&self->pages, &page);
     if (error == DRAX_ERR_INVALID_ARGUMENT) { /* release 0.1.0 does not know the option `lives` */
         self->pages.lives = false;
-        error = pages_next(&self->pages, page);
+        error = pages_next(&self->pages, &page);
     }
     if (error == 0 && !self->pages.lives && self->cli->given[FULL])
         return cli_fail(EXIT_USAGE, "--full needs a node of release 0.2.0 or later");
-    if (error != DRAX_ERR_KEY_NOT_FOUND)
-        return error ? cli_call_fail(self->cli, error) : EXIT_OK;
-    /* Exporting an empty store succeeds, but exporting a directory that does not exist is an
-     * error. */
-    if (!directory[0] || strcmp(directory, "/") == 0)
-        return EXIT_OK;
-    return cli_fail(
-        EXIT_NOT, "KEY_NOT_FOUND: there is nothing under %s; use export / FILE to export all keys",
-        directory);
+    if (error == DRAX_ERR_KEY_NOT_FOUND)
+        return nothing_found(self->pages.directory);
+    return error ? cli_call_fail(self->cli, error) : export_pages(self, page);
 }
+
+/* ---- from a snapshot ---- */
+
+static bool saved_export(void *hint, const drax_node_pair_t *pair) {
+    exporting_t *self = hint;
+    if (pair->key_size < self->prefix.size ||
+        memcmp(pair->key, self->prefix.bytes, self->prefix.size) != 0)
+        return true;
+    self->no_memory = !pair_export(self, pair);
+    progress_show(&self->progress, self->keys, 0);
+    return !self->no_memory && !ferror(self->file);
+}
+
+static int snapshot_export(exporting_t *self, const char *snapshot) {
+    char detail[DRAX_NODE_DETAIL_BYTES];
+    drax_node_snapshot_t info;
+    bound_t end;
+    if (!pages_directory_range(self->pages.directory, &self->prefix, &end))
+        return nothing_found(self->pages.directory);
+    int error = drax_node_snapshot_read(snapshot, &info, saved_export, self, detail, sizeof detail);
+    progress_wipe(&self->progress);
+    if (error == DRAX_ERR_NO_MEMORY || self->no_memory)
+        return cli_fail(EXIT_SYSTEM, "out of memory");
+    if (error != 0)
+        return cli_fail(EXIT_IO, "%s", detail);
+    return self->keys || self->locks ? EXIT_OK : nothing_found(self->pages.directory);
+}
+
+static bool same_file(const char *one, const char *other) {
+    struct stat a, b;
+    return stat(one, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev &&
+           a.st_ino == b.st_ino;
+}
+
+/* ---- the command ---- */
 
 static void summary_print(exporting_t *self) {
     progress_end(&self->progress, self->keys);
@@ -100,30 +156,20 @@ static void summary_print(exporting_t *self) {
                           "keys have a TTL or are locks");
 }
 
-static int export_to(exporting_t *self, const char *name, const drax_result_t *page) {
-    bool output = strcmp(name, "-") == 0;
-    self->file = output ? stdout : fopen(name, "we");
-    if (!self->file)
-        return cli_fail(EXIT_IO, "%s: %s", name, strerror(errno));
-    int code = export_pages(self, page);
-    bool failed = ferror(self->file);
-    errno = 0;
-    failed = (output ? fflush(self->file) : fclose(self->file)) != 0 || failed;
-    if (failed && code == EXIT_OK)
-        return cli_fail(EXIT_IO, "cannot write %s%s%s", output ? "standard output" : name,
-                        errno ? ": " : "", errno ? strerror(errno) : "");
-    return code;
-}
-
 static int export_run(cli_t *cli) {
     exporting_t self = {.cli = cli, .pages = {.drax = cli->drax, .lives = true}};
-    const drax_result_t *page;
+    const char *name = cli->argument_count > 1 ? cli->arguments[1] : "-";
+    const char *snapshot = cli->given[FROM_SNAPSHOT] ? cli->text[FROM_SNAPSHOT] : NULL;
+    outfile_t output;
     self.pages.directory = cli->argument_count > 0 ? cli->arguments[0] : "";
+    if (snapshot && same_file(snapshot, name))
+        return cli_fail(EXIT_USAGE, "the export would replace the snapshot %s", snapshot);
+    int code = output_begin(&output, name, 0);
+    if (code != EXIT_OK)
+        return code;
+    self.file = output.file;
     progress_begin(&self.progress, "exported", 0, cli->given[PROGRESS]);
-    /* First, so that an existing file is kept if this fails. */
-    int code = export_begin(&self, &page);
-    if (code == EXIT_OK)
-        code = export_to(&self, cli->argument_count > 1 ? cli->arguments[1] : "-", page);
+    code = output_end(&output, snapshot ? snapshot_export(&self, snapshot) : cluster_export(&self));
     if (code == EXIT_OK)
         summary_print(&self);
     pages_end(&self.pages);

@@ -1,4 +1,4 @@
-/* snapshot.c: snapshot save and restore.
+/* snapshot.c: snapshot save, check, info and restore.
  *
  *   file  = "DRAXSNAP" version:u32 frame{1,}    version 1; numbers are big endian
  *   frame = size:u32 chunk                      as the server gives them
@@ -6,16 +6,15 @@
  * A file is complete when it has its name: it is written beside, and renamed.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/commands/output.h"
 #include "cli/drax-cli/text/json.h"
 #include "drax_node.h"
 
@@ -26,6 +25,7 @@
 
 static int save_run(cli_t *cli);
 static int check_run(cli_t *cli);
+static int info_run(cli_t *cli);
 static int restore_run(cli_t *cli);
 
 const command_t commands_snapshot[] = {
@@ -36,7 +36,8 @@ const command_t commands_snapshot[] = {
      "and the responses stored for client retries. All are from one revision, which is\n"
      "printed. It includes every write that was acknowledged before the command\n"
      "started. The cluster keeps serving during the save. FILE is replaced only after\n"
-     "the snapshot is complete and verified.\n"
+     "the snapshot is complete and verified. If FILE is -, the snapshot goes to\n"
+     "standard output, and the revision to standard error.\n"
      "\n"
      "  --home DIR   read the data directory of a stopped node instead, to recover a\n"
      "               cluster that has permanently lost quorum. DIR is not modified.\n"
@@ -55,6 +56,17 @@ const command_t commands_snapshot[] = {
      1,
      {{0}},
      check_run},
+    {"snapshot info",
+     "FILE",
+     "Prints a snapshot's revision, key count and date",
+     "Verifies the file, and needs no running node. Prints one field per line:\n"
+     "revision, keys, leases and date. The date is that of the last change before the\n"
+     "save, in UTC. It is left out if the file does not record it. To see the keys,\n"
+     "use export --from-snapshot FILE.\n",
+     1,
+     1,
+     {{0}},
+     info_run},
     {"snapshot restore",
      "FILE HOME [ADDR [RAFT-ADDR]] [--skip N]",
      "Creates a data directory from a snapshot",
@@ -63,6 +75,8 @@ const command_t commands_snapshot[] = {
      "data. Restore only one node, and let the others join it with empty data\n"
      "directories, because each restored directory becomes a separate cluster. ADDR\n"
      "and RAFT-ADDR are draxd's --addr and --raft-addr, with the same defaults.\n"
+     "If root restores into an existing directory of another user, the new files\n"
+     "belong to that user. If FILE is -, reads standard input.\n"
      "\n"
      "Prints the new cluster's revision. It is 1,000,000,000 above the snapshot's, so\n"
      "that no client sees the revision decrease even if the old cluster accepted\n"
@@ -75,12 +89,12 @@ const command_t commands_snapshot[] = {
      restore_run},
     {0}};
 
-static int revision_print(const cli_t *cli, uint64_t revision) {
+static int revision_print(const cli_t *cli, FILE *out, uint64_t revision) {
     if (cli->output == OUTPUT_JSON) {
-        if (!json_line_print(stdout, json_pack("{s:I}", "revision", (json_int_t) revision)))
+        if (!json_line_print(out, json_pack("{s:I}", "revision", (json_int_t) revision)))
             return cli_fail(EXIT_SYSTEM, "out of memory");
     } else {
-        printf("%" PRIu64 "\n", revision);
+        fprintf(out, "%" PRIu64 "\n", revision);
     }
     return EXIT_OK;
 }
@@ -151,7 +165,7 @@ static int chunks_save(save_t *self) {
         if (!written)
             return DRAX_ERR_STORAGE;
     }
-    return fflush(self->file) == 0 && fsync(fileno(self->file)) == 0 ? 0 : DRAX_ERR_STORAGE;
+    return fflush(self->file) == 0 ? 0 : DRAX_ERR_STORAGE;
 }
 
 static int write_fail(const save_t *self, const char *part) {
@@ -163,57 +177,38 @@ static int write_fail(const save_t *self, const char *part) {
                     part, self->spared_percent);
 }
 
-/* So that the file has its name after a loss of power, too. Not every file system can. */
-static void folder_sync(const char *folder) {
-    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return;
-    (void) fsync(fd);
-    (void) close(fd);
-}
-
-static int file_save(save_t *self, const char *name, const char *part) {
+static int file_save(save_t *self, const char *part) {
     char detail[DRAX_NODE_DETAIL_BYTES];
-    self->file = fopen(part, "we");
-    if (!self->file)
-        return cli_fail(EXIT_IO, "%s: %s", part, strerror(errno));
     int error = DRAX_ERR_INVALID_ARGUMENT;
     for (unsigned tries = 0; error == DRAX_ERR_INVALID_ARGUMENT && tries < SAVE_TRIES; tries++)
         error = chunks_save(self);
-    int code = error == DRAX_ERR_STORAGE ? write_fail(self, part)
-               : error != 0              ? cli_call_fail(self->cli, error)
-                                         : EXIT_OK;
-    if (fclose(self->file) != 0 && code == EXIT_OK)
-        code = cli_fail(EXIT_IO, "%s: %s", part, strerror(errno));
-    if (code == EXIT_OK && drax_node_snapshot_check(part, detail, sizeof detail) != 0)
-        code = cli_fail(EXIT_IO, "%s", detail);
-    if (code == EXIT_OK && rename(part, name) != 0)
-        code = cli_fail(EXIT_IO, "%s: %s", name, strerror(errno));
-    if (code != EXIT_OK)
-        (void) remove(part);
-    return code;
+    if (error != 0)
+        return error == DRAX_ERR_STORAGE ? write_fail(self, part) : cli_call_fail(self->cli, error);
+    if (drax_node_snapshot_check(part, detail, sizeof detail) != 0)
+        return cli_fail(EXIT_IO, "%s", detail);
+    return EXIT_OK;
 }
 
 int cli_snapshot_save(cli_t *cli, const char *name, unsigned spared_percent, uint64_t *revision) {
-    static const char suffix[] = ".part";
-    save_t self = {.cli = cli, .spared_percent = spared_percent};
-    char *part = malloc(strlen(name) + sizeof suffix);
-    if (!part)
-        return cli_fail(EXIT_SYSTEM, "out of memory");
-    sprintf(part, "%s%s", name, suffix);
-    int code = file_save(&self, name, part);
-    folder_sync(dirname(part));
-    free(part);
+    outfile_t output;
+    int code = output_begin(&output, name, OUTFILE_STAGED);
+    if (code != EXIT_OK)
+        return code;
+    save_t self = {.cli = cli, .file = output.file, .spared_percent = spared_percent};
+    code = output_end(&output, file_save(&self, output.temporary));
     *revision = self.revision;
     return code;
 }
 
 static int save_run(cli_t *cli) {
     uint64_t revision = 0;
+    bool piped = outfile_is_standard_output(cli->arguments[0]);
+    if (piped && isatty(STDOUT_FILENO))
+        return cli_fail(EXIT_USAGE, "a snapshot is binary data; redirect it to a file or a pipe");
     if (cli->given[0])
         return cli_salvage(cli, cli->arguments[0], cli->text[0]);
     int code = cli_snapshot_save(cli, cli->arguments[0], 0, &revision);
-    return code == EXIT_OK ? revision_print(cli, revision) : code;
+    return code == EXIT_OK ? revision_print(cli, piped ? stderr : stdout, revision) : code;
 }
 
 static int check_run(cli_t *cli) {
@@ -221,6 +216,29 @@ static int check_run(cli_t *cli) {
     if (drax_node_snapshot_check(cli->arguments[0], detail, sizeof detail) != 0)
         return cli_fail(EXIT_IO, "%s", detail);
     puts(cli->output == OUTPUT_JSON ? "{\"ok\": true}" : "ok");
+    return EXIT_OK;
+}
+
+/* ---- info ---- */
+
+static int info_run(cli_t *cli) {
+    char detail[DRAX_NODE_DETAIL_BYTES], date[32] = "";
+    drax_node_snapshot_t info;
+    struct tm parts;
+    if (drax_node_snapshot_read(cli->arguments[0], &info, NULL, NULL, detail, sizeof detail) != 0)
+        return cli_fail(EXIT_IO, "%s", detail);
+    if (info.time_s && gmtime_r(&(time_t){(time_t) info.time_s}, &parts))
+        (void) strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%SZ", &parts);
+    if (cli->output == OUTPUT_JSON) {
+        json_t *line = json_pack("{s:I, s:I, s:I, s:s*}", "revision", (json_int_t) info.revision,
+                                 "keys", (json_int_t) info.keys, "leases",
+                                 (json_int_t) info.leases, "date", date[0] ? date : NULL);
+        return json_line_print(stdout, line) ? EXIT_OK : cli_fail(EXIT_SYSTEM, "out of memory");
+    }
+    printf("revision\t%" PRIu64 "\nkeys\t%" PRIu64 "\nleases\t%" PRIu64 "\n", info.revision,
+           info.keys, info.leases);
+    if (date[0])
+        printf("date\t%s\n", date);
     return EXIT_OK;
 }
 
@@ -257,5 +275,5 @@ static int restore_run(cli_t *cli) {
         fputs("drax-cli: restored a new single-node cluster; let the other nodes join it with "
               "empty data directories\n",
               stderr);
-    return revision_print(cli, revision);
+    return revision_print(cli, stdout, revision);
 }
