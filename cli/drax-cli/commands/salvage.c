@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "broker/base/outfile.h"
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/text/json.h"
 #include "drax_node.h"
@@ -14,15 +15,15 @@ static void warning_print(void *hint, drax_log_level_t level, const char *actor,
         cli_fail(EXIT_OK, "warning: %s", text);
 }
 
-static int saved_print(const cli_t *cli, const drax_node_saved_t *saved) {
+static int saved_print(const cli_t *cli, const drax_node_saved_t *saved, FILE *out) {
     if (cli->output != OUTPUT_JSON) {
-        printf("revision\t%" PRIu64 "\nterm\t%" PRIu64 "\nindex\t%" PRIu64 "\n", saved->revision,
-               saved->term, saved->index);
+        (void) fprintf(out, "revision\t%" PRIu64 "\nterm\t%" PRIu64 "\nindex\t%" PRIu64 "\n",
+                       saved->revision, saved->term, saved->index);
         return EXIT_OK;
     }
     json_t *line = json_pack("{s:I, s:I, s:I}", "revision", (json_int_t) saved->revision, "term",
                              (json_int_t) saved->term, "index", (json_int_t) saved->index);
-    return json_line_print(stdout, line) ? EXIT_OK : cli_fail(EXIT_SYSTEM, "out of memory");
+    return json_line_print(out, line) ? EXIT_OK : cli_fail(EXIT_SYSTEM, "out of memory");
 }
 
 static int salvage_exit(int error) {
@@ -50,5 +51,5 @@ int cli_salvage(const cli_t *cli, const char *file, const char *home) {
     drax_node_options_destroy(&options);
     if (error != 0)
         return cli_fail(salvage_exit(error), "%s", detail[0] ? detail : drax_error_text(error));
-    return saved_print(cli, &saved);
+    return saved_print(cli, &saved, outfile_is_standard_output(file) ? stderr : stdout);
 }
