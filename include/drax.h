@@ -119,22 +119,41 @@ DRAX_API const char *drax_version(void);
  *   DIRECTORY            the data directory of a node that runs with --key; only for root and
  *                        the node's own user
  *   NULL                 ~/.config/drax/default.drax; else DRAX_HOME or draxd's default data
- *                        directory, if such a node runs there; else 127.0.0.1:2380
+ *                        directory, if such a node runs there, or if its node is encrypted and
+ *                        down (calls then fail); else 127.0.0.1:2380
+ *
+ * The environment variable DRAX_CREDENTIALS may hold the text of a credentials file. It is used
+ * with HOST:PORT addresses, and for NULL together with its own addresses.
  *
  * The client connects on the first call, so a node that is down is not an error here. FILE is read
- * again for each new connection. If authentication fails, calls return DRAX_ERR_PERMISSION_DENIED,
- * and drax_error_detail says why. After DRAX_ERR_USAGE (invalid endpoints), DRAX_ERR_NO_MEMORY or
- * DRAX_ERR_SYSTEM, *out is NULL.
+ * again, with its addresses, for each new connection. If authentication fails, calls return
+ * DRAX_ERR_PERMISSION_DENIED, and drax_error_detail says why. After DRAX_ERR_USAGE (invalid
+ * endpoints), DRAX_ERR_NO_MEMORY or DRAX_ERR_SYSTEM (too few file descriptors), *out is NULL.
  */
 DRAX_API int drax_new(drax_t **out, const char *endpoints);
 
 /* Checks `endpoints` as drax_new does. With DRAX_ERR_USAGE, `detail` gets the reason. */
 DRAX_API int drax_endpoints_check(const char *endpoints, char *detail, size_t detail_size);
 
-/* The resolved endpoints: the addresses or the data directory, and the credentials file or NULL.
- * Both strings live as long as the client. */
+/* The endpoints as drax_new resolved them: the addresses or the data directory, and the credentials
+ * file or NULL. Both strings live as long as the client. */
 DRAX_API const char *drax_endpoints(const drax_t *self);
 DRAX_API const char *drax_credentials(const drax_t *self);
+
+/* By default a client learns the addresses of the cluster's members. It uses them while none of its
+ * given endpoints serves, and only if the node there has the same cluster id. drax_status and
+ * drax_ping never go to a learned address. A client of a data directory, a tunnel (ipc://) or an
+ * embedded node learns none. With false, the client forgets the learned addresses and learns no
+ * more. The environment variable DRAX_DISCOVERY=off makes false the default. */
+DRAX_API void drax_discovery_set(drax_t *self, bool enabled);
+
+/* Lets the program supply the transport; call it before the first request. For each new connection
+ * to `address` (HOST:PORT, given or learned), the client calls `route` instead of using DNS and
+ * TCP, and connects to the Unix socket whose path `route` has written to `path`. If `route` returns
+ * false, the address is unreachable for now. It runs on the thread that drives the client, and must
+ * not block, fork or use the client. */
+typedef bool drax_route_fn(void *hint, const char *address, char *path, size_t path_size);
+DRAX_API void drax_route_set(drax_t *self, drax_route_fn *route, void *hint);
 
 /* As drax_new, in a ZeroMQ context of the caller's, so that inproc://NAME may be among the
  * endpoints: a ROUTER that serves this protocol in the same process and is bound already. When the
@@ -188,6 +207,8 @@ DRAX_API void drax_options_destroy(drax_options_t **self);
 
 /* Deadline of the call, counted from its start. 0: the client's. */
 DRAX_API void drax_options_timeout_set(drax_options_t *self, uint64_t timeout_ms);
+/* Any call: false sends it only to the given endpoints, as a health check of those nodes needs. */
+DRAX_API void drax_options_discovery_set(drax_options_t *self, bool enabled);
 /* put, atomic_put: the key goes with this lease (drax_lease_grant). 0: with none. */
 DRAX_API void drax_options_lease_set(drax_options_t *self, uint64_t lease);
 /* Whatever writes: only while the lock `key` is held under `token` (drax_lock_token); else
@@ -325,7 +346,7 @@ DRAX_API int drax_revision_raise(drax_t *self, uint64_t revision, const drax_opt
 /* ---- leases ---- */
 
 /* A lease lives for its ttl_ms from the grant or the last keepalive on, and takes the keys that are
- * on it with it (drax_options_lease_set). Who keeps one alive does so at a third of that. */
+ * on it with it (drax_options_lease_set). To keep one alive, use a keeper (drax_keeper_new). */
 
 /* lease, ttl_ms. */
 DRAX_API int drax_lease_grant(drax_t *self, uint64_t ttl_ms, const drax_options_t *options,
@@ -343,6 +364,39 @@ DRAX_API int drax_lease_find(drax_t *self, int64_t alias, const drax_options_t *
 /* revision. Its keys are deleted. DRAX_ERR_LEASE_NOT_FOUND. */
 DRAX_API int drax_lease_revoke(drax_t *self, uint64_t lease, const drax_options_t *options,
                                drax_result_t **out);
+
+/* A keeper renews a lease in the same way as locks are renewed (see drax_lock_t): at a third of its
+ * ttl_ms, by whichever thread drives the client. The lease counts as lost when the cluster says
+ * that it has ended, or when no renewal was confirmed within its ttl_ms by this machine's clock. So
+ * the keeper knows of the loss before the lease's keys can expire, even without a connection. In
+ * the child of a fork, the lease counts as lost. */
+typedef struct drax_keeper drax_keeper_t;
+
+/* A keeper that has not started yet. The caller ends it with drax_keeper_destroy, at the latest
+ * before drax_destroy, which ends those that are left. DRAX_ERR_USAGE (a lease of 0),
+ * DRAX_ERR_NO_MEMORY: *out is NULL. */
+DRAX_API int drax_keeper_new(drax_t *self, uint64_t lease, drax_keeper_t **out);
+
+/* Stops renewing, and sets *self to NULL; a NULL *self is allowed. Does not revoke the lease. A
+ * submitted start completes with DRAX_ERR_INTERRUPTED. Waits for its `lost` callback as
+ * drax_watch_close does; no other thread may be using it otherwise. */
+DRAX_API void drax_keeper_destroy(drax_keeper_t **self);
+
+/* Renews the lease once, with the result and the errors of drax_lease_keepalive, and after a
+ * success keeps renewing it. A keeper may be started again after a failure or a loss. Options:
+ * timeout. DRAX_ERR_USAGE: it is running. */
+DRAX_API int drax_keeper_start(drax_keeper_t *self, const drax_options_t *options,
+                               drax_result_t **out);
+
+/* Whether the lease exists for certain at this moment, unless somebody has revoked it since the
+ * last renewal. It does not wait, and is correct even if nothing has driven the client. */
+DRAX_API bool drax_keeper_alive(drax_keeper_t *self);
+
+/* Called once by drax_poll or drax_process when the lease is lost, also if that was before this
+ * call. In the callback, drax_error_detail gives the reason. NULL: nobody. The callback may use the
+ * keeper, but not destroy it. */
+typedef void drax_keeper_lost_fn(void *arg, drax_keeper_t *keeper);
+DRAX_API void drax_keeper_lost_set(drax_keeper_t *self, drax_keeper_lost_fn *lost, void *arg);
 
 /* ---- the cluster ---- */
 
@@ -404,6 +458,9 @@ DRAX_API int drax_options_read_prefix_add(drax_options_t *self, const void *pref
 DRAX_API int drax_options_write_prefix_add(drax_options_t *self, const void *prefix,
                                            size_t prefix_size);
 DRAX_API void drax_options_compact_set(drax_options_t *self, bool compact);
+/* The right to take backups: to save snapshots, and to write the keys that start with
+ * ".drax/backup". Needs cluster version 2. */
+DRAX_API void drax_options_backup_set(drax_options_t *self, bool backup);
 
 /* The calling user. Its name is nil if authentication is disabled. Options: stale. */
 DRAX_API int drax_whoami(drax_t *self, const drax_options_t *options, drax_result_t **out);
@@ -470,7 +527,8 @@ DRAX_API int drax_credentials_new(drax_t *self, const char *file,
                                   size_t detail_size);
 
 /* Updates a credentials file with the cluster's current server keys, and with whether
- * authentication is enabled. Fails like drax_credentials_new. */
+ * authentication is enabled. Appends the addresses of members that the file does not have yet, as
+ * far as 16 addresses reach, and keeps those that it has. Fails like drax_credentials_new. */
 DRAX_API int drax_credentials_refresh(drax_t *self, const char *file, char *detail,
                                       size_t detail_size);
 
@@ -525,6 +583,16 @@ DRAX_API int drax_request_call(drax_t *self, const drax_request_t *request,
 /* The same without waiting, see drax_put_submit. The request is not needed after it returns. */
 DRAX_API int drax_request_submit(drax_t *self, const drax_request_t *request,
                                  const drax_options_t *options, drax_done_fn *done, void *arg);
+
+/* drax_keeper_start without waiting, see drax_put_submit. */
+DRAX_API int drax_keeper_submit(drax_keeper_t *self, const drax_options_t *options,
+                                drax_done_fn *done, void *arg);
+
+/* Ends the submitted calls that have this `arg` and no outcome yet. Their callbacks still come,
+ * with DRAX_ERR_INTERRUPTED. A write that was already sent may still be applied, a request for a
+ * lock leaves the queue, and the release of a lock is not affected. May be called from any thread.
+ * Returns false if it ended no call. */
+DRAX_API bool drax_cancel(drax_t *self, const void *arg);
 
 /* Sends and receives until a callback is due (of a submitted call or a watch) or `timeout_ms` have
  * passed (0: only what can be done at once), then calls back. Returns how many callbacks it made,
@@ -702,6 +770,11 @@ DRAX_API void drax_watch_pause_set(drax_watch_t *self, bool paused);
  * again. 0: SYNCED has not been read yet. */
 DRAX_API uint64_t drax_watch_from(drax_watch_t *self);
 
+/* Whether the event that was read last is the last one of its revision, so that a copy of the keys
+ * is now consistent. It is true for DRAX_EVENT_SYNCED, and false for DRAX_EVENT_CURRENT and
+ * DRAX_EVENT_RESTART. A revision arrives whole, so its other events can be read without waiting. */
+DRAX_API bool drax_watch_revision_ends(const drax_watch_t *self);
+
 /* The name of the user who made the change that was read last. It is borrowed like that event, and
  * is not NUL-terminated. NULL if no user made it, as for an expiry or without authentication. */
 DRAX_API const char *drax_watch_by(const drax_watch_t *self, size_t *size);
@@ -753,7 +826,12 @@ DRAX_API void drax_lock_destroy(drax_lock_t **self);
  * queue. DRAX_ERR_FULL: 2,048 locks of this client wait. */
 DRAX_API int drax_lock_take(drax_lock_t *self, uint64_t wait_ms);
 
-/* The same without waiting, see drax_put_submit; `done` gets no result. */
+/* As drax_lock_take, and `*token` gets the token of the grant, or 0 after an error. Threads that
+ * share a lock must use this token with drax_options_fence_set and drax_lock_release_grant. The
+ * other functions refer to the lock's current grant, which after a loss may be another thread's. */
+DRAX_API int drax_lock_take_grant(drax_lock_t *self, uint64_t wait_ms, uint64_t *token);
+
+/* drax_lock_take without waiting, see drax_put_submit; `done` gets no result. */
 DRAX_API int drax_lock_submit(drax_lock_t *self, uint64_t wait_ms, drax_done_fn *done, void *arg);
 
 /* Ends drax_lock_take or drax_lock_submit with DRAX_ERR_INTERRUPTED, and leaves the queue. May be
@@ -765,6 +843,9 @@ DRAX_API bool drax_lock_cancel(drax_lock_t *self);
 DRAX_API int drax_lock_release(drax_lock_t *self);
 /* The same without waiting, see drax_put_submit. The lock may be destroyed at once. */
 DRAX_API int drax_lock_release_submit(drax_lock_t *self, drax_done_fn *done, void *arg);
+/* As drax_lock_release if `token` is that of the lock's current grant. Otherwise it changes
+ * nothing, and returns DRAX_ERR_LOCK_LOST. */
+DRAX_API int drax_lock_release_grant(drax_lock_t *self, uint64_t token);
 
 /* Held for certain at this moment, by what was renewed so far: nobody else can have it. */
 DRAX_API bool drax_lock_held(drax_lock_t *self);
@@ -775,8 +856,8 @@ DRAX_API bool drax_lock_held(drax_lock_t *self);
  * after drax_lock_held returns true. DRAX_ERR_NO_MEMORY. */
 DRAX_API int drax_lock_fence(drax_lock_t *self, drax_options_t *options);
 
-/* The fencing token, which grows with every grant of this key; 0 if the lock is not held. Other
- * systems can use it to refuse an earlier holder.
+/* The fencing token, which grows with every grant of this key; 0 if drax_lock_held is false.
+ * Other systems can use it to refuse an earlier holder.
  *
  * It is also the id of the lock's lease. A key that is attached to it (drax_options_lease_set) is
  * deleted in the revision in which the lock is released or expires, so the next holder never sees
@@ -790,6 +871,20 @@ DRAX_API uint64_t drax_lock_token(drax_lock_t *self);
  */
 typedef void drax_lock_lost_fn(void *arg, drax_lock_t *lock);
 DRAX_API void drax_lock_lost_set(drax_lock_t *self, drax_lock_lost_fn *lost, void *arg);
+
+/* key, value, index, lease (the token), revision: of the lock's current holder, or of an election's
+ * leader. DRAX_ERR_KEY_NOT_FOUND if the lock is free, even if its key exists: a key that existed
+ * before it was locked stays after the release, with the last holder's value. Options: timeout. */
+DRAX_API int drax_lock_holder(drax_t *self, const void *key, size_t key_size,
+                              const drax_options_t *options, drax_result_t **out);
+/* The same without waiting, see drax_put_submit. */
+DRAX_API int drax_lock_holder_submit(drax_t *self, const void *key, size_t key_size,
+                                     const drax_options_t *options, drax_done_fn *done, void *arg);
+
+/* As drax_watch from 0, for a key that serves only as a lock. The key appears to exist only while
+ * it is locked, so a release after which nobody holds the lock is always DRAX_EVENT_DELETE or
+ * DRAX_EVENT_EXPIRE. Before cluster version 2, it is the same as drax_watch. */
+DRAX_API int drax_watch_holder(drax_t *self, const void *key, size_t key_size, drax_watch_t **out);
 
 /* ---- elections ---- */
 
@@ -856,6 +951,66 @@ typedef void drax_election_leader_fn(void *arg, drax_election_t *election, int e
                                      const drax_leader_t *leader);
 DRAX_API int drax_election_leader_set(drax_election_t *self, drax_election_leader_fn *leader,
                                       void *arg);
+
+/* ---- without callbacks ---- */
+
+/* Futures and notifiers serve a language runtime that cannot take callbacks, or must not sleep
+ * inside this library. Let DRAX_THREAD_DRIVES drive the client, ask for the state of an object
+ * without waiting, and sleep on the descriptor of a notifier until that state may have changed.
+ * Destroy all futures and notifiers before drax_destroy. */
+
+/* The outcome of one call. */
+typedef struct drax_future drax_future_t;
+
+/* DRAX_ERR_NO_MEMORY: *out is NULL. */
+DRAX_API int drax_future_new(drax_t *self, drax_future_t **out);
+
+/* Sets *self to NULL; a NULL *self is allowed. Ends an unfinished call as drax_cancel does. */
+DRAX_API void drax_future_destroy(drax_future_t **self);
+
+/* Pass this as `done`, and an unused future of the same client as `arg`, to any drax_…_submit
+ * function. The future then receives the outcome, without drax_poll or drax_process. */
+DRAX_API drax_done_fn *drax_future_callback(void);
+
+/* Submits a request for an unused future. Takes over the request and the options, which may point
+ * to NULL, and sets both to NULL. It does not fail with DRAX_ERR_FULL: requests wait for room in
+ * order, and that time counts towards their timeouts. */
+DRAX_API void drax_future_request(drax_future_t *self, drax_request_t **request,
+                                  drax_options_t **options);
+
+#define DRAX_FUTURE_PENDING 1
+
+/* Returns DRAX_FUTURE_PENDING, or the outcome: an error, or 0 with a result that is borrowed from
+ * the future. Ask again when the timeout of a drax_future_request has passed, even without a
+ * notification. In the child of a fork, a call of the parent has failed with DRAX_ERR_CLOSED. */
+DRAX_API int drax_future_poll(drax_future_t *self, const drax_result_t **out);
+
+/* Reports which objects may have changed: a future that got its outcome, a watch without a callback
+ * that has an event or has ended, a lock or a keeper that was granted or lost. Add the object
+ * first, then check its state, and only then sleep. A client can have any number of notifiers, for
+ * example one for each thread or event loop. In the child of a fork, those of the parent report
+ * nothing. */
+typedef struct drax_notifier drax_notifier_t;
+
+/* `fd` is a new, non-blocking eventfd, which is then readable while drax_notifier_next has an
+ * object. The caller only polls it, and closes it after drax_notifier_destroy, which leaves it as
+ * it is. DRAX_ERR_NO_MEMORY: *out is NULL. */
+DRAX_API int drax_notifier_new(drax_t *self, int fd, drax_notifier_t **out);
+
+/* Sets *self to NULL; a NULL *self is allowed. */
+DRAX_API void drax_notifier_destroy(drax_notifier_t **self);
+
+/* Starts and stops the reports of an object. Both may be repeated. Only the address is used, so the
+ * object may be destroyed at any time. DRAX_ERR_NO_MEMORY. DRAX_ERR_USAGE: the object is NULL, or
+ * the notifier belongs to the parent process. */
+DRAX_API int drax_notifier_add(drax_notifier_t *self, const void *object);
+DRAX_API void drax_notifier_remove(drax_notifier_t *self, const void *object);
+
+/* The next object that may have changed since it was added or last returned, or NULL. */
+DRAX_API const void *drax_notifier_next(drax_notifier_t *self);
+
+/* Makes the client's notifiers report `object`, or with NULL all of their objects. */
+DRAX_API void drax_notify(drax_t *self, const void *object);
 
 /* ---- results ---- */
 

@@ -12,9 +12,13 @@
 #include "broker/limits.h"
 #include "cli/libdrax/options.h"
 
+static bool describes_node(const call_spec_t *spec) {
+    return strcmp(spec->method, "ping") == 0 || strcmp(spec->method, "status") == 0;
+}
+
 static bool needs_majority(const call_spec_t *spec) {
-    return !(spec->options && spec->options->stale) && strcmp(spec->method, "ping") != 0 &&
-           strcmp(spec->method, "status") != 0 && strcmp(spec->method, "watch_progress") != 0;
+    return !(spec->options && spec->options->stale) && !describes_node(spec) &&
+           strcmp(spec->method, "watch_progress") != 0;
 }
 
 int call_new(call_t **out, const call_spec_t *spec, uint32_t msgid, const client_id_t *client,
@@ -38,6 +42,9 @@ int call_new(call_t **out, const call_spec_t *spec, uint32_t msgid, const client
     self->kind = spec->kind;
     self->of_lock = spec->of_lock;
     self->needs_majority = needs_majority(spec);
+    self->given_only = (describes_node(spec) && !spec->any_member) ||
+                       (spec->options && spec->options->no_discovery);
+    self->continues = spec->continues;
     self->msgid = msgid;
     self->seq = spec->session ? 0 : seq;
     uint64_t spare_ms = UINT64_MAX / 2 - CLIENT_ATTEMPT_MS; /* so that times can be added to it */
@@ -109,6 +116,7 @@ void call_destroy(call_t **self) {
         return;
     buffer_free(&call->request);
     drax_result_destroy(&call->result);
+    drax_result_destroy(&call->earlier);
     free(call);
 }
 
@@ -128,6 +136,18 @@ void call_finish(call_t *self, int error, const char *detail, drax_result_t *res
     size_t size = strlen(self->detail);
     if (open && self->kind != CALL_READ && self->first_sent_ms != 0)
         snprintf(self->detail + size, sizeof self->detail - size, "; outcome unknown");
+}
+
+bool call_continue(call_t *self) {
+    assert(self->state == CALL_DONE);
+    drax_result_destroy(&self->result);
+    self->state = CALL_WAITING;
+    self->continued++;
+    self->refusal = 0;
+    self->detail[0] = '\0';
+    if (self->request.failed)
+        call_finish(self, DRAX_ERR_NO_MEMORY, NULL, NULL);
+    return self->state == CALL_WAITING;
 }
 
 void call_lost(call_t *self, uint64_t now_ms) {

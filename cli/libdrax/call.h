@@ -35,13 +35,21 @@ typedef struct param {
 
 #define CALL_PARAMS 3
 
-/* No call has these: of a request whose answer is of no interest, and of a probe (scout.h). */
+/* No call has these: of a request whose answer is of no interest, of a question about the members
+ * (discovery.h), and of a probe (scout.h). */
 #define CALL_MSGID_NONE 0u
+#define CALL_MSGID_MEMBERS (UINT32_MAX - 1)
 #define CALL_MSGID_PROBE UINT32_MAX
 
 typedef struct client_id {
     uint8_t bytes[CLIENT_ID_BYTES];
 } client_id_t;
+
+typedef struct call call_t;
+
+/* For a call of several requests; called whenever it is DONE. Returns true if it has given the call
+ * its next request, with call_continue. */
+typedef bool call_continues_fn(call_t *call);
 
 /* What to ask; everything is borrowed. */
 typedef struct call_spec {
@@ -55,9 +63,10 @@ typedef struct call_spec {
     uint64_t session_seq;
     uint64_t patience_ms; /* the server may take so much longer for it */
     bool of_lock;         /* takes one of CLIENT_LOCK_SLOTS */
+    bool any_member;      /* even a `status` may go to a learned address */
+    call_continues_fn *continues; /* NULL: the call is one request */
 } call_spec_t;
 
-typedef struct call call_t;
 struct call {
     call_t *previous, *next; /* in one of the client's lists */
     call_kind_t kind;
@@ -77,6 +86,7 @@ struct call {
     unsigned retries;
     bool of_lock;
     bool needs_majority;
+    bool given_only;    /* it must not go to a learned address */
     bool parting;       /* gives a lock or a place in its queue back: drax_destroy waits for it */
     uint64_t cancel_ms; /* of a `lock`: from then on lock_cancel follows it; 0: never */
     bool cancel_sent;   /* SENT: it has */
@@ -86,11 +96,15 @@ struct call {
     /* NULL, or what takes the call over when it is DONE; with the client's lock held. */
     void (*settled)(drax_t *client, call_t *call);
     void *arg;
+    call_continues_fn *continues;
+    unsigned continued;     /* how many requests came before the present one */
+    drax_result_t *earlier; /* NULL, or a result of one of them; owned */
 
     int error; /* DONE, and what follows */
     drax_result_t *result;
     connection_t *answered_by; /* NULL: by none */
     uint64_t compacted;        /* DRAX_ERR_COMPACTED: the first revision still kept */
+    uint64_t lease;            /* of a keeper's attempt: the lease that it has confirmed */
     char detail[CLIENT_DETAIL_BYTES];
 };
 
@@ -110,6 +124,10 @@ void call_destroy(call_t **self);
 
 /* To DONE. Takes `result` over. `detail` may be NULL. */
 void call_finish(call_t *self, int error, const char *detail, drax_result_t *result);
+
+/* From DONE back to WAITING, with the request that the caller has written into `request`. Returns
+ * false, and leaves the call DONE with DRAX_ERR_NO_MEMORY, if that request is incomplete. */
+bool call_continue(call_t *self);
 
 /* The connection it was sent on is lost: back to WAITING, or DONE when it must not be sent again.
  */

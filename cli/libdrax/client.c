@@ -10,25 +10,28 @@
 
 #include "broker/base/clock.h"
 #include "broker/thread.h"
+#include "cli/libdrax/context.h"
+#include "cli/libdrax/discovery.h"
 #include "cli/libdrax/fork.h"
 #include "cli/libdrax/lock.h"
 #include "cli/libdrax/watch.h"
 
 static void parent_forget(drax_t *self);
 static void threads_join(drax_t *self);
-static int endpoints_parse(drax_t *self, const char *endpoints);
 
 int drax_new(drax_t **out, const char *endpoints) {
-    *out = NULL;
-    void *context = zmq_ctx_new();
-    if (!context)
-        return errno == ENOMEM ? DRAX_ERR_NO_MEMORY : DRAX_ERR_SYSTEM;
-    int error = drax_new_in(out, context, endpoints, NULL, NULL);
-    if (error == 0)
-        (*out)->own_context = true;
-    else
-        (void) zmq_ctx_term(context); /* has no sockets, so it does not wait */
-    return error;
+    return drax_new_in(out, NULL, endpoints, NULL, NULL);
+}
+
+static int client_open(drax_t *self, void *context, const char *endpoints) {
+    int error = target_open(&self->target, endpoints, NULL, 0);
+    if (error != 0) /* also a credentials file that cannot be opened for lack of a descriptor */
+        return context_descriptors_free(1) ? error : DRAX_ERR_SYSTEM;
+    discovery_open(self);
+    if (getrandom(&self->id, sizeof self->id, 0) != sizeof self->id)
+        return DRAX_ERR_SYSTEM;
+    error = fork_prepare();
+    return error != 0 ? error : context_open(self, context);
 }
 
 int drax_new_in(drax_t **out, void *context, const char *endpoints, void (*released)(void *hint),
@@ -38,26 +41,18 @@ int drax_new_in(drax_t **out, void *context, const char *endpoints, void (*relea
     if (!self)
         return DRAX_ERR_NO_MEMORY;
     self->timeout_ms = CLIENT_TIMEOUT_MS;
-    self->context = context;
     self->released = released;
     self->released_hint = hint;
     self->lock = (pthread_mutex_t) PTHREAD_MUTEX_INITIALIZER;
     self->callbacks.ended = (pthread_cond_t) PTHREAD_COND_INITIALIZER;
     TAILQ_INIT(&self->watches.ready);
-    int error = endpoints_parse(self, endpoints);
-    int system = wakeup_open(&self->wakeup);
-    if (error == 0)
-        error = system;
-    if (error == 0 && getrandom(&self->id, sizeof self->id, 0) != sizeof self->id)
-        error = DRAX_ERR_SYSTEM;
-    if (error == 0)
-        error = fork_register(self);
+    int error = client_open(self, context, endpoints);
     if (error != 0) {
-        wakeup_close(&self->wakeup);
         target_close(&self->target);
         free(self);
         return error;
     }
+    fork_register(self);
     *out = self;
     return 0;
 }
@@ -76,6 +71,7 @@ void drax_destroy(drax_t **self) {
     *self = NULL; /* not before: the last callbacks may find the client there */
     watches_close(client);
     locks_close(client);
+    keepers_close(client);
     fork_unregister(client);
     for (size_t i = 0; i < client->connection_count; i++)
         connection_close(&client->connections[i]);
@@ -125,7 +121,10 @@ static void threads_join(drax_t *self) {
 /* ---- in the child of a fork ---- */
 
 static void parent_forget(drax_t *self) {
+    notifiers_disown(&self->notifiers);
+    futures_disown(self);
     locks_disown(self);
+    keepers_disown(self);
     watches_disown(self);
     client_calls_disown(self);
     for (size_t i = 0; i < self->connection_count; i++)
@@ -138,14 +137,9 @@ static void parent_forget(drax_t *self) {
 
 /* After a failure there is still no context, and the next use tries again. */
 static void child_open(drax_t *self) {
-    if (wakeup_open(&self->wakeup) == 0 &&
-        getrandom(&self->id, sizeof self->id, 0) == sizeof self->id)
-        self->context = zmq_ctx_new();
-    if (!self->context) {
-        wakeup_close(&self->wakeup);
+    if (getrandom(&self->id, sizeof self->id, 0) != sizeof self->id ||
+        context_open(self, NULL) != 0)
         return;
-    }
-    self->own_context = true;
     self->seq = 0;
     if (self->connection_count == 1 && strstr(self->target.addresses, CONNECTION_INPROC))
         (void) zmq_ctx_shutdown(self->context); /* its node stayed in the parent */
@@ -192,19 +186,10 @@ const char *drax_version(void) {
     return DRAX_VERSION;
 }
 
-static int endpoints_parse(drax_t *self, const char *endpoints) {
-    int error = target_open(&self->target, endpoints, NULL, 0);
-    if (error != 0)
-        return error;
-    for (const char *at = self->target.addresses;; at++) {
-        size_t size = strcspn(at, self->target.local ? "" : ",");
-        connection_t *connection = &self->connections[self->connection_count++];
-        connection->ticket = &self->target.ticket;
-        memcpy(connection->address, at, size);
-        at += size;
-        if (*at == '\0')
-            return 0;
-    }
+void drax_route_set(drax_t *self, drax_route_fn *route, void *hint) {
+    client_enter(self);
+    self->route = (route_t){route, hint};
+    client_exit(self);
 }
 
 const char *drax_endpoints(const drax_t *self) {

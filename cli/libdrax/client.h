@@ -4,10 +4,12 @@
  *   drive.c     calls and their callers: who drives the network, who waits, who is called back
  *   router.c    which endpoint, when, and what comes back
  *   watch*.c    streams of changes
- *   lock.c      locks, kept alive
+ *   lock.c      locks;  keeper.c   leases, kept alive;  holder.c   who holds a lock
  *   target.c    what `endpoints` stand for;  keys.c   files of keys
  *   wakeup.c    the descriptors: what the driver waits for, and what a host's event loop does
  *   scout.c     whether another endpoint serves better
+ *   discovery.c which endpoints there are;  context.c   starting ZeroMQ safely
+ *   future.c    outcomes kept for the program;  notifier.c   wakes it through descriptors
  *   fork.c      what fork() does;  callbacks.c   which are running;  detail.c   why a call failed
  *
  * Everything below is under the client's lock, which is held for moments only. One thread at a time
@@ -25,7 +27,9 @@
 #include "cli/libdrax/call.h"
 #include "cli/libdrax/callbacks.h"
 #include "cli/libdrax/connection.h"
+#include "cli/libdrax/future.h"
 #include "cli/libdrax/limits.h"
+#include "cli/libdrax/notifier.h"
 #include "cli/libdrax/target.h"
 #include "drax.h"
 
@@ -81,6 +85,15 @@ typedef struct scout {
     uint64_t better_ms;
 } scout_t;
 
+/* See discovery.h. */
+typedef struct discovery {
+    bool enabled;
+    uint64_t cluster;       /* the id that a given endpoint has reported; 0: none yet */
+    uint64_t members_index; /* of the newest list of members seen */
+    uint64_t asked_ms;      /* when the members were last asked for */
+    uint64_t reloaded_ms;   /* when the credentials were last read because of a failure */
+} discovery_t;
+
 struct drax {
     pthread_mutex_t lock;
     LIST_ENTRY(drax) of_process; /* fork.c */
@@ -91,14 +104,18 @@ struct drax {
     void (*released)(void *hint); /* the caller's context: NULL, or whom to tell at the end */
     void *released_hint;
     target_t target;
-    size_t connection_count;
+    route_t route;
+    size_t connection_count; /* it never shrinks, but a connection may become ORIGIN_NONE */
     size_t current; /* of the connections: where calls go */
-    connection_t connections[CLIENT_ENDPOINTS];
+    connection_t connections[CLIENT_CONNECTIONS];
     wakeup_t wakeup;
     bool driven; /* a thread is the driver */
     waiter_t *waiters;
     scout_t scout;
+    discovery_t discovery;
     callbacks_t callbacks;
+    futures_t futures;
+    notifiers_t notifiers;
     pthread_t threads[DRAX_THREAD_CALLS_BACK]; /* the first drives, the second calls back */
     size_t thread_count, threads_wanted;
     atomic_bool interrupted; /* set by signal handlers, and so the next */
@@ -113,7 +130,7 @@ struct drax {
     size_t pending_count, lock_call_count; /* of these: the program's, and those of locks */
     call_list_t completed;
     watches_t watches;
-    drax_lock_t *locks;
+    LIST_HEAD(, drax_keeper) keepers; /* including those of locks */
     uint64_t turned_ms; /* when the last turn looked at the timers */
     size_t submitted;   /* calls whose callback is still to come */
     uint64_t drains;    /* how often the last of these has been called back */
@@ -179,6 +196,10 @@ void client_call_complete(drax_t *self, call_t *call);
  * is interrupted. */
 int client_call_await(drax_t *self, call_t *call, drax_result_t **out);
 
+/* The two halves of that: whether a call is DONE, and then taking its outcome and freeing it. */
+bool client_call_done(const drax_t *self, const void *call);
+int client_call_end(drax_t *self, call_t *call, drax_result_t **out);
+
 /* For `settled`: nobody wants the outcome. */
 void client_call_discard(drax_t *self, call_t *call);
 
@@ -192,6 +213,11 @@ int client_submit(drax_t *self, const call_spec_t *spec, drax_done_fn *done, voi
 void client_calls_close(drax_t *self);
 /* Drops every call without a callback; for the child of a fork. */
 void client_calls_disown(drax_t *self);
+
+/* ---- request.c ---- */
+
+/* What to ask, borrowed from the request and the options, or the request's error. */
+int request_spec(const drax_request_t *self, const drax_options_t *options, call_spec_t *out);
 
 /* ---- router.c ---- */
 

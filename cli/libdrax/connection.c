@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/un.h>
 
 #include "broker/address.h"
 #include "broker/error.h"
@@ -33,17 +34,29 @@ static bool is_ipc(const connection_t *self) {
     return strncmp(self->address, CONNECTION_IPC, sizeof CONNECTION_IPC - 1) == 0;
 }
 
+static bool route_find(const connection_t *self, char endpoint[ENDPOINT_BYTES]) {
+    struct sockaddr_un local = {0};
+    if (!self->route->find(self->route->hint, self->address, local.sun_path, sizeof local.sun_path))
+        return false;
+    snprintf(endpoint, ENDPOINT_BYTES, CONNECTION_IPC "%.*s", (int) sizeof local.sun_path,
+             local.sun_path);
+    return true;
+}
+
 int connection_open(connection_t *self, void *context, int network_fd, uint64_t now_ms) {
     bool inproc = strncmp(self->address, CONNECTION_INPROC, sizeof CONNECTION_INPROC - 1) == 0;
     char endpoint[ENDPOINT_BYTES];
     bool tcp = !inproc && !is_ipc(self);
+    self->refused = self->promising = false;
     if (!tcp)
         snprintf(endpoint, sizeof endpoint, "%s", self->address);
-    else
+    else if (!self->route->find)
         endpoint_tcp(endpoint, self->address);
-    bool named = tcp && !address_numeric(self->address);
+    else if (!route_find(self, endpoint))
+        return DRAX_EAGAIN;
+    bool named = tcp && !self->route->find && !address_numeric(self->address);
     self->ended = self->socket_used = self->lookup_news = self->nameless = false;
-    self->handshake_news = self->refused = self->promising = false;
+    self->handshake_news = false;
     self->own_key = self->ticket->own.public_key;
     self->socket_news = self->monitor_news = true; /* perhaps already */
     self->network_fd = network_fd;
@@ -68,6 +81,7 @@ int connection_open(connection_t *self, void *context, int network_fd, uint64_t 
 
 void connection_fail(connection_t *self, uint64_t now_ms) {
     sockets_close(self);
+    self->failed = true;
     if (!self->refused)
         self->handshake.verdict = HANDSHAKE_UNKNOWN;
     if (self->promising) {
@@ -87,7 +101,10 @@ void connection_close(connection_t *self) {
 }
 
 void connection_disown(connection_t *self) {
-    connection_t fresh = {.ticket = self->ticket, .handshake.proved = self->handshake.proved};
+    connection_t fresh = {.ticket = self->ticket,
+                          .route = self->route,
+                          .origin = self->origin,
+                          .handshake.proved = self->handshake.proved};
     memcpy(fresh.address, self->address, sizeof fresh.address);
     *self = fresh;
 }
@@ -171,8 +188,8 @@ connection_event_t connection_event(connection_t *self, uint64_t now_ms) {
             continue;
         }
         if (event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
-            self->state = CONNECTION_READY;
-            self->failures = 0;
+            if (self->origin != ORIGIN_LEARNED)
+                connection_admit(self);
             handshake_admitted(&self->handshake, self->ticket);
             return CONNECTION_UP;
         }
@@ -182,6 +199,11 @@ connection_event_t connection_event(connection_t *self, uint64_t now_ms) {
             return CONNECTION_DOWN;
     }
     return CONNECTION_QUIET;
+}
+
+void connection_admit(connection_t *self) {
+    self->state = CONNECTION_READY;
+    self->failures = 0;
 }
 
 int connection_send(connection_t *self, slice_t bytes) {

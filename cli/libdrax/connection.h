@@ -20,8 +20,19 @@
 #include "broker/lookup.h"
 #include "broker/pack/payload.h"
 #include "cli/libdrax/pulse.h"
+#include "drax.h"
 
 typedef enum { CONNECTION_IDLE, CONNECTION_OPENING, CONNECTION_READY } connection_state_t;
+
+/* Where its address comes from (discovery.h). One of ORIGIN_NONE gets no new calls, and is closed
+ * when its last call has ended. */
+typedef enum { ORIGIN_NONE, ORIGIN_GIVEN, ORIGIN_LEARNED } origin_t;
+
+/* See drax_route_set. */
+typedef struct route {
+    drax_route_fn *find; /* NULL: TCP */
+    void *hint;
+} route_t;
 
 #define CONNECTION_INPROC "inproc://"
 #define CONNECTION_IPC "ipc://"
@@ -30,6 +41,8 @@ typedef struct connection {
     char address[LIMIT_ADDR_BYTES]; /* HOST:PORT, inproc://NAME or ipc://PATH */
     char endpoint[ENDPOINT_BYTES];  /* that it connected to last */
     const ticket_t *ticket;         /* borrowed */
+    const route_t *route;           /* borrowed */
+    origin_t origin;
     curve_key_t own_key;            /* that it had when it was opened */
     handshake_t handshake;
     bool handshake_news; /* as the other news below */
@@ -52,6 +65,7 @@ typedef struct connection {
     unsigned failures;  /* since it was last READY; of several numbers each has its turn */
     unsigned serial;    /* names the monitor */
     bool heard;         /* this endpoint has answered, at any time */
+    bool failed;        /* it was lost or refused a call, and has not served one since */
     size_t streams;     /* watches that it feeds */
     uint64_t served_ms; /* when it last gave an answer that needs a majority; see scout.h */
     uint64_t probe_ms;  /* not to be probed before this */
@@ -63,8 +77,8 @@ bool connection_readable(connection_t *self);
 
 /* IDLE to OPENING, or at once to READY for inproc. Its descriptors are added to the epoll
  * `network_fd`; the `data.ptr` of their events is a bool, to be set when they come. DRAX_EIO: no
- * socket to be had, or ZeroMQ refuses the address; DRAX_ENOTFOUND: the context was shut down; still
- * IDLE. */
+ * socket to be had, or ZeroMQ refuses the address; DRAX_EAGAIN: the program's route does not reach
+ * it; DRAX_ENOTFOUND: the context was shut down; still IDLE. */
 int connection_open(connection_t *self, void *context, int network_fd, uint64_t now_ms);
 
 /* To IDLE, not to be opened again before a pause that grows with each failure in a row. */
@@ -79,8 +93,10 @@ void connection_disown(connection_t *self);
 
 typedef enum { CONNECTION_QUIET, CONNECTION_UP, CONNECTION_DOWN } connection_event_t;
 
-/* Reads what the monitor saw. UP: it is READY now. DOWN: call connection_fail. */
+/* Reads what the monitor saw. UP: it is READY now, or if it is ORIGIN_LEARNED, it can send and
+ * stays OPENING until connection_admit. DOWN: call connection_fail. */
 connection_event_t connection_event(connection_t *self, uint64_t now_ms);
+void connection_admit(connection_t *self);
 
 /* Sends one frame without waiting. DRAX_EAGAIN: not now. 0 does not mean that it arrived. */
 int connection_send(connection_t *self, slice_t bytes);

@@ -51,13 +51,13 @@ static void list_remove(call_list_t *list, call_t *call) {
 
 /* ---- callers ---- */
 
-static bool call_done(const drax_t *self, const void *call) {
+bool client_call_done(const drax_t *self, const void *call) {
     (void) self;
     return ((const call_t *) call)->state == CALL_DONE;
 }
 
 bool client_callbacks_ready(const drax_t *self) {
-    return self->completed.first || watches_ready(self) || locks_ready(self);
+    return self->completed.first || watches_ready(self) || keepers_ready(self);
 }
 
 /* Or another thread has made the last one, since there were so many `drains`. */
@@ -125,7 +125,7 @@ int client_call(drax_t *self, const call_spec_t *spec, drax_result_t **out) {
 int client_call_await(drax_t *self, call_t *call, drax_result_t **out) {
     int error;
     do
-        error = client_drive_until(self, call_done, call, call->deadline_ms);
+        error = client_drive_until(self, client_call_done, call, call->deadline_ms);
     while (error == DRAX_ERR_TIMEOUT && clock_now_ms() < call->deadline_ms);
     if (error == DRAX_ERR_TIMEOUT) { /* the driver has not come to it yet */
         router_call_expire(self, call, clock_now_ms());
@@ -139,7 +139,11 @@ int client_call_await(drax_t *self, call_t *call, drax_result_t **out) {
     }
     if (error != 0)
         client_nudge(self); /* the driver may be waiting for room */
-    error = detail_set(self, call->error, call->detail);
+    return client_call_end(self, call, out);
+}
+
+int client_call_end(drax_t *self, call_t *call, drax_result_t **out) {
+    int error = detail_set(self, call->error, call->detail);
     if (out) {
         *out = call->result;
         call->result = NULL;
@@ -166,6 +170,30 @@ int client_submit(drax_t *self, const call_spec_t *spec, drax_done_fn *done, voi
     return error;
 }
 
+static bool is_cancelled(const call_t *call, const void *arg) {
+    return call && call->done && call->arg == arg && !call->parting;
+}
+
+bool drax_cancel(drax_t *self, const void *arg) {
+    client_enter(self);
+    uint64_t outcomes = self->outcomes;
+    for (drax_keeper_t *at = LIST_FIRST(&self->keepers); at; at = LIST_NEXT(at, of_client))
+        if (is_cancelled(at->attempt, arg))
+            lock_attempt_abandon(at, DRAX_ERR_INTERRUPTED);
+    for (call_t *call = self->pending.first, *next; call; call = next) {
+        next = call->next;
+        if (!is_cancelled(call, arg))
+            continue;
+        call_finish(call, DRAX_ERR_INTERRUPTED, "the call was cancelled", NULL);
+        client_call_settle(self, call);
+    }
+    bool ended = self->outcomes != outcomes;
+    if (ended)
+        client_flush(self);
+    client_exit(self);
+    return ended;
+}
+
 static size_t pending_count(const drax_t *self) {
     bool inside = callbacks_inside(&self->callbacks);
     return self->submitted + (inside ? 0 : callbacks_count(&self->callbacks, self));
@@ -174,7 +202,7 @@ static size_t pending_count(const drax_t *self) {
 /* With nothing that could call back, a loop that polls until 0 is to end at once, and one that
  * polls for ever is to sleep. */
 static uint64_t poll_wait_ms(drax_t *self, uint64_t timeout_ms) {
-    if (pending_count(self) > 0 || self->watches.with_callback > 0 || locks_alive(self))
+    if (pending_count(self) > 0 || self->watches.with_callback > 0 || keepers_alive(self))
         return timeout_ms;
     uint64_t most_ms = self->called_back ? 0 : CLIENT_IDLE_POLL_MS;
     self->called_back = false;
@@ -185,8 +213,8 @@ int drax_poll(drax_t *self, uint64_t timeout_ms) {
     client_enter(self);
     uint64_t drains = self->drains;
     uint64_t until_ms = client_deadline(poll_wait_ms(self, timeout_ms));
-    if (client_callbacks_ready(self) && self->locks && client_refusal(self) == 0)
-        client_flush(self); /* locks are renewed also while there is always more to call back */
+    if (client_callbacks_ready(self) && !LIST_EMPTY(&self->keepers) && client_refusal(self) == 0)
+        client_flush(self); /* leases are renewed also while there is always more to call back */
     int error = drive_until(self, callback_due, &drains, NULL, until_ms);
     bool failed = error != 0 && error != DRAX_ERR_TIMEOUT;
     int count = failed ? detail_set(self, error, NULL) : completed_deliver(self);
@@ -331,6 +359,7 @@ static void leave(drax_t *self) {
 }
 
 void client_waiters_tell(drax_t *self, const void *what) {
+    notifiers_tell(&self->notifiers, what);
     for (waiter_t *waiter = self->waiters; waiter; waiter = waiter->next)
         if (waiter->what == what)
             (void) pthread_cond_signal(&waiter->changed);
@@ -376,7 +405,7 @@ int client_call_submit(drax_t *self, const call_spec_t *spec, uint64_t deadline_
         return DRAX_ERR_FULL;
     uint32_t msgid = self->msgid + 1;
     while (self->slots[msgid % CLIENT_TABLE] || msgid == CALL_MSGID_NONE ||
-           msgid == CALL_MSGID_PROBE)
+           msgid >= CALL_MSGID_MEMBERS)
         msgid++;
     uint64_t seq = spec->session ? spec->session_seq : counted ? self->seq + 1 : 0;
     int error = call_new(out, spec, msgid, spec->session ? spec->session : &self->id, seq);
@@ -401,6 +430,8 @@ static void pending_remove(drax_t *self, call_t *call) {
 
 void client_call_settle(drax_t *self, call_t *call) {
     assert(call->state == CALL_DONE);
+    if (call->continues && call->continues(call))
+        return;
     pending_remove(self, call);
     self->outcomes++;
     client_waiters_tell(self, &self->pending);
@@ -410,9 +441,12 @@ void client_call_settle(drax_t *self, call_t *call) {
         call->settled(self, call);
     else
         client_waiters_tell(self, call);
+    futures_admit(self);
 }
 
 void client_call_complete(drax_t *self, call_t *call) {
+    if (future_take(self, call))
+        return;
     list_append(&self->completed, call);
     wakeup_done_set(&self->wakeup, true);
     client_waiters_tell(self, NULL);
@@ -450,7 +484,7 @@ static int completed_deliver(drax_t *self) {
     int count = 0;
     for (size_t most = self->submitted; most > 0 && self->completed.first; most--, count++)
         call_deliver(self);
-    count += locks_deliver(self);
+    count += keepers_deliver(self);
     count += watches_deliver(self);
     self->called_back = self->called_back || count > 0;
     /* Of all kinds, at the end: meanwhile another thread may have received more of any. */
@@ -476,7 +510,9 @@ static void completed_close(drax_t *self) {
 }
 
 void client_calls_close(drax_t *self) {
-    locks_withdraw(self);
+    for (drax_keeper_t *at = LIST_FIRST(&self->keepers); at; at = LIST_NEXT(at, of_client))
+        if (at->attempt)
+            lock_attempt_abandon(at, DRAX_ERR_CLOSED);
     pending_close(self, false);
     completed_close(self);
     uint64_t until_ms = client_deadline(CLIENT_PARTING_MS);

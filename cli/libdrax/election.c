@@ -146,7 +146,7 @@ int drax_election_leader_set(drax_election_t *self, drax_election_leader_fn *lea
 }
 
 static int watch_open(drax_election_t *self) {
-    int error = drax_watch(self->client, self->key, self->key_size, 0, &self->watch);
+    int error = drax_watch_holder(self->client, self->key, self->key_size, &self->watch);
     if (error == 0)
         drax_watch_restart_set(self->watch, DRAX_RESTART_ALWAYS);
     return error == 0 && self->leader ? drax_watch_event_set(self->watch, on_event, self) : error;

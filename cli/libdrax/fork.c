@@ -1,6 +1,8 @@
 /* fork.c: see fork.h. */
 #include "cli/libdrax/fork.h"
 
+#include "cli/libdrax/context.h"
+
 static pthread_once_t handlers_once = PTHREAD_ONCE_INIT;
 static bool handlers_installed;
 static pthread_mutex_t clients_lock = PTHREAD_MUTEX_INITIALIZER;
@@ -10,9 +12,11 @@ static void all_lock(void) {
     (void) pthread_mutex_lock(&clients_lock);
     for (drax_t *client = LIST_FIRST(&clients); client; client = LIST_NEXT(client, of_process))
         (void) pthread_mutex_lock(&client->lock);
+    context_lock();
 }
 
 static void all_unlock(void) {
+    context_unlock();
     for (drax_t *client = LIST_FIRST(&clients); client; client = LIST_NEXT(client, of_process))
         (void) pthread_mutex_unlock(&client->lock);
     (void) pthread_mutex_unlock(&clients_lock);
@@ -35,14 +39,15 @@ static void handlers_install(void) {
     handlers_installed = pthread_atfork(all_lock, all_unlock, child_begin) == 0;
 }
 
-int fork_register(drax_t *client) {
+int fork_prepare(void) {
     (void) pthread_once(&handlers_once, handlers_install);
-    if (!handlers_installed)
-        return DRAX_ERR_NO_MEMORY;
+    return handlers_installed ? 0 : DRAX_ERR_NO_MEMORY;
+}
+
+void fork_register(drax_t *client) {
     (void) pthread_mutex_lock(&clients_lock);
     LIST_INSERT_HEAD(&clients, client, of_process);
     (void) pthread_mutex_unlock(&clients_lock);
-    return 0;
 }
 
 void fork_unregister(drax_t *client) {

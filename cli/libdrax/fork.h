@@ -13,8 +13,10 @@
 
 #include "cli/libdrax/client.h"
 
-/* Call both without the client's lock. fork_register returns 0 or DRAX_ERR_NO_MEMORY. */
-int fork_register(drax_t *client);
+/* Installs the handlers, before the first client is opened. Returns 0 or DRAX_ERR_NO_MEMORY. */
+int fork_prepare(void);
+/* Call both without the client's lock. */
+void fork_register(drax_t *client);
 void fork_unregister(drax_t *client);
 
 #endif

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/address.h"
 #include "broker/error.h"
-#include "drax.h"
+#include "cli/libdrax/addresses.h"
+#include "cli/libdrax/client.h"
 
 static int file_error(int rc) {
     return rc == 0              ? 0
@@ -66,29 +66,21 @@ static void ticket_take(ticket_t *out, const drax_field_t *status) {
     }
 }
 
-static void endpoints_take(char out[LIMIT_PEERS_BYTES], const drax_field_t *members) {
-    for (size_t i = 0; i < drax_field_count(members) && i < LIMIT_MEMBERS; i++) {
-        char address[LIMIT_ADDR_BYTES] = "";
-        size_t size, used = strlen(out);
-        const char *text =
-            drax_field_bytes(drax_field_find(drax_field_at(members, i), "addr"), &size);
-        if (text && size < sizeof address)
-            memcpy(address, text, size);
-        if (address_valid(address))
-            snprintf(out + used, (size_t) LIMIT_PEERS_BYTES - used, "%s%s", used ? "," : "",
-                     address);
-    }
-}
-
-/* Asks the cluster for all parts of the credentials except the user's own key pair. */
-static int cluster_ask(drax_t *self, credentials_t *out, char *detail, size_t detail_size) {
+/* Asks the cluster for all parts of the credentials except the user's own key pair. The members'
+ * addresses come after the `endpoints` that there are already. */
+static int cluster_ask(drax_t *self, const char *endpoints, credentials_t *out, char *detail,
+                       size_t detail_size) {
+    addresses_t addresses = {0};
+    const call_spec_t any_status = {.method = "status", .kind = CALL_READ, .any_member = true};
     drax_result_t *status = NULL, *members = NULL;
     *out = (credentials_t){0};
     int error = drax_member_list(self, NULL, &members);
     if (error == 0)
-        error = drax_status(self, NULL, &status);
+        error = client_call(self, &any_status, &status);
     ticket_take(&out->ticket, drax_result_map(status));
-    endpoints_take(out->endpoints, drax_field_find(drax_result_map(members), "members"));
+    addresses_add_list(&addresses, endpoints);
+    addresses_add_members(&addresses, drax_field_find(drax_result_map(members), "members"));
+    addresses_join(&addresses, out->endpoints);
     drax_result_destroy(&status);
     drax_result_destroy(&members);
     if (error != 0)
@@ -104,7 +96,7 @@ static int cluster_ask(drax_t *self, credentials_t *out, char *detail, size_t de
 int drax_credentials_new(drax_t *self, const char *file, char public_key[DRAX_PUBLIC_KEY_BYTES],
                          char *detail, size_t detail_size) {
     credentials_t credentials;
-    int error = cluster_ask(self, &credentials, detail, detail_size);
+    int error = cluster_ask(self, "", &credentials, detail, detail_size);
     if (error != 0)
         return error;
     if (!pair_generate(&credentials.ticket.own))
@@ -134,13 +126,12 @@ int drax_credentials_refresh(drax_t *self, const char *file, char *detail, size_
     credentials_t credentials, told;
     int error = user_file_load(&credentials, file, detail, detail_size);
     if (error == 0)
-        error = cluster_ask(self, &told, detail, detail_size);
+        error = cluster_ask(self, credentials.endpoints, &told, detail, detail_size);
     if (error != 0)
         return error;
     if (told.ticket.plain) /* the response is unauthenticated, so it could be forged */
         return refuse(file, "authentication is not enabled in the cluster yet; run drax-cli key on",
                       detail, detail_size);
     told.ticket.own = credentials.ticket.own;
-    credentials.ticket = told.ticket;
-    return file_error(credentials_save(&credentials, file, true, detail, detail_size));
+    return file_error(credentials_save(&told, file, true, detail, detail_size));
 }

@@ -3,6 +3,7 @@
 #define DRAX_CLI_CLIENT_LIMITS_H
 
 #define CLIENT_ENDPOINTS 16u
+#define CLIENT_CONNECTIONS (2 * CLIENT_ENDPOINTS) /* to the given and the learned addresses */
 #define CLIENT_TIMEOUT_MS 5000u
 #define CLIENT_ID_BYTES 16u
 #define CLIENT_METHOD_BYTES 32u /* the name of a method, with its NUL */
@@ -50,6 +51,19 @@
 #define CLIENT_SCOUT_STEPS 8u
 #define CLIENT_SCOUT_STEP_MS 400u
 #define CLIENT_SCOUT_QUIET_MS 2000u
+
+/* See discovery.h. How often a client asks for the members while it makes calls, and otherwise. */
+#define CLIENT_DISCOVERY_BUSY_MS 1000u
+#define CLIENT_DISCOVERY_IDLE_MS 4000u
+
+/* Even a long lease is renewed this often, so that its keeper notices a revocation. */
+#define CLIENT_RENEW_MAX_MS 60000u
+
+/* The file descriptors that a connection needs: for three ZeroMQ sockets, and for TCP. */
+#define CLIENT_CONNECTION_DESCRIPTORS 4u
+/* A new ZeroMQ context needs this many free: 6 for itself, those of a connection, and a margin for
+ * what the program's other threads open at the same moment. */
+#define CLIENT_START_DESCRIPTORS 14u
 
 /* drax_poll waits no longer than this while nothing could call back. */
 #define CLIENT_IDLE_POLL_MS 100u

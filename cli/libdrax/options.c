@@ -139,6 +139,14 @@ void drax_options_compact_set(drax_options_t *self, bool compact) {
     self->compact = compact;
 }
 
+void drax_options_backup_set(drax_options_t *self, bool backup) {
+    self->backup = backup;
+}
+
+void drax_options_discovery_set(drax_options_t *self, bool enabled) {
+    self->no_discovery = !enabled;
+}
+
 static int strings_add(strings_t *self, const void *data, size_t size) {
     pack_key(&self->packed, data, size);
     self->count++;
@@ -179,7 +187,7 @@ size_t options_count(const drax_options_t *self) {
         self->uncounted,   self->full,       self->previous,         self->revision != 0,
         self->shallow,     self->whole,      self->keep_value,       self->keep_lease,
         self->with_keys,   self->no_pairs,   self->compact,          self->read_prefix.count,
-        self->write_prefix.count, self->alias != 0};
+        self->write_prefix.count, self->alias != 0, self->backup};
     size_t count = 0;
     for (size_t i = 0; i < sizeof set / sizeof *set; i++)
         count += set[i];
@@ -259,6 +267,7 @@ void options_pack(buffer_t *out, const drax_options_t *self) {
     flag_pack(out, "with_keys", self->with_keys);
     flag_pack(out, "admin", self->admin);
     flag_pack(out, "compact", self->compact);
+    flag_pack(out, "backup", self->backup);
     strings_pack(out, "keys", &self->public_keys);
     strings_pack(out, "read", &self->read);
     strings_pack(out, "write", &self->write);

@@ -28,10 +28,12 @@ struct drax_options {
     size_t fence_key_size;
     bool stale, keys_only, count_only, uncounted, reverse;
     bool full, previous, shallow, whole, keep_value, keep_lease, with_keys, no_pairs;
+    bool of_holder; /* watches; the client's own */
     uint64_t revision; /* 0: none */
     uint8_t *after; /* owned; NULL: none */
     size_t after_size;
-    bool admin, compact;
+    bool no_discovery; /* the client's own */
+    bool admin, compact, backup;
     strings_t public_keys, read, write, read_prefix, write_prefix;
 };
 

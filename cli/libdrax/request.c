@@ -136,7 +136,7 @@ void drax_request_map_add(drax_request_t *self, size_t count) {
 }
 
 /* What to ask, borrowed from the request. */
-static int spec_make(const drax_request_t *self, const drax_options_t *options, call_spec_t *out) {
+int request_spec(const drax_request_t *self, const drax_options_t *options, call_spec_t *out) {
     if (self->error != 0 || self->depth > 0)
         return self->error != 0 ? self->error : DRAX_ERR_USAGE;
     if (self->params.failed)
@@ -152,7 +152,7 @@ static int spec_make(const drax_request_t *self, const drax_options_t *options, 
 int drax_request_call(drax_t *self, const drax_request_t *request, const drax_options_t *options,
                       drax_result_t **out) {
     call_spec_t spec;
-    int error = spec_make(request, options, &spec);
+    int error = request_spec(request, options, &spec);
     if (error != 0 && out)
         *out = NULL;
     return error != 0 ? client_fail(self, error) : client_call(self, &spec, out);
@@ -161,6 +161,6 @@ int drax_request_call(drax_t *self, const drax_request_t *request, const drax_op
 int drax_request_submit(drax_t *self, const drax_request_t *request, const drax_options_t *options,
                         drax_done_fn *done, void *arg) {
     call_spec_t spec;
-    int error = spec_make(request, options, &spec);
+    int error = request_spec(request, options, &spec);
     return error != 0 ? client_fail(self, error) : client_submit(self, &spec, done, arg);
 }

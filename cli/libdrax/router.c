@@ -3,6 +3,7 @@
  * All calls go to `current`. A connection that fails, or whose node answers UNAVAILABLE or TIMEOUT,
  * moves `current` on to the next endpoint; answers to what was sent before are still taken from the
  * old one while it stands. One that stands and does not serve is left for one that does: scout.h.
+ * Learned endpoints take part only while the given ones fail: discovery.h.
  *
  * Invariants
  *  1. A call is SENT on a connection that is READY; when that goes, the call is WAITING or DONE.
@@ -14,6 +15,8 @@
 #include "broker/base/clock.h"
 #include "broker/error.h"
 #include "cli/libdrax/client.h"
+#include "cli/libdrax/context.h"
+#include "cli/libdrax/discovery.h"
 #include "cli/libdrax/lock.h"
 #include "cli/libdrax/result.h"
 #include "cli/libdrax/scout.h"
@@ -28,6 +31,8 @@ static void connection_lost(drax_t *self, connection_t *connection, const char *
 static void timers_run(drax_t *self, uint64_t now_ms);
 static void connections_keep(drax_t *self, uint64_t now_ms);
 static void connections_compare(drax_t *self, uint64_t now_ms);
+static void connections_follow(drax_t *self, uint64_t now_ms);
+static void connections_retire(drax_t *self, uint64_t now_ms);
 static void calls_end(drax_t *self);
 static void calls_send(drax_t *self, uint64_t now_ms);
 static uint64_t timer_next(const drax_t *self, uint64_t now_ms);
@@ -54,9 +59,12 @@ void router_turn(drax_t *self, uint64_t until_ms, bool look) {
     network_read(self, now_ms);
     timers_run(self, now_ms);
     connections_compare(self, now_ms);
-    locks_turn(self, now_ms);
+    connections_retire(self, now_ms);
+    keepers_turn(self, now_ms);
     watches_ask(self);
     connections_keep(self, now_ms);
+    connections_follow(self, now_ms);
+    discovery_turn(self, now_ms);
     calls_send(self, now_ms);
     locks_send(self, now_ms);
     watches_send(self);
@@ -83,6 +91,29 @@ static bool network_readable(drax_t *self) {
     return readable;
 }
 
+/* ---- the current connection ---- */
+
+static bool may_be_current(const connection_t *connection) {
+    return connection->origin == ORIGIN_GIVEN ||
+           (connection->origin == ORIGIN_LEARNED && connection->state == CONNECTION_READY);
+}
+
+/* Moves on to the next endpoint, if this connection is the current one. */
+static void current_leave(drax_t *self, const connection_t *connection) {
+    if (connection != &self->connections[self->current])
+        return;
+    for (size_t i = 0; i < self->connection_count; i++) {
+        self->current = (self->current + 1) % self->connection_count;
+        if (may_be_current(&self->connections[self->current]))
+            return;
+    }
+}
+
+/* Whether the client needs a connection. */
+static bool busy(const drax_t *self, uint64_t now_ms) {
+    return self->pending.first || discovery_due(self, now_ms);
+}
+
 /* ---- keys that do not fit ---- */
 
 static const char *refusal_text(handshake_verdict_t verdict) {
@@ -99,13 +130,17 @@ static const char *refusal_text(handshake_verdict_t verdict) {
 /* That tells more than an endpoint that is down. When all say so, nobody waits for its deadline. */
 static void refusals_tell(drax_t *self) {
     size_t count = 0;
+    bool hope = false;
     for (size_t i = 0; i < self->connection_count; i++) {
         const connection_t *connection = &self->connections[i];
-        if (connection->handshake.verdict && count++ == 0)
+        bool given = connection->origin == ORIGIN_GIVEN;
+        hope = hope || (given && !connection->handshake.verdict) ||
+               (connection->origin == ORIGIN_LEARNED && connection->failures == 0);
+        if (given && connection->handshake.verdict && count++ == 0)
             snprintf(self->trouble, sizeof self->trouble, "%.100s: %s", connection->address,
                      refusal_text(connection->handshake.verdict));
     }
-    while (count == self->connection_count && self->pending.first) {
+    while (count > 0 && !hope && self->pending.first) {
         call_t *call = self->pending.first;
         call_deny(call, self->trouble);
         client_call_settle(self, call);
@@ -114,7 +149,7 @@ static void refusals_tell(drax_t *self) {
 
 /* True: the credentials file has another key by now. */
 static bool key_outdated(drax_t *self, const connection_t *connection) {
-    target_reload(&self->target);
+    discovery_reload(self);
     return curve_compare(&connection->own_key, &self->target.ticket.own.public_key) != 0;
 }
 
@@ -127,7 +162,7 @@ static void connection_down(drax_t *self, connection_t *connection, uint64_t now
                     : !self->target.local  ? "cannot connect"
                     : connection->refused
                         ? "the local socket is only for root and the node's own user"
-                        : "no node with --key is running in this data directory",
+                        : "the node is down: no node with --key is running in this data directory",
                     now_ms);
     if (connection->promising)
         self->current = current;
@@ -147,7 +182,9 @@ static void network_read(drax_t *self, uint64_t now_ms) {
             continue;
         switch (connection_event(connection, now_ms)) {
         case CONNECTION_QUIET:
+            break;
         case CONNECTION_UP:
+            discovery_ask(self, connection, now_ms);
             break;
         case CONNECTION_DOWN:
             connection_down(self, connection, now_ms);
@@ -169,6 +206,21 @@ static void answers_take(drax_t *self, connection_t *connection, uint64_t now_ms
     }
 }
 
+/* The client returns to a given endpoint as soon as that serves again. */
+static void probe_answered(drax_t *self, connection_t *connection, int error, uint64_t now_ms) {
+    scout_answered(self, connection, error, now_ms);
+    bool served = error != DRAX_ERR_UNAVAILABLE && error != DRAX_ERR_TIMEOUT;
+    if (served && connection->origin == ORIGIN_GIVEN && discovery_in_use(self))
+        self->current = (size_t) (connection - self->connections);
+}
+
+static void connection_refused(drax_t *self, connection_t *connection, uint64_t now_ms) {
+    if (!connection->failed) /* a node that was removed still knows the new members */
+        discovery_ask(self, connection, now_ms);
+    connection->failed = true;
+    current_leave(self, connection);
+}
+
 /* NULL, or why the connection is of no use any more. */
 static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t *message,
                                uint64_t now_ms) {
@@ -182,6 +234,11 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
         return "out of memory while reading the response";
     if (kind == ANSWER_MALFORMED)
         return "the response is not in the Drax protocol";
+    if (kind == ANSWER_OK && answer.msgid == CALL_MSGID_MEMBERS) {
+        const char *trouble = discovery_answered(self, connection, &answer, now_ms);
+        drax_result_destroy(&answer.result);
+        return trouble;
+    }
     self->trouble[0] = '\0';
     connection->heard = true;
     if (kind == ANSWER_EVENT) {
@@ -189,15 +246,14 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
         return NULL;
     }
     if (answer.msgid == CALL_MSGID_PROBE)
-        scout_answered(self, connection, answer.error, now_ms);
+        probe_answered(self, connection, answer.error, now_ms);
     call_t *call = self->slots[answer.msgid % CLIENT_TABLE];
     if (!call || call->msgid != answer.msgid || call->on != connection) {
         drax_result_destroy(&answer.result); /* of a call that has ended */
         return NULL;
     }
     if (answer.error == DRAX_ERR_UNAVAILABLE || answer.error == DRAX_ERR_TIMEOUT) {
-        if (connection == &self->connections[self->current])
-            self->current = (self->current + 1) % self->connection_count;
+        connection_refused(self, connection, now_ms);
         if (self->scout.better == &self->connections[self->current])
             call->sent_ms = now_ms; /* the next attempt will not take as long as this one */
         call_refused(call, answer.error, answer.detail, now_ms);
@@ -208,6 +264,7 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
     } else {
         if (answer.error == 0 && call->needs_majority)
             scout_served(self, connection, now_ms);
+        connection->failed = false;
         call->answered_by = connection;
         call->compacted = answer.compacted;
         call_finish(call, answer.error, answer.detail, answer.result);
@@ -219,12 +276,13 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
 
 static void connection_lost(drax_t *self, connection_t *connection, const char *trouble,
                             uint64_t now_ms) {
-    snprintf(self->trouble, sizeof self->trouble, "%.200s: %s",
-             self->target.local ? self->target.path : connection->address, trouble);
+    /* Messages are about the addresses that the user knows, or those that were in use. */
+    if (trouble && (connection->origin == ORIGIN_GIVEN || connection->state == CONNECTION_READY))
+        snprintf(self->trouble, sizeof self->trouble, "%.200s: %s",
+                 self->target.local ? self->target.path : connection->address, trouble);
     connection_fail(connection, now_ms);
     scout_lost(self, connection);
-    if (connection == &self->connections[self->current])
-        self->current = (self->current + 1) % self->connection_count;
+    current_leave(self, connection);
     watches_lost(self, connection);
     for (call_t *call = self->pending.first, *next; call; call = next) {
         next = call->next;
@@ -324,7 +382,7 @@ static bool current_find(drax_t *self, connection_state_t state, uint64_t now_ms
     for (size_t i = 0; i < self->connection_count; i++) {
         size_t at = (self->current + i) % self->connection_count;
         const connection_t *connection = &self->connections[at];
-        if (connection->state != state ||
+        if (connection->state != state || !may_be_current(connection) ||
             (state == CONNECTION_IDLE && now_ms < connection->retry_ms) ||
             (state == CONNECTION_OPENING && now_ms >= hedge_end(self, connection)))
             continue;
@@ -336,12 +394,20 @@ static bool current_find(drax_t *self, connection_state_t state, uint64_t now_ms
 
 /* False: the context was shut down. */
 static bool connection_begin(drax_t *self, connection_t *connection, uint64_t now_ms) {
-    target_reload(&self->target); /* a key that has left the file is believed no more */
+    discovery_reload(self); /* a key or an address that has left the file is used no more */
+    if (connection->origin == ORIGIN_NONE)
+        return true;
+    /* ZeroMQ would report this shortage as if the node were down. */
+    if (!context_descriptors_free(CLIENT_CONNECTION_DESCRIPTORS)) {
+        connection_lost(self, connection, "out of file descriptors", now_ms);
+        return true;
+    }
     int rc = connection_open(connection, self->context, self->wakeup.network_fd, now_ms);
     if (rc == DRAX_ENOTFOUND)
         calls_end(self);
     else if (rc != 0)
-        connection_lost(self, connection, "cannot create a socket", now_ms);
+        connection_lost(self, connection,
+                        rc == DRAX_EAGAIN ? "cannot connect" : "cannot create a socket", now_ms);
     return rc != DRAX_ENOTFOUND;
 }
 
@@ -356,6 +422,11 @@ static bool connection_irreplaceable(const drax_t *self, const connection_t *con
     return any;
 }
 
+static bool may_open(const connection_t *connection, uint64_t now_ms) {
+    return connection->origin != ORIGIN_NONE && connection->state == CONNECTION_IDLE &&
+           now_ms >= connection->retry_ms;
+}
+
 static void connections_compare(drax_t *self, uint64_t now_ms) {
     const connection_t *better = scout_turn(self, now_ms);
     for (size_t i = 0; i < self->connection_count; i++) {
@@ -363,8 +434,7 @@ static void connections_compare(drax_t *self, uint64_t now_ms) {
         if (better && connection == self->scout.suspect &&
             !connection_irreplaceable(self, connection))
             connection_lost(self, connection, "the node is not serving requests", now_ms);
-        if (connection->state == CONNECTION_IDLE && now_ms >= connection->retry_ms &&
-            scout_searches(self, now_ms))
+        if (may_open(connection, now_ms) && scout_searches(self, now_ms))
             (void) connection_begin(self, connection, now_ms);
     }
     if (better)
@@ -373,9 +443,11 @@ static void connections_compare(drax_t *self, uint64_t now_ms) {
 
 /* Sees to it that `current` is READY, or will be, as long as there is something to do. */
 static void connections_keep(drax_t *self, uint64_t now_ms) {
-    if (!self->pending.first)
+    if (!busy(self, now_ms))
         return;
-    for (size_t tries = 0; tries < self->connection_count; tries++) {
+    for (size_t tries = 0; tries <= self->connection_count; tries++) { /* one may only reload */
+        if (!may_be_current(&self->connections[self->current]))
+            current_leave(self, &self->connections[self->current]);
         connection_t *current = &self->connections[self->current];
         if (current->state == CONNECTION_READY ||
             (current->state == CONNECTION_OPENING && now_ms < hedge_end(self, current)))
@@ -390,6 +462,57 @@ static void connections_keep(drax_t *self, uint64_t now_ms) {
     }
 }
 
+static bool serves(const connection_t *connection) {
+    return connection->state == CONNECTION_READY && !connection->failed;
+}
+
+/* Whether the client needs a connection, and every given endpoint has failed or is slow to open. */
+static bool stranded(const drax_t *self, uint64_t now_ms) {
+    if (serves(&self->connections[self->current]) || !busy(self, now_ms))
+        return false;
+    for (size_t i = 0; i < self->connection_count; i++) {
+        const connection_t *connection = &self->connections[i];
+        bool slow =
+            connection->state == CONNECTION_OPENING && now_ms >= hedge_end(self, connection);
+        if (connection->origin == ORIGIN_GIVEN && !connection->failed && !slow)
+            return false;
+    }
+    return true;
+}
+
+/* Opens the learned endpoints when the given ones fail, and the given ones again from time to time
+ * while a learned one is in use. */
+static void connections_follow(drax_t *self, uint64_t now_ms) {
+    bool learned = stranded(self, now_ms);
+    bool given = discovery_in_use(self) && discovery_due(self, now_ms);
+    for (size_t i = 0; (learned || given) && i < self->connection_count; i++) {
+        connection_t *connection = &self->connections[i];
+        if (may_open(connection, now_ms) && (connection->origin == ORIGIN_GIVEN ? given : learned))
+            (void) connection_begin(self, connection, now_ms);
+    }
+}
+
+static bool carries_calls(const drax_t *self, const connection_t *connection) {
+    const call_t *call = self->pending.first;
+    while (call && call->on != connection)
+        call = call->next;
+    return call != NULL;
+}
+
+/* Closes the connections to addresses that are no longer listed, and the learned ones while a given
+ * endpoint serves. Their watches move. */
+static void connections_retire(drax_t *self, uint64_t now_ms) {
+    const connection_t *current = &self->connections[self->current];
+    bool home = current->origin == ORIGIN_GIVEN && serves(current) && !self->scout.suspect;
+    for (size_t i = 0; i < self->connection_count; i++) {
+        connection_t *connection = &self->connections[i];
+        bool needed = connection->origin == ORIGIN_GIVEN ||
+                      (connection->origin == ORIGIN_LEARNED && !home);
+        if (!needed && connection->state != CONNECTION_IDLE && !carries_calls(self, connection))
+            connection_lost(self, connection, NULL, now_ms);
+    }
+}
+
 /* The context was shut down: nothing can be sent or received any more. */
 static void calls_end(drax_t *self) {
     while (self->pending.first) {
@@ -399,17 +522,31 @@ static void calls_end(drax_t *self) {
     }
 }
 
+/* Where a call is to be sent, or NULL if it must wait for a given endpoint. */
+static connection_t *call_destination(drax_t *self, const call_t *call) {
+    if (call->pinned && call->pinned->state == CONNECTION_READY)
+        return call->pinned;
+    if (!call->given_only || self->connections[self->current].origin == ORIGIN_GIVEN)
+        return &self->connections[self->current];
+    connection_t *to = NULL;
+    for (size_t i = 0; i < self->connection_count && !(to && serves(to)); i++)
+        if (self->connections[i].origin == ORIGIN_GIVEN &&
+            self->connections[i].state == CONNECTION_READY)
+            to = &self->connections[i];
+    return to;
+}
+
 /* Sends every call that is due, in the order of submission, until the connection takes no more: it
  * tells when it does. */
 static void calls_send(drax_t *self, uint64_t now_ms) {
-    connection_t *current = &self->connections[self->current];
-    if (current->state != CONNECTION_READY)
+    if (self->connections[self->current].state != CONNECTION_READY)
         return;
     for (call_t *call = self->pending.first; call; call = call->next) {
         if (call->state != CALL_WAITING || now_ms < call->due_ms)
             continue;
-        bool pinned = call->pinned && call->pinned->state == CONNECTION_READY;
-        connection_t *to = pinned ? call->pinned : current;
+        connection_t *to = call_destination(self, call);
+        if (!to)
+            continue;
         if (connection_send(to, (slice_t){call->request.data, call->request.size}) != 0)
             return;
         call->state = CALL_SENT;
@@ -429,7 +566,8 @@ static void earlier(uint64_t *next_ms, uint64_t at_ms, uint64_t now_ms) {
 /* The next time after `now_ms`, a turn's, at which a timer changes something. */
 static uint64_t timer_next(const drax_t *self, uint64_t now_ms) {
     uint64_t next_ms = UINT64_MAX;
-    earlier(&next_ms, locks_next_ms(self), now_ms);
+    earlier(&next_ms, keepers_next_ms(self), now_ms);
+    earlier(&next_ms, discovery_next_ms(self), now_ms);
     earlier(&next_ms, scout_next_ms(self, now_ms), now_ms);
     if (self->watches.first)
         earlier(&next_ms, self->watches.check_ms, now_ms);
@@ -443,7 +581,7 @@ static uint64_t timer_next(const drax_t *self, uint64_t now_ms) {
     }
     for (size_t i = 0; i < self->connection_count; i++) {
         const connection_t *connection = &self->connections[i];
-        if (connection->state == CONNECTION_IDLE && self->pending.first)
+        if (connection->state == CONNECTION_IDLE && busy(self, now_ms))
             earlier(&next_ms, connection->retry_ms, now_ms);
         if (connection->state == CONNECTION_READY && (self->pending.first || self->watches.first))
             earlier(&next_ms, connection->pulse.look_ms, now_ms);

@@ -61,7 +61,7 @@ static void step_shorten(drax_t *self) {
 
 /* With credentials the probe is whoami, which every user may call. Without them it is exists,
  * because release 0.1.0 has neither whoami nor authentication. */
-static void probe_send(connection_t *connection, uint64_t now_ms) {
+void scout_probe(connection_t *connection, uint64_t now_ms) {
     if (connection->state != CONNECTION_READY || now_ms < connection->probe_ms)
         return;
     bool keyed = connection->ticket->server_count > 0;
@@ -85,6 +85,7 @@ void scout_answered(drax_t *self, connection_t *connection, int error, uint64_t 
 void scout_served(drax_t *self, connection_t *connection, uint64_t now_ms) {
     scout_t *scout = &self->scout;
     connection->served_ms = now_ms;
+    connection->failed = false;
     if (connection == scout->suspect) {
         *scout = (scout_t){0};
     } else if (scout->suspect && !scout->better) {
@@ -119,7 +120,7 @@ connection_t *scout_turn(drax_t *self, uint64_t now_ms) {
     step_shorten(self);
     for (size_t i = 0; i < self->connection_count; i++)
         if (&self->connections[i] == scout->suspect || scout_searches(self, now_ms))
-            probe_send(&self->connections[i], now_ms);
+            scout_probe(&self->connections[i], now_ms);
     return now_ms >= scout->better_ms + scout->step_ms ? scout->better : NULL;
 }
 

@@ -28,6 +28,9 @@ bool scout_searches(const drax_t *self, uint64_t now_ms);
 /* When the turn after the one at `now_ms` is needed, or UINT64_MAX if none is. */
 uint64_t scout_next_ms(const drax_t *self, uint64_t now_ms);
 
+/* Sends a probe, unless the connection is not READY or was probed too recently. */
+void scout_probe(connection_t *connection, uint64_t now_ms);
+
 /* Records that the connection delivered a response that needs a quorum. */
 void scout_served(drax_t *self, connection_t *connection, uint64_t now_ms);
 /* Records the response to a probe, whose result is `error`. */

@@ -14,6 +14,7 @@
 #include "drax.h"
 
 #define ENDPOINTS_DEFAULT "127.0.0.1:2380"
+#define CREDENTIALS_VARIABLE "DRAX_CREDENTIALS"
 
 static bool begins(const char *text, const char *start) {
     return strncmp(text, start, strlen(start)) == 0;
@@ -59,20 +60,35 @@ static bool addresses_valid(const char *list) {
 
 /* ---- addresses, data directories and credentials files ---- */
 
-static int addresses_open(target_t *self, const char *list, char *detail, size_t detail_size) {
-    char clean[CLIENT_ENDPOINTS * LIMIT_ADDR_BYTES];
-    bool plain = addresses_valid(list);
-    const char *advice = plain ? NULL : text_endpoints_clean(clean, sizeof clean, list, true);
-    if (!plain && !self->path && (access(list, F_OK) == 0 || ends(list, ".drax")))
+/* Returns `list`, or its standard spelling in `clean`. If it is invalid, returns NULL, and
+ * `*advice` may say how to correct it. */
+static const char *addresses_clean(const char *list, char clean[LIMIT_PEERS_BYTES],
+                                   const char **advice) {
+    if (addresses_valid(list))
+        return list;
+    *advice = text_endpoints_clean(clean, (size_t) LIMIT_PEERS_BYTES, list, true);
+    return !*advice && addresses_valid(clean) ? clean : NULL;
+}
+
+/* `source` names the credentials that the list is from, or is NULL. */
+static int addresses_open(target_t *self, const char *list, const char *source, char *detail,
+                          size_t detail_size) {
+    char clean[LIMIT_PEERS_BYTES];
+    const char *advice = NULL, *valid = addresses_clean(list, clean, &advice);
+    if (valid != list && !source && (access(list, F_OK) == 0 || ends(list, ".drax"))) {
         advice = "a file name begins with ./";
-    if (plain || (!advice && addresses_valid(clean))) {
-        self->addresses = strdup(plain ? list : clean);
+    } else if (valid) {
+        addresses_add_list(&self->given, valid);
+        self->addresses = strdup(valid);
         return self->addresses ? 0 : DRAX_ERR_NO_MEMORY;
     }
-    snprintf(detail, detail_size, "%s%smust be HOST:PORT[,...], not '%s'%s%s",
-             self->path ? self->path : "", self->path ? ": its endpoints " : "", list,
-             advice ? "; " : "", advice ? advice : "");
+    snprintf(detail, detail_size, "%s%smust be HOST:PORT[,...], not '%s'%s%s", source ? source : "",
+             source ? ": its endpoints " : "", list, advice ? "; " : "", advice ? advice : "");
     return DRAX_ERR_USAGE;
+}
+
+static const char *addresses_listed(const credentials_t *credentials) {
+    return credentials->endpoints[0] ? credentials->endpoints : ENDPOINTS_DEFAULT;
 }
 
 /* Returns 0 if the local socket in the data directory `home` is usable, and otherwise an errno. */
@@ -92,6 +108,7 @@ static int home_open(target_t *self, char *detail, size_t detail_size) {
     }
     self->local = true;
     self->home_fd = local_endpoint(endpoint, self->path);
+    addresses_add(&self->given, endpoint, strlen(endpoint));
     self->addresses = strdup(endpoint);
     return self->addresses ? 0 : DRAX_ERR_NO_MEMORY;
 }
@@ -109,9 +126,20 @@ static int path_open(target_t *self, const char *path, const char *addresses, ch
     if (credentials_load(&credentials, path, detail, detail_size) != 0)
         return DRAX_ERR_USAGE;
     self->ticket = credentials.ticket;
-    if (!addresses)
-        addresses = credentials.endpoints[0] ? credentials.endpoints : ENDPOINTS_DEFAULT;
-    return addresses_open(self, addresses, detail, detail_size);
+    self->follows_file = !addresses;
+    return addresses_open(self, addresses ? addresses : addresses_listed(&credentials), path,
+                          detail, detail_size);
+}
+
+/* The same for the text of credentials. */
+static int text_open(target_t *self, const char *text, const char *addresses, char *detail,
+                     size_t detail_size) {
+    credentials_t credentials;
+    if (credentials_parse(&credentials, text, CREDENTIALS_VARIABLE, detail, detail_size) != 0)
+        return DRAX_ERR_USAGE;
+    self->ticket = credentials.ticket;
+    return addresses_open(self, addresses ? addresses : addresses_listed(&credentials),
+                          addresses ? NULL : CREDENTIALS_VARIABLE, detail, detail_size);
 }
 
 /* ---- telling them apart ---- */
@@ -122,11 +150,23 @@ static bool default_find(char out[LIMIT_PATH_BYTES]) {
                                  "/var/lib/drax"};
     if (path_make(out, credentials, strlen(credentials)) && access(out, F_OK) == 0)
         return true;
-    for (size_t i = 0; i < sizeof homes / sizeof *homes; i++)
-        if (homes[i] && homes[i][0] && path_make(out, homes[i], strlen(homes[i])) &&
-            socket_check(out) == 0)
+    /* The directory of an encrypted node is chosen even while the node is down, because otherwise
+     * requests would go unencrypted to whoever listens on the default address. */
+    bool preceded = false; /* by the directory of an unencrypted node, which has the default */
+    for (size_t i = 0; i < sizeof homes / sizeof *homes; i++) {
+        if (!homes[i] || !homes[i][0] || !path_make(out, homes[i], strlen(homes[i])))
+            continue;
+        if (socket_check(out) == 0 || (!preceded && local_home_encrypted(out)))
             return true;
+        preceded = preceded || local_home_used(out);
+    }
     return false;
+}
+
+/* Paths, tunnels and embedded nodes do not use the credentials in the environment. */
+static bool is_network(const char *endpoints) {
+    return !is_path(endpoints) && !strstr(endpoints, CONNECTION_INPROC) &&
+           !strstr(endpoints, CONNECTION_IPC);
 }
 
 /* Returns the comma that separates a path from the addresses after it, or NULL if there are none.
@@ -143,10 +183,14 @@ static const char *addresses_find(const char *endpoints) {
 int target_open(target_t *out, const char *endpoints, char *detail, size_t detail_size) {
     char path[LIMIT_PATH_BYTES];
     *out = (target_t){.home_fd = -1};
+    const char *text = secure_getenv(CREDENTIALS_VARIABLE);
+    if (text && text[0] && (!endpoints || is_network(endpoints)))
+        return text_open(out, text, endpoints, detail, detail_size);
     if (!endpoints && default_find(path))
         return path_open(out, path, NULL, detail, detail_size);
     if (!endpoints || !is_path(endpoints))
-        return addresses_open(out, endpoints ? endpoints : ENDPOINTS_DEFAULT, detail, detail_size);
+        return addresses_open(out, endpoints ? endpoints : ENDPOINTS_DEFAULT, NULL, detail,
+                              detail_size);
     const char *comma = addresses_find(endpoints);
     if (path_make(path, endpoints, comma ? (size_t) (comma - endpoints) : strlen(endpoints)))
         return path_open(out, path, comma ? comma + 1 : NULL, detail, detail_size);
@@ -164,8 +208,16 @@ void target_close(target_t *self) {
 
 void target_reload(target_t *self) {
     credentials_t credentials;
-    if (self->ticket.server_count && credentials_load(&credentials, self->path, NULL, 0) == 0)
-        self->ticket = credentials.ticket;
+    char clean[LIMIT_PEERS_BYTES];
+    const char *advice;
+    if (!self->path || self->local || credentials_load(&credentials, self->path, NULL, 0) != 0)
+        return;
+    self->ticket = credentials.ticket;
+    const char *list = addresses_clean(addresses_listed(&credentials), clean, &advice);
+    if (!self->follows_file || !list)
+        return;
+    self->given.count = 0;
+    addresses_add_list(&self->given, list);
 }
 
 int drax_endpoints_check(const char *endpoints, char *detail, size_t detail_size) {

@@ -7,11 +7,13 @@
 #define DRAX_CLI_TARGET_H
 
 #include "broker/keys/keys.h"
-#include "cli/libdrax/limits.h"
+#include "cli/libdrax/addresses.h"
 
 typedef struct target {
     char *path;      /* the absolute path of the credentials file or data directory, or NULL */
     char *addresses; /* validated HOST:PORT[,...], or the endpoint of a local socket */
+    addresses_t given; /* the same, until the credentials file lists others */
+    bool follows_file; /* the addresses are those of the credentials file */
     bool local;      /* `addresses` is a local socket */
     int home_fd;     /* see local_endpoint; -1 if there is none */
     ticket_t ticket;
@@ -21,8 +23,8 @@ typedef struct target {
  * closed even after an error. */
 int target_open(target_t *out, const char *endpoints, char *detail, size_t detail_size);
 void target_close(target_t *self);
-/* Reads the keys again, because they may have been rotated while the program runs. Keeps the old
- * keys if the file is not valid. */
+/* Reads the credentials file again, because its keys and addresses may change while the program
+ * runs. Keeps the old ones if the file is not valid. */
 void target_reload(target_t *self);
 
 #endif

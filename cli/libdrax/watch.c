@@ -71,7 +71,7 @@ void watch_add(drax_t *self, drax_watch_t *watch) {
 
 static int watch_ask(drax_watch_t *self) {
     drax_options_t options = {.from = self->resume,
-                              .full = self->full,
+                              .full = self->full || self->of_holder,
                               .previous = self->with_previous,
                               .no_pairs = self->no_pairs && self->resume == 0};
     const call_spec_t spec = {.method = self->method,
@@ -127,8 +127,9 @@ static bool pairs_add(drax_watch_t *self, drax_result_t **result, bool counts) {
     const drax_field_t *map = drax_result_map(*result);
     const drax_field_t *pairs = drax_field_find(map, "pairs");
     bool completes = !drax_field_bool(drax_field_find(map, "more"));
+    bool unlocked = self->of_holder && !drax_field_find(drax_field_at(pairs, 0), "lease");
     batch_t batch = {.items = pairs,
-                     .count = drax_field_count(pairs),
+                     .count = unlocked ? 0 : drax_field_count(pairs),
                      .pairs = true,
                      .completes = completes,
                      .counts = counts,
@@ -151,7 +152,10 @@ static void asked(drax_t *client, call_t *call) {
     } else {
         self->call = NULL;
         uint64_t next = result_uint(call->result, "next");
-        if (call->error != 0) {
+        if (call->error == DRAX_ERR_INVALID_ARGUMENT && self->of_holder) {
+            self->of_holder = false; /* `full` needs cluster version 2 */
+            stream_end(self, WATCH_WAITING);
+        } else if (call->error != 0) {
             watch_end(self, call->error, call->detail, call->compacted);
         } else if (next == 0 || id == 0) {
             watch_end(self, DRAX_ERR_PROTOCOL,
@@ -175,6 +179,7 @@ static bool events_add(drax_watch_t *self, drax_result_t **result) {
     const drax_field_t *events = drax_field_find(drax_result_map(*result), "events");
     batch_t batch = {.items = events,
                      .count = drax_field_count(events),
+                     .of_holder = self->of_holder,
                      .counts = true,
                      .resume = result_uint(*result, "next")};
     if (batch.resume > self->resume)

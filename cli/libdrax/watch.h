@@ -26,6 +26,7 @@ typedef struct batch {
     const drax_field_t *items; /* pairs or events */
     size_t at, count;          /* of items */
     bool pairs;
+    bool of_holder;  /* a put without a lease is the release of a lock */
     bool completes;  /* the first state: DRAX_EVENT_SYNCED comes after the items … */
     bool told;       /* … and has been given */
     bool counts;     /* took credit, to be given back when it has been read */
@@ -42,6 +43,7 @@ struct drax_watch {
     buffer_t params; /* the positional parameters of `method`, encoded */
     size_t param_count;
     bool full, with_previous, no_pairs; /* its options */
+    bool of_holder; /* drax_watch_holder, as long as the cluster can report leases */
     watch_state_t state;
     call_t *call;     /* ASKING */
     connection_t *on; /* STREAMING: and its number there */
@@ -58,6 +60,7 @@ struct drax_watch {
     char detail[CLIENT_DETAIL_BYTES];
     uint64_t compacted;
     const drax_field_t *fields; /* of the event that was given last; NULL: it has none */
+    bool revision_ends;         /* with that event */
     drax_event_fn *event; /* NULL: read by drax_watch_next */
     void *arg;
     drax_restart_t restart;

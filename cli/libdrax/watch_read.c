@@ -29,6 +29,7 @@ static int watch_open(drax_t *client, const char *method, const param_t *params,
     self->full = options->full;
     self->with_previous = options->previous;
     self->no_pairs = options->no_pairs;
+    self->of_holder = options->of_holder;
     self->resume = self->given = options->from;
     client_enter(client);
     watch_add(client, self);
@@ -41,6 +42,11 @@ static int watch_open(drax_t *client, const char *method, const param_t *params,
 int drax_watch(drax_t *self, const void *key, size_t key_size, uint64_t from, drax_watch_t **out) {
     const param_t param = {PARAM_KEY, {key, key_size}, 0};
     return watch_open(self, "watch", &param, 1, &(drax_options_t){.from = from}, out);
+}
+
+int drax_watch_holder(drax_t *self, const void *key, size_t key_size, drax_watch_t **out) {
+    const param_t param = {PARAM_KEY, {key, key_size}, 0};
+    return watch_open(self, "watch", &param, 1, &(drax_options_t){.of_holder = true}, out);
 }
 
 int drax_watch_tree(drax_t *self, const void *directory, size_t directory_size, uint64_t from,
@@ -116,6 +122,10 @@ uint64_t drax_watch_compacted(drax_watch_t *self) {
     return compacted;
 }
 
+bool drax_watch_revision_ends(const drax_watch_t *self) {
+    return self->revision_ends;
+}
+
 const char *drax_watch_by(const drax_watch_t *self, size_t *size) {
     return drax_field_bytes(drax_field_find(self->fields, "by"), size);
 }
@@ -136,11 +146,18 @@ static drax_event_type_t event_type(const drax_field_t *event) {
     return DRAX_EVENT_PUT;
 }
 
-static void event_read(drax_event_t *out, const drax_field_t *item, bool pair) {
-    *out = (drax_event_t){.type = pair ? DRAX_EVENT_CURRENT : event_type(item),
-                          .index = drax_field_uint(drax_field_find(item, "index"))};
+static uint64_t item_index(const drax_field_t *item) {
+    return drax_field_uint(drax_field_find(item, "index"));
+}
+
+static void event_read(drax_event_t *out, const drax_field_t *item, const batch_t *batch) {
+    *out = (drax_event_t){.type = batch->pairs ? DRAX_EVENT_CURRENT : event_type(item),
+                          .index = item_index(item)};
     out->key = drax_field_bytes(drax_field_find(item, "key"), &out->key_size);
-    out->value = drax_field_bytes(drax_field_find(item, "value"), &out->value_size);
+    if (batch->of_holder && out->type == DRAX_EVENT_PUT && !drax_field_find(item, "lease"))
+        out->type = DRAX_EVENT_DELETE;
+    else
+        out->value = drax_field_bytes(drax_field_find(item, "value"), &out->value_size);
 }
 
 static bool restart_give(drax_watch_t *self, drax_event_t *out) {
@@ -161,6 +178,7 @@ static bool compacted_restart(drax_watch_t *self, drax_event_t *out) {
 /* The next event; false: there is none yet. */
 static bool event_take(drax_watch_t *self, drax_event_t *out) {
     self->fields = NULL;
+    self->revision_ends = false;
     if (self->restart_due && self->restart != DRAX_RESTART_UNTOLD)
         return restart_give(self, out);
     self->restart_due = false;
@@ -170,13 +188,15 @@ static bool event_take(drax_watch_t *self, drax_event_t *out) {
             return compacted_restart(self, out);
         if (batch->at < batch->count) {
             const drax_field_t *item = drax_field_at(batch->items, batch->at++);
-            event_read(out, item, batch->pairs);
+            event_read(out, item, batch);
+            self->revision_ends = /* a revision is never split over messages */
+                !batch->pairs && item_index(drax_field_at(batch->items, batch->at)) != out->index;
             self->state_begun = batch->pairs;
             self->fields = item;
             return true;
         }
         if (batch->completes && !batch->told) {
-            batch->told = true;
+            batch->told = self->revision_ends = true;
             *out = (drax_event_t){.type = DRAX_EVENT_SYNCED};
             return true;
         }

@@ -84,6 +84,24 @@ static void answer_send(gateway_t *self, zmq_msg_t *frames, size_t count, const 
     zmq_send(self->socket, answer->data, answer->size, 0);
 }
 
+static gateway_action_t members_answer(gateway_t *self, const request_t *request, buffer_t *out) {
+    pthread_mutex_lock(&self->lock);
+    bool known = self->cluster != 0;
+    self->members_told += known;
+    answer_begin(out, request->msgid, 3);
+    pack_str(out, "cluster");
+    pack_uint(out, self->cluster);
+    pack_str(out, "members_index");
+    pack_uint(out, self->members_index);
+    pack_str(out, "members");
+    pack_array(out, 1);
+    pack_map(out, 1);
+    pack_str(out, "addr");
+    pack_str(out, self->member);
+    pthread_mutex_unlock(&self->lock);
+    return known ? GATEWAY_ANSWER : GATEWAY_SILENT;
+}
+
 /* Answers one message; false when the gateway is to die. */
 static bool request_serve(gateway_t *self) {
     zmq_msg_t frames[FRAMES_MAX];
@@ -100,8 +118,11 @@ static bool request_serve(gateway_t *self) {
     rpc_error_t error;
     buffer_t out = {0};
     int decoded = request_decode(payload, &request, &error);
-    request_log(self, &request, decoded);
-    switch (decoded == 0 ? self->script(self, &request, &out) : GATEWAY_SILENT) {
+    bool members = decoded == 0 && request.msgid == GATEWAY_MSGID_MEMBERS;
+    gateway_script_fn *script = members ? members_answer : self->script;
+    if (!members)
+        request_log(self, &request, decoded);
+    switch (decoded == 0 ? script(self, &request, &out) : GATEWAY_SILENT) {
     case GATEWAY_ANSWER:
         for (int times = self->repeat ? 2 : 1; times > 0; times--)
             answer_send(self, frames, count, &out);
@@ -144,6 +165,21 @@ static void *gateway_run(void *arg) {
         zmq_close(self->socket);
     zmq_close(control);
     return NULL;
+}
+
+void gateway_members_set(gateway_t *self, uint64_t cluster, uint64_t index, const char *member) {
+    pthread_mutex_lock(&self->lock);
+    self->cluster = cluster;
+    self->members_index = index;
+    snprintf(self->member, sizeof self->member, "%s", member);
+    pthread_mutex_unlock(&self->lock);
+}
+
+size_t gateway_members_told(gateway_t *self) {
+    pthread_mutex_lock(&self->lock);
+    size_t told = self->members_told;
+    pthread_mutex_unlock(&self->lock);
+    return told;
 }
 
 size_t gateway_count(gateway_t *self) {

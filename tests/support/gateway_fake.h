@@ -15,6 +15,9 @@
 
 #define GATEWAY_LOG 4096
 #define GATEWAY_FOLLOW 128
+/* libdrax asks for the members with this msgid. Such a request is not logged, and no script sees
+ * it. It gets a response only after gateway_members_set. */
+#define GATEWAY_MSGID_MEMBERS (UINT32_MAX - 1)
 
 typedef enum {
     GATEWAY_ANSWER, /* send what the script wrote */
@@ -54,11 +57,18 @@ struct gateway {
     gateway_entry_t log[GATEWAY_LOG];
     size_t malformed; /* requests that the decoder refused */
     uint64_t credit;  /* of all notifications `credit` */
+    uint64_t cluster, members_index;
+    char member[64];
+    size_t members_told; /* how many responses have reported them */
 };
 
 /* Starts at a free port (port 0) or at this one. */
 gateway_t *gateway_start(gateway_script_fn *script, unsigned port);
 void gateway_stop(gateway_t **self);
+
+/* Reports this cluster id from now on, and `member` as the address of its only member. */
+void gateway_members_set(gateway_t *self, uint64_t cluster, uint64_t index, const char *member);
+size_t gateway_members_told(gateway_t *self);
 
 size_t gateway_count(gateway_t *self);
 uint64_t gateway_credit(gateway_t *self);

@@ -1,0 +1,44 @@
+/* discovery.h: keeps the client's list of endpoints up to date while the cluster changes.
+ *
+ * The given endpoints are those of drax_new, or the current ones of its credentials file. The
+ * learned endpoints are the members' addresses from `status`, which the client sends on each new
+ * connection and then periodically. A node answers it from memory, even without a quorum.
+ *
+ * Invariants
+ *  1. Only a given endpoint defines the cluster id.
+ *  2. A learned connection becomes READY only after its node has reported that id. Until then it
+ *     carries nothing but `status`, and no call waits for it, because it may be unreachable.
+ *  3. Learned connections are opened only while the given endpoints fail. The client keeps trying
+ *     the given ones, and returns to the first that serves.
+ *
+ * Owns: the address and origin of each connection. Must not know: how the router opens and abandons
+ * connections. All functions except discovery_open require the client's lock.
+ */
+#ifndef DRAX_CLI_DISCOVERY_H
+#define DRAX_CLI_DISCOVERY_H
+
+#include "cli/libdrax/client.h"
+#include "cli/libdrax/result.h"
+
+/* Creates the connections to the target's addresses, all IDLE. */
+void discovery_open(drax_t *self);
+/* Reads the credentials file again. Any given connection may have become ORIGIN_NONE afterwards. */
+void discovery_reload(drax_t *self);
+
+/* Whether it is time to ask for the members, for which a connection is needed. */
+bool discovery_due(const drax_t *self, uint64_t now_ms);
+/* When that will be, or UINT64_MAX. */
+uint64_t discovery_next_ms(const drax_t *self);
+/* Asks for the members if that is due, and reads the credentials again while calls fail. */
+void discovery_turn(drax_t *self, uint64_t now_ms);
+
+/* Asks for the members on a connection whose handshake has succeeded. */
+void discovery_ask(drax_t *self, connection_t *connection, uint64_t now_ms);
+/* Takes the response. Returns NULL, or why the connection must be given up. */
+const char *discovery_answered(drax_t *self, connection_t *connection, const answer_t *answer,
+                               uint64_t now_ms);
+
+/* Whether calls currently go to a learned endpoint. */
+bool discovery_in_use(const drax_t *self);
+
+#endif

@@ -1,0 +1,89 @@
+/* keeper.h: keeps a lease alive, and knows by the local clock when it is lost. Each lock has a
+ * keeper for the lease of its grant.
+ *
+ *   IDLE --keeper_confirm--> CONFIRMING --renewed--> ALIVE --keeper_stop--> IDLE
+ *     ^---------keeper_fail------+                     `--keeper_fail--> LOST
+ *
+ * A lease may be old when the keeper hears of it, so it counts as alive only once it was renewed
+ * after that. From then on it is renewed at a third of its TTL, by whichever thread drives. It is
+ * lost when a renewal says that it has ended, or when a TTL has passed since the last successful
+ * renewal was first sent. That is before the cluster can let it expire.
+ *
+ * Must not know: keys, how a lock is requested. All functions require the client's lock.
+ */
+#ifndef DRAX_CLI_CLIENT_KEEPER_H
+#define DRAX_CLI_CLIENT_KEEPER_H
+
+#include "cli/libdrax/client.h"
+
+typedef enum { KEEPER_IDLE, KEEPER_CONFIRMING, KEEPER_ALIVE, KEEPER_LOST } keeper_state_t;
+
+struct drax_keeper {
+    drax_t *client;
+    LIST_ENTRY(drax_keeper) of_client;
+    drax_lock_t *lock; /* NULL, or the lock whose first member this keeper is */
+    keeper_state_t state;
+    uint64_t lease;
+    uint64_t ttl_ms; /* 0 until the first renewal has reported it */
+    call_t *renewal; /* NULL if none is under way */
+    /* NULL, or the attempt to start the keeper or to take its lock. This call is never sent, and
+     * only carries the outcome to the caller who made that attempt. */
+    call_t *attempt;
+    uint64_t renew_ms; /* when the next renewal is due */
+    uint64_t valid_ms; /* the local deadline */
+    uint64_t awake_ms; /* the same by CLOCK_BOOTTIME, which advances while the machine sleeps */
+    uint64_t asked_ms; /* when `renewal` was submitted, by CLOCK_BOOTTIME */
+    char detail[CLIENT_DETAIL_BYTES]; /* why it was lost, or why the last renewal failed */
+    drax_keeper_lost_fn *lost;        /* at most one of the two callbacks is set */
+    drax_lock_lost_fn *lock_lost;
+    void *arg;
+    bool lost_due;  /* its callback is still to come */
+    bool destroyed; /* while its callback ran, whose thread frees it */
+};
+
+/* ---- for lock.c ---- */
+
+/* Adds a zeroed keeper to the client. */
+void keeper_add(drax_t *client, drax_keeper_t *self);
+/* Ends the callbacks, and waits for one that runs on another thread. */
+void keeper_silence(drax_keeper_t *self);
+/* Removes a silenced keeper that has no attempt, and frees it together with its lock. */
+void keeper_free(drax_keeper_t *self);
+
+/* Begins an attempt, whose outcome goes to `done`, or to keeper_attempt_await if that is NULL. A
+ * keeper whose deadline has passed becomes LOST first. Returns DRAX_ERR_USAGE if the keeper is
+ * alive or has an attempt, DRAX_ERR_NO_MEMORY, or the error of client_refusal. */
+int keeper_attempt_begin(drax_keeper_t *self, drax_done_fn *done, void *arg);
+/* Takes back an attempt whose first request could not be submitted. */
+void keeper_attempt_undo(drax_keeper_t *self);
+/* Waits for the outcome of the attempt, and returns its error. If the wait is interrupted, it calls
+ * `abandon`, which must end the attempt. `out` and `lease` may be NULL. */
+typedef void keeper_abandon_fn(drax_keeper_t *self, int error);
+int keeper_attempt_await(drax_keeper_t *self, keeper_abandon_fn *abandon, drax_result_t **out,
+                         uint64_t *lease);
+
+/* Renews the lease for the first time. The attempt fails if that takes longer than `within_ms`. */
+void keeper_confirm(drax_keeper_t *self, uint64_t lease, uint64_t within_ms);
+/* Stops renewing, without a callback. */
+void keeper_stop(drax_keeper_t *self);
+/* Ends the attempt with `error`, or loses the lease if it was alive. `detail` may be NULL. */
+void keeper_fail(drax_keeper_t *self, int error, const char *detail);
+bool keeper_alive(const drax_keeper_t *self);
+/* Schedules the callback if the lease is lost. */
+void keeper_lost_tell(drax_keeper_t *self);
+
+/* ---- for the router ---- */
+
+/* Renews what is due, and finds what is lost. */
+void keepers_turn(drax_t *self, uint64_t now_ms);
+uint64_t keepers_next_ms(const drax_t *self);
+
+/* ---- for drive.c and client.c ---- */
+
+bool keepers_alive(const drax_t *self); /* whether one may still be lost */
+bool keepers_ready(const drax_t *self); /* whether there is a callback to make */
+int keepers_deliver(drax_t *self);      /* makes them, with the lock free; returns how many */
+void keepers_disown(drax_t *self);      /* in the child of a fork, none is alive or starting */
+void keepers_close(drax_t *self);       /* for drax_destroy, after locks_close; without the lock */
+
+#endif
