@@ -12,8 +12,6 @@
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
 
-#define RENEW_MAX_MS 60000u
-
 static int grant_run(cli_t *cli);
 static int keepalive_run(cli_t *cli);
 static int get_run(cli_t *cli);
@@ -39,7 +37,8 @@ const command_t commands_lease[] = {
      "Renews a lease for its full duration",
      "Prints that duration in milliseconds.\n"
      "\n"
-     "  --forever   keep renewing until SIGINT, like etcdctl lease keep-alive\n"
+     "  --forever   keep renewing until SIGINT, like etcdctl lease keep-alive. Exits\n"
+     "              with 1 if the lease ends, or cannot be renewed within its duration.\n"
      "  --once      renew only once\n",
      1,
      1,
@@ -147,32 +146,59 @@ static int lease_call(cli_t *cli, lease_call_fn *call, print_t print) {
     return result_print(cli, error, &result, print);
 }
 
-/* Renews until a signal arrives or the store refuses. It keeps trying while the cluster is
- * unavailable, because the cluster may come back before the lease expires. */
-static int keepalive_forever(drax_t *drax, uint64_t lease, const drax_options_t *options,
-                             drax_result_t **out) {
-    struct pollfd interrupt = {.fd = interrupt_open(0), .events = POLLIN};
+typedef struct keeping {
+    cli_t *cli;
+    int code; /* not EXIT_OK once the lease is lost */
+} keeping_t;
+
+static void on_lost(void *arg, drax_keeper_t *keeper) {
+    keeping_t *self = arg;
+    (void) keeper;
+    self->code = cli_call_fail(self->cli, DRAX_ERR_LEASE_NOT_FOUND);
+}
+
+/* Drives the client until a signal arrives or the lease is lost. Returns an exit code. */
+static int keep(cli_t *cli, drax_keeper_t *keeper, int signal_fd) {
+    struct pollfd items[] = {{.fd = signal_fd, .events = POLLIN},
+                             {.fd = drax_fd(cli->drax), .events = POLLIN}};
     struct signalfd_siginfo taken;
-    if (interrupt.fd < 0)
-        return DRAX_ERR_SYSTEM;
-    int error = drax_lease_keepalive(drax, lease, options, out);
-    uint64_t third_ms = drax_result_ttl_ms(*out) / 3;
-    int pause_ms = (int) (third_ms < RENEW_MAX_MS ? third_ms : RENEW_MAX_MS);
-    for (bool unavailable = false;
-         error == 0 && poll(&interrupt, 1, unavailable ? 0 : pause_ms) <= 0;) {
-        error = drax_lease_keepalive(drax, lease, options, NULL);
-        unavailable = error == DRAX_ERR_UNAVAILABLE || error == DRAX_ERR_TIMEOUT;
-        error = unavailable ? 0 : error;
+    keeping_t self = {cli, EXIT_OK};
+    drax_keeper_lost_set(keeper, on_lost, &self);
+    while (self.code == EXIT_OK && read(signal_fd, &taken, sizeof taken) < 0) {
+        (void) poll(items, 2, -1);
+        (void) drax_process(cli->drax);
     }
-    if (error != 0 || read(interrupt.fd, &taken, sizeof taken) < 0)
-        drax_result_destroy(out);
-    (void) close(interrupt.fd);
-    return error;
+    drax_keeper_lost_set(keeper, NULL, NULL);
+    return self.code;
+}
+
+static int keep_forever(cli_t *cli, uint64_t lease, int signal_fd) {
+    drax_keeper_t *keeper;
+    drax_result_t *result = NULL;
+    int error = drax_keeper_new(cli->drax, lease, &keeper);
+    if (error == 0)
+        error = drax_keeper_start(keeper, NULL, &result);
+    int code = error == 0 ? keep(cli, keeper, signal_fd) : EXIT_OK;
+    if (code == EXIT_OK)
+        code = result_print(cli, error, &result, PRINT_TTL);
+    drax_result_destroy(&result);
+    drax_keeper_destroy(&keeper);
+    return code;
 }
 
 static int keepalive_run(cli_t *cli) {
-    bool forever = cli->given[0] && !cli->given[1];
-    return lease_call(cli, forever ? keepalive_forever : drax_lease_keepalive, PRINT_TTL);
+    if (!cli->given[0] || cli->given[1])
+        return lease_call(cli, drax_lease_keepalive, PRINT_TTL);
+    uint64_t lease = 0;
+    int code = lease_parse(cli, &lease);
+    if (code != EXIT_OK)
+        return code;
+    int signal_fd = drax_fd(cli->drax) < 0 ? -1 : interrupt_open(0);
+    if (signal_fd < 0)
+        return cli_fail(EXIT_SYSTEM, "out of file descriptors");
+    code = keep_forever(cli, lease, signal_fd);
+    (void) close(signal_fd);
+    return code;
 }
 
 static int leases_ask(drax_t *drax, uint64_t from, drax_result_t **out) {

@@ -66,6 +66,7 @@ const command_t commands_lock[] = {
 typedef struct holding {
     cli_t *cli;
     drax_lock_t *lock;
+    uint64_t token;
     int signal_fd;
     const char **command; /* command[0] is NULL: none */
     keeper_t keeper;
@@ -87,7 +88,7 @@ static void on_lost(void *arg, drax_lock_t *lock) {
 
 static bool environment_set(const holding_t *self) {
     char token[32];
-    snprintf(token, sizeof token, "%" PRIu64, drax_lock_token(self->lock));
+    snprintf(token, sizeof token, "%" PRIu64, self->token);
     return setenv("DRAX_LOCK_KEY", self->cli->arguments[0], 1) == 0 &&
            setenv("DRAX_LOCK_TOKEN", token, 1) == 0;
 }
@@ -179,12 +180,17 @@ static int signal_obey(const holding_t *self) {
 }
 
 static int lock_hold(holding_t *self, uint64_t ttl_ms) {
+    self->token = drax_lock_token(self->lock);
+    if (self->token == 0) { /* this process was paused after the grant */
+        on_lost(self, self->lock);
+        return self->code;
+    }
     drax_lock_lost_set(self->lock, on_lost, self);
     if (self->command[0]) {
         self->code = command_start(self, ttl_ms);
         self->done = self->code != EXIT_OK;
     } else {
-        printf("%" PRIu64 "\n", drax_lock_token(self->lock));
+        printf("%" PRIu64 "\n", self->token);
         self->done = fflush(stdout) != 0;
         self->code = self->done ? EXIT_IO : EXIT_OK;
     }
