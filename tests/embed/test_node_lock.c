@@ -124,12 +124,15 @@ static void test_renewed_while_driven(void **state) {
     }
     assert_int_equal(drax_lock_take(other, 0), DRAX_ERR_CANNOT_LOCK);
     assert_int_equal(lost, 0);
+    drax_result_t *lease; /* the renewals have not added up */
+    assert_int_equal(drax_lease_get(f->store, drax_lock_token(lock), NULL, &lease), 0);
+    assert_in_range(drax_result_ttl_ms(lease), 1, 600);
+    drax_result_destroy(&lease);
 
     /* Not driven any more: it is over by itself, and says so before anybody else can have it. */
-    uint64_t began_ms = clock_ms();
-    assert_int_equal(drax_lock_take(other, DRAX_FOREVER), 0);
-    assert_true(clock_ms() - began_ms < 600 + 1000);
+    assert_int_equal(drax_lock_take(other, NODE_WAIT_MS), 0);
     assert_false(drax_lock_held(lock));
+    assert_int_equal(drax_lock_token(lock), 0);
     assert_int_equal(drax_poll(f->store, 1000), 1);
     assert_int_equal(lost, 1);
     assert_int_equal(drax_lock_token(lock), 0);
