@@ -19,9 +19,12 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "broker/base/utf8.h"
 #include "broker/limits.h"
 
 _Static_assert(LIMIT_LOG_LINE_BYTES <= PIPE_BUF, "a longer line could be torn by another process");
+
+#define TIME_BYTES 96
 
 static const char *const level_names[] = {"error", "warning", "info", "debug"};
 
@@ -29,6 +32,7 @@ static void log_text_clean(char *out, size_t out_size, const char *text);
 static size_t log_line_format(char *out, size_t out_size, const log_t *self, log_level_t level,
                               const char *text);
 static void log_line_write(int fd, const char *line, size_t size);
+static const char *log_time_format(char out[TIME_BYTES]);
 
 void log_write(const log_t *self, log_level_t level, const char *format, ...) {
     if (level > self->level)
@@ -50,6 +54,30 @@ void log_write(const log_t *self, log_level_t level, const char *format, ...) {
         log_line_write(STDERR_FILENO, line, log_line_format(line, sizeof line, self, level, text));
     }
     errno = saved_errno;
+}
+
+void log_json_sink(void *hint, log_level_t level, const char *actor, const char *text) {
+    static const char end[] = "\"}\n";
+    char line[LIMIT_LOG_LINE_BYTES], now[TIME_BYTES];
+    (void) hint;
+    size_t length = (size_t) snprintf(
+        line, sizeof line, "{\"time\":\"%s\",\"level\":\"%s\",\"actor\":\"%.32s\",\"message\":\"",
+        log_time_format(now), log_level_name(level), actor);
+    /* log_write has already escaped the control characters. */
+    for (size_t left = strlen(text), step; left > 0; text += step, left -= step) {
+        char piece[8];
+        step = utf8_step((const uint8_t *) text, left);
+        int size = step ? snprintf(piece, sizeof piece, "%s%.*s", strchr("\"\\", *text) ? "\\" : "",
+                                   (int) step, text)
+                        : snprintf(piece, sizeof piece, "\\\\x%02x", (unsigned char) *text);
+        step = step ? step : 1;
+        if (length + (size_t) size + sizeof end > sizeof line)
+            break;
+        memcpy(line + length, piece, (size_t) size);
+        length += (size_t) size;
+    }
+    memcpy(line + length, end, sizeof end);
+    log_line_write(STDERR_FILENO, line, length + strlen(end));
 }
 
 char *log_escape(char *out, size_t out_size, const void *data, size_t size) {
@@ -105,17 +133,23 @@ static void log_text_clean(char *out, size_t out_size, const char *text) {
     out[length] = '\0';
 }
 
-/* Returns the length of the line, which always ends in a newline and has no NUL. */
-static size_t log_line_format(char *out, size_t out_size, const log_t *self, log_level_t level,
-                              const char *text) {
+static const char *log_time_format(char out[TIME_BYTES]) {
     struct timespec now = {0};
     struct tm utc = {0};
     clock_gettime(CLOCK_REALTIME, &now);
     gmtime_r(&now.tv_sec, &utc);
-    int length =
-        snprintf(out, out_size, "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ %s %s: %s", utc.tm_year + 1900,
-                 utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec,
-                 (int) (now.tv_nsec / 1000000), log_level_name(level), self->actor, text);
+    snprintf(out, TIME_BYTES, "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", utc.tm_year + 1900,
+             utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec,
+             (int) (now.tv_nsec / 1000000));
+    return out;
+}
+
+/* Returns the length of the line, which always ends in a newline and has no NUL. */
+static size_t log_line_format(char *out, size_t out_size, const log_t *self, log_level_t level,
+                              const char *text) {
+    char now[TIME_BYTES];
+    int length = snprintf(out, out_size, "%s %s %s: %s", log_time_format(now),
+                          log_level_name(level), self->actor, text);
     size_t size = length < 0 ? 0 : (size_t) length;
     if (size > out_size - 1)
         size = out_size - 1;

@@ -33,6 +33,10 @@ typedef struct log {
     void *hint;
 } log_t;
 
+/* A sink that writes each event to standard error as one line of JSON, with the string fields time,
+ * level, actor and message. The message is cut to fit, and its invalid UTF-8 becomes \xHH. */
+log_sink_fn log_json_sink;
+
 int log_level_parse(const char *text); /* a log_level_t, or -1 */
 const char *log_level_name(log_level_t level);
 

@@ -18,14 +18,24 @@
 
 #define ARGV_WORDS 64
 
+/* Whether the dynamic loader was run as the program, as the archive's launcher does. In that case
+ * /proc/self/exe is the loader, and argv[0] is the launcher's absolute path. */
+static bool started_by_loader(void) {
+    return getauxval(AT_BASE) == 0 && program_invocation_name[0] == '/';
+}
+
+static const char *own_path(void) {
+    return started_by_loader() ? program_invocation_name : (const char *) getauxval(AT_EXECFN);
+}
+
 int child_program_open(void) {
-    const char *path = (const char *) getauxval(AT_EXECFN);
+    const char *path = own_path();
     return path ? open(path, O_PATH | O_CLOEXEC) : -1;
 }
 
 bool child_program_find(actor_t actor, char out[PATH_MAX]) {
     char own[PATH_MAX];
-    const char *path = (const char *) getauxval(AT_EXECFN);
+    const char *path = own_path();
     snprintf(out, PATH_MAX, "%s/drax-%s", path && realpath(path, own) ? dirname(own) : "/usr/bin",
              child_name(actor));
     return access(out, X_OK) == 0;
@@ -100,6 +110,7 @@ void child_exec(const child_exec_t *self) {
                                     log_level_name((log_level_t) settings->log_level),
                                     "--ready-fd",
                                     ready};
+    flag_add(argv, "--log-format", settings->log_json ? "json" : "text");
     flag_add(argv, "--peer", peers);
     flag_add(argv, "--key", settings->key);
     flag_add(argv, "--quota", quota);
@@ -134,7 +145,7 @@ void child_exec(const child_exec_t *self) {
     setpgid(0, 0);
     if (child_is_program(self->actor))
         program_exec(self, argv + 1);
-    (void) execv("/proc/self/exe", (char *const *) argv);
+    (void) execv(started_by_loader() ? own_path() : "/proc/self/exe", (char *const *) argv);
     (void) fexecve(self->program_fd, (char *const *) argv, environ);
     log_error(self->log, "cannot run draxd as %s: %s", argv[1], strerror(errno));
     _exit(EXIT_SOFTWARE);

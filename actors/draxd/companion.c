@@ -9,6 +9,7 @@
 
 #include "actors/draxd/process.h"
 #include "broker/error.h"
+#include "broker/keys/keys.h"
 #include "broker/keys/local.h"
 #include "store/home/keyed.h"
 
@@ -29,7 +30,8 @@ static bool settings_read(settings_t *settings, int argc, char **argv, int *exit
         *exit_code = fputs(help, stdout) < 0;
     } else if (settings->command == SETTINGS_VERSION) {
         *exit_code = puts("drax-etcd (Drax) " DRAX_VERSION) < 0;
-    } else if (settings->command != SETTINGS_RUN || !settings->etcd[0]) {
+    } else if ((settings->command != SETTINGS_RUN && settings->command != SETTINGS_CHECK) ||
+               !settings->etcd[0]) {
         fputs(help, stderr);
         *exit_code = EXIT_USAGE;
     } else {
@@ -67,7 +69,12 @@ bool companion_open(companion_t *self, int argc, char **argv, int *exit_code) {
     *exit_code = EXIT_SOFTWARE;
     if (!process_parent_tie() || !settings_read(&self->settings, argc, argv, exit_code))
         return false;
-    self->log = (log_t){.level = (log_level_t) self->settings.log_level, .actor = "etcd"};
+    if (self->settings.key[0] || self->settings.etcd_key[0])
+        keys_core_files_disable();
+    self->log = settings_log(&self->settings, "etcd");
+    self->stats = &self->unshared;
+    if (self->settings.command == SETTINGS_CHECK)
+        return true;
     self->signal_fd = process_signals(SIGHUP);
     if (self->signal_fd < 0) {
         log_error(&self->log, "cannot start: %s", strerror(errno));

@@ -36,7 +36,8 @@ typedef struct companion {
 } companion_t;
 
 /* Call this first, before there is any thread. Returns false if the process has to end with
- * `*exit_code`, after --help or --version or because of an error, which has been reported. */
+ * `*exit_code`, after --help or --version or because of an error, which has been reported. If
+ * the command is SETTINGS_CHECK, only `settings`, `log` and `stats` are valid afterwards. */
 bool companion_open(companion_t *self, int argc, char **argv, int *exit_code);
 /* Call this once, when connections are being accepted. */
 void companion_ready(companion_t *self);

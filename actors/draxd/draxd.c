@@ -1,15 +1,18 @@
 /* draxd.c: the one binary of a node: supervisor, storage, raft or gateway (docs/OPERATING.md). */
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "actors/draxd/accept_loss.h"
+#include "actors/draxd/check.h"
 #include "actors/draxd/memory.h"
 #include "actors/draxd/process.h"
 #include "actors/draxd/run.h"
 #include "actors/draxd/supervisor.h"
 #include "actors/draxd/threads.h"
 #include "broker/error.h"
+#include "broker/keys/keys.h"
 
 #define NAMES_RETRY_MS 1000
 #define NAMES_RETRIES 30u /* then it goes on without: they may be gone for good */
@@ -18,28 +21,40 @@ static int text_print(const char *text) {
     return fputs(text, stdout) < 0 || fflush(stdout) != 0 ? EXIT_SOFTWARE : 0;
 }
 
+/* Says why draxd cannot start. A reader of JSON logs must get that as JSON too. */
+static void refusal_print(const settings_t *settings, const char *text) {
+    const log_t log = settings_log(settings, actor_name(ACTOR_SUPERVISOR));
+    if (settings->log_json)
+        log_error(&log, "%s", text);
+    else
+        fprintf(stderr, "draxd: %s\n", text);
+}
+
 /* Says so in one sentence if a node is to run under a memory limit that is too small for it. */
 static bool memory_refuse(const settings_t *settings) {
     bool runs = settings->command != SETTINGS_HELP && settings->command != SETTINGS_VERSION &&
                 settings->command != SETTINGS_ACCEPT_LOSS &&
-                settings->command != SETTINGS_CONFIRM_RESTORE;
+                settings->command != SETTINGS_CONFIRM_RESTORE &&
+                settings->command != SETTINGS_SET_ASIDE && settings->command != SETTINGS_ENDPOINT;
     uint64_t limit = memory_group_limit("");
     uint64_t least = settings->etcd[0] ? memory_least_with_etcd(settings->max_request_bytes)
                                        : memory_least(settings->max_request_bytes);
     if (!runs || limit >= least)
         return false;
-    fprintf(stderr,
-            "draxd: the memory limit of %llu MiB is too small, because a node needs at least %llu "
-            "MiB with %s--max-request %llu.\n",
-            (unsigned long long) (limit >> 20),
-            (unsigned long long) ((least + (1u << 20) - 1) >> 20),
-            settings->etcd[0] ? "--etcd and " : "",
-            (unsigned long long) settings->max_request_bytes);
+    char text[256];
+    snprintf(text, sizeof text,
+             "the memory limit of %llu MiB is too small, because a node needs at least %llu MiB "
+             "with %s--max-request %llu.",
+             (unsigned long long) (limit >> 20),
+             (unsigned long long) ((least + (1u << 20) - 1) >> 20),
+             settings->etcd[0] ? "--etcd and " : "",
+             (unsigned long long) settings->max_request_bytes);
+    refusal_print(settings, text);
     return true;
 }
 
-static int command_run(settings_t *settings) {
-    log_t log = {.level = (log_level_t) settings->log_level};
+static int command_run(settings_t *settings, char *const *argv) {
+    log_t log = settings_log(settings, actor_name(ACTOR_SUPERVISOR));
     switch (settings->command) {
     case SETTINGS_HELP:
         return text_print(settings_help());
@@ -59,18 +74,36 @@ static int command_run(settings_t *settings) {
         return threads_run(settings, &log);
     case SETTINGS_ACCEPT_LOSS:
     case SETTINGS_CONFIRM_RESTORE:
+    case SETTINGS_SET_ASIDE:
+    case SETTINGS_ENDPOINT:
         return accept_loss_run(settings);
+    case SETTINGS_CHECK:
+        return check_run(settings, argv, &log);
     case SETTINGS_RUN:
         break;
     }
-    log.actor = actor_name(ACTOR_SUPERVISOR);
     return supervisor_run(settings, &log);
+}
+
+/* For warnings about the settings, which appear at every log level. */
+static log_t warnings_log(const settings_t *settings) {
+    log_t log = settings_log(settings, actor_name(ACTOR_SUPERVISOR));
+    log.level = LOG_LEVEL_WARNING;
+    return log;
+}
+
+/* The children of a supervisor have its environment, and need not repeat its warnings. */
+static void variables_warn(const settings_t *settings) {
+    const log_t log = warnings_log(settings);
+    if (settings->command != SETTINGS_HELP && settings->command != SETTINGS_VERSION &&
+        !getenv(PROCESS_PARENT))
+        settings_variables_warn(settings, &log);
 }
 
 /* Which one of its list a node is cannot be known before names can be looked up and the network is
  * there, as in the first seconds of a machine. False: it was asked to stop meanwhile. */
-static bool names_wait(void) {
-    static const log_t log = {.level = LOG_LEVEL_INFO, .actor = "supervisor"};
+static bool names_wait(const settings_t *settings) {
+    const log_t log = warnings_log(settings);
     static bool told;
     struct pollfd signals = {.fd = process_signals(0), .events = POLLIN};
     if (!told)
@@ -86,16 +119,20 @@ int main(int argc, char **argv) {
     settings_t settings;
     char detail[512] = "";
     int rc = settings_load(&settings, argc, argv, detail, sizeof detail);
-    for (unsigned i = 0; settings.unplaced && i < NAMES_RETRIES; i++) {
-        if (i > 0 && !names_wait())
+    variables_warn(&settings);
+    unsigned tries = settings.command == SETTINGS_CHECK ? 1 : NAMES_RETRIES;
+    for (unsigned i = 0; settings.unplaced && i < tries; i++) {
+        if (i > 0 && !names_wait(&settings))
             return 0;
         rc = settings_load_here(&settings, argc, argv, detail, sizeof detail);
     }
     if (rc) {
-        fprintf(stderr, "draxd: %s\n", detail[0] ? detail : error_text(rc));
-        if (rc == DRAX_EUSAGE)
+        refusal_print(&settings, detail[0] ? detail : error_text(rc));
+        if (rc == DRAX_EUSAGE && !settings.log_json)
             fputs("Try 'draxd --help'.\n", stderr);
         return rc == DRAX_EUSAGE ? EXIT_USAGE : EXIT_CONFIG;
     }
-    return memory_refuse(&settings) ? EXIT_CONFIG : command_run(&settings);
+    if (settings.key[0])
+        keys_core_files_disable();
+    return memory_refuse(&settings) ? EXIT_CONFIG : command_run(&settings, argv);
 }

@@ -126,6 +126,10 @@ int main(int argc, char **argv) {
         return exit_code;
     if (!certificates_open(&self))
         return EX_CONFIG;
+    if (self.process.settings.command == SETTINGS_CHECK) {
+        certificates_destroy(&self.certificates);
+        return EX_OK;
+    }
     exit_code = program_open(&self) ? program_run(&self) : EX_SOFTWARE;
     program_close(&self);
     return exit_code;

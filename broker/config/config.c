@@ -13,6 +13,7 @@
 #include "broker/config/config.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -84,6 +85,9 @@ int settings_from_pairs(settings_t *out, const settings_pair_t *pairs, size_t co
     if (out->etcd[0])
         return loading_fail(&loading, DRAX_EUSAGE,
                             "etcd: an embedded node cannot serve the etcd API, only draxd can");
+    if (out->log_json)
+        return loading_fail(&loading, DRAX_EUSAGE,
+                            "log-format: an embedded node passes its log to the program");
     return defaults_fill(&loading);
 }
 
@@ -114,8 +118,8 @@ static int environment_read(loading_t *self) {
         const char *value = getenv(name);
         if (!value || self->origins[setting] == ORIGIN_FLAG)
             continue;
-        if (setting == SETTING_PEER && value[0] == '\0') {
-            /* How a service file says: no peers, whatever the configuration file says. */
+        if ((setting == SETTING_PEER || setting == SETTING_KEY) && value[0] == '\0') {
+            /* How a service file says: none, whatever the configuration file says. */
             self->origins[setting] = ORIGIN_ENVIRONMENT;
             continue;
         }
@@ -151,6 +155,9 @@ static int defaults_fill(loading_t *self) {
         rc = path_make_absolute(self, SETTING_WITNESS_DIR, settings->witness_dir);
     if (rc)
         return rc;
+    self->advertise_auto = strcmp(settings->advertise, "auto") == 0;
+    if (self->advertise_auto)
+        self->origins[SETTING_ADVERTISE] = ORIGIN_DEFAULT;
     place_default(self);
     if (self->origins[SETTING_RAFT_ADDR] == ORIGIN_DEFAULT &&
         address_with_port(settings->raft_addr, settings->addr, address_port(settings->addr) + 1))
@@ -176,6 +183,12 @@ static void peers_sort(settings_t *settings) {
         if (count == 0 || strcmp(settings->peers[i], settings->peers[count - 1]) != 0)
             memmove(settings->peers[count++], settings->peers[i], sizeof settings->peers[i]);
     settings->peer_count = count;
+}
+
+log_t settings_log(const settings_t *self, const char *actor) {
+    return (log_t){.level = (log_level_t) self->log_level,
+                   .actor = actor,
+                   .sink = self->log_json ? log_json_sink : NULL};
 }
 
 void settings_peers(const settings_t *self, char out[LIMIT_PEERS_BYTES]) {
@@ -263,17 +276,27 @@ static int home_make_absolute(loading_t *self) {
     return path_make_absolute(self, SETTING_HOME, self->settings->home);
 }
 
+/* False if this machine's name cannot be part of an address. */
+static bool host_name_advertise(settings_t *settings) {
+    char host[HOST_NAME_MAX + 1] = "";
+    (void) gethostname(host, sizeof host - 1);
+    snprintf(settings->advertise, sizeof settings->advertise, "%s:%u", host,
+             address_port(settings->addr));
+    return address_valid(settings->advertise) && !address_wildcard(settings->advertise);
+}
+
 /* A wildcard cannot be advertised. Where only raft-addr is one, its host is that of `advertise`:
  * both name this machine. */
 static int advertise_default(loading_t *self) {
     settings_t *settings = self->settings;
     if (self->origins[SETTING_ADVERTISE] == ORIGIN_DEFAULT) {
-        if (address_wildcard(settings->addr))
+        if (!address_wildcard(settings->addr))
+            strcpy(settings->advertise, settings->addr);
+        else if (!self->advertise_auto || !host_name_advertise(settings))
             return loading_fail(self, loading_code(self, SETTING_ADDR),
                                 "addr %s listens on every interface: set --advertise to the "
                                 "address that clients should connect to",
                                 settings->addr);
-        strcpy(settings->advertise, settings->addr);
     }
     if (self->origins[SETTING_RAFT_ADVERTISE] != ORIGIN_DEFAULT)
         return 0;

@@ -4,7 +4,8 @@
  * environment value, a bad or missing file, or a bad value in it is DRAX_ECONFIG (exit 78).
  * `detail` names the flag, variable or file and line, and what was expected. An environment
  * variable that a flag overrides is not looked at; the file is checked whole. An empty DRAX_PEER
- * means no peers. Loading starts no thread and no ZeroMQ context, so a process may fork after it.
+ * means no peers, and an empty DRAX_KEY no cluster secret file. Loading starts no thread and no
+ * ZeroMQ context, so a process may fork after it.
  */
 #ifndef DRAX_BROKER_CONFIG_H
 #define DRAX_BROKER_CONFIG_H
@@ -14,6 +15,7 @@
 #include <stdint.h>
 
 #include "broker/limits.h"
+#include "broker/log.h"
 #include "broker/message/message.h"
 
 #define SETTINGS_PEERS_MAX 16
@@ -34,6 +36,9 @@ typedef enum {
     SETTINGS_ACTORS,      /* all three, as threads */
     SETTINGS_ACCEPT_LOSS, /* draxd accept-loss INDEX */
     SETTINGS_CONFIRM_RESTORE,
+    SETTINGS_SET_ASIDE,
+    SETTINGS_ENDPOINT,
+    SETTINGS_CHECK,  /* draxd check-config */
     SETTINGS_HELP,   /* --help anywhere */
     SETTINGS_VERSION /* --version anywhere */
 } settings_command_t;
@@ -68,6 +73,7 @@ typedef struct settings {
     char witness_dir[LIMIT_PATH_BYTES]; /* absolute; "": there is none */
     bool threads;  /* a supervisor starts the actors in one process */
     int log_level; /* log_level_t */
+    bool log_json; /* --log-format json */
     int ready_fd;  /* -1: none */
     /* This node may be one of `peers`, and that would count; also after an error. Whether it is,
      * settings_load_here can tell. */
@@ -92,6 +98,14 @@ typedef struct settings_pair {
 int settings_from_pairs(settings_t *out, const settings_pair_t *pairs, size_t count, char *detail,
                         size_t detail_size);
 
+/* A log for `actor` (static storage) that writes to standard error, with the configured level and
+ * format. */
+log_t settings_log(const settings_t *self, const char *actor);
+
+/* Logs a warning for each DRAX_ variable of the environment that is neither a setting, nor used by
+ * clients, nor set by Kubernetes, and for an empty DRAX_KEY. */
+void settings_variables_warn(const settings_t *self, const log_t *log);
+
 /* The peers as one text, HOST:PORT[,HOST:PORT…]: the same for the same peers. */
 void settings_peers(const settings_t *self, char out[LIMIT_PEERS_BYTES]);
 
@@ -100,7 +114,7 @@ const char *settings_etcd_scheme(const settings_t *self);
 
 /* Whether an HTTP request with this Host header is addressed to the node by a name that a malicious
  * web page cannot control (DNS rebinding): an IP address, localhost, a name in --http-host, or the
- * host of --etcd or --etcd-advertise. */
+ * host of an address that the node listens on or advertises. */
 bool http_host_allowed(const char *host_header, const settings_t *settings);
 
 /* Texts for --help and --version, as GNU programs print them; static storage. */

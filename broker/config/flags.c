@@ -68,7 +68,7 @@ int flags_read(loading_t *self, int argc, char *const *argv) {
 
 const char *settings_help(void) {
     return "Usage: draxd [run|storage|raft|gateway|actors|accept-loss INDEX] [FLAG]...\n"
-           "       draxd confirm-restore [FLAG]...\n"
+           "       draxd check-config|endpoint|set-aside|confirm-restore [FLAG]...\n"
            "Runs a node of Drax, a replicated key/value store.\n"
            "\n"
            "Commands:\n"
@@ -83,6 +83,12 @@ const char *settings_help(void) {
            "  confirm-restore\n"
            "            mark a stopped node's restore as intended, so that it serves even if\n"
            "            its former cluster still lists it as a member\n"
+           "  check-config\n"
+           "            check the settings and the files that they name, and print the main\n"
+           "            settings, without starting a node or changing anything\n"
+           "  endpoint  print the value of drax-cli --endpoints that reaches this node\n"
+           "  set-aside move a stopped node's data into a new subdirectory, old-N, so that\n"
+           "            the data directory counts as empty\n"
            "\n"
            "Flags, each with its environment variable:\n"
            "  --home DIR                    DRAX_HOME\n"
@@ -97,6 +103,7 @@ const char *settings_help(void) {
            "      The address to listen on for peers. Default: --addr with its port + 1.\n"
            "  --advertise HOST:PORT         DRAX_ADVERTISE\n"
            "      The address that clients are told to connect to. Default: --addr.\n"
+           "      With auto, a node that listens on every interface uses its host name.\n"
            "  --raft-advertise HOST:PORT    DRAX_RAFT_ADVERTISE\n"
            "      The address that peers are told to connect to. Default: --raft-addr.\n"
            "  --peer HOST:PORT[,...]        DRAX_PEER\n"
@@ -125,7 +132,7 @@ const char *settings_help(void) {
            "      The address for metrics, health checks and the web UI. Default: off.\n"
            "  --http-host NAME[,...]        DRAX_HTTP_HOST\n"
            "      The host names that clients may use for the web UI and for etcd's JSON\n"
-           "      API. Default: localhost.\n"
+           "      API, besides localhost and the names in the node's own addresses.\n"
            "  --actors processes|threads    DRAX_ACTORS\n"
            "      How the actors run. Threads have lower latency, but if one fails, all\n"
            "      three stop. Default: processes.\n"
@@ -153,6 +160,8 @@ const char *settings_help(void) {
            "      data directory, or none. Default: ~/.local/state/drax.\n"
            "  --log-level LEVEL             DRAX_LOG_LEVEL\n"
            "      One of error, warning, info or debug. Default: info.\n"
+           "  --log-format text|json        DRAX_LOG_FORMAT\n"
+           "      With json, each log line is a JSON object. Default: text.\n"
            "  --ready-fd N\n"
            "      When the node is ready, write a newline to file descriptor N and close it.\n"
            "  --help\n"
@@ -246,7 +255,10 @@ static int command_set(loading_t *self, const char *word, bool *has_command) {
                     {"gateway", SETTINGS_GATEWAY},
                     {"actors", SETTINGS_ACTORS},
                     {"accept-loss", SETTINGS_ACCEPT_LOSS},
-                    {"confirm-restore", SETTINGS_CONFIRM_RESTORE}};
+                    {"confirm-restore", SETTINGS_CONFIRM_RESTORE},
+                    {"set-aside", SETTINGS_SET_ASIDE},
+                    {"endpoint", SETTINGS_ENDPOINT},
+                    {"check-config", SETTINGS_CHECK}};
     char shown[64];
     log_escape(shown, sizeof shown, word, strlen(word));
     if (self->settings->command == SETTINGS_ACCEPT_LOSS && !self->settings->lost_index)
@@ -262,6 +274,6 @@ static int command_set(loading_t *self, const char *word, bool *has_command) {
     }
     return loading_fail(self, DRAX_EUSAGE,
                         "unknown command '%s': expected run, storage, raft, gateway, actors, "
-                        "accept-loss or confirm-restore",
+                        "accept-loss, confirm-restore, set-aside, endpoint or check-config",
                         shown);
 }

@@ -26,7 +26,11 @@ bool http_host_allowed(const char *host_header, const settings_t *settings) {
     bool bracket = host_header[0] == '[';
     snprintf(name, sizeof name, "%s", host_header + bracket);
     name[strcspn(name, bracket ? "]" : ":")] = '\0';
+    const char *const own[] = {settings->addr, settings->advertise, settings->raft_advertise,
+                               settings->http, settings->etcd,      settings->etcd_advertise};
+    for (size_t i = 0; i < sizeof own / sizeof *own; i++)
+        if (name_is_host_of(own[i], name))
+            return true;
     return inet_pton(bracket ? AF_INET6 : AF_INET, name, &number) == 1 ||
-           name_listed("localhost", name) || name_listed(settings->http_host, name) ||
-           name_is_host_of(settings->etcd, name) || name_is_host_of(settings->etcd_advertise, name);
+           name_listed("localhost", name) || name_listed(settings->http_host, name);
 }

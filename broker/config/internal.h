@@ -4,6 +4,7 @@
  * value.c  the settings by name: how each is checked and stored
  * flags.c  the command line
  * file.c   the file
+ * environment.c  warnings about unknown variables
  * own.c    which of the peers this node is
  */
 #ifndef DRAX_BROKER_CONFIG_PARTS_H
@@ -36,6 +37,7 @@ typedef enum {
     SETTING_ETCD_TOKEN_TTL,
     SETTING_HISTORY_SIZE,
     SETTING_HISTORY_PREVIOUS,
+    SETTING_LOG_FORMAT,
     SETTING_COUNT
 } setting_t;
 
@@ -47,6 +49,7 @@ typedef struct loading {
     origin_t origins[SETTING_COUNT];
     bool looks_up;      /* names, to find this node among the peers */
     bool etcd_https;    /* an etcd address was written with https:// */
+    bool advertise_auto; /* the host name is advertised if nothing else can be */
     const char *config; /* the value of --config, borrowed from argv; NULL when not given */
     char *detail;
     size_t detail_size;

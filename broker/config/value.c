@@ -24,6 +24,7 @@ static const char *raft_advertise_set(settings_t *settings, const char *value);
 static const char *peers_add(settings_t *settings, const char *value);
 static const char *max_request_set(settings_t *settings, const char *value);
 static const char *log_level_set(settings_t *settings, const char *value);
+static const char *log_format_set(settings_t *settings, const char *value);
 static const char *key_set(settings_t *settings, const char *value);
 static const char *http_set(settings_t *settings, const char *value);
 static const char *http_host_set(settings_t *settings, const char *value);
@@ -73,6 +74,7 @@ static const struct {
     [SETTING_HISTORY_SIZE] = {"history-size", "DRAX_HISTORY_SIZE", history_size_set, false},
     [SETTING_HISTORY_PREVIOUS] = {"history-previous", "DRAX_HISTORY_PREVIOUS", history_previous_set,
                                   false},
+    [SETTING_LOG_FORMAT] = {"log-format", "DRAX_LOG_FORMAT", log_format_set, false},
 };
 
 int setting_store(loading_t *self, setting_t setting, origin_t origin, const char *where,
@@ -83,7 +85,7 @@ int setting_store(loading_t *self, setting_t setting, origin_t origin, const cha
         target = &ignored; /* still checked: a bad file is bad even where it is overridden */
     char clean[LIMIT_PEERS_BYTES];
     const char *expected = "printable text", *advice = NULL, *taken = value;
-    if (table[setting].addresses) {
+    if (table[setting].addresses && (setting != SETTING_ADVERTISE || strcmp(value, "auto") != 0)) {
         advice = text_endpoints_clean(clean, sizeof clean, value, setting == SETTING_PEER);
         taken = advice ? "" : clean;
     }
@@ -166,7 +168,10 @@ static const char *raft_addr_set(settings_t *settings, const char *value) {
 }
 
 static const char *advertise_set(settings_t *settings, const char *value) {
-    return address_set(settings->advertise, value, false);
+    if (strcmp(value, "auto") != 0)
+        return address_set(settings->advertise, value, false);
+    strcpy(settings->advertise, "auto"); /* until the defaults are filled in */
+    return NULL;
 }
 
 static const char *raft_advertise_set(settings_t *settings, const char *value) {
@@ -254,6 +259,11 @@ static const char *log_level_set(settings_t *settings, const char *value) {
         return "error, warning, info or debug";
     settings->log_level = level;
     return NULL;
+}
+
+static const char *log_format_set(settings_t *settings, const char *value) {
+    settings->log_json = strcasecmp(value, "json") == 0;
+    return settings->log_json || strcasecmp(value, "text") == 0 ? NULL : "text or json";
 }
 
 static const char *file_set(char out[LIMIT_PATH_BYTES], const char *value) {

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "broker/error.h"
+#include "broker/keys/local.h"
 #include "store/home/home.h"
 
 typedef struct path {
@@ -16,7 +17,7 @@ typedef struct path {
 
 static path_t mark_path(const char *home) {
     path_t path;
-    snprintf(path.text, sizeof path.text, "%s/keyed", home);
+    snprintf(path.text, sizeof path.text, "%s/" LOCAL_KEYED_FILE, home);
     return path;
 }
 
@@ -79,4 +80,17 @@ int home_keys_open(const settings_t *settings, keys_t *out, char *detail, size_t
         return rc;
     snprintf(detail, detail_size, "cannot use the data directory %s: %s", home, strerror(errno));
     return DRAX_EIO;
+}
+
+int home_keys_check(const settings_t *settings, bool *creates, char *detail, size_t detail_size) {
+    bool fresh = is_new(settings->home);
+    *creates = false;
+    if (!settings->key[0])
+        return fresh ? 0 : keyless_open(settings->home, detail, detail_size);
+    int rc = file_make(settings, false, detail, detail_size);
+    *creates = rc && fresh && !settings->peer_count;
+    if (rc)
+        return *creates ? 0 : rc;
+    keys_t keys;
+    return keys_load(&keys, settings->key, detail, detail_size);
 }

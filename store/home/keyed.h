@@ -15,6 +15,9 @@
  * bootstraps a cluster alone. Several processes may call this at once. On failure `detail` gets a
  * message. DRAX_ECONFIG: the file is invalid, or is required and missing. DRAX_EIO. */
 int home_keys_open(const settings_t *settings, keys_t *out, char *detail, size_t detail_size);
+/* Fails as home_keys_open would, but changes nothing. `*creates`: the file is missing, and
+ * home_keys_open would create it. */
+int home_keys_check(const settings_t *settings, bool *creates, char *detail, size_t detail_size);
 
 bool home_keyed(const char *home);
 int home_keyed_save(const char *home); /* DRAX_EIO */

@@ -85,6 +85,33 @@ static void test_control_characters(void **state) {
     free(text);
 }
 
+static void test_json(void **state) {
+    (void) state;
+    const log_t log = {.level = LOG_LEVEL_INFO, .actor = "raft", .sink = log_json_sink};
+    capture_t capture = capture_begin(0);
+    log_warning(&log, "%s", "\"a\\\n\xc3\xa9\xff");
+    char *text = capture_end(&capture);
+    assert_ptr_equal(strstr(text, "{\"time\":\"2"), text);
+    assert_string_equal(strchr(text, 'Z'), "Z\",\"level\":\"warning\",\"actor\":\"raft\","
+                                           "\"message\":\"\\\"a\\\\\\\\n\xc3\xa9\\\\xff\"}\n");
+    free(text);
+}
+
+static void test_json_is_cut_between_characters(void **state) {
+    (void) state;
+    const log_t log = {.level = LOG_LEVEL_INFO, .actor = "raft", .sink = log_json_sink};
+    char quotes[LIMIT_LOG_LINE_BYTES] = "";
+    memset(quotes, '"', sizeof quotes - 1);
+    for (int shift = 0; shift < 2; shift++) {
+        capture_t capture = capture_begin(0);
+        log_info(&log, "%.*s%s", shift, "x", quotes);
+        char *text = capture_end(&capture);
+        assert_in_range(strlen(text), LIMIT_LOG_LINE_BYTES - 8, LIMIT_LOG_LINE_BYTES);
+        assert_string_equal(text + strlen(text) - 5, "\\\"\"}\n");
+        free(text);
+    }
+}
+
 static void test_long_line_is_cut(void **state) {
     (void) state;
     const log_t log = {.level = LOG_LEVEL_INFO, .actor = "raft"};
@@ -234,6 +261,8 @@ int main(void) {
         cmocka_unit_test(test_line),
         cmocka_unit_test(test_control_characters),
         cmocka_unit_test(test_long_line_is_cut),
+        cmocka_unit_test(test_json),
+        cmocka_unit_test(test_json_is_cut_between_characters),
         cmocka_unit_test(test_full_pipe_does_not_block),
         cmocka_unit_test(test_sink),
         cmocka_unit_test(test_escape),

@@ -1,0 +1,86 @@
+/* environment.c: warns about DRAX_ variables that are not settings.
+ *
+ * Such a variable is not an error, because the environment is shared with other programs. Only its
+ * name is logged, because its value may be a secret.
+ */
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "broker/config/internal.h"
+
+#define PREFIX "DRAX_"
+#define NAME_BYTES 128
+
+static const char *const ignored[] = {
+    "DRAX_CONFIG",
+    /* The supervisor sets these for its children. */
+    "DRAX_STATS_FD",
+    "DRAX_SUPERVISOR",
+    /* Clients read these, or set them for the commands that they run. */
+    "DRAX_CREDENTIALS",
+    "DRAX_DISCOVERY",
+    "DRAX_ENDPOINTS",
+    "DRAX_HISTORY",
+    "DRAX_LOCK_*",
+    "DRAX_WATCH_*",
+    /* Kubernetes sets these for a Service named drax, or drax-something. */
+    "DRAX_PORT*",
+    "DRAX_SERVICE_*",
+    "DRAX_*_SERVICE_HOST",
+    "DRAX_*_SERVICE_PORT*",
+};
+
+/* Whether this is one of the variables X_PORT... that Kubernetes sets beside X_SERVICE_HOST. */
+static bool is_service_port(const char *name) {
+    for (const char *port = name; (port = strstr(port + 1, "_PORT"));) {
+        char host[2 * NAME_BYTES];
+        snprintf(host, sizeof host, "%.*s_SERVICE_HOST", (int) (port - name), name);
+        if (getenv(host))
+            return true;
+    }
+    return false;
+}
+
+static bool is_known(const char *name) {
+    for (setting_t setting = 0; setting < SETTING_COUNT; setting++)
+        if (strcmp(name, setting_environment(setting)) == 0)
+            return true;
+    for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++)
+        if (fnmatch(ignored[i], name, 0) == 0)
+            return true;
+    return is_service_port(name);
+}
+
+/* The longest variable of a setting with which `name` begins, or NULL. */
+static const char *meant_find(const char *name) {
+    const char *meant = NULL;
+    for (setting_t setting = 0; setting < SETTING_COUNT; setting++) {
+        const char *known = setting_environment(setting);
+        if (strncasecmp(name, known, strlen(known)) == 0 &&
+            (!meant || strlen(known) > strlen(meant)))
+            meant = known;
+    }
+    return meant;
+}
+
+void settings_variables_warn(const settings_t *self, const log_t *log) {
+    const char *key = getenv("DRAX_KEY");
+    if (key && !key[0] && !self->key[0])
+        log_warning(log, "DRAX_KEY is empty, so the node has no encryption and no authentication");
+    for (char *const *entry = environ; entry && *entry; entry++) {
+        char name[NAME_BYTES];
+        log_escape(name, sizeof name, *entry, strcspn(*entry, "="));
+        if (strncmp(name, PREFIX, strlen(PREFIX)) != 0 || is_known(name))
+            continue;
+        const char *meant = meant_find(name);
+        if (meant)
+            log_warning(log, "ignoring the unknown environment variable %s: did you mean %s?", name,
+                        meant);
+        else
+            log_warning(log, "ignoring the unknown environment variable %s: see draxd --help",
+                        name);
+    }
+}
