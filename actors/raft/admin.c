@@ -1,5 +1,6 @@
 /* admin.c: membership and leadership requests, from any node's gateway to the leader and back.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "actors/raft/internal.h"
@@ -92,6 +93,20 @@ static int request_progress(raft_actor_t *self, admin_request_t *request, uint64
     return rc == DRAX_EPENDING || rc == 0 || member_awaited(request, rc, now_ms) ? 1 : rc;
 }
 
+static void request_log(const raft_actor_t *self, const message_admin_t *admin, int code) {
+    static const char *const actions[ADMIN_END] = {
+        [ADMIN_ADD] = "add a member",          [ADMIN_REMOVE] = "remove a member",
+        [ADMIN_PROMOTE] = "promote a member",  [ADMIN_TRANSFER] = "transfer leadership",
+        [ADMIN_MOVE] = "move a member",        [ADMIN_UPGRADE] = "finish the upgrade",
+        [ADMIN_KEY_ON] = "enable authentication"};
+    char id[32] = "";
+    if (admin->id)
+        (void) snprintf(id, sizeof id, " id=%llu", (unsigned long long) admin->id);
+    const char *action = admin->op < ADMIN_END ? actions[admin->op] : NULL;
+    log_info(self->log, "request to %s%s: %s", action ? action : "change the cluster", id,
+             code ? error_text(code) : "done");
+}
+
 static void request_end(raft_actor_t *self, admin_request_t *request, int code) {
     message_admin_t *admin = &request->admin;
     if (code == DRAX_EINVAL && request->lacking) {
@@ -101,8 +116,7 @@ static void request_end(raft_actor_t *self, admin_request_t *request, int code) 
                     (unsigned long long) admin->id, (unsigned long long) request->lacking);
         admin->id = request->lacking;
     } else {
-        log_info(self->log, "membership request op=%d id=%llu: %s", (int) admin->op,
-                 (unsigned long long) admin->id, error_text(code));
+        request_log(self, admin, code);
     }
     result_send(self, admin, request->origin, code);
 }

@@ -11,6 +11,7 @@
  *   admin.c       membership and leadership requests
  *   members.c     the addresses of peers, and announcing them
  *   claims.c      nodes that wrongly claim to be a member
+ *   member_log.c  logs changes of the membership, and members that are unreachable
  *   digests.c     checks that all nodes have the same state
  *   pull.c        fetches a snapshot
  *   push.c        sends snapshots
@@ -165,6 +166,13 @@ typedef struct figures {
     uint64_t commit, commit_ms;
 } figures_t;
 
+/* A member that is unreachable (member_log.c). */
+typedef struct absence {
+    uint64_t id; /* 0: the slot is free */
+    uint64_t since_ms, logged_ms;
+    bool connected; /* so only a leader can tell that it is absent */
+} absence_t;
+
 struct raft_actor {
     raft_actor_options_t options;
     uint64_t key_mark; /* of its cluster secret file; 0: it has none */
@@ -212,6 +220,8 @@ struct raft_actor {
     push_t pushes[SNAPSHOT_SESSIONS];
     digests_t digests;
     figures_t figures;
+    config_t logged; /* the membership as it was last logged */
+    absence_t absences[LIMIT_MEMBERS];
     admin_request_t admins[RAFT_ADMIN_MAX];
     size_t admin_count;
     bool stopping, stop_over;
@@ -231,6 +241,9 @@ uint64_t raft_actor_boot(const raft_actor_t *self);
 void raft_actor_problem(raft_actor_t *self, raft_problem_t problem, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void raft_actor_problem_end(raft_actor_t *self, raft_problem_t problem);
+
+/* member_log.c: only writes log lines. */
+void raft_member_log_turn(raft_actor_t *self, uint64_t now_ms);
 
 /* figures.c */
 void raft_figures_renew(void *hint, uint64_t now_ms); /* as in actor_ops_t */

@@ -260,6 +260,7 @@ void raft_members_turn(raft_actor_t *self, uint64_t now_ms) {
         raft_addresses_watch(self, now_ms);
         raft_members_connect(self);
     }
+    raft_member_log_turn(self, now_ms);
     if (now_ms < self->members_ms)
         return;
     uint64_t leader = raft_leader(self->core);
