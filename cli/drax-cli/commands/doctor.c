@@ -3,8 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
-#include "cli/drax-cli/commands/backup.h"
+#include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/doctor/doctor.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
@@ -20,16 +21,24 @@ const command_t commands_doctor[] = {
      "Queries every member twice and changes nothing. Prints one line per finding, and\n"
      "exits with code 1 if there are any. It checks ports in both directions,\n"
      "authentication, disks, memory, clocks, replication lag, state digests, releases,\n"
-     "the number of voters, and the age of the last backup.\n",
+     "the number of voters, and the daily backups.\n",
      0,
      0,
      {{0}},
      doctor_run},
     {0}};
 
+static void backups_examine(drax_t *drax, doctor_t *doctor) {
+    backups_t backups = {0};
+    long long cluster = survey_number(doctor->report, "status.cluster");
+    /* Not every user may read the keys. */
+    if (backups_read(&backups, drax, cluster, time(NULL), true) == 0)
+        doctor_backups_judge(doctor, &backups);
+}
+
 static int examine(const cli_t *cli, drax_t *drax, doctor_t *doctor) {
     uint64_t timeout_ms = cli->timeout_given ? cli->timeout_ms : MEMBER_TIMEOUT_MS;
-    json_t *before = NULL, *report = NULL, *backup = NULL;
+    json_t *before = NULL, *report = NULL;
     survey_t *survey = survey_new(drax);
     int error = survey ? survey_take(survey, timeout_ms, &before) : DRAX_ERR_NO_MEMORY;
     char split[SURVEY_SPLIT_BYTES];
@@ -43,15 +52,13 @@ static int examine(const cli_t *cli, drax_t *drax, doctor_t *doctor) {
         error = survey_take(survey, timeout_ms, &report);
     }
     if (error == 0) {
-        (void) backup_record_read(drax, true, &backup); /* not every user may */
         doctor->before = before;
         doctor->report = report;
-        doctor->backup = backup;
         doctor_judge(doctor);
+        backups_examine(drax, doctor);
     }
     json_decref(before);
     json_decref(report);
-    json_decref(backup);
     survey_destroy(&survey);
     return error;
 }
@@ -103,7 +110,14 @@ static void text_print(const char *before, const json_t *text) {
     if (!text)
         return;
     fputs(before, stdout);
-    format_harmless(stdout, json_string_value(text), json_string_length(text));
+    /* Part of a text can come from a user, and must not pass for another finding or a command. */
+    for (const char *at = json_string_value(text); *at;) {
+        size_t size = strcspn(at, "\n");
+        format_harmless(stdout, at, size);
+        at += size;
+        if (*at)
+            printf("\\x%02x", *at++);
+    }
 }
 
 static void finding_print(const json_t *finding) {
@@ -133,6 +147,8 @@ static int doctor_run(cli_t *cli) {
         else
             finding_print(finding);
     }
+    if (!count && !doctor.incomplete && cli->output != OUTPUT_JSON && isatty(STDOUT_FILENO))
+        puts("healthy: no problems found");
     json_decref(status);
     json_decref(doctor.findings);
     return doctor.incomplete ? cli_fail(EXIT_SYSTEM, "out of memory") : count ? EXIT_NOT : EXIT_OK;

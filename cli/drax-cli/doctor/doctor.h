@@ -7,6 +7,7 @@
 #ifndef DRAX_CLI_DOCTOR_H
 #define DRAX_CLI_DOCTOR_H
 
+#include "cli/survey/backups.h"
 #include "cli/survey/survey.h"
 
 /* The pause between the two reports. A condition that has passed by then, such as an election, is
@@ -15,18 +16,19 @@
 
 typedef struct doctor {
     const json_t *before, *report; /* two reports from survey.h */
-    const json_t *backup;          /* the record of the last backup (backup.h), or NULL */
     long long now_s;
     json_t *findings; /* an array */
     bool incomplete;  /* memory ran out */
 } doctor_t;
 
-/* Adds all findings, the most serious first (cluster.c). */
+/* Adds the findings about the cluster and its members, the most serious first (cluster.c). */
 void doctor_judge(doctor_t *self);
 /* Adds the findings about one member (member.c). */
 void doctor_member_judge(doctor_t *self, const json_t *member);
 /* Adds the findings about one member's resource pools (pools.c). */
 void doctor_pools_judge(doctor_t *self, const json_t *member);
+/* Adds the findings about the daily backups (backup.c). */
+void doctor_backups_judge(doctor_t *self, const backups_t *backups);
 
 /* Adds a finding and returns a borrowed reference to it, or NULL if memory ran out. `member` may be
  * NULL. This function and those below are in findings.c. */
