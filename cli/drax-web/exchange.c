@@ -1,6 +1,8 @@
 /* exchange.c: reads the parts of an HTTP request, and writes JSON responses. */
+#include <stdlib.h>
 #include <string.h>
 
+#include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
 #include "cli/drax-web/web.h"
 
@@ -16,6 +18,13 @@ slice_t exchange_argument(const exchange_t *self, const char *name) {
 const char *exchange_header(const exchange_t *self, const char *name) {
     const char *value = MHD_lookup_connection_value(self->connection, MHD_HEADER_KIND, name);
     return value ? value : "";
+}
+
+json_t *bytes_json(const void *data, size_t size) {
+    char *text = format_base64_encode(data, size);
+    json_t *json = json_string(text);
+    free(text);
+    return json;
 }
 
 void exchange_json(exchange_t *self, json_t *json) {

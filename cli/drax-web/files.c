@@ -16,6 +16,8 @@
     X(cluster, js, SCRIPT)                                                                         \
     X(picture, js, SCRIPT)                                                                         \
     X(plots, js, SCRIPT)                                                                           \
+    X(history, js, SCRIPT)                                                                         \
+    X(json, js, SCRIPT)                                                                            \
     X(keys, js, SCRIPT)                                                                            \
     X(value, js, SCRIPT)
 

@@ -3,7 +3,7 @@
  *
  *   /api/keys?dir=D[&after=A]          {"entries": [{"key", "folder"}...], "after": A?}
  *   /api/keys?dir=D&find=F[&after=A]   likewise, for all keys under D whose name contains F
- *   /api/value?key=K                   {"head", "size", "index", "ttl_ms", "lease"}
+ *   /api/value?key=K                   {"head", "size", "index", "ttl_ms", "lease", "lock"}
  *
  * D is empty or ends in a slash. If D may not be read, the response is {"grants": [D...]}, which
  * lists the readable directories. Each request does a bounded amount of work, and its response has
@@ -12,10 +12,8 @@
  */
 #include <assert.h>
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "cli/drax-cli/text/format.h"
 #include "cli/drax-web/web.h"
 
 #define ENTRIES_MAX 200u
@@ -35,13 +33,6 @@ typedef struct walk {
     json_t *entries;
     bool ended;
 } walk_t;
-
-static json_t *bytes_json(const void *data, size_t size) {
-    char *text = format_base64_encode(data, size);
-    json_t *json = json_string(text);
-    free(text);
-    return json;
-}
 
 /* ---- requests to the node ---- */
 
@@ -80,6 +71,47 @@ static int page_ask(const walk_t *self, drax_result_t **out) {
         drax_request_key_add(request, self->after, self->after_size);
     }
     return read_end(self->web, request, out);
+}
+
+int key_read_check(const web_t *web, slice_t key) {
+    drax_result_t *result = NULL;
+    int error = key.size ? 0 : DRAX_ERR_INVALID_ARGUMENT;
+    if (error == 0 && web->settings.key[0])
+        error = read_end(web, read_begin(web, "get", key, 0), &result);
+    drax_result_destroy(&result);
+    return error == DRAX_ERR_KEY_NOT_FOUND ? 0 : error;
+}
+
+/* Only `list` says whether a key is a lock, so this lists one key after the predecessor of `key`.
+ * It does so as an administrator: the caller has checked that the web UI may show `key`. */
+static int lock_ask(const web_t *web, slice_t key, bool *locked) {
+    assert(key.size >= 1 && key.size <= LIMIT_KEY_BYTES);
+    uint8_t before[LIMIT_KEY_BYTES];
+    memset(before, 0xff, sizeof before);
+    memcpy(before, key.data, key.size);
+    size_t before_size = before[key.size - 1]-- ? sizeof before : key.size - 1;
+    drax_request_t *request = drax_request_new("list", DRAX_READ);
+    if (request) {
+        static const char *const switches[] = {"stale", "keys_only", "lives"};
+        drax_request_key_add(request, "", 0);
+        drax_request_map_add(request, 2 + sizeof switches / sizeof *switches);
+        for (size_t i = 0; i < sizeof switches / sizeof *switches; i++) {
+            drax_request_text_add(request, switches[i]);
+            drax_request_bool_add(request, true);
+        }
+        drax_request_text_add(request, "limit");
+        drax_request_uint_add(request, 1);
+        drax_request_text_add(request, "after");
+        drax_request_key_add(request, before, before_size);
+    }
+    drax_result_t *page;
+    int error = read_end(web, request, &page);
+    const drax_field_t *pair = drax_field_at(drax_field_find(drax_result_map(page), "pairs"), 0);
+    slice_t found = {0};
+    found.data = drax_field_bytes(drax_field_find(pair, "key"), &found.size);
+    *locked = slice_compare(found, key) == 0 && drax_field_bool(drax_field_find(pair, "lock"));
+    drax_result_destroy(&page);
+    return error;
 }
 
 /* ---- listing keys ---- */
@@ -202,18 +234,22 @@ void value_serve(exchange_t *exchange) {
     const web_t *web = exchange->web;
     drax_result_t *result;
     size_t size;
-    int error =
-        read_end(web, read_begin(web, "get", exchange_argument(exchange, "key"), 0), &result);
+    slice_t key = exchange_argument(exchange, "key");
+    bool locked = false;
+    int error = read_end(web, read_begin(web, "get", key, 0), &result);
+    if (error == 0 && drax_result_lease(result))
+        error = lock_ask(web, key, &locked);
     if (error != 0) {
+        drax_result_destroy(&result);
         exchange_fail(exchange, error);
         return;
     }
     const void *value = drax_result_value(result, &size);
     json_t *head = bytes_json(value, size < HEAD_BYTES ? size : HEAD_BYTES);
     exchange_json(exchange,
-                  json_pack("{s:o,s:I,s:I,s:I,s:I}", "head", head, "size", (json_int_t) size,
+                  json_pack("{s:o,s:I,s:I,s:I,s:I,s:b}", "head", head, "size", (json_int_t) size,
                             "index", (json_int_t) drax_result_index(result), "ttl_ms",
                             (json_int_t) drax_result_ttl_ms(result), "lease",
-                            (json_int_t) drax_result_lease(result)));
+                            (json_int_t) drax_result_lease(result), "lock", locked));
     drax_result_destroy(&result);
 }

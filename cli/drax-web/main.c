@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "broker/address.h"
+#include "broker/keys/keys.h"
 #include "broker/log.h"
 #include "cli/drax-web/web.h"
 
@@ -25,7 +26,7 @@ static int node_connect(web_t *self) {
 }
 
 static int serve(web_t *self, const sigset_t *ends) {
-    const log_t log = {.level = (log_level_t) self->settings.log_level, .actor = "web"};
+    const log_t log = settings_log(&self->settings, "web");
     const char *why;
     int listener = address_listen(self->settings.http, &why), number;
     if (listener < 0) {
@@ -49,7 +50,9 @@ static int serve(web_t *self, const sigset_t *ends) {
 }
 
 int main(int argc, char **argv) {
-    web_t self = {.stats = stats_inherit(), .lock = PTHREAD_MUTEX_INITIALIZER};
+    web_t self = {.stats = stats_inherit(),
+                  .lock = PTHREAD_MUTEX_INITIALIZER,
+                  .backups_lock = PTHREAD_MUTEX_INITIALIZER};
     char detail[512];
     int rc = settings_load(&self.settings, argc, argv, detail, sizeof detail);
     if (self.settings.command == SETTINGS_HELP)
@@ -60,6 +63,8 @@ int main(int argc, char **argv) {
         fprintf(stderr, "%sIt must be started by draxd " DRAX_VERSION ".\n", help);
         return EX_USAGE;
     }
+    if (self.settings.key[0])
+        keys_core_files_disable();
     sigset_t ends;
     sigemptyset(&ends);
     sigaddset(&ends, SIGTERM);

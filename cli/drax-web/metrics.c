@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 
 #include "cli/drax-web/web.h"
 
@@ -269,6 +270,19 @@ static void etcd_write(writer_t *self, const stats_etcd_t *etcd) {
     etcd_security_write(self, etcd);
 }
 
+/* The time has no sample if no backup was ever recorded, so that no alert fires. */
+static void backups_write(writer_t *self, web_t *web) {
+    const backups_t backups = backups_recent(web);
+    const backup_note_t *record = &backups.record;
+    single(self, GAUGE, "backup_failed", backups_failed(&backups, time(NULL)),
+           "1 if the last attempt to make the daily backup failed, otherwise 0.");
+    family(
+        self, GAUGE, "backup_last_success_timestamp_seconds",
+        "When the last daily backup was made, in seconds since 1970; 0 if its record is invalid.");
+    if (record->index)
+        sample(self, "", record->flaw ? 0 : (uint64_t) record->time_s);
+}
+
 static void actor_sample(const writer_t *self, actor_t actor, const figure_t *figure) {
     char labels[LABELS_BYTES];
     snprintf(labels, sizeof labels, "actor=\"%s\"", actor ? actor_name(actor) : "web");
@@ -314,6 +328,7 @@ void metrics_serve(exchange_t *exchange) {
     clients_write(&writer, &stats->gateway);
     if (figure_get(&stats->etcd.enabled))
         etcd_write(&writer, &stats->etcd);
+    backups_write(&writer, exchange->web);
     actors_write(&writer, stats->actors, &stats->etcd);
     if (writer.open_metrics)
         fputs("# EOF\n", writer.out);

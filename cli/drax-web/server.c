@@ -2,7 +2,8 @@
  *
  * A malicious web page can make a browser send requests here, under a host name that the attacker
  * has pointed at this machine (DNS rebinding). So the web UI and its API are served only under
- * names that an attacker cannot control: an IP address, localhost, or a name in --http-host.
+ * names that an attacker cannot control: an IP address, localhost, the node's own names, or a name
+ * in --http-host.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -21,10 +22,10 @@ static const struct route {
     void (*serve)(exchange_t *exchange);
     bool any_host;
 } routes[] = {
-    {"/metrics", metrics_serve, true}, {"/livez", livez_serve, true},
-    {"/readyz", readyz_serve, true},   {"/api/cluster", cluster_serve, false},
-    {"/api/keys", keys_serve, false},  {"/api/value", value_serve, false},
-    {NULL, files_serve, false},
+    {"/metrics", metrics_serve, true},      {"/livez", livez_serve, true},
+    {"/readyz", readyz_serve, true},        {"/api/cluster", cluster_serve, false},
+    {"/api/keys", keys_serve, false},       {"/api/value", value_serve, false},
+    {"/api/history", history_serve, false}, {NULL, files_serve, false},
 };
 
 static const char *const headers[][2] = {
@@ -120,6 +121,8 @@ struct MHD_Daemon *server_start(web_t *web, int listener) {
         {MHD_OPTION_THREAD_STACK_SIZE, STACK_BYTES, NULL},
         {MHD_OPTION_END, 0, NULL},
     };
-    return MHD_start_daemon(MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION, 0, NULL,
-                            NULL, request_take, web, MHD_OPTION_ARRAY, options, MHD_OPTION_END);
+    /* Without MHD_USE_ITC, a closed connection counts against the limits until the next accept. */
+    unsigned flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_ITC;
+    return MHD_start_daemon(flags, 0, NULL, NULL, request_take, web, MHD_OPTION_ARRAY, options,
+                            MHD_OPTION_END);
 }

@@ -6,12 +6,14 @@
  *   health.c    /livez, /readyz         likewise
  *   cluster.c   /api/cluster            as a client of all members
  *   keys.c      /api/keys, /api/value   as a client of this node
+ *   history.c   /api/history            likewise
+ *   backup.c    the metrics of backups  likewise
  *   files.c     the web UI, from page/
  *   exchange.c  one request and its response
  *
  * Invariants
- *  1. It never writes to the store, and sends no requests unless someone uses the web UI.
- *  2. If the node has a cluster secret file, it checks each read against the grants of WEB_USER.
+ *  1. It never writes to the store, and sends requests only to answer an HTTP request.
+ *  2. If the node has a cluster secret file, it shows only keys that WEB_USER may read.
  */
 #ifndef DRAX_WEB_H
 #define DRAX_WEB_H
@@ -22,6 +24,7 @@
 
 #include "broker/config/config.h"
 #include "broker/stats/stats.h"
+#include "cli/survey/backups.h"
 #include "cli/survey/survey.h"
 
 #define WEB_USER "web"
@@ -36,6 +39,9 @@ typedef struct web {
     json_t *report;
     int report_error;
     uint64_t report_us;
+    pthread_mutex_t backups_lock; /* protects the next two fields */
+    backups_t backups;
+    uint64_t backups_us; /* when they may be read again */
 } web_t;
 
 typedef struct exchange {
@@ -55,6 +61,14 @@ const char *exchange_header(const exchange_t *self, const char *name); /* "" if 
 void exchange_json(exchange_t *self, json_t *json);
 /* Responds with the HTTP equivalent of `error`, the result of a failed call to the node. */
 void exchange_fail(exchange_t *self, int error);
+/* The bytes as a string in base64. NULL: out of memory. */
+json_t *bytes_json(const void *data, size_t size);
+
+/* Returns 0 if the web UI may show `key`, even if that does not exist. Otherwise an error of
+ * drax_get (keys.c). */
+int key_read_check(const web_t *web, slice_t key);
+/* What this node knows about the daily backups, or last knew if it does not respond (backup.c). */
+backups_t backups_recent(web_t *self);
 
 void metrics_serve(exchange_t *exchange);
 void livez_serve(exchange_t *exchange);
@@ -62,6 +76,7 @@ void readyz_serve(exchange_t *exchange);
 void cluster_serve(exchange_t *exchange);
 void keys_serve(exchange_t *exchange);
 void value_serve(exchange_t *exchange);
+void history_serve(exchange_t *exchange);
 void files_serve(exchange_t *exchange);
 
 /* Serves on `listener`, and takes ownership of it, until MHD_stop_daemon. Returns NULL on

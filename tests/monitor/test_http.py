@@ -1,6 +1,8 @@
 """drax-web on its port: metrics, health checks, access control, and its restart after a crash."""
 
 import base64
+import http.client
+import os
 import signal
 import socket
 
@@ -84,6 +86,38 @@ class OneNode(DraxTestCase):
             for path in "/metrics", "/livez", "/readyz":
                 self.assertEqual(fetch(self.addr, path, Host=host).status, 200, path)
 
+    def test_closed_connections_do_not_count_against_the_limit(self) -> None:
+        connections = [http.client.HTTPConnection(self.addr, timeout=30) for _ in range(64)]
+        for connection in connections:
+            self.addCleanup(connection.close)
+            connection.request("GET", "/livez")
+            connection.getresponse().read()
+        for connection in connections:
+            connection.close()
+        # Any new connection would make libmicrohttpd clean up, so wait without making one.
+        (pid,) = [pid for pid in session_pids(self.server.pid) if pid_argv(pid)[:1] == ["drax-web"]]
+        wait_until(lambda: len(os.listdir(f"/proc/{pid}/fd")) < 64, 30, "closed sockets", 0.05)
+        self.assertEqual(fetch(self.addr, "/livez").status, 200)
+
+    def test_a_lock_is_told_from_a_key_on_a_lease(self) -> None:
+        for key in b"\0", b"l", b"l\0", b"l\xff", b"m" * 4096:
+            lease = self.c.call("lock", key, ttl_ms=600000)["lease"]
+            self.c.call("put", b"k", "v", lease=lease)
+            for shown, locked in (key, True), (b"k", False):
+                value = api(self.addr, "value", key=shown)
+                self.assertEqual((value["lock"], value["lease"]), (locked, lease), key)
+
+    def test_a_page_of_history_is_bounded(self) -> None:
+        for _ in range(60):
+            last = self.c.call("put", "k", "v" * 1000)["index"]
+        self.c.call("delete", "k")
+        page = api(self.addr, "history", key="k")
+        self.assertEqual([event["type"] for event in page["events"]], ["put"] * 49 + ["delete"])
+        put, _ = api(self.addr, "history", key="k", **{"from": str(last)})["events"]
+        self.assertEqual((base64.b64decode(put["head"]), put["size"]), (b"v" * 256, 1000))
+        for path in "/api/history", "/api/history?key=k&from=x", "/api/history?key=" + "k" * 4097:
+            self.assertEqual(fetch(self.addr, path).status, 400, path[:30])
+
     def test_it_only_shows(self) -> None:
         for method in "POST", "PUT", "DELETE", "OPTIONS":
             self.assertEqual(fetch(self.addr, "/api/value?key=k", method).status, 405)
@@ -123,6 +157,13 @@ class Starting(DraxTestCase):
             self.assertEqual(node.start(wait=False).process.wait(60), 69)
         node.process.line_wait(lambda line: "(--http): Address already in use" in line, 10)
 
+    def test_it_answers_under_its_advertised_name(self) -> None:
+        node = self.node(start=False, **with_http())
+        node.flags += ["--advertise", "node.test:1", "--raft-advertise", node.raft_addr]
+        node.start()
+        for host, status in ("Node.test:80", 200), ("node.tes", 421), ("a.node.test", 421):
+            self.assertEqual(fetch(http_addr(node), "/", Host=host).status, status, host)
+
     def test_without_a_leader_it_lives_and_is_not_ready(self) -> None:
         first, second = self.cluster(2, each=with_http).nodes
         status_wait(first, "/readyz", 200)
@@ -158,6 +199,12 @@ class WithKeys(KeyedTestCase):
         self.assertEqual(statuses(), [403, 403])
         self.assertEqual(api(addr, "cluster")["members"][0]["status"]["role"], "leader")
         self.assertNotIn(self.folder, fetch(addr, "/api/cluster").text)
+
+    def test_history_needs_the_same_grant(self) -> None:
+        addr = http_addr(self.first)
+        cli("user", "grant", "web", "--read", "open", endpoints=self.first.home)
+        for key, status in ("open/a", 200), ("open/b", 200), ("secret/a", 403), ("secret/b", 403):
+            self.assertEqual(fetch(addr, f"/api/history?key={key}").status, status, key)
 
     def test_as_gives_nobody_more(self) -> None:
         client = self.connect(self.user(read=["open"]))

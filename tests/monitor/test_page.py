@@ -185,6 +185,34 @@ class Page(DraxTestCase):
             self.shows(":focus", "database")
             self.press(Keys.LEFT)
 
+    def test_changes_appear_without_a_reload(self) -> None:
+        client = self.client(self.all.nodes[0])
+        self.addCleanup(client.call, "delete_range", "live/", "live0")
+        client.call("put", "live/b", MARKUP)
+        self.click("Keys")
+        self.click("live/")
+        self.click("b")
+        self.shows("#history td:last-child", MARKUP)
+        stored = '{"id":12345678901234567890,"2":[1.0,{ }],"1":"a,\\"{ }"}'
+        client.call("put", "live/b", stored, ttl_ms=7200000)
+        token = client.call("lock", "live/a", ttl_ms=600000, value="worker 1")["token"]
+        self.addCleanup(client.call, "unlock", "live/a", token)
+        self.shows("#entries a", "a", "b")
+        self.shows(":focus", "b")
+        lines = ["{", '  "id": 12345678901234567890,', '  "2": [', "    1.0,", "    {}", "  ],"]
+        self.shows("#value pre", "\n".join([*lines, '  "1": "a,\\"{ }"', "}"]))
+        self.shows("#history td:last-child", stored, MARKUP)
+        self.assertIn("Expires in", self.texts("#value dt"))
+        self.looks_check("live")
+        self.click("Show as stored")
+        self.shows("#value pre", stored)
+        client.call("delete", "live/b")
+        self.shows("#entries a", "a")
+        self.shows("#history td:last-child", "deleted", stored, MARKUP)
+        self.click("a")
+        self.shows("#value dl div:nth-last-child(-n+2) dd", str(token), f"held, with token {token}")
+        self.looks_check("lock")
+
     def test_with_a_key_it_shows_what_is_granted(self) -> None:
         node = self.node(flags=with_http()["flags"] + ["--key", f"{self.directory()}/key"])
         for key in "app/open/name", "app/secret/name":

@@ -5,6 +5,9 @@
 /** @typedef {Record<string, string | number>} Attributes */
 /** @typedef {Node | string} Child */
 
+const FOLLOW_MS = 1000;
+const FOLLOW_STEP_MOST_MS = 2500;
+
 /**
  * @template {Element} T
  * @param {T} element @param {Attributes} attributes @param {Child[]} children
@@ -46,6 +49,20 @@ export function patch(parent, ...children) {
   while (parent.childNodes.length > children.length) parent.lastChild?.remove();
 }
 
+/**
+ * Calls `step` again and again, while the element `id` is in view. The pause grows with the time
+ * that a step takes, so that a slow search does not keep the node busy.
+ * @param {string} id @param {() => Promise<void>} step
+ */
+export async function follow(id, step) {
+  for (let tookMs = 0; ;) {
+    await new Promise((resolve) => setTimeout(resolve, Math.max(FOLLOW_MS, 4 * tookMs)));
+    const began = performance.now();
+    if (!document.hidden && byId(id).offsetParent) await step();
+    tookMs = Math.min(performance.now() - began, FOLLOW_STEP_MOST_MS);
+  }
+}
+
 /** The children of a <dl>. @param {Record<string, string>} named */
 export function facts(named) {
   return Object.entries(named).map(([name, value]) =>
@@ -60,14 +77,15 @@ const FAILURES = {
 };
 
 /**
- * Returns the response, or `{failure}` with an error message.
+ * Returns the response, or `{failure, code}` with an error message and the HTTP status, if any.
  * @param {string} url @returns {Promise<any>}
  */
 export async function ask(url, timeoutMs = 5000) {
   const failure = "This node is not responding.";
   try {
     const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) });
-    return response.ok ? await response.json() : { failure: FAILURES[response.status] ?? failure };
+    if (response.ok) return await response.json();
+    return { failure: FAILURES[response.status] ?? failure, code: response.status };
   } catch {
     return { failure };
   }

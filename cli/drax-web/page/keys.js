@@ -1,21 +1,25 @@
 // @ts-check
-// The key browser: one level of a directory, or the results of a search under it.
+// The key browser: one level of a directory, or the results of a search under it. It reads the rows
+// that it shows again every second.
 
-import { ask, byId, html } from "./dom.js";
+import { ask, byId, follow, html, patch } from "./dom.js";
 import { count, keyShown, query, queryParse, toBytes, toText } from "./text.js";
 import { valueShow } from "./value.js";
 
 /** @typedef {{key: string, folder: boolean}} Entry */
-/** @typedef {{dir: string, find: string, todo: {dir: string, after: string}[]}}
- *   Listing `todo`: what remains to be requested */
+/** @typedef {{dir: string, find: string, wanted: number}} Listing `wanted`: rows to show */
+/** @typedef {Listing & {entries: Entry[], todo: {dir: string, after: string}[], busy: boolean}}
+ *   Walk one reading of a listing; `todo`: what remains to be requested */
 
 const ROWS_A_STEP = 200;
 const TYPING_MS = 150;
 const search = /** @type {HTMLInputElement} */ (byId("find"));
 const list = byId("entries");
 
-/** The current listing. Responses for any other are dropped. @type {Listing} */
-let listing = { dir: "", find: "", todo: [] };
+/** @type {Listing} */
+let listing = { dir: "", find: "", wanted: 0 };
+/** The latest walk. Responses for any other are dropped. @type {Walk?} */
+let walk = null;
 let chosen = "";
 let typing = 0;
 
@@ -49,7 +53,7 @@ function rowOf(key) {
 function listingBegin(dir, find) {
   const focused = Boolean(document.activeElement?.closest("#path, #entries"));
   const parts = dir.split("/").slice(0, -1);
-  listing = { dir, find, todo: [{ dir, after: "" }] };
+  listing = { dir, find, wanted: 0 };
   search.value = toText(find) ?? "";
   list.replaceChildren();
   byId("path").replaceChildren(html("a", { href: link({}) }, "All keys"), ...parts.map((part, at) =>
@@ -60,38 +64,77 @@ function listingBegin(dir, find) {
 
 /** @param {boolean} focus whether to focus the first new row */
 async function listingGrow(focus) {
-  const own = listing;
   const first = list.childElementCount;
-  let answer = /** @type {any} */ ({});
+  listing.wanted = first + ROWS_A_STEP;
   byId("more").hidden = true;
-  byId("count").replaceChildren(own.find ? "Searching…" : "Loading…");
-  while (own.todo.length && list.childElementCount < first + ROWS_A_STEP && !answer.failure) {
-    answer = await ask(`api/keys?${query({ ...own.todo[0], find: own.find })}`);
-    if (own !== listing) return;
-    if (answer.grants) grantsTake(answer.grants.map(atob));
-    else if (answer.entries) entriesTake(answer.entries, answer.after);
+  byId("count").replaceChildren(listing.find ? "Searching…" : "Loading…");
+  const done = await listingRead(true);
+  if (done && focus && document.activeElement !== search) {
+    list.children[first]?.querySelector("a")?.focus();
   }
-  byId("more").hidden = !own.todo.length;
-  byId("more").textContent = answer.failure ? "Try again" : "Show more";
-  byId("count").replaceChildren(...summary(answer));
-  if (focus && document.activeElement !== search) list.children[first]?.querySelector("a")?.focus();
 }
 
-/** @param {Entry[]} entries @param {string?} after */
-function entriesTake(entries, after) {
-  list.append(...entries.map(({ key, folder }) => rowMake({ key: atob(key), folder })));
-  if (after) listing.todo[0].after = atob(after);
-  else listing.todo.shift();
+/**
+ * Reads the listing from its start, and shows it. Returns false if a later walk has replaced it.
+ * @param {boolean} early whether to show new rows as soon as they arrive
+ */
+async function listingRead(early) {
+  /** @type {Walk} */
+  const own = { ...listing, entries: [], todo: [{ dir: listing.dir, after: "" }], busy: true };
+  let answer = /** @type {any} */ ({});
+  walk = own;
+  while (own.todo.length && own.entries.length < own.wanted && !answer.failure) {
+    answer = await ask(`api/keys?${query({ ...own.todo[0], find: own.find })}`);
+    if (own !== walk) return false;
+    if (answer.grants) grantsTake(own, answer.grants.map(atob));
+    else if (answer.entries) entriesTake(own, answer.entries, answer.after);
+    if (early && own.entries.length > list.childElementCount) rowsShow(own);
+  }
+  own.busy = false;
+  if (!answer.failure) rowsShow(own);
+  const more = own.todo.length > 0 || own.entries.length > own.wanted;
+  byId("more").hidden = !more;
+  patch(byId("more"), answer.failure ? "Try again" : "Show more");
+  patch(byId("count"), ...summary(answer, more));
+  return true;
 }
 
-/** Lists the readable parts of an unreadable directory. @param {string[]} grants */
-function grantsTake(grants) {
-  const refused = listing.todo.shift()?.dir ?? "";
+/** @param {Walk} own @param {Entry[]} entries @param {string?} after */
+function entriesTake(own, entries, after) {
+  own.entries.push(...entries.map(({ key, folder }) => ({ key: atob(key), folder })));
+  if (after) own.todo[0].after = atob(after);
+  else own.todo.shift();
+}
+
+/**
+ * Lists the readable parts of an unreadable directory.
+ * @param {Walk} own @param {string[]} grants
+ */
+function grantsTake(own, grants) {
+  const refused = own.todo.shift()?.dir ?? "";
   const below = grants.map((grant) => `${grant}/`)
     .filter((dir) => dir.startsWith(refused) && dir !== refused);
   const dirs = below.filter((dir) => !below.some((wide) => wide !== dir && dir.startsWith(wide)));
-  if (listing.find) listing.todo.push(...dirs.map((dir) => ({ dir, after: "" })));
-  else list.append(...dirs.map((key) => rowMake({ key, folder: true })));
+  if (own.find) own.todo.push(...dirs.map((dir) => ({ dir, after: "" })));
+  else own.entries.push(...dirs.map((key) => ({ key, folder: true })));
+}
+
+/** Adds and removes rows. The others stay, and so keep the focus. @param {Walk} own */
+function rowsShow({ entries, wanted }) {
+  const named = new Map(entries.slice(0, wanted).map((each) => [rowName(each), each]));
+  const rows = new Map([...list.children].map((row) => [row.getAttribute("data-name"), row]));
+  for (const [name, row] of rows) if (!named.has(name ?? "")) row.remove();
+  let next = list.firstElementChild;
+  for (const [name, entry] of named) {
+    const row = rows.get(name) ?? rowMake(entry);
+    if (row === next) next = row.nextElementSibling;
+    else list.insertBefore(row, next);
+  }
+}
+
+/** @param {Entry} entry */
+function rowName({ key, folder }) {
+  return `${folder} ${btoa(key)}`;
 }
 
 /** @param {Entry} entry */
@@ -101,11 +144,11 @@ function rowMake({ key, folder }) {
   const row = folder ? html("a", { href: link({ dir: key }), class: "folder" }, ...name)
     : html("a", { href: link({ dir, find, key }), "data-key": btoa(key) }, ...name);
   if (!folder && key === chosen) row.ariaCurrent = "true";
-  return html("li", {}, row);
+  return html("li", { "data-name": rowName({ key, folder }) }, row);
 }
 
-/** @param {{failure?: string, grants?: string[]}} last */
-function summary({ failure, grants }) {
+/** @param {{failure?: string, grants?: string[]}} last @param {boolean} more */
+function summary({ failure, grants }, more) {
   const rows = list.childElementCount;
   if (failure) return [failure];
   if (grants) {
@@ -113,7 +156,7 @@ function summary({ failure, grants }) {
       "everyone who can reach the web UI, run:",
       html("code", {}, "drax-cli user grant web --read DIR")];
   }
-  if (listing.todo.length) return [`Showing the first ${count(rows)}`];
+  if (more) return [`Showing the first ${count(rows)}`];
   if (listing.find) return [`${count(rows)} found`];
   if (rows || listing.dir) return [`${count(rows)} here`];
   return ["The store is empty. Try:", html("code", {}, "drax-cli put greeting hello")];
@@ -135,6 +178,9 @@ function keyPress(event) {
   event.preventDefault();
 }
 
+follow("listing", async () => {
+  if (walk && !walk.busy) await listingRead(false);
+});
 addEventListener("keydown", keyPress);
 byId("more").addEventListener("click", () => listingGrow(true));
 search.addEventListener("input", () => {

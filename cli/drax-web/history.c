@@ -1,0 +1,70 @@
+/* history.c: serves the changes of one key to the web UI.
+ *
+ *   /api/history?key=K[&from=R]   {"events": [EVENT...], "first", "next", "revision"}
+ *   EVENT = {"type", "index", "time"?, "by"?, "head"?, "size"?}
+ *
+ * A response covers one page of the node's history, and has the newest EVENTS_MAX events of that
+ * page, oldest first. There are more pages as long as `next` is not greater than `revision`. Unlike
+ * the other reads of the web UI, this one needs a quorum.
+ */
+#include "cli/drax-cli/text/format.h"
+#include "cli/drax-cli/text/json.h"
+#include "cli/drax-web/web.h"
+
+#define EVENTS_MAX 50u
+#define HEAD_BYTES 256u
+
+static json_t *field_json(const drax_field_t *map, const char *name) {
+    const drax_field_t *field = drax_field_find(map, name);
+    return field ? json_from_field(field) : NULL;
+}
+
+static json_t *event_json(const drax_field_t *event) {
+    size_t size = 0;
+    const void *value = drax_field_bytes(drax_field_find(event, "value"), &size);
+    json_t *head = bytes_json(value ? value : "", size < HEAD_BYTES ? size : HEAD_BYTES);
+    return json_pack("{s:o,s:o,s:o*,s:o*,s:o,s:I}", "type", field_json(event, "type"), "index",
+                     field_json(event, "index"), "time", field_json(event, "time"), "by",
+                     field_json(event, "by"), "head", head, "size", (json_int_t) size);
+}
+
+static json_t *page_json(const drax_field_t *page) {
+    const drax_field_t *events = drax_field_find(page, "events");
+    size_t count = drax_field_count(events);
+    json_t *list = json_array();
+    for (size_t i = count > EVENTS_MAX ? count - EVENTS_MAX : 0; i < count; i++) {
+        if (json_array_append_new(list, event_json(drax_field_at(events, i))) != 0) {
+            json_decref(list);
+            return NULL;
+        }
+    }
+    return json_pack("{s:o,s:o,s:o,s:o}", "events", list, "first", field_json(page, "first"),
+                     "next", field_json(page, "next"), "revision", field_json(page, "revision"));
+}
+
+static int page_ask(const web_t *web, slice_t key, uint64_t from, drax_result_t **out) {
+    drax_options_t *options = drax_options_new();
+    if (!options)
+        return DRAX_ERR_NO_MEMORY;
+    drax_options_from_set(options, from);
+    int error = drax_history(web->drax, key.data, key.size, options, out);
+    drax_options_destroy(&options);
+    return error;
+}
+
+void history_serve(exchange_t *exchange) {
+    slice_t key = exchange_argument(exchange, "key");
+    const char *from_text = (const char *) exchange_argument(exchange, "from").data;
+    drax_result_t *page = NULL;
+    uint64_t from = 0;
+    int error = from_text && !format_number_parse(from_text, &from)
+                    ? DRAX_ERR_INVALID_ARGUMENT
+                    : key_read_check(exchange->web, key);
+    if (error == 0)
+        error = page_ask(exchange->web, key, from, &page);
+    if (error == 0)
+        exchange_json(exchange, page_json(drax_result_map(page)));
+    else
+        exchange_fail(exchange, error);
+    drax_result_destroy(&page);
+}
