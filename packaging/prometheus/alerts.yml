@@ -17,6 +17,25 @@ groups:
           summary: >-
             Half or more of the nodes of {{ $labels.job }} are down, so it has probably lost its
             quorum. Run drax-cli doctor.
+      # A target that leaves service discovery has no `up` series, so DraxNodeDown misses it.
+      - alert: DraxMemberMissing
+        expr: count by (job) (up{job=~"drax.*"}) < max by (job) (drax_server_voters)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.job }} has more voters than Prometheus has targets for it. Run drax-cli
+            doctor, and check the service discovery.
+      - alert: DraxClusterMissing
+        expr: >-
+          count by (job) (last_over_time(up{job=~"drax.*"}[6h]))
+          unless count by (job) (up{job=~"drax.*"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            All nodes of {{ $labels.job }} have disappeared from service discovery. Check that they
+            are running.
       - alert: DraxNoLeader
         expr: drax_server_has_leader == 0
         for: 1m
@@ -98,6 +117,19 @@ groups:
           summary: >-
             The {{ $labels.actor }} process on {{ $labels.instance }} keeps restarting. Check the
             node's log.
+      - alert: DraxBackupFailed
+        expr: max by (job) (drax_backup_failed) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of {{ $labels.job }} failed. Run drax-cli doctor."
+      - alert: DraxBackupOverdue
+        expr: time() - max by (job) (drax_backup_last_success_timestamp_seconds) >= 36 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.job }} has no known backup from the last 36 hours. Run drax-cli doctor.
       - alert: DraxCertificateExpiry
         expr: drax_etcd_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         for: 5m

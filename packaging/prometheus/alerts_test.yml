@@ -198,3 +198,57 @@ tests:
         eval_time: 45m
         exp_samples:
           - {labels: '{alertname="DraxCertificateReloadFailed", instance="a"}', value: 1}
+  - name: a member leaves service discovery, and in another cluster one is removed
+    interval: 1m
+    input_series:
+      - series: up{job="drax", instance="a"}
+        values: 1+0x50
+      - series: up{job="drax", instance="b"}
+        values: 1+0x20 stale
+      - series: drax_server_voters{job="drax", instance="a"}
+        values: 2+0x50
+      - series: up{job="drax2", instance="c"}
+        values: 1+0x50
+      - series: up{job="drax2", instance="d"}
+        values: 1+0x10 stale
+      - series: drax_server_voters{job="drax2", instance="c"}
+        values: 2+0x9 1+0x40
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxMemberMissing"}', value: 1}
+  - name: all members leave service discovery
+    interval: 1m
+    input_series:
+      - series: up{job="drax", instance="a"}
+        values: 1+0x20 stale
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxClusterMissing"}', value: 1}
+  - name: a backup fails
+    interval: 1m
+    input_series:
+      - series: drax_backup_failed{job="drax", instance="a"}
+        values: 0+0x20 1+0x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxBackupFailed"}', value: 1}
+  - name: the last backup is 36 hours old after 20 minutes
+    interval: 1m
+    input_series:
+      - series: drax_backup_last_success_timestamp_seconds{job="drax", instance="a"}
+        values: -128400+0x50
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxBackupOverdue"}', value: 1}

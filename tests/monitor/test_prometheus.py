@@ -5,11 +5,16 @@ import re
 import subprocess
 from pathlib import Path
 
+import kernel
 from harness import DraxTestCase, Process, cli_run, ports_find, wait_until
-from watched import api, fetch, http_addr, with_http
+from watched import api, disk, fetch, http_addr, with_http
 
 TOP = Path(__file__).resolve().parents[2]
 RULES = TOP / "packaging/prometheus/alerts.yml"
+
+
+def setUpModule() -> None:
+    kernel.require("mount-namespaces", kernel.mounts_enter)
 
 
 class Prometheus(DraxTestCase):
@@ -54,6 +59,7 @@ class Prometheus(DraxTestCase):
     def test_an_alert_fires_for_a_killed_node_and_only_then(self) -> None:
         leader = self.cluster(3, each=self.with_etcd).leader()
         leader.call("put", "k", "v")
+        self.assertEqual(cli_run("backup", disk(self, "10m"), endpoints=leader.addr)[0], 0)
         text = fetch(http_addr(leader), "/metrics").text
         self.promtool("check", "metrics", text=text)
         self.names_check(text)
