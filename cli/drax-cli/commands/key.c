@@ -63,10 +63,11 @@ const command_t commands_key[] = {
      drop_run},
     {"key refresh",
      "[FILE...]",
-     "Updates the server keys in credentials files",
+     "Updates keys and addresses in credentials files",
      "Writes the cluster's current public server keys into each FILE, or into the file\n"
      "that --endpoints names. It also removes the line `plain`, which allows\n"
-     "unencrypted connections. Running programs reload the file when they need to.\n",
+     "unencrypted connections, and appends the addresses of members that FILE lacks.\n"
+     "Running programs reload the file when they need to.\n",
      0,
      SIZE_MAX,
      {{0}},

@@ -6,19 +6,24 @@
  */
 #include <errno.h>
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "broker/base/outfile.h"
+#include "broker/text/zpl.h"
 #include "cli/drax-cli/commands/rows.h"
 #include "cli/drax-cli/text/json.h"
 
 #define WEB_USER "web"
 #define RIGHTS_USAGE                                                                               \
     "[--read DIR]... [--write DIR]... [--read-prefix P]... [--write-prefix P]... [--compact] "     \
-    "[--admin] [--public-key KEY]..."
+    "[--backup] [--admin] [--public-key KEY]..."
 #define RIGHTS_FLAGS                                                                               \
     {"read", FLAG_TEXT}, {"write", FLAG_TEXT}, {"read-prefix", FLAG_TEXT},                         \
-        {"write-prefix", FLAG_TEXT}, {"compact", FLAG_SWITCH}, {"admin", FLAG_SWITCH}, {           \
+        {"write-prefix", FLAG_TEXT}, {"compact", FLAG_SWITCH}, {"backup", FLAG_SWITCH},            \
+        {"admin", FLAG_SWITCH}, {                                                                  \
         "public-key", FLAG_TEXT                                                                    \
     }
 #define RIGHTS_HELP                                                                                \
@@ -28,13 +33,16 @@
     "  --read-prefix P    read access to all keys that start with P\n"                             \
     "  --write-prefix P   read and write access to the same keys\n"                                \
     "  --compact          the right to compact the history of all keys\n"                          \
+    "  --backup           the right to take backups, which contain all keys\n"                     \
     "  --admin            full access, including members, snapshots and users\n"                   \
     "  --public-key KEY   a public key generated elsewhere, in hexadecimal or Z85\n"
-#define FILE_HELP "  --file FILE        write the credentials to FILE instead of NAME.drax\n"
+#define FILE_HELP                                                                                  \
+    "  --file FILE        write the credentials to FILE instead of NAME.drax; - means\n"           \
+    "                     standard output\n"
 #define LINES_HELP                                                                                 \
-    "Each line has the user name and one of: admin, compact, read DIR, write DIR,\n"               \
-    "read-prefix P, write-prefix P, key KEY or none. The fields are separated by\n"                \
-    "tabs.\n"
+    "Each line has the user name and one of: admin, compact, backup, read DIR,\n"                  \
+    "write DIR, read-prefix P, write-prefix P, key KEY or none. The fields are\n"                  \
+    "separated by tabs.\n"
 
 typedef int user_call_fn(drax_t *self, const char *name, const drax_options_t *options,
                          drax_result_t **out);
@@ -89,6 +97,7 @@ const command_t commands_user[] = {
      "  --read-prefix P    revoke all grants on keys that start with P\n"
      "  --write-prefix P   revoke write access to those keys, but keep read access\n"
      "  --compact          revoke the right to compact\n"
+     "  --backup           revoke the right to take backups\n"
      "  --admin            revoke administrator access\n"
      "  --public-key KEY   revoke one of the user's public keys\n",
      1,
@@ -98,8 +107,8 @@ const command_t commands_user[] = {
     {"user rekey",
      "NAME [--keep] [--public-key KEY]... [--file FILE]",
      "Rotates a user's credentials",
-     "The user's previous credentials stop working. An existing credentials file is\n"
-     "kept as FILE.old.\n"
+     "The user's previous credentials stop working. An existing credentials file keeps\n"
+     "its owner and mode, and its old contents are saved as FILE.old.\n"
      "\n"
      "  --keep             keep the previous credentials valid until you run\n"
      "                     user revoke --public-key\n"
@@ -145,14 +154,17 @@ static int user_print(const cli_t *cli, rows_t *rows, const drax_field_t *user, 
                        *keys = drax_field_find(user, "keys");
     bool admin = drax_field_bool(drax_field_find(user, "admin"));
     bool compact = drax_field_bool(drax_field_find(user, "compact"));
+    bool backup = drax_field_bool(drax_field_find(user, "backup"));
     if (cli->output == OUTPUT_JSON)
         return json_line_print(stdout, json_from_field(user))
                    ? EXIT_OK
                    : cli_fail(EXIT_SYSTEM, "out of memory");
-    if (admin || (!compact && !drax_field_count(grants)))
+    if (admin || (!compact && !backup && !drax_field_count(grants)))
         row_add(rows, user, admin ? "admin" : "none", NULL);
     if (compact)
         row_add(rows, user, "compact", NULL);
+    if (backup)
+        row_add(rows, user, "backup", NULL);
     for (size_t i = 0; i < drax_field_count(grants); i++)
         grant_print(rows, user, drax_field_at(grants, i));
     for (size_t i = 0; with_keys && i < drax_field_count(keys); i++)
@@ -222,6 +234,12 @@ static const char *flag_value(const cli_t *cli, const char *name) {
     return NULL;
 }
 
+/* If the credentials go to standard output, nothing else may be printed there. */
+static bool output_taken(const cli_t *cli) {
+    const char *file = flag_value(cli, "file");
+    return file && outfile_is_standard_output(file);
+}
+
 static int option_add(drax_options_t *options, const char *flag, const char *text) {
     static const struct {
         const char *flag;
@@ -247,6 +265,7 @@ static int change(cli_t *cli, user_call_fn *call, const char *public_key) {
         return EXIT_SYSTEM;
     drax_options_admin_set(options, flag_value(cli, "admin") != NULL);
     drax_options_compact_set(options, flag_value(cli, "compact") != NULL);
+    drax_options_backup_set(options, flag_value(cli, "backup") != NULL);
     int code = public_key ? option_add(options, "public-key", public_key) : EXIT_OK;
     for (size_t i = 0; code == EXIT_OK && i < cli->text_count; i++)
         code =
@@ -256,7 +275,7 @@ static int change(cli_t *cli, user_call_fn *call, const char *public_key) {
     drax_result_t *result = NULL;
     int error = code == EXIT_OK ? call(cli->drax, cli->arguments[0], options, &result) : 0;
     drax_options_destroy(&options);
-    if (result && cli->output == OUTPUT_JSON)
+    if (result && cli->output == OUTPUT_JSON && !output_taken(cli))
         code = cli_json_print(result);
     drax_result_destroy(&result);
     return error ? cli_call_fail(cli, error) : code;
@@ -264,7 +283,7 @@ static int change(cli_t *cli, user_call_fn *call, const char *public_key) {
 
 static int rights_change(cli_t *cli, user_call_fn *call) {
     if (cli->text_count || cli->argument_count > 1 || flag_value(cli, "admin") ||
-        flag_value(cli, "compact"))
+        flag_value(cli, "compact") || flag_value(cli, "backup"))
         return change(cli, call, NULL);
     return cli_fail(EXIT_USAGE, "give at least one permission or public key; usage: drax-cli %s %s",
                     cli->command->name, cli->command->usage);
@@ -311,11 +330,29 @@ typedef struct path {
 /* The path of the credentials file, in a form that --endpoints accepts. */
 static path_t file_path(const cli_t *cli, const char *suffix) {
     const char *file = flag_value(cli, "file"), *name = file ? file : cli->arguments[0];
-    bool bare = !file || (file[0] != '/' && strncmp(file, "./", 2) != 0);
+    bool bare = !file || (file[0] != '/' && strncmp(file, "./", 2) != 0 && !output_taken(cli));
     path_t path;
     snprintf(path.text, sizeof path.text, "%s%.*s%s%s", bare ? "./" : "", PATH_MAX, name,
              file ? "" : ".drax", suffix);
     return path;
+}
+
+/* Whether the path is standard output, a FIFO or a device, where nothing can be taken back. */
+static bool is_stream(const char *path) {
+    struct stat status;
+    return outfile_is_standard_output(path) ||
+           (stat(path, &status) == 0 && !S_ISREG(status.st_mode));
+}
+
+static bool is_cluster_secret(const char *path) {
+    char *text;
+    mode_t mode;
+    bool found = false;
+    bool readable = zpl_load(path, &text, &mode) == NULL;
+    for (zpl_t at = {.rest = text}; readable && !found && zpl_next(&at);)
+        found = strcmp(at.name, "node") == 0;
+    free(text);
+    return found;
 }
 
 static int credentials_give(cli_t *cli, user_call_fn *call, const char *file) {
@@ -330,14 +367,15 @@ static int credentials_give(cli_t *cli, user_call_fn *call, const char *file) {
     if (code == EXIT_TIMEOUT || code == EXIT_SYSTEM || code == EXIT_PROTOCOL)
         return cli_fail(
             code, "%s was kept, because the cluster may have accepted these credentials", file);
-    if (code != EXIT_OK)
+    if (code != EXIT_OK && !is_stream(file))
         (void) unlink(file);
     return code;
 }
 
 static int file_print(const cli_t *cli, int code) {
-    if (code == EXIT_OK && cli->output != OUTPUT_JSON)
-        puts(file_path(cli, "").text);
+    const path_t file = file_path(cli, "");
+    if (code == EXIT_OK && cli->output != OUTPUT_JSON && !outfile_is_standard_output(file.text))
+        puts(file.text);
     return code;
 }
 
@@ -357,17 +395,30 @@ static int add_run(cli_t *cli) {
     return file_print(cli, credentials_give(cli, drax_user_add, file_path(cli, "").text));
 }
 
+/* Copies instead of renaming, so that `file` keeps its owner and mode, and is never missing. */
+static bool credentials_replace(const char *file, const char *fresh, const char *old) {
+    bool exists = access(file, F_OK) == 0;
+    if (exists && ((unlink(old) != 0 && errno != ENOENT) || !outfile_copy(file, old, OUTFILE_NEW)))
+        return false;
+    return outfile_copy(fresh, file, OUTFILE_SECRET) && unlink(fresh) == 0;
+}
+
 static int rekey_run(cli_t *cli) {
     user_call_fn *call = flag_value(cli, "keep") ? drax_user_grant : drax_user_rekey;
     const path_t file = file_path(cli, ""), fresh = file_path(cli, ".new"),
                  old = file_path(cli, ".old");
     if (flag_value(cli, "public-key"))
         return public_key_change(cli, call);
+    if (is_stream(file.text))
+        return file_print(cli, credentials_give(cli, call, file.text));
+    if (is_cluster_secret(file.text))
+        return cli_fail(EXIT_USAGE, "%s is a cluster secret file, not a user's credentials",
+                        file.text);
     int code = credentials_give(cli, call, fresh.text);
     if (code != EXIT_OK)
         return code;
-    if ((rename(file.text, old.text) != 0 && errno != ENOENT) || rename(fresh.text, file.text) != 0)
+    if (!credentials_replace(file.text, fresh.text, old.text))
         return cli_fail(EXIT_IO, "the new credentials remain in %s: %s", fresh.text,
-                        strerror(errno));
+                        outfile_problem(errno));
     return file_print(cli, EXIT_OK);
 }

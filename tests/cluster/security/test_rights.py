@@ -127,6 +127,17 @@ class Rights(KeyedTestCase):
         cli("user", "revoke", name, "--write-prefix", "tra", endpoints=self.first.home)
         self.assertIn("may not put", cli_run("put", "traefik", "v", endpoints=path)[2])
 
+    def test_a_user_may_take_backups_and_nothing_else(self) -> None:
+        name, path = self.credentials(self.first, "--backup")
+        self.first.call("put", "k", "v")
+        self.assertEqual(cli("whoami", endpoints=path), f"{name}\tbackup\t\n")
+        saved = cli("backup", self.directory(), endpoints=path).strip()
+        self.assertEqual(cli("snapshot", "check", saved), "ok\n")
+        for words in (["get", "k"], ["put", "k", "w"], ["user", "list"]):
+            self.assertIn("may not", cli_run(*words, endpoints=path)[2])
+        cli("user", "revoke", name, "--backup", endpoints=self.first.home)
+        self.assertIn("take backups", cli_run("snapshot", "save", saved, endpoints=path)[2])
+
     def test_the_password_is_the_secret_key_of_a_user(self) -> None:
         name, path = self.credentials(self.first)
         secret = zmq.utils.z85.encode(bytes.fromhex(cli("user", "password", path)))
