@@ -65,7 +65,7 @@ def socket_open(addr, kind=zmq.DEALER, identity=None, **options):
         socket.setsockopt(zmq.IDENTITY, identity)
     for name, value in options.items():
         socket.setsockopt(getattr(zmq, name), value)
-    socket.connect("tcp://" + addr)
+    socket.connect(addr if "://" in addr else "tcp://" + addr)
     return socket
 
 

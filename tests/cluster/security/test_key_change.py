@@ -9,6 +9,7 @@ from collections.abc import Iterator
 
 from harness import CLI, Cluster, Node, cli_run, environment, wait_until
 from keyed import KeyedTestCase, cli, key_give, keys_reload
+from wire import Client
 
 
 class Writer(threading.Thread):
@@ -106,6 +107,43 @@ class SwitchingOn(KeyedTestCase):
                 on_wait(node)
         cli("put", "app/leased", "v", "--lease", str(lease), endpoints=path)
         self.assertIn("may not get plain", cli_run("get", "plain", endpoints=path)[2])
+
+    def test_no_later_write_reaches_a_client_without_credentials(self) -> None:
+        nodes = self.prepared().nodes
+        path = self.credentials(nodes[0], "--read", "k")[1]
+        watchers = [self.client(node) for node in nodes]
+        for watcher in watchers:
+            start = watcher.call("watch", "k")["next"]
+            watcher.send("watch", "k", {"from": start, "wait_ms": 60000})
+            watcher.call("exists", "k")  # so the long poll has begun
+        admin = Client(f"ipc://{nodes[0].home}/run/admin.ipc")
+        self.addCleanup(admin.close)
+        admin.call("put", "k2", "before")
+        nodes[1].call("key_on")
+        admin.call("put", "k", "secret")
+        for node in nodes:
+            cli("key", "refresh", path, endpoints=node.home)
+            self.assertEqual(cli("get", "k", endpoints=f"{path},{node.addr}"), "secret\n")
+        for watcher in watchers:
+            while watcher.socket.poll(0):
+                self.assertNotIn(b"secret", watcher.raw_receive())
+
+    def test_it_is_in_effect_when_the_command_returns(self) -> None:
+        node = self.node()
+        node.flags += ["--key", self.key_file]
+        node.restart().call("put", "k", "before")
+        path = self.credentials(node, "--read", "k")[1]
+        with subprocess.Popen([CLI, "--endpoints", path, "watch", "k"], env=environment(),
+                              stdout=subprocess.PIPE, text=True) as watch:
+            try:
+                assert watch.stdout
+                self.assertIn("before", watch.stdout.readline())
+                cli("key", "on", endpoints=node.home)
+                self.assertIn("no key was given", cli_run("get", "k", endpoints=node.addr)[2])
+                cli("put", "k", "after", endpoints=node.home)
+                self.assertIn("after", watch.stdout.readline())  # it resumed with its credentials
+            finally:
+                watch.kill()
 
     def test_a_running_program_stops_believing_a_plain_node(self) -> None:
         node = self.node()
