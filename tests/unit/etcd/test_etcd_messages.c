@@ -31,7 +31,7 @@ static void outcome_check(const ProtobufCMessage *message, const problem_t *prob
     jsonpb_writer_t writer = {.data = calloc(1, counter.size + 1)};
     jsonpb_put_message(&writer, message);
     assert_int_equal(writer.size, counter.size);
-    assert_string_equal(writer.data, wanted);
+    assert_string_equal((const char *) writer.data, wanted);
     free(writer.data);
 }
 
