@@ -1,0 +1,65 @@
+"""packaging/dependencies.cmake, with the pkg-config files of other systems."""
+
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+TOP = Path(__file__).resolve().parents[2]
+MODULE = TOP / "packaging/dependencies.cmake"
+PROJECT = f"""cmake_minimum_required(VERSION 3.25)
+project(probe LANGUAGES C)
+include("{MODULE}")
+add_library(probe STATIC "{TOP}/packaging/archive/launcher.c")
+target_link_libraries(probe PkgConfig::MSGPACK)
+"""
+
+
+class Dependencies(unittest.TestCase):
+    def setUp(self) -> None:
+        self.top = Path(tempfile.mkdtemp(prefix="drax-test-"))
+        self.addCleanup(shutil.rmtree, self.top)
+        (self.top / "CMakeLists.txt").write_text(PROJECT)
+
+    def package(self, name: str, version: str, flags: str = "") -> None:
+        fields = f"Name: {name}\nDescription: -\nVersion: {version}\nCflags: {flags}\n"
+        (self.top / f"{name}.pc").write_text(f"prefix={self.top}\n{fields}")
+
+    def configure(self) -> "subprocess.CompletedProcess[str]":
+        search = f"{self.top}:{os.environ.get('PKG_CONFIG_PATH', '')}"
+        return subprocess.run(
+            ["cmake", "-S", self.top, "-B", self.top / "build"],
+            env={**os.environ, "PKG_CONFIG_PATH": search},
+            capture_output=True,
+            text=True,
+            timeout=300,
+            check=False,
+        )
+
+    def test_a_relative_include_directory(self) -> None:
+        (self.top / "include").mkdir()
+        self.package("msgpack-c", "6.0.1", "-Iinclude")
+        done = self.configure()
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_old_versions_are_named_together_until_they_are_upgraded(self) -> None:
+        self.package("libxxhash", "0.7.3")
+        self.package("jansson", "2.9")
+        done = self.configure()
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("libxxhash 0.8 or later (found 0.7.3)", done.stderr)
+        self.assertIn("jansson 2.14 or later (found 2.9)", done.stderr)
+        for name in ("libxxhash", "jansson"):
+            (self.top / f"{name}.pc").unlink()
+        done = self.configure()
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_the_manual_has_the_same_minimums(self) -> None:
+        page = (TOP / "docs/INSTALL.md").read_text()
+        wanted = re.findall(r"^drax_(?:package|library)\(\w+ (\S+) (\S+)", MODULE.read_text(), re.M)
+        self.assertGreater(len(wanted), 10)
+        for minimum, package in wanted:
+            self.assertIn(f"| {minimum} | `{package}` |", page)
