@@ -16,7 +16,7 @@ import pack
 UID = 900
 MEDIA = "application/vnd.oci.image"
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}  # the others have the kernel's names
-CONFIG = {
+CONFIG: dict[str, object] = {
     "User": f"{UID}:{UID}",
     "Entrypoint": ["/opt/drax/bin/draxd"],
     "WorkingDir": "/var/lib/drax",
@@ -89,7 +89,7 @@ def config_make(layer: bytes, version: str, mtime: int) -> bytes:
             "created": created,
             "architecture": ARCHITECTURES.get(platform.machine(), platform.machine()),
             "os": "linux",
-            "config": {**CONFIG, "Labels": {"org.opencontainers.image.version": version}},
+            "config": CONFIG | {"Labels": {"org.opencontainers.image.version": version}},
             "rootfs": {"type": "layers", "diff_ids": [digest(layer)]},
             "history": [{"created": created, "created_by": "./run dist"}],
         }
@@ -112,7 +112,7 @@ def make(top: Path, work: Path, version: str, mtime: int) -> bytes:
         "org.opencontainers.image.ref.name": version,
         "io.containerd.image.name": f"docker.io/library/drax:{version}",
     }
-    entry = {**descriptor("manifest.v1+json", manifest), "annotations": names}
+    entry = descriptor("manifest.v1+json", manifest) | {"annotations": names}
     docker = {
         "Config": blob_name(config),
         "RepoTags": [f"drax:{version}"],

@@ -1,8 +1,4 @@
-# Three nodes in Kubernetes, using the image built from the Containerfile:
-#
-#   drax-cli key new drax.key && kubectl create secret generic drax --from-file drax.key
-#   kubectl apply -f statefulset.yml
-#   kubectl exec drax-0 -- drax-cli doctor
+# Three Drax nodes in Kubernetes. They need the Secret "drax". See docs/CONTAINERS.md.
 apiVersion: v1
 kind: Service
 metadata: {name: drax}
@@ -34,47 +30,52 @@ spec:
     metadata: {labels: {app: drax}}
     spec:
       enableServiceLinks: false
-      securityContext: {runAsNonRoot: true, fsGroup: 900, fsGroupChangePolicy: OnRootMismatch}
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        fsGroup: 900
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
           labelSelector: {matchLabels: {app: drax}}
-      initContainers:
-        - name: key # copies the secret, because only the node's user may be able to read it
-          image: drax
-          imagePullPolicy: IfNotPresent
-          command: [install, -m, "0600", /secret/drax.key, /key/drax.key]
-          volumeMounts:
-            - {name: secret, mountPath: /secret}
-            - {name: key, mountPath: /key}
       containers:
         - name: drax
-          image: drax
+          image: drax:0.3.0
           imagePullPolicy: IfNotPresent
-          args: # host names, because a pod gets a new IP address each time it starts
-            - --key=/key/drax.key
-            - --addr=0.0.0.0:2380
-            - --advertise=$(POD).drax:2380
-            - --peer=drax-0.drax:2380,drax-1.drax:2380,drax-2.drax:2380
-            - --http=0.0.0.0:2382
+          # Host names, because a pod gets a new IP address each time it starts. They include the
+          # namespace, because credentials files pass them on to clients in other namespaces.
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: DOMAIN, value: "drax.$(NAMESPACE).svc"}
+            - {name: DRAX_ADVERTISE, value: "$(POD).$(DOMAIN):2380"}
+            - name: DRAX_PEER
+              value: drax-0.$(DOMAIN):2380,drax-1.$(DOMAIN):2380,drax-2.$(DOMAIN):2380
+            - {name: DRAX_KEY, value: /etc/drax/drax.key}
+            - {name: DRAX_HTTP, value: "0.0.0.0:2382"}
+          ports:
+            - {name: clients, containerPort: 2380}
+            - {name: raft, containerPort: 2381}
+            - {name: http, containerPort: 2382}
           resources:
             requests: {cpu: 250m, memory: 512Mi}
             limits: {memory: 512Mi} # the node sizes its caches and queues to fit
-          livenessProbe: {httpGet: {path: /livez, port: 2382}, failureThreshold: 6}
-          readinessProbe: {httpGet: {path: /readyz, port: 2382}, periodSeconds: 2}
+          livenessProbe: {httpGet: {path: /livez, port: http}, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 2}
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/drax}
-            - {name: key, mountPath: /key, readOnly: true}
+            - {name: secret, mountPath: /etc/drax, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
       volumes:
-        - {name: secret, secret: {secretName: drax}}
-        - {name: key, emptyDir: {medium: Memory}}
+        - {name: secret, secret: {secretName: drax, defaultMode: 0440}}
+        - {name: tmp, emptyDir: {}} # for `drax-cli snapshot save -`
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
