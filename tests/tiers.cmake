@@ -17,7 +17,7 @@ set(check
   docs_test_coming
   "etcd_check_.*"
   "fuzz_.*"
-  "monitor_test_(doctor|members|page|prometheus)"
+  "monitor_test_(backup|doctor|members|page|prometheus)"
   "programs_.*"
   reconfigure
   sim_seeds

@@ -1,5 +1,6 @@
 /* main.c: starts and stops drax-web. The supervisor runs it with the node's flags. */
 #include <signal.h>
+#include <stdlib.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -18,9 +19,12 @@ static int node_connect(web_t *self) {
     const settings_t *settings = &self->settings;
     char local[LIMIT_ADDR_BYTES];
     address_local(local, settings->addr);
+    (void) unsetenv("DRAX_CREDENTIALS"); /* it is for clients; no thread exists yet */
     int error = drax_new(&self->drax, settings->key[0] ? settings->home : local);
-    if (error == 0)
+    if (error == 0) {
+        drax_discovery_set(self->drax, false); /* it reports on its own node only */
         error = drax_timeout_set(self->drax, CALL_TIMEOUT_MS);
+    }
     self->survey = error ? NULL : survey_new(self->drax);
     return error || self->survey ? error : DRAX_ERR_NO_MEMORY;
 }

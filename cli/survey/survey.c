@@ -48,8 +48,10 @@ static void *line_ask(void *hint) {
     char detail[256] = "";
     json_t *status = NULL, *asked = wall_ms();
     int error = self->drax ? 0 : drax_new(&self->drax, self->endpoints);
-    if (error == 0)
+    if (error == 0) {
+        drax_discovery_set(self->drax, false);
         error = drax_timeout_set(self->drax, self->timeout_ms);
+    }
     if (error == 0)
         error = survey_status(self->drax, &status);
     if (error != 0 && self->drax)
