@@ -87,6 +87,8 @@ static int client_open(cli_t *cli) {
         char detail[1024];
         bool file = !endpoints || strspn(endpoints, "/.~") > 0;
         (void) drax_endpoints_check(endpoints, detail, sizeof detail);
+        if (strncmp(detail, "DRAX_CREDENTIALS", strlen("DRAX_CREDENTIALS")) == 0)
+            return cli_fail(EXIT_CONFIG, "%s", detail);
         return cli_fail(configured || file ? EXIT_CONFIG : EXIT_USAGE, "%s%s",
                         configured  ? "DRAX_ENDPOINTS "
                         : endpoints ? "--endpoints "

@@ -77,8 +77,10 @@ static int lane_open(lane_t *lane, void *context, const cli_t *cli, size_t at) {
         endpoints ? drax_new_in(&lane->drax, context, endpoints, NULL, NULL) : DRAX_ERR_NO_MEMORY;
     free(addresses);
     free(endpoints);
-    if (error == 0)
+    if (error == 0) {
+        drax_discovery_set(lane->drax, false); /* a lane measures the nodes that it was given */
         error = drax_timeout_set(lane->drax, cli->timeout_ms);
+    }
     if (error == 0)
         error = drax_ping(lane->drax, NULL, NULL);
     if (error == 0 && drax_fd(lane->drax) < 0)

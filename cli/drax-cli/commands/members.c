@@ -128,7 +128,12 @@ static int health_run(cli_t *cli) {
         return cli_fail(EXIT_NOT, "%s", text);
     if (cli->given[0])
         return members_print(cli, head, health_row);
-    int error = drax_member_list(cli->drax, NULL, NULL);
+    drax_options_t *options = cli_options();
+    if (!options)
+        return EXIT_SYSTEM;
+    drax_options_discovery_set(options, false); /* another member must not answer in its place */
+    int error = drax_member_list(cli->drax, options, NULL);
+    drax_options_destroy(&options);
     if (error != 0)
         return cli_call_fail(cli, error);
     puts(cli->output == OUTPUT_JSON ? "{\"health\": \"healthy\"}" : "healthy");
