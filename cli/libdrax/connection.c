@@ -188,7 +188,7 @@ connection_event_t connection_event(connection_t *self, uint64_t now_ms) {
             continue;
         }
         if (event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
-            if (self->origin != ORIGIN_LEARNED)
+            if (!self->checked)
                 connection_admit(self);
             handshake_admitted(&self->handshake, self->ticket);
             return CONNECTION_UP;
@@ -204,6 +204,7 @@ connection_event_t connection_event(connection_t *self, uint64_t now_ms) {
 void connection_admit(connection_t *self) {
     self->state = CONNECTION_READY;
     self->failures = 0;
+    self->failed = self->failed && !self->checked;
 }
 
 int connection_send(connection_t *self, slice_t bytes) {

@@ -66,6 +66,8 @@ typedef struct connection {
     unsigned serial;    /* names the monitor */
     bool heard;         /* this endpoint has answered, at any time */
     bool failed;        /* it was lost or refused a call, and has not served one since */
+    uint64_t refused_ms; /* when it began to refuse calls */
+    bool checked;        /* its node must report the cluster id before it becomes READY */
     size_t streams;     /* watches that it feeds */
     uint64_t served_ms; /* when it last gave an answer that needs a majority; see scout.h */
     uint64_t probe_ms;  /* not to be probed before this */
@@ -93,7 +95,7 @@ void connection_disown(connection_t *self);
 
 typedef enum { CONNECTION_QUIET, CONNECTION_UP, CONNECTION_DOWN } connection_event_t;
 
-/* Reads what the monitor saw. UP: it is READY now, or if it is ORIGIN_LEARNED, it can send and
+/* Reads what the monitor saw. UP: it is READY now, or if it is `checked`, it can send and
  * stays OPENING until connection_admit. DOWN: call connection_fail. */
 connection_event_t connection_event(connection_t *self, uint64_t now_ms);
 void connection_admit(connection_t *self);

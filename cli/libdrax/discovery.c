@@ -148,18 +148,27 @@ static void members_take(drax_t *self, const drax_field_t *status) {
     connections_update(self, ORIGIN_LEARNED, &members);
 }
 
+bool discovery_checks(const drax_t *self, const connection_t *connection, uint64_t now_ms) {
+    if (connection->origin != ORIGIN_GIVEN)
+        return true;
+    for (size_t i = 0; i < self->connection_count; i++) {
+        const connection_t *other = &self->connections[i];
+        if (other->origin == ORIGIN_LEARNED && other->state == CONNECTION_READY &&
+            (!other->failed || now_ms < other->refused_ms + CLIENT_DISCOVERY_PATIENCE_MS))
+            return true;
+    }
+    return false;
+}
+
 const char *discovery_answered(drax_t *self, connection_t *connection, const answer_t *answer,
                                uint64_t now_ms) {
     const drax_field_t *status = drax_result_map(answer->result);
     uint64_t cluster = drax_field_uint(drax_field_find(status, "cluster"));
-    bool given = connection->origin == ORIGIN_GIVEN,
-         unchecked = connection->state != CONNECTION_READY;
+    bool unchecked = connection->state != CONNECTION_READY;
     if (!learns(self) || connection->origin == ORIGIN_NONE || (answer->error != 0 && !unchecked))
         return NULL;
-    /* A given endpoint may now be in a new cluster, for example after a restore. The client follows
-     * it, unless the old cluster still serves. */
     bool foreign = cluster == 0 || cluster != self->discovery.cluster;
-    if (foreign && (!given || unchecked || discovery_in_use(self)))
+    if (foreign && discovery_checks(self, connection, now_ms))
         return "the node is not in this client's cluster";
     if (cluster == 0)
         return NULL;
@@ -168,7 +177,7 @@ const char *discovery_answered(drax_t *self, connection_t *connection, const ans
     self->discovery.cluster = cluster;
     if (unchecked)
         connection_admit(connection);
-    if (given && discovery_in_use(self))
+    if (connection->origin == ORIGIN_GIVEN && discovery_in_use(self))
         scout_probe(connection, now_ms);
     members_take(self, status);
     return NULL;

@@ -10,6 +10,8 @@
  *     carries nothing but `status`, and no call waits for it, because it may be unreachable.
  *  3. Learned connections are opened only while the given endpoints fail. The client keeps trying
  *     the given ones, and returns to the first that serves.
+ *  4. While a learned endpoint serves, a given one must report the same id too, because its address
+ *     may have been reused. Otherwise the client adopts its id, for example after a restore.
  *
  * Owns: the address and origin of each connection. Must not know: how the router opens and abandons
  * connections. All functions except discovery_open require the client's lock.
@@ -32,6 +34,8 @@ uint64_t discovery_next_ms(const drax_t *self);
 /* Asks for the members if that is due, and reads the credentials again while calls fail. */
 void discovery_turn(drax_t *self, uint64_t now_ms);
 
+/* Whether a connection that is opened now must report the cluster id before it is used. */
+bool discovery_checks(const drax_t *self, const connection_t *connection, uint64_t now_ms);
 /* Asks for the members on a connection whose handshake has succeeded. */
 void discovery_ask(drax_t *self, connection_t *connection, uint64_t now_ms);
 /* Takes the response. Returns NULL, or why the connection must be given up. */

@@ -55,6 +55,8 @@
 /* See discovery.h. How often a client asks for the members while it makes calls, and otherwise. */
 #define CLIENT_DISCOVERY_BUSY_MS 1000u
 #define CLIENT_DISCOVERY_IDLE_MS 4000u
+/* A cluster whose learned nodes have refused calls for this long no longer counts as serving. */
+#define CLIENT_DISCOVERY_PATIENCE_MS 10000u
 
 /* Even a long lease is renewed this often, so that its keeper notices a revocation. */
 #define CLIENT_RENEW_MAX_MS 60000u

@@ -215,8 +215,10 @@ static void probe_answered(drax_t *self, connection_t *connection, int error, ui
 }
 
 static void connection_refused(drax_t *self, connection_t *connection, uint64_t now_ms) {
-    if (!connection->failed) /* a node that was removed still knows the new members */
-        discovery_ask(self, connection, now_ms);
+    if (!connection->failed) {
+        connection->refused_ms = now_ms;
+        discovery_ask(self, connection, now_ms); /* a removed node still knows the new members */
+    }
     connection->failed = true;
     current_leave(self, connection);
 }
@@ -323,6 +325,14 @@ static const char *opening_text(const connection_t *connection) {
            "another program, or the node is hung";
 }
 
+static const connection_t *given_first(const drax_t *self) {
+    const connection_t *connection = self->connections;
+    while (connection->origin != ORIGIN_GIVEN &&
+           connection + 1 < self->connections + self->connection_count)
+        connection++;
+    return connection;
+}
+
 void router_call_expire(drax_t *self, call_t *call, uint64_t now_ms) {
     const connection_t *current = &self->connections[self->current];
     char silence[CLIENT_DETAIL_BYTES] = "";
@@ -331,6 +341,8 @@ void router_call_expire(drax_t *self, call_t *call, uint64_t now_ms) {
                  silence_text(call, now_ms));
     else if (current->state == CONNECTION_OPENING && !self->trouble[0] && !call->detail[0])
         snprintf(silence, sizeof silence, "%.100s: %s", current->address, opening_text(current));
+    else if (call->given_only && call->first_sent_ms == 0 && discovery_in_use(self))
+        snprintf(silence, sizeof silence, "%.100s: cannot connect", given_first(self)->address);
     call_expire(call, silence[0] ? silence : self->trouble);
     client_call_settle(self, call);
 }
@@ -402,6 +414,7 @@ static bool connection_begin(drax_t *self, connection_t *connection, uint64_t no
         connection_lost(self, connection, "out of file descriptors", now_ms);
         return true;
     }
+    connection->checked = discovery_checks(self, connection, now_ms);
     int rc = connection_open(connection, self->context, self->wakeup.network_fd, now_ms);
     if (rc == DRAX_ENOTFOUND)
         calls_end(self);
