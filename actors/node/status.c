@@ -97,7 +97,10 @@ int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t timeout_ms) 
 
 /* ---- explaining ---- */
 
-static void status_explain(const drax_field_t *status, char *out, size_t size) {
+static void status_explain(const drax_node_t *self, const drax_field_t *status, char *out,
+                           size_t size) {
+    char peers[LIMIT_PEERS_BYTES];
+    settings_peers(&self->settings, peers);
     membership_t membership;
     membership_read(&membership, status);
     int problem_size;
@@ -106,7 +109,8 @@ static void status_explain(const drax_field_t *status, char *out, size_t size) {
     if (problem_size)
         snprintf(out, size, "%.*s", problem_size, problem);
     else if (!membership.member)
-        snprintf(out, size, "the node is not a member of a cluster yet");
+        snprintf(out, size, "the node is not a member of a cluster yet (peers: %s)",
+                 peers[0] ? peers : "none");
     else if (!number_of(status, "leader"))
         snprintf(out, size,
                  "the node knows no leader: an election needs %zu of %zu voters (other voters: %s)",
@@ -137,7 +141,7 @@ void drax_node_explain(drax_node_t *self, char *out, size_t size) {
         error = drax_status(store, NULL, &status);
     }
     if (status)
-        status_explain(drax_result_map(status), out, size);
+        status_explain(self, drax_result_map(status), out, size);
     if (error)
         snprintf(out, size, "cannot read the node's status: %s", drax_error_text(error));
     drax_result_destroy(&status);
