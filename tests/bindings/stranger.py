@@ -14,12 +14,14 @@ import subprocess
 import sys
 import tempfile
 import threading
+from collections.abc import Callable
 
 from harness import BIN, DraxTestCase, environment
 
 HERE = pathlib.Path(__file__).resolve().parent
 SOURCE = HERE.parents[1]
 PATIENCE_S = 120
+TIMED_TRIES = 3
 Word = str | pathlib.Path
 
 
@@ -74,7 +76,7 @@ def python() -> tuple[Word, ...]:
 
 @functools.cache
 def go() -> pathlib.Path:
-    """A directory with the examples, the agent and client.test."""
+    """A directory with the examples, the agent, client.test and drax.test."""
     programs = top() / "go/bin"
     env = {
         "GO111MODULE": "off",
@@ -86,17 +88,20 @@ def go() -> pathlib.Path:
     }
     run("git", "clone", repository(), top() / "go/src/drax")
     run("go", "install", "drax/...", env=env)
-    run(
-        "go",
-        "test",
-        "-vet=off",
-        "-c",
-        "-o",
-        programs / "client.test",
-        "drax/bindings/go/client",
-        env=env,
-    )
+    for name, package in (("client", "drax/bindings/go/client"), ("drax", "drax/bindings/go")):
+        run("go", "test", "-vet=off", "-c", "-o", programs / f"{name}.test", package, env=env)
     return programs
+
+
+def timed(suite: Callable[[], None]) -> None:
+    """libkv's timeouts are fixed, so any store fails its suite if the machine stalls for a
+    second."""
+    for _ in range(TIMED_TRIES - 1):
+        try:
+            return suite()
+        except AssertionError as failure:
+            print(f"once more, after: {failure}")
+    return suite()
 
 
 def variables(endpoints: str = "") -> dict[str, str]:

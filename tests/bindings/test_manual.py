@@ -15,6 +15,12 @@ def squeezed(source: str) -> str:
     return re.sub(r"/\*.*?\*/|\s", "", source, flags=re.S)
 
 
+def go_excerpt(block: str) -> bool:
+    """Whether the block is a part of one of the Go examples that are too long for the page."""
+    mains = [(GO / f"examples/{name}/main.go").read_text() for name in ("service", "embed")]
+    return any(squeezed(block) in squeezed(text) for text in mains)
+
+
 class Manual(DraxTestCase):
     def test_pages_show_the_examples(self) -> None:
         paths = [PYTHON / f"examples/{name}.py" for name in (*SHORT, "tasks", "cache")]
@@ -26,7 +32,8 @@ class Manual(DraxTestCase):
         ]
         for folder, examples in ((PYTHON, scripts), (GO, bodies)):
             page = (folder / "README.md").read_text()
-            self.assertEqual(re.findall(rf"```{folder.name}\n(.*?)```", page, re.S), examples)
+            blocks = re.findall(rf"```{folder.name}\n(.*?)```", page, re.S)
+            self.assertEqual([block for block in blocks if not go_excerpt(block)], examples)
             self.assertLessEqual(max(text.count("\n") for text in examples[: len(SHORT)]), 10)
 
     def test_python_follows_the_headers(self) -> None:

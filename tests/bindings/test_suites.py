@@ -4,9 +4,7 @@ import concurrent.futures
 import threading
 
 from harness import DraxTestCase, wait_until
-from stranger import PATIENCE_S, SOURCE, go, python, run, variables
-
-TIMED_TRIES = 3
+from stranger import PATIENCE_S, SOURCE, go, python, run, timed, variables
 
 
 def go_test(name: str, endpoints: str = "") -> None:
@@ -15,14 +13,7 @@ def go_test(name: str, endpoints: str = "") -> None:
 
 
 def libkv_timed(endpoints: str = "") -> None:
-    """libkv's timeouts are fixed, so any store fails its suite if the machine stalls for a
-    second."""
-    for _ in range(TIMED_TRIES - 1):
-        try:
-            return go_test("TestLibkvTimed", endpoints)
-        except AssertionError as failure:
-            print(f"once more, after: {failure}")
-    return go_test("TestLibkvTimed", endpoints)
+    timed(lambda: go_test("TestLibkvTimed", endpoints))
 
 
 class Suites(DraxTestCase):

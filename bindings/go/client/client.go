@@ -6,15 +6,20 @@
 //
 // Calls, watches and locks survive the loss of a node or a connection. Retries are safe, because
 // each write is applied only once. Keys are not normalized: "/a", "a" and "a/" are different keys.
+//
+// A call that takes a context retries until the context's deadline, or for the client's timeout if
+// the context has none. If the context ends a call, the error matches the context's error too.
 package client
 
 import (
 	"net"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 
 	"drax/bindings/go/internal/libdrax"
+	"drax/bindings/go/internal/tunnel"
 
 	"github.com/docker/libkv"
 	"github.com/docker/libkv/store"
@@ -33,6 +38,8 @@ type Error = libdrax.Error
 // For errors.Is.
 var (
 	ErrClosed           = libdrax.ErrClosed
+	ErrCompacted        = libdrax.ErrCompacted // the revision is no longer in the history
+	ErrLeaseNotFound    = libdrax.ErrLeaseNotFound
 	ErrLockLost         = libdrax.ErrLockLost
 	ErrPermissionDenied = libdrax.ErrPermissionDenied
 	ErrTimeout          = libdrax.ErrTimeout // a write may still be applied
@@ -43,10 +50,9 @@ type DialerFn = func(addr string, timeout time.Duration) (net.Conn, error)
 
 // Client may be used by any number of goroutines.
 type Client struct {
-	conn    *libdrax.Conn
-	tunnels *tunnels // nil without a dialer
-	err     error    // why there is no conn
-	fence   *libdrax.Fence
+	conn  *libdrax.Conn
+	err   error // why there is no conn
+	fence *libdrax.Fence
 }
 
 var _ store.Store = (*Client)(nil)
@@ -63,20 +69,28 @@ func New(addr string, retryTimeout time.Duration, dialer DialerFn) *Client {
 	if retryTimeout <= 0 {
 		retryTimeout = DefaultTimeout
 	}
-	c := &Client{}
 	if dialer != nil {
-		if c.tunnels, c.err = tunnelsOpen(addr, retryTimeout, dialer); c.err != nil {
-			return c
-		}
-		addr = c.tunnels.endpoints()
+		addr = encodeEndpoints(addr)
 	}
-	if c.conn, c.err = libdrax.Open(addr, retryTimeout); c.err != nil {
-		c.Close()
-	}
-	return c
+	return Of(libdrax.Open(addr, retryTimeout, dialer))
 }
 
-// Of is for package node, whose connections need no address.
+// encodeEndpoints encodes all addresses, but not the credentials file that may precede them.
+func encodeEndpoints(endpoints string) string {
+	first, rest, more := strings.Cut(endpoints, ",")
+	switch info, err := os.Stat(first); {
+	case !isPath.MatchString(first) || (err == nil && info.Mode()&os.ModeSocket != 0):
+		return tunnel.Encode(endpoints)
+	case more:
+		return first + "," + tunnel.Encode(rest)
+	default:
+		return first
+	}
+}
+
+var isPath = regexp.MustCompile(`^(\.{0,2}|~)/`)
+
+// Of is for the other packages of this module, whose connections need no address.
 func Of(conn *libdrax.Conn, err error) *Client {
 	return &Client{conn: conn, err: err}
 }
@@ -105,12 +119,30 @@ func (c *Client) Err() error {
 	return c.err
 }
 
-// Close ends the client's calls and watches. Its locks are reported as lost, and expire.
+// Session returns a client that shares the connections of c. Its Close only releases the locks and
+// ends the watches and lease renewals that were started through it, and it stays usable afterwards.
+// Closing c closes all its sessions.
+func (c *Client) Session() *Client {
+	session := *c
+	if c.conn != nil {
+		session.conn = c.conn.Borrow()
+	}
+	return &session
+}
+
+// SetDiscovery says whether the client may use the addresses of members that it has learned from
+// the cluster, when none of the given addresses serves. The default is true, unless the environment
+// has DRAX_DISCOVERY=off.
+func (c *Client) SetDiscovery(enabled bool) {
+	if c.conn != nil {
+		c.conn.SetDiscovery(enabled)
+	}
+}
+
+// Close releases the client's locks, and ends its calls and watches. It waits up to 2 s for the
+// cluster to confirm the releases. Leases are no longer renewed, and expire.
 func (c *Client) Close() {
 	if c.conn != nil {
 		c.conn.Close()
-	}
-	if c.tunnels != nil {
-		c.tunnels.close()
 	}
 }

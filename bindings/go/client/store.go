@@ -1,88 +1,209 @@
-// Reads and writes.
+// Reads and writes of keys. Each method of libkv has a counterpart that takes a context.
 
 package client
 
 import (
+	"context"
+	"errors"
+
 	"drax/bindings/go/internal/libdrax"
 
 	"github.com/docker/libkv/store"
 )
 
-func (c *Client) call(request libdrax.Request) (libdrax.Result, error) {
+func (c *Client) call(
+	ctx context.Context, request libdrax.Request, options ...Option,
+) (result libdrax.Result, err error) {
 	if c.err != nil {
-		return libdrax.Result{}, c.err
+		return nil, c.err
 	}
-	result, err := c.conn.Call(request)
-	return result, c.tunnels.explain(err)
+	if request.Options, err = combine(options); err != nil {
+		return nil, err
+	}
+	return c.conn.Call(ctx, request)
+}
+
+func read(method string, params ...any) libdrax.Request {
+	return libdrax.Request{Method: method, Params: params}
 }
 
 func (c *Client) write(
-	method string, options *store.WriteOptions, params ...any,
+	ctx context.Context, method string, options []Option, params ...any,
 ) (libdrax.Result, error) {
-	request := libdrax.Request{Method: method, Writes: true, Params: params}
-	if options != nil {
-		if request.TTL = options.TTL; request.TTL < 0 {
-			return libdrax.Result{}, errTTL
-		}
-	}
 	if c.fence != nil {
-		if request.Fence = *c.fence; request.Fence.Token == 0 {
-			return libdrax.Result{}, ErrLockLost
+		if c.fence.Token == 0 {
+			return nil, ErrLockLost
 		}
+		options = append([]Option{func(o *libdrax.Options) { o.Fence = *c.fence }}, options...)
 	}
-	return c.call(request)
+	request := libdrax.Request{Method: method, Kind: libdrax.Write, Params: params}
+	return c.call(ctx, request, options...)
 }
-
-var errTTL = libdrax.Usage("a TTL must not be negative")
 
 // Get returns a key, or store.ErrKeyNotFound.
 func (c *Client) Get(key string) (*store.KVPair, error) {
-	result, err := c.call(libdrax.Request{Method: "get", Params: []any{key}})
+	return c.GetContext(context.Background(), key)
+}
+
+// GetContext is Get with the options Stale and AtRevision.
+func (c *Client) GetContext(
+	ctx context.Context, key string, options ...Option,
+) (*store.KVPair, error) {
+	result, err := c.call(ctx, read("get", key), options...)
 	if err != nil {
 		return nil, err
 	}
-	return &result.Pair, nil
+	return result.Pair(), nil
 }
 
 // Exists reports whether the key exists.
 func (c *Client) Exists(key string) (bool, error) {
-	result, err := c.call(libdrax.Request{Method: "exists", Params: []any{key}})
-	return result.Exists, err
+	return c.ExistsContext(context.Background(), key)
+}
+
+// ExistsContext is Exists with the option Stale.
+func (c *Client) ExistsContext(ctx context.Context, key string, options ...Option) (bool, error) {
+	result, err := c.call(ctx, read("exists", key), options...)
+	return result.Bool("exists"), err
 }
 
 // List returns all keys under a directory in order, or store.ErrKeyNotFound. The keys are read in
 // pages of 1 MiB, and each page is from one revision.
 func (c *Client) List(directory string) ([]*store.KVPair, error) {
-	pairs := []*store.KVPair{}
-	request := libdrax.Request{Method: "list", Params: []any{directory}}
-	for {
-		page, err := c.call(request)
-		if err != nil {
-			return nil, err
+	return c.ListContext(context.Background(), directory)
+}
+
+// ListContext is List with the options Stale, KeysOnly and Limit.
+func (c *Client) ListContext(
+	ctx context.Context, directory string, options ...Option,
+) ([]*store.KVPair, error) {
+	pairs, _, err := readPages(options, func(last string, page Option) (libdrax.Result, error) {
+		after := func(o *libdrax.Options) { o.After = last }
+		result, err := c.call(ctx, read("list", directory), page, after)
+		if last != "" && errors.Is(err, store.ErrKeyNotFound) {
+			return nil, nil // the directory was deleted after the previous page
 		}
-		if pairs = append(pairs, page.Pairs...); !page.More {
-			return pairs, nil
+		return result, err
+	})
+	return pairs, err
+}
+
+// Range returns the keys with start <= key < end in order. An empty end means no upper bound, and
+// PrefixEnd gives the end for a prefix. It takes all options of reads.
+//
+// The keys are read in pages of 1 MiB, and revision is that of the first page. So a watch from
+// revision+1 reports every change that the pairs may lack.
+func (c *Client) Range(
+	ctx context.Context, start, end string, options ...Option,
+) (pairs []*store.KVPair, revision uint64, err error) {
+	all, _ := combine(options)
+	fetch := func(last string, page Option) (libdrax.Result, error) {
+		if last != "" && all.Reverse {
+			end = last
+		} else if last != "" {
+			start = successor(last)
 		}
-		request.After = pairs[len(pairs)-1].Key
+		if last != "" && start == "" && !all.Reverse {
+			return nil, nil // no key can follow
+		}
+		uncounted := func(o *libdrax.Options) { o.NoCount = true }
+		return c.call(ctx, read("range", start, end), page, uncounted)
 	}
+	pairs, revision, err = readPages(options, fetch)
+	if all.Revision != 0 && err == nil {
+		revision = all.Revision
+	}
+	return pairs, revision, err
+}
+
+// readPages calls fetch with the last key so far, or "", and with the options for the next page.
+func readPages(
+	options []Option, fetch func(last string, page Option) (libdrax.Result, error),
+) (pairs []*store.KVPair, revision uint64, err error) {
+	left, err := combine(options)
+	pairs = []*store.KVPair{}
+	for last := ""; err == nil; last = pairs[len(pairs)-1].Key {
+		var result libdrax.Result
+		if result, err = fetch(last, func(o *libdrax.Options) { *o = left }); err != nil {
+			break
+		}
+		if last == "" {
+			revision = result.Uint("revision")
+		}
+		page := result.Pairs()
+		pairs = append(pairs, page...)
+		if !result.Bool("more") || len(page) == 0 || uint64(len(page)) == left.Limit {
+			return pairs, revision, nil
+		}
+		if left.Limit != 0 {
+			left.Limit -= uint64(len(page))
+		}
+	}
+	return nil, 0, err
+}
+
+const keyBytesMax = 4096
+
+// successor returns the smallest key that is greater than key, or "" if there is none.
+func successor(key string) string {
+	if len(key) < keyBytesMax {
+		return key + "\x00"
+	}
+	return PrefixEnd(key)
+}
+
+// PrefixEnd returns the end of the range of all keys that begin with prefix.
+func PrefixEnd(prefix string) string {
+	for end := []byte(prefix); len(end) > 0; end = end[:len(end)-1] {
+		if last := &end[len(end)-1]; *last != 0xff {
+			*last++
+			return string(end)
+		}
+	}
+	return ""
 }
 
 // Put writes a key. IsDir is ignored, because directories need not be created.
 func (c *Client) Put(key string, value []byte, options *store.WriteOptions) error {
-	_, err := c.write("put", options, key, value)
+	_, err := c.PutContext(context.Background(), key, value, fromLibkv(options))
 	return err
+}
+
+// PutContext is Put with the options WithTTL and WithLease. It returns the key's new index, which
+// is the revision of the write.
+func (c *Client) PutContext(
+	ctx context.Context, key string, value []byte, options ...Option,
+) (uint64, error) {
+	result, err := c.write(ctx, "put", options, key, value)
+	return result.Uint("index"), err
 }
 
 // Delete deletes a key, or returns store.ErrKeyNotFound.
 func (c *Client) Delete(key string) error {
-	_, err := c.write("delete", nil, key)
+	return c.DeleteContext(context.Background(), key)
+}
+
+// DeleteContext is Delete with a context.
+func (c *Client) DeleteContext(ctx context.Context, key string) error {
+	_, err := c.write(ctx, "delete", nil, key)
 	return err
 }
 
 // DeleteTree deletes all keys under a directory, or returns store.ErrKeyNotFound.
 func (c *Client) DeleteTree(directory string) error {
-	_, err := c.write("delete_tree", nil, directory)
+	return c.DeleteTreeContext(context.Background(), directory)
+}
+
+// DeleteTreeContext is DeleteTree with a context.
+func (c *Client) DeleteTreeContext(ctx context.Context, directory string) error {
+	_, err := c.write(ctx, "delete_tree", nil, directory)
 	return err
+}
+
+// DeleteRange deletes the keys that Range would return, at one revision, and returns their number.
+func (c *Client) DeleteRange(ctx context.Context, start, end string) (uint64, error) {
+	result, err := c.write(ctx, "delete_range", nil, start, end)
+	return result.Uint("deleted"), err
 }
 
 func indexOf(previous *store.KVPair) any {
@@ -97,15 +218,31 @@ func indexOf(previous *store.KVPair) any {
 func (c *Client) AtomicPut(
 	key string, value []byte, previous *store.KVPair, options *store.WriteOptions,
 ) (bool, *store.KVPair, error) {
-	result, err := c.write("atomic_put", options, key, value, indexOf(previous))
+	pair, err := c.AtomicPutContext(context.Background(), key, value, previous, fromLibkv(options))
+	return err == nil, pair, err
+}
+
+// AtomicPutContext is AtomicPut with the options WithTTL and WithLease.
+func (c *Client) AtomicPutContext(
+	ctx context.Context, key string, value []byte, previous *store.KVPair, options ...Option,
+) (*store.KVPair, error) {
+	result, err := c.write(ctx, "atomic_put", options, key, value, indexOf(previous))
 	if err != nil {
-		return false, nil, err
+		return nil, err
 	}
-	return true, &result.Pair, nil
+	return result.Pair(), nil
 }
 
 // AtomicDelete deletes the key if it is unchanged since previous.
 func (c *Client) AtomicDelete(key string, previous *store.KVPair) (bool, error) {
-	_, err := c.write("atomic_delete", nil, key, indexOf(previous))
+	err := c.AtomicDeleteContext(context.Background(), key, previous)
 	return err == nil, err
+}
+
+// AtomicDeleteContext is AtomicDelete with a context.
+func (c *Client) AtomicDeleteContext(
+	ctx context.Context, key string, previous *store.KVPair,
+) error {
+	_, err := c.write(ctx, "atomic_delete", nil, key, indexOf(previous))
+	return err
 }

@@ -3,6 +3,7 @@
 package client
 
 import (
+	"context"
 	"sort"
 
 	"drax/bindings/go/internal/libdrax"
@@ -16,7 +17,7 @@ import (
 //
 // The channel is closed when stopCh fires, the client is closed, or the right to read is revoked.
 func (c *Client) Watch(key string, stopCh <-chan struct{}) (<-chan *store.KVPair, error) {
-	return follow(c, key, false, stopCh, (&keyView{key: key}).apply)
+	return follow(c, Key(key), stopCh, (&keyView{key: key}).apply)
 }
 
 // WatchTree sends all keys under the directory in order, immediately and then after changes. Each
@@ -25,18 +26,19 @@ func (c *Client) Watch(key string, stopCh <-chan struct{}) (<-chan *store.KVPair
 func (c *Client) WatchTree(
 	directory string, stopCh <-chan struct{},
 ) (<-chan []*store.KVPair, error) {
-	return follow(c, directory, true, stopCh, treeView{}.apply)
+	return follow(c, Directory(directory), stopCh, treeView{}.apply)
 }
 
 func follow[T any](
-	c *Client, key string, tree bool, stop <-chan struct{}, apply func([]libdrax.Event) []T,
+	c *Client, target Target, stop <-chan struct{}, apply func([]libdrax.Event) []T,
 ) (<-chan T, error) {
 	if c.err != nil {
 		return nil, c.err
 	}
-	watch, err := c.conn.Watch(key, tree)
+	target.request.Restart = true
+	watch, err := c.conn.Watch(context.Background(), target.request)
 	if err != nil {
-		return nil, c.tunnels.explain(err)
+		return nil, err
 	}
 	states := make(chan T)
 	go func() {

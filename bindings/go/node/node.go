@@ -1,53 +1,114 @@
 // Package node runs a node of a Drax cluster inside a Go program, by libdrax_node.
+//
+// Package drax builds the API of the original Drax on this package.
 package node
 
 /*
 #cgo pkg-config: drax_node
 #include <drax_node.h>
 #include <stdlib.h>
+extern void draxGoEnded(void *, int, char *);
+extern void draxGoLog(void *, drax_log_level_t, char *, char *);
+extern bool draxGoNodeRoute(void *, drax_node_port_t, char *, char *, size_t);
 */
 import "C"
 
 import (
 	"context"
+	"fmt"
+	"net"
 	"sync"
 	"time"
 	"unsafe"
 
 	"drax/bindings/go/client"
 	"drax/bindings/go/internal/libdrax"
+	"drax/bindings/go/internal/tunnel"
 )
 
 // The longest wait in C, so that a cancelled context and Stop are noticed.
 const lookMilliseconds = 100
 
-// Node may be used by any number of goroutines.
-type Node struct {
-	mutex sync.RWMutex
-	node  *C.drax_node_t // nil: stopped
+// Config describes a node.
+type Config struct {
+	// Settings are the flags of draxd, without their dashes. "home" is required, and drax_node.h
+	// lists "addr", "peer", "key" and the others. Without "addr", "peer" and a Listener, the node
+	// binds no port, and is a single-node cluster that only KVStore can reach.
+	Settings map[string]string
+
+	// Log gets the node's log, if it is not nil. See LogFunc.
+	Log LogFunc
+
+	// If Listener is not nil, the node binds no port. All its connections come from Listener or
+	// are opened by Dialer, which must then be set too. "addr" is the address that other nodes
+	// pass to their dialers, and defaults to that of Listener. All members of the cluster must be
+	// configured in this way. The node closes Listener when it stops or fails to start.
+	Listener net.Listener
+	Dialer   client.DialerFn
 }
 
-// Start starts a node with the flags of draxd, without their dashes. "home" is required, and
-// drax_node.h lists "addr", "peer", "key" and the others. Without "addr" and "peer" the node binds
-// no port, and is a single-node cluster that only KVStore can reach.
+// Node may be used by any number of goroutines.
+type Node struct {
+	mutex   sync.RWMutex
+	node    *C.drax_node_t // nil: stopped
+	handle  unsafe.Pointer // of this Node, for the callbacks
+	log     *logger
+	tunnels *tunnel.Set // nil without a listener
+	server  *server     // likewise
+	done    chan struct{}
+	ending  sync.Once
+	err     error // why done was closed
+	stop    sync.Once
+}
+
+// Start is Open with only settings.
 func Start(settings map[string]string) (*Node, error) {
+	return Open(Config{Settings: settings})
+}
+
+// Open starts a node. It does not wait until the node has joined its cluster; WaitVoters does.
+func Open(config Config) (*Node, error) {
+	n := &Node{log: newLogger(config.Log), done: make(chan struct{})}
+	n.handle = libdrax.NewHandle(n)
+	settings, err := n.prepareTransport(config)
+	if err == nil {
+		err = n.start(settings)
+	}
+	if err != nil {
+		n.Stop()
+		return nil, err
+	}
+	if n.server != nil {
+		go n.server.serve()
+	}
+	return n, nil
+}
+
+func (n *Node) start(settings map[string]string) error {
 	options := C.drax_node_options_new()
 	if options == nil {
-		return nil, libdrax.Failure(C.DRAX_ERR_NO_MEMORY, "")
+		return libdrax.Failure(C.DRAX_ERR_NO_MEMORY, "")
 	}
 	defer C.drax_node_options_destroy(&options)
 	for name, value := range settings {
 		if err := set(options, name, value); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	C.drax_node_options_unbound_set(options, settings["addr"] == "" && settings["peer"] == "")
+	C.drax_node_options_ended_set(options, (*C.drax_node_ended_fn)(C.draxGoEnded), n.handle)
+	if n.log != nil {
+		C.drax_node_options_log_set(options, (*C.drax_node_log_fn)(C.draxGoLog), n.handle)
+	}
+	if n.tunnels != nil {
+		route := (*C.drax_node_route_fn)(C.draxGoNodeRoute)
+		C.drax_node_options_transport_set(options, route, n.handle)
+	}
 	var node *C.drax_node_t
 	var detail [C.DRAX_NODE_DETAIL_BYTES]C.char
-	if code := C.drax_node_start(&node, options, &detail[0], C.size_t(len(detail))); code != 0 {
-		return nil, libdrax.Failure(int(code), C.GoString(&detail[0]))
-	}
-	return &Node{node: node}, nil
+	code := C.drax_node_start(&node, options, &detail[0], C.size_t(len(detail)))
+	n.node = node
+	return libdrax.Failure(int(code), n.tunnels.Explain(C.GoString(&detail[0])))
 }
 
 func set(options *C.drax_node_options_t, name, value string) error {
@@ -66,31 +127,70 @@ func (n *Node) use(function func() C.int) C.int {
 	return function()
 }
 
-// WaitVoters waits until the node serves as one of at least count voters.
+// WaitVoters waits until the node serves as one of at least count voters. If ctx ends first, the
+// error wraps that of ctx, and says what the node is waiting for.
 func (n *Node) WaitVoters(ctx context.Context, count uint) error {
-	look := func() C.int { return C.drax_node_voters_wait(n.node, C.size_t(count), lookMilliseconds) }
+	look := func() C.int {
+		return C.drax_node_voters_wait(n.node, C.size_t(count), lookMilliseconds)
+	}
 	for ctx.Err() == nil {
-		if code := n.use(look); code != C.DRAX_ERR_TIMEOUT {
-			return libdrax.Failure(int(code), "")
+		switch code := n.use(look); code {
+		case 0:
+			return nil
+		case C.DRAX_ERR_TIMEOUT:
+		default:
+			return libdrax.Failure(int(code), n.Explain())
 		}
 	}
-	return ctx.Err()
+	return fmt.Errorf("%w: %s", ctx.Err(), n.Explain())
 }
 
-// Err returns nil while the node runs, and then the reason why it ended, such as a failed disk.
-func (n *Node) Err() error {
-	var detail [C.DRAX_NODE_DETAIL_BYTES]C.char
-	code := n.use(func() C.int {
-		return C.drax_node_end_wait(n.node, 0, &detail[0], C.size_t(len(detail)))
+// Explain returns a sentence about the node's state, such as the reason why it cannot join its
+// cluster or elect a leader. The text is for people, and may change between releases.
+func (n *Node) Explain() string {
+	var text [C.DRAX_NODE_DETAIL_BYTES]C.char
+	if n.use(func() C.int {
+		C.drax_node_explain(n.node, &text[0], C.size_t(len(text)))
+		return 0
+	}) != 0 {
+		return stopped
+	}
+	return n.tunnels.Explain(C.GoString(&text[0]))
+}
+
+const stopped = "the node has been stopped"
+
+//export draxGoEnded
+func draxGoEnded(handle unsafe.Pointer, code C.int, detail *C.char) {
+	libdrax.HandleValue(handle).(*Node).end(libdrax.Failure(int(code), C.GoString(detail)))
+}
+
+// end records the first reason.
+func (n *Node) end(reason error) {
+	n.ending.Do(func() {
+		n.err = reason
+		close(n.done)
 	})
-	if code == C.DRAX_ERR_TIMEOUT {
+}
+
+// Done is closed when the node has failed or has been stopped. A failed node must still be stopped.
+func (n *Node) Done() <-chan struct{} {
+	return n.done
+}
+
+// Err returns nil while the node runs, and then the reason why it ended, such as a failed disk or
+// listener. After Stop, a node that had not failed returns an error that matches client.ErrClosed.
+func (n *Node) Err() error {
+	select {
+	case <-n.done:
+		return n.err
+	default:
 		return nil
 	}
-	return libdrax.Failure(int(code), C.GoString(&detail[0]))
 }
 
-// KVStore returns a new in-process client of this node, which the caller must close. retryTimeout
-// is as for client.New.
+// KVStore returns a new in-process client of this node, which the caller must close. It talks to no
+// other node. retryTimeout is as for client.New.
 func (n *Node) KVStore(retryTimeout time.Duration) *client.Client {
 	var drax *C.drax_t
 	if code := n.use(func() C.int { return C.drax_node_store(n.node, &drax) }); code != 0 {
@@ -102,11 +202,28 @@ func (n *Node) KVStore(retryTimeout time.Duration) *client.Client {
 	return client.Of(libdrax.Adopt(unsafe.Pointer(drax), retryTimeout))
 }
 
-// Stop transfers leadership, flushes the state, and closes the data directory.
+// ReloadKey makes the node read its cluster secret file again, as SIGHUP does for draxd.
+func (n *Node) ReloadKey() error {
+	var detail [C.DRAX_NODE_DETAIL_BYTES]C.char
+	code := n.use(func() C.int {
+		return C.drax_node_key_reload(n.node, &detail[0], C.size_t(len(detail)))
+	})
+	return libdrax.Failure(int(code), C.GoString(&detail[0]))
+}
+
+// Stop transfers leadership, flushes the state, and closes the data directory. It may be called
+// more than once.
 func (n *Node) Stop() {
-	n.mutex.Lock()
-	defer n.mutex.Unlock()
-	node := n.node
-	n.node = nil
-	C.drax_node_stop(&node)
+	n.stop.Do(func() {
+		n.server.close()
+		n.mutex.Lock()
+		node := n.node
+		n.node = nil
+		n.mutex.Unlock()
+		C.drax_node_stop(&node)
+		n.tunnels.Close()
+		libdrax.FreeHandle(n.handle)
+		n.log.close()
+		n.end(libdrax.Failure(C.DRAX_ERR_CLOSED, stopped))
+	})
 }

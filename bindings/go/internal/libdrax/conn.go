@@ -1,8 +1,9 @@
 // Package libdrax adapts the C client to goroutines, which submit calls and wait on channels.
 //
 // Invariants
-//  1. A client, its watches and its locks are used only under Conn.mutex, and never block there. So
-//     a Conn has at most two threads in C: one holds the mutex, and one polls its descriptor.
+//  1. A client and its watches, locks and leases are used only under its mutex, and never block
+//     there. So a client has at most two threads in C: one holds the mutex, and one polls its
+//     descriptor.
 //  2. Callbacks run under that mutex too, and never block.
 package libdrax
 
@@ -11,37 +12,56 @@ package libdrax
 #include <drax.h>
 #include <poll.h>
 #include <stdlib.h>
+extern bool draxGoRoute(void *, char *, char *, size_t);
 */
 import "C"
 
 import (
+	"errors"
 	"runtime/cgo"
 	"sync"
 	"time"
 	"unsafe"
+
+	"drax/bindings/go/internal/tunnel"
 )
 
 const (
 	detailBytes = 512
 	// As many writes as libdrax takes at once; further calls queue in Go.
 	callsMax = 512
+	// How long Close waits for the cluster to confirm that its locks are released.
+	releaseTimeout = 2 * time.Second
 )
 
-// Conn is one drax_t.
+// Conn is one user of a drax_t. It owns the watches, locks and leases that it has created.
 type Conn struct {
-	mutex   sync.Mutex
-	drax    *C.drax_t // nil: closed
-	timeout time.Duration
-	slots   chan struct{}
-	room    *sync.Cond // calls may have ended
-	parts   map[part]struct{}
-	pumped  chan struct{} // closed when the pump has ended
+	*client
+	borrowed bool // another Conn owns the drax_t
 }
 
-// A part is a watch or a lock. It ends when its Conn is closed, if not earlier.
-type part interface{ end(error) }
+// A client is one drax_t.
+type client struct {
+	mutex     sync.Mutex
+	drax      *C.drax_t // nil: closed
+	timeout   time.Duration
+	slots     chan struct{}
+	progress  chan struct{} // closed when calls may have ended; nil if nobody waits for that
+	parts     map[part]*Conn
+	pumped    chan struct{} // closed when the pump has ended
+	tunnels   *tunnel.Set   // nil without a dialer
+	routeHint unsafe.Pointer
+	destroy   sync.Once
+}
 
-func clientNew(endpoints string) (*C.drax_t, error) {
+// A part is a watch, a lock or a lease. It ends when its Conn is closed, if not earlier.
+type part interface {
+	// dispose ends the part under the mutex. It returns a call that Close should wait for, or nil.
+	dispose() *call
+}
+
+// Open creates a client. endpoints is as for drax_new, with "" for NULL. dialer may be nil.
+func Open(endpoints string, timeout time.Duration, dialer tunnel.Dialer) (*Conn, error) {
 	var text *C.char
 	if endpoints != "" {
 		text = C.CString(endpoints)
@@ -53,50 +73,61 @@ func clientNew(endpoints string) (*C.drax_t, error) {
 	if code != 0 && C.drax_endpoints_check(text, &detail[0], detailBytes) != 0 {
 		return nil, Failure(int(code), "endpoints: "+C.GoString(&detail[0]))
 	}
-	return drax, failure(code)
+	if code != 0 {
+		return nil, failure(code)
+	}
+	c, err := Adopt(unsafe.Pointer(drax), timeout)
+	if err == nil && dialer != nil {
+		c.mutex.Lock()
+		defer c.mutex.Unlock()
+		c.tunnels = tunnel.NewSet(dialer, timeout, nil)
+		c.routeHint = NewHandle(c.tunnels)
+		C.drax_route_set(drax, (*C.drax_route_fn)(C.draxGoRoute), c.routeHint)
+	}
+	return c, err
 }
 
-// Resolve splits endpoints into a credentials file ("" if there is none) and addresses.
-func Resolve(endpoints string) (credentials, addresses string, err error) {
-	drax, err := clientNew(endpoints)
-	if err != nil {
-		return "", "", err
-	}
-	defer C.drax_destroy(&drax)
-	return C.GoString(C.drax_credentials(drax)), C.GoString(C.drax_endpoints(drax)), nil
-}
-
-// Open creates a client. endpoints is as for drax_new, with "" for NULL.
-func Open(endpoints string, timeout time.Duration) (*Conn, error) {
-	drax, err := clientNew(endpoints)
-	if err != nil {
-		return nil, err
-	}
-	return Adopt(unsafe.Pointer(drax), timeout)
+//export draxGoRoute
+func draxGoRoute(hint unsafe.Pointer, address, path *C.char, size C.size_t) C.bool {
+	name, err := HandleValue(hint).(*tunnel.Set).Route(C.GoString(address), "")
+	return C.bool(err == nil && CopyText(unsafe.Pointer(path), int(size), name))
 }
 
 // Adopt takes ownership of a drax_t, even if it fails.
-func Adopt(client unsafe.Pointer, timeout time.Duration) (*Conn, error) {
-	drax := (*C.drax_t)(client)
+func Adopt(pointer unsafe.Pointer, timeout time.Duration) (*Conn, error) {
+	drax := (*C.drax_t)(pointer)
 	fd := C.drax_fd(drax)
 	if fd < 0 {
 		C.drax_destroy(&drax)
 		return nil, failure(fd)
 	}
-	C.drax_timeout_set(drax, milliseconds(timeout))
-	c := &Conn{
+	C.drax_timeout_set(drax, C.uint64_t(Milliseconds(timeout)))
+	c := &client{
 		drax:    drax,
 		timeout: timeout,
 		slots:   make(chan struct{}, callsMax),
-		parts:   map[part]struct{}{},
+		parts:   map[part]*Conn{},
 		pumped:  make(chan struct{}),
 	}
-	c.room = sync.NewCond(&c.mutex)
 	go c.pump(fd)
-	return c, nil
+	return &Conn{client: c}, nil
 }
 
-func (c *Conn) pump(fd C.int) {
+// Borrow returns another user of the same client. It costs nothing, and need not be closed.
+func (c *Conn) Borrow() *Conn {
+	return &Conn{client: c.client, borrowed: true}
+}
+
+// SetDiscovery is drax_discovery_set.
+func (c *Conn) SetDiscovery(enabled bool) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.drax != nil {
+		C.drax_discovery_set(c.drax, C.bool(enabled))
+	}
+}
+
+func (c *client) pump(fd C.int) {
 	defer close(c.pumped)
 	item := C.struct_pollfd{fd: fd, events: C.POLLIN}
 	for c.process() {
@@ -104,41 +135,96 @@ func (c *Conn) pump(fd C.int) {
 	}
 }
 
-func (c *Conn) process() bool {
+func (c *client) process() bool {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	if c.drax != nil {
 		C.drax_process(c.drax)
 	}
-	c.room.Broadcast()
+	if c.progress != nil {
+		close(c.progress)
+		c.progress = nil
+	}
 	return c.drax != nil
 }
 
-// Close ends every wait with ErrClosed. Locks that are held expire.
-func (c *Conn) Close() {
-	c.mutex.Lock()
-	drax := c.drax
-	c.drax = nil
-	for part := range c.parts {
-		part.end(ErrClosed)
+// nextProgress must be called with the mutex held.
+func (c *client) nextProgress() <-chan struct{} {
+	if c.progress == nil {
+		c.progress = make(chan struct{})
 	}
-	c.mutex.Unlock()
-	if drax == nil {
-		return
-	}
-	C.drax_interrupt(drax) // makes the descriptor readable
-	<-c.pumped
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	C.drax_destroy(&drax)
+	return c.progress
 }
 
-// milliseconds rounds up, so that a short duration does not become 0.
-func milliseconds(d time.Duration) C.uint64_t {
+// lastFailure is the error that a callback was given, with libdrax's reason for it.
+func (c *client) lastFailure(code C.int) error {
+	var detail [detailBytes]C.char
+	C.drax_error_detail(c.drax, &detail[0], detailBytes)
+	return c.explain(Failure(int(code), C.GoString(&detail[0])))
+}
+
+// explain adds the dialer's errors to a failure.
+func (c *client) explain(err error) error {
+	var failure *Error
+	if c.tunnels == nil || !errors.As(err, &failure) {
+		return err
+	}
+	return &Error{failure.Code, c.tunnels.Explain(failure.Detail)}
+}
+
+// Close releases the locks of c, and ends its watches and the renewal of its leases. Unless c is
+// borrowed, it does the same for all users of the client, and every call then fails with ErrClosed.
+func (c *Conn) Close() {
+	if !c.borrowed {
+		c.destroy.Do(c.client.close)
+		return
+	}
+	c.mutex.Lock()
+	releases := c.disposeParts(c)
+	c.mutex.Unlock()
+	deadline := time.Now().Add(releaseTimeout)
+	for _, release := range releases {
+		release.waitUntil(deadline)
+	}
+}
+
+// disposeParts ends the parts of owner, or all parts if owner is nil.
+func (c *client) disposeParts(owner *Conn) (calls []*call) {
+	for part, its := range c.parts {
+		if owner != nil && its != owner {
+			continue
+		}
+		if pending := part.dispose(); pending != nil {
+			calls = append(calls, pending)
+		}
+	}
+	return calls
+}
+
+func (c *client) close() {
+	c.mutex.Lock()
+	c.disposeParts(nil)
+	drax := c.drax
+	c.drax = nil
+	c.mutex.Unlock()
+	C.drax_interrupt(drax) // makes the descriptor readable
+	<-c.pumped
+	C.drax_resume(drax)
+	c.mutex.Lock()
+	C.drax_destroy(&drax) // waits for the releases, as long as releaseTimeout
+	c.mutex.Unlock()
+	if c.tunnels != nil {
+		c.tunnels.Close()
+		FreeHandle(c.routeHint)
+	}
+}
+
+// Milliseconds rounds up, so that a short duration does not become 0.
+func Milliseconds(d time.Duration) uint64 {
 	if d <= 0 {
 		return 0
 	}
-	return C.uint64_t((d-1)/time.Millisecond + 1)
+	return uint64((d-1)/time.Millisecond + 1)
 }
 
 // bytesOf copies data for one call into C. Only a nil slice gives NULL.
@@ -150,18 +236,29 @@ func bytesOf(data []byte) (unsafe.Pointer, C.size_t) {
 	return unsafe.Pointer(&copied[:1][0]), C.size_t(len(data))
 }
 
-// argNew returns a handle for value that C may keep and pass to callbacks, until argFree.
-func argNew(value any) unsafe.Pointer {
+// CopyText writes text and a NUL to a C buffer of size bytes. It returns false if they do not fit.
+func CopyText(buffer unsafe.Pointer, size int, text string) bool {
+	if len(text) >= size {
+		return false
+	}
+	copy(unsafe.Slice((*byte)(buffer), size), text+"\x00")
+	return true
+}
+
+// NewHandle returns a handle for value that C may keep and pass to callbacks, until FreeHandle.
+func NewHandle(value any) unsafe.Pointer {
 	arg := C.malloc(C.sizeof_uintptr_t)
 	*(*cgo.Handle)(arg) = cgo.NewHandle(value)
 	return arg
 }
 
-func argValue(arg unsafe.Pointer) any {
+// HandleValue returns the value that was given to NewHandle.
+func HandleValue(arg unsafe.Pointer) any {
 	return (*cgo.Handle)(arg).Value()
 }
 
-func argFree(arg unsafe.Pointer) {
+// FreeHandle ends a handle.
+func FreeHandle(arg unsafe.Pointer) {
 	(*cgo.Handle)(arg).Delete()
 	C.free(arg)
 }

@@ -28,10 +28,29 @@ func (e *Error) Is(target error) bool {
 // For errors.Is.
 var (
 	ErrClosed           = failure(C.DRAX_ERR_CLOSED)
+	ErrCompacted        = failure(C.DRAX_ERR_COMPACTED)
+	ErrLeaseNotFound    = failure(C.DRAX_ERR_LEASE_NOT_FOUND)
 	ErrLockLost         = failure(C.DRAX_ERR_LOCK_LOST)
 	ErrPermissionDenied = failure(C.DRAX_ERR_PERMISSION_DENIED)
 	ErrTimeout          = failure(C.DRAX_ERR_TIMEOUT)
 )
+
+var (
+	errInterrupted = failure(C.DRAX_ERR_INTERRUPTED)
+	errNotSent     = Failure(C.DRAX_ERR_UNAVAILABLE, "the request was not sent")
+	errAbandoned   = Failure(C.DRAX_ERR_TIMEOUT, "no answer yet; a write may still be applied")
+)
+
+// WithCause returns an error that matches both cause, which is that of a context, and err.
+func WithCause(cause, err error) error {
+	return &causedError{cause, err}
+}
+
+type causedError struct{ cause, err error }
+
+func (e *causedError) Error() string        { return e.cause.Error() + ": " + e.err.Error() }
+func (e *causedError) Is(target error) bool { return target == e.cause }
+func (e *causedError) Unwrap() error        { return e.err }
 
 // Failure is the error for a code, nil for 0. Users of libkv compare its own values with ==.
 func Failure(code int, detail string) error {

@@ -9,13 +9,22 @@ extern void draxGoLost(void *, drax_lock_t *);
 import "C"
 
 import (
+	"context"
 	"time"
 	"unsafe"
 
 	"github.com/docker/libkv/store"
 )
 
-// Grant is one acquisition of a lock.
+// LockRequest says how to acquire a lock.
+type LockRequest struct {
+	Key     string
+	Value   []byte // nil keeps the key's value
+	TTL     time.Duration
+	TryOnce bool
+}
+
+// Grant is one acquisition of a lock. It has its own drax_lock_t, so it never sees another's token.
 type Grant struct {
 	Fence Fence
 	conn  *Conn
@@ -25,40 +34,48 @@ type Grant struct {
 	lost  bool // over is closed
 }
 
-// Lock waits for the lock, or leaves the queue when stop fires. A nil value keeps the key's value.
-func (c *Conn) Lock(
-	key string, value []byte, ttl time.Duration, stop <-chan struct{},
-) (*Grant, error) {
-	g := &Grant{Fence: Fence{Key: key}, conn: c, over: make(chan struct{})}
-	taken := c.submit(func(done *C.drax_done_fn, arg unsafe.Pointer) C.int {
-		if code := g.open(value, ttl); code != 0 {
+// Lock waits for the lock, or leaves the queue and returns store.ErrCannotLock when stop fires.
+func (c *Conn) Lock(request LockRequest, stop <-chan struct{}) (*Grant, error) {
+	g := &Grant{Fence: Fence{Key: request.Key}, conn: c, over: make(chan struct{})}
+	var wait C.uint64_t = C.DRAX_FOREVER
+	if request.TryOnce {
+		wait = 0
+	}
+	c.mutex.Lock()
+	taken := c.start(func(done *C.drax_done_fn, arg unsafe.Pointer) C.int {
+		if code := g.open(request); code != 0 {
 			return code
 		}
-		return C.drax_lock_submit(g.lock, C.DRAX_FOREVER, done, arg)
+		return C.drax_lock_submit(g.lock, wait, done, arg)
 	})
+	opened := g.lock != nil
+	c.mutex.Unlock()
+	if !opened {
+		return nil, taken.err
+	}
 	select {
-	case done := <-taken:
-		if err := g.begin(done.err); err != nil {
-			return nil, err
+	case <-taken.done:
+		if err := g.begin(taken.err); err != nil {
+			return nil, c.explain(err)
 		}
 		return g, nil
 	case <-stop:
-		g.giveUp()
+		c.mutex.Lock()
+		defer c.mutex.Unlock()
+		g.dispose()
 		return nil, store.ErrCannotLock
 	}
 }
 
-func (g *Grant) open(value []byte, ttl time.Duration) C.int {
-	if g.conn.drax == nil {
-		return C.DRAX_ERR_CLOSED
-	}
+func (g *Grant) open(request LockRequest) C.int {
 	var lock *C.drax_lock_t
-	key, keySize := bytesOf([]byte(g.Fence.Key))
-	data, size := bytesOf(value)
-	code := C.drax_lock_new(g.conn.drax, key, keySize, milliseconds(ttl), data, size, &lock)
+	key, keySize := bytesOf([]byte(request.Key))
+	value, valueSize := bytesOf(request.Value)
+	ttl := C.uint64_t(Milliseconds(request.TTL))
+	code := C.drax_lock_new(g.conn.drax, key, keySize, ttl, value, valueSize, &lock)
 	if code == 0 {
-		g.lock, g.arg = lock, argNew(g)
-		g.conn.parts[g] = struct{}{}
+		g.lock, g.arg = lock, NewHandle(g)
+		g.conn.parts[g] = g.conn
 		C.drax_lock_lost_set(lock, (*C.drax_lock_lost_fn)(C.draxGoLost), g.arg)
 	}
 	return code
@@ -68,7 +85,7 @@ func (g *Grant) open(value []byte, ttl time.Duration) C.int {
 func (g *Grant) begin(err error) error {
 	g.conn.mutex.Lock()
 	defer g.conn.mutex.Unlock()
-	if g.conn.drax == nil {
+	if g.lock == nil {
 		return ErrClosed
 	}
 	if err == nil {
@@ -77,13 +94,15 @@ func (g *Grant) begin(err error) error {
 		}
 		err = ErrLockLost
 	}
-	g.end(err)
+	g.end()
 	return err
 }
 
 //export draxGoLost
 func draxGoLost(arg unsafe.Pointer, _ *C.drax_lock_t) {
-	argValue(arg).(*Grant).lose()
+	g := HandleValue(arg).(*Grant)
+	g.lose()
+	go g.Abandon() // a callback must not destroy its lock
 }
 
 func (g *Grant) lose() {
@@ -98,13 +117,21 @@ func (g *Grant) Over() <-chan struct{} {
 	return g.over
 }
 
-// giveUp leaves the queue or releases the lock. libdrax completes either in the background.
-func (g *Grant) giveUp() {
-	g.conn.submit(func(done *C.drax_done_fn, arg unsafe.Pointer) C.int {
-		defer g.end(nil)
-		if g.lock == nil || C.drax_lock_cancel(g.lock) {
-			return C.DRAX_ERR_INTERRUPTED
-		}
+// Held reads the clock, so it is correct even right after the process was paused.
+func (g *Grant) Held() bool {
+	g.conn.mutex.Lock()
+	defer g.conn.mutex.Unlock()
+	return g.lock != nil && bool(C.drax_lock_held(g.lock))
+}
+
+// dispose leaves the queue or releases the lock. libdrax completes either in the background.
+func (g *Grant) dispose() *call {
+	defer g.end()
+	if g.lock == nil || C.drax_lock_cancel(g.lock) {
+		return nil
+	}
+	g.lose()
+	return g.conn.start(func(done *C.drax_done_fn, arg unsafe.Pointer) C.int {
 		return C.drax_lock_release_submit(g.lock, done, arg)
 	})
 }
@@ -112,8 +139,8 @@ func (g *Grant) giveUp() {
 // Release releases the lock. It may also be called after Abandon.
 func (g *Grant) Release() error {
 	g.Abandon()
-	params := []any{g.Fence.Key, g.Fence.Token}
-	_, err := g.conn.Call(Request{Method: "unlock", Writes: true, Params: params})
+	request := Request{Method: "unlock", Kind: Write, Params: []any{g.Fence.Key, g.Fence.Token}}
+	_, err := g.conn.Call(context.Background(), request)
 	return err
 }
 
@@ -121,15 +148,25 @@ func (g *Grant) Release() error {
 func (g *Grant) Abandon() {
 	g.conn.mutex.Lock()
 	defer g.conn.mutex.Unlock()
-	g.end(nil)
+	g.end()
 }
 
-func (g *Grant) end(error) {
+func (g *Grant) end() {
 	if lock := g.lock; lock != nil {
 		C.drax_lock_destroy(&lock)
-		argFree(g.arg)
+		FreeHandle(g.arg)
 		delete(g.conn.parts, g)
 		g.lock = nil
 		g.lose()
 	}
+}
+
+// Holder is drax_lock_holder.
+func (c *Conn) Holder(ctx context.Context, key string) (Result, error) {
+	return c.await(ctx, Options{}, func(
+		drax *C.drax_t, options *C.drax_options_t, done *C.drax_done_fn, arg unsafe.Pointer,
+	) C.int {
+		data, size := bytesOf([]byte(key))
+		return C.drax_lock_holder_submit(drax, data, size, options, done, arg)
+	})
 }

@@ -9,6 +9,7 @@ extern void draxGoEvent(void *, drax_watch_t *, int, drax_event_t *);
 import "C"
 
 import (
+	"context"
 	"time"
 	"unsafe"
 
@@ -33,12 +34,32 @@ const (
 // Event is one change that a watch reports.
 type Event struct {
 	Type EventType
-	Pair store.KVPair
+	Pair store.KVPair // for Synced, LastIndex is the revision of the initial state
 	// Whole: the events up to this one give a state that the store has had.
 	Whole bool
 }
 
-// Watch restarts if the history that it needs is no longer retained.
+// WatchKind says which keys a watch covers.
+type WatchKind int
+
+// Each is a function of drax.h that starts a watch.
+const (
+	WatchKey WatchKind = iota
+	WatchTree
+	WatchRange
+	WatchHolder
+)
+
+// WatchRequest says what to watch.
+type WatchRequest struct {
+	Kind     WatchKind
+	Key, End string
+	From     uint64 // 0: begin with the current keys
+	// Restart: if the history that the watch needs is gone, it restarts instead of failing.
+	Restart bool
+}
+
+// Watch is one drax_watch_t.
 type Watch struct {
 	conn   *Conn
 	watch  *C.drax_watch_t
@@ -49,63 +70,92 @@ type Watch struct {
 	err    error // why it ended
 }
 
-// Watch returns when a node has begun to watch the key or directory.
-func (c *Conn) Watch(key string, tree bool) (*Watch, error) {
+// Watch returns when a node has begun the watch. ctx limits only that wait, as it does for Call.
+func (c *Conn) Watch(ctx context.Context, request WatchRequest) (*Watch, error) {
 	w := &Watch{conn: c, news: make(chan struct{}, 1), ended: make(chan struct{})}
-	if err := w.open(key, tree); err != nil {
+	if err := w.open(request); err != nil {
 		return nil, err
 	}
-	timer := time.NewTimer(c.timeout)
-	defer timer.Stop()
+	var expired <-chan time.Time
+	if _, ok := ctx.Deadline(); !ok {
+		timer := time.NewTimer(c.timeout)
+		defer timer.Stop()
+		expired = timer.C
+	}
 	select {
 	case <-w.news:
 		w.announce()
 		return w, nil
 	case <-w.ended:
 		return nil, w.err
-	case <-timer.C:
-		w.Close()
-		return nil, Failure(C.DRAX_ERR_UNAVAILABLE, "no node began the watch in time")
+	case <-expired:
+	case <-ctx.Done():
 	}
+	w.Close()
+	return nil, withCause(ctx, Failure(C.DRAX_ERR_UNAVAILABLE, "no node began the watch in time"))
 }
 
-func (w *Watch) open(key string, tree bool) error {
+func (w *Watch) open(request WatchRequest) error {
 	w.conn.mutex.Lock()
 	defer w.conn.mutex.Unlock()
+	if w.conn.drax == nil {
+		return ErrClosed
+	}
+	watch, code := request.start(w.conn.drax)
+	if code != 0 {
+		return failure(code)
+	}
+	w.watch, w.arg = watch, NewHandle(w)
+	w.conn.parts[w] = w.conn
+	var restart C.drax_restart_t = C.DRAX_RESTART_TOLD
+	if request.Restart {
+		restart = C.DRAX_RESTART_ALWAYS
+	}
+	C.drax_watch_restart_set(watch, restart)
+	C.drax_watch_event_set(watch, (*C.drax_event_fn)(C.draxGoEvent), w.arg)
+	return nil
+}
+
+func (r *WatchRequest) start(drax *C.drax_t) (*C.drax_watch_t, C.int) {
 	var watch *C.drax_watch_t
 	var code C.int
-	switch data, size := bytesOf([]byte(key)); {
-	case w.conn.drax == nil:
-		return ErrClosed
-	case tree:
-		code = C.drax_watch_tree(w.conn.drax, data, size, 0, &watch)
-	default:
-		code = C.drax_watch(w.conn.drax, data, size, 0, &watch)
+	key, keySize := bytesOf([]byte(r.Key))
+	switch r.Kind {
+	case WatchKey:
+		code = C.drax_watch(drax, key, keySize, C.uint64_t(r.From), &watch)
+	case WatchTree:
+		code = C.drax_watch_tree(drax, key, keySize, C.uint64_t(r.From), &watch)
+	case WatchHolder:
+		code = C.drax_watch_holder(drax, key, keySize, &watch)
+	case WatchRange:
+		options := C.drax_options_new()
+		if options == nil {
+			return nil, C.DRAX_ERR_NO_MEMORY
+		}
+		defer C.drax_options_destroy(&options)
+		C.drax_options_from_set(options, C.uint64_t(r.From))
+		end, endSize := bytesOf([]byte(r.End))
+		code = C.drax_watch_range(drax, key, keySize, end, endSize, options, &watch)
 	}
-	if code == 0 {
-		w.watch, w.arg = watch, argNew(w)
-		w.conn.parts[w] = struct{}{}
-		C.drax_watch_restart_set(watch, C.DRAX_RESTART_ALWAYS)
-		C.drax_watch_event_set(watch, (*C.drax_event_fn)(C.draxGoEvent), w.arg)
-	}
-	return failure(code)
+	return watch, code
 }
 
 //export draxGoEvent
 func draxGoEvent(arg unsafe.Pointer, watch *C.drax_watch_t, code C.int, event *C.drax_event_t) {
-	w := argValue(arg).(*Watch)
+	w := HandleValue(arg).(*Watch)
 	if code != 0 {
-		var detail [detailBytes]C.char
-		C.drax_error_detail(w.conn.drax, &detail[0], detailBytes)
-		w.end(Failure(int(code), C.GoString(&detail[0])))
+		w.end(w.conn.lastFailure(code))
 		return
 	}
-	w.unread = append(w.unread, Event{
+	next := Event{
 		Type:  EventType(event._type),
 		Pair:  pairOf(event.key, event.value, event.key_size, event.value_size, event.index),
-		Whole: C.drax_watch_from(watch) > event.index,
-	})
-	if len(w.unread) >= unreadMax {
+		Whole: bool(C.drax_watch_revision_ends(watch)),
+	}
+	if next.Type == Synced {
+		next.Pair.LastIndex = uint64(C.drax_watch_from(watch)) - 1
+	}
+	if w.unread = append(w.unread, next); len(w.unread) >= unreadMax {
 		C.drax_watch_pause_set(watch, true)
 	}
 	w.announce()
@@ -118,12 +168,11 @@ func (w *Watch) announce() {
 	}
 }
 
-// Next waits for events. False: stop has fired, or the watch has ended.
+// Next waits for events. False: stop has fired, or the watch has ended and all events are read.
 func (w *Watch) Next(stop <-chan struct{}) ([]Event, bool) {
 	select {
 	case <-w.news:
 	case <-w.ended:
-		return nil, false
 	case <-stop:
 		return nil, false
 	}
@@ -134,7 +183,7 @@ func (w *Watch) Next(stop <-chan struct{}) ([]Event, bool) {
 	if w.watch != nil {
 		C.drax_watch_pause_set(w.watch, false)
 	}
-	return events, true
+	return events, len(events) > 0 || w.watch != nil
 }
 
 // Ended is closed when nothing more will come.
@@ -142,17 +191,30 @@ func (w *Watch) Ended() <-chan struct{} {
 	return w.ended
 }
 
+// Err returns why the watch has ended, or nil.
+func (w *Watch) Err() error {
+	w.conn.mutex.Lock()
+	defer w.conn.mutex.Unlock()
+	return w.err
+}
+
 // Close may be called more than once.
 func (w *Watch) Close() {
 	w.conn.mutex.Lock()
 	defer w.conn.mutex.Unlock()
+	w.dispose()
+}
+
+func (w *Watch) dispose() *call {
+	w.unread = nil
 	w.end(ErrClosed)
+	return nil
 }
 
 func (w *Watch) end(err error) {
 	if watch := w.watch; watch != nil {
 		C.drax_watch_close(&watch)
-		argFree(w.arg)
+		FreeHandle(w.arg)
 		delete(w.conn.parts, w)
 		w.watch, w.err = nil, err
 		close(w.ended)
