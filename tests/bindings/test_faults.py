@@ -37,10 +37,12 @@ class Cable(Line):
 
 
 class Faults(DraxTestCase):
-    def agents_start(self, *addresses: str) -> None:
+    def agents_start(self, *addresses: str, discovery: str = "on") -> None:
+        """Agents behind a cable must not discover their node, or they would go around it."""
         commands = [(*python(), HERE / "agent.py", kind) for kind in ("threads", "asyncio")]
         commands += [(go() / "agent", kind) for kind in ("direct", "dialer")]
-        self.agents = [Program(self, ",".join(addresses), *command) for command in commands]
+        env = ("env", f"DRAX_DISCOVERY={discovery}")
+        self.agents = [Program(self, ",".join(addresses), *env, *each) for each in commands]
 
     def ask(self, line: str) -> None:
         for number, agent in enumerate(self.agents):
@@ -100,7 +102,7 @@ class Faults(DraxTestCase):
     def test_cut_connections(self) -> None:
         node = self.node()
         cable = self.cable(node)
-        self.agents_start(cable.addr)
+        self.agents_start(cable.addr, discovery="off")
         self.cli([node], "put", "n", "0")
         self.ask("count n 20")
         for least in range(5, 80, 10):
@@ -120,7 +122,7 @@ class Faults(DraxTestCase):
         """A restored snapshot has no history. What was deleted meanwhile must not stay."""
         node = self.node()
         cable = self.cable(node)
-        self.agents_start(cable.addr)
+        self.agents_start(cable.addr, discovery="off")
         for key in ("d/gone", "d/kept"):
             self.cli([node], "put", key, "1")
         self.ask("watch d last")
