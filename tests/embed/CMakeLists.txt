@@ -26,7 +26,7 @@ drax_test(test_node_called test_node_called.c LIBS node_helper)
 # A client as hosts use it: with threads, signals and fork(); the libraries as plugins.
 add_library(host_helper STATIC host_helper.c)
 target_link_libraries(host_helper PUBLIC node_helper)
-foreach(name test_host_callbacks test_host_waits test_host_fork)
+foreach(name test_host_callbacks test_host_waits test_host_fork test_host_leases)
   drax_test(${name} ${name}.c LIBS host_helper)
 endforeach()
 drax_test(test_host_plugin test_host_plugin.c LIBS drax_options ${CMAKE_DL_LIBS})
