@@ -3,12 +3,10 @@
  *   snapshot(0, 0)     waits for a flush of what is applied, as a first page does (view.c)
  *   snapshot(id, N)    chunk N of it, or the one before once more
  *
- * The chunks are those that peers get, of a session whose receiver is no peer: a node serves one
- * client's snapshot at a time, and a new one ends the one before.
+ * The chunks are those that peers get, of a session whose receiver is no peer: a node serves
+ * BACKUP_SESSIONS of them at a time, and one more ends the one that has been idle longest.
  */
 #include "actors/storage/internal.h"
-
-#define BACKUP_PEER 0u
 
 static void chunk_pack(buffer_t *out, const message_snapshot_t *chunk, uint64_t revision) {
     slice_t bytes = payload_slice(chunk->payload);

@@ -85,6 +85,10 @@
 /* How often raft is told that a snapshot is wanted. */
 #define STORAGE_ASK_MS 1000u
 
+#define BACKUP_PEER 0u     /* stands for a client in a snapshot's session */
+#define BACKUP_SESSIONS 4u /* the snapshots that clients can fetch at the same time */
+#define ALL_SESSIONS (SNAPSHOT_SESSIONS + BACKUP_SESSIONS)
+
 typedef struct write_item {
     message_t message; /* WRITE */
     struct write_item *next;
@@ -224,7 +228,7 @@ struct storage_actor {
     storage_watch_t watch;
 
     scrub_t scrub;
-    snapshot_session_t sessions[SNAPSHOT_SESSIONS];
+    snapshot_session_t sessions[ALL_SESSIONS]; /* those of peers, then those of clients */
     uint64_t session_count;
     staging_t staging;
     bool install_due;
@@ -297,8 +301,8 @@ uint64_t storage_scan_deadline(const storage_actor_t *self, uint64_t now_ms);
 
 /* snapshot.c */
 /* Reads a chunk of the snapshot that `wanted` names, or of a new one (session 0), whose receiver is
- * `wanted->peer`: one at a time. DRAX_ENOTFOUND: there is no such snapshot any more. DRAX_EINVAL:
- * that chunk is not next. Others: it cannot be read. */
+ * `wanted->peer`: one at a time, except for BACKUP_PEER. DRAX_ENOTFOUND: there is no such snapshot
+ * any more. DRAX_EINVAL: that chunk is not next. Others: it cannot be read. */
 int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
                           const message_snapshot_t *wanted, uint64_t now_ms);
 /* The revision of the snapshot `session`; 0: there is none. */

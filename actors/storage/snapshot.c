@@ -19,7 +19,7 @@
 uint64_t storage_snapshot_pin(const storage_actor_t *self) {
     /* The journal must go on from a snapshot that is to replace a damaged state. */
     uint64_t pin = self->staging.active && storage_state_wanted(self) ? 0 : UINT64_MAX;
-    for (size_t i = 0; i < SNAPSHOT_SESSIONS; i++) {
+    for (size_t i = 0; i < ALL_SESSIONS; i++) {
         const snapshot_session_t *session = &self->sessions[i];
         if (session->id && session->pin < pin)
             pin = session->pin;
@@ -33,7 +33,7 @@ static void session_close(snapshot_session_t *session) {
 }
 
 static snapshot_session_t *session_find(storage_actor_t *self, uint64_t id, uint64_t peer) {
-    for (size_t i = 0; i < SNAPSHOT_SESSIONS; i++)
+    for (size_t i = 0; i < ALL_SESSIONS; i++)
         if (self->sessions[i].id == id && self->sessions[i].peer == peer)
             return &self->sessions[i];
     return NULL;
@@ -53,10 +53,26 @@ static snapshot_session_t *session_place(storage_actor_t *self, uint64_t peer) {
     return place;
 }
 
+/* Likewise for a client. Clients have places of their own, so that they end no session of a peer.
+ * A complete session is given up before one that is still being read. */
+static snapshot_session_t *backup_place(storage_actor_t *self) {
+    snapshot_session_t *place = &self->sessions[SNAPSHOT_SESSIONS];
+    for (size_t i = SNAPSHOT_SESSIONS; i < ALL_SESSIONS; i++) {
+        snapshot_session_t *session = &self->sessions[i];
+        if (!session->id)
+            return session;
+        if (session->complete != place->complete ? session->complete
+                                                 : session->used_ms < place->used_ms)
+            place = session;
+    }
+    return place;
+}
+
 static int session_open(storage_actor_t *self, uint64_t peer, snapshot_session_t **out) {
     if (state_flushed(self->state) == 0)
         return DRAX_EAGAIN;
-    snapshot_session_t *session = session_place(self, peer);
+    snapshot_session_t *session =
+        peer == BACKUP_PEER ? backup_place(self) : session_place(self, peer);
     if (session->id)
         session_close(session);
     history_source_t source = {self, storage_entry_find};
@@ -103,7 +119,7 @@ int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
 }
 
 uint64_t storage_snapshot_revision(const storage_actor_t *self, uint64_t session) {
-    for (size_t i = 0; i < SNAPSHOT_SESSIONS; i++)
+    for (size_t i = 0; i < ALL_SESSIONS; i++)
         if (session && self->sessions[i].id == session)
             return state_snapshot_revision(self->sessions[i].snapshot);
     return 0;
@@ -136,7 +152,7 @@ void storage_snapshot_fetch(storage_actor_t *self, const message_t *message, uin
 }
 
 void storage_sessions_close(storage_actor_t *self) {
-    for (size_t i = 0; i < SNAPSHOT_SESSIONS; i++)
+    for (size_t i = 0; i < ALL_SESSIONS; i++)
         if (self->sessions[i].id)
             session_close(&self->sessions[i]);
     reader_release(&self->scans.reader);
@@ -328,7 +344,7 @@ static uint64_t session_end_ms(const storage_actor_t *self, const snapshot_sessi
 
 int storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms) {
     state_ask(self, now_ms);
-    for (size_t i = 0; i < SNAPSHOT_SESSIONS; i++)
+    for (size_t i = 0; i < ALL_SESSIONS; i++)
         if (self->sessions[i].id && now_ms > session_end_ms(self, &self->sessions[i]))
             session_close(&self->sessions[i]);
     if (!self->install_due || self->flushing)

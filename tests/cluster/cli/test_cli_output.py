@@ -12,6 +12,7 @@ import time
 
 from harness import CLI, cli_run, environment, wait_until
 from typist import Typist
+from wire import RpcError
 
 WRITERS = "snapshot save", "export /"
 
@@ -147,6 +148,23 @@ class Snapshots(Folder):
     def saved(self) -> str:
         self.revision = int(self.typed(f"snapshot save {self.top}/saved")[0])
         return f"{self.top}/saved"
+
+    def test_a_node_serves_four_at_a_time(self) -> None:
+        """Each takes several requests, which must not end the others."""
+        for key in "abc":
+            self.c.call("put", key, bytes(300000))
+        chunks = [self.c.call("snapshot", 0, 0) for _ in range(4)]
+        for chunk in chunks:
+            self.c.call("snapshot", chunk["snapshot"], 1)
+        self.assertFalse(any(chunk["last"] for chunk in chunks))
+        self.saved()
+        ended = []
+        for chunk in chunks:
+            try:
+                self.c.call("snapshot", chunk["snapshot"], 2)
+            except RpcError as error:
+                ended.append(error.code)
+        self.assertEqual(ended, ["INVALID_ARGUMENT"], "a fifth ends one of the four")
 
     def test_info(self) -> None:
         before = int(time.time())
