@@ -50,6 +50,7 @@ drax_cluster_test(cli test_cli_files 15)
 drax_cluster_test(cli test_cli_import 15)
 drax_cluster_test(cli test_cli_output 15)
 drax_cluster_test(cli test_cli_everyday 15)
+drax_cluster_test(cli test_cli_clients 25)
 drax_cluster_test(cli test_cli_looks 10)
 drax_cluster_test(cli test_cli_ranges 10)
 
