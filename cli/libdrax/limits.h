@@ -54,7 +54,7 @@
 
 /* See discovery.h. How often a client asks for the members while it makes calls, and otherwise. */
 #define CLIENT_DISCOVERY_BUSY_MS 1000u
-#define CLIENT_DISCOVERY_IDLE_MS 4000u
+#define CLIENT_DISCOVERY_IDLE_MS 2000u
 /* A cluster whose learned nodes have refused calls for this long no longer counts as serving. */
 #define CLIENT_DISCOVERY_PATIENCE_MS 10000u
 
