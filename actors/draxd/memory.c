@@ -138,14 +138,19 @@ static uint64_t limit_read(const char *path) {
 }
 
 /* The lowest limit of `group` and its ancestors. In a container the path may be the host's, and
- * then only the last step, which is the container's own root group, exists. Modifies `group`. */
-static uint64_t groups_read(const char *top, char *group, const char *name) {
+ * then only the last step, which is the container's own root group, exists. Modifies `group`.
+ * memory.high counts as a limit, because above it the kernel slows a node until it misses its
+ * heartbeats. */
+static uint64_t groups_read(const char *top, char *group) {
+    static const char *const names[] = {"memory.max", "memory.high", "memory.limit_in_bytes"};
     uint64_t least = UINT64_MAX;
     for (;;) {
-        char path[2 * GROUP_BYTES];
-        (void) snprintf(path, sizeof path, "%s%s/%s", top, group, name);
-        uint64_t bytes = limit_read(path);
-        least = bytes < least ? bytes : least;
+        for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+            char path[3 * GROUP_BYTES];
+            (void) snprintf(path, sizeof path, "%s%s/%s", top, group, names[i]);
+            uint64_t bytes = limit_read(path);
+            least = bytes < least ? bytes : least;
+        }
         char *end = strrchr(group, '/');
         if (!end)
             return least;
@@ -165,8 +170,7 @@ uint64_t memory_group_limit(const char *root) {
             continue;
         group[strcspn(group, "\n")] = '\0';
         (void) snprintf(top, sizeof top, "%s/sys/fs/cgroup%s", root, version_2 ? "" : "/memory");
-        uint64_t bytes =
-            groups_read(top, group, version_2 ? "memory.max" : "memory.limit_in_bytes");
+        uint64_t bytes = groups_read(top, group);
         least = bytes < least ? bytes : least;
     }
     if (groups)

@@ -49,6 +49,10 @@ static void test_group_limits(void **state) {
     assert_true(memory_group_limit(top.path) == UINT64_MAX);
     file_make(&top, "/sys/fs/cgroup/system/memory.max", "536870912\n");
     assert_true(memory_group_limit(top.path) == 512 * MIB);
+    file_make(&top, "/sys/fs/cgroup/system/memory.high", "1073741824\n");
+    assert_true(memory_group_limit(top.path) == 512 * MIB);
+    file_make(&top, "/sys/fs/cgroup/system/drax/memory.high", "402653184\n"); /* MemoryHigh= */
+    assert_true(memory_group_limit(top.path) == 384 * MIB);
     file_make(&top, "/sys/fs/cgroup/memory.max", "268435456\n"); /* a container's root group */
     assert_true(memory_group_limit(top.path) == 256 * MIB);
     file_make(&top, "/proc/self/cgroup", "5:cpu:/x\n4:memory:/drax\n0::/none\n");
