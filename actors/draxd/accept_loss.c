@@ -4,10 +4,14 @@
 #include <stdlib.h>
 
 #include "actors/draxd/process.h"
+#include "broker/address.h"
 #include "broker/error.h"
 #include "store/fs/fs.h"
 #include "store/home/accept.h"
 #include "store/home/claim.h"
+#include "store/home/contents.h"
+
+#define DETAIL_BYTES (LIMIT_PATH_BYTES + 256)
 
 static int exit_code(int error) {
     switch (error) {
@@ -22,20 +26,54 @@ static int exit_code(int error) {
     }
 }
 
-int accept_loss_run(const settings_t *settings) {
-    /* The lock of the whole node, and that of a storage actor that was started on its own. */
+/* Takes the lock of the whole node, and that of a storage actor that was started on its own. They
+ * are held until the process ends. */
+static int locks_take(const char *home, bool create, char detail[DETAIL_BYTES]) {
     static const char *const locks[] = {"lock", "run/storage.lock"};
-    char detail[LIMIT_PATH_BYTES + 256] = "";
-    int fd, rc = 0; /* held until the process ends */
+    int fd, rc = 0;
     for (size_t i = 0; rc == 0 && i < sizeof locks / sizeof *locks; i++)
-        rc = home_lock(&fd, settings->home, locks[i], detail, sizeof detail);
+        rc = (create ? home_lock : home_lock_read)(&fd, home, locks[i], detail, DETAIL_BYTES);
+    return rc;
+}
+
+static int decision_record(const settings_t *settings, char detail[DETAIL_BYTES]) {
+    int rc = locks_take(settings->home, true, detail);
     const home_acceptance_t acceptance = {.index = settings->lost_index,
                                           .machine = home_machine(settings->home),
                                           .random = arc4random()};
     if (rc == 0 && settings->command == SETTINGS_CONFIRM_RESTORE)
-        rc = home_restore_confirm(fs_posix(), settings->home, detail, sizeof detail);
+        rc = home_restore_confirm(fs_posix(), settings->home, detail, DETAIL_BYTES);
     else if (rc == 0)
-        rc = home_loss_accept(fs_posix(), settings->home, &acceptance, detail, sizeof detail);
+        rc = home_loss_accept(fs_posix(), settings->home, &acceptance, detail, DETAIL_BYTES);
+    if (rc == DRAX_EINUSE)
+        return rc;
+    int owner_rc = home_owner_apply(settings->home, detail, DETAIL_BYTES);
+    return rc ? rc : owner_rc;
+}
+
+static int set_aside(const char *home, char detail[DETAIL_BYTES]) {
+    char old[LIMIT_PATH_BYTES];
+    int rc = locks_take(home, false, detail);
+    if (rc == 0)
+        rc = home_set_aside(home, old, detail, DETAIL_BYTES);
+    if (rc == 0 && old[0])
+        (void) puts(old);
+    return rc;
+}
+
+/* Only a node with a cluster secret file has a local socket in its data directory. */
+static int endpoint_print(const settings_t *settings) {
+    const char *address = address_wildcard(settings->addr) ? settings->advertise : settings->addr;
+    const char *endpoint = settings->key[0] ? settings->home : address;
+    return puts(endpoint) < 0 || fflush(stdout) != 0 ? EXIT_SOFTWARE : 0;
+}
+
+int accept_loss_run(const settings_t *settings) {
+    char detail[DETAIL_BYTES] = "";
+    if (settings->command == SETTINGS_ENDPOINT)
+        return endpoint_print(settings);
+    int rc = settings->command == SETTINGS_SET_ASIDE ? set_aside(settings->home, detail)
+                                                     : decision_record(settings, detail);
     if (rc)
         fprintf(stderr, "draxd: %s\n", detail);
     return exit_code(rc);

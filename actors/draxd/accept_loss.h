@@ -1,5 +1,6 @@
-/* accept_loss.h: `draxd accept-loss INDEX` and `draxd confirm-restore`, which record an operator's
- * decision in the data directory of a stopped node. */
+/* accept_loss.h: the commands of draxd that start no node. `accept-loss INDEX`, `confirm-restore`
+ * and `set-aside` change the data directory of a stopped node, and `endpoint` prints how to reach
+ * the node. */
 #ifndef DRAX_ACTORS_DRAXD_ACCEPT_LOSS_H
 #define DRAX_ACTORS_DRAXD_ACCEPT_LOSS_H
 

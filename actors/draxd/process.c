@@ -9,10 +9,22 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "broker/error.h"
 #include "store/home/claim.h"
+
+/* Warns if an operator starts the service's node by hand, as root. */
+static void owner_check(const char *home, const log_t *log) {
+    struct stat status;
+    if (geteuid() != 0 || getenv(PROCESS_PARENT) || stat(home, &status) != 0 || status.st_uid == 0)
+        return;
+    log_warning(log,
+                "the data directory belongs to uid %u, but this node runs as root: before that "
+                "user starts it again, run chown -R %u:%u %s",
+                status.st_uid, status.st_uid, status.st_gid, home);
+}
 
 int process_home(const settings_t *settings, const log_t *log) {
     char detail[LIMIT_PATH_BYTES + 128];
@@ -24,6 +36,7 @@ int process_home(const settings_t *settings, const log_t *log) {
         log_error(log, "cannot use the data directory %s: %s", settings->home, strerror(errno));
         return EXIT_CANTCREAT;
     }
+    owner_check(settings->home, log);
     return 0;
 }
 

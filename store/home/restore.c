@@ -15,6 +15,7 @@
 
 #include "broker/error.h"
 #include "store/home/claim.h"
+#include "store/home/contents.h"
 #include "store/home/home.h"
 #include "store/home/keyed.h"
 #include "store/home/saved.h"
@@ -61,7 +62,10 @@ static int home_free(restore_t *self) {
     used = used || access(path, F_OK) == 0;
     home_states_path(path, home);
     used = used || access(path, F_OK) == 0;
-    return used ? fail(self, DRAX_EINUSE, home, "there is a node's data already") : 0;
+    if (!used)
+        return 0;
+    return fail(self, DRAX_EINUSE, home,
+                "there is a node's data already; draxd set-aside moves it out of the way");
 }
 
 static config_t config_single(const restore_t *self) {
@@ -177,6 +181,10 @@ int home_restore(const settings_t *settings, const char *file, uint64_t skip, ui
         rc = home_free(&self);
     if (rc == 0)
         rc = home_fill(&self);
+    if (self.lock >= 0) { /* also after a failure, which leaves the lock and run/ behind */
+        int owner_rc = home_owner_apply(settings->home, detail, detail_size);
+        rc = rc ? rc : owner_rc;
+    }
     if (rc && self.begun)
         home_undo(&self);
     *revision = self.revision;

@@ -58,7 +58,6 @@ case "${0##*/} $*" in
 "systemctl reload drax") reload ;;
 "journalctl -u drax -o cat") cat "$log" ;;
 "runuser -u drax -- "*) DRAX_ADDR=$(own_address) exec "${@:4}" ;;
-"chown -R drax:drax $MACHINE/"*) test -e "$3" ;;
 "chown drax $MACHINE/"*) ls "${@:2}" >/dev/null ;;
 "scp $MACHINE/"*" m"[1-9]":/"* | "scp pki/"*" m"[1-9]":/"*) cp "$1" "$MACHINE/../${2/:/}" ;;
 # Not a real command: the machine dies with its disk, and is reinstalled when it is next used.

@@ -60,7 +60,8 @@ static void distance_judge(doctor_t *self) {
                     survey_number(nearest, "id"));
 }
 
-/* These commands delete nothing, and each runs only if the previous one succeeded. */
+/* These commands delete nothing, and each runs only if the previous one succeeded. They write only
+ * inside the data directory, because it may be a mount point in a read-only file system. */
 static json_t *rescue_commands(const json_t *status) {
     const char *path = survey_text(status, "home");
     char *home = words_quote(path[0] ? path : "/path/of/its/home");
@@ -68,13 +69,12 @@ static json_t *rescue_commands(const json_t *status) {
     char *raft_addr = words_quote(survey_text(status, "raft_addr"));
     json_t *commands = NULL;
     if (home && addr && raft_addr)
-        commands =
-            json_pack("[o,s,s,o,s]", json_sprintf("home=$(realpath -e %s) &&", home),
-                      "drax-cli snapshot save \"$home.drax\" --home \"$home\" &&",
-                      "mv -T \"$home\" \"$home.old\" &&",
-                      json_sprintf("drax-cli snapshot restore \"$home.drax\" \"$home\" %s %s &&",
-                                   addr, raft_addr),
-                      "chown -R --reference=\"$home.old\" \"$home\"");
+        commands = json_pack("[o,s,s,s,o]", json_sprintf("home=$(realpath -e %s) &&", home),
+                             "snapshot=\"$home/rescued.snapshot\" &&",
+                             "drax-cli snapshot save \"$snapshot\" --home \"$home\" &&",
+                             "draxd set-aside --home \"$home\" &&",
+                             json_sprintf("drax-cli snapshot restore \"$snapshot\" \"$home\" %s %s",
+                                          addr, raft_addr));
     free(home);
     free(addr);
     free(raft_addr);
@@ -86,8 +86,9 @@ static void rescue_add(doctor_t *self, const json_t *member) {
         doctor_find(self, "rescue", member,
                     "do this only if the data of the other nodes is permanently lost. Of the nodes "
                     "that respond, this one has the newest log. Stop all nodes and run the "
-                    "following commands on this node as root. Then start it as before, and start "
-                    "the others with empty data directories and --peer");
+                    "following commands on this node, as root or as the node's user. Then start it "
+                    "as before. On the other nodes, run draxd set-aside and start them with "
+                    "--peer");
     if (json_object_set_new(finding, "commands", rescue_commands(survey_field(member, "status"))))
         self->incomplete = true;
 }

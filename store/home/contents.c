@@ -1,0 +1,158 @@
+/* contents.c: see contents.h.
+ *
+ * Root works here in a directory that another user can change at any time. So files are opened
+ * relative to their directory, symbolic links are not followed, and a file with a second hard link
+ * keeps its owner.
+ */
+#include "store/home/contents.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broker/error.h"
+
+/* The deepest files are state/N/large/N.val. */
+#define DEPTH_MAX 4u
+
+/* A node refuses a journal without an identity. So with this order, an interrupted move leaves a
+ * data directory that is neither used nor taken for an empty one. */
+static const char *const data_names[] = {"identity", "state", "members", "commit",
+                                         "synced",   "run",   "keyed",   "journal"};
+#define DATA_NAMES (sizeof data_names / sizeof *data_names)
+
+static int fail(const char *what, const char *home, char *detail, size_t detail_size) {
+    if (!detail[0])
+        (void) snprintf(detail, detail_size, "cannot %s %.4000s: %s", what, home, strerror(errno));
+    return DRAX_EIO;
+}
+
+static int directory_open(int parent, const char *name, int flags) {
+    return openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | flags);
+}
+
+static void close_quietly(int fd) {
+    int error = errno;
+    (void) close(fd);
+    errno = error;
+}
+
+/* ---- the owner ---- */
+
+static bool entry_give(int parent, const char *name, const struct stat *home, unsigned depth);
+
+static bool children_give(int parent, const struct stat *home, unsigned depth) {
+    int fd = directory_open(parent, ".", 0);
+    DIR *directory = fd < 0 ? NULL : fdopendir(fd);
+    if (!directory) {
+        close_quietly(fd);
+        return false;
+    }
+    bool ok = true;
+    for (const struct dirent *entry; ok && (entry = readdir(directory));)
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+            ok = entry_give(parent, entry->d_name, home, depth);
+    int error = errno;
+    (void) closedir(directory);
+    errno = error;
+    return ok;
+}
+
+static bool file_give(int fd, const struct stat *file, const struct stat *home) {
+    bool ours = S_ISDIR(file->st_mode) || (S_ISREG(file->st_mode) && file->st_nlink == 1);
+    return !ours || file->st_uid != 0 || geteuid() != 0 || home->st_uid == 0 ||
+           fchownat(fd, "", home->st_uid, home->st_gid, AT_EMPTY_PATH) == 0 || errno == EPERM ||
+           errno == EINVAL;
+}
+
+/* Gives `name`, and `depth` - 1 levels below it, to the owner of `home`. Sets errno on failure. */
+static bool entry_give(int parent, const char *name, const struct stat *home, unsigned depth) {
+    struct stat file;
+    int fd = openat(parent, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0)
+        return errno == ENOENT;
+    bool ok = fstat(fd, &file) == 0 &&
+              (!S_ISDIR(file.st_mode) || depth == 1 || children_give(fd, home, depth - 1)) &&
+              file_give(fd, &file, home);
+    close_quietly(fd);
+    return ok;
+}
+
+int home_owner_apply(const char *home, char *detail, size_t detail_size) {
+    struct stat status;
+    if (geteuid() != 0 || stat(home, &status) != 0 || status.st_uid == 0)
+        return 0;
+    int fd = directory_open(AT_FDCWD, home, 0);
+    bool ok = fd >= 0 && fstat(fd, &status) == 0 && entry_give(fd, "lock", &status, 1);
+    for (size_t i = 0; ok && i < DATA_NAMES; i++)
+        ok = entry_give(fd, data_names[i], &status, DEPTH_MAX);
+    ok = ok && syncfs(fd) == 0;
+    close_quietly(fd);
+    return ok ? 0 : fail("change the owner of the files in", home, detail, detail_size);
+}
+
+/* ---- setting data aside ---- */
+
+static bool data_exists(int home) {
+    struct stat status;
+    for (size_t i = 0; i < DATA_NAMES; i++)
+        if (fstatat(home, data_names[i], &status, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT)
+            return true;
+    return false;
+}
+
+/* Creates the first free old-N, and returns its descriptor, or -1. */
+static int old_create(int home, char *name, size_t name_size) {
+    for (unsigned number = 1;; number++) {
+        (void) snprintf(name, name_size, "old-%u", number);
+        if (mkdirat(home, name, 0700) == 0)
+            return directory_open(home, name, O_NOFOLLOW);
+        if (errno != EEXIST)
+            return -1;
+    }
+}
+
+/* Moves all of the data, or moves back what it has moved. */
+static bool data_move(int home, int old) {
+    size_t moved = 0;
+    while (moved < DATA_NAMES &&
+           (renameat(home, data_names[moved], old, data_names[moved]) == 0 || errno == ENOENT))
+        moved++;
+    if (moved == DATA_NAMES && fsync(old) == 0 && fsync(home) == 0)
+        return true;
+    int error = errno;
+    while (moved-- > 0)
+        (void) renameat(old, data_names[moved], home, data_names[moved]);
+    errno = error;
+    return false;
+}
+
+/* `name` gets the name of the new subdirectory. */
+static bool data_set_aside(int home, char *name, size_t name_size) {
+    struct stat owner;
+    int old = old_create(home, name, name_size);
+    if (old < 0)
+        return false;
+    bool ok = fstat(home, &owner) == 0 && entry_give(home, name, &owner, 1) && data_move(home, old);
+    close_quietly(old);
+    return ok;
+}
+
+int home_set_aside(const char *home, char out[LIMIT_PATH_BYTES], char *detail, size_t detail_size) {
+    char name[32] = "";
+    int fd = directory_open(AT_FDCWD, home, 0);
+    bool ok = fd >= 0 && (!data_exists(fd) || data_set_aside(fd, name, sizeof name));
+    int rc = ok ? 0 : fail("move the data in", home, detail, detail_size);
+    out[0] = '\0';
+    if (ok && name[0])
+        (void) snprintf(out, LIMIT_PATH_BYTES, "%.4000s/%s", home, name);
+    if (!ok && name[0])
+        (void) unlinkat(fd, name, AT_REMOVEDIR);
+    close_quietly(fd);
+    return rc;
+}
