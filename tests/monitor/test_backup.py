@@ -130,6 +130,13 @@ class Watched(KeyedTestCase):
         self.assertEqual([self.backup(), self.backup()], [(0, True), (0, False)])
         self.metrics_wait(0, True)
 
+    def test_the_record_of_a_backup_user_counts(self) -> None:
+        _, credentials = self.credentials(self.first, "--backup")
+        self.assertIn(".snapshot", cli("backup", self.backups, endpoints=credentials))
+        self.assertEqual(cli("backup", disk(self, "10m"), endpoints=credentials), "")
+        self.assertEqual(self.backup(disk(self, "10m")), (0, False))
+        self.metrics_wait(0, True)
+
     def test_a_record_without_history_needs_a_file(self) -> None:
         self.app.call("put", ".drax/backup", self.note())
         for saved in True, False:

@@ -7,6 +7,7 @@ from keyed import cli
 
 
 def logs(node: Node, *texts: str) -> None:
+    assert node.process
     node.process.line_wait(lambda line: all(text in line for text in texts), 60)
 
 

@@ -20,7 +20,8 @@ class Logs(DraxTestCase):
         variables = dict.fromkeys(wrong + [f"DRAX_{name}" for name in NOT_SETTINGS], "a secret")
         node = self.node(env={**variables, "DRAX_LOG_LEVEL": "error"}, **with_http())
         warnings = [line for line in node.log if "unknown environment variable" in line]
-        self.assertCountEqual([line.split("variable ")[1].split(":")[0] for line in warnings], wrong)
+        named = [line.split("variable ")[1].split(":")[0] for line in warnings]
+        self.assertCountEqual(named, wrong)
         self.assertIn("DRAX_PEERS: did you mean DRAX_PEER?", "\n".join(warnings))
         self.assertNotIn("a secret", "\n".join(node.log))
 
@@ -33,7 +34,8 @@ class Logs(DraxTestCase):
             node.process.close()
             events = [json.loads(line) for line in node.log if not line.startswith("---")]
             self.assertEqual({tuple(e) for e in events}, {("time", "level", "actor", "message")})
-            self.assertLessEqual({"supervisor", "raft", "web", "etcd"}, {e["actor"] for e in events})
+            writers = {event["actor"] for event in events}
+            self.assertLessEqual({"supervisor", "raft", "web", "etcd"}, writers)
             self.assertIn(f"ready addr={node.addr}", [event["message"] for event in events])
 
 

@@ -237,7 +237,7 @@ static bool lock_holder_trusted(const backup_t *self) {
     drax_result_t *lock;
     bool trusted =
         drax_get(drax, BACKUP_LOCK, strlen(BACKUP_LOCK), NULL, &lock) == 0 &&
-        drax_result_ttl_ms(lock) <= 2 * LOCK_TTL_MS &&
+        drax_result_ttl_ms(lock) <= UINT64_C(2) * LOCK_TTL_MS &&
         backup_writer_find(drax, BACKUP_LOCK, drax_result_index(lock)) == BACKUP_WRITER_TRUSTED;
     drax_result_destroy(&lock);
     return trusted;
