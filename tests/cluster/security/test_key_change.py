@@ -1,5 +1,6 @@
 """Authentication is enabled and secrets are rotated under load, and no libdrax request fails."""
 
+import concurrent.futures
 import contextlib
 import pathlib
 import shutil
@@ -9,7 +10,7 @@ from collections.abc import Iterator
 
 from harness import CLI, Cluster, Node, cli_run, environment, wait_until
 from keyed import KeyedTestCase, cli, key_give, keys_reload
-from wire import Client
+from wire import Client, RpcError
 
 
 class Writer(threading.Thread):
@@ -118,17 +119,26 @@ class SwitchingOn(KeyedTestCase):
             watcher.call("exists", "k")  # so the long poll has begun
         admin = Client(f"ipc://{nodes[0].home}/run/admin.ipc")
         self.addCleanup(admin.close)
-        admin.call("put", "k2", "before")
-        nodes[1].call("key_on")
-        admin.call("put", "k", "secret")
+        admin.call("ping")
+        # The write must follow the commit closely, while the ports are still unencrypted.
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            switch = pool.submit(cli, "key", "on", endpoints=nodes[1].home)
+            wait_until(pathlib.Path(nodes[0].home, "keyed").exists, 60, "the commit", 0.002)
+            with contextlib.suppress(RpcError):  # the nodes reconnect to each other meanwhile
+                admin.call("put", "k", "secret")
+            switch.result()
+        refresh = ["--timeout", "60s", "key", "refresh", path]
+        errors = [cli_run(*refresh, endpoints=node.home)[2] for node in nodes]
+        cli("--timeout", "60s", "put", "k", "secret", endpoints=nodes[0].home)
         for node in nodes:
-            cli("key", "refresh", path, endpoints=node.home)
-            self.assertEqual(cli("get", "k", endpoints=f"{path},{node.addr}"), "secret\n")
+            value = cli("--timeout", "60s", "get", "k", endpoints=f"{path},{node.addr}")
+            self.assertEqual(value, "secret\n")
         for watcher in watchers:
             while watcher.socket.poll(0):
                 self.assertNotIn(b"secret", watcher.raw_receive())
+        self.assertEqual(errors, [""] * len(nodes))
 
-    def test_it_is_in_effect_when_the_command_returns(self) -> None:
+    def test_a_watch_that_has_credentials_goes_on(self) -> None:
         node = self.node()
         node.flags += ["--key", self.key_file]
         node.restart().call("put", "k", "before")
