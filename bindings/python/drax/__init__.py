@@ -9,7 +9,7 @@ in seconds.
 """
 
 from . import aio, txn
-from ._blocking import Client, Election, Lease, Lock, Watch, connect
+from ._blocking import Cache, Client, Election, Lease, Lock, Watch, connect
 from ._local import local
 from ._values import Change, Fence, Pair
 from .errors import (
@@ -40,6 +40,7 @@ from .errors import (
 )
 
 __all__ = [
+    "Cache",
     "CannotLock",
     "Change",
     "Client",

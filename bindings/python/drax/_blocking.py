@@ -1,68 +1,60 @@
-"""The blocking client. A background thread receives the responses while the callers sleep."""
+"""The blocking client. Each caller sleeps on a descriptor of its own (_steps.py)."""
 
 import contextlib
 import functools
-import os
-import select
-import signal
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
-from . import _lease, _lock, _store, _watch
-from ._engine import Engine
-from ._steps import Steps, block
-from ._values import Change, Text, decode
+from . import _cache, _lease, _lock, _store, _watch
+from ._engine import Steps
+from ._steps import block
+from ._values import Change, Text, encode, prefix_range
 
 P = ParamSpec("P")
 T = TypeVar("T")
 
 
-def _thread_start(run: Callable[[], object]) -> None:
-    def without_signals() -> None:
-        # Signals are blocked here, because they must wake the main thread.
-        signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
-        run()
-
-    threading.Thread(target=without_signals, name="drax", daemon=True).start()
-
-
-def _pump_start(engine: Engine, fd: int) -> Callable[[], object]:
-    stop_fd, tell_fd = os.pipe()
-
-    def pump() -> None:
-        poller = select.poll()
-        poller.register(fd, select.POLLIN)
-        poller.register(stop_fd, select.POLLIN)
-        while stop_fd not in dict(poller.poll()):
-            engine.process()
-        for each in (fd, stop_fd, tell_fd):
-            os.close(each)
-
-    _thread_start(pump)
-    return lambda: os.write(tell_fd, b".")
-
-
 def _method(steps: Callable[Concatenate[Any, P], Steps[T]]) -> Callable[Concatenate[Any, P], T]:
     def method(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        self._engine.drive(_pump_start, _pump_start)
         return block(steps(self, *args, **kwargs))
 
     return functools.wraps(steps)(method)
+
+
+class _Background:
+    """Runs the `on_lost` callbacks of a lock or a lease, each in a thread of its own."""
+
+    def _when(self, steps: Steps[bool], callback: Callable[[Any], object]) -> None:
+        def run() -> None:
+            if block(steps):
+                callback(self)
+
+        threading.Thread(target=run, name="drax on_lost", daemon=True).start()
 
 
 class Watch(_watch.Watching):
     """An iterator of changes, which survives the loss of a node or a connection."""
 
     get = _method(_watch.get)
+    get_revision = _method(_watch.get_revision)
     _begin = _method(_watch.begin)
-    _next = _method(_watch.get_unless_closed)
+    _next = _method(_watch.unless_closed)
+
+    def _started(self) -> Self:
+        self._begin()
+        return self
+
+    def revisions(self) -> Iterator[list[Change]]:
+        """Yields the results of `get_revision`, until the watch is closed."""
+        while changes := self._next(_watch.get_revision(self)):
+            yield changes
 
     def __iter__(self) -> Self:
         return self
 
     def __next__(self) -> Change:
-        if change := self._next():
+        if change := self._next(_watch.get(self)):
             return change
         raise StopIteration
 
@@ -73,10 +65,42 @@ class Watch(_watch.Watching):
         self.close()
 
 
-class Lock(_lock.Locking):
+class Cache(_cache.Caching):
+    """A read-only mapping of the keys in a directory to their values, which follows the cluster.
+
+    It never shows a part of a transaction. While no node is available, it keeps its last state.
+    """
+
+    sync = _method(_cache.sync)
+    _begin = _method(_cache.begin)
+    _catch_up = _method(_cache.catch_up)
+    _changed = _method(_cache.changed)
+
+    def snapshot(self) -> Mapping[str, bytes]:
+        """Returns the directory at one revision. It does not change, and costs no copy."""
+        self._refresh()
+        if self._behind:
+            self._catch_up()
+        return self._state.pairs
+
+    def updates(self) -> Iterator[Mapping[str, bytes]]:
+        """Yields a snapshot now, and again whenever the directory has changed."""
+        pairs = None
+        while (pairs := self._changed(pairs)) is not None:
+            yield pairs
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+class Lock(_Background, _lock.Locking):
     """A lock that clients acquire in the order of their requests.
 
     `with` raises CannotLock after the timeout, and LockLost on exit if the lock was lost meanwhile.
+    Threads may share it: each one waits for a grant of its own, and sees only that grant.
     """
 
     acquire = _method(_lock.acquire)
@@ -93,19 +117,20 @@ class Lock(_lock.Locking):
         self._leave(failure)
 
 
-class Lease(_lease.Leasing):
+class Lease(_Background, _lease.Leasing):
     """A lease, whose keys are deleted when it ends. `with` renews it, and revokes it on exit."""
 
     renew = _method(_lease.renew)
     remaining = _method(_lease.remaining)
+    keys = _method(_lease.keys)
+    keep = _method(_lease.keep)
     revoke = _method(_lease.revoke)
     wait_lost = _method(_lease.wait_lost)
     _grant = _method(_lease.grant)
-    _keep = _method(_lease.keep)
     _leave = _method(_lease.leave)
 
     def __enter__(self) -> Self:
-        _thread_start(self._keep)
+        self.keep()
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -118,14 +143,20 @@ class Election:
     def __init__(self, client: "Client", key: Text) -> None:
         self._client, self._key = client, key
 
-    def campaign(self, name: Text, *, ttl: float = 10, timeout: float | None = None) -> Lock:
+    def campaign(
+        self,
+        name: Text,
+        *,
+        ttl: float = 10,
+        timeout: float | None = None,
+        on_lost: Callable[[Lock], object] | None = None,
+    ) -> Lock:
         """Returns a lock for use in `with`. The client that holds it is the leader."""
-        return Lock(self._client, self._key, ttl, name, timeout)
+        return Lock(self._client, self._key, ttl, name, timeout, on_lost)
 
-    def leader(self) -> str | None:
+    def leader(self, *, timeout: float | None = None) -> str | None:
         """Who is elected now."""
-        name = self._client.get(self._key)
-        return None if name is None else decode(name)
+        return self._client._holder(self._key, timeout)
 
     def observe(self) -> Iterator[str | None]:
         """Yields the current leader's name, and then the name after every change."""
@@ -141,40 +172,116 @@ class Client(_store.Store):
     pair = _method(_store.pair)
     exists = _method(_store.exists)
     list = _method(_store.listing)
+    children = _method(_store.children)
+    get_range = _method(_store.get_range)
+    get_prefix = _method(_store.get_prefix)
+    count_range = _method(_store.count_range)
+    count_prefix = _method(_store.count_prefix)
+    history = _method(_store.history)
     put = _method(_store.put)
+    swap = _method(_store.swap)
+    touch = _method(_store.touch)
     delete = _method(_store.delete)
     delete_tree = _method(_store.delete_tree)
+    delete_range = _method(_store.delete_range)
+    delete_prefix = _method(_store.delete_prefix)
+    pop = _method(_store.pop)
+    pop_range = _method(_store.pop_range)
+    compact = _method(_store.compact)
     txn = _method(_store.txn)
     status = _method(_store.status)
+    _holder = _method(_lock.holder)
+    _lease_find = _method(_lease.find)
 
     def watch(
-        self, key: Text, *, tree: bool | None = None, since: int | None = None, synced: bool = False
+        self,
+        key: Text,
+        *,
+        tree: bool | None = None,
+        since: int | None = None,
+        synced: bool = False,
+        current: bool = True,
+        full: bool = False,
+        previous: bool = False,
+        timeout: float | None = None,
     ) -> Watch:
         """Yields the existing keys, and then every change.
 
         It watches a directory if `key` ends in a slash, unless `tree` says otherwise.
         `since`: start with the changes of this revision instead; raises Compacted if they are gone.
         `synced`: a change of the type "synced" follows the last "current" one.
+        `current`: if false, leave out the existing keys; raises Compacted instead of restarting.
+        `full`, `previous`: see Change.
+        `timeout`: how long the watch may take to start.
         """
-        watch = Watch(self, key, tree, since, synced)
-        watch._begin()
-        return watch
+        terms = _watch.Terms(since, synced, current, full, previous)
+        return Watch(self, _watch.key_stream(self, key, tree, terms), timeout)._started()
+
+    def watch_range(self, start: Text, end: Text = "", **options: Any) -> Watch:
+        """As `watch`, with its options, for the keys that `get_range` would return."""
+        timeout = options.pop("timeout", None)
+        stream = _watch.range_stream(self, start, encode(end), _watch.Terms(**options))
+        return Watch(self, stream, timeout)._started()
+
+    def watch_prefix(self, prefix: Text, **options: Any) -> Watch:
+        """As `watch`, with its options, for the keys that start with `prefix`."""
+        return self.watch_range(*prefix_range(prefix), **options)
 
     def lock(
-        self, key: Text, *, ttl: float = 10, value: Text | None = None, timeout: float | None = None
+        self,
+        key: Text,
+        *,
+        ttl: float = 10,
+        value: Text | None = None,
+        timeout: float | None = None,
+        on_lost: Callable[[Lock], object] | None = None,
     ) -> Lock:
-        """Returns a lock that is not acquired yet. It expires `ttl` after its last renewal."""
-        return Lock(self, key, ttl, value, timeout)
+        """Returns a lock that is not acquired yet. It expires `ttl` after its last renewal.
+
+        `on_lost` is called with the lock, in another thread, if a grant is lost before its release.
+        """
+        return Lock(self, key, ttl, value, timeout, on_lost)
 
     def election(self, key: Text) -> Election:
         """The election at this key."""
         return Election(self, key)
 
-    def lease(self, ttl: float) -> Lease:
-        """Grants a lease."""
-        lease = Lease(self, ttl)
+    def lease(
+        self,
+        ttl: float,
+        *,
+        alias: int | None = None,
+        on_lost: Callable[[Lease], object] | None = None,
+        timeout: float | None = None,
+    ) -> Lease:
+        """Grants a lease. `with` or `keep` renews it. `alias` is its id for etcd clients.
+
+        `on_lost` is called with the lease, in another thread, if it is lost while it is renewed.
+        """
+        lease = Lease(self, ttl, alias, on_lost, timeout)
         lease._grant()
         return lease
+
+    def find_lease(
+        self,
+        lease: int,
+        *,
+        alias: bool = False,
+        on_lost: Callable[[Lease], object] | None = None,
+        timeout: float | None = None,
+    ) -> Lease:
+        """Returns an existing lease, by its id or with `alias` by its id for etcd clients. Raises
+        LeaseNotFound."""
+        number, ttl = self._lease_find(lease, alias, timeout)
+        found = Lease(self, ttl, None, on_lost, timeout)
+        found.id = number
+        return found
+
+    def cache(self, directory: Text, *, timeout: float | None = None) -> Cache:
+        """Loads a directory into a cache. Raises Unavailable if that takes more than `timeout`."""
+        cache = Cache(self, directory, timeout)
+        cache._begin()
+        return cache
 
     def close(self) -> None:
         """Releases the client's locks. Calls that are still waiting raise Closed."""
@@ -187,10 +294,15 @@ class Client(_store.Store):
         self.close()
 
 
-def connect(endpoints: _store.Endpoints = None, *, timeout: float = 5) -> Client:
+def connect(
+    endpoints: _store.Endpoints = None, *, timeout: float = 5, discovery: bool | None = None
+) -> Client:
     """Creates a client for "HOST:PORT,...", a list of addresses, or the path of a credentials file.
 
     Without `endpoints` it uses DRAX_ENDPOINTS, or else the same defaults as drax-cli. It connects
     on the first call, and each call retries on all nodes for `timeout` seconds.
+
+    The client learns the addresses of the cluster's other members, and uses them while no given
+    endpoint serves. `discovery=False` or DRAX_DISCOVERY=off turns that off.
     """
-    return Client(endpoints, timeout=timeout)
+    return Client(endpoints, timeout=timeout, discovery=discovery)

@@ -1,221 +1,205 @@
-"""Wraps one libdrax client, and routes its callbacks to Python objects.
+"""Wraps one libdrax client.
 
-Invariants
- 1. The client, its watches and its locks are used only under `mutex`, and never block there. So
-    callbacks run under it too, and nothing is freed while another thread uses it.
- 2. C refers to a listener by a number. A callback for a listener that has left is dropped.
+A thread of libdrax sends, receives, retries and renews, and never calls into Python. An operation
+asks libdrax for the state of an object without waiting, and sleeps until that state may have
+changed (_steps.py). So no operation depends on another Python thread, task or event loop.
+
+A fork is detected by the process id, because a server written in C does not run Python's hooks.
 """
 
 import atexit
-import collections
-import itertools
+import math
 import os
 import threading
-from collections.abc import Callable, Sequence
-from typing import Any
+import time
+from collections.abc import Callable, Generator, Sequence
+from typing import Any, ClassVar, NamedTuple, Protocol, Self, TypeVar
 
 from . import _native
-from ._native import DETAIL_BYTES, ffi, lib, text_of
-from ._steps import Flag, Steps
+from ._handle import Handle
+from ._native import Kind, ffi, lib, text_of
 from ._values import Result, milliseconds
-from .errors import Closed, Error, Full, Usage
+from .errors import Closed, Error, Usage
 
-_numbers = itertools.count(1)
-_listeners: dict[int, Any] = {}
-_engines: set["Engine"] = set()
-_escaped = threading.local()
+T = TypeVar("T")
 
-
-class Listener:
-    """An object that receives libdrax's callbacks, from its creation until `leave`."""
-
-    def __init__(self, engine: "Engine") -> None:
-        self.engine = engine
-        self._number = next(_numbers)
-        self.arg = ffi.cast("void *", self._number)
-        _listeners[self._number] = engine.listeners[self._number] = self
-
-    def leave(self) -> None:
-        _listeners.pop(self._number, None)
-        self.engine.listeners.pop(self._number, None)
-
-    def end(self, error: Error) -> None:
-        """Leaves, frees the object's resources in C, and passes `error` to any waiting caller."""
-        raise NotImplementedError
+_CLOSED = "the client is closed"
+_PENDING = 1  # DRAX_FUTURE_PENDING
+_OVERDUE_S = 0.01  # the pause between polls of a future whose time is up
+_FUTURE_CALLBACK = lib.drax_future_callback()
 
 
-def callback(signature: str, method: str) -> Any:
-    """A C function that calls this method of the listener that its first argument names."""
+class Subject(Protocol):
+    """Something to wait for. Notifiers report its changes under `address`."""
 
-    def dispatch(arg: Any, *rest: Any) -> None:
-        if listener := _listeners.get(int(ffi.cast("uintptr_t", arg))):
-            getattr(listener, method)(*rest)
-
-    def keep(_kind: object, error: BaseException, _traceback: object) -> None:
-        _escaped.error = error  # no exception passes through C, not even KeyboardInterrupt
-
-    return ffi.callback(signature, dispatch, onerror=keep)
+    @property
+    def address(self) -> Any:
+        ...
 
 
-_ON_DONE = callback("drax_done_fn *", "on_done")
+class Wait(NamedTuple):
+    """A request to sleep until `address` is reported, for at most `seconds`. It may end early."""
+
+    engine: "Engine"
+    address: Any
+    seconds: float
 
 
-class Call(Listener):
-    """One call of a drax_..._submit function. `arguments` do not include the callback."""
-
-    def __init__(self, engine: "Engine", function: Any, *arguments: Any) -> None:
-        super().__init__(engine)
-        self._function, self._arguments = function, arguments
-        self._outcome: Result | Error = {}
-        self.done = Flag()
-
-    def submit(self, *, patient: bool = False) -> bool:
-        """Returns False if the call is `patient` and the client is full, so it must be retried."""
-        code = self._function(*self._arguments, _ON_DONE, self.arg)
-        if code == Full.code and patient:
-            return False
-        if code:
-            self.end(self.engine.error(code))
-        return True
-
-    def on_done(self, code: int, detail: Any, result: Any) -> None:
-        if code:
-            self.end(Error.of(code, text_of(detail)))
-            return
-        self._outcome = _native.field_value(lib.drax_result_map(result))
-        self.leave()
-        self.done.set()
-
-    def end(self, error: Error) -> None:
-        self._outcome = error
-        self.leave()
-        self.done.set()
-
-    def result(self) -> Steps[Result]:
-        yield from self.done.wait()
-        if isinstance(self._outcome, Error):
-            raise self._outcome
-        return self._outcome
-
-
-def _client_new(endpoints: str | None) -> Any:
-    if endpoints is not None and "\0" in endpoints:
-        raise Usage("endpoints must not contain NUL")
-    text = ffi.NULL if endpoints is None else os.fsencode(endpoints)
-    out, detail = ffi.new("drax_t **"), ffi.new("char[]", DETAIL_BYTES)
-    code = lib.drax_new(out, text)
-    if code and lib.drax_endpoints_check(text, detail, len(detail)):
-        raise Error.of(code, f"endpoints: {text_of(detail)}")
-    _native.check(code)
-    return out
+Steps = Generator[Wait, None, T]
 
 
 class Engine:
-    def __init__(self, endpoints: str | None, timeout: float) -> None:
+    exiting_thread: ClassVar[int | None] = None  # the thread that closes the clients at exit
+
+    def __init__(self, endpoints: str | None, timeout: float, discovery: bool | None) -> None:
         timeout_ms = milliseconds(timeout, "timeout")
-        self._out = _client_new(endpoints)
-        lib.drax_timeout_set(self._out[0], timeout_ms)
-        self.endpoints = text_of(lib.drax_endpoints(self._out[0]))
-        self.timeout = timeout
-        self.mutex = threading.RLock()
-        self.listeners: dict[int, Listener] = {}
-        self._backlog: collections.deque[Call] = collections.deque()
-        self._closed = self._inherited = False
-        self._driver: object = None
-        self._driver_stop: Callable[[], object] | None = None
+        self.client = _client_new(endpoints)
+        self.client.call(lib.drax_timeout_set, timeout_ms)
+        if discovery is not None:
+            self.client.call(lib.drax_discovery_set, bool(discovery))
+        self.endpoints = text_of(self.client.call(lib.drax_endpoints))
+        self.timeout = timeout_ms / 1000
+        self.at_close: set[Callable[[], object]] = set()
+        self._closed = False
+        self._process = 0  # where libdrax's thread has been started
         _engines.add(self)
 
-    @property
-    def handle(self) -> Any:
+    def enter(self) -> None:
+        """Prepares the client for use in this process. Raises Closed."""
         if self._closed:
-            raise Closed("the client is closed")
-        if self._inherited:
-            self._inherited = False
-            self._listeners_end("the call was started by the parent process")
-        return self._out[0]
+            raise Closed(_CLOSED)
+        if self._process != os.getpid():
+            self.client.close_inherited("it belongs to the parent process")
+            self.check(self.client.call(lib.drax_thread_start, lib.DRAX_THREAD_DRIVES))
+            self._process = os.getpid()
 
-    def error(self, code: int) -> Error:
-        """The exception for the call that has just failed in this thread."""
-        detail = ffi.new("char[]", DETAIL_BYTES)
-        lib.drax_error_detail(self._out[0], detail, len(detail))
-        return Error.of(code, text_of(detail))
+    def check(self, code: int) -> None:
+        """Raises the error of the libdrax function that has just returned `code`, if any."""
+        if code < 0:
+            detail = _native.detail_new()
+            self.client.call(lib.drax_error_detail, detail, len(detail))
+            raise Error.of(code, text_of(detail))
+
+    def open(self, kind: Kind, constructor: Any, *arguments: Any) -> Handle:
+        """Creates an object of the client. `arguments` are those between the client and `out`."""
+        handle = Handle(kind, self.client)
+        try:
+            self.check(self.client.call(constructor, *arguments, handle.out))
+        except BaseException:
+            handle.close()
+            raise
+        handle.address = handle.out[0]
+        return handle
+
+    def notify(self, address: Any) -> None:
+        """Wakes the operations that wait for `address`, after a change that Python has made."""
+        self.client.ask(lib.drax_notify, address)
+
+    def until(
+        self, subject: Subject, found: Callable[[], T | None], timeout: float | None
+    ) -> Steps[T | None]:
+        """Returns the first result of `found` that is not None, or None after `timeout`."""
+        deadline = math.inf
+        if timeout is not None:
+            deadline = time.monotonic() + milliseconds(timeout, "timeout", zero=True) / 1000
+        while True:
+            self.enter()
+            result = found()
+            left = deadline - time.monotonic()
+            if result is not None or left <= 0:
+                return result
+            yield Wait(self, subject.address, left)
+
+    def seconds(self, timeout: float | None) -> float:
+        """Validates the timeout of a call, which defaults to that of the client."""
+        return self.timeout if timeout is None else milliseconds(timeout, "timeout") / 1000
 
     def call(
-        self, method: str, kind: int, params: Sequence[object], **options: Any
+        self,
+        method: str,
+        kind: int,
+        params: Sequence[object],
+        timeout: float | None = None,
+        **options: Any,
     ) -> Steps[Result]:
-        arguments = _native.request_new(method, kind, params), _native.options_new(options)
-        with self.mutex:
-            call = Call(self, lib.drax_request_submit, self.handle, *arguments)
-            if self._backlog or not call.submit(patient=True):
-                self._backlog.append(call)
-        try:
-            return (yield from call.result())
-        except GeneratorExit:
-            call.end(Closed("nobody waits for it"))  # if it is in the backlog, it is never sent
-            raise
-
-    def drive(self, driver: object, start: Callable[["Engine", int], Callable[[], object]]) -> None:
-        """Makes `driver` drive the client, unless it already does.
-
-        `start` receives its own descriptor, must call `process` whenever that is readable, and
-        returns a function that stops it.
-        """
-        if self._driver is driver:
-            return
-        with self.mutex:
-            if self._driver is not driver and not self._closed:
-                self._driver_end()
-                self._driver_stop = start(self, os.dup(_native.check(lib.drax_fd(self.handle))))
-                self._driver = driver
-
-    def process(self) -> None:
-        with self.mutex:
-            if not self._closed:
-                lib.drax_process(self.handle)
-            backlog = self._backlog
-            while backlog and (backlog[0].done.is_set or backlog[0].submit(patient=True)):
-                backlog.popleft()
-        if error := vars(_escaped).pop("error", None):
-            raise error
+        seconds = self.seconds(timeout)
+        self.enter()
+        with Future(self) as future:
+            options["timeout"] = seconds
+            future.handle.call(_native.request_send, method, kind, params, options)
+            result = yield from self.until(future.handle, future.poll, seconds)
+            while result is None:  # the clocks differ by rounding: libdrax is about to end the call
+                result = yield from self.until(future.handle, future.poll, _OVERDUE_S)
+            return result
 
     def close(self) -> None:
-        with self.mutex:
-            if self._closed:
-                return
-            self._closed = True
+        """Ends all operations. Waits up to 2 s for the release of the locks."""
+        if self._closed:
+            return
+        self._closed = True
+        try:
+            for end in self.at_close.copy():
+                end()
+        finally:
             _engines.discard(self)
-            self._driver_end()
-            self._listeners_end("the client is closed")
-        lib.drax_destroy(self._out)  # waits until the locks are released
-
-    def _driver_end(self) -> None:
-        stop, self._driver, self._driver_stop = self._driver_stop, None, None
-        if stop:
-            stop()
-
-    def _listeners_end(self, why: str) -> None:
-        self._backlog.clear()
-        while self.listeners:
-            self.listeners.popitem()[1].end(Closed(why))
-
-    def inherit(self) -> None:
-        """In the child of a fork, where no other thread is left."""
-        self.mutex = threading.RLock()
-        self._driver = self._driver_stop = None
-        self._inherited = True
+            self.notify(ffi.NULL)
+            self.client.close_all(_CLOSED)
 
 
-def _all_inherit() -> None:
-    for engine in _engines:
-        engine.inherit()
+class Future:
+    """The outcome of one call. Leaving `with` cancels the call if it has no outcome yet."""
+
+    def __init__(self, engine: Engine) -> None:
+        self._engine = engine
+        self.handle = engine.open(_native.FUTURE, lib.drax_future_new)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.handle.close()
+
+    def submit(self, target: Handle, function: Any, *arguments: Any) -> None:
+        """Calls a drax_..._submit function. `arguments` are those between `target` and `done`."""
+        code = self.handle.call(
+            lambda future: target.call(function, *arguments, _FUTURE_CALLBACK, future)
+        )
+        self._engine.check(code)
+
+    def poll(self) -> Result | None:
+        """Returns the result, or None if there is none yet. Raises the error of the call."""
+        return self.handle.call(self._read)
+
+    def result(self, timeout: float | None = None) -> Steps[Result | None]:
+        """Without `timeout`, waits until libdrax ends the call by the call's own deadline."""
+        return self._engine.until(self.handle, self.poll, timeout)
+
+    def _read(self, future: Any) -> Result | None:
+        out = ffi.new(_native.RESULT_POINTER)
+        code = lib.drax_future_poll(future, out)
+        if code == _PENDING:
+            return None
+        self._engine.check(code)
+        return _native.field_value(lib.drax_result_map(out[0])) or {}
 
 
+def _client_new(endpoints: str | None) -> Handle:
+    if endpoints is not None and "\0" in endpoints:
+        raise Usage("endpoints must not contain NUL")
+    text = ffi.NULL if endpoints is None else os.fsencode(endpoints)
+    client, detail = Handle(_native.CLIENT), _native.detail_new()
+    code = lib.drax_new(client.out, text)
+    if code and lib.drax_endpoints_check(text, detail, len(detail)):
+        raise Error.of(code, f"endpoints: {text_of(detail)}")
+    _native.check(code)
+    return client
+
+
+_engines: set[Engine] = set()
+
+
+@atexit.register
 def _all_close() -> None:
-    Flag.wakes = False  # a daemon thread that waits would only end with a traceback
-    for engine in list(_engines):
+    Engine.exiting_thread = threading.get_native_id()
+    for engine in _engines.copy():
         engine.close()
-    Flag.wakes = True
-
-
-os.register_at_fork(after_in_child=_all_inherit)
-atexit.register(_all_close)

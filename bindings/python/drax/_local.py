@@ -8,7 +8,7 @@ import tempfile
 import time
 
 from ._blocking import Client
-from ._native import DETAIL_BYTES, check, ffi, load, owned, text_of
+from ._native import Kind, Owned, check, detail_new, ffi, load, text_of
 from .errors import InUse, Timeout
 
 _PORT_TRIES = 10
@@ -33,13 +33,15 @@ class _Node:
 
     def start(self) -> str:
         """Returns the node's address, once the node serves."""
-        lib, detail = self._lib, ffi.new("char[]", DETAIL_BYTES)
+        lib, detail = self._lib, detail_new()
+        kind = Kind(ffi.typeof("drax_node_options_t **"), lib.drax_node_options_destroy)
         for _ in range(_PORT_TRIES):  # another process may take a port first
             addr, raft_addr = _addresses()
-            options = owned(lib.drax_node_options_new(), lib.drax_node_options_destroy)
-            for name, value in ((b"home", self._home), (b"addr", addr), (b"raft-addr", raft_addr)):
-                check(lib.drax_node_options_set(options, name, os.fsencode(value)))
-            code = lib.drax_node_start(self._out, options, detail, len(detail))
+            given = {"home": self._home, "addr": addr, "raft-addr": raft_addr}
+            with Owned(kind, lib.drax_node_options_new()) as options:
+                for name, value in {**given, "history-previous": "on"}.items():
+                    check(lib.drax_node_options_set(options[0], name.encode(), os.fsencode(value)))
+                code = lib.drax_node_start(self._out, options[0], detail, len(detail))
             if code != InUse.code:
                 break
         check(code, text_of(detail))

@@ -1,29 +1,44 @@
-"""Loads libdrax through cffi, and converts requests and results between Python and C."""
+"""Loads libdrax through cffi, and converts requests and results between Python and C.
+
+cffi takes a mutex when it first looks up a function or a type, which could deadlock a signal
+handler. So all functions and types are looked up at import. No Python function is ever passed to C,
+because that needs executable memory, which MemoryDenyWriteExecute forbids.
+"""
 
 import functools
 import os
 import pathlib
 import shutil
+import types
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 import cffi
 
-from ._values import decode
+from ._values import decode, milliseconds
 from .errors import Error, NoMemory
 
+_HERE = pathlib.Path(__file__).parent
+
 ffi: Any = cffi.FFI()
-ffi.cdef(pathlib.Path(__file__).with_name("libdrax.cdef").read_text(encoding="ascii"))
+ffi.cdef((_HERE / "libdrax.cdef").read_text(encoding="ascii"))
 
 FOREVER = 2**64 - 1
-DETAIL_BYTES = 4608
+ONE_KEY = ffi.NULL, 256 ** ffi.sizeof("size_t") - 1  # DRAX_ONE_KEY
+_DETAIL = ffi.typeof("char[4608]")
+_SIZE = ffi.typeof("size_t *")
+EVENT = ffi.typeof("drax_event_t *")
+RESULT_POINTER = ffi.typeof("const drax_result_t **")
+ADDRESS = ffi.typeof("void *")
 
 
 @functools.cache
 def load(name: str) -> Any:
-    """Loads a Drax library from the system's search path, or from beside the draxd in PATH."""
-    paths = [name]
-    if draxd := shutil.which("draxd"):
+    """Loads a Drax library: the one that a wheel has bundled, or else one from the system's search
+    path or from beside the draxd in PATH."""
+    bundled = _HERE / "libs" / f"drax-{name}"
+    paths = [str(bundled)] if bundled.exists() else [name]
+    if not bundled.exists() and (draxd := shutil.which("draxd")):
         paths.append(os.path.join(os.path.dirname(os.path.realpath(draxd)), "..", "lib", name))
     failures = []
     for path in paths:
@@ -32,6 +47,8 @@ def load(name: str) -> Any:
         except OSError as error:
             failures.append(error)
     advice = "install Drax, or name the library's directory in LD_LIBRARY_PATH"
+    if bundled.exists():
+        advice = "this wheel was built for another system"
     raise ImportError(f"{name} cannot be loaded: {advice}") from failures[0]
 
 
@@ -39,9 +56,39 @@ def text_of(pointer: Any) -> str:
     return ffi.string(pointer).decode("utf-8", "replace")
 
 
-lib = load("libdrax.so.0")
-if not hasattr(lib, "drax_lock_submit"):
-    raise ImportError(f"the libdrax that was found is too old: {text_of(lib.drax_version())}")
+def _symbols() -> Any:
+    library = load("libdrax.so.0")
+    names = [name for name in dir(library) if not name.startswith("drax_node_")]
+    try:
+        return types.SimpleNamespace(**{name: getattr(library, name) for name in names})
+    except AttributeError as error:
+        version = text_of(library.drax_version())
+        raise ImportError(f"the libdrax that was found is too old: {version}") from error
+
+
+lib = _symbols()
+
+
+class Kind(NamedTuple):
+    """A type of libdrax objects."""
+
+    pointer: Any  # the type of the `out` of its constructor
+    destroy: Any
+
+
+CLIENT = Kind(ffi.typeof("drax_t **"), lib.drax_destroy)
+FUTURE = Kind(ffi.typeof("drax_future_t **"), lib.drax_future_destroy)
+KEEPER = Kind(ffi.typeof("drax_keeper_t **"), lib.drax_keeper_destroy)
+LOCK = Kind(ffi.typeof("drax_lock_t **"), lib.drax_lock_destroy)
+NOTIFIER = Kind(ffi.typeof("drax_notifier_t **"), lib.drax_notifier_destroy)
+WATCH = Kind(ffi.typeof("drax_watch_t **"), lib.drax_watch_close)
+_OPTIONS = Kind(ffi.typeof("drax_options_t **"), lib.drax_options_destroy)
+_REQUEST = Kind(ffi.typeof("drax_request_t **"), lib.drax_request_destroy)
+
+
+def detail_new() -> Any:
+    """A buffer for the message of an error."""
+    return ffi.new(_DETAIL)
 
 
 def bytes_of(pointer: Any, size: int) -> bytes:
@@ -54,19 +101,30 @@ def check(code: int, detail: str = "") -> int:
     return code
 
 
-def owned(pointer: Any, destroy: Any) -> Any:
-    """Wraps the result of a drax_..._new, so that it is destroyed with its last reference."""
-    if not pointer:
-        raise NoMemory("out of memory")
-    holder = ffi.new(ffi.getctype(ffi.typeof(pointer), "*"), pointer)
-    return ffi.gc(pointer, lambda _: destroy(holder))
+class Owned:
+    """`with` gives a pointer to the result of a drax_..._new, and destroys the object on exit."""
+
+    def __init__(self, kind: Kind, pointer: Any) -> None:
+        if not pointer:
+            raise NoMemory("out of memory")
+        self._destroy, self._holder = kind.destroy, ffi.new(kind.pointer, pointer)
+
+    def __enter__(self) -> Any:
+        return self._holder
+
+    def __exit__(self, *_: object) -> None:
+        self._destroy(self._holder)
 
 
-def request_new(method: str, kind: int, params: Sequence[object]) -> Any:
-    request = owned(lib.drax_request_new(method.encode(), kind), lib.drax_request_destroy)
-    for param in params:
-        _param_add(request, param)
-    return request
+def request_send(
+    future: Any, method: str, kind: int, params: Sequence[object], given: dict[str, Any]
+) -> None:
+    """Submits a request for a future. `given` are its options."""
+    with Owned(_REQUEST, lib.drax_request_new(method.encode(), kind)) as request:
+        for param in params:
+            _param_add(request[0], param)
+        with options(given) as chosen:
+            lib.drax_future_request(future, request, chosen)
 
 
 def _param_add(request: Any, param: object) -> None:
@@ -92,34 +150,67 @@ def _param_add(request: Any, param: object) -> None:
         lib.drax_request_nil_add(request)
 
 
+def _after_set(to: Any, key: bytes) -> int:
+    return lib.drax_options_after_set(to, key, len(key))
+
+
+def _fence_set(to: Any, fence: tuple[bytes, int]) -> int:
+    return lib.drax_options_fence_set(to, fence[0], len(fence[0]), fence[1])
+
+
+def _timeout_set(to: Any, seconds: float) -> None:
+    lib.drax_options_timeout_set(to, milliseconds(seconds, "timeout"))
+
+
 _SETTERS = {
-    "ttl_ms": lib.drax_options_ttl_set,
-    "lease": lib.drax_options_lease_set,
-    "stale": lib.drax_options_stale_set,
-    "limit": lib.drax_options_limit_set,
+    "after": _after_set,
+    "alias": lib.drax_options_alias_set,
+    "count": lib.drax_options_count_set,
+    "count_only": lib.drax_options_count_only_set,
+    "fence": _fence_set,
+    "from": lib.drax_options_from_set,
+    "full": lib.drax_options_full_set,
+    "keep_lease": lib.drax_options_keep_lease_set,
+    "keep_value": lib.drax_options_keep_value_set,
     "keys_only": lib.drax_options_keys_only_set,
-    "after": lambda to, key: lib.drax_options_after_set(to, key, len(key)),
-    "fence": lambda to, fence: lib.drax_options_fence_set(to, fence[0], len(fence[0]), fence[1]),
+    "lease": lib.drax_options_lease_set,
+    "limit": lib.drax_options_limit_set,
+    "pairs": lib.drax_options_pairs_set,
+    "previous": lib.drax_options_previous_set,
+    "reverse": lib.drax_options_reverse_set,
+    "revision": lib.drax_options_revision_set,
+    "shallow": lib.drax_options_shallow_set,
+    "stale": lib.drax_options_stale_set,
+    "timeout": _timeout_set,
+    "ttl_ms": lib.drax_options_ttl_set,
+    "with_keys": lib.drax_options_with_keys_set,
 }
 
 
-def options_new(given: dict[str, Any]) -> Any:
-    """Options have their names in the protocol. Those that are false or None are omitted."""
-    if not any(given.values()):
-        return ffi.NULL
-    options = owned(lib.drax_options_new(), lib.drax_options_destroy)
-    for name, value in given.items():
-        if value:
-            check(_SETTERS[name](options, value) or 0)
-    return options
+def options(given: dict[str, Any]) -> Owned:
+    """Options have their names in the protocol. Those that are None are omitted."""
+    pointer = lib.drax_options_new()
+    owned = Owned(_OPTIONS, pointer)
+    try:
+        for name, value in given.items():
+            if value is not None and (code := _SETTERS[name](pointer, value)):
+                check(code)
+    except BaseException:
+        owned.__exit__()
+        raise
+    return owned
+
+
+def _field_bytes(field: Any) -> bytes:
+    size = ffi.new(_SIZE)
+    return bytes_of(lib.drax_field_bytes(field, size), size[0])
 
 
 def field_value(field: Any, name: str = "") -> Any:
     """Copies a field into Python's types. Bytes become str, except in a field named "value"."""
     kind = lib.drax_field_kind(field)
     if kind == lib.DRAX_FIELD_BYTES:
-        size = ffi.new("size_t *")
-        data = bytes_of(lib.drax_field_bytes(field, size), size[0])
+        data = _field_bytes(field)
         return data if name == "value" else decode(data)
     if kind == lib.DRAX_FIELD_INTEGER:
         return lib.drax_field_uint(field)
@@ -127,6 +218,6 @@ def field_value(field: Any, name: str = "") -> Any:
         return lib.drax_field_bool(field)
     items = [lib.drax_field_at(field, at) for at in range(lib.drax_field_count(field))]
     if kind == lib.DRAX_FIELD_MAP:
-        names = (field_value(lib.drax_field_name(field, at)) for at in range(len(items)))
+        names = [decode(_field_bytes(lib.drax_field_name(field, at))) for at in range(len(items))]
         return {name: field_value(item, name) for name, item in zip(names, items)}
     return [field_value(item) for item in items] if kind == lib.DRAX_FIELD_ARRAY else None

@@ -1,87 +1,188 @@
-"""Operations that are written once, and serve both threads and asyncio tasks.
+"""Runs operations, which are written once and serve both threads and asyncio tasks.
 
-An operation is a generator that yields whatever it has to wait for. A thread runs it with `block`,
-a task with `suspend`. Neither waits in C, so Ctrl-C and cancellation end every wait; the generator
-is then closed, and cleans up.
+An operation is a generator that yields a `Wait` whenever it cannot go on. A thread runs it with
+`block`, and a task with `suspend`. Both sleep on the descriptor of a libdrax notifier. A signal or
+a cancellation ends the sleep; the generator is then closed, and cleans up.
+
+Invariant: the first Wait for an address only subscribes to it, and does not sleep. The operation
+then checks its condition again, so no change is missed.
 """
 
 import asyncio
-import contextlib
-import functools
-import queue
-from collections.abc import Callable, Generator, Iterator
-from typing import ClassVar, TypeVar
+import os
+import threading
+from typing import Any, TypeVar
 
-from ._values import milliseconds
+from . import _native
+from ._engine import Engine, Steps, Wait
+from ._handle import Handle
+from ._native import ffi, lib
+from ._sleep import LONGEST_S, eventfd, sleep
+from .errors import Closed
 
 T = TypeVar("T")
 
+# Without a descriptor, an operation checks its condition at intervals that grow between these.
+_PAUSE_FIRST_S = 0.002
+_PAUSE_LONGEST_S = 0.05
+_DESCRIPTOR_SHARE = 4  # notifiers take at most a quarter of the process's descriptors
 
-class Flag:
-    """Set once. It has no lock that a KeyboardInterrupt could leave held, as an Event has."""
-
-    wakes: ClassVar[bool] = True
-
-    def __init__(self) -> None:
-        self.is_set = False
-        self._wakers: list[Callable[[], object]] = []
-
-    def set(self) -> None:
-        self.is_set = True
-        if Flag.wakes:
-            for wake in self._wakers.copy():
-                wake()
-
-    def wait(self, timeout: float | None = None) -> "Steps[bool]":
-        """False: the time is up."""
-        if timeout is not None:
-            timeout = milliseconds(timeout, "timeout", zero=True) / 1000
-        yield self, timeout
-        return self.is_set
-
-    @contextlib.contextmanager
-    def waking(self, wake: Callable[[], object]) -> Iterator[None]:
-        self._wakers.append(wake)
-        try:
-            yield
-        finally:
-            self._wakers.remove(wake)
+_descriptors: set[int] = set()
 
 
-Steps = Generator[tuple[Flag, float | None], None, T]
+class _Notifier:
+    """A libdrax notifier with its descriptor. `fd` is -1 if the process cannot spare one."""
+
+    def __init__(self, engine: Engine) -> None:
+        self.engine = engine
+        self.fd = -1
+        self._handle: Handle | None = None
+        self._pause = _PAUSE_FIRST_S
+
+    def open(self) -> None:
+        if len(_descriptors) < os.sysconf("SC_OPEN_MAX") // _DESCRIPTOR_SHARE:
+            self.fd = eventfd()
+        if self.fd >= 0:
+            _descriptors.add(self.fd)
+            self._handle = self.engine.open(_native.NOTIFIER, lib.drax_notifier_new, self.fd)
+
+    def add(self, address: Any) -> None:
+        if self._handle:
+            self.engine.check(self._handle.ask(lib.drax_notifier_add, address))
+
+    def remove(self, address: Any) -> None:
+        if self._handle and address:
+            self._handle.ask(lib.drax_notifier_remove, address)
+
+    def next(self) -> Any:
+        """The next address that has changed, or a false value."""
+        return self._handle and self._handle.ask(lib.drax_notifier_next)
+
+    @property
+    def ended(self) -> bool:
+        """Whether the client has closed the notifier."""
+        return bool(self._handle and self._handle.closed)
+
+    def seconds(self, wait: Wait) -> float:
+        """How long to sleep for this Wait."""
+        if self._handle:
+            return wait.seconds
+        self._pause = min(2 * self._pause, _PAUSE_LONGEST_S)
+        return min(wait.seconds, self._pause)
+
+    def close(self) -> None:
+        if self._handle:
+            self._handle.close()
+        fd, self.fd = self.fd, -1
+        if fd >= 0:
+            _descriptors.discard(fd)
+            os.close(fd)
 
 
 def block(steps: Steps[T]) -> T:
+    """Runs an operation in this thread or greenlet, with a notifier of its own."""
+    notifier, address = None, ffi.NULL
     try:
         while True:
-            _flag_wait(*next(steps))
+            wait = next(steps)
+            if not notifier:
+                notifier = _Notifier(wait.engine)
+                notifier.open()
+            if wait.address != address:
+                notifier.remove(address)
+                address = wait.address
+                notifier.add(address)
+            else:
+                sleep(notifier.fd, notifier.seconds(wait))
+                notifier.next()
     except StopIteration as end:
         return end.value
+    except Closed:
+        if Engine.exiting_thread not in (None, threading.get_native_id()):
+            raise SystemExit from None  # ends a daemon thread without a traceback
+        raise
     finally:
-        steps.close()
+        try:
+            steps.close()
+        finally:
+            if notifier:
+                notifier.close()
 
 
-def _flag_wait(flag: Flag, timeout: float | None) -> None:
-    gate: queue.SimpleQueue[None] = queue.SimpleQueue()
-    with flag.waking(functools.partial(gate.put, None)), contextlib.suppress(queue.Empty):
-        if not flag.is_set:
-            gate.get(timeout=timeout)
+class _Inbox:
+    """The notifier that the tasks of one event loop share, for as long as any of them waits."""
+
+    def __init__(self, engine: Engine, loop: asyncio.AbstractEventLoop) -> None:
+        self._loop = loop
+        self.notifier = _Notifier(engine)
+        self._gates: dict[Any, set[asyncio.Event]] = {}
+        self._reading = False
+
+    def add(self, address: Any, gate: asyncio.Event) -> None:
+        first = not self._gates
+        self._gates.setdefault(address, set()).add(gate)
+        if first:
+            _inboxes[self.notifier.engine, self._loop] = self
+            self.notifier.open()
+            self._reading = self.notifier.fd >= 0
+            if self._reading:
+                self._loop.add_reader(self.notifier.fd, self._read)
+        self.notifier.add(address)
+
+    def remove(self, address: Any, gate: asyncio.Event) -> None:
+        if gate not in self._gates.get(address, ()):  # a KeyboardInterrupt came before `add`
+            return
+        self._gates[address].discard(gate)
+        if not self._gates[address]:
+            del self._gates[address]
+            self.notifier.remove(address)
+        if not self._gates:
+            _inboxes.pop((self.notifier.engine, self._loop), None)
+            if self._reading:
+                self._loop.remove_reader(self.notifier.fd)
+            self.notifier.close()
+
+    def _read(self) -> None:
+        changed = []
+        while address := self.notifier.next():
+            changed.append(address)
+        for address in list(self._gates) if self.notifier.ended else changed:
+            for gate in self._gates.get(address, ()):
+                gate.set()
+
+
+_inboxes: dict[tuple[Engine, asyncio.AbstractEventLoop], _Inbox] = {}
 
 
 async def suspend(steps: Steps[T]) -> T:
+    """Runs an operation in this task."""
+    loop, gate = asyncio.get_running_loop(), asyncio.Event()
+    inbox, address = None, ffi.NULL
     try:
         while True:
-            await _flag_await(*next(steps))
+            wait = next(steps)
+            if inbox and wait.address == address:
+                await _gate_wait(gate, inbox.notifier.seconds(wait))
+                continue
+            if inbox:
+                inbox.remove(address, gate)
+            address = wait.address
+            inbox = _inboxes.get((wait.engine, loop)) or _Inbox(wait.engine, loop)
+            inbox.add(address, gate)
     except StopIteration as end:
         return end.value
     finally:
-        steps.close()
+        try:
+            steps.close()
+        finally:
+            if inbox:
+                inbox.remove(address, gate)
 
 
-async def _flag_await(flag: Flag, timeout: float | None) -> None:
-    loop, gate = asyncio.get_running_loop(), asyncio.Event()
-    with flag.waking(lambda: loop.is_closed() or loop.call_soon_threadsafe(gate.set)):
-        if not flag.is_set:
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(timeout):
-                    await gate.wait()
+async def _gate_wait(gate: asyncio.Event, seconds: float) -> None:
+    timer = asyncio.get_running_loop().call_later(min(seconds, LONGEST_S), gate.set)
+    try:
+        await gate.wait()
+    finally:
+        timer.cancel()
+        gate.clear()

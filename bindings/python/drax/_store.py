@@ -1,31 +1,51 @@
 """Reads and writes, as steps (_steps.py). Each function is a method of both kinds of clients."""
 
 import os
-from collections.abc import Iterable
-from typing import Any, SupportsIndex, TypeVar
+import time
+from collections.abc import Iterable, Iterator
+from typing import Any, SupportsIndex
 
 from . import txn as parts
-from ._engine import Engine
-from ._finalize import when_dropped
+from ._engine import Engine, Steps
 from ._native import lib
-from ._steps import Steps
-from ._values import Fencing, Pair, Result, Text, encode, number, pair_of, pairs_of
-from .errors import KeyNotFound, LockLost
+from ._values import (
+    Change,
+    Fencing,
+    Pair,
+    Result,
+    Text,
+    all_of,
+    change_of,
+    encode,
+    number,
+    optional,
+    pair_of,
+    pairs_of,
+    prefix_end,
+    prefix_range,
+)
+from .errors import Compacted, KeyNotFound, LockLost, Timeout
 
-T = TypeVar("T")
 Endpoints = str | os.PathLike[str] | Iterable[str] | None
+
+_KEY_BYTES_MAX = 4096
 
 
 class Store:
     """The base of the blocking and the asyncio client."""
 
-    def __init__(self, endpoints: Endpoints = None, *, timeout: float = 5) -> None:
-        self._engine = Engine(_endpoints_text(endpoints), timeout)
-        when_dropped(self, self._engine.close)
+    def __init__(
+        self, endpoints: Endpoints = None, *, timeout: float = 5, discovery: bool | None = None
+    ) -> None:
+        self._engine = Engine(_endpoints_text(endpoints), timeout, discovery)
+
+    def __del__(self) -> None:
+        if hasattr(self, "_engine"):
+            self._engine.close()
 
     @property
     def endpoints(self) -> str:
-        """The addresses that the client uses, separated by commas."""
+        """The addresses that the client was given, separated by commas."""
         return self._engine.endpoints
 
     def __repr__(self) -> str:
@@ -39,49 +59,102 @@ def _endpoints_text(endpoints: Endpoints) -> str | None:
         return endpoints
     if isinstance(endpoints, os.PathLike):
         return os.path.abspath(endpoints)
-    return ",".join(_all_of(str, endpoints, "endpoints"))
+    return ",".join(all_of(str, endpoints, "endpoints"))
 
 
-def _all_of(kind: type[T], items: Iterable[T], what: str) -> list[T]:
-    found = list(items) if isinstance(items, Iterable) else None
-    if found is None or not all(isinstance(item, kind) for item in found):
-        raise TypeError(f"{what} must be a list of {kind.__name__}, not {items!r}")
-    return found
+def page_timeouts(engine: Engine, timeout: float | None) -> Iterator[float | None]:
+    """Yields the timeout of each request of a paged read. A given timeout covers all of them."""
+    deadline = time.monotonic() + engine.seconds(timeout)
+    yield timeout
+    while True:
+        left = None if timeout is None else deadline - time.monotonic()
+        if left is not None and left <= 0:
+            raise Timeout("not all pages were read in time")
+        yield left
 
 
-def _read(self: Store, method: str, *keys: Text, **options: Any) -> Steps[Result]:
-    return self._engine.call(method, lib.DRAX_READ, [encode(key) for key in keys], **options)
+def _read(
+    self: Store, method: str, *keys: Text, timeout: float | None, **options: Any
+) -> Steps[Result]:
+    params = [encode(key) for key in keys]
+    return self._engine.call(method, lib.DRAX_READ, params, timeout, **options)
 
 
-def _write(self: Store, what: parts.Operation, fence: Fencing | None) -> Steps[Any]:
+def _write(
+    self: Store, what: parts.Operation, fence: Fencing | None, timeout: float | None
+) -> Steps[Any]:
     options = dict(what.options)
     if fence is not None:
         token = fence.token
         if not token:
             raise LockLost(f"the lock {fence.key!r} is not held")
         options["fence"] = encode(fence.key), number(token, "a token")
-    result = yield from self._engine.call(what.method, lib.DRAX_WRITE, what.params, **options)
-    return what.read(result)
+    call = self._engine.call(what.method, lib.DRAX_WRITE, what.params, timeout, **options)
+    return what.read((yield from call))
 
 
 def get(
-    self: Store, key: Text, default: bytes | None = None, *, stale: bool = False
+    self: Store,
+    key: Text,
+    default: bytes | None = None,
+    *,
+    stale: bool = False,
+    revision: int | None = None,
+    timeout: float | None = None,
 ) -> Steps[bytes | None]:
-    """Returns the value, or `default`. With `stale`, reads one node's state without a quorum."""
+    """Returns the value, or `default`. With `stale`, reads one node's state without a quorum.
+
+    `revision`: reads the key as it was then. Raises Compacted if the node no longer knows that.
+    """
     try:
-        return (yield from _read(self, "get", key, stale=stale))["value"]
+        return (yield from pair(self, key, stale=stale, revision=revision, timeout=timeout)).value
     except KeyNotFound:
         return default
 
 
-def pair(self: Store, key: Text, *, stale: bool = False) -> Steps[Pair]:
-    """The value with its index. Raises KeyNotFound."""
-    return pair_of((yield from _read(self, "get", key, stale=stale)))
+def pair(
+    self: Store,
+    key: Text,
+    *,
+    stale: bool = False,
+    full: bool = False,
+    revision: int | None = None,
+    timeout: float | None = None,
+) -> Steps[Pair]:
+    """The value with its index. Raises KeyNotFound. For `full`, see Pair."""
+    options = {"stale": bool(stale), "full": bool(full), "revision": optional(revision, "revision")}
+    return pair_of((yield from _read(self, "get", key, timeout=timeout, **options)))
 
 
-def exists(self: Store, key: Text, *, stale: bool = False) -> Steps[bool]:
+def exists(
+    self: Store, key: Text, *, stale: bool = False, timeout: float | None = None
+) -> Steps[bool]:
     """Whether there is such a key."""
-    return (yield from _read(self, "exists", key, stale=stale))["exists"]
+    return (yield from _read(self, "exists", key, stale=bool(stale), timeout=timeout))["exists"]
+
+
+def _entries(
+    self: Store,
+    directory: Text,
+    after: Text,
+    limit: int | None,
+    timeout: float | None,
+    **flags: bool,
+) -> Steps[list[Result]]:
+    entries: list[Result] = []
+    timeouts = page_timeouts(self._engine, timeout)
+    options: dict[str, Any] = {name: bool(flag) for name, flag in flags.items()}
+    more = limit is None or number(limit, "limit", 0) > 0
+    while more:
+        options["after"] = encode(entries[-1]["key"] if entries else after)
+        options["limit"] = limit and limit - len(entries)
+        try:
+            result = yield from _read(self, "list", directory, timeout=next(timeouts), **options)
+        except KeyNotFound:
+            break
+        entries += result["pairs"]
+        more = result["more"] and len(entries) != limit
+    return entries
 
 
 def listing(
@@ -92,24 +165,91 @@ def listing(
     limit: int | None = None,
     keys_only: bool = False,
     stale: bool = False,
+    full: bool = False,
+    timeout: float | None = None,
 ) -> Steps[list[Pair]]:
     """Returns all keys under a directory, in order. Each page of 1 MiB is from one revision."""
+    flags = {"keys_only": keys_only, "stale": stale, "full": full}
+    entries = yield from _entries(self, directory, after, limit, timeout, **flags)
+    return [pair_of(entry) for entry in entries]
+
+
+def children(
+    self: Store, directory: Text = "", *, stale: bool = False, timeout: float | None = None
+) -> Steps[list[str]]:
+    """Returns the keys directly in a directory, and its subdirectories, which end in a slash."""
+    flags = {"keys_only": True, "shallow": True, "stale": stale}
+    entries = yield from _entries(self, directory, "", None, timeout, **flags)
+    return [entry["key"] for entry in entries]
+
+
+def get_range(
+    self: Store,
+    start: Text,
+    end: Text = "",
+    *,
+    limit: int | None = None,
+    reverse: bool = False,
+    keys_only: bool = False,
+    stale: bool = False,
+    full: bool = False,
+    revision: int | None = None,
+    timeout: float | None = None,
+) -> Steps[list[Pair]]:
+    """Returns the pairs with start <= key < end, in order. An empty `end` means no upper bound.
+
+    Each page of 1 MiB is from one revision. With `revision`, all pages are from that one.
+    """
+    flags = {"reverse": reverse, "keys_only": keys_only, "stale": stale, "full": full}
+    options: dict[str, Any] = {name: bool(flag) for name, flag in flags.items()}
+    options.update(count=False, revision=optional(revision, "revision"))
     pairs: list[Pair] = []
+    timeouts = page_timeouts(self._engine, timeout)
     more = limit is None or number(limit, "limit", 0) > 0
     while more:
-        page = {
-            "after": encode(pairs[-1].key if pairs else after),
-            "limit": limit and limit - len(pairs),
-        }
-        try:
-            result = yield from _read(
-                self, "list", directory, keys_only=keys_only, stale=stale, **page
-            )
-        except KeyNotFound:
-            break
+        options["limit"] = limit and limit - len(pairs)
+        result = yield from _read(self, "range", start, end, timeout=next(timeouts), **options)
         pairs += pairs_of(result)
         more = result["more"] and len(pairs) != limit
+        if more and reverse:
+            end = pairs[-1].key
+        elif more:
+            last = encode(pairs[-1].key)
+            start = last + b"\0" if len(last) < _KEY_BYTES_MAX else prefix_end(last)
     return pairs
+
+
+def get_prefix(
+    self: Store,
+    prefix: Text,
+    *,
+    limit: int | None = None,
+    reverse: bool = False,
+    keys_only: bool = False,
+    stale: bool = False,
+    full: bool = False,
+    revision: int | None = None,
+    timeout: float | None = None,
+) -> Steps[list[Pair]]:
+    """As `get_range`, for the keys that start with `prefix`."""
+    flags = {"reverse": reverse, "keys_only": keys_only, "stale": stale, "full": full}
+    start, end = prefix_range(prefix)
+    return get_range(self, start, end, limit=limit, revision=revision, timeout=timeout, **flags)
+
+
+def count_range(
+    self: Store, start: Text, end: Text = "", *, stale: bool = False, timeout: float | None = None
+) -> Steps[int]:
+    """Returns the number of keys with start <= key < end."""
+    options = {"count_only": True, "stale": bool(stale)}
+    return (yield from _read(self, "range", start, end, timeout=timeout, **options))["count"]
+
+
+def count_prefix(
+    self: Store, prefix: Text, *, stale: bool = False, timeout: float | None = None
+) -> Steps[int]:
+    """Returns the number of keys that start with `prefix`."""
+    return count_range(self, *prefix_range(prefix), stale=stale, timeout=timeout)
 
 
 def put(
@@ -120,15 +260,47 @@ def put(
     ttl: float | None = None,
     lease: SupportsIndex | None = None,
     if_index: int | None = None,
+    keep_lease: bool = False,
     fence: Fencing | None = None,
+    timeout: float | None = None,
 ) -> Steps[int]:
     """Writes a key and returns its new index. The key is deleted after `ttl`, or with `lease`.
 
     `if_index`: raises KeyModified unless the key has this index. With 0, raises KeyExists if the
     key exists.
+    `keep_lease`: the key keeps its lease or TTL. Raises KeyNotFound if it does not exist.
     `fence`: raises LockLost unless this lock is still held.
     """
-    return _write(self, parts.put(key, value, ttl=ttl, lease=lease, if_index=if_index), fence)
+    what = parts.put(key, value, ttl=ttl, lease=lease, if_index=if_index, keep_lease=keep_lease)
+    return _write(self, what, fence, timeout)
+
+
+def swap(
+    self: Store,
+    key: Text,
+    value: Text,
+    *,
+    ttl: float | None = None,
+    lease: SupportsIndex | None = None,
+    fence: Fencing | None = None,
+    timeout: float | None = None,
+) -> Steps[Pair | None]:
+    """As `put`, but returns the pair that it replaced, or None if the key is new."""
+    return _write(self, parts.swap(key, value, ttl=ttl, lease=lease), fence, timeout)
+
+
+def touch(
+    self: Store,
+    key: Text,
+    *,
+    ttl: float | None = None,
+    lease: SupportsIndex | None = None,
+    fence: Fencing | None = None,
+    timeout: float | None = None,
+) -> Steps[int]:
+    """As `put` with the key's current value, so it only changes the key's TTL or lease. With
+    neither, the key becomes permanent. Raises KeyNotFound."""
+    return _write(self, parts.touch(key, ttl=ttl, lease=lease), fence, timeout)
 
 
 def delete(
@@ -138,21 +310,62 @@ def delete(
     missing_ok: bool = False,
     if_index: int | None = None,
     fence: Fencing | None = None,
+    timeout: float | None = None,
 ) -> Steps[None]:
     """Deletes a key. Raises KeyNotFound, unless `missing_ok`. Conditions as for `put`."""
     try:
-        yield from _write(self, parts.delete(key, if_index=if_index), fence)
+        yield from _write(self, parts.delete(key, if_index=if_index), fence, timeout)
     except KeyNotFound:
         if not missing_ok:
             raise
 
 
-def delete_tree(self: Store, directory: Text, *, fence: Fencing | None = None) -> Steps[int]:
+def delete_tree(
+    self: Store, directory: Text, *, fence: Fencing | None = None, timeout: float | None = None
+) -> Steps[int]:
     """Deletes all keys under a directory, and returns how many there were."""
     try:
-        return (yield from _write(self, parts.delete_tree(directory), fence))
+        return (yield from _write(self, parts.delete_tree(directory), fence, timeout))
     except KeyNotFound:
         return 0
+
+
+def delete_range(
+    self: Store,
+    start: Text,
+    end: Text,
+    *,
+    fence: Fencing | None = None,
+    timeout: float | None = None,
+) -> Steps[int]:
+    """Deletes the keys that `get_range` would return, and returns how many there were."""
+    return _write(self, parts.delete_range(start, end), fence, timeout)
+
+
+def delete_prefix(
+    self: Store, prefix: Text, *, fence: Fencing | None = None, timeout: float | None = None
+) -> Steps[int]:
+    """Deletes the keys that start with `prefix`, and returns how many there were."""
+    return _write(self, parts.delete_prefix(prefix), fence, timeout)
+
+
+def pop(
+    self: Store, key: Text, *, fence: Fencing | None = None, timeout: float | None = None
+) -> Steps[Pair | None]:
+    """Deletes a key and returns its pair, or None if it did not exist."""
+    return _write(self, parts.pop(key), fence, timeout)
+
+
+def pop_range(
+    self: Store,
+    start: Text,
+    end: Text,
+    *,
+    fence: Fencing | None = None,
+    timeout: float | None = None,
+) -> Steps[list[Pair]]:
+    """As `delete_range`, but returns the deleted pairs. Raises TooLarge beyond 16 MiB."""
+    return _write(self, parts.pop_range(start, end), fence, timeout)
 
 
 def txn(
@@ -162,21 +375,64 @@ def txn(
     otherwise: Iterable[parts.Operation] = (),
     *,
     fence: Fencing | None = None,
+    timeout: float | None = None,
 ) -> Steps[parts.Outcome]:
     """Atomically runs `then` if all of `when` is true, and else `otherwise`. See `drax.txn`."""
-    branches = [_all_of(parts.Operation, each, "a branch") for each in (then, otherwise)]
-    params: list[object] = [[each.params for each in _all_of(parts.Compare, when, "when")]]
-    for branch in branches:
-        params.append([[each.method, [*each.params, each.options]] for each in branch])
-
-    def read(result: Result) -> parts.Outcome:
-        done = zip(branches[0 if result["succeeded"] else 1], result["results"])
-        results = [operation.read(its) for operation, its in done]
-        return parts.Outcome(result["succeeded"], results, result["revision"])
-
-    return _write(self, parts.Operation("txn", params, {}, read), fence)
+    return _write(self, parts.txn(when, then, otherwise), fence, timeout)
 
 
-def status(self: Store) -> Steps[Result]:
-    """Returns the status of the node that responds, and of its cluster."""
-    return _read(self, "status")
+def is_tree(name: bytes, tree: bool | None) -> bool:
+    return name[-1:] in (b"", b"/") if tree is None else tree
+
+
+def history_pages(
+    self: Store, name: bytes, tree: bool, since: int | None, timeout: float | None
+) -> Steps[list[Result]]:
+    """Returns the pages of the history, up to the revision at which the first one was read."""
+    pages: list[Result] = []
+    timeouts = page_timeouts(self._engine, timeout)
+    method = "history_tree" if tree else "history"
+    while not pages or pages[-1]["next"] <= pages[0]["revision"]:
+        options = {"from": pages[-1]["next"] if pages else since}
+        pages.append((yield from _read(self, method, name, timeout=next(timeouts), **options)))
+    return pages
+
+
+def has_gap(pages: list[Result], since: int) -> bool:
+    """Whether any page of a history starts later than it was asked to."""
+    starts = [since] + [page["next"] for page in pages]
+    return any(page["first"] > start for page, start in zip(pages, starts))
+
+
+def history(
+    self: Store,
+    key: Text,
+    *,
+    tree: bool | None = None,
+    since: int | None = None,
+    timeout: float | None = None,
+) -> Steps[list[Change]]:
+    """Returns the retained changes of a key or directory, oldest first. Arguments as for `watch`.
+
+    Raises Compacted if changes from `since` on are no longer retained.
+    """
+    name, first = encode(key), optional(since, "since")
+    pages = yield from history_pages(self, name, is_tree(name, tree), first, timeout)
+    if has_gap(pages, first or pages[0]["first"]):
+        raise Compacted(f"the history starts at revision {pages[-1]['first']}")
+    events = [event for page in pages for event in page["events"]]
+    following = [event["index"] for event in events[1:]] + [0]
+    return [
+        change_of(event["type"], event, event["index"] != index)
+        for event, index in zip(events, following)
+    ]
+
+
+def compact(self: Store, revision: int, *, timeout: float | None = None) -> Steps[None]:
+    """Discards the history before `revision` on all nodes."""
+    yield from self._engine.call("compact", lib.DRAX_WRITE, [number(revision, "revision")], timeout)
+
+
+def status(self: Store, *, timeout: float | None = None) -> Steps[Result]:
+    """Returns the status of a node at one of the given endpoints, and of its cluster."""
+    return _read(self, "status", timeout=timeout)

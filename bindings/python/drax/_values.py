@@ -1,11 +1,13 @@
 """The types that a program passes and receives, and their conversion to and from the protocol."""
 
 import math
-from dataclasses import dataclass
-from typing import Any, Literal, NamedTuple, Protocol
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from typing import Any, Literal, NamedTuple, Protocol, TypeVar
 
 from .errors import Usage
 
+T = TypeVar("T")
 Text = str | bytes | bytearray | memoryview
 Result = dict[str, Any]
 ChangeType = Literal["current", "synced", "put", "delete", "expire", "restart"]
@@ -16,25 +18,42 @@ SECONDS_MAX = 100 * 365 * 86400
 
 @dataclass(frozen=True, slots=True)
 class Pair:
-    """A key with its value. `index` is the revision of its last change."""
+    """A key with its value. `index` is the revision of its last change.
+
+    A read with `full=True` also gives the revision that created the key, the number of writes since
+    then, and the id of its lease, if it has one. These fields take no part in comparisons.
+    """
 
     key: str
     value: bytes
     index: int
+    created: int | None = field(default=None, compare=False, repr=False)
+    version: int | None = field(default=None, compare=False, repr=False)
+    lease: int | None = field(default=None, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """An event of a watch. After "restart", discard all keys: they are sent again as "current"."""
+    """An event of a watch. After "restart", discard all keys: they are sent again as "current".
+
+    `last` is true for the last change of a revision, and for "synced": a copy of the keys is then
+    consistent. `previous` needs a watch with `previous=True`, and is None if the key is new. The
+    other fields are those of a Pair. Only the first four fields take part in comparisons.
+    """
 
     type: ChangeType
     key: str
     value: bytes
     index: int
+    last: bool = field(default=False, compare=False, repr=False)
+    previous: Pair | None = field(default=None, compare=False, repr=False)
+    created: int | None = field(default=None, compare=False, repr=False)
+    version: int | None = field(default=None, compare=False, repr=False)
+    lease: int | None = field(default=None, compare=False, repr=False)
 
 
 class Fence(NamedTuple):
-    """A grant of a lock that another process holds."""
+    """One grant of a lock, which can be passed to another thread or process."""
 
     key: Text
     token: int
@@ -81,8 +100,50 @@ def milliseconds(seconds: float, what: str, *, zero: bool = False) -> int:
     return math.ceil(min(seconds, SECONDS_MAX) * 1000)
 
 
+def all_of(kind: type[T], items: Iterable[T], what: str) -> list[T]:
+    found = list(items) if isinstance(items, Iterable) else None
+    if found is None or not all(isinstance(item, kind) for item in found):
+        raise TypeError(f"{what} must be a list of {kind.__name__}, not {items!r}")
+    return found
+
+
+def optional(value: int | None, what: str) -> int | None:
+    return None if value is None else number(value, what)
+
+
+def prefix_end(prefix: bytes) -> bytes:
+    """The end of the range of all keys that start with `prefix`. An empty end means no bound."""
+    stem = prefix.rstrip(b"\xff")
+    return stem and stem[:-1] + bytes([stem[-1] + 1])
+
+
+def prefix_range(prefix: Text) -> tuple[bytes, bytes]:
+    start = encode(prefix, "a prefix")
+    return start, prefix_end(start)
+
+
+def directory_range(directory: Text) -> tuple[bytes, bytes]:
+    name = encode(directory, "a directory").removesuffix(b"/")
+    return prefix_range(name and name + b"/")
+
+
+def _full_of(result: Result) -> dict[str, Any]:
+    return {name: result.get(name) for name in ("created", "version", "lease")}
+
+
 def pair_of(result: Result) -> Pair:
-    return Pair(result["key"], result.get("value", b""), result["index"])
+    return Pair(result["key"], result.get("value", b""), result["index"], **_full_of(result))
+
+
+def previous_of(result: Result, key: str) -> Pair | None:
+    previous = result.get("previous")
+    return pair_of({"key": key, **previous}) if previous else None
+
+
+def change_of(kind: ChangeType, event: Result, last: bool) -> Change:
+    key, value = event["key"], event.get("value", b"")
+    previous = previous_of(event, key)
+    return Change(kind, key, value, event["index"], last, previous, **_full_of(event))
 
 
 def pairs_of(result: Result) -> list[Pair]:

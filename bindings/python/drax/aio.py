@@ -1,60 +1,74 @@
 """The client for asyncio: `drax.Client` with `await`, `async with` and `async for`.
 
-The running loop reads the client's descriptor. A client serves one loop at a time. A task that is
-cancelled leaves the queue of its lock; a write that it has sent may still be applied.
+Any number of event loops may use a client at once. A task that is cancelled leaves the queue of its
+lock; a write that it has sent may still be applied.
 """
 
 import asyncio
 import contextlib
 import functools
-import os
-from collections.abc import AsyncIterator, Callable, Coroutine, Generator
+import inspect
+from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Mapping
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
-from . import _lease, _lock, _store, _watch
-from ._engine import Engine
-from ._steps import Steps, suspend
-from ._values import Change, Text, decode
+from . import _cache, _lease, _lock, _store, _watch
+from ._engine import Steps
+from ._steps import suspend
+from ._values import Change, Text, encode, prefix_range
+from .errors import Error
 
-__all__ = ["Client", "Election", "Lease", "Lock", "Watch", "connect"]
+__all__ = ["Cache", "Client", "Election", "Lease", "Lock", "Watch", "connect"]
 
 P = ParamSpec("P")
 T = TypeVar("T")
 
+_tasks: set[asyncio.Task[None]] = set()  # a loop keeps only weak references to its tasks
 
-def _reader_start(engine: Engine, fd: int) -> Callable[[], object]:
-    loop = asyncio.get_running_loop()
 
-    def stop() -> None:
-        loop.remove_reader(fd)
-        os.close(fd)
-
-    loop.add_reader(fd, engine.process)
-    return lambda: stop() if loop.is_closed() else loop.call_soon_threadsafe(stop)
+def _task_start(work: Coroutine[Any, Any, None]) -> None:
+    task = asyncio.create_task(work)
+    _tasks.add(task)
+    task.add_done_callback(_tasks.discard)
 
 
 def _method(
     steps: Callable[Concatenate[Any, P], Steps[T]]
 ) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
     async def method(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        self._engine.drive(asyncio.get_running_loop(), _reader_start)
         return await suspend(steps(self, *args, **kwargs))
 
     return functools.wraps(steps)(method)
+
+
+class _Background:
+    """Runs the `on_lost` callbacks of a lock or a lease, each in a task of its own."""
+
+    def _when(self, steps: Steps[bool], callback: Callable[[Any], object]) -> None:
+        async def run() -> None:
+            if await suspend(steps) and inspect.isawaitable(result := callback(self)):
+                await result
+
+        _task_start(run())
 
 
 class Watch(_watch.Watching):
     """As `drax.Watch`. `async with` waits until it has begun."""
 
     get = _method(_watch.get)
+    get_revision = _method(_watch.get_revision)
     _begin = _method(_watch.begin)
-    _next = _method(_watch.get_unless_closed)
+    _next = _method(_watch.unless_closed)
+
+    async def revisions(self) -> AsyncIterator[list[Change]]:
+        """Yields the results of `get_revision`, until the watch is closed."""
+        while changes := await self._next(_watch.get_revision(self)):
+            yield changes
 
     def __aiter__(self) -> Self:
         return self
 
     async def __anext__(self) -> Change:
-        if change := await self._next():
+        if change := await self._next(_watch.get(self)):
             return change
         raise StopAsyncIteration
 
@@ -66,7 +80,38 @@ class Watch(_watch.Watching):
         self.close()
 
 
-class Lock(_lock.Locking):
+class Cache(_cache.Caching):
+    """As `drax.Cache`. It is loaded by `await` or `async with`, and a task keeps it up to date
+    until it is closed. Reads are not awaited."""
+
+    sync = _method(_cache.sync)
+    _begin = _method(_cache.begin)
+    _changed = _method(_cache.changed)
+
+    async def updates(self) -> AsyncIterator[Mapping[str, bytes]]:
+        """Yields a snapshot now, and again whenever the directory has changed."""
+        pairs = None
+        while (pairs := await self._changed(pairs)) is not None:
+            yield pairs
+
+    async def _follow(self) -> None:
+        with contextlib.suppress(Error):  # the next read raises it
+            async for _ in self.updates():
+                pass
+
+    def __await__(self) -> Generator[Any, None, Self]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> Self:
+        await self._begin()
+        _task_start(self._follow())
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
+
+
+class Lock(_Background, _lock.Locking):
     """As `drax.Lock`. It is renewed also while the loop is blocked."""
 
     acquire = _method(_lock.acquire)
@@ -74,6 +119,12 @@ class Lock(_lock.Locking):
     wait_lost = _method(_lock.wait_lost)
     _enter = _method(_lock.enter)
     _leave = _method(_lock.leave)
+
+    def _caller(self) -> Any:
+        with contextlib.suppress(RuntimeError):  # no loop runs in this thread
+            if task := asyncio.current_task():
+                return task
+        return super()._caller()
 
     async def __aenter__(self) -> Self:
         await self._enter()
@@ -85,15 +136,16 @@ class Lock(_lock.Locking):
         await self._leave(failure)
 
 
-class Lease(_lease.Leasing):
+class Lease(_Background, _lease.Leasing):
     """As `drax.Lease`. It is granted by `await` or `async with`."""
 
     renew = _method(_lease.renew)
     remaining = _method(_lease.remaining)
+    keys = _method(_lease.keys)
+    keep = _method(_lease.keep)
     revoke = _method(_lease.revoke)
     wait_lost = _method(_lease.wait_lost)
     _grant = _method(_lease.grant)
-    _keep = _method(_lease.keep)
     _leave = _method(_lease.leave)
 
     def __await__(self) -> Generator[Any, None, Self]:
@@ -102,11 +154,10 @@ class Lease(_lease.Leasing):
 
     async def __aenter__(self) -> Self:
         await self._grant()
-        self._keeper = asyncio.create_task(self._keep())
+        await self.keep()
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        self._keeper.cancel()
         await self._leave()
 
 
@@ -116,14 +167,20 @@ class Election:
     def __init__(self, client: "Client", key: Text) -> None:
         self._client, self._key = client, key
 
-    def campaign(self, name: Text, *, ttl: float = 10, timeout: float | None = None) -> Lock:
+    def campaign(
+        self,
+        name: Text,
+        *,
+        ttl: float = 10,
+        timeout: float | None = None,
+        on_lost: Callable[[Lock], object] | None = None,
+    ) -> Lock:
         """Returns a lock for use in `async with`. The client that holds it is the leader."""
-        return Lock(self._client, self._key, ttl, name, timeout)
+        return Lock(self._client, self._key, ttl, name, timeout, on_lost)
 
-    async def leader(self) -> str | None:
+    async def leader(self, *, timeout: float | None = None) -> str | None:
         """Who is elected now."""
-        name = await self._client.get(self._key)
-        return None if name is None else decode(name)
+        return await self._client._holder(self._key, timeout)
 
     async def observe(self) -> AsyncIterator[str | None]:
         """Yields the current leader's name, and then the name after every change."""
@@ -139,31 +196,97 @@ class Client(_store.Store):
     pair = _method(_store.pair)
     exists = _method(_store.exists)
     list = _method(_store.listing)
+    children = _method(_store.children)
+    get_range = _method(_store.get_range)
+    get_prefix = _method(_store.get_prefix)
+    count_range = _method(_store.count_range)
+    count_prefix = _method(_store.count_prefix)
+    history = _method(_store.history)
     put = _method(_store.put)
+    swap = _method(_store.swap)
+    touch = _method(_store.touch)
     delete = _method(_store.delete)
     delete_tree = _method(_store.delete_tree)
+    delete_range = _method(_store.delete_range)
+    delete_prefix = _method(_store.delete_prefix)
+    pop = _method(_store.pop)
+    pop_range = _method(_store.pop_range)
+    compact = _method(_store.compact)
     txn = _method(_store.txn)
     status = _method(_store.status)
+    _holder = _method(_lock.holder)
+    _lease_find = _method(_lease.find)
 
     def watch(
-        self, key: Text, *, tree: bool | None = None, since: int | None = None, synced: bool = False
+        self,
+        key: Text,
+        *,
+        tree: bool | None = None,
+        since: int | None = None,
+        synced: bool = False,
+        current: bool = True,
+        full: bool = False,
+        previous: bool = False,
+        timeout: float | None = None,
     ) -> Watch:
         """As `drax.Client.watch`, for `async for`."""
-        return Watch(self, key, tree, since, synced)
+        terms = _watch.Terms(since, synced, current, full, previous)
+        return Watch(self, _watch.key_stream(self, key, tree, terms), timeout)
+
+    def watch_range(self, start: Text, end: Text = "", **options: Any) -> Watch:
+        """As `watch`, with its options, for the keys that `get_range` would return."""
+        timeout = options.pop("timeout", None)
+        stream = _watch.range_stream(self, start, encode(end), _watch.Terms(**options))
+        return Watch(self, stream, timeout)
+
+    def watch_prefix(self, prefix: Text, **options: Any) -> Watch:
+        """As `watch`, with its options, for the keys that start with `prefix`."""
+        return self.watch_range(*prefix_range(prefix), **options)
 
     def lock(
-        self, key: Text, *, ttl: float = 10, value: Text | None = None, timeout: float | None = None
+        self,
+        key: Text,
+        *,
+        ttl: float = 10,
+        value: Text | None = None,
+        timeout: float | None = None,
+        on_lost: Callable[[Lock], object] | None = None,
     ) -> Lock:
-        """As `drax.Client.lock`, for `async with`."""
-        return Lock(self, key, ttl, value, timeout)
+        """As `drax.Client.lock`, for `async with`. `on_lost` may be a coroutine function."""
+        return Lock(self, key, ttl, value, timeout, on_lost)
 
     def election(self, key: Text) -> Election:
         """The election at this key."""
         return Election(self, key)
 
-    def lease(self, ttl: float) -> Lease:
+    def lease(
+        self,
+        ttl: float,
+        *,
+        alias: int | None = None,
+        on_lost: Callable[[Lease], object] | None = None,
+        timeout: float | None = None,
+    ) -> Lease:
         """A lease, for `await` or `async with`."""
-        return Lease(self, ttl)
+        return Lease(self, ttl, alias, on_lost, timeout)
+
+    async def find_lease(
+        self,
+        lease: int,
+        *,
+        alias: bool = False,
+        on_lost: Callable[[Lease], object] | None = None,
+        timeout: float | None = None,
+    ) -> Lease:
+        """As `drax.Client.find_lease`."""
+        number, ttl = await self._lease_find(lease, alias, timeout)
+        found = Lease(self, ttl, None, on_lost, timeout)
+        found.id = number
+        return found
+
+    def cache(self, directory: Text, *, timeout: float | None = None) -> Cache:
+        """A cache of a directory, for `await` or `async with`."""
+        return Cache(self, directory, timeout)
 
     async def close(self) -> None:
         """Releases the client's locks. Calls that are still waiting raise Closed."""
@@ -176,6 +299,8 @@ class Client(_store.Store):
         await self.close()
 
 
-def connect(endpoints: _store.Endpoints = None, *, timeout: float = 5) -> Client:
+def connect(
+    endpoints: _store.Endpoints = None, *, timeout: float = 5, discovery: bool | None = None
+) -> Client:
     """As `drax.connect`. It does not wait, so it needs no `await`."""
-    return Client(endpoints, timeout=timeout)
+    return Client(endpoints, timeout=timeout, discovery=discovery)

@@ -100,7 +100,7 @@ class Waits(unittest.TestCase):
         with db.lock("job", ttl=LONG_S) as lock:
             self.assertTrue(lock.held)
             self.assertRaises(drax.Usage, lock.acquire)
-            self.assertRaises(drax.CannotLock, db.lock("job", timeout=0.01).__enter__)
+            self.assertRaises(drax.CannotLock, db.lock("job", timeout=0).__enter__)
             fence = drax.Fence("job", lock.token)
         self.assertRaises(drax.LockLost, db.put, "k", "", fence=lock)
         self.assertRaises(drax.LockLost, db.put, "k", "", fence=fence)
@@ -122,7 +122,7 @@ class Waits(unittest.TestCase):
 
     def test_ctrl_c_ends_every_wait(self) -> None:
         def interrupt() -> None:
-            until(lambda: sys._current_frames()[main].f_code.co_name == "_flag_wait")
+            until(lambda: sys._current_frames()[main].f_code.co_name == "thread_sleep")
             while not ended.wait(0.2):  # Python overlooks a signal that comes just before a wait
                 os.kill(os.getpid(), signal.SIGINT)
 
@@ -177,12 +177,13 @@ class Life(unittest.TestCase):
         until(lambda: not db.exists("forks"))
 
     def test_what_is_dropped_is_closed(self) -> None:
-        before = set(threading.enumerate())
+        before = set(os.listdir("/proc/self/task"))
         watch = drax.connect(db.endpoints, timeout=PATIENCE_S).watch("k")
-        (pump,) = set(threading.enumerate()) - before
+        threads = set(os.listdir("/proc/self/task")) - before
+        self.assertTrue(threads)
         del watch
         gc.collect()
-        until(lambda: not pump.is_alive())
+        until(lambda: threads.isdisjoint(os.listdir("/proc/self/task")))
 
 
 class Tasks(unittest.IsolatedAsyncioTestCase):

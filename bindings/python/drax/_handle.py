@@ -1,0 +1,92 @@
+"""Owns the lifetime of libdrax's objects, without a mutex.
+
+A signal handler or a `__del__` method can run between any two Python instructions, so it would
+deadlock on a mutex that its own thread holds. Instead, every use of an object is recorded, and
+whoever ends the last use of a closed object destroys it.
+
+Invariants
+ 1. An object is destroyed once, after it was closed, and while no call and no child uses it.
+ 2. No call here waits, except for the destruction of a client.
+"""
+
+import os
+from collections.abc import Callable
+from typing import Any
+
+from ._native import Kind, ffi
+from ._sleep import thread_sleep
+from .errors import Closed
+
+_GRACE_STEPS = 50
+_GRACE_STEP_S = 0.001
+
+
+class Handle:
+    """A pointer to an object of libdrax. Its constructor in C must store the pointer in `out`."""
+
+    def __init__(self, kind: Kind, parent: "Handle | None" = None) -> None:
+        self.out = ffi.new(kind.pointer)
+        self.address = ffi.NULL  # identifies the object to notifiers, even after its destruction
+        self.closed = ""  # the reason
+        self._destroy = {"once": kind.destroy}
+        self._parent = parent
+        self._process = os.getpid()
+        self._uses: set[object] = set()  # calls in progress, and children
+        if parent:
+            parent._uses.add(self)
+
+    def call(self, function: Callable[..., Any], *arguments: Any) -> Any:
+        """Calls `function` with the pointer and `arguments`. Raises Closed."""
+        use = object()
+        try:
+            self._uses.add(use)
+            if self.closed:
+                raise Closed(self.closed)
+            return function(self.out[0], *arguments)
+        finally:
+            self._use_end(use)
+
+    def ask(self, function: Callable[..., Any], *arguments: Any) -> Any:
+        """As `call`, but returns 0 if the object is closed."""
+        try:
+            return self.call(function, *arguments)
+        except Closed:
+            return 0
+
+    def close(self, reason: str = "it is closed") -> None:
+        self.closed = self.closed or reason
+        self._use_end(None)
+
+    def close_all(self, reason: str) -> None:
+        """Closes the children too. Gives other threads a moment to end their calls, so that the
+        object has normally been destroyed when this returns."""
+        use = object()
+        try:
+            self._uses.add(use)
+            self.closed = reason
+            for child in self._children():
+                child.close(reason)
+            for _ in range(_GRACE_STEPS):
+                if len(self._uses) == 1:
+                    break
+                thread_sleep(-1, _GRACE_STEP_S)
+        finally:
+            self._use_end(use)
+
+    def close_inherited(self, reason: str) -> None:
+        """Closes the children that another process created before it forked this one."""
+        for child in self._children():
+            if child._process != os.getpid():
+                child.close(reason)
+
+    def _children(self) -> list["Handle"]:
+        return [use for use in self._uses.copy() if isinstance(use, Handle)]
+
+    def _use_end(self, use: object) -> None:
+        self._uses.discard(use)
+        if self.closed and not self._uses and (destroy := self._destroy.pop("once", None)):
+            try:
+                destroy(self.out)
+            finally:
+                if self._parent:
+                    self._parent._use_end(self)

@@ -1,0 +1,125 @@
+"""Bundles libdrax, libdrax_node and the libraries that they need into the wheel.
+
+DRAX_BUILD says where they come from:
+
+    a directory   a finished CMake build of Drax
+    none          nowhere: the package will use the libraries of an installed Drax
+    (unset)       as none if Drax is installed or cannot be built here; else they are compiled
+
+The copies get new names, so that they cannot clash with another libzmq in the same process.
+"""
+
+import ctypes
+import os
+import pathlib
+import platform
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+
+import setuptools
+from setuptools.command.build_py import build_py
+
+SOURCE = pathlib.Path(__file__).resolve().parent.parent.parent
+LIBRARIES = ("cli/libdrax.so.0", "actors/libdrax_node.so.0")
+PREFIX = "drax-"  # drax/_native.py looks for it
+# Every manylinux system has these. A sanitizer's runtime must be preloaded, and so is not copied.
+SYSTEM = re.compile(r"(ld-.*|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+|[a-z]+san))\.so")
+
+
+def output(*command: str | pathlib.Path) -> str:
+    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def is_installed() -> bool:
+    """Whether the package would find a recent libdrax."""
+    places = ["libdrax.so.0"]
+    if draxd := shutil.which("draxd"):
+        places.append(str(pathlib.Path(draxd).resolve().parent.parent / "lib/libdrax.so.0"))
+    for place in places:
+        try:
+            return hasattr(ctypes.CDLL(place), "drax_future_new")
+        except OSError:
+            continue
+    return False
+
+
+def compile_libraries(build: str) -> bool:
+    """Returns False if the sources, a tool or a dependency is missing."""
+    if not (SOURCE / "include/drax.h").exists():
+        return False
+    if not all(shutil.which(tool) for tool in ("cmake", "patchelf")):
+        return False
+    configure = ["cmake", "-S", str(SOURCE), "-B", build, "-DCMAKE_BUILD_TYPE=Release"]
+    if subprocess.run(configure, check=False).returncode != 0:
+        return False
+    jobs = str(len(os.sched_getaffinity(0)))
+    output("cmake", "--build", build, "--parallel", jobs, "--target", "drax_client", "drax_node")
+    return True
+
+
+def dependencies(library: pathlib.Path) -> dict[str, pathlib.Path]:
+    found = re.findall(r"^\s*(\S+) => (.+) \(0x", output("ldd", library), re.M)
+    return {name: pathlib.Path(path) for name, path in found if not SYSTEM.match(name)}
+
+
+def copy_license(library: pathlib.Path, folder: pathlib.Path) -> None:
+    """Copies the copyright file of the Debian package that a library comes from."""
+    if not shutil.which("dpkg-query"):
+        return
+    search = ["dpkg-query", "--search", f"*/{library.resolve().name}"]
+    found = subprocess.run(search, capture_output=True, text=True, check=False).stdout
+    package = found.partition(":")[0]
+    text = pathlib.Path("/usr/share/doc", package, "copyright")
+    if package and text.exists():
+        shutil.copyfile(text, folder / f"{package}.copyright")
+
+
+def bundle(build: pathlib.Path, folder: pathlib.Path) -> None:
+    own = {pathlib.Path(name).name: build / name for name in LIBRARIES}
+    if not all(path.exists() for path in own.values()):
+        sys.exit(f"DRAX_BUILD: {build} is not a finished build of Drax")
+    if not shutil.which("patchelf"):
+        sys.exit("bundling libdrax needs patchelf")
+    sources = {name: path for each in own.values() for name, path in dependencies(each).items()}
+    sources.update(own)
+    renames = [word for name in sources for word in ("--replace-needed", name, PREFIX + name)]
+    folder.mkdir(parents=True)
+    for name, source in sources.items():
+        copy = folder / (PREFIX + name)
+        if name in own:
+            output("strip", "--strip-debug", "-o", copy, source)
+        else:
+            shutil.copyfile(source, copy)
+            copy_license(source, folder)
+        output("patchelf", *renames, copy)
+        output("patchelf", "--set-soname", copy.name, copy)
+        output("patchelf", "--set-rpath", "$ORIGIN", "--force-rpath", copy)
+
+
+def platform_tag() -> str:
+    libc, version = platform.libc_ver()
+    system = "manylinux_" + "_".join(version.split(".")[:2]) if libc == "glibc" else "linux"
+    return f"{system}_{platform.machine()}"
+
+
+class BuildWithLibraries(build_py):
+    def run(self) -> None:
+        super().run()
+        folder = pathlib.Path(self.build_lib, "drax/libs")
+        shutil.rmtree(folder, ignore_errors=True)  # of an earlier build
+        build = os.environ.get("DRAX_BUILD")
+        with tempfile.TemporaryDirectory() as scratch:
+            if not build and not is_installed() and compile_libraries(scratch):
+                build = scratch
+            if not build or build == "none":
+                print("libdrax is not bundled: the package needs an installed Drax")
+                return
+            bundle(pathlib.Path(build), folder)
+        wheel = self.distribution.get_command_obj("bdist_wheel")
+        wheel.plat_name, wheel.plat_name_supplied = platform_tag(), True
+
+
+setuptools.setup(cmdclass={"build_py": BuildWithLibraries})
