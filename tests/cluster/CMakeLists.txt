@@ -74,6 +74,7 @@ drax_cluster_test(recovery test_damage 20)
 drax_cluster_test(security test_keys 40)
 drax_cluster_test(security test_key_change 40)
 drax_cluster_test(security test_rights 30)
+drax_cluster_test(security test_secrets 15)
 
 drax_cluster_test(limits test_mute_clients 15)
 drax_cluster_test(limits test_shares 15)
