@@ -24,10 +24,12 @@ class Folder(Typist):
         self.top = pathlib.Path(self.directory())
         self.fill("app/a")
 
-    def started(self, *words: str, endpoints: str = "") -> "subprocess.Popen[bytes]":
+    def started(
+        self, *words: str, endpoints: str = "", out: int = subprocess.PIPE
+    ) -> "subprocess.Popen[bytes]":
         variables = {"DRAX_ENDPOINTS": endpoints or self.server.addr, "TMPDIR": str(self.top)}
         process = subprocess.Popen(
-            [CLI, *words], env=environment(variables), stdout=subprocess.PIPE
+            [CLI, *words], env=environment(variables), stdout=out, cwd=self.top
         )
         self.addCleanup(process.communicate)
         self.addCleanup(process.kill)
@@ -99,7 +101,12 @@ class Written(Folder):
         self.typed(f"export / {self.top}/fifo")
         self.assertEqual(json.loads(os.read(reader, 4096)), {"key": "app/a", "value": "APP/A"})
         self.assertEqual(self.names(), ["fifo", "stdout"])
-        self.refused("snapshot save /dev/full", "No space", 74)
+
+    def test_a_full_stream_is_an_error(self) -> None:
+        """The device is not given by name, because a faulty drax-cli would replace it."""
+        with open("/dev/full", "wb") as full:
+            for writer in WRITERS:
+                self.assertEqual(self.started(*writer.split(), "-", out=full.fileno()).wait(60), 74)
 
     def test_a_descriptor_is_appended_to(self) -> None:
         script = 'echo first >"$1"; "$0" export / /dev/fd/3 3>>"$1" 2>/dev/null'

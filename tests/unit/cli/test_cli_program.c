@@ -380,7 +380,7 @@ static void test_export(void **state) {
     good("export", lines);
     assert_non_null(strstr(errors, "exported 5 keys in "));
     bad("export KEY_NOT_FOUND", 1);
-    bad("export / /dev/full", 74);
+    bad("export / /dev/fd/3 3>/dev/full", 74);
     bad("export / /nonexistent/file", 74);
     char directory[] = "/tmp/drax-test-XXXXXX", command[200];
     assert_non_null(mkdtemp(directory));
