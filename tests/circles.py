@@ -20,7 +20,7 @@ KNOWN = {
     "broker/message": "codec codec_config codec_entries codec_local codec_peer",
     "broker/rpc": "decode txn",
     "cli/drax-cli/bench": "load watch work",
-    "cli/libdrax": "client drive lock router wakeup watch watch_read",
+    "cli/libdrax": "client drive keeper router wakeup watch watch_read",
     "store/journal": "batch journal recovery walk",
     "store/kv": "leveldb leveldb_buffer leveldb_iterator leveldb_write",
     "store/overlay": "overlay sort",

@@ -13,7 +13,7 @@
 #include "cli/libdrax/context.h"
 #include "cli/libdrax/discovery.h"
 #include "cli/libdrax/fork.h"
-#include "cli/libdrax/lock.h"
+#include "cli/libdrax/keeper.h"
 #include "cli/libdrax/watch.h"
 
 static void parent_forget(drax_t *self);
@@ -70,7 +70,6 @@ void drax_destroy(drax_t **self) {
     client_exit(client);
     *self = NULL; /* not before: the last callbacks may find the client there */
     watches_close(client);
-    locks_close(client);
     keepers_close(client);
     fork_unregister(client);
     for (size_t i = 0; i < client->connection_count; i++)
@@ -123,7 +122,6 @@ static void threads_join(drax_t *self) {
 static void parent_forget(drax_t *self) {
     notifiers_disown(&self->notifiers);
     futures_disown(self);
-    locks_disown(self);
     keepers_disown(self);
     watches_disown(self);
     client_calls_disown(self);
@@ -184,6 +182,13 @@ void drax_resume(drax_t *self) {
 
 const char *drax_version(void) {
     return DRAX_VERSION;
+}
+
+void drax_discovery_set(drax_t *self, bool enabled) {
+    client_enter(self);
+    discovery_enable(self, enabled);
+    client_nudge(self);
+    client_exit(self);
 }
 
 void drax_route_set(drax_t *self, drax_route_fn *route, void *hint) {

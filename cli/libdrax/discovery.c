@@ -80,13 +80,10 @@ void discovery_reload(drax_t *self) {
     connections_update(self, ORIGIN_GIVEN, &self->target.given);
 }
 
-void drax_discovery_set(drax_t *self, bool enabled) {
-    client_enter(self);
+void discovery_enable(drax_t *self, bool enabled) {
     self->discovery.enabled = enabled;
     if (!enabled)
         learned_forget(self);
-    client_nudge(self);
-    client_exit(self);
 }
 
 /* ---- asking ---- */

@@ -24,6 +24,8 @@
 
 /* Creates the connections to the target's addresses, all IDLE. */
 void discovery_open(drax_t *self);
+/* With false, it also forgets what it has learned. */
+void discovery_enable(drax_t *self, bool enabled);
 /* Reads the credentials file again. Any given connection may have become ORIGIN_NONE afterwards. */
 void discovery_reload(drax_t *self);
 

@@ -17,7 +17,7 @@
 
 #include "broker/base/clock.h"
 #include "cli/libdrax/client.h"
-#include "cli/libdrax/lock.h"
+#include "cli/libdrax/keeper.h"
 #include "cli/libdrax/options.h"
 #include "cli/libdrax/watch.h"
 
@@ -179,7 +179,7 @@ bool drax_cancel(drax_t *self, const void *arg) {
     uint64_t outcomes = self->outcomes;
     for (drax_keeper_t *at = LIST_FIRST(&self->keepers); at; at = LIST_NEXT(at, of_client))
         if (is_cancelled(at->attempt, arg))
-            lock_attempt_abandon(at, DRAX_ERR_INTERRUPTED);
+            at->abandon(at, DRAX_ERR_INTERRUPTED);
     for (call_t *call = self->pending.first, *next; call; call = next) {
         next = call->next;
         if (!is_cancelled(call, arg))
@@ -512,7 +512,7 @@ static void completed_close(drax_t *self) {
 void client_calls_close(drax_t *self) {
     for (drax_keeper_t *at = LIST_FIRST(&self->keepers); at; at = LIST_NEXT(at, of_client))
         if (at->attempt)
-            lock_attempt_abandon(at, DRAX_ERR_CLOSED);
+            at->abandon(at, DRAX_ERR_CLOSED);
     pending_close(self, false);
     completed_close(self);
     uint64_t until_ms = client_deadline(CLIENT_PARTING_MS);

@@ -77,13 +77,12 @@ static void attempt_end(drax_keeper_t *self, int error, drax_result_t *result) {
         client_waiters_tell(self->client, attempt);
 }
 
-int keeper_attempt_await(drax_keeper_t *self, keeper_abandon_fn *abandon, drax_result_t **out,
-                         uint64_t *lease) {
+int keeper_attempt_await(drax_keeper_t *self, drax_result_t **out, uint64_t *lease) {
     drax_t *client = self->client;
     call_t *attempt = self->attempt; /* after its end, another thread may begin the next one */
     int error = client_drive_until(client, client_call_done, attempt, UINT64_MAX);
     if (error != 0)
-        abandon(self, error);
+        self->abandon(self, error);
     assert(attempt->state == CALL_DONE);
     if (lease)
         *lease = attempt->lease;
@@ -267,8 +266,9 @@ int keepers_deliver(drax_t *self) {
 
 /* ---- beginning and end ---- */
 
-void keeper_add(drax_t *client, drax_keeper_t *self) {
+void keeper_add(drax_t *client, drax_keeper_t *self, keeper_abandon_fn *abandon) {
     self->client = client;
+    self->abandon = abandon;
     LIST_INSERT_HEAD(&client->keepers, self, of_client);
 }
 
@@ -294,6 +294,7 @@ void keepers_disown(drax_t *self) {
         at->state = had ? KEEPER_LOST : KEEPER_IDLE;
         snprintf(at->detail, sizeof at->detail, "the %s belongs to the parent process",
                  at->lock ? "lock" : "lease");
+        at->inherited = true;
         call_destroy(&at->attempt);
     }
 }
@@ -307,19 +308,19 @@ void keepers_close(drax_t *self) {
 
 /* ---- the functions of drax.h ---- */
 
+static void start_abandon(drax_keeper_t *self, int error) {
+    keeper_fail(self, error, NULL);
+}
+
 int drax_keeper_new(drax_t *self, uint64_t lease, drax_keeper_t **out) {
     *out = lease != 0 ? calloc(1, sizeof **out) : NULL;
     if (!*out)
         return client_fail(self, lease != 0 ? DRAX_ERR_NO_MEMORY : DRAX_ERR_USAGE);
     (*out)->lease = lease;
     client_enter(self);
-    keeper_add(self, *out);
+    keeper_add(self, *out, start_abandon);
     client_exit(self);
     return 0;
-}
-
-static void start_abandon(drax_keeper_t *self, int error) {
-    keeper_fail(self, error, NULL);
 }
 
 void drax_keeper_destroy(drax_keeper_t **self_p) {
@@ -331,7 +332,7 @@ void drax_keeper_destroy(drax_keeper_t **self_p) {
     client_enter(client);
     keeper_silence(self); /* first, because the callback may start it again */
     if (self->attempt)
-        start_abandon(self, DRAX_ERR_INTERRUPTED);
+        self->abandon(self, DRAX_ERR_INTERRUPTED);
     keeper_free(self);
     client_exit(client);
 }
@@ -350,7 +351,7 @@ int drax_keeper_start(drax_keeper_t *self, const drax_options_t *options, drax_r
     client_enter(self->client);
     int error = start_begin(self, options, NULL, NULL);
     if (error == 0)
-        error = keeper_attempt_await(self, start_abandon, out, NULL);
+        error = keeper_attempt_await(self, out, NULL);
     client_exit(self->client);
     return error;
 }

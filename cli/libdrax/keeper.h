@@ -18,6 +18,9 @@
 
 typedef enum { KEEPER_IDLE, KEEPER_CONFIRMING, KEEPER_ALIVE, KEEPER_LOST } keeper_state_t;
 
+/* Ends the keeper's attempt with `error`, and takes back what the attempt has requested. */
+typedef void keeper_abandon_fn(drax_keeper_t *self, int error);
+
 struct drax_keeper {
     drax_t *client;
     LIST_ENTRY(drax_keeper) of_client;
@@ -29,6 +32,7 @@ struct drax_keeper {
     /* NULL, or the attempt to start the keeper or to take its lock. This call is never sent, and
      * only carries the outcome to the caller who made that attempt. */
     call_t *attempt;
+    keeper_abandon_fn *abandon;
     uint64_t renew_ms; /* when the next renewal is due */
     uint64_t valid_ms; /* the local deadline */
     uint64_t awake_ms; /* the same by CLOCK_BOOTTIME, which advances while the machine sleeps */
@@ -38,13 +42,14 @@ struct drax_keeper {
     drax_lock_lost_fn *lock_lost;
     void *arg;
     bool lost_due;  /* its callback is still to come */
+    bool inherited; /* by fork(); lock.c clears it */
     bool destroyed; /* while its callback ran, whose thread frees it */
 };
 
 /* ---- for lock.c ---- */
 
 /* Adds a zeroed keeper to the client. */
-void keeper_add(drax_t *client, drax_keeper_t *self);
+void keeper_add(drax_t *client, drax_keeper_t *self, keeper_abandon_fn *abandon);
 /* Ends the callbacks, and waits for one that runs on another thread. */
 void keeper_silence(drax_keeper_t *self);
 /* Removes a silenced keeper that has no attempt, and frees it together with its lock. */
@@ -56,11 +61,9 @@ void keeper_free(drax_keeper_t *self);
 int keeper_attempt_begin(drax_keeper_t *self, drax_done_fn *done, void *arg);
 /* Takes back an attempt whose first request could not be submitted. */
 void keeper_attempt_undo(drax_keeper_t *self);
-/* Waits for the outcome of the attempt, and returns its error. If the wait is interrupted, it calls
- * `abandon`, which must end the attempt. `out` and `lease` may be NULL. */
-typedef void keeper_abandon_fn(drax_keeper_t *self, int error);
-int keeper_attempt_await(drax_keeper_t *self, keeper_abandon_fn *abandon, drax_result_t **out,
-                         uint64_t *lease);
+/* Waits for the outcome of the attempt, and returns its error. If the wait is interrupted, the
+ * attempt is abandoned. `out` and `lease` may be NULL. */
+int keeper_attempt_await(drax_keeper_t *self, drax_result_t **out, uint64_t *lease);
 
 /* Renews the lease for the first time. The attempt fails if that takes longer than `within_ms`. */
 void keeper_confirm(drax_keeper_t *self, uint64_t lease, uint64_t within_ms);
@@ -84,6 +87,6 @@ bool keepers_alive(const drax_t *self); /* whether one may still be lost */
 bool keepers_ready(const drax_t *self); /* whether there is a callback to make */
 int keepers_deliver(drax_t *self);      /* makes them, with the lock free; returns how many */
 void keepers_disown(drax_t *self);      /* in the child of a fork, none is alive or starting */
-void keepers_close(drax_t *self);       /* for drax_destroy, after locks_close; without the lock */
+void keepers_close(drax_t *self);       /* frees them and their locks; without the lock */
 
 #endif

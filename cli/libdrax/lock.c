@@ -1,14 +1,36 @@
-#include "cli/libdrax/lock.h"
-
+/* lock.c: locks: asking for one, waiting for it, and giving it back.
+ *
+ * Taking a lock has two steps: `request` waits for the grant, and then the lock's keeper (keeper.h)
+ * confirms the grant's lease. The lock is held as long as that keeper is alive.
+ *
+ * A lock asks under a client id of its own, so that one that waits for long does not hold up the
+ * client's other writes (drive.c, invariant 2), and sent again keeps its place.
+ *
+ * A caller who stops waiting gets its error at once. Its request goes on alone, followed by
+ * lock_cancel; should the grant have come first, its lease is revoked.
+ */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 
 #include "broker/base/clock.h"
+#include "cli/libdrax/keeper.h"
 #include "cli/libdrax/options.h"
+
+struct drax_lock {
+    drax_keeper_t keeper; /* first, so that both have one address; its lease is the token */
+    size_t key_size, value_size;
+    bool has_value;
+    client_id_t id; /* chosen while seq is 0 */
+    uint64_t seq;
+    call_t *request;   /* NULL, or the call that waits for the grant */
+    uint64_t until_ms; /* when that wait is over, or DRAX_FOREVER */
+    uint8_t bytes[];   /* the key, then the value */
+};
 
 static void asked(drax_t *client, call_t *call);
 static void grant_return(drax_t *client, uint64_t token);
+static void take_abandon(drax_keeper_t *keeper, int error);
 
 static slice_t lock_key(const drax_lock_t *self) {
     return (slice_t){self->bytes, self->key_size};
@@ -35,7 +57,7 @@ int drax_lock_new(drax_t *self, const void *key, size_t key_size, uint64_t ttl_m
     lock->keeper.lock = lock;
     lock->keeper.ttl_ms = ttl_ms;
     client_enter(self);
-    keeper_add(self, &lock->keeper);
+    keeper_add(self, &lock->keeper, take_abandon);
     client_exit(self);
     *out = lock;
     return 0;
@@ -78,10 +100,13 @@ static int take_begin(drax_lock_t *self, uint64_t wait_ms, drax_done_fn *done, v
     int error = keeper_attempt_begin(keeper, done, arg);
     if (error != 0)
         return error;
-    /* A grant that is lost by the local clock may still stand in the cluster, in our own way. In
-     * the child of a fork, seq is 0, and the grant is the parent's. */
-    if (keeper->state == KEEPER_LOST && self->seq > 0)
+    if (keeper->inherited) { /* its id, request and grant are the parent's */
+        self->seq = 0;
+        self->request = NULL;
+        keeper->inherited = false;
+    } else if (keeper->state == KEEPER_LOST) { /* the cluster may not have ended that grant yet */
         grant_return(keeper->client, keeper->lease);
+    }
     keeper_stop(keeper);
     if (self->seq == 0 && getrandom(&self->id, sizeof self->id, 0) != sizeof self->id)
         error = DRAX_ERR_SYSTEM;
@@ -98,7 +123,7 @@ int drax_lock_take_grant(drax_lock_t *self, uint64_t wait_ms, uint64_t *token) {
     client_enter(client);
     int error = take_begin(self, wait_ms, NULL, NULL);
     if (error == 0)
-        error = keeper_attempt_await(&self->keeper, lock_attempt_abandon, NULL, token);
+        error = keeper_attempt_await(&self->keeper, NULL, token);
     if (error == DRAX_ERR_INTERRUPTED)
         client_flush(client); /* this thread may have been the last to drive */
     client_exit(client);
@@ -124,7 +149,7 @@ int drax_lock_submit(drax_lock_t *self, uint64_t wait_ms, drax_done_fn *done, vo
 static bool take_cancel(drax_lock_t *self) {
     if (!self->keeper.attempt)
         return false;
-    lock_attempt_abandon(&self->keeper, DRAX_ERR_INTERRUPTED);
+    take_abandon(&self->keeper, DRAX_ERR_INTERRUPTED);
     client_flush(self->keeper.client);
     return true;
 }
@@ -271,22 +296,16 @@ static void request_withdraw(drax_t *client, call_t *call) {
     call->deadline_ms = client_deadline(client->timeout_ms);
 }
 
-/* Returns the lock's request, whose outcome is of no interest to the lock any more, or NULL. */
-static call_t *request_forget(drax_lock_t *self) {
-    call_t *request = self->request;
-    self->request = NULL;
-    if (request)
-        request->arg = NULL;
-    return request;
-}
-
-void lock_attempt_abandon(drax_keeper_t *keeper, int error) {
-    call_t *request = keeper->lock ? request_forget(keeper->lock) : NULL;
+static void take_abandon(drax_keeper_t *keeper, int error) {
+    call_t *request = keeper->lock->request;
+    keeper->lock->request = NULL;
     keeper_fail(keeper, error, NULL);
-    if (request)
-        request_withdraw(keeper->client, request);
-    else if (keeper->lock)
+    if (!request) {
         grant_return(keeper->client, keeper->lease);
+        return;
+    }
+    request->arg = NULL;
+    request_withdraw(keeper->client, request);
 }
 
 /* CANNOT_LOCK before the time is up: a node took this client for gone. It queues anew. */
@@ -311,37 +330,4 @@ static void asked(drax_t *client, call_t *call) {
         grant_return(client, token);
     }
     call_destroy(&call);
-}
-
-void locks_send(drax_t *self, uint64_t now_ms) {
-    for (call_t *call = self->pending.first; call && self->lock_call_count > 0; call = call->next) {
-        if (call->state != CALL_SENT || call->cancel_sent || call->cancel_ms == 0 ||
-            now_ms < call->cancel_ms)
-            continue;
-        buffer_t cancel = {0};
-        call_head_pack(&cancel, CALL_MSGID_NONE, "lock_cancel", 1);
-        pack_uint(&cancel, call->msgid);
-        call->cancel_sent =
-            !cancel.failed && connection_send(call->on, (slice_t){cancel.data, cancel.size}) == 0;
-        buffer_free(&cancel);
-    }
-}
-
-/* ---- the end ---- */
-
-void locks_disown(drax_t *self) {
-    for (drax_keeper_t *at = LIST_FIRST(&self->keepers); at; at = LIST_NEXT(at, of_client)) {
-        if (!at->lock)
-            continue;
-        at->lock->seq = 0;
-        (void) request_forget(at->lock);
-    }
-}
-
-void locks_close(drax_t *self) {
-    for (drax_keeper_t *at = LIST_FIRST(&self->keepers), *next; at; at = next) {
-        drax_lock_t *lock = at->lock;
-        next = LIST_NEXT(at, of_client);
-        drax_lock_destroy(&lock);
-    }
 }

@@ -17,7 +17,7 @@
 #include "cli/libdrax/client.h"
 #include "cli/libdrax/context.h"
 #include "cli/libdrax/discovery.h"
-#include "cli/libdrax/lock.h"
+#include "cli/libdrax/keeper.h"
 #include "cli/libdrax/result.h"
 #include "cli/libdrax/scout.h"
 #include "cli/libdrax/watch.h"
@@ -35,6 +35,7 @@ static void connections_follow(drax_t *self, uint64_t now_ms);
 static void connections_retire(drax_t *self, uint64_t now_ms);
 static void calls_end(drax_t *self);
 static void calls_send(drax_t *self, uint64_t now_ms);
+static void cancels_send(drax_t *self, uint64_t now_ms);
 static uint64_t timer_next(const drax_t *self, uint64_t now_ms);
 static bool network_readable(drax_t *self);
 
@@ -66,7 +67,7 @@ void router_turn(drax_t *self, uint64_t until_ms, bool look) {
     connections_follow(self, now_ms);
     discovery_turn(self, now_ms);
     calls_send(self, now_ms);
-    locks_send(self, now_ms);
+    cancels_send(self, now_ms);
     watches_send(self);
     if (self->outcomes != outcomes || network_readable(self))
         return;
@@ -568,6 +569,21 @@ static void calls_send(drax_t *self, uint64_t now_ms) {
         call->sent_ms = now_ms;
         if (call->first_sent_ms == 0)
             call->first_sent_ms = now_ms;
+    }
+}
+
+/* Sends lock_cancel for the requests that are to wait no longer. */
+static void cancels_send(drax_t *self, uint64_t now_ms) {
+    for (call_t *call = self->pending.first; call && self->lock_call_count > 0; call = call->next) {
+        if (call->state != CALL_SENT || call->cancel_sent || call->cancel_ms == 0 ||
+            now_ms < call->cancel_ms)
+            continue;
+        buffer_t cancel = {0};
+        call_head_pack(&cancel, CALL_MSGID_NONE, "lock_cancel", 1);
+        pack_uint(&cancel, call->msgid);
+        call->cancel_sent =
+            !cancel.failed && connection_send(call->on, (slice_t){cancel.data, cancel.size}) == 0;
+        buffer_free(&cancel);
     }
 }
 
