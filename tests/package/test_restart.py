@@ -1,0 +1,36 @@
+"""The script that restarts a node after an upgrade, with replacements for the programs it calls."""
+
+import os
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from root import TOP
+
+# This node has committed entry 900. m3 reports the roles and indexes in the file `m3`, one line
+# for each request.
+CLI = r"""
+case "$*" in
+"-o table status")
+    read -r role applied <m3 && sed -i 1d m3
+    echo "ID ADDR ROLE MEMBER LEADER TERM REVISION COMMIT APPLIED VERSION"
+    echo "1 m1:2380 leader voter * 2 800 900 900 0.3.0"
+    echo "2 m2:2380 follower voter 2 800 900 900 0.3.0"
+    echo "3 m3:2380 $role voter 2 5 $applied $applied 0.3.0" ;;
+*status) printf 'commit\t900\n' ;;
+esac
+"""
+PROGRAMS = {"drax-cli": CLI, "draxd": "echo /var/lib/drax", "systemctl": "cp m3 m3.at-restart"}
+
+
+class Restart(unittest.TestCase):
+    def test_it_waits_until_the_previous_node_has_caught_up(self) -> None:
+        top = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name, script in PROGRAMS.items():
+            (top / name).write_text(f"#!/bin/sh\n{script}\n")
+            (top / name).chmod(0o755)
+        (top / "m3").write_text("follower 7\nfollower 899\nfollower 900\n")
+        variables = {"PATH": f"{top}:{os.environ['PATH']}"}
+        subprocess.run([TOP / "packaging/restart", "locked"], cwd=top, env=variables, check=True)
+        self.assertEqual((top / "m3.at-restart").read_text(), "")
