@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # build.sh FOLDER: Debian's packages of this tree, into FOLDER. `./run package` calls it.
 #
-# dpkg wants debian/ at the top and writes beside that, so it works in a copy.
+# dpkg wants debian/ at the top and writes beside that, so it works in a copy. Packages that were
+# built from the same sources are kept; remove them to build again.
 set -euo pipefail
 top=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
 mkdir -p "$1"
@@ -13,6 +14,11 @@ mkdir "$work/drax"
 tar -C "$top" --anchored --exclude='./build*' --exclude=./.git --exclude=./tests -c . |
     tar -C "$work/drax" -x
 cd "$work/drax"
+sources=$(tar --sort=name --mtime=@0 --exclude=__pycache__ -c . | sha256sum)
+if { echo "$sources" && cat "$out"/*.deb; } 2>/dev/null | sha256sum | cmp -s - "$out/.built"; then
+    ls "$out"/*.deb
+    exit
+fi
 mv packaging/debian .
 cat >debian/changelog <<END
 drax ($(sed -n 's/^project(drax VERSION \([^ ]*\).*/\1/p' CMakeLists.txt)) unstable; urgency=medium
@@ -25,4 +31,5 @@ PATH=/usr/sbin:/usr/bin:/sbin:/bin DEB_BUILD_OPTIONS=${DEB_BUILD_OPTIONS:-noauto
     dpkg-buildpackage --build=binary --no-sign >&2
 rm -f "$out"/*drax*.deb
 mv "$work"/*.deb "$out"
+{ echo "$sources" && cat "$out"/*.deb; } | sha256sum >"$out/.built"
 ls "$out"/*.deb
