@@ -1,6 +1,11 @@
 """Virtual machines that boot a clean root with its systemd, on a network of their own.
 
-Each has a shell at its serial line. m1 has the hub that the others are plugged into."""
+Each has a shell at its serial line, and a second disk, /dev/vdb, with an empty file system. m1 has
+the hub that the others are plugged into.
+
+The processor is emulated, so a machine is about 20 times slower than a real one, and it stalls
+whenever the host is busy. Its clock runs at the normal speed. So the machines have longer timeouts
+than the defaults, which would only measure the host."""
 
 import base64
 import os
@@ -10,17 +15,16 @@ import subprocess
 import time
 from pathlib import Path
 
-from root import INSTALL, Root, run, work
+from root import INSTALL, PACKAGES, Root, dependencies_install, run, work
 
+SERVER = ("drax-*.deb", "libdrax0_*.deb", "libdrax-node0_*.deb")
+PATIENCE_S = 120
+ELECTION_TIMEOUT = "3s"
 PREPARE = f"""
-mkdir -p /etc/initramfs-tools/conf.d
+mkdir -p /etc/initramfs-tools/conf.d /usr/share/initramfs-tools/modules.d
 echo MODULES=list >/etc/initramfs-tools/conf.d/few
+printf '%s\\n' virtio_pci virtio_blk >/usr/share/initramfs-tools/modules.d/disks
 {INSTALL} systemd-sysv dbus udev iproute2 curl linux-image-cloud-amd64
-printf '%s\\n' virtio_pci virtio_blk >>/etc/initramfs-tools/modules
-update-initramfs -u
-{INSTALL} /packages/*.deb
-apt-get purge -qy '*drax*'
-printf '%s\\n' '127.0.0.1 localhost' 10.9.0.{{'1 m1','2 m2','3 m3'}} >/etc/hosts
 : >/etc/machine-id
 rm /etc/hostname
 printf '%s\\n' '[Service]' 'ExecStart=/bin/sh -c "stty -echo -onlcr; echo @0@; cat | sh"' \\
@@ -28,15 +32,39 @@ printf '%s\\n' '[Service]' 'ExecStart=/bin/sh -c "stty -echo -onlcr; echo @0@; c
     >/etc/systemd/system/serial.service
 systemctl enable serial.service
 """
+CONFIGURE = f"""
+printf '%s\\n' '127.0.0.1 localhost' 10.9.0.{{'1 m1','2 m2','3 m3'}} >/etc/hosts
+mkdir /etc/systemd/system/drax.service.d
+printf '%s\\n' '[Service]' Environment=DRAX_ELECTION_TIMEOUT={ELECTION_TIMEOUT} \\
+    >/etc/systemd/system/drax.service.d/slow.conf
+systemctl mask getty-static.service getty@tty1.service systemd-logind.service
+rm /etc/systemd/system/timers.target.wants/*
+"""
+# Every script begins with this.
+PROLOGUE = f"""export DRAX_RESTART_WAIT={PATIENCE_S}
+drax-cli() {{ command drax-cli --timeout {PATIENCE_S} "$@"; }}
+"""
 ENDED = re.compile(rb"@(\d+)@\n")
 
 
-def image_make(root: Root) -> Path:
-    """With all that the packages depend on: the machines reach no mirror."""
-    image = work() / "image"
-    root.run(PREPARE, network=True)
-    run("mkfs.ext4", "-q", "-d", root.path, image, "4G")
-    return image
+def root_make() -> Root:
+    """With all that the server's packages depend on, because the machines reach no mirror. Those
+    packages are the only ones in /packages."""
+    packages = [path for pattern in SERVER for path in PACKAGES.glob(pattern)]
+    root = Root("booted", PREPARE, dependencies_install(packages))
+    for path in (root.path / "packages").iterdir():
+        if PACKAGES / path.name not in packages:
+            path.unlink()
+    root.run(CONFIGURE)
+    return root
+
+
+def disks_make(root: Root) -> list[Path]:
+    """The system's disk and the empty one. No machine changes these files."""
+    disks = [work() / "system.img", work() / "data.img"]
+    run("mkfs.ext4", "-q", "-E", "lazy_itable_init=0", "-d", root.path, disks[0], "4G")
+    run("mkfs.ext4", "-q", "-E", "lazy_itable_init=0", disks[1], "2G")
+    return disks
 
 
 def network(number: int) -> list[str]:
@@ -53,13 +81,16 @@ def network(number: int) -> list[str]:
 
 
 class Machine:
-    def __init__(self, root: Root, image: Path, number: int) -> None:
+    def __init__(self, root: Root, disks: list[Path], number: int) -> None:
         self.number = number
-        line = f"root=/dev/vda rw net.ifnames=0 mitigations=off systemd.hostname=m{number}"
+        # With norandmaps, the emulator can reuse its translations for each run of a program.
+        line = "root=/dev/vda rw net.ifnames=0 mitigations=off norandmaps"
         argv = ["setpriv", "--pdeathsig", "KILL", "qemu-system-x86_64", "-m", "1G"]
         argv += ["-nodefaults", "-display", "none", "-serial", "stdio", *network(number)]
         argv += ["-kernel", f"{root.path}/vmlinuz", "-initrd", f"{root.path}/initrd.img"]
-        argv += ["-append", line, "-drive", f"file={image},format=raw,if=virtio,snapshot=on"]
+        argv += ["-append", f"{line} systemd.hostname=m{number}"]
+        for disk in disks:
+            argv += ["-drive", f"file={disk},format=raw,if=virtio,snapshot=on"]
         self.process = subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
     def boot_wait(self) -> None:
@@ -69,7 +100,7 @@ class Machine:
 
     def begin(self, script: str) -> None:
         assert self.process.stdin
-        coded = base64.b64encode(script.encode())
+        coded = base64.b64encode((PROLOGUE + script).encode())
         line = b'(cd /root; bash -ec "$(echo %s | base64 -d)") </dev/null 2>&1; echo @$?@\n'
         os.write(self.process.stdin.fileno(), line % coded)
 

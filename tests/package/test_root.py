@@ -1,13 +1,15 @@
 """The packages themselves, and in a clean root where no systemd runs."""
 
 import re
+import shutil
 import unittest
 
-from root import INSTALL, PACKAGES, Root, manual, run
+from root import INSTALL, PACKAGES, TOP, Root, dependencies_install, manual, run
 
 # With a node that runs, as its unit and the manual start it.
 NODE = f"{manual('Installing')[1].strip()} 2>/tmp/log &\n"
 NODE += "until grep -qs ready /tmp/log; do kill -0 $!; sleep 0.1; done\n"
+TOOLS = f"{INSTALL} man-db bash-completion iproute2 gcc libc6-dev golang-go"
 PROGRAM = r"""
 #include <drax.h>
 int main(void) {
@@ -22,16 +24,23 @@ class Packages(unittest.TestCase):
         self.assertNotRegex(run("lintian", "--allow-root", *PACKAGES.glob("*.deb")), "(?m)^E:")
 
 
+class Minimal(unittest.TestCase):
+    def test_the_first_commands_of_the_manual(self) -> None:
+        """Nothing else is installed, so a missing dependency shows here."""
+        install, put = manual("Installing")[0].splitlines()
+        root = Root("minimal")
+        root.run(f"cd /packages; {install} -y", network=True)
+        self.assertEqual(root.run(f"{NODE}{put}; drax-etcd --version; drax-web --version")[0], "1")
+
+
 class Installed(unittest.TestCase):
     root: Root
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.root = Root("installed")
-        cls.root.run(f"cd /packages; {INSTALL} ./*.deb", network=True)
-        cls.root.run(NODE + "drax-cli put config/color blue")  # before anything else is there
-        tools = "man-db bash-completion iproute2 gcc libc6-dev golang-go"
-        cls.root.run(f"{INSTALL} {tools}", network=True)
+        cls.root = Root("installed", TOOLS, dependencies_install(PACKAGES.glob("*.deb")))
+        cls.root.run("dpkg -i /packages/*.deb")
+        cls.root.run(NODE + "drax-cli put config/color blue")
 
     def test_the_manual_has_the_command_line_of_the_unit(self) -> None:
         unit = self.root.run("cat /lib/systemd/system/drax.service")
@@ -81,11 +90,30 @@ class Installed(unittest.TestCase):
         local = "import drax\nwith drax.local() as db: print(db.put('k', 'v'))"
         self.assertEqual(self.root.run(f'python3 -c "{local}"'), "1\n")
 
+    def test_go_embeds_a_cluster_from_the_package(self) -> None:
+        go = "GO111MODULE=off GOPATH=/usr/share/gocode go run drax/bindings/go/examples/embed"
+        self.assertEqual(self.root.run(f"cd /tmp; {go}"), "hello\n")
+
+    def test_go_embeds_a_cluster_from_a_clone_with_replace(self) -> None:
+        """Debian's copy of libkv stands in for the module proxy."""
+        work = self.root.path / "tmp/modules"
+        self.addCleanup(shutil.rmtree, work)
+        run("git", "clone", "-q", "--depth=1", TOP.as_uri(), work / "drax")
+        script = """cd /tmp/modules; export GOPATH=$PWD/path GOPROXY=off GOFLAGS=-mod=mod
+            cp -rL /usr/share/gocode/src/github.com/docker/libkv libkv
+            echo 'module github.com/docker/libkv' >libkv/go.mod
+            mkdir app; cd app; cp ../drax/bindings/go/examples/embed/main.go .
+            go mod init example.com/app 2>/dev/null
+            go mod edit -replace drax/bindings/go=../drax/bindings/go \\
+                -replace github.com/docker/libkv=../libkv
+            go build 2>log || cat log; ./app"""
+        self.assertEqual(self.root.run(script), "hello\n")
+
     def test_an_upgrade_leaves_the_node_running_and_says_so(self) -> None:
         said = self.root.run(NODE + "dpkg -i /packages/*.deb; drax-cli get config/color")
         self.assertRegex(said, r"(?s)left running.*\nblue\n$")
 
-    def test_removal_keeps_the_data_and_purge_leaves_nothing(self) -> None:
+    def test_removal_keeps_the_data_and_purge_leaves_only_the_user(self) -> None:
         self.addCleanup(self.root.run, NODE + "drax-cli put config/color blue")
         self.addCleanup(self.root.run, "dpkg -i /packages/*.deb")
         self.root.run("apt-get remove -qy '*drax*'; test ! -e /usr/bin/draxd")
@@ -94,6 +122,17 @@ class Installed(unittest.TestCase):
         self.root.run("apt-get purge -qy '*drax*'")
         left = self.root.run(
             """find / -xdev -path /packages -prune -o -iname '*drax*' -print -o -nouser -print
-            grep drax /etc/passwd /etc/group /var/lib/dpkg/status || true"""
+            grep drax /var/lib/dpkg/status || true"""
         )
         self.assertEqual(left, "")
+
+    def test_no_later_user_gets_the_backups_that_a_purge_has_kept(self) -> None:
+        self.addCleanup(self.root.run, NODE + "drax-cli put config/color blue")
+        self.addCleanup(self.root.run, "rm -r /srv/kept; dpkg -i /packages/*.deb")
+        self.root.run(
+            NODE
+            + """install -d -o drax /srv/kept
+            runuser -u drax -- drax-cli snapshot save /srv/kept/manual.snapshot"""
+        )
+        self.root.run("dpkg --purge drax-server; adduser --system --no-create-home later")
+        self.assertEqual(self.root.run("stat -c %U /srv/kept/manual.snapshot"), "drax\n")

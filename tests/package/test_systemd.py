@@ -1,14 +1,17 @@
-"""Three machines with systemd, from installation to purge. Each step depends on the earlier
-ones."""
+"""Three machines with systemd, from installation to purge. Each step depends on the earlier ones.
+
+The data directories are mount points, as the manual recommends for a dedicated disk."""
 
 import json
 import re
 import shlex
+import time
 import unittest
 
 from harness import wait_until
-from machine import Machine, image_make
-from root import Root, manual, work
+from machine import PATIENCE_S, Machine, disks_make, root_make
+from recipes import page_run
+from root import manual, work
 
 # The same packages under a higher version.
 NEWER = r"""
@@ -29,23 +32,61 @@ systemctl stop '*.timer'; systemctl daemon-reload; systemctl start drax-backup.t
 """
 PID = "systemctl show --property MainPID --value drax"
 # Writes until it is told to stop; `bench` would count a failure.
-LOAD = """
+LOAD = f"""
 drax-cli user add load --write bench --file /root/load.drax
 systemd-run --quiet --unit load -p KillSignal=SIGINT -p StandardOutput=file:/root/load \
-    drax-cli --endpoints /root/load.drax -o json bench put --rate 10 --clients 4 --duration 1h
-until drax-cli ls bench; do :; done
+    drax-cli --endpoints /root/load.drax -o json --timeout {PATIENCE_S // 4} \
+    bench put --rate 10 --clients 4 --duration 1h
+until drax-cli ls bench; do sleep 1; done
 """
+MOUNT = """
+mkdir /var/lib/drax /var/backups/drax
+mount /dev/vdb /var/lib/drax
+mount -t tmpfs -o mode=755 none /var/backups/drax
+"""
+# Takes a backup while the configuration is changed by the sed script `edit`.
+BACKUP_ELSEWHERE = """
+systemctl stop drax
+draxd set-aside
+sed -i.saved '{edit}' /etc/drax/drax.conf
+systemctl start drax
+drax-cli --endpoints {endpoint} put k v
+systemctl start drax-backup || journalctl -u drax-backup
+drax-cli snapshot check /var/backups/drax/*.snapshot
+rm /var/backups/drax/*.snapshot
+mv /etc/drax/drax.conf.saved /etc/drax/drax.conf
+"""
+# The kernel's OOM killer ends the gateway. Prints the supervisor before and after.
+OUT_OF_MEMORY = f"""
+{PID}
+gateway=$(dirname $(grep -lx drax-gateway /proc/[0-9]*/comm))
+echo 1000 >$gateway/oom_score_adj
+echo f >/proc/sysrq-trigger
+while [ -e $gateway ]; do sleep 1; done
+drax-cli get first >/dev/null
+{PID}
+"""
+VOTERS_WAIT = "until [ $(drax-cli member list | grep -c voter) = 3 ]; do sleep 1; done"
 
 
 class ThreeMachines(unittest.TestCase):
     def test_from_installation_to_purge(self) -> None:
-        self.boot()
-        self.install()
-        self.cluster()
-        self.backups()
-        self.upgrade_under_load()
-        self.no_restart_without_a_spare_node()
-        self.purge()
+        for step in (
+            self.boot,
+            self.install,
+            self.memory,
+            self.backups_follow_the_configuration,
+            self.cluster,
+            self.backups,
+            self.upgrade_under_load,
+            self.no_restart_without_a_spare_node,
+            self.rescue_as_doctor_says,
+            self.recipes_of_the_manual,
+            self.purge,
+        ):
+            begin = time.monotonic()
+            step()
+            print(f"{step.__name__}: {time.monotonic() - begin:.0f} s", flush=True)
 
     def everywhere(self, script: str) -> list[str]:
         """At the same time."""
@@ -54,19 +95,19 @@ class ThreeMachines(unittest.TestCase):
         return [machine.end() for machine in self.machines]
 
     def boot(self) -> None:
-        root = Root("booted")
+        root = root_make()
         root.run(NEWER)
-        image = image_make(root)
+        disks = disks_make(root)
         self.machines: list[Machine] = []
         for number in 1, 2, 3:
-            self.machines.append(Machine(root, image, number))
+            self.machines.append(Machine(root, disks, number))
             self.addCleanup(self.machines[-1].close)
             wait_until((work() / "wire3").exists, 60, "the hub")
         for machine in self.machines:
             machine.boot_wait()
 
     def install(self) -> None:
-        self.everywhere("dpkg -i /packages/*.deb; systemctl stop drax-backup.timer")
+        self.everywhere(MOUNT + "dpkg -i /packages/*.deb; systemctl stop drax-backup.timer")
         said = self.everywhere("drax-cli put first $(hostname) >/dev/null; drax-cli get first")
         self.assertEqual(said, ["m1\n", "m2\n", "m3\n"])
         for unit in "drax.service", "drax-backup.service":
@@ -74,14 +115,33 @@ class ThreeMachines(unittest.TestCase):
             print(verdict.strip())
             self.assertLessEqual(float(re.findall(r"\d+\.\d", verdict)[0]), 2.0)
 
+    def memory(self) -> None:
+        before, after = self.machines[0].run(OUT_OF_MEMORY).split()
+        self.assertEqual(before, after)
+        said = self.machines[0].run(
+            "systemd-run -q --wait --pipe -p MemoryHigh=64M draxd --home /tmp/node || echo $?"
+        )
+        self.assertRegex(said, r"the memory limit of 64 MiB is too small.*\n78\n")
+
+    def backups_follow_the_configuration(self) -> None:
+        """On m2 and m3, whose data the next step erases."""
+        changes = {
+            "s,^home = .*,&/elsewhere,": "/var/lib/drax/elsewhere",
+            "s,^key = .*,addr = 127.0.0.1:2400,": "127.0.0.1:2400",
+        }
+        for machine, (edit, endpoint) in zip(self.machines[1:], changes.items()):
+            machine.begin(BACKUP_ELSEWHERE.format(edit=edit, endpoint=endpoint))
+        for machine in self.machines[1:]:
+            self.assertRegex(machine.end(), r"\n1\nok\n$")
+
     def cluster(self) -> None:
         others, each = manual("Three machines")
         key = self.machines[0].run("cat /etc/drax/drax.key")
         for machine in self.machines[1:]:
             machine.run(f"printf %s {shlex.quote(key)} >drax.key\n{others}")
         self.everywhere(f"sed -i s/^#http/http/ /etc/drax/drax.conf\n{each}")
-        self.everywhere("until [ $(drax-cli member list | grep -c voter) = 3 ]; do sleep 1; done")
-        said = self.everywhere("drax-cli get first; curl -s --retry 5 -f localhost:2382/readyz")
+        self.everywhere(VOTERS_WAIT)
+        said = self.everywhere("drax-cli get first; curl -s --retry 7 -f localhost:2382/readyz")
         self.assertEqual(said, ["m1\nok\n"] * 3)
         self.everywhere("systemctl reload drax")
 
@@ -100,11 +160,12 @@ class ThreeMachines(unittest.TestCase):
                     drax-cli snapshot restore $file {day} 127.0.0.1:2450 >/dev/null 2>&1
                     cp /etc/drax/drax.key copy.key
                     draxd --home {day} --addr 127.0.0.1:2450 --key copy.key 2>/dev/null &
-                    drax-cli --endpoints ./{day} --timeout 1m get day
+                    drax-cli --endpoints ./{day} get day
                     kill $!; wait
                 done"""
             )
             self.assertEqual("".join(restored), f"{day}\n")
+        self.everywhere("systemctl stop drax-backup.timer")
 
     def upgrade_under_load(self) -> None:
         before = self.everywhere(PID)
@@ -124,14 +185,42 @@ class ThreeMachines(unittest.TestCase):
     def no_restart_without_a_spare_node(self) -> None:
         self.machines[2].run("systemctl stop drax")
         before = self.machines[0].run(PID)
-        said = self.machines[0].run("dpkg -i /newer/drax-server*.deb")
+        said = self.machines[0].run("DRAX_RESTART_WAIT=30 dpkg -i /newer/drax-server*.deb")
         self.assertIn("not restarted, because the cluster would lose its quorum", said)
         self.assertEqual(self.machines[0].run(PID), before)
 
-    def purge(self) -> None:
-        self.machines[1].run("dpkg --purge $(ls /packages | cut -d_ -f1)")
-        left = self.machines[1].run(
-            """find /etc /usr /var /run -iname '*drax*' -print -o -nouser -print
-            ss -Hltn; getent passwd drax || true"""
+    def rescue_as_doctor_says(self) -> None:
+        """m3 is down already."""
+        survivor, *others = self.machines
+        others[0].run("systemctl stop drax")
+        survivor.run(
+            """until command drax-cli doctor | grep '^    ' >rescue.sh; do sleep 1; done
+            systemctl stop drax; sh rescue.sh; systemctl start drax"""
         )
-        self.assertEqual(left, "")
+        for machine in others:
+            machine.begin("draxd set-aside; systemctl start drax")
+        for machine in others:
+            machine.end()
+        self.assertEqual(self.everywhere("drax-cli get first"), ["m1\n"] * 3)
+
+    def recipes_of_the_manual(self) -> None:
+        """The page begins with machines on which the package has just been installed."""
+        self.everywhere(
+            "systemctl stop drax; draxd set-aside; sed -i /^peer/d /etc/drax/drax.conf"
+        )
+        page_run("RECOVERY.md", self.machines)
+        foreign = "find /var/lib/drax -type d ! -user drax ! -name lost+found"
+        self.assertEqual(self.everywhere(foreign), [""] * 3)
+
+    def purge(self) -> None:
+        """The backups on their own disk stay, and so does the user who owns them."""
+        machine = self.machines[1]
+        machine.run("install -o drax /dev/null /var/backups/drax/drax-kept.snapshot")
+        machine.run("dpkg --purge $(ls /packages | cut -d_ -f1)")
+        left = machine.run(
+            """stat -c %U /var/backups/drax/drax-kept.snapshot; ls -A /var/lib/drax; ss -Hltn
+            umount /var/lib/drax /var/backups/drax; rmdir /var/lib/drax /var/backups/drax
+            rm -r /etc/systemd/system/drax.service.d
+            find /etc /usr /var /run -iname '*drax*' -print -o -nouser -print"""
+        )
+        self.assertEqual(left, "drax\n")

@@ -1,0 +1,49 @@
+"""Runs the transcripts of a page of the manual on virtual machines.
+
+tests/docs runs the same transcripts with a simulated systemd, as one user and in plain directories.
+Here they meet the real units, the service user and mounted data directories.
+"""
+
+import re
+import shlex
+import time
+
+from machine import PATIENCE_S, Machine
+from pages import Ids, Step, page_blocks, transcript_steps
+from root import TOP
+
+# Commands that only look at a cluster that may still be settling. An operator would repeat them.
+REPEATABLE = re.compile(r"journalctl|drax-cli member list")
+SCP = re.compile(r"scp (\S+) m(\d):(\S+)")
+LOSE_MACHINE = "systemctl kill -s KILL drax; systemctl stop drax; rm -rf /var/lib/drax/*"
+
+
+def step_run(step: Step, machines: list[Machine], ids: Ids) -> str:
+    """Runs a command on the machines that its prompt names, and returns what they printed."""
+    chosen = [machines[int(name[1]) - 1] for name in step.machines]
+    command = ids.given(step.command).replace("lose-machine", LOSE_MACHINE)
+    if copy := SCP.match(command):
+        text = chosen[0].run(f"cat {copy[1]}")
+        return machines[int(copy[2]) - 1].run(f"printf %s {shlex.quote(text)} >{copy[3]}")
+    for machine in chosen:
+        machine.begin(f"{command.strip()} || true" if REPEATABLE.match(command) else command)
+    return "".join(machine.end() for machine in chosen)
+
+
+def step_check(step: Step, machines: list[Machine], ids: Ids) -> None:
+    deadline = time.monotonic() + (PATIENCE_S if REPEATABLE.match(step.command) else 0)
+    known = dict(ids.present)
+    while not ids.output_matches(step.command, step.shown, said := step_run(step, machines, ids)):
+        assert time.monotonic() < deadline, f"{step.command}prints\n{said}\nand not\n{step.shown}"
+        ids.present = dict(known)
+        time.sleep(1)
+
+
+def page_run(name: str, machines: list[Machine]) -> None:
+    ids = Ids()
+    for block in page_blocks((TOP / "docs" / name).read_text(encoding="utf-8")):
+        for step in transcript_steps(block.commands or ""):
+            step_run(step, machines, ids)
+        if block.language == "console":
+            for step in transcript_steps(block.text):
+                step_check(step, machines, ids)
