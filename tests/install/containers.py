@@ -66,11 +66,14 @@ class Network:
         self.names: dict[str, str] = {}
         self.file = folder / "hosts"
         self.file.touch()
-        self.server = subprocess.Popen(
-            ["dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts"]
-            + ["--local=/#/", f"--addn-hosts={self.file}", "--log-facility=/dev/null"],
-            stderr=subprocess.DEVNULL,
-        )
+        (folder / "dnsmasq.conf").touch()
+        # dnsmasq changes the owner of its log file, so that must never be a shared device.
+        with (folder / "dnsmasq.log").open("wb") as log:
+            self.server = subprocess.Popen(
+                ["dnsmasq", "--no-daemon", f"--conf-file={folder}/dnsmasq.conf", "--log-facility=-"]
+                + ["--no-resolv", "--no-hosts", "--local=/#/", f"--addn-hosts={self.file}"],
+                stderr=log,
+            )
         wait_for(lambda: run("ss", "-Hlun", "sport = :53"), "the name server")
 
     def connect(self, pid: int, name: str) -> str:
