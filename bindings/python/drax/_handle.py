@@ -7,6 +7,9 @@ whoever ends the last use of a closed object destroys it.
 Invariants
  1. An object is destroyed once, after it was closed, and while no call and no child uses it.
  2. No call here waits, except for the destruction of a client.
+
+Python switches threads and runs signal handlers only around calls and loops. So only one caller of
+`_reap` gets the destructor, and a `finally` can end its use before a KeyboardInterrupt strikes.
 """
 
 import os
@@ -28,7 +31,7 @@ class Handle:
         self.out = ffi.new(kind.pointer)
         self.address = ffi.NULL  # identifies the object to notifiers, even after its destruction
         self.closed = ""  # the reason
-        self._destroy = {"once": kind.destroy}
+        self._destroy = kind.destroy
         self._parent = parent
         self._process = os.getpid()
         self._uses: set[object] = set()  # calls in progress, and children
@@ -44,7 +47,8 @@ class Handle:
                 raise Closed(self.closed)
             return function(self.out[0], *arguments)
         finally:
-            self._use_end(use)
+            self._uses.discard(use)
+            self._reap()
 
     def ask(self, function: Callable[..., Any], *arguments: Any) -> Any:
         """As `call`, but returns 0 if the object is closed."""
@@ -55,7 +59,7 @@ class Handle:
 
     def close(self, reason: str = "it is closed") -> None:
         self.closed = self.closed or reason
-        self._use_end(None)
+        self._reap()
 
     def close_all(self, reason: str) -> None:
         """Closes the children too. Gives other threads a moment to end their calls, so that the
@@ -71,7 +75,8 @@ class Handle:
                     break
                 thread_sleep(-1, _GRACE_STEP_S)
         finally:
-            self._use_end(use)
+            self._uses.discard(use)
+            self._reap()
 
     def close_inherited(self, reason: str) -> None:
         """Closes the children that another process created before it forked this one."""
@@ -82,11 +87,16 @@ class Handle:
     def _children(self) -> list["Handle"]:
         return [use for use in self._uses.copy() if isinstance(use, Handle)]
 
-    def _use_end(self, use: object) -> None:
-        self._uses.discard(use)
-        if self.closed and not self._uses and (destroy := self._destroy.pop("once", None)):
-            try:
-                destroy(self.out)
-            finally:
-                if self._parent:
-                    self._parent._use_end(self)
+    def _reap(self) -> None:
+        """Destroys the object if it is closed and unused."""
+        if not self.closed or self._uses:
+            return
+        destroy, self._destroy = self._destroy, None
+        if not destroy:
+            return
+        try:
+            destroy(self.out)
+        finally:
+            if self._parent:
+                self._parent._uses.discard(self)
+                self._parent._reap()
