@@ -65,16 +65,16 @@ def dependencies(library: pathlib.Path) -> dict[str, pathlib.Path]:
     return {name: pathlib.Path(path) for name, path in found if not SYSTEM.match(name)}
 
 
-def copy_license(library: pathlib.Path, folder: pathlib.Path) -> None:
-    """Copies the copyright file of the Debian package that a library comes from."""
+def copy_licenses(libraries: list[pathlib.Path], folder: pathlib.Path) -> None:
+    """Copies the copyright files of the Debian packages that the libraries come from."""
     if not shutil.which("dpkg-query"):
         return
-    search = ["dpkg-query", "--search", f"*/{library.resolve().name}"]
+    search = ["dpkg-query", "--search", *(f"*/{each.resolve().name}" for each in libraries)]
     found = subprocess.run(search, capture_output=True, text=True, check=False).stdout
-    package = found.partition(":")[0]
-    text = pathlib.Path("/usr/share/doc", package, "copyright")
-    if package and text.exists():
-        shutil.copyfile(text, folder / f"{package}.copyright")
+    for package in {line.partition(":")[0] for line in found.splitlines()}:
+        text = pathlib.Path("/usr/share/doc", package, "copyright")
+        if text.exists():
+            shutil.copyfile(text, folder / f"{package}.copyright")
 
 
 def bundle(build: pathlib.Path, folder: pathlib.Path) -> None:
@@ -87,13 +87,13 @@ def bundle(build: pathlib.Path, folder: pathlib.Path) -> None:
     sources.update(own)
     renames = [word for name in sources for word in ("--replace-needed", name, PREFIX + name)]
     folder.mkdir(parents=True)
+    copy_licenses([path for name, path in sources.items() if name not in own], folder)
     for name, source in sources.items():
         copy = folder / (PREFIX + name)
         if name in own:
             output("strip", "--strip-debug", "-o", copy, source)
         else:
             shutil.copyfile(source, copy)
-            copy_license(source, folder)
         output("patchelf", *renames, copy)
         output("patchelf", "--set-soname", copy.name, copy)
         output("patchelf", "--set-rpath", "$ORIGIN", "--force-rpath", copy)

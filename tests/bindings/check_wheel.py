@@ -1,5 +1,5 @@
-"""A wheel that bundles libdrax works without an installed Drax. The other tests of the Python
-binding install it from a git URL."""
+"""A wheel that bundles libdrax works without an installed Drax. `./run wheel test` runs this, which
+is too slow for CI. The other tests of the Python binding install it from a git URL."""
 
 import pathlib
 import shutil
