@@ -5,8 +5,8 @@
  *
  *  1. get: if the key has no lease, the lock is free.
  *  2. An empty transaction that is fenced with that lease: if it succeeds, the key was locked.
- *  3. get: if the key still has that lease, it is an ordinary one. If it has another lease, the lock
- *     has been passed on in the meantime.
+ *  3. get: if the key still has that lease, it is an ordinary one. If it has another lease, the
+ *     lock has been passed on in the meantime.
  */
 #include "cli/libdrax/client.h"
 

@@ -237,8 +237,7 @@ bool keepers_ready(const drax_t *self) {
     return lost_first(self) != NULL;
 }
 
-static void lost_deliver(drax_keeper_t *self) {
-    drax_t *client = self->client;
+static void lost_deliver(drax_t *client, drax_keeper_t *self) {
     drax_keeper_lost_fn *lost = self->lost;
     drax_lock_lost_fn *lock_lost = self->lock_lost;
     void *arg = self->arg;
@@ -260,7 +259,7 @@ static void lost_deliver(drax_keeper_t *self) {
 int keepers_deliver(drax_t *self) {
     int count = 0;
     for (drax_keeper_t *keeper; (keeper = lost_first(self)) != NULL; count++)
-        lost_deliver(keeper);
+        lost_deliver(self, keeper);
     return count;
 }
 
@@ -300,8 +299,8 @@ void keepers_disown(drax_t *self) {
 }
 
 void keepers_close(drax_t *self) {
-    while (!LIST_EMPTY(&self->keepers)) {
-        drax_keeper_t *keeper = LIST_FIRST(&self->keepers);
+    for (drax_keeper_t *keeper = LIST_FIRST(&self->keepers), *next; keeper; keeper = next) {
+        next = LIST_NEXT(keeper, of_client);
         drax_keeper_destroy(&keeper);
     }
 }

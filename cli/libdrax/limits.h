@@ -3,7 +3,7 @@
 #define DRAX_CLI_CLIENT_LIMITS_H
 
 #define CLIENT_ENDPOINTS 16u
-#define CLIENT_CONNECTIONS (2 * CLIENT_ENDPOINTS) /* to the given and the learned addresses */
+#define CLIENT_CONNECTIONS (CLIENT_ENDPOINTS + CLIENT_ENDPOINTS) /* given and learned */
 #define CLIENT_TIMEOUT_MS 5000u
 #define CLIENT_ID_BYTES 16u
 #define CLIENT_METHOD_BYTES 32u /* the name of a method, with its NUL */

@@ -10,12 +10,12 @@
 #include "cli/libdrax/addresses.h"
 
 typedef struct target {
-    char *path;      /* the absolute path of the credentials file or data directory, or NULL */
-    char *addresses; /* validated HOST:PORT[,...], or the endpoint of a local socket */
+    char *path;        /* the absolute path of the credentials file or data directory, or NULL */
+    char *addresses;   /* validated HOST:PORT[,...], or the endpoint of a local socket */
     addresses_t given; /* the same, until the credentials file lists others */
     bool follows_file; /* the addresses are those of the credentials file */
-    bool local;      /* `addresses` is a local socket */
-    int home_fd;     /* see local_endpoint; -1 if there is none */
+    bool local;        /* `addresses` is a local socket */
+    int home_fd;       /* see local_endpoint; -1 if there is none */
     ticket_t ticket;
 } target_t;
 

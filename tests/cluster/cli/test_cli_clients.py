@@ -6,7 +6,8 @@ import time
 import unittest
 from pathlib import Path
 
-from harness import CLI, DraxTestCase, Process, cli_run, ports_find, put_until_done, wait_until
+from harness import (CLI, DraxTestCase, Node, Process, cli_run, ports_find, put_until_done,
+                     wait_until)
 from keyed import KeyedTestCase, cli
 
 WAIT_S = 60
@@ -14,7 +15,7 @@ TTL_S = 5
 
 
 class Commands(DraxTestCase):
-    def start(self, endpoints, *arguments):
+    def start(self, endpoints: str, *arguments: str) -> Process:
         """Both outputs of the command go to its log."""
         process = Process(["sh", "-c", 'exec "$@" >&2', "sh", CLI, "--endpoints", endpoints,
                            *arguments])
@@ -22,19 +23,19 @@ class Commands(DraxTestCase):
         return process
 
     @staticmethod
-    def line_wait(process, text):
+    def line_wait(process: Process, text: str) -> None:
         process.line_wait(lambda line: text in line, WAIT_S)
 
 
 class Keepalive(Commands):
     @staticmethod
-    def renewal_wait(node, lease):
-        def left_s():
+    def renewal_wait(node: Node, lease: int) -> None:
+        def left_s() -> float:
             return node.call("lease_get", lease)["ttl_ms"] / 1000
         expiry = left_s() + time.monotonic()
         wait_until(lambda: time.monotonic() + left_s() > expiry + TTL_S / 6, WAIT_S, "a renewal")
 
-    def test_it_ends_with_a_signal_or_with_the_loss_of_the_lease(self):
+    def test_it_ends_with_a_signal_or_with_the_loss_of_the_lease(self) -> None:
         node = self.node()
         leases = [node.call("lease_grant", TTL_S * 1000)["lease"] for _ in range(3)]
         interrupted, revoked, cut_off = [
@@ -53,7 +54,7 @@ class Keepalive(Commands):
 
 
 class Replaced(Commands):
-    def test_a_watch_follows_the_cluster_but_health_does_not(self):
+    def test_a_watch_follows_the_cluster_but_health_does_not(self) -> None:
         cluster = self.cluster(2)
         old, new = cluster.nodes
         old.call("put", "k", "before")
@@ -67,11 +68,11 @@ class Replaced(Commands):
         self.assertNotEqual(cli_run("--timeout", "1s", "health", endpoints=old.addr)[0], 0)
 
 
-def endpoints_of(path):
-    return re.search(r'^endpoints *= *"?([^"\n]*)', Path(path).read_text(), re.M)[1]
+def endpoints_of(path: str) -> str:
+    return re.findall(r'^endpoints *= *"?([^"\n]*)', Path(path).read_text(), re.M)[0]
 
 
-def endpoints_change(path, endpoints):
+def endpoints_change(path: str, endpoints: str) -> None:
     """Replaces the file in one step, because a client may be reading it."""
     new = Path(path + ".new")
     new.write_text(Path(path).read_text().replace(endpoints_of(path), endpoints))
@@ -79,13 +80,13 @@ def endpoints_change(path, endpoints):
 
 
 class Credentials(Commands, KeyedTestCase):
-    def setUp(self):
+    def setUp(self) -> None:
         super().setUp()
-        self.name, self.path = self.credentials(self.first, "--write", "app")
+        _, self.path = self.credentials(self.first, "--write", "app")
         self.dead = f"127.0.0.1:{ports_find(1)[0]}"
         self.first.call("put", "app/k", "hello")
 
-    def test_a_running_client_reads_the_addresses_again(self):
+    def test_a_running_client_reads_the_addresses_again(self) -> None:
         port = self.first.addr.rsplit(":", 1)[1]
         endpoints_change(self.path, self.dead)
         get = self.start(self.path, "--timeout", "60s", "get", "app/k")
@@ -94,14 +95,14 @@ class Credentials(Commands, KeyedTestCase):
         endpoints_change(self.path, f"localhost:{port}")
         self.line_wait(get, "hello")
 
-    def test_refresh_keeps_the_addresses_and_adds_the_members(self):
+    def test_refresh_keeps_the_addresses_and_adds_the_members(self) -> None:
         endpoints_change(self.path, self.dead)
         for _ in range(2):
             cli("key", "refresh", self.path, endpoints=self.first.home)
             self.assertEqual(endpoints_of(self.path), f"{self.dead},{self.first.addr}")
         self.assertEqual(cli("get", "app/k", endpoints=self.path).strip(), "hello")
 
-    def test_credentials_in_the_environment(self):
+    def test_credentials_in_the_environment(self) -> None:
         env = {"DRAX_CREDENTIALS": Path(self.path).read_text().strip()}
         self.assertEqual(cli_run("get", "app/k", env=env)[:2], (0, b"hello\n"))
         endpoints_change(self.path, self.dead)

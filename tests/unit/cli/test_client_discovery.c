@@ -15,7 +15,7 @@
 
 #define CLUSTER 7u
 #define WAIT_S 30
-#define WAIT_MS (WAIT_S * 1000u)
+#define WAIT_MS (WAIT_S * UINT64_C(1000))
 #define FAIL_MS 300u /* for a call that cannot succeed */
 
 /* The client is given one node, which names the other one as a member. */
