@@ -138,15 +138,16 @@ func (config Config) bootstrapsTogether() bool {
 }
 
 // awaitJoin waits until the node is a voter. A learner that is still catching up when ctx ends has
-// joined too, and becomes a voter later.
+// joined too, but only if the leader can reach it.
 func (c *Cluster) awaitJoin(ctx context.Context) error {
 	ticker := time.NewTicker(joinPoll)
 	defer ticker.Stop()
 	for joined := false; ; {
 		if status, err := c.kv.Status(ctx); err == nil && status.Cluster != 0 {
-			if joined = true; isVoter(status) {
+			if isVoter(status) {
 				return nil
 			}
+			joined = joined || status.Leader != 0
 		}
 		select {
 		case <-ticker.C:

@@ -192,8 +192,30 @@ func TestClusterRefusesBadArguments(t *testing.T) {
 	mentions(t, err, "listener")
 	_, err = drax.New(network.listen("a"), network.dial, t.TempDir(), "[::]:2380", "", nil)
 	mentions(t, err, "cannot dial [::]:2380")
-	_, err = drax.New(network.listen("a"), network.dial, "/dev/null/home", "a", "")
-	mentions(t, err, "/dev/null/home")
+	file := filepath.Join(t.TempDir(), "file")
+	check(t, os.WriteFile(file, nil, 0o600))
+	_, err = drax.New(network.listen("a"), network.dial, file, "a", "")
+	mentions(t, err, file)
+}
+
+func TestClusterRefusesANodeThatNobodyCanDial(t *testing.T) {
+	var network memoryNetwork
+	start(t, network.config("a", ""))
+	home := t.TempDir()
+	for timeout := 500 * time.Millisecond; ; timeout *= 2 { // until it has been added in time
+		config := network.config("b", "a")
+		config.Home, config.Addr = home, "mistyped"
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		_, err := drax.Start(ctx, config)
+		cancel()
+		fails(t, err, context.DeadlineExceeded)
+		if strings.Contains(err.Error(), "can connect to mistyped") {
+			return
+		}
+		if timeout > patience {
+			t.Fatal(err)
+		}
+	}
 }
 
 func TestClusterReportsAFailedListener(t *testing.T) {
