@@ -3,6 +3,7 @@
 Each case is a process of its own. It exits with 0 if the binding worked, and may hang otherwise.
 """
 
+import atexit
 import ctypes
 import gc
 import importlib
@@ -10,6 +11,7 @@ import os
 import resource
 import signal
 import sys
+import threading
 import time
 from collections.abc import Callable
 from typing import Any
@@ -76,14 +78,31 @@ def call_from_del() -> None:
     class Registration:
         def __init__(self) -> None:
             self.db, self.cycle = connect(), self
-            self.db.put("del", "")
+            self.db.put("del/k", "")
 
         def __del__(self) -> None:
-            self.db.delete("del")
+            deleted.append(self.db.delete_tree("del"))
 
+    deleted: list[int] = []
     Registration()
     gc.collect()
-    assert not connect().exists("del")
+    assert deleted == [1]
+
+
+def exit_while_a_daemon_waits() -> None:
+    """The release at exit is not a loss."""
+
+    def guard() -> None:
+        lock.wait_lost()
+        os._exit(1)
+
+    thread = threading.Thread(target=guard, daemon=True)
+    atexit.register(thread.join)  # runs after the binding's own handler
+    lock = connect().lock("daemon", ttl=LONG_S)
+    lock.acquire()
+    thread.start()
+    while sys._current_frames()[thread.ident or 0].f_code.co_name != "thread_sleep":
+        time.sleep(0.01)
 
 
 def green(spawn: Callable[..., Any], join: str) -> None:

@@ -15,6 +15,7 @@ CASES = (
     "fork_from_c",
     "calls_inside_calls",
     "call_from_del",
+    "exit_while_a_daemon_waits",
     "gevent",
     "eventlet",
     "no_executable_memory",
@@ -107,6 +108,7 @@ class Servers(DraxTestCase):
         self.greeting_await(ports, "again")
         with concurrent.futures.ThreadPoolExecutor(6) as pool:
             visits = [words[1] for words in pool.map(page, ports * 4) if words]
+        self.assertTrue(visits)
         self.assertEqual(len(set(visits)), len(visits))
         self.assertEqual(node.call("list", "workers")["pairs"], workers)
 

@@ -60,13 +60,13 @@ class Engine:
         self.endpoints = text_of(self.client.call(lib.drax_endpoints))
         self.timeout = timeout_ms / 1000
         self.at_close: set[Callable[[], object]] = set()
-        self._closed = False
+        self.closed = False
         self._process = 0  # where libdrax's thread has been started
         _engines.add(self)
 
     def enter(self) -> None:
         """Prepares the client for use in this process. Raises Closed."""
-        if self._closed:
+        if self.closed:
             raise Closed(_CLOSED)
         if self._process != os.getpid():
             self.client.close_inherited("it belongs to the parent process")
@@ -134,9 +134,9 @@ class Engine:
 
     def close(self) -> None:
         """Ends all operations. Waits up to 2 s for the release of the locks."""
-        if self._closed:
+        if self.closed:
             return
-        self._closed = True
+        self.closed = True
         try:
             for end in self.at_close.copy():
                 end()

@@ -79,6 +79,12 @@ class _Notifier:
             os.close(fd)
 
 
+def _daemon_end() -> None:
+    """Ends a daemon thread quietly if its client was closed because the program exits."""
+    if Engine.exiting_thread not in (None, threading.get_native_id()):
+        raise SystemExit from None
+
+
 def block(steps: Steps[T]) -> T:
     """Runs an operation in this thread or greenlet, with a notifier of its own."""
     notifier, address = None, ffi.NULL
@@ -95,11 +101,12 @@ def block(steps: Steps[T]) -> T:
             else:
                 sleep(notifier.fd, notifier.seconds(wait))
                 notifier.next()
+                if wait.engine.closed:
+                    _daemon_end()
     except StopIteration as end:
         return end.value
     except Closed:
-        if Engine.exiting_thread not in (None, threading.get_native_id()):
-            raise SystemExit from None  # ends a daemon thread without a traceback
+        _daemon_end()
         raise
     finally:
         try:
