@@ -2,6 +2,7 @@
 
 import json
 import os
+import pty
 import shutil
 import signal
 import subprocess
@@ -10,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import kernel
-from harness import BIN, Cluster, Node, cli_run, environment, wait_until
+from harness import BIN, CLI, Cluster, Node, cli_run, environment, wait_until
 from keyed import KeyedTestCase, cli, key_give
 from line import Line
 from watched import disk
@@ -67,6 +68,13 @@ class Doctor(KeyedTestCase):
         self.finds()
         cli("backup", first.base, endpoints=first.home)
         self.assertEqual(cli_run("doctor", endpoints=first.home), (0, b"", ""))
+        screen, inside = pty.openpty()
+        self.addCleanup(os.close, screen)
+        self.addCleanup(os.close, inside)
+        doctor = [CLI, "--endpoints", first.home, "doctor"]
+        subprocess.run(doctor, env=environment(), stdout=inside, timeout=60, check=True)
+        os.write(inside, b"end\n")  # so that the read cannot block
+        self.assertIn(b"healthy", os.read(screen, 100))
         record = json.loads(first.call("get", ".drax/backup")["value"])
         first.call("put", ".drax/backup", json.dumps({**record, "time": record["time"] - 180000}))
         self.assertIn("50 hours old", self.finds(("backup", None)))
