@@ -65,6 +65,7 @@ class Memory(Typist):
         sanitized = b"__asan_init" in pathlib.Path(CLI).read_bytes()
         variables = environment({"DRAX_ENDPOINTS": self.server.addr})
         variables["ASAN_OPTIONS"] += ":allocator_may_return_null=1:max_allocation_size_mb=2"
+        variables["ASAN_OPTIONS"] += ":detect_leaks=0"  # it exits from inside the allocator
         limit = "" if sanitized else "ulimit -s 1024; ulimit -d 24000;"
         script = f"(printf %s \"$1\"; tr '\\0' x </dev/zero) | ({limit} exec \"$0\" {command})"
         done = subprocess.run(

@@ -318,6 +318,13 @@ static void doubts_last_until_all_is_read(void **unused) {
     heads_free(&heads);
 }
 
+/* Newer versions of AddressSanitizer map memory to clear the shadow of a large mapping, which fails
+ * under data_limit. */
+__attribute__((visibility("default"))) const char *__asan_default_options(void);
+const char *__asan_default_options(void) {
+    return "clear_shadow_mmap_threshold=1073741824";
+}
+
 /* Memory for `bytes` more at most, 0: for none; the limit until now. */
 static struct rlimit data_limit(rlim_t bytes) {
     unsigned long pages = 0;
