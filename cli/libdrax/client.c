@@ -121,7 +121,8 @@ static void threads_join(drax_t *self) {
 
 static void parent_forget(drax_t *self) {
     notifiers_disown(&self->notifiers);
-    futures_disown(self);
+    if (self->futures.hooks)
+        self->futures.hooks->disown(self);
     keepers_disown(self);
     watches_disown(self);
     client_calls_disown(self);

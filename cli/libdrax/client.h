@@ -10,6 +10,7 @@
  *   scout.c     whether another endpoint serves better
  *   discovery.c which endpoints there are;  context.c   starting ZeroMQ safely
  *   future.c    outcomes kept for the program;  notifier.c   wakes it through descriptors
+ *   subscription.c  tells notifiers of a change
  *   fork.c      what fork() does;  callbacks.c   which are running;  detail.c   why a call failed
  *
  * Everything below is under the client's lock, which is held for moments only. One thread at a time

@@ -441,11 +441,12 @@ void client_call_settle(drax_t *self, call_t *call) {
         call->settled(self, call);
     else
         client_waiters_tell(self, call);
-    futures_admit(self);
+    if (self->futures.hooks)
+        self->futures.hooks->admit(self);
 }
 
 void client_call_complete(drax_t *self, call_t *call) {
-    if (future_take(self, call))
+    if (self->futures.hooks && self->futures.hooks->take(self, call))
         return;
     list_append(&self->completed, call);
     wakeup_done_set(&self->wakeup, true);

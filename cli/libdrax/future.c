@@ -56,7 +56,7 @@ static void submitted_drop(drax_t *client) {
     client_waiters_tell(client, NULL);
 }
 
-bool future_take(drax_t *client, call_t *call) {
+static bool future_take(drax_t *client, call_t *call) {
     if (call->done != marker)
         return false;
     drax_future_t *self = call->arg;
@@ -96,7 +96,7 @@ static bool backlog_submit(drax_future_t *self) {
     return true;
 }
 
-void futures_admit(drax_t *client) {
+static void futures_admit(drax_t *client) {
     for (drax_future_t *first; (first = TAILQ_FIRST(&client->futures.backlog)) != NULL;) {
         if (clock_now_ms() >= first->deadline_ms)
             backlog_expire(first);
@@ -105,7 +105,7 @@ void futures_admit(drax_t *client) {
     }
 }
 
-void futures_disown(drax_t *client) {
+static void futures_disown(drax_t *client) {
     for (drax_future_t *each = LIST_FIRST(&client->futures.all); each;
          each = LIST_NEXT(each, of_client))
         if (!each->done)
@@ -115,11 +115,13 @@ void futures_disown(drax_t *client) {
 /* ---- the program's side ---- */
 
 int drax_future_new(drax_t *self, drax_future_t **out) {
+    static const future_hooks_t hooks = {future_take, futures_admit, futures_disown};
     *out = calloc(1, sizeof **out);
     if (!*out)
         return client_fail(self, DRAX_ERR_NO_MEMORY);
     (*out)->client = self;
     client_enter(self);
+    self->futures.hooks = &hooks;
     LIST_INSERT_HEAD(&self->futures.all, *out, of_client);
     client_exit(self);
     return 0;

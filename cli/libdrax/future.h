@@ -14,20 +14,23 @@
 
 #include "cli/libdrax/call.h"
 
+/* What the client calls, with its lock held. Futures are built on top of the client, so it reaches
+ * them only through this table. */
+typedef struct future_hooks {
+    /* If this completed call belongs to a future, moves the outcome there, ends the call, and
+     * returns true. */
+    bool (*take)(drax_t *client, call_t *call);
+    /* Submits requests from the backlog while there is room. */
+    void (*admit)(drax_t *client);
+    /* Fails all futures that have no outcome, in the child of a fork. */
+    void (*disown)(drax_t *client);
+} future_hooks_t;
+
 /* The futures of one client. All zeros is the empty set. */
 typedef struct futures {
+    const future_hooks_t *hooks; /* NULL until the first future is created */
     LIST_HEAD(, drax_future) all;
     TAILQ_HEAD(, drax_future) backlog; /* requests that wait for room among the pending calls */
 } futures_t;
-
-/* All of these need the client's lock. */
-
-/* If this completed call belongs to a future, moves the outcome there, ends the call, and returns
- * true. */
-bool future_take(drax_t *client, call_t *call);
-/* Submits requests from the backlog while there is room. */
-void futures_admit(drax_t *client);
-/* Fails all futures that have no outcome, in the child of a fork. */
-void futures_disown(drax_t *client);
 
 #endif

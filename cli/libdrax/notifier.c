@@ -1,55 +1,10 @@
-/* notifier.c: see notifier.h. */
+/* notifier.c: the functions of drax.h for notifiers; see notifier.h. */
 #include "cli/libdrax/notifier.h"
 
 #include <stdlib.h>
 #include <sys/eventfd.h>
 
 #include "cli/libdrax/client.h"
-
-typedef struct subscription {
-    const void *object;
-    drax_notifier_t *notifier;
-    bool changed; /* which of the notifier's lists it is in */
-    LIST_ENTRY(subscription) of_bucket;
-    TAILQ_ENTRY(subscription) of_notifier;
-} subscription_t;
-
-struct drax_notifier {
-    drax_t *client;
-    int fd; /* an eventfd of the program */
-    bool inherited;
-    TAILQ_HEAD(, subscription) quiet, changed;
-    LIST_ENTRY(drax_notifier) of_client;
-};
-
-static size_t bucket_of(const void *object) {
-    return (uintptr_t) object % NOTIFIER_BUCKETS;
-}
-
-static void subscription_fire(subscription_t *self) {
-    drax_notifier_t *notifier = self->notifier;
-    if (self->changed || notifier->inherited)
-        return;
-    if (TAILQ_EMPTY(&notifier->changed))
-        (void) eventfd_write(notifier->fd, 1); /* the counter is 0, so this cannot fail */
-    TAILQ_REMOVE(&notifier->quiet, self, of_notifier);
-    TAILQ_INSERT_TAIL(&notifier->changed, self, of_notifier);
-    self->changed = true;
-}
-
-void notifiers_tell(notifiers_t *self, const void *object) {
-    subscription_t *each = LIST_FIRST(&self->buckets[bucket_of(object)]);
-    for (; each; each = LIST_NEXT(each, of_bucket))
-        if (each->object == object)
-            subscription_fire(each);
-}
-
-void notifiers_disown(notifiers_t *self) {
-    for (drax_notifier_t *each = LIST_FIRST(&self->all); each; each = LIST_NEXT(each, of_client))
-        each->inherited = true;
-}
-
-/* ---- the program's side ---- */
 
 static void subscription_reset(subscription_t *self) {
     drax_notifier_t *notifier = self->notifier;
@@ -71,7 +26,8 @@ static void subscription_free(subscription_t *self) {
 }
 
 static subscription_t *subscription_find(const drax_notifier_t *self, const void *object) {
-    subscription_t *each = LIST_FIRST(&self->client->notifiers.buckets[bucket_of(object)]);
+    subscription_t *each =
+        LIST_FIRST(&self->client->notifiers.buckets[notifiers_bucket_of(object)]);
     while (each && (each->object != object || each->notifier != self))
         each = LIST_NEXT(each, of_bucket);
     return each;
@@ -116,7 +72,8 @@ static int subscription_add(drax_notifier_t *self, const void *object) {
         return DRAX_ERR_NO_MEMORY;
     added->object = object;
     added->notifier = self;
-    LIST_INSERT_HEAD(&self->client->notifiers.buckets[bucket_of(object)], added, of_bucket);
+    LIST_INSERT_HEAD(&self->client->notifiers.buckets[notifiers_bucket_of(object)], added,
+                     of_bucket);
     TAILQ_INSERT_TAIL(&self->quiet, added, of_notifier);
     return 0;
 }

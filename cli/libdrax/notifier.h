@@ -12,9 +12,29 @@
 #ifndef DRAX_CLI_NOTIFIER_H
 #define DRAX_CLI_NOTIFIER_H
 
+#include <stdbool.h>
+#include <stddef.h>
 #include <sys/queue.h>
 
+#include "drax.h"
+
 #define NOTIFIER_BUCKETS 251u /* a prime, because the keys are aligned addresses */
+
+typedef struct subscription {
+    const void *object;
+    drax_notifier_t *notifier;
+    bool changed; /* which of the notifier's lists it is in */
+    LIST_ENTRY(subscription) of_bucket;
+    TAILQ_ENTRY(subscription) of_notifier;
+} subscription_t;
+
+struct drax_notifier {
+    drax_t *client;
+    int fd; /* an eventfd of the program */
+    bool inherited;
+    TAILQ_HEAD(, subscription) quiet, changed;
+    LIST_ENTRY(drax_notifier) of_client;
+};
 
 /* The notifiers of one client. All zeros is the empty set. */
 typedef struct notifiers {
@@ -22,8 +42,11 @@ typedef struct notifiers {
     LIST_HEAD(, subscription) buckets[NOTIFIER_BUCKETS];
 } notifiers_t;
 
-/* Both need the client's lock. */
+/* These are in subscription.c, and need the client's lock. */
 
+size_t notifiers_bucket_of(const void *object);
+/* Marks the subscription as changed, and makes its notifier's descriptor readable. */
+void subscription_fire(subscription_t *self);
 /* Reports `object` to the notifiers that it was added to. */
 void notifiers_tell(notifiers_t *self, const void *object);
 /* Silences all notifiers, in the child of a fork. */
