@@ -194,8 +194,8 @@ class ThreeMachines(unittest.TestCase):
         survivor, *others = self.machines
         others[0].run("systemctl stop drax")
         survivor.run(
-            """until command drax-cli doctor | grep '^    ' >rescue.sh; do sleep 1; done
-            systemctl stop drax; sh rescue.sh; systemctl start drax"""
+            """until command drax-cli doctor | grep '^    ' >rescue-script; do sleep 1; done
+            systemctl stop drax; sh rescue-script; systemctl start drax"""
         )
         for machine in others:
             machine.begin("draxd set-aside; systemctl start drax")
