@@ -108,14 +108,14 @@ static void status_explain(const drax_node_t *self, const drax_field_t *status, 
     const char *others = membership.others[0] ? membership.others : "none";
     if (problem_size)
         snprintf(out, size, "%.*s", problem_size, problem);
+    else if (number_of(status, "cluster") && !number_of(status, "leader") && !membership.voter)
+        snprintf(out, size,
+                 "the node is a learner that no leader has contacted: check that the voters are up "
+                 "and can connect to %s",
+                 self->settings.raft_advertise);
     else if (!membership.member)
         snprintf(out, size, "the node is not a member of a cluster yet (peers: %s)",
                  peers[0] ? peers : "none");
-    else if (!number_of(status, "leader") && !membership.voter)
-        snprintf(out, size,
-                 "the node is a learner that no leader has contacted: check that the voters (%s) "
-                 "are up and can connect to %s",
-                 others, self->settings.raft_advertise);
     else if (!number_of(status, "leader"))
         snprintf(out, size,
                  "the node knows no leader: an election needs %zu of %zu voters (other voters: %s)",
