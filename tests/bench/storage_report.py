@@ -33,6 +33,10 @@ LINES = {
 }
 
 METHOD = """\
+The speed of this virtual machine varies by half from day to day, and the three rows with absolute
+limits meet them only when it is fast. The last column was measured on a faster day, so its factors
+understate the growth, which is up to 25 times for paging with `count` and for expiry.
+
 <!-- not run: it takes long -->
 ```sh
 ./run bench storage --write               # about 5 minutes; --rows NAME,... measures some rows
