@@ -1,7 +1,7 @@
 /* memory_limit.c: a shim for LD_PRELOAD that tells a node that its control group has a memory
  * limit. The kernel enforces nothing; an actor that exceeds its share of the limit ends itself.
  *
- *   DRAX_MEMORY_LIMIT_BYTES = NUMBER   is read in place of the control group's file
+ *   TEST_MEMORY_LIMIT_BYTES = NUMBER   is read in place of the control group's file
  */
 #include <dlfcn.h>
 #include <stdio.h>
@@ -12,7 +12,7 @@
 
 /* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name) */
 EXPORT FILE *fopen(const char *path, const char *mode) {
-    char *limit = getenv("DRAX_MEMORY_LIMIT_BYTES");
+    char *limit = getenv("TEST_MEMORY_LIMIT_BYTES");
     if (limit && (strstr(path, "/memory.max") || strstr(path, "/memory.limit_in_bytes")))
         return fmemopen(limit, strlen(limit), "r");
     FILE *(*real)(const char *, const char *) = NULL;

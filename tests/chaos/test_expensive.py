@@ -194,7 +194,7 @@ class Expensive(KeyedTestCase):
     def setUp(self) -> None:
         super().setUp()
         self.assertEqual(set(KINDS) - set(expensive.KINDS), set(), "unknown kinds")
-        env = {"LD_PRELOAD": SHIM, "DRAX_MEMORY_LIMIT_BYTES": str(LIMIT_BYTES)}
+        env = {"LD_PRELOAD": SHIM, "TEST_MEMORY_LIMIT_BYTES": str(LIMIT_BYTES)}
         self.all = Cluster(3, env=env)
         self.addCleanup(self.all.close)
         self.nodes += [key_give(node, self.key_file) for node in self.all.nodes]

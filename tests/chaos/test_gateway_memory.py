@@ -30,7 +30,7 @@ class GatewayMemory(KeyedTestCase):
         super().setUp()
         env = {
             "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
-            "DRAX_MEMORY_LIMIT_BYTES": str(LIMIT_BYTES),
+            "TEST_MEMORY_LIMIT_BYTES": str(LIMIT_BYTES),
             "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=4:verify_asan_link_order=0",
         }
         self.first = key_give(self.node(start=False, env=env), self.key_file).start()

@@ -8,7 +8,7 @@ import unittest
 from collections.abc import Callable
 
 from arena import in_parallel
-from harness import DraxTestCase, Node, put_until_done, wait_until
+from harness import DraxTestCase, Node, environment, put_until_done, wait_until
 from wire import RpcError
 
 MIB = 1 << 20
@@ -25,7 +25,7 @@ def limited(limit_bytes: int) -> dict[str, str]:
     """The environment that tells a node its memory limit."""
     return {
         "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
-        "DRAX_MEMORY_LIMIT_BYTES": str(limit_bytes),
+        "TEST_MEMORY_LIMIT_BYTES": str(limit_bytes),
         "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=16:verify_asan_link_order=0",
     }
 
@@ -80,7 +80,7 @@ class SmallMemory(DraxTestCase):
     def test_a_limit_that_is_too_small_is_refused_in_one_sentence(self) -> None:
         for limit, flags, needed in ((64, [], 96), (512, ["--max-request", "16MiB"], 560)):
             node = self.node(start=False, flags=flags)
-            ended = subprocess.run(node.argv(), env=os.environ | limited(limit * MIB), timeout=30,
+            ended = subprocess.run(node.argv(), env=environment(limited(limit * MIB)), timeout=30,
                                    capture_output=True, text=True, check=False)
             self.assertEqual(ended.returncode, 78)
             self.assertRegex(ended.stderr, rf"\Adraxd: .* {limit} MiB is too small.* {needed} MiB"

@@ -313,7 +313,7 @@ class Shares(EtcdTestCase):
         super().setUpClass()
         cls.server = cls.class_etcd_node(key=True, env={
             "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
-            "DRAX_MEMORY_LIMIT_BYTES": str(512 << 20),
+            "TEST_MEMORY_LIMIT_BYTES": str(512 << 20),
             "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=1:verify_asan_link_order=0"})
         cls.greedy = login(cls.server, cls.server.user_add("greedy", write=["/"]))
         cls.modest = cls.server.user_add("modest", write=["/"])

@@ -49,7 +49,7 @@ class Bounds(EtcdTestCase):
         super().setUpClass()
         env = {
             "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
-            "DRAX_MEMORY_LIMIT_BYTES": str(NODE_BYTES),
+            "TEST_MEMORY_LIMIT_BYTES": str(NODE_BYTES),
             "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=1:verify_asan_link_order=0",
         }
         cls.served = cls.class_etcd_node(env=env)

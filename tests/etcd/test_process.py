@@ -38,7 +38,7 @@ def limited(limit_bytes: int) -> dict[str, str]:
     """The environment that tells a node its memory limit."""
     return {
         "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
-        "DRAX_MEMORY_LIMIT_BYTES": str(limit_bytes),
+        "TEST_MEMORY_LIMIT_BYTES": str(limit_bytes),
         "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=16:verify_asan_link_order=0",
     }
 

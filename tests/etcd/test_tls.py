@@ -99,7 +99,7 @@ class Tls(EtcdTestCase):
     def test_stalled_handshakes_stay_within_the_memory_limit(self) -> None:
         env = {
             "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
-            "DRAX_MEMORY_LIMIT_BYTES": str(512 * MIB),  # drax-etcd gets 96 MiB
+            "TEST_MEMORY_LIMIT_BYTES": str(512 * MIB),  # drax-etcd gets 96 MiB
             "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=1:verify_asan_link_order=0",
         }
         node = self.etcd_node(tls=True, env=env)
