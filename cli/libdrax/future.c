@@ -29,7 +29,7 @@ static void marker(void *arg, int error, const char *detail, const drax_result_t
     (void) error;
     (void) detail;
     (void) result;
-    assert(!"future_take receives the calls of futures");
+    assert(false); /* future_take receives the calls of futures */
 }
 
 static void backlog_leave(drax_future_t *self) {
