@@ -1,5 +1,5 @@
-/* test_client_future.c: futures and notifiers, on a client whose endpoint does not answer. The tests
- * of the Python binding use them with real nodes. */
+/* test_client_future.c: futures and notifiers, on a client whose endpoint does not answer. The
+ * tests of the Python binding use them with real nodes. */
 #include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -88,8 +88,8 @@ static void test_an_outcome_needs_no_poll(void **state) {
 
 static void test_requests_wait_for_room_within_their_timeouts(void **state) {
     const fixture_t *self = *state;
+    const size_t count = CLIENT_WRITES_AHEAD + 2;
     drax_future_t *futures[CLIENT_WRITES_AHEAD + 2];
-    const size_t count = sizeof futures / sizeof *futures;
     for (size_t i = 0; i < count; i++)
         futures[i] = write_start(self, LONG_MS);
     const size_t room = drax_pending(self->drax);
