@@ -121,10 +121,19 @@ static bool elects(const world_t *self, unsigned slot) {
            (raft && raft->core && raft_loss(raft->core) == RAFT_LOSS_NONE);
 }
 
-/* Logs are short here, so a voter may need a snapshot, which takes several round trips. */
-static bool voter_pulls_from_afar(const world_t *self, unsigned slot, const member_t *member) {
-    return member->role == MEMBER_VOTER && self->schedule->far_us &&
-           world_raft(self, slot)->pull.from;
+static bool node_slow(const world_t *self, uint64_t node) {
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+        if (self->machines[slot].inhabited && self->machines[slot].node == node)
+            return disk_slow_by_us(self->machines[slot].disk) > 0;
+    return false;
+}
+
+/* Logs are short here, so a voter may need a snapshot. Each chunk takes a round trip and a turn of
+ * the sender's storage, so no fixed time is enough if the sender is distant or its disk is slow. */
+static bool voter_pulls_slowly(const world_t *self, unsigned slot, const member_t *member) {
+    uint64_t sender = world_raft(self, slot)->pull.from;
+    return member->role == MEMBER_VOTER && sender &&
+           (self->schedule->far_us || node_slow(self, sender));
 }
 
 static bool linked(const world_t *self, unsigned slot, unsigned other) {
@@ -151,7 +160,7 @@ static order_t order_find(const world_t *self) {
         if (machine->inhabited && !machine->levels)
             return (order_t){.events = order.events}; /* older releases promised less */
         if (member && machine_well(machine) && elects(self, slot) &&
-            !voter_pulls_from_afar(self, slot, member))
+            !voter_pulls_slowly(self, slot, member))
             *(member->role == MEMBER_VOTER ? &order.slots : &order.learners) |= 1u << slot;
     }
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
