@@ -83,6 +83,7 @@ struct state {
     uint64_t block_boot;      /* and which life of that */
     uint64_t command_id;      /* that no other command has; above PRINCIPAL_OPERATOR */
     uint64_t wall_s;          /* of its block */
+    uint64_t lease_ending;    /* the lease whose keys lease_end is deleting; 0: none */
     const principal_t *author; /* of what is changed now; never NULL */
     bool changing;            /* between changes_begin and its end */
 

@@ -97,6 +97,8 @@ static int lease_save(state_t *self, const lease_use_t *use, const lease_t *was,
 
 /* So many keys more or less. */
 static int keys_change(state_t *self, uint64_t id, uint64_t more, uint64_t less) {
+    if (id == self->lease_ending) /* its record is about to be deleted */
+        return 0;
     lease_use_t use;
     int rc = lease_load(self, id, &use);
     if (rc || use.lease.keys < less)
@@ -198,14 +200,14 @@ static int keys_end(state_t *self, const lease_use_t *use, history_type_t type) 
 }
 
 int lease_end(state_t *self, const lease_use_t *use, history_type_t type) {
-    lease_use_t last;
+    lease_use_t last = *use;
     int rc = use->lease.lock ? lock_end(self, use->id, type) : 0;
-    if (rc == 0)
+    if (rc == 0 && use->lease.lock)
         rc = lease_load(self, use->id, &last); /* a lock's has no key left */
+    self->lease_ending = use->id;
     if (rc == 0)
         rc = keys_end(self, &last, type);
-    if (rc == 0)
-        rc = lease_load(self, use->id, &last);
+    self->lease_ending = 0;
     if (rc)
         return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
     self->meta.leases--;
