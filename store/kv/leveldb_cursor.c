@@ -87,6 +87,7 @@ void cursor_open(cursor_t *self, cursors_t *shared, leveldb_t *db) {
 }
 
 static void iterator_drop(cursor_t *self) {
+    self->stepped = false;
     leveldb_iter_destroy(self->at);
     if (self->own)
         gaps_clear(self->own);
@@ -294,7 +295,17 @@ static void gap_jump(cursor_t *self) {
         move_note(self, began_ns);
 }
 
+/* Whether the last step has already ended where a seek to `key` would. That is so for each of a
+ * series of walks over adjacent prefixes, for example over the keys of leases that expire. */
+static bool step_reached(const cursor_t *self, slice_t key) {
+    return self->stepped && cursor_valid(self) && kv_key_compare(bytes_of(&self->low), key) <= 0 &&
+           kv_key_compare(key, cursor_key(self)) <= 0;
+}
+
 void cursor_seek(cursor_t *self, slice_t key) {
+    if (step_reached(self, key))
+        return;
+    self->stepped = false;
     if (gap_take(self, key, false)) {
         gap_jump(self);
         return;
@@ -307,6 +318,7 @@ void cursor_seek(cursor_t *self, slice_t key) {
 }
 
 void cursor_find(cursor_t *self, slice_t key) {
+    self->stepped = false;
     self->ended = gap_take(self, key, false);
     if (!self->ended)
         cursor_seek(self, key);
@@ -314,6 +326,7 @@ void cursor_find(cursor_t *self, slice_t key) {
 
 void cursor_next(cursor_t *self) {
     slice_t above = gaps_bound(&self->low, cursor_key(self), true);
+    self->stepped = false;
     if (!self->low.failed && gap_take(self, above, false)) {
         gap_jump(self);
         return;
@@ -321,6 +334,7 @@ void cursor_next(cursor_t *self) {
     uint64_t began_ns = move_begin(self);
     leveldb_iter_next(self->at);
     move_note(self, began_ns);
+    self->stepped = bounds_kept(self);
 }
 
 /* To the pair just below the gap at hand. A seek goes upwards, so this is quick only if it names
@@ -338,6 +352,7 @@ static bool gap_jump_back(cursor_t *self) {
 }
 
 void cursor_seek_before(cursor_t *self, slice_t key) {
+    self->stepped = false;
     if (gap_take(self, key, true) && gap_jump_back(self))
         return;
     uint64_t began_ns = move_begin(self);
@@ -346,11 +361,12 @@ void cursor_seek_before(cursor_t *self, slice_t key) {
 }
 
 void cursor_seek_last(cursor_t *self) {
-    self->ended = false;
+    self->ended = self->stepped = false;
     leveldb_iter_seek_to_last(self->at);
 }
 
 void cursor_prev(cursor_t *self) {
+    self->stepped = false;
     if (gap_take(self, cursor_key(self), true)) {
         if (gap_jump_back(self))
             return;

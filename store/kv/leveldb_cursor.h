@@ -63,6 +63,7 @@ typedef struct cursor {
     uint64_t version;
     gaps_t *own;        /* invariant 3; NULL: none yet */
     bool ended;         /* it is past the first or last pair, wherever `at` is */
+    bool stepped;       /* its last move was a step, so no pair lies between `low` and it */
     kv_limit_t limit;   /* set by the cursor's owner, as with kv_iterator_limit */
     buffer_t low, high; /* the bounds of the gap that is being examined */
 } cursor_t;
