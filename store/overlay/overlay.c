@@ -30,6 +30,7 @@
 #include "store/overlay/sort.h"
 
 #define BUCKETS_LEAST 64u
+#define BUCKETS_GROWTH 4u /* every flush starts a new table, and moving a node is a cache miss */
 /* Keys may be chosen so that their hashes are alike: beyond so many the tree is asked. */
 #define CHAIN_SEARCHED 8u
 #define GROWING_BYTES 1024u /* larger values get no more room than they need */
@@ -135,7 +136,7 @@ static void chains_prefetch(overlay_node_t *const *buckets, size_t i, size_t cou
 static bool buckets_grow(overlay_t *self) {
     if (self->count < self->bucket_count)
         return true;
-    size_t was = self->bucket_count, count = was ? was * 2 : BUCKETS_LEAST;
+    size_t was = self->bucket_count, count = was ? was * BUCKETS_GROWTH : BUCKETS_LEAST;
     overlay_node_t **old = self->buckets;
     overlay_node_t **buckets = calloc(count, sizeof *buckets + sizeof *self->filters);
     if (!buckets)
@@ -249,6 +250,7 @@ overlay_node_t *overlay_find(overlay_t *self, slice_t key) {
     if (!self->count)
         return NULL;
     uint32_t hash = key_hash(key);
+    __builtin_prefetch(bucket_of(self, hash), 1); /* an absent key is often added next */
     if ((*filter_of(self, hash) & filter_bits(hash)) != filter_bits(hash))
         return NULL;
     size_t searched = 0;

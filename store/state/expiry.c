@@ -271,8 +271,12 @@ static int lease_expire(state_t *self, const expire_item_t *item) {
 }
 
 int expiry_apply(state_t *self, expire_t *command, outcome_t *out) {
-    expire_item_t item;
-    while (expire_next(command, &item) == 1) {
+    expire_item_t item, next;
+    for (bool more = expire_next(command, &next) == 1; more;) {
+        item = next;
+        more = expire_next(command, &next) == 1;
+        if (more && !next.lease)
+            heads_prefetch(&self->heads, next.key);
         if (item.lease && state_bounded(self) && budget_spent(&self->budget))
             continue; /* it stays due, and a later entry ends it */
         int rc = item.lease ? lease_expire(self, &item) : key_expire(self, &item);

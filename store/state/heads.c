@@ -32,6 +32,7 @@
 
 #define BUCKET_BYTES 2048u
 #define BUCKETS_STEP 64u /* there are a multiple of it: whole pages, of whatever size */
+#define CACHE_LINE_BYTES 64u
 #define MOVES 2u         /* of buckets with each put, while they become more */
 #define MARK_EARLIER 1u  /* something was forgotten before the reading began that goes on */
 #define MARK_NOW 2u      /* … since then */
@@ -188,6 +189,14 @@ static void heads_grow(heads_t *self) {
 
 static bool keepable(slice_t key) {
     return key.size > 0 && key.size <= HEADS_KEY_BYTES;
+}
+
+void heads_prefetch(const heads_t *self, slice_t key) {
+    if (!self->memory)
+        return;
+    const char *bucket = (const char *) bucket_of(self, hash_of(key));
+    __builtin_prefetch(bucket);
+    __builtin_prefetch(bucket + CACHE_LINE_BYTES);
 }
 
 int heads_find(const heads_t *self, slice_t key, record_t *out) {

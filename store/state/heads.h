@@ -41,6 +41,8 @@ void heads_expect(heads_t *self, uint64_t keys);
 /* 0: sets all but the value of `out`. DRAX_ENOTFOUND: there is no such key. DRAX_EAGAIN: not known.
  * `key` is a user's. */
 int heads_find(const heads_t *self, slice_t key, record_t *out);
+/* Starts to load the memory that heads_find will read for `key`. */
+void heads_prefetch(const heads_t *self, slice_t key);
 /* Keeps what stands before the record's value, or nothing of the key. */
 void heads_put(heads_t *self, slice_t key, const record_t *record);
 /* The same of a key that exists for long: if it has no head yet, and there is room. NULL: a head
