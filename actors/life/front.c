@@ -12,12 +12,14 @@
 #include "actors/life/clients.h"
 #include "actors/life/crowd.h"
 #include "actors/life/pressure.h"
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/keys/local.h"
 
 #define FRONT_ZAP_POLL_MS 1000u
-/* A turn stops reading requests once their total size reaches this. */
-#define FRONT_TURN_BYTES (1u << 20) /* so much of txns takes about 5 ms to decode */
+/* A turn stops reading requests after this time. Their size says little, because a txn takes a
+ * hundred times as long to decode as a put of the same size. */
+#define FRONT_TURN_MS 2u
 /* The memory that ZeroMQ needs per connection, and the descriptors needed for everything else. */
 #define FRONT_CONNECTION_BYTES (40u << 10)
 #define FRONT_OTHER_DESCRIPTORS 128u
@@ -64,8 +66,7 @@ struct front {
 static int clients_read(void *hint, uint64_t now_ms) {
     listener_t *self = hint;
     assert(self->front->gateway);
-    size_t bytes = 0;
-    for (unsigned i = 0; i < LIMIT_TURN_MESSAGES && bytes < FRONT_TURN_BYTES; i++) {
+    for (unsigned i = 0; i < LIMIT_TURN_MESSAGES; i++) {
         envelope_t *envelope;
         slice_t payload;
         int rc = clients_receive(self->clients, &envelope, &payload);
@@ -73,10 +74,11 @@ static int clients_read(void *hint, uint64_t now_ms) {
             return 0;
         if (rc)
             continue;
-        bytes += payload.size;
         crowd_request_record(self->front->crowd, clients_descriptor(self->clients), envelope,
                              payload.size);
         gateway_actor_request(self->front->gateway, &envelope, payload, now_ms);
+        if (clock_now_ms() >= now_ms + FRONT_TURN_MS)
+            break;
     }
     return LOOP_MORE;
 }

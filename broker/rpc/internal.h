@@ -129,7 +129,8 @@ int rpc_public_keys_decode(slice_t *rest, slice_t *out);
 int rpc_directories_decode(slice_t *rest, slice_t *out);
 
 static inline bool rpc_name_is(slice_t name, const char *text) {
-    return name.size == strlen(text) && memcmp(name.data, text, name.size) == 0;
+    return name.size && name.data[0] == (uint8_t) text[0] && name.size == strlen(text) &&
+           memcmp(name.data, text, name.size) == 0;
 }
 
 /* The bit of the option called `name`; 0 when there is none. */
