@@ -25,8 +25,10 @@ def step_run(step: Step, machines: list[Machine], ids: Ids) -> str:
     if copy := SCP.match(command):
         text = chosen[0].run(f"cat {copy[1]}")
         return machines[int(copy[2]) - 1].run(f"printf %s {shlex.quote(text)} >{copy[3]}")
-    for machine in chosen:
-        machine.begin(f"{command.strip()} || true" if REPEATABLE.match(command) else command)
+    if REPEATABLE.match(command):
+        command = f"{command.strip()} || true"
+    for machine in chosen:  # through a pipe, because drax-cli prints more on a terminal
+        machine.begin(f"set -o pipefail; (\n{command}\n) 2>&1 | cat")
     return "".join(machine.end() for machine in chosen)
 
 
