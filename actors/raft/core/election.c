@@ -258,12 +258,16 @@ static void votes_tally(raft_t *self) {
 static void vote_record(raft_t *self, uint64_t id, vote_t vote) {
     if (self->role != RAFT_CANDIDATE || !config_member(log_electorate(&self->log), id))
         return;
-    for (size_t i = 0; i < self->vote_count; i++)
-        if (self->votes[i].id == id)
-            return;
+    size_t at = 0;
+    while (at < self->vote_count && self->votes[at].id != id)
+        at++;
+    /* A refused pre-vote is not final: it may answer an earlier round, or a copy of this node. */
+    if (at < self->vote_count && !(self->pre_vote && self->votes[at].vote == VOTE_REFUSED))
+        return;
     bool were_weak = votes_weak(self);
-    self->votes[self->vote_count].id = id;
-    self->votes[self->vote_count++].vote = vote;
+    self->vote_count += at == self->vote_count;
+    self->votes[at].id = id;
+    self->votes[at].vote = vote;
     if (!were_weak && votes_weak(self))
         electorate_ask(self, false);
     votes_tally(self);
