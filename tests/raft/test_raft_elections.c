@@ -85,7 +85,7 @@ static void only_a_sudden_disconnect_shortens_a_long_timeout(void **state) {
 }
 
 /* It may have voted in a later term, of which this leader has not heard. */
-static void a_node_that_may_have_lost_a_vote_waits_out_a_long_timeout(void **state) {
+static void a_node_that_may_have_lost_a_vote_waits_out_a_timeout(void **state) {
     (void) state;
     raft_options_t options = core_options;
     options.election_timeout_ms = 5000;
@@ -93,10 +93,10 @@ static void a_node_that_may_have_lost_a_vote_waits_out_a_long_timeout(void **sta
     boot.doubt = RAFT_DOUBT_POWER;
     raft_t *core;
     assert_int_equal(raft_new(&core, &options, &boot, CORE_BEGIN_MS), 0);
-    raft_tick(core, CORE_BEGIN_MS + 5000 - TIMEOUT_MS - 1);
+    raft_tick(core, CORE_BEGIN_MS + 5000 - 1);
     core_step(core, core_message(MESSAGE_HEARTBEAT, 2, 2));
     assert_int_equal(raft_leader(core), 0);
-    raft_tick(core, CORE_BEGIN_MS + 5000 - TIMEOUT_MS);
+    raft_tick(core, CORE_BEGIN_MS + 5000);
     core_step(core, core_message(MESSAGE_HEARTBEAT, 2, 2));
     assert_int_equal(raft_leader(core), 2);
     raft_destroy(&core);
@@ -210,7 +210,7 @@ int main(void) {
         cmocka_unit_test(fast_candidates_wait_for_slow_voters),
         cmocka_unit_test(rounds_grow_up_to_eight_timeouts),
         cmocka_unit_test(only_a_sudden_disconnect_shortens_a_long_timeout),
-        cmocka_unit_test(a_node_that_may_have_lost_a_vote_waits_out_a_long_timeout),
+        cmocka_unit_test(a_node_that_may_have_lost_a_vote_waits_out_a_timeout),
         cmocka_unit_test(refusals_are_reported_once_with_their_reason),
         cmocka_unit_test(a_voter_that_objects_is_awaited_for_a_limited_time),
         cmocka_unit_test(an_only_voter_elects_no_leader_that_it_would_refuse),

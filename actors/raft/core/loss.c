@@ -12,8 +12,9 @@
  *   giving up   After a power loss, when a quorum has been up for `doubt_ms` without a leader,
  *               the node gives a full vote to the best log among the nodes that it hears.
  *
- * Assumption: a restart takes longer than an election timeout. So a leader or candidate that was
- * superseded with this node's forgotten vote, or that holds that vote, has given up by then.
+ * Such a node ignores leaders for an election timeout after it starts, so a leader that was
+ * superseded with its forgotten vote has stepped down by then. Assumption: so has a candidate that
+ * holds that vote.
  */
 #include <assert.h>
 
@@ -37,11 +38,11 @@ static log_end_t own_end(const raft_t *self) {
 void loss_open(raft_t *self, const raft_boot_t *boot) {
     self->loss.lost = (log_end_t){boot->lost_term, boot->lost_index};
     self->loss.doubt = boot->doubt;
-    /* A reboot outlasts the default election timeout, but may not outlast a raised one. A leader of
-     * an earlier term than the one that was lost must have stepped down before it is answered. */
-    uint64_t timeout_ms = self->options.election_timeout_ms;
-    if ((boot->doubt || boot->lost_index) && timeout_ms > RAFT_ELECTION_TIMEOUT_MS)
-        self->loss.follows_ms = self->now_ms + timeout_ms - RAFT_ELECTION_TIMEOUT_MS;
+    /* A leader of an earlier term than one that was lost must have stepped down before it is
+     * answered. Even a reboot may be quicker than that. An only voter must hear every leader,
+     * because it would otherwise lead alone. */
+    if ((boot->doubt || boot->lost_index) && !raft_only_voter(self))
+        self->loss.follows_ms = self->now_ms + self->options.election_timeout_ms;
 }
 
 /* ---- messages from peers ---- */

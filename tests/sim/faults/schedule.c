@@ -30,7 +30,6 @@
 #define FORGET_IN_1000 300u
 #define SCHEDULE_FORGET_STREAM 14u
 #define FORGET_CUT_MS 1000u
-#define FORGET_BOOT_MS 1000u /* longer than a leader without a majority stays one (loss.c) */
 /* How many have connections of storage that lag or fail, and how often. */
 #define SIDE_LINKS_IN_1000 140u
 #define SIDE_LINKS_MAX 4u
@@ -335,7 +334,6 @@ static void forget_draw(schedule_t *self) {
     forget.at_ms += FORGET_CUT_MS;
     forget.target = (uint32_t) stream_range(&random, 0, self->nodes);
     forget.other = between(&random, 0, 1);
-    forget.lasts_ms += forget.other ? FORGET_BOOT_MS : 0;
     fault_t cut = {.kind = FAULT_PARTITION,
                    .at_ms = forget.at_ms - between(&random, 1, FORGET_CUT_MS - 1),
                    .target = 1u << (forget.target + 1) % self->nodes,
