@@ -26,6 +26,8 @@ static const char *const ignored[] = {
     "DRAX_HISTORY",
     "DRAX_LOCK_*",
     "DRAX_WATCH_*",
+    /* The package's restart script reads this. */
+    "DRAX_RESTART_WAIT",
     /* Kubernetes sets these for a Service named drax, or drax-something. */
     "DRAX_PORT*",
     "DRAX_SERVICE_*",
