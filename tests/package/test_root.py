@@ -7,7 +7,7 @@ import unittest
 from root import INSTALL, PACKAGES, TOP, Root, dependencies_install, manual, run
 
 # With a node that runs, as its unit and the manual start it.
-NODE = f"{manual('Installing')[1].strip()} 2>/tmp/log &\n"
+NODE = f"rm -f /tmp/log\n{manual('Installing')[1].strip()} 2>/tmp/log &\n"
 NODE += "until grep -qs ready /tmp/log; do kill -0 $!; sleep 0.1; done\n"
 TOOLS = f"{INSTALL} man-db bash-completion iproute2 gcc libc6-dev golang-go"
 PROGRAM = r"""
