@@ -102,6 +102,23 @@ static void a_node_that_may_have_lost_a_vote_waits_out_a_timeout(void **state) {
     raft_destroy(&core);
 }
 
+static void a_node_does_not_give_up_while_it_ignores_leaders(void **state) {
+    (void) state;
+    raft_options_t options = core_options;
+    options.doubt_ms = 100;
+    raft_boot_t boot = core_empty;
+    boot.doubt = RAFT_DOUBT_POWER;
+    raft_t *core;
+    assert_int_equal(raft_new(&core, &options, &boot, CORE_BEGIN_MS), 0);
+    core_step(core, core_message(MESSAGE_PRE_VOTE, 2, 2));
+    for (uint64_t ms = 10; ms < TIMEOUT_MS + 200; ms += 10) {
+        raft_tick(core, CORE_BEGIN_MS + ms);
+        (void) raft_ready(core);
+        assert_int_equal(raft_loss(core) == RAFT_LOSS_GIVEN_UP, ms >= TIMEOUT_MS + 100);
+    }
+    raft_destroy(&core);
+}
+
 static void ask(raft_t *core, message_kind_t kind, uint64_t from, uint64_t term, uint64_t last) {
     message_t request = core_message(kind, from, term);
     request.vote.last_index = last;
@@ -211,6 +228,7 @@ int main(void) {
         cmocka_unit_test(rounds_grow_up_to_eight_timeouts),
         cmocka_unit_test(only_a_sudden_disconnect_shortens_a_long_timeout),
         cmocka_unit_test(a_node_that_may_have_lost_a_vote_waits_out_a_timeout),
+        cmocka_unit_test(a_node_does_not_give_up_while_it_ignores_leaders),
         cmocka_unit_test(refusals_are_reported_once_with_their_reason),
         cmocka_unit_test(a_voter_that_objects_is_awaited_for_a_limited_time),
         cmocka_unit_test(an_only_voter_elects_no_leader_that_it_would_refuse),

@@ -163,10 +163,12 @@ static bool quorum_seen(const raft_t *self) {
     return count > (config ? config_voters(config) / 2 : 1);
 }
 
-/* A copy never gives up by itself, unless it is the only voter and waits for learners. */
+/* A copy never gives up by itself, unless it is the only voter and waits for learners. A node that
+ * still ignores leaders cannot tell that there is none. */
 static bool wait_runs(const raft_t *self) {
     return (self->loss.doubt == RAFT_DOUBT_POWER || raft_only_voter(self)) && !self->leader &&
-           self->options.doubt_ms != RAFT_DOUBT_FOREVER && quorum_seen(self);
+           self->now_ms >= self->loss.follows_ms && self->options.doubt_ms != RAFT_DOUBT_FOREVER &&
+           quorum_seen(self);
 }
 
 /* Returns true if the wait has just ended. */
