@@ -24,5 +24,6 @@ if(TARGET drax_raft)
   add_test(NAME test_raft_random COMMAND test_raft_random)
   # In this seed, a majority elects a node whose log contradicts what the majority has committed.
   add_test(NAME test_raft_random_forked_majority COMMAND test_raft_random 1 6007354)
+  add_test(NAME test_raft_random_forked_evenly COMMAND test_raft_random 1 8469354)
   set_tests_properties(test_raft_scenarios test_raft_random test_raft_hostile PROPERTIES TIMEOUT 300)
 endif()

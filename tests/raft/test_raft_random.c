@@ -19,6 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "actors/raft/core/internal.h"
 #include "tests/raft/sim.h"
 
 #define SEEDS_DEFAULT 250u
@@ -312,13 +313,34 @@ static bool peace_reached(chaos_t *self, uint64_t target) {
     return true;
 }
 
-static void peace_await(chaos_t *self, uint64_t target) {
+/* Whether exactly half of some node's voters refuse its log, because they have committed another
+ * history. Neither history has a quorum then, and only an operator can choose one. */
+static bool forked_evenly(sim_t *sim) {
+    for (uint64_t id = 1; sim->may_lose && id <= SIM_NODES; id++) {
+        const raft_t *core = sim_node(sim, id) ? sim->nodes[id].core : NULL;
+        const config_t *config = core ? raft_config(core) : &config_none;
+        size_t refusing = 0;
+        for (size_t i = 0; i < config->count; i++) {
+            const sim_node_t *voter = sim_node(sim, config->members[i].id);
+            refusing += voter && config->members[i].role == MEMBER_VOTER &&
+                        fork_continues(voter->core, raft_last_term(core));
+        }
+        if (refusing && 2 * refusing == config_voters(config))
+            return true;
+    }
+    return false;
+}
+
+/* Returns false if there can be no peace. */
+static bool peace_await(chaos_t *self, uint64_t target) {
     sim_t *sim = &self->sim;
     for (uint64_t id = 1; id <= SIM_NODES; id++)
         if (sim_node(sim, id))
             (void) sim_read(sim, &sim->nodes[id]);
     uint64_t end_ms = sim->now_ms + 20000;
     while (!peace_reached(self, target)) {
+        if (sim->now_ms > end_ms && !sim_leader(sim) && forked_evenly(sim))
+            return false;
         if (sim->now_ms > end_ms)
             fail_print(self, "no peace after the faults ended");
         sim_run(sim, 20, 20);
@@ -326,6 +348,7 @@ static void peace_await(chaos_t *self, uint64_t target) {
             if (sim_node(sim, id) && sim->nodes[id].read_done + 1 < sim->nodes[id].read_next)
                 (void) sim_read(sim, &sim->nodes[id]);
     }
+    return true;
 }
 
 static void seed_run(uint64_t seed, uint64_t steps, bool verbose) {
@@ -355,9 +378,10 @@ static void seed_run(uint64_t seed, uint64_t steps, bool verbose) {
         play(self);
     peace_begin(self);
     /* First the idle cluster must come to terms with what it has; then it takes something new. */
-    peace_await(self, 0);
-    (void) sim_propose(sim, sim_leader(sim), "peace");
-    peace_await(self, raft_last_index(sim_leader(sim)->core));
+    if (peace_await(self, 0)) {
+        (void) sim_propose(sim, sim_leader(sim), "peace");
+        (void) peace_await(self, raft_last_index(sim_leader(sim)->core));
+    }
     sim_clear(sim);
 }
 
