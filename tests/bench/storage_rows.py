@@ -28,7 +28,8 @@ Figures = dict[str, dict[str, float]]
 VALUE = os.urandom(256)
 BATCH = 50  # keys in one txn; etcd allows 128 operations
 PAGE = 500
-ROUNDS = 3
+PAGE_ROUNDS = 3
+HEAD_ROUNDS = 15  # a round takes only 0.1 s, and rounds differ by a third
 HEAD_READS = 100
 HEAVY_S = 5.0  # for each kind of heavy read
 HEAVY_WINDOW = 200  # heavy reads outstanding
@@ -92,11 +93,11 @@ def batches(keys: list[bytes], size: int) -> Iterator[list[bytes]]:
 
 
 def in_turns(
-    clients: dict[Drax | Etcd, StoreClient], measure: Callable[[StoreClient], float]
+    clients: dict[Drax | Etcd, StoreClient], rounds: int, measure: Callable[[StoreClient], float]
 ) -> dict[str, float]:
     """The median of several rounds, in which the stores take turns."""
     found = collections.defaultdict(list)
-    for _, (store, client) in itertools.product(range(ROUNDS), clients.items()):
+    for _, (store, client) in itertools.product(range(rounds), clients.items()):
         quiet_wait(clients)
         found[store.name].append(measure(client))
     return {name: statistics.median(figures) for name, figures in found.items()}
@@ -132,7 +133,8 @@ def queue(plan: Plan) -> Figures:
                 client.write(new, VALUE, done)
             client.compact()
             at_once[store.name] = head_s(client)
-        return {"queue_at_once": at_once, "queue_at_rest": in_turns(clients, head_s)}
+        rounds = math.ceil(plan.seconds(HEAD_ROUNDS))
+        return {"queue_at_once": at_once, "queue_at_rest": in_turns(clients, rounds, head_s)}
 
 
 def pages(plan: Plan) -> Figures:
@@ -150,8 +152,8 @@ def pages(plan: Plan) -> Figures:
         for client, batch in itertools.product(clients.values(), batches(keys, 2 * BATCH)):
             client.write(batch, VALUE, [])
         return {
-            "pages_counted": in_turns(clients, lambda client: paging_s(client, True)),
-            "pages_uncounted": in_turns(clients, lambda client: paging_s(client, False)),
+            "pages_counted": in_turns(clients, PAGE_ROUNDS, lambda one: paging_s(one, True)),
+            "pages_uncounted": in_turns(clients, PAGE_ROUNDS, lambda one: paging_s(one, False)),
         }
 
 
