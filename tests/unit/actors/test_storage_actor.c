@@ -926,7 +926,7 @@ static void reads_that_were_taken_for_small_are_handed_back(void **state) {
         slice_t outcome;
         assert_int_equal(batch_open(&batch, payload_slice(answer->batch.payload)), 0);
         for (; batch_next(&batch, &token, &outcome) == 1; count++)
-            assert_int_equal(outcome.size == 0, token > 5 && token < 10); /* five fill a turn */
+            assert_int_equal(outcome.size == 0, token > 2 && token < 10); /* two fill a turn */
     }
     assert_int_equal(count, 10);
 }
