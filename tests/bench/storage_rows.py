@@ -133,8 +133,7 @@ def queue(plan: Plan) -> Figures:
                 client.write(new, VALUE, done)
             client.compact()
             at_once[store.name] = head_s(client)
-        rounds = math.ceil(plan.seconds(HEAD_ROUNDS))
-        return {"queue_at_once": at_once, "queue_at_rest": in_turns(clients, rounds, head_s)}
+        return {"queue_at_once": at_once, "queue_at_rest": in_turns(clients, HEAD_ROUNDS, head_s)}
 
 
 def pages(plan: Plan) -> Figures:

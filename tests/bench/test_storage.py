@@ -20,7 +20,9 @@ class Storage(unittest.TestCase):
         self.assertEqual(reached("pages_counted", drax=0.1), "-")
         self.assertEqual(reached("heavy", drax=float("inf")), "**no**")
 
-    @unittest.mock.patch.multiple(storage_rows, ROUNDS=1, HEAVY_WINDOW=1, quiet_wait=lambda _: None)
+    @unittest.mock.patch.multiple(
+        storage_rows, PAGE_ROUNDS=1, HEAD_ROUNDS=1, HEAVY_WINDOW=1, quiet_wait=lambda _: None
+    )
     def test_every_line_is_measured(self) -> None:
         """Debian 12's etcd stands in for the newer one."""
         plan = Plan(0.002, shutil.which("etcd"))
