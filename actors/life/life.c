@@ -346,6 +346,7 @@ static int life_open(life_t *self, char *detail, size_t detail_size) {
                               .raft_bind = listens ? raft_bind : NULL,
                               .transport = own->transport,
                               .boot = self->boot,
+                              .election_ms = own->settings->election_timeout_ms,
                               .log = own->log,
                               .security = &self->security,
                               .ops = self->ops};

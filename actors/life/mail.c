@@ -318,8 +318,8 @@ static int peer_inbox_open(mail_t *self, char *detail, size_t detail_size) {
         return 0;
     transport_bind_endpoint(endpoint, self->options.raft_bind);
     return link_inbox_new_keyed(&self->peer_inbox, self->options.context, LINK_PEER, endpoint,
-                                security && security->on ? &security->keys.node : NULL, detail,
-                                detail_size);
+                                security && security->on ? &security->keys.node : NULL,
+                                self->options.election_ms, detail, detail_size);
 }
 
 int mail_keys_change(mail_t *self, loop_t *loop, char *detail, size_t detail_size) {
@@ -355,6 +355,7 @@ int mail_new(mail_t **out, const mail_options_t *options, char *detail, size_t d
         rc = neighbours_open(self);
     if (rc == 0)
         rc = peers_new(&self->peers, &(peers_options_t){.context = options->context,
+                                                        .election_ms = options->election_ms,
                                                         .log = options->log,
                                                         .transport = options->transport,
                                                         .large = options->actor == ACTOR_RAFT,

@@ -33,6 +33,7 @@ typedef struct mail_options {
     link_queue_t *const *queues; /* of each actor, instead of either; or NULL */
     const char *raft_bind; /* HOST:PORT or ipc://PATH for peers; NULL for all but raft */
     uint64_t boot;         /* not 0 */
+    uint32_t election_ms;  /* the election timeout; 0: the default */
     const log_t *log;
     const security_t *security; /* NULL: no keys */
     const transport_t *transport; /* NULL: peers are reached over TCP */

@@ -72,7 +72,8 @@ static bool channel_open(peer_t *self, channel_t channel) {
     link_scope_t scope = channel == CHANNEL_LARGE ? LINK_PEER_LARGE : LINK_PEER;
     self->connected[channel] = false;
     if (link_outlet_new_keyed(&self->outlets[channel], peers->options.context, scope,
-                              self->endpoint, &self->handshake, &peers->ticket) != 0)
+                              self->endpoint, &self->handshake, &peers->ticket,
+                              peers->options.election_ms) != 0)
         return false;
     if (peers->loop)
         (void) loop_add(peers->loop, link_outlet_monitor(self->outlets[channel]), -1, events_read,

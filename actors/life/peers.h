@@ -33,6 +33,7 @@ typedef struct peers_options {
     const log_t *log;
     const transport_t *transport; /* NULL: peers are reached over TCP */
     bool large;                   /* whether this actor also sends large messages */
+    uint32_t election_ms;         /* the election timeout; 0: the default */
     /* Reports that a peer went up or down. Down is repeated whenever a wrong node responds. */
     void (*event)(void *hint, uint64_t peer, bool up, uint64_t now_ms);
     void *hint;

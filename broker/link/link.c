@@ -154,12 +154,12 @@ int link_send(link_outlet_t *self, const message_t *message) {
 
 int link_inbox_new(link_inbox_t **out, void *context, link_scope_t scope, const char *endpoint,
                    char *detail, size_t detail_size) {
-    return link_inbox_new_keyed(out, context, scope, endpoint, NULL, detail, detail_size);
+    return link_inbox_new_keyed(out, context, scope, endpoint, NULL, 0, detail, detail_size);
 }
 
 int link_inbox_new_keyed(link_inbox_t **out, void *context, link_scope_t scope,
-                         const char *endpoint, const pairs_t *node, char *detail,
-                         size_t detail_size) {
+                         const char *endpoint, const pairs_t *node, uint32_t election_ms,
+                         char *detail, size_t detail_size) {
     *out = NULL;
     link_inbox_t *self = calloc(1, sizeof *self);
     if (!self) {
@@ -168,7 +168,7 @@ int link_inbox_new_keyed(link_inbox_t **out, void *context, link_scope_t scope,
     }
     self->header_bytes_max = header_bytes_max(scope);
     self->socket = zmq_socket(context, ZMQ_ROUTER);
-    if (!self->socket || link_inbox_options_set(self->socket, scope, endpoint) ||
+    if (!self->socket || link_inbox_options_set(self->socket, scope, endpoint, election_ms) ||
         (node && zap_nodes_secure(self->socket, node)) || zmq_bind(self->socket, endpoint) != 0) {
         int error = errno;
         snprintf(detail, detail_size, "%s: cannot listen: %s", endpoint, zmq_strerror(error));
@@ -194,12 +194,12 @@ void *link_inbox_socket(link_inbox_t *self) {
 }
 
 int link_outlet_new(link_outlet_t **out, void *context, link_scope_t scope, const char *endpoint) {
-    return link_outlet_new_keyed(out, context, scope, endpoint, NULL, NULL);
+    return link_outlet_new_keyed(out, context, scope, endpoint, NULL, NULL, 0);
 }
 
 int link_outlet_new_keyed(link_outlet_t **out, void *context, link_scope_t scope,
                           const char *endpoint, const handshake_t *handshake,
-                          const ticket_t *ticket) {
+                          const ticket_t *ticket, uint32_t election_ms) {
     *out = NULL;
     link_outlet_t *self = calloc(1, sizeof *self);
     if (!self)
@@ -208,7 +208,7 @@ int link_outlet_new_keyed(link_outlet_t **out, void *context, link_scope_t scope
     self->handshakes = handshake != NULL;
     self->socket = zmq_socket(context, ZMQ_DEALER);
     /* The monitor is there before the first connection, so that none is missed. */
-    if (!self->socket || link_outlet_options_set(self->socket, scope, endpoint) ||
+    if (!self->socket || link_outlet_options_set(self->socket, scope, endpoint, election_ms) ||
         (scope != LINK_LOCAL && monitor_open(self, context)) ||
         (handshake && handshake_prepare(handshake, ticket, self->socket)) ||
         zmq_connect(self->socket, endpoint) != 0) {

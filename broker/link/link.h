@@ -27,10 +27,11 @@ typedef enum { LINK_LOCAL, LINK_PEER, LINK_PEER_LARGE } link_scope_t;
  * Binding an ipc path takes it away from whoever else has bound it: a lock file must guard it. */
 int link_inbox_new(link_inbox_t **out, void *context, link_scope_t scope, const char *endpoint,
                    char *detail, size_t detail_size);
-/* The same for those alone that have one of the pairs `node`; NULL: for all. See zap.h. */
+/* The same for those alone that have one of the pairs `node`; NULL: for all. See zap.h.
+ * The link's timeouts grow with `election_ms`, the node's election timeout; 0: the default. */
 int link_inbox_new_keyed(link_inbox_t **out, void *context, link_scope_t scope,
-                         const char *endpoint, const pairs_t *node, char *detail,
-                         size_t detail_size);
+                         const char *endpoint, const pairs_t *node, uint32_t election_ms,
+                         char *detail, size_t detail_size);
 void link_inbox_destroy(link_inbox_t **self);
 void *link_inbox_socket(link_inbox_t *self); /* for zmq_poll */
 /* The next message, or DRAX_EAGAIN when there is none. DRAX_EPROTO, DRAX_EVERSION, DRAX_ENOMEM: one
@@ -48,7 +49,7 @@ int link_outlet_new(link_outlet_t **out, void *context, link_scope_t scope, cons
  * make another. */
 int link_outlet_new_keyed(link_outlet_t **out, void *context, link_scope_t scope,
                           const char *endpoint, const handshake_t *handshake,
-                          const ticket_t *ticket);
+                          const ticket_t *ticket, uint32_t election_ms);
 /* One without a socket: what a receiver would decode goes into `queue`, which is borrowed. */
 int link_outlet_new_queued(link_outlet_t **out, link_queue_t *queue);
 void link_outlet_destroy(link_outlet_t **self);

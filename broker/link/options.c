@@ -13,12 +13,22 @@ typedef struct {
 } option_t;
 
 static int options_set(void *socket, const option_t *options, size_t count);
-static int common_options_set(void *socket, const char *endpoint, int64_t frame_bytes_max);
+static int common_options_set(void *socket, const char *endpoint, int64_t frame_bytes_max,
+                              uint32_t election_ms);
 
 #define OPTIONS_SET(socket, options)                                                               \
     options_set((socket), (options), sizeof(options) / sizeof((options)[0]))
 
-int link_inbox_options_set(void *socket, link_scope_t scope, const char *endpoint) {
+/* The times below suit the default election timeout, and grow with a longer one. Otherwise slow
+ * machines drop their connections, and the new handshakes make them slower still. */
+static int stretched(uint32_t ms, uint32_t election_ms) {
+    return (int) (election_ms > RAFT_ELECTION_TIMEOUT_MS
+                      ? (uint64_t) ms * election_ms / RAFT_ELECTION_TIMEOUT_MS
+                      : ms);
+}
+
+int link_inbox_options_set(void *socket, link_scope_t scope, const char *endpoint,
+                           uint32_t election_ms) {
     const option_t options[] = {
         /* For each connection; when it is full, the sender's queue fills, and then it is told. */
         {ZMQ_RCVHWM, (int) LIMIT_LINK_QUEUE},
@@ -48,10 +58,11 @@ int link_inbox_options_set(void *socket, link_scope_t scope, const char *endpoin
     if (OPTIONS_SET(socket, options) ||
         (scope != LINK_LOCAL && OPTIONS_SET(socket, peer_options)))
         return -1;
-    return common_options_set(socket, endpoint, frame_bytes_max);
+    return common_options_set(socket, endpoint, frame_bytes_max, election_ms);
 }
 
-int link_outlet_options_set(void *socket, link_scope_t scope, const char *endpoint) {
+int link_outlet_options_set(void *socket, link_scope_t scope, const char *endpoint,
+                            uint32_t election_ms) {
     const option_t options[] = {
         /* Beyond it, a send is refused: what is queued must not grow with the peer's silence. */
         {ZMQ_SNDHWM, (int) LIMIT_LINK_QUEUE},
@@ -75,20 +86,20 @@ int link_outlet_options_set(void *socket, link_scope_t scope, const char *endpoi
         {ZMQ_RECONNECT_IVL, 20},
         {ZMQ_RECONNECT_IVL_MAX, 500},
         /* The kernel repeats a lost first packet after 1, 2, 4 … seconds: start anew instead. */
-        {ZMQ_CONNECT_TIMEOUT, 500},
+        {ZMQ_CONNECT_TIMEOUT, stretched(500, election_ms)},
         {ZMQ_TCP_KEEPALIVE, 0}, /* what follows does its work, sooner */
     };
     const option_t small_options[] = {
         /* A peer that vanished without a word (pulled cable, frozen machine) is noticed within 1 s,
          * at both ends; TCP alone would take minutes. */
-        {ZMQ_HEARTBEAT_IVL, 250},
-        {ZMQ_HEARTBEAT_TIMEOUT, 1000},
-        {ZMQ_HEARTBEAT_TTL, 1000},
+        {ZMQ_HEARTBEAT_IVL, stretched(250, election_ms)},
+        {ZMQ_HEARTBEAT_TIMEOUT, stretched(1000, election_ms)},
+        {ZMQ_HEARTBEAT_TTL, stretched(1000, election_ms)},
     };
     const option_t large_options[] = {
         /* A frame may take many seconds here, and until it is over no heartbeat comes through. What
          * counts is that the other end's kernel takes bytes. */
-        {ZMQ_TCP_MAXRT, 5000},
+        {ZMQ_TCP_MAXRT, stretched(5000, election_ms)},
     };
     if (OPTIONS_SET(socket, options) || (scope == LINK_LOCAL ? OPTIONS_SET(socket, local_options)
                                                              : OPTIONS_SET(socket, peer_options)))
@@ -96,7 +107,7 @@ int link_outlet_options_set(void *socket, link_scope_t scope, const char *endpoi
     if ((scope == LINK_PEER && OPTIONS_SET(socket, small_options)) ||
         (scope == LINK_PEER_LARGE && OPTIONS_SET(socket, large_options)))
         return -1;
-    return common_options_set(socket, endpoint, LIMIT_OUTLET_FRAME_BYTES);
+    return common_options_set(socket, endpoint, LIMIT_OUTLET_FRAME_BYTES, election_ms);
 }
 
 int link_monitor_options_set(void *socket) {
@@ -109,11 +120,12 @@ int link_monitor_options_set(void *socket) {
     return OPTIONS_SET(socket, options);
 }
 
-static int common_options_set(void *socket, const char *endpoint, int64_t frame_bytes_max) {
+static int common_options_set(void *socket, const char *endpoint, int64_t frame_bytes_max,
+                              uint32_t election_ms) {
     const option_t options[] = {
         /* A connection that does not get through its handshake is dropped: it holds a descriptor
          * here, or keeps an outlet from trying again. */
-        {ZMQ_HANDSHAKE_IVL, 2000},
+        {ZMQ_HANDSHAKE_IVL, stretched(2000, election_ms)},
         /* Addresses in brackets are IPv6, and * is every interface of both. */
         {ZMQ_IPV6, strchr(endpoint, '[') || strstr(endpoint, "//*")},
     };

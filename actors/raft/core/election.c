@@ -421,7 +421,7 @@ void raft_peer_down(raft_t *self, uint64_t peer) {
     }
     if (peer == 0 || peer != self->leader)
         return;
-    /* A silent connection is closed after a second, which must not cut a longer timeout short. */
+    /* Either end may close a silent connection, which must not cut a longer timeout short. */
     if (election_in_lease(self) && self->now_ms - self->contact_ms >= RAFT_ELECTION_TIMEOUT_MS)
         return;
     become_follower(self, self->term, 0);

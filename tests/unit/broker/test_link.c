@@ -20,6 +20,7 @@
 #include "broker/address.h"
 #include "broker/error.h"
 #include "broker/link/link.h"
+#include "broker/link/options.h"
 #include "tests/support/ports.h"
 
 #define PATIENCE_MS 20000 /* for what must happen */
@@ -497,6 +498,22 @@ static void test_garbage_frames(void **state) {
     inbox_close(fixture, &inbox);
 }
 
+static void test_timeouts_grow_with_the_election_timeout(void **state) {
+    static const int expected[][2] = {{ZMQ_CONNECT_TIMEOUT, 5000},
+                                      {ZMQ_HANDSHAKE_IVL, 20000},
+                                      {ZMQ_HEARTBEAT_TIMEOUT, 10000},
+                                      {ZMQ_HEARTBEAT_TTL, 10000}};
+    void *raw = raw_open(*state, ZMQ_DEALER);
+    assert_int_equal(link_outlet_options_set(raw, LINK_PEER, "tcp://127.0.0.1:1", 8000), 0);
+    for (size_t i = 0; i < sizeof expected / sizeof expected[0]; i++) {
+        int ms = 0;
+        size_t size = sizeof ms;
+        assert_int_equal(zmq_getsockopt(raw, expected[i][0], &ms, &size), 0);
+        assert_int_equal(ms, expected[i][1]);
+    }
+    raw_close(*state, raw);
+}
+
 /* The right header with one frame too many, and one more than a message may have. */
 static void test_frame_limit(void **state) {
     fixture_t *fixture = *state;
@@ -733,6 +750,7 @@ int main(void) {
         TEST(test_message_over_the_limit_is_not_sent),
         TEST(test_header_limits),
         TEST(test_garbage_frames),
+        TEST(test_timeouts_grow_with_the_election_timeout),
         TEST(test_frame_limit),
         TEST(test_oversized_frame_drops_its_connection_alone),
         TEST(test_plain_tcp_garbage),
