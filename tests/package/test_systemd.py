@@ -66,7 +66,8 @@ while [ -e $gateway ]; do sleep 1; done
 drax-cli get first >/dev/null
 {PID}
 """
-VOTERS_WAIT = "until [ $(drax-cli member list | grep -c voter) = 3 ]; do sleep 1; done"
+# With the default timeout, because a call that begins before the node has started cannot find it.
+VOTERS_WAIT = "until [ $(command drax-cli member list | grep -c voter) = 3 ]; do sleep 1; done"
 
 
 class ThreeMachines(unittest.TestCase):
