@@ -115,8 +115,14 @@ class DefaultEndpoints(KeyedTestCase):
 
     def put_error(self, node: Node) -> str:
         """Runs a put with DRAX_HOME, in namespaces where no other node can be found."""
-        alone = ["unshare", "--map-root-user", "--net", "--mount", "sh", "-ec",
-                 'ip link set lo up; mount -t tmpfs none /var/lib; exec "$@"', "sh"]
+        # A chroot allows neither a user namespace nor private mounts, so use them only if needed.
+        flags, script = ["--net"], "ip link set lo up"
+        if os.geteuid() != 0:
+            flags.append("--map-root-user")
+        if os.path.exists("/var/lib/drax"):
+            flags.append("--mount")
+            script += "; mount -t tmpfs none /var/lib"
+        alone = ["unshare", *flags, "sh", "-ec", script + '; exec "$@"', "sh"]
         done = subprocess.run([*alone, CLI, "--timeout", "300ms", "put", "k", "v"],
                               env=environment({"DRAX_HOME": node.home, "HOME": self.directory()}),
                               capture_output=True, text=True, timeout=60, check=False)
