@@ -35,8 +35,8 @@ LINES = {
 METHOD = """\
 The speed of this virtual machine varies by half from day to day, and the table is from a slow day.
 The expiry rows vary by a quarter between runs, so they can miss their limits. The last column was
-measured on a fast day, so its factors understate the growth, which is up to 25 times for paging
-with `count` and for expiry.
+measured on a fast day and with older code, so its factors are only approximate. Measured on one
+day, paging with `count` and expiry took up to 25 times as long with ten times the data.
 
 <!-- not run: it takes long -->
 ```sh
@@ -50,8 +50,8 @@ get the same requests from the same Python program, which does not decode the pa
 Values have 256 bytes unless a row says otherwise.
 
 - **`queue`**: jobs pass through a queue that holds 50 at a time. The figure is the median time of a
-  `range` with `limit: 1`, over 100 reads at once and over 15 rounds of 100 reads when idle. etcd is
-  compacted first, which is not timed.
+  `range` with `limit: 1`. The first row times 100 reads in sequence, and the second times 15 rounds
+  of 100. etcd is compacted first, which is not timed.
 - **`pages`**: one client reads all keys, page after page. The figure is the median of three rounds.
   etcd has no option to leave the count out.
 - **`heavy`**: one client keeps 200 reads outstanding for 5 s, while another sends 150 puts a second
