@@ -43,9 +43,9 @@ static int request_begin(raft_actor_t *self, admin_request_t *request) {
         request->index = UINT64_MAX; /* decided by the change of leader */
         return raft_transfer(self->core, admin->id);
     case ADMIN_UPGRADE:
-        return raft_upgrade(self->core, &request->index);
+        return raft_upgrade(self->core, request->asked_ms, &request->index);
     case ADMIN_KEY_ON:
-        return raft_key_on(self->core, &request->index, &admin->id);
+        return raft_key_on(self->core, request->asked_ms, &request->index, &admin->id);
     case ADMIN_MOVE:
     case ADMIN_END:
         break; /* is not kept */

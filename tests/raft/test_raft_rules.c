@@ -406,25 +406,25 @@ static void test_upgrade(void **state) {
     (void) state;
     raft_t *core = core_follower(3, CORE_BEGIN_MS);
     uint64_t index = 0;
-    assert_int_equal(raft_upgrade(core, &index), DRAX_ENOTLEADER);
+    assert_int_equal(raft_upgrade(core, 0, &index), DRAX_ENOTLEADER);
     raft_destroy(&core);
     core = core_leader(3);
     for (uint64_t id = 2; id <= 3; id++)
         core_acknowledge(core, id, CORE_LAST + 1);
     levels_told(core, 2, LEVELS_SPOKEN);
-    assert_int_equal(raft_upgrade(core, &index), DRAX_EINVAL); /* 3 has not said */
+    assert_int_equal(raft_upgrade(core, 0, &index), DRAX_EINVAL); /* 3 has not said */
     levels_told(core, 3, 0);
-    assert_int_equal(raft_upgrade(core, &index), DRAX_EINVAL); /* it is of the release before */
+    assert_int_equal(raft_upgrade(core, 0, &index), DRAX_EINVAL); /* it is of the release before */
     levels_told(core, 3, (uint64_t) (LEVEL_LAST + 1) << 32 | (LEVEL_LAST + 2));
-    assert_int_equal(raft_upgrade(core, &index), DRAX_EINVAL); /* of one that is too late */
+    assert_int_equal(raft_upgrade(core, 0, &index), DRAX_EINVAL); /* of one that is too late */
     levels_told(core, 3, (uint64_t) LEVEL_LAST << 32 | (LEVEL_LAST + 2));
     assert_int_equal(raft_config(core)->level, 0);
-    assert_int_equal(raft_upgrade(core, &index), 0);
+    assert_int_equal(raft_upgrade(core, 0, &index), 0);
     assert_int_equal(index, CORE_LAST + 2);
     assert_int_equal(raft_config(core)->level, LEVEL_LAST);
     assert_int_equal(raft_config(core)->count, 3);
     uint64_t again = 0;
-    assert_int_equal(raft_upgrade(core, &again), 0);
+    assert_int_equal(raft_upgrade(core, 0, &again), 0);
     assert_int_equal(again, index);
     raft_destroy(&core);
 }

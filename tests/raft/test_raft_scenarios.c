@@ -435,7 +435,7 @@ static void do_promote(player_t *self, char **words) {
 static void do_upgrade(player_t *self, char **words) {
     sim_node_t *node = running(self, words[1]);
     uint64_t index = 0;
-    result(self, raft_upgrade(node->core, &index));
+    result(self, raft_upgrade(node->core, 0, &index));
     sim_process(&self->sim, node);
 }
 

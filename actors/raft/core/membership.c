@@ -49,6 +49,13 @@ static bool peer_heard(const raft_t *self, uint64_t id, uint64_t within_ms) {
     return self->now_ms - peer->heard_ms < within_ms;
 }
 
+/* Whether the peer has answered after `since_ms`. An earlier answer proves nothing: the peer may
+ * have died since, or have been restarted with another release or cluster secret file. */
+static bool peer_answered(const raft_t *self, uint64_t id, uint64_t since_ms) {
+    return peer_heard(self, id, self->options.election_timeout_ms) &&
+           peer_get(self, id)->heard_ms > since_ms;
+}
+
 /* The member other than `id` that `raft_addr` or `addr` belongs to already. */
 static const member_t *address_owner(const config_t *config, uint64_t id, const char *addr,
                                      const char *raft_addr) {
@@ -169,11 +176,8 @@ int raft_member_remove(raft_t *self, uint64_t id, uint64_t *index) {
 }
 
 static bool voter_live(const raft_t *self, uint64_t id, uint64_t since_ms, uint64_t index) {
-    if (id == self->options.id)
-        return true;
-    const progress_t *peer = peer_get(self, id);
-    return peer_heard(self, id, self->options.election_timeout_ms) && peer->heard_ms > since_ms &&
-           peer->match >= index;
+    return id == self->options.id ||
+           (peer_answered(self, id, since_ms) && peer_get(self, id)->match >= index);
 }
 
 uint64_t raft_quorum_lacks(const raft_t *self, uint64_t id, uint64_t since_ms, uint64_t index) {
@@ -194,7 +198,7 @@ uint64_t raft_quorum_lacks(const raft_t *self, uint64_t id, uint64_t since_ms, u
     return live > (config_voters(config) - 1) / 2 ? 0 : lacking;
 }
 
-int raft_upgrade(raft_t *self, uint64_t *index) {
+int raft_upgrade(raft_t *self, uint64_t since_ms, uint64_t *index) {
     if (self->role != RAFT_LEADER)
         return DRAX_ENOTLEADER;
     const config_t *current = log_config(&self->log);
@@ -206,8 +210,7 @@ int raft_upgrade(raft_t *self, uint64_t *index) {
     for (size_t i = 0; i < current->count; i++) {
         uint64_t id = current->members[i].id;
         if (id != self->options.id &&
-            (!peer_heard(self, id, self->options.election_timeout_ms) ||
-             !levels_hold(peer_get(self, id)->levels, level)))
+            (!peer_answered(self, id, since_ms) || !levels_hold(peer_get(self, id)->levels, level)))
             return DRAX_EINVAL;
     }
     config_t *config;
@@ -224,17 +227,17 @@ void raft_key_mark_set(raft_t *self, uint64_t mark) {
 }
 
 /* A member that could not talk to this node with keys on; 0: there is none. */
-static uint64_t key_lacker(const raft_t *self, const config_t *config) {
+static uint64_t key_lacker(const raft_t *self, const config_t *config, uint64_t since_ms) {
     for (size_t i = 0; self->key_mark && i < config->count; i++) {
         uint64_t id = config->members[i].id;
-        if (id != self->options.id && (!peer_heard(self, id, self->options.election_timeout_ms) ||
-                                       peer_get(self, id)->key_mark != self->key_mark))
+        if (id != self->options.id &&
+            (!peer_answered(self, id, since_ms) || peer_get(self, id)->key_mark != self->key_mark))
             return id;
     }
     return self->key_mark ? 0 : self->options.id;
 }
 
-int raft_key_on(raft_t *self, uint64_t *index, uint64_t *lacks) {
+int raft_key_on(raft_t *self, uint64_t since_ms, uint64_t *index, uint64_t *lacks) {
     if (self->role != RAFT_LEADER)
         return DRAX_ENOTLEADER;
     const config_t *current = log_config(&self->log);
@@ -244,7 +247,7 @@ int raft_key_on(raft_t *self, uint64_t *index, uint64_t *lacks) {
     }
     if (current->level < LEVEL_USERS)
         return DRAX_EVERSION;
-    *lacks = key_lacker(self, current);
+    *lacks = key_lacker(self, current, since_ms);
     config_t *config;
     int rc = *lacks ? DRAX_EINVAL : change_begin(self, &config);
     if (rc)

@@ -166,13 +166,13 @@ uint64_t raft_rival(const raft_t *self, uint64_t id);
 /* What tells this node's key file from others: below LEVELS_REFUSED_END; 0: it has none. */
 void raft_key_mark_set(raft_t *self, uint64_t mark);
 /* Switches keys on; 0 also when they are. Errors as above; DRAX_EVERSION: the cluster's level is too
- * low; DRAX_EINVAL: member `*lacks` was not heard of lately, or has not this node's key file. */
-int raft_key_on(raft_t *self, uint64_t *index, uint64_t *lacks);
+ * low; DRAX_EINVAL: member `*lacks` has not answered after `since_ms`, or has another key file. */
+int raft_key_on(raft_t *self, uint64_t since_ms, uint64_t *index, uint64_t *lacks);
 /* Is it committed that keys are on? */
 bool raft_keyed(const raft_t *self);
 /* Raises the cluster's level to the highest that this node speaks; 0 also when it is there. Errors
- * as above; DRAX_EINVAL: a member was not heard of lately, or does not speak that level. */
-int raft_upgrade(raft_t *self, uint64_t *index);
+ * as above; DRAX_EINVAL: a member has not answered after `since_ms`, or lacks that level. */
+int raft_upgrade(raft_t *self, uint64_t since_ms, uint64_t *index);
 
 /* Leadership transfer (dissertation 3.10) to `id`, or to the most up-to-date active voter when 0.
  * Proposals are refused (DRAX_EAGAIN) until it succeeds or an election timeout passes.

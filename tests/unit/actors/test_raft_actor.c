@@ -511,13 +511,45 @@ static void upgrade_asked(fixture_t *f) {
     assert_null(fake_post_find(&f->post, MESSAGE_ADMIN_RESULT));
 }
 
+/* The learner answers a heartbeat, a moment later. */
+static void levels_come(fixture_t *f, uint64_t levels) {
+    f->now_ms++;
+    peer_comes(f, 44, &(message_t){.kind = MESSAGE_HEARTBEAT_RESULT, .to_boot = levels});
+    writes_carried_out(f);
+    writes_carried_out(f);
+}
+
 static void an_upgrade_waits_for_who_has_just_come_back(void **state) {
     fixture_t *f = *state;
     upgrade_asked(f);
-    peer_comes(f, 44, &(message_t){.kind = MESSAGE_HEARTBEAT_RESULT, .to_boot = LEVELS_SPOKEN});
-    writes_carried_out(f);
-    writes_carried_out(f);
+    levels_come(f, LEVELS_SPOKEN);
     assert_int_equal(members_now(f)->level, LEVEL_LAST);
+}
+
+/* The member is restarted with an earlier release just before the request. */
+static void an_upgrade_ignores_answers_from_before_the_request(void **state) {
+    fixture_t *f = *state;
+    leads(f);
+    learner_added(f);
+    f->raft->core->options.levels = LEVELS_SPOKEN;
+    levels_come(f, LEVELS_SPOKEN);
+    admin_comes(f, ADMIN_UPGRADE, 0, "", "");
+    levels_come(f, 0);
+    assert_int_equal(members_now(f)->level, 0);
+}
+
+/* The member is restarted without its cluster secret file just before the request. */
+static void key_on_ignores_answers_from_before_the_request(void **state) {
+    fixture_t *f = *state;
+    upgrade_asked(f);
+    levels_come(f, LEVELS_SPOKEN);
+    raft_key_mark_set(f->raft->core, 5);
+    levels_come(f, LEVELS_SPOKEN | UINT64_C(5) << LEVELS_REFUSED_SHIFT);
+    admin_comes(f, ADMIN_KEY_ON, 0, "", "");
+    levels_come(f, LEVELS_SPOKEN);
+    assert_false(members_now(f)->keyed);
+    levels_come(f, LEVELS_SPOKEN | UINT64_C(5) << LEVELS_REFUSED_SHIFT);
+    assert_true(members_now(f)->keyed);
 }
 
 static void an_upgrade_is_refused_for_who_stays_away(void **state) {
@@ -1675,6 +1707,8 @@ int main(void) {
         T(many_proposals_of_a_turn_are_several_writes),
         T(a_member_is_added_and_removed),
         T(an_upgrade_waits_for_who_has_just_come_back),
+        T(an_upgrade_ignores_answers_from_before_the_request),
+        T(key_on_ignores_answers_from_before_the_request),
         T(an_upgrade_is_refused_for_who_stays_away),
         T(an_id_is_chosen_for_a_member_without_one),
         T(what_was_begun_when_the_core_goes_is_a_timeout),
