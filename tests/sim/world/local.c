@@ -57,6 +57,8 @@ static void hello_receive(process_t *self, const message_t *message, uint64_t no
     actor_t actor = message->actor;
     neighbour_t *neighbour = &self->neighbours[actor];
     bool knows = message->to_boot == self->boot;
+    if (message->to_boot && !knows)
+        return; /* it answers an earlier process */
     bool anew = neighbour->boot != message->from_boot || (neighbour->knows && !message->to_boot);
     if (anew) {
         neighbour->boot = message->from_boot;
