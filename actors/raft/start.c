@@ -99,7 +99,7 @@ static void node_draw(raft_actor_t *self) {
 static void home_is_empty(raft_actor_t *self, uint64_t node, const config_t *callers) {
     bool founds = !self->options.join && !callers->count;
     self->cluster = self->awaits = 0;
-    self->hint = self->options.join && !self->vacated ? config_none : *callers;
+    self->hint = *callers;
     self->node = node;
     if (!node || founds)
         node_draw(self);

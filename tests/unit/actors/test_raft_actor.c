@@ -1734,6 +1734,7 @@ int main(void) {
         T(who_was_removed_is_told_so),
         T(who_founded_an_unused_cluster_joins_the_first),
         T(who_gave_its_cluster_up_founds_none_after_a_restart),
+        J(who_gave_its_cluster_up_founds_none_after_a_restart),
         T(a_home_that_is_not_given_up_is_told_of),
         T(who_founded_a_second_cluster_ends_it),
         T(a_restored_node_does_not_serve_while_it_is_called),
