@@ -190,6 +190,7 @@ struct raft_actor {
     config_t moved;      /* members that are elsewhere than the log says, and where */
     uint64_t members_ms; /* when the membership is announced again */
     uint64_t led_ms;     /* when a leader was last known */
+    uint64_t storage_ms; /* when storage last connected, for example after a restart */
     uint64_t waits_ms;   /* since when it has been in doubt without a leader, or 0 */
     address_state_t addresses[RAFT_ADDRESSES];
     refused_t refused[RAFT_REFUSED_MAX];

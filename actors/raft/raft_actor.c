@@ -27,7 +27,8 @@ static void raft_receive(void *hint, message_t *message, uint64_t now_ms) {
 
 static void raft_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
     raft_actor_t *self = hint;
-    (void) now_ms;
+    if (neighbour == ACTOR_STORAGE)
+        self->storage_ms = now_ms;
     if (neighbour == ACTOR_STORAGE && self->phase != RAFT_JOINING)
         raft_storage_ask(self);
     if (neighbour == ACTOR_GATEWAY) {

@@ -221,6 +221,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
                         .lost_index = opened->lost_index,
                         .lost_term = opened->lost_term,
                         .doubt = opened->doubt,
+                        .storage_up_ms = now_ms - self->storage_ms,
                         .no_space = opened->no_space,
                         .runs = opened->runs,
                         .run_count = opened->run_count,

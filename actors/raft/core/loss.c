@@ -12,7 +12,7 @@
  *   giving up   After a power loss, when a quorum has been up for `doubt_ms` without a leader,
  *               the node gives a full vote to the best log among the nodes that it hears.
  *
- * Such a node ignores leaders for an election timeout after it starts, so a leader that was
+ * Such a node ignores leaders for an election timeout after its storage starts, so a leader that was
  * superseded with its forgotten vote has stepped down by then. Assumption: so has a candidate that
  * holds that vote.
  */
@@ -41,8 +41,10 @@ void loss_open(raft_t *self, const raft_boot_t *boot) {
     /* A leader of an earlier term than one that was lost must have stepped down before it is
      * answered. Even a reboot may be quicker than that. An only voter must hear every leader,
      * because it would otherwise lead alone. */
-    if ((boot->doubt || boot->lost_index) && !raft_only_voter(self))
-        self->loss.follows_ms = self->now_ms + self->options.election_timeout_ms;
+    uint64_t timeout_ms = self->options.election_timeout_ms;
+    if ((boot->doubt || boot->lost_index) && !raft_only_voter(self) &&
+        boot->storage_up_ms < timeout_ms)
+        self->loss.follows_ms = self->now_ms + timeout_ms - boot->storage_up_ms;
 }
 
 /* ---- messages from peers ---- */

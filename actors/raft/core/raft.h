@@ -61,6 +61,7 @@ typedef struct raft_boot {
     /* The disk lost the log's end, which was this entry; 0: none is known (loss.h). */
     uint64_t lost_index, lost_term;
     raft_doubt_t doubt;
+    uint64_t storage_up_ms; /* how long storage has been running; any loss is older than that */
     bool no_space;
     const term_run_t *runs; /* runs[0] is (first_index - 1, its term): the snapshot's end */
     size_t run_count;

@@ -1446,6 +1446,28 @@ static void a_snapshot_is_pulled_chunk_by_chunk(void **state) {
     assert_int_equal(fake_post_waiting(&f->post, MESSAGE_SNAPSHOT_FETCH), 0);
 }
 
+/* Opens the log of a node that may have lost data. Returns whether it answers the leader. */
+static bool answers_after_opening(fixture_t *f) {
+    config_t config = members_told();
+    config.index = 1;
+    opened_log_comes(f, (message_opened_t){.last_index = 1, .doubt = RAFT_DOUBT_POWER}, &config);
+    peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_HEARTBEAT});
+    turn(f);
+    return fake_post_find(&f->post, MESSAGE_HEARTBEAT_RESULT) != NULL;
+}
+
+/* Otherwise a leader that needs this node for its quorum would step down. */
+static void a_snapshot_does_not_renew_the_wait_for_leaders(void **state) {
+    fixture_t *f = *state;
+    storage_is_there(f);
+    assert_false(answers_after_opening(f));
+    f->now_ms += RAFT_ELECTION_TIMEOUT_MS;
+    staged_comes(f, 6, 0, true, 0);
+    assert_true(answers_after_opening(f));
+    storage_is_there(f); /* it has restarted, and may have lost a vote again */
+    assert_false(answers_after_opening(f));
+}
+
 static void chunk_staged(fixture_t *f, uint64_t chunk) {
     assert_int_equal(fake_post_expect(&f->post, MESSAGE_SNAPSHOT_CHUNK)->snapshot.chunk, chunk);
     staged_comes(f, 6, chunk, false, 0);
@@ -1735,6 +1757,7 @@ int main(void) {
         T(who_founded_an_unused_cluster_joins_the_first),
         T(who_gave_its_cluster_up_founds_none_after_a_restart),
         J(who_gave_its_cluster_up_founds_none_after_a_restart),
+        J(a_snapshot_does_not_renew_the_wait_for_leaders),
         T(a_home_that_is_not_given_up_is_told_of),
         T(who_founded_a_second_cluster_ends_it),
         T(a_restored_node_does_not_serve_while_it_is_called),
