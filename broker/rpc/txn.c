@@ -1,8 +1,9 @@
 /* txn.c: the lists of a transaction (grammar in rpc.h): checked when the request is decoded,
  * read again when it is applied. An operation is a call as any other, without client and seq.
  *
- * A nested transaction is checked once, with the outermost one. After that, reading its operation
- * only finds the ends of its lists, so deep nesting does not multiply the work of decoding.
+ * Checking and visiting descend into a nested transaction where they meet it, so they read each byte
+ * once at any depth. Only txn_operation_next looks ahead for the ends of the nested lists, because
+ * its caller runs one branch and skips the other.
  */
 #include <stdio.h>
 #include <string.h>
@@ -15,7 +16,8 @@
 
 #define COMPARE_FIELDS 4u
 #define OPERATION_FIELDS 2u
-#define TXN_LISTS 3u
+#define TXN_BRANCHES 2u
+#define TXN_LISTS (1u + TXN_BRANCHES)
 
 /* Reads a string that is one of `names`; its place among them, or -1. */
 static int name_decode(slice_t *rest, const char *const *names, int count) {
@@ -116,6 +118,18 @@ static bool value_take(slice_t *rest, slice_t *out) {
     return true;
 }
 
+/* If `rest` begins with a nested transaction, moves it to the first of its three lists. */
+static bool nested_enter(slice_t *rest) {
+    slice_t peek = *rest;
+    item_t name;
+    bool nested = fields_are(&peek, OPERATION_FIELDS) && unpack_item(&peek, &name) == 0 &&
+                  name.type == ITEM_STR && rpc_name_is(name.bytes, "txn") &&
+                  fields_are(&peek, TXN_LISTS);
+    if (nested)
+        *rest = peek;
+    return nested;
+}
+
 static int nested_decode(slice_t *rest, request_t *out, rpc_error_t *error) {
     out->method = METHOD_TXN;
     rpc_version_need(out, LEVEL_BOUNDS);
@@ -209,37 +223,44 @@ static int compares_check(slice_t *rest, request_t *txn, rpc_error_t *error) {
     return 0;
 }
 
-static int nested_check(request_t *nested, unsigned depth, request_t *txn, rpc_error_t *error);
+static int nested_check(slice_t *rest, unsigned depth, request_t *txn, rpc_error_t *error);
+
+static int operation_check(slice_t *rest, request_t *txn, rpc_error_t *error) {
+    request_t operation;
+    int rc = operation_decode(rest, &operation, error);
+    if (rc)
+        return rc;
+    txn->txn_writes |= request_kind(&operation) == METHOD_KIND_WRITE;
+    txn->level = operation.level > txn->level ? operation.level : txn->level;
+    rpc_version_need(txn, operation.version);
+    return 0;
+}
 
 /* `depth` is the number of transactions around the list. */
 static int operations_check(slice_t *rest, const char *branch, unsigned depth, request_t *txn,
                             rpc_error_t *error) {
     txn_list_t list;
-    request_t operation;
     if (txn_list_open(&list, *rest) != 0 || list.left > LIMIT_TXN_OPERATIONS)
         return rpc_invalid(error, "operations must be an array of up to 1024 elements");
     for (size_t at = 0; at < list.left; at++) {
-        int rc = operation_decode(&list.rest, &operation, error);
-        if (rc == 0 && operation.method == METHOD_TXN)
-            rc = nested_check(&operation, depth + 1, txn, error);
+        int rc = nested_enter(&list.rest) ? nested_check(&list.rest, depth + 1, txn, error)
+                                          : operation_check(&list.rest, txn, error);
         if (rc)
             return place_tell(error, branch, at, rc);
-        txn->txn_writes |= request_kind(&operation) == METHOD_KIND_WRITE;
-        txn->level = operation.level > txn->level ? operation.level : txn->level;
-        rpc_version_need(txn, operation.version);
     }
     *rest = list.rest;
     return 0;
 }
 
-static int nested_check(request_t *nested, unsigned depth, request_t *txn, rpc_error_t *error) {
+static int nested_check(slice_t *rest, unsigned depth, request_t *txn, rpc_error_t *error) {
     if (depth > LIMIT_TXN_LEVELS)
         return rpc_invalid(error, "transactions can be nested up to 14 levels deep");
     txn->txn_nests = true;
-    int rc = compares_check(&nested->compares, txn, error);
+    rpc_version_need(txn, LEVEL_BOUNDS);
+    int rc = compares_check(rest, txn, error);
     if (rc == 0)
-        rc = operations_check(&nested->then, "then", depth, txn, error);
-    return rc ? rc : operations_check(&nested->otherwise, "else", depth, txn, error);
+        rc = operations_check(rest, "then", depth, txn, error);
+    return rc ? rc : operations_check(rest, "else", depth, txn, error);
 }
 
 int rpc_compares_decode(slice_t *rest, request_t *txn, rpc_error_t *error) {
@@ -259,27 +280,45 @@ int rpc_operations_decode(slice_t *rest, const char *branch, slice_t *out, reque
 
 /* ---- visiting ---- */
 
-static int branch_visit(slice_t branch, txn_visit_fn *visit, void *hint) {
-    txn_list_t list;
-    request_t operation;
-    int rc = txn_list_open(&list, branch);
-    while (rc == 0 && txn_operation_next(&list, &operation) == 1)
-        rc = operation.method == METHOD_TXN ? txn_visit(&operation, visit, hint)
-                                            : visit(hint, &operation, false);
-    return rc;
-}
+/* These two also take a list off `rest`. It has been checked. */
 
-int txn_visit(const request_t *txn, txn_visit_fn *visit, void *hint) {
+static int compares_visit(slice_t *rest, txn_visit_fn *visit, void *hint) {
     txn_list_t list;
     compare_t compare;
-    int rc = txn_list_open(&list, txn->compares);
+    int rc = txn_list_open(&list, *rest);
     while (rc == 0 && txn_compare_next(&list, &compare) == 1) {
         const request_t read = {.method = compare.is_range ? METHOD_RANGE : METHOD_GET,
                                 .key = compare.key,
                                 .end = compare.end};
         rc = visit(hint, &read, true);
     }
+    *rest = list.rest;
+    return rc;
+}
+
+static int branch_visit(slice_t *rest, txn_visit_fn *visit, void *hint) {
+    txn_list_t list;
+    request_t operation;
+    int rc = txn_list_open(&list, *rest);
+    while (rc == 0 && list.left) {
+        if (nested_enter(&list.rest)) {
+            list.left--;
+            rc = compares_visit(&list.rest, visit, hint);
+            for (unsigned i = 0; rc == 0 && i < TXN_BRANCHES; i++)
+                rc = branch_visit(&list.rest, visit, hint);
+        } else {
+            rc = txn_operation_next(&list, &operation);
+            rc = rc == 1 ? visit(hint, &operation, false) : rc;
+        }
+    }
+    *rest = list.rest;
+    return rc;
+}
+
+int txn_visit(const request_t *txn, txn_visit_fn *visit, void *hint) {
+    slice_t compares = txn->compares, then = txn->then, otherwise = txn->otherwise;
+    int rc = compares_visit(&compares, visit, hint);
     if (rc == 0)
-        rc = branch_visit(txn->then, visit, hint);
-    return rc ? rc : branch_visit(txn->otherwise, visit, hint);
+        rc = branch_visit(&then, visit, hint);
+    return rc ? rc : branch_visit(&otherwise, visit, hint);
 }

@@ -226,6 +226,29 @@ static void the_gateway_learns_of_nested_writes_and_of_the_version(void **unused
     assert_int_equal(request.level, 0);
 }
 
+static int key_append(void *hint, const request_t *part, bool compare) {
+    char *keys = hint;
+    (void) compare;
+    keys[strlen(keys)] = (char) part->key.data[0];
+    return 0;
+}
+
+/* Rights are checked by a visit, so it must miss nothing, also after a nested transaction. */
+static void a_visit_reaches_every_key_once(void **unused) {
+    (void) unused;
+#define INNER NESTED(MISSING("d"), PUT("e"), PUT("f"))
+#define MIDDLE NESTED(MISSING("c"), INNER ", " PUT("g"), NESTED("", "", "") ", " PUT("h"))
+    buffer_t bytes = {0};
+    request_t request;
+    rpc_error_t error;
+    char keys[32] = "";
+    text_msgpack(&bytes, TXN(MISSING("a"), PUT("b") ", " MIDDLE ", " PUT("i"), PUT("j")));
+    assert_int_equal(request_decode((slice_t){bytes.data, bytes.size}, &request, &error), 0);
+    assert_int_equal(txn_visit(&request, key_append, keys), 0);
+    assert_string_equal(keys, "abcdefghij");
+    buffer_free(&bytes);
+}
+
 int main(void) {
 #define TEST(name)                                                                                 \
     cmocka_unit_test_setup_teardown(name, world_bounded_setup, world_bounded_teardown)
@@ -242,6 +265,7 @@ int main(void) {
         TEST(a_request_can_be_full_of_transactions),
         cmocka_unit_test(nesting_is_limited),
         cmocka_unit_test(the_gateway_learns_of_nested_writes_and_of_the_version),
+        cmocka_unit_test(a_visit_reaches_every_key_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
