@@ -134,8 +134,11 @@ static int snapshot_export(exporting_t *self, const char *snapshot) {
     return self->keys || self->locks ? EXIT_OK : nothing_found(self->pages.directory);
 }
 
+/* "-" names a standard stream, even if a file has that name. */
 static bool same_file(const char *one, const char *other) {
     struct stat a, b;
+    if (strcmp(one, "-") == 0 || strcmp(other, "-") == 0)
+        return false;
     return stat(one, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev &&
            a.st_ino == b.st_ino;
 }

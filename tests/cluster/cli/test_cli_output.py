@@ -209,6 +209,11 @@ class Snapshots(Folder):
         left = {line["key"]: round(line.get("ttl_ms", 0) / 300000) for line in lines}
         self.assertEqual(left, {"app/a": 0, "timed": 2, "leased": 3})
 
+    def test_a_dash_does_not_name_a_file(self) -> None:
+        os.rename(self.saved(), self.top / "-")
+        export = self.started("export", "--from-snapshot", "./-", "/", "-")
+        self.assertIn(b"APP/A", export.communicate(timeout=60)[0])
+
     def test_nothing_comes_from_a_damaged_file(self) -> None:
         file = pathlib.Path(self.saved())
         whole = file.read_bytes()
