@@ -63,8 +63,8 @@ def main() -> int:
 
     if not os.access(Other.draxd, os.X_OK) or not os.access(Other.cli, os.X_OK):
         parser.error(f"{arguments.folder} does not hold draxd and drax-cli")
-    # The other build may know no keys.
-    rows = [row for row in rows_chosen(arguments.rows) if row.kind != "secure"]
+    # The other build may have neither encryption nor the etcd API.
+    rows = [row for row in rows_chosen(arguments.rows) if row.kind not in ("secure", "api")]
     if any(row.kind == "line" for row in rows):
         network_enter()
     failed = False

@@ -1,6 +1,7 @@
 """Drax beside etcd and ZooKeeper: the same work on the same machine, in turns, and what it must come to.
 
-    compare.py [--peers DIR] [--rows NAME,...|all] [--seconds S] [--rounds N] [--keys N] [--write]
+    compare.py [--peers DIR] [--etcd PROGRAM] [--rows NAME,...|all] [--beside NAME,...] [--seconds S] [--rounds N]
+               [--keys N] [--write]
 
 DIR holds load generators for the peers, `etcdload` and `zkload` (go/build.sh makes them); without it, or without a
 peer's Debian package, that peer is left out. --rows names rows of rows.py; without it all are measured but those that
@@ -24,22 +25,24 @@ import report
 import storage_report
 from kernel import network_enter
 from measure import Measure
-from peers import Etcd, ZooKeeper, packages_missing
+from peers import Etcd, ZooKeeper
 from plot import plot_svg
 from rows import ROWS
 from store import Drax, DraxThreads
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 KEPT = DOCS / "performance.json"
+BESIDE = (DraxThreads.name, Etcd.name, ZooKeeper.name)
 
 
-def kinds_there(peers):
-    """Drax, and each peer that is there."""
-    kinds = [Drax, DraxThreads]
+def kinds_there(peers, names):
+    """Drax, and each of the other stores that is named and is there."""
+    kinds = [Drax] + [DraxThreads] * (DraxThreads.name in names)
     for kind in (Etcd, ZooKeeper):
-        missing = [name for name in packages_missing() if kind.name in name]
-        if missing:
-            print(f"{kind.name}: left out, package {missing[0]} is not installed", file=sys.stderr)
+        if kind.name not in names:
+            continue
+        if not kind.version():
+            print(f"{kind.name}: left out, it is not installed", file=sys.stderr)
         elif not peers or not os.access(os.path.join(peers, kind.program), os.X_OK):
             print(f"{kind.name}: left out, no {kind.program} in --peers", file=sys.stderr)
         else:
@@ -105,8 +108,10 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--peers", help="directory of the peers' load generators")
     parser.add_argument("--rows", help="names, with commas between them, or `all`: " + ", ".join(row.name for row in ROWS))
-    parser.add_argument("--seconds", type=float, default=5)
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--etcd", default=Etcd.executable, help="etcd's program")
+    parser.add_argument("--beside", default=",".join(BESIDE), help="what Drax is compared with (default: %(default)s)")
+    parser.add_argument("--seconds", type=float, default=10)
+    parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--keys", type=int, default=100000, help="in the rows that do not say how many")
     parser.add_argument("--million", type=int, help="keys in the row `million`, instead of 1,000,000")
     parser.add_argument("--grown", type=int, help="keys in the row `keys`, instead of 10,000,000")
@@ -117,15 +122,19 @@ def main():
     rows = [dataclasses.replace(row, plan=row.plan | {"seconds" if row.kind == "steady" else "keys": sizes[row.name]})
             if sizes.get(row.name) else row
             for row in rows_chosen(arguments.rows)]
-    setting = report.setting(arguments)
+    if not set(arguments.beside.split(",")) <= set(BESIDE):
+        parser.error(f"--beside takes {', '.join(BESIDE)}")
+    Etcd.executable = arguments.etcd
+    kinds = kinds_there(arguments.peers, arguments.beside.split(","))
+    setting = report.setting(arguments, [kind.version() for kind in kinds if not issubclass(kind, Drax)])
     if any(row.kind == "line" for row in rows):
         network_enter()
-    with Measure(kinds_there(arguments.peers), arguments.peers, arguments.rounds, arguments.seconds, arguments.keys) as measure:
+    with Measure(kinds, arguments.peers, arguments.rounds, arguments.seconds, arguments.keys) as measure:
         found = measured(rows, measure, setting)
     if arguments.write:
         before = json.loads(KEPT.read_text(encoding="utf-8")) if KEPT.exists() else {}
         document_write({**before, **found})
-    print(report.markdown(found))
+    print("\n".join([*report.peers_table(found), "", *report.goals_table(found)]))
     return 0 if len(found) == len(rows) else 1
 
 

@@ -10,6 +10,7 @@ import statistics
 import sys
 import time
 
+from etcd_api import DraxEtcdApi
 from harness import Process
 from hosts import Hosts
 from peers import Etcd, ZooKeeper, ZooKeeperLarge
@@ -22,7 +23,7 @@ IDLE_PROCESSES = 4  # a process has too few descriptors for all
 IDLE_TIMEOUT_S = 120
 WARM_S = 1
 REST_S = 6  # a last flush comes by the clock, and then room is given back
-FAILOVERS = 5
+FAILOVERS = 11  # election timeouts are random, so a median needs more rounds
 RESTARTS = 3
 SMALL_KEYS = 100000
 LARGE_BYTES, LARGE_KEYS = 1000000, 20
@@ -128,6 +129,29 @@ class Measure:
     def row_failover(self):
         return self.rounds(self.side_by_side(), lambda store: {"took_s": store.failover()}, FAILOVERS)
 
+    def row_freeze(self):
+        return self.rounds(self.side_by_side(), lambda store: {"took_s": store.freeze()}, FAILOVERS)
+
+    def works(self, stores, works):
+        """Several loads on the same stores. A figure's name begins with its work and clients, as in put64_rate."""
+        figures = {name: {} for name in stores}
+        for store in stores.values():
+            store.fill(self.keys)
+        for work, clients, connections in works:
+            for store in stores.values() if work == "get" else ():
+                store.reads_prepare()
+            runs = self.rounds(stores, lambda store: self.loaded(
+                store, self.keys, work=work, clients=clients, connections=connections))
+            figures = {name: own | {f"{work}{clients}_{figure}": value for figure, value in runs[name].items()}
+                       for name, own in figures.items() if name in runs}
+        return figures
+
+    def row_api(self, works):
+        assert Etcd in self.kinds, "it needs etcd and its load generator"
+        with contextlib.ExitStack() as stack:
+            return self.works({"drax": self.opened(stack, DraxEtcdApi, programs=self.peers),
+                               "etcd": self.opened(stack, Etcd)}, works)
+
     # ---- what takes long to set up ----
 
     def row_million(self, keys):
@@ -204,19 +228,8 @@ class Measure:
 
     def row_secure(self, works):
         kinds = {"base": Drax, "drax": DraxKeyed} | ({"etcd": EtcdTls} if Etcd in self.kinds else {})
-        figures = {name: {} for name in kinds}
         with contextlib.ExitStack() as stack:
-            stores = {name: self.opened(stack, kind) for name, kind in kinds.items()}
-            for store in stores.values():
-                store.fill(self.keys)
-            for work, clients, connections in works:
-                for store in stores.values() if work == "get" else ():
-                    store.reads_prepare()
-                runs = self.rounds(stores, lambda store: self.loaded(
-                    store, self.keys, work=work, clients=clients, connections=connections))
-                figures = {name: own | {f"{work}{clients}_{figure}": runs[name][figure] for figure in ("rate", "rate_spread")}
-                           for name, own in figures.items() if name in runs}
-        return figures
+            return self.works({name: self.opened(stack, kind) for name, kind in kinds.items()}, works)
 
     def row_servers(self, count):
         with contextlib.ExitStack() as stack:

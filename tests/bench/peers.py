@@ -13,15 +13,43 @@ from store import FILL_TIMEOUT_S, LEADER_TIMEOUT_S, NotMeasured, Store
 
 START_TIMEOUT_S = 60
 FILL_TRIES = 3
+ZOOKEEPER_JAR = "/usr/share/java/zookeeper.jar"
 
 
-def packages_missing():
-    """Which of Debian's packages of the peers are not there."""
-    files = {"etcd-server": "/usr/bin/etcd", "zookeeper": "/usr/share/java/zookeeper.jar"}
-    return [package for package, file in files.items() if not os.path.exists(file)]
+class GoLoad:
+    """The load of a store that is driven by `program`, one of the generators in go/."""
+
+    def recorded(self, *flags, timeout=load.RUN_TIMEOUT_S):
+        """The figures of a run of the program, and its `client_cpu_s`."""
+        text, cpu_s = load.program([*self.hosts.prefix(self.asked()), self.program, *flags], timeout)
+        return {**json.loads(text), "client_cpu_s": cpu_s}
+
+    def succeeds(self, *flags, timeout=load.RUN_TIMEOUT_S):
+        try:
+            return self.recorded(*flags, timeout=timeout)["errors"] == 0
+        except AssertionError:
+            return False
+
+    def fill(self, keys, size=256):
+        """Again as long as a server has not found its peers yet, and when a connection was lost over it."""
+        flags = ["-op", "fill", "-keys", str(keys), "-clients", "256", "-conns", "32", "-vsize", str(size)]
+        deadline = time.monotonic() + START_TIMEOUT_S
+        tries = 1
+        while not self.succeeds(*flags, "-endpoints", self.target(), timeout=FILL_TIMEOUT_S):
+            if tries >= FILL_TRIES and time.monotonic() > deadline:
+                raise AssertionError(f"{self.name} cannot be filled with {keys} keys")
+            tries += 1
+            time.sleep(1)
+
+    def load_run(self, work, clients, connections, keys, seconds, size):
+        found = self.recorded("-op", work, "-clients", str(clients), "-conns", str(connections), "-keys", str(keys),
+                              "-secs", str(seconds), "-vsize", str(size), "-endpoints", self.target())
+        if found["errors"]:
+            raise AssertionError(f"{self.name}: {found['errors']} errors in {work}")
+        return found
 
 
-class Peer(Store):
+class Peer(GoLoad, Store):
     """What etcd and ZooKeeper have in common: servers of one process each, and a program that takes -op."""
 
     def __init__(self, programs, hosts=None):
@@ -64,35 +92,6 @@ class Peer(Store):
                            f"{self.name}'s leader", 0.2)
         return found[0]
 
-    def recorded(self, *flags, timeout=load.RUN_TIMEOUT_S):
-        """The figures of a run of the program, and its `client_cpu_s`."""
-        text, cpu_s = load.program([*self.hosts.prefix(self.asked()), self.program, *flags], timeout)
-        return {**json.loads(text), "client_cpu_s": cpu_s}
-
-    def succeeds(self, *flags, timeout=load.RUN_TIMEOUT_S):
-        try:
-            return self.recorded(*flags, timeout=timeout)["errors"] == 0
-        except AssertionError:
-            return False
-
-    def fill(self, keys, size=256):
-        """Again as long as a server has not found its peers yet, and when a connection was lost over it."""
-        flags = ["-op", "fill", "-keys", str(keys), "-clients", "256", "-conns", "32", "-vsize", str(size)]
-        deadline = time.monotonic() + START_TIMEOUT_S
-        tries = 1
-        while not self.succeeds(*flags, "-endpoints", self.target(), timeout=FILL_TIMEOUT_S):
-            if tries >= FILL_TRIES and time.monotonic() > deadline:
-                raise AssertionError(f"{self.name} cannot be filled with {keys} keys")
-            tries += 1
-            time.sleep(1)
-
-    def load_run(self, work, clients, connections, keys, seconds, size):
-        found = self.recorded("-op", work, "-clients", str(clients), "-conns", str(connections), "-keys", str(keys),
-                              "-secs", str(seconds), "-vsize", str(size), "-endpoints", self.target())
-        if found["errors"]:
-            raise AssertionError(f"{self.name}: {found['errors']} errors in {work}")
-        return found
-
     def watch_run(self, **plan):
         raise NotMeasured
 
@@ -115,6 +114,18 @@ class Peer(Store):
         self.read_wait(self.endpoint(i))
         return took_s
 
+    def freeze(self):
+        i = self.leader()
+        self.processes[i].signal(signal.SIGSTOP)
+        begin = time.monotonic()
+        try:
+            self.write_wait(self.endpoints(without=i))
+            took_s = time.monotonic() - begin
+        finally:
+            self.processes[i].signal(signal.SIGCONT)
+        self.read_wait(self.endpoint(i))
+        return took_s
+
     def restart(self):
         i = (self.leader() + 1) % self.servers
         self.kill(i)
@@ -128,11 +139,19 @@ class Peer(Store):
 class Etcd(Peer):
     name = "etcd"
     program = "etcdload"
+    executable = "etcd"
+
+    @classmethod
+    def version(cls):
+        """None if it is not installed. The first line that it prints is "etcd Version: 3.5.16"."""
+        if not shutil.which(cls.executable):
+            return None
+        return "etcd " + load.program([cls.executable, "--version"])[0].decode().split()[2]
 
     def argv(self, i):
         client, peer = (f"http://{self.hosts.host(i)}:{port}" for port in self.ports[i][:2])
         members = ",".join(f"n{j}=http://{self.hosts.host(j)}:{ports[1]}" for j, ports in enumerate(self.ports))
-        return ["etcd", "--name", f"n{i}", "--data-dir", str(self.folder / f"n{i}"),
+        return [self.executable, "--name", f"n{i}", "--data-dir", str(self.folder / f"n{i}"),
                 "--listen-client-urls", client, "--advertise-client-urls", client,
                 "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
                 "--initial-cluster", members, "--initial-cluster-state", "new", "--log-level", "error", *self.times()]
@@ -182,6 +201,14 @@ class ZooKeeper(Peer):
     program = "zkload"
     heap = "512m"
 
+    @classmethod
+    def version(cls):
+        """None if it is not installed."""
+        if not os.path.exists(ZOOKEEPER_JAR):
+            return None
+        package = load.program(["dpkg-query", "-W", "-f=${Version}", "libzookeeper-java"])[0].decode()
+        return "ZooKeeper " + package.partition("-")[0]
+
     def __init__(self, programs, hosts=None):
         if hosts:
             raise NotMeasured
@@ -195,7 +222,7 @@ class ZooKeeper(Peer):
                  "clientPortAddress=127.0.0.1", "admin.enableServer=false", "maxClientCnxns=0"]
         lines += [f"server.{j + 1}=127.0.0.1:{ports[1]}:{ports[2]}" for j, ports in enumerate(self.ports)]
         (self.folder / f"n{i}.cfg").write_text("\n".join(lines) + "\n", encoding="ascii")
-        return ["java", f"-Xmx{self.heap}", "-cp", "/etc/zookeeper/conf:/usr/share/java/zookeeper.jar",
+        return ["java", f"-Xmx{self.heap}", "-cp", f"/etc/zookeeper/conf:{ZOOKEEPER_JAR}",
                 "org.apache.zookeeper.server.quorum.QuorumPeerMain", str(self.folder / f"n{i}.cfg")]
 
     def leads(self, i):

@@ -5,7 +5,6 @@ import os
 import platform
 
 from plot import times_better
-from reasons import reason
 from rows import ROWS
 
 PEERS = ("etcd", "zookeeper")
@@ -16,7 +15,9 @@ HEAD = """\
 
 This page compares Drax with etcd and ZooKeeper. The three stores run the same workloads on the same
 machine, one after the other. Look at the ratios, because the absolute figures will differ on your
-hardware. The [method](#method) and its [limits](#limits-of-these-measurements) are described below.
+hardware. Each figure is a median, followed by the range of the rounds. The rows that were
+[measured](#dates-and-hardware) against etcd 3.4 had shorter rounds, and are less reliable. The
+[method](#method) and its [limits](#limits-of-these-measurements) are described below.
 
 """
 
@@ -44,14 +45,6 @@ shows the throughput of Drax, the throughput of etcd, and their ratio.
 Drax uses its default settings. etcd uses the timeouts that its documentation recommends for each
 link: a heartbeat interval of one round trip, and an election timeout of ten heartbeats."""
 
-GOALS = """\
-The project sets itself two goals for each of these workloads: a required one, and a more ambitious
-target. A goal such as "4x" is a ratio to the store that is named under "measured", or to the
-baseline if none is named. "Threads" marks a figure that was measured with `--actors threads`.
-
-The last column gives the likely reason why a target is missed. The reasons for puts, gets and
-watches come from profiles."""
-
 DATES = """\
 The rows above were not all measured in one run. This table lists them by the names that
 `./run bench --rows` accepts. The number of keys applies to the rows that do not give their own."""
@@ -64,9 +57,10 @@ METHOD = """
 ./run bench --rows all --write
 ```
 
-This command installs Debian's etcd and ZooKeeper without starting their services, builds the load
-generators for them (`tests/bench/go`), measures all rows and regenerates this page. Without
-arguments, `./run bench` skips the rows that take long.
+This command unpacks Debian 13's etcd 3.5.16 into `build/`, and installs Debian's ZooKeeper without
+starting its service. It builds the load generators for both (`tests/bench/go`), measures all rows
+and regenerates this page, which takes several hours. `--rows` selects rows by name, and
+`--beside etcd` leaves out the other stores.
 
 - Each store runs three servers on loopback with default settings, and syncs every write to disk.
   ZooKeeper has a heap of 512 MB, or of 2 GB for a million keys or 200 values of 1 MB.
@@ -75,14 +69,14 @@ arguments, `./run bench` skips the rows that take long.
   Drax does not have any more; without it they are about 40% slower, like the gets of 200 values.
 - For every store, 64 clients share 16 connections, 256 clients share 32, and 1,000 clients share
   64. Each client waits for its response before it sends the next request.
-- The watch rows send 500 puts a second. Unless the row says otherwise, the 100 watchers share 10
-  connections.
+- Unless a row says otherwise, its watchers share 10 connections.
 - Clients of Drax and etcd send their requests to the leader, and clients of ZooKeeper to all
   servers. For ZooKeeper, a linearizable get is a `sync` followed by a `get`.
 - Before each round, the benchmark waits up to a minute for the servers to finish their background
   work. Then it warms them up with the same workload for a second.
-- Each figure is the median of the rounds. [performance.json](performance.json) also has the minimum
-  and the maximum. The row with a constant rate of puts has only one round.
+- The stores take turns, round by round. The rows that kill or stop a leader have 11 rounds.
+  [performance.json](performance.json) has every figure.
+- The rows for the etcd API send the same requests to both stores, with etcd's Go client 3.4.
 - Disk and memory use with a million keys are measured after the servers have been idle for 6 s.
 - The `delete_tree` is sent after its keys have been flushed to LevelDB.
 - etcd is restarted before the gets of 256 bytes, because after writes it serves reads at a fraction
@@ -109,19 +103,37 @@ def machine():
     return f"{os.cpu_count()} CPUs ({model}), {platform.system()} {platform.release().partition('-')[0]}"
 
 
-def setting(arguments):
+def setting(arguments, peers):
     """What a row's figures depend on beside its plan."""
     return {"date": str(datetime.date.today()), "machine": machine(), "rounds": arguments.rounds,
-            "seconds": arguments.seconds, "keys": arguments.keys}
+            "seconds": arguments.seconds, "keys": arguments.keys, "peers": ", ".join(peers)}
+
+
+def scale_of(value, unit):
+    """The divisor and the unit with which such a value is shown."""
+    if unit == "us" and value >= 1000:
+        return 1000, "ms"
+    if unit == "/s" and value >= 10000:
+        return 1000, "k/s"
+    return 1, unit
+
+
+def digits(value):
+    return f"{value:.{0 if value >= 100 else 1 if value >= 10 else 2}f}"
 
 
 def number(value, unit):
-    if unit == "us" and value >= 1000:
-        value, unit = value / 1000, "ms"
-    if unit == "/s" and value >= 10000:
-        value, unit = value / 1000, "k/s"
-    digits = 0 if value >= 100 else 1 if value >= 10 else 2
-    return f"{value:.{digits}f}{'' if unit in ('/s', 'k/s') else ' '}{unit}"
+    divisor, unit = scale_of(value, unit)
+    return f"{digits(value / divisor)}{'' if unit in ('/s', 'k/s') else ' '}{unit}"
+
+
+def ranged(line, figures, name):
+    """The median, and the range of the rounds in the same unit."""
+    spread = figures.get(name, {}).get(line.figure + "_spread")
+    if not spread:
+        return cell(line, figures, name)
+    divisor, _ = scale_of(figures[name][line.figure], line.unit)
+    return f"{cell(line, figures, name)} ({' to '.join(digits(value / divisor) for value in spread)})"
 
 
 def cell(line, figures, name):
@@ -168,7 +180,7 @@ def peers_table(found):
         if "base" not in figures:
             better = [f"{times_better(line, figures, peer):.1f}x" if line.figure in figures.get(peer, {}) else "-"
                       for peer in PEERS]
-            cells.append([title, *(cell(line, figures, name) for name in ("drax", *PEERS)), *better])
+            cells.append([title, *(ranged(line, figures, name) for name in ("drax", *PEERS)), *better])
     return table(["work", "drax", *PEERS, *(f"better than {peer}" for peer in PEERS)], cells)
 
 
@@ -180,22 +192,22 @@ def threads_table(found):
 
 
 def goals_table(found):
-    """Each figure that has an aim, and where it falls short, why."""
+    """Each figure that has a goal. It is printed after a run, and is no part of the page."""
+    def shown(value, against, unit):
+        return f"{value:.3g}x {against}" if against else number(value, unit)
+
     cells = []
     for row in ROWS:
         kept = found.get(row.name)
         for line, title in row.titles(kept["plan"]) if kept else ():
             figures = kept["figures"]
-            if line.kept(line.aim, figures) is None:
+            if line.kept(line.must, figures) is None:
                 continue
-            (against,) = line.aim
-            own = figures[line.of][line.figure] / (figures[against][line.figure] if against else 1)
-            shown = [f"{value:.3g}x" if against else number(value, line.unit)
-                     for value in (own, line.must[against], line.aim[against])]
-            shown[0] += f" {against}" * (against in PEERS) + ", threads" * (line.of == "threads")
-            cells.append([title, *shown, verdict(line, figures),
-                          "" if line.kept(line.aim, figures) else reason(row.name, line.figure)])
-    return table(["work", "measured", "required", "target", "goal met", "bottleneck"], cells)
+            own = figures["drax"][line.figure]
+            measured = {against: own / (figures[against][line.figure] if against else 1) for against in line.must}
+            cells.append([title, *(", ".join(shown(value, against, line.unit) for against, value in column.items())
+                                   for column in (measured, line.must, line.aim)), verdict(line, figures)])
+    return table(["work", "measured", "required", "target", "goal met"], cells)
 
 
 def costs_table(found):
@@ -267,10 +279,10 @@ def settings(found):
     """A table row for each machine and day, which names the rows that were measured then."""
     kinds = {}
     for name, kept in found.items():
-        kinds.setdefault((kept["machine"], kept["date"], kept["keys"]), {})[name] = kept
-    return [[date, machine, f"{rounds(rows.values())} of {span([kept['seconds'] for kept in rows.values()])} s",
+        kinds.setdefault((kept["machine"], kept["date"], kept["peers"], kept["keys"]), {})[name] = kept
+    return [[date, machine, peers, f"{rounds(rows.values())} of {span([kept['seconds'] for kept in rows.values()])} s",
              f"{keys:,}", ", ".join(f"`{name}`" for name in rows)]
-            for (machine, date, keys), rows in kinds.items()]
+            for (machine, date, peers, keys), rows in kinds.items()]
 
 
 def markdown(found):
@@ -286,7 +298,6 @@ def markdown(found):
         lines += ["", "## Encryption and authentication", "", SECURE, "", *secure_table(found["secure"])]
     if any(row.kind == "line" for row in ROWS if row.name in found):
         lines += ["", "## Slow networks", "", FAR, "", *hosts_table(found)]
-    lines += ["", "## Goals", "", GOALS, "", *goals_table(found),
-              "", "## Dates and hardware", "", DATES, "",
-              *table(["date", "machine", "duration", "keys", "rows"], settings(found))]
+    lines += ["", "## Dates and hardware", "", DATES, "",
+              *table(["date", "machine", "compared with", "duration", "keys", "rows"], settings(found))]
     return HEAD + "\n".join(lines) + "\n" + METHOD

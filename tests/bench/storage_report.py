@@ -94,7 +94,7 @@ def cells(line: Line, figures: dict[str, float], tenfold: float | None) -> list[
     ]
 
 
-def figures_table(figures: dict[str, Any], tenfold: dict[str, Any]) -> str:
+def figures_table(figures: dict[str, Any], tenfold: dict[str, Any], goals: bool = True) -> str:
     heads = ["work", "drax", "etcd", "ratio to etcd", "required", "target", "goal met"]
     heads.append("drax at 10x the data")
     rows = [
@@ -102,6 +102,8 @@ def figures_table(figures: dict[str, Any], tenfold: dict[str, Any]) -> str:
         for name, line in LINES.items()
         if name in figures
     ]
+    if not goals:
+        heads, *rows = [row[:4] + row[7:] for row in (heads, *rows)]
     return "\n".join(table(heads, rows))
 
 
@@ -115,5 +117,6 @@ def section() -> str:
     parts = ["## Storage"]
     if "1" in kept:
         parts.append(kept["1"]["setting"])
-        parts.append(figures_table(kept["1"]["figures"], kept.get("10", {}).get("figures", {})))
+        tenfold = kept.get("10", {}).get("figures", {})
+        parts.append(figures_table(kept["1"]["figures"], tenfold, goals=False))
     return "\n" + "\n\n".join([*parts, METHOD])

@@ -56,9 +56,6 @@ class UnpackedEtcd(Etcd):
         self.executable = executable
         super().__init__("")
 
-    def argv(self, i: int) -> list[str]:
-        return [self.executable, *super().argv(i)[1:]]
-
     def leads(self, i: int) -> bool:
         with contextlib.closing(EtcdClient(self.endpoint(i))) as client:
             return client.status()[0]

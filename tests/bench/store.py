@@ -3,9 +3,10 @@
 Owns their processes and folders. What each store does (NotMeasured, where there is no program for it):
 
     load(work, …)   puts one work on it: {rate, p50_us, p99_us, errors, cpu_us, client_us}
-    watch(…)        writes at a rate, and watches that hear of them: {p50_us, cpu_us, client_us}
+    watch(…)        writes at a rate, and watches that hear of them: {p50_us, max_us, cpu_us, client_us}
     fill(keys)      each key once
     failover()      kill -9 of the leader to the next write, in seconds
+    freeze()        the same after SIGSTOP, which leaves the leader's connections open
     restart()       kill -9 of another, and a new start to the first read, in seconds
     reads_prepare() whatever lets it read as fast as it can
     memory_mb(), disk_mb(), cpu_s()
@@ -49,6 +50,11 @@ def quiet_wait(stores):
 
 def cli_run(endpoints, *argv):
     load.program([CLI, "--endpoints", endpoints, "--timeout", "30s", *argv], env=environment())
+
+
+def node_signal(node, number):
+    for pid in [node.pid, *node.actors().values()]:
+        pid_signal(pid, number)
 
 
 class Store:
@@ -99,7 +105,7 @@ class Store:
         cpu_s = self.cpu_s()
         found = self.watch_run(**plan)
         puts = plan["rate"] * plan["seconds"]
-        return {"p50_us": found["p50_us"], "cpu_us": (self.cpu_s() - cpu_s) * 1e6 / puts,
+        return {"p50_us": found["p50_us"], "max_us": found["max_us"], "cpu_us": (self.cpu_s() - cpu_s) * 1e6 / puts,
                 "client_us": found["client_cpu_s"] * 1e6 / puts}
 
 
@@ -155,17 +161,27 @@ class Drax(Store):
     def watch_run(self, rate, watchers, connections, seconds):
         found = self.bench("watch", rate=rate, watchers=watchers, connections=connections, clients=64,
                            duration=f"{seconds}s")
-        return {"p50_us": found["deliveries"]["p50"] / 1000, "client_cpu_s": found["client_cpu_s"]}
+        return {"p50_us": found["deliveries"]["p50"] / 1000, "max_us": found["deliveries"]["max"] / 1000,
+                "client_cpu_s": found["client_cpu_s"]}
+
+    def write_after(self, number, leader):
+        """Sends a signal to all processes of the leader. Returns the seconds until another node has taken a write."""
+        others = ",".join(node.addr for node in self.cluster.nodes if node is not leader)
+        node_signal(leader, number)
+        begin = time.monotonic()
+        cli_run(others, "put", "failover", "x")
+        return time.monotonic() - begin
+
+    def freeze(self):
+        leader = self.cluster.leader()
+        try:
+            return self.write_after(signal.SIGSTOP, leader)
+        finally:
+            node_signal(leader, signal.SIGCONT)
 
     def failover(self):
         leader = self.cluster.leader()
-        others = ",".join(node.addr for node in self.cluster.nodes if node is not leader)
-        pids = [leader.pid, *leader.actors().values()]
-        for pid in pids:
-            pid_signal(pid, signal.SIGKILL)
-        begin = time.monotonic()
-        cli_run(others, "put", "failover", "x")
-        took_s = time.monotonic() - begin
+        took_s = self.write_after(signal.SIGKILL, leader)
         leader.process.wait(10)
         leader.ended_wait(10)
         leader.start()

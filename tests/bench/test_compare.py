@@ -1,5 +1,6 @@
 """The comparison with other stores: its goals, its document, and each kind of row once, small and with Drax alone."""
 
+import contextlib
 import dataclasses
 import json
 import pathlib
@@ -8,9 +9,11 @@ import unittest.mock
 import xml.etree.ElementTree
 
 import kernel
+import load
 import report
 import storage_report
 from against import judged
+from etcd_api import DraxEtcdApi
 from measure import Measure
 from plot import plot_svg
 from rows import ROWS, Line
@@ -22,7 +25,7 @@ SMALL = {"large": {"keys": 20}, "watch": {"rate": 1000, "watchers": 5, "connecti
          "tree": {"keys": 1000}, "steady": {"rate": 200, "seconds": 0.5}}
 ONE_HOST = [row for row in ROWS if not row.apart]
 SHORT = {"FAILOVERS": 1, "RESTARTS": 1, "WARM_S": 0.1, "SMALL_KEYS": 500}
-SETTING = {"date": "2000-01-01", "machine": "none", "rounds": 1, "seconds": 1, "keys": 1}
+SETTING = {"date": "2000-01-01", "machine": "none", "rounds": 1, "seconds": 1, "keys": 1, "peers": "none"}
 
 
 def setUpModule():
@@ -59,10 +62,17 @@ class TestGoals(unittest.TestCase):
             found, _ = judged(Line("", "rate", "/s", {}, less=less), {"rate": own}, {"rate": 100, "rate_spread": spread})
             self.assertIs(found, worse)
 
-    def test_a_goal_for_one_process(self):
+    def test_goals_are_for_three_processes_and_stay_off_the_page(self):
         kept = made_up(ROWS[0])
-        kept["figures"]["threads"]["p50_us"] = 0.45
-        self.assertIn("| 0.45x etcd, threads | 0.5x | 0.4x | required |", report.markdown({"put1": kept}))
+        kept["figures"]["drax"]["p50_us"] = 0.45
+        kept["figures"]["threads"]["p50_us"] = 0.1
+        self.assertEqual(report.goals_table({"put1": kept})[2:],
+                         ["| put, 1 client, p50 | 0.45x etcd | 0.6x etcd | 0.4x etcd | required |"])
+        self.assertNotIn("required", report.markdown({"put1": kept}) + storage_report.section())
+
+    def test_a_range_has_the_unit_of_its_median(self):
+        figures = {"drax": {"rate": 12000, "rate_spread": [9500, 13000]}}
+        self.assertEqual(report.ranged(Line("", "rate", "/s", {}), figures, "drax"), "12.0k/s (9.50 to 13.0)")
 
     def test_a_peer_that_was_not_there(self):
         line = Line("", "rate", "/s", {"etcd": 3})
@@ -80,7 +90,8 @@ class TestDocument(unittest.TestCase):
             for line, title in row.titles(row.plan):
                 cells = next(at for at in text.splitlines() if at.startswith(f"| {title} |")).strip("| ").split(" | ")
                 one = report.number(1, line.unit)
-                self.assertEqual(cells[1:], [one, one, "1.00x"] if "base" in figures else [one, one, one, "1.0x", "1.0x"])
+                self.assertEqual(cells[1:], [one, one, "1.00x"] if "base" in figures
+                                 else [f"{one} (1.00 to 1.00)"] * 3 + ["1.0x", "1.0x"])
                 verdicts.setdefault(report.verdict(line, figures), []).append(line.figure)
         self.assertEqual(set(verdicts), {"**no**", "required", "target", "-"})
         self.assertEqual(len(verdicts["-"]), sum(not line.must for row in ONE_HOST for line in row.lines))
@@ -132,9 +143,10 @@ class TestFailures(unittest.TestCase):
 
 class TestRows(unittest.TestCase):
     def test_each_kind(self):
+        """The row for the etcd API needs the Go client, so the next test stands in for it."""
         found = {}
         with Measure([Drax], None, rounds=1, seconds=0.2, keys=500) as measure:
-            for row in {row.kind: row for row in ROWS}.values():
+            for row in {row.kind: row for row in ROWS if row.kind != "api"}.values():
                 row = dataclasses.replace(row, plan={**row.plan, **SMALL.get(row.kind, {})})
                 with self.subTest(row.name), unittest.mock.patch.multiple("measure", **SHORT):
                     figures = measure.row(row)
@@ -142,6 +154,12 @@ class TestRows(unittest.TestCase):
                         self.assertGreater(figures["drax"][line.figure], 0)
                     found[row.name] = {**SETTING, "plan": row.plan, "figures": figures}
         report.markdown(found)
+
+    def test_the_etcd_api_is_served_and_its_processes_are_counted(self):
+        with contextlib.closing(DraxEtcdApi("")) as store:
+            load.program(["etcdctl", "--endpoints", store.target(), "put", "k", "v"])
+            self.assertEqual(store.cluster.leader().call("get", "k")["value"], b"v")
+            self.assertEqual(len(store.pids()), 3 * 5)
 
 
 if __name__ == "__main__":

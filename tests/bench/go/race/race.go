@@ -147,6 +147,7 @@ func (t *Tally) Print() {
 	sort.Float64s(t.micros)
 	if n > 0 {
 		figures["p50_us"], figures["p99_us"] = t.micros[n/2], t.micros[n*99/100]
+		figures["max_us"] = t.micros[n-1]
 	}
 	Check(json.NewEncoder(os.Stdout).Encode(figures))
 }
