@@ -374,9 +374,10 @@ static void a_slow_neighbour_gets_all_in_order(void **state) {
     assert_int_equal(storage->neighbour_calls[ACTOR_RAFT], 1);
 }
 
+/* Storage may begin more than once, because raft repeats its HELLO until the answer arrives. */
 static bool both_begin_again(const void *hint) {
     const fixture_t *f = hint;
-    return f->actors[ACTOR_STORAGE].neighbour_calls[ACTOR_RAFT] == 2 &&
+    return f->actors[ACTOR_STORAGE].neighbour_calls[ACTOR_RAFT] >= 2 &&
            f->actors[ACTOR_RAFT].neighbour_calls[ACTOR_STORAGE] == 2;
 }
 
