@@ -12,9 +12,9 @@
  *   giving up   After a power loss, when a quorum has been up for `doubt_ms` without a leader,
  *               the node gives a full vote to the best log among the nodes that it hears.
  *
- * Such a node ignores leaders for an election timeout after its storage starts, so a leader that was
- * superseded with its forgotten vote has stepped down by then. Assumption: so has a candidate that
- * holds that vote.
+ * Such a node ignores leaders for an election timeout after its storage starts, so a leader that
+ * was superseded with its forgotten vote has stepped down by then. Assumption: so has a candidate
+ * that holds that vote.
  */
 #include <assert.h>
 
