@@ -52,7 +52,9 @@ def documented(command: str) -> list[str]:
 def bridge_create() -> None:
     assert os.getpid() == 1, "run this with ./run dist test"
     run("ip", "link", "set", "lo", "up")
-    run("ip", "link", "add", "bridge0", "up", "type", "bridge")
+    # A bridge without an address of its own takes the lowest one of its ports. When that changes,
+    # the containers cannot reach the name server until their ARP entries expire.
+    run("ip", "link", "add", "bridge0", "address", "02:00:0a:58:00:01", "up", "type", "bridge")
     run("ip", "address", "add", f"{GATEWAY}/16", "dev", "bridge0")
 
 
