@@ -145,8 +145,8 @@ class Drax(Store):
     def bench(self, workload, timeout=load.RUN_TIMEOUT_S, **flags):
         return load.bench(self.target(), workload, timeout, self.hosts.prefix(self.asked()), self.cli, **flags)
 
-    def fill(self, keys, size=256, **flags):
-        self.bench("put", FILL_TIMEOUT_S, count=1, keys=keys, value_size=size, prefill=True, **flags)
+    def fill(self, keys, size=256):
+        self.bench("put", FILL_TIMEOUT_S, count=1, keys=keys, value_size=size, prefill=True)
 
     def load_run(self, work, clients, connections, keys, seconds, size):
         flags = {"clients": clients, "connections": connections, "keys": keys, "duration": f"{seconds}s",
