@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import os
 import pathlib
 import shutil
 import subprocess
@@ -169,10 +170,16 @@ class SwitchingOn(KeyedTestCase):
             self.assertIn("does not have authentication enabled", writer.say("get app/a"))
 
     def test_a_node_that_missed_it_follows(self) -> None:
+        """Every member must answer `key on`, so this one gets its earlier files back afterwards."""
         cluster = self.prepared()
         leader, away = cluster.leader(), cluster.followers()[0]
-        away.crash()
+        away.stop()
+        earlier = shutil.copytree(away.home, away.home + ".old", ignore=lambda *_: ["run"])
+        away.start()
         cli("key", "on", endpoints=leader.home)
+        away.crash()
+        shutil.rmtree(away.home)
+        os.rename(earlier, away.home)
         cli("put", "k", "v", endpoints=leader.home)
         on_wait(away.start())
         self.assertEqual(cli("get", "k", endpoints=away.home), "v\n")
