@@ -45,7 +45,7 @@ typedef struct upkeep {
     uint64_t mark;      /* the round waits for views from before it (large_mark); 0: not yet due */
     uint64_t room_wanted; /* free bytes that the round waits for */
     bool flush;           /* the write buffer may hold tombstones */
-    unsigned fruitless;   /* rounds in a row that freed little, since the last deletions */
+    unsigned retries;     /* how many more rounds may follow one that freed little */
     uint64_t tidy_ms;     /* when the files of large values are looked at */
 } upkeep_t;
 

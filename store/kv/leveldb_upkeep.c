@@ -10,7 +10,7 @@
  *     LevelDB keeps whatever a view can see.
  *  2. A round that has compacted is followed by another round, which removes the tables that
  *     readers were still using, and the waste that LevelDB had moved to another level meanwhile.
- *     This ends after FRUITLESS_MAX rounds in a row that free little.
+ *     After a round that freed little, that takes one of a few retries.
  */
 #include <assert.h>
 
@@ -27,7 +27,7 @@
 #define REST_LEAST_MS 5000u /* always */
 #define REST_FACTOR 10u     /* plus this times the last round's duration, */
 #define FRUITFUL_SHARE 8u   /* unless that round freed 1/8 of the store */
-#define FRUITLESS_MAX 4u
+#define RETRIES_AFTER_DELETIONS 3u
 #define RETRY_MS 500u
 #define ROOM_MORE_BYTES (8u << 20) /* more free space that justifies a retry */
 #define TIDY_MS 4000u              /* after the last large value; longer than the flush interval */
@@ -82,8 +82,8 @@ static void round_run(kv_leveldb_t *store) {
     pthread_mutex_lock(&self->lock);
     /* Waste that a compaction cannot free must not cause endless rounds. */
     bool fruitful = leveldb_env_bytes(store->env) < bytes - bytes / FRUITFUL_SHARE;
-    self->fruitless = fruitful ? 0 : self->fruitless + 1;
-    bool again = compacted && self->fruitless < FRUITLESS_MAX; /* invariant 2 */
+    bool again = compacted && (fruitful || self->retries); /* invariant 2 */
+    self->retries -= again && !fruitful;
     uint64_t rest_ms = REST_LEAST_MS + (fruitful ? 0 : (ended_ms - began_ms) * REST_FACTOR);
     self->rest_ms = ended_ms + lesser(rest_ms, ROUND_LATE_MS);
     if (again || rc == DRAX_ENOSPC || rc == DRAX_EAGAIN)
@@ -144,6 +144,7 @@ int kv_leveldb_upkeep_start(kv_leveldb_t *store) {
     pthread_condattr_destroy(&monotonic);
     pthread_mutex_init(&self->lock, NULL);
     self->wanted_ms = clock_now_ms();
+    self->retries = 1;
     self->tidy_ms = NEVER;
     self->running = thread_start(&self->thread, upkeep_main, store);
     if (self->running)
@@ -179,7 +180,7 @@ void kv_leveldb_upkeep_note(kv_leveldb_t *store, uint64_t deletions, uint64_t by
     if (deletions && deletions_matter(store)) {
         round_want(self, at_ms);
         self->flush = true;
-        self->fruitless = 0;
+        self->retries = RETRIES_AFTER_DELETIONS;
         self->room_wanted = 0;
     }
     if (large_untidy(store->large))
