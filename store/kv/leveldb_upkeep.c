@@ -10,7 +10,7 @@
  *     LevelDB keeps whatever a view can see.
  *  2. A round that has compacted is followed by another round, which removes the tables that
  *     readers were still using, and the waste that LevelDB had moved to another level meanwhile.
- *     After a round that freed little, that takes one of a few retries.
+ *     If the round freed little, another one follows only while `retries` lasts.
  */
 #include <assert.h>
 
