@@ -210,16 +210,14 @@ static int pieces_compact(kv_leveldb_t *self, const survey_t *survey) {
 
 /* ---- the round ---- */
 
-/* Flushes the write buffer if LevelDB's log and its obsolete tables take much space, because
- * nothing else frees that space. */
-static int leftovers_free(kv_leveldb_t *self) {
+/* Do the files that are not current tables take much space, apart from `excused` bytes? These are
+ * LevelDB's log and its obsolete tables, and only a flush of the write buffer frees them. */
+static bool leftovers_matter(const kv_leveldb_t *self, uint64_t excused) {
     survey_t survey = {0};
-    int rc = survey_list(&survey, self->db);
-    if (rc == 0 &&
-        leveldb_env_bytes(self->env) >= survey.table_bytes + share_of_store(self, LOG_SHARE))
-        rc = buffer_flush(self);
+    bool listed = survey_list(&survey, self->db) == 0;
+    uint64_t tolerated = survey.table_bytes + excused + share_of_store(self, LOG_SHARE);
     survey_free(&survey);
-    return rc;
+    return listed && leveldb_env_bytes(self->env) >= tolerated;
 }
 
 static int waste_free(kv_leveldb_t *self, bool *compacted) {
@@ -239,9 +237,9 @@ static int waste_free(kv_leveldb_t *self, bool *compacted) {
     return rc;
 }
 
-int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *compacted) {
+int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *unfinished) {
     large_view_t view;
-    *compacted = false;
+    *unfinished = false;
     if (leveldb_env_bytes(self->env) < WORTH_LEAST_BYTES)
         return 0;
     if (!log_fits(self))
@@ -252,15 +250,19 @@ int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *compacted) {
     int rc = database_hold(self, &view);
     if (rc)
         return rc;
-    rc = flush ? leftovers_free(self) : 0;
+    rc = flush && leftovers_matter(self, 0) ? buffer_flush(self) : 0;
     if (rc == 0)
-        rc = waste_free(self, compacted);
+        rc = waste_free(self, unfinished);
+    /* The survey's reads can start one of LevelDB's own compactions. If that ends during the
+     * survey, no waste is found, but the old tables stay on the disk. */
+    if (rc == 0 && !*unfinished)
+        *unfinished = leftovers_matter(self, leveldb_env_log_bytes(self->env));
     large_view_close(self->large, &view);
     database_restore(self);
     return rc;
 }
 
 int kv_leveldb_compact(kv_t *kv) {
-    bool compacted;
-    return kv_leveldb_round((kv_leveldb_t *) kv, true, &compacted);
+    bool unfinished;
+    return kv_leveldb_round((kv_leveldb_t *) kv, true, &unfinished);
 }

@@ -119,9 +119,10 @@ uint64_t kv_leveldb_worth_bytes(const kv_leveldb_t *self);
 uint64_t kv_leveldb_room(const kv_leveldb_t *self);
 /* As leveldb_env_new's `may_grow`. */
 bool kv_leveldb_may_grow(void *store);
-/* `flush`: the write buffer may hold tombstones. `*compacted`: there was enough waste to begin.
- * No lock is held. DRAX_ENOSPC; DRAX_EAGAIN as of kv_write; errors of the disk. */
-int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *compacted);
+/* `flush`: the write buffer may hold tombstones. `*unfinished`: another round may free more,
+ * because this one has compacted or obsolete tables remain. No lock is held. DRAX_ENOSPC;
+ * DRAX_EAGAIN as of kv_write; errors of the disk. */
+int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *unfinished);
 
 /* ---- leveldb_upkeep.c ---- */
 

@@ -8,9 +8,9 @@
  * Invariants
  *  1. A round starts only when all views that were open when it became due are closed, because
  *     LevelDB keeps whatever a view can see.
- *  2. A round that has compacted is followed by another round, which removes the tables that
- *     readers were still using, and the waste that LevelDB had moved to another level meanwhile.
- *     If the round freed little, another one follows only while `retries` lasts.
+ *  2. An unfinished round is followed by another round, which removes the tables that readers
+ *     were still using, and the waste that LevelDB had moved to another level meanwhile. If the
+ *     round freed little, another one follows only while `retries` lasts.
  */
 #include <assert.h>
 
@@ -73,16 +73,16 @@ static void round_run(kv_leveldb_t *store) {
     assert(store->upkeep.wanted_ms != NEVER);
     upkeep_t *self = &store->upkeep;
     uint64_t began_ms = clock_now_ms(), bytes = leveldb_env_bytes(store->env);
-    bool flush = self->flush, compacted;
+    bool flush = self->flush, unfinished;
     self->mark = self->room_wanted = 0;
     self->wanted_ms = deletions_matter(store) ? began_ms : NEVER;
     pthread_mutex_unlock(&self->lock);
-    int rc = kv_leveldb_round(store, flush, &compacted);
+    int rc = kv_leveldb_round(store, flush, &unfinished);
     uint64_t room = rc == DRAX_ENOSPC ? kv_leveldb_room(store) : 0, ended_ms = clock_now_ms();
     pthread_mutex_lock(&self->lock);
     /* Waste that a compaction cannot free must not cause endless rounds. */
     bool fruitful = leveldb_env_bytes(store->env) < bytes - bytes / FRUITFUL_SHARE;
-    bool again = compacted && (fruitful || self->retries); /* invariant 2 */
+    bool again = unfinished && (fruitful || self->retries); /* invariant 2 */
     self->retries -= again && !fruitful;
     uint64_t rest_ms = REST_LEAST_MS + (fruitful ? 0 : (ended_ms - began_ms) * REST_FACTOR);
     self->rest_ms = ended_ms + lesser(rest_ms, ROUND_LATE_MS);
@@ -90,7 +90,7 @@ static void round_run(kv_leveldb_t *store) {
         round_want(self, ended_ms);
     if (rc == DRAX_ENOSPC && !self->deletions)
         self->room_wanted = room + ROOM_MORE_BYTES;
-    self->flush = self->flush || compacted;
+    self->flush = self->flush || unfinished;
 }
 
 static void tidy_run(kv_leveldb_t *store) {

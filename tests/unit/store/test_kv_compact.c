@@ -14,6 +14,7 @@
 
 #include "broker/error.h"
 #include "broker/limits.h"
+#include "store/kv/leveldb_internal.h"
 #include "tests/support/kv_helper.h"
 
 #define MIB ((uint64_t) 1 << 20)
@@ -208,6 +209,24 @@ static void space_comes_back_when_the_last_reader_is_done(void **unused) {
     shrinking_await(MIB / 4);
 }
 
+/* The tables hold no waste any more, but LevelDB could not remove the old ones. */
+static void a_round_is_unfinished_while_obsolete_tables_remain(void **unused) {
+    (void) unused;
+    bool unfinished;
+    keys_write(0, KEYS, VALUE_BYTES, 0);
+    store_open(false);
+    kv_iterator_t *reader = kv_iterator_new(bench.kv);
+    keys_write(0, KEYS, 0, 0);
+    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_int_equal(kv_leveldb_round((kv_leveldb_t *) bench.kv, true, &unfinished), 0);
+    kv_iterator_destroy(&reader);
+    assert_in_range(disk_bytes(), (uint64_t) KEYS * VALUE_BYTES, UINT64_MAX);
+    assert_true(unfinished);
+    assert_int_equal(kv_leveldb_round((kv_leveldb_t *) bench.kv, true, &unfinished), 0);
+    assert_false(unfinished);
+    assert_in_range(disk_bytes(), 0, MIB / 4);
+}
+
 int main(void) {
 #define BENCH_TEST(name) cmocka_unit_test_setup_teardown(name, bench_setup, bench_teardown)
     const struct CMUnitTest tests[] = {
@@ -218,6 +237,7 @@ int main(void) {
         BENCH_TEST(leveldbs_own_compaction_does_not_fill_the_disk),
         BENCH_TEST(old_tombstones_are_found_without_a_write),
         BENCH_TEST(space_comes_back_when_the_last_reader_is_done),
+        BENCH_TEST(a_round_is_unfinished_while_obsolete_tables_remain),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
