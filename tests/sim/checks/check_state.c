@@ -2,6 +2,7 @@
  * what the reference makes of the same log. */
 #include <string.h>
 
+#include "actors/gateway/internal.h"
 #include "store/state/internal.h"
 #include "tests/sim/checks/checks_internal.h"
 
@@ -38,13 +39,18 @@ static void settle_note(slot_checks_t *at, const struct storage_actor *storage) 
     bool waited = at->settle_ms && storage->now_ms >= at->settle_ms;
     bool behind = waited && state_applied(storage->state) < wanted;
     at->settled = true;
-    at->lapses += behind && at->forgetful;
+    at->lapsed = behind && at->forgetful;
+    at->lapses += at->lapsed;
     if (!behind)
         at->forgetful = !storage->note;
 }
 
 uint64_t checks_memory(const checks_t *self, unsigned slot) {
-    return (uint64_t) world_disk(self->world, slot) << 32 | (self->slots[slot].lapses + 1);
+    const slot_checks_t *at = &self->slots[slot];
+    const struct gateway_actor *gateway = world_gateway(self->world, slot);
+    if (at->lapsed && gateway && gateway->applied > at->applied)
+        return 0;
+    return (uint64_t) world_disk(self->world, slot) << 32 | (at->lapses + 1);
 }
 
 /* The first entry that the history on the disk names; UINT64_MAX: none. */

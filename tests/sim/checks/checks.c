@@ -51,7 +51,7 @@ void checks_started(checks_t *self, unsigned slot, actor_t actor) {
         return;
     if (actor == ACTOR_STORAGE) {
         at->applied = 0;
-        at->settled = false;
+        at->settled = at->lapsed = false;
         at->settle_ms = 0;
         /* Until the damage is gone, each start may pass over more of the journal. */
         at->journal_lost |= world_storage(self->world, slot)->damage.log_damaged;

@@ -41,8 +41,9 @@ uint64_t checks_cluster(const checks_t *self);
 const struct replay *checks_replay(const checks_t *self);
 
 /* What a node told is not unsaid until this changes: its disk was replaced, or it gave up waiting
- * for a majority after a power loss (docs/internals/architecture.md, "When a part dies"). Never 0.
- */
+ * for a majority after a power loss (docs/internals/architecture.md, "When a part dies"). It is 0
+ * while storage has given up and is still behind its gateway, whose `ping` shows a newer revision
+ * than a stale read does. */
 uint64_t checks_memory(const checks_t *self, unsigned slot);
 
 /* Committed entries may be lost from now on, so nothing more is checked. */

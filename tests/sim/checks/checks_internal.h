@@ -83,6 +83,7 @@ typedef struct slot_checks {
     uint64_t applied;   /* of the present life */
     bool settled;       /* the present life has what the one before had applied, or has given up */
     uint64_t lapses;    /* lives that could not know what had been shown */
+    bool lapsed;        /* the present life is one of them */
     bool blank;         /* it has waited in vain for a state, and says so */
     bool forgetful;     /* what was shown may be noted nowhere */
     uint64_t settle_ms; /* when it will, by its clock; 0: not said yet */

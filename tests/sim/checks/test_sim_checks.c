@@ -52,6 +52,12 @@ const struct storage_actor *world_storage(const world_t *self, unsigned slot) {
     return slot < SLOTS ? &self->storages[slot] : NULL;
 }
 
+const struct gateway_actor *world_gateway(const world_t *self, unsigned slot) {
+    (void) self;
+    (void) slot;
+    return NULL;
+}
+
 const struct raft_actor *world_raft(const world_t *self, unsigned slot) {
     return &self->rafts[slot];
 }
