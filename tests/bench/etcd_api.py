@@ -18,5 +18,8 @@ class DraxEtcdApi(GoLoad, Drax):
             node.flags += ["--etcd", endpoint]
         super().start()
 
+    def endpoint(self, i: int) -> str:
+        return self.endpoints[i]
+
     def target(self) -> str:
-        return str(self.endpoints[self.asked()])
+        return self.endpoint(self.asked())

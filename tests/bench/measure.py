@@ -10,9 +10,11 @@ import statistics
 import sys
 import time
 
+from catch_up import RoomyEtcd, catch_up
 from etcd_api import DraxEtcdApi
 from harness import Process
 from hosts import Hosts
+from kubernetes_load import kubernetes_load
 from peers import Etcd, ZooKeeper, ZooKeeperLarge
 from secure import DraxKeyed, EtcdTls
 from store import Drax, NotMeasured, quiet_wait
@@ -153,6 +155,24 @@ class Measure:
                                "etcd": self.opened(stack, Etcd)}, works)
 
     # ---- what takes long to set up ----
+
+    def row_catch_up(self, keys, size, rate):
+        kinds = [Drax] + [RoomyEtcd] * (Etcd in self.kinds)
+        with contextlib.ExitStack() as stack:
+            stores = {kind.name: self.opened(stack, kind) for kind in kinds}
+            for store in stores.values():
+                store.fill(keys, size)
+            return self.rounds(stores, lambda store: catch_up(store, rate))
+
+    def row_kubernetes(self, objects, size):
+        """Each round has new stores, and only one runs at a time."""
+        assert Etcd in self.kinds, "it needs etcd"
+        runs = {DraxEtcdApi: [], Etcd: []}
+        for _ in range(self.count):
+            for kind, found in runs.items():
+                with contextlib.closing(kind(self.peers)) as store:
+                    found.append(kubernetes_load(store, objects, size))
+        return {kind.name: medians(found) for kind, found in runs.items()}
 
     def row_million(self, keys):
         """Each store alone on the machine."""

@@ -77,6 +77,10 @@ and regenerates this page, which takes several hours. `--rows` selects rows by n
 - The stores take turns, round by round. The rows that kill or stop a leader have 11 rounds.
   [performance.json](performance.json) has every figure.
 - The rows for the etcd API send the same requests to both stores, with etcd's Go client 3.4.
+- In `catch_up`, a fourth server joins while the store takes 1,000 puts a second. The time runs from
+  its start to its first linearizable read. etcd's quota is raised to 8 GiB for this row.
+- In `kubernetes`, 32 clients of one kube-apiserver 1.34 create ConfigMaps of 4 kB, and then replace
+  each one. Every round has new servers. `./run interop test_kubernetes` installs kube-apiserver.
 - Disk and memory use with a million keys are measured after the servers have been idle for 6 s.
 - The `delete_tree` is sent after its keys have been flushed to LevelDB.
 - etcd is restarted before the gets of 256 bytes, because after writes it serves reads at a fraction

@@ -9,7 +9,7 @@ Owns their processes and folders. What each store does (NotMeasured, where there
     freeze()        the same after SIGSTOP, which leaves the leader's connections open
     restart()       kill -9 of another, and a new start to the first read, in seconds
     reads_prepare() whatever lets it read as fast as it can
-    memory_mb(), disk_mb(), cpu_s()
+    memory_mb(), peak_memory_mb(), disk_mb(), cpu_s()
 
 The times of failover and restart are those of the whole command that writes or reads, its own start included.
 """
@@ -80,6 +80,11 @@ class Store:
     def memory_mb(self):
         """Resident, the mean of the servers; what processes of a server share is counted for each."""
         return sum(map(pid_rss, self.pids())) / 1e6 / self.servers
+
+    def peak_memory_mb(self):
+        """As memory_mb, but adds up the peak of each process since it started."""
+        statuses = (pathlib.Path(f"/proc/{pid}/status").read_text(encoding="ascii") for pid in self.pids())
+        return sum(int(text.partition("VmHWM:")[2].split()[0]) for text in statuses) * 1024 / 1e6 / self.servers
 
     def disk_mb(self):
         """What their folders take on the disk, the mean of the servers."""

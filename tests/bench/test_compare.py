@@ -22,7 +22,7 @@ from store import Drax, NotMeasured
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 SMALL = {"large": {"keys": 20}, "watch": {"rate": 1000, "watchers": 5, "connections": 2}, "idle": {"what": "watches", "count": 400},
          "servers": {"count": 1}, "million": {"keys": 1000}, "keys": {"keys": 1000},
-         "tree": {"keys": 1000}, "steady": {"rate": 200, "seconds": 0.5}}
+         "tree": {"keys": 1000}, "steady": {"rate": 200, "seconds": 0.5}, "catch_up": {"keys": 100, "rate": 50}}
 ONE_HOST = [row for row in ROWS if not row.apart]
 SHORT = {"FAILOVERS": 1, "RESTARTS": 1, "WARM_S": 0.1, "SMALL_KEYS": 500}
 SETTING = {"date": "2000-01-01", "machine": "none", "rounds": 1, "seconds": 1, "keys": 1, "peers": "none"}
@@ -143,10 +143,10 @@ class TestFailures(unittest.TestCase):
 
 class TestRows(unittest.TestCase):
     def test_each_kind(self):
-        """The row for the etcd API needs the Go client, so the next test stands in for it."""
+        """The rows for the etcd API need the Go client or kube-apiserver, so the next test stands in for them."""
         found = {}
         with Measure([Drax], None, rounds=1, seconds=0.2, keys=500) as measure:
-            for row in {row.kind: row for row in ROWS if row.kind != "api"}.values():
+            for row in {row.kind: row for row in ROWS if row.kind not in ("api", "kubernetes")}.values():
                 row = dataclasses.replace(row, plan={**row.plan, **SMALL.get(row.kind, {})})
                 with self.subTest(row.name), unittest.mock.patch.multiple("measure", **SHORT):
                     figures = measure.row(row)
