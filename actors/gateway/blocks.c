@@ -369,7 +369,7 @@ void gateway_result(gateway_actor_t *self, const message_batch_t *result, uint64
     grouping_begin(&grouping, self->pendings, &batch, block->tokens);
     for (const grouped_t *item; (item = grouping_next(&grouping)) != NULL;) {
         if (item->number)
-            gateway_lock_waits(self, item->token, item->number, now_ms);
+            gateway_lock_waits(self, item->token, item->number);
         else
             gateway_answer(self, item->token, item->outcome);
     }

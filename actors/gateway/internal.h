@@ -303,7 +303,7 @@ void gateway_locks_free(gateway_locks_t *self);
 void gateway_lock_begin(gateway_actor_t *self, uint64_t token, const request_t *request,
                         uint64_t now_ms);
 /* It waits, as `waiter`. */
-void gateway_lock_waits(gateway_actor_t *self, uint64_t token, uint64_t waiter, uint64_t now_ms);
+void gateway_lock_waits(gateway_actor_t *self, uint64_t token, uint64_t waiter);
 /* Results of a block that was given up: those that wait in it and that nobody can ask for again do
  * not wait any longer. */
 void gateway_lock_orphans(gateway_actor_t *self, batch_t *results);

@@ -68,6 +68,7 @@ void gateway_lock_begin(gateway_actor_t *self, uint64_t token, const request_t *
         .account = pending->account,
         .msgid = request->msgid,
         .token = token,
+        .arrived_ms = now_ms,
         .ttl_ms = request->ttl_ms,
         .line = self->options.line ? self->options.line(self->options.hint, pending->envelope) : 0,
         .once = request->client.size != 0,
@@ -87,7 +88,7 @@ static void item_cancel(gateway_locks_t *self, lock_item_t *item, uint64_t now_m
         number_push(self, WAIT_CANCEL, item->waiter);
 }
 
-void gateway_lock_waits(gateway_actor_t *self, uint64_t token, uint64_t waiter, uint64_t now_ms) {
+void gateway_lock_waits(gateway_actor_t *self, uint64_t token, uint64_t waiter) {
     gateway_locks_t *locks = &self->locks;
     pending_t *pending = pendings_find(self->pendings, token);
     lock_item_t *item = pending ? pending->lock : NULL;
@@ -96,8 +97,10 @@ void gateway_lock_waits(gateway_actor_t *self, uint64_t token, uint64_t waiter, 
         gateway_fail(self, token, RPC_TIMEOUT, "out of memory");
         return;
     }
-    if (!waits_first(locks->waits))
-        locks->check_ms = now_ms + GATEWAY_WAITS_CHECK_MS;
+    /* The result may be late, and the lock may have been granted at any time since the request. */
+    uint64_t check_ms = item->arrived_ms + GATEWAY_WAITS_CHECK_MS;
+    if (!waits_first(locks->waits) || check_ms < locks->check_ms)
+        locks->check_ms = check_ms;
     waits_waiter_set(locks->waits, item, waiter);
     if (item->cancelled)
         number_push(locks, WAIT_CANCEL, waiter);

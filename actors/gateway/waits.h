@@ -21,6 +21,7 @@ typedef struct lock_item {
     bool once; /* it has a client id and seq, so the client can retry it */
     uint64_t token;
     uint64_t waiter;      /* the number that the state gave it; 0: not known to be queued */
+    uint64_t arrived_ms;  /* when the gateway received the request */
     uint64_t deadline_ms; /* when to cancel it, or to give up if it is cancelled already */
     uint64_t ttl_ms;
     uint64_t line;      /* identifies its connection; 0: assume that the connection is open */

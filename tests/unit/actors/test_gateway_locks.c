@@ -97,6 +97,22 @@ static void it_waits_longer_than_any_other_request(void **state) {
     assert_int_equal(gateway_actor_ops.deadline(f->gateway, f->now_ms), UINT64_MAX);
 }
 
+/* On a slow disk, the lock can be granted before the gateway hears that the request waits. */
+static void a_late_result_does_not_postpone_the_first_resume(void **state) {
+    fixture_t *f = *state;
+    status_comes(f, 5, 1);
+    client_sends(f, 'A', LOCK(1, ""));
+    turn(f);
+    propose_expected(f, 1, 0, 1);
+    uint64_t sent_ms = f->now_ms;
+    f->now_ms += 4000;
+    waits_comes(f, 1, 30, false);
+    turn_at(f, sent_ms + GATEWAY_WAITS_CHECK_MS - 1);
+    nothing_expected(f);
+    turn_at(f, sent_ms + GATEWAY_WAITS_CHECK_MS);
+    command_expected(f, 2, 1, 1, 0, "[\"resume\", [30]]");
+}
+
 static void granted_at_once_it_never_waits(void **state) {
     fixture_t *f = *state;
     const char *const outcomes[] = {GRANTED};
@@ -374,6 +390,7 @@ int main(void) {
 #define GATEWAY_TEST(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)
     const struct CMUnitTest tests[] = {
         GATEWAY_TEST(it_waits_longer_than_any_other_request),
+        GATEWAY_TEST(a_late_result_does_not_postpone_the_first_resume),
         GATEWAY_TEST(granted_at_once_it_never_waits),
         GATEWAY_TEST(when_the_time_is_up_it_is_cancelled),
         GATEWAY_TEST(time_that_is_up_early),
