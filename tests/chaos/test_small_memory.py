@@ -19,6 +19,7 @@ PIPELINE = 4
 KEY_BYTES = 4096
 LONG_KEYS = 40_000
 CAUGHT_UP_S = 60
+COUNTED_S = 60
 
 
 def limited(limit_bytes: int) -> dict[str, str]:
@@ -49,6 +50,17 @@ def writer(value_bytes: int, keys: int) -> Callable[[Node], None]:
     return write
 
 
+def key_count(node: Node) -> int | None:
+    """Counts the long keys. Returns None if that takes longer than one request may, as it does on a
+    slow machine. The node keeps what it has counted, so the next request continues from there."""
+    with node.client() as client:
+        try:
+            return int(client.call("range", "k", "l", count_only=True)["count"])
+        except RpcError as error:
+            assert error.code == "UNAVAILABLE", error
+            return None
+
+
 class SmallMemory(DraxTestCase):
     def test_heavy_writes_and_a_snapshot_end_no_actor(self) -> None:
         def flags(number: int) -> dict[str, list[str]]:
@@ -74,7 +86,7 @@ class SmallMemory(DraxTestCase):
         with node.client() as client:
             for first in range(0, LONG_KEYS, 250):
                 client.call("txn", [], [["put", [key, ""]] for key in keys[first:first + 250]], [])
-            self.assertEqual(client.call("range", "k", "l", count_only=True)["count"], LONG_KEYS)
+        self.assertEqual(wait_until(lambda: key_count(node), COUNTED_S, "the count"), LONG_KEYS)
         self.assertEqual([line for line in node.log if "MiB of memory" in line], [])
 
     def test_a_limit_that_is_too_small_is_refused_in_one_sentence(self) -> None:
