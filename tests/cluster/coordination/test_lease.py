@@ -7,7 +7,7 @@ import unittest
 import zmq
 
 from harness import DraxTestCase, Node, ServerTestCase, put_until_done, wait_until
-from wire import pair_keys
+from wire import RpcError, pair_keys
 
 LATE_S = 0.5         # the protocol's bound
 MEASURE_S = 0.3      # what measuring itself may take
@@ -21,6 +21,25 @@ class OneNode(ServerTestCase):
 
     def key(self, name):
         return f"{self.d}/{name}"
+
+    def short_lease(self, ttl_ms, names):
+        """Grants a lease and attaches keys to it in one txn. Returns the times before and after the
+        grant, the lease, and the txn's revision.
+
+        One slow fsync can outlast a short lease. If the lease has expired, and not early, this
+        starts again.
+        """
+        for _ in range(20):
+            sent = time.monotonic()
+            lease = self.c.call("lease_grant", ttl_ms)["lease"]
+            granted = time.monotonic()
+            puts = [["put", [self.key(name), "v", {"lease": lease}]] for name in names]
+            try:
+                return sent, granted, lease, self.c.call("txn", [], puts, [])["revision"]
+            except RpcError as error:
+                self.assertEqual(error.code, "LEASE_NOT_FOUND")
+                self.assertGreaterEqual(time.monotonic() - sent, ttl_ms / 1000)
+        self.fail(f"no write completed within {ttl_ms} ms of a grant")
 
     def test_req_and_dealer(self):
         for kind in (zmq.REQ, zmq.DEALER):
@@ -98,16 +117,10 @@ class OneNode(ServerTestCase):
         self.assertEqual(self.c.call("range", self.key(""), self.d + "0")["count"], 0)
 
     def test_gone_not_before_and_soon_after(self):
-        lives = {}
-        for ttl_ms in (100, 400, 900):
-            sent = time.monotonic()
-            lease = self.c.call("lease_grant", ttl_ms)["lease"]
-            granted = time.monotonic()
-            for i in range(5):
-                self.c.call("put", self.key(f"{ttl_ms}/{i}"), "v", lease=lease)
-            lives[ttl_ms] = sent, granted, lease
+        lives = {ttl_ms: self.short_lease(ttl_ms, [f"{ttl_ms}/{i}" for i in range(5)])
+                 for ttl_ms in (100, 400, 900)}
         while lives:
-            for ttl_ms, (sent, granted, lease) in list(lives.items()):
+            for ttl_ms, (sent, granted, lease, _) in list(lives.items()):
                 asked = time.monotonic()
                 count = self.c.call("range", self.key(f"{ttl_ms}/"), self.key(f"{ttl_ms}0"))["count"]
                 answered = time.monotonic()
@@ -121,12 +134,9 @@ class OneNode(ServerTestCase):
             time.sleep(0.01)
 
     def test_an_expiry_is_one_change(self):
-        before = self.c.call("ping")["revision"]
-        lease = self.c.call("lease_grant", 300)["lease"]
-        for i in range(10):
-            self.c.call("put", self.key(i), "v", lease=lease)
+        *_, written = self.short_lease(300, range(10))
         wait_until(lambda: self.c.call("range", self.key(""), self.d + "0")["count"] == 0, 10, "the end")
-        self.assertEqual(self.c.call("ping")["revision"], before + 11)
+        self.assertEqual(self.c.call("ping")["revision"], written + 1)
 
     def test_keepalives_keep_it(self):
         lease = self.c.call("lease_grant", 1200)["lease"]

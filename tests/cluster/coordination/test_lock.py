@@ -62,10 +62,10 @@ class OneNode(ServerTestCase):
         self.c.call("unlock", self.key, held["token"])
 
     def test_a_plain_key_is_taken_over_and_stays(self):
-        self.c.call("put", self.key, "plain", ttl_ms=300)
+        self.c.call("put", self.key, "plain", ttl_ms=1500)
         held = self.lock()
         self.assertEqual(self.c.call("get", self.key)["value"], b"plain")
-        time.sleep(1)  # its old ttl must have no effect any more
+        time.sleep(2.2)  # its old ttl must have no effect any more
         self.c.call("unlock", self.key, held["token"])
         got = self.c.call("get", self.key)
         self.assertEqual(got["value"], b"plain")

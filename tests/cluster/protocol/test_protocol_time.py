@@ -76,14 +76,14 @@ class Ttl(ServerTestCase):
 
     def test_writes_without_ttl_clear_it_and_with_ttl_replace_it(self):
         for key in ("clear/put", "clear/atomic", "clear/again", "clear/longer", "clear/later"):
-            self.c.call("put", key, "v", ttl_ms=400)
+            self.c.call("put", key, "v", ttl_ms=3000)
         self.c.call("put", "clear/put", "w")
         self.c.call("atomic_put", "clear/atomic", "w", self.c.call("get", "clear/atomic")["index"])
         self.c.call("delete", "clear/again")
         self.c.call("put", "clear/again", "w")
         self.c.call("put", "clear/longer", "w", ttl_ms=60000)
         self.c.call("put", "clear/later", "w", ttl_ms=None)
-        last = Life(self.c, 900, "clear/shorter")  # written last: when it is gone, the rest is due
+        last = Life(self.c, 3000, "clear/shorter")  # written last: when it is gone, the rest is due
         follow_until_gone(self.c, [last])
         for key in ("clear/put", "clear/atomic", "clear/again", "clear/longer", "clear/later"):
             self.assertEqual(self.c.call("get", key)["value"], b"w", key)
@@ -96,7 +96,7 @@ class Ttl(ServerTestCase):
         follow_until_gone(self.c, [Life(self.c, 200, "shorter")])
 
     def test_a_refused_write_changes_no_ttl(self):
-        life = Life(self.c, 500, "refused")
+        life = Life(self.c, 2000, "refused")
         self.fails("KEY_EXISTS", self.c.call, "atomic_put", "refused", "w", None, ttl_ms=60000)
         self.fails("KEY_EXISTS", self.c.call, "atomic_put", "refused", "w", None)
         follow_until_gone(self.c, [life])
