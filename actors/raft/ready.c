@@ -41,7 +41,8 @@ void raft_status_send(raft_actor_t *self) {
         status->leader = raft_leader(self->core);
         status->term = raft_term(self->core);
         status->commit = raft_commit(self->core);
-        status->time_ms = raft_time_ms(self->core);
+        uint64_t time_ms = raft_time_ms(self->core);
+        status->time_ms = time_ms ? time_ms : 1; /* to the gateway, 0 means unknown */
         status->cluster_full = raft_cluster_full(self->core);
         status->cluster_late = raft_cluster_late(self->core);
         status->loss = raft_loss(self->core);
