@@ -513,6 +513,28 @@ static void test_time_of_a_replaced_entry_is_forgotten(void **state) {
     raft_destroy(&core);
 }
 
+/* The leader of term 2 does not have this node's last entries, so its clock says nothing about their
+ * age. If this node led with that clock, a lease that they grant would end early. */
+static void test_time_of_a_leader_without_our_entries_is_forgotten(void **state) {
+    (void) state;
+    raft_t *core = core_follower(3, CORE_BEGIN_MS);
+    uint64_t own_ms = raft_time_ms(core);
+    message_t append = append_make(2, 2, 1, 1);
+    append.append.time_ms = own_ms + 60000;
+    core_step(core, append);
+    core_write(core);
+    assert_int_equal(raft_time_ms(core), own_ms + 60000);
+    core_step(core, core_message(MESSAGE_TIMEOUT_NOW, 2, 2));
+    core_write(core);
+    message_t vote = core_message(MESSAGE_VOTE_RESULT, 3, 3);
+    vote.vote_result.granted = true;
+    core_step(core, vote);
+    core_write(core);
+    assert_int_equal(raft_role(core), RAFT_LEADER);
+    assert_int_equal(raft_time_ms(core), own_ms);
+    raft_destroy(&core);
+}
+
 /* Who was told the last term there can be begins none beyond it. */
 static void test_no_term_beyond_the_last(void **state) {
     (void) state;
@@ -697,6 +719,7 @@ int main(void) {
         cmocka_unit_test(test_follower_starts_with_a_lower_boot),
         cmocka_unit_test(test_timeout_now_refused),
         cmocka_unit_test(test_time_of_a_replaced_entry_is_forgotten),
+        cmocka_unit_test(test_time_of_a_leader_without_our_entries_is_forgotten),
         cmocka_unit_test(test_no_term_beyond_the_last),
         cmocka_unit_test(test_one_field_wrong),
         cmocka_unit_test(test_slow_leader_with_a_snapshot_under_way),

@@ -190,6 +190,7 @@ void election_written(raft_t *self) {
 }
 
 static void become_leader(raft_t *self) {
+    raft_time_lead(self);
     self->role = RAFT_LEADER;
     self->leader = self->options.id;
     self->pre_vote = false;

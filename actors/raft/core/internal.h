@@ -376,6 +376,7 @@ uint64_t raft_random(raft_t *self, uint64_t from, uint64_t to); /* from <= x < t
 bool raft_disk_stalled(const raft_t *self);
 bool raft_hard_durable(const raft_t *self);
 void raft_time_learn(raft_t *self, uint64_t time_ms);
+void raft_time_lead(raft_t *self);
 void raft_truncate(raft_t *self, uint64_t from);
 void raft_commit_to(raft_t *self, uint64_t index);
 /* Grows an array of `size`-byte items so that it holds `count`. DRAX_ENOMEM leaves it as it was. */

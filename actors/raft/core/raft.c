@@ -215,6 +215,16 @@ void raft_time_learn(raft_t *self, uint64_t time_ms) {
     self->time_term = self->term;
 }
 
+/* Called before this node leads. If it learned the time from a leader that may lack its last entries,
+ * that time may be too far ahead of their timestamps, and their TTLs would end early. So the time
+ * continues from the last entry, as it does after a restart. */
+void raft_time_lead(raft_t *self) {
+    if (self->commit < self->log.last && self->time_term > raft_last_term(self)) {
+        self->time_base_ms = self->log.last_time_ms;
+        self->time_at_ms = self->now_ms;
+    }
+}
+
 /* splitmix64: small, and every seed is a good one. */
 uint64_t raft_random(raft_t *self, uint64_t from, uint64_t to) {
     uint64_t x = self->random += UINT64_C(0x9e3779b97f4a7c15);
