@@ -246,12 +246,23 @@ static bool understood(const machine_t *reader, const message_t *message) {
     return true;
 }
 
+/* The old release cannot join a cluster that the present one has bootstrapped. Its operator sees
+ * the error and restarts the node, which installs the present release. */
+static void old_node_upgrade(void *hint, uint64_t unused) {
+    machine_t *machine = hint;
+    (void) unused;
+    if (!machine->levels)
+        machine_stop(machine, 0);
+}
+
 static void message_leave(process_t *self, const outlet_t *outlet, message_t *message) {
     world_t *world = self->world;
     link_state_t *link = &world->links[self->machine->slot][outlet->slot];
     if (!understood(&world->machines[outlet->slot], message)) {
         /* Who has just been removed is not asked what it speaks. It drops the message. */
-        if (config_member(raft_config(self->raft->core), message->to))
+        if (self->raft->cluster == world->new_cluster)
+            world_event(world, world->now_us, old_node_upgrade, &world->machines[outlet->slot], 0);
+        else if (config_member(raft_config(self->raft->core), message->to))
             world_fail(world, "levels", "n%u is sent what its release cannot read", outlet->slot);
         message_clear(message);
         return;

@@ -79,6 +79,8 @@ void operator_learn(process_t *raft) {
         self->led_term = raft_term(core);
         self->world->counts.elections++;
     }
+    if (core && raft_last_index(core) == 1 && raft_config(core)->level)
+        self->world->new_cluster = raft->raft->cluster;
     if (core && core->log.config_count)
         configs_learn(self, core->log.configs, core->log.config_count,
                       core->log.configs[0].index <= core->log.durable);
