@@ -101,10 +101,15 @@ class GatewayMemory(KeyedTestCase):
             for _ in range(8):
                 client.send("get", "app/large")
 
+        def overflows() -> bool:
+            """The gateway stops reading for a connection once an answer waits for it. How many
+            answers were already under way depends on timing, so the test adds connections."""
+            self.each_connection(DEAF_CONNECTIONS, ask, RCVHWM=1, RCVBUF=4096)
+            assert self.first.process
+            return any("some are dropped" in line for line in self.first.process.lines())
+
         self.first.call("put", "other/large", LARGE)
-        self.each_connection(DEAF_CONNECTIONS, ask, RCVHWM=1, RCVBUF=4096)
-        assert self.first.process
-        self.first.process.line_wait(lambda line: "some are dropped" in line, TIMEOUT_S)
+        wait_until(overflows, TIMEOUT_S, "a dropped answer", interval=LOAD_S)
         self.other_is_served(LOAD_S)
         self.assertEqual(self.other.call("get", "other/large")["value"], LARGE)
 
