@@ -1,8 +1,8 @@
 """Two equally light clients for the storage benchmarks: one for Drax and one for etcd.
 
 Each sends one request at a time on one connection, and hands back the answer without decoding the
-pairs in it. The client for etcd speaks gRPC on a plain socket, because Python's gRPC library takes
-longer for a call than pyzmq does, and that time would count against etcd.
+pairs in it. Both speak their protocol on a plain socket. Python's libraries for gRPC and ZeroMQ
+pass every call through another thread, and that time would count against the server.
 """
 
 import itertools
@@ -10,7 +10,7 @@ import socket
 import struct
 from typing import Protocol
 
-from wire import Client, request_pack, response_unpack
+from wire import request_pack, response_unpack
 
 TIMEOUT_S = 120
 
@@ -29,24 +29,66 @@ class StoreClient(Protocol):
         """Closes the connection."""
 
 
-class DraxClient:
+def connect(addr: str) -> socket.socket:
+    host, _, port = addr.rpartition(":")
+    connection = socket.create_connection((host, int(port)), TIMEOUT_S)
+    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return connection
+
+
+# ---- ZeroMQ: requests and replies over ZMTP 3.0 (ZeroMQ RFC 23), without encryption ----
+
+MORE, LONG, COMMAND = 1, 2, 4
+GREETING = b"\xff" + bytes(8) + b"\x7f\x03\x00" + b"NULL".ljust(52, b"\0")
+READY = b"\x05READY\x0bSocket-Type\0\0\0\x03REQ"
+
+
+class Zmtp:
     def __init__(self, addr: str) -> None:
-        self.client = Client(addr)
+        self.socket = connect(addr)
+        self.reader = self.socket.makefile("rb", 1 << 20)
+        self.socket.sendall(GREETING + bytes([COMMAND, len(READY)]) + READY)
+        self.reader.read(len(GREETING))
+        assert self.frame_read().startswith(b"\x05READY")
 
     def close(self) -> None:
-        self.client.close()
+        self.reader.close()
+        self.socket.close()
 
-    def write(self, puts: list[bytes], value: bytes, deletes: list[bytes]) -> None:
-        operations = [["put", [key, value]] for key in puts] + [["delete", [k]] for k in deletes]
-        self.client.call("txn", [], operations, [], timeout=TIMEOUT_S)
+    def call(self, message: bytes) -> bytes:
+        """An empty frame comes before the request, and before the reply."""
+        self.socket.sendall(struct.pack(">BBBQ", MORE, 0, LONG, len(message)) + message)
+        delimiter = self.frame_read()
+        assert not delimiter, delimiter
+        return self.frame_read()
 
-    def range(self, start: bytes, end: bytes, limit: int, count: bool = True) -> bytes:
-        options = {"limit": limit} if count else {"limit": limit, "count": False}
-        self.client.raw_send(request_pack(1, "range", [start, end, options]))
-        answer: bytes = self.client.raw_receive(TIMEOUT_S)
+    def frame_read(self) -> bytes:
+        flags = self.reader.read(1)
+        assert flags, "Drax closed the connection"
+        size = self.reader.read(8 if flags[0] & LONG else 1)
+        return self.reader.read(int.from_bytes(size, "big"))
+
+
+class DraxClient:
+    def __init__(self, addr: str) -> None:
+        self.zmtp = Zmtp(addr)
+
+    def close(self) -> None:
+        self.zmtp.close()
+
+    def call(self, method: str, *params: object) -> bytes:
+        answer = self.zmtp.call(request_pack(1, method, list(params)))
         if not answer.startswith(b"\x94\x01\x01\xc0"):  # [1, 1, nil, ...
             raise response_unpack(answer)[1]
         return answer
+
+    def write(self, puts: list[bytes], value: bytes, deletes: list[bytes]) -> None:
+        operations = [["put", [key, value]] for key in puts] + [["delete", [k]] for k in deletes]
+        self.call("txn", [], operations, [])
+
+    def range(self, start: bytes, end: bytes, limit: int, count: bool = True) -> bytes:
+        options = {"limit": limit} if count else {"limit": limit, "count": False}
+        return self.call("range", start, end, options)
 
     def compact(self) -> None:
         """Drax needs no operator for that."""
@@ -100,9 +142,7 @@ class Grpc:
     etcd returns the connection's window as soon as it has read a quarter of it."""
 
     def __init__(self, addr: str) -> None:
-        host, _, port = addr.rpartition(":")
-        self.socket = socket.create_connection((host, int(port)), TIMEOUT_S)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.socket = connect(addr)
         self.reader = self.socket.makefile("rb", 1 << 20)
         self.streams = itertools.count(1, 2)
         self.socket.sendall(

@@ -46,12 +46,14 @@ day, paging with `count` and expiry took up to 25 times as long with ten times t
 
 The first command unpacks Debian 13's etcd 3.5.16 into `build/`, without installing it. Each row
 starts three new servers on loopback with default settings, and clients ask the leader. Both stores
-get the same requests from the same Python program, which does not decode the pairs in an answer.
-Values have 256 bytes unless a row says otherwise.
+get the same requests from the same Python program. It uses plain sockets instead of the ZeroMQ and
+gRPC libraries, and does not decode the pairs in an answer. Values have 256 bytes unless a row says
+otherwise.
 
 - **`queue`**: jobs pass through a queue that holds 50 at a time. The figure is the median time of a
-  `range` with `limit: 1`. The first row times 100 reads in sequence, and the second times 15 rounds
-  of 100. etcd is compacted first, which is not timed.
+  `range` with `limit: 1`. The stores take turns with rounds of 100 reads. The first row times five
+  rounds, starting at Drax's last job. The second times 15, and waits for idle servers before each.
+  etcd is compacted first, which is not timed.
 - **`pages`**: one client reads all keys, page after page. The figure is the median of three rounds.
   etcd has no option to leave the count out.
 - **`heavy`**: one client keeps 200 reads outstanding for 5 s, while another sends 150 puts a second

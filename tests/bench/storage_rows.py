@@ -30,6 +30,7 @@ BATCH = 50  # keys in one txn; etcd allows 128 operations
 PAGE = 500
 PAGE_ROUNDS = 3
 HEAD_ROUNDS = 15  # a round takes only 0.1 s, and rounds differ by a third
+AT_ONCE_ROUNDS = 5
 HEAD_READS = 100
 HEAVY_S = 5.0  # for each kind of heavy read
 HEAVY_WINDOW = 200  # heavy reads outstanding
@@ -90,12 +91,17 @@ def batches(keys: list[bytes], size: int) -> Iterator[list[bytes]]:
 
 
 def in_turns(
-    clients: dict[Drax | Etcd, StoreClient], rounds: int, measure: Callable[[StoreClient], float]
+    clients: dict[Drax | Etcd, StoreClient],
+    rounds: int,
+    measure: Callable[[StoreClient], float],
+    rest: bool = True,
 ) -> dict[str, float]:
-    """The median of several rounds, in which the stores take turns."""
+    """The median of several rounds, in which the stores take turns. With `rest`, each turn waits
+    until all servers are idle."""
     found = collections.defaultdict(list)
     for _, (store, client) in itertools.product(range(rounds), clients.items()):
-        quiet_wait(clients)
+        if rest:
+            quiet_wait(clients)
         found[store.name].append(measure(client))
     return {name: statistics.median(figures) for name, figures in found.items()}
 
@@ -122,14 +128,13 @@ def queue(plan: Plan) -> Figures:
         return statistics.median(times)
 
     with compared(plan) as clients:
-        at_once = {}
-        for store, client in clients.items():
+        for client in reversed(clients.values()):  # Drax is last, so it gets no rest
             quiet_wait(clients)
             client.write(jobs[0], VALUE, [])
             for done, new in itertools.pairwise(jobs):
                 client.write(new, VALUE, done)
             client.compact()
-            at_once[store.name] = head_s(client)
+        at_once = in_turns(clients, AT_ONCE_ROUNDS, head_s, rest=False)
         return {"queue_at_once": at_once, "queue_at_rest": in_turns(clients, HEAD_ROUNDS, head_s)}
 
 
