@@ -33,14 +33,13 @@ LINES = {
 }
 
 METHOD = """\
-The speed of this virtual machine varies by half from day to day, and the table is from a slow day.
-The expiry rows vary by a quarter between runs, so they can miss their limits. The last column was
-measured on a fast day and with older code, so its factors are only approximate. Measured on one
-day, paging with `count` and expiry took up to 25 times as long with ten times the data.
+The speed of this virtual machine varies by half from day to day, and the expiry rows vary by a
+quarter between runs. The last column was measured on a fast day and with older code, so its factors
+are only approximate. Paging with `count` and expiry grow faster than the data does.
 
 <!-- not run: it takes long -->
 ```sh
-./run bench storage --write               # about 5 minutes; --rows NAME,... measures some rows
+./run bench storage --write               # about 8 minutes; --rows NAME,... measures some rows
 ./run bench storage --scale 10 --write    # Drax alone, with ten times the data
 ```
 
@@ -57,7 +56,8 @@ otherwise.
 - **`pages`**: one client reads all keys, page after page. The figure is the median of three rounds.
   etcd has no option to leave the count out.
 - **`heavy`**: one client keeps 200 reads outstanding for 5 s, while another sends 150 puts a second
-  to the same node. The figure is the worst of seven kinds of read: counts of 100,000 keys,
+  to the same node. The figure is the median of three rounds, because a single stall of the disk can
+  raise a round's p99 above 100 ms. It is the worst of seven kinds of read: counts of 100,000 keys,
   `keys_only` over these keys and over 1,000 values of 60 kB, pages of 1 MiB, txns of 1,024 ranges,
   gets of 100 values of 1 MB, and txns that compare 1,024 such values.
 - **`leases`, `ttl`**: every TTL is chosen to end at the same moment, and each lease has one key.

@@ -32,6 +32,7 @@ PAGE_ROUNDS = 3
 HEAD_ROUNDS = 15  # a round takes only 0.1 s, and rounds differ by a third
 AT_ONCE_ROUNDS = 5
 HEAD_READS = 100
+HEAVY_ROUNDS = 3  # one stall of the disk decides the p99 of a round
 HEAVY_S = 5.0  # for each kind of heavy read
 HEAVY_WINDOW = 200  # heavy reads outstanding
 EXPIRY_TIMEOUT_S = 600
@@ -196,13 +197,14 @@ def heavy(plan: Plan) -> Figures:
         random_fill(client, small, len(VALUE))
         random_fill(client, names("medium", plan.count(1000)), 60_000)
         random_fill(client, large, 1_000_000)
-        worst = 0.0
-        for kind, reads in heavy_reads(small, large).items():
+        kinds = heavy_reads(small, large)
+        found = collections.defaultdict(list)
+        for _, (kind, reads) in itertools.product(range(HEAVY_ROUNDS), kinds.items()):
             quiet_wait([drax])
             p99_s, served = put_p99_s(drax.target(), reads, plan.seconds(HEAVY_S))
             print(f"  beside {kind}: {p99_s * 1000:.1f} ms; {served} served", file=sys.stderr)
-            worst = max(worst, p99_s)
-    return {"heavy": {"drax": worst}}
+            found[kind].append(p99_s)
+    return {"heavy": {"drax": max(map(statistics.median, found.values()))}}
 
 
 def ttl_ms(due: float) -> int:

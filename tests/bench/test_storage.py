@@ -21,7 +21,12 @@ class Storage(unittest.TestCase):
         self.assertEqual(reached("heavy", drax=float("inf")), "**no**")
 
     @unittest.mock.patch.multiple(
-        storage_rows, PAGE_ROUNDS=1, HEAD_ROUNDS=1, HEAVY_WINDOW=1, quiet_wait=lambda _: None
+        storage_rows,
+        PAGE_ROUNDS=1,
+        HEAD_ROUNDS=1,
+        HEAVY_ROUNDS=1,
+        HEAVY_WINDOW=1,
+        quiet_wait=lambda _: None,
     )
     def test_every_line_is_measured(self) -> None:
         """Debian 12's etcd stands in for the newer one."""
