@@ -163,11 +163,13 @@ def puts_report(puts: list[Put], generator: Generator) -> None:
         f"p99 {p99.seconds * 1000:.0f} ms, maximum {slowest.seconds * 1000:.0f} ms "
         f"(during {generator.kinds_at(slowest.sent)})"
     )
-    failures = collections.Counter(
-        f"{put.error} (during {generator.kinds_at(put.sent)})" for put in puts if put.error
-    )
-    for failure, count in failures.most_common(10):
-        print(f"{count} puts failed: {failure}")
+    failures = collections.defaultdict(list)
+    for put in puts:
+        if put.error:
+            what = f"node{put.node}: {put.error} (during {generator.kinds_at(put.sent)})"
+            failures[what].append(put.sent - generator.runs[0].began)
+    for what, times in list(failures.items())[:20]:
+        print(f"{len(times)} puts failed from {min(times):.1f} to {max(times):.1f} s on {what}")
 
 
 def nodes_report(nodes: list[Node], meter: Meter, generator: Generator) -> None:
