@@ -204,7 +204,7 @@ def heavy(plan: Plan) -> Figures:
             p99_s, served = put_p99_s(drax.target(), reads, plan.seconds(HEAVY_S))
             print(f"  beside {kind}: {p99_s * 1000:.1f} ms; {served} served", file=sys.stderr)
             found[kind].append(p99_s)
-    return {"heavy": {"drax": max(map(statistics.median, found.values()))}}
+    return {"heavy": {"drax": max(statistics.median(rounds) for rounds in found.values())}}
 
 
 def ttl_ms(due: float) -> int:
