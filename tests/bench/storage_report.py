@@ -35,7 +35,7 @@ LINES = {
 METHOD = """\
 The speed of this virtual machine varies by half from day to day, and the expiry rows vary by a
 quarter between runs. The last column was measured on a fast day and with older code, so its factors
-are only approximate. Paging with `count` and expiry grow faster than the data does.
+are only approximate. Expiry, and paging with `count`, slow down faster than the data grows.
 
 <!-- not run: it takes long -->
 ```sh
@@ -45,21 +45,22 @@ are only approximate. Paging with `count` and expiry grow faster than the data d
 
 The first command unpacks Debian 13's etcd 3.5.16 into `build/`, without installing it. Each row
 starts three new servers on loopback with default settings, and clients ask the leader. Both stores
-get the same requests from the same Python program. It uses plain sockets instead of the ZeroMQ and
-gRPC libraries, and does not decode the pairs in an answer. Values have 256 bytes unless a row says
-otherwise.
+get the same requests from the same Python program. For `queue` and `pages` it uses plain sockets
+instead of the ZeroMQ and gRPC libraries, and does not decode the pairs in an answer. Values have
+256 bytes unless a row says otherwise.
 
 - **`queue`**: jobs pass through a queue that holds 50 at a time. The figure is the median time of a
   `range` with `limit: 1`. The stores take turns with rounds of 100 reads. The first row times five
-  rounds, starting at Drax's last job. The second times 15, and waits for idle servers before each.
-  etcd is compacted first, which is not timed.
+  rounds as soon as Drax has finished its jobs, which etcd has done earlier. The second times 15
+  rounds, and waits for idle servers before each. etcd is compacted first, which is not timed.
 - **`pages`**: one client reads all keys, page after page. The figure is the median of three rounds.
   etcd has no option to leave the count out.
 - **`heavy`**: one client keeps 200 reads outstanding for 5 s, while another sends 150 puts a second
-  to the same node. The figure is the median of three rounds, because a single stall of the disk can
-  raise a round's p99 above 100 ms. It is the worst of seven kinds of read: counts of 100,000 keys,
-  `keys_only` over these keys and over 1,000 values of 60 kB, pages of 1 MiB, txns of 1,024 ranges,
-  gets of 100 values of 1 MB, and txns that compare 1,024 such values.
+  to the same node. Each kind of read is measured three times, and the median counts. About one
+  round in 20 has a p99 above 50 ms, and the highest was 179 ms. The figure is for the worst of
+  seven kinds of read: counts of 100,000 keys, `keys_only` over these keys and over 1,000 values of
+  60 kB, pages of 1 MiB, txns of 1,024 ranges, gets of 100 values of 1 MB, and txns that compare
+  1,024 such values.
 - **`leases`, `ttl`**: every TTL is chosen to end at the same moment, and each lease has one key.
   The figure is the time from that moment until no key is left, polled every 20 ms.
 - **`space`**: 75,000 random values of 4,000 bytes are removed by one `delete_tree`, and nothing is

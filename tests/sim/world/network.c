@@ -259,7 +259,8 @@ static void message_leave(process_t *self, const outlet_t *outlet, message_t *me
     world_t *world = self->world;
     link_state_t *link = &world->links[self->machine->slot][outlet->slot];
     if (!understood(&world->machines[outlet->slot], message)) {
-        /* Who has just been removed is not asked what it speaks. It drops the message. */
+        /* The old node drops the message. That is no fault if the cluster began with the present
+         * release, or if the node was just removed: the leader asks only members what they run. */
         if (self->raft->cluster == world->new_cluster)
             world_event(world, world->now_us, old_node_upgrade, &world->machines[outlet->slot], 0);
         else if (config_member(raft_config(self->raft->core), message->to))
