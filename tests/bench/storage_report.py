@@ -5,6 +5,7 @@ The figures are kept in docs/performance-storage.json as {scale: {"setting": tex
 
 import json
 import pathlib
+import textwrap
 from typing import Any, NamedTuple
 
 from report import number, table
@@ -119,7 +120,7 @@ def section() -> str:
     kept = kept_read()
     parts = ["## Storage"]
     if "1" in kept:
-        parts.append(kept["1"]["setting"])
+        parts.append(textwrap.fill(kept["1"]["setting"], 100))
         tenfold = kept.get("10", {}).get("figures", {})
         parts.append(figures_table(kept["1"]["figures"], tenfold, goals=False))
     return "\n" + "\n\n".join([*parts, METHOD])
