@@ -3,6 +3,9 @@
 
 import contextlib
 import os
+import pathlib
+import resource
+import signal
 import socket
 import unittest
 from typing import Any
@@ -29,6 +32,12 @@ def pool(node: Node, name: str) -> dict[str, Any]:
 
 def doctor(node: Node) -> str:
     return str(cli_run("doctor", endpoints=node.home)[1].decode())
+
+
+def stopped(pid: int) -> bool:
+    """Whether a signal has stopped every thread of the process."""
+    threads = pathlib.Path(f"/proc/{pid}/task").glob("*/status")
+    return all("State:\tT" in thread.read_text() for thread in threads)
 
 
 class Requests(KeyedTestCase):
@@ -138,6 +147,24 @@ class Connections(KeyedTestCase):
         self.assertRegex(doctor(self.first), r"holds? \d+ of its \d+ connections")
         cli("put", "other/early", "v", endpoints=self.first.home)
         self.assertTrue(early.raw_receive())  # its connection was not closed
+
+    def test_a_local_connection_waits_for_a_descriptor(self) -> None:
+        """Other clients can take the last descriptor at any moment, before the gateway notices."""
+        gateway = self.first.pid_of("gateway")
+        with socket.socket(socket.AF_UNIX) as local:
+            self.first.kill("gateway", signal.SIGSTOP)
+            wait_until(lambda: stopped(gateway), TIMEOUT_S, "that the gateway stops")
+            used = {int(name) for name in os.listdir(f"/proc/{gateway}/fd")}
+            lowest_free = min(set(range(DESCRIPTORS)) - used)
+            resource.prlimit(gateway, resource.RLIMIT_NOFILE, (lowest_free, DESCRIPTORS))
+            local.connect(os.path.join(self.first.home, "run", "admin.ipc"))
+            self.first.kill("gateway", signal.SIGCONT)
+            local.settimeout(1)
+            self.assertRaises(TimeoutError, local.recv, 1)
+            resource.prlimit(gateway, resource.RLIMIT_NOFILE, (DESCRIPTORS, DESCRIPTORS))
+            local.settimeout(TIMEOUT_S)
+            self.assertEqual(local.recv(1), b"\xff")  # the first byte of ZeroMQ's greeting
+        self.assertEqual(self.first.pid_of("gateway"), gateway)
 
     def test_connections_without_a_handshake(self) -> None:
         other = self.user(write=["other"])
