@@ -217,10 +217,10 @@ static void peer_flush(raft_t *self, progress_t *peer) {
         peer_commit_want(peer, self->commit);
     if (peer->state != PROGRESS_SNAPSHOT && peer->next < self->log.first) {
         /* What was lost may be the acknowledgement alone: ask before sending everything. */
-        if (peer->state == PROGRESS_PROBE && peer->probe_empty)
-            peer->next = self->log.first;
-        else
+        if (peer->state != PROGRESS_PROBE || !peer->probe_empty)
             progress_snapshot(peer);
+        else if (!peer->probe_sent) /* the answer to a probe is recognized by `next` */
+            peer->next = self->log.first;
     }
     if (peer->state == PROGRESS_REPLICATE)
         pipeline_send(self, peer);
