@@ -7,7 +7,8 @@
  * checksum is XXH3-64 of all that follows it; `applied` is the applied index of the whole snapshot,
  * so that chunks of two snapshots never mix. Only pairs of kinds m, a, e, g, h, k, l, o, s and w
  * travel (record.h). A chunk has the size asked for at most, or one pair. A history record travels
- * with all it tells; an empty one says that history begins behind it.
+ * with all it tells; an empty one says that history begins behind it. A chunk ends early, and may
+ * have no pair, once it has read SKIPPED_FACTOR times its size in deleted records and log entries.
  *
  * Invariant: `chunk_count` chunks were made; `previous` is the last of them, and the iterator
  * stands at the first pair that is in none.
@@ -21,6 +22,8 @@
 #include "store/state/internal.h"
 #include "store/state/member_urls.h"
 #include "store/state/sum.h"
+
+#define SKIPPED_FACTOR 16u
 
 struct state_snapshot {
     kv_iterator_t *at;
@@ -56,14 +59,20 @@ static void pair_add(buffer_t *out, slice_t key, slice_t value) {
     buffer_append(out, value.data, value.size);
 }
 
-/* Moves on to the next pair that travels, if the iterator does not stand at one. */
-static void derived_skip(const range_tombstones_t *tombstones, kv_iterator_t *at) {
-    while (kv_iterator_valid(at)) {
+static void spend(size_t *left, size_t bytes) {
+    *left -= bytes < *left ? bytes : *left;
+}
+
+/* Moves on to the next pair that travels, if the iterator does not stand at one. Stops early once
+ * it has passed `*left` bytes of deleted records. */
+static void derived_skip(const range_tombstones_t *tombstones, kv_iterator_t *at, size_t *left) {
+    while (*left && kv_iterator_valid(at)) {
         uint8_t after;
         switch (kv_iterator_key(at).data[0]) {
         case PREFIX_USER:
             if (!range_tombstones_cover(tombstones, kv_iterator_key(at), kv_iterator_value(at)))
                 return;
+            spend(left, kv_iterator_key(at).size + kv_iterator_value(at).size);
             kv_iterator_next(at);
             break;
         case PREFIX_PRINCIPAL:
@@ -84,7 +93,7 @@ static void derived_skip(const range_tombstones_t *tombstones, kv_iterator_t *at
 
 /* A history record travels with all it tells, as the receiver has not the log. One that cannot, or
  * is too large, becomes an empty one: history begins behind it. */
-static int history_settle(state_snapshot_t *self, slice_t *value) {
+static int history_settle(state_snapshot_t *self, slice_t *value, size_t *left) {
     history_reader_t reader;
     uint64_t first;
     slice_t payload = {NULL, 0};
@@ -100,6 +109,7 @@ static int history_settle(state_snapshot_t *self, slice_t *value) {
     }
     if (rc)
         return rc;
+    spend(left, payload.size);
     history_payload(&reader, payload);
     rc = history_copy(&self->record, &reader);
     *value = history_end(&self->record);
@@ -131,7 +141,7 @@ static bool local_check(state_snapshot_t *self, size_t *left) {
         if (!*left)
             return false;
         pair_check(self, key, value);
-        *left -= key.size + value.size < *left ? key.size + value.size : *left;
+        spend(left, key.size + value.size);
     }
     return true;
 }
@@ -140,16 +150,17 @@ static bool local_check(state_snapshot_t *self, size_t *left) {
 static bool pair_find(state_snapshot_t *self, size_t *left) {
     if (self->checks_derived && !local_check(self, left))
         return false;
-    derived_skip(&self->tombstones, self->at);
-    return kv_iterator_valid(self->at);
+    derived_skip(&self->tombstones, self->at, left);
+    return *left && kv_iterator_valid(self->at);
 }
 
-/* Adds pairs until there is no room for the next one; at least one. */
+/* Adds pairs until there is no room for the next one, or too much has been read for them. */
 static int pairs_add(state_snapshot_t *self, size_t bytes) {
     bool any = false;
-    for (size_t left = bytes; pair_find(self, &left);) {
+    size_t left = self->checks_derived ? bytes : bytes * SKIPPED_FACTOR;
+    while (pair_find(self, &left)) {
         slice_t key = kv_iterator_key(self->at), value = kv_iterator_value(self->at);
-        int rc = key.data[0] == PREFIX_HISTORY ? history_settle(self, &value) : 0;
+        int rc = key.data[0] == PREFIX_HISTORY ? history_settle(self, &value, &left) : 0;
         if (rc)
             return rc;
         if (any && self->chunk.size + 8 + key.size + value.size > bytes)

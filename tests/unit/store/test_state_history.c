@@ -251,6 +251,7 @@ static void open_again(world_t *world, const char *directory) {
 typedef struct short_log {
     world_t *world;
     uint64_t gone;
+    unsigned reads;
 } short_log_t;
 
 static int short_log_entry(void *hint, uint64_t index, slice_t *payload) {
@@ -260,7 +261,7 @@ static int short_log_entry(void *hint, uint64_t index, slice_t *payload) {
 }
 
 static void history_text_short(world_t *world, uint64_t gone, buffer_t *text) {
-    short_log_t log = {world, gone};
+    short_log_t log = {.world = world, .gone = gone};
     history_source_t source = {&log, short_log_entry};
     history_query_t query = {
         filter_of("", true), state_history_first(world->state), ALL, ALL, false};
@@ -366,7 +367,7 @@ static void copied_records_count_as_before(void **state) {
 
 /* The state of a snapshot of `world`, whose log is gone up to `gone`. */
 static void snapshot_take(world_t *world, uint64_t gone, world_t *out) {
-    short_log_t log = {world, gone};
+    short_log_t log = {.world = world, .gone = gone};
     history_source_t source = {&log, short_log_entry};
     state_snapshot_t *snapshot;
     state_staging_t *staging;
@@ -390,6 +391,36 @@ static void snapshot_take(world_t *world, uint64_t gone, world_t *out) {
     out->seq = world->seq;
     out->time_ms = world->time_ms;
     out->log = world->log;
+}
+
+static int counted_entry(void *hint, uint64_t index, slice_t *payload) {
+    short_log_t *self = hint;
+    self->reads++;
+    return short_log_entry(self, index, payload);
+}
+
+/* The history record of a small write can refer to a large log entry. */
+static void a_chunk_reads_few_large_log_entries(void **state) {
+    (void) state;
+    world_t world;
+    entries_t log = {0};
+    short_log_t counted = {.world = &world};
+    state_snapshot_t *snapshot;
+    payload_t *chunk;
+    bool last;
+    world_begin(&world, &log);
+    for (int i = 0; i < 20; i++)
+        world_apply(&world, "[0, 1, \"txn\", [[], [[\"put\", [\"a\", \"1\"]]], "
+                            "[[\"put\", [\"a\", \"v\"*100000]]]]]");
+    world_flush(&world);
+    assert_int_equal(state_snapshot_open(world.state, &snapshot), 0);
+    state_snapshot_history(snapshot, &(history_source_t){&counted, counted_entry});
+    assert_int_equal(state_snapshot_read(snapshot, 0, 10000, &chunk, &last), 0);
+    assert_int_equal(counted.reads, 2);
+    payload_unref(&chunk);
+    state_snapshot_close(&snapshot);
+    world_close(&world);
+    entries_clear(&log);
 }
 
 static void a_snapshot_carries_the_history(void **state) {
@@ -786,6 +817,7 @@ int main(void) {
         cmocka_unit_test(history_ends_where_the_log_begins),
         cmocka_unit_test(copied_records_count_as_before),
         cmocka_unit_test(a_snapshot_carries_the_history),
+        cmocka_unit_test(a_chunk_reads_few_large_log_entries),
         cmocka_unit_test(a_snapshot_without_a_log_has_no_history),
         cmocka_unit_test(a_replay_tells_the_same),
         cmocka_unit_test(history_reaches_back_100000_revisions),

@@ -14,6 +14,7 @@
 #include "broker/error.h"
 #include "broker/message/block.h"
 #include "store/state/internal.h"
+#include "store/state/snapshot.h"
 #include "tests/support/kv_helper.h"
 #include "tests/support/message_random.h"
 #include "tests/unit/store/state_helper.h"
@@ -450,12 +451,44 @@ static void a_large_lease_is_counted_before_it_ends(void **state) {
     }
 }
 
+/* Each chunk is one turn of the storage actor, so it must not walk over all deleted records. */
+static void a_snapshot_passes_deleted_records_in_steps(void **state) {
+    world_t world;
+    kv_t *kv, *staged;
+    state_snapshot_t *snapshot;
+    state_staging_t *staging;
+    payload_t *chunk;
+    bool last = false;
+    size_t empty = 0;
+    (void) state;
+    assert_int_equal(kv_memory_open(&kv), 0);
+    world_open(&world, kv);
+    many_put(&world, 20000, "");
+    world_apply(&world, "[0, 1, \"delete_tree\", [\"d\"]]");
+    world_flush(&world);
+    assert_int_equal(kv_memory_open(&staged), 0);
+    assert_int_equal(state_staging_open(&staging, &staged), 0);
+    assert_int_equal(state_snapshot_open(world.state, &snapshot), 0);
+    for (uint64_t i = 0; !last; i++) {
+        assert_int_equal(state_snapshot_read(snapshot, i, 1000, &chunk, &last), 0);
+        assert_int_equal(state_staging_add(staging, i, payload_slice(chunk), last), 0);
+        empty += payload_size(chunk) == CHUNK_HEAD_BYTES;
+        payload_unref(&chunk);
+    }
+    assert_in_range(empty, 10, 100);
+    state_snapshot_close(&snapshot);
+    assert_int_equal(state_staging_finish(&staging, &staged), 0);
+    kv_close(&staged);
+    world_close(&world);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(bulk_deletion_matches_deleting_key_by_key),
         cmocka_unit_test(a_lease_that_changes_is_counted_again),
         cmocka_unit_test(a_deletion_is_rolled_back),
         cmocka_unit_test(a_deletion_takes_no_memory_for_its_keys),
+        cmocka_unit_test(a_snapshot_passes_deleted_records_in_steps),
         cmocka_unit_test(a_large_lease_is_counted_before_it_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
