@@ -44,8 +44,8 @@
 #define STORAGE_APPLY_BYTES (2u << 20)
 #define STORAGE_APPLY_ENTRIES 256u
 #define STORAGE_ANSWER_BYTES (1u << 20)
-/* Effort (budget.h) of the entries that one turn applies, of the reads of single keys that it
- * answers, and of one attempt at a scan. 1 MiB of effort takes about a millisecond. */
+/* Effort (budget.h) of the entries that one turn applies, of the reads of single keys or of past
+ * changes that it answers, and of one attempt at a scan. 1 MiB takes about a millisecond. */
 #define STORAGE_APPLY_EFFORT_BYTES (8u << 20)
 #define STORAGE_QUERY_EFFORT_BYTES (2u << 20)
 #define STORAGE_SLICE_BYTES (4u << 20)

@@ -266,9 +266,10 @@ int storage_history_turn(storage_actor_t *self, uint64_t now_ms) {
     if (self->state_lost)
         return 0;
     buffer_reset(&self->scratch);
+    uint64_t until = self->state ? state_effort(self->state) + STORAGE_QUERY_EFFORT_BYTES : 0;
     /* As many as fit into a turn; each costs up to STORAGE_SCAN_BYTES of reading. */
     while (self->state && watch->questions && count < STORAGE_QUESTIONS &&
-           self->scratch.size < STORAGE_SCAN_BYTES) {
+           self->scratch.size < STORAGE_SCAN_BYTES && state_effort(self->state) < until) {
         uint64_t token;
         slice_t bytes;
         if (batch_next(&watch->questions->cursor, &token, &bytes) != 1) {

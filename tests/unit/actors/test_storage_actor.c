@@ -530,6 +530,20 @@ static void a_stale_read_does_not_wait_for_ever(void **state) {
     answer_expected(f, 42, "one");
 }
 
+/* Each asks for all changes of the key "k". */
+static void history_questions_come(fixture_t *f, size_t count) {
+    buffer_t question = {0}, batch = {0};
+    slice_t key = {(const uint8_t *) "k", 1};
+    past_question_write(&question, &(past_question_t){.filter.key = key, .from = 1});
+    batch_begin(&batch, count);
+    for (size_t i = 0; i < count; i++)
+        batch_add(&batch, 42 + i, (slice_t){question.data, question.size});
+    comes(f, ACTOR_GATEWAY,
+          &(message_t){.kind = MESSAGE_HISTORY, .batch = {.payload = buffer_take(&batch)}});
+    buffer_free(&question);
+    buffer_free(&batch);
+}
+
 static void a_watch_waits_until_the_log_is_applied_again(void **state) {
     fixture_t *f = *state;
     format(f);
@@ -538,15 +552,7 @@ static void a_watch_waits_until_the_log_is_applied_again(void **state) {
     turn(f);
     restart(f);
     open_now(f);
-    buffer_t question = {0}, batch = {0};
-    slice_t key = {(const uint8_t *) "k", 1};
-    past_question_write(&question, &(past_question_t){.filter.key = key, .from = 1});
-    batch_begin(&batch, 1);
-    batch_add(&batch, 42, (slice_t){question.data, question.size});
-    comes(f, ACTOR_GATEWAY,
-          &(message_t){.kind = MESSAGE_HISTORY, .batch = {.payload = buffer_take(&batch)}});
-    buffer_free(&question);
-    buffer_free(&batch);
+    history_questions_come(f, 1);
     turn(f);
     assert_int_equal(fake_post_waiting(&f->post, MESSAGE_PAST), 0);
     commit_comes(f, 2);
@@ -1452,6 +1458,24 @@ static void expensive_entries_end_a_turn(void **state) {
     assert_in_range(state_applied(f->storage->state), 2, 50);
 }
 
+static void searches_of_the_history_end_a_turn(void **state) {
+    fixture_t *f = *state;
+    batch_t answers;
+    format(f);
+    for (uint64_t index = 1; index <= 2; index++) {
+        entry_t entry = block_entry(index, 1, NODE, index, index - 1,
+                                    "[0, 1, \"put\", [\"large\", \"v\"*600000]]");
+        write_comes(f, &entry, 1, index);
+        turn(f);
+    }
+    history_questions_come(f, STORAGE_QUESTIONS);
+    turn(f);
+    const message_t *past = fake_post_find(&f->post, MESSAGE_PAST);
+    assert_int_equal(batch_open(&answers, payload_slice(past->batch.payload)), 0);
+    assert_in_range(answers.count, 1, 2);
+    assert_int_equal(storage_actor_ops.deadline(f->storage, f->now_ms), f->now_ms);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -1506,6 +1530,7 @@ int main(void) {
         T(scans_end_a_turn_and_users_take_turns),
         T(a_long_read_runs_beside_writes_and_names_what_it_saw),
         T(expensive_entries_end_a_turn),
+        T(searches_of_the_history_end_a_turn),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
