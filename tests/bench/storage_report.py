@@ -35,8 +35,8 @@ LINES = {
 
 METHOD = """\
 The speed of this virtual machine varies by half from day to day, and the expiry rows vary by a
-quarter between runs. The last column was measured on a fast day and with older code, so its factors
-are only approximate. Expiry, and paging with `count`, slow down faster than the data grows.
+quarter between runs. The factors in the last column compare with the first column. Expiry, and
+paging with `count`, slow down faster than the data grows.
 
 <!-- not run: it takes long -->
 ```sh
@@ -57,8 +57,8 @@ instead of the ZeroMQ and gRPC libraries, and does not decode the pairs in an an
 - **`pages`**: one client reads all keys, page after page. The figure is the median of three rounds.
   etcd has no option to leave the count out.
 - **`heavy`**: one client keeps 200 reads outstanding for 5 s, while another sends 150 puts a second
-  to the same node. Each kind of read is measured three times, and the median counts. About one
-  round in 20 has a p99 above 50 ms, and the highest was 179 ms. The figure is for the worst of
+  to the same node. Each kind of read is measured three times, and the median counts. Up to one
+  round in ten has a p99 above 50 ms, and the highest was 179 ms. The figure is for the worst of
   seven kinds of read: counts of 100,000 keys, `keys_only` over these keys and over 1,000 values of
   60 kB, pages of 1 MiB, txns of 1,024 ranges, gets of 100 values of 1 MB, and txns that compare
   1,024 such values.
