@@ -188,6 +188,14 @@ def peers_table(found):
     return table(["work", "drax", *PEERS, *(f"better than {peer}" for peer in PEERS)], cells)
 
 
+def slower_list(found):
+    """The figures in which a peer is ahead, taken from the data so that none can be forgotten."""
+    items = [f"- {title}: {cell(line, figures, 'drax')}, against {cell(line, figures, peer)} for {peer}"
+             for line, title, figures in lines_found(found) for peer in PEERS
+             if line.figure in figures.get(peer, {}) and times_better(line, figures, peer) < 1]
+    return ["## Where Drax is slower", "", *items, ""] if items else []
+
+
 def threads_table(found):
     return table(["work", "threads", "ratio to three processes"],
                  [[title, cell(line, figures, "threads"),
@@ -292,7 +300,7 @@ def settings(found):
 def markdown(found):
     """The document from {row: {setting, plan, figures}}."""
     lines = ["![How many times better Drax is than etcd and ZooKeeper](performance.svg)", "",
-             *peers_table(found), "",
+             *peers_table(found), "", *slower_list(found),
              "## One process", "", THREADS, "", *threads_table(found), "",
              "## Tail latency and CPU time", "", COSTS, "",
              *costs_table(found), "", "## Scaling", "", BASE, "", *base_table(found)]

@@ -70,6 +70,14 @@ class TestGoals(unittest.TestCase):
                          ["| put, 1 client, p50 | 0.45x etcd | 0.6x etcd | 0.4x etcd | required |"])
         self.assertNotIn("required", report.markdown({"put1": kept}) + storage_report.section())
 
+    def test_the_page_lists_where_drax_is_slower(self):
+        kept = made_up(ROWS[0])
+        kept["figures"]["etcd"]["p50_us"] = 2
+        self.assertEqual(report.slower_list({"put1": kept}), [])
+        kept["figures"]["drax"]["p50_us"] = 1.5
+        self.assertIn("slower\n\n- put, 1 client, p50: 1.50 us, against 1.00 us for zookeeper\n\n",
+                      report.markdown({"put1": kept}))
+
     def test_a_range_has_the_unit_of_its_median(self):
         figures = {"drax": {"rate": 12000, "rate_spread": [9500, 13000]}}
         self.assertEqual(report.ranged(Line("", "rate", "/s", {}), figures, "drax"), "12.0k/s (9.50 to 13.0)")
