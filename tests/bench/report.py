@@ -3,6 +3,7 @@
 import datetime
 import os
 import platform
+import textwrap
 
 from plot import times_better
 from rows import ROWS
@@ -190,7 +191,8 @@ def peers_table(found):
 
 def slower_list(found):
     """The figures in which a peer is ahead, taken from the data so that none can be forgotten."""
-    items = [f"- {title}: {cell(line, figures, 'drax')}, against {cell(line, figures, peer)} for {peer}"
+    items = [textwrap.fill(f"- {title}: {cell(line, figures, 'drax')}, against {cell(line, figures, peer)} for {peer}",
+                           width=100, subsequent_indent="  ")
              for line, title, figures in lines_found(found) for peer in PEERS
              if line.figure in figures.get(peer, {}) and times_better(line, figures, peer) < 1]
     return ["## Where Drax is slower", "", *items, ""] if items else []
