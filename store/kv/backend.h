@@ -17,6 +17,8 @@ typedef struct kv_backend {
     void (*batch_delete)(kv_batch_t *self, slice_t key);
     void (*batch_destroy)(kv_batch_t *self);
     int (*write)(kv_t *self, kv_batch_t *batch, bool sync);
+    void (*load_begin)(kv_t *self); /* NULL: a bulk load syncs like any other write */
+    int (*load_end)(kv_t *self);    /* NULL with `load_begin` */
     kv_iterator_t *(*iterator_new)(kv_t *self);
     void (*iterator_destroy)(kv_iterator_t *self);
     void (*spare_large)(kv_iterator_t *self); /* NULL: none are read from elsewhere */

@@ -15,6 +15,15 @@ int kv_write(kv_t *self, kv_batch_t *batch, bool sync) {
     return self->backend->write(self, batch, sync);
 }
 
+void kv_load_begin(kv_t *self) {
+    if (self->backend->load_begin)
+        self->backend->load_begin(self);
+}
+
+int kv_load_end(kv_t *self) {
+    return self->backend->load_end ? self->backend->load_end(self) : 0;
+}
+
 void kv_release(kv_t *self) {
     if (self->backend->release)
         self->backend->release(self);

@@ -89,6 +89,11 @@ void kv_batch_destroy(kv_batch_t **self);
  * spent, also by a failure: trying again takes a new one. DRAX_EAGAIN: the store must be opened
  * again after an earlier failure, and cannot be while iterators or snapshots are open. */
 int kv_write(kv_t *self, kv_batch_t *batch, bool sync);
+/* A bulk load fills a new store that would be discarded after a crash. Between these two calls no
+ * batch needs to be durable, whatever its `sync` says. If kv_load_end returns 0, all of them are;
+ * its errors are those of kv_write. */
+void kv_load_begin(kv_t *self);
+int kv_load_end(kv_t *self);
 /* Memory that reads and writes left behind goes back to the system. Thread-safe. */
 void kv_release(kv_t *self);
 /* The bytes that the store takes on disk, large values included. Cheap and thread-safe. */

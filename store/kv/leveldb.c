@@ -47,7 +47,7 @@ int kv_leveldb_database_open(kv_leveldb_t *self) {
     self->growth = grows ? GROWTH_FREE : GROWTH_NONE;
     self->db = leveldb_open(self->options, self->directory, &text);
     self->growth = grows ? kv_leveldb_growth_usual(self) : GROWTH_NONE;
-    leveldb_env_pace(self->env, true);
+    leveldb_env_pace(self->env, !self->loading);
     return kv_leveldb_error(text);
 }
 
@@ -153,6 +153,8 @@ static const kv_backend_t leveldb_backend = {
     .get = store_get,
     .batch_new = kv_leveldb_batch_new,
     .write = kv_leveldb_write,
+    .load_begin = kv_leveldb_load_begin,
+    .load_end = kv_leveldb_load_end,
     .iterator_new = kv_leveldb_iterator_new,
     .release = kv_leveldb_release,
     .detail = store_detail,

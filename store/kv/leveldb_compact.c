@@ -134,6 +134,16 @@ static int buffer_flush(kv_leveldb_t *self) {
     return rc;
 }
 
+int kv_leveldb_flush(kv_leveldb_t *self) {
+    large_view_t view;
+    int rc = database_hold(self, &view);
+    if (rc)
+        return rc;
+    rc = buffer_flush(self);
+    large_view_close(self->large, &view);
+    return rc;
+}
+
 /* ---- pieces ---- */
 
 /* Adds to the batch a write that leaves the key as it is. */

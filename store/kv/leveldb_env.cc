@@ -51,6 +51,8 @@ constexpr rlim_t kDescriptorsShare = 32;
 constexpr rlim_t kDescriptorsMax = 1000;
 /* Freeing space is faster than writing, so a file shrinks by this many pieces at a time. */
 constexpr uint64_t kPiecesPerTruncate = 4;
+/* A table that is not paced is handed to the disk in pieces of this size, without waiting. */
+constexpr uint64_t kWritebackBytes = 1 << 20;
 constexpr off_t kFooterBytes = 48;
 /* An index is mapped if it takes more than 1/16 of its table, and at least 64 KiB. */
 constexpr uint64_t kMappedIndexShare = 16;
@@ -221,6 +223,8 @@ class PacedFile final : public leveldb::WritableFile {
         leveldb::Status status = file_->Append(data);
         unsynced_ += data.size();
         *bytes_ += static_cast<int64_t>(data.size());
+        if (table_ && !shared_->paced)
+            WritebackStart(data.size());
         return status.ok() && shared_->paced && unsynced_ >= pace_piece_bytes(sync_us_) ? Sync()
                                                                                         : status;
     }
@@ -244,6 +248,20 @@ class PacedFile final : public leveldb::WritableFile {
     }
 
   private:
+    /* Lets the disk work while the rest of the table is built, so that the final sync is short.
+     * That sync also reports any error. LevelDB's file does not expose its descriptor. */
+    void WritebackStart(size_t size) {
+        unstarted_ += size;
+        if (unstarted_ < kWritebackBytes)
+            return;
+        unstarted_ = 0;
+        int fd = table_open(path_);
+        if (fd < 0)
+            return;
+        (void) sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+        close(fd);
+    }
+
     bool MayGrow(size_t size) {
         unasked_ += size;
         if (unasked_ < PACE_PIECE_BYTES)
@@ -257,7 +275,7 @@ class PacedFile final : public leveldb::WritableFile {
     const bool table_;
     const Shared *const shared_;
     std::atomic<int64_t> *const bytes_;
-    uint64_t unsynced_ = 0, unasked_ = 0, sync_us_ = 0;
+    uint64_t unsynced_ = 0, unasked_ = 0, unstarted_ = 0, sync_us_ = 0;
 };
 
 /* Frees the space of an unlinked file piece by piece. Closing the file frees the last piece. */

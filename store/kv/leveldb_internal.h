@@ -66,6 +66,7 @@ typedef struct kv_leveldb {
     leveldb_t *db;              /* NULL when that failed; guarded by `lock` */
     pthread_mutex_t write_lock; /* one writer at a time; guards `write_failed` */
     bool write_failed;          /* so the database must be opened again */
+    bool loading;               /* during a bulk load; guarded by `write_lock` */
     uint64_t released;          /* when memory was last given back; guarded by `write_lock` */
     large_t *large;             /* it also keeps the list of open iterators */
     cursors_t cursors;
@@ -123,6 +124,8 @@ bool kv_leveldb_may_grow(void *store);
  * because this one has compacted or obsolete tables remain. No lock is held. DRAX_ENOSPC;
  * DRAX_EAGAIN as of kv_write; errors of the disk. */
 int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *unfinished);
+/* Writes all of the write buffer to synced tables. No lock is held. Errors as of a round. */
+int kv_leveldb_flush(kv_leveldb_t *self);
 
 /* ---- leveldb_upkeep.c ---- */
 
@@ -138,6 +141,8 @@ void kv_leveldb_upkeep_note(kv_leveldb_t *store, uint64_t deletions, uint64_t by
 kv_iterator_t *kv_leveldb_iterator_new(kv_t *kv);
 kv_batch_t *kv_leveldb_batch_new(kv_t *kv);
 int kv_leveldb_write(kv_t *kv, kv_batch_t *kv_batch, bool sync);
+void kv_leveldb_load_begin(kv_t *kv);
+int kv_leveldb_load_end(kv_t *kv);
 void kv_leveldb_release(kv_t *kv);
 
 #endif

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "broker/error.h"
+#include "store/kv/leveldb_env.h"
 #include "store/kv/leveldb_internal.h"
 
 /* Memory is given back this often, at a flush. */
@@ -184,11 +185,31 @@ int kv_leveldb_write(kv_t *kv, kv_batch_t *kv_batch, bool sync) {
     pthread_mutex_lock(&self->write_lock);
     int rc = write_ready(self);
     if (rc == 0)
-        rc = batch_write(self, batch, sync);
+        rc = batch_write(self, batch, sync && !self->loading);
     batch_spend(batch);
     if (rc == 0)
         upkeep_due(self);
     pthread_mutex_unlock(&self->write_lock);
+    return rc;
+}
+
+/* A bulk load neither syncs nor paces its files. Most of LevelDB's logs are then removed before the
+ * kernel has written them, so the data goes to the disk once instead of twice. */
+static void loading_set(kv_leveldb_t *self, bool loading) {
+    pthread_mutex_lock(&self->write_lock);
+    self->loading = loading;
+    leveldb_env_pace(self->env, !loading);
+    pthread_mutex_unlock(&self->write_lock);
+}
+
+void kv_leveldb_load_begin(kv_t *kv) {
+    loading_set((kv_leveldb_t *) kv, true);
+}
+
+/* A synced write would not be enough, because it syncs only the newest of LevelDB's logs. */
+int kv_leveldb_load_end(kv_t *kv) {
+    int rc = kv_leveldb_flush((kv_leveldb_t *) kv);
+    loading_set((kv_leveldb_t *) kv, false);
     return rc;
 }
 

@@ -4,7 +4,7 @@
  * and at the end digest and counts are checked, and a first error sticks.
  *
  * Invariants
- *  1. Each chunk is one synced batch: LevelDB may lose unsynced writes from before a synced one.
+ *  1. The chunks are a bulk load (kv.h), which is durable before the meta record is written.
  *  2. The meta record is written last, so a store that holds less than the whole snapshot has none,
  * and state_open refuses it.
  *  3. Derived records (c, d, n, p, t, u, x) are made from the replicated ones; what a peer says of
@@ -195,13 +195,16 @@ static int staging_complete(state_staging_t *self) {
         return 0;
     if (self->config.count && refound(self))
         return DRAX_ENOMEM;
+    int rc = kv_load_end(self->kv);
+    if (rc)
+        return rc;
     static const uint8_t meta_key[] = {PREFIX_META};
     kv_batch_t *batch = kv_batch_new(self->kv);
     if (!batch)
         return DRAX_ENOMEM;
     kv_batch_put(batch, (slice_t){meta_key, sizeof meta_key},
                  (slice_t){self->meta_bytes.data, self->meta_bytes.size});
-    int rc = history_trim(self, batch);
+    rc = history_trim(self, batch);
     if (rc == 0)
         rc = kv_write(self->kv, batch, true);
     kv_batch_destroy(&batch);
@@ -220,6 +223,7 @@ int state_staging_open(state_staging_t **out, kv_t **kv) {
     *out = self;
     if (!self->kv)
         return 0;
+    kv_load_begin(self->kv);
     kv_iterator_t *at = kv_iterator_new(self->kv);
     int rc = DRAX_ENOMEM;
     if (at) {

@@ -66,6 +66,16 @@ static int faulty_write(kv_t *kv, kv_batch_t *batch, bool sync) {
     return rc ? rc : kv_write(self->inner, batch, sync);
 }
 
+static void faulty_load_begin(kv_t *kv) {
+    kv_load_begin(((faulty_t *) kv)->inner);
+}
+
+static int faulty_load_end(kv_t *kv) {
+    faulty_t *self = (faulty_t *) kv;
+    int rc = call_count(self);
+    return rc ? rc : kv_load_end(self->inner);
+}
+
 static kv_iterator_t *faulty_iterator_new(kv_t *kv) {
     faulty_t *self = (faulty_t *) kv;
     faulty_iterator_t *iterator = calloc(1, sizeof *iterator);
@@ -156,6 +166,8 @@ static const kv_backend_t faulty_backend = {
     .get = faulty_get,
     .batch_new = faulty_batch_new,
     .write = faulty_write,
+    .load_begin = faulty_load_begin,
+    .load_end = faulty_load_end,
     .iterator_new = faulty_iterator_new,
     .iterator_destroy = faulty_iterator_destroy,
     .seek = faulty_seek,

@@ -7,7 +7,10 @@
 
 #include <cmocka.h>
 
+#include <glob.h>
+#include <limits.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -154,11 +157,69 @@ static void a_log_becomes_a_table_and_goes_in_pieces(void **unused) {
     temp_dir_remove(&dir);
 }
 
+static void logs_remove(const char *directory) {
+    char pattern[PATH_MAX];
+    glob_t found;
+    snprintf(pattern, sizeof pattern, "%s/*.log", directory);
+    assert_int_equal(glob(pattern, 0, NULL, &found), 0);
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        assert_int_equal(unlink(found.gl_pathv[i]), 0);
+    globfree(&found);
+}
+
+static size_t pairs_count(kv_t *kv) {
+    size_t count = 0;
+    kv_iterator_t *at = kv_iterator_new(kv);
+    for (kv_iterator_seek(at, (slice_t){NULL, 0}); kv_iterator_valid(at); kv_iterator_next(at))
+        count++;
+    assert_int_equal(kv_iterator_error(at), 0);
+    kv_iterator_destroy(&at);
+    return count;
+}
+
+/* Its logs are not synced, so at its end nothing may depend on them. */
+static void a_bulk_load_is_synced_once_at_its_end(void **unused) {
+    temp_dir_t dir;
+    kv_t *kv;
+    (void) unused;
+    temp_dir_make(&dir);
+    assert_int_equal(kv_leveldb_open(&kv, dir.path, true), 0);
+    (void) syncs_take(1000);
+    kv_load_begin(kv);
+    file_worth_write(kv);
+    assert_int_equal(syncs_take(1000), 0);
+    assert_int_equal(kv_load_end(kv), 0);
+    assert_in_range(syncs_take(0), 2, 4); /* the table, the manifest and an empty log */
+    kv_close(&kv);
+    logs_remove(dir.path);
+    assert_int_equal(kv_leveldb_open(&kv, dir.path, false), 0);
+    assert_int_equal(pairs_count(kv), FILE_BYTES / VALUE_BYTES);
+    kv_close(&kv);
+    temp_dir_remove(&dir);
+}
+
+static void writes_are_paced_again_after_a_bulk_load(void **unused) {
+    temp_dir_t dir;
+    kv_t *kv;
+    (void) unused;
+    temp_dir_make(&dir);
+    assert_int_equal(kv_leveldb_open(&kv, dir.path, true), 0);
+    kv_load_begin(kv);
+    assert_int_equal(kv_load_end(kv), 0);
+    (void) syncs_take(1000);
+    file_worth_write(kv);
+    assert_true(syncs_take(0) >= FILE_BYTES / PACE_PIECE_BYTES - 1);
+    kv_close(&kv);
+    temp_dir_remove(&dir);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_quick_disk_gets_small_pieces),
         cmocka_unit_test(a_slow_disk_gets_large_ones),
         cmocka_unit_test(a_log_becomes_a_table_and_goes_in_pieces),
+        cmocka_unit_test(a_bulk_load_is_synced_once_at_its_end),
+        cmocka_unit_test(writes_are_paced_again_after_a_bulk_load),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
