@@ -135,6 +135,7 @@
 #define STATE_LARGE_BYTES (64u << 10)        /* a value beyond this has a file of its own */
 #define STATE_SPARE_BYTES (32u << 20)        /* of such files kept to be written over */
 #define SNAPSHOT_CHUNK_BYTES (256u << 10)
+#define SNAPSHOT_WINDOW 8u /* chunks that a node has requested and not yet stored */
 #define SNAPSHOT_SESSIONS 4u
 #define SNAPSHOT_IDLE_MS 30000u
 #define EXPIRY_SLACK_MS 50u  /* expiries are proposed this long after they are due */

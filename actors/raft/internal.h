@@ -36,7 +36,6 @@
 #define RAFT_STOP_MS 1500u
 #define RAFT_PULL_RETRY_MS 1000u
 #define RAFT_PULL_RETRY_MAX_MS 8000u
-#define RAFT_PULL_CHUNKS 8u /* snapshot chunks in flight at once */
 /* The pause between two attempts to replace a damaged state that still serves (receive.c). */
 #define RAFT_REPAIR_PAUSE_MS 500u
 #define RAFT_REPAIR_PAUSE_MAX_MS 30000u
@@ -72,12 +71,10 @@ typedef struct pull {
     uint64_t term; /* in which `from` was last asked as the leader */
     uint64_t session;
     uint64_t chunk, next, asked;
-    bool staging; /* storage has `chunk` */
     bool ended;   /* the last chunk has arrived */
     bool resumed; /* the leader was elected again during this transfer */
     uint64_t window;
     uint64_t news_ms, patience_ms;
-    message_t waiting[RAFT_PULL_CHUNKS];
 } pull_t;
 
 /* A snapshot that this node sends to a peer (push.c). */
@@ -85,10 +82,11 @@ typedef struct push {
     uint64_t peer; /* 0: none */
     uint64_t session;
     uint64_t next;   /* chunk that storage makes next */
+    uint64_t asked;  /* storage was asked for all chunks before this one */
     uint64_t wanted; /* the peer has requested all chunks before this one */
     bool ended;
     uint64_t used_ms;
-    message_t sent[RAFT_PULL_CHUNKS];
+    message_t sent[SNAPSHOT_WINDOW];
 } push_t;
 
 /* Who is sent read indexes: storage, where queries wait, or the gateway, where responses wait. */

@@ -1,35 +1,26 @@
 /* pull.c: fetches a snapshot from the leader.
  *
- * Owns: which chunks are requested, and those that arrived before storage could take them. Must not
- * know: what the chunks contain, and why the snapshot is needed.
+ * Owns: which chunks are requested. Must not know: what the chunks contain, and why the snapshot is
+ * needed.
  *
- * Chunks arrive in order. Storage takes one at a time, so the next ones are requested meanwhile:
+ * Chunks arrive in order, and go to storage at once, so that its thread always has work:
  *
- *   0 .. chunk    with storage, or done    .. next    waiting here    .. asked    in flight
+ *   0 .. chunk    stored    .. next    with storage    .. asked    in flight
  *
- * The window grows by one with each chunk, up to RAFT_PULL_CHUNKS, or fewer if chunks are large. If
+ * The window grows by one with each chunk, up to SNAPSHOT_WINDOW, or fewer if chunks are large. If
  * nothing arrives in time, the pull starts again at `chunk` with a window of one. The timeout then
  * doubles, because on a slow link the chunk may still be in flight.
  */
 #include <assert.h>
-#include <string.h>
 
 #include "actors/raft/internal.h"
 
-static message_t *slot_of(pull_t *self, uint64_t chunk) {
-    return &self->waiting[chunk % RAFT_PULL_CHUNKS];
-}
-
-static void waiting_drop(pull_t *self) {
-    for (size_t i = 0; i < RAFT_PULL_CHUNKS; i++)
-        message_clear(&self->waiting[i]);
-    memset(self->waiting, 0, sizeof self->waiting);
-    self->next = self->chunk;
-}
-
 void raft_pull_end(raft_actor_t *self) {
-    waiting_drop(&self->pull);
     self->pull = (pull_t){0};
+}
+
+static bool staging(const pull_t *self) {
+    return self->chunk < self->next;
 }
 
 /* A leader of release 0.1.0 can resend only its last chunk. */
@@ -59,10 +50,9 @@ void raft_pull_begin(raft_actor_t *self, uint64_t from, uint64_t now_ms) {
 
 static void ask_again(raft_actor_t *self, uint64_t now_ms) {
     pull_t *pull = &self->pull;
-    waiting_drop(pull);
-    pull->asked = pull->chunk;
+    pull->next = pull->asked = pull->chunk;
     pull->window = 1;
-    pull->staging = pull->ended = false;
+    pull->ended = false;
     ask(self, now_ms);
 }
 
@@ -70,7 +60,7 @@ static void ask_again(raft_actor_t *self, uint64_t now_ms) {
  * at once, because the timeout has grown while it was away. */
 static void reelection_follow(raft_actor_t *self, uint64_t now_ms) {
     pull_t *pull = &self->pull;
-    if (!pull->from || pull->staging || !self->core || raft_leader(self->core) != pull->from ||
+    if (!pull->from || staging(pull) || !self->core || raft_leader(self->core) != pull->from ||
         raft_term(self->core) == pull->term)
         return;
     pull->term = raft_term(self->core);
@@ -91,27 +81,17 @@ void raft_pull_turn(raft_actor_t *self, uint64_t now_ms) {
 
 void raft_pull_connected(raft_actor_t *self, uint64_t peer, uint64_t now_ms) {
     const pull_t *pull = &self->pull;
-    if (pull->from && peer == pull->from && !pull->staging)
+    if (pull->from && peer == pull->from && !staging(pull))
         ask_again(self, now_ms);
-}
-
-static void stage(raft_actor_t *self) {
-    assert(self->pull.chunk <= self->pull.next &&
-           self->pull.next - self->pull.chunk <= RAFT_PULL_CHUNKS);
-    pull_t *pull = &self->pull;
-    if (pull->staging || pull->chunk == pull->next)
-        return;
-    pull->staging = true;
-    raft_actor_local(self, ACTOR_STORAGE, slot_of(pull, pull->chunk));
 }
 
 /* Limits the window so that chunks of this size take no more memory than a window of usual
  * chunks. */
 static void window_widen(pull_t *self, const payload_t *chunk) {
-    uint64_t usual_bytes = (uint64_t) RAFT_PULL_CHUNKS * SNAPSHOT_CHUNK_BYTES;
+    uint64_t usual_bytes = (uint64_t) SNAPSHOT_WINDOW * SNAPSHOT_CHUNK_BYTES;
     uint64_t most = usual_bytes / (payload_size(chunk) + 1);
-    if (most > RAFT_PULL_CHUNKS)
-        most = RAFT_PULL_CHUNKS;
+    if (most > SNAPSHOT_WINDOW)
+        most = SNAPSHOT_WINDOW;
     self->window = self->window < most ? self->window + 1 : most;
     self->window += !self->window;
 }
@@ -134,9 +114,9 @@ void raft_pull_chunk(raft_actor_t *self, message_t *message, uint64_t now_ms) {
     pull->session = chunk->session;
     pull->ended = chunk->last;
     window_widen(pull, chunk->payload);
-    *slot_of(pull, pull->next++) = *message;
-    memset(message, 0, sizeof *message);
-    stage(self);
+    pull->next++;
+    assert(pull->next - pull->chunk <= SNAPSHOT_WINDOW);
+    raft_actor_local(self, ACTOR_STORAGE, message);
     ask(self, now_ms);
 }
 
@@ -146,10 +126,8 @@ void raft_pull_staged(raft_actor_t *self, const message_snapshot_t *staged, uint
         return;
     if (staged->code) {
         raft_pull_end(self); /* the leader offers again */
-    } else if (staged->chunk == pull->chunk && pull->staging) {
+    } else if (staged->chunk == pull->chunk && staging(pull)) {
         pull->chunk++;
-        pull->staging = false;
-        stage(self);
         ask(self, now_ms);
     }
 }

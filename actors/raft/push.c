@@ -4,15 +4,19 @@
  * know: what the chunks contain.
  *
  * A peer requests several chunks at once. Storage can only continue from its last chunk, so it is
- * asked for one at a time, in order, and chunks that were lost with a connection are resent from
- * here. The last RAFT_PULL_CHUNKS are kept until the peer has been idle for SNAPSHOT_IDLE_MS.
+ * asked in order, and chunks that were lost with a connection are resent from here. The last
+ * SNAPSHOT_WINDOW are kept until the peer has been idle for SNAPSHOT_IDLE_MS.
  */
 #include <string.h>
 
 #include "actors/raft/internal.h"
 
+/* Storage is asked for this many chunks at a time. Under load each of its turns waits for a sync of
+ * the write-ahead log, so one chunk per turn would limit the transfer. */
+#define CHUNKS_PER_TURN 4u
+
 static void push_end(push_t *self) {
-    for (size_t i = 0; i < RAFT_PULL_CHUNKS; i++)
+    for (size_t i = 0; i < SNAPSHOT_WINDOW; i++)
         message_clear(&self->sent[i]);
     memset(self, 0, sizeof *self);
 }
@@ -59,6 +63,18 @@ static void storage_ask(raft_actor_t *self, uint64_t peer, uint64_t session, uin
     raft_actor_local(self, ACTOR_STORAGE, &out);
 }
 
+static void wanted_ask(raft_actor_t *self, push_t *push) {
+    if (push->asked < push->next)
+        push->asked = push->next;
+    while (!push->ended && push->asked < push->wanted && push->asked < push->next + CHUNKS_PER_TURN)
+        storage_ask(self, push->peer, push->session, push->asked++);
+}
+
+static const message_t *chunk_kept(const push_t *self, uint64_t chunk) {
+    const message_t *sent = &self->sent[chunk % SNAPSHOT_WINDOW];
+    return sent->kind && sent->snapshot.chunk == chunk ? sent : NULL;
+}
+
 /* Sends a copy, because sending consumes a message. Without memory, the chunk counts as lost. */
 static void chunk_send(raft_actor_t *self, uint64_t peer, const message_t *chunk) {
     message_t out = *chunk;
@@ -77,26 +93,25 @@ void raft_push_fetch(raft_actor_t *self, const message_t *message, uint64_t now_
         return;
     }
     push->used_ms = now_ms;
-    const message_t *sent = &push->sent[wanted->chunk % RAFT_PULL_CHUNKS];
-    if (wanted->chunk < push->next) {
-        if (sent->kind && sent->snapshot.chunk == wanted->chunk)
-            chunk_send(self, push->peer, sent);
-        else
-            storage_ask(self, push->peer, push->session, wanted->chunk); /* no longer kept */
-    } else if (!push->ended) {
-        bool asked = push->wanted > push->next;
+    const message_t *kept = chunk_kept(push, wanted->chunk);
+    if (kept) {
+        chunk_send(self, push->peer, kept);
+    } else if (wanted->chunk < push->next) {
+        storage_ask(self, push->peer, push->session, wanted->chunk);
+    } else {
+        if (wanted->chunk == push->next) /* an earlier request to storage may have been lost */
+            push->asked = push->next;
         if (push->wanted <= wanted->chunk)
             push->wanted = wanted->chunk + 1;
-        if (!asked || wanted->chunk == push->next)
-            storage_ask(self, push->peer, push->session, push->next);
+        wanted_ask(self, push);
     }
 }
 
 /* An oversized chunk replaces all other kept chunks, which bounds their memory. */
 static void chunk_keep(push_t *self, message_t *message) {
     bool large = payload_size(message->snapshot.payload) > SNAPSHOT_CHUNK_BYTES;
-    message_t *slot = &self->sent[message->snapshot.chunk % RAFT_PULL_CHUNKS];
-    for (size_t i = 0; i < RAFT_PULL_CHUNKS; i++)
+    message_t *slot = &self->sent[message->snapshot.chunk % SNAPSHOT_WINDOW];
+    for (size_t i = 0; i < SNAPSHOT_WINDOW; i++)
         if (large || &self->sent[i] == slot)
             message_clear(&self->sent[i]);
     if (large)
@@ -108,8 +123,10 @@ static void chunk_keep(push_t *self, message_t *message) {
 void raft_push_chunk(raft_actor_t *self, message_t *message, uint64_t now_ms) {
     const message_snapshot_t *chunk = &message->snapshot;
     uint64_t peer = chunk->peer, session = chunk->session;
-    chunk_send(self, peer, message);
     push_t *push = push_find(self, peer, session);
+    if (push && chunk_kept(push, chunk->chunk))
+        return; /* storage was slow, and so it was asked twice */
+    chunk_send(self, peer, message);
     if (chunk->code) {
         if (push)
             push_end(push);
@@ -121,6 +138,5 @@ void raft_push_chunk(raft_actor_t *self, message_t *message, uint64_t now_ms) {
     push->next = chunk->chunk + 1;
     push->ended = chunk->last;
     chunk_keep(push, message);
-    if (!push->ended && push->wanted > push->next)
-        storage_ask(self, peer, session, push->next);
+    wanted_ask(self, push);
 }

@@ -116,18 +116,28 @@ typedef struct snapshot_session {
     uint64_t pin; /* the journal keeps what is after it */
     bool complete; /* the last chunk was read; it may be asked for again */
     uint64_t used_ms;
+    uint64_t chunk_count; /* 0 until the last chunk was built */
 } snapshot_session_t;
+
+/* A received chunk, while the flusher has it. */
+typedef struct staged_chunk {
+    worker_job_t job;
+    struct staging *staging;
+    message_t message;
+    int code;
+} staged_chunk_t;
 
 typedef struct staging {
     bool active;
-    bool busy; /* a chunk is with the worker */
-    uint64_t session, next_chunk;
-    uint64_t number; /* of the state directory it goes to */
+    bool ended;  /* the last chunk was received */
+    bool failed; /* it is dropped when the flusher has returned all chunks */
+    uint64_t session;
+    uint64_t stored, received; /* counts of chunks; the flusher has those in between */
+    uint64_t number;           /* of the state directory it goes to */
     state_staging_t *state;
-    kv_t *kv; /* complete, after the last chunk */
-    worker_job_t job;
-    message_t chunk; /* at work */
-    int code;
+    kv_t *kv;                /* complete, after the last chunk */
+    message_snapshot_t last; /* the last chunk, without its payload */
+    staged_chunk_t chunks[SNAPSHOT_WINDOW];
 } staging_t;
 
 typedef struct storage_scans {

@@ -111,6 +111,8 @@ int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
     int rc = state_snapshot_read(session->snapshot, wanted->chunk, self->options.chunk_bytes,
                                  &out->payload, &out->last);
     session->complete = rc == 0 && out->last;
+    if (session->complete)
+        session->chunk_count = wanted->chunk + 1;
     if (rc || state_snapshot_sound(session->snapshot))
         return rc;
     storage_damage_found(self, DRAX_EUNSOUND);
@@ -131,8 +133,14 @@ static int members_tell(storage_actor_t *self, message_t *chunk) {
     return message_config_set(chunk, state_snapshot_config(session->snapshot));
 }
 
+/* Raft asks ahead, without knowing which chunk is the last. */
+static bool past_end(storage_actor_t *self, const message_snapshot_t *wanted) {
+    const snapshot_session_t *session = session_find(self, wanted->session, wanted->peer);
+    return session && session->chunk_count && wanted->chunk >= session->chunk_count;
+}
+
 void storage_snapshot_fetch(storage_actor_t *self, const message_t *message, uint64_t now_ms) {
-    if (!self->opened)
+    if (!self->opened || past_end(self, &message->snapshot))
         return;
     message_t out = {.kind = MESSAGE_SNAPSHOT_CHUNK};
     out.snapshot.peer = message->snapshot.peer;
@@ -172,9 +180,13 @@ static void staged_send(storage_actor_t *self, uint64_t session, uint64_t chunk,
     self->post->local(self->post->self, ACTOR_RAFT, &out);
 }
 
+static bool staging_busy(const staging_t *self) {
+    return self->stored < self->received;
+}
+
 static void staging_drop(storage_actor_t *self) {
     staging_t *staging = &self->staging;
-    if (!staging->active || staging->busy)
+    if (!staging->active || staging_busy(staging))
         return;
     if (staging->state)
         state_staging_abort(&staging->state, &staging->kv);
@@ -183,7 +195,6 @@ static void staging_drop(storage_actor_t *self) {
     home_state_path(path, self->home, staging->number);
     (void) self->options.fs->remove_tree(self->options.fs->self,
                                          path); /* again at the next start */
-    message_clear(&staging->chunk);
     memset(staging, 0, sizeof *staging);
 }
 
@@ -209,35 +220,58 @@ static int staging_begin(storage_actor_t *self, uint64_t session) {
     return 0;
 }
 
+/* After an error, state_staging_add refuses the chunks that follow. */
 static void stage_run(worker_job_t *job) {
-    staging_t *staging = (staging_t *) (void *) ((char *) job - offsetof(staging_t, job));
-    message_snapshot_t *chunk = &staging->chunk.snapshot;
-    staging->code =
+    staged_chunk_t *staged = (staged_chunk_t *) job;
+    staging_t *staging = staged->staging;
+    const message_snapshot_t *chunk = &staged->message.snapshot;
+    staged->code =
         state_staging_add(staging->state, chunk->chunk, payload_slice(chunk->payload), chunk->last);
-    if (staging->code == 0 && chunk->last)
-        staging->code = state_staging_finish(&staging->state, &staging->kv);
+    if (staged->code == 0 && chunk->last)
+        staged->code = state_staging_finish(&staging->state, &staging->kv);
 }
 
 static void stage_done(worker_job_t *job) {
-    staging_t *staging = (staging_t *) (void *) ((char *) job - offsetof(staging_t, job));
+    staged_chunk_t *staged = (staged_chunk_t *) job;
+    staging_t *staging = staged->staging;
     storage_actor_t *self =
         (storage_actor_t *) (void *) ((char *) staging - offsetof(storage_actor_t, staging));
-    staging->busy = false;
-    uint64_t chunk = staging->chunk.snapshot.chunk;
-    if (staging->code) {
+    uint64_t chunk = staging->stored++;
+    message_clear(&staged->message);
+    if (staged->code && !staging->failed) {
         log_error(self->log, "cannot accept a received snapshot chunk=%llu: %s",
-                  (unsigned long long) chunk, error_text(staging->code));
-        staged_send(self, staging->session, chunk, false, staging->code);
+                  (unsigned long long) chunk, error_text(staged->code));
+        staged_send(self, staging->session, chunk, false, staged->code);
+        staging->failed = true;
+    }
+    if (staging->failed)
         staging_drop(self);
-        return;
-    }
-    staging->next_chunk = chunk + 1;
-    if (staging->chunk.snapshot.last)
+    else if (staging->ended && !staging_busy(staging))
         self->install_due = true; /* done in the turn, when no flush is under way */
-    else {
+    else
         staged_send(self, staging->session, chunk, false, 0);
-        message_clear(&staging->chunk);
+}
+
+static void stage_submit(storage_actor_t *self, message_t *message) {
+    staging_t *staging = &self->staging;
+    staged_chunk_t *staged = &staging->chunks[staging->received++ % SNAPSHOT_WINDOW];
+    if (message->snapshot.last) {
+        staging->ended = true;
+        staging->last = message->snapshot;
+        staging->last.payload = NULL;
     }
+    *staged = (staged_chunk_t){
+        .job = {.run = stage_run, .done = stage_done}, .staging = staging, .message = *message};
+    memset(message, 0, sizeof *message);
+    worker_submit(self->flusher, &staged->job);
+}
+
+/* While the flusher has chunks, only the one that follows them can be added. */
+static bool staging_takes(const staging_t *self, const message_snapshot_t *chunk) {
+    if (!staging_busy(self))
+        return true;
+    return chunk->session == self->session && chunk->chunk == self->received && !self->ended &&
+           !self->failed && self->received - self->stored < SNAPSHOT_WINDOW;
 }
 
 static bool in_journal(const storage_actor_t *self, const message_snapshot_t *snapshot) {
@@ -257,7 +291,7 @@ static bool superseded(const storage_actor_t *self, const message_snapshot_t *sn
 void storage_snapshot_chunk(storage_actor_t *self, message_t *message) {
     staging_t *staging = &self->staging;
     const message_snapshot_t *chunk = &message->snapshot;
-    if (!self->opened || staging->busy || self->install_due)
+    if (!self->opened || !staging_takes(staging, chunk) || self->install_due)
         return; /* raft asks again */
     if (superseded(self, chunk)) {
         staged_send(self, chunk->session, chunk->chunk, false, DRAX_EEXIST);
@@ -272,26 +306,22 @@ void storage_snapshot_chunk(storage_actor_t *self, message_t *message) {
         return;
     }
     if (!staging->active || staging->session != chunk->session ||
-        chunk->chunk > staging->next_chunk) {
+        chunk->chunk > staging->received) {
         staged_send(self, chunk->session, chunk->chunk, false, DRAX_EINVAL);
         return;
     }
-    if (chunk->chunk < staging->next_chunk) { /* asked for twice; it is here */
+    if (chunk->chunk < staging->received) { /* asked for twice; it is here */
         staged_send(self, chunk->session, chunk->chunk, false, 0);
         return;
     }
-    staging->chunk = *message;
-    memset(message, 0, sizeof *message);
-    staging->busy = true;
-    staging->job = (worker_job_t){.run = stage_run, .done = stage_done};
-    worker_submit(self->flusher, &staging->job);
+    stage_submit(self, message);
 }
 
 /* The new state takes the old one's place. A crash before CURRENT is replaced leaves the old state,
  * one after it is finished by the next start (open.c). */
 static int install(storage_actor_t *self) {
     staging_t *staging = &self->staging;
-    const message_snapshot_t *meta = &staging->chunk.snapshot;
+    const message_snapshot_t *meta = &staging->last;
     uint64_t old_number = self->current.number;
     home_current_t current = {staging->number, meta->index, meta->snapshot_term};
     int rc = home_current_save(self->options.fs, self->home, &current);
@@ -349,9 +379,9 @@ int storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms) {
             session_close(&self->sessions[i]);
     if (!self->install_due || self->flushing)
         return 0;
-    if (superseded(self, &self->staging.chunk.snapshot)) { /* entries came first, of a new leader */
+    if (superseded(self, &self->staging.last)) { /* entries came first, of a new leader */
         self->install_due = false;
-        staged_send(self, self->staging.session, self->staging.chunk.snapshot.chunk, false,
+        staged_send(self, self->staging.session, self->staging.last.chunk, false,
                     DRAX_EEXIST);
         staging_drop(self);
         return 0;
@@ -364,8 +394,7 @@ int storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms) {
         log_error(self->log, "cannot install a snapshot: %s", error_text(rc));
         return rc;
     }
-    uint64_t session = self->staging.session, chunk = self->staging.chunk.snapshot.chunk;
-    message_clear(&self->staging.chunk);
+    uint64_t session = self->staging.session, chunk = self->staging.last.chunk;
     memset(&self->staging, 0, sizeof self->staging);
     self->install_due = false;
     if (restart)

@@ -23,7 +23,7 @@
 #include "store/state/member_urls.h"
 #include "store/state/sum.h"
 
-#define SKIPPED_FACTOR 16u
+#define SKIPPED_FACTOR 4u
 
 struct state_snapshot {
     kv_iterator_t *at;

@@ -649,22 +649,61 @@ static void chunks_are_sent_again_without_storage(void **state) {
     chunk_made(f, 0, false);
     chunk_wanted(f, 2); /* what asked for 1 is lost, or comes later */
     storage_asked(f, 1);
-    chunk_wanted(f, 3);
-    assert_null(fake_post_next(&f->post));
-    chunk_made(f, 1, false);
     storage_asked(f, 2);
-    chunk_made(f, 2, false);
+    chunk_wanted(f, 3);
     storage_asked(f, 3);
+    chunk_made(f, 1, false);
+    chunk_made(f, 2, false);
+    assert_null(fake_post_next(&f->post));
     chunk_wanted(f, 1);
     assert_int_equal(fake_post_expect(&f->post, MESSAGE_SNAPSHOT_CHUNK)->snapshot.chunk, 1);
-    chunk_wanted(f, 4);
     chunk_made(f, 3, true);
+    chunk_wanted(f, 4);
     assert_null(fake_post_next(&f->post)); /* there is no other */
     f->now_ms += SNAPSHOT_IDLE_MS + 1;
     turn(f);
     fake_post_skip(&f->post);
     chunk_wanted(f, 3);
     assert_int_equal(fake_post_waiting(&f->post, MESSAGE_SNAPSHOT_CHUNK), 0); /* forgotten */
+}
+
+static void transfer_begun(fixture_t *f) {
+    leads(f);
+    learner_added(f);
+    fake_post_skip(&f->post);
+    chunk_wanted(f, 0);
+    storage_asked(f, 0);
+    chunk_made(f, 0, false);
+}
+
+/* That bounds the work of a turn of storage. */
+static void storage_is_asked_for_four_chunks_at_a_time(void **state) {
+    fixture_t *f = *state;
+    transfer_begun(f);
+    chunk_wanted(f, SNAPSHOT_WINDOW);
+    for (uint64_t chunk = 1; chunk <= 4; chunk++)
+        storage_asked(f, chunk);
+    assert_null(fake_post_next(&f->post));
+    chunk_made(f, 1, false);
+    storage_asked(f, 5);
+    assert_null(fake_post_next(&f->post));
+}
+
+/* Storage refuses to go back, but that must not end the transfer. */
+static void a_chunk_that_slow_storage_was_asked_for_twice_stays(void **state) {
+    fixture_t *f = *state;
+    transfer_begun(f);
+    chunk_wanted(f, 2);
+    chunk_wanted(f, 1); /* the peer's timeout */
+    chunk_made(f, 1, false);
+    chunk_made(f, 2, false);
+    fake_post_skip(&f->post);
+    message_t refusal = {.kind = MESSAGE_SNAPSHOT_CHUNK,
+                         .snapshot = {.peer = 44, .session = 4, .chunk = 1, .code = DRAX_EINVAL}};
+    comes(f, ACTOR_STORAGE, &refusal);
+    assert_null(fake_post_next(&f->post));
+    chunk_wanted(f, 1);
+    assert_int_equal(fake_post_expect(&f->post, MESSAGE_SNAPSHOT_CHUNK)->snapshot.code, 0);
 }
 
 /* ---- joining, and snapshots for this node ---- */
@@ -1473,7 +1512,7 @@ static void chunk_staged(fixture_t *f, uint64_t chunk) {
     staged_comes(f, 6, chunk, false, 0);
 }
 
-/* While storage takes one, others are on their way; what is lost is asked for again. */
+/* While storage takes some, others are on their way; what is lost is asked for again. */
 static void several_chunks_are_under_way(void **state) {
     fixture_t *f = *state;
     joined(f);
@@ -1490,11 +1529,12 @@ static void several_chunks_are_under_way(void **state) {
     chunk_comes(f, LEADER, 6, 1, 0);
     chunk_comes(f, LEADER, 6, 2, 0);
     assert_int_equal(fake_post_expect(&f->post, MESSAGE_SNAPSHOT_CHUNK)->snapshot.chunk, 1);
-    for (uint64_t chunk = 3; chunk < 5; chunk++)
-        fetch_expected(f, 6, chunk);
+    fetch_expected(f, 6, 3);
+    assert_int_equal(fake_post_expect(&f->post, MESSAGE_SNAPSHOT_CHUNK)->snapshot.chunk, 2);
+    fetch_expected(f, 6, 4);
     assert_null(fake_post_next(&f->post));
     staged_comes(f, 6, 1, false, 0);
-    chunk_staged(f, 2);
+    staged_comes(f, 6, 2, false, 0);
     fetch_expected(f, 6, 5);
     fetch_expected(f, 6, 6);
     chunk_comes(f, LEADER, 6, 4, 0); /* 3 is lost */
@@ -1738,6 +1778,8 @@ int main(void) {
         T(the_own_write_waits_for_half_of_the_peers),
         T(a_leader_hands_snapshots_on),
         T(chunks_are_sent_again_without_storage),
+        T(storage_is_asked_for_four_chunks_at_a_time),
+        T(a_chunk_that_slow_storage_was_asked_for_twice_stays),
         J(a_new_node_tells_whom_it_awaits),
         J(a_first_member_has_the_first_entry),
         J(a_node_with_peers_asks_to_join),

@@ -38,6 +38,7 @@ typedef struct {
     uint64_t seq; /* of the last WRITE of this OPEN */
     uint64_t keep_bytes, chunk_bytes, memory_bytes;
     bool join; /* --peer was given */
+    worker_mode_t workers;
 } fixture_t;
 
 /* Files cannot be made while set: what a journal meets first on a full disk. */
@@ -69,6 +70,7 @@ static int start(fixture_t *f) {
                                  .seed = 3,
                                  .machine = 1,
                                  .join = f->join,
+                                 .workers = f->workers,
                                  .segment_bytes = SEGMENT_BYTES,
                                  .keep_bytes = f->keep_bytes,
                                  .memory_bytes = f->memory_bytes,
@@ -1179,6 +1181,70 @@ static void a_damaged_chunk_is_refused(void **state) {
     fixture_clear(&to);
 }
 
+/* Runs what waits for the flusher of a fixture with WORKER_DEFERRED. Returns how many jobs. */
+static uint64_t flusher_run(fixture_t *f) {
+    uint64_t jobs = 0;
+    while (worker_step(f->storage->flusher))
+        jobs++;
+    worker_collect(f->storage->flusher);
+    turn(f);
+    return jobs;
+}
+
+/* Gives `to` a whole snapshot without running its flusher. Chunk `damaged`, if there is one, has a
+ * wrong bit. Returns the number of chunks. */
+static uint64_t chunks_queue(fixture_t *from, fixture_t *to, uint64_t damaged) {
+    uint64_t session = 0, count = 0;
+    for (bool last = false; !last; count++) {
+        message_t *got = chunk_fetched(from, 8, session, count);
+        session = got->snapshot.session;
+        last = got->snapshot.last;
+        payload_t *shared = got->snapshot.payload;
+        got->snapshot.payload = payload_copy(payload_data(shared), payload_size(shared));
+        payload_unref(&shared);
+        payload_bytes(got->snapshot.payload)[100] ^= count == damaged;
+        chunk_given(to, got);
+        chunk_given(to, got); /* asked for twice */
+    }
+    assert_in_range(count, 3, SNAPSHOT_WINDOW);
+    assert_null(fake_post_find(&to->post, MESSAGE_SNAPSHOT_STAGED));
+    message_t ahead = {.kind = MESSAGE_SNAPSHOT_FETCH,
+                       .snapshot = {.peer = 8, .session = session, .chunk = count}};
+    comes(from, ACTOR_RAFT, &ahead);
+    assert_null(fake_post_find(&from->post, MESSAGE_SNAPSHOT_CHUNK));
+    return count;
+}
+
+static void chunks_queue_up_for_the_flusher(void **state) {
+    fixture_t *from = *state, to = {.workers = WORKER_DEFERRED};
+    fixture_init(&to);
+    source_fill(from);
+    format(&to);
+    uint64_t count = chunks_queue(from, &to, UINT64_MAX);
+    assert_int_equal(flusher_run(&to), count);
+    for (uint64_t chunk = 0; chunk < count; chunk++)
+        staged_expected(&to, chunk, chunk == count - 1, 0);
+    assert_int_equal(open_now(&to)->commit, 21);
+    fixture_clear(&to);
+}
+
+static void chunks_queued_behind_a_damaged_one_are_dropped(void **state) {
+    fixture_t *from = *state, to = {.workers = WORKER_DEFERRED};
+    fixture_init(&to);
+    source_fill(from);
+    format(&to);
+    (void) chunks_queue(from, &to, 1);
+    (void) flusher_run(&to);
+    staged_expected(&to, 0, false, 0);
+    staged_expected(&to, 1, false, DRAX_ECORRUPT);
+    assert_null(fake_post_find(&to.post, MESSAGE_SNAPSHOT_STAGED));
+    assert_int_equal(open_now(&to)->commit, 0);
+    (void) chunks_queue(from, &to, UINT64_MAX);
+    (void) flusher_run(&to);
+    assert_int_equal(open_now(&to)->commit, 21);
+    fixture_clear(&to);
+}
+
 /* A pass over the whole state finds what nobody has read. */
 static void a_wrong_sum_is_found_in_time(void **state) {
     fixture_t *f = *state;
@@ -1518,6 +1584,8 @@ int main(void) {
         T(a_snapshot_ends_the_want_of_space),
         T(a_snapshot_of_what_the_log_holds_is_refused),
         T(a_damaged_chunk_is_refused),
+        T(chunks_queue_up_for_the_flusher),
+        T(chunks_queued_behind_a_damaged_one_are_dropped),
         T(a_wrong_sum_is_found_in_time),
         T(chunks_are_as_large_as_told),
         T(the_overlay_and_the_tail_stay_within_their_sizes),
