@@ -47,10 +47,12 @@ def axis_svg(height):
     return parts
 
 
-def key_svg():
+def key_svg(found):
     parts = ['<text x="10" y="20" font-weight="bold">Drax, times better than</text>']
     x = 190
     for peer, colour in COLOURS.items():
+        if not any(peer in kept["figures"] for kept in found.values()):
+            continue
         parts.append(f'<rect x="{x}" y="10" width="12" height="12" fill="{colour}"/><text x="{x + 18}" y="20">{peer}</text>')
         x += 100
     return parts
@@ -68,4 +70,4 @@ def plot_svg(found):
             parts += drawn
     head = (f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{y}" font-family="sans-serif" '
             f'font-size="12">\n<rect width="{WIDTH}" height="{y}" fill="#ffffff"/>\n')
-    return head + "\n".join(key_svg() + axis_svg(y) + parts) + "\n</svg>\n"
+    return head + "\n".join(key_svg(found) + axis_svg(y) + parts) + "\n</svg>\n"

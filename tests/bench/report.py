@@ -14,11 +14,10 @@ NAMES = ("drax", "threads", "base", *PEERS)
 HEAD = """\
 # Performance
 
-This page compares Drax with etcd and ZooKeeper. The three stores run the same workloads on the same
-machine, one after the other. Look at the ratios, because the absolute figures will differ on your
-hardware. Each figure is a median, followed by the range of the rounds. The rows that were
-[measured](#dates-and-hardware) against etcd 3.4 had shorter rounds, and are less reliable. The
-[method](#method) and its [limits](#limits-of-these-measurements) are described below.
+This page compares Drax with other stores that run the same workloads on the same machine, one after
+the other. Look at the ratios, because the absolute figures will differ on your hardware. Each
+figure is a median, followed by the range of the rounds. The [method](#method) and its
+[limits](#limits-of-these-measurements) are described below.
 
 """
 
@@ -29,6 +28,9 @@ are threads of one process."""
 COSTS = """\
 This table shows the 99th percentile of the latency (p99), and the CPU time that one operation costs
 the servers and the client."""
+
+PAUSES = """\
+These rows show how long background work, such as flushes and compactions, holds up a request."""
 
 BASE = """\
 Each row compares Drax under an extra load with a baseline. The baseline is three nodes with 100,000
@@ -47,59 +49,69 @@ Drax uses its default settings. etcd uses the timeouts that its documentation re
 link: a heartbeat interval of one round trip, and an election timeout of ten heartbeats."""
 
 DATES = """\
-The rows above were not all measured in one run. This table lists them by the names that
-`./run bench --rows` accepts. The number of keys applies to the rows that do not give their own."""
+This table lists the rows by the names that `./run bench --rows` accepts. The number of keys applies
+to the rows that do not give their own."""
 
-METHOD = """
-## Method
-
+METHOD = """\
 <!-- not run: it takes long -->
 ```sh
-./run bench --rows all --write
+./run bench --beside etcd,threads --rows put256,get256    # about 6 minutes
+./run bench --rows all --write                            # several hours; regenerates this page
 ```
 
-This command unpacks Debian 13's etcd 3.5.16 into `build/`, and installs Debian's ZooKeeper without
-starting its service. It builds the load generators for both (`tests/bench/go`), measures all rows
-and regenerates this page, which takes several hours. `--rows` selects rows by name, and
-`--beside etcd` leaves out the other stores.
+These commands unpack Debian 13's etcd 3.5.16 into `build/`, install Debian's ZooKeeper without
+starting its service, and build the load generators for both (`tests/bench/go`).
+`tests/bench/rows.py` defines all rows, including those that are not on this page.
 
 - Each store runs three servers on loopback with default settings, and syncs every write to disk.
-  ZooKeeper has a heap of 512 MB, or of 2 GB for a million keys or 200 values of 1 MB.
-- Unless a row says otherwise, values have 256 bytes. The rows with values of 1 MB use 20 different
-  values, except for the row that uses 200. The gets of 20 values were measured with a cache that
-  Drax does not have any more; without it they are about 40% slower, like the gets of 200 values.
+  Unless a row says otherwise, values have 256 bytes.
 - For every store, 64 clients share 16 connections, 256 clients share 32, and 1,000 clients share
   64. Each client waits for its response before it sends the next request.
-- Unless a row says otherwise, its watchers share 10 connections.
-- Clients of Drax and etcd send their requests to the leader, and clients of ZooKeeper to all
-  servers. For ZooKeeper, a linearizable get is a `sync` followed by a `get`.
+- Clients of Drax and etcd send their requests to the leader. Unless a row says otherwise, its
+  watchers share 10 connections.
 - Before each round, the benchmark waits up to a minute for the servers to finish their background
   work. Then it warms them up with the same workload for a second.
+- etcd is restarted before the gets, because after writes it serves reads at a fraction of its
+  normal rate.
 - The stores take turns, round by round. The rows that kill or stop a leader have 11 rounds.
-  [performance.json](performance.json) has every figure.
-- The rows for the etcd API send the same requests to both stores, with etcd's Go client 3.4.
+  [performance.json](performance.json) has every figure."""
+
+# Further points of the method. Each is shown if the page has that kind of row, or that peer.
+NOTES = {
+    "zookeeper": """\
+- Clients of ZooKeeper use all servers, and a linearizable get is a `sync` followed by a `get`. Its
+  heap has 512 MB, or 2 GB for a million keys or 200 values of 1 MB.""",
+    "api": """\
+- The rows for the etcd API send the same requests to both stores, with etcd's Go client 3.4.""",
+    "large": """\
+- The rows with values of 1 MB use 20 different values, except for the row that uses 200.""",
+    "catch_up": """\
 - In `catch_up`, a fourth server joins while the store takes 1,000 puts a second. The time runs from
-  its start to its first linearizable read. etcd's quota is raised to 8 GiB for this row.
+  its start to its first linearizable read. etcd's quota is raised to 8 GiB for this row.""",
+    "kubernetes": """\
 - In `kubernetes`, 32 clients of one kube-apiserver 1.34 create ConfigMaps of 4 kB, and then replace
-  each one. Every round has new servers. `./run interop test_kubernetes` installs kube-apiserver.
-- Disk and memory use with a million keys are measured after the servers have been idle for 6 s.
-- The `delete_tree` is sent after its keys have been flushed to LevelDB.
-- etcd is restarted before the gets of 256 bytes, because after writes it serves reads at a fraction
-  of its normal rate.
+  each one. Every round has new servers. `./run interop test_kubernetes` installs kube-apiserver.""",
+    "million": """\
+- Disk and memory use with a million keys are measured after the servers have been idle for 6 s.""",
+    "tree": """\
+- The `delete_tree` is sent after its keys have been flushed to LevelDB.""",
+}
 
-## Limits of these measurements
-
-- **Everything runs on one machine.** There is no real network between the servers. For
-  [slow networks](#slow-networks), a program simulates one (`tests/cluster/hosts.c`). The load
-  generators share the CPUs with the servers, which favors a store whose client needs little CPU.
+LIMITS = """\
+- **Everything runs on one machine.** There is no real network between the servers. The slower your
+  network is, the more it limits both stores, and the smaller the difference between them becomes.
+  The `line` rows simulate such networks (`tests/cluster/hosts.c`).
+- **The load generators share the CPUs with the servers**, which favors a store whose client needs
+  little CPU.
+- **Drax gains from batching.** With few clients, most of its CPU time goes into
+  [passing messages between its processes](internals/architecture.md#the-cost-of-a-request).
 - **Server CPU** counts the servers' processes, but not kernel threads.
 - **The latency of a watch event** counts from the time at which the put was scheduled (Drax) or
   actually sent (etcd). etcd's writer has its own connection.
 - **Failover and restart times** are measured with a command-line client, and include the time that
   the client needs to start.
 - **Memory** is resident memory. Memory that the processes of one server share is counted once for
-  each process.
-"""
+  each process."""
 
 
 def machine():
@@ -178,15 +190,19 @@ def lines_found(found):
                 yield line, title, kept["figures"]
 
 
+def peers_found(found):
+    return [peer for peer in PEERS if any(peer in kept["figures"] for kept in found.values())]
+
+
 def peers_table(found):
     """Drax, the peers, and how many times better Drax is than each."""
-    cells = []
+    cells, peers = [], peers_found(found)
     for line, title, figures in lines_found(found):
         if "base" not in figures:
             better = [f"{times_better(line, figures, peer):.1f}x" if line.figure in figures.get(peer, {}) else "-"
-                      for peer in PEERS]
-            cells.append([title, *(ranged(line, figures, name) for name in ("drax", *PEERS)), *better])
-    return table(["work", "drax", *PEERS, *(f"better than {peer}" for peer in PEERS)], cells)
+                      for peer in peers]
+            cells.append([title, *(ranged(line, figures, name) for name in ("drax", *peers)), *better])
+    return table(["work", "drax", *peers, *(f"better than {peer}" for peer in peers)], cells)
 
 
 def slower_list(found):
@@ -226,14 +242,14 @@ def goals_table(found):
 
 def costs_table(found):
     """How late the last of a hundred operations comes, and what each costs the servers."""
-    cells = []
+    cells, names = [], ["drax", *peers_found(found)]
     for row in ROWS:
         figures = found.get(row.name, {}).get("figures", {})
         if "p99_us" in figures.get("drax", {}) and "base" not in figures:
             cells.append([row.titles(row.plan)[0][1].removesuffix(", p50"),
                           *(number(figures[name][cost], "us") if cost in figures.get(name, {}) else "-"
-                            for cost in ("p99_us", "cpu_us", "client_us") for name in ("drax", *PEERS))])
-    return table(["work", *(f"{what}, {name}" for what in ("p99", "server CPU", "client CPU") for name in ("drax", *PEERS))], cells)
+                            for cost in ("p99_us", "cpu_us", "client_us") for name in names)])
+    return table(["work", *(f"{what}, {name}" for what in ("p99", "server CPU", "client CPU") for name in names)], cells)
 
 
 def hosts_table(found):
@@ -270,6 +286,14 @@ def base_table(found):
                   for line, title, figures in lines_found(found) if "base" in figures])
 
 
+def alone_table(found):
+    """The tail latencies that are measured for Drax only."""
+    return table(["work", "drax"],
+                 [[title, cell(line, found[row.name]["figures"], "drax")]
+                  for row in ROWS if row.name in found and row.kind in ("steady", "tree")
+                  for line, title in row.titles(found[row.name]["plan"])])
+
+
 def grown_text(kept):
     """What Drax is with many keys and with few."""
     drax, base = kept["figures"]["drax"], kept["figures"]["base"]
@@ -299,19 +323,27 @@ def settings(found):
             for (machine, date, peers, keys), rows in kinds.items()]
 
 
+def section(title, text, rows):
+    """A heading, a text and a table; nothing if the table has only its head."""
+    return [f"## {title}", "", text, "", *rows, ""] if rows[2:] else []
+
+
+def method(found):
+    shown = {row.kind for row in ROWS if row.name in found} | set(peers_found(found))
+    return ["## Method", "", METHOD, *(note for name, note in NOTES.items() if name in shown), "", DATES, "",
+            *table(["date", "machine", "compared with", "duration", "keys", "rows"], settings(found)), ""]
+
+
 def markdown(found):
     """The document from {row: {setting, plan, figures}}."""
-    lines = ["![How many times better Drax is than etcd and ZooKeeper](performance.svg)", "",
+    lines = ["![How many times better Drax is than the other stores](performance.svg)", "",
              *peers_table(found), "", *slower_list(found),
-             "## One process", "", THREADS, "", *threads_table(found), "",
-             "## Tail latency and CPU time", "", COSTS, "",
-             *costs_table(found), "", "## Scaling", "", BASE, "", *base_table(found)]
-    if "keys" in found:
-        lines += ["", grown_text(found["keys"])]
-    if "secure" in found:
-        lines += ["", "## Encryption and authentication", "", SECURE, "", *secure_table(found["secure"])]
-    if any(row.kind == "line" for row in ROWS if row.name in found):
-        lines += ["", "## Slow networks", "", FAR, "", *hosts_table(found)]
-    lines += ["", "## Dates and hardware", "", DATES, "",
-              *table(["date", "machine", "compared with", "duration", "keys", "rows"], settings(found))]
-    return HEAD + "\n".join(lines) + "\n" + METHOD
+             *section("One process", THREADS, threads_table(found)),
+             *section("Tail latency and CPU time", COSTS, costs_table(found)),
+             *section("Pauses", PAUSES, alone_table(found)),
+             *section("Scaling", BASE, base_table(found)),
+             *([grown_text(found["keys"]), ""] if "keys" in found else []),
+             *section("Encryption and authentication", SECURE, secure_table(found["secure"]) if "secure" in found else []),
+             *section("Slow networks", FAR, hosts_table(found)),
+             *method(found), "## Limits of these measurements", "", LIMITS]
+    return HEAD + "\n".join(lines) + "\n"

@@ -120,6 +120,21 @@ class TestDocument(unittest.TestCase):
         self.assertEqual([row.name for row in ROWS if f"| {row.titles(row.plan)[0][1]} |" in text], ["put1"])
         xml.etree.ElementTree.fromstring(plot_svg({"put1": made_up(ROWS[0])}))
 
+    def test_a_peer_or_table_without_figures_is_not_shown(self):
+        kept = made_up(ROWS[0])
+        del kept["figures"]["zookeeper"], kept["figures"]["threads"]
+        text = report.markdown({"put1": kept})
+        self.assertNotIn("zookeeper", text + plot_svg({"put1": kept}))
+        self.assertEqual([line for line in text.splitlines() if line.startswith("## ")],
+                         ["## Tail latency and CPU time", "## Method", "## Limits of these measurements"])
+
+    def test_the_published_figures_follow_the_method(self):
+        """At least five rounds of 10 s, and no etcd older than 3.5."""
+        for name, kept in json.loads((DOCS / "performance.json").read_text(encoding="utf-8")).items():
+            with self.subTest(name):
+                self.assertGreaterEqual(kept["rounds"], 5)
+                self.assertGreaterEqual(kept["seconds"], 10)
+                self.assertNotRegex(kept["peers"], r"etcd 3\.[0-4]\.")
 
     def test_the_page_is_of_the_figures_kept(self):
         found = json.loads((DOCS / "performance.json").read_text(encoding="utf-8"))
