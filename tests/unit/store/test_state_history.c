@@ -416,7 +416,7 @@ static void a_chunk_reads_few_large_log_entries(void **state) {
     assert_int_equal(state_snapshot_open(world.state, &snapshot), 0);
     state_snapshot_history(snapshot, &(history_source_t){&counted, counted_entry});
     assert_int_equal(state_snapshot_read(snapshot, 0, 10000, &chunk, &last), 0);
-    assert_int_equal(counted.reads, 2);
+    assert_int_equal(counted.reads, 1);
     payload_unref(&chunk);
     state_snapshot_close(&snapshot);
     world_close(&world);

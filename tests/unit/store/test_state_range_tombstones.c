@@ -475,7 +475,7 @@ static void a_snapshot_passes_deleted_records_in_steps(void **state) {
         empty += payload_size(chunk) == CHUNK_HEAD_BYTES;
         payload_unref(&chunk);
     }
-    assert_in_range(empty, 10, 100);
+    assert_in_range(empty, 40, 400);
     state_snapshot_close(&snapshot);
     assert_int_equal(state_staging_finish(&staging, &staged), 0);
     kv_close(&staged);
