@@ -35,8 +35,10 @@ LINES = {
 
 METHOD = """\
 The speed of this virtual machine varies by half from day to day, and the expiry rows vary by a
-quarter between runs. The factors in the last column compare with the first column. Expiry, and
-paging with `count`, slow down faster than the data grows.
+quarter between runs. The factors in the last column compare with the first column. Two things
+can slow down faster than the data grows. Expiry does once its records no longer fit in memory, and
+have to be read from LevelDB. A page with `count` does because it visits up to a thousandth of all
+keys in the store.
 
 <!-- not run: it takes long -->
 ```sh
@@ -58,7 +60,7 @@ instead of the ZeroMQ and gRPC libraries, and does not decode the pairs in an an
   etcd has no option to leave the count out.
 - **`heavy`**: one client keeps 200 reads outstanding for 5 s, while another sends 150 puts a second
   to the same node. Each kind of read is measured three times, and the median counts. Up to one
-  round in ten has a p99 above 50 ms, and the highest was 179 ms. The figure is for the worst of
+  round in ten has a p99 above 50 ms, and the highest was 248 ms. The figure is for the worst of
   seven kinds of read: counts of 100,000 keys, `keys_only` over these keys and over 1,000 values of
   60 kB, pages of 1 MiB, txns of 1,024 ranges, gets of 100 values of 1 MB, and txns that compare
   1,024 such values.
