@@ -21,6 +21,11 @@ def times_better(line, figures, peer):
     return other / own if line.less else own / other
 
 
+def peers_found(found):
+    """The peers that have figures in any row."""
+    return [peer for peer in COLOURS if any(peer in kept["figures"] for kept in found.values())]
+
+
 def line_svg(line, title, figures, y):
     """A bar a peer."""
     peers = [peer for peer in COLOURS if line.figure in figures.get(peer, {})]
@@ -50,9 +55,8 @@ def axis_svg(height):
 def key_svg(found):
     parts = ['<text x="10" y="20" font-weight="bold">Drax, times better than</text>']
     x = 190
-    for peer, colour in COLOURS.items():
-        if not any(peer in kept["figures"] for kept in found.values()):
-            continue
+    for peer in peers_found(found):
+        colour = COLOURS[peer]
         parts.append(f'<rect x="{x}" y="10" width="12" height="12" fill="{colour}"/><text x="{x + 18}" y="20">{peer}</text>')
         x += 100
     return parts

@@ -5,7 +5,7 @@ import os
 import platform
 import textwrap
 
-from plot import times_better
+from plot import peers_found, times_better
 from rows import ROWS
 
 PEERS = ("etcd", "zookeeper")
@@ -188,10 +188,6 @@ def lines_found(found):
         if kept and not row.apart:
             for line, title in row.titles(kept["plan"]):
                 yield line, title, kept["figures"]
-
-
-def peers_found(found):
-    return [peer for peer in PEERS if any(peer in kept["figures"] for kept in found.values())]
 
 
 def peers_table(found):

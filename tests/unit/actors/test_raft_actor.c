@@ -638,15 +638,19 @@ static void storage_asked(fixture_t *f, uint64_t chunk) {
     assert_int_equal(fetch->snapshot.chunk, chunk);
 }
 
-/* Storage makes them in order, and goes back to the last one alone. */
-static void chunks_are_sent_again_without_storage(void **state) {
-    fixture_t *f = *state;
+static void transfer_begun(fixture_t *f) {
     leads(f);
     learner_added(f);
     fake_post_skip(&f->post);
     chunk_wanted(f, 0);
     storage_asked(f, 0);
     chunk_made(f, 0, false);
+}
+
+/* Storage makes them in order, and goes back to the last one alone. */
+static void chunks_are_sent_again_without_storage(void **state) {
+    fixture_t *f = *state;
+    transfer_begun(f);
     chunk_wanted(f, 2); /* what asked for 1 is lost, or comes later */
     storage_asked(f, 1);
     storage_asked(f, 2);
@@ -665,15 +669,6 @@ static void chunks_are_sent_again_without_storage(void **state) {
     fake_post_skip(&f->post);
     chunk_wanted(f, 3);
     assert_int_equal(fake_post_waiting(&f->post, MESSAGE_SNAPSHOT_CHUNK), 0); /* forgotten */
-}
-
-static void transfer_begun(fixture_t *f) {
-    leads(f);
-    learner_added(f);
-    fake_post_skip(&f->post);
-    chunk_wanted(f, 0);
-    storage_asked(f, 0);
-    chunk_made(f, 0, false);
 }
 
 /* That bounds the work of a turn of storage. */
