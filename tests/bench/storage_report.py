@@ -35,10 +35,10 @@ LINES = {
 
 METHOD = """\
 The speed of this virtual machine varies by half from day to day, and the expiry rows vary by a
-quarter between runs. The factors in the last column compare with the first column. Two things
-can slow down faster than the data grows. Expiry does once its records no longer fit in memory, and
-have to be read from LevelDB. A page with `count` does because it visits up to a thousandth of all
-keys in the store.
+quarter between runs. The factors in the last column compare with the first column. Two costs grow
+faster than the data. Each expiry takes longer once the keys and leases no longer fit in memory,
+because they must be read from LevelDB. Each page with `count` takes longer in a larger store,
+because counting visits about a thousandth of the store's keys.
 
 <!-- not run: it takes long -->
 ```sh
