@@ -9,7 +9,7 @@
 set(check
   bindings
   "chaos_.*"
-  "cluster_bench_(compare|storage)"
+  "cluster_bench_(compare|growth|storage)"
   "cluster_test_(churn|copies|damage|disk_loss|examples|far|host|key_change|lock_ThreeNodes)"
   "cluster_test_(narrow_line|protocol_flood|salvage|shares|threads)"
   "cluster_test_watch_(Compacted|Credit|FirstPairs|Limits)"

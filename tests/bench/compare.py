@@ -22,7 +22,9 @@ import sys
 import time
 
 import report
+import soak_report
 import storage_report
+import tenfold_report
 from kernel import network_enter
 from measure import Measure
 from peers import Etcd, ZooKeeper
@@ -97,10 +99,14 @@ def measured(rows, measure, setting):
     return found
 
 
+def page(found):
+    return report.markdown(found) + storage_report.section() + tenfold_report.section() + soak_report.section()
+
+
 def document_write(found):
     found = {row.name: found[row.name] for row in ROWS if row.name in found}
     KEPT.write_text(json.dumps(found, indent=1) + "\n", encoding="utf-8")
-    (DOCS / "PERFORMANCE.md").write_text(report.markdown(found) + storage_report.section(), encoding="utf-8")
+    (DOCS / "PERFORMANCE.md").write_text(page(found), encoding="utf-8")
     (DOCS / "performance.svg").write_text(plot_svg(found), encoding="utf-8")
 
 

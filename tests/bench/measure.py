@@ -148,11 +148,14 @@ class Measure:
                        for name, own in figures.items() if name in runs}
         return figures
 
+    def api_kinds(self):
+        return [DraxEtcdApi] + [Etcd] * (Etcd in self.kinds)
+
     def row_api(self, works):
-        assert Etcd in self.kinds, "it needs etcd and its load generator"
+        assert self.peers, "it needs etcd's load generator"
         with contextlib.ExitStack() as stack:
-            return self.works({"drax": self.opened(stack, DraxEtcdApi, programs=self.peers),
-                               "etcd": self.opened(stack, Etcd)}, works)
+            stores = [stack.enter_context(contextlib.closing(kind(self.peers))) for kind in self.api_kinds()]
+            return self.works({store.name: store for store in stores}, works)
 
     # ---- what takes long to set up ----
 
@@ -166,11 +169,10 @@ class Measure:
 
     def row_kubernetes(self, objects, size):
         """Each round has new stores, and only one runs at a time."""
-        assert Etcd in self.kinds, "it needs etcd"
-        runs = {DraxEtcdApi: [], Etcd: []}
+        runs = {kind: [] for kind in self.api_kinds()}
         for _ in range(self.count):
             for kind, found in runs.items():
-                with contextlib.closing(kind(self.peers)) as store:
+                with contextlib.closing(kind(self.peers or "")) as store:
                     found.append(kubernetes_load(store, objects, size))
         return {kind.name: medians(found) for kind, found in runs.items()}
 

@@ -8,6 +8,7 @@ import unittest
 import unittest.mock
 import xml.etree.ElementTree
 
+import compare
 import kernel
 import load
 import report
@@ -138,7 +139,7 @@ class TestDocument(unittest.TestCase):
 
     def test_the_page_is_of_the_figures_kept(self):
         found = json.loads((DOCS / "performance.json").read_text(encoding="utf-8"))
-        self.assertEqual((DOCS / "PERFORMANCE.md").read_text(encoding="utf-8"), report.markdown(found) + storage_report.section())
+        self.assertEqual((DOCS / "PERFORMANCE.md").read_text(encoding="utf-8"), compare.page(found))
         self.assertEqual((DOCS / "performance.svg").read_text(encoding="utf-8"), plot_svg(found))
 
 

@@ -1,0 +1,75 @@
+"""The large size of each row, and the section of docs/PERFORMANCE.md that compares the two sizes.
+
+The figures are kept in docs/performance-tenfold.json as {row: {"normal": ..., "large": ...}},
+together with the date and the machine of each row.
+"""
+
+import json
+import pathlib
+import textwrap
+from typing import Any, NamedTuple
+
+from report import number, table
+from rows import ROWS
+
+KEPT = pathlib.Path(__file__).resolve().parents[2] / "docs/performance-tenfold.json"
+
+
+class Size(NamedTuple):
+    """What changes in a row's plan. Rows that do not give their own number of keys also get ten
+    times the keys."""
+
+    title: str
+    plan: dict[str, int]
+
+
+MORE_KEYS = Size("1,000,000 keys", {})
+MORE_CLIENTS = Size("1,000,000 keys, 2,560 clients", {"clients": 2560, "connections": 64})
+SIZES = {
+    "put1": MORE_KEYS,
+    "put64": MORE_KEYS,
+    "put256": MORE_CLIENTS,
+    "get1": MORE_KEYS,
+    "get64": MORE_KEYS,
+    "get256": MORE_CLIENTS,
+    "failover": MORE_KEYS,
+    "freeze": MORE_KEYS,
+    "api": MORE_KEYS,
+    "catch_up": Size("2,500,000 values", {"keys": 2_500_000}),
+    "kubernetes": Size("200,000 objects", {"objects": 200_000}),
+}
+
+METHOD = """\
+<!-- not run: it takes long -->
+```sh
+./run bench tenfold --write    # about an hour; --rows NAME,... measures some rows
+```
+
+Only Drax is measured, at the normal size and then at the large size. Each figure is the median of
+three rounds of 10 s, or of 11 rounds if the leader is killed or stopped. `catch_up` and
+`kubernetes` have one round. Compare the two columns only with each other, because they come from
+another run than the first table. `fanout` has no large size, because `drax-cli bench` opens at most
+10,000 watches.
+"""
+
+
+def sizes_table(found: dict[str, Any]) -> str:
+    cells = []
+    for row in ROWS:
+        for line, title in row.titles(row.plan) if row.name in found else ():
+            normal, large = (found[row.name][size][line.figure] for size in ("normal", "large"))
+            shown = [number(normal, line.unit), SIZES[row.name].title, number(large, line.unit)]
+            cells.append([title, *shown, f"{large / normal:.2f}x"])
+    return "\n".join(table(["work", "drax", "large size", "drax at that size", "ratio"], cells))
+
+
+def kept_read() -> dict[str, Any]:
+    return json.loads(KEPT.read_text(encoding="utf-8")) if KEPT.exists() else {}
+
+
+def section() -> str:
+    """With the figures that are kept."""
+    kept = kept_read()
+    settings = " and ".join(sorted({row["setting"] for row in kept.values()}))
+    parts = ["## Ten times the size", textwrap.fill(f"Measured {settings}.", 100)]
+    return "\n" + "\n\n".join([*parts, sizes_table(kept), METHOD])
