@@ -34,14 +34,10 @@ The disk space includes the [history](OPERATING.md#configuration) of 256 MiB at 
 write-ahead log and the [reserve](OPERATING.md#a-full-disk). A run is one minute of one workload,
 and it fails if any of its requests fails.
 
-<!-- not run: it takes long -->
-```sh
-./run bench soak --write
-```
-
-Three nodes with the etcd API and 100,000 keys run five workloads at once, which keep two CPUs
-almost fully busy. Each has a fixed rate, and its latency counts from the scheduled start. The first
-three connect again every minute, and the last two keep their connections.
+`./run bench soak --write` repeats the measurement. Three nodes with the etcd API and 100,000 keys
+run five workloads at once, which keep two CPUs almost fully busy. Each has a fixed rate, and its
+latency counts from the scheduled start. The first three connect again every minute, and the last
+two keep their connections.
 
 - 1,000 puts and 1,000 linearizable gets a second at the leader.
 - 50 puts a second that reach 100 watchers on a follower.

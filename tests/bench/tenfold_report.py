@@ -40,16 +40,11 @@ SIZES = {
 }
 
 METHOD = """\
-<!-- not run: it takes long -->
-```sh
-./run bench tenfold --write    # about an hour; --rows NAME,... measures some rows
-```
-
-Only Drax is measured, at the normal size and then at the large size. Each figure is the median of
-three rounds of 10 s, or of 11 rounds if the leader is killed or stopped. `catch_up` and
-`kubernetes` have one round. Compare the two columns only with each other, because they come from
-another run than the first table. `fanout` has no large size, because `drax-cli bench` opens at most
-10,000 watches.
+`./run bench tenfold --write` measures Drax alone, at the normal size and then at the large size.
+Each figure is the median of three rounds of 10 s, or of 11 rounds if the leader is killed or
+stopped. `catch_up` and `kubernetes` have one round. Compare the two columns only with each other,
+because they come from another run than the first table. `fanout` has no large size, because
+`drax-cli bench` opens at most 10,000 watches.
 """
 
 
