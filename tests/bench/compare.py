@@ -110,6 +110,11 @@ def document_write(found):
     (DOCS / "performance.svg").write_text(plot_svg(found), encoding="utf-8")
 
 
+def document_renew():
+    """Writes the page again after the figures of another benchmark have changed."""
+    document_write(json.loads(KEPT.read_text(encoding="utf-8")))
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--peers", help="directory of the peers' load generators")

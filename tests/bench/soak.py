@@ -40,7 +40,7 @@ def main() -> int:
             print(f"minute {len(minutes)}: {json.dumps(minutes[-1])}", file=sys.stderr)
     if arguments.write:
         soak_report.keep(setting, minutes)
-        compare.document_write(json.loads(compare.KEPT.read_text(encoding="utf-8")))
+        compare.document_renew()
     print(f"{setting}\n\n{soak_report.periods_table(minutes)}")
     return int(any(minute["failed"] for minute in minutes))
 

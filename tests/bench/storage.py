@@ -51,7 +51,7 @@ def keep(plan: Plan, figures: Figures) -> None:
     figures = kept.get(scale, {}).get("figures", {}) | figures
     kept[scale] = {"setting": setting(plan), "figures": figures}
     storage_report.KEPT.write_text(json.dumps(kept, indent=1) + "\n", encoding="utf-8")
-    compare.document_write(json.loads(compare.KEPT.read_text(encoding="utf-8")))
+    compare.document_renew()
 
 
 def main() -> int:

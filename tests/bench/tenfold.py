@@ -63,7 +63,7 @@ def main() -> int:
     if arguments.write:
         text = json.dumps(tenfold_report.kept_read() | found, indent=1)
         tenfold_report.KEPT.write_text(text + "\n", encoding="utf-8")
-        compare.document_write(json.loads(compare.KEPT.read_text(encoding="utf-8")))
+        compare.document_renew()
     print(f"Measured {setting}.\n\n{tenfold_report.sizes_table(found)}")
     return int(len(found) < len(rows))
 
