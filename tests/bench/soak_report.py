@@ -28,11 +28,12 @@ LINES = {
 }
 
 METHOD = """\
-Each latency is the median of the period's minutes, and each size is the highest at the end of a
-minute. [performance-soak.json](performance-soak.json) has every minute, including the slower ones.
-The disk space includes the [history](OPERATING.md#configuration) of 256 MiB at most, the
-write-ahead log and the [reserve](OPERATING.md#a-full-disk). A run is one minute of one workload,
-and it fails if any of its requests fails.
+Latency is measured for each minute, and the table shows the median of those values. Memory and disk
+space are sampled once a minute, and the table shows the highest sample.
+[performance-soak.json](performance-soak.json) has the figures of every minute. The disk space
+includes up to 256 MiB of [history](OPERATING.md#configuration), the write-ahead log and the
+[reserve for a full disk](OPERATING.md#a-full-disk). A failed run is a minute in which a request of
+one workload failed.
 
 `./run bench soak --write` repeats the measurement. Three nodes with the etcd API and 100,000 keys
 run five workloads at once, which keep two CPUs almost fully busy. Each has a fixed rate, and its

@@ -42,9 +42,9 @@ SIZES = {
 METHOD = """\
 `./run bench tenfold --write` measures Drax alone, at the normal size and then at the large size.
 Each figure is the median of three rounds of 10 s, or of 11 rounds if the leader is killed or
-stopped. `catch_up` and `kubernetes` have one round. Compare the two columns only with each other,
-because they come from another run than the first table. `fanout` has no large size, because
-`drax-cli bench` opens at most 10,000 watches.
+stopped. These figures come from a separate run, so they differ from those in the first table. The
+etcd API, catching up and kube-apiserver have not been measured at the large size. Watch fan-out is
+missing because `drax-cli bench` opens at most 10,000 watches.
 """
 
 
