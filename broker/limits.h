@@ -106,7 +106,7 @@
 #define LIMIT_HOME_BYTES 3900u /* of an embedded node, so that paths below it fit */
 
 /* ---- raft timing ---- */
-#define RAFT_ELECTION_TIMEOUT_MS 800u /* randomized to one to two times this */
+#define RAFT_ELECTION_TIMEOUT_MS 800u /* election_timer_reset adds a random time */
 #define RAFT_HEARTBEAT_MS 100u
 #define RAFT_STILL_MS 60000u /* a leader that stood still for longer begins anew */
 #define RAFT_DOUBT_MS 30000u /* who may have forgotten a vote or an entry waits so long for news */

@@ -67,6 +67,29 @@ static void rounds_grow_up_to_eight_timeouts(void **state) {
     raft_destroy(&core);
 }
 
+/* The longest wait for an election among many seeds. No wait may be shorter than the timeout. */
+static uint64_t longest_wait_ms(bool leader_known) {
+    uint64_t longest_ms = 0;
+    raft_options_t options = core_options;
+    for (options.seed = 1; options.seed <= 100; options.seed++) {
+        raft_t *core;
+        assert_int_equal(raft_new(&core, &options, &core_empty, CORE_BEGIN_MS), 0);
+        if (leader_known)
+            core_step(core, core_message(MESSAGE_HEARTBEAT, 2, 2));
+        uint64_t wait_ms = raft_deadline_ms(core) - CORE_BEGIN_MS;
+        assert_true(wait_ms >= TIMEOUT_MS);
+        longest_ms = wait_ms > longest_ms ? wait_ms : longest_ms;
+        raft_destroy(&core);
+    }
+    return longest_ms;
+}
+
+static void the_first_election_starts_sooner_than_a_retry(void **state) {
+    (void) state;
+    assert_in_range(longest_wait_ms(true), TIMEOUT_MS * 5 / 4, TIMEOUT_MS * 3 / 2);
+    assert_in_range(longest_wait_ms(false), TIMEOUT_MS * 7 / 4, TIMEOUT_MS * 2);
+}
+
 static void only_a_sudden_disconnect_shortens_a_long_timeout(void **state) {
     (void) state;
     raft_options_t options = core_options;
@@ -226,6 +249,7 @@ int main(void) {
         cmocka_unit_test(slow_disks_elect_a_leader),
         cmocka_unit_test(fast_candidates_wait_for_slow_voters),
         cmocka_unit_test(rounds_grow_up_to_eight_timeouts),
+        cmocka_unit_test(the_first_election_starts_sooner_than_a_retry),
         cmocka_unit_test(only_a_sudden_disconnect_shortens_a_long_timeout),
         cmocka_unit_test(a_node_that_may_have_lost_a_vote_waits_out_a_timeout),
         cmocka_unit_test(a_node_does_not_give_up_while_it_ignores_leaders),

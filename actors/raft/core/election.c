@@ -26,9 +26,12 @@ static void campaign(raft_t *self, bool transfer);
 static void votes_request(raft_t *self);
 static void vote_record(raft_t *self, uint64_t id, vote_t vote);
 
+/* The random part is smaller while there is a leader, which shortens failover. Retries use a wider
+ * range, so that a split vote is unlikely to happen again. */
 void election_timer_reset(raft_t *self) {
     uint64_t timeout = self->options.election_timeout_ms;
-    self->deadline_ms = self->now_ms + raft_random(self, timeout, 2 * timeout);
+    uint64_t spread = self->leader ? (timeout + 1) / 2 : timeout;
+    self->deadline_ms = self->now_ms + raft_random(self, timeout, timeout + spread);
 }
 
 void election_hasten(raft_t *self) {
