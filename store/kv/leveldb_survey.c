@@ -99,6 +99,8 @@ uint64_t survey_bytes(const survey_t *self, leveldb_t *db, size_t cell) {
 
 uint64_t survey_waste(const survey_t *self, leveldb_t *db, size_t cell) {
     uint64_t bytes = survey_bytes(self, db, cell), live = self->cells[cell].live;
+    if (bytes > self->cells[cell].bytes)
+        bytes = self->cells[cell].bytes;
     uint64_t waste = bytes > live ? bytes - live : 0;
     return waste >= WASTE_LEAST_BYTES && waste >= bytes / WASTE_SHARE ? waste : 0;
 }
@@ -128,7 +130,7 @@ static uint64_t cell_live(const survey_t *self, leveldb_t *db, leveldb_iterator_
     }
     if (!iterator_before(at, end))
         return live;
-    uint64_t bytes = survey_bytes(self, db, cell);
+    uint64_t bytes = self->cells[cell].bytes;
     uint64_t sampled = bytes_between(db, first, iterator_key(at));
     return sampled > live ? bytes * live / sampled : bytes;
 }
@@ -138,6 +140,8 @@ int survey_measure(survey_t *self, leveldb_t *db) {
     leveldb_readoptions_t *options = leveldb_readoptions_create();
     leveldb_readoptions_set_verify_checksums(options, 1);
     leveldb_readoptions_set_fill_cache(options, 0);
+    for (size_t i = 0; i < self->count; i++)
+        self->cells[i].bytes = survey_bytes(self, db, i);
     leveldb_iterator_t *at = leveldb_create_iterator(db, options);
     leveldb_iter_seek_to_first(at);
     for (size_t i = 0; i < self->count && !text; i++) {

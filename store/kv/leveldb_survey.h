@@ -16,7 +16,8 @@
 
 typedef struct survey_cell {
     buffer_t first; /* the first key; the cell ends where the next one starts */
-    uint64_t live;  /* the estimated bytes of its live pairs */
+    uint64_t bytes; /* on disk, when it was measured */
+    uint64_t live;  /* the estimated bytes of its live pairs at that time */
 } survey_cell_t;
 
 /* A zeroed struct is an empty survey. */
@@ -38,7 +39,8 @@ slice_t survey_first(const survey_t *self, size_t cell);
 slice_t survey_end(const survey_t *self, size_t cell);
 /* The bytes that the cell takes on disk now. */
 uint64_t survey_bytes(const survey_t *self, leveldb_t *db, size_t cell);
-/* The bytes that compacting the cell would free, or 0 if they are too few to be worth it. */
+/* The bytes that compacting the cell would free, or 0 if they are too few to be worth it. What
+ * was written after survey_measure does not count. */
 uint64_t survey_waste(const survey_t *self, leveldb_t *db, size_t cell);
 
 #endif

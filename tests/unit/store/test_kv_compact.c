@@ -15,6 +15,7 @@
 #include "broker/error.h"
 #include "broker/limits.h"
 #include "store/kv/leveldb_internal.h"
+#include "store/kv/leveldb_survey.h"
 #include "tests/support/kv_helper.h"
 
 #define MIB ((uint64_t) 1 << 20)
@@ -227,6 +228,21 @@ static void a_round_is_unfinished_while_obsolete_tables_remain(void **unused) {
     assert_in_range(disk_bytes(), 0, MIB / 4);
 }
 
+static void pairs_written_after_a_survey_are_not_waste(void **unused) {
+    (void) unused;
+    survey_t survey = {0};
+    keys_write(0, KEYS / 3, VALUE_BYTES, 0);
+    store_open(false);
+    kv_leveldb_t *store = (kv_leveldb_t *) bench.kv;
+    assert_int_equal(survey_list(&survey, store->db), 0);
+    assert_int_equal(survey_measure(&survey, store->db), 0);
+    keys_write(KEYS / 3, KEYS, VALUE_BYTES, 0);
+    assert_int_equal(kv_leveldb_flush(store), 0);
+    assert_int_equal(survey.count, 1);
+    assert_int_equal(survey_waste(&survey, store->db, 0), 0);
+    survey_free(&survey);
+}
+
 int main(void) {
 #define BENCH_TEST(name) cmocka_unit_test_setup_teardown(name, bench_setup, bench_teardown)
     const struct CMUnitTest tests[] = {
@@ -238,6 +254,7 @@ int main(void) {
         BENCH_TEST(old_tombstones_are_found_without_a_write),
         BENCH_TEST(space_comes_back_when_the_last_reader_is_done),
         BENCH_TEST(a_round_is_unfinished_while_obsolete_tables_remain),
+        BENCH_TEST(pairs_written_after_a_survey_are_not_waste),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
