@@ -73,6 +73,7 @@ static void store_close(kv_t *kv) {
     cursors_free(&self->cursors);
     pthread_rwlock_destroy(&self->lock);
     pthread_mutex_destroy(&self->write_lock);
+    pthread_cond_destroy(&self->manual.changed);
     free(self->directory);
     free(self);
 }
@@ -213,6 +214,7 @@ int kv_leveldb_new(kv_leveldb_t **out, const char *directory, const char *large_
     self->kv.backend = &leveldb_backend;
     pthread_rwlock_init(&self->lock, NULL);
     pthread_mutex_init(&self->write_lock, NULL);
+    pthread_cond_init(&self->manual.changed, NULL);
     cursors_init(&self->cursors, self->sizes.slow_ns);
     options_make(self);
     self->buffer_bytes = kv_leveldb_buffer_wanted(self);

@@ -2,7 +2,7 @@
  *
  * LevelDB compacts only to make room for new writes, so a deleted range can keep its space forever.
  * A round surveys the tables (leveldb_survey.h) and compacts the cells with much waste, a piece at
- * a time. Writes and reads continue meanwhile.
+ * a time. Reads continue meanwhile, and so do writes, within the limits of leveldb_backlog.c.
  *
  * Owns nothing beyond a call. Must not know when a round is due (leveldb_upkeep.c).
  *
@@ -191,13 +191,17 @@ static slice_t key_below(buffer_t *out, slice_t key) {
 static int piece_compact(kv_leveldb_t *self, const survey_t *survey, size_t first, size_t end) {
     assert(first < end && end <= survey->count);
     buffer_t last = {0};
-    int rc = log_fits(self) ? cells_touch(self, survey, first, end) : DRAX_ENOSPC;
+    int rc = kv_leveldb_backlog_wait(self);
+    if (rc == 0)
+        rc = log_fits(self) ? cells_touch(self, survey, first, end) : DRAX_ENOSPC;
     if (rc)
         return rc;
+    kv_leveldb_manual_set(self, true);
     self->growth = GROWTH_WHILE_ROOM;
     rc = range_compact(self, survey_first(survey, first),
                        key_below(&last, survey_end(survey, end - 1)));
     self->growth = kv_leveldb_growth_usual(self);
+    kv_leveldb_manual_set(self, false);
     buffer_free(&last);
     return rc;
 }
@@ -260,7 +264,9 @@ int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *unfinished) {
     int rc = database_hold(self, &view);
     if (rc)
         return rc;
-    rc = flush && leftovers_matter(self, 0) ? buffer_flush(self) : 0;
+    rc = kv_leveldb_backlog_wait(self);
+    if (rc == 0 && flush && leftovers_matter(self, 0))
+        rc = buffer_flush(self);
     if (rc == 0)
         rc = waste_free(self, unfinished);
     /* The survey's reads can start one of LevelDB's own compactions. If that ends during the

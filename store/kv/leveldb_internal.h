@@ -1,6 +1,7 @@
 /* leveldb_internal.h: what the files of the store over LevelDB share. Not for anyone else.
  *
  *   leveldb.c           open and close, single reads, snapshots
+ *   leveldb_backlog.c   when writes and rounds of compaction wait for LevelDB
  *   leveldb_buffer.c    how large the write buffer is
  *   leveldb_compact.c   a round of compaction;  leveldb_survey.c   where it is needed
  *   leveldb_cursor.c    jumping over runs of tombstones
@@ -49,6 +50,13 @@ typedef struct upkeep {
     uint64_t tidy_ms;     /* when the files of large values are looked at */
 } upkeep_t;
 
+/* The manual compaction of a round (leveldb_backlog.c). Guarded by `write_lock`. */
+typedef struct manual {
+    bool running;
+    uint64_t written_bytes; /* since it started */
+    pthread_cond_t changed;
+} manual_t;
+
 typedef struct kv_leveldb {
     kv_t kv;
     char *directory;
@@ -71,6 +79,7 @@ typedef struct kv_leveldb {
     large_t *large;             /* it also keeps the list of open iterators */
     cursors_t cursors;
     upkeep_t upkeep;
+    manual_t manual;
     _Atomic growth_t growth;
     atomic_bool stopped; /* a table was refused for lack of room since the database was opened */
 } kv_leveldb_t;
@@ -103,6 +112,16 @@ int kv_leveldb_database_open(kv_leveldb_t *self);
 /* The same, and finds out which large values it refers to. */
 int kv_leveldb_database_recover(kv_leveldb_t *self);
 
+/* ---- leveldb_backlog.c ---- */
+
+/* Waits until a manual compaction may start, or until LevelDB has stopped for lack of room. The
+ * caller holds a view, but no lock. DRAX_EAGAIN if that takes too long, or if the store closes. */
+int kv_leveldb_backlog_wait(const kv_leveldb_t *self);
+/* Marks the start or the end of a manual compaction. No lock is held. */
+void kv_leveldb_manual_set(kv_leveldb_t *self, bool running);
+/* Waits until a batch may be written. `write_lock` is held, but may be released meanwhile. */
+void kv_leveldb_write_admit(kv_leveldb_t *self, uint64_t deletions, uint64_t bytes);
+
 /* ---- leveldb_buffer.c ---- */
 
 void kv_leveldb_sizes_set(kv_leveldb_t *self, const kv_leveldb_sizes_t *sizes);
@@ -122,7 +141,7 @@ uint64_t kv_leveldb_room(const kv_leveldb_t *self);
 bool kv_leveldb_may_grow(void *store);
 /* `flush`: the write buffer may hold tombstones. `*unfinished`: another round may free more,
  * because this one has compacted or obsolete tables remain. No lock is held. DRAX_ENOSPC;
- * DRAX_EAGAIN as of kv_write; errors of the disk. */
+ * DRAX_EAGAIN as of kv_write, or if LevelDB is busy with its own compactions; errors of the disk. */
 int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *unfinished);
 /* Writes all of the write buffer to synced tables. No lock is held. Errors as of a round. */
 int kv_leveldb_flush(kv_leveldb_t *self);

@@ -183,6 +183,7 @@ int kv_leveldb_write(kv_t *kv, kv_batch_t *kv_batch, bool sync) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     batch_ops_t *batch = (batch_ops_t *) kv_batch;
     pthread_mutex_lock(&self->write_lock);
+    kv_leveldb_write_admit(self, batch->deletions, batch->bytes);
     int rc = write_ready(self);
     if (rc == 0)
         rc = batch_write(self, batch, sync && !self->loading);

@@ -1,0 +1,95 @@
+/* leveldb_backlog.c: keeps LevelDB's backlog of compactions small.
+ *
+ * LevelDB stops all writes when level 0 has 12 tables, and merging them can take half a minute. It
+ * tries to avoid that by delaying each write by 1 ms, which has no effect on batches of many
+ * megabytes. So batches are delayed here, in proportion to their size.
+ *
+ * A round of compaction can cause a backlog too, because its manual compactions take precedence
+ * over LevelDB's own. Each starts by merging level 0 into level 1, which rewrites all of level 1,
+ * and repeats that step as long as new tables arrive in level 0. Under sustained writes it would
+ * never end, and level 1 would grow to the size of the store.
+ *
+ * Owns: when writes and rounds wait. Must not know what a round compacts.
+ *
+ * Invariants
+ *  1. A manual compaction starts only when LevelDB has no backlog in levels 0 and 1.
+ *  2. While it runs, writes continue until they have filled the write buffer, and then they wait.
+ */
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "broker/error.h"
+#include "store/kv/leveldb_internal.h"
+
+/* LevelDB compacts a level that reaches these sizes. Its headers do not export them. */
+#define LEVEL_0_TABLES 4u
+#define LEVEL_1_MIB 10u
+/* A batch is delayed by this much, times the square of the excess tables in level 0. */
+#define DELAY_MS_PER_MIB 4u
+/* A round keeps the database from being reopened, so it must not wait for long. */
+#define ROUND_WAIT_MS 10000u
+#define POLL_US 10000u
+/* Roughly what a deletion takes in the write buffer. */
+#define TOMBSTONE_BYTES 64u
+
+typedef struct level {
+    unsigned tables, mib;
+} level_t;
+
+/* In the property, the line of a level starts with its number, its tables and their size. */
+static level_t level_read(leveldb_t *db, unsigned wanted) {
+    char *text = leveldb_property_value(db, "leveldb.stats"), *rest = text;
+    level_t found = {0}, level;
+    for (unsigned number; rest;)
+        if (sscanf(strsep(&rest, "\n"), "%u %u %u", &number, &level.tables, &level.mib) == 3 &&
+            number == wanted)
+            found = level;
+    leveldb_free(text);
+    return found;
+}
+
+/* ---- rounds ---- */
+
+static bool backlog_exists(leveldb_t *db) {
+    return level_read(db, 0).tables >= LEVEL_0_TABLES || level_read(db, 1).mib > LEVEL_1_MIB;
+}
+
+int kv_leveldb_backlog_wait(const kv_leveldb_t *self) {
+    uint64_t until_ms = clock_now_ms() + ROUND_WAIT_MS;
+    while (!self->stopped && backlog_exists(self->db)) {
+        if (self->upkeep.stopping || clock_now_ms() >= until_ms)
+            return DRAX_EAGAIN;
+        (void) usleep(POLL_US);
+    }
+    return 0;
+}
+
+void kv_leveldb_manual_set(kv_leveldb_t *self, bool running) {
+    pthread_mutex_lock(&self->write_lock);
+    assert(self->manual.running != running);
+    self->manual.running = running;
+    self->manual.written_bytes = 0;
+    pthread_cond_broadcast(&self->manual.changed);
+    pthread_mutex_unlock(&self->write_lock);
+}
+
+/* ---- writes ---- */
+
+static uint64_t delay_ms(leveldb_t *db, uint64_t bytes) {
+    unsigned tables = level_read(db, 0).tables;
+    uint64_t excess = tables > LEVEL_0_TABLES ? tables - LEVEL_0_TABLES : 0;
+    return (excess * excess * DELAY_MS_PER_MIB * bytes) >> 20;
+}
+
+void kv_leveldb_write_admit(kv_leveldb_t *self, uint64_t deletions, uint64_t bytes) {
+    bytes += deletions * TOMBSTONE_BYTES;
+    uint64_t began_ms = clock_now_ms();
+    while (self->manual.running && self->manual.written_bytes >= self->buffer_bytes)
+        pthread_cond_wait(&self->manual.changed, &self->write_lock);
+    self->manual.written_bytes += bytes;
+    while (!self->write_failed && !self->stopped &&
+           clock_now_ms() - began_ms < delay_ms(self->db, bytes))
+        (void) usleep(POLL_US);
+}

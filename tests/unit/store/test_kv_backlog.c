@@ -1,0 +1,182 @@
+/* test_kv_backlog.c: neither writes nor rounds of compaction let LevelDB's backlog grow. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "broker/error.h"
+#include "broker/thread.h"
+#include "store/kv/leveldb_internal.h"
+#include "tests/support/kv_helper.h"
+
+#define KIB ((size_t) 1 << 10)
+#define KEY_BYTES 16
+#define VALUE_BYTES 4000u
+#define KEYS 3000u /* 12 MB */
+#define BATCHES_MOST 200u
+
+static struct {
+    temp_dir_t dir, blocker_dir;
+    kv_t *kv;
+    kv_t *blocker; /* a second store, which can block the compaction thread that all stores share */
+    atomic_bool blocking, blocked, round_over;
+    int round_code;
+} bench;
+
+static kv_leveldb_t *store(void) {
+    return (kv_leveldb_t *) bench.kv;
+}
+
+/* A store that is open is closed first. */
+static void store_open(size_t buffer_bytes) {
+    kv_leveldb_sizes_t sizes = {.buffer = buffer_bytes, .no_upkeep = true};
+    kv_close(&bench.kv);
+    assert_int_equal(kv_leveldb_open_sized(&bench.kv, bench.dir.path, true, fs_posix(), &sizes), 0);
+}
+
+/* Writes every `step`-th key in one batch, or deletes it if `size` is 0. */
+static void keys_write(kv_t *kv, unsigned step, size_t size) {
+    static const uint8_t value[VALUE_BYTES];
+    kv_batch_t *batch = kv_batch_new(kv);
+    for (unsigned i = 0; i < KEYS; i += step) {
+        char text[KEY_BYTES];
+        slice_t key = {(const uint8_t *) text, (size_t) snprintf(text, sizeof text, "%07u", i)};
+        if (size)
+            kv_batch_put(batch, key, (slice_t){value, size});
+        else
+            kv_batch_delete(batch, key);
+    }
+    assert_int_equal(kv_write(kv, batch, false), 0);
+    kv_batch_destroy(&batch);
+}
+
+static int bench_setup(void **unused) {
+    (void) unused;
+    temp_dir_make(&bench.dir);
+    temp_dir_make(&bench.blocker_dir);
+    store_open(0);
+    return 0;
+}
+
+static int bench_teardown(void **unused) {
+    (void) unused;
+    bench.blocking = bench.blocked = false;
+    kv_close(&bench.kv);
+    kv_close(&bench.blocker);
+    temp_dir_remove(&bench.dir);
+    temp_dir_remove(&bench.blocker_dir);
+    return 0;
+}
+
+/* ---- a backlog that lasts until `blocking` is cleared ---- */
+
+static int blocker_space(void *self, const char *path, uint64_t *bytes) {
+    (void) self;
+    (void) path;
+    for (bench.blocked = bench.blocking; bench.blocking;)
+        (void) usleep(1000);
+    *bytes = UINT64_MAX;
+    return 0;
+}
+
+/* The second batch makes LevelDB write a table, which asks for the free space. */
+static void compaction_block(void) {
+    fs_t fs = *fs_posix();
+    fs.space = blocker_space;
+    kv_leveldb_sizes_t sizes = {.buffer = 256 * KIB, .many_buffer = 256 * KIB, .no_upkeep = true};
+    assert_int_equal(
+        kv_leveldb_open_sized(&bench.blocker, bench.blocker_dir.path, true, &fs, &sizes), 0);
+    ((kv_leveldb_t *) bench.blocker)->growth = GROWTH_WHILE_ROOM;
+    bench.blocking = true;
+    keys_write(bench.blocker, 10, VALUE_BYTES);
+    keys_write(bench.blocker, KEYS, VALUE_BYTES);
+    for (int waited_ms = 0; !bench.blocked; waited_ms++) {
+        assert_in_range(waited_ms, 0, 60000);
+        (void) usleep(1000);
+    }
+}
+
+static unsigned long level_0_tables(void) {
+    char *text = leveldb_property_value(store()->db, "leveldb.num-files-at-level0");
+    unsigned long tables = strtoul(text, NULL, 10);
+    leveldb_free(text);
+    return tables;
+}
+
+/* With a small write buffer, opening the store turns each batch of the log into a table. */
+static void backlog_make(unsigned tables) {
+    for (unsigned i = 0; i < tables; i++)
+        keys_write(bench.kv, 10, VALUE_BYTES);
+    compaction_block();
+    store_open(1024 * KIB);
+    assert_int_equal(level_0_tables(), tables);
+}
+
+static void a_backlog_delays_a_large_batch(void **unused) {
+    (void) unused;
+    backlog_make(10);
+    uint64_t began_ms = clock_now_ms();
+    keys_write(bench.kv, 10, VALUE_BYTES);
+    assert_in_range(clock_now_ms() - began_ms, 144, UINT64_MAX); /* over 1 MiB, times 6 * 6 * 4 */
+}
+
+static void a_round_waits_for_the_backlog(void **unused) {
+    (void) unused;
+    bool unfinished;
+    backlog_make(4);
+    store()->upkeep.stopping = true; /* which ends the wait */
+    assert_int_equal(kv_leveldb_backlog_wait(store()), DRAX_EAGAIN);
+    assert_int_equal(kv_leveldb_round(store(), false, &unfinished), DRAX_EAGAIN);
+    store()->upkeep.stopping = false;
+    bench.blocking = false;
+    assert_int_equal(kv_leveldb_backlog_wait(store()), 0);
+    assert_int_equal(level_0_tables(), 0);
+}
+
+/* ---- writes during a round ---- */
+
+static void *round_main(void *unused) {
+    (void) unused;
+    bench.round_code = kv_leveldb_compact(bench.kv);
+    bench.round_over = true;
+    return NULL;
+}
+
+/* Each batch becomes a table of level 0, which the manual compaction would have to merge too. */
+static void a_round_ends_although_writes_continue(void **unused) {
+    (void) unused;
+    pthread_t round;
+    unsigned batches = 0;
+    keys_write(bench.kv, 1, VALUE_BYTES);
+    store_open(256 * KIB);
+    keys_write(bench.kv, 2, 0);
+    assert_true(thread_start(&round, round_main, NULL));
+    while (!bench.round_over && batches < BATCHES_MOST) {
+        bool compacting = store()->growth == GROWTH_WHILE_ROOM;
+        if (compacting)
+            keys_write(bench.kv, 40, VALUE_BYTES);
+        else
+            (void) usleep(100);
+        batches += compacting;
+    }
+    pthread_join(round, NULL);
+    assert_int_equal(bench.round_code, 0);
+    assert_in_range(batches, 0, 4);
+}
+
+int main(void) {
+#define BENCH_TEST(name) cmocka_unit_test_setup_teardown(name, bench_setup, bench_teardown)
+    const struct CMUnitTest tests[] = {
+        BENCH_TEST(a_backlog_delays_a_large_batch),
+        BENCH_TEST(a_round_waits_for_the_backlog),
+        BENCH_TEST(a_round_ends_although_writes_continue),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
