@@ -27,7 +27,7 @@
 #define BENCH_RATE 10000000u
 #define BENCH_DURATION_MS (7u * 24 * 3600 * 1000)
 #define BENCH_COUNT ((1ull << 53) - 1)
-#define BENCH_WATCHERS 10000u
+#define BENCH_WATCHERS 65536u /* as many as a node accepts */
 #define BENCH_LOCK_TTL_MS 10000u
 #define BENCH_ERRORS 128 /* every DRAX_ERR_… is above -128 */
 #define BENCH_PARTS 2

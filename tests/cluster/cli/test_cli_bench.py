@@ -143,7 +143,7 @@ class BenchTest(EmptyServerTestCase):
                           ["put", "--count", "0"], ["put", "--keys", "0"], ["put", "--keys", "100000001"],
                           ["put", "--key-size", "15"], ["put", "--key-size", "4097"], ["put", "--value-size", "7"],
                           ["put", "--value-size", "16777217"], ["mixed", "--reads", "101"],
-                          ["watch", "--watchers", "0"], ["watch", "--watchers", "10001"],
+                          ["watch", "--watchers", "0"], ["watch", "--watchers", "65537"],
                           ["put", "--stale"], ["lock", "--prefill"], ["put", "more"], []):
             _, err = self.end(self.start("bench", *arguments), EX_USAGE)
             self.assertEqual(len(err.splitlines()), 1, arguments)
