@@ -71,12 +71,12 @@ def kubernetes_load(store: DraxEtcdApi | Etcd, objects: int, size: int) -> dict[
     port = ports_find(1)[0]
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="drax-bench-kubernetes-"))
+        pool = stack.enter_context(ThreadPoolExecutor(CLIENTS))  # its clients end with the server
         stack.callback(Process(server_prepare(folder, urls, port), {"no_proxy": "*"}).close)
         wait_until(lambda: serves(folder, port), TIMEOUT_S, "kube-apiserver", 0.2)
         quiet_wait([store])
         begin, cpu_s = time.monotonic(), store.cpu_s()
-        with ThreadPoolExecutor(CLIENTS) as pool:
-            shares = (range(first, objects, CLIENTS) for first in range(CLIENTS))
-            list(pool.map(lambda share: objects_write(folder, port, share, size), shares))
+        shares = (range(first, objects, CLIENTS) for first in range(CLIENTS))
+        list(pool.map(lambda share: objects_write(folder, port, share, size), shares))
         took_s, cpu_s = time.monotonic() - begin, store.cpu_s() - cpu_s
     return {"took_s": took_s, "cpu_s": cpu_s, "peak_mb": store.peak_memory_mb()}

@@ -2,8 +2,9 @@
 
     tenfold.py [--peers DIR] [--rows NAME,...] [--write]
 
-DIR holds `etcdload`, which the row `api` needs. A row that fails is reported and makes the exit
-code 1. --write keeps the figures in docs/performance-tenfold.json and renews docs/PERFORMANCE.md.
+DIR holds `etcdload`, which the row `api` needs. A row that fails or takes too long is reported
+and makes the exit code 1. --write keeps the figures in docs/performance-tenfold.json and renews
+docs/PERFORMANCE.md.
 """
 
 import argparse
@@ -56,9 +57,10 @@ def main() -> int:
         for row in rows:
             begin = time.monotonic()
             try:
-                found[row.name] = {"setting": setting, **both_sizes(row, normal, large)}
+                with compare.limited(2 * row.limit_s):
+                    found[row.name] = {"setting": setting, **both_sizes(row, normal, large)}
                 print(f"{row.name}: took {time.monotonic() - begin:.0f} s", file=sys.stderr)
-            except (AssertionError, OSError) as problem:
+            except (AssertionError, OSError, compare.TooLong) as problem:
                 print(f"{row.name}: failed: {problem!r}", file=sys.stderr)
     if arguments.write:
         text = json.dumps(tenfold_report.kept_read() | found, indent=1)
