@@ -32,6 +32,7 @@ SIZES = {
     "get1": MORE_KEYS,
     "get64": MORE_KEYS,
     "get256": MORE_CLIENTS,
+    "fanout": Size("1,000,000 keys, 65,000 watchers", {"watchers": 65_000}),
     "failover": MORE_KEYS,
     "freeze": MORE_KEYS,
     "api": MORE_KEYS,
@@ -42,9 +43,13 @@ SIZES = {
 METHOD = """\
 `./run bench tenfold --write` measures Drax alone, at the normal size and then at the large size.
 Each figure is the median of three rounds of 10 s, or of 11 rounds if the leader is killed or
-stopped. These figures come from a separate run, so they differ from those in the first table. The
-etcd API, catching up and kube-apiserver have not been measured at the large size. Watch fan-out is
-missing because `drax-cli bench` opens at most 10,000 watches.
+stopped. Catching up and kube-apiserver have only one round. These figures come from a separate run,
+so they differ from those in the first table. The large size of `catch_up` needs 45 GB of disk.
+
+Watch fan-out has only 6.5 times the watchers, because a node accepts at most 65,536 watches. Its
+time grows faster than that, probably because each put has to wait for the deliveries of the one
+before. A single put (`drax-cli bench watch --count 1 --clients 1 --connections 10`) reaches 10,000
+watchers in 0.09 s and 65,000 watchers in 0.65 s.
 """
 
 
