@@ -46,10 +46,10 @@ Each figure is the median of three rounds of 10 s, or of 11 rounds if the leader
 stopped. Catching up and kube-apiserver have only one round. These figures come from a separate run,
 so they differ from those in the first table. The large size of `catch_up` needs 45 GB of disk.
 
-Watch fan-out has only 6.5 times the watchers, because a node accepts at most 65,536 watches. Its
-time grows faster than that, probably because each put has to wait for the deliveries of the one
-before. A single put (`drax-cli bench watch --count 1 --clients 1 --connections 10`) reaches 10,000
-watchers in 0.09 s and 65,000 watchers in 0.65 s.
+The large size of watch fan-out has only 6.5 times as many watchers, because a node accepts at most
+65,536 watches. The delivery time grows by more than that factor, probably because each put waits
+for the deliveries of the previous put. A single put reaches 10,000 watchers in 0.09 s and 65,000 in
+0.65 s (`drax-cli bench watch --watchers N --count 1 --clients 1 --connections 10`).
 """
 
 
