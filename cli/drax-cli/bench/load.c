@@ -296,7 +296,7 @@ static int operations_run(bench_t *self, const cli_t *cli, struct pollfd *items)
 /* How many operations the rate asked for until now, beyond those that began. */
 static uint64_t behind_count(const bench_t *self) {
     uint64_t rate = self->plan.rate;
-    uint64_t elapsed_ns = self->result->elapsed_ns;
+    uint64_t elapsed_ns = clock_now_ns() - self->begin_ns;
     if (self->plan.duration_ms != 0)
         elapsed_ns = smaller(elapsed_ns, self->plan.duration_ms * NS_PER_MS);
     uint64_t asked = elapsed_ns / NS_PER_S * rate + elapsed_ns % NS_PER_S * rate / NS_PER_S;
