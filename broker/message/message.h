@@ -35,7 +35,8 @@
 #define LEVEL_PINGS 1u         /* voters measure their round-trip times to each other */
 #define LEVEL_USERS 1u        /* commands tell their senders (sender.h); keys may be on */
 #define LEVEL_BOUNDS 2u       /* an entry has a work budget, and users share the pools of the state */
-#define LEVEL_LAST 2u         /* that this release knows */
+#define CLUSTER_VERSION_3 3u  /* what release 0.4.0 changes in the effect of entries */
+#define LEVEL_LAST CLUSTER_VERSION_3 /* that this release knows */
 
 /* The levels that a node speaks, lowest in the upper half. Release 0.1.0 sends 0. */
 #define LEVELS_SPOKEN ((uint64_t) LEVEL_LAST)
