@@ -340,6 +340,12 @@ void gateway_blocks_again(gateway_actor_t *self) {
         block->proposed = false;
 }
 
+void gateway_blocks_backdate(gateway_actor_t *self, uint64_t time_ms) {
+    for (block_item_t *block = self->blocks; block; block = block->next)
+        if (block->taken_ms > time_ms)
+            block->taken_ms = time_ms;
+}
+
 /* ---- what comes back ---- */
 
 void gateway_result(gateway_actor_t *self, const message_batch_t *result, uint64_t now_ms) {

@@ -265,6 +265,7 @@ static void raft_status(gateway_actor_t *self, const message_t *message) {
     level_learn(self, status);
     if (!changed || !status->leader)
         return;
+    gateway_blocks_backdate(self, time_ms);
     /* A new leader may not have what was sent to the old one: the same again, in order. */
     gateway_blocks_again(self);
     self->propose_ms = 0;

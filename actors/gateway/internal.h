@@ -274,6 +274,9 @@ bool gateway_blocks_done(const gateway_actor_t *self, uint64_t number);
 /* True: a block left. */
 bool gateway_blocks_turn(gateway_actor_t *self, uint64_t now_ms);
 void gateway_blocks_again(gateway_actor_t *self);
+/* A leader does not count an outage, so blocks from that period may be dated after its `time_ms`.
+ * They would still be applied when the responses to their writes have been forgotten. */
+void gateway_blocks_backdate(gateway_actor_t *self, uint64_t time_ms);
 void gateway_result(gateway_actor_t *self, const message_batch_t *result, uint64_t now_ms);
 void gateway_skipped(gateway_actor_t *self, const message_batch_t *skipped, uint64_t now_ms);
 void gateway_refused(gateway_actor_t *self, const message_propose_t *refused, uint64_t now_ms);

@@ -277,6 +277,7 @@ struct raft {
     uint64_t now_ms;
     uint64_t time_base_ms, time_at_ms; /* cluster time was the first at the second */
     uint64_t time_term;                /* whose leader told it; 0: none did */
+    uint64_t time_led_ms, time_led_at_ms; /* the latest time that a leader had, and when */
 
     uint64_t term, vote;
     raft_role_t role; /* follower, candidate or leader; a learner is a follower here */
@@ -377,6 +378,7 @@ bool raft_disk_stalled(const raft_t *self);
 bool raft_hard_durable(const raft_t *self);
 void raft_time_learn(raft_t *self, uint64_t time_ms);
 void raft_time_lead(raft_t *self);
+void raft_time_advance(raft_t *self);
 void raft_truncate(raft_t *self, uint64_t from);
 void raft_commit_to(raft_t *self, uint64_t index);
 /* Grows an array of `size`-byte items so that it holds `count`. DRAX_ENOMEM leaves it as it was. */

@@ -87,8 +87,8 @@ int raft_new(raft_t **out, const raft_options_t *options, const raft_boot_t *boo
     }
     self->random = options->seed;
     self->now_ms = now_ms;
-    self->time_base_ms = boot->time_ms;
-    self->time_at_ms = now_ms;
+    self->time_base_ms = self->time_led_ms = boot->time_ms;
+    self->time_at_ms = self->time_led_at_ms = now_ms;
     self->term = boot->term;
     self->vote = boot->vote;
     self->role = RAFT_FOLLOWER;
@@ -199,9 +199,13 @@ uint64_t raft_time_ms(const raft_t *self) {
 
 /* The leader's clock is the cluster's, wherever this node's was when it was elected. What it tells
  * later may have been long on its way, so a time that is behind is not taken at once: this node's goes
- * at half its speed until they agree. A clock that runs fast is held back so, and nothing ends early
- * when this node leads. */
+ * at half its speed until they agree. That is only an estimate: if this node leads, it continues from
+ * the latest time that it was told, so that nothing ends early. */
 void raft_time_learn(raft_t *self, uint64_t time_ms) {
+    if (time_ms >= self->time_led_ms || self->time_term != self->term) {
+        self->time_led_ms = time_ms;
+        self->time_led_at_ms = self->now_ms;
+    }
     uint64_t passed_ms = self->now_ms - self->time_at_ms;
     uint64_t own_ms = self->time_base_ms + passed_ms;
     if (time_ms < own_ms && self->time_term == self->term) {
@@ -220,9 +224,20 @@ void raft_time_learn(raft_t *self, uint64_t time_ms) {
  * continues from the last entry, as it does after a restart. */
 void raft_time_lead(raft_t *self) {
     if (self->commit < self->log.last && self->time_term > raft_last_term(self)) {
-        self->time_base_ms = self->log.last_time_ms;
-        self->time_at_ms = self->now_ms;
+        self->time_led_ms = self->log.last_time_ms;
+        self->time_led_at_ms = self->now_ms;
     }
+    raft_time_advance(self);
+}
+
+/* Called when this node is elected, and with each tick while it leads. Clients could renew nothing
+ * while there was no leader or this node was paused, so only the beginning of that period counts. */
+void raft_time_advance(raft_t *self) {
+    uint64_t passed_ms = self->now_ms - self->time_led_at_ms;
+    self->time_base_ms =
+        self->time_led_ms + (passed_ms < RAFT_TIME_GAP_MS ? passed_ms : RAFT_TIME_GAP_MS);
+    self->time_at_ms = self->time_led_at_ms = self->now_ms;
+    self->time_base_ms = self->time_led_ms = raft_time_ms(self); /* not before the last entry */
 }
 
 /* splitmix64: small, and every seed is a good one. */

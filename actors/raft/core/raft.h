@@ -26,7 +26,8 @@
  * When one is installed, WRITEs still under way are forgotten, and the core is made anew (4).
  *
  * Cluster time: entries are stamped with it by the leader. It advances with the leader's monotonic
- * clock, which followers follow, and no stamp is below the one before it.
+ * clock, which followers follow, and no stamp is below the one before it. Of a period in which no
+ * leader runs, it counts at most RAFT_TIME_GAP_MS.
  */
 #ifndef DRAX_RAFT_H
 #define DRAX_RAFT_H
@@ -37,6 +38,8 @@
 typedef struct raft raft_t;
 
 #define RAFT_DOUBT_FOREVER UINT32_MAX
+/* Long enough for an ordinary election to count in full, and short compared with a usual TTL. */
+#define RAFT_TIME_GAP_MS 2000u
 
 typedef struct raft_options {
     uint64_t cluster, id;

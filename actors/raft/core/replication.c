@@ -293,6 +293,7 @@ void leader_tick(raft_t *self) {
     transfer_tick(self);
     if (self->role != RAFT_LEADER)
         return;
+    raft_time_advance(self);
     if (leadership_wants_sample(self))
         (void) leader_append(self, ENTRY_NOOP, NULL, NULL); /* without memory: at the next tick */
     if (space_lacks(self) != self->space_told) {

@@ -220,6 +220,23 @@ class ThreeNodes(DraxTestCase):
         wait_until(lambda: not leader.call("exists", "kept")["exists"], 20, "the end of the other")
         self.assertGreaterEqual(time.monotonic() - renewed_at, 1.99)
 
+    def test_an_outage_does_not_use_up_the_ttls(self):
+        ttl_ms = 8000
+        leader = self.c3.leader()
+        away, survivor = self.c3.followers()
+        away.stop()
+        lease = survivor.call("lease_grant", ttl_ms)["lease"]
+        survivor.call("put", "leased", "v", lease=lease)
+        survivor.call("lock", "locked", ttl_ms=ttl_ms)
+        survivor.call("put", "timed", "v", ttl_ms=ttl_ms)
+        leader.crash()
+        time.sleep(ttl_ms / 1000 + LATE_S)
+        Node.start(away)
+        put_until_done(survivor, "x", "y", 30)
+        for key in ("leased", "locked", "timed"):  # 2 s of the outage count
+            self.assertIn(survivor.call("get", key)["ttl_ms"], range(2, ttl_ms - 2000 + 1), key)
+        survivor.call("lease_keepalive", lease)
+
     def test_every_node_serves(self):
         for i, node in enumerate(self.c3.nodes):
             other = self.c3.nodes[(i + 1) % 3]

@@ -91,6 +91,7 @@ static void entry_check(checks_t *self, unsigned slot, const entry_t *entry, uin
         abort();
     known->hash = hash;
     known->made_us = world_clock_us(self->world);
+    known->led_us = check_time_led(self);
     self->known_count++;
 }
 
@@ -323,6 +324,8 @@ void check_raft_turn(checks_t *self, unsigned slot) {
     commit_check(self, slot, actor->core);
     at->turn_term = actor->core->term;
     leader_check(self, slot, actor->core);
+    if (actor->core->role == RAFT_LEADER)
+        (void) check_time_led(self);
 }
 
 void check_log_forget(checks_t *self) {

@@ -4,9 +4,33 @@
  * the moments when a leader created that entry and when a leader created the expiry, whatever the
  * cluster time says. The check allows for clock drift during that interval, but not for earlier
  * drift.
+ *
+ * It also checks that an outage does not use up the TTLs: between two entries, the cluster time may
+ * advance only while a leader runs, and by RAFT_TIME_GAP_MS for each period in which none does.
  */
 #include "broker/message/block.h"
 #include "tests/sim/checks/checks_internal.h"
+
+/* Timestamps are whole milliseconds, and a turn takes some time. */
+#define STAMP_ERROR_US 100000u
+
+uint64_t check_time_led(checks_t *self) {
+    const uint64_t most_us = UINT64_C(1000) * RAFT_TIME_GAP_MS;
+    uint64_t passed_us = world_clock_us(self->world) - self->led_at_us;
+    self->led_at_us += passed_us;
+    self->led_us += passed_us < most_us ? passed_us : most_us;
+    return self->led_us;
+}
+
+static void outage_check(checks_t *self, const known_entry_t *known) {
+    const known_entry_t *before = check_chosen(self, known->entry.index - 1);
+    uint64_t led_us = known->led_us - before->led_us;
+    uint64_t most_ms = (led_us + world_wrong_us(self->world, led_us) + STAMP_ERROR_US) / 1000u;
+    if (known->entry.time_ms > before->entry.time_ms + most_ms)
+        world_fail(self->world, "outages do not count", "entry %llu adds %llu ms instead of %llu",
+                   U(known->entry.index), U(known->entry.time_ms - before->entry.time_ms),
+                   U(led_us / 1000u));
+}
 
 /* The last entry up to `last` whose timestamp is `time_ms` or earlier. A TTL with that timestamp
  * cannot have begun after this entry. */
@@ -42,6 +66,8 @@ void check_time(checks_t *self, const known_entry_t *known) {
     block_t block;
     slice_t command;
     expire_t expire;
+    if (known->entry.index > 1)
+        outage_check(self, known);
     if (known->entry.kind != ENTRY_BLOCK ||
         block_open(&block, payload_slice(known->entry.payload)) != 0 || block.node)
         return;

@@ -46,6 +46,7 @@ typedef struct known_entry {
     entry_t entry;
     uint64_t hash;
     uint64_t made_us; /* when it was first seen: world_clock_us */
+    uint64_t led_us;  /* the same by check_time_led */
 } known_entry_t;
 
 /* READ of a gateway: what was chosen when it came. */
@@ -115,6 +116,7 @@ struct checks {
     /* by term: the node that leads in it */
     term_leader_t *leaders;
     size_t leader_capacity, leader_count;
+    uint64_t led_us, led_at_us; /* check_time_led's last result, and world_clock_us at that call */
     log_terms_t chosen;
     log_terms_t chosen_in; /* the terms in which they were */
     /* by applied index: digest of the state there; 0 none yet */
@@ -154,6 +156,8 @@ void check_state_turn(checks_t *self, unsigned slot);
 void check_state_finish(checks_t *self, unsigned slot);
 
 /* ---- check_time.c ---- */
+/* A leader acts now. Returns how much cluster time may have passed in the run so far. */
+uint64_t check_time_led(checks_t *self);
 /* This entry was chosen; the replay has those before it. */
 void check_time(checks_t *self, const known_entry_t *known);
 

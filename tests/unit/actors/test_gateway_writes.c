@@ -569,6 +569,23 @@ static void the_time_outlives_raft(void **state) {
     assert_int_equal(block_left(f).taken_ms, 500100);
 }
 
+/* A new leader does not count the outage. A block from its future would be accepted for too long. */
+static void a_block_is_not_dated_after_the_leaders_time(void **state) {
+    fixture_t *f = *state;
+    level_comes(f, LEVEL_DATED_BLOCKS, 10, 10, 9000000);
+    client_sends(f, 'A', PUT_1);
+    message_t message = {.kind = MESSAGE_RAFT_STATUS};
+    message.raft_status = (message_raft_status_t){
+        .cluster = 99, .node = 7, .leader = 6, .term = 2, .commit = 10, .time_ms = 500000};
+    message_comes(f, ACTOR_RAFT, &message);
+    turn(f);
+    const message_t *propose = fake_post_find(&f->post, MESSAGE_PROPOSE);
+    assert_non_null(propose);
+    block_t block;
+    assert_int_equal(block_open(&block, payload_slice(propose->propose.payload)), 0);
+    assert_int_equal(block.taken_ms, 500000);
+}
+
 /* ---- deadlines ---- */
 
 static void never_exposed_is_unavailable(void **state) {
@@ -700,6 +717,7 @@ int main(void) {
         T(a_greater_boot_of_the_past_is_gone_beyond),
         T(blocks_tell_when_they_were_taken),
         T(the_time_outlives_raft),
+        T(a_block_is_not_dated_after_the_leaders_time),
         T(never_exposed_is_unavailable),
         T(refused_each_time_is_unavailable),
         T(exposed_is_a_timeout),
