@@ -30,7 +30,8 @@
     X(ESNAPSHOT, -21, "the learner is waiting for a snapshot")                                     \
     X(EBEHIND, -22, "the learner is not keeping up with the log")                                  \
     X(EVACATED, -23, "the data directory was abandoned")                                           \
-    X(EBUDGET, -24, "the work budget is used up")
+    X(EBUDGET, -24, "the work budget is used up")                                                  \
+    X(EMFILE, -25, "too many open files")
 
 enum {
 #define X(name, code, text) DRAX_##name = (code),

@@ -2,8 +2,8 @@
  *
  * Production uses fs_posix(); tests and the simulator give their own, to tear writes, lose what was
  * not synced, fail the n-th call or fill the disk. Paths are plain; every call returns 0 (or a
- * count) or a DRAX_E… (DRAX_EIO, DRAX_ENOSPC, DRAX_ENOTFOUND, DRAX_EEXIST, DRAX_ENOMEM) and leaves
- * errno for the log.
+ * count) or a DRAX_E… (DRAX_EIO, DRAX_ENOSPC, DRAX_ENOTFOUND, DRAX_EEXIST, DRAX_ENOMEM,
+ * DRAX_EMFILE) and leaves errno for the log.
  */
 #ifndef DRAX_STORE_FS_H
 #define DRAX_STORE_FS_H
@@ -60,6 +60,13 @@ const fs_t *fs_posix(void);
 /* The same for a directory with borrowed files in it: symbolic links to files that stay as they
  * are. One can be read, and removed, which takes away the link; it is never written or renamed. */
 fs_t fs_posix_shadow(void);
+
+/* Call this after an attempt to open something has failed with the errno `error`, with `*waited_ms`
+ * at 0 the first time. Returns true if the attempt should be repeated: after an interruption, and
+ * after a pause if descriptors have been lacking for less than 10 s. */
+bool fs_descriptor_await(int error, unsigned *waited_ms);
+/* Like open() with O_CLOEXEC and mode 0600, but it waits in that way for a free descriptor. */
+int fs_descriptor_open(const char *path, int flags);
 
 /* Helpers over any fs. */
 

@@ -41,6 +41,9 @@ static int errno_code(void) {
         return DRAX_EEXIST;
     case ENOMEM:
         return DRAX_ENOMEM;
+    case EMFILE:
+    case ENFILE:
+        return DRAX_EMFILE;
     default:
         return DRAX_EIO;
     }
@@ -51,9 +54,7 @@ static int file_open(const char *path, int flags, fs_file_t **out) {
     fs_file_t *file = calloc(1, sizeof *file);
     if (!file)
         return DRAX_ENOMEM;
-    do
-        file->fd = open(path, flags | O_CLOEXEC, 0600);
-    while (file->fd < 0 && errno == EINTR);
+    file->fd = fs_descriptor_open(path, flags);
     if (file->fd < 0) {
         int code = errno_code();
         free(file);
@@ -197,7 +198,7 @@ static int posix_mkdir(void *self, const char *path) {
 
 static int posix_sync_dir(void *self, const char *path) {
     (void) self;
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = fs_descriptor_open(path, O_RDONLY | O_DIRECTORY);
     if (fd < 0)
         return errno_code();
     int code = fsync(fd) == 0 ? 0 : errno_code();
@@ -211,6 +212,8 @@ static int posix_list(void *self, const char *path, int (*visit)(void *hint, con
                       void *hint) {
     (void) self;
     DIR *directory = opendir(path);
+    for (unsigned waited_ms = 0; !directory && fs_descriptor_await(errno, &waited_ms);)
+        directory = opendir(path);
     if (!directory)
         return errno_code();
     int rc = 0;
@@ -239,9 +242,10 @@ static int tree_visit(const char *path, const struct stat *status, int type, str
 
 static int posix_remove_tree(void *self, const char *path) {
     (void) self;
-    if (nftw(path, tree_visit, 16, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT)
-        return 0;
-    return errno_code();
+    for (unsigned waited_ms = 0; nftw(path, tree_visit, 16, FTW_DEPTH | FTW_PHYS) != 0;)
+        if (!fs_descriptor_await(errno, &waited_ms))
+            return errno == ENOENT ? 0 : errno_code();
+    return 0;
 }
 
 /* With blocks of its own: a store into memory has no way to say that the disk is full. */
@@ -267,11 +271,8 @@ static int posix_allocate(fs_file_t *file, uint64_t size) {
 
 static int posix_map(void *self, const char *path, size_t size, void **out) {
     (void) self;
-    int fd;
     *out = NULL;
-    do
-        fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-    while (fd < 0 && errno == EINTR);
+    int fd = fs_descriptor_open(path, O_RDWR | O_CREAT | O_NOFOLLOW);
     if (fd < 0)
         return errno_code();
     int code = file_reach(fd, size);

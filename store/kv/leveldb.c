@@ -37,8 +37,25 @@
 
 static int record_get(void *store, slice_t key, buffer_t *record);
 
+/* Without a log LevelDB would open and lack its batches. Without CURRENT it would find no database,
+ * or create an empty one and remove all tables. */
+static int files_check(const kv_leveldb_t *self) {
+    char name[KV_LEVELDB_NAME_BYTES], reason[KV_LEVELDB_NAME_BYTES + 32];
+    uint64_t newest_log = leveldb_env_newest_log(self->env);
+    int rc = kv_leveldb_files_check(&self->fs, self->directory, newest_log, name);
+    if (rc != DRAX_ECORRUPT)
+        return rc;
+    (void) snprintf(reason, sizeof reason, "the file %s is missing", name);
+    large_detail_note(self->large, self->directory, reason);
+    return rc;
+}
+
 int kv_leveldb_database_open(kv_leveldb_t *self) {
     char *text = NULL;
+    self->db = NULL;
+    self->open_error = files_check(self);
+    if (self->open_error)
+        return self->open_error;
     leveldb_options_set_write_buffer_size(self->options, self->buffer_bytes);
     leveldb_env_pace(self->env, false); /* readers wait for this */
     leveldb_env_count(self->env, self->directory);
@@ -48,7 +65,8 @@ int kv_leveldb_database_open(kv_leveldb_t *self) {
     self->db = leveldb_open(self->options, self->directory, &text);
     self->growth = grows ? kv_leveldb_growth_usual(self) : GROWTH_NONE;
     leveldb_env_pace(self->env, !self->loading);
-    return kv_leveldb_error(text);
+    self->open_error = kv_leveldb_failure(self, text);
+    return self->open_error;
 }
 
 int kv_leveldb_database_recover(kv_leveldb_t *self) {
@@ -128,7 +146,7 @@ static int store_get(kv_t *kv, slice_t key, buffer_t *value) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     buffer_reset(value);
     pthread_rwlock_rdlock(&self->lock);
-    int rc = self->db ? 0 : DRAX_EIO;
+    int rc = self->open_error;
     if (rc == 0 && !value_cache_get(self->values, key, value))
         rc = value_get(self, key, value);
     pthread_rwlock_unlock(&self->lock);

@@ -253,6 +253,20 @@ static void step_back(cursor_t *self, uint64_t began_ns) {
     gap_offer(self, cost_ns);
 }
 
+/* Replaces an iterator that has failed, unless a new one would see other pairs. */
+static void error_forget(cursor_t *self) {
+    cursors_t *shared = self->shared;
+    leveldb_iterator_t *failed = NULL;
+    pthread_mutex_lock(&shared->lock);
+    if (!shared->writing && shared->version == self->version) {
+        failed = self->at;
+        self->at = leveldb_create_iterator(self->db, self->options);
+    }
+    pthread_mutex_unlock(&shared->lock);
+    if (failed)
+        leveldb_iter_destroy(failed);
+}
+
 /* After a slow seek that began outside any gap. Going back finds where the run begins, which may be
  * far below the key that was sought. */
 static void run_measure(cursor_t *self) {
@@ -260,7 +274,7 @@ static void run_measure(cursor_t *self) {
         return;
     step_back(self, move_begin(self));
     if (has_failed(self)) /* of a block that the caller has not asked for */
-        cursor_renew(self);
+        error_forget(self);
     high_seek(self);
 }
 

@@ -1,4 +1,5 @@
-/* leveldb_cut.c: truncates LevelDB's files to the last complete batch, and corrects flipped bits.
+/* leveldb_cut.c: truncates LevelDB's files to the last complete batch, corrects flipped bits, and
+ * finds missing files.
  *
  * A power loss during a write can leave a torn record. Its beginning or its end may be zeros,
  * because file systems write pages in any order. LevelDB accepts a file that merely ends too early,
@@ -28,7 +29,7 @@
 
 #include "broker/error.h"
 #include "broker/limits.h"
-#include "store/kv/kv.h"
+#include "store/kv/leveldb_internal.h"
 
 #define BLOCK_BYTES 32768u
 #define PART_HEAD_BYTES 7u
@@ -292,6 +293,56 @@ int kv_leveldb_cut(const fs_t *fs, const char *directory) {
     return rc;
 }
 
+/* ---- missing files ---- */
+
+typedef struct inventory {
+    char logs[2][KV_LEVELDB_NAME_BYTES]; /* the logs that have not been found yet, or "" */
+    bool current, data;                  /* CURRENT was found; a table or a log was found */
+} inventory_t;
+
+static int inventory_visit(void *hint, const char *name) {
+    inventory_t *self = hint;
+    const char *ending = strrchr(name, '.');
+    self->current |= strcmp(name, "CURRENT") == 0;
+    self->data |= ending && (strcmp(ending, ".ldb") == 0 || strcmp(ending, ".log") == 0);
+    for (size_t i = 0; i < 2; i++)
+        if (strcmp(name, self->logs[i]) == 0)
+            self->logs[i][0] = '\0';
+    return 0;
+}
+
+/* Sets `*log` to 0 if the manifest is missing or damaged, which LevelDB reports itself. */
+static int oldest_log_read(const fs_t *fs, const char *directory, uint64_t *log) {
+    manifest_t manifest = {0};
+    walk_t *walk = calloc(1, sizeof *walk);
+    if (!walk)
+        return DRAX_ENOMEM;
+    crc_prepare(walk->crc_table);
+    int rc = manifest_read(&manifest, walk, fs, directory);
+    *log = rc || manifest.damaged ? 0 : manifest.log;
+    buffer_free(&walk->record);
+    free(walk);
+    return rc == DRAX_ECORRUPT ? 0 : rc;
+}
+
+int kv_leveldb_files_check(const fs_t *fs, const char *directory, uint64_t newest_log,
+                           char name[KV_LEVELDB_NAME_BYTES]) {
+    inventory_t found = {0};
+    uint64_t logs[2] = {0, newest_log};
+    int rc = oldest_log_read(fs, directory, &logs[0]);
+    for (size_t i = 0; i < 2; i++)
+        if (logs[i])
+            (void) snprintf(found.logs[i], sizeof found.logs[i], "%06" PRIu64 ".log", logs[i]);
+    if (rc == 0)
+        rc = fs->list(fs->self, directory, inventory_visit, &found);
+    if (rc && rc != DRAX_ENOTFOUND)
+        return rc;
+    const char *log = found.logs[0][0] ? found.logs[0] : found.logs[1];
+    (void) snprintf(name, KV_LEVELDB_NAME_BYTES, "%s",
+                    found.data && !found.current ? "CURRENT" : log);
+    return name[0] ? DRAX_ECORRUPT : 0;
+}
+
 /* ---- single flipped bits ---- */
 
 #define SECTOR_BYTES 512U
@@ -398,14 +449,16 @@ static int file_correct(void *hint, const char *name) {
     return rc;
 }
 
-/* CURRENT has no checksum, but if there is only one manifest, CURRENT must name it. */
+/* CURRENT has no checksum, but if there is only one manifest, CURRENT must name it. A missing one is
+ * not replaced, because other files may have been lost with it. */
 static int current_correct(const correction_t *self) {
     char path[PATH_BYTES];
     char text[sizeof self->current] = "";
     size_t size;
     (void) snprintf(path, sizeof path, "%s/CURRENT", self->directory);
-    if (self->manifests != 1 || (fs_load(self->fs, path, text, sizeof text - 1, &size) == 0 &&
-                                 strcmp(text, self->current) == 0))
+    int rc = fs_load(self->fs, path, text, sizeof text - 1, &size);
+    if (self->manifests != 1 || rc == DRAX_ENOTFOUND ||
+        (rc == 0 && strcmp(text, self->current) == 0))
         return 0;
     return fs_replace(self->fs, self->directory, "CURRENT", self->current, strlen(self->current));
 }

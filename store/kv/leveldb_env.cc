@@ -14,6 +14,11 @@
  * them. The other tables are opened for each read.
  *
  * Tables and logs are written and removed in pieces (pace.h), and LevelDB waits for each piece.
+ *
+ * A table that is missing is corruption. LevelDB's own environment reports it as NotFound, which a
+ * get passes on as if the key did not exist.
+ *
+ * Every call that LevelDB cannot do without waits for a free descriptor (descriptor.c).
  */
 #include "store/kv/leveldb_env.h"
 
@@ -29,11 +34,15 @@
 #include <atomic>
 #include <cerrno>
 #include <chrono>
+#include <cstdlib>
 #include <cstring>
 #include <memory>
 #include <string>
 #include <vector>
 
+extern "C" {
+#include "store/fs/fs.h"
+}
 #include "store/fs/pace.h"
 
 /* Must match the definition in LevelDB's db/c.cc, whose API creates only the default
@@ -74,6 +83,7 @@ struct Shared {
     void *hint = nullptr;
     std::atomic<bool> paced{false}, aborted{false};
     std::atomic<int64_t> table_bytes{0}, log_bytes{0};
+    std::atomic<uint64_t> newest_log{0};
 };
 
 /* Returns the counter for the file's bytes, or nullptr if it is neither a table nor a log. */
@@ -84,12 +94,24 @@ std::atomic<int64_t> *bytes_counter(Shared *shared, const std::string &path) {
 }
 
 leveldb::Status error_status(const std::string &path, int error) {
-    return error == ENOENT ? leveldb::Status::NotFound(path, std::strerror(error))
+    return error == ENOENT ? leveldb::Status::Corruption(path, std::strerror(error))
                            : leveldb::Status::IOError(path, std::strerror(error));
 }
 
 int table_open(const std::string &path) {
-    return open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    return fs_descriptor_open(path.c_str(), O_RDONLY);
+}
+
+/* Repeats a call of LevelDB's own environment while it fails for lack of a descriptor. A status has
+ * no error number, only its text. */
+template <typename Call> leveldb::Status with_descriptor(const Call &call) {
+    for (unsigned waited_ms = 0;;) {
+        leveldb::Status status = call();
+        bool lacking = !status.ok() && (ends_with(status.ToString(), std::strerror(EMFILE)) ||
+                                        ends_with(status.ToString(), std::strerror(ENFILE)));
+        if (!lacking || !fs_descriptor_await(EMFILE, &waited_ms))
+            return status;
+    }
 }
 
 struct Footer {
@@ -255,7 +277,7 @@ class PacedFile final : public leveldb::WritableFile {
         if (unstarted_ < kWritebackBytes)
             return;
         unstarted_ = 0;
-        int fd = table_open(path_);
+        int fd = open(path_.c_str(), O_RDONLY | O_CLOEXEC);
         if (fd < 0)
             return;
         (void) sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE);
@@ -276,6 +298,33 @@ class PacedFile final : public leveldb::WritableFile {
     const Shared *const shared_;
     std::atomic<int64_t> *const bytes_;
     uint64_t unsynced_ = 0, unasked_ = 0, unstarted_ = 0, sync_us_ = 0;
+};
+
+/* Any other file that is being written. The sync of a manifest begins by opening its directory. */
+class PlainFile final : public leveldb::WritableFile {
+  public:
+    /* Takes ownership of `file`. */
+    explicit PlainFile(leveldb::WritableFile *file) : file_(file) {
+    }
+
+    leveldb::Status Append(const leveldb::Slice &data) override {
+        return file_->Append(data);
+    }
+
+    leveldb::Status Flush() override {
+        return file_->Flush();
+    }
+
+    leveldb::Status Sync() override {
+        return with_descriptor([this] { return file_->Sync(); });
+    }
+
+    leveldb::Status Close() override {
+        return file_->Close();
+    }
+
+  private:
+    const std::unique_ptr<leveldb::WritableFile> file_;
 };
 
 /* Frees the space of an unlinked file piece by piece. Closing the file frees the last piece. */
@@ -330,10 +379,30 @@ class Environment final : public leveldb::EnvWrapper {
 
     leveldb::Status NewWritableFile(const std::string &path,
                                     leveldb::WritableFile **result) override {
-        leveldb::Status status = leveldb::EnvWrapper::NewWritableFile(path, result);
-        if (status.ok() && bytes_counter(&shared_, path))
+        leveldb::Status status =
+            with_descriptor([&] { return target()->NewWritableFile(path, result); });
+        if (!status.ok())
+            return status;
+        if (ends_with(path, ".log"))
+            shared_.newest_log = std::strtoull(path.c_str() + path.rfind('/') + 1, nullptr, 10);
+        if (bytes_counter(&shared_, path))
             *result = new PacedFile(*result, path, &shared_);
+        else
+            *result = new PlainFile(*result);
         return status;
+    }
+
+    leveldb::Status NewSequentialFile(const std::string &path,
+                                      leveldb::SequentialFile **result) override {
+        return with_descriptor([&] { return target()->NewSequentialFile(path, result); });
+    }
+
+    leveldb::Status GetChildren(const std::string &path, std::vector<std::string> *names) override {
+        return with_descriptor([&] { return target()->GetChildren(path, names); });
+    }
+
+    leveldb::Status LockFile(const std::string &path, leveldb::FileLock **lock) override {
+        return with_descriptor([&] { return target()->LockFile(path, lock); });
     }
 
     /* This may be slow, because LevelDB does not hold its mutex while it removes files. */
@@ -394,6 +463,10 @@ void leveldb_env_abort(leveldb_env_t *self) {
 
 void leveldb_env_count(leveldb_env_t *self, const char *directory) {
     static_cast<Environment *>(self->rep)->Count(directory);
+}
+
+uint64_t leveldb_env_newest_log(const leveldb_env_t *self) {
+    return shared_of(self)->newest_log;
 }
 
 uint64_t leveldb_env_bytes(const leveldb_env_t *self) {

@@ -23,6 +23,9 @@ void leveldb_env_abort(leveldb_env_t *self);
  * files that are already open. It is off at first. Thread-safe. */
 void leveldb_env_pace(leveldb_env_t *self, bool paced);
 
+/* The number of the last log that was created in this environment, or 0. Thread-safe. */
+uint64_t leveldb_env_newest_log(const leveldb_env_t *self);
+
 /* Adds up the sizes of the tables and logs in `directory`. The database must be closed. */
 void leveldb_env_count(leveldb_env_t *self, const char *directory);
 /* That sum, adjusted for what was written and removed since. Thread-safe. */

@@ -17,8 +17,10 @@ int kv_leveldb_error(char *text) {
         return 0;
     if (text_has(text, ENOSPC) || text_has(text, EDQUOT))
         code = DRAX_ENOSPC;
-    else if (strncmp(text, "Corruption", 10) == 0)
-        code = DRAX_ECORRUPT;
+    else if (text_has(text, EMFILE) || text_has(text, ENFILE))
+        code = DRAX_EMFILE;
+    else if (strncmp(text, "Corruption", 10) == 0 || strncmp(text, "NotFound", 8) == 0)
+        code = DRAX_ECORRUPT; /* the C API never reports an absent key as an error */
     else if (strstr(text, "/LOCK: ") &&
              (text_has(text, EAGAIN) || strstr(text, "already held by process")))
         code = DRAX_EINUSE;

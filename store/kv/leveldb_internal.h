@@ -5,6 +5,7 @@
  *   leveldb_buffer.c    how large the write buffer is
  *   leveldb_compact.c   a round of compaction;  leveldb_survey.c   where it is needed
  *   leveldb_cursor.c    jumping over runs of tombstones
+ *   leveldb_cut.c       finding missing files, and repairing torn ones
  *   leveldb_env.cc      how its files are read, written and removed
  *   leveldb_error.c     its errors as codes
  *   leveldb_iterator.c  iterators
@@ -23,6 +24,8 @@
 #include "store/kv/leveldb_cursor.h"
 #include "store/kv/value_cache.h"
 #include "store/large/large.h"
+
+#define KV_LEVELDB_NAME_BYTES 32
 
 /* When LevelDB may write tables. */
 typedef enum {
@@ -72,6 +75,7 @@ typedef struct kv_leveldb {
     leveldb_writeoptions_t *write_options, *sync_options;
     pthread_rwlock_t lock;      /* held for writing only while the database is opened again */
     leveldb_t *db;              /* NULL when that failed; guarded by `lock` */
+    int open_error;             /* why it failed; guarded by `lock` */
     pthread_mutex_t write_lock; /* one writer at a time; guards `write_failed` */
     bool write_failed;          /* so the database must be opened again */
     bool loading;               /* during a bulk load; guarded by `write_lock` */
@@ -93,6 +97,14 @@ static inline growth_t kv_leveldb_growth_usual(const kv_leveldb_t *self) {
 static inline const char *kv_leveldb_chars(slice_t bytes) {
     return bytes.size ? (const char *) bytes.data : "";
 }
+
+/* ---- leveldb_cut.c ---- */
+
+/* Looks for the missing files that LevelDB would not notice: CURRENT, the log that the manifest
+ * names, and the log with the number `newest_log` (0: none). DRAX_ECORRUPT: one of them is missing,
+ * and `name` is its name. Errors of the file system. */
+int kv_leveldb_files_check(const fs_t *fs, const char *directory, uint64_t newest_log,
+                           char name[KV_LEVELDB_NAME_BYTES]);
 
 /* ---- leveldb_error.c ---- */
 

@@ -42,25 +42,22 @@ typedef struct iterator {
     buffer_t renew_key;
 } iterator_t;
 
-static const kv_backend_t iterator_backend;
+static const kv_backend_t iterator_backend, closed_backend;
 
 kv_iterator_t *kv_leveldb_iterator_new(kv_t *kv) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     iterator_t *iterator = calloc(1, sizeof *iterator);
     if (!iterator)
         return NULL;
-    iterator->kv.backend = &iterator_backend;
     iterator->store = self;
     pthread_rwlock_rdlock(&self->lock);
+    iterator->kv.backend = self->db ? &iterator_backend : &closed_backend;
+    iterator->failed = self->open_error;
     if (self->db) {
         large_view_open(self->large, &iterator->view);
         cursor_open(&iterator->cursor, &self->cursors, self->db);
     }
     pthread_rwlock_unlock(&self->lock);
-    if (!iterator->cursor.at) {
-        free(iterator);
-        return NULL;
-    }
     return &iterator->kv;
 }
 
@@ -139,16 +136,27 @@ static void damage_end(iterator_t *self, slice_t key) {
     gaps_bound(&self->sound_key, key, false);
 }
 
-/* Notes where damaged blocks begin, and reports them where they end. */
-static void damage_track(iterator_t *self) {
-    bool damaged = database_error(self) != 0;
-    self->near_damage = self->near_damage || damaged;
-    if (damaged && cursor_valid(&self->cursor)) {
+/* Whether an error says nothing about the data. */
+static bool is_shortage(int rc) {
+    return rc == DRAX_ENOMEM || rc == DRAX_EMFILE;
+}
+
+/* Notes where damaged blocks begin, and reports them where they end. Fails after a shortage. */
+static int damage_track(iterator_t *self) {
+    int rc = database_error(self);
+    if (is_shortage(rc))
+        return rc;
+    self->near_damage = self->near_damage || rc;
+    if (rc && cursor_valid(&self->cursor)) {
         database_renew(self);
-        if (cursor_valid(&self->cursor) && database_error(self))
-            return;
+        rc = database_error(self);
+        if (is_shortage(rc))
+            return rc;
+        if (cursor_valid(&self->cursor) && rc)
+            return 0;
     }
     damage_end(self, cursor_valid(&self->cursor) ? cursor_key(&self->cursor) : (slice_t){NULL, 0});
+    return 0;
 }
 
 /* Invariant 3. */
@@ -164,12 +172,13 @@ static int pair_confirm(const iterator_t *self) {
 /* Moves on to the first pair that can be read. */
 static void damage_skip(iterator_t *self) {
     for (;; cursor_next(&self->cursor)) {
-        damage_track(self);
-        self->valid = cursor_valid(&self->cursor);
-        self->failed = self->valid && self->near_damage ? pair_confirm(self) : 0;
-        if (self->valid && !self->failed)
+        self->failed = damage_track(self);
+        if (!self->failed && cursor_valid(&self->cursor) && self->near_damage)
+            self->failed = pair_confirm(self);
+        self->valid = !self->failed && cursor_valid(&self->cursor);
+        if (self->valid)
             pair_load(self, !self->spares_large);
-        if (!self->failed || self->failed == DRAX_ENOMEM)
+        if (!self->failed || is_shortage(self->failed))
             return;
         damage_report(self, (kv_damage_t){.key = cursor_key(&self->cursor)});
     }
@@ -282,6 +291,34 @@ static const kv_backend_t iterator_backend = {
     .seek_last = iterator_seek_last,
     .next = iterator_next,
     .prev = iterator_prev,
+    .valid = iterator_valid,
+    .key = iterator_key,
+    .value = iterator_value,
+    .error = iterator_error,
+};
+
+/* ---- while the database cannot be opened again, an iterator has only the error ---- */
+
+static void closed_destroy(kv_iterator_t *kv) {
+    free(kv);
+}
+
+static void closed_seek(kv_iterator_t *kv, slice_t key) {
+    (void) kv;
+    (void) key;
+}
+
+static void closed_move(kv_iterator_t *kv) {
+    (void) kv;
+}
+
+static const kv_backend_t closed_backend = {
+    .iterator_destroy = closed_destroy,
+    .seek = closed_seek,
+    .seek_before = closed_seek,
+    .seek_last = closed_move,
+    .next = closed_move,
+    .prev = closed_move,
     .valid = iterator_valid,
     .key = iterator_key,
     .value = iterator_value,

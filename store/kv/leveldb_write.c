@@ -136,8 +136,8 @@ void kv_leveldb_release(kv_t *kv) {
 
 static int batch_write(kv_leveldb_t *self, batch_ops_t *batch, bool sync) {
     int rc = large_publish(self->large, &batch->large);
-    if (rc)
-        return rc;
+    if (rc) /* not found: the directory of large values, or a new file in it, is gone */
+        return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
     /* Only a writer ever changes `db`, so `lock` is not needed here: readers must not wait behind a
      * write that stalls. */
     char *text = NULL;

@@ -66,7 +66,9 @@ int large_put(large_t *self, large_batch_t *batch, slice_t key, slice_t value,
         rc = large_rename(self, old.number, LARGE_OLD, file.number, LARGE_TEMPORARY);
         if (rc)
             large_remove(self, old.number, LARGE_OLD);
-        file.size = old.size;
+        over = rc != DRAX_ENOTFOUND; /* nothing is lost with a spare file */
+        rc = over ? rc : 0;
+        file.size = over ? old.size : file.size;
     }
     if (rc == 0)
         rc = large_file_write(&self->fs, path, !over, key, value, &made);

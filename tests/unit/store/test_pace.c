@@ -157,13 +157,13 @@ static void a_log_becomes_a_table_and_goes_in_pieces(void **unused) {
     temp_dir_remove(&dir);
 }
 
-static void logs_remove(const char *directory) {
+static void logs_empty(const char *directory) {
     char pattern[PATH_MAX];
     glob_t found;
     snprintf(pattern, sizeof pattern, "%s/*.log", directory);
     assert_int_equal(glob(pattern, 0, NULL, &found), 0);
     for (size_t i = 0; i < found.gl_pathc; i++)
-        assert_int_equal(unlink(found.gl_pathv[i]), 0);
+        assert_int_equal(truncate(found.gl_pathv[i], 0), 0);
     globfree(&found);
 }
 
@@ -191,7 +191,7 @@ static void a_bulk_load_is_synced_once_at_its_end(void **unused) {
     assert_int_equal(kv_load_end(kv), 0);
     assert_in_range(syncs_take(0), 2, 4); /* the table, the manifest and an empty log */
     kv_close(&kv);
-    logs_remove(dir.path);
+    logs_empty(dir.path);
     assert_int_equal(kv_leveldb_open(&kv, dir.path, false), 0);
     assert_int_equal(pairs_count(kv), FILE_BYTES / VALUE_BYTES);
     kv_close(&kv);
