@@ -46,6 +46,8 @@ int drax_new_in(drax_t **out, void *context, const char *endpoints, void (*relea
     self->lock = (pthread_mutex_t) PTHREAD_MUTEX_INITIALIZER;
     self->callbacks.ended = (pthread_cond_t) PTHREAD_COND_INITIALIZER;
     TAILQ_INIT(&self->watches.ready);
+    TAILQ_INIT(&self->watches.waiting);
+    TAILQ_INIT(&self->keepers.lost);
     int error = client_open(self, context, endpoints);
     if (error != 0) {
         target_close(&self->target);
@@ -82,6 +84,7 @@ void drax_destroy(drax_t **self) {
     (void) pthread_cond_destroy(&client->callbacks.ended);
     (void) pthread_mutex_destroy(&client->lock);
     target_close(&client->target);
+    free(client->notifiers.buckets);
     free(client);
 }
 

@@ -9,6 +9,7 @@
  *   wakeup.c    the descriptors: what the driver waits for, and what a host's event loop does
  *   scout.c     whether another endpoint serves better
  *   discovery.c which endpoints there are;  context.c   starting ZeroMQ safely
+ *   timers.c    what is due next, so that no turn has to visit every call or keeper
  *   future.c    outcomes kept for the program;  notifier.c   wakes it through descriptors
  *   subscription.c  tells notifiers of a change
  *   fork.c      what fork() does;  callbacks.c   which are running;  detail.c   why a call failed
@@ -70,13 +71,23 @@ typedef struct note {
 /* See watch.h. */
 typedef struct watches {
     drax_watch_t *first;
-    size_t waiting;       /* of them: WATCH_WAITING */
-    size_t with_callback; /* of them */
+    TAILQ_HEAD(, drax_watch) waiting; /* of them: WATCH_WAITING */
+    size_t with_callback;             /* of them */
     drax_watch_t *streaming[CLIENT_WATCH_BUCKETS];
     TAILQ_HEAD(, drax_watch) ready; /* with something for their callback */
     note_t *notes;
     uint64_t check_ms; /* when silent ones are looked for next */
 } watches_t;
+
+/* See keeper.h. */
+typedef struct keepers {
+    LIST_HEAD(, drax_keeper) all;        /* including those of locks */
+    LIST_HEAD(, drax_keeper) attempting; /* those that have an attempt */
+    TAILQ_HEAD(, drax_keeper) lost;      /* those whose callback is still to come */
+    timers_t timers;                     /* of those that are CONFIRMING or ALIVE */
+    size_t alive;
+    int64_t slept_ms; /* how far CLOCK_BOOTTIME was ahead when all timers were last set */
+} keepers_t;
 
 /* See scout.h. */
 typedef struct scout {
@@ -113,6 +124,7 @@ struct drax {
     bool driven; /* a thread is the driver */
     waiter_t *waiters;
     scout_t scout;
+    uint64_t late_ms; /* scout.c: no call becomes late before this */
     discovery_t discovery;
     callbacks_t callbacks;
     futures_t futures;
@@ -129,9 +141,12 @@ struct drax {
     atomic_bool timeout_chosen;
     call_list_t pending;             /* in the order of submission */
     size_t pending_count, lock_call_count; /* of these: the program's, and those of locks */
+    timers_t call_timers;
+    call_t *unsent;       /* no pending call before this one is WAITING; NULL: none is */
+    call_t *oldest_write; /* of the pending calls that have a `seq`, or NULL */
     call_list_t completed;
     watches_t watches;
-    LIST_HEAD(, drax_keeper) keepers; /* including those of locks */
+    keepers_t keepers;
     uint64_t turned_ms; /* when the last turn looked at the timers */
     size_t submitted;   /* calls whose callback is still to come */
     uint64_t drains;    /* how often the last of these has been called back */
@@ -227,6 +242,10 @@ int request_spec(const drax_request_t *self, const drax_options_t *options, call
  * `look`: this driver has not waited before, so the network is to be looked at first: nothing is
  * sent to a connection that is known to be lost. */
 void router_turn(drax_t *self, uint64_t until_ms, bool look);
+
+/* Sets the call's timer. It must be called whenever one of a pending call's times may have become
+ * earlier. A timer that is too early does no harm. */
+void router_call_schedule(drax_t *self, call_t *call);
 
 /* Ends a pending call whose deadline has passed, with what is known to be wrong. */
 void router_call_expire(drax_t *self, call_t *call, uint64_t now_ms);

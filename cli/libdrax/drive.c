@@ -177,9 +177,11 @@ static bool is_cancelled(const call_t *call, const void *arg) {
 bool drax_cancel(drax_t *self, const void *arg) {
     client_enter(self);
     uint64_t outcomes = self->outcomes;
-    for (drax_keeper_t *at = LIST_FIRST(&self->keepers); at; at = LIST_NEXT(at, of_client))
+    for (drax_keeper_t *at = LIST_FIRST(&self->keepers.attempting), *next; at; at = next) {
+        next = LIST_NEXT(at, of_attempting);
         if (is_cancelled(at->attempt, arg))
             at->abandon(at, DRAX_ERR_INTERRUPTED);
+    }
     for (call_t *call = self->pending.first, *next; call; call = next) {
         next = call->next;
         if (!is_cancelled(call, arg))
@@ -213,7 +215,8 @@ int drax_poll(drax_t *self, uint64_t timeout_ms) {
     client_enter(self);
     uint64_t drains = self->drains;
     uint64_t until_ms = client_deadline(poll_wait_ms(self, timeout_ms));
-    if (client_callbacks_ready(self) && !LIST_EMPTY(&self->keepers) && client_refusal(self) == 0)
+    if (client_callbacks_ready(self) && !LIST_EMPTY(&self->keepers.all) &&
+        client_refusal(self) == 0)
         client_flush(self); /* leases are renewed also while there is always more to call back */
     int error = drive_until(self, callback_due, &drains, NULL, until_ms);
     bool failed = error != 0 && error != DRAX_ERR_TIMEOUT;
@@ -372,14 +375,6 @@ void client_waiters_tell_all(drax_t *self) {
 
 /* ---- calls ---- */
 
-/* The oldest write without an outcome; NULL when there is none. */
-static const call_t *write_oldest(const drax_t *self) {
-    const call_t *call = self->pending.first;
-    while (call && call->seq == 0)
-        call = call->next;
-    return call;
-}
-
 static bool is_counted(const call_spec_t *spec) {
     return spec->kind == CALL_WRITE && !spec->session;
 }
@@ -387,13 +382,31 @@ static bool is_counted(const call_spec_t *spec) {
 static bool has_room(const drax_t *self, const call_spec_t *spec) {
     if (spec->of_lock)
         return self->lock_call_count < (spec->patience_ms ? CLIENT_LOCK_WAITS : CLIENT_LOCK_SLOTS);
-    const call_t *oldest = is_counted(spec) ? write_oldest(self) : NULL;
+    const call_t *oldest = is_counted(spec) ? self->oldest_write : NULL;
     return self->pending_count < CLIENT_SLOTS &&
            !(oldest && self->seq + 1 - oldest->seq >= CLIENT_WRITES_AHEAD);
 }
 
 static size_t *count_of(drax_t *self, const call_t *call) {
     return call->of_lock ? &self->lock_call_count : &self->pending_count;
+}
+
+static void pending_append(drax_t *self, call_t *call) {
+    list_append(&self->pending, call);
+    if (!self->unsent)
+        self->unsent = call;
+    if (!self->oldest_write && call->seq != 0)
+        self->oldest_write = call;
+    router_call_schedule(self, call);
+}
+
+static void pending_unlink(drax_t *self, call_t *call) {
+    timers_clear(&self->call_timers, &call->timer);
+    if (self->unsent == call)
+        self->unsent = call->next;
+    while (self->oldest_write && (self->oldest_write == call || self->oldest_write->seq == 0))
+        self->oldest_write = self->oldest_write->next;
+    list_remove(&self->pending, call);
 }
 
 /* Puts a call among the pending; its msgid gives it a slot that no other call has. */
@@ -416,7 +429,7 @@ int client_call_submit(drax_t *self, const call_spec_t *spec, uint64_t deadline_
         self->seq = seq;
     (*out)->deadline_ms = deadline_ms;
     self->slots[msgid % CLIENT_TABLE] = *out;
-    list_append(&self->pending, *out);
+    pending_append(self, *out);
     ++*count_of(self, *out);
     return 0;
 }
@@ -424,14 +437,17 @@ int client_call_submit(drax_t *self, const call_spec_t *spec, uint64_t deadline_
 static void pending_remove(drax_t *self, call_t *call) {
     assert(self->slots[call->msgid % CLIENT_TABLE] == call);
     self->slots[call->msgid % CLIENT_TABLE] = NULL;
-    list_remove(&self->pending, call);
+    pending_unlink(self, call);
     --*count_of(self, call);
 }
 
 void client_call_settle(drax_t *self, call_t *call) {
     assert(call->state == CALL_DONE);
-    if (call->continues && call->continues(call))
+    if (call->continues && call->continues(call)) {
+        pending_unlink(self, call);
+        pending_append(self, call);
         return;
+    }
     pending_remove(self, call);
     self->outcomes++;
     client_waiters_tell(self, &self->pending);
@@ -511,9 +527,8 @@ static void completed_close(drax_t *self) {
 }
 
 void client_calls_close(drax_t *self) {
-    for (drax_keeper_t *at = LIST_FIRST(&self->keepers); at; at = LIST_NEXT(at, of_client))
-        if (at->attempt)
-            at->abandon(at, DRAX_ERR_CLOSED);
+    for (drax_keeper_t *at; (at = LIST_FIRST(&self->keepers.attempting)) != NULL;)
+        at->abandon(at, DRAX_ERR_CLOSED);
     pending_close(self, false);
     completed_close(self);
     uint64_t until_ms = client_deadline(CLIENT_PARTING_MS);

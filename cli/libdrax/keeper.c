@@ -8,6 +8,9 @@
 #include "broker/base/clock.h"
 #include "cli/libdrax/options.h"
 
+/* A smaller change of the difference between the two clocks is not taken for a sleep. */
+#define SLEEP_MIN_MS 10
+
 static void renewed(drax_t *client, call_t *call);
 
 /* ---- the local deadline ---- */
@@ -23,6 +26,37 @@ static bool running(const drax_keeper_t *self) {
 
 bool keeper_alive(const drax_keeper_t *self) {
     return self->state == KEEPER_ALIVE && in_time(self, clock_now_ms());
+}
+
+/* Sets or clears the timer, after a change of the state, the renewal or one of the times. */
+static void schedule(drax_keeper_t *self) {
+    timers_t *timers = &self->client->keepers.timers;
+    if (!running(self)) {
+        timers_clear(timers, &self->timer);
+        return;
+    }
+    uint64_t boot_ms = clock_boot_ms();
+    uint64_t at_ms = client_deadline(self->awake_ms > boot_ms ? self->awake_ms - boot_ms : 0);
+    if (self->valid_ms < at_ms)
+        at_ms = self->valid_ms;
+    if (!self->renewal && !self->client->closing && self->renew_ms < at_ms)
+        at_ms = self->renew_ms;
+    timers_set(timers, &self->timer, self, at_ms);
+}
+
+static void state_set(drax_keeper_t *self, keeper_state_t state) {
+    self->client->keepers.alive -= self->state == KEEPER_ALIVE;
+    self->client->keepers.alive += state == KEEPER_ALIVE;
+    self->state = state;
+    schedule(self);
+}
+
+static void lost_due_set(drax_keeper_t *self, bool due) {
+    if (due && !self->lost_due)
+        TAILQ_INSERT_TAIL(&self->client->keepers.lost, self, of_lost);
+    else if (!due && self->lost_due)
+        TAILQ_REMOVE(&self->client->keepers.lost, self, of_lost);
+    self->lost_due = due;
 }
 
 static int lost_error(const drax_keeper_t *self) {
@@ -55,20 +89,29 @@ int keeper_attempt_begin(drax_keeper_t *self, drax_done_fn *done, void *arg) {
     self->attempt->done = done;
     self->attempt->arg = arg;
     client->submitted += done != NULL;
-    self->lost_due = false;
+    LIST_INSERT_HEAD(&client->keepers.attempting, self, of_attempting);
+    lost_due_set(self, false);
     client_nudge(client);
     return 0;
 }
 
+static call_t *attempt_take(drax_keeper_t *self) {
+    call_t *attempt = self->attempt;
+    if (attempt)
+        LIST_REMOVE(self, of_attempting);
+    self->attempt = NULL;
+    return attempt;
+}
+
 void keeper_attempt_undo(drax_keeper_t *self) {
-    self->client->submitted -= self->attempt->done != NULL;
-    call_destroy(&self->attempt);
+    call_t *attempt = attempt_take(self);
+    self->client->submitted -= attempt->done != NULL;
+    call_destroy(&attempt);
 }
 
 /* Takes `result` over. */
 static void attempt_end(drax_keeper_t *self, int error, drax_result_t *result) {
-    call_t *attempt = self->attempt;
-    self->attempt = NULL;
+    call_t *attempt = attempt_take(self);
     attempt->lease = error == 0 ? self->lease : 0;
     call_finish(attempt, error, self->detail, result);
     if (attempt->done)
@@ -110,11 +153,11 @@ static void renew(drax_keeper_t *self) {
 void keeper_confirm(drax_keeper_t *self, uint64_t lease, uint64_t within_ms) {
     assert(self->attempt && !self->renewal);
     self->lease = lease;
-    self->state = KEEPER_CONFIRMING;
     self->detail[0] = '\0';
     self->valid_ms = client_deadline(within_ms);
     self->awake_ms = UINT64_MAX;
     renew(self);
+    state_set(self, KEEPER_CONFIRMING);
 }
 
 static uint64_t pause_ms(const drax_keeper_t *self) {
@@ -132,7 +175,7 @@ static void renewal_count(drax_keeper_t *self, call_t *call) {
     self->awake_ms = self->asked_ms + self->ttl_ms;
     self->renew_ms = call->first_sent_ms + pause_ms(self);
     self->detail[0] = '\0';
-    self->state = KEEPER_ALIVE;
+    state_set(self, KEEPER_ALIVE);
     if (!self->attempt)
         return;
     attempt_end(self, 0, self->lock ? NULL : call->result);
@@ -162,6 +205,7 @@ static void renewed(drax_t *client, call_t *call) {
             renewal_count(self, call);
         else
             renewal_fail(self, call);
+        schedule(self);
     }
     call_destroy(&call);
 }
@@ -170,14 +214,14 @@ void keeper_stop(drax_keeper_t *self) {
     if (self->renewal)
         self->renewal->arg = NULL;
     self->renewal = NULL;
-    self->state = KEEPER_IDLE;
-    self->lost_due = false;
+    state_set(self, KEEPER_IDLE);
+    lost_due_set(self, false);
 }
 
 void keeper_fail(drax_keeper_t *self, int error, const char *detail) {
     bool alive = self->state == KEEPER_ALIVE;
     keeper_stop(self);
-    self->state = alive ? KEEPER_LOST : KEEPER_IDLE;
+    state_set(self, alive ? KEEPER_LOST : KEEPER_IDLE);
     snprintf(self->detail, sizeof self->detail, "%s",
              detail && detail[0] ? detail : drax_error_text(error));
     self->client->outcomes++;
@@ -187,31 +231,34 @@ void keeper_fail(drax_keeper_t *self, int error, const char *detail) {
     client_waiters_tell(self->client, self);
 }
 
-void keepers_turn(drax_t *self, uint64_t now_ms) {
-    for (drax_keeper_t *at = LIST_FIRST(&self->keepers); at; at = LIST_NEXT(at, of_client)) {
-        if (!running(at))
-            continue;
+/* The timers run on CLOCK_MONOTONIC, so all of them are too late after the machine has slept. */
+static void sleep_notice(keepers_t *self) {
+    int64_t slept_ms = (int64_t) clock_boot_ms() - (int64_t) clock_now_ms();
+    if (llabs(slept_ms - self->slept_ms) < SLEEP_MIN_MS)
+        return;
+    self->slept_ms = slept_ms;
+    for (drax_keeper_t *at = LIST_FIRST(&self->all); at; at = LIST_NEXT(at, of_client))
+        schedule(at);
+}
+
+void keepers_turn(drax_t *self) {
+    if (!self->keepers.timers.earliest)
+        return;
+    sleep_notice(&self->keepers);
+    uint64_t now_ms = clock_now_ms();
+    for (drax_keeper_t *at; (at = timers_due(&self->keepers.timers, now_ms)) != NULL;) {
         if (!in_time(at, now_ms))
             expire(at);
         else if (!at->renewal && now_ms >= at->renew_ms && !self->closing)
             renew(at);
+        schedule(at);
     }
-}
-
-uint64_t keepers_next_ms(const drax_t *self) {
-    uint64_t next_ms = UINT64_MAX;
-    for (const drax_keeper_t *at = LIST_FIRST(&self->keepers); at; at = LIST_NEXT(at, of_client)) {
-        uint64_t at_ms = at->renewal || at->valid_ms < at->renew_ms ? at->valid_ms : at->renew_ms;
-        if (running(at) && at_ms < next_ms)
-            next_ms = at_ms;
-    }
-    return next_ms;
 }
 
 /* ---- callbacks ---- */
 
 void keeper_lost_tell(drax_keeper_t *self) {
-    self->lost_due = (self->lost || self->lock_lost) && self->state == KEEPER_LOST;
+    lost_due_set(self, (self->lost || self->lock_lost) && self->state == KEEPER_LOST);
     if (!self->lost_due)
         return;
     wakeup_done_set(&self->client->wakeup, true);
@@ -220,16 +267,13 @@ void keeper_lost_tell(drax_keeper_t *self) {
 }
 
 bool keepers_alive(const drax_t *self) {
-    const drax_keeper_t *at = LIST_FIRST(&self->keepers);
-    while (at && at->state != KEEPER_ALIVE)
-        at = LIST_NEXT(at, of_client);
-    return at != NULL;
+    return self->keepers.alive > 0;
 }
 
 static drax_keeper_t *lost_first(const drax_t *self) {
-    drax_keeper_t *at = LIST_FIRST(&self->keepers);
-    while (at && !(at->lost_due && callbacks_count(&self->callbacks, at) == 0))
-        at = LIST_NEXT(at, of_client);
+    drax_keeper_t *at = TAILQ_FIRST(&self->keepers.lost);
+    while (at && callbacks_count(&self->callbacks, at) > 0)
+        at = TAILQ_NEXT(at, of_lost);
     return at;
 }
 
@@ -242,7 +286,7 @@ static void lost_deliver(drax_t *client, drax_keeper_t *self) {
     drax_lock_lost_fn *lock_lost = self->lock_lost;
     void *arg = self->arg;
     callback_t callback;
-    self->lost_due = false;
+    lost_due_set(self, false);
     (void) detail_set(client, lost_error(self), self->detail);
     callback_begin(&client->callbacks, &callback, self);
     client_exit(client);
@@ -268,13 +312,13 @@ int keepers_deliver(drax_t *self) {
 void keeper_add(drax_t *client, drax_keeper_t *self, keeper_abandon_fn *abandon) {
     self->client = client;
     self->abandon = abandon;
-    LIST_INSERT_HEAD(&client->keepers, self, of_client);
+    LIST_INSERT_HEAD(&client->keepers.all, self, of_client);
 }
 
 void keeper_silence(drax_keeper_t *self) {
     self->lost = NULL;
     self->lock_lost = NULL;
-    self->lost_due = false;
+    lost_due_set(self, false);
     self->destroyed = !callbacks_await(&self->client->callbacks, self, &self->client->lock);
 }
 
@@ -287,19 +331,20 @@ void keeper_free(drax_keeper_t *self) {
 }
 
 void keepers_disown(drax_t *self) {
-    for (drax_keeper_t *at = LIST_FIRST(&self->keepers); at; at = LIST_NEXT(at, of_client)) {
+    for (drax_keeper_t *at = LIST_FIRST(&self->keepers.all); at; at = LIST_NEXT(at, of_client)) {
         bool had = at->state == KEEPER_ALIVE || at->state == KEEPER_LOST;
         keeper_stop(at);
-        at->state = had ? KEEPER_LOST : KEEPER_IDLE;
+        state_set(at, had ? KEEPER_LOST : KEEPER_IDLE);
         snprintf(at->detail, sizeof at->detail, "the %s belongs to the parent process",
                  at->lock ? "lock" : "lease");
         at->inherited = true;
-        call_destroy(&at->attempt);
+        call_t *attempt = attempt_take(at);
+        call_destroy(&attempt);
     }
 }
 
 void keepers_close(drax_t *self) {
-    for (drax_keeper_t *keeper = LIST_FIRST(&self->keepers), *next; keeper; keeper = next) {
+    for (drax_keeper_t *keeper = LIST_FIRST(&self->keepers.all), *next; keeper; keeper = next) {
         next = LIST_NEXT(keeper, of_client);
         drax_keeper_destroy(&keeper);
     }

@@ -9,6 +9,8 @@
  * lost when a renewal says that it has ended, or when a TTL has passed since the last successful
  * renewal was first sent. That is before the cluster can let it expire.
  *
+ * A client may keep many thousands of leases, so a turn visits only the keepers that are due.
+ *
  * Must not know: keys, how a lock is requested. All functions require the client's lock.
  */
 #ifndef DRAX_CLI_CLIENT_KEEPER_H
@@ -23,7 +25,9 @@ typedef void keeper_abandon_fn(drax_keeper_t *self, int error);
 
 struct drax_keeper {
     drax_t *client;
-    LIST_ENTRY(drax_keeper) of_client;
+    LIST_ENTRY(drax_keeper) of_client, of_attempting;
+    TAILQ_ENTRY(drax_keeper) of_lost;
+    timer_entry_t timer;
     drax_lock_t *lock; /* NULL, or the lock whose first member this keeper is */
     keeper_state_t state;
     uint64_t lease;
@@ -78,8 +82,7 @@ void keeper_lost_tell(drax_keeper_t *self);
 /* ---- for the router ---- */
 
 /* Renews what is due, and finds what is lost. */
-void keepers_turn(drax_t *self, uint64_t now_ms);
-uint64_t keepers_next_ms(const drax_t *self);
+void keepers_turn(drax_t *self);
 
 /* ---- for drive.c and client.c ---- */
 

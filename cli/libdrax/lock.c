@@ -294,6 +294,7 @@ static void request_withdraw(drax_t *client, call_t *call) {
     call->parting = true;
     call->cancel_ms = call->first_sent_ms;
     call->deadline_ms = client_deadline(client->timeout_ms);
+    router_call_schedule(client, call);
 }
 
 static void take_abandon(drax_keeper_t *keeper, int error) {

@@ -21,13 +21,12 @@ static void subscription_reset(subscription_t *self) {
 static void subscription_free(subscription_t *self) {
     subscription_reset(self);
     TAILQ_REMOVE(&self->notifier->quiet, self, of_notifier);
-    LIST_REMOVE(self, of_bucket);
+    notifiers_remove(&self->notifier->client->notifiers, self);
     free(self);
 }
 
 static subscription_t *subscription_find(const drax_notifier_t *self, const void *object) {
-    subscription_t *each =
-        LIST_FIRST(&self->client->notifiers.buckets[notifiers_bucket_of(object)]);
+    subscription_t *each = notifiers_bucket_first(&self->client->notifiers, object);
     while (each && (each->object != object || each->notifier != self))
         each = LIST_NEXT(each, of_bucket);
     return each;
@@ -58,7 +57,7 @@ void drax_notifier_destroy(drax_notifier_t **self_p) {
     TAILQ_CONCAT(&self->quiet, &self->changed, of_notifier);
     for (subscription_t *each = TAILQ_FIRST(&self->quiet), *next; each; each = next) {
         next = TAILQ_NEXT(each, of_notifier);
-        LIST_REMOVE(each, of_bucket);
+        notifiers_remove(&self->client->notifiers, each);
         free(each);
     }
     LIST_REMOVE(self, of_client);
@@ -72,8 +71,10 @@ static int subscription_add(drax_notifier_t *self, const void *object) {
         return DRAX_ERR_NO_MEMORY;
     added->object = object;
     added->notifier = self;
-    LIST_INSERT_HEAD(&self->client->notifiers.buckets[notifiers_bucket_of(object)], added,
-                     of_bucket);
+    if (!notifiers_insert(&self->client->notifiers, added)) {
+        free(added);
+        return DRAX_ERR_NO_MEMORY;
+    }
     TAILQ_INSERT_TAIL(&self->quiet, added, of_notifier);
     return 0;
 }

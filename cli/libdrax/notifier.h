@@ -18,8 +18,6 @@
 
 #include "drax.h"
 
-#define NOTIFIER_BUCKETS 251u /* a prime, because the keys are aligned addresses */
-
 typedef struct subscription {
     const void *object;
     drax_notifier_t *notifier;
@@ -36,15 +34,22 @@ struct drax_notifier {
     LIST_ENTRY(drax_notifier) of_client;
 };
 
+typedef LIST_HEAD(subscriptions, subscription) subscriptions_t;
+
 /* The notifiers of one client. All zeros is the empty set. */
 typedef struct notifiers {
     LIST_HEAD(, drax_notifier) all;
-    LIST_HEAD(, subscription) buckets[NOTIFIER_BUCKETS];
+    subscriptions_t *buckets; /* by object; drax_destroy frees them */
+    size_t bucket_count, subscription_count;
 } notifiers_t;
 
 /* These are in subscription.c, and need the client's lock. */
 
-size_t notifiers_bucket_of(const void *object);
+/* The first subscription in the bucket of `object`, or NULL. */
+subscription_t *notifiers_bucket_first(const notifiers_t *self, const void *object);
+/* Puts a subscription into its bucket. Returns false if memory runs out. */
+bool notifiers_insert(notifiers_t *self, subscription_t *subscription);
+void notifiers_remove(notifiers_t *self, subscription_t *subscription);
 /* Marks the subscription as changed, and makes its notifier's descriptor readable. */
 void subscription_fire(subscription_t *self);
 /* Reports `object` to the notifiers that it was added to. */

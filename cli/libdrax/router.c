@@ -7,7 +7,8 @@
  *
  * Invariants
  *  1. A call is SENT on a connection that is READY; when that goes, the call is WAITING or DONE.
- *  2. Every wait ends by the earliest deadline, retry, attempt or connection timer.
+ *  2. A turn in which nothing fails visits only the calls that are new, answered or due.
+ *  3. Every wait ends by the earliest deadline, retry, attempt or connection timer.
  */
 #include <stdio.h>
 #include <string.h>
@@ -35,7 +36,7 @@ static void connections_follow(drax_t *self, uint64_t now_ms);
 static void connections_retire(drax_t *self, uint64_t now_ms);
 static void calls_end(drax_t *self);
 static void calls_send(drax_t *self, uint64_t now_ms);
-static void cancels_send(drax_t *self, uint64_t now_ms);
+static void cancel_send(call_t *call, uint64_t now_ms);
 static uint64_t timer_next(const drax_t *self, uint64_t now_ms);
 static bool network_readable(drax_t *self);
 
@@ -61,13 +62,12 @@ void router_turn(drax_t *self, uint64_t until_ms, bool look) {
     timers_run(self, now_ms);
     connections_compare(self, now_ms);
     connections_retire(self, now_ms);
-    keepers_turn(self, now_ms);
+    keepers_turn(self);
     watches_ask(self);
     connections_keep(self, now_ms);
     connections_follow(self, now_ms);
     discovery_turn(self, now_ms);
     calls_send(self, now_ms);
-    cancels_send(self, now_ms);
     watches_send(self);
     if (self->outcomes != outcomes || network_readable(self))
         return;
@@ -224,6 +224,12 @@ static void connection_refused(drax_t *self, connection_t *connection, uint64_t 
     current_leave(self, connection);
 }
 
+/* For a call that is WAITING again. It keeps its place among the others. */
+static void call_requeue(drax_t *self, call_t *call) {
+    self->unsent = self->pending.first;
+    router_call_schedule(self, call);
+}
+
 /* NULL, or why the connection is of no use any more. */
 static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t *message,
                                uint64_t now_ms) {
@@ -274,6 +280,8 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
     }
     if (call->state == CALL_DONE)
         client_call_settle(self, call);
+    else
+        call_requeue(self, call);
     return NULL;
 }
 
@@ -294,7 +302,19 @@ static void connection_lost(drax_t *self, connection_t *connection, const char *
         call_lost(call, now_ms);
         if (call->state == CALL_DONE)
             client_call_settle(self, call);
+        else
+            call_requeue(self, call);
     }
+}
+
+static void earlier(uint64_t *next_ms, uint64_t at_ms, uint64_t now_ms) {
+    if (at_ms > now_ms && at_ms < *next_ms)
+        *next_ms = at_ms;
+}
+
+/* As earlier, but a time that has passed counts as the next moment. */
+static void earlier_or_next(uint64_t *next_ms, uint64_t at_ms, uint64_t now_ms) {
+    earlier(next_ms, at_ms > now_ms ? at_ms : now_ms + 1, now_ms);
 }
 
 static void later(uint64_t *time_ms, uint64_t other_ms) {
@@ -306,6 +326,27 @@ static uint64_t attempt_end(const call_t *call) {
     uint64_t since_ms = call->sent_ms;
     later(&since_ms, call->on->pulse.moved_ms);
     return since_ms + call->attempt_ms;
+}
+
+static bool cancel_planned(const call_t *call) {
+    return call->state == CALL_SENT && call->cancel_ms != 0 && !call->cancel_sent;
+}
+
+static uint64_t call_next_ms(const drax_t *self, const call_t *call) {
+    uint64_t at_ms = call->deadline_ms;
+    if (call->state == CALL_SENT)
+        earlier(&at_ms, attempt_end(call), 0);
+    else
+        earlier(&at_ms, call->due_ms, self->turned_ms);
+    if (cancel_planned(call))
+        earlier(&at_ms, call->cancel_ms, 0);
+    return at_ms;
+}
+
+void router_call_schedule(drax_t *self, call_t *call) {
+    timers_set(&self->call_timers, &call->timer, call, call_next_ms(self, call));
+    if (call->state == CALL_SENT)
+        scout_call_note(self, call);
 }
 
 /* A raft port takes connections and drops what clients send. A gateway answers, at the latest after
@@ -348,15 +389,38 @@ void router_call_expire(drax_t *self, call_t *call, uint64_t now_ms) {
     client_call_settle(self, call);
 }
 
+/* A long message has moved on this connection. */
+static void deadlines_extend(drax_t *self, const connection_t *connection) {
+    for (call_t *call = self->pending.first; call; call = call->next)
+        if (call->on == connection && call->unhurried_ms)
+            later(&call->deadline_ms, connection->pulse.moved_ms + call->unhurried_ms);
+}
+
+static void call_timer_run(drax_t *self, call_t *call, uint64_t now_ms) {
+    if (now_ms >= call->deadline_ms) {
+        router_call_expire(self, call, now_ms);
+    } else if (call->state == CALL_SENT && now_ms >= attempt_end(call)) {
+        connection_lost(self, call->on, silence_text(call, now_ms), now_ms);
+    } else {
+        cancel_send(call, now_ms);
+        uint64_t at_ms = call_next_ms(self, call);
+        later(&at_ms, now_ms + 1); /* if lock_cancel could not be sent */
+        timers_set(&self->call_timers, &call->timer, call, at_ms);
+    }
+}
+
 /* Deadlines of calls, and connections that have been silent or opening for too long. */
 static void timers_run(drax_t *self, uint64_t now_ms) {
-    for (call_t *call = self->pending.first, *next; call; call = next) {
-        next = call->next;
-        if (call->state == CALL_SENT && call->unhurried_ms)
-            later(&call->deadline_ms, call->on->pulse.moved_ms + call->unhurried_ms);
-        if (now_ms >= call->deadline_ms)
-            router_call_expire(self, call, now_ms);
+    for (size_t i = 0; i < self->connection_count; i++) {
+        connection_t *connection = &self->connections[i];
+        uint64_t moved_ms = connection->pulse.moved_ms;
+        if (connection->state == CONNECTION_READY && !pulse_check(&connection->pulse, now_ms))
+            connection_lost(self, connection, "the node stopped responding", now_ms);
+        else if (connection->pulse.moved_ms != moved_ms)
+            deadlines_extend(self, connection);
     }
+    for (call_t *call; (call = timers_due(&self->call_timers, now_ms)) != NULL;)
+        call_timer_run(self, call, now_ms);
     connection_t *mute = watches_mute(self, now_ms);
     if (mute)
         connection_lost(self, mute, "a watch stopped responding", now_ms);
@@ -365,17 +429,6 @@ static void timers_run(drax_t *self, uint64_t now_ms) {
         if (connection->state == CONNECTION_OPENING &&
             now_ms >= connection->opened_ms + CLIENT_CONNECT_MS)
             connection_lost(self, connection, opening_text(connection), now_ms);
-        if (connection->state != CONNECTION_READY)
-            continue;
-        if (!pulse_check(&connection->pulse, now_ms)) {
-            connection_lost(self, connection, "the node stopped responding", now_ms);
-            continue;
-        }
-        const call_t *call = self->pending.first;
-        while (call && !(call->on == connection && now_ms >= attempt_end(call)))
-            call = call->next;
-        if (call)
-            connection_lost(self, connection, silence_text(call, now_ms), now_ms);
     }
 }
 
@@ -555,59 +608,48 @@ static connection_t *call_destination(drax_t *self, const call_t *call) {
 static void calls_send(drax_t *self, uint64_t now_ms) {
     if (self->connections[self->current].state != CONNECTION_READY)
         return;
-    for (call_t *call = self->pending.first; call; call = call->next) {
+    for (call_t *call = self->unsent; call; call = call->next) {
         if (call->state != CALL_WAITING || now_ms < call->due_ms)
             continue;
         connection_t *to = call_destination(self, call);
         if (!to)
             continue;
         if (connection_send(to, (slice_t){call->request.data, call->request.size}) != 0)
-            return;
+            break;
         call->state = CALL_SENT;
         call->on = to;
         call->cancel_sent = false;
         call->sent_ms = now_ms;
         if (call->first_sent_ms == 0)
             call->first_sent_ms = now_ms;
+        cancel_send(call, now_ms);
+        router_call_schedule(self, call);
     }
+    while (self->unsent && self->unsent->state != CALL_WAITING)
+        self->unsent = self->unsent->next;
 }
 
-/* Sends lock_cancel for the requests that are to wait no longer. */
-static void cancels_send(drax_t *self, uint64_t now_ms) {
-    for (call_t *call = self->pending.first; call && self->lock_call_count > 0; call = call->next) {
-        if (call->state != CALL_SENT || call->cancel_sent || call->cancel_ms == 0 ||
-            now_ms < call->cancel_ms)
-            continue;
-        buffer_t cancel = {0};
-        call_head_pack(&cancel, CALL_MSGID_NONE, "lock_cancel", 1);
-        pack_uint(&cancel, call->msgid);
-        call->cancel_sent =
-            !cancel.failed && connection_send(call->on, (slice_t){cancel.data, cancel.size}) == 0;
-        buffer_free(&cancel);
-    }
-}
-
-static void earlier(uint64_t *next_ms, uint64_t at_ms, uint64_t now_ms) {
-    if (at_ms > now_ms && at_ms < *next_ms)
-        *next_ms = at_ms;
+/* Sends lock_cancel if the request is to wait no longer. */
+static void cancel_send(call_t *call, uint64_t now_ms) {
+    if (!cancel_planned(call) || now_ms < call->cancel_ms)
+        return;
+    buffer_t cancel = {0};
+    call_head_pack(&cancel, CALL_MSGID_NONE, "lock_cancel", 1);
+    pack_uint(&cancel, call->msgid);
+    call->cancel_sent =
+        !cancel.failed && connection_send(call->on, (slice_t){cancel.data, cancel.size}) == 0;
+    buffer_free(&cancel);
 }
 
 /* The next time after `now_ms`, a turn's, at which a timer changes something. */
 static uint64_t timer_next(const drax_t *self, uint64_t now_ms) {
     uint64_t next_ms = UINT64_MAX;
-    earlier(&next_ms, keepers_next_ms(self), now_ms);
+    earlier_or_next(&next_ms, timers_next_ms(&self->keepers.timers), now_ms);
+    earlier_or_next(&next_ms, timers_next_ms(&self->call_timers), now_ms);
     earlier(&next_ms, discovery_next_ms(self), now_ms);
     earlier(&next_ms, scout_next_ms(self, now_ms), now_ms);
     if (self->watches.first)
         earlier(&next_ms, self->watches.check_ms, now_ms);
-    for (const call_t *call = self->pending.first; call; call = call->next) {
-        earlier(&next_ms, call->deadline_ms, now_ms);
-        earlier(&next_ms, call->cancel_ms, now_ms);
-        if (call->state == CALL_SENT)
-            earlier(&next_ms, attempt_end(call), now_ms);
-        else
-            earlier(&next_ms, call->due_ms, now_ms);
-    }
     for (size_t i = 0; i < self->connection_count; i++) {
         const connection_t *connection = &self->connections[i];
         if (connection->state == CONNECTION_IDLE && busy(self, now_ms))

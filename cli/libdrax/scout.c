@@ -34,9 +34,9 @@ static uint64_t call_late_ms(const call_t *call) {
     return larger(since_ms, call->sent_ms) + (queues ? CLIENT_SCOUT_QUIET_MS : call_step_ms(call));
 }
 
-/* The first suspicion that will arise if no response arrives. Its `since_ms` is UINT64_MAX if there
- * is none. */
-static scout_t suspicion_next(const drax_t *self) {
+/* The first suspicion that quiet watches will raise. Its `since_ms` is UINT64_MAX if there is
+ * none. */
+static scout_t watches_suspicion(const drax_t *self) {
     scout_t next = {.since_ms = UINT64_MAX};
     for (size_t i = 0; i < self->connection_count; i++) {
         const connection_t *connection = &self->connections[i];
@@ -44,17 +44,40 @@ static scout_t suspicion_next(const drax_t *self) {
         if (connection->streams > 0 && at_ms < next.since_ms)
             next = (scout_t){connection, at_ms, CLIENT_SCOUT_STEP_MS, NULL, 0};
     }
-    for (const call_t *call = self->pending.first; call; call = call->next)
-        if (call->state == CALL_SENT && call_late_ms(call) < next.since_ms)
-            next = (scout_t){call->on, call_late_ms(call), call_step_ms(call), NULL, 0};
     return next;
 }
 
-/* A call with a shorter timeout may have been sent on the suspect connection in the meantime. */
-static void step_shorten(drax_t *self) {
+/* The same for late calls. They are visited only when `late_ms` has come, which is about once in a
+ * step however many calls the client makes. */
+static scout_t calls_suspicion(drax_t *self, uint64_t now_ms) {
+    scout_t next = {.since_ms = UINT64_MAX};
+    if (now_ms < self->late_ms)
+        return next;
     for (const call_t *call = self->pending.first; call; call = call->next)
-        if (call->on == self->scout.suspect)
-            self->scout.step_ms = smaller(self->scout.step_ms, call_step_ms(call));
+        if (call->state == CALL_SENT && call_late_ms(call) < next.since_ms)
+            next = (scout_t){call->on, call_late_ms(call), call_step_ms(call), NULL, 0};
+    self->late_ms = next.since_ms;
+    return next;
+}
+
+/* The call with the shortest timeout on the suspect connection sets the pace. */
+void scout_call_note(drax_t *self, const call_t *call) {
+    self->late_ms = smaller(self->late_ms, call_late_ms(call));
+    if (call->on == self->scout.suspect)
+        self->scout.step_ms = smaller(self->scout.step_ms, call_step_ms(call));
+}
+
+/* Returns false if there is no reason for a suspicion yet. */
+static bool suspicion_begin(drax_t *self, uint64_t now_ms) {
+    scout_t watches = watches_suspicion(self), calls = calls_suspicion(self, now_ms);
+    if (now_ms < smaller(watches.since_ms, calls.since_ms))
+        return false;
+    self->scout = calls.since_ms < watches.since_ms ? calls : watches;
+    self->scout.since_ms = now_ms;
+    for (const call_t *call = self->pending.first; call; call = call->next)
+        if (call->state == CALL_SENT)
+            scout_call_note(self, call);
+    return true;
 }
 
 /* ---- probes ---- */
@@ -110,14 +133,8 @@ connection_t *scout_turn(drax_t *self, uint64_t now_ms) {
         return NULL;
     if (scout->suspect && trusted_ms(scout->suspect) > scout->since_ms)
         *scout = (scout_t){0};
-    if (!scout->suspect) {
-        scout_t next = suspicion_next(self);
-        if (now_ms < next.since_ms)
-            return NULL;
-        *scout = next;
-        scout->since_ms = now_ms;
-    }
-    step_shorten(self);
+    if (!scout->suspect && !suspicion_begin(self, now_ms))
+        return NULL;
     for (size_t i = 0; i < self->connection_count; i++)
         if (&self->connections[i] == scout->suspect || scout_searches(self, now_ms))
             scout_probe(&self->connections[i], now_ms);
@@ -135,7 +152,7 @@ uint64_t scout_next_ms(const drax_t *self, uint64_t now_ms) {
     if (!wanted(self))
         return UINT64_MAX;
     if (!scout->suspect)
-        return larger(suspicion_next(self).since_ms, now_ms + 1);
+        return larger(smaller(watches_suspicion(self).since_ms, self->late_ms), now_ms + 1);
     uint64_t at_ms = (scout->better ? scout->better_ms : scout->since_ms) + scout->step_ms;
     return at_ms > now_ms ? at_ms : now_ms + CLIENT_SCOUT_STEP_MS;
 }

@@ -31,6 +31,8 @@ uint64_t scout_next_ms(const drax_t *self, uint64_t now_ms);
 /* Sends a probe, unless the connection is not READY or was probed too recently. */
 void scout_probe(connection_t *connection, uint64_t now_ms);
 
+/* Records that a call was sent, or that its deadline has changed since. */
+void scout_call_note(drax_t *self, const call_t *call);
 /* Records that the connection delivered a response that needs a quorum. */
 void scout_served(drax_t *self, connection_t *connection, uint64_t now_ms);
 /* Records the response to a probe, whose result is `error`. */

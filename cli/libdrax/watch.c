@@ -46,7 +46,7 @@ static void stream_end(drax_watch_t *self, watch_state_t next) {
         self->on->streams--;
     }
     if (self->state == WATCH_WAITING)
-        self->client->watches.waiting--;
+        TAILQ_REMOVE(&self->client->watches.waiting, self, waiting_link);
     if (self->call)
         self->call->arg = NULL;
     self->call = NULL;
@@ -54,7 +54,7 @@ static void stream_end(drax_watch_t *self, watch_state_t next) {
     self->on = NULL;
     self->unpaid = 0; /* a new stream has new credit */
     if (next == WATCH_WAITING)
-        self->client->watches.waiting++;
+        TAILQ_INSERT_TAIL(&self->client->watches.waiting, self, waiting_link);
 }
 
 /* ---- asking ---- */
@@ -66,7 +66,7 @@ void watch_add(drax_t *self, drax_watch_t *watch) {
     if (watch->next)
         watch->next->previous = watch;
     self->watches.first = watch;
-    self->watches.waiting++;
+    TAILQ_INSERT_TAIL(&self->watches.waiting, watch, waiting_link);
 }
 
 static int watch_ask(drax_watch_t *self) {
@@ -85,15 +85,12 @@ static int watch_ask(drax_watch_t *self) {
     self->call->settled = asked;
     self->call->arg = self;
     self->state = WATCH_ASKING;
-    self->client->watches.waiting--;
+    TAILQ_REMOVE(&self->client->watches.waiting, self, waiting_link);
     return 0;
 }
 
 void watches_ask(drax_t *self) {
-    drax_watch_t *watch = self->watches.first;
-    for (; watch && self->watches.waiting > 0; watch = watch->next) {
-        if (watch->state != WATCH_WAITING)
-            continue;
+    for (drax_watch_t *watch; (watch = TAILQ_FIRST(&self->watches.waiting)) != NULL;) {
         if (self->pending_count >= CLIENT_WATCHES_ASKING)
             return;
         int error = watch_ask(watch);

@@ -38,6 +38,7 @@ struct drax_watch {
     drax_watch_t *previous, *next; /* of all watches of the client */
     drax_watch_t *chain;           /* STREAMING: of those with the same id modulo the buckets */
     TAILQ_ENTRY(drax_watch) ready_link; /* of those with something for their callback */
+    TAILQ_ENTRY(drax_watch) waiting_link; /* WAITING */
     bool in_ready;
     const char *method;
     buffer_t params; /* the positional parameters of `method`, encoded */

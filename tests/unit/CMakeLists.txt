@@ -31,6 +31,12 @@ target_link_options(test_child_exec PRIVATE -Wl,--wrap=execv) # a machine withou
 foreach(name test_client_names test_own test_peers)
   target_link_libraries(${name} PRIVATE name_server)
 endforeach()
+# A copy of libdrax that counts its basic blocks. It takes precedence over the shared library.
+add_library(client_counted OBJECT $<TARGET_PROPERTY:drax_client,SOURCES>)
+target_link_libraries(client_counted PUBLIC drax_options drax_broker PkgConfig::ZMQ PkgConfig::MSGPACK)
+target_compile_options(client_counted PRIVATE -O0 -fsanitize-coverage=trace-pc)
+target_link_libraries(test_client_work PRIVATE client_counted)
+target_sources(test_client_timers PRIVATE ${CMAKE_SOURCE_DIR}/cli/libdrax/timers.c)
 target_link_options(test_acceptor PRIVATE -Wl,--wrap=accept) # another thread is quicker
 target_link_options(test_home_shadow PRIVATE -Wl,--wrap=pread) # a disk that fails
 target_compile_definitions(test_wire PRIVATE DRAX_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
