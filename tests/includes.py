@@ -28,7 +28,7 @@ SHOWS = {
     "store/overlay": "merge",
     "store/record": "history meta principal record",
     "store/state": "state users",
-    "store/home": "accept claim contents home keyed restore saved shadow",
+    "store/home": "accept claim contents etcd_data home keyed restore saved shadow",
     "actors": "actor",
     "actors/raft/core": "raft",
     "actors/raft": "raft_actor",

@@ -12,6 +12,7 @@
 
 #include "actors/draxd/child_exec.h"
 #include "actors/draxd/process.h"
+#include "store/home/etcd_data.h"
 #include "store/home/keyed.h"
 
 /* Whether `path` is a directory that this user can write to or create. Sets errno if not. */
@@ -27,6 +28,11 @@ static bool directory_usable(const char *path) {
 }
 
 static int home_check(const settings_t *settings, const log_t *log) {
+    char detail[LIMIT_LOG_LINE_BYTES];
+    if (home_etcd_data_check(settings->home, detail, sizeof detail) != 0) {
+        log_error(log, "%s", detail);
+        return EXIT_CONFIG;
+    }
     if (directory_usable(settings->home))
         return 0;
     log_error(log, "cannot use the data directory %s: %s", settings->home, strerror(errno));

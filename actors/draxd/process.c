@@ -28,9 +28,10 @@ static void owner_check(const char *home, const log_t *log) {
 
 int process_home(const settings_t *settings, const log_t *log) {
     char detail[LIMIT_PATH_BYTES + 128];
-    if (home_make(settings->home, detail, sizeof detail) != 0) {
+    int rc = home_make(settings->home, detail, sizeof detail);
+    if (rc) {
         log_error(log, "%s", detail);
-        return EXIT_CANTCREAT;
+        return rc == DRAX_ECONFIG ? EXIT_CONFIG : EXIT_CANTCREAT;
     }
     if (chdir(settings->home) != 0) {
         log_error(log, "cannot use the data directory %s: %s", settings->home, strerror(errno));

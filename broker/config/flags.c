@@ -179,7 +179,7 @@ const char *settings_help(void) {
            "  70  not enough memory, file descriptors or processes\n"
            "  73  the data directory cannot be created or used\n"
            "  78  invalid environment variable, configuration file, cluster secret file or\n"
-           "      certificate, or the memory limit is too small\n";
+           "      certificate; etcd's data in the data directory; or too small a memory limit\n";
 }
 
 const char *settings_version(void) {

@@ -5,6 +5,8 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -62,8 +64,27 @@ static void a_missing_secret_is_named(void **state) {
     drax_node_options_destroy(&second);
 }
 
+static void etcds_data_directory_is_refused(void **state) {
+    node_folder_t *folder = *state;
+    const char *const names[] = {"a", "a/member", "a/member/snap"};
+    char path[128];
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        (void) snprintf(path, sizeof path, "%s/%s", folder->top, names[i]);
+        assert_int_equal(mkdir(path, 0700), 0);
+    }
+    drax_node_options_t *options = node_options(folder, "a", NULL, NULL);
+    drax_node_t *node;
+    assert_int_equal(drax_node_start(&node, options, folder->detail, sizeof folder->detail),
+                     DRAX_ERR_USAGE);
+    assert_non_null(strstr(folder->detail, "contains etcd's data"));
+    (void) snprintf(path, sizeof path, "%s/a/run", folder->top);
+    assert_int_not_equal(access(path, F_OK), 0);
+    drax_node_options_destroy(&options);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, node_folder_setup, node_folder_teardown)
-    const struct CMUnitTest tests[] = {T(a_silent_peer_is_named), T(a_missing_secret_is_named)};
+    const struct CMUnitTest tests[] = {T(a_silent_peer_is_named), T(a_missing_secret_is_named),
+                                       T(etcds_data_directory_is_refused)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,104 @@
+/* etcd_data.c: see etcd_data.h. etcd 3 has these files:
+ *
+ *   DATA/member/snap/db
+ *   DATA/member/snap/TERM-INDEX.snap
+ *   DATA/member/wal/SEQUENCE-INDEX.wal     or in the directory that --wal-dir names
+ *
+ * Packages and charts often put DATA one level below their volume, for example in default/.
+ */
+#include "store/home/etcd_data.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fnmatch.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broker/error.h"
+#include "broker/limits.h"
+
+#define HEX_DIGITS "0123456789abcdef"
+#define NUMBER_DIGITS 16u
+
+typedef enum { FOUND_NOTHING, FOUND_DATA, FOUND_UNREADABLE } found_t;
+
+static bool exists(const char *directory, const char *name) {
+    char path[LIMIT_PATH_BYTES + 2 * NAME_MAX];
+    struct stat status;
+    snprintf(path, sizeof path, "%s/%s", directory, name);
+    return stat(path, &status) == 0;
+}
+
+static bool is_etcd_file(const char *name) {
+    if (strspn(name, HEX_DIGITS) != NUMBER_DIGITS || name[NUMBER_DIGITS] != '-')
+        return false;
+    name += NUMBER_DIGITS + 1;
+    if (strspn(name, HEX_DIGITS) != NUMBER_DIGITS)
+        return false;
+    name += NUMBER_DIGITS;
+    return strcmp(name, ".wal") == 0 || strcmp(name, ".snap") == 0;
+}
+
+/* Whether `path` is a directory that this user cannot read, with a name that etcd's has. */
+static bool is_unreadable_etcd(const char *path) {
+    static const char *const names[] = {"member", "default", "etcd", "*.etcd"};
+    char copy[LIMIT_PATH_BYTES + NAME_MAX + 3];
+    snprintf(copy, sizeof copy, "%s/.", path);
+    if (eaccess(copy, R_OK) == 0 || errno != EACCES)
+        return false;
+    snprintf(copy, sizeof copy, "%s", path);
+    const char *name = basename(copy);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (fnmatch(names[i], name, 0) == 0)
+            return true;
+    return false;
+}
+
+/* Whether `path` is DATA or DATA/member. */
+static found_t directory_examine(const char *path) {
+    if (exists(path, "member/snap") || exists(path, "member/wal") || exists(path, "snap/db"))
+        return FOUND_DATA;
+    return is_unreadable_etcd(path) ? FOUND_UNREADABLE : FOUND_NOTHING;
+}
+
+/* `path` gets the entry that was found. */
+static found_t entries_examine(const char *home, char *path, size_t path_size) {
+    DIR *directory = opendir(home);
+    if (!directory)
+        return FOUND_NOTHING;
+    found_t found = FOUND_NOTHING;
+    for (const struct dirent *entry; found == FOUND_NOTHING && (entry = readdir(directory));) {
+        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
+            continue;
+        snprintf(path, path_size, "%s/%s", home, entry->d_name);
+        found = is_etcd_file(entry->d_name) ? FOUND_DATA : directory_examine(path);
+    }
+    (void) closedir(directory);
+    return found;
+}
+
+int home_etcd_data_check(const char *home, char *detail, size_t detail_size) {
+    if (exists(home, "identity") || exists(home, "journal"))
+        return 0;
+    char path[LIMIT_PATH_BYTES + NAME_MAX + 1];
+    snprintf(path, sizeof path, "%s", home);
+    found_t found = directory_examine(home);
+    if (found == FOUND_NOTHING)
+        found = entries_examine(home, path, sizeof path);
+    if (found == FOUND_NOTHING)
+        return 0;
+    snprintf(detail, detail_size,
+             "%s %s. Drax cannot read etcd's files, and would serve an empty store. Choose another "
+             "data directory than %s, and copy the keys with drax-cli import --from-etcd (see "
+             "MIGRATING.md)",
+             path,
+             found == FOUND_DATA ? "contains etcd's data"
+                                 : "cannot be read, and its name suggests that it is etcd's",
+             home);
+    return DRAX_ECONFIG;
+}
