@@ -16,7 +16,6 @@ KNOWN = {
                         " replication space step thrifty transfer",
     "actors/node": "node part",
     "actors/storage": "apply backup open query snapshot storage_actor view watch write",
-    "broker/config": "config file flags value",
     "broker/message": "codec codec_config codec_entries codec_local codec_peer",
     "broker/rpc": "decode txn",
     "cli/drax-cli/bench": "load watch work",

@@ -93,11 +93,13 @@ static log_t warnings_log(const settings_t *settings) {
 }
 
 /* The children of a supervisor have its environment, and need not repeat its warnings. */
-static void variables_warn(const settings_t *settings) {
+static void settings_warn(const settings_t *settings) {
     const log_t log = warnings_log(settings);
-    if (settings->command != SETTINGS_HELP && settings->command != SETTINGS_VERSION &&
-        !getenv(PROCESS_PARENT))
-        settings_variables_warn(settings, &log);
+    if (settings->command == SETTINGS_HELP || settings->command == SETTINGS_VERSION ||
+        getenv(PROCESS_PARENT))
+        return;
+    settings_variables_warn(settings, &log);
+    settings_home_warn(settings, &log);
 }
 
 /* Which one of its list a node is cannot be known before names can be looked up and the network is
@@ -119,7 +121,7 @@ int main(int argc, char **argv) {
     settings_t settings;
     char detail[512] = "";
     int rc = settings_load(&settings, argc, argv, detail, sizeof detail);
-    variables_warn(&settings);
+    settings_warn(&settings);
     unsigned tries = settings.command == SETTINGS_CHECK ? 1 : NAMES_RETRIES;
     for (unsigned i = 0; settings.unplaced && i < tries; i++) {
         if (i > 0 && !names_wait(&settings))

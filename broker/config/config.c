@@ -14,7 +14,6 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -103,14 +102,6 @@ static loading_t loading_begin(settings_t *settings, char *detail, size_t detail
     return (loading_t){.settings = settings, .detail = detail, .detail_size = detail_size};
 }
 
-int loading_fail(loading_t *self, int code, const char *format, ...) {
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(self->detail, self->detail_size, format, arguments);
-    va_end(arguments);
-    return code;
-}
-
 /* A variable that a flag overrides is not looked at. */
 static int environment_read(loading_t *self) {
     for (setting_t setting = 0; setting < SETTING_COUNT; setting++) {
@@ -127,7 +118,7 @@ static int environment_read(loading_t *self) {
         if (rc)
             return rc;
     }
-    return 0;
+    return environment_names_check(self);
 }
 
 static int config_read(loading_t *self) {

@@ -106,6 +106,10 @@ log_t settings_log(const settings_t *self, const char *actor);
  * clients, nor set by Kubernetes, and for an empty DRAX_KEY. */
 void settings_variables_warn(const settings_t *self, const log_t *log);
 
+/* Logs a warning if the path of the data directory has a character that was probably pasted by
+ * mistake. Loading accepts such a path only if it exists. */
+void settings_home_warn(const settings_t *self, const log_t *log);
+
 /* The peers as one text, HOST:PORT[,HOST:PORT…]: the same for the same peers. */
 void settings_peers(const settings_t *self, char out[LIMIT_PEERS_BYTES]);
 

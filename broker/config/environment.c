@@ -1,7 +1,8 @@
 /* environment.c: warns about DRAX_ variables that are not settings.
  *
- * Such a variable is not an error, because the environment is shared with other programs. Only its
- * name is logged, because its value may be a secret.
+ * Such a variable is not an error, because the environment is shared with other programs, unless
+ * its name looks exactly like a setting's. Only the name is logged, because the value may be a
+ * secret.
  */
 #include <fnmatch.h>
 #include <stdio.h>
@@ -10,6 +11,7 @@
 #include <unistd.h>
 
 #include "broker/config/internal.h"
+#include "broker/error.h"
 
 #define PREFIX "DRAX_"
 #define NAME_BYTES 128
@@ -66,6 +68,30 @@ static const char *meant_find(const char *name) {
             meant = known;
     }
     return meant;
+}
+
+/* Whether `name` is the variable of a setting that no flag or variable has set. */
+static bool is_unset(const loading_t *self, const char *name) {
+    for (setting_t setting = 0; setting < SETTING_COUNT; setting++)
+        if (strcmp(name, setting_environment(setting)) == 0)
+            return self->origins[setting] == ORIGIN_DEFAULT;
+    return strcmp(name, "DRAX_CONFIG") == 0 && !self->config && !getenv(name);
+}
+
+int environment_names_check(loading_t *self) {
+    for (char *const *entry = environ; entry && *entry; entry++) {
+        char name[NAME_BYTES], plain[NAME_BYTES], shown[NAME_BYTES], hint[TEXT_HINT_BYTES];
+        snprintf(name, sizeof name, "%.*s", (int) strcspn(*entry, "="), *entry);
+        const char *meant = text_plain_copy(plain, sizeof plain, name);
+        if (strcmp(meant, name) == 0 || !is_unset(self, meant))
+            continue;
+        return loading_fail(self, DRAX_ECONFIG,
+                            "the name of the environment variable '%s' only looks like %s%s. "
+                            "Correct it, or unset it if the node has run without that setting",
+                            log_escape(shown, sizeof shown, name, strlen(name)), meant,
+                            text_hint(hint, name));
+    }
+    return 0;
 }
 
 void settings_variables_warn(const settings_t *self, const log_t *log) {

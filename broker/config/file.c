@@ -26,8 +26,10 @@ int file_read(loading_t *self, const char *path) {
     char *text = NULL;
     mode_t mode;
     const char *problem = zpl_load(path, &text, &mode);
-    int rc =
-        problem ? loading_fail(self, DRAX_ECONFIG, "%s: cannot be read: %s", shown, problem) : 0;
+    char hint[TEXT_HINT_BYTES];
+    int rc = problem ? loading_fail(self, DRAX_ECONFIG, "%s: cannot be read: %s%s", shown, problem,
+                                    text_hint(hint, path))
+                     : 0;
     reader_t reader = {.loading = self, .path = shown, .at = {.rest = text}};
     while (!rc && zpl_next(&reader.at))
         rc = line_read(&reader, reader.at.name, reader.at.value);
@@ -53,6 +55,7 @@ static int file_fail(reader_t *self, const char *problem, const char *name) {
     char shown[96] = "";
     if (name)
         log_escape(shown, sizeof shown, name, strlen(name));
-    return loading_fail(self->loading, DRAX_ECONFIG, "%s:%u: the line %s%s%s%s", self->path,
-                        self->at.line, problem, name ? ": '" : "", shown, name ? "'" : "");
+    return loading_fail(self->loading, DRAX_ECONFIG, "%s:%u: the line %s%s%s%s%s", self->path,
+                        self->at.line, problem, name ? ": '" : "", shown, name ? "'" : "",
+                        self->at.hint);
 }

@@ -210,13 +210,13 @@ static int flag_take(loading_t *self, int flag, const char *value) {
 
 /* `text` is the word that getopt_long stopped after. */
 static int flag_unknown(loading_t *self, int flag, const char *text) {
-    char shown[128];
+    char shown[128], hint[TEXT_HINT_BYTES];
     log_escape(shown, sizeof shown, text, strlen(text));
     if (flag == ':')
         return loading_fail(self, DRAX_EUSAGE, "%s: expected a value", shown);
     if (optopt >= FLAG_FIRST)
         return loading_fail(self, DRAX_EUSAGE, "%s: expected no value", shown);
-    return loading_fail(self, DRAX_EUSAGE, "unknown flag '%s'", shown);
+    return loading_fail(self, DRAX_EUSAGE, "unknown flag '%s'%s", shown, text_hint(hint, text));
 }
 
 static int ready_fd_set(loading_t *self, const char *value) {
@@ -259,12 +259,13 @@ static int command_set(loading_t *self, const char *word, bool *has_command) {
                     {"set-aside", SETTINGS_SET_ASIDE},
                     {"endpoint", SETTINGS_ENDPOINT},
                     {"check-config", SETTINGS_CHECK}};
-    char shown[64];
+    char shown[64], hint[TEXT_HINT_BYTES];
     log_escape(shown, sizeof shown, word, strlen(word));
+    text_hint(hint, word);
     if (self->settings->command == SETTINGS_ACCEPT_LOSS && !self->settings->lost_index)
         return lost_index_set(self, word, shown);
     if (*has_command)
-        return loading_fail(self, DRAX_EUSAGE, "unexpected argument '%s'", shown);
+        return loading_fail(self, DRAX_EUSAGE, "unexpected argument '%s'%s", shown, hint);
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
         if (strcmp(word, commands[i].word) != 0)
             continue;
@@ -274,6 +275,6 @@ static int command_set(loading_t *self, const char *word, bool *has_command) {
     }
     return loading_fail(self, DRAX_EUSAGE,
                         "unknown command '%s': expected run, storage, raft, gateway, actors, "
-                        "accept-loss, confirm-restore, set-aside, endpoint or check-config",
-                        shown);
+                        "accept-loss, confirm-restore, set-aside, endpoint or check-config%s",
+                        shown, hint);
 }

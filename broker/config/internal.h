@@ -4,13 +4,15 @@
  * value.c  the settings by name: how each is checked and stored
  * flags.c  the command line
  * file.c   the file
- * environment.c  warnings about unknown variables
+ * path.c   paths with characters that were pasted by mistake
+ * environment.c  unknown and mistyped variables
  * own.c    which of the peers this node is
  */
 #ifndef DRAX_BROKER_CONFIG_PARTS_H
 #define DRAX_BROKER_CONFIG_PARTS_H
 
 #include "broker/config/config.h"
+#include "broker/text/text.h"
 
 typedef enum {
     SETTING_HOME,
@@ -67,6 +69,14 @@ int setting_store(loading_t *self, setting_t setting, origin_t origin, const cha
 
 /* No control characters and not empty: what every value must be. */
 bool setting_printable(const char *value);
+
+/* Whether `path` has a character that is probably a mistake, in a part that does not exist. If so,
+ * `out` gets the character's number and name. */
+bool path_mistyped(const char *path, char out[TEXT_HINT_BYTES]);
+
+/* Refuses a variable whose name would be that of an unset setting, but for spaces or invisible
+ * characters. 0 or DRAX_ECONFIG. */
+int environment_names_check(loading_t *self);
 
 /* Fills the detail line and returns `code`. */
 int loading_fail(loading_t *self, int code, const char *format, ...)

@@ -5,6 +5,7 @@
 #include "broker/config/internal.h"
 
 #include <ctype.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -42,39 +43,45 @@ static const char *etcd_token_ttl_set(settings_t *settings, const char *value);
 static const char *history_size_set(settings_t *settings, const char *value);
 static const char *history_previous_set(settings_t *settings, const char *value);
 
+/* Decides what happens to characters that were pasted by mistake. */
+typedef enum { FORM_TEXT, FORM_ADDRESSES, FORM_PATH } form_t;
+
 static const struct {
     const char *name, *environment;
     setting_check_fn *set;
-    bool addresses; /* which are cleaned first */
+    form_t form;
 } table[SETTING_COUNT] = {
-    [SETTING_HOME] = {"home", "DRAX_HOME", home_set, false},
-    [SETTING_ADDR] = {"addr", "DRAX_ADDR", addr_set, true},
-    [SETTING_RAFT_ADDR] = {"raft-addr", "DRAX_RAFT_ADDR", raft_addr_set, true},
-    [SETTING_ADVERTISE] = {"advertise", "DRAX_ADVERTISE", advertise_set, true},
-    [SETTING_RAFT_ADVERTISE] = {"raft-advertise", "DRAX_RAFT_ADVERTISE", raft_advertise_set, true},
-    [SETTING_PEER] = {"peer", "DRAX_PEER", peers_add, true},
-    [SETTING_MAX_REQUEST] = {"max-request", "DRAX_MAX_REQUEST", max_request_set, false},
-    [SETTING_LOG_LEVEL] = {"log-level", "DRAX_LOG_LEVEL", log_level_set, false},
-    [SETTING_KEY] = {"key", "DRAX_KEY", key_set, false},
-    [SETTING_HTTP] = {"http", "DRAX_HTTP", http_set, true},
-    [SETTING_HTTP_HOST] = {"http-host", "DRAX_HTTP_HOST", http_host_set, false},
-    [SETTING_ACTORS] = {"actors", "DRAX_ACTORS", actors_set, false},
-    [SETTING_QUOTA] = {"quota", "DRAX_QUOTA", quota_set, false},
+    [SETTING_HOME] = {"home", "DRAX_HOME", home_set, FORM_PATH},
+    [SETTING_ADDR] = {"addr", "DRAX_ADDR", addr_set, FORM_ADDRESSES},
+    [SETTING_RAFT_ADDR] = {"raft-addr", "DRAX_RAFT_ADDR", raft_addr_set, FORM_ADDRESSES},
+    [SETTING_ADVERTISE] = {"advertise", "DRAX_ADVERTISE", advertise_set, FORM_ADDRESSES},
+    [SETTING_RAFT_ADVERTISE] = {"raft-advertise", "DRAX_RAFT_ADVERTISE", raft_advertise_set,
+                                FORM_ADDRESSES},
+    [SETTING_PEER] = {"peer", "DRAX_PEER", peers_add, FORM_ADDRESSES},
+    [SETTING_MAX_REQUEST] = {"max-request", "DRAX_MAX_REQUEST", max_request_set, FORM_TEXT},
+    [SETTING_LOG_LEVEL] = {"log-level", "DRAX_LOG_LEVEL", log_level_set, FORM_TEXT},
+    [SETTING_KEY] = {"key", "DRAX_KEY", key_set, FORM_PATH},
+    [SETTING_HTTP] = {"http", "DRAX_HTTP", http_set, FORM_ADDRESSES},
+    [SETTING_HTTP_HOST] = {"http-host", "DRAX_HTTP_HOST", http_host_set, FORM_TEXT},
+    [SETTING_ACTORS] = {"actors", "DRAX_ACTORS", actors_set, FORM_TEXT},
+    [SETTING_QUOTA] = {"quota", "DRAX_QUOTA", quota_set, FORM_TEXT},
     [SETTING_ELECTION_TIMEOUT] = {"election-timeout", "DRAX_ELECTION_TIMEOUT", election_timeout_set,
-                                  false},
+                                  FORM_TEXT},
     [SETTING_POWER_LOSS_WAIT] = {"power-loss-wait", "DRAX_POWER_LOSS_WAIT", power_loss_wait_set,
-                                 false},
-    [SETTING_WITNESS_DIR] = {"witness-dir", "DRAX_WITNESS_DIR", witness_dir_set, false},
-    [SETTING_ETCD] = {"etcd", "DRAX_ETCD", etcd_set, true},
-    [SETTING_ETCD_ADVERTISE] = {"etcd-advertise", "DRAX_ETCD_ADVERTISE", etcd_advertise_set, true},
-    [SETTING_ETCD_CERT] = {"etcd-cert", "DRAX_ETCD_CERT", etcd_cert_set, false},
-    [SETTING_ETCD_KEY] = {"etcd-key", "DRAX_ETCD_KEY", etcd_key_set, false},
-    [SETTING_ETCD_CA] = {"etcd-ca", "DRAX_ETCD_CA", etcd_ca_set, false},
-    [SETTING_ETCD_TOKEN_TTL] = {"etcd-token-ttl", "DRAX_ETCD_TOKEN_TTL", etcd_token_ttl_set, false},
-    [SETTING_HISTORY_SIZE] = {"history-size", "DRAX_HISTORY_SIZE", history_size_set, false},
+                                 FORM_TEXT},
+    [SETTING_WITNESS_DIR] = {"witness-dir", "DRAX_WITNESS_DIR", witness_dir_set, FORM_PATH},
+    [SETTING_ETCD] = {"etcd", "DRAX_ETCD", etcd_set, FORM_ADDRESSES},
+    [SETTING_ETCD_ADVERTISE] = {"etcd-advertise", "DRAX_ETCD_ADVERTISE", etcd_advertise_set,
+                                FORM_ADDRESSES},
+    [SETTING_ETCD_CERT] = {"etcd-cert", "DRAX_ETCD_CERT", etcd_cert_set, FORM_PATH},
+    [SETTING_ETCD_KEY] = {"etcd-key", "DRAX_ETCD_KEY", etcd_key_set, FORM_PATH},
+    [SETTING_ETCD_CA] = {"etcd-ca", "DRAX_ETCD_CA", etcd_ca_set, FORM_PATH},
+    [SETTING_ETCD_TOKEN_TTL] = {"etcd-token-ttl", "DRAX_ETCD_TOKEN_TTL", etcd_token_ttl_set,
+                                FORM_TEXT},
+    [SETTING_HISTORY_SIZE] = {"history-size", "DRAX_HISTORY_SIZE", history_size_set, FORM_TEXT},
     [SETTING_HISTORY_PREVIOUS] = {"history-previous", "DRAX_HISTORY_PREVIOUS", history_previous_set,
-                                  false},
-    [SETTING_LOG_FORMAT] = {"log-format", "DRAX_LOG_FORMAT", log_format_set, false},
+                                  FORM_TEXT},
+    [SETTING_LOG_FORMAT] = {"log-format", "DRAX_LOG_FORMAT", log_format_set, FORM_TEXT},
 };
 
 int setting_store(loading_t *self, setting_t setting, origin_t origin, const char *where,
@@ -83,9 +90,19 @@ int setting_store(loading_t *self, setting_t setting, origin_t origin, const cha
     settings_t *target = self->settings;
     if (self->origins[setting] > origin)
         target = &ignored; /* still checked: a bad file is bad even where it is overridden */
-    char clean[LIMIT_PEERS_BYTES];
-    const char *expected = "printable text", *advice = NULL, *taken = value;
-    if (table[setting].addresses && (setting != SETTING_ADVERTISE || strcmp(value, "auto") != 0)) {
+    int code = origin == ORIGIN_FLAG ? DRAX_EUSAGE : DRAX_ECONFIG;
+    form_t form = table[setting].form;
+    char clean[LIMIT_PEERS_BYTES], shown[128], hint[TEXT_HINT_BYTES];
+    log_escape(shown, sizeof shown, value, strlen(value));
+    const char *expected = "printable text", *advice = NULL;
+    bool pasted = form != FORM_PATH && text_hint(hint, value)[0];
+    const char *taken = pasted ? text_plain_copy(clean, sizeof clean, value) : value;
+    if (form == FORM_PATH && target == self->settings && path_mistyped(value, hint))
+        return loading_fail(self, code,
+                            "%s: the path '%s' contains %s. Remove that character, or if it is "
+                            "intended, create the path first",
+                            where, shown, hint);
+    if (form == FORM_ADDRESSES && (setting != SETTING_ADVERTISE || strcmp(taken, "auto") != 0)) {
         advice = text_endpoints_clean(clean, sizeof clean, value, setting == SETTING_PEER);
         taken = advice ? "" : clean;
     }
@@ -94,16 +111,20 @@ int setting_store(loading_t *self, setting_t setting, origin_t origin, const cha
         self->etcd_https = true; /* cleaning has dropped the scheme */
     if (setting_printable(taken) || taken[0] == '\0')
         expected = table[setting].set(target, taken);
-    if (expected) {
-        char shown[128];
-        return loading_fail(self, origin == ORIGIN_FLAG ? DRAX_EUSAGE : DRAX_ECONFIG,
-                            "%s: expected %s, not '%s'%s%s", where, expected,
-                            log_escape(shown, sizeof shown, value, strlen(value)),
-                            advice ? "; " : "", advice ? advice : "");
-    }
+    if (expected)
+        return loading_fail(self, code, "%s: expected %s, not '%s'%s%s%s", where, expected, shown,
+                            text_hint(hint, value), advice ? "; " : "", advice ? advice : "");
     if (target == self->settings)
         self->origins[setting] = origin;
     return 0;
+}
+
+int loading_fail(loading_t *self, int code, const char *format, ...) {
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(self->detail, self->detail_size, format, arguments);
+    va_end(arguments);
+    return code;
 }
 
 const char *setting_name(setting_t setting) {
@@ -279,8 +300,10 @@ static const char *http_set(settings_t *settings, const char *value) {
 }
 
 static const char *http_host_set(settings_t *settings, const char *value) {
+    char hint[TEXT_HINT_BYTES];
     bool fits = path_copy(settings->http_host, sizeof settings->http_host, value);
-    return fits && !strpbrk(value, ":/*") ? NULL : "NAME[,NAME...], without a port";
+    bool names = !strpbrk(value, ":/*") && !text_hint(hint, value)[0];
+    return fits && names ? NULL : "NAME[,NAME...], without a port";
 }
 
 static const char *etcd_set(settings_t *settings, const char *value) {

@@ -93,10 +93,11 @@ static int content_parse(content_t *self, char *text, const char *name, char *de
                          size_t detail_size) {
     zpl_t at = {0};
     at.rest = text;
+    text_plain(text, strlen(text)); /* every name and value is ASCII */
     while (zpl_next(&at))
         at.problem = line_take(self, at.name, at.value);
     if (at.problem)
-        snprintf(detail, detail_size, "%s:%u: the line %s", name, at.line, at.problem);
+        snprintf(detail, detail_size, "%s:%u: the line %s%s", name, at.line, at.problem, at.hint);
     return at.problem ? DRAX_ECONFIG : 0;
 }
 
@@ -104,8 +105,10 @@ static int content_load(content_t *self, const char *path, char *detail, size_t 
     char *text = NULL;
     mode_t mode = 0;
     const char *unread = zpl_load(path, &text, &mode);
+    char hint[TEXT_HINT_BYTES];
     if (unread)
-        snprintf(detail, detail_size, "%s: cannot be read: %s", path, unread);
+        snprintf(detail, detail_size, "%s: cannot be read: %s%s", path, unread,
+                 text_hint(hint, path));
     int rc = unread ? DRAX_ECONFIG : content_parse(self, text, path, detail, detail_size);
     self->exposed = is_exposed(path, mode);
     if (text)

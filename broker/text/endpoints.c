@@ -1,5 +1,6 @@
 /* endpoints.c: normalizes lists of addresses that users type or paste. */
 #include <assert.h>
+#include <ctype.h>
 #include <string.h>
 
 #include "broker/limits.h"
@@ -15,12 +16,35 @@ typedef struct cleaning {
 
 /* The size in bytes of the separator at the start of `text`, or 0 if there is none. */
 static size_t separator_size(const char *text) {
-    static const char *const wide[] = {"\u00a0", "\u200b", "\u2018", "\u2019",
-                                       "\u201c", "\u201d", "\ufeff"};
-    for (size_t i = 0; i < sizeof wide / sizeof *wide; i++)
-        if (strncmp(text, wide[i], strlen(wide[i])) == 0)
-            return strlen(wide[i]);
+    text_character_t character = text_character(text);
+    text_kind_t kind = character.kind;
+    if (kind == TEXT_SPACE || kind == TEXT_LINE_END || kind == TEXT_QUOTE)
+        return character.size;
     return strspn(text, " \t\r\n,;'\"");
+}
+
+static bool ends_with_port(const char *word) {
+    const char *colon = strrchr(word, ':');
+    return colon && colon[1] && !colon[1 + strspn(colon + 1, "0123456789")];
+}
+
+/* Moves the text before the next separator into `out`, which is all zeros. An invisible character
+ * separates only between a port and a host name. Returns false if the word does not fit. */
+static bool word_take(const char **text, char *out, size_t size) {
+    for (size_t used = 0; **text && !separator_size(*text);) {
+        text_character_t character = text_character(*text);
+        if (used + character.size >= size)
+            return false;
+        if (character.kind != TEXT_INVISIBLE) {
+            memcpy(out + used, *text, character.size);
+            used += character.size;
+        }
+        *text += character.size;
+        if (character.kind == TEXT_INVISIBLE && ends_with_port(out) &&
+            isalpha((unsigned char) **text))
+            break;
+    }
+    return true;
 }
 
 static bool scheme_skip(char **word) {
@@ -72,11 +96,8 @@ const char *text_endpoints_clean(char *out, size_t size, const char *text, bool 
     out[0] = '\0';
     for (; *text; text += separator_size(text)) {
         char buffer[2 * LIMIT_ADDR_BYTES] = "";
-        for (size_t i = 0; *text && !separator_size(text); i++, text++) {
-            if (i + 1 == sizeof buffer)
-                return "that is too long";
-            buffer[i] = *text;
-        }
+        if (!word_take(&text, buffer, sizeof buffer))
+            return "that is too long";
         char *word = word_trim(buffer);
         const char *problem = word[0] ? address_add(&self, word) : NULL;
         if (problem)

@@ -55,6 +55,7 @@ static int value_cut(char *text, char **out) {
             return DRAX_EINVAL;
         *end++ = '\0';
         *out = text + 1;
+        text_plain(end, strlen(end));
         end += strspn(end, SPACES);
         return *end == '\0' || *end == '#' ? 0 : DRAX_EINVAL;
     }
@@ -85,11 +86,26 @@ static const char *line_cut(zpl_t *self, char *name) {
     return NULL;
 }
 
+/* Whether a setting follows a character that an editor may show as the end of the line. It would be
+ * taken for a part of the comment or value before it. */
+static bool hides_line(const char *line) {
+    for (; *line; line += text_character(line).size)
+        if (*line == '\r' || text_character(line).kind == TEXT_LINE_END)
+            break;
+    return *line && strchr(line, '=');
+}
+
 bool zpl_next(zpl_t *self) {
     while (self->rest && !self->problem) {
         char *line = strsep(&self->rest, "\n");
+        text_plain(line, strcspn(line, "="));
         char *name = line + strspn(line, SPACES);
         self->line++;
+        text_hint(self->hint, name);
+        if (hides_line(name)) {
+            self->problem = "has a line ending of another kind inside it";
+            return false;
+        }
         if (*name == '\0' || *name == '#' || *name == ';')
             continue;
         self->problem = line_cut(self, name);
