@@ -23,8 +23,8 @@ def go_excerpt(block: str) -> bool:
 
 class Manual(DraxTestCase):
     def test_pages_show_the_examples(self) -> None:
-        paths = [PYTHON / f"examples/{name}.py" for name in (*SHORT, "tasks", "cache")]
-        scripts = [path.read_text() for path in paths if path.exists()]
+        names = "watch", "lock", "grant", "elect", "tasks", "cache"
+        scripts = [(PYTHON / f"examples/{name}.py").read_text() for name in names]
         mains = [(GO / f"examples/{name}/main.go").read_text() for name in SHORT]
         bodies = [
             textwrap.dedent(re.findall(r"main\(\) {\n(.*?)^}", text, re.S | re.M)[0])
@@ -34,7 +34,8 @@ class Manual(DraxTestCase):
             page = (folder / "README.md").read_text()
             blocks = re.findall(rf"```{folder.name}\n(.*?)```", page, re.S)
             self.assertEqual([block for block in blocks if not go_excerpt(block)], examples)
-            self.assertLessEqual(max(text.count("\n") for text in examples[: len(SHORT)]), 10)
+        short = [(PYTHON / f"examples/{name}.py").read_text() for name in SHORT] + bodies
+        self.assertLessEqual(max(text.count("\n") for text in short), 10)
 
     def test_python_follows_the_headers(self) -> None:
         headers = squeezed("".join(path.read_text() for path in SOURCE.glob("include/*.h")))
@@ -73,6 +74,13 @@ class Manual(DraxTestCase):
         run(go() / "lock", env=variables(node.addr))
         self.assertEqual(
             [pair["key"] for pair in node.call("list", "")["pairs"]], ["counter", "report"]
+        )
+
+    def test_grant(self) -> None:
+        node = self.node()
+        run(*python(), PYTHON / "examples/grant.py", env=variables(node.addr))
+        self.assertEqual(
+            [pair["key"] for pair in node.call("list", "")["pairs"]], ["report/a", "report/b"]
         )
 
     def test_elect(self) -> None:

@@ -9,7 +9,7 @@ in seconds.
 """
 
 from . import aio, txn
-from ._blocking import Cache, Client, Election, Lease, Lock, Watch, connect
+from ._blocking import Cache, Client, Election, Grant, Lease, Lock, Watch, connect
 from ._local import local
 from ._values import Change, Fence, Pair
 from .errors import (
@@ -50,6 +50,7 @@ __all__ = [
     "Error",
     "Fence",
     "Full",
+    "Grant",
     "InUse",
     "Interrupted",
     "InvalidArgument",

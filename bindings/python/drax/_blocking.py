@@ -6,7 +6,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
-from . import _cache, _lease, _lock, _store, _watch
+from . import _cache, _grant, _lease, _lock, _store, _watch
 from ._engine import Steps
 from ._steps import block
 from ._values import Change, Text, encode, prefix_range
@@ -23,12 +23,13 @@ def _method(steps: Callable[Concatenate[Any, P], Steps[T]]) -> Callable[Concaten
 
 
 class _Background:
-    """Runs the `on_lost` callbacks of a lock or a lease, each in a thread of its own."""
+    """Runs the `on_lost` callbacks of a lock, a grant or a lease, each in a thread of its own."""
 
-    def _when(self, steps: Steps[bool], callback: Callable[[Any], object]) -> None:
+    @staticmethod
+    def _when(steps: Steps[bool], callback: Callable[[], object]) -> None:
         def run() -> None:
             if block(steps):
-                callback(self)
+                callback()
 
         threading.Thread(target=run, name="drax on_lost", daemon=True).start()
 
@@ -94,6 +95,23 @@ class Cache(_cache.Caching):
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+
+class Grant(_Background, _grant.Granting):
+    """One acquisition of a lock. It never refers to another, so any thread may use or release it.
+
+    `with` releases it on exit, and raises LockLost if the lock was lost meanwhile.
+    """
+
+    release = _method(_grant.release)
+    wait_lost = _method(_grant.wait_lost)
+    _leave = _method(_grant.leave)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, _kind: object, failure: BaseException | None, _traceback: object) -> None:
+        self._leave(failure)
 
 
 class Lock(_Background, _lock.Locking):
@@ -190,7 +208,7 @@ class Client(_store.Store):
     compact = _method(_store.compact)
     txn = _method(_store.txn)
     status = _method(_store.status)
-    _holder = _method(_lock.holder)
+    _holder = _method(_grant.holder)
     _lease_find = _method(_lease.find)
 
     def watch(
@@ -226,6 +244,23 @@ class Client(_store.Store):
     def watch_prefix(self, prefix: Text, **options: Any) -> Watch:
         """As `watch`, with its options, for the keys that start with `prefix`."""
         return self.watch_range(*prefix_range(prefix), **options)
+
+    def acquire(
+        self,
+        key: Text,
+        *,
+        ttl: float = 10,
+        value: Text | None = None,
+        timeout: float | None = None,
+        on_lost: Callable[[Grant], object] | None = None,
+    ) -> Grant:
+        """Waits for a lock, and returns the grant. The arguments are those of `lock`.
+
+        Raises CannotLock after `timeout`; 0 tries once. Keep the grant: if it is garbage-collected,
+        the lock is released with a RuntimeWarning.
+        """
+        terms = _grant.Terms.of(key, ttl, value)
+        return block(_grant.acquire(self, Grant, terms, timeout, on_lost))
 
     def lock(
         self,

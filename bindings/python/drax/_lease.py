@@ -1,6 +1,7 @@
 """Leases, as steps (_steps.py). A keeper in libdrax renews them, which never needs the GIL."""
 
 import contextlib
+import functools
 import os
 from collections.abc import Callable
 from typing import Any
@@ -80,8 +81,9 @@ class Leasing:
         """Whether the lease is being renewed, and its last renewal is more recent than its TTL."""
         return bool(self._life.keeper and not self._life.over())
 
-    def _when(self, steps: Steps[bool], callback: Callable[[Any], object]) -> None:
-        """Runs `steps` in the background, and passes this object to `callback` if they say True."""
+    @staticmethod
+    def _when(steps: Steps[bool], callback: Callable[[], object]) -> None:
+        """Runs `steps` in the background, and then `callback` if they return True."""
         raise NotImplementedError
 
 
@@ -172,7 +174,7 @@ def keep(self: Leasing, *, timeout: float | None = None) -> Steps[None]:
         if not self.alive:  # another thread may have started a keeper meanwhile
             self._life.keep(keeper)
             if self._on_lost:
-                self._when(self._life.wait(None), self._on_lost)
+                self._when(self._life.wait(None), functools.partial(self._on_lost, self))
     finally:
         if self._life.keeper is not keeper:
             keeper.close()

@@ -1,115 +1,61 @@
-"""Locks, as steps (_steps.py). A thread of libdrax renews them, which never needs the GIL.
+"""A lock object, as steps (_steps.py). It stands for a series of grants (_grant.py).
 
-Every `acquire` makes a claim, which is a libdrax lock of its own and so has at most one grant. A
-claim belongs to the thread, greenlet or task that made it. `Locking._claim` decides which claim a
-caller means, so that a caller that has lost the lock never acts on the grant of the next one.
+Its methods do not say which grant they mean, and callers (_caller.py) may share it. `Locking._turn`
+decides, so that a caller that has lost or failed to get the lock never acts on another's grant:
+
+ 1. A grant belongs to the caller that ran `acquire`, and to the caller that it ran for, as in
+    `wait_for(lock.acquire())` or `pool.submit(lock.acquire)`. When both have finished, it passes to
+    their ancestors.
+ 2. A caller that has requested the lock means only a grant that belongs to it.
+ 3. Any other caller works for its nearest ancestor that has requested the lock. If it has none, it
+    means the oldest grant that was not released, so a lost grant hides the next one until then.
 """
 
-import contextlib
-import sys
-import threading
-import time
+import functools
+import types
 import weakref
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from . import _native
-from ._engine import Future, Steps, Wait
-from ._native import FOREVER, ffi, lib
+from ._caller import Caller, Lineage, lineage
+from ._engine import Steps
+from ._grant import Claim, Terms
 from ._store import Store
-from ._values import Fence, Text, decode, encode, milliseconds
-from .errors import (
-    CannotLock,
-    Closed,
-    Error,
-    Full,
-    KeyNotFound,
-    LockLost,
-    Timeout,
-    Unavailable,
-    Usage,
-)
+from ._values import Fence, Text
+from .errors import CannotLock, Error, Usage
 
-_ANSWER_S = 1.0  # how long after its timeout `acquire` waits for the cluster's answer
-_FULL_PAUSE_S = 0.02
-
-_threads = threading.local()
+_DELEGABLE = frozenset(("acquire", "release", "wait_lost"))
 
 
-class _Thread:
-    """Identifies a thread. Unlike a thread id, it is never reused."""
+class _Turn:
+    """A claim, and the callers that it belongs to."""
 
-
-def caller() -> Any:
-    """The current greenlet, or the current thread if that runs no greenlet but its first."""
-    greenlets = sys.modules.get("greenlet")
-    if greenlets and (current := greenlets.getcurrent()).parent is not None:
-        return current
-    return vars(_threads).setdefault("thread", _Thread())
-
-
-class _Claim:
-    """A libdrax lock, from the request to the release."""
-
-    def __init__(
-        self, store: Store, owner: object, key: bytes, ttl_ms: int, value: bytes | None
-    ) -> None:
-        self._store, self._engine = store, store._engine  # a held lock keeps its client open
-        self._owner = weakref.ref(owner)
-        self.granted = self.ended = self.lost = self.ended_by_owner = False
-        content = (ffi.NULL, 0) if value is None else (value, len(value))
-        self.handle = self._engine.open(
-            _native.LOCK, lib.drax_lock_new, key, len(key), ttl_ms, *content
-        )
-        self._engine.at_close.add(self.abandon)
-
-    @property
-    def token(self) -> int:
-        return self.handle.ask(lib.drax_lock_token)
-
-    def over(self) -> bool | None:
-        """True once the claim has ended or its grant is lost, and else None."""
-        return self.ended or (self.granted and not self.token) or None
+    def __init__(self, claim: Claim, requester: Caller, in_block: bool) -> None:
+        self.claim = claim
+        self.requester = weakref.ref(requester)
+        self.in_block = in_block  # it was made by a `with` block that has not been left yet
+        self.released = False
+        self.delegated = False  # the requester ran it for another caller
+        self.owners = weakref.WeakSet([requester])
+        self.ancestors: weakref.WeakSet[Caller] = weakref.WeakSet()
+        self.idle_ancestors: weakref.WeakSet[Caller] = weakref.WeakSet()  # those without a turn
 
     def orphaned(self) -> bool:
-        """Whether its thread, greenlet or task has finished."""
-        owner: Any = self._owner()
-        if hasattr(owner, "done"):
-            return owner.done()
-        return owner is None or getattr(owner, "dead", False)
+        return all(owner.finished() for owner in self.owners)
 
-    def end(self, release: Future) -> None:
-        """Leaves the queue or releases the lock. libdrax completes either in the background."""
-        if not self.ended:
-            self.lost = self.granted and not self.token
-        self.ended = True
-        try:
-            self.handle.ask(lib.drax_lock_cancel)
-            release.submit(self.handle, lib.drax_lock_release_submit)
-        finally:
-            self.handle.close()
-            self._engine.at_close.discard(self.abandon)
-            self._engine.notify(self.handle.address)
-
-    def abandon(self) -> None:
-        """As `end`, for a caller that does not wait for the outcome."""
-        with contextlib.suppress(Error), Future(self._engine) as release:
-            self.end(release)
-        self.ended = True
-
-    def wait(self, timeout: float | None) -> Steps[bool]:
-        """Waits until the claim is over. Returns False after `timeout`."""
-        try:
-            return bool((yield from self._engine.until(self.handle, self.over, timeout)))
-        except Closed:
+    def belongs_to(self, caller: Caller) -> bool:
+        if caller in self.owners or (caller in self.ancestors and self.orphaned()):
             return True
+        requester = self.requester()  # it cannot be seen when a call of `to_thread` has returned
+        lent = bool(requester and requester.is_thread) and not (self.in_block or self.delegated)
+        return lent and caller in self.idle_ancestors
 
-    def wait_for_loss(self) -> Steps[bool]:
-        """Waits until the claim is over. Returns True if the grant was lost before its release."""
-        with contextlib.suppress(Closed):
-            yield from self._engine.until(self.handle, self.over, None)
-            return self.lost or not self.ended
-        return self.lost
+
+class _Delegation(NamedTuple):
+    """A lock, and the caller that has looked up one of its methods."""
+
+    lock: "Locking"
+    callers: Lineage
 
 
 class Locking:
@@ -125,12 +71,21 @@ class Locking:
         on_lost: Callable[[Any], object] | None = None,
     ) -> None:
         self._store, self._engine = store, store._engine
-        content = None if value is None else encode(value, "a value")
-        self._terms = encode(key), milliseconds(ttl, "ttl"), content
+        self._terms = Terms.of(key, ttl, value)
         self._timeout, self._on_lost = timeout, on_lost
-        self._grants: dict[_Claim, None] = {}  # granted and not released, the oldest first
-        self._latest: weakref.WeakKeyDictionary[Any, _Claim] = weakref.WeakKeyDictionary()
+        self._granted: dict[_Turn, None] = {}  # and not released, the oldest first
+        self._latest: weakref.WeakKeyDictionary[Caller, _Turn] = weakref.WeakKeyDictionary()
         self.key = key
+
+    if not TYPE_CHECKING:
+
+        def __getattribute__(self, name):
+            """`wait_for` and executors run a method in another task or thread. Its lookup is the
+            only step that happens in the caller that it runs for."""
+            found = super().__getattribute__(name)
+            if name in _DELEGABLE and getattr(found, "__self__", None) is self:
+                return types.MethodType(found.__func__, _Delegation(self, lineage()))
+            return found
 
     @property
     def held(self) -> bool:
@@ -141,131 +96,151 @@ class Locking:
     def token(self) -> int:
         """The fencing token, which grows with every grant of this key. 0 if the lock is not
         held."""
-        claim = self._claim()
-        return claim.token if claim else 0
+        turn = self._turn(lineage())
+        return turn.claim.token if turn else 0
 
     @property
     def fence(self) -> Fence:
         """The current grant, as a value that stays the same when the lock is acquired again."""
         return Fence(self.key, self.token)
 
-    def _claim(self) -> _Claim | None:
-        """The caller's own latest claim. A caller without one works for the holder, and gets the
-        oldest grant that was not released: a lost grant hides the next one until it is released."""
-        own = self._latest.get(self._caller())
-        if own and (not own.ended or own.lost or own.ended_by_owner):
-            return own
-        return self._oldest()
+    def _turn(self, callers: Lineage) -> _Turn | None:
+        """The turn that the first caller means. It may have ended, or still wait for its grant."""
+        granted = list(self._granted.copy())
+        for caller in callers:
+            if not (latest := self._latest.get(caller)):
+                continue
+            if own := [turn for turn in granted if turn.belongs_to(caller)]:
+                return next((turn for turn in own if turn.in_block), own[-1])
+            if caller is callers[0] or not latest.claim.ended:
+                return latest
+            # The ancestor is done with the lock, but another of its descendants may hold it.
+            return next((turn for turn in granted if caller in turn.idle_ancestors), latest)
+        return granted[0] if granted else None
 
-    def _oldest(self) -> _Claim | None:
-        return next(iter(self._grants.copy()), None)
+    def _is_idle(self, caller: Caller) -> bool:
+        """Whether the caller has no request of its own that waits or has not been released."""
+        latest = self._latest.get(caller)
+        return not (latest and latest.requester() is caller and not latest.claim.ended)
 
-    def _caller(self) -> Any:
-        return caller()
-
-    def _when(self, steps: Steps[bool], callback: Callable[[Any], object]) -> None:
-        """Runs `steps` in the background, and passes this object to `callback` if they say True."""
+    @staticmethod
+    def _when(steps: Steps[bool], callback: Callable[[], object]) -> None:
+        """Runs `steps` in the background, and then `callback` if they return True."""
         raise NotImplementedError
 
 
-def _claim_new(self: Locking) -> _Claim:
+_Subject = Locking | _Delegation
+
+
+def _opened(subject: _Subject) -> tuple[Locking, Lineage]:
+    """The lock, and the caller that a method runs for, with its ancestors."""
+    return subject if isinstance(subject, _Delegation) else (subject, lineage())
+
+
+def _turn_meant(self: Locking, origin: Lineage) -> _Turn | None:
+    """A thread of a pool means its own grant, unless it has acquired that for somebody else."""
+    runner = lineage()[0]
+    own = self._latest.get(runner)
+    if own and not own.claim.ended and (origin[0] in own.owners or len(own.owners) == 1):
+        return self._turn((runner,))
+    return self._turn(origin)
+
+
+def _turn_new(self: Locking, origin: Lineage, in_block: bool) -> _Turn:
     self._engine.enter()
-    owner = self._caller()
-    own = self._latest.get(owner)
-    if own and not own.over():
+    requester, *ancestors = lineage()
+    principal, own = origin[0], self._latest.get(requester)
+    if own and own.requester() is requester and principal in own.owners and not own.claim.over():
         raise Usage("this thread or task already holds or has requested the lock")
-    for claim in self._grants.copy():
-        if claim.over() and (claim is own or claim.orphaned()):
-            self._grants.pop(claim, None)
-            claim.abandon()
-    claim = self._latest[owner] = _Claim(self._store, owner, *self._terms)
-    return claim
+    turn = _Turn(Claim(self._store, self._terms), requester, in_block)
+    turn.delegated = principal is not requester
+    turn.ancestors.update(ancestors)
+    turn.idle_ancestors.update(filter(self._is_idle, ancestors))
+    if self._is_idle(principal):
+        turn.owners.add(principal)
+    for earlier in self._granted.copy():
+        replaced = any(owner in earlier.owners for owner in turn.owners)
+        if (replaced or earlier.orphaned()) and earlier.claim.over():
+            self._granted.pop(earlier, None)
+            earlier.claim.abandon()
+    for owner in turn.owners:
+        self._latest[owner] = turn
+    return turn
 
 
-def acquire(self: Locking, *, timeout: float | None = None) -> Steps[bool]:
-    """Waits for the lock. Returns False after `timeout`, which defaults to the lock's own. A
-    timeout of 0 tries once. Raises Unavailable if no node has answered a second later."""
-    timeout = self._timeout if timeout is None else timeout
-    wait_ms = FOREVER if timeout is None else milliseconds(timeout, "timeout", zero=True)
-    claim = _claim_new(self)
+def _acquire(self: Locking, origin: Lineage, timeout: float | None, in_block: bool) -> Steps[bool]:
+    turn = _turn_new(self, origin, in_block)
     try:
-        with contextlib.suppress(CannotLock), Future(self._engine) as future:
-            future.submit(claim.handle, lib.drax_lock_submit, wait_ms)
-            if (yield from future.result(timeout + _ANSWER_S if timeout else None)) is None:
-                raise Unavailable(f"{self._engine.endpoints}: no answer about the lock in time")
-            self._grants[claim] = None
-            claim.granted = True
-    finally:
-        if not claim.granted:
-            claim.ended_by_owner = True
-            claim.abandon()
-    if claim.granted and self._on_lost:
-        self._when(claim.wait_for_loss(), self._on_lost)
-    return claim.granted
-
-
-def _claim_release(self: Locking, claim: _Claim, timeout: float | None) -> Steps[None]:
-    seconds = self._engine.seconds(timeout)
-    self._grants.pop(claim, None)
-    claim.ended_by_owner = claim is self._latest.get(self._caller())
-    try:
-        with Future(self._engine) as release:
-            claim.end(release)
-            with contextlib.suppress(Unavailable, Timeout):  # the lock expires by itself
-                yield from release.result(seconds)
-    except Closed as error:
-        raise LockLost(f"the lock {self.key!r} is not held: {error}") from None
-    except LockLost:
-        claim.lost = True
+        yield from turn.claim.request(self._timeout if timeout is None else timeout)
+        self._granted[turn] = None
+        if self._on_lost:
+            self._when(turn.claim.wait_for_loss(), functools.partial(self._on_lost, self))
+        return True
+    except BaseException as error:
+        self._granted.pop(turn, None)
+        turn.in_block = False
+        turn.claim.abandon()
+        if isinstance(error, CannotLock):
+            return False
         raise
 
 
-def release(self: Locking, *, timeout: float | None = None) -> Steps[None]:
+def acquire(self: _Subject, *, timeout: float | None = None) -> Steps[bool]:
+    """Waits for the lock. Returns False after `timeout`, which defaults to the lock's own. A
+    timeout of 0 tries once. Raises Unavailable if no node has answered a second later."""
+    return _acquire(*_opened(self), timeout, in_block=False)
+
+
+def _is_releasable(turn: _Turn) -> bool:
+    return turn.claim.granted_token != 0 and not turn.released
+
+
+def _release(self: Locking, turn: _Turn, timeout: float | None) -> Steps[None]:
+    seconds = self._engine.seconds(timeout)
+    turn.released = True
+    self._granted.pop(turn, None)
+    requester = turn.requester()
+    if turn.delegated and requester and requester is not lineage()[0] and not turn.claim.over():
+        if self._latest.get(requester) is turn:  # a thread of a pool stays free to help others
+            self._latest.pop(requester, None)
+    yield from turn.claim.release(seconds)
+
+
+def release(self: _Subject, *, timeout: float | None = None) -> Steps[None]:
     """Releases the lock. Raises LockLost if it was lost, so others may have held it meanwhile."""
-    claim = self._claim()
-    if claim and claim.granted and claim.ended and not claim.lost:
-        claim = self._oldest()  # as with threading.Lock, the holder may leave this to another
-    if not claim or claim not in self._grants:
+    lock, origin = _opened(self)
+    turn = _turn_meant(lock, origin)
+    if turn and turn.released and not turn.claim.lost:
+        # As with threading.Lock, a holder may leave the release to another caller.
+        turn = next((turn for turn in lock._granted.copy() if not turn.in_block), None)
+    if not (turn and _is_releasable(turn)):
         raise Usage("the lock is not held")
-    yield from _claim_release(self, claim, timeout)
+    yield from _release(lock, turn, timeout)
 
 
-def wait_lost(self: Locking, timeout: float | None = None) -> Steps[bool]:
+def wait_lost(self: _Subject, timeout: float | None = None) -> Steps[bool]:
     """Waits until the lock is no longer held. Returns False if it still is after `timeout`."""
-    claim = self._claim()
-    return (yield from claim.wait(timeout)) if claim else True
+    turn = _turn_meant(*_opened(self))
+    return (yield from turn.claim.wait(timeout)) if turn else True
 
 
 def enter(self: Locking) -> Steps[None]:
-    if not (yield from acquire(self)):
+    if not (yield from _acquire(self, lineage(), None, in_block=True)):
         raise CannotLock(f"another client holds {self.key!r}")
 
 
 def leave(self: Locking, failure: BaseException | None) -> Steps[None]:
     """Leaves a `with` block. An exception from the block takes precedence."""
-    claim = self._latest.get(self._caller()) or self._oldest()
+    turn = _turn_meant(self, lineage())
+    if turn and not (turn.in_block or _is_releasable(turn)):
+        # An exit stack or a test fixture can enter the block in one task and leave it in another.
+        entered = (turn for turn in self._granted.copy() if turn.in_block and turn.orphaned())
+        turn = next(entered, None)
     try:
-        if claim and claim in self._grants:
-            yield from _claim_release(self, claim, None)
+        if turn:
+            turn.in_block = False
+            if _is_releasable(turn):
+                yield from _release(self, turn, None)
     except Error:
         if failure is None:
             raise
-
-
-def holder(self: Store, key: Text, timeout: float | None) -> Steps[str | None]:
-    """Returns the value of the lock's holder, or None if the lock is free."""
-    engine, name = self._engine, encode(key)
-    deadline = time.monotonic() + engine.seconds(timeout)
-    while (left := deadline - time.monotonic()) > 0:
-        engine.enter()
-        try:
-            with Future(engine) as future:
-                with _native.options({"timeout": left}) as options:
-                    arguments = name, len(name), options[0]
-                    future.submit(engine.client, lib.drax_lock_holder_submit, *arguments)
-                return decode(((yield from future.result()) or {})["value"])
-        except KeyNotFound:
-            return None
-        except Full:
-            yield Wait(engine, ffi.cast(_native.ADDRESS, id(self)), min(left, _FULL_PAUSE_S))
-    raise Unavailable("not sent: earlier calls got no answer in time")

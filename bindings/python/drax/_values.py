@@ -60,7 +60,7 @@ class Fence(NamedTuple):
 
 
 class Fencing(Protocol):
-    """A Lock or a Fence."""
+    """A Lock, a Grant or a Fence."""
 
     @property
     def key(self) -> Text:

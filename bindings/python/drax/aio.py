@@ -11,13 +11,13 @@ import inspect
 from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Mapping
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
-from . import _cache, _lease, _lock, _store, _watch
+from . import _cache, _grant, _lease, _lock, _store, _watch
 from ._engine import Steps
 from ._steps import suspend
 from ._values import Change, Text, encode, prefix_range
 from .errors import Error
 
-__all__ = ["Cache", "Client", "Election", "Lease", "Lock", "Watch", "connect"]
+__all__ = ["Cache", "Client", "Election", "Grant", "Lease", "Lock", "Watch", "connect"]
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -41,11 +41,12 @@ def _method(
 
 
 class _Background:
-    """Runs the `on_lost` callbacks of a lock or a lease, each in a task of its own."""
+    """Runs the `on_lost` callbacks of a lock, a grant or a lease, each in a task of its own."""
 
-    def _when(self, steps: Steps[bool], callback: Callable[[Any], object]) -> None:
+    @staticmethod
+    def _when(steps: Steps[bool], callback: Callable[[], object]) -> None:
         async def run() -> None:
-            if await suspend(steps) and inspect.isawaitable(result := callback(self)):
+            if await suspend(steps) and inspect.isawaitable(result := callback()):
                 await result
 
         _task_start(run())
@@ -111,6 +112,22 @@ class Cache(_cache.Caching):
         self.close()
 
 
+class Grant(_Background, _grant.Granting):
+    """As `drax.Grant`. Any task may use or release it."""
+
+    release = _method(_grant.release)
+    wait_lost = _method(_grant.wait_lost)
+    _leave = _method(_grant.leave)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(
+        self, _kind: object, failure: BaseException | None, _traceback: object
+    ) -> None:
+        await self._leave(failure)
+
+
 class Lock(_Background, _lock.Locking):
     """As `drax.Lock`. It is renewed also while the loop is blocked."""
 
@@ -119,12 +136,6 @@ class Lock(_Background, _lock.Locking):
     wait_lost = _method(_lock.wait_lost)
     _enter = _method(_lock.enter)
     _leave = _method(_lock.leave)
-
-    def _caller(self) -> Any:
-        with contextlib.suppress(RuntimeError):  # no loop runs in this thread
-            if task := asyncio.current_task():
-                return task
-        return super()._caller()
 
     async def __aenter__(self) -> Self:
         await self._enter()
@@ -214,7 +225,7 @@ class Client(_store.Store):
     compact = _method(_store.compact)
     txn = _method(_store.txn)
     status = _method(_store.status)
-    _holder = _method(_lock.holder)
+    _holder = _method(_grant.holder)
     _lease_find = _method(_lease.find)
 
     def watch(
@@ -242,6 +253,19 @@ class Client(_store.Store):
     def watch_prefix(self, prefix: Text, **options: Any) -> Watch:
         """As `watch`, with its options, for the keys that start with `prefix`."""
         return self.watch_range(*prefix_range(prefix), **options)
+
+    async def acquire(
+        self,
+        key: Text,
+        *,
+        ttl: float = 10,
+        value: Text | None = None,
+        timeout: float | None = None,
+        on_lost: Callable[[Grant], object] | None = None,
+    ) -> Grant:
+        """As `drax.Client.acquire`. `on_lost` may be a coroutine function."""
+        terms = _grant.Terms.of(key, ttl, value)
+        return await suspend(_grant.acquire(self, Grant, terms, timeout, on_lost))
 
     def lock(
         self,
