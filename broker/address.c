@@ -47,6 +47,12 @@ int address_with_port(char out[LIMIT_ADDR_BYTES], const char *address, unsigned 
     return length > 0 && (size_t) length < LIMIT_ADDR_BYTES ? 0 : DRAX_EINVAL;
 }
 
+bool address_same_host(const char *a, const char *b) {
+    address_t first, second;
+    return address_split(&first, a) && address_split(&second, b) &&
+           strcmp(first.host, second.host) == 0;
+}
+
 unsigned address_port(const char *address) {
     address_t parts;
     return address_split(&parts, address) ? parts.port : 0;

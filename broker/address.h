@@ -25,6 +25,8 @@ bool address_loopback(const char *address);
 bool address_numeric(const char *address);
 /* Does the host stand in brackets? Its sockets then need ZMQ_IPV6. */
 bool address_ipv6(const char *address);
+/* Whether both are valid, and spell their host in the same way. */
+bool address_same_host(const char *a, const char *b);
 /* The same host with another port into `out`. DRAX_EINVAL. */
 int address_with_port(char out[LIMIT_ADDR_BYTES], const char *address, unsigned port);
 unsigned address_port(const char *address); /* 0 when invalid */

@@ -11,7 +11,7 @@ import sys
 SHOWS = {
     "include": "drax drax_node",
     "broker/base": "array clock outfile utf8",
-    "broker": "address curve error lateness limits log lookup memory thread",
+    "broker": "address curve error lateness limits location log lookup memory thread",
     "broker/text": "flag text zpl",
     "broker/keys": "handshake keys local",
     "broker/pack": "pack payload unpack",
@@ -67,7 +67,7 @@ MAY_SEE = {
     "broker/rpc": "broker broker/pack broker/message",
     "broker/stats": "broker broker/message broker/rpc",
     "broker/link": "broker broker/keys broker/pack broker/message",
-    "broker/config": "broker broker/text broker/message",
+    "broker/config": "broker broker/text broker/message broker/keys",
     "store": "broker broker/pack",
     "store/fs": "broker",
     "store/journal": "store store/fs broker broker/message",

@@ -102,9 +102,18 @@ static int summary_print(const settings_t *settings) {
     return fflush(stdout) == 0 ? 0 : EXIT_SOFTWARE;
 }
 
+/* Only a warning, because a start is refused only if such a peer responds or is a member. */
+static void reach_check(const settings_t *settings, const log_t *log) {
+    char advice[SETTINGS_ADVICE_BYTES];
+    if (settings_loopback_only(settings) &&
+        settings_peers_reach(settings, advice) == REACH_IMPOSSIBLE)
+        log_warning(log, "%s", advice);
+}
+
 int check_run(const settings_t *settings, char *const *argv, const log_t *log) {
     char path[PATH_MAX];
     int codes[4];
+    reach_check(settings, log);
     codes[0] = settings->http[0] ? program_check(CHILD_WEB, path, log) : 0;
     codes[1] = home_check(settings, log);
     codes[2] = key_check(settings, log);

@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include "actors/gateway/internal.h"
+#include "broker/location.h"
 #include "broker/rpc/members.h"
 
 static void pack_named(buffer_t *out, const char *name, uint64_t value) {
@@ -197,6 +198,21 @@ static uint64_t member_id(const request_t *request) {
     return 1 + sum % UINT32_MAX;
 }
 
+/* Whether an operator adds a loopback address to members that have different hosts, none of which
+ * is a loopback address. A joining node gives its id, and has made a more exact check itself. */
+static bool adds_loopback(const config_t *members, const request_t *request, const char *address) {
+    if (request->method != METHOD_MEMBER_ADD || request->id || !location_loopback(address))
+        return false;
+    bool spread = false;
+    for (size_t i = 0; i < members->count; i++) {
+        const char *other = members->members[i].raft_addr;
+        if (location_loopback(other))
+            return false;
+        spread = spread || !address_same_host(members->members[0].raft_addr, other);
+    }
+    return spread;
+}
+
 void gateway_admin(gateway_actor_t *self, uint64_t token, const request_t *request) {
     message_t message = {.kind = MESSAGE_ADMIN};
     message.admin.token = token;
@@ -206,6 +222,11 @@ void gateway_admin(gateway_actor_t *self, uint64_t token, const request_t *reque
     if ((request->addr.size && !text_copy(message.admin.addr, request->addr)) ||
         (request->raft_addr.size && !text_copy(message.admin.raft_addr, request->raft_addr))) {
         gateway_fail(self, token, RPC_INVALID_ARGUMENT, "the address is too long");
+        return;
+    }
+    if (adds_loopback(&self->members, request, message.admin.raft_addr)) {
+        gateway_fail(self, token, RPC_INVALID_ARGUMENT,
+                     "the members are on several machines, so they cannot reach a loopback address");
         return;
     }
     if (!self->post->boot(self->post->self, ACTOR_RAFT)) {

@@ -7,6 +7,7 @@
 #include <zmq.h>
 
 #include "actors/life/newcomer.h"
+#include "actors/life/reach.h"
 #include "actors/life/reunion.h"
 #include "broker/address.h"
 #include "broker/error.h"
@@ -52,6 +53,9 @@ struct join {
     newcomer_t *newcomer; /* NULL once the node is in a cluster */
     reunion_t reunion;    /* makes the requests when `newcomer` is NULL */
     contact_t contacts[SETTINGS_PEERS_MAX];
+    reach_guard_t guard; /* not used with a transport */
+    bool checked;        /* the guard has seen the membership that the node started with */
+    int refusal;         /* the guard's; if it is not 0, the next turn ends the loop */
 };
 
 static void contact_close(contact_t *self) {
@@ -66,6 +70,19 @@ static void contact_close(contact_t *self) {
         self->socket = NULL;
     }
     self->asked = false;
+}
+
+/* The IP address and port that the contact was last opened to. Not for a node with a transport. */
+static const char *contact_address(const contact_t *self) {
+    return self->endpoint + strlen("tcp://");
+}
+
+static const char *join_veto(void *hint, size_t peer, const config_t *members) {
+    join_t *self = hint;
+    const char *address = contact_address(&self->contacts[peer]);
+    int rc = self->refusal ? self->refusal : reach_join_check(&self->guard, address, members);
+    self->refusal = rc == DRAX_EAGAIN ? 0 : rc;
+    return self->refusal ? "" : rc ? self->guard.advice : NULL;
 }
 
 static bool answer_handle(contact_t *self, slice_t payload, uint64_t now_ms) {
@@ -138,6 +155,8 @@ static int contact_open(contact_t *self, uint64_t now_ms) {
     int rc = contact_endpoint(self, endpoint, now_ms);
     if (rc)
         return rc;
+    if (!self->join->transport && (self->opened_ms || !self->join->newcomer))
+        reach_warn(&self->join->guard, contact_address(self));
     self->opened_ms = now_ms;
     int linger = 0, ipv6 = strchr(endpoint, '[') != NULL;
     int64_t max = (int64_t) LIMIT_REQUEST_MAX_BYTES;
@@ -262,10 +281,25 @@ static int keys_follow(join_t *self) {
     return 0;
 }
 
+/* This runs before the raft actor's first turn, in which a member would announce its address. */
+static int refusal_find(join_t *self, uint64_t id) {
+    const config_t *members = raft_actor_members(self->raft);
+    if (!self->checked && members->count) {
+        self->checked = true;
+        self->refusal = reach_member_check(&self->guard, id, members);
+    }
+    if (self->refusal)
+        log_error(self->log, "%s", self->guard.advice);
+    return self->refusal;
+}
+
 static int join_turn(void *hint, uint64_t now_ms) {
     join_t *self = hint;
     uint64_t id;
     bool joins = raft_actor_wants_join(self->raft, &id);
+    self->checked = self->checked || joins;
+    if (refusal_find(self, id))
+        return self->refusal;
     if (joins && security_off(self->security))
         return security_switch(self->security,
                                true); /* a new data directory never starts unencrypted */
@@ -275,6 +309,8 @@ static int join_turn(void *hint, uint64_t now_ms) {
         callers_take(self);
         if (newcomer_new(&self->newcomer, self->raft, &self->settings, self->log))
             return DRAX_ENOMEM;
+        if (!self->transport)
+            newcomer_veto_set(self->newcomer, join_veto, self);
     }
     for (size_t i = 0; i < self->settings.peer_count; i++)
         contact_turn(&self->contacts[i], now_ms);
@@ -303,6 +339,8 @@ int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, secu
     self->security = security;
     self->transport = transport;
     self->log = log;
+    self->guard = (reach_guard_t){.settings = security->settings, .log = log};
+    self->guard.loopback_only = !transport && settings_loopback_only(security->settings);
     self->reunion = (reunion_t){.raft = raft, .settings = &self->settings, .log = log};
     for (size_t i = 0; i < SETTINGS_PEERS_MAX; i++)
         self->contacts[i] = (contact_t){.join = self, .peer = i};
@@ -310,8 +348,8 @@ int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, secu
 }
 
 void join_obstacle(const join_t *self, char out[JOIN_OBSTACLE_BYTES]) {
-    out[0] = '\0';
-    if (!self->newcomer)
+    snprintf(out, JOIN_OBSTACLE_BYTES, "%s", self->refusal ? self->guard.advice : "");
+    if (!self->newcomer || self->refusal)
         return;
     for (size_t i = 0; i < self->settings.peer_count; i++) {
         handshake_verdict_t verdict = self->contacts[i].handshake.verdict;

@@ -9,6 +9,9 @@
  * members of its cluster. If one of them completes a CURVE handshake and is in the same cluster,
  * authentication was enabled while this node was away. The node then enables it too, because no
  * leader can reach it otherwise.
+ *
+ * If the other members could not reach this node (reach.h), it ends the loop before the node joins
+ * or moves.
  */
 #ifndef DRAX_ACTORS_JOIN_H
 #define DRAX_ACTORS_JOIN_H
@@ -28,7 +31,7 @@ int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, secu
              const transport_t *transport, const log_t *log);
 void join_destroy(join_t **self);
 
-/* Writes why the node has not joined a cluster yet, or "" if it is not trying to. */
+/* Writes why the node has not joined a cluster yet or why the loop was ended, or "". */
 void join_obstacle(const join_t *self, char out[JOIN_OBSTACLE_BYTES]);
 
 #endif

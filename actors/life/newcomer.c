@@ -28,6 +28,8 @@ struct newcomer {
     raft_actor_t *raft;
     const settings_t *settings;
     const log_t *log;
+    newcomer_veto_fn *veto; /* may be NULL */
+    void *veto_hint;
     char list[LIMIT_PEERS_BYTES];
     uint32_t msgid;
     bool stuck;      /* the cluster has lost quorum, so it cannot add this node */
@@ -332,13 +334,19 @@ static peer_state_t state_of(const rpc_node_t *node) {
     return alone || !node->lists ? PEER_NEW : PEER_STARTS;
 }
 
-static bool status_handle(newcomer_t *self, peer_t *peer, slice_t payload) {
+static bool status_handle(newcomer_t *self, size_t index, slice_t payload) {
+    peer_t *peer = &self->peers[index];
     rpc_node_t node;
     int rc = rpc_status_told(payload, peer->msgid, &node);
     if (rc == DRAX_EAGAIN)
         return false;
     peer->node = node;
     peer->state = rc ? PEER_SILENT : state_of(&node);
+    const char *veto = !rc && self->veto ? self->veto(self->veto_hint, index, &node.members) : NULL;
+    if (veto)
+        peer->state = PEER_UNKNOWN;
+    if (veto && veto[0])
+        log_once(self, "not joining: %s", veto);
     decide(self);
     return true;
 }
@@ -347,7 +355,7 @@ bool newcomer_hear(newcomer_t *self, size_t peer, slice_t payload) {
     assert(peer < SETTINGS_PEERS_MAX);
     peer_t *asked = &self->peers[peer];
     if (!asked->adds)
-        return status_handle(self, asked, payload);
+        return status_handle(self, peer, payload);
     char text[160];
     uint64_t cluster;
     config_t members;
@@ -389,6 +397,11 @@ int newcomer_new(newcomer_t **out, raft_actor_t *raft, const settings_t *setting
     self->log = log;
     settings_peers(settings, self->list);
     return 0;
+}
+
+void newcomer_veto_set(newcomer_t *self, newcomer_veto_fn *veto, void *hint) {
+    self->veto = veto;
+    self->veto_hint = hint;
 }
 
 void newcomer_destroy(newcomer_t **self) {

@@ -28,6 +28,12 @@ int newcomer_new(newcomer_t **out, raft_actor_t *raft, const settings_t *setting
                  const log_t *log);
 void newcomer_destroy(newcomer_t **self);
 
+/* Returns why this node must not form a cluster with the `members` that the peer at index `peer`
+ * has reported, or NULL if it may. A reason that is not "" is logged. */
+typedef const char *newcomer_veto_fn(void *hint, size_t peer, const config_t *members);
+/* A status that `veto` rejects counts as not received. */
+void newcomer_veto_set(newcomer_t *self, newcomer_veto_fn *veto, void *hint);
+
 /* Writes the next request for the peer at index `peer`. The peer's previous status stays valid
  * until it responds or times out. Returns false if memory runs out. */
 bool newcomer_ask(newcomer_t *self, size_t peer, buffer_t *request);

@@ -94,11 +94,15 @@ static void part_end(part_t *self, int rc, const char *what) {
 
 void *part_main(void *hint) {
     part_t *self = hint;
-    char detail[512] = "";
+    char detail[sizeof self->node->obstacle] = "";
     int rc = part_make(self, detail, sizeof detail);
     if (rc == 0 && parts_made(self)) {
         rc = life_run(self->life);
-        if (rc)
+        /* Only the raft actor's thread writes the obstacle. */
+        bool hindered = self->actor == ACTOR_RAFT && self->node->obstacle[0];
+        if (rc && node_error(rc) == DRAX_ERR_USAGE && hindered)
+            snprintf(detail, sizeof detail, "%s", self->node->obstacle);
+        else if (rc)
             snprintf(detail, sizeof detail, "cannot go on: %s", error_text(rc));
     }
     life_destroy(&self->life);

@@ -22,6 +22,7 @@
 #include "broker/address.h"
 #include "broker/config/internal.h"
 #include "broker/error.h"
+#include "broker/keys/local.h"
 #include "broker/log.h"
 
 static loading_t loading_begin(settings_t *settings, char *detail, size_t detail_size);
@@ -190,19 +191,33 @@ void settings_peers(const settings_t *self, char out[LIMIT_PEERS_BYTES]) {
                                   self->peers[i]);
 }
 
+/* Whether a node that is not in its list may listen on the address that leads to its peers. Nobody
+ * has named that address, so this is safe only if the node will require authentication. */
+static bool may_choose_addr(const loading_t *self) {
+    static const setting_t addresses[] = {SETTING_ADDR, SETTING_RAFT_ADDR, SETTING_ADVERTISE,
+                                          SETTING_RAFT_ADVERTISE};
+    for (size_t i = 0; i < sizeof addresses / sizeof *addresses; i++)
+        if (self->origins[addresses[i]] != ORIGIN_DEFAULT)
+            return false;
+    return self->settings->key[0] && !local_home_unencrypted(self->settings->home);
+}
+
 /* Whoever is in his own list listens there, and is known to others by that. */
 static void place_default(loading_t *self) {
     settings_t *settings = self->settings;
     bool addr = self->origins[SETTING_ADDR] != ORIGIN_DEFAULT;
     bool advertise = self->origins[SETTING_ADVERTISE] != ORIGIN_DEFAULT;
-    if (settings->peer_count < 2 || (addr && (advertise || !address_wildcard(settings->addr))))
+    bool listed = settings->peer_count > 1, chooses = settings->peer_count && may_choose_addr(self);
+    if ((!listed && !chooses) || (addr && (advertise || !address_wildcard(settings->addr))))
         return;
     settings->unplaced = true;
     if (!self->looks_up)
         return;
     own_t own = own_find(settings, addr ? address_port(settings->addr) : 0);
     settings->unplaced = own.unknown;
-    if (!own.peer)
+    if (chooses && own.source[0])
+        strcpy(settings->addr, own.source);
+    if (!own.peer || !listed)
         return;
     if (!addr && own.loopback)
         snprintf(settings->addr, sizeof settings->addr, "0.0.0.0:%u", address_port(own.peer));

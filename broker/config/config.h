@@ -19,6 +19,7 @@
 #include "broker/message/message.h"
 
 #define SETTINGS_PEERS_MAX 16
+#define SETTINGS_ADVICE_BYTES 1024u
 #define SETTINGS_QUOTA_LEAST_BYTES (16u << 20)
 #define SETTINGS_HISTORY_MIN_BYTES (UINT64_C(1) << 20)
 #define SETTINGS_HISTORY_MAX_BYTES (UINT64_C(8) << 30)
@@ -109,6 +110,22 @@ void settings_variables_warn(const settings_t *self, const log_t *log);
 /* Logs a warning if the path of the data directory has a character that was probably pasted by
  * mistake. Loading accepts such a path only if it exists. */
 void settings_home_warn(const settings_t *self, const log_t *log);
+
+/* Whether only this machine can reach the node's raft address. May block to resolve its name. */
+bool settings_loopback_only(const settings_t *self);
+
+typedef enum {
+    REACH_POSSIBLE,
+    REACH_UNKNOWN, /* it depends on a host name that cannot be resolved */
+    REACH_IMPOSSIBLE
+} reach_t;
+
+/* For such a node: whether the nodes at the addresses `others`, at most 16, can all reach it. If
+ * they may not, `advice` says which setting to change. May block to resolve their names. */
+reach_t settings_reach(const settings_t *self, const char *const *others, size_t count,
+                       char advice[SETTINGS_ADVICE_BYTES]);
+/* The same for the peers. */
+reach_t settings_peers_reach(const settings_t *self, char advice[SETTINGS_ADVICE_BYTES]);
 
 /* The peers as one text, HOST:PORT[,HOST:PORT…]: the same for the same peers. */
 void settings_peers(const settings_t *self, char out[LIMIT_PEERS_BYTES]);

@@ -98,7 +98,8 @@ const char *settings_help(void) {
            "      An alias for --home on the command line.\n"
            "  --addr HOST:PORT              DRAX_ADDR\n"
            "      The address to listen on for clients. Default: this node's entry in\n"
-           "      --peer, or else 127.0.0.1:2380.\n"
+           "      --peer; or else, with --key and peers on other machines, the address that\n"
+           "      leads to them, with port 2380; or else 127.0.0.1:2380.\n"
            "  --raft-addr HOST:PORT         DRAX_RAFT_ADDR\n"
            "      The address to listen on for peers. Default: --addr with its port + 1.\n"
            "  --advertise HOST:PORT         DRAX_ADVERTISE\n"
@@ -108,7 +109,8 @@ const char *settings_help(void) {
            "      The address that peers are told to connect to. Default: --raft-addr.\n"
            "  --peer HOST:PORT[,...]        DRAX_PEER\n"
            "      To bootstrap a cluster, list the --addr of every node, and give all nodes\n"
-           "      the same list. To join a cluster, list one or more of its members.\n"
+           "      the same list. To join a cluster, list one or more of its members. To join\n"
+           "      one on other machines without --key, also set --addr.\n"
            "      Default: none, which starts a single-node cluster.\n"
            "  --key FILE                    DRAX_KEY\n"
            "      The cluster secret file for encryption and authentication, created by\n"
@@ -179,7 +181,8 @@ const char *settings_help(void) {
            "  70  not enough memory, file descriptors or processes\n"
            "  73  the data directory cannot be created or used\n"
            "  78  invalid environment variable, configuration file, cluster secret file or\n"
-           "      certificate; etcd's data in the data directory; or too small a memory limit\n";
+           "      certificate; etcd's data in the data directory; a loopback address in a\n"
+           "      cluster on several machines; or too small a memory limit\n";
 }
 
 const char *settings_version(void) {

@@ -6,7 +6,7 @@
  * file.c   the file
  * path.c   paths with characters that were pasted by mistake
  * environment.c  unknown and mistyped variables
- * own.c    which of the peers this node is
+ * own.c    which of the peers this node is, and whether they can reach it
  */
 #ifndef DRAX_BROKER_CONFIG_PARTS_H
 #define DRAX_BROKER_CONFIG_PARTS_H
@@ -92,6 +92,8 @@ typedef struct own {
     const char *peer; /* borrowed */
     bool loopback;    /* here its name stands for an address that no other machine reaches */
     bool unknown;     /* none is, and that may change: names cannot be looked up, or no network */
+    /* If no peer is on this machine: its address on the route to them, or "" without a route. */
+    char source[LIMIT_ADDR_BYTES];
 } own_t;
 
 own_t own_find(const settings_t *settings, unsigned port);

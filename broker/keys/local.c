@@ -39,3 +39,7 @@ bool local_home_used(const char *home) {
 bool local_home_encrypted(const char *home) {
     return home_has(home, LOCAL_KEYED_FILE);
 }
+
+bool local_home_unencrypted(const char *home) {
+    return home_has(home, "journal") && !local_home_encrypted(home);
+}

@@ -26,5 +26,7 @@ int proxy_endpoint(char out[ENDPOINT_BYTES], const char *home);
  * work while the node is down, and are false if the caller may not look into the directory. */
 bool local_home_used(const char *home);
 bool local_home_encrypted(const char *home);
+/* Whether the directory has the data of a node that does not require encryption. */
+bool local_home_unencrypted(const char *home);
 
 #endif

@@ -1,0 +1,39 @@
+/* location.h: finds out whether an address leads to this machine or to another one. */
+#ifndef DRAX_BROKER_LOCATION_H
+#define DRAX_BROKER_LOCATION_H
+
+#include "broker/address.h"
+
+#define LOCATIONS_MAX 16u
+#define LOCATION_LOOKUP_MS 3000u
+
+typedef enum {
+    LOCATION_UNKNOWN, /* a host name that cannot be resolved just now */
+    LOCATION_ELSEWHERE,
+    LOCATION_HERE, /* an address of one of this machine's network interfaces */
+    /* A host name that resolves to a loopback address. Debian's /etc/hosts maps the machine's own
+     * name in this way, and other machines resolve that name to its real address. */
+    LOCATION_OWN_NAME,
+    LOCATION_LOOPBACK /* it leads every machine to itself */
+} location_kind_t;
+
+typedef struct location {
+    location_kind_t kind;
+    char number[LIMIT_ADDR_BYTES]; /* the address with a numeric host; "" if there is none */
+} location_t;
+
+/* Locates at most LOCATIONS_MAX valid addresses. Resolves host names in parallel, and blocks for at
+ * most LOCATION_LOOKUP_MS. Returns false if the machine's interfaces cannot be listed. */
+bool locations_find(location_t *out, const char *const *addresses, size_t count);
+
+/* Whether the address is LOCATION_LOOPBACK, in any spelling. Asks no name server. */
+bool location_loopback(const char *address);
+
+/* Whether a program listens on this loopback address. Sends nothing. */
+bool location_in_use(const char *loopback);
+
+/* Writes the address, with `port`, from which this machine would connect to `target`. Sends
+ * nothing. Returns false if there is no route. */
+bool location_source(const location_t *target, unsigned port, char out[LIMIT_ADDR_BYTES]);
+
+#endif
