@@ -32,6 +32,10 @@
  *     connections and threads. Pending calls and locks stay with the parent, and the child gets no
  *     callbacks for them. Watches continue in both. The child must call drax_fd again. The parent's
  *     ZeroMQ resources stay allocated in the child until exec or exit.
+ *  9. A client stays with the first cluster that serves it, and does not use a node of another one.
+ *     It moves only when its cluster has been restored or rebuilt (see docs/CLIENTS.md). Its leases
+ *     and locks are then lost, its watches end with DRAX_ERR_COMPACTED, and writes that were sent
+ *     and not answered fail with DRAX_ERR_TIMEOUT.
  */
 #ifndef DRAX_H
 #define DRAX_H
@@ -141,10 +145,10 @@ DRAX_API const char *drax_endpoints(const drax_t *self);
 DRAX_API const char *drax_credentials(const drax_t *self);
 
 /* By default a client learns the addresses of the cluster's members. It uses them while none of its
- * given endpoints serves, and only if the node there has the same cluster id. drax_status and
- * drax_ping never go to a learned address. A client of a data directory, a tunnel (ipc://) or an
- * embedded node learns none. With false, the client forgets the learned addresses and learns no
- * more. The environment variable DRAX_DISCOVERY=off makes false the default. */
+ * given endpoints serves. drax_status and drax_ping never go to a learned address. A client of a
+ * data directory, a tunnel (ipc://) or an embedded node learns none. With false, the client forgets
+ * the learned addresses and learns no more. The environment variable DRAX_DISCOVERY=off makes false
+ * the default. */
 DRAX_API void drax_discovery_set(drax_t *self, bool enabled);
 
 /* Lets the program supply the transport; call it before the first request. For each new connection

@@ -42,6 +42,7 @@ int call_new(call_t **out, const call_spec_t *spec, uint32_t msgid, const client
     self->kind = spec->kind;
     self->of_lock = spec->of_lock;
     self->needs_majority = needs_majority(spec);
+    self->describes_node = describes_node(spec);
     self->given_only = (describes_node(spec) && !spec->any_member) ||
                        (spec->options && spec->options->no_discovery);
     self->continues = spec->continues;

@@ -9,6 +9,7 @@
  *   wakeup.c    the descriptors: what the driver waits for, and what a host's event loop does
  *   scout.c     whether another endpoint serves better
  *   discovery.c which endpoints there are;  context.c   starting ZeroMQ safely
+ *   identity.c  which cluster the client belongs to
  *   timers.c    what is due next, so that no turn has to visit every call or keeper
  *   future.c    outcomes kept for the program;  notifier.c   wakes it through descriptors
  *   subscription.c  tells notifiers of a change
@@ -100,11 +101,20 @@ typedef struct scout {
 /* See discovery.h. */
 typedef struct discovery {
     bool enabled;
-    uint64_t cluster;       /* the id that a given endpoint has reported; 0: none yet */
     uint64_t members_index; /* of the newest list of members seen */
     uint64_t asked_ms;      /* when the members were last asked for */
     uint64_t reloaded_ms;   /* when the credentials were last read because of a failure */
 } discovery_t;
+
+/* See identity.h. */
+typedef struct identity {
+    uint64_t cluster; /* 0: none yet */
+    bool bound;       /* until then, any given endpoint may replace `cluster` */
+    bool used;        /* the client has made a call other than `status` and `ping` */
+    uint64_t members[LIMIT_MEMBERS]; /* their ids */
+    size_t member_count;
+    uint64_t lost_ms; /* when a connection to a member last ended */
+} identity_t;
 
 struct drax {
     pthread_mutex_t lock;
@@ -126,6 +136,7 @@ struct drax {
     scout_t scout;
     uint64_t late_ms; /* scout.c: no call becomes late before this */
     discovery_t discovery;
+    identity_t identity;
     callbacks_t callbacks;
     futures_t futures;
     notifiers_t notifiers;

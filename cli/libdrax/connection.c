@@ -10,6 +10,7 @@
 #include "cli/libdrax/connection.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -56,7 +57,8 @@ int connection_open(connection_t *self, void *context, int network_fd, uint64_t 
         return DRAX_EAGAIN;
     bool named = tcp && !self->route->find && !address_numeric(self->address);
     self->ended = self->socket_used = self->lookup_news = self->nameless = false;
-    self->handshake_news = false;
+    self->handshake_news = self->asking = false;
+    self->cluster = 0;
     self->own_key = self->ticket->own.public_key;
     self->socket_news = self->monitor_news = true; /* perhaps already */
     self->network_fd = network_fd;
@@ -104,6 +106,7 @@ void connection_disown(connection_t *self) {
     connection_t fresh = {.ticket = self->ticket,
                           .route = self->route,
                           .origin = self->origin,
+                          .node = self->node,
                           .handshake.proved = self->handshake.proved};
     memcpy(fresh.address, self->address, sizeof fresh.address);
     *self = fresh;
@@ -277,8 +280,9 @@ static int options_set(void *socket) {
         {ZMQ_RCVHWM, 2 * (int) CLIENT_SLOTS},
         {ZMQ_CONNECT_TIMEOUT, (int) CLIENT_CONNECT_MS},
         {ZMQ_HANDSHAKE_IVL, (int) CLIENT_CONNECT_MS},
-        /* The router gives up a connection long before this. */
-        {ZMQ_RECONNECT_IVL, 60000},
+        /* Twelve days, because another node may have the address by then. The router gives up a
+         * lost connection in its next turn, before it sends anything. */
+        {ZMQ_RECONNECT_IVL, INT_MAX / 2},
         {ZMQ_HEARTBEAT_IVL, (int) CLIENT_HEARTBEAT_MS},
         /* ZeroMQ would count a line as dead for as long as one long message takes; pulse.h looks
          * closer. */

@@ -28,6 +28,14 @@ typedef enum { CONNECTION_IDLE, CONNECTION_OPENING, CONNECTION_READY } connectio
  * when its last call has ended. */
 typedef enum { ORIGIN_NONE, ORIGIN_GIVEN, ORIGIN_LEARNED } origin_t;
 
+/* What the last attempt to connect has found at its address (identity.h). */
+typedef enum {
+    FOUND_NOTHING,
+    FOUND_OWN,      /* a node of the client's cluster */
+    FOUND_STRANGER, /* a node of another cluster, or of none */
+    FOUND_REFUSAL   /* a node that refused to say */
+} finding_t;
+
 /* See drax_route_set. */
 typedef struct route {
     drax_route_fn *find; /* NULL: TCP */
@@ -68,6 +76,12 @@ typedef struct connection {
     bool failed;        /* it was lost or refused a call, and has not served one since */
     uint64_t refused_ms; /* when it began to refuse calls */
     bool checked;        /* its node must report the cluster id before it becomes READY */
+    bool asking;         /* a `status` of the client's own has had no response yet */
+    uint64_t cluster;    /* that its node has reported since it was opened, or 0 */
+    uint64_t node;       /* of the client's cluster that was last known at this address, or 0 */
+    finding_t finding;
+    uint64_t found_ms;
+    uint64_t stranger; /* FOUND_STRANGER: its cluster id */
     size_t streams;     /* watches that it feeds */
     uint64_t served_ms; /* when it last gave an answer that needs a majority; see scout.h */
     uint64_t probe_ms;  /* not to be probed before this */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/libdrax/identity.h"
 #include "cli/libdrax/scout.h"
 
 /* Tunnels, data directories and embedded nodes have no addresses that the cluster knows. */
@@ -63,12 +64,6 @@ static void connections_update(drax_t *self, origin_t origin, const addresses_t 
     }
 }
 
-static void learned_forget(drax_t *self) {
-    static const addresses_t none;
-    connections_update(self, ORIGIN_LEARNED, &none);
-    self->discovery.cluster = self->discovery.members_index = 0;
-}
-
 void discovery_open(drax_t *self) {
     const char *setting = secure_getenv("DRAX_DISCOVERY");
     self->discovery.enabled = !setting || strcmp(setting, "off") != 0;
@@ -81,16 +76,21 @@ void discovery_reload(drax_t *self) {
 }
 
 void discovery_enable(drax_t *self, bool enabled) {
+    static const addresses_t none;
     self->discovery.enabled = enabled;
     if (!enabled)
-        learned_forget(self);
+        connections_update(self, ORIGIN_LEARNED, &none);
 }
 
 /* ---- asking ---- */
 
-/* A client that has never made a call does not connect just to learn. */
+/* A client that has never made a call does not connect just to learn. One that learns no addresses
+ * asks periodically only until it is bound to a cluster. */
 uint64_t discovery_next_ms(const drax_t *self) {
-    if (!learns(self) || (!self->pending.first && self->discovery.cluster == 0))
+    bool asks = learns(self)
+                    ? self->pending.first || self->identity.cluster != 0
+                    : self->pending.first && !self->identity.bound && identity_needed(self);
+    if (!asks)
         return UINT64_MAX;
     return self->discovery.asked_ms +
            (self->pending.first ? CLIENT_DISCOVERY_BUSY_MS : CLIENT_DISCOVERY_IDLE_MS);
@@ -100,14 +100,14 @@ bool discovery_due(const drax_t *self, uint64_t now_ms) {
     return now_ms >= discovery_next_ms(self);
 }
 
-/* If the request cannot be sent, a learned connection times out and is opened again. */
+/* If the request cannot be sent, a checked connection times out and is opened again. */
 void discovery_ask(drax_t *self, connection_t *connection, uint64_t now_ms) {
-    if (!learns(self))
+    if (!learns(self) && !identity_needed(self))
         return;
     buffer_t request = {0};
     call_head_pack(&request, CALL_MSGID_MEMBERS, "status", 0);
-    if (!request.failed)
-        (void) connection_send(connection, (slice_t){request.data, request.size});
+    if (!request.failed && connection_send(connection, (slice_t){request.data, request.size}) == 0)
+        connection->asking = true;
     buffer_free(&request);
     if (connection == &self->connections[self->current])
         self->discovery.asked_ms = now_ms;
@@ -137,45 +137,22 @@ void discovery_turn(drax_t *self, uint64_t now_ms) {
 /* A node that is behind, or was removed long ago, must not replace a newer list. */
 static void members_take(drax_t *self, const drax_field_t *status) {
     uint64_t index = drax_field_uint(drax_field_find(status, "members_index"));
-    addresses_t members = {0};
-    addresses_add_members(&members, drax_field_find(status, "members"));
-    if (index < self->discovery.members_index || members.count == 0)
+    const drax_field_t *members = drax_field_find(status, "members");
+    if (index < self->discovery.members_index || drax_field_count(members) == 0)
         return;
     self->discovery.members_index = index;
-    connections_update(self, ORIGIN_LEARNED, &members);
+    addresses_t addresses = {0};
+    addresses_add_members(&addresses, members);
+    if (learns(self) && addresses.count > 0)
+        connections_update(self, ORIGIN_LEARNED, &addresses);
+    identity_members_take(self, members);
 }
 
-bool discovery_checks(const drax_t *self, const connection_t *connection, uint64_t now_ms) {
-    if (connection->origin != ORIGIN_GIVEN)
-        return true;
-    for (size_t i = 0; i < self->connection_count; i++) {
-        const connection_t *other = &self->connections[i];
-        if (other->origin == ORIGIN_LEARNED && other->state == CONNECTION_READY &&
-            (!other->failed || now_ms < other->refused_ms + CLIENT_DISCOVERY_PATIENCE_MS))
-            return true;
-    }
-    return false;
-}
-
-const char *discovery_answered(drax_t *self, connection_t *connection, const answer_t *answer,
-                               uint64_t now_ms) {
-    const drax_field_t *status = drax_result_map(answer->result);
-    uint64_t cluster = drax_field_uint(drax_field_find(status, "cluster"));
-    bool unchecked = connection->state != CONNECTION_READY;
-    if (!learns(self) || connection->origin == ORIGIN_NONE || (answer->error != 0 && !unchecked))
-        return NULL;
-    bool foreign = cluster == 0 || cluster != self->discovery.cluster;
-    if (foreign && discovery_checks(self, connection, now_ms))
-        return "the node is not in this client's cluster";
-    if (cluster == 0)
-        return NULL;
-    if (foreign)
-        learned_forget(self);
-    self->discovery.cluster = cluster;
-    if (unchecked)
-        connection_admit(connection);
+void discovery_answered(drax_t *self, connection_t *connection, const drax_field_t *status,
+                        bool first, uint64_t now_ms) {
+    if (first)
+        self->discovery.members_index = 0;
     if (connection->origin == ORIGIN_GIVEN && discovery_in_use(self))
         scout_probe(connection, now_ms);
     members_take(self, status);
-    return NULL;
 }

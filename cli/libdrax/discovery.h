@@ -5,13 +5,10 @@
  * connection and then periodically. A node answers it from memory, even without a quorum.
  *
  * Invariants
- *  1. Only a given endpoint defines the cluster id.
- *  2. A learned connection becomes READY only after its node has reported that id. Until then it
- *     carries nothing but `status`, and no call waits for it, because it may be unreachable.
- *  3. Learned connections are opened only while the given endpoints fail. The client keeps trying
+ *  1. A learned connection becomes READY only after its node has reported the client's cluster id
+ *     (identity.h). No call waits for it, because it may be unreachable.
+ *  2. Learned connections are opened only while the given endpoints fail. The client keeps trying
  *     the given ones, and returns to the first that serves.
- *  4. While a learned endpoint serves, a given one must report the same id too, because its address
- *     may have been reused. Otherwise the client adopts its id, for example after a restore.
  *
  * Owns: the address and origin of each connection. Must not know: how the router opens and abandons
  * connections. All functions except discovery_open require the client's lock.
@@ -20,7 +17,6 @@
 #define DRAX_CLI_DISCOVERY_H
 
 #include "cli/libdrax/client.h"
-#include "cli/libdrax/result.h"
 
 /* Creates the connections to the target's addresses, all IDLE. */
 void discovery_open(drax_t *self);
@@ -36,13 +32,12 @@ uint64_t discovery_next_ms(const drax_t *self);
 /* Asks for the members if that is due, and reads the credentials again while calls fail. */
 void discovery_turn(drax_t *self, uint64_t now_ms);
 
-/* Whether a connection that is opened now must report the cluster id before it is used. */
-bool discovery_checks(const drax_t *self, const connection_t *connection, uint64_t now_ms);
-/* Asks for the members on a connection whose handshake has succeeded. */
+/* Sends `status` on a connection whose handshake has succeeded, if the client has a use for it. */
 void discovery_ask(drax_t *self, connection_t *connection, uint64_t now_ms);
-/* Takes the response. Returns NULL, or why the connection must be given up. */
-const char *discovery_answered(drax_t *self, connection_t *connection, const answer_t *answer,
-                               uint64_t now_ms);
+/* Takes the response of a node in the client's cluster. `first` says that the client has had
+ * another cluster id until now, or none. */
+void discovery_answered(drax_t *self, connection_t *connection, const drax_field_t *status,
+                        bool first, uint64_t now_ms);
 
 /* Whether calls currently go to a learned endpoint. */
 bool discovery_in_use(const drax_t *self);

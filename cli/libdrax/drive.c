@@ -425,6 +425,7 @@ int client_call_submit(drax_t *self, const call_spec_t *spec, uint64_t deadline_
     if (error != 0)
         return error;
     self->msgid = msgid;
+    self->identity.used = self->identity.used || !(*out)->describes_node;
     if (counted)
         self->seq = seq;
     (*out)->deadline_ms = deadline_ms;

@@ -255,6 +255,15 @@ void keepers_turn(drax_t *self) {
     }
 }
 
+void keepers_lose(drax_t *self, const char *detail) {
+    for (drax_keeper_t *at = LIST_FIRST(&self->keepers.all); at; at = LIST_NEXT(at, of_client)) {
+        if (running(at))
+            keeper_fail(at, lost_error(at), detail);
+        if (at->lock)
+            at->lease = 0; /* there is no grant to give back */
+    }
+}
+
 /* ---- callbacks ---- */
 
 void keeper_lost_tell(drax_keeper_t *self) {

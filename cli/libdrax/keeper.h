@@ -83,6 +83,8 @@ void keeper_lost_tell(drax_keeper_t *self);
 
 /* Renews what is due, and finds what is lost. */
 void keepers_turn(drax_t *self);
+/* Loses every lease and lock, because the client has moved to another cluster. */
+void keepers_lose(drax_t *self, const char *detail);
 
 /* ---- for drive.c and client.c ---- */
 

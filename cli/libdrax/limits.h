@@ -55,8 +55,12 @@
 /* See discovery.h. How often a client asks for the members while it makes calls, and otherwise. */
 #define CLIENT_DISCOVERY_BUSY_MS 1000u
 #define CLIENT_DISCOVERY_IDLE_MS 2000u
-/* A cluster whose learned nodes have refused calls for this long no longer counts as serving. */
-#define CLIENT_DISCOVERY_PATIENCE_MS 10000u
+
+/* See identity.h. The client follows a restore only after its cluster was unreachable for this
+ * long. */
+#define CLIENT_RESTORE_PATIENCE_MS 10000u
+/* How long the outcome of an attempt to connect counts: until the next attempt must have ended. */
+#define CLIENT_FINDING_MS (CLIENT_CONNECT_MS + 2 * CLIENT_RECONNECT_MAX_MS)
 
 /* Even a long lease is renewed this often, so that its keeper notices a revocation. */
 #define CLIENT_RENEW_MAX_MS 60000u

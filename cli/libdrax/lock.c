@@ -104,7 +104,8 @@ static int take_begin(drax_lock_t *self, uint64_t wait_ms, drax_done_fn *done, v
         self->seq = 0;
         self->request = NULL;
         keeper->inherited = false;
-    } else if (keeper->state == KEEPER_LOST) { /* the cluster may not have ended that grant yet */
+    } else if (keeper->state == KEEPER_LOST && keeper->lease != 0) {
+        /* The cluster may not have ended that grant yet. */
         grant_return(keeper->client, keeper->lease);
     }
     keeper_stop(keeper);

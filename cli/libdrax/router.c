@@ -3,7 +3,8 @@
  * All calls go to `current`. A connection that fails, or whose node answers UNAVAILABLE or TIMEOUT,
  * moves `current` on to the next endpoint; answers to what was sent before are still taken from the
  * old one while it stands. One that stands and does not serve is left for one that does: scout.h.
- * Learned endpoints take part only while the given ones fail: discovery.h.
+ * Learned endpoints take part only while the given ones fail: discovery.h. Nodes of other clusters
+ * take no part: identity.h.
  *
  * Invariants
  *  1. A call is SENT on a connection that is READY; when that goes, the call is WAITING or DONE.
@@ -18,6 +19,7 @@
 #include "cli/libdrax/client.h"
 #include "cli/libdrax/context.h"
 #include "cli/libdrax/discovery.h"
+#include "cli/libdrax/identity.h"
 #include "cli/libdrax/keeper.h"
 #include "cli/libdrax/result.h"
 #include "cli/libdrax/scout.h"
@@ -34,6 +36,7 @@ static void connections_keep(drax_t *self, uint64_t now_ms);
 static void connections_compare(drax_t *self, uint64_t now_ms);
 static void connections_follow(drax_t *self, uint64_t now_ms);
 static void connections_retire(drax_t *self, uint64_t now_ms);
+static uint64_t hedge_end(const drax_t *self, const connection_t *connection);
 static void calls_end(drax_t *self);
 static void calls_send(drax_t *self, uint64_t now_ms);
 static void cancel_send(call_t *call, uint64_t now_ms);
@@ -128,6 +131,14 @@ static const char *refusal_text(handshake_verdict_t verdict) {
            "cluster secrets, or this is a raft port";
 }
 
+static void calls_deny(drax_t *self, const char *detail) {
+    while (self->pending.first) {
+        call_t *call = self->pending.first;
+        call_deny(call, detail);
+        client_call_settle(self, call);
+    }
+}
+
 /* That tells more than an endpoint that is down. When all say so, nobody waits for its deadline. */
 static void refusals_tell(drax_t *self) {
     size_t count = 0;
@@ -141,11 +152,8 @@ static void refusals_tell(drax_t *self) {
             snprintf(self->trouble, sizeof self->trouble, "%.100s: %s", connection->address,
                      refusal_text(connection->handshake.verdict));
     }
-    while (count > 0 && !hope && self->pending.first) {
-        call_t *call = self->pending.first;
-        call_deny(call, self->trouble);
-        client_call_settle(self, call);
-    }
+    if (count > 0 && !hope)
+        calls_deny(self, self->trouble);
 }
 
 /* True: the credentials file has another key by now. */
@@ -157,6 +165,8 @@ static bool key_outdated(drax_t *self, const connection_t *connection) {
 static void connection_down(drax_t *self, connection_t *connection, uint64_t now_ms) {
     bool ready = connection->state == CONNECTION_READY;
     size_t current = self->current;
+    if (!ready && !connection->promising)
+        identity_found(connection, FOUND_NOTHING, now_ms);
     connection_lost(self, connection,
                     ready                  ? "connection lost"
                     : connection->nameless ? "no such host name"
@@ -169,6 +179,93 @@ static void connection_down(drax_t *self, connection_t *connection, uint64_t now
         self->current = current;
     else
         refusals_tell(self);
+}
+
+/* ---- which cluster a node is in ---- */
+
+/* Gives up the connections that became READY before the client was bound to its present cluster,
+ * unless their nodes have reported that cluster. */
+static void untrusted_drop(drax_t *self, uint64_t now_ms) {
+    for (size_t i = 0; i < self->connection_count; i++) {
+        connection_t *connection = &self->connections[i];
+        if (connection->state == CONNECTION_READY && !identity_trusts(self, connection))
+            connection_lost(self, connection, NULL, now_ms);
+    }
+}
+
+/* The client has moved to another cluster, where revisions and lease ids may mean something else,
+ * and a write could be applied a second time. A request for a lock simply queues there. */
+static void old_cluster_end(drax_t *self, const drax_field_t *status) {
+    static const char why[] = "the cluster was restored or rebuilt";
+    keepers_lose(self, why);
+    watches_compacted(self, why, drax_field_uint(drax_field_find(status, "revision")) + 1);
+    for (call_t *call = self->pending.first, *next; call; call = next) {
+        next = call->next;
+        if (call->of_lock && (call->kind != CALL_WRITE || call->parting))
+            call_finish(call, DRAX_ERR_LOCK_LOST, why, NULL);
+        else if ((!call->of_lock && call->kind != CALL_READ && call->unknown) || call->continued)
+            call_expire(call, why);
+        if (call->state == CALL_DONE)
+            client_call_settle(self, call);
+    }
+}
+
+static bool others_may_serve(const drax_t *self, const connection_t *connection, uint64_t now_ms) {
+    for (size_t i = 0; i < self->connection_count; i++) {
+        const connection_t *other = &self->connections[i];
+        bool slow = other->state == CONNECTION_OPENING && now_ms >= hedge_end(self, other);
+        if (other != connection && other->origin != ORIGIN_NONE && !slow &&
+            (other->state == CONNECTION_READY || !identity_tried(self, other, now_ms)))
+            return true;
+    }
+    return false;
+}
+
+/* A node that denies `status` would deny every call. But it may be another cluster's, so the calls
+ * are not sent to it, and fail only if no other node can serve them. */
+static const char *status_refused(drax_t *self, connection_t *connection, const answer_t *answer,
+                                  uint64_t now_ms) {
+    identity_found(connection, FOUND_REFUSAL, now_ms);
+    if (answer->error != DRAX_ERR_PERMISSION_DENIED)
+        return "the node refused to report its status";
+    if (key_outdated(self, connection))
+        return "the credentials have changed";
+    if (!others_may_serve(self, connection, now_ms))
+        calls_deny(self, answer->detail);
+    return "permission denied";
+}
+
+/* NULL, or why the connection must be given up. */
+static const char *status_take(drax_t *self, connection_t *connection, const answer_t *answer,
+                               uint64_t now_ms) {
+    bool ready = connection->state == CONNECTION_READY;
+    connection->asking = false;
+    if (answer->error != 0)
+        return ready ? NULL : status_refused(self, connection, answer, now_ms);
+    const drax_field_t *status = drax_result_map(answer->result);
+    identity_verdict_t verdict = identity_judge(self, connection, status, now_ms);
+    if (verdict == IDENTITY_FOREIGN)
+        return "the node is not in this client's cluster";
+    if (verdict == IDENTITY_OPEN)
+        return NULL;
+    untrusted_drop(self, now_ms);
+    if (verdict == IDENTITY_MOVED)
+        old_cluster_end(self, status);
+    if (!ready)
+        connection_admit(connection);
+    discovery_answered(self, connection, status, verdict != IDENTITY_SAME, now_ms);
+    return NULL;
+}
+
+/* The errors from DRAX_ERR_KEY_NOT_FOUND to DRAX_ERR_COMPACTED are answers of the store too. */
+static void served_note(drax_t *self, connection_t *connection, const call_t *call, int error,
+                        uint64_t now_ms) {
+    bool of_store = error == 0 || (error <= DRAX_ERR_KEY_NOT_FOUND && error >= DRAX_ERR_COMPACTED);
+    if (self->identity.bound || !of_store || call->describes_node)
+        return;
+    if (identity_served(self, connection))
+        discovery_ask(self, connection, now_ms);
+    untrusted_drop(self, now_ms);
 }
 
 /* ---- what has come ---- */
@@ -244,7 +341,7 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
     if (kind == ANSWER_MALFORMED)
         return "the response is not in the Drax protocol";
     if (kind == ANSWER_OK && answer.msgid == CALL_MSGID_MEMBERS) {
-        const char *trouble = discovery_answered(self, connection, &answer, now_ms);
+        const char *trouble = status_take(self, connection, &answer, now_ms);
         drax_result_destroy(&answer.result);
         return trouble;
     }
@@ -273,6 +370,7 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
     } else {
         if (answer.error == 0 && call->needs_majority)
             scout_served(self, connection, now_ms);
+        served_note(self, connection, call, answer.error, now_ms);
         connection->failed = false;
         call->answered_by = connection;
         call->compacted = answer.compacted;
@@ -291,7 +389,10 @@ static void connection_lost(drax_t *self, connection_t *connection, const char *
     if (trouble && (connection->origin == ORIGIN_GIVEN || connection->state == CONNECTION_READY))
         snprintf(self->trouble, sizeof self->trouble, "%.200s: %s",
                  self->target.local ? self->target.path : connection->address, trouble);
+    identity_lost(self, connection, now_ms);
     connection_fail(connection, now_ms);
+    if (trouble)
+        identity_explain(self);
     scout_lost(self, connection);
     current_leave(self, connection);
     watches_lost(self, connection);
@@ -427,8 +528,10 @@ static void timers_run(drax_t *self, uint64_t now_ms) {
     for (size_t i = 0; i < self->connection_count; i++) {
         connection_t *connection = &self->connections[i];
         if (connection->state == CONNECTION_OPENING &&
-            now_ms >= connection->opened_ms + CLIENT_CONNECT_MS)
+            now_ms >= connection->opened_ms + CLIENT_CONNECT_MS) {
+            identity_found(connection, FOUND_NOTHING, now_ms);
             connection_lost(self, connection, opening_text(connection), now_ms);
+        }
     }
 }
 
@@ -468,8 +571,10 @@ static bool connection_begin(drax_t *self, connection_t *connection, uint64_t no
         connection_lost(self, connection, "out of file descriptors", now_ms);
         return true;
     }
-    connection->checked = discovery_checks(self, connection, now_ms);
+    connection->checked = self->identity.bound || connection->origin != ORIGIN_GIVEN;
     int rc = connection_open(connection, self->context, self->wakeup.network_fd, now_ms);
+    if (rc == DRAX_EAGAIN)
+        identity_found(connection, FOUND_NOTHING, now_ms);
     if (rc == DRAX_ENOTFOUND)
         calls_end(self);
     else if (rc != 0)

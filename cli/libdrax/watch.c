@@ -249,6 +249,12 @@ void watches_lost(drax_t *self, const connection_t *connection) {
     notes_drop(self, connection);
 }
 
+void watches_compacted(drax_t *self, const char *detail, uint64_t compacted) {
+    for (drax_watch_t *watch = self->watches.first; watch; watch = watch->next)
+        if (watch->state != WATCH_ENDED && watch->resume != 0)
+            watch_end(watch, DRAX_ERR_COMPACTED, detail, compacted);
+}
+
 void watches_disown(drax_t *self) {
     for (size_t i = 0; i < self->connection_count; i++)
         watches_lost(self, &self->connections[i]);

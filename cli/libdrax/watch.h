@@ -80,6 +80,8 @@ void watches_ask(drax_t *self);
 void watches_receive(drax_t *self, connection_t *connection, answer_t *answer, uint64_t now_ms);
 /* The connection is gone. */
 void watches_lost(drax_t *self, const connection_t *connection);
+/* Ends every watch that has a position in the history with DRAX_ERR_COMPACTED. */
+void watches_compacted(drax_t *self, const char *detail, uint64_t compacted);
 /* Sends credit and cancellations. */
 void watches_send(drax_t *self);
 /* A connection on which a watch has been silent for too long; NULL: none. */

@@ -14,12 +14,18 @@
 static void *gateway_run(void *arg);
 
 gateway_t *gateway_start(gateway_script_fn *script, unsigned port) {
+    return gateway_start_as(script, port, &(gateway_status_t){0});
+}
+
+gateway_t *gateway_start_as(gateway_script_fn *script, unsigned port,
+                            const gateway_status_t *status) {
     gateway_t *self = calloc(1, sizeof *self);
     assert(self);
     const int none = 0;
     char endpoint[64], control[64];
     size_t size = sizeof endpoint;
     self->script = script;
+    self->status = *status;
     self->context = zmq_ctx_new();
     self->socket = zmq_socket(self->context, ZMQ_ROUTER);
     zmq_setsockopt(self->socket, ZMQ_LINGER, &none, sizeof none);
@@ -84,20 +90,38 @@ static void answer_send(gateway_t *self, zmq_msg_t *frames, size_t count, const 
     zmq_send(self->socket, answer->data, answer->size, 0);
 }
 
+static void status_pack(const gateway_status_t *status, uint32_t msgid, buffer_t *out) {
+    size_t count = 0;
+    while (count < GATEWAY_MEMBERS && status->members[count][0])
+        count++;
+    answer_begin(out, msgid, 6);
+    answer_number(out, "cluster", status->cluster);
+    answer_number(out, "node", status->node);
+    answer_number(out, "revision", status->revision);
+    answer_number(out, "members_index", status->members_index);
+    pack_str(out, "leader");
+    if (status->leaderless)
+        pack_nil(out);
+    else
+        pack_uint(out, 1);
+    pack_str(out, "members");
+    pack_array(out, count);
+    for (size_t i = 0; i < count; i++) {
+        pack_map(out, 2);
+        answer_number(out, "id", i + 1);
+        pack_str(out, "addr");
+        pack_str(out, status->members[i]);
+    }
+}
+
 static gateway_action_t members_answer(gateway_t *self, const request_t *request, buffer_t *out) {
     pthread_mutex_lock(&self->lock);
-    bool known = self->cluster != 0;
+    bool known = self->status.cluster != 0;
     self->members_told += known;
-    answer_begin(out, request->msgid, 3);
-    pack_str(out, "cluster");
-    pack_uint(out, self->cluster);
-    pack_str(out, "members_index");
-    pack_uint(out, self->members_index);
-    pack_str(out, "members");
-    pack_array(out, 1);
-    pack_map(out, 1);
-    pack_str(out, "addr");
-    pack_str(out, self->member);
+    if (self->status.denied)
+        answer_failure(out, request->msgid, "PERMISSION_DENIED", "no such user");
+    else
+        status_pack(&self->status, request->msgid, out);
     pthread_mutex_unlock(&self->lock);
     return known ? GATEWAY_ANSWER : GATEWAY_SILENT;
 }
@@ -167,12 +191,17 @@ static void *gateway_run(void *arg) {
     return NULL;
 }
 
-void gateway_members_set(gateway_t *self, uint64_t cluster, uint64_t index, const char *member) {
+void gateway_status_set(gateway_t *self, const gateway_status_t *status) {
     pthread_mutex_lock(&self->lock);
-    self->cluster = cluster;
-    self->members_index = index;
-    snprintf(self->member, sizeof self->member, "%s", member);
+    self->status = *status;
     pthread_mutex_unlock(&self->lock);
+}
+
+void gateway_members_set(gateway_t *self, uint64_t cluster, uint64_t index, const char *member) {
+    gateway_status_t status = {.cluster = cluster, .members_index = index};
+    status.node = strcmp(member, self->address) == 0 ? 1 : 2;
+    snprintf(status.members[0], sizeof status.members[0], "%s", member);
+    gateway_status_set(self, &status);
 }
 
 size_t gateway_members_told(gateway_t *self) {
@@ -210,6 +239,11 @@ void answer_begin(buffer_t *out, uint32_t msgid, size_t fields) {
     pack_uint(out, msgid);
     pack_nil(out);
     pack_map(out, fields);
+}
+
+void answer_number(buffer_t *out, const char *name, uint64_t number) {
+    pack_str(out, name);
+    pack_uint(out, number);
 }
 
 void answer_failure(buffer_t *out, uint32_t msgid, const char *code, const char *text) {

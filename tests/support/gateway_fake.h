@@ -16,7 +16,7 @@
 #define GATEWAY_LOG 4096
 #define GATEWAY_FOLLOW 128
 /* libdrax asks for the members with this msgid. Such a request is not logged, and no script sees
- * it. It gets a response only after gateway_members_set. */
+ * it. It gets a response only after gateway_status_set or gateway_members_set. */
 #define GATEWAY_MSGID_MEMBERS (UINT32_MAX - 1)
 
 typedef enum {
@@ -42,6 +42,16 @@ typedef struct gateway_entry {
     char key[64];
 } gateway_entry_t;
 
+#define GATEWAY_MEMBERS 4
+
+/* What `status` reports. The ids of the members are 1, 2 and so on. */
+typedef struct gateway_status {
+    uint64_t cluster, node, revision, members_index;
+    bool leaderless;
+    bool denied;                       /* the response is PERMISSION_DENIED instead */
+    char members[GATEWAY_MEMBERS][64]; /* their addresses; the first "" ends the list */
+} gateway_status_t;
+
 struct gateway {
     void *context, *socket, *control;
     pthread_t thread;
@@ -57,8 +67,7 @@ struct gateway {
     gateway_entry_t log[GATEWAY_LOG];
     size_t malformed; /* requests that the decoder refused */
     uint64_t credit;  /* of all notifications `credit` */
-    uint64_t cluster, members_index;
-    char member[64];
+    gateway_status_t status;
     size_t members_told; /* how many responses have reported them */
 };
 
@@ -66,6 +75,10 @@ struct gateway {
 gateway_t *gateway_start(gateway_script_fn *script, unsigned port);
 void gateway_stop(gateway_t **self);
 
+/* As gateway_start, with a status from the first moment on. */
+gateway_t *gateway_start_as(gateway_script_fn *script, unsigned port,
+                            const gateway_status_t *status);
+void gateway_status_set(gateway_t *self, const gateway_status_t *status);
 /* Reports this cluster id from now on, and `member` as the address of its only member. */
 void gateway_members_set(gateway_t *self, uint64_t cluster, uint64_t index, const char *member);
 size_t gateway_members_told(gateway_t *self);
@@ -77,6 +90,8 @@ gateway_entry_t gateway_entry(gateway_t *self, size_t at);
 /* Packs a response: success, to be followed by a map; or a whole failure. */
 void answer_begin(buffer_t *out, uint32_t msgid, size_t fields);
 void answer_failure(buffer_t *out, uint32_t msgid, const char *code, const char *text);
+/* Packs one field of that map. */
+void answer_number(buffer_t *out, const char *name, uint64_t number);
 
 /* Scripts. Serve answers every method: a put with its seq as the index, `get` with "hello", a
  * listing with two pairs, all else with the name of the method. The others never answer, die at

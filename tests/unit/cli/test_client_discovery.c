@@ -181,7 +181,6 @@ static void test_the_environment_turns_it_off(void **state) {
     assert_int_equal(drax_new(&f->drax, f->given->address), 0);
     assert_int_equal(unsetenv("DRAX_DISCOVERY"), 0);
     assert_int_equal(get(f->drax, WAIT_MS), 0);
-    assert_int_equal(gateway_members_told(f->given), 0);
     gateway_stop(&f->given);
     member_unused_expect(f);
 }

@@ -36,20 +36,15 @@ typedef struct {
     uint64_t blocks_alone;
 } fixture_t;
 
-static void number_pack(buffer_t *out, const char *name, uint64_t number) {
-    pack_str(out, name);
-    pack_uint(out, number);
-}
-
 /* Requests for the key "never" get no response. */
 static gateway_action_t serve(gateway_t *self, const request_t *request, buffer_t *out) {
     if (request->key.size == strlen("never") && memcmp(request->key.data, DRAX_TEXT("never")) == 0)
         return GATEWAY_SILENT;
     answer_begin(out, request->msgid, 4);
-    number_pack(out, "ttl_ms", HOUR_MS);
-    number_pack(out, "token", self->count);
-    number_pack(out, "watch", self->count);
-    number_pack(out, "next", 1);
+    answer_number(out, "ttl_ms", HOUR_MS);
+    answer_number(out, "token", self->count);
+    answer_number(out, "watch", self->count);
+    answer_number(out, "next", 1);
     return GATEWAY_ANSWER;
 }
 
