@@ -1,4 +1,4 @@
-# What is released stays: tests with what releases 0.1.0 and 0.2.0 wrote, offered and were.
+# What is released stays: tests with what earlier releases wrote, offered and were.
 set(tests ${CMAKE_SOURCE_DIR}/tests)
 set(released ${CMAKE_CURRENT_BINARY_DIR}/released)
 
@@ -16,32 +16,41 @@ endfunction()
 drax_compat_test(test_homes 30 ${released} test_homes)
 drax_compat_test(test_surface 30 ${released} test_surface)
 
-add_test(NAME compat_v2 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/v2/check-v2.sh ${CMAKE_BINARY_DIR})
-set_tests_properties(compat_v2 PROPERTIES COST 60 TIMEOUT 900)
-
 # The tests of release 0.1.0 choose ports from 10000 to 32000 without reserving them, and the old
 # data directories have fixed ports in that range. So only one of these tests runs at a time.
-set_tests_properties(compat_test_homes compat_v2 PROPERTIES RESOURCE_LOCK released_ports)
+set_tests_properties(compat_test_homes PROPERTIES RESOURCE_LOCK released_ports)
 
 add_executable(test_headers test_headers.c)
 target_link_libraries(test_headers PRIVATE drax_options drax_node)
 add_test(NAME compat_test_headers COMMAND test_headers)
 
-# ---- the programs of release 0.2.0, built by the first test that needs them ----
+# ---- releases from 0.2.0 on, whose programs are built by the first test that needs them ----
 
-# The archive: git archive --format=tar --prefix=drax-0.2.0/ b39963d CMakeLists.txt broker store
+# drax_compat_release(NAME RELEASE SECONDS TESTS...): NAME is the folder with the release's data and
+# interface. TESTS run it in one cluster with the current release, in about SECONDS.
+#
+# The archive: git archive --format=tar --prefix=drax-RELEASE/ COMMIT CMakeLists.txt broker store
 # actors cli include packaging docs/examples | xz -9e
-set(released_v2 ${released}/0.2.0)
-add_test(NAME compat_v2_released COMMAND ${CMAKE_COMMAND} -DTOP=${released_v2}
-         -DARCHIVE=${CMAKE_CURRENT_SOURCE_DIR}/drax-0.2.0.tar.xz "-DGENERATOR=${CMAKE_GENERATOR}"
-         -P ${CMAKE_CURRENT_SOURCE_DIR}/v2/build.cmake)
-set_tests_properties(compat_v2_released PROPERTIES FIXTURES_SETUP released_v2 COST 1000
-                     TIMEOUT 3600)
+function(drax_compat_release name release seconds)
+  set(here ${CMAKE_CURRENT_SOURCE_DIR})
+  add_test(NAME compat_${name} COMMAND ${here}/${name}/check-${name}.sh ${CMAKE_BINARY_DIR})
+  set_tests_properties(compat_${name} PROPERTIES COST 60 TIMEOUT 900 RESOURCE_LOCK released_ports)
 
-drax_compat_test(v2_rolling 300 ${released_v2} test_rolling.Rolling)
-drax_compat_test(v2_mixed 60 ${released_v2} test_rolling.Mixed)
-set_tests_properties(compat_v2_rolling compat_v2_mixed PROPERTIES FIXTURES_REQUIRED released_v2)
-set_tests_properties(compat_v2_rolling PROPERTIES RUN_SERIAL ON)
+  set(top ${released}/${release})
+  add_test(NAME compat_${name}_released COMMAND ${CMAKE_COMMAND} -DRELEASE=${release} -DTOP=${top}
+           "-DGENERATOR=${CMAKE_GENERATOR}" -P ${here}/common/build.cmake)
+  set_tests_properties(compat_${name}_released PROPERTIES FIXTURES_SETUP released_${name} COST 1000
+                       TIMEOUT 3600)
+
+  drax_compat_test(${name}_rolling 300 ${top} test_rolling.Rolling)
+  drax_compat_test(${name}_mixed ${seconds} ${top} ${ARGN})
+  set_tests_properties(compat_${name}_rolling compat_${name}_mixed PROPERTIES
+                       FIXTURES_REQUIRED released_${name})
+  set_tests_properties(compat_${name}_rolling PROPERTIES RUN_SERIAL ON)
+endfunction()
+
+drax_compat_release(v2 0.2.0 60 test_rolling.Mixed) # commit b39963d
+drax_compat_release(v3 0.3.0 40 test_upgrade.Upgrade) # commit 4e1b0e0a
 
 # ---- the programs of release 0.1.0, likewise ----
 

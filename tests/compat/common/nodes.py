@@ -20,7 +20,7 @@ import zmq
 HERE = pathlib.Path(__file__).resolve().parent
 BUILD = pathlib.Path(sys.argv[1]).resolve()
 SOURCE = pathlib.Path(os.environ["DRAX_SOURCE"]).resolve() if "DRAX_SOURCE" in os.environ else None
-TOP = pathlib.Path(tempfile.mkdtemp(prefix="drax-v2-"))
+TOP = pathlib.Path(tempfile.mkdtemp(prefix="drax-compat-"))
 PORTS = {"node1": 27310, "node2": 27320, "node3": 27330, "killed": 27340}
 YEARS_10 = 10 * 365 * 86400 * 1000
 ENV = {
@@ -28,9 +28,9 @@ ENV = {
     for name, value in os.environ.items()
     if not name.startswith(("DRAX_", "NOTIFY_", "WATCHDOG_"))
 }
-ENV.update(
-    HOME=str(TOP), XDG_CONFIG_HOME=str(TOP), DRAX_HISTORY="", DRAX_ENDPOINTS="127.0.0.1:27340"
-)
+ENV.update(DRAX_HISTORY="", DRAX_ENDPOINTS="127.0.0.1:27340")
+# With the witness files of an earlier run, the data directories would count as rolled back.
+ENV.update(dict.fromkeys(("HOME", "XDG_CONFIG_HOME", "XDG_STATE_HOME"), str(TOP)))
 CONTEXT = zmq.Context()
 RUNNING: list["Node"] = []
 MUTEX = socket.socket(socket.AF_UNIX)

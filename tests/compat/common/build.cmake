@@ -1,11 +1,11 @@
-# Builds draxd and drax-cli of release 0.2.0 into TOP/build/bin, once:
+# Builds draxd and drax-cli of an earlier release into TOP/build/bin, once:
 #
-#   cmake -DARCHIVE=FILE -DTOP=FOLDER -DGENERATOR=NAME -P build.cmake
-file(ARCHIVE_EXTRACT INPUT ${ARCHIVE} DESTINATION ${TOP})
+#   cmake -DRELEASE=0.3.0 -DTOP=FOLDER -DGENERATOR=NAME -P build.cmake
+file(ARCHIVE_EXTRACT INPUT ${CMAKE_CURRENT_LIST_DIR}/../drax-${RELEASE}.tar.xz DESTINATION ${TOP})
 
 # No warnings, because newer compilers may have new ones. No optimization, to build quickly.
 execute_process(COMMAND_ERROR_IS_FATAL ANY
-  COMMAND ${CMAKE_COMMAND} -G ${GENERATOR} -S ${TOP}/drax-0.2.0 -B ${TOP}/build
+  COMMAND ${CMAKE_COMMAND} -G ${GENERATOR} -S ${TOP}/drax-${RELEASE} -B ${TOP}/build
   -DCMAKE_BUILD_TYPE=None -DCMAKE_C_FLAGS=-w -DCMAKE_INTERPROCEDURAL_OPTIMIZATION=OFF)
 cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
 execute_process(COMMAND_ERROR_IS_FATAL ANY COMMAND ${CMAKE_COMMAND} --build ${TOP}/build

@@ -1,4 +1,4 @@
-"""Prints the public names of the Python binding and their signatures as JSON, for surface_v2.py.
+"""Prints the public names of the Python binding and their signatures as JSON, for interface.py.
 
 It is a process of its own, because a library built with sanitizers needs LD_PRELOAD."""
 

@@ -1,4 +1,4 @@
-"""Checks that a build offers every item of surface-v2.txt.
+"""Checks that a build offers every item of a list such as surface-v2.txt.
 
 An item is `kind name | detail`. `detail` asks the built programs and a running cluster, so sources
 may move, except for the two headers, bindings/, packaging/ and two tables of docs/."""
@@ -14,7 +14,8 @@ import urllib.request
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from nodes_v2 import BUILD, ENV, HERE, PORTS, SOURCE, TOP, Node, run, wait
+from nodes import BUILD, ENV, HERE, PORTS, SOURCE, TOP, Node, run, wait
+from verdict import expect
 
 Table = dict[tuple[str, str], str]  # the detail of each item, by kind and name
 Meaning = tuple[str | None, str] | None  # a flag's full name, and what it takes
@@ -326,7 +327,10 @@ def python() -> Table:
     ):
         env.update(LD_PRELOAD=asan[1], ASAN_OPTIONS="detect_leaks=0")
     out = subprocess.run(
-        [sys.executable, "-B", HERE / "python_v2.py"], env=env, stdout=subprocess.PIPE, check=False
+        [sys.executable, "-B", HERE / "python_names.py"],
+        env=env,
+        stdout=subprocess.PIPE,
+        check=False,
     ).stdout
     return {("py", name): detail for name, detail in json.loads(out or "{}").items()}
 
@@ -498,11 +502,11 @@ def fits(kind: str, then: str, now: str) -> bool:
     )
 
 
-def check(nodes: list[Node], expect: Callable[[str, object, object], None]) -> None:
+def check(nodes: list[Node], listing: pathlib.Path) -> None:
     CLUSTER[:] = nodes
     lines = [
         line.partition(" | ")
-        for line in (HERE / "surface-v2.txt").read_text().splitlines()
+        for line in listing.read_text().splitlines()
         if not line.startswith(("#", "pageapi "))
     ]
     items = [(key.partition(" ")[0], key.partition(" ")[2], then) for key, _, then in lines]

@@ -1,0 +1,78 @@
+"""A short rolling upgrade from release 0.3.0, whose programs are in DRAX_RELEASED."""
+
+from __future__ import annotations
+
+import unittest
+
+import test_rolling
+from harness import BIN, wait_until
+from test_rolling import RELEASED, WRITES_BETWEEN, Member
+
+LONG_MS = 3_600_000
+
+
+class Upgrade(test_rolling.Mixed):
+    """Until the upgrade is finished, every entry must do what it did in release 0.3.0."""
+
+    last_id = 0  # of a lease or a lock
+
+    def ids_continue(self, member: Member) -> None:
+        lease = self.write(member, "lease_grant", LONG_MS)["lease"]
+        token = self.write(member, "lock", f"held/{lease}", ttl_ms=LONG_MS)["token"]
+        self.assertEqual((lease, token), (self.last_id + 1, self.last_id + 2))
+        self.write(member, "put", f"leased/{lease}", "", lease=lease)
+        self.lock_pass(member)  # takes two more
+        self.last_id += 4
+
+    def states_agree(self) -> None:
+        wait_until(self.digests_agree, 30, "equal digests at an equal applied index")
+        # A node whose state differed would have replaced it, and have the right digest by now.
+        for member in self.members:
+            self.assertEqual([line for line in member.log if "differ" in line], [])
+
+    def lead(self, member: Member) -> None:
+        node = member.status()["node"]
+        wait_until(lambda: member.call("leader_transfer", node)["leader"] == node, 30, "a transfer")
+
+    def levels(self) -> set[int]:
+        return {member.status()["level"] for member in self.members}
+
+    def test_there_and_back_and_finished(self) -> None:
+        """The cluster's first lease is granted while it is mixed, by a leader of this release."""
+        self.start(RELEASED, RELEASED, RELEASED)
+        first, second, third = self.members
+        for member, folder in (first, BIN), (second, BIN), (first, RELEASED), (third, BIN):
+            self.change(member, folder)
+            self.lead(member)
+            self.assertNotEqual(self.finish()[1], b"3\n")
+            for each in self.members:
+                self.ids_continue(each)
+            self.trees_delete(member)
+            self.large_values_read(member)
+            self.states_agree()
+        self.change(first, BIN)
+        self.assertEqual(self.levels(), {2})
+        self.assertEqual(self.finish(), (0, b"3\n"))
+        for member in self.members:
+            self.ids_continue(member)
+        self.write(first, "put", "fenced", "", fence=["held/1", 2])
+        self.write(first, "unlock", "held/1", 2)
+        self.write(first, "lease_revoke", 1)
+        self.assertFalse(third.call("exists", "leased/1")["exists"])
+        self.states_agree()
+        self.assertEqual(self.levels(), {3})
+
+    def test_under_load(self) -> None:
+        self.start(RELEASED, RELEASED, RELEASED)
+        self.load_start(self.members)
+        for member in self.members:
+            self.progress_wait(WRITES_BETWEEN)
+            self.change(member, BIN)
+        self.assertEqual(self.finish(), (0, b"3\n"))
+        self.progress_wait(WRITES_BETWEEN)
+        self.load_end()
+        self.states_agree()
+
+
+if __name__ == "__main__":
+    unittest.main()
