@@ -125,8 +125,9 @@ DRAX_API void drax_node_options_ended_set(drax_node_options_t *self, drax_node_e
  *
  * The revision goes on `skip` higher than the file's, which `revision` (may be NULL) gets: enough
  * that no client sees it go back, though the cluster had gone on after the file was written. So do
- * the numbers of leases and the tokens of locks, so that an old owner's fence never fits a new one.
- * Watches from before then end with COMPACTED. With 0 the file's history is kept. `detail` as for
+ * the numbers of leases and the tokens of locks, so that an old owner's fence never fits a new one;
+ * they also go on above the present time in microseconds, as in a new cluster. Watches from before
+ * then end with COMPACTED. With 0 the file's history and its numbers are kept. `detail` as for
  * drax_node_start. DRAX_ERR_USAGE (options; a skip that is too large), DRAX_ERR_IN_USE (the home),
  * DRAX_ERR_STORAGE (the file is damaged; the disk), DRAX_ERR_SYSTEM, DRAX_ERR_NO_MEMORY. */
 #define DRAX_NODE_SKIP_DEFAULT 1000000000u

@@ -13,6 +13,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "store/home/claim.h"
 #include "store/home/contents.h"
@@ -97,7 +98,7 @@ static int state_make(restore_t *self, const char *path) {
     self->revision = state_staging_revision(staging) + self->skip;
     self->keyed = state_staging_keyed(staging) || home_keyed(self->settings->home);
     config_t config = config_single(self);
-    state_staging_refound(staging, &config, self->skip);
+    state_staging_refound(staging, &config, self->skip, clock_wall_us());
     rc = self->skip <= LIMIT_INTEGER && self->revision <= LIMIT_INTEGER
              ? state_staging_finish(&staging, &kv)
              : DRAX_EINVAL;

@@ -3,6 +3,11 @@
  * A lease's number is higher than the last one's, and the same on every node. Granting and
  * renewing change no key and so no revision; when a lease ends, all its keys go at one revision.
  *
+ * Clients outlive a cluster that is rebuilt, so its numbers must be unlike those of earlier ones.
+ * From cluster version 3 on, they begin at the boot id of the block that asks for the first lease,
+ * which is the time at which its gateway started, in microseconds. No cluster grants a million
+ * leases a second, so the numbers of earlier clusters are lower.
+ *
  * A client may choose an alias for its lease. etcd clients know a lease by its alias if it has one,
  * and otherwise by its number. An alias can be used again when its lease has ended. A number never
  * is, so all other records refer to a lease by its number.
@@ -19,6 +24,11 @@
 #define END_BATCH                                                                                  \
     1024u /* keys gathered before they are deleted: no change while a walk is open                 \
            */
+
+/* A wall clock is taken to be correct from the year 2005 to 2112. That leaves 2^52 numbers below
+ * 2^53, up to which JSON's numbers are exact. */
+#define WALL_MIN_US (UINT64_C(1) << 50)
+#define WALL_END_US (UINT64_C(1) << 52)
 
 /* ---- records ---- */
 
@@ -219,12 +229,20 @@ bool lease_large(const state_t *self, const lease_t *lease) {
     return lease->keys > PRECOUNT_RANGE_SHARE * self->bulk_delete_keys;
 }
 
+uint64_t lease_numbers_base(uint64_t wall_us, uint64_t node) {
+    if (wall_us >= WALL_MIN_US && wall_us < WALL_END_US)
+        return wall_us;
+    return (node & UINT32_MAX) * (WALL_MIN_US >> 32);
+}
+
 /* The next number that is not an alias. Clients may have chosen a long run of consecutive aliases.
  * No run is longer than the number of leases, so a step of that size passes it at once. */
 static int number_next(state_t *self, uint64_t *out) {
     uint64_t other;
     int rc;
     *out = self->meta.granted + 1;
+    if (self->meta.granted == 0 && self->meta.config.level >= CLUSTER_VERSION_3)
+        *out += lease_numbers_base(self->block_boot, self->block_node);
     while ((rc = alias_lookup(self, *out, &other)) == 0)
         *out += self->meta.leases + 1;
     return rc == DRAX_ENOTFOUND ? 0 : rc;

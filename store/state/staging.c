@@ -18,6 +18,9 @@
 #include "store/state/internal.h"
 #include "store/state/sum.h"
 
+/* More leases than a cluster ever grants, and far enough from 2^53 for thousands of restores. */
+#define LEASE_SKIP_MAX (UINT64_C(1) << 39)
+
 struct state_staging {
     kv_t *kv;
     int failed;
@@ -31,6 +34,7 @@ struct state_staging {
     uint64_t history_lost; /* the first revision of the last record that did not come; 0: all did */
     config_t config; /* of the cluster that it is to be the beginning of; count 0: it stays */
     uint64_t skip;   /* then: how much higher its revision goes on */
+    uint64_t wall_us; /* then: the present time */
     state_staging_visit_fn *visit; /* NULL: none */
     void *visit_hint;
 };
@@ -168,6 +172,15 @@ int state_staging_add(state_staging_t *self, uint64_t chunk, slice_t bytes, bool
     return self->failed;
 }
 
+/* The last number of a lease or token of a lock. It depends on the time even if the snapshot is
+ * ahead of this clock, because two restores of one snapshot must not give out the same numbers. */
+static uint64_t granted_raise(const state_staging_t *self) {
+    uint64_t granted = self->meta.granted;
+    uint64_t skip = self->skip < LEASE_SKIP_MAX ? self->skip : LEASE_SKIP_MAX;
+    uint64_t base = lease_numbers_base(self->wall_us, self->config.members[0].id);
+    return skip + (base > granted ? base : granted + base % skip);
+}
+
 /* What was checked becomes another cluster's; what it told of the first one's log is of no use. */
 static int refound(state_staging_t *self) {
     meta_t meta = self->meta;
@@ -175,7 +188,7 @@ static int refound(state_staging_t *self) {
     if (self->skip) {
         self->history_lost = meta.revision;
         meta.revision += self->skip;
-        meta.granted += self->skip; /* of leases, and of locks as their tokens */
+        meta.granted = granted_raise(self);
         meta.queued += self->skip;
         meta.mark_count = 0;
     }
@@ -243,9 +256,11 @@ void state_staging_visit(state_staging_t *self, state_staging_visit_fn *visit, v
     self->visit_hint = hint;
 }
 
-void state_staging_refound(state_staging_t *self, const config_t *config, uint64_t skip) {
+void state_staging_refound(state_staging_t *self, const config_t *config, uint64_t skip,
+                           uint64_t wall_us) {
     self->config = *config;
     self->skip = skip;
+    self->wall_us = wall_us;
 }
 
 uint64_t state_staging_index(const state_staging_t *self) {

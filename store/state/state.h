@@ -275,8 +275,10 @@ void state_staging_visit(state_staging_t *self, state_staging_visit_fn *visit, v
 int state_staging_add(state_staging_t *self, uint64_t chunk, slice_t bytes, bool last);
 /* Before it is finished: the snapshot is to be the beginning of another cluster, of `config`'s
  * members. Its revision, and the numbers of leases, locks and waiters, go on `skip` higher; unless
- * that is 0, history begins behind it. */
-void state_staging_refound(state_staging_t *self, const config_t *config, uint64_t skip);
+ * that is 0, history begins behind it, and leases and locks also go on above those of a cluster that
+ * begins at `wall_us`. Their numbers skip at most 2^39. */
+void state_staging_refound(state_staging_t *self, const config_t *config, uint64_t skip,
+                           uint64_t wall_us);
 /* What the first chunk tells; 0 before it. */
 uint64_t state_staging_index(const state_staging_t *self);
 bool state_staging_keyed(const state_staging_t *self);

@@ -17,11 +17,13 @@ class ChosenIds(EtcdTestCase):
         client = GrpcClient(self, node)
         watch, renewals = client.stream(), client.stream("LeaseKeepAlive")
         watch.create(key=b"k", prev_kv=True)
+        first = node.call("lease_grant", 600_000)["lease"]
+        node.call("lease_revoke", first)
         for lease in IDS:
             self.assertEqual(client.call("LeaseGrant", TTL=600, ID=lease).ID, lease)
             self.assertEqual(error_of(client.call, "LeaseGrant", TTL=600, ID=lease), EXISTS)
             revision = client.put(b"k", lease=lease)
-            self.assertLess(node.call("get", "k")["lease"], 100)
+            self.assertIn(node.call("get", "k")["lease"] - first, range(1, 100))
             kept = client.call("Put", key=b"k", ignore_lease=True, prev_kv=True)
             self.assertEqual(kept.prev_kv.lease, lease)
             for result, holds in (("EQUAL", lease == -1), ("LESS", lease < -1)):

@@ -85,7 +85,7 @@ static void block_step(state_t *state, fuzz_input_t *in, uint64_t seq) {
 
 static state_t *state_make(void) {
     static const config_t members = {.index = 1,
-                                     .level = LEVEL_LAST,
+                                     .level = LEVEL_BOUNDS, /* inputs can guess its lease ids */
                                      .keyed = true,
                                      .count = 1,
                                      .members = {{1, MEMBER_VOTER, "h:1", "h:2"}}};

@@ -192,6 +192,21 @@ class OneNode(ServerTestCase):
         self.assertGreater(node.call("lease_grant", 1000)["lease"], long)
 
 
+class Rebuilt(DraxTestCase):
+    def test_the_ids_of_the_lost_cluster_mean_nothing(self):
+        node = self.node()
+        lease = node.call("lease_grant", 60000)["lease"]
+        token = node.call("lock", "job", ttl_ms=60000)["token"]
+        node.stop()
+        node.wipe()
+        node.start()
+        new_lease = node.call("lease_grant", 60000)["lease"]
+        new_token = node.call("lock", "job", ttl_ms=60000)["token"]
+        self.fails("LEASE_NOT_FOUND", node.call, "lease_keepalive", lease)
+        self.fails("LOCK_LOST", node.call, "unlock", "job", token)
+        self.assertTrue(token < new_lease < new_token < 2**53)
+
+
 class ThreeNodes(DraxTestCase):
     def setUp(self):
         super().setUp()

@@ -115,6 +115,28 @@ class Snapshot(DraxTestCase):
             self.fails("LOCK_LOST", c.call, "put", "result", "old", fence=["job", lock["token"]])
             self.fails("LEASE_NOT_FOUND", c.call, "lease_revoke", lease)
 
+    def test_two_restores_of_one_snapshot_give_different_numbers(self):
+        def lease_after_restore(path, name):
+            node, _ = self.restored(path, name=name)
+            return node, node.call("lease_grant", 60000)["lease"]
+
+        server = self.node()
+        original = server.call("lease_grant", 60000)["lease"]
+        path, _ = self.save(server)
+        (_, first), (node, second) = (lease_after_restore(path, name) for name in "ab")
+        self.assertTrue(original + 10**9 < first < second)
+        path, _ = self.save(node)  # its numbers are ahead of the clock
+        (_, third), (_, fourth) = (lease_after_restore(path, name) for name in "cd")
+        self.assertLess(second + 10**9, min(third, fourth))
+        self.assertNotEqual(third, fourth)
+
+    def test_a_large_skip_keeps_lease_ids_below_the_limit(self):
+        server = self.node()
+        lease = server.call("lease_grant", 60000)["lease"]
+        path, _ = self.save(server)
+        node, _ = self.restored(path, "--skip", str(2**53 - 1000))
+        self.assertTrue(lease < node.call("lease_grant", 60000)["lease"] < 2**53)
+
     def test_without_skip_the_history_goes_on(self):
         server = self.node()
         first = server.call("put", "a", "1")["index"]

@@ -97,6 +97,8 @@ typedef struct model_due {
 /* Would an expiry at `time_ms` end what `item` names? */
 bool model_due(const model_t *self, const expire_item_t *item, uint64_t time_ms, model_due_t *out);
 
+/* If the next write grants the very first lease, its id follows `base`. */
+void model_lease_base_offer(model_t *self, uint64_t base);
 bool model_lease_held(const model_t *self, uint64_t id);    /* now */
 bool model_lease_granted(const model_t *self, uint64_t id); /* ever */
 

@@ -27,7 +27,7 @@ static bool lease_keys_permitted(const asking_t *self, uint64_t lease) {
 static bool lease_permitted(const asking_t *self, const request_t *request) {
     if (!model_lease_granted(self->model, request->lease))
         return true;
-    const model_lease_t *lease = &self->model->leases[request->lease - 1];
+    const model_lease_t *lease = model_lease_at(self->model, request->lease);
     if (!lease->held && request->method != METHOD_LEASE_GET)
         return true;
     bool affects_keys =
@@ -42,7 +42,7 @@ static bool holder_permitted(const asking_t *self, method_t method, slice_t key,
     const version_t *version = model_now(model_key(self->model, key));
     if (!version || !version->locked || version->lease != token)
         return true;
-    return sender_compare(&self->model->leases[token - 1].sender, self->sender) == 0 &&
+    return sender_compare(&model_lease_at(self->model, token)->sender, self->sender) == 0 &&
            (method == METHOD_PUT || method == METHOD_ATOMIC_PUT ||
             lease_keys_permitted(self, token));
 }

@@ -9,7 +9,7 @@ static bool due_at(uint64_t time_ms, uint64_t due_ms, uint64_t ttl_ms, model_due
 bool model_due(const model_t *self, const expire_item_t *item, uint64_t time_ms, model_due_t *out) {
     if (item->lease) {
         bool granted = model_lease_granted(self, item->lease);
-        const model_lease_t *lease = granted ? &self->leases[item->lease - 1] : NULL;
+        const model_lease_t *lease = granted ? model_lease_at(self, item->lease) : NULL;
         return lease && lease->held && lease->renewals == item->mark &&
                due_at(time_ms, lease->due_ms, lease->ttl_ms, out);
     }

@@ -56,6 +56,7 @@ typedef struct model_waiter {
 
 struct model {
     bool trusting; /* every lease that a request names is there, and due */
+    uint64_t lease_base; /* leases[0] has the id after this one */
     model_lease_t *leases;
     size_t lease_count, lease_capacity;
     model_waiter_t *waiters;
@@ -86,6 +87,8 @@ struct model {
     size_t start_capacity;
 };
 
+/* `id` must have been granted. */
+model_lease_t *model_lease_at(const model_t *self, uint64_t id);
 /* Place of the first key >= `name`. */
 size_t model_seek(const model_t *self, slice_t name);
 /* The key as it was at `revision`; NULL: it did not exist. */

@@ -2,9 +2,18 @@
 #include "tests/sim/array.h"
 #include "tests/sim/model/model_internal.h"
 
+void model_lease_base_offer(model_t *self, uint64_t base) {
+    if (self->lease_count == 0)
+        self->lease_base = base;
+}
+
+model_lease_t *model_lease_at(const model_t *self, uint64_t id) {
+    return &self->leases[id - self->lease_base - 1];
+}
+
 static model_lease_t *lease_find(const model_t *self, uint64_t id) {
-    bool held = id && id <= self->lease_count && self->leases[id - 1].held;
-    return held ? &self->leases[id - 1] : NULL;
+    bool held = model_lease_granted(self, id) && model_lease_at(self, id)->held;
+    return held ? model_lease_at(self, id) : NULL;
 }
 
 bool model_lease_held(const model_t *self, uint64_t id) {
@@ -12,7 +21,7 @@ bool model_lease_held(const model_t *self, uint64_t id) {
 }
 
 bool model_lease_granted(const model_t *self, uint64_t id) {
-    return id && id <= self->lease_count;
+    return id > self->lease_base && id <= self->lease_base + self->lease_count;
 }
 
 uint64_t model_lease_ttl_ms(const model_t *self, uint64_t id) {
@@ -35,7 +44,7 @@ static void lease_told(uint64_t id, const model_lease_t *lease, reply_t *out) {
 }
 
 uint64_t model_lease_known_as(const model_t *self, uint64_t alias) {
-    for (uint64_t id = 1; id <= self->lease_count; id++) {
+    for (uint64_t id = self->lease_base + 1; model_lease_granted(self, id); id++) {
         const model_lease_t *lease = lease_find(self, id);
         if (lease && alias == (lease->alias ? lease->alias : id))
             return id;
@@ -50,7 +59,7 @@ uint64_t model_lease_alias(const model_t *self, uint64_t id) {
 
 /* After a number that is an alias, as many numbers are skipped as there are leases. */
 static uint64_t number_next(const model_t *self) {
-    uint64_t id = self->lease_count + 1, held = 0;
+    uint64_t id = self->lease_base + self->lease_count + 1, held = 0;
     for (size_t i = 0; i < self->lease_count; i++)
         held += self->leases[i].held;
     while (model_lease_known_as(self, id))
@@ -59,13 +68,13 @@ static uint64_t number_next(const model_t *self) {
 }
 
 uint64_t model_lease_add(model_t *self, uint64_t ttl_ms) {
-    uint64_t id = number_next(self);
-    self->leases = array_room(self->leases, &self->lease_capacity, id, sizeof *self->leases);
-    while (self->lease_count + 1 < id)
+    uint64_t id = number_next(self), count = id - self->lease_base;
+    self->leases = array_room(self->leases, &self->lease_capacity, count, sizeof *self->leases);
+    while (self->lease_count + 1 < count)
         self->leases[self->lease_count++] = (model_lease_t){.held = false};
     self->leases[self->lease_count++] = (model_lease_t){
         .held = true, .sender = self->sender, .ttl_ms = ttl_ms, .due_ms = self->time_ms + ttl_ms};
-    return self->lease_count;
+    return id;
 }
 
 void model_lease_end(model_t *self, uint64_t id, change_type_t type) {
@@ -75,7 +84,7 @@ void model_lease_end(model_t *self, uint64_t id, change_type_t type) {
     keys_remove(self, id, type);
     if (!lease)
         return;                        /* of a trusting model */
-    self->leases[id - 1].held = false; /* what waited may have got one: they may have moved */
+    model_lease_at(self, id)->held = false; /* what waited may have got one: they may have moved */
     self->ended =
         array_room(self->ended, &self->ended_capacity, self->ended_count + 1, sizeof *self->ended);
     self->ended[self->ended_count++] = id;
@@ -87,7 +96,7 @@ rpc_code_t model_lease_write(model_t *self, const request_t *request, reply_t *o
         if (request->alias && model_lease_known_as(self, request->alias))
             return RPC_KEY_EXISTS;
         id = model_lease_add(self, request->ttl_ms);
-        self->leases[id - 1].alias = request->alias;
+        model_lease_at(self, id)->alias = request->alias;
     } else if (!model_lease_held(self, id)) {
         return RPC_LEASE_NOT_FOUND;
     }

@@ -20,9 +20,9 @@ static bool held_under(const model_t *self, slice_t name, uint64_t token) {
 
 /* Has the command at hand granted this token to another user than its own? */
 static bool handed_to_another(const model_t *self, uint64_t token) {
-    return self->sender.kind == SENDER_USER && model_changed(self) && token > self->leases_before &&
-           model_lease_granted(self, token) &&
-           sender_compare(&self->leases[token - 1].sender, &self->sender) != 0;
+    return self->sender.kind == SENDER_USER && model_changed(self) &&
+           token > self->lease_base + self->leases_before && model_lease_granted(self, token) &&
+           sender_compare(&model_lease_at(self, token)->sender, &self->sender) != 0;
 }
 
 rpc_code_t model_fence_check(const model_t *self, const request_t *request) {
@@ -69,7 +69,7 @@ static uint64_t lock_grant(model_t *self, model_key_t *key, const grant_t *grant
                       .ttl_ms = grant->ttl_ms,
                       .locked = true,
                       .lease = model_lease_add(self, grant->ttl_ms)};
-    model_lease_t *lease = &self->leases[held.lease - 1];
+    model_lease_t *lease = model_lease_at(self, held.lease);
     lease->lock = key;
     lease->taken = grant->taken;
     model_key_put(self, key, &held);
@@ -138,7 +138,7 @@ static void hand_on(model_t *self, model_key_t *key, bool taken, uint64_t next) 
     grant_t grant = {waiter->ttl_ms, taken, waiter->has_value, waiter->value, waiter->owner};
     reply_t answer;
     granted(self, lock_grant(self, key, &grant), &answer);
-    self->leases[answer.lease - 1].sender = waiter->sender;
+    model_lease_at(self, answer.lease)->sender = waiter->sender;
     settle(self, next, &answer);
 }
 
@@ -193,7 +193,7 @@ void model_command_drop(model_t *self) {
     for (size_t i = 0; i < self->settled_count; i++)
         self->waiters[self->settled[i].waiter - 1].waits = true;
     for (size_t i = 0; i < self->ended_count; i++)
-        self->leases[self->ended[i] - 1].held = true;
+        model_lease_at(self, self->ended[i])->held = true;
     self->lease_count = self->leases_before;
     self->settled_count = self->ended_count = 0;
 }

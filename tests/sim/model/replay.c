@@ -275,6 +275,11 @@ static bool block_counts(replay_t *self, const block_t *block) {
     return true;
 }
 
+/* The time at which the gateway started, if that is between the years 2005 and 2112. */
+static uint64_t lease_base(const block_t *block) {
+    return block->boot >> 50 && !(block->boot >> 52) ? block->boot : block->node << 18;
+}
+
 static void block_apply(replay_t *self, const entry_t *entry) {
     block_t block;
     slice_t command;
@@ -285,6 +290,8 @@ static void block_apply(replay_t *self, const entry_t *entry) {
     if (!block_counts(self, &block))
         return;
     self->node = block.node;
+    if (self->level >= CLUSTER_VERSION_3)
+        model_lease_base_offer(self->model, lease_base(&block));
     self->late = block.taken_ms && self->time_ms > block.taken_ms + SESSION_IDLE_MS / 2;
     while (block_next(&block, &command) == 1)
         command_apply(self, command, block.node == 0, entry->payload);

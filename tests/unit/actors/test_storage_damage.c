@@ -61,9 +61,10 @@ static void log_push(entries_t *log, entry_t entry) {
     entry_clear(&entry);
 }
 
+/* At cluster version 2, lease ids begin at 1. */
 static void log_members(entries_t *log, size_t count) {
     config_t *config = calloc(1, sizeof *config);
-    *config = (config_t){.index = log->count + 1, .level = LEVEL_LAST, .count = count};
+    *config = (config_t){.index = log->count + 1, .level = LEVEL_BOUNDS, .count = count};
     for (size_t i = 0; i < count; i++)
         config->members[i] = (member_t){NODE + i, MEMBER_VOTER, "host:1", "host:2"};
     log_push(log, (entry_t){.kind = ENTRY_CONFIG, .config = config});
