@@ -74,6 +74,12 @@ int kv_leveldb_database_recover(kv_leveldb_t *self) {
     return rc ? rc : large_recover(self->large, record_get, self);
 }
 
+int kv_leveldb_database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch, bool sync) {
+    char *text = NULL;
+    leveldb_write(self->db, sync ? self->sync_options : self->write_options, batch, &text);
+    return kv_leveldb_failure(self, text ? text : leveldb_env_sync_error(self->env));
+}
+
 static void store_close(kv_t *kv) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     kv_leveldb_upkeep_stop(self);
@@ -91,7 +97,6 @@ static void store_close(kv_t *kv) {
     cursors_free(&self->cursors);
     pthread_rwlock_destroy(&self->lock);
     pthread_mutex_destroy(&self->write_lock);
-    pthread_cond_destroy(&self->manual.changed);
     free(self->directory);
     free(self);
 }
@@ -232,7 +237,6 @@ int kv_leveldb_new(kv_leveldb_t **out, const char *directory, const char *large_
     self->kv.backend = &leveldb_backend;
     pthread_rwlock_init(&self->lock, NULL);
     pthread_mutex_init(&self->write_lock, NULL);
-    pthread_cond_init(&self->manual.changed, NULL);
     cursors_init(&self->cursors, self->sizes.slow_ns);
     options_make(self);
     self->buffer_bytes = kv_leveldb_buffer_wanted(self);

@@ -9,14 +9,20 @@
  * and repeats that step as long as new tables arrive in level 0. Under sustained writes it would
  * never end, and level 1 would grow to the size of the store.
  *
+ * LevelDB 1.23 also crashes if it records an error while a manual compaction is still running. A
+ * write can cause that in two ways: the sync of the log fails, or the write buffer is full and its
+ * table cannot be written. The first error is hidden from LevelDB (leveldb_env_sync_error), and
+ * invariant 2 rules out the second. An error of the compaction itself is safe.
+ *
  * Owns: when writes and rounds wait. Must not know what a round compacts.
  *
  * Invariants
  *  1. A manual compaction starts only when LevelDB has no backlog in levels 0 and 1.
- *  2. While it runs, writes continue until they have filled the write buffer, and then they wait.
+ *  2. While it runs, no write finds the write buffer full, so LevelDB never starts a new one.
+ *  3. A write that has waited for one manual compaction goes before the next one.
  */
-#include <assert.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -58,7 +64,7 @@ static bool backlog_exists(leveldb_t *db) {
 
 int kv_leveldb_backlog_wait(const kv_leveldb_t *self) {
     uint64_t until_ms = clock_now_ms() + ROUND_WAIT_MS;
-    while (!self->stopped && backlog_exists(self->db)) {
+    while (!self->stopped && (self->waiting_writers || backlog_exists(self->db))) {
         if (self->upkeep.stopping || clock_now_ms() >= until_ms)
             return DRAX_EAGAIN;
         (void) usleep(POLL_US);
@@ -66,16 +72,26 @@ int kv_leveldb_backlog_wait(const kv_leveldb_t *self) {
     return 0;
 }
 
-void kv_leveldb_manual_set(kv_leveldb_t *self, bool running) {
-    pthread_mutex_lock(&self->write_lock);
-    assert(self->manual.running != running);
-    self->manual.running = running;
-    self->manual.written_bytes = 0;
-    pthread_cond_broadcast(&self->manual.changed);
-    pthread_mutex_unlock(&self->write_lock);
+/* ---- writes ---- */
+
+/* LevelDB's figure includes the block cache, so this is true up to 4 MiB too early. */
+static bool buffer_full(const kv_leveldb_t *self) {
+    char *text = leveldb_property_value(self->db, "leveldb.approximate-memory-usage");
+    bool full = !text || strtoull(text, NULL, 10) > self->buffer_bytes;
+    leveldb_free(text);
+    return full;
 }
 
-/* ---- writes ---- */
+void kv_leveldb_write_lock(kv_leveldb_t *self, bool exclusive) {
+    pthread_mutex_lock(&self->write_lock);
+    while (self->manual && (exclusive || buffer_full(self))) {
+        self->waiting_writers++;
+        pthread_mutex_unlock(&self->write_lock);
+        (void) usleep(POLL_US);
+        pthread_mutex_lock(&self->write_lock);
+        self->waiting_writers--;
+    }
+}
 
 static uint64_t delay_ms(leveldb_t *db, uint64_t bytes) {
     unsigned tables = level_read(db, 0).tables;
@@ -86,9 +102,7 @@ static uint64_t delay_ms(leveldb_t *db, uint64_t bytes) {
 void kv_leveldb_write_admit(kv_leveldb_t *self, uint64_t deletions, uint64_t bytes) {
     bytes += deletions * TOMBSTONE_BYTES;
     uint64_t began_ms = clock_now_ms();
-    while (self->manual.running && self->manual.written_bytes >= self->buffer_bytes)
-        pthread_cond_wait(&self->manual.changed, &self->write_lock);
-    self->manual.written_bytes += bytes;
+    kv_leveldb_write_lock(self, false);
     while (!self->write_failed && !self->stopped &&
            clock_now_ms() - began_ms < delay_ms(self->db, bytes))
         (void) usleep(POLL_US);

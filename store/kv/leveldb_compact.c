@@ -96,42 +96,43 @@ static void database_restore(kv_leveldb_t *self) {
 
 /* The caller holds `write_lock`. */
 static int database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch) {
-    char *text = NULL;
     if (self->write_failed)
         return DRAX_EAGAIN;
-    leveldb_write(self->db, self->sync_options, batch, &text);
-    int rc = kv_leveldb_failure(self, text);
+    int rc = kv_leveldb_database_write(self, batch, true);
     self->write_failed = rc != 0;
     return rc;
 }
 
-/* Checks whether a compaction has failed. LevelDB reports that only as the result of a write. */
+/* Checks whether a compaction has failed. LevelDB reports that only as the result of a write. The
+ * caller holds `write_lock`. */
 static int database_probe(kv_leveldb_t *self) {
     leveldb_writebatch_t *empty = leveldb_writebatch_create();
-    pthread_mutex_lock(&self->write_lock);
     int rc = database_write(self, empty);
-    pthread_mutex_unlock(&self->write_lock);
     leveldb_writebatch_destroy(empty);
     return rc;
 }
 
 /* Flushes the write buffer, and then compacts from `first` to `last` inclusive. */
-static int range_compact(kv_leveldb_t *self, slice_t first, slice_t last) {
+static int range_compact(kv_leveldb_t *self, slice_t first, slice_t last, growth_t growth) {
+    kv_leveldb_write_lock(self, true);
+    self->manual = true;
+    self->growth = growth;
+    pthread_mutex_unlock(&self->write_lock);
     leveldb_compact_range(self->db, kv_leveldb_chars(first), first.size, kv_leveldb_chars(last),
                           last.size);
-    return database_probe(self);
+    pthread_mutex_lock(&self->write_lock);
+    self->manual = false;
+    self->growth = kv_leveldb_growth_usual(self);
+    int rc = database_probe(self);
+    pthread_mutex_unlock(&self->write_lock);
+    return rc;
 }
 
 /* Flushes the write buffer. LevelDB then also removes obsolete tables that readers were still using
  * earlier. */
 static int buffer_flush(kv_leveldb_t *self) {
     const slice_t none = {NULL, 0};
-    if (!log_fits(self))
-        return DRAX_ENOSPC;
-    self->growth = GROWTH_FOR_LOG;
-    int rc = range_compact(self, none, none);
-    self->growth = kv_leveldb_growth_usual(self);
-    return rc;
+    return log_fits(self) ? range_compact(self, none, none, GROWTH_FOR_LOG) : DRAX_ENOSPC;
 }
 
 int kv_leveldb_flush(kv_leveldb_t *self) {
@@ -164,7 +165,7 @@ static int key_touch(const kv_leveldb_t *self, leveldb_writebatch_t *batch, slic
  * if a key moves down into it. Each table that reaches into a cell spans the cell's first key. */
 static int cells_touch(kv_leveldb_t *self, const survey_t *survey, size_t first, size_t end) {
     leveldb_writebatch_t *batch = leveldb_writebatch_create();
-    pthread_mutex_lock(&self->write_lock);
+    kv_leveldb_write_lock(self, false);
     int rc = 0;
     for (size_t cell = first; rc == 0 && cell < end; cell++)
         rc = key_touch(self, batch, survey_first(survey, cell));
@@ -196,12 +197,8 @@ static int piece_compact(kv_leveldb_t *self, const survey_t *survey, size_t firs
         rc = log_fits(self) ? cells_touch(self, survey, first, end) : DRAX_ENOSPC;
     if (rc)
         return rc;
-    kv_leveldb_manual_set(self, true);
-    self->growth = GROWTH_WHILE_ROOM;
     rc = range_compact(self, survey_first(survey, first),
-                       key_below(&last, survey_end(survey, end - 1)));
-    self->growth = kv_leveldb_growth_usual(self);
-    kv_leveldb_manual_set(self, false);
+                       key_below(&last, survey_end(survey, end - 1)), GROWTH_WHILE_ROOM);
     buffer_free(&last);
     return rc;
 }
@@ -258,8 +255,10 @@ int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *unfinished) {
         return 0;
     if (!log_fits(self))
         return DRAX_ENOSPC;
+    kv_leveldb_write_lock(self, false);
     if (self->stopped) /* one of LevelDB's own compactions was stopped */
         (void) database_probe(self);
+    pthread_mutex_unlock(&self->write_lock);
     database_restore(self);
     int rc = database_hold(self, &view);
     if (rc)

@@ -84,6 +84,7 @@ struct Shared {
     std::atomic<bool> paced{false}, aborted{false};
     std::atomic<int64_t> table_bytes{0}, log_bytes{0};
     std::atomic<uint64_t> newest_log{0};
+    leveldb::Status log_sync; /* of the write in progress; only its thread uses this */
 };
 
 /* Returns the counter for the file's bytes, or nullptr if it is neither a table nor a log. */
@@ -247,8 +248,8 @@ class PacedFile final : public leveldb::WritableFile {
         *bytes_ += static_cast<int64_t>(data.size());
         if (table_ && !shared_->paced)
             WritebackStart(data.size());
-        return status.ok() && shared_->paced && unsynced_ >= pace_piece_bytes(sync_us_) ? Sync()
-                                                                                        : status;
+        bool due = shared_->paced && unsynced_ >= pace_piece_bytes(sync_us_);
+        return status.ok() && due ? PieceSync() : status;
     }
 
     /* LevelDB calls this after each block of a table. That is unnecessary, because nobody reads a
@@ -258,11 +259,10 @@ class PacedFile final : public leveldb::WritableFile {
     }
 
     leveldb::Status Sync() override {
-        uint64_t began_us = now_us();
-        leveldb::Status status = file_->Sync();
-        sync_us_ = now_us() - began_us;
-        unsynced_ = 0;
-        return status;
+        if (table_)
+            return PieceSync();
+        shared_->log_sync = PieceSync();
+        return leveldb::Status::OK();
     }
 
     leveldb::Status Close() override {
@@ -270,6 +270,14 @@ class PacedFile final : public leveldb::WritableFile {
     }
 
   private:
+    leveldb::Status PieceSync() {
+        uint64_t began_us = now_us();
+        leveldb::Status status = file_->Sync();
+        sync_us_ = now_us() - began_us;
+        unsynced_ = 0;
+        return status;
+    }
+
     /* Lets the disk work while the rest of the table is built, so that the final sync is short.
      * That sync also reports any error. LevelDB's file does not expose its descriptor. */
     void WritebackStart(size_t size) {
@@ -295,7 +303,7 @@ class PacedFile final : public leveldb::WritableFile {
     const std::unique_ptr<leveldb::WritableFile> file_;
     const std::string path_;
     const bool table_;
-    const Shared *const shared_;
+    Shared *const shared_;
     std::atomic<int64_t> *const bytes_;
     uint64_t unsynced_ = 0, unasked_ = 0, unstarted_ = 0, sync_us_ = 0;
 };
@@ -463,6 +471,17 @@ void leveldb_env_abort(leveldb_env_t *self) {
 
 void leveldb_env_count(leveldb_env_t *self, const char *directory) {
     static_cast<Environment *>(self->rep)->Count(directory);
+}
+
+char *leveldb_env_sync_error(leveldb_env_t *self) {
+    leveldb::Status status;
+    std::swap(status, shared_of(self)->log_sync);
+    if (status.ok())
+        return nullptr;
+    char *text = strdup(status.ToString().c_str());
+    if (!text) /* as after any failed allocation in LevelDB */
+        std::abort();
+    return text;
 }
 
 uint64_t leveldb_env_newest_log(const leveldb_env_t *self) {

@@ -23,6 +23,10 @@ void leveldb_env_abort(leveldb_env_t *self);
  * files that are already open. It is off at first. Thread-safe. */
 void leveldb_env_pace(leveldb_env_t *self, bool paced);
 
+/* A failed sync of a log is hidden from LevelDB (leveldb_backlog.c), so the writer must call this
+ * after each write that seems to have succeeded. Returns NULL, or the error as LevelDB would. */
+char *leveldb_env_sync_error(leveldb_env_t *self);
+
 /* The number of the last log that was created in this environment, or 0. Thread-safe. */
 uint64_t leveldb_env_newest_log(const leveldb_env_t *self);
 

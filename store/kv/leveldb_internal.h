@@ -53,13 +53,6 @@ typedef struct upkeep {
     uint64_t tidy_ms;     /* when the files of large values are looked at */
 } upkeep_t;
 
-/* The manual compaction of a round (leveldb_backlog.c). Guarded by `write_lock`. */
-typedef struct manual {
-    bool running;
-    uint64_t written_bytes; /* since it started */
-    pthread_cond_t changed;
-} manual_t;
-
 typedef struct kv_leveldb {
     kv_t kv;
     char *directory;
@@ -83,7 +76,8 @@ typedef struct kv_leveldb {
     large_t *large;             /* it also keeps the list of open iterators */
     cursors_t cursors;
     upkeep_t upkeep;
-    manual_t manual;
+    bool manual;                 /* a manual compaction runs; guarded by `write_lock` */
+    atomic_uint waiting_writers; /* for that compaction */
     _Atomic growth_t growth;
     atomic_bool stopped; /* a table was refused for lack of room since the database was opened */
 } kv_leveldb_t;
@@ -124,14 +118,18 @@ int kv_leveldb_database_open(kv_leveldb_t *self);
 /* The same, and finds out which large values it refers to. */
 int kv_leveldb_database_recover(kv_leveldb_t *self);
 
+/* The only way to write to the database. The caller has used kv_leveldb_write_lock. */
+int kv_leveldb_database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch, bool sync);
+
 /* ---- leveldb_backlog.c ---- */
 
 /* Waits until a manual compaction may start, or until LevelDB has stopped for lack of room. The
  * caller holds a view, but no lock. DRAX_EAGAIN if that takes too long, or if the store closes. */
 int kv_leveldb_backlog_wait(const kv_leveldb_t *self);
-/* Marks the start or the end of a manual compaction. No lock is held. */
-void kv_leveldb_manual_set(kv_leveldb_t *self, bool running);
-/* Waits until a batch may be written. `write_lock` is held, but may be released meanwhile. */
+/* Takes `write_lock` as soon as LevelDB can take a write or, if `exclusive`, as soon as no manual
+ * compaction runs. */
+void kv_leveldb_write_lock(kv_leveldb_t *self, bool exclusive);
+/* Takes `write_lock` in that way for a batch, and delays the batch if there is a backlog. */
 void kv_leveldb_write_admit(kv_leveldb_t *self, uint64_t deletions, uint64_t bytes);
 
 /* ---- leveldb_buffer.c ---- */

@@ -140,11 +140,9 @@ static int batch_write(kv_leveldb_t *self, batch_ops_t *batch, bool sync) {
         return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
     /* Only a writer ever changes `db`, so `lock` is not needed here: readers must not wait behind a
      * write that stalls. */
-    char *text = NULL;
     cursors_write_begin(&self->cursors, batch->ops);
-    leveldb_write(self->db, sync ? self->sync_options : self->write_options, batch->ops, &text);
+    rc = kv_leveldb_database_write(self, batch->ops, sync);
     cursors_write_end(&self->cursors);
-    rc = kv_leveldb_failure(self, text);
     if (rc) {
         self->write_failed = true;
         large_batch_end(self->large, &batch->large, false); /* the log may have it all the same */
@@ -182,7 +180,6 @@ static int write_ready(kv_leveldb_t *self) {
 int kv_leveldb_write(kv_t *kv, kv_batch_t *kv_batch, bool sync) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     batch_ops_t *batch = (batch_ops_t *) kv_batch;
-    pthread_mutex_lock(&self->write_lock);
     kv_leveldb_write_admit(self, batch->deletions, batch->bytes);
     int rc = write_ready(self);
     if (rc == 0)
