@@ -31,6 +31,7 @@
 #include "actors/storage/reader.h"
 #include "actors/storage/storage_actor.h"
 #include "actors/storage/watch.h"
+#include "actors/storage/witness.h"
 #include "broker/error.h"
 #include "broker/lateness.h"
 #include "broker/message/block.h"
@@ -180,7 +181,7 @@ struct storage_actor {
     journal_t *journal;
     commit_note_t *note; /* NULL: it could not be made */
     sync_note_t *synced; /* likewise */
-    sync_note_t *witness; /* the same marks, outside the home; NULL: there is none */
+    witness_t *witness;  /* the same marks, outside the home; NULL: there is none */
     sync_mark_t mark;    /* as noted last */
     raft_doubt_t doubt;
     state_t *state;

@@ -2,7 +2,7 @@
  * sync_note.h.
  *
  * A restore in place rolls the note in the data directory back too. So the same marks also go to a
- * second note outside it, the witness, if there is a directory for that.
+ * second note outside it (witness.h), if there is a directory for that.
  *
  * Owns: the note of each sync, and what earlier notes prove at startup. Must not know: how a node
  * votes after a loss (actors/raft/core/loss.c).
@@ -42,7 +42,7 @@ void storage_synced(storage_actor_t *self) {
     if (self->synced)
         sync_note_put(self->synced, mark);
     if (self->witness && self->doubt < RAFT_DOUBT_COPY) /* the same copy may be restored again */
-        sync_note_put(self->witness, mark);
+        witness_put(self->witness, mark);
 }
 
 void storage_doubt_set(storage_actor_t *self, raft_doubt_t doubt) {
@@ -94,14 +94,23 @@ static int synced_open(storage_actor_t *self, bool *made) {
 }
 
 /* A node works without a witness. It belongs to one path, node id and cluster. */
-static void witness_open(storage_actor_t *self) {
+static void witness_read(storage_actor_t *self, sync_mark_t *seen) {
     char path[LIMIT_PATH_BYTES];
     if (!self->options.witness)
         return;
     (void) snprintf(path, sizeof path, "%.4000s-%llu", self->options.witness,
                     (unsigned long long) self->identity.node);
-    int rc = sync_note_open(&self->witness, self->options.fs, path, self->identity.cluster);
-    if (rc)
+    const witness_options_t options = {.fs = self->options.fs,
+                                       .path = path,
+                                       .salt = self->identity.cluster,
+                                       .threaded = self->options.workers == WORKER_THREAD};
+    int rc = witness_open(&self->witness, &options, seen);
+    if (rc == DRAX_ETIMEDOUT)
+        log_warning(self->log,
+                    "the disk of the witness file %s does not respond: a restore over this node's "
+                    "data directory may go unnoticed",
+                    path);
+    else if (rc)
         log_info(self->log, "cannot write the witness file %s: %s", path, error_text(rc));
 }
 
@@ -145,9 +154,8 @@ static bool note_read(storage_actor_t *self, bool used, sync_mark_t *was) {
 int storage_loss_find(storage_actor_t *self, bool used) {
     sync_mark_t was = {0}, seen = {0};
     bool noted = note_read(self, used, &was);
-    witness_open(self);
-    if (self->witness && sync_note_last(self->witness, &seen) && rolled_back(self, &was, &seen) &&
-        self->doubt < RAFT_DOUBT_COPY)
+    witness_read(self, &seen);
+    if (rolled_back(self, &was, &seen) && self->doubt < RAFT_DOUBT_COPY)
         self->doubt = RAFT_DOUBT_COPY;
     if (self->doubt == RAFT_DOUBT_COPY)
         log_warning(self->log, "this data directory was copied or restored: it may lack writes "
@@ -169,7 +177,7 @@ void storage_loss_close(storage_actor_t *self) {
     if (self->synced && self->stopping)
         (void) sync_note_seal(self->synced); /* without it, the next boot is in doubt */
     sync_note_close(&self->synced);
-    sync_note_close(&self->witness);
+    witness_close(&self->witness);
 }
 
 bool storage_loss_possible(const storage_actor_t *self) {

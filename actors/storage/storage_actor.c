@@ -241,6 +241,7 @@ static void storage_figures(void *hint, uint64_t now_ms) {
     figure_set(&figures->revision, whole ? state_revision(self->state) : 0);
     figure_set(&figures->keys, whole ? state_keys(self->state) : 0);
     figure_set(&figures->repaired_s, self->damage.note.repaired_s);
+    figure_set(&figures->witness_lag_ms, witness_lag_ms(self->witness));
 }
 
 const actor_ops_t storage_actor_ops = {

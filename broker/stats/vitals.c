@@ -101,6 +101,7 @@ void stats_vitals_pack(const stats_t *self, buffer_t *out) {
         {"quota_bytes", figure_get(&self->storage.quota_bytes)},
         {"quota_used_bytes", figure_get(&self->storage.quota_used_bytes)},
         {"repaired_s", figure_get(&self->storage.repaired_s)},
+        {"witness_lag_ms", figure_get(&self->storage.witness_lag_ms)},
         {"sync_us", sync_median_us(&self->storage)},
         {"memory_percent", memory_percent(self)},
         {"reads", reads.count},

@@ -125,7 +125,7 @@ bool home_witness(char out[LIMIT_PATH_BYTES], const char *home, const char *dire
     if (strncmp(directory, real, size) == 0 && (directory[size] == '/' || !directory[size]))
         return false;
     snprintf(name, sizeof name, "%016llx", (unsigned long long) XXH3_64bits(real, size));
-    return directories_make(directory) == 0 && path_join(out, directory, name) == 0;
+    return path_join(out, directory, name) == 0;
 }
 
 int home_lock_read(int *fd, const char *home, const char *name, char *detail, size_t detail_size) {

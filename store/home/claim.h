@@ -38,8 +38,8 @@ uint32_t home_place(const char *home);
  * each call names another one. */
 uint64_t home_machine(const char *home);
 
-/* Creates `directory`, and writes the path prefix of the witness files of `home` to `out`. Returns
- * false if it cannot be created, or is inside `home` and so would be rolled back with it. */
+/* Writes the path prefix of the witness files of `home` to `out`, without touching `directory`.
+ * Returns false if that is inside `home`, and so would be rolled back with it. */
 bool home_witness(char out[LIMIT_PATH_BYTES], const char *home, const char *directory);
 
 #endif

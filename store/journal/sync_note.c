@@ -31,6 +31,8 @@ struct sync_note {
     uint64_t number; /* of the last note; 0: none */
     sync_mark_t last;
     char path[LIMIT_PATH_BYTES];
+    fs_file_t *file; /* of a note that is not mapped; `words` is then `copy` */
+    uint64_t copy[SEAL_WORD + 1U];
 };
 
 /* The codes count down from the greatest boot. */
@@ -59,25 +61,49 @@ static void note_read(sync_note_t *self, unsigned slot) {
     memcpy(&self->last, words + 1, sizeof self->last);
 }
 
-int sync_note_open(sync_note_t **out, const fs_t *fs, const char *path, uint64_t salt) {
-    *out = NULL;
-    sync_note_t *self = calloc(1, sizeof *self);
+static int file_map(sync_note_t *self) {
+    void *memory;
+    int rc = self->fs->map(self->fs->self, self->path, FILE_BYTES, &memory);
+    self->words = rc ? NULL : memory;
+    return rc;
+}
+
+static int file_read(sync_note_t *self) {
+    const fs_t *fs = self->fs;
+    size_t got;
+    int rc = fs->open(fs->self, self->path, false, &self->file);
+    if (rc == DRAX_ENOTFOUND)
+        rc = fs->open(fs->self, self->path, true, &self->file);
+    if (rc)
+        return rc;
+    self->words = self->copy;
+    return fs->pread(self->file, self->copy, FILE_BYTES, 0, &got);
+}
+
+static int note_open(sync_note_t **out, const fs_t *fs, const char *path, uint64_t salt,
+                     int (*file_attach)(sync_note_t *self)) {
+    sync_note_t *self = *out = calloc(1, sizeof *self);
     if (!self)
         return DRAX_ENOMEM;
-    void *memory;
-    int rc = fs->map(fs->self, path, FILE_BYTES, &memory);
-    if (rc) {
-        free(self);
-        return rc;
-    }
     self->fs = fs;
-    self->words = memory;
     self->salt = salt;
     (void) snprintf(self->path, sizeof self->path, "%s", path);
+    int rc = file_attach(self);
+    if (rc) {
+        sync_note_close(out);
+        return rc;
+    }
     for (unsigned slot = 0; slot < NOTES; slot++)
         note_read(self, slot);
-    *out = self;
     return 0;
+}
+
+int sync_note_open(sync_note_t **out, const fs_t *fs, const char *path, uint64_t salt) {
+    return note_open(out, fs, path, salt, file_map);
+}
+
+int sync_note_load(sync_note_t **out, const fs_t *fs, const char *path, uint64_t salt) {
+    return note_open(out, fs, path, salt, file_read);
 }
 
 bool sync_note_last(const sync_note_t *self, sync_mark_t *out) {
@@ -94,6 +120,11 @@ void sync_note_put(sync_note_t *self, const sync_mark_t *mark) {
         slot[i] = words[i];
     self->words[SEAL_WORD] = 0;
     self->last = *mark;
+}
+
+int sync_note_save(sync_note_t *self, const sync_mark_t *mark) {
+    sync_note_put(self, mark);
+    return self->fs->pwritev(self->file, &(struct iovec){self->copy, FILE_BYTES}, 1, 0);
 }
 
 int sync_note_flush(sync_note_t *self) {
@@ -124,6 +155,9 @@ void sync_note_close(sync_note_t **self) {
     *self = NULL;
     if (!note)
         return;
-    note->fs->unmap(note->fs->self, (void *) (uintptr_t) note->words, FILE_BYTES);
+    if (note->file)
+        note->fs->close(&note->file);
+    else if (note->words)
+        note->fs->unmap(note->fs->self, (void *) (uintptr_t) note->words, FILE_BYTES);
     free(note);
 }

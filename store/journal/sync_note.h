@@ -36,6 +36,10 @@ raft_doubt_t sync_machine_doubt(uint64_t noted);
 /* Opens or creates the note at `path`, for the journal with `salt`. Fails with DRAX_ENOMEM, or with
  * the errors of `map` in fs_t. */
 int sync_note_open(sync_note_t **out, const fs_t *fs, const char *path, uint64_t salt);
+/* The same without mapping the file. Such a note is written only by sync_note_save. Both return
+ * errors of the file system. */
+int sync_note_load(sync_note_t **out, const fs_t *fs, const char *path, uint64_t salt);
+int sync_note_save(sync_note_t *self, const sync_mark_t *mark);
 /* Gives the last mark that was put. Returns false if there is none. */
 bool sync_note_last(const sync_note_t *self, sync_mark_t *out);
 void sync_note_put(sync_note_t *self, const sync_mark_t *mark);

@@ -25,6 +25,7 @@ drax_chaos_test(test_lossy_line 25)
 drax_chaos_test(test_reserve 20)
 drax_chaos_test(test_salvage 10)
 drax_chaos_test(test_loopback 20)
+drax_chaos_test(test_witness 12)
 
 drax_chaos_test(test_etcd_faults 35)
 drax_chaos_test(test_etcd_mixed 40)

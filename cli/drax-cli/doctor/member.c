@@ -7,6 +7,7 @@
 #include "cli/drax-cli/doctor/doctor.h"
 
 #define SYNC_SLOW_US 20000
+#define WITNESS_LAG_MS 1000
 /* A disk is nearly full below a tenth free, unless FREE_ENOUGH_BYTES are free. */
 #define FREE_LEAST_PARTS 10
 #define FREE_ENOUGH_BYTES 2000000000
@@ -128,6 +129,11 @@ static void machine_judge(doctor_t *self, const json_t *member) {
                     "its disk is slow: a sync takes %lld ms. Move the data directory to an SSD "
                     "that has no other load",
                     survey_number(vitals, "sync_us") / 1000);
+    if (survey_number(vitals, "witness_lag_ms") >= WITNESS_LAG_MS)
+        doctor_find(self, "witness", member,
+                    "the node has not been able to write its witness file for %lld s, so it may not "
+                    "notice a restore of its data directory. Check the disk of --witness-dir",
+                    survey_number(vitals, "witness_lag_ms") / 1000);
     if (survey_number(vitals, "memory_percent") > MEMORY_HIGH_PERCENT)
         doctor_find(self, "memory", member,
                     "one of its processes uses %lld%% of its memory limit, and is restarted if it "
