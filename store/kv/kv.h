@@ -30,6 +30,11 @@ static inline int kv_key_compare(slice_t a, slice_t b) {
  * there is none and `create` is false. */
 int kv_leveldb_open(kv_t **out, const char *directory, bool create);
 
+/* Whether the files of a closed store lead without a gap to its last batch, as they do after any
+ * stop or kill. If not, or if that cannot be read, the store may still open, but with a mix of
+ * pairs from different times. Opening it destroys this evidence. Reads no table. */
+bool kv_leveldb_continuous(const fs_t *fs, const char *directory);
+
 /* For a store that could not be opened as it is damaged (DRAX_ECORRUPT), as a power loss in the
  * middle of a write leaves it. Takes it back to what it was after an earlier batch: all that came
  * later is lost, synced or not, so the caller must know what the store then lacks, and have it.

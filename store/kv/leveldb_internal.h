@@ -5,9 +5,10 @@
  *   leveldb_buffer.c    how large the write buffer is
  *   leveldb_compact.c   a round of compaction;  leveldb_survey.c   where it is needed
  *   leveldb_cursor.c    jumping over runs of tombstones
- *   leveldb_cut.c       finding missing files, and repairing torn ones
+ *   leveldb_cut.c       repairing torn files;  leveldb_format.c   reading them
  *   leveldb_env.cc      how its files are read, written and removed
  *   leveldb_error.c     its errors as codes
+ *   leveldb_files.c     finding missing files, and files from different times
  *   leveldb_iterator.c  iterators
  *   leveldb_remains.c   reading a database that does not open
  *   leveldb_upkeep.c    the thread that runs the rounds of compaction
@@ -92,7 +93,7 @@ static inline const char *kv_leveldb_chars(slice_t bytes) {
     return bytes.size ? (const char *) bytes.data : "";
 }
 
-/* ---- leveldb_cut.c ---- */
+/* ---- leveldb_files.c ---- */
 
 /* Looks for the missing files that LevelDB would not notice: CURRENT, the log that the manifest
  * names, and the log with the number `newest_log` (0: none). DRAX_ECORRUPT: one of them is missing,
