@@ -11,7 +11,7 @@ set(check
   "chaos_.*"
   "cluster_bench_(compare|growth|storage)"
   "cluster_test_(churn|copies|damage|disk_loss|examples|far|host|key_change|lock_ThreeNodes)"
-  "cluster_test_(narrow_line|protocol_flood|salvage|shares|threads)"
+  "cluster_test_(mixed_files|narrow_line|protocol_flood|salvage|shares|threads)"
   "cluster_test_watch_(Compacted|Credit|FirstPairs|Limits)"
   "compat_(released.*|test_finish|v2.*)"
   docs_test_coming
@@ -46,7 +46,7 @@ set(release
 # These take their numbers from the environment: ./run release runs them again, with larger ones.
 set(more
   "chaos_test_(etcd_mixed|kills|mixed|partition|power)"
-  "cluster_test_(counter|protocol_flood|watch_faults)"
+  "cluster_test_(counter|mixed_files|protocol_flood|watch_faults)"
   "compat_(test|v2)_rolling"
   sweep_node
   test_storage_damage

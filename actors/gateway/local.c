@@ -53,7 +53,7 @@ static void keys_pack(const gateway_keys_t *keys, sender_kind_t asker, buffer_t 
 static void status_pack(const gateway_actor_t *self, const sender_t *sender, buffer_t *out) {
     sender_kind_t asker = sender->kind;
     const message_raft_status_t *raft = &self->raft;
-    pack_map(out, 28);
+    pack_map(out, 29);
     pack_named(out, "cluster", raft->cluster);
     pack_named(out, "node", raft->node);
     pack_str(out, "addr"); /* where it is now; the members' are in the log, and may be older */
@@ -88,6 +88,8 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     char digest[17];
     snprintf(digest, sizeof digest, "%016llx", (unsigned long long) self->digest);
     pack_str(out, digest);
+    const stats_t *stats = self->options.stats;
+    pack_id(out, "verified_s", stats ? figure_get(&stats->storage.verified_s) : 0);
     pack_named(out, "level", self->members.level);
     pack_str(out, "upgrade_due"); /* does something wait for upgrade_finish? */
     pack_bool(out, self->members.level < LEVEL_LAST);

@@ -4,15 +4,14 @@
  * leader names the newest such index in its heartbeats, and the voters answer with their digests.
  * The digest that a majority has is the correct one, and goes out with the next heartbeats. A node
  * with a different digest, even the leader, tells its storage to set its state aside and fetch a
- * snapshot. So does a node whose records do not match its own digest, once a majority agrees
- * without it. If no digest has a majority, every node reports that.
+ * snapshot. If no digest has a majority, every node reports that.
  *
  * A DIGEST from storage with index 0 reports damage in the state, which `status` then shows.
  *
  * Must not know: how a digest is computed.
  *
  * Invariants
- *  1. No state is replaced unless a majority of the voters has the same digest at one index.
+ *  1. No state is set aside unless a majority of the voters has the same digest at one index.
  *  2. Digests are sent only once LEVEL_DIGESTS is committed, because 0.1.0 cannot read them.
  */
 #include <assert.h>
@@ -22,8 +21,6 @@
 
 /* How long the leader asks for one index: ten heartbeats. */
 #define DIGESTS_ROUND_MS 1000u
-/* After this time, the leader's result no longer includes a node's last answer. */
-#define DIGESTS_FORGOTTEN_MS (UINT64_C(3) * DIGESTS_ROUND_MS)
 
 /* This node's digest at `index`. Returns false if the node has not reached it, or has dropped
  * it. */
@@ -38,18 +35,6 @@ static bool digest_find(const digests_t *self, uint64_t index, uint64_t *out) {
     return false;
 }
 
-/* The same, if this node can vouch for it. */
-static bool digest_vouch(const digests_t *self, uint64_t index, uint64_t *out) {
-    return !self->unsound_ms && digest_find(self, index, out);
-}
-
-static bool state_wrong(const digests_t *self, const message_digest_t *agreed, uint64_t now_ms) {
-    uint64_t own;
-    if (self->unsound_ms && now_ms >= self->unsound_ms + DIGESTS_FORGOTTEN_MS)
-        return agreed->index != 0;
-    return digest_find(self, agreed->index, &own) && own != agreed->digest;
-}
-
 static void dispute_tell(raft_actor_t *self, const message_digest_t *agreed) {
     if (agreed->index)
         raft_actor_problem_end(self, RAFT_PROBLEM_DISPUTE);
@@ -59,9 +44,10 @@ static void dispute_tell(raft_actor_t *self, const message_digest_t *agreed) {
                            (unsigned long long) agreed->digest);
 }
 
-static void agreed_compare(raft_actor_t *self, const message_digest_t *agreed, uint64_t now_ms) {
+static void agreed_compare(raft_actor_t *self, const message_digest_t *agreed) {
+    uint64_t own;
     dispute_tell(self, agreed);
-    if (!state_wrong(&self->digests, agreed, now_ms))
+    if (!digest_find(&self->digests, agreed->index, &own) || own == agreed->digest)
         return;
     log_error(self->log, "this node's state differs from that of the other nodes at index=%llu",
               (unsigned long long) agreed->index);
@@ -71,9 +57,6 @@ static void agreed_compare(raft_actor_t *self, const message_digest_t *agreed, u
 }
 
 static const char *const damage_texts[DAMAGE_KINDS] = {
-    [DAMAGE_UNSOUND] = "this node's state is damaged: its records do not match its digest. It is "
-                       "replaced as soon as another node leads. Without a healthy peer, restore "
-                       "the latest backup",
     [DAMAGE_UNREADABLE] = "a part of this node's state is damaged, and reads of that part fail. It "
                           "is restored as soon as a healthy node leads. Without one, restore a "
                           "backup, or save the rest with drax-cli snapshot save --home",
@@ -97,20 +80,12 @@ static void damage_tell(raft_actor_t *self) {
         raft_actor_problem(self, RAFT_PROBLEM_DAMAGE, "%s", text);
 }
 
-void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest, uint64_t now_ms) {
+void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest) {
     digests_t *digests = &self->digests;
     if (!digest->index) {
         digests->damage =
             digest->digest < DAMAGE_KINDS ? (damage_kind_t) digest->digest : DAMAGE_NONE;
         damage_tell(self);
-        if (digests->damage != DAMAGE_UNSOUND)
-            return;
-        /* A leader with a damaged state cannot send snapshots, so it transfers its leadership. */
-        if (!digests->unsound_ms)
-            digests->unsound_ms = now_ms;
-        digests->told_count = 0; /* they include its own digest */
-        if (self->core)
-            (void) raft_transfer(self->core, 0);
         return;
     }
     digests->kept[digests->next] = *digest;
@@ -168,9 +143,9 @@ void raft_digests_turn(raft_actor_t *self, uint64_t now_ms) {
     digests->asked = digests->last;
     digests->told_count = 0;
     uint64_t own;
-    if (digest_vouch(digests, digests->asked, &own))
+    if (digest_find(digests, digests->asked, &own))
         told_add(self, self->node, own);
-    agreed_compare(self, &agreed, now_ms);
+    agreed_compare(self, &agreed);
 }
 
 /* ---- heartbeats and their results ---- */
@@ -182,19 +157,19 @@ void raft_digest_stamp(const raft_actor_t *self, message_t *message) {
         message->heartbeat.digest_of = digests->asked;
         message->heartbeat.agreed = digests->agreed;
     } else if (message->kind == MESSAGE_HEARTBEAT_RESULT &&
-               digest_vouch(digests, digests->wanted, &own)) {
+               digest_find(digests, digests->wanted, &own)) {
         message->heartbeat_result.digest = (message_digest_t){digests->wanted, own};
     }
 }
 
-void raft_digest_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
+void raft_digest_heard(raft_actor_t *self, const message_t *message) {
     digests_t *digests = &self->digests;
     if (message->kind == MESSAGE_HEARTBEAT) {
         digests->wanted = message->heartbeat.digest_of;
         /* If the logs have not been compared yet, a different digest may mean a fork, and then this
          * node must keep its state. */
         if (raft_log_compared(self->core, message->term))
-            agreed_compare(self, &message->heartbeat.agreed, now_ms);
+            agreed_compare(self, &message->heartbeat.agreed);
     } else if (message->kind == MESSAGE_HEARTBEAT_RESULT && digests->asked &&
                message->heartbeat_result.digest.index == digests->asked) {
         told_add(self, message->from, message->heartbeat_result.digest.digest);

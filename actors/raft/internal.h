@@ -141,10 +141,9 @@ typedef struct told_digest {
 typedef struct digests {
     message_digest_t kept[DIGESTS_KEPT]; /* this node's, in a ring */
     size_t next;
-    uint64_t last;        /* the newest index */
-    uint64_t wanted;      /* by the leader */
-    uint64_t unsound_ms;  /* since when its state is known to be damaged; 0: it is not */
-    damage_kind_t damage; /* as storage last reported */
+    uint64_t last;                       /* the newest index */
+    uint64_t wanted;                     /* by the leader */
+    damage_kind_t damage;                /* as storage last reported */
     uint64_t repair_ms, repair_pause_ms; /* the next attempt to replace it, and the last pause */
     /* Used by the leader: */
     uint64_t asked; /* about this index; 0: none */
@@ -347,12 +346,12 @@ void raft_claims_turn(raft_actor_t *self, uint64_t now_ms);
 
 /* digests.c */
 /* Takes a digest of this node's state from storage. */
-void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest, uint64_t now_ms);
+void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest);
 void raft_digests_turn(raft_actor_t *self, uint64_t now_ms);
 /* Call for each message before it is sent and after it arrives. Only heartbeats and their results
  * are affected. */
 void raft_digest_stamp(const raft_actor_t *self, message_t *message);
-void raft_digest_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms);
+void raft_digest_heard(raft_actor_t *self, const message_t *message);
 
 /* admin.c */
 void raft_admin_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);

@@ -77,7 +77,7 @@ static bool repair_begin(raft_actor_t *self, uint64_t now_ms) {
  * could make no attempt does not count, so the repair begins as soon as a peer is back. */
 static void state_wanted(raft_actor_t *self, uint64_t now_ms) {
     digests_t *digests = &self->digests;
-    bool serves = digests->damage == DAMAGE_UNSOUND || digests->damage == DAMAGE_UNREADABLE;
+    bool serves = digests->damage == DAMAGE_UNREADABLE;
     if ((serves && now_ms < digests->repair_ms) || !repair_begin(self, now_ms))
         return;
     uint64_t pause_ms = digests->repair_pause_ms * 3 / 2 + RAFT_REPAIR_PAUSE_MS;
@@ -115,7 +115,7 @@ void raft_local_receive(raft_actor_t *self, message_t *message, uint64_t now_ms)
         read(self, &message->read);
         break;
     case MESSAGE_DIGEST:
-        raft_digest_keep(self, &message->digest, now_ms);
+        raft_digest_keep(self, &message->digest);
         break;
     case MESSAGE_SUBSCRIBE:
         raft_actor_watched(self, message->subscribe.on);
@@ -176,7 +176,7 @@ void raft_peer_receive(raft_actor_t *self, message_t *message, uint64_t now_ms) 
         if (peer_known(self, message)) {
             raft_address_heard(self, message, now_ms);
             raft_figures_heard(self, message);
-            raft_digest_heard(self, message, now_ms);
+            raft_digest_heard(self, message);
         }
         if (self->core)
             (void) raft_step(self->core, message); /* out of memory: as if the network lost it */

@@ -57,6 +57,7 @@ static int entry_apply(storage_actor_t *self, const entry_t *entry, uint64_t now
                   (unsigned long long) entry->index, error_text(rc));
         return rc;
     }
+    storage_digest_keep(self);
     if (entry->index % self->options.digest_step == 0)
         digest_tell(self);
     if (!self->dirty_ms)
@@ -410,7 +411,8 @@ void storage_flush_turn(storage_actor_t *self, uint64_t now_ms) {
         self->dirty_ms && (self->flush_retry_ms || now_ms >= storage_flush_ms(self) ||
                            state_overlay_bytes(self->state) >= flush_bytes(self) ||
                            replay_long(self) || storage_view_wants_flush(self) || self->stopping ||
-                           state_flushed(self->state) < self->scans.flush_index);
+                           state_flushed(self->state) < self->scans.flush_index ||
+                           state_flushed(self->state) < self->scrub.flush_index);
     if (!due) {
         if (state_release_due(self->state))
             self->release_ms = now_ms;

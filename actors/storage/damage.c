@@ -46,17 +46,22 @@ int storage_rebuild_order(storage_actor_t *self) {
 void storage_damage_found(storage_actor_t *self, int rc) {
     assert(rc != 0);
     damage_t *damage = &self->damage;
-    damage_kind_t kind = rc == DRAX_EUNSOUND ? DAMAGE_UNSOUND : DAMAGE_UNREADABLE;
     if (journal_damaged(self->journal)) { /* history is read from the log */
         self->fatal = DRAX_ECORRUPT;
         return;
     }
-    if (damage->found == kind || damage->found == DAMAGE_UNSOUND)
+    if (rc == DRAX_EUNSOUND) { /* nobody can tell which records are wrong */
+        damage_log(self, rc);
+        int noted = storage_damage_note(self, HOME_STEP_CHECK);
+        self->fatal = noted ? noted : STORAGE_RESTART;
         return;
-    damage->found = kind;
+    }
+    if (damage->found != DAMAGE_NONE || self->fatal)
+        return;
+    damage->found = DAMAGE_UNREADABLE;
     damage_log(self, rc);
     bool replayable = journal_first_index(self->journal) == 1 && !damage->rebuilt;
-    if (storage_damage_note(self, HOME_STEP_FOUND) == 0 && replayable && kind == DAMAGE_UNREADABLE)
+    if (storage_damage_note(self, HOME_STEP_FOUND) == 0 && replayable)
         self->fatal = STORAGE_RESTART; /* the log has all entries, so no peer is needed */
 }
 
@@ -110,6 +115,7 @@ void storage_repaired(storage_actor_t *self, const char *how) {
     if (self->options.salvage)
         return;
     log_warning(self->log, "damaged data was repaired: %s", how);
+    self->damage.repaired = true;
     self->damage.note.repaired_s = self->options.wall_s ? self->options.wall_s() : 0;
     (void) note_save(self);
 }

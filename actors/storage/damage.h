@@ -4,6 +4,8 @@
  *
  *   a read, a scrub or a snapshot fails    The node keeps serving what it can read, and asks the
  *                                          leader for a snapshot, which replaces the state.
+ *   records do not match the digest        Storage restarts inside its process, checks again, and
+ *                                          does not serve that state any more (recover.c).
  *   an entry, a flush or a cleanup fails   Storage restarts inside its process and rebuilds the
  *                                          state (rebuild.c). If that is impossible or does not
  *                                          help, the node stalls: it applies nothing after the last
@@ -16,6 +18,7 @@
  *  1. A damaged state stays on disk until its replacement is installed.
  *  2. Restarts do not loop: a state is rebuilt again only after it got further than the last time,
  *     and a stalled node restarts only to stall at an earlier entry.
+ *  3. HOME_STEP_CHECK stays in the note until the state has passed, or has been replaced.
  */
 #ifndef DRAX_ACTORS_STORAGE_DAMAGE_H
 #define DRAX_ACTORS_STORAGE_DAMAGE_H
@@ -29,8 +32,9 @@
 
 typedef struct damage {
     home_damage_t note;
-    damage_kind_t found; /* in the state that is open: DAMAGE_NONE, _UNSOUND or _UNREADABLE */
+    damage_kind_t found; /* in the state that is open: DAMAGE_NONE or DAMAGE_UNREADABLE */
     damage_kind_t told;  /* as reported to raft since its last OPEN */
+    bool repaired;       /* something was repaired since this start */
     bool rebuilt;        /* the state was rebuilt at this start */
     bool stalled;        /* nothing is flushed, and no entry after stall_index is applied */
     uint64_t stall_index;
@@ -46,7 +50,7 @@ void storage_damage_open(storage_actor_t *self);
 /* Saves the next step for the current state directory. Fails with errors of the file system. */
 int storage_damage_note(storage_actor_t *self, home_step_t step);
 
-/* Reports damage that does not stop the node. `rc` is DRAX_EUNSOUND or the error of a read. */
+/* Reports damage that a read has found. `rc` is DRAX_EUNSOUND or the error of a read. */
 void storage_damage_found(storage_actor_t *self, int rc);
 /* Handles a read that failed with `rc`. If that means damage, records it, appends an UNAVAILABLE
  * outcome to `out` (which may be NULL), and returns 0. Any other `rc` is returned unchanged. */

@@ -17,7 +17,7 @@
  *   damage.c    what is done about damage, and how it is reported
  *   rebuild.c   a copy of what can be read of a damaged state;  lost_keys.c   what it lacks
  *   log_repair.c   a damaged journal
- *   scrub.c     reading the whole state, to find damage
+ *   scrub.c     reading the whole state, to find damage;  verify.c   the same for a client
  *   watch.c     changes, present and past, for the gateway's watches
  *   audit.c     who may read; lines about refusals and administrators
  *   view.c      first pairs that do not fit in one answer
@@ -152,7 +152,20 @@ typedef struct storage_scans {
 typedef struct scrub {
     state_snapshot_t *snapshot; /* NULL: no pass is under way */
     uint64_t chunk, at_ms;      /* the next one, and when */
+    /* Requests are numbered from 1. These are the last one that was made, that the current pass
+     * serves, whose pass has ended, and whose pass found nothing wrong. */
+    uint64_t requested, serves, ended, passed;
+    uint64_t flush_index; /* the next requested pass waits for a flush of this index */
+    uint64_t passed_s;    /* when a pass last found nothing wrong, since 1970; 0: never */
 } scrub_t;
+
+#define VERIFY_DIGESTS 4096u
+
+/* The digests at the last `count` applied indexes, each at index % VERIFY_DIGESTS. */
+typedef struct recent_digests {
+    uint64_t values[VERIFY_DIGESTS];
+    uint64_t count;
+} recent_digests_t;
 
 typedef struct audit_span {
     uint64_t end_ms, written, left_out;
@@ -239,6 +252,7 @@ struct storage_actor {
     storage_watch_t watch;
 
     scrub_t scrub;
+    recent_digests_t digests;
     snapshot_session_t sessions[ALL_SESSIONS]; /* those of peers, then those of clients */
     uint64_t session_count;
     staging_t staging;
@@ -332,6 +346,16 @@ uint64_t storage_snapshot_pin(const storage_actor_t *self);
 void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms);
 /* Before the state is closed. */
 void storage_scrub_close(storage_actor_t *self);
+/* Makes a whole pass now. DRAX_EUNSOUND: the records do not match the digest. Other errors are those
+ * of reading. Without an error, `*derived_sound` says whether the derived records are correct. */
+int storage_scrub_all(storage_actor_t *self, bool *derived_sound);
+/* Asks for a pass at full speed over all that is applied. Returns the number of the request. */
+uint64_t storage_scrub_request(storage_actor_t *self);
+
+/* verify.c */
+/* Call this when a state was opened, and after each entry. */
+void storage_digest_keep(storage_actor_t *self);
+int storage_verify_answer(storage_actor_t *self, const request_t *request, buffer_t *out);
 
 /* rebuild.c */
 /* Puts a copy of the state, which is closed, in its place. DRAX_EAGAIN: that is not possible, and
@@ -397,6 +421,9 @@ void storage_opened_send(storage_actor_t *self);
 /* recover.c */
 /* Says what failed, unless `detail` tells more already; gives `rc` back. */
 int storage_detail_set(char *detail, size_t size, const char *what, int rc);
+/* Notes whether the state's files need a check. Call this before they are first opened, because
+ * that destroys the evidence. */
+void storage_state_inspect(storage_actor_t *self);
 /* What a state that was just opened has to be told. */
 void storage_state_set(storage_actor_t *self);
 /* The state directory that CURRENT names; `create`: there is none yet. */

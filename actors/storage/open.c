@@ -20,20 +20,25 @@
 /* ---- opening what the home holds ---- */
 
 /* What was known to be committed before this start counts at once; without the note the node serves
- * all the same. A note of what the log may have lost would speak of what comes in its place. */
+ * all the same. A note of what the log may have lost would speak of what comes in its place.
+ * The same holds for a note from a later time than the log. */
 static void note_open(storage_actor_t *self) {
     const fs_t *fs = self->options.fs;
     char path[LIMIT_PATH_BYTES];
     home_commit_path(path, self->home);
-    int rc = storage_loss_possible(self) ? fs->remove(fs->self, path) : 0;
-    if (rc == 0 || rc == DRAX_ENOTFOUND)
-        rc = commit_note_open(&self->note, fs, path, journal_salt(self->journal));
+    int rc = commit_note_open(&self->note, fs, path, journal_salt(self->journal));
+    bool later = rc == 0 && commit_note_index(self->note) > journal_last_index(self->journal);
+    if (later || storage_loss_possible(self)) {
+        commit_note_close(&self->note);
+        rc = fs->remove(fs->self, path);
+        if (rc == 0 || rc == DRAX_ENOTFOUND)
+            rc = commit_note_open(&self->note, fs, path, journal_salt(self->journal));
+    }
     if (rc) {
         log_warning(self->log, "cannot record the commit index in %s: %s", path, error_text(rc));
         return;
     }
-    uint64_t noted = commit_note_index(self->note), last = journal_last_index(self->journal);
-    self->settle_floor = noted < last ? noted : last;
+    self->settle_floor = commit_note_index(self->note);
     if (self->settle_floor > self->commit)
         self->commit = self->settle_floor;
 }
@@ -151,6 +156,8 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
     storage_damage_open(self);
     if (repair)
         storage_repaired(self, repair);
+    storage_state_inspect(self);
+    self->scrub.passed_s = home_verified(self->options.fs, self->home);
     rc = stale_states_remove(self);
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot remove an old state", rc);

@@ -39,7 +39,8 @@ static state_tolerance_t tolerance_choose(void *hint, uint64_t applied, const co
         return STATE_LOSE_ANYTHING;
     bool alone = config->count == 1 && config_member(config, self->identity.node) &&
                  !log_adds_members(self, applied);
-    return alone && !rebuild->remains ? STATE_LOSE_NAMED : STATE_LOSE_NOTHING;
+    bool doubted = rebuild->remains || self->damage.note.step == HOME_STEP_CHECK;
+    return alone && !doubted ? STATE_LOSE_NAMED : STATE_LOSE_NOTHING;
 }
 
 static void loss_log(void *hint, const state_loss_t *loss) {

@@ -8,6 +8,10 @@
  *   is damaged       it is truncated to its last complete flush, and then used likewise
  *   is unusable      it is created again if the journal has all entries, and otherwise it is lost
  *
+ * LevelDB opens files from different times as one database, which then holds a state that never
+ * existed. So after any sign of that, of a copy or of a repair, the records are checked against the
+ * digest (scrub.c), and a state that fails is unusable. An ordinary start reads no records.
+ *
  * Before a state counts as lost, and if the previous run has asked for it (damage.h), the state is
  * rebuilt from its readable records (rebuild.c). If the disk has lost the end of the journal
  * (loss.c) and the state is further ahead, the journal restarts after the state.
@@ -23,6 +27,8 @@
  *  1. A state is used only if the journal has the state's last entry, or begins right after it.
  *  2. A state is created again only if the journal has the cluster's first entry. If the journal is
  *     empty, it may have been lost too, and the node refuses to start.
+ *  3. A state whose files are not continuous, or were truncated, is served only after all of it
+ *     has been read and has passed.
  */
 #include <stdio.h>
 
@@ -39,7 +45,23 @@ int storage_detail_set(char *detail, size_t size, const char *what, int rc) {
     return rc;
 }
 
+/* If the note cannot be saved, the check still follows at this start. */
+static void check_demand(storage_actor_t *self) {
+    if (self->damage.note.step != HOME_STEP_CHECK && !self->options.salvage)
+        (void) storage_damage_note(self, HOME_STEP_CHECK);
+}
+
+void storage_state_inspect(storage_actor_t *self) {
+    const storage_options_t *options = &self->options;
+    char path[LIMIT_PATH_BYTES];
+    home_state_path(path, self->home, self->current.number);
+    if (options->kv_continuous && !options->kv_continuous(options->kv_hint, path))
+        check_demand(self);
+}
+
 void storage_state_set(storage_actor_t *self) {
+    self->digests.count = 0;
+    storage_digest_keep(self);
     state_history_keep(self->state, self->options.keep_bytes, self->options.keep_revisions);
     state_history_previous_set(self->state, self->options.keep_previous);
     if (self->options.memory_bytes) /* a watch needs several copies of a revision */
@@ -74,8 +96,26 @@ static int state_alone(storage_actor_t *self) {
                          state_applied_term(self->state));
 }
 
+/* Two logs may have the same term at an index, for example those of a cluster and of the one that
+ * it has replaced. The entry's time tells them apart. */
+static int origin_check(storage_actor_t *self, sentence_t detail) {
+    uint64_t applied = state_applied(self->state);
+    entries_t entries = {0};
+    bool foreign = !self->options.salvage && applied >= journal_first_index(self->journal) &&
+                   journal_read(self->journal, applied, 1, &entries) == 0 &&
+                   entries.items[0].time_ms != state_time_ms(self->state);
+    entries_clear(&entries);
+    if (!foreign)
+        return 0;
+    (void) snprintf(detail.text, detail.size,
+                    "the state and the write-ahead log come from different data directories: they "
+                    "disagree about entry %llu",
+                    (unsigned long long) applied);
+    return DRAX_ECORRUPT;
+}
+
 /* Checks that the journal continues from the state. DRAX_ECOMPACTED: the journal begins later.
- * DRAX_ECORRUPT: the journal has lost entries. */
+ * DRAX_ECORRUPT: the journal has lost entries, or belongs to another state. */
 static int state_check(storage_actor_t *self, sentence_t detail) {
     uint64_t applied = state_applied(self->state), term = state_applied_term(self->state);
     uint64_t first = journal_first_index(self->journal), last = journal_last_index(self->journal);
@@ -89,7 +129,7 @@ static int state_check(storage_actor_t *self, sentence_t detail) {
     }
     bool begins = self->options.salvage && applied + 1 == first; /* in whatever term */
     if (applied <= last && (begins || journal_term_at(self->journal, applied) == term))
-        return 0;
+        return origin_check(self, detail);
     if (applied == self->current.index && term == self->current.term) {
         /* A snapshot was installed, and the journal was not reset before a crash. */
         return journal_reset(self->journal, applied, term);
@@ -115,6 +155,7 @@ static int state_check(storage_actor_t *self, sentence_t detail) {
 static int state_cut(storage_actor_t *self, sentence_t detail) {
     char path[LIMIT_PATH_BYTES];
     home_state_path(path, self->home, self->current.number);
+    check_demand(self);
     int rc =
         self->options.kv_cut ? self->options.kv_cut(self->options.kv_hint, path) : DRAX_ECORRUPT;
     if (rc)
@@ -173,7 +214,7 @@ static int state_await(storage_actor_t *self, const char *reason) {
     if (rc)
         return rc;
     self->state_lost = true;
-    (void) storage_damage_note(self, HOME_STEP_FOUND);
+    check_demand(self);
     log_error(
         self->log,
         "the state is lost (%s): waiting for a snapshot from the leader. In a single-node cluster, "
@@ -225,6 +266,48 @@ static int copy_open(storage_actor_t *self, sentence_t detail) {
     return rc ? rc : state_check(self, detail);
 }
 
+/* Why the records must be checked before they are served. NULL: this is an ordinary start. */
+static const char *check_reason(const storage_actor_t *self) {
+    if (self->options.salvage)
+        return NULL; /* it checks them while it reads them */
+    if (self->damage.note.step == HOME_STEP_CHECK)
+        return "its files may be damaged or from different times";
+    if (self->doubt >= RAFT_DOUBT_COPY)
+        return "the data directory is a copy";
+    bool repaired = self->damage.repaired || self->damage.log_damaged || self->mark.lost_index;
+    return repaired ? "other files of the data directory were damaged" : NULL;
+}
+
+/* Checks the records if there is a reason, and notes the next step. DRAX_EUNSOUND: the state must
+ * not be served. If only other files gave the reason, an unreadable part is ordinary damage. */
+static int records_check(storage_actor_t *self, sentence_t detail) {
+    const char *reason = check_reason(self);
+    if (!reason)
+        return 0;
+    log_info(self->log, "checking all records of the state, because %s keys=%llu", reason,
+             (unsigned long long) state_keys(self->state));
+    home_step_t step = self->damage.note.step;
+    bool derived_sound;
+    int rc = storage_scrub_all(self, &derived_sound);
+    bool unreadable = rc == DRAX_ECORRUPT || rc == DRAX_EIO;
+    if (rc == DRAX_EUNSOUND || (unreadable && step == HOME_STEP_CHECK)) {
+        (void) storage_detail_set(detail.text, detail.size, "it has failed its check", rc);
+        log_error(self->log, "this node's state is damaged: %s", detail.text);
+        return DRAX_EUNSOUND;
+    }
+    if (rc && !unreadable)
+        return rc;
+    if (step != HOME_STEP_NONE && step != HOME_STEP_CHECK)
+        return 0; /* it is known to be damaged already */
+    home_step_t next = rc ? HOME_STEP_FOUND : derived_sound ? HOME_STEP_NONE : HOME_STEP_REBUILD;
+    self->damage.note.index = state_applied(self->state);
+    if (next != step) /* if this fails, the next start checks again */
+        (void) storage_damage_note(self, next);
+    if (next == HOME_STEP_NONE)
+        log_info(self->log, "the state has passed its check");
+    return 0;
+}
+
 /* Takes the step that the damage note asks for (damage.h). The state must be open. */
 static int step_take(storage_actor_t *self, sentence_t detail) {
     home_step_t step = self->damage.note.step;
@@ -240,7 +323,7 @@ static int step_take(storage_actor_t *self, sentence_t detail) {
         if (rc)
             return rc;
     }
-    if (step == HOME_STEP_FOUND)
+    if (step == HOME_STEP_FOUND || step == HOME_STEP_CHECK) /* the latter only in a salvage */
         self->damage.found = DAMAGE_UNREADABLE;
     else
         storage_stall(self);
@@ -268,10 +351,12 @@ int storage_state_recover(storage_actor_t *self, char *text, size_t size) {
     if (rc == 0)
         rc = state_check(self, detail);
     if (rc == 0)
+        rc = records_check(self, detail);
+    if (rc == 0)
         rc = step_take(self, detail);
     else if (!self->state && (rc == DRAX_ECORRUPT || rc == DRAX_ENOTFOUND))
         rc = remains_open(self, rc, detail);
-    bool lost = rc == DRAX_ECOMPACTED || rc == DRAX_ENOTFOUND;
+    bool lost = rc == DRAX_ECOMPACTED || rc == DRAX_ENOTFOUND || rc == DRAX_EUNSOUND;
     if (lost || (rc == DRAX_ECORRUPT && !self->state))
         rc = state_replace(self, rc, detail);
     return rc || self->state_lost ? rc : history_check(self);

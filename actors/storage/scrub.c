@@ -1,15 +1,18 @@
-/* scrub.c: reads the whole state periodically, so that corruption on the disk is found while other
- * nodes still have the data.
+/* scrub.c: reads the whole state, and checks its records against its digest.
  *
  * A pass reads a snapshot and discards it. LevelDB verifies the checksums of what it reads, and the
- * snapshot adds up all records, including the derived ones. During a pass LevelDB has to keep all
- * data that is overwritten. So a pass is spread over only minutes, and the pause until the next one
- * is long.
+ * snapshot adds up all records, including the derived ones. There are three occasions for a pass:
+ *
+ *   the schedule     So that corruption is found while other nodes still have the data. LevelDB has
+ *                    to keep all data that is overwritten during a pass. So a pass is spread over
+ *                    only minutes, and the pause until the next one is long.
+ *   a request        One step in every turn (verify.c).
+ *   a doubtful start All at once, before anything is served (recover.c).
  *
  * Owns: when the state is read, and what is reported. Must not know: what a record is.
+ *
+ * Invariant: a pass counts for a request only if it began after that request.
  */
-#include <assert.h>
-
 #include "actors/storage/internal.h"
 
 #define SCRUB_FIRST_MS 3600000u /* after a start */
@@ -24,30 +27,74 @@ void storage_scrub_close(storage_actor_t *self) {
     self->scrub.chunk = 0;
 }
 
-static int step(storage_actor_t *self, bool *last) {
-    scrub_t *scrub = &self->scrub;
-    payload_t *chunk;
-    int rc = scrub->snapshot ? 0 : state_snapshot_open(self->state, &scrub->snapshot);
-    if (rc)
-        return rc;
-    state_snapshot_check_derived(scrub->snapshot);
-    rc = state_snapshot_read(scrub->snapshot, scrub->chunk, SCRUB_BYTES, &chunk, last);
-    if (rc)
-        return rc;
-    payload_unref(&chunk);
-    scrub->chunk++;
-    return *last && !state_snapshot_sound(scrub->snapshot) ? DRAX_EUNSOUND : 0;
+static void passed_record(storage_actor_t *self) {
+    if (!self->options.wall_s)
+        return;
+    self->scrub.passed_s = self->options.wall_s();
+    /* If this fails, the next start shows an earlier time. */
+    (void) home_verified_save(self->options.fs, self->home, self->scrub.passed_s);
 }
 
-/* Checks the derived records, after a pass has found all replicated records to be correct. */
-static void pass_finish(storage_actor_t *self) {
-    assert(self->scrub.snapshot);
-    if (!state_snapshot_derived_sound(self->scrub.snapshot)) {
-        log_error(self->log, "this node's state is damaged: a derived record is stale or missing");
-        self->fatal = storage_rebuild_order(self);
-    } else if (self->damage.found == DAMAGE_UNREADABLE) {
-        storage_state_repaired(self, "the whole state can be read again");
+/* Takes one step. Returns DRAX_EAGAIN until the pass has ended, and then as storage_scrub_all. */
+static int step(storage_actor_t *self, bool *derived_sound) {
+    scrub_t *scrub = &self->scrub;
+    payload_t *chunk = NULL;
+    bool last = false;
+    int rc = 0;
+    if (!scrub->snapshot) {
+        scrub->serves = scrub->requested;
+        rc = state_snapshot_open(self->state, &scrub->snapshot);
     }
+    if (rc == 0) {
+        state_snapshot_check_derived(scrub->snapshot);
+        rc = state_snapshot_read(scrub->snapshot, scrub->chunk++, SCRUB_BYTES, &chunk, &last);
+        payload_unref(&chunk);
+    }
+    if (rc == 0 && !last)
+        return DRAX_EAGAIN;
+    if (rc == 0 && !state_snapshot_sound(scrub->snapshot))
+        rc = DRAX_EUNSOUND;
+    *derived_sound = rc == 0 && state_snapshot_derived_sound(scrub->snapshot);
+    if (*derived_sound)
+        passed_record(self);
+    else if (rc == 0)
+        log_error(self->log, "this node's state is damaged: a derived record is stale or missing");
+    storage_scrub_close(self);
+    return rc;
+}
+
+int storage_scrub_all(storage_actor_t *self, bool *derived_sound) {
+    *derived_sound = true;
+    int rc = state_flushed(self->state) ? DRAX_EAGAIN : 0;
+    while (rc == DRAX_EAGAIN) {
+        rc = step(self, derived_sound);
+        if (self->options.busy)
+            self->options.busy(self->options.hint);
+    }
+    return rc;
+}
+
+static void pass_finish(storage_actor_t *self, int rc, bool derived_sound) {
+    if (rc == DRAX_EUNSOUND || rc == DRAX_ECORRUPT || rc == DRAX_EIO)
+        storage_damage_found(self, rc);
+    else if (rc)
+        log_error(self->log, "parts of the state cannot be read: %s", error_text(rc));
+    else if (!derived_sound)
+        self->fatal = storage_rebuild_order(self);
+    else if (self->damage.found != DAMAGE_NONE)
+        storage_state_repaired(self, "the whole state can be read again");
+    self->scrub.ended = self->scrub.serves;
+    if (rc == 0 && derived_sound)
+        self->scrub.passed = self->scrub.serves;
+}
+
+uint64_t storage_scrub_request(storage_actor_t *self) {
+    scrub_t *scrub = &self->scrub;
+    if (scrub->ended == scrub->requested)
+        storage_scrub_close(self); /* nobody waits for a scheduled pass */
+    scrub->flush_index = state_applied(self->state);
+    self->busy = true;
+    return ++scrub->requested;
 }
 
 static uint64_t pause_of(const storage_actor_t *self) {
@@ -56,26 +103,37 @@ static uint64_t pause_of(const storage_actor_t *self) {
     return soon ? SCRUB_DAMAGED_MS : pause_ms;
 }
 
-void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms) {
+/* Whether the schedule asks for a step now. */
+static bool step_due(storage_actor_t *self, uint64_t now_ms) {
     scrub_t *scrub = &self->scrub;
     uint64_t pause_ms = pause_of(self);
     if (scrub->at_ms > now_ms + pause_ms && !scrub->snapshot)
         scrub->at_ms = now_ms + pause_ms;
-    if (!self->state || self->state_lost || self->stopping || now_ms < scrub->at_ms)
+    if (now_ms < scrub->at_ms)
+        return false;
+    if (scrub->at_ms && state_flushed(self->state))
+        return true;
+    scrub->at_ms = now_ms + (pause_ms < SCRUB_FIRST_MS ? pause_ms : SCRUB_FIRST_MS);
+    return false;
+}
+
+/* Whether a request asks for one. A new pass waits for a flush, unless the disk is full. */
+static bool step_requested(const storage_actor_t *self) {
+    const scrub_t *scrub = &self->scrub;
+    uint64_t flushed = state_flushed(self->state);
+    bool recent = flushed >= scrub->flush_index || self->flush_no_space;
+    return scrub->ended < scrub->requested && flushed && (scrub->snapshot || recent);
+}
+
+void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms) {
+    if (!self->state || self->state_lost || self->stopping)
         return;
-    if (!scrub->at_ms || !state_flushed(self->state)) {
-        scrub->at_ms = now_ms + (pause_ms < SCRUB_FIRST_MS ? pause_ms : SCRUB_FIRST_MS);
+    if (!step_requested(self) && !step_due(self, now_ms))
         return;
-    }
-    bool last = false;
-    int rc = step(self, &last);
-    scrub->at_ms = now_ms + (rc || last ? pause_ms : SCRUB_STEP_MS);
-    if (rc == DRAX_EUNSOUND || rc == DRAX_ECORRUPT || rc == DRAX_EIO)
-        storage_damage_found(self, rc);
-    else if (rc)
-        log_error(self->log, "parts of the state cannot be read: %s", error_text(rc));
-    else if (last)
-        pass_finish(self);
-    if (rc || last)
-        storage_scrub_close(self);
+    bool derived_sound = false;
+    int rc = step(self, &derived_sound);
+    self->scrub.at_ms = now_ms + (rc == DRAX_EAGAIN ? SCRUB_STEP_MS : pause_of(self));
+    if (rc != DRAX_EAGAIN)
+        pass_finish(self, rc, derived_sound);
+    self->busy |= step_requested(self);
 }

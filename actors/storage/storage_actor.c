@@ -241,6 +241,7 @@ static void storage_figures(void *hint, uint64_t now_ms) {
     figure_set(&figures->revision, whole ? state_revision(self->state) : 0);
     figure_set(&figures->keys, whole ? state_keys(self->state) : 0);
     figure_set(&figures->repaired_s, self->damage.note.repaired_s);
+    figure_set(&figures->verified_s, self->scrub.passed_s);
     figure_set(&figures->witness_lag_ms, witness_lag_ms(self->witness));
 }
 
@@ -269,6 +270,11 @@ static int leveldb_remains(void *hint, kv_t **out, const char *directory, const 
     return kv_leveldb_open_remains(out, directory, scratch, fs_posix());
 }
 
+static bool leveldb_continuous(void *hint, const char *directory) {
+    (void) hint;
+    return kv_leveldb_continuous(fs_posix(), directory);
+}
+
 static int leveldb_cut(void *hint, const char *directory) {
     (void) hint;
     int rc = kv_leveldb_correct(fs_posix(), directory);
@@ -285,6 +291,7 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
     self->options = *options;
     if (!self->options.kv_open) {
         self->options.kv_open = leveldb_open;
+        self->options.kv_continuous = leveldb_continuous;
         self->options.kv_cut = leveldb_cut;
         self->options.kv_remains = leveldb_remains;
         self->options.kv_hint = self;

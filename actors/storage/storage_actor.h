@@ -33,6 +33,8 @@ typedef struct storage_options {
     stats_t *stats; /* borrowed; NULL: nothing is counted */
     /* Opens the ordered store in `directory`, as kv_leveldb_open; NULL: that. */
     int (*kv_open)(void *kv_hint, kv_t **out, const char *directory, bool create);
+    /* As kv_leveldb_continuous; NULL: with kv_open, its files always are. */
+    bool (*kv_continuous)(void *kv_hint, const char *directory);
     /* Takes a damaged one back, as kv_leveldb_cut; NULL: with kv_open, it cannot. */
     int (*kv_cut)(void *kv_hint, const char *directory);
     /* Reads what is left of one that does not open, as kv_leveldb_open_remains; may be NULL. */

@@ -360,6 +360,12 @@ static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_e
         rc = uint_decode(rest, 0, LIMIT_INTEGER,
                          param == PARAM_CHUNK ? &out->chunk : &out->snapshot);
         break;
+    case PARAM_CHECK:
+    case PARAM_LOG_INDEX:
+        wanted = "a check id and a log index must be integers from 0 to 2^53-1";
+        rc = uint_decode(rest, 0, LIMIT_INTEGER,
+                         param == PARAM_CHECK ? &out->check : &out->log_index);
+        break;
     case PARAM_WATCH:
         wanted = "a watch must be an integer from 1 to 2^53-1";
         rc = uint_decode(rest, 1, LIMIT_INTEGER, &out->watch);

@@ -114,6 +114,8 @@
 #define METHODS_STORAGE_READ(ROW)                                                                  \
   ROW(21, SNAPSHOT, "snapshot", snapshot_answer, 0, BACKUP, NO_TXN, POINT,                         \
       (PARAM_SNAPSHOT, PARAM_CHUNK), OPTIONS_NONE)                                                 \
+  ROW(48, VERIFY, "verify", storage_verify_answer, 0, ADMIN, NO_TXN, POINT,                        \
+      (PARAM_CHECK, PARAM_LOG_INDEX), OPTION_STALE)                                                \
   ROW(30, HISTORY, "history", storage_history_answer, 0, READ_KEY, NO_TXN, SCAN,                   \
       (PARAM_KEY), OPTION_FROM)                                                                    \
   ROW(31, HISTORY_TREE, "history_tree", storage_history_answer, 0, READ_DIRECTORY, NO_TXN, SCAN,   \

@@ -144,6 +144,7 @@ typedef struct request {
     slice_t compares, then, otherwise; /* txn: each a list, checked; see below */
     uint64_t from;                     /* watch: the first revision wanted; 0: none given */
     uint64_t snapshot, chunk;          /* snapshot: which (0: a new one), and what of it */
+    uint64_t check, log_index;         /* verify: which (0: a new one), and where its digest is */
     uint64_t revision;                 /* get, range: read at this one; compact: the floor */
     bool no_pairs, has_credit;         /* watch: `pairs` is false; `credit` was given */
     slice_t watches;                   /* watch_progress: a list of ids with its head, checked */

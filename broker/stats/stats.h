@@ -65,6 +65,7 @@ typedef struct stats_storage {
     figure_t reserve_bytes, quota_bytes;
     figure_t quota_used_bytes; /* the state on disk, and what is about to be flushed */
     figure_t repaired_s; /* when damaged data was last repaired, in seconds since 1970; 0: never */
+    figure_t verified_s; /* likewise, when the state last passed a check of all its records */
     figure_t witness_lag_ms;
     timing_t syncs, flushes;
     figure_t recent_syncs_us[STATS_RECENT_SYNCS], recent_count;

@@ -147,6 +147,8 @@ static void storage_write(writer_t *self, const stats_t *stats) {
            "The size quota of the state; 0 if there is none.");
     single(self, GAUGE, "server_quota_used_bytes", figure_get(&storage->quota_used_bytes),
            "The size of the state that counts against the quota.");
+    single(self, GAUGE, "verified_timestamp_seconds", figure_get(&storage->verified_s),
+           "Unix time at which the state last passed a check of all its records; 0 if never.");
     single(self, GAUGE, "keys", figure_get(&storage->keys), "Number of keys in the store.");
     single(self, GAUGE, "revision", figure_get(&storage->revision),
            "Current revision of the store.");

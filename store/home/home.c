@@ -281,6 +281,24 @@ int home_damage_load(const fs_t *fs, const char *directory, home_damage_t *out) 
     return 0;
 }
 
+#define VERIFIED_FORMAT(u64) "drax-verified 1\npassed %" u64 "\n"
+
+int home_verified_save(const fs_t *fs, const char *directory, uint64_t passed_s) {
+    char text[128], states[LIMIT_PATH_BYTES];
+    home_states_path(states, directory);
+    size_t size = (size_t) snprintf(text, sizeof text, VERIFIED_FORMAT(PRIu64), passed_s);
+    return text_save(fs, states, "VERIFIED", text, size, sizeof text);
+}
+
+uint64_t home_verified(const fs_t *fs, const char *directory) {
+    char text[128], states[LIMIT_PATH_BYTES];
+    uint64_t passed_s;
+    home_states_path(states, directory);
+    bool known = text_load(fs, states, "VERIFIED", text, sizeof text) == 0 &&
+                 sscanf(text, VERIFIED_FORMAT(SCNu64), &passed_s) == 1;
+    return known ? passed_s : 0;
+}
+
 void home_journal_path(char out[LIMIT_PATH_BYTES], const char *directory) {
     snprintf(out, LIMIT_PATH_BYTES, "%.4000s/journal", directory);
 }

@@ -10,6 +10,7 @@
  *   state/CURRENT   the state directory in force, and where it was installed
  *   state/DIFFERS   one that was found to differ from the other nodes', and is not to be used
  *   state/DAMAGE    what is being done about a damaged one, and the time of the last repair
+ *   state/VERIFIED  when the state last passed a check of all its records
  *   state/NNNNNNNN/ LevelDB
  *
  *   identity = "drax-identity 1\n" "cluster C\n" "node N\n" [ "restored\n" ]
@@ -17,6 +18,7 @@
  *   member   = "member ID ROLE ADDR RAFT_ADDR\n"
  *   CURRENT  = "drax-state 1\n" "number N\n" "index I\n" "term T\n" sum
  *   DAMAGE   = "drax-damage 1\n" "number N\n" "step S\n" "index I\n" "repaired SECONDS\n" sum
+ *   VERIFIED = "drax-verified 1\n" "passed SECONDS\n" sum
  *   sum      = "sum S\n"
  *
  * S is XXH3-64 of all before it, in hexadecimal. The members in identity are where a node that
@@ -50,6 +52,7 @@ typedef enum {
     HOME_STEP_FOUND,   /* the state is damaged, and is to be replaced */
     HOME_STEP_REBUILD, /* it failed after entry `index`: the next start rebuilds it */
     HOME_STEP_STALL,   /* the same, but the next start applies nothing after that entry */
+    HOME_STEP_CHECK,   /* it may be wrong, and is not served unless it passes a check */
     HOME_STEP_END
 } home_step_t;
 
@@ -71,6 +74,9 @@ int home_current_save(const fs_t *fs, const char *directory, const home_current_
 
 int home_damage_load(const fs_t *fs, const char *directory, home_damage_t *out);
 int home_damage_save(const fs_t *fs, const char *directory, const home_damage_t *damage);
+
+int home_verified_save(const fs_t *fs, const char *directory, uint64_t passed_s);
+uint64_t home_verified(const fs_t *fs, const char *directory); /* 0: not known */
 
 /* If one bit of the file `name` (identity, state/CURRENT, ...) is wrong, the checksum tells which,
  * and the file is written again. True: it was. */

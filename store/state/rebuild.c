@@ -50,6 +50,7 @@ typedef struct rebuild {
      * empty value. */
     overlay_t *known;
     sum_t sum;
+    history_chain_t history;
     buffer_t record;
     uint8_t kind;   /* the PREFIX_ byte of the pairs that are being read */
     bool gap;       /* some of those pairs cannot be read */
@@ -391,6 +392,11 @@ static int linked_copy(rebuild_t *self) {
     return rc ? rc : kind_copy(self, PREFIX_LEASE, lease_copy, "some leases may be left out");
 }
 
+static int history_note(rebuild_t *self, slice_t key, slice_t value) {
+    history_chain_add(&self->history, key, value);
+    return 0;
+}
+
 static int others_copy(rebuild_t *self) {
     int rc = kind_copy(self, PREFIX_PRINCIPAL, record_put, "some users may be left out");
     if (rc == 0) /* losing them is harmless, because each node publishes its URL at its start */
@@ -404,8 +410,9 @@ static int others_copy(rebuild_t *self) {
     if (rc == 0 && !self->gap)
         rc = kind_walk(self, PREFIX_SESSION, record_put);
     if (rc == 0)
-        rc = kind_walk(self, PREFIX_HISTORY, pair_ignore);
-    if (rc == 0 && !self->gap && self->meta_read)
+        rc = kind_walk(self, PREFIX_HISTORY, history_note);
+    if (rc == 0 && !self->gap && self->meta_read &&
+        history_chain_whole(&self->history, self->meta.revision))
         rc = kind_walk(self, PREFIX_HISTORY, pair_put);
     return rc;
 }
@@ -419,6 +426,9 @@ static int meta_write(rebuild_t *self, state_rebuilt_t *out) {
     bool named = self->tolerance == STATE_LOSE_NAMED && self->explained;
     if (!out->whole && !named && self->tolerance != STATE_LOSE_ANYTHING)
         return DRAX_ECORRUPT;
+    if (!out->whole && !self->explained)
+        records_lose(self, "the records do not match the state's digest: some keys may be missing, "
+                           "have old values, or have been deleted");
     sum_adopt(&self->sum, meta);
     meta->tombstones = false;
     buffer_reset(&self->record);

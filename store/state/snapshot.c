@@ -34,6 +34,7 @@ struct state_snapshot {
     bool unsound;
     bool checks_derived;
     uint64_t derived; /* then: the sum of the hashes of the derived records that are there */
+    history_chain_t history;
     uint64_t chunk_count;
     payload_t *previous;
     bool previous_last;
@@ -167,7 +168,9 @@ static int pairs_add(state_snapshot_t *self, size_t bytes) {
             break;
         any = true;
         pair_add(&self->chunk, key, value);
-        if (key.data[0] != PREFIX_HISTORY && sum_add(&self->sum, NULL, key, value))
+        if (key.data[0] == PREFIX_HISTORY)
+            history_chain_add(&self->history, key, kv_iterator_value(self->at));
+        else if (sum_add(&self->sum, NULL, key, value))
             self->unsound = true;
         kv_iterator_next(self->at);
     }
@@ -287,7 +290,12 @@ void state_snapshot_check_derived(state_snapshot_t *self) {
 }
 
 bool state_snapshot_derived_sound(const state_snapshot_t *self) {
-    return self->derived == self->sum.derived;
+    return self->derived == self->sum.derived &&
+           history_chain_whole(&self->history, self->meta.revision);
+}
+
+uint64_t state_snapshot_keys_read(const state_snapshot_t *self) {
+    return self->sum.keys;
 }
 
 uint64_t state_snapshot_index(const state_snapshot_t *self) {

@@ -257,8 +257,11 @@ int state_snapshot_read(state_snapshot_t *self, uint64_t chunk, size_t bytes, pa
 bool state_snapshot_sound(const state_snapshot_t *self);
 /* Before the first chunk: the derived records, which do not travel, are read as well. */
 void state_snapshot_check_derived(state_snapshot_t *self);
-/* After the last chunk of such a snapshot: are they exactly those that the others call for? */
+/* After the last chunk of such a snapshot: are they exactly those that the others call for, and is
+ * the history without holes? */
 bool state_snapshot_derived_sound(const state_snapshot_t *self);
+/* How many data keys are in the chunks so far. */
+uint64_t state_snapshot_keys_read(const state_snapshot_t *self);
 void state_snapshot_close(state_snapshot_t **snapshot);
 
 /* Receiving: chunks go, in order, into an empty kv. DRAX_ECORRUPT: checksum, order or digest is

@@ -235,3 +235,16 @@ bool sum_kind_derived(uint8_t kind) {
            kind == PREFIX_DUE || kind == PREFIX_USED || kind == PREFIX_LEASE_KEY ||
            kind == PREFIX_ALIAS;
 }
+
+void history_chain_add(history_chain_t *self, slice_t key, slice_t value) {
+    history_reader_t record = {0};
+    uint64_t first = 0;
+    if (history_key_parse(key, &first) || history_open(&record, first, value) ||
+        (self->last && first != self->last + 1))
+        self->broken = true;
+    self->last = record.last;
+}
+
+bool history_chain_whole(const history_chain_t *self, uint64_t revision) {
+    return !self->broken && (!self->last || self->last == revision);
+}

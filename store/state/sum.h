@@ -38,4 +38,15 @@ bool sum_agrees(const sum_t *self, const meta_t *meta);
 /* Copies the digest and the counts into `meta`. */
 void sum_adopt(const sum_t *self, meta_t *meta);
 
+/* Checks that the history, which the digest does not cover, has no holes. It starts as zeros. */
+typedef struct history_chain {
+    uint64_t last; /* the revision at which the last record ends; 0: there was none */
+    bool broken;
+} history_chain_t;
+
+/* Adds the next history record in key order. */
+void history_chain_add(history_chain_t *self, slice_t key, slice_t value);
+/* After the last record: whether the history is empty, or leads to `revision`. */
+bool history_chain_whole(const history_chain_t *self, uint64_t revision);
+
 #endif

@@ -404,6 +404,13 @@ def snapshots(burst: Burst) -> None:
 
 
 @kind
+def verifications(burst: Burst) -> None:
+    """Has the whole state checked, by many clients at once."""
+    burst.keys = burst.target.administrator
+    burst.flood([request("verify", 0, 0)] * 100, connections=10, window=1)
+
+
+@kind
 def large_users(burst: Burst) -> None:
     """Users with as many public keys and grants as a user may have."""
     burst.keys = burst.target.administrator

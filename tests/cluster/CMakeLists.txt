@@ -70,6 +70,8 @@ drax_cluster_test(recovery test_snapshot 50)
 drax_cluster_test(recovery test_salvage 50)
 drax_cluster_test(recovery test_disk_loss 100)
 drax_cluster_test(recovery test_damage 20)
+drax_cluster_test(recovery test_mixed_files 60)
+drax_cluster_test(recovery test_verify 30)
 
 drax_cluster_test(security test_keys 40)
 drax_cluster_test(security test_key_change 40)

@@ -61,6 +61,7 @@ ADMINS: list[Call] = [
     ("upgrade_finish",),
     ("key_on",),
     ("snapshot", 0, 0),
+    ("verify", 0, 0),
     ("user_list",),
     ("lease_list",),
     ("user_add", "x"),

@@ -414,7 +414,8 @@ static void ping_and_status_need_nobody(void **state) {
                     "\"members_index\": 0, \"peers\": \"\", \"awaits\": nil, "
                     "\"version\": \"" DRAX_VERSION
                     "\", \"no_space\": false, \"loss\": \"none\", \"problem\": nil, "
-                    "\"digest\": \"0000000000000000\", \"level\": 0, \"upgrade_due\": true, "
+                    "\"digest\": \"0000000000000000\", \"verified_s\": nil, "
+                    "\"level\": 0, \"upgrade_due\": true, "
                     "\"keys\": \"none\", \"key_file\": nil, \"server_keys\": [], \"warning\": nil, "
                     "\"home\": nil, \"vitals\": nil, \"pools\": []}]");
 }
@@ -552,7 +553,8 @@ static void status_tells_what_is_known(void **state) {
                     "\"role\": \"voter\"}], \"members_index\": 12, \"peers\": \"\", "
                     "\"awaits\": nil, \"version\": \"" DRAX_VERSION "\", \"no_space\": true, "
                     "\"loss\": \"none\", \"problem\": nil, "
-                    "\"digest\": \"0000000000abcdef\", \"level\": 0, \"upgrade_due\": true, "
+                    "\"digest\": \"0000000000abcdef\", \"verified_s\": nil, "
+                    "\"level\": 0, \"upgrade_due\": true, "
                     "\"keys\": \"none\", \"key_file\": nil, \"server_keys\": [], \"warning\": nil, "
                     "\"home\": nil, \"vitals\": nil, \"pools\": []}]");
     client_sends(f, 'A', "[0, 10, \"ping\", []]");

@@ -1686,24 +1686,6 @@ static void a_state_that_differs_is_found_out(void **state) {
     assert_int_equal(differs->digest.digest, 8);
 }
 
-static void a_damaged_state_is_replaced_when_others_agree(void **state) {
-    fixture_t *f = *state;
-    follows(f, "own:1");
-    turn(f);
-    digest_told(f, 64, 5);
-    digest_told(f, 0, DAMAGE_UNSOUND);
-    fake_post_skip(&f->post);
-    digest_asked(f, 64, 64, 5); /* that may still rest on its own word */
-    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_DIGEST), 0);
-    assert_int_equal(
-        fake_post_find(&f->post, MESSAGE_HEARTBEAT_RESULT)->heartbeat_result.digest.index, 0);
-    f->now_ms += 3000;
-    digest_asked(f, 64, 0, 0);
-    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_DIGEST), 0);
-    digest_asked(f, 64, 64, 5);
-    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_DIGEST), 1);
-}
-
 /* How often the node begins to pull a snapshot in this many seconds, if each pull fails. */
 static unsigned repairs_count(fixture_t *f, unsigned seconds, bool has_leader) {
     unsigned count = 0;
@@ -1818,7 +1800,6 @@ int main(void) {
         T(a_single_leader_stops_after_a_turn),
         J(who_does_not_lead_stops_at_once),
         J(a_state_that_differs_is_found_out),
-        J(a_damaged_state_is_replaced_when_others_agree),
         J(only_failed_repairs_delay_the_next_one),
         J(a_follower_says_that_no_state_has_a_majority),
     };

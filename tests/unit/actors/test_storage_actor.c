@@ -1253,8 +1253,11 @@ static void a_wrong_sum_is_found_in_time(void **state) {
     assert_int_equal(told_of_damage(f), 0);
     f->storage->state->meta.digest++;
     put_comes(f, 22, 22, "later", 22);
-    turns_until(f, f->now_ms + 120000);
-    assert_int_equal(told_of_damage(f), 1);
+    int rc = 0;
+    for (uint64_t end_ms = f->now_ms + 120000; rc == 0 && f->now_ms < end_ms; f->now_ms += 50)
+        rc = storage_actor_ops.turn(f->storage, f->now_ms);
+    assert_int_equal(rc, STORAGE_RESTART);
+    assert_int_equal(f->storage->damage.note.step, HOME_STEP_CHECK);
 }
 
 static void chunks_are_as_large_as_told(void **state) {

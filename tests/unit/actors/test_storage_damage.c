@@ -605,6 +605,69 @@ static void a_stale_derived_record_does_not_stop_an_entry(void **state) {
     entries_clear(&log);
 }
 
+/* ---- records that do not match the digest ---- */
+
+static void a_state_that_lacks_a_record_is_not_served_once_that_is_known(void **state) {
+    entries_t log = {0};
+    node_t original;
+    node_t leader;
+    node_t node;
+    (void) state;
+    (void) snprintf(damage_text, sizeof damage_text, "a lost record");
+    original_make(&original, &log, 3);
+    copy_make(&leader, &original, "", 0);
+    copy_make(&node, &original, "", 0);
+    record_spoil(&node, (slice_t){(const uint8_t *) "k", 1}, false);
+    node_start(&node);
+    run(&node, NULL);
+    for (int life = 0; life < 2; life++) {
+        assert_int_equal(keys_readable(&node), 0);
+        node_restart(&node);
+    }
+    storage_actor_destroy(&node.storage);
+    node_start(&leader);
+    run(&leader, NULL);
+    assert_int_equal(salvage(&node), state_keys(leader.storage->state) - 1);
+    node_start(&node);
+    run(&node, &leader);
+    assert_int_equal(keys_readable(&node), KEYS);
+    node_clear(&node);
+    node_clear(&leader);
+    node_clear(&original);
+    entries_clear(&log);
+}
+
+/* The digest does not cover the history, and a watch would skip the changes in a hole. */
+static void a_history_with_a_hole_is_dropped(void **state) {
+    entries_t log = {0};
+    node_t node;
+    char path[LIMIT_PATH_BYTES];
+    uint8_t key[HISTORY_KEY_BYTES];
+    kv_t *kv;
+    (void) state;
+    (void) snprintf(damage_text, sizeof damage_text, "a hole in the history");
+    original_make(&node, &log, 3);
+    node_start(&node);
+    uint64_t hole = state_history_first(node.storage->state) + 1;
+    storage_actor_destroy(&node.storage);
+    home_state_path(path, node.home.path, 1);
+    history_key(key, hole);
+    assert_int_equal(kv_leveldb_open(&kv, path, false), 0);
+    kv_batch_t *batch = kv_batch_new(kv);
+    kv_batch_delete(batch, (slice_t){key, sizeof key});
+    assert_int_equal(kv_write(kv, batch, true), 0);
+    kv_batch_destroy(&batch);
+    kv_close(&kv);
+    const home_damage_t doubted = {.number = 1, .step = HOME_STEP_CHECK};
+    assert_int_equal(home_damage_save(&unsynced, node.home.path, &doubted), 0);
+    node_start(&node);
+    assert_true(state_history_first(node.storage->state) > hole);
+    run(&node, NULL);
+    assert_int_equal(keys_readable(&node), KEYS);
+    node_clear(&node);
+    entries_clear(&log);
+}
+
 /* ---- an entry that needs damaged data ---- */
 
 /* Makes `node` a running copy of `original`, in whose table the value of d/150 is damaged. */
@@ -776,6 +839,8 @@ int main(void) {
         cmocka_unit_test(a_restart_at_any_step_of_a_large_deletion_changes_nothing),
         cmocka_unit_test(the_scrub_rebuilds_a_wrong_derived_record),
         cmocka_unit_test(a_stale_derived_record_does_not_stop_an_entry),
+        cmocka_unit_test(a_state_that_lacks_a_record_is_not_served_once_that_is_known),
+        cmocka_unit_test(a_history_with_a_hole_is_dropped),
         cmocka_unit_test(a_member_keeps_its_damaged_state_until_it_has_another),
         cmocka_unit_test(a_node_that_is_alone_goes_on_without_what_it_cannot_read),
         cmocka_unit_test(files_that_only_refer_to_others_are_recreated),

@@ -317,6 +317,17 @@ static void a_home_that_never_had_a_note_is_trusted(void **state) {
     fixture_clear(&f);
 }
 
+/* The log may have had other entries by the time of the later note. */
+static void a_commit_index_beyond_the_log_is_not_believed(void **state) {
+    (void) state;
+    fixture_t f;
+    setup_with_an_entry(&f);
+    commit_note_put(f.storage->note, 2);
+    restart(&f);
+    assert_int_equal(opened(&f)->commit, 0);
+    fixture_clear(&f);
+}
+
 /* Commits and flushes entries until the disk stops. The first one is a membership of two voters. */
 static void log_grow(fixture_t *f) {
     config_t config = {
@@ -386,6 +397,7 @@ int main(void) {
         cmocka_unit_test(a_clean_stop_does_not_vouch_for_a_copy),
         cmocka_unit_test(the_witness_shows_a_restore_in_place),
         cmocka_unit_test(the_membership_survives_a_power_loss_and_a_lost_state),
+        cmocka_unit_test(a_commit_index_beyond_the_log_is_not_believed),
         cmocka_unit_test(an_image_from_before_the_bootstrap),
         cmocka_unit_test(a_home_that_never_had_a_note_is_trusted),
     };

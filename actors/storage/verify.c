@@ -1,0 +1,73 @@
+/* verify.c: the method `verify`, with which a client has this node's state checked, and compares it
+ * with the states of the other members.
+ *
+ *   verify(0, index)       requests a pass of scrub.c, and returns the id of this check
+ *   verify(check, index)   tells how far that check is
+ *
+ * A pass shows that the records match the digest. Members are seldom at the same log index, so both
+ * forms also return the digest at `index`, if that is one of the last VERIFY_DIGESTS.
+ *
+ * Owns: those digests, and the ids of checks. Must not know: other members.
+ */
+#include <stdio.h>
+
+#include "actors/storage/internal.h"
+
+void storage_digest_keep(storage_actor_t *self) {
+    recent_digests_t *recent = &self->digests;
+    recent->values[state_applied(self->state) % VERIFY_DIGESTS] = state_digest(self->state);
+    recent->count += recent->count < VERIFY_DIGESTS;
+}
+
+static void digest_pack(const storage_actor_t *self, uint64_t index, buffer_t *out) {
+    uint64_t applied = state_applied(self->state);
+    if (index > applied || applied - index >= self->digests.count) {
+        pack_nil(out);
+        return;
+    }
+    char text[17];
+    (void) snprintf(text, sizeof text, "%016llx",
+                    (unsigned long long) self->digests.values[index % VERIFY_DIGESTS]);
+    pack_str(out, text);
+}
+
+/* The ids of this actor's checks follow this number, so that they are not those of an earlier one,
+ * whose seed may be smaller by only 1. */
+static uint64_t ids_base(const storage_actor_t *self) {
+    return self->options.seed * UINT64_C(0x9e3779b97f4a7c15) & LIMIT_INTEGER >> 1;
+}
+
+static const char *outcome_of(const storage_actor_t *self, uint64_t request) {
+    const scrub_t *scrub = &self->scrub;
+    if (storage_state_wanted(self) || self->damage.data_lost)
+        return "damaged";
+    if (request == 0 || request > scrub->requested)
+        return "interrupted";
+    if (request > scrub->ended)
+        return "running";
+    return request <= scrub->passed ? "passed" : "interrupted";
+}
+
+static void number_pack(buffer_t *out, const char *name, uint64_t value) {
+    pack_str(out, name);
+    pack_uint(out, value);
+}
+
+int storage_verify_answer(storage_actor_t *self, const request_t *request, buffer_t *out) {
+    const scrub_t *scrub = &self->scrub;
+    uint64_t check = request->check ? request->check : ids_base(self) + storage_scrub_request(self);
+    uint64_t number = check - ids_base(self);
+    bool reading = scrub->snapshot && number <= scrub->serves;
+    rpc_success(out);
+    pack_map(out, 7);
+    number_pack(out, "check", check);
+    pack_str(out, "outcome");
+    pack_str(out, outcome_of(self, number));
+    number_pack(out, "keys", state_keys(self->state));
+    number_pack(out, "keys_read", reading ? state_snapshot_keys_read(scrub->snapshot) : 0);
+    number_pack(out, "repaired_s", self->damage.note.repaired_s);
+    number_pack(out, "applied", state_applied(self->state));
+    pack_str(out, "digest");
+    digest_pack(self, request->log_index, out);
+    return 0;
+}

@@ -1,0 +1,289 @@
+"""Data directories that are made of a node's files from different times, with some files missing.
+The node must serve right data or refuse.
+
+    DRAX_MIXED_DIRECTORIES   how many directories are tried in all (12)
+    DRAX_TEST_SEED           repeats the choices of an earlier run, though not its timing
+"""
+
+from __future__ import annotations
+
+import collections
+import functools
+import os
+import pathlib
+import random
+import shutil
+import signal
+import subprocess
+from typing import Any
+
+from harness import START_TIMEOUT_S, DraxTestCase, Node, pid_signal, put_until_done, wait_until
+from wire import NoAnswer, RpcError, key_bytes
+
+DIRECTORIES = int(os.environ.get("DRAX_MIXED_DIRECTORIES", "12"))
+SEED = int(os.environ.get("DRAX_TEST_SEED") or random.SystemRandom().randrange(1 << 32))
+DIRECTORIES_PER_HISTORY = 25
+TIMES = 6
+DAY_MS = 86_400_000
+# With these, a few megabytes make LevelDB start new files and the write-ahead log drop old ones.
+SMALL = ["--quota", "64MiB", "--history-size", "1MiB", "--election-timeout", "500ms"]
+
+Pairs = dict[bytes, bytes]
+
+
+def files(top: pathlib.Path) -> set[pathlib.Path]:
+    """The files that a backup has. The locks in run/ stay in place, so nothing shows a copy."""
+    found = {path.relative_to(top) for path in top.rglob("*") if path.is_file()}
+    return {path for path in found if not str(path).startswith(("run/", "lock", "reserve"))}
+
+
+def files_copy(source: pathlib.Path, names: set[pathlib.Path], target: pathlib.Path) -> None:
+    for name in names:
+        (target / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy2(source / name, target / name)
+
+
+def pairs_read(node: Node, **options: Any) -> tuple[int, Pairs] | None:
+    """The revision and all pairs, or None if the node does not serve them now."""
+    pairs: Pairs = {}
+    revisions = set()
+    start = b"\0"
+    try:
+        while True:
+            page = node.call("range", start, "", timeout=0.5, **options)
+            pairs.update({key_bytes(pair["key"]): pair["value"] for pair in page["pairs"]})
+            revisions.add(page["revision"])
+            if not page["more"]:
+                return (page["revision"], pairs) if len(revisions) == 1 else None
+            start = key_bytes(page["pairs"][-1]["key"]) + b"\0"
+    except (NoAnswer, RpcError) as error:
+        assert getattr(error, "code", "TIMEOUT") in ("UNAVAILABLE", "TIMEOUT"), error
+        return None
+
+
+def troubled(node: Node) -> bool:
+    try:
+        status = node.status(timeout=0.5)
+        return bool(status["problem"]) or status["loss"] == "known"
+    except (NoAnswer, RpcError):
+        return False
+
+
+class History:
+    """Writes through a node, and keeps the pairs of every revision and copies of the node's files."""
+
+    def __init__(self, node: Node, top: str, choose: random.Random) -> None:
+        self.node, self.choose = node, choose
+        self.home = pathlib.Path(node.home)
+        self.witness = pathlib.Path(node.env["XDG_STATE_HOME"])
+        self.top = pathlib.Path(top)
+        self.pairs: Pairs = {}
+        self.at: dict[int, Pairs] = {0: {}}
+        self.times: list[pathlib.Path] = []
+
+    def done(self, revision: int) -> None:
+        self.at[revision] = dict(self.pairs)
+
+    def write(self) -> None:
+        """One transaction. The same few keys change often, so a gap may leave no wrong pair."""
+        choose = self.choose
+        keys = [b"key/%d" % at for at in choose.sample(range(choose.choice([20, 200])), 10)]
+        gone = [key for key in keys[:2] if key in self.pairs]
+        puts = {key: choose.randbytes(choose.choice([10, 300, 30_000, 70_000])) for key in keys[2:]}
+        operations = [["delete", [key]] for key in gone] + [["put", list(p)] for p in puts.items()]
+        revision = self.node.call("txn", [], operations, [])["revision"]
+        self.pairs = {key: value for key, value in self.pairs.items() if key not in gone} | puts
+        self.done(revision)
+
+    def lock(self) -> None:
+        revision = self.node.call("lock", "lock", value="held", ttl_ms=DAY_MS)["revision"]
+        self.pairs[b"lock"] = b"held"
+        self.done(revision)
+
+    def copy(self, how: str) -> None:
+        """Copies the node's files after it was stopped or killed, or while it stands still."""
+        pids = list(self.node.actors().values())
+        if how == "frozen":
+            for pid in pids:
+                pid_signal(pid, signal.SIGSTOP)
+        else:
+            {"stopped": self.node.stop, "killed": self.node.crash}[how]()
+        self.times.append(self.top / str(len(self.times)))
+        files_copy(self.home, files(self.home), self.times[-1])
+        for pid in pids if how == "frozen" else ():
+            pid_signal(pid, signal.SIGCONT)
+
+    def run(self) -> None:
+        """Leaves the node stopped."""
+        locked_at = self.choose.randrange(TIMES)
+        for time in range(TIMES):
+            if not self.node.alive():
+                self.node.start()
+            wait_until(lambda: pairs_read(self.node), START_TIMEOUT_S, "a read")
+            if time == locked_at:
+                self.lock()
+            for _ in range(self.choose.choice([1, 8, 30])):
+                self.write()
+            ends = ["stopped", "killed"] + ["frozen"] * (time < TIMES - 1)
+            self.copy(self.choose.choice(ends))
+        shutil.copytree(self.witness, self.top / "witness")
+
+    def restore(self, source: pathlib.Path) -> None:
+        """Replaces the stopped node's files, and removes its witness."""
+        for folder in (self.home / "state", self.home / "journal", self.witness):
+            shutil.rmtree(folder, ignore_errors=True)
+        for path in files(self.home):
+            (self.home / path).unlink()
+        files_copy(source, files(source), self.home)
+
+    def mix(self) -> str:
+        """Fills the stopped node's directory, and returns a description."""
+        choose = self.choose
+        first, *later = choose.sample(self.times, choose.choice([2, 2, 3]))
+        self.restore(first)
+        described = [first.name]
+        for source in later:
+            part = choose.choice(["", "", "", "state", "state", "journal"])
+            share = choose.choice([1, 1, 1, 0.9, 0.5])
+            names = [name for name in sorted(files(source)) if str(name).startswith(part)]
+            files_copy(source, {name for name in names if choose.random() < share}, self.home)
+            described.append(f"{share:.0%} of {source.name}/{part} over it")
+        # Without its identity the node would join as another member, and replace this one.
+        present = sorted(files(self.home) - {pathlib.Path("identity")})
+        ending = choose.choice(["", "", ".log", ".ldb", ".seg"])
+        present = [name for name in present if name.name.endswith(ending)]
+        for name in choose.sample(present, min(len(present), choose.choice([0, 0, 1, 3]))):
+            (self.home / name).unlink()
+            described.append(f"without {name}")
+        if choose.random() < 0.5:
+            shutil.copytree(self.top / "witness", self.witness)
+            described.append("with the witness")
+        return ", ".join(described)
+
+
+class MixedFiles(DraxTestCase):
+    def read_check(self, history: History, read: tuple[int, Pairs] | None) -> None:
+        if read:
+            right = history.at[read[0]]
+            wrong = [key for key in right.keys() | read[1] if right.get(key) != read[1].get(key)]
+            self.assertEqual(wrong, [], f"wrong pairs at revision {read[0]}")
+
+    def events_check(self, history: History, revision: int) -> None:
+        """The node's history must lead from the pairs before its first revision to the present."""
+        page = history.node.call("history_tree", "")
+        pairs = dict(history.at[page["first"] - 1])
+        seen = set()
+        while True:
+            for event in page["events"]:
+                seen.add(event["index"])
+                pairs[key_bytes(event["key"])] = event.get("value")
+            if page["next"] > revision:
+                break
+            page = history.node.call("history_tree", "", **{"from": page["next"]})
+        self.assertEqual(seen, set(range(page["first"], revision + 1)))
+        self.read_check(history, (revision, {k: v for k, v in pairs.items() if v is not None}))
+
+    def outcome(self, history: History, alone: bool) -> str | None:
+        """None until the node has served or refused. One that is alone may serve an earlier state,
+        because that is how a backup of its files is restored."""
+        node = history.node
+        if any("storage: cannot start" in line for line in node.process.lines()):
+            return "refused to start"
+        self.read_check(history, pairs_read(node, stale=True))
+        read = pairs_read(node)
+        self.read_check(history, read)
+        if not read:
+            return "refused to serve" if alone and troubled(node) else None
+        if not alone:
+            self.assertEqual(read[0], max(history.at))
+        if b"lock" in read[1]:
+            self.fails("CANNOT_LOCK", node.call, "lock", "lock", ttl_ms=DAY_MS, wait_ms=0)
+        self.events_check(history, read[0])
+        return "served"
+
+    def attempt(self, history: History, members: int) -> str:
+        history.node.start(wait=False)
+        outcome = functools.partial(self.outcome, history, members == 1)
+        found: str = wait_until(outcome, START_TIMEOUT_S, "a read or a refusal")
+        history.node.crash()
+        return found
+
+    def history_sweep(self, seed: int, members: int, count: int) -> list[str]:
+        node = self.cluster(members, flags=SMALL).nodes[-1]
+        history = History(node, self.directory(), random.Random(f"{seed} {members}"))
+        history.run()
+        outcomes = []
+        for _ in range(count):
+            node.log.append(f"--- files of time {history.mix()}")
+            outcomes.append(self.attempt(history, members))
+        history.restore(history.times[-1])  # a node that always refuses must not pass
+        self.assertEqual(self.attempt(history, members), "served")
+        self.doCleanups()
+        return outcomes
+
+    def sweep(self, members: int) -> None:
+        outcomes: collections.Counter[str] = collections.Counter()
+        for done in range(0, DIRECTORIES // 2, DIRECTORIES_PER_HISTORY):
+            print(f"DRAX_TEST_SEED={SEED + done}", flush=True)
+            count = min(DIRECTORIES_PER_HISTORY, DIRECTORIES // 2 - done)
+            outcomes.update(self.history_sweep(SEED + done, members, count))
+        print(f"{members} members: {dict(outcomes)}", flush=True)
+
+    def test_a_member_serves_the_latest_data_or_refuses(self) -> None:
+        self.sweep(3)
+
+    def test_a_node_that_is_alone_serves_a_state_that_existed_or_refuses(self) -> None:
+        self.sweep(1)
+
+
+class Restored(DraxTestCase):
+    """The examples that must fail without a check, whatever the sweep chooses."""
+
+    def mixed(self, node: Node) -> None:
+        """Copies an old state over a newer one, so that LevelDB lacks the batch in between."""
+        state, backup = os.path.join(node.home, "state"), self.directory()
+        for number in range(20):
+            node.call("put", "changed", str(number))
+        for key, value in (("changed", "old"), ("changed", "new"), ("later", "new")):
+            put_until_done(node, key, value, START_TIMEOUT_S)
+            node.stop()
+            if value == "old":
+                subprocess.run(["cp", "-r", f"{state}/.", backup], check=True)
+            if key == "later":
+                subprocess.run(["cp", "-r", f"{backup}/.", state], check=True)
+            node.start()
+
+    def checks(self, node: Node) -> int:
+        return sum("checking all records" in line for line in node.log)
+
+    def test_only_the_mixed_start_is_checked(self) -> None:
+        node = self.node(flags=["--witness-dir", "none"])
+        self.mixed(node)
+        self.assertEqual(node.call("get", "changed")["value"], b"new")
+        self.assertEqual(self.checks(node), 1)
+        node.crash()
+        node.start()
+        self.assertEqual(self.checks(node), 1)
+
+    def test_a_copy_is_checked_and_kept(self) -> None:
+        node = self.node()
+        node.call("put", "key", "value")
+        node.stop()
+        shutil.rmtree(os.path.join(node.home, "run"))
+        node.start()
+        self.assertEqual(node.call("get", "key")["value"], b"value")
+        self.assertIn("the state has passed its check", "\n".join(node.log))
+        self.assertEqual(node.status()["vitals"]["repaired_s"], 0)
+
+    def test_the_state_of_another_cluster_is_refused(self) -> None:
+        other, node = self.node("other"), self.node()
+        other.call("put", "key", "other")
+        other.stop()
+        for _ in range(3):
+            node.call("put", "key", "own")
+        node.stop()
+        shutil.rmtree(os.path.join(node.home, "state"))
+        shutil.copytree(os.path.join(other.home, "state"), os.path.join(node.home, "state"))
+        node.start(wait=False)
+        node.process.line_wait(lambda line: "different data directories" in line, START_TIMEOUT_S)
+        self.assertIsNone(pairs_read(node, stale=True))
