@@ -100,6 +100,7 @@ extern const command_t commands_export[];
 extern const command_t commands_snapshot[];
 extern const command_t commands_backup[];
 extern const command_t commands_doctor[];
+extern const command_t commands_verify[];
 extern const command_t commands_complete[];
 extern const command_t commands_bench[];
 extern const command_t commands_shell[];

@@ -9,8 +9,6 @@
 #include "broker/base/clock.h"
 #include "cli/drax-cli/text/json.h"
 
-#define MEMBERS_MOST 16
-
 typedef struct line {
     char *endpoints;
     drax_t *drax;
@@ -23,7 +21,7 @@ typedef struct line {
 
 struct survey {
     drax_t *drax;
-    line_t lines[MEMBERS_MOST];
+    line_t lines[SURVEY_MEMBERS];
 };
 
 static json_t *wall_ms(void) {
@@ -92,7 +90,7 @@ const char *survey_keys(const drax_t *drax, const json_t *status) {
 
 static void members_ask(survey_t *self, json_t *members, const char *keys, uint64_t timeout_ms) {
     size_t count = json_array_size(members);
-    count = count < MEMBERS_MOST ? count : MEMBERS_MOST;
+    count = count < SURVEY_MEMBERS ? count : SURVEY_MEMBERS;
     for (size_t i = 0; i < count; i++) {
         line_t *line = &self->lines[i];
         line->member = json_array_get(members, i);
@@ -119,6 +117,10 @@ int survey_take(survey_t *self, uint64_t timeout_ms, json_t **out) {
     members_ask(self, members, survey_keys(self->drax, status), timeout_ms);
     *out = json_pack("{s:o,s:o}", "status", status, "members", members);
     return *out ? 0 : DRAX_ERR_NO_MEMORY;
+}
+
+drax_t *survey_client(const survey_t *self, size_t at) {
+    return self->lines[at].drax;
 }
 
 /* [{"addr"}...], for the addresses that the client was given. */
@@ -162,7 +164,7 @@ survey_t *survey_new(drax_t *drax) {
 }
 
 void survey_destroy(survey_t **self) {
-    for (size_t i = 0; *self && i < MEMBERS_MOST; i++) {
+    for (size_t i = 0; *self && i < SURVEY_MEMBERS; i++) {
         drax_destroy(&(*self)->lines[i].drax);
         free((*self)->lines[i].endpoints);
     }

@@ -14,6 +14,8 @@
 
 #include "drax.h"
 
+#define SURVEY_MEMBERS 16U
+
 typedef struct survey survey_t;
 
 /* Uses the cluster and the credentials of `drax`, which is borrowed. NULL: out of memory. */
@@ -22,6 +24,10 @@ void survey_destroy(survey_t **self);
 
 /* Makes a report. Each member has `timeout_ms` to respond. Fails like drax_status. */
 int survey_take(survey_t *self, uint64_t timeout_ms, json_t **out);
+
+/* The client for the member `at` of the last report, if that has a status. It is borrowed until the
+ * survey is used again. */
+drax_t *survey_client(const survey_t *self, size_t at);
 
 /* Queries each of the client's endpoints, with a timeout of `timeout_ms`. Returns true if two of
  * them are in different clusters, and then names them in `text`. */

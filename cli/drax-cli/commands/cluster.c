@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "broker/text/text.h"
@@ -349,6 +350,14 @@ static void status_print(const drax_result_t *status) {
     }
 }
 
+static void verified_print(uint64_t verified_s) {
+    char when[32];
+    struct tm utc;
+    if (verified_s && gmtime_r(&(time_t){(time_t) verified_s}, &utc) &&
+        strftime(when, sizeof when, "%Y-%m-%d %H:%M UTC", &utc))
+        printf("verified: %s\n", when);
+}
+
 /* The table, and below it the fields of the status that ask the operator to do something. */
 static int overview_print(cli_t *cli, const drax_result_t *status) {
     static const char *const names[] = {"problem", "loss", "no_space", "upgrade_due"};
@@ -363,6 +372,7 @@ static int overview_print(cli_t *cli, const drax_result_t *status) {
         field_print(field);
         fputc('\n', stdout);
     }
+    verified_print(drax_field_uint(drax_field_find(drax_result_map(status), "verified_s")));
     return code;
 }
 
