@@ -798,6 +798,38 @@ DRAX_API int drax_watch_progress(drax_watch_t *self, const drax_options_t *optio
 /* After DRAX_ERR_COMPACTED: the first revision that is still known. */
 DRAX_API uint64_t drax_watch_compacted(drax_watch_t *self);
 
+/* ---- caches ---- */
+
+/* A copy of a directory, which follows it whenever the client is driven, even if nobody reads it.
+ * Its memory is proportional to the size of the directory. It always has whole revisions, keeps its
+ * last state while no node is available, and continues on both sides of a fork. */
+typedef struct drax_cache drax_cache_t;
+
+typedef struct drax_changes {
+    uint64_t revision; /* with these events, the caller has the directory at this revision */
+    uint64_t cursor;   /* for the next call; it never decreases */
+    size_t count;
+    const drax_event_t *events;
+} drax_changes_t;
+
+/* Starts to load the directory, and does not wait. Destroy the cache before drax_destroy.
+ * DRAX_ERR_USAGE, DRAX_ERR_NO_MEMORY: *out is NULL. */
+DRAX_API int drax_cache_new(drax_t *self, const void *directory, size_t directory_size,
+                            drax_cache_t **out);
+
+/* Sets *self to NULL; a NULL *self is allowed. */
+DRAX_API void drax_cache_destroy(drax_cache_t **self);
+
+/* Returns the last event of each key that has changed since the call that returned `cursor`. If
+ * `cursor` is 0 or too old, DRAX_EVENT_RESTART comes first, and all keys follow. The call neither
+ * waits nor consumes anything, so any number of readers and threads can share a cache.
+ * DRAX_ERR_TIMEOUT: the directory is not loaded yet. DRAX_ERR_NO_MEMORY, or the error that has
+ * ended the cache's watch. *out is NULL after an error. */
+DRAX_API int drax_cache_changes(drax_cache_t *self, uint64_t cursor, drax_changes_t **out);
+
+/* Sets *self to NULL; a NULL *self is allowed. */
+DRAX_API void drax_changes_destroy(drax_changes_t **self);
+
 /* ---- locks ---- */
 
 /* A lock is a key, held by one client at a time and passed on in the order in which they asked. It
@@ -990,10 +1022,10 @@ DRAX_API void drax_future_request(drax_future_t *self, drax_request_t **request,
 DRAX_API int drax_future_poll(drax_future_t *self, const drax_result_t **out);
 
 /* Reports which objects may have changed: a future that got its outcome, a watch without a callback
- * that has an event or has ended, a lock or a keeper that was granted or lost. Add the object
- * first, then check its state, and only then sleep. A client can have any number of notifiers, for
- * example one for each thread or event loop. In the child of a fork, those of the parent report
- * nothing. */
+ * that has an event or has ended, a cache, a lock or a keeper that was granted or lost. Add the
+ * object first, then check its state, and only then sleep. A client can have any number of
+ * notifiers, for example one for each thread or event loop. In the child of a fork, those of the
+ * parent report nothing. */
 typedef struct drax_notifier drax_notifier_t;
 
 /* `fd` is a new, non-blocking eventfd, which is then readable while drax_notifier_next has an

@@ -86,4 +86,7 @@
 #define CLIENT_WATCH_CHECK_MS 1000u
 #define CLIENT_WATCH_MUTE_MS 25000u
 
+/* A cache remembers this many more deleted keys than it has existing keys. */
+#define CLIENT_CACHE_DELETIONS 1024u
+
 #endif

@@ -62,14 +62,16 @@ struct drax_watch {
     uint64_t compacted;
     const drax_field_t *fields; /* of the event that was given last; NULL: it has none */
     bool revision_ends;         /* with that event */
-    drax_event_fn *event; /* NULL: read by drax_watch_next */
+    drax_event_fn *event;       /* NULL: read by drax_watch_next */
+    /* NULL, or takes the events as they arrive, with the lock held. */
+    void (*consume)(void *arg);
     void *arg;
     drax_restart_t restart;
     bool state_begun; /* some of a first state has been read */
     bool restart_due; /* and it begins anew: DRAX_EVENT_RESTART comes next */
     bool paused;      /* its callback is to get nothing */
     bool closed;      /* while its callback ran, whose thread frees it */
-    bool end_told; /* its callback has been told of its end */
+    bool end_told;    /* its callback has been told of its end */
 };
 
 /* ---- for the router; with the lock held ---- */
@@ -99,6 +101,11 @@ void watch_remove(drax_watch_t *self);
 void watch_free(drax_watch_t *self);       /* after that; its batches end here */
 void watch_batch_drop(drax_watch_t *self); /* the first one, read to its end */
 void watch_ready(drax_watch_t *self);      /* has something new: tell who waits */
+
+/* ---- for `consume` ---- */
+
+/* Takes the next event. Returns false if there is none yet. */
+bool watch_event_take(drax_watch_t *self, drax_event_t *out);
 
 /* ---- for drive.c ---- */
 

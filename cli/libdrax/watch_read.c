@@ -175,8 +175,7 @@ static bool compacted_restart(drax_watch_t *self, drax_event_t *out) {
     return restart_give(self, out);
 }
 
-/* The next event; false: there is none yet. */
-static bool event_take(drax_watch_t *self, drax_event_t *out) {
+bool watch_event_take(drax_watch_t *self, drax_event_t *out) {
     self->fields = NULL;
     self->revision_ends = false;
     if (self->restart_due && self->restart != DRAX_RESTART_UNTOLD)
@@ -217,6 +216,10 @@ static bool watch_has(const drax_watch_t *self) {
 void watch_ready(drax_watch_t *self) {
     drax_t *client = self->client;
     client->outcomes++;
+    if (self->consume) {
+        self->consume(self->arg);
+        return;
+    }
     if (!self->event) {
         client_waiters_tell(client, self);
         return;
@@ -243,7 +246,7 @@ int drax_watch_next(drax_watch_t *self, uint64_t timeout_ms, drax_event_t *out) 
         error = client_drive_until(client, has_event, self, client_deadline(timeout_ms));
     if (error != 0 && error != DRAX_ERR_TIMEOUT)
         (void) detail_set(client, error, NULL);
-    else if (event_take(self, out))
+    else if (watch_event_take(self, out))
         error = 0;
     else if (self->state == WATCH_ENDED)
         error = detail_set(client, self->error, self->detail);
@@ -299,7 +302,7 @@ static bool deliver_one(drax_t *client) {
         return false;
     ready_remove(self); /* those behind it come first, then it again */
     drax_event_t event;
-    bool has = event_take(self, &event);
+    bool has = watch_event_take(self, &event);
     if (!has && (self->state != WATCH_ENDED || self->end_told))
         return true;
     self->end_told = !has;

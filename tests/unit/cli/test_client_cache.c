@@ -1,0 +1,202 @@
+/* test_client_cache.c: libdrax's cache follows its directory without being read. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "broker/base/clock.h"
+#include "cli/libdrax/limits.h"
+#include "drax.h"
+#include "tests/support/gateway_fake.h"
+
+#define PATIENCE_MS 20000
+#define WATCH_ID 7
+
+static void field_pack(buffer_t *out, const char *name, uint64_t number) {
+    pack_str(out, name);
+    pack_uint(out, number);
+}
+
+static void pairs_pack(buffer_t *out, const char *key, bool more) {
+    pack_str(out, "pairs");
+    pack_array(out, 1);
+    pack_map(out, 1);
+    pack_str(out, "key");
+    pack_str(out, key);
+    pack_str(out, "more");
+    pack_bool(out, more);
+}
+
+/* Begins a notification of the watch. The caller adds `fields` fields. */
+static buffer_t *notification(gateway_t *self, size_t fields) {
+    buffer_t *out = &self->follow[self->follow_count++];
+    pack_array(out, 3);
+    pack_uint(out, 2);
+    pack_str(out, "event");
+    pack_array(out, 1);
+    pack_map(out, fields + 1);
+    field_pack(out, "watch", WATCH_ID);
+    return out;
+}
+
+/* Sends one revision, which changes `count` keys. Their names are the numbers from `first` on. */
+static void events_follow(gateway_t *self, const char *type, uint64_t index, unsigned first,
+                          unsigned count) {
+    buffer_t *out = notification(self, 2);
+    field_pack(out, "next", index + 1);
+    pack_str(out, "events");
+    pack_array(out, count);
+    for (unsigned i = 0; i < count; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "%u", first + i);
+        pack_map(out, 3);
+        pack_str(out, "type");
+        pack_str(out, type);
+        pack_str(out, "key");
+        pack_str(out, key);
+        field_pack(out, "index", index);
+    }
+}
+
+typedef struct {
+    gateway_t *gateway;
+    drax_t *drax;
+    drax_cache_t *cache;
+} fixture_t;
+
+static fixture_t begin(gateway_script_fn *script) {
+    fixture_t f = {.gateway = gateway_start(script, 0)};
+    assert_int_equal(drax_new(&f.drax, f.gateway->address), 0);
+    assert_int_equal(drax_cache_new(f.drax, "", 0, &f.cache), 0);
+    return f;
+}
+
+static void end(fixture_t *f) {
+    drax_cache_destroy(&f->cache);
+    drax_destroy(&f->drax);
+    assert_int_equal(f->gateway->malformed, 0);
+    gateway_stop(&f->gateway);
+}
+
+/* The gateway has sent what follows its earlier answers before it answers this call. */
+static void round_trip(fixture_t *f) {
+    assert_int_equal(drax_get(f->drax, "k", 1, NULL, NULL), 0);
+}
+
+static void requests_await(fixture_t *f, method_t method, size_t wanted) {
+    uint64_t end_ms = clock_now_ms() + PATIENCE_MS;
+    for (size_t at = 0; wanted > 0;) {
+        assert_true(clock_now_ms() < end_ms);
+        if (at < gateway_count(f->gateway))
+            wanted -= gateway_entry(f->gateway, at++).method == method;
+        else
+            round_trip(f);
+    }
+    round_trip(f);
+}
+
+/* Compares the changes with a text such as "restart +a -b at 9". Returns the next cursor. */
+static uint64_t changes_expect(drax_cache_t *cache, uint64_t cursor, const char *wanted) {
+    drax_changes_t *changes;
+    char text[256];
+    int size = 0;
+    assert_int_equal(drax_cache_changes(cache, cursor, &changes), 0);
+    assert_in_range(changes->count, 0, 8);
+    for (size_t i = 0; i < changes->count; i++) {
+        const drax_event_t *event = &changes->events[i];
+        const char *mark = event->type == DRAX_EVENT_DELETE ? "-" : "+";
+        size +=
+            sprintf(text + size, "%s%.*s ", event->type == DRAX_EVENT_RESTART ? "restart" : mark,
+                    (int) event->key_size, (const char *) event->key);
+    }
+    sprintf(text + size, "at %u", (unsigned) changes->revision);
+    cursor = changes->cursor;
+    drax_changes_destroy(&changes);
+    assert_string_equal(text, wanted);
+    return cursor;
+}
+
+/* Each call of `exists` makes the next thing happen to the watch. */
+static gateway_action_t cache_script(gateway_t *self, const request_t *request, buffer_t *out) {
+    size_t watches = 0, step = 0;
+    for (size_t i = 0; i < gateway_count(self); i++) {
+        watches += gateway_entry(self, i).method == METHOD_WATCH_TREE;
+        step += gateway_entry(self, i).method == METHOD_EXISTS;
+    }
+    if (request->method == METHOD_WATCH_TREE) {
+        answer_begin(out, request->msgid, 4);
+        field_pack(out, "watch", WATCH_ID);
+        field_pack(out, "next", 300 * watches);
+        pairs_pack(out, watches == 1 ? "a" : "b", watches > 1);
+        return GATEWAY_ANSWER;
+    }
+    if (request->method != METHOD_EXISTS)
+        return gateway_serve(self, request, out);
+    if (step == 1) {
+        for (uint64_t index = 300; index < 400; index++)
+            events_follow(self, "put", index, 9, 1);
+        events_follow(self, "delete", 400, 0, 1);
+    } else if (step == 2) {
+        events_follow(self, "delete", 401, 10, 2 + CLIENT_CACHE_DELETIONS);
+    } else if (step == 3) {
+        field_pack(notification(self, 1), "compacted", 500);
+    } else {
+        pairs_pack(notification(self, 2), "c", false);
+    }
+    return gateway_serve(self, request, out);
+}
+
+static void cache_step(fixture_t *f) {
+    assert_int_equal(drax_exists(f->drax, "k", 1, NULL, NULL), 0);
+    round_trip(f);
+}
+
+static void test_cache(void **state) {
+    (void) state;
+    drax_changes_t *none;
+    fixture_t f = begin(cache_script);
+    assert_int_equal(drax_cache_changes(f.cache, 0, &none), DRAX_ERR_TIMEOUT);
+    requests_await(&f, METHOD_WATCH_TREE, 1);
+    uint64_t cursor = changes_expect(f.cache, 0, "restart +a at 299");
+
+    /* It returns credit without being read, and keeps the last change of each key. */
+    cache_step(&f);
+    round_trip(&f);
+    round_trip(&f);
+    assert_int_equal(gateway_credit(f.gateway), 96);
+    (void) changes_expect(f.cache, cursor, "+9 -0 at 400");
+    cursor = changes_expect(f.cache, cursor, "+9 -0 at 400");
+    cursor = changes_expect(f.cache, cursor, "at 400");
+
+    /* It forgets deleted keys when there are too many. */
+    cache_step(&f);
+    cursor = changes_expect(f.cache, cursor, "restart +a +9 at 401");
+
+    /* It loads the directory again by itself, and serves the old keys until all have arrived. */
+    cache_step(&f);
+    requests_await(&f, METHOD_WATCH_TREE, 2);
+    cursor = changes_expect(f.cache, cursor, "at 401");
+    cache_step(&f);
+    (void) changes_expect(f.cache, cursor, "restart +b +c at 599");
+    end(&f);
+}
+
+static void test_cache_reports_the_end_of_its_watch(void **state) {
+    (void) state;
+    drax_changes_t *none;
+    fixture_t f = begin(gateway_serve);
+    requests_await(&f, METHOD_WATCH_TREE, 1);
+    assert_int_equal(drax_cache_changes(f.cache, 0, &none), DRAX_ERR_PROTOCOL);
+    assert_null(none);
+    end(&f);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_cache),
+        cmocka_unit_test(test_cache_reports_the_end_of_its_watch),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
