@@ -10,6 +10,7 @@ import importlib
 import os
 import resource
 import signal
+import subprocess
 import sys
 import threading
 import time
@@ -41,6 +42,13 @@ def fork_from_c() -> None:
         os._exit(0)
     assert os.waitpid(child, 0)[1] == 0
     db.put("fork/k", "2", fence=lock, lease=lease)
+
+
+def fork_and_exec() -> None:
+    """`preexec_fn` runs the at-fork hooks, and the child's descriptors are closed after it."""
+    with connect().cache("exec/"):
+        for _ in range(5):
+            subprocess.run(["true"], preexec_fn=lambda: time.sleep(0.05), check=True)
 
 
 def at_every_line(action: Callable[[], object], work: Callable[[], object]) -> None:

@@ -13,6 +13,7 @@ EXAMPLES = SOURCE / "bindings/python/examples"
 CASES = (
     "busy_with_a_lease",
     "fork_from_c",
+    "fork_and_exec",
     "calls_inside_calls",
     "call_from_del",
     "exit_while_a_daemon_waits",
@@ -20,6 +21,7 @@ CASES = (
     "eventlet",
     "no_executable_memory",
 )
+UNREAD = "blocking", "blocked_loop", "os_fork", "c_fork", "gevent", "eventlet"
 
 CUT_OFF = """
 import drax
@@ -46,6 +48,28 @@ class Hosts(DraxTestCase):
         self.assertEqual(program.line(), "kept")
         cable.unplug()
         self.assertEqual(program.line(), "True False")
+
+    def test_a_cache_that_nobody_has_read_is_up_to_date_in_an_outage(self) -> None:
+        node = self.node()
+        cable = Cable(node.addr, mbit=1000)
+        self.addCleanup(cable.close)
+        passed = cable.capture = bytearray()
+        command = *python(), HERE / "python_unread.py"
+        programs = {case: Program(self, cable.addr, *command, case) for case in UNREAD}
+        self.assertEqual({program.line() for program in programs.values()}, {"ready"})
+        with node.client() as client:
+            for number in range(100):  # a node sends at most 64 messages ahead
+                client.call("txn", [], [["put", [f"{case}/k", str(number)]] for case in UNREAD], [])
+            for case in UNREAD:
+                client.call("put", f"{case}/k", f"last of {case}")
+        for case in UNREAD:
+            wait_until(lambda: f"last of {case}".encode() in passed, PATIENCE_S, case)
+        # Not a kill, because a reset could lose the messages that have just passed.
+        node.kill("gateway", signal.SIGSTOP)
+        for program in programs.values():
+            program.say("read")
+        for case, program in programs.items():
+            self.assertEqual(program.line(), f"last of {case}")
 
 
 def gunicorn(port: int, *flags: str) -> list[str]:

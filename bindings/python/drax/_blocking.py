@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import os
 import threading
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
@@ -79,10 +80,9 @@ class Cache(_cache.Caching):
 
     def snapshot(self) -> Mapping[str, bytes]:
         """Returns the directory at one revision. It does not change, and costs no copy."""
-        self._refresh()
-        if self._behind:
+        if self._process != os.getpid():
             self._catch_up()
-        return self._state.pairs
+        return self._refresh().pairs
 
     def updates(self) -> Iterator[Mapping[str, bytes]]:
         """Yields a snapshot now, and again whenever the directory has changed."""

@@ -1,30 +1,34 @@
 """A local copy of a directory, as steps (_steps.py).
 
-libdrax receives the changes in the background, and each read applies those that have arrived. So a
-cache needs no Python thread. libdrax holds only a limited number of unread messages, so a read that
-finds many has to assume that the cluster has held back more.
+libdrax's thread follows the directory, and each read fetches the keys that have changed since the
+last one. A Python thread could not do that work: uWSGI does not let it run, and if it waits for the
+GIL while C code forks, the child hangs.
 
-Invariant: `_State.pairs` is the directory at `_State.revision`, and is never modified.
+Invariant: `_State.pairs` is the directory at `_State.revision`, and is never modified. The state is
+replaced in one assignment, so threads and signal handlers need no mutex.
 """
 
 import contextlib
 import os
 import time
 import types
-from collections.abc import Collection, ItemsView, Iterator, KeysView, Mapping, ValuesView
+import weakref
+from collections.abc import ItemsView, Iterator, KeysView, Mapping, ValuesView
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from . import _native
 from ._engine import Steps
-from ._native import lib
+from ._handle import Handle
+from ._native import bytes_of, ffi, lib
+from ._sleep import thread_sleep, thread_start
 from ._store import Store, has_gap, history_pages
-from ._values import Change, Text, encode
-from ._watch import Stream, Terms, key_stream
-from .errors import Closed, Timeout, Unavailable, Usage
+from ._values import Text, decode, encode
+from .errors import Closed, Error, Timeout, Unavailable, Usage
 
-# A node stops sending at 64 unacknowledged messages, and libdrax acknowledges 32 at a time.
-_REVISIONS_BEHIND = 32
-_REVISIONS_PER_READ = 1024
-_RESTART = Change("restart", "", b"", 0)
+# The child of a fork waits this long before it connects by itself. Many children first close their
+# descriptors or start another program, and ZeroMQ aborts if its descriptors are closed.
+_FORK_PAUSE_S = 1.0
+_CATCH_UP_S = 1.0  # for this long after a child has connected, its caches count as behind
 
 Snapshot = Mapping[str, bytes]
 _Pairs = types.MappingProxyType[str, bytes]
@@ -33,6 +37,8 @@ _Pairs = types.MappingProxyType[str, bytes]
 class _State(NamedTuple):
     revision: int  # -1: nothing has been loaded yet
     pairs: _Pairs
+    source: Handle | None = None  # the libdrax cache that `cursor` belongs to
+    cursor: int = 0
 
 
 # Mapping's own methods would read the cache more than once, and so could mix revisions.
@@ -51,18 +57,20 @@ class Caching(_Mapping):
         self._directory = encode(directory, "a directory")
         self._timeout = self._engine.seconds(timeout)
         self._state = _State(-1, types.MappingProxyType({}))
-        self._behind = self._closed = False
-        self._subject = types.SimpleNamespace(address=None)  # of the current stream
-        self._stream, self._process = self._stream_open(), os.getpid()
+        self._closed = False
+        self._process = os.getpid()  # where the cache has caught up
+        self._source = self._source_open()
+        self._subject = types.SimpleNamespace(address=self._source.address)
+        _caches[id(self)] = self
 
     def __del__(self) -> None:
-        if hasattr(self, "_stream"):
+        if hasattr(self, "_source"):
             self.close()
 
     def close(self) -> None:
         """Ends the cache's watch. Later reads raise Closed."""
         self._closed = True
-        self._stream.close("the cache is closed")
+        self._source_close(self._source)
 
     def snapshot(self) -> Snapshot:
         """Returns the directory at one revision. It does not change, and costs no copy."""
@@ -107,69 +115,96 @@ class Caching(_Mapping):
     def __repr__(self) -> str:
         return f"<drax cache of {self._directory!r} at revision {self._state.revision}>"
 
-    def _stream_open(self) -> Stream:
-        stream = key_stream(self._store, self._directory, True, Terms(synced=True))
-        stream.unread.append(_RESTART)
-        self._subject.address = stream.handle.address
-        return stream
+    def _source_open(self) -> Handle:
+        self._engine.enter()
+        name = self._directory
+        return self._engine.open(_native.CACHE, lib.drax_cache_new, name, len(name))
 
-    def _reopen(self) -> None:
-        """Starts a new watch. The current state is served until that has sent all keys."""
-        old, self._stream, self._process = self._stream, self._stream_open(), os.getpid()
-        old.close("the cache has a new watch")
+    def _source_close(self, source: Handle) -> None:
+        if not source.closed:
+            source.close("the cache is closed")
+            self._engine.notify(source.address)
+
+    def _reload(self) -> None:
+        """Loads the directory again. The current state is served until all keys have arrived."""
+        new = self._source_open()
+        old, self._source = self._source, new
+        self._subject.address = self._source.address
+        self._source_close(old)
+        if self._closed:
+            self._source_close(new)
 
     def _refresh(self) -> _State:
-        """Applies the revisions that have arrived, without waiting."""
+        """Applies the changes that have arrived, without waiting."""
         self._engine.enter()
-        if self._process != os.getpid() and not self._closed:
-            self._behind = True
-            self._reopen()
-        stream = self._stream
+        source = self._source
         try:
-            stream.alone(lambda: self._advance(stream), lambda: None)
+            new = source.call(self._advanced, source, self._state)
         except Closed:
-            if stream is self._stream:
+            if source is self._source:
                 raise
+            return self._state
+        now = self._state  # another thread may have been faster
+        is_newer = (new.cursor, new.revision) > (now.cursor, now.revision)
+        if new.source is self._source and (is_newer or now.source is not source):
+            self._state = new
         return self._state
 
-    def _advance(self, stream: Stream) -> None:
-        was_whole, revisions = stream.whole, 0
-        while revisions < _REVISIONS_PER_READ and stream.pull():
-            revisions += stream.whole
-        if revisions == _REVISIONS_PER_READ:
-            self._engine.notify(stream.handle.address)  # there may be more to read
-        if revisions >= _REVISIONS_BEHIND or (was_whole and not stream.whole):
-            self._behind = True
-        if not stream.whole:
-            return
-        revision = stream.handle.call(lib.drax_watch_from) - 1
-        state = _State(revision, _applied(self._state.pairs, stream.unread))
-        if stream is self._stream:
-            self._state = state
-        stream.unread.clear()  # if an exception prevents this, applying them again does no harm
+    def _advanced(self, cache: Any, source: Handle, state: _State) -> _State:
+        out = ffi.new(_native.CHANGES)
+        try:
+            code = lib.drax_cache_changes(cache, state.cursor if state.source is source else 0, out)
+            if code == Timeout.code:
+                return state
+            self._engine.check(code)
+            return _State(out[0].revision, _applied(state.pairs, out[0]), source, out[0].cursor)
+        finally:
+            lib.drax_changes_destroy(out)
 
 
-def _applied(pairs: _Pairs, changes: Collection[Change]) -> _Pairs:
-    if not changes:
+def _applied(pairs: _Pairs, changes: Any) -> _Pairs:
+    if not changes.count:
         return pairs
     copy = pairs.copy()
-    for change in changes:
-        if change.type == "restart":
+    for event in changes.events[0 : changes.count]:
+        key = decode(bytes_of(event.key, event.key_size))
+        if event.type == lib.DRAX_EVENT_RESTART:
             copy.clear()
-        elif change.type in ("current", "put"):
-            copy[change.key] = change.value
-        elif change.type != "synced":
-            copy.pop(change.key, None)
+        elif event.type in (lib.DRAX_EVENT_CURRENT, lib.DRAX_EVENT_PUT):
+            copy[key] = bytes_of(event.value, event.value_size)
+        else:
+            copy.pop(key, None)
     return types.MappingProxyType(copy)
+
+
+_caches: weakref.WeakValueDictionary[int, Caching] = weakref.WeakValueDictionary()
+
+
+def _child_connect() -> None:
+    """Starts libdrax's thread in the child of a fork, so that caches follow before their use."""
+    deadline = time.monotonic() + _FORK_PAUSE_S
+    while (left := deadline - time.monotonic()) > 0:
+        thread_sleep(-1, left)
+    for reference in _caches.valuerefs():
+        with contextlib.suppress(Error):  # the next read raises it
+            if (cache := reference()) is not None and not cache._closed:
+                cache._engine.enter()
+
+
+def _forked() -> None:
+    if any(not (cache._closed or cache._engine.closed) for cache in _caches.values()):
+        with contextlib.suppress(RuntimeError):  # the child then connects at its first call
+            thread_start(_child_connect)
+
+
+os.register_at_fork(after_in_child=_forked)
 
 
 def _reach(self: Caching, revision: int, timeout: float) -> Steps[bool]:
     def reached() -> bool | None:
         return self._refresh().revision >= revision or None
 
-    found = yield from self._engine.until(self._subject, reached, timeout)
-    self._behind = False
-    return bool(found)
+    return bool((yield from self._engine.until(self._subject, reached, timeout)))
 
 
 def begin(self: Caching) -> Steps[None]:
@@ -183,10 +218,9 @@ def sync(self: Caching, *, timeout: float | None = None) -> Steps[None]:
     seconds = self._timeout if timeout is None else self._engine.seconds(timeout)
     deadline = time.monotonic() + seconds
     first = max(self._refresh().revision, 0) + 1
-    self._behind = False
     pages = yield from history_pages(self._store, self._directory, True, first, seconds)
     if has_gap(pages, first):
-        self._reopen()
+        self._reload()
         revision = pages[0]["revision"]
     else:
         revision = max((event["index"] for page in pages for event in page["events"]), default=0)
@@ -195,9 +229,12 @@ def sync(self: Caching, *, timeout: float | None = None) -> Steps[None]:
 
 
 def catch_up(self: Caching) -> Steps[None]:
-    """As `sync`, but the cache stays as it is if no node answers."""
-    with contextlib.suppress(Unavailable, Timeout):
-        yield from sync(self)
+    """Waits for the changes since a fork. The cache stays as it is if no node answers."""
+    self._engine.enter()
+    if time.monotonic() < self._engine.started + _CATCH_UP_S:
+        with contextlib.suppress(Unavailable, Timeout):
+            yield from sync(self)
+    self._process = os.getpid()
 
 
 def changed(self: Caching, since: Snapshot | None) -> Steps[Snapshot | None]:

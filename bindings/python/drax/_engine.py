@@ -62,6 +62,7 @@ class Engine:
         self.at_close: set[Callable[[], object]] = set()
         self.closed = False
         self._process = 0  # where libdrax's thread has been started
+        self.started = 0.0  # and when
         _engines.add(self)
 
     def enter(self) -> None:
@@ -71,7 +72,7 @@ class Engine:
         if self._process != os.getpid():
             self.client.close_inherited("it belongs to the parent process")
             self.check(self.client.call(lib.drax_thread_start, lib.DRAX_THREAD_DRIVES))
-            self._process = os.getpid()
+            self.started, self._process = time.monotonic(), os.getpid()
 
     def check(self, code: int) -> None:
         """Raises the error of the libdrax function that has just returned `code`, if any."""

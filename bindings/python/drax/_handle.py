@@ -33,7 +33,7 @@ class Handle:
         self.closed = ""  # the reason
         self._destroy = kind.destroy
         self._parent = parent
-        self._process = os.getpid()
+        self._process = None if kind.survives_fork else os.getpid()
         self._uses: set[object] = set()  # calls in progress, and children
         if parent:
             parent._uses.add(self)
@@ -81,7 +81,7 @@ class Handle:
     def close_inherited(self, reason: str) -> None:
         """Closes the children that another process created before it forked this one."""
         for child in self._children():
-            if child._process != os.getpid():
+            if child._process not in (None, os.getpid()):
                 child.close(reason)
 
     def _children(self) -> list["Handle"]:

@@ -27,6 +27,7 @@ FOREVER = 2**64 - 1
 ONE_KEY = ffi.NULL, 256 ** ffi.sizeof("size_t") - 1  # DRAX_ONE_KEY
 _DETAIL = ffi.typeof("char[4608]")
 _SIZE = ffi.typeof("size_t *")
+CHANGES = ffi.typeof("drax_changes_t **")
 EVENT = ffi.typeof("drax_event_t *")
 RESULT_POINTER = ffi.typeof("const drax_result_t **")
 ADDRESS = ffi.typeof("void *")
@@ -74,8 +75,10 @@ class Kind(NamedTuple):
 
     pointer: Any  # the type of the `out` of its constructor
     destroy: Any
+    survives_fork: bool = False
 
 
+CACHE = Kind(ffi.typeof("drax_cache_t **"), lib.drax_cache_destroy, survives_fork=True)
 CLIENT = Kind(ffi.typeof("drax_t **"), lib.drax_destroy)
 FUTURE = Kind(ffi.typeof("drax_future_t **"), lib.drax_future_destroy)
 KEEPER = Kind(ffi.typeof("drax_keeper_t **"), lib.drax_keeper_destroy)

@@ -46,14 +46,13 @@ class Stream:
         restart = lib.DRAX_RESTART_ALWAYS if restarts else lib.DRAX_RESTART_TOLD
         handle.call(lib.drax_watch_restart_set, restart)
 
-    def alone(self, action: Callable[[], T], interrupted: Callable[[], T]) -> T:
-        """Runs `action` while no other thread reads the stream. If this thread was already doing
-        so, as a signal handler can find it, runs `interrupted` instead."""
+    def alone(self, action: Callable[[], T]) -> T:
+        """Runs `action` while no other thread reads the stream."""
         if self.handle.closed:  # after a fork, the mutex may belong to a thread that is gone
             raise Closed(self.handle.closed)
         with self._mutex:
             if self._busy:
-                return interrupted()
+                raise Usage("a signal handler cannot read the watch that it has interrupted")
             try:
                 self._busy = True
                 return action()
@@ -138,13 +137,9 @@ class Watching:
         self._stream.close("the watch is closed")
 
 
-def _reentered() -> None:
-    raise Usage("a signal handler cannot read the watch that it has interrupted")
-
-
 def _read(self: Watching, take: Callable[[], T | None], timeout: float | None) -> Steps[T | None]:
     stream = self._stream
-    return self._engine.until(stream.handle, lambda: stream.alone(take, _reentered), timeout)
+    return self._engine.until(stream.handle, lambda: stream.alone(take), timeout)
 
 
 def begin(self: Watching) -> Steps[None]:

@@ -15,7 +15,6 @@ from . import _cache, _grant, _lease, _lock, _store, _watch
 from ._engine import Steps
 from ._steps import suspend
 from ._values import Change, Text, encode, prefix_range
-from .errors import Error
 
 __all__ = ["Cache", "Client", "Election", "Grant", "Lease", "Lock", "Watch", "connect"]
 
@@ -23,12 +22,6 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 _tasks: set[asyncio.Task[None]] = set()  # a loop keeps only weak references to its tasks
-
-
-def _task_start(work: Coroutine[Any, Any, None]) -> None:
-    task = asyncio.create_task(work)
-    _tasks.add(task)
-    task.add_done_callback(_tasks.discard)
 
 
 def _method(
@@ -49,7 +42,9 @@ class _Background:
             if await suspend(steps) and inspect.isawaitable(result := callback()):
                 await result
 
-        _task_start(run())
+        task = asyncio.create_task(run())
+        _tasks.add(task)
+        task.add_done_callback(_tasks.discard)
 
 
 class Watch(_watch.Watching):
@@ -82,8 +77,7 @@ class Watch(_watch.Watching):
 
 
 class Cache(_cache.Caching):
-    """As `drax.Cache`. It is loaded by `await` or `async with`, and a task keeps it up to date
-    until it is closed. Reads are not awaited."""
+    """As `drax.Cache`. It is loaded by `await` or `async with`. Reads are not awaited."""
 
     sync = _method(_cache.sync)
     _begin = _method(_cache.begin)
@@ -95,17 +89,11 @@ class Cache(_cache.Caching):
         while (pairs := await self._changed(pairs)) is not None:
             yield pairs
 
-    async def _follow(self) -> None:
-        with contextlib.suppress(Error):  # the next read raises it
-            async for _ in self.updates():
-                pass
-
     def __await__(self) -> Generator[Any, None, Self]:
         return self.__aenter__().__await__()
 
     async def __aenter__(self) -> Self:
         await self._begin()
-        _task_start(self._follow())
         return self
 
     async def __aexit__(self, *_: object) -> None:

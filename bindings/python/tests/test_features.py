@@ -155,7 +155,17 @@ class Caches(unittest.TestCase):
             for number in range(100):
                 db.put("idle/k", str(number))
                 watch.get()  # so each change has been sent in a message of its own
+            db.status()  # the cache's last message may come just after that of the watch
             self.assertEqual(cache["idle/k"], b"99")
+
+    def test_it_misses_no_deletion_that_libdrax_has_forgotten(self) -> None:
+        put_all("1", "churn/kept", "churn/old/k")
+        with db.cache("churn/") as cache:
+            for batch in range(12):
+                put_all("", *(f"churn/old/{batch}/{number}" for number in range(100)))
+                db.delete_tree("churn/old")
+            cache.sync()
+            self.assertEqual(cache, {"churn/kept": b"1"})
 
 
 class Locks(unittest.TestCase):
