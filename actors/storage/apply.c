@@ -279,7 +279,7 @@ static void flush_done(worker_job_t *job) {
         storage_sessions_close(self); /* LevelDB has to be opened again, and they hold it open */
     if (full && journal_used_release(self->journal) != 0)
         self->fatal = DRAX_EIO;
-    if (full || self->flush_code == DRAX_EAGAIN) {
+    if (full || self->flush_code == DRAX_EAGAIN || self->flush_code == DRAX_EMFILE) {
         self->flush_retry_ms = self->now_ms + STORAGE_RETRY_MS;
         self->dirty_ms = self->dirty_ms ? self->dirty_ms : self->now_ms; /* what did not get out */
     } else if (rc || self->flush_code) {

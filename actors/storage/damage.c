@@ -66,6 +66,11 @@ void storage_damage_found(storage_actor_t *self, int rc) {
 }
 
 int storage_read_failed(storage_actor_t *self, int rc, buffer_t *out) {
+    if (rc == DRAX_EMFILE || rc == DRAX_ENOSPC) { /* not damage; the store is reopened later */
+        if (out)
+            rpc_failure(out, RPC_UNAVAILABLE, error_text(rc));
+        return 0;
+    }
     if (rc != DRAX_ECORRUPT && rc != DRAX_EIO)
         return rc;
     storage_damage_found(self, rc);

@@ -52,8 +52,9 @@ int storage_damage_note(storage_actor_t *self, home_step_t step);
 
 /* Reports damage that a read has found. `rc` is DRAX_EUNSOUND or the error of a read. */
 void storage_damage_found(storage_actor_t *self, int rc);
-/* Handles a read that failed with `rc`. If that means damage, records it, appends an UNAVAILABLE
- * outcome to `out` (which may be NULL), and returns 0. Any other `rc` is returned unchanged. */
+/* Handles a read that failed with `rc`. If that means damage, records it. For damage and for a lack
+ * of descriptors or disk space, appends an UNAVAILABLE outcome to `out` (which may be NULL), and
+ * returns 0. Any other `rc` is returned unchanged. */
 int storage_read_failed(storage_actor_t *self, int rc, buffer_t *out);
 /* Handles a turn that failed with DRAX_ECORRUPT. Returns STORAGE_RESTART, or an error if a restart
  * would not help. */
