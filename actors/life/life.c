@@ -414,6 +414,7 @@ loop_t *life_loop(life_t *self) {
 
 int life_run(life_t *self) {
     int rc = loop_run(self->loop);
+    obstacle_report(self); /* it may be what ended the loop */
     return rc == LOOP_DONE ? 0 : rc;
 }
 
