@@ -13,7 +13,7 @@ set(check
   "cluster_test_(churn|copies|damage|disk_loss|examples|far|host|key_change|lock_ThreeNodes)"
   "cluster_test_(mixed_files|narrow_line|protocol_flood|salvage|shares|threads)"
   "cluster_test_watch_(Compacted|Credit|FirstPairs|Limits)"
-  "compat_(released.*|test_finish|v2.*)"
+  "compat_(released.*|test_finish|v[23].*)"
   docs_test_coming
   "etcd_check_.*"
   "fuzz_.*"
@@ -31,7 +31,7 @@ set(release
   "chaos_test_(etcd_)?mixed"
   cluster_bench_compare_TestRows
   "cluster_test_(counter|large_deletion|maxima)"
-  "compat_(test|v2)_rolling"
+  "compat_(test|v[23])_rolling"
   "compat_released_(cli|node|protocol_flood|protocol_hostile|protocol_time|snapshot)"
   "compat_released_(counter|watch|watch_faults)"
   "compat_released_(client_)?cli_(bench|lock|shell|watch)"
@@ -47,7 +47,7 @@ set(release
 set(more
   "chaos_test_(etcd_mixed|kills|mixed|partition|power)"
   "cluster_test_(counter|mixed_files|protocol_flood|watch_faults)"
-  "compat_(test|v2)_rolling"
+  "compat_(test|v[23])_rolling"
   sweep_node
   test_storage_damage
 )
