@@ -74,12 +74,6 @@ int kv_leveldb_database_recover(kv_leveldb_t *self) {
     return rc ? rc : large_recover(self->large, record_get, self);
 }
 
-int kv_leveldb_database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch, bool sync) {
-    char *text = NULL;
-    leveldb_write(self->db, sync ? self->sync_options : self->write_options, batch, &text);
-    return kv_leveldb_failure(self, text ? text : leveldb_env_sync_error(self->env));
-}
-
 static void store_close(kv_t *kv) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     kv_leveldb_upkeep_stop(self);

@@ -27,6 +27,7 @@
 #include <unistd.h>
 
 #include "broker/error.h"
+#include "store/kv/leveldb_env.h"
 #include "store/kv/leveldb_internal.h"
 
 /* LevelDB compacts a level that reaches these sizes. Its headers do not export them. */
@@ -106,4 +107,10 @@ void kv_leveldb_write_admit(kv_leveldb_t *self, uint64_t deletions, uint64_t byt
     while (!self->write_failed && !self->stopped &&
            clock_now_ms() - began_ms < delay_ms(self->db, bytes))
         (void) usleep(POLL_US);
+}
+
+int kv_leveldb_database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch, bool sync) {
+    char *text = NULL;
+    leveldb_write(self->db, sync ? self->sync_options : self->write_options, batch, &text);
+    return kv_leveldb_failure(self, text ? text : leveldb_env_sync_error(self->env));
 }

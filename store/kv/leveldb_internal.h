@@ -119,9 +119,6 @@ int kv_leveldb_database_open(kv_leveldb_t *self);
 /* The same, and finds out which large values it refers to. */
 int kv_leveldb_database_recover(kv_leveldb_t *self);
 
-/* The only way to write to the database. The caller has used kv_leveldb_write_lock. */
-int kv_leveldb_database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch, bool sync);
-
 /* ---- leveldb_backlog.c ---- */
 
 /* Waits until a manual compaction may start, or until LevelDB has stopped for lack of room. The
@@ -132,6 +129,8 @@ int kv_leveldb_backlog_wait(const kv_leveldb_t *self);
 void kv_leveldb_write_lock(kv_leveldb_t *self, bool exclusive);
 /* Takes `write_lock` in that way for a batch, and delays the batch if there is a backlog. */
 void kv_leveldb_write_admit(kv_leveldb_t *self, uint64_t deletions, uint64_t bytes);
+/* The only way to write to the database. The caller has used kv_leveldb_write_lock. */
+int kv_leveldb_database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch, bool sync);
 
 /* ---- leveldb_buffer.c ---- */
 
