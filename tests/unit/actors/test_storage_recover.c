@@ -216,6 +216,29 @@ static void a_lost_state_is_made_again(void **state) {
     }
 }
 
+/* The first restart turns LevelDB's log into a table. */
+static void a_state_that_lacks_a_file_is_made_again(void **state) {
+    (void) state;
+    static const char *const lost[] = {"*.log", "*.ldb", "MANIFEST-*"};
+    for (size_t i = 0; i < sizeof lost / sizeof *lost; i++) {
+        char pattern[512];
+        glob_t found;
+        fixture_t f;
+        fixture_init(&f, 0);
+        puts_flush(&f, 5);
+        restart_expected(&f, 5, stop(&f));
+        puts_flush(&f, 2);
+        uint64_t digest = stop(&f);
+        (void) snprintf(pattern, sizeof pattern, "%s/state/*/%s", f.home.path, lost[i]);
+        assert_int_equal(glob(pattern, 0, NULL, &found), 0);
+        assert_int_equal(unlink(found.gl_pathv[0]), 0);
+        globfree(&found);
+        restart_expected(&f, 0, digest);
+        assert_non_null(strstr(f.warned, "rebuilt from the write-ahead log"));
+        fixture_clear(&f);
+    }
+}
+
 /* Passes the next chunk of a snapshot of `leader` to `f`, and returns storage's response. */
 static message_snapshot_t chunk_pull(fixture_t *f, fixture_t *leader, uint64_t session,
                                      uint64_t chunk) {
@@ -395,6 +418,7 @@ int main(void) {
         cmocka_unit_test(a_damaged_flush_comes_from_the_journal),
         cmocka_unit_test(few_keys_written_often_leave_little_to_replay),
         cmocka_unit_test(a_lost_state_is_made_again),
+        cmocka_unit_test(a_state_that_lacks_a_file_is_made_again),
         cmocka_unit_test(a_state_that_nothing_makes_up_comes_from_the_leader),
         cmocka_unit_test(a_journal_without_its_end_goes_on_from_the_state),
         cmocka_unit_test(a_node_without_its_state_knows_the_members),
