@@ -62,6 +62,7 @@ class Restores(DraxTestCase):
         node.crash()
         node.wipe()
         node.start()
+        self.assertLess(node.status()["revision"], 10**9)  # or clients would take it for a restore
         self.expect("lost")
         self.expect("fenced")
         self.cli(node, "put", "n", "0")
