@@ -42,7 +42,7 @@ def judge(
     data_check: Callable[[Any], list[Node]],
     surface_check: Callable[[list[Node]], None],
 ) -> NoReturn:
-    """Unpacks the archive and runs both checks. `data_check` gets the archive's expected.txt, and
+    """Unpacks the archive and runs both checks. `data_check` gets the recorded answers, and
     returns a running cluster."""
     try:
         wait("the end of another check", turn_take, 600)
