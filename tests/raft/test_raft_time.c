@@ -127,6 +127,16 @@ static void heartbeat_comes(raft_t *core, uint64_t time_ms) {
     core_step(core, heartbeat);
 }
 
+static uint64_t time_after_election(raft_t *core) {
+    core_step(core, core_message(MESSAGE_TIMEOUT_NOW, 2, raft_term(core)));
+    core_write(core);
+    message_t vote = core_message(MESSAGE_VOTE_RESULT, 3, raft_term(core));
+    vote.vote_result.granted = true;
+    core_step(core, vote);
+    assert_int_equal(raft_role(core), RAFT_LEADER);
+    return raft_time_ms(core);
+}
+
 /* The heartbeat may have waited for this node during a pause. Or the leader was paused, and a lease
  * that it granted since would end early by this node's own estimate. */
 static void a_new_leader_continues_from_the_last_heartbeat(void **unused) {
@@ -137,13 +147,24 @@ static void a_new_leader_continues_from_the_last_heartbeat(void **unused) {
     heartbeat_comes(core, 900100);
     heartbeat_comes(core, 900050); /* it was overtaken */
     raft_tick(core, CORE_BEGIN_MS + OUTAGE_MS + 300);
-    core_step(core, core_message(MESSAGE_TIMEOUT_NOW, 2, 1));
+    assert_int_equal(time_after_election(core), 900100 + 300);
+    raft_destroy(&core);
+}
+
+/* The leader of term 2 has restarted and lost time. What it grants must not end early. */
+static void a_new_leader_continues_from_the_time_of_the_last_term(void **unused) {
+    (void) unused;
+    raft_t *core = core_follower(NODES, CORE_BEGIN_MS);
+    heartbeat_comes(core, 900000);
+    message_t append = core_message(MESSAGE_APPEND, 2, 2);
+    append.append.prev_index = CORE_LAST;
+    append.append.prev_term = 1;
+    entry_t entry = core_entry(CORE_LAST + 1, 2);
+    append.append.time_ms = entry.time_ms = 800000;
+    core_push(&append, &entry);
+    core_step(core, append);
     core_write(core);
-    message_t vote = core_message(MESSAGE_VOTE_RESULT, 3, 2);
-    vote.vote_result.granted = true;
-    core_step(core, vote);
-    assert_int_equal(raft_role(core), RAFT_LEADER);
-    assert_int_equal(raft_time_ms(core), 900100 + 300);
+    assert_int_equal(time_after_election(core), 800000);
     raft_destroy(&core);
 }
 
@@ -155,6 +176,7 @@ int main(void) {
         cmocka_unit_test(paused_nodes_do_not_count_the_pause),
         cmocka_unit_test(time_passes_under_a_flapping_leader),
         cmocka_unit_test(a_new_leader_continues_from_the_last_heartbeat),
+        cmocka_unit_test(a_new_leader_continues_from_the_time_of_the_last_term),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
