@@ -149,8 +149,17 @@ typedef struct storage_scans {
     size_t answered_bytes; /* since there last were no scans */
 } storage_scans_t;
 
+typedef enum {
+    SCRUB_IDLE,
+    SCRUB_FILES, /* the flusher checks the files, and the state must stay open until it is done */
+    SCRUB_RECORDS
+} scrub_phase_t;
+
 typedef struct scrub {
-    state_snapshot_t *snapshot; /* NULL: no pass is under way */
+    scrub_phase_t phase;
+    worker_job_t files_job;
+    int files_code;
+    state_snapshot_t *snapshot; /* NULL: no record was read yet */
     uint64_t chunk, at_ms;      /* the next one, and when */
     /* Requests are numbered from 1. These are the last one that was made, that the current pass
      * serves, whose pass has ended, and whose pass found nothing wrong. */

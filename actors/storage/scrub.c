@@ -1,6 +1,6 @@
 /* scrub.c: reads the whole state, and checks its records against its digest.
  *
- * A pass reads a snapshot and discards it. LevelDB verifies the checksums of what it reads, and the
+ * A pass checks the files, and then reads a snapshot and discards it. LevelDB verifies the checksums of what it reads, and the
  * snapshot adds up all records, including the derived ones. There are three occasions for a pass:
  *
  *   the schedule     So that corruption is found while other nodes still have the data. LevelDB has
@@ -25,6 +25,8 @@ void storage_scrub_close(storage_actor_t *self) {
     if (self->scrub.snapshot)
         state_snapshot_close(&self->scrub.snapshot);
     self->scrub.chunk = 0;
+    if (self->scrub.phase == SCRUB_RECORDS)
+        self->scrub.phase = SCRUB_IDLE;
 }
 
 static void passed_record(storage_actor_t *self) {
@@ -40,11 +42,9 @@ static int step(storage_actor_t *self, bool *derived_sound) {
     scrub_t *scrub = &self->scrub;
     payload_t *chunk = NULL;
     bool last = false;
-    int rc = 0;
-    if (!scrub->snapshot) {
-        scrub->serves = scrub->requested;
+    int rc = scrub->files_code;
+    if (rc == 0 && !scrub->snapshot)
         rc = state_snapshot_open(self->state, &scrub->snapshot);
-    }
     if (rc == 0) {
         state_snapshot_check_derived(scrub->snapshot);
         rc = state_snapshot_read(scrub->snapshot, scrub->chunk++, SCRUB_BYTES, &chunk, &last);
@@ -122,13 +122,38 @@ static bool step_requested(const storage_actor_t *self) {
     const scrub_t *scrub = &self->scrub;
     uint64_t flushed = state_flushed(self->state);
     bool recent = flushed >= scrub->flush_index || self->flush_no_space;
-    return scrub->ended < scrub->requested && flushed && (scrub->snapshot || recent);
+    return scrub->ended < scrub->requested && flushed && (scrub->phase != SCRUB_IDLE || recent);
+}
+
+static storage_actor_t *files_job_owner(worker_job_t *job) {
+    return (storage_actor_t *) (void *) ((char *) job - offsetof(storage_actor_t, scrub.files_job));
+}
+
+static void files_run(worker_job_t *job) {
+    storage_actor_t *self = files_job_owner(job);
+    self->scrub.files_code = state_files_check(self->state);
+}
+
+static void files_done(worker_job_t *job) {
+    files_job_owner(job)->scrub.phase = SCRUB_RECORDS;
+}
+
+static void pass_begin(storage_actor_t *self) {
+    scrub_t *scrub = &self->scrub;
+    scrub->phase = SCRUB_FILES;
+    scrub->serves = scrub->requested;
+    scrub->files_job = (worker_job_t){.run = files_run, .done = files_done};
+    worker_submit(self->flusher, &scrub->files_job);
 }
 
 void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms) {
     if (!self->state || self->state_lost || self->stopping)
         return;
     if (!step_requested(self) && !step_due(self, now_ms))
+        return;
+    if (self->scrub.phase == SCRUB_IDLE && !self->install_due)
+        pass_begin(self);
+    if (self->scrub.phase != SCRUB_RECORDS)
         return;
     bool derived_sound = false;
     int rc = step(self, &derived_sound);

@@ -377,7 +377,7 @@ int storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms) {
     for (size_t i = 0; i < ALL_SESSIONS; i++)
         if (self->sessions[i].id && now_ms > session_end_ms(self, &self->sessions[i]))
             session_close(&self->sessions[i]);
-    if (!self->install_due || self->flushing)
+    if (!self->install_due || self->flushing || self->scrub.phase == SCRUB_FILES)
         return 0;
     if (superseded(self, &self->staging.last)) { /* entries came first, of a new leader */
         self->install_due = false;

@@ -57,14 +57,14 @@ int storage_verify_answer(storage_actor_t *self, const request_t *request, buffe
     const scrub_t *scrub = &self->scrub;
     uint64_t check = request->check ? request->check : ids_base(self) + storage_scrub_request(self);
     uint64_t number = check - ids_base(self);
-    bool reading = scrub->snapshot && number <= scrub->serves;
     rpc_success(out);
     pack_map(out, 7);
     number_pack(out, "check", check);
     pack_str(out, "outcome");
     pack_str(out, outcome_of(self, number));
     number_pack(out, "keys", state_keys(self->state));
-    number_pack(out, "keys_read", reading ? state_snapshot_keys_read(scrub->snapshot) : 0);
+    /* Of an earlier check, if this one still waits for that. */
+    number_pack(out, "keys_read", scrub->snapshot ? state_snapshot_keys_read(scrub->snapshot) : 0);
     number_pack(out, "repaired_s", self->damage.note.repaired_s);
     number_pack(out, "applied", state_applied(self->state));
     pack_str(out, "digest");

@@ -39,6 +39,7 @@ typedef struct kv_backend {
     slice_t (*value)(const kv_iterator_t *self);
     int (*error)(const kv_iterator_t *self);
     void (*release)(kv_t *self);                        /* NULL: nothing is left behind */
+    int (*check)(kv_t *self);                           /* NULL: it has no files */
     void (*detail)(kv_t *self, char *out, size_t size); /* NULL: there is none */
     uint64_t (*bytes)(kv_t *self);                      /* NULL: it takes no space */
     uint64_t (*lost_ns)(kv_t *self);                    /* NULL: no move is slow */

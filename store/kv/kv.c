@@ -29,6 +29,10 @@ void kv_release(kv_t *self) {
         self->backend->release(self);
 }
 
+int kv_check(kv_t *self) {
+    return self->backend->check ? self->backend->check(self) : 0;
+}
+
 uint64_t kv_lost_ns(kv_t *self) {
     return self->backend->lost_ns ? self->backend->lost_ns(self) : 0;
 }

@@ -102,6 +102,9 @@ void kv_load_begin(kv_t *self);
 int kv_load_end(kv_t *self);
 /* Memory that reads and writes left behind goes back to the system. Thread-safe. */
 void kv_release(kv_t *self);
+/* Checks what the next open needs and reads do not notice: that all files are there, and that those
+ * whose contents are in memory are undamaged. Writes wait meanwhile. Thread-safe. */
+int kv_check(kv_t *self);
 /* The bytes that the store takes on disk, large values included. Cheap and thread-safe. */
 uint64_t kv_bytes(kv_t *self);
 /* About how long all iterators have spent in slow moves, such as over tombstones. Cheap and

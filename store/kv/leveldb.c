@@ -175,6 +175,7 @@ static const kv_backend_t leveldb_backend = {
     .load_end = kv_leveldb_load_end,
     .iterator_new = kv_leveldb_iterator_new,
     .release = kv_leveldb_release,
+    .check = kv_leveldb_check,
     .detail = store_detail,
     .bytes = store_bytes,
     .lost_ns = store_lost_ns,

@@ -4,11 +4,16 @@
  * nor a gap between two logs. A backup that was copied over newer files leaves such a gap. Each
  * batch has the sequence number at which the one before it ended, so the gap can be seen.
  *
+ * An open database keeps serving from memory and from open descriptors whatever happens to its
+ * files, so they are checked by name.
+ *
  * Owns nothing beyond a call, and changes no file.
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "broker/error.h"
 #include "store/kv/leveldb_format.h"
@@ -102,4 +107,70 @@ bool kv_leveldb_continuous(const fs_t *fs, const char *directory) {
                       (files->logs.count < 2 || logs_continuous(files, fs, directory));
     database_files_free(&files);
     return continuous;
+}
+
+/* ---- the files of an open database ---- */
+
+/* A table's line in this property is " number:size[keys]", and keys have no raw newlines. */
+static char *tables_list(const kv_leveldb_t *self) {
+    return leveldb_property_value(self->db, "leveldb.sstables");
+}
+
+/* A compaction may have removed the table since it was listed. */
+static int table_check(const kv_leveldb_t *self, uint64_t number, uint64_t size) {
+    char path[PATH_BYTES];
+    char line[KV_LEVELDB_NAME_BYTES];
+    struct stat found;
+    (void) snprintf(path, sizeof path, "%s/%06" PRIu64 ".ldb", self->directory, number);
+    if (stat(path, &found) == 0 && (uint64_t) found.st_size == size)
+        return 0;
+    (void) snprintf(line, sizeof line, "\n %" PRIu64 ":", number);
+    char *tables = tables_list(self);
+    bool needed = tables && strstr(tables, line);
+    leveldb_free(tables);
+    if (needed)
+        large_detail_note(self->large, path, "the file is missing, or has the wrong size");
+    return needed ? DRAX_ECORRUPT : 0;
+}
+
+static int tables_check(const kv_leveldb_t *self) {
+    char *tables = tables_list(self);
+    int rc = tables ? 0 : DRAX_ENOMEM;
+    for (char *at = tables; rc == 0 && (at = strstr(at, "\n "));) {
+        uint64_t number = strtoull(at + 2, &at, 10);
+        if (*at == ':')
+            rc = table_check(self, number, strtoull(at + 1, NULL, 10));
+    }
+    leveldb_free(tables);
+    return rc;
+}
+
+static int records_check(const kv_leveldb_t *self) {
+    database_files_t *files;
+    int rc = database_files_read(&files, &self->fs, self->directory);
+    bool damaged = rc == 0 && (files->manifest.damaged || database_log_missing(files));
+    for (size_t i = 0; rc == 0 && !damaged && i < files->logs.count; i++) {
+        char path[PATH_BYTES];
+        log_path(path, self->directory, files->logs.numbers[i]);
+        rc = file_walk(&files->walk, &self->fs, path, NULL, NULL);
+        damaged = files->walk.damaged;
+    }
+    database_files_free(&files);
+    return damaged || rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
+}
+
+/* Without writes, LevelDB removes at most one log meanwhile, so a second look is reliable. After a
+ * failed write, a damaged log is expected, and the next write repairs it. */
+int kv_leveldb_check(kv_t *kv) {
+    kv_leveldb_t *self = (kv_leveldb_t *) kv;
+    pthread_mutex_lock(&self->write_lock);
+    int rc = self->open_error ? self->open_error : tables_check(self);
+    if (rc == 0 && !self->write_failed && records_check(self) != 0) {
+        rc = records_check(self);
+        if (rc == DRAX_ECORRUPT)
+            large_detail_note(self->large, self->directory,
+                              "its manifest or a log is missing or damaged");
+    }
+    pthread_mutex_unlock(&self->write_lock);
+    return rc;
 }

@@ -100,6 +100,8 @@ static inline const char *kv_leveldb_chars(slice_t bytes) {
  * and `name` is its name. Errors of the file system. */
 int kv_leveldb_files_check(const fs_t *fs, const char *directory, uint64_t newest_log,
                            char name[KV_LEVELDB_NAME_BYTES]);
+/* Implements kv_check. */
+int kv_leveldb_check(kv_t *kv);
 
 /* ---- leveldb_error.c ---- */
 

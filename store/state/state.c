@@ -179,6 +179,10 @@ void state_release(state_t *self) {
     kv_release(self->kv);
 }
 
+int state_files_check(state_t *self) {
+    return kv_check(self->kv);
+}
+
 /* ---- open and close ---- */
 
 static int origins_load(state_t *self) {

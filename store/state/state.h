@@ -143,6 +143,8 @@ void state_touch(state_t *self);
 /* Memory that reads and flushes left behind goes back to the system. Touches only kv, so it may run
  * on another thread, in place of a flush. */
 void state_release(state_t *self);
+/* As kv_check. It may run on another thread. */
+int state_files_check(state_t *self);
 /* Is it to be done soon, as much was read? Says so once. Not thread-safe. */
 bool state_release_due(state_t *self);
 size_t state_overlay_bytes(const state_t *self); /* not yet frozen */

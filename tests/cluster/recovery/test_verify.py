@@ -9,7 +9,7 @@ import subprocess
 import time
 
 from harness import START_TIMEOUT_S, DraxTestCase, Node, cli_run, wait_until
-from recovery.test_damage import LARGE, DamageTestCase, flip, value
+from recovery.test_damage import LARGE, DamageTestCase, files, flip, value
 from recovery.test_salvage import Writer
 
 
@@ -70,6 +70,23 @@ class Damaged(DamageTestCase):
         self.assertEqual(verify(first), (1, {**all_ok[1], nodes[2].addr: "damaged"}))
         wait_until(lambda: verify(first) == all_ok, START_TIMEOUT_S, "the repair")
         self.assertEqual(value(nodes[2], "large"), LARGE)
+
+    def test_files_that_the_running_node_does_not_read_are_checked(self) -> None:
+        node = self.node()
+        for pattern, damage in (("*.ldb", "removed"), ("*.log", "zeroed"), ("MANIFEST*", "zeroed")):
+            node.call("put", "key", pattern)
+            node.restart().call("put", "later", pattern)  # a start makes a table of LevelDB's log
+            self.assertEqual(verify(node), (0, {node.addr: "ok"}))
+            for path in files(node, f"state/*/{pattern}"):
+                if damage == "removed":
+                    path.unlink()
+                else:
+                    with path.open("r+b") as file:
+                        file.write(bytes(16))
+            repaired_s = node.status()["vitals"]["repaired_s"]
+            wait_until(lambda: int(time.time()) > repaired_s, START_TIMEOUT_S, "the next second")
+            self.assertEqual(verify(node), (1, {node.addr: "damaged"}), pattern)
+            self.assertEqual(value(node, "key"), pattern.encode())
 
     def test_a_node_without_a_state_fails(self) -> None:
         node = self.first_node()
