@@ -8,6 +8,8 @@
 
 static int note_save(storage_actor_t *self) {
     int rc = home_damage_save(self->options.fs, self->home, &self->damage.note);
+    if (rc == DRAX_ENOSPC && space_release_all(&self->space, 1))
+        rc = home_damage_save(self->options.fs, self->home, &self->damage.note);
     if (rc)
         log_warning(self->log, "cannot write the file state/DAMAGE: %s", error_text(rc));
     return rc;
@@ -21,8 +23,10 @@ int storage_damage_note(storage_actor_t *self, home_step_t step) {
 
 void storage_damage_open(storage_actor_t *self) {
     home_damage_t *note = &self->damage.note;
-    if (home_damage_load(self->options.fs, self->home, note) != 0)
-        *note = (home_damage_t){0};
+    int rc = home_damage_load(self->options.fs, self->home, note);
+    if (rc) /* a note that cannot be read may have asked for a check */
+        *note = (home_damage_t){.number = self->current.number,
+                                .step = rc == DRAX_ENOTFOUND ? HOME_STEP_NONE : HOME_STEP_CHECK};
     /* The node may have crashed after a repair and before reporting it. */
     if (note->step != HOME_STEP_NONE && note->number != self->current.number)
         storage_state_repaired(self, "the state was replaced");

@@ -34,7 +34,7 @@ typedef struct damage {
     home_damage_t note;
     damage_kind_t found; /* in the state that is open: DAMAGE_NONE or DAMAGE_UNREADABLE */
     damage_kind_t told;  /* as reported to raft since its last OPEN */
-    bool repaired;       /* something was repaired since this start */
+    bool repaired;       /* a file was repaired since this start */
     bool rebuilt;        /* the state was rebuilt at this start */
     bool stalled;        /* nothing is flushed, and no entry after stall_index is applied */
     uint64_t stall_index;

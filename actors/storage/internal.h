@@ -431,8 +431,8 @@ void storage_opened_send(storage_actor_t *self);
 /* Says what failed, unless `detail` tells more already; gives `rc` back. */
 int storage_detail_set(char *detail, size_t size, const char *what, int rc);
 /* Notes whether the state's files need a check. Call this before they are first opened, because
- * that destroys the evidence. */
-void storage_state_inspect(storage_actor_t *self);
+ * that destroys the evidence. After an error of the file system they must not be opened. */
+int storage_state_inspect(storage_actor_t *self);
 /* What a state that was just opened has to be told. */
 void storage_state_set(storage_actor_t *self);
 /* The state directory that CURRENT names; `create`: there is none yet. */

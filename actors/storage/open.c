@@ -156,7 +156,9 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
     storage_damage_open(self);
     if (repair)
         storage_repaired(self, repair);
-    storage_state_inspect(self);
+    rc = storage_state_inspect(self);
+    if (rc)
+        return storage_detail_set(detail, detail_size, "cannot write the file state/DAMAGE", rc);
     self->scrub.passed_s = home_verified(self->options.fs, self->home);
     rc = stale_states_remove(self);
     if (rc)

@@ -27,8 +27,8 @@
  *  1. A state is used only if the journal has the state's last entry, or begins right after it.
  *  2. A state is created again only if the journal has the cluster's first entry. If the journal is
  *     empty, it may have been lost too, and the node refuses to start.
- *  3. A state whose files are not continuous, or were truncated, is served only after all of it
- *     has been read and has passed.
+ *  3. A state whose files are not continuous is served only after all of it has been read and has
+ *     passed. The journal is not cut back to a state that has yet to pass.
  */
 #include <stdio.h>
 
@@ -45,18 +45,17 @@ int storage_detail_set(char *detail, size_t size, const char *what, int rc) {
     return rc;
 }
 
-/* If the note cannot be saved, the check still follows at this start. */
-static void check_demand(storage_actor_t *self) {
-    if (self->damage.note.step != HOME_STEP_CHECK && !self->options.salvage)
-        (void) storage_damage_note(self, HOME_STEP_CHECK);
+static int check_demand(storage_actor_t *self) {
+    bool needless = self->damage.note.step == HOME_STEP_CHECK || self->options.salvage;
+    return needless ? 0 : storage_damage_note(self, HOME_STEP_CHECK);
 }
 
-void storage_state_inspect(storage_actor_t *self) {
+int storage_state_inspect(storage_actor_t *self) {
     const storage_options_t *options = &self->options;
     char path[LIMIT_PATH_BYTES];
     home_state_path(path, self->home, self->current.number);
-    if (options->kv_continuous && !options->kv_continuous(options->kv_hint, path))
-        check_demand(self);
+    bool continuous = !options->kv_continuous || options->kv_continuous(options->kv_hint, path);
+    return continuous ? 0 : check_demand(self);
 }
 
 void storage_state_set(storage_actor_t *self) {
@@ -155,7 +154,7 @@ static int state_check(storage_actor_t *self, sentence_t detail) {
 static int state_cut(storage_actor_t *self, sentence_t detail) {
     char path[LIMIT_PATH_BYTES];
     home_state_path(path, self->home, self->current.number);
-    check_demand(self);
+    self->damage.repaired = true;
     int rc =
         self->options.kv_cut ? self->options.kv_cut(self->options.kv_hint, path) : DRAX_ECORRUPT;
     if (rc)
@@ -214,7 +213,7 @@ static int state_await(storage_actor_t *self, const char *reason) {
     if (rc)
         return rc;
     self->state_lost = true;
-    check_demand(self);
+    (void) check_demand(self); /* the node still votes on a full disk */
     log_error(
         self->log,
         "the state is lost (%s): waiting for a snapshot from the leader. In a single-node cluster, "
@@ -274,12 +273,13 @@ static const char *check_reason(const storage_actor_t *self) {
         return "its files may be damaged or from different times";
     if (self->doubt >= RAFT_DOUBT_COPY)
         return "the data directory is a copy";
-    bool repaired = self->damage.repaired || self->damage.log_damaged || self->mark.lost_index;
-    return repaired ? "other files of the data directory were damaged" : NULL;
+    bool damaged = self->damage.repaired || self->damage.log_damaged || self->mark.lost_index ||
+                   self->damage.note.step == HOME_STEP_FOUND;
+    return damaged ? "files of the data directory were damaged" : NULL;
 }
 
 /* Checks the records if there is a reason, and notes the next step. DRAX_EUNSOUND: the state must
- * not be served. If only other files gave the reason, an unreadable part is ordinary damage. */
+ * not be served. Without HOME_STEP_CHECK, an unreadable part is ordinary damage. */
 static int records_check(storage_actor_t *self, sentence_t detail) {
     const char *reason = check_reason(self);
     if (!reason)
@@ -349,9 +349,9 @@ int storage_state_recover(storage_actor_t *self, char *text, size_t size) {
     if (rc == DRAX_ECORRUPT)
         rc = state_cut(self, detail);
     if (rc == 0)
-        rc = state_check(self, detail);
-    if (rc == 0)
         rc = records_check(self, detail);
+    if (rc == 0)
+        rc = state_check(self, detail);
     if (rc == 0)
         rc = step_take(self, detail);
     else if (!self->state && (rc == DRAX_ECORRUPT || rc == DRAX_ENOTFOUND))

@@ -35,7 +35,8 @@ void witness_put(witness_t *self, const sync_mark_t *mark);
 /* For how long the oldest mark that is not in the file has waited, in real time, because
  * only a metric shows it. 0 if `self` is NULL. */
 uint64_t witness_lag_ms(witness_t *self);
-/* Writes the last mark. If the disk stalls, the thread ends by itself later. */
+/* Writes the last mark. If the disk stalls, the thread ends when the disk responds again, and the
+ * process cannot exit before that. */
 void witness_close(witness_t **self);
 
 #endif

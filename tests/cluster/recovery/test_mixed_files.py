@@ -239,30 +239,49 @@ class MixedFiles(DraxTestCase):
 class Restored(DraxTestCase):
     """The examples that must fail without a check, whatever the sweep chooses."""
 
-    def mixed(self, node: Node) -> None:
-        """Copies an old state over a newer one, so that LevelDB lacks the batch in between."""
-        state, backup = os.path.join(node.home, "state"), self.directory()
+    def mix(self, node: Node, part: str) -> None:
+        """Copies old files over newer ones, so that LevelDB lacks the batch in between."""
+        folder, backup = os.path.join(node.home, part), self.directory()
         for number in range(20):
             node.call("put", "changed", str(number))
-        for key, value in (("changed", "old"), ("changed", "new"), ("later", "new")):
-            put_until_done(node, key, value, START_TIMEOUT_S)
+        node.call("put", "changed", "old")
+        node.stop()
+        subprocess.run(["cp", "-r", f"{folder}/.", backup], check=True)
+        for key in ("changed", "later"):
+            put_until_done(node.start(), key, "new", START_TIMEOUT_S)
             node.stop()
-            if value == "old":
-                subprocess.run(["cp", "-r", f"{state}/.", backup], check=True)
-            if key == "later":
-                subprocess.run(["cp", "-r", f"{backup}/.", state], check=True)
-            node.start()
+        subprocess.run(["cp", "-r", f"{backup}/.", folder], check=True)
 
     def checks(self, node: Node) -> int:
         return sum("checking all records" in line for line in node.log)
 
     def test_only_the_mixed_start_is_checked(self) -> None:
         node = self.node(flags=["--witness-dir", "none"])
-        self.mixed(node)
+        self.mix(node, "state")
+        node.start()
         self.assertEqual(node.call("get", "changed")["value"], b"new")
         self.assertEqual(self.checks(node), 1)
         node.crash()
         node.start()
+        self.assertEqual(self.checks(node), 1)
+
+    def test_the_log_of_a_backup_is_not_given_up_for_a_wrong_state(self) -> None:
+        node = self.node()
+        self.mix(node, "")
+        node.start()
+        read = wait_until(lambda: pairs_read(node), START_TIMEOUT_S, "a read")
+        self.assertEqual(read[1], {b"changed": b"old"})
+
+    def test_the_evidence_stays_until_it_is_recorded(self) -> None:
+        node = self.node(flags=["--witness-dir", "none"])
+        self.mix(node, "state")
+        obstacle = pathlib.Path(node.home, "state", "DAMAGE.tmp")
+        obstacle.mkdir()
+        node.start(wait=False).process.line_wait(lambda line: "DAMAGE" in line, START_TIMEOUT_S)
+        self.assertIsNone(pairs_read(node, stale=True))
+        node.crash()
+        obstacle.rmdir()
+        self.assertEqual(node.start().call("get", "changed")["value"], b"new")
         self.assertEqual(self.checks(node), 1)
 
     def test_a_copy_is_checked_and_kept(self) -> None:
