@@ -15,6 +15,8 @@
 #define LIMIT_NESTING 8u                       /* the payload's own array is level 1 */
 #define LIMIT_ELEMENTS 65536u                  /* declared msgpack elements in one payload */
 #define LIMIT_INTEGER ((1ull << 53) - 1)       /* largest integer in the client protocol */
+/* The upper bits of a cluster id, which a restore keeps. 0: the snapshot did not name its cluster. */
+#define CLUSTER_LINEAGE(id) ((id) >> 32)
 #define LIMIT_CLIENT_ID_BYTES 32u              /* exactly-once: a client's own name */
 #define LIMIT_PAGE_BYTES (1u << 20)            /* pairs in one answer, about */
 #define LIMIT_LEASE_KEYS 100000u               /* keys on one lease: they go all at once */

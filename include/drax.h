@@ -33,7 +33,7 @@
  *     callbacks for them. Watches continue in both. The child must call drax_fd again. The parent's
  *     ZeroMQ resources stay allocated in the child until exec or exit.
  *  9. A client stays with the first cluster that serves it, and does not use a node of another one.
- *     It moves only when its cluster has been restored or rebuilt (see docs/CLIENTS.md). Its leases
+ *     It moves only on signs of a restore or a rebuild, which docs/CLIENTS.md lists. Its leases
  *     and locks are then lost, its watches end with DRAX_ERR_COMPACTED, and writes that were sent
  *     and not answered fail with DRAX_ERR_TIMEOUT.
  */
@@ -408,7 +408,8 @@ DRAX_API void drax_keeper_lost_set(drax_keeper_t *self, drax_keeper_lost_fn *los
 DRAX_API int drax_ping(drax_t *self, const drax_options_t *options, drax_result_t **out);
 
 /* cluster, node, role, leader, term, revision, commit, applied, members, …: of the node that
- * answers, also without a majority. */
+ * answers, also without a majority. To ask a node that may have left the client's cluster (rule 9),
+ * use a client that makes no other calls than this and drax_ping. */
 DRAX_API int drax_status(drax_t *self, const drax_options_t *options, drax_result_t **out);
 
 /* members, revision; a member is a map of id, addr, raft_addr, role. */

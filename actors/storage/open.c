@@ -316,6 +316,7 @@ int storage_format(storage_actor_t *self, const message_t *message) {
         log_error(self->log, "cannot initialize the data directory: %s %s", error_text(rc), detail);
         return rc;
     }
+    state_cluster_set(self->state, format->cluster);
     self->formatted = true;
     log_info(self->log, "data directory initialized cluster=%llu node=%llu",
              (unsigned long long) format->cluster, (unsigned long long) format->node);

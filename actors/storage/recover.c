@@ -59,6 +59,7 @@ int storage_state_inspect(storage_actor_t *self) {
 }
 
 void storage_state_set(storage_actor_t *self) {
+    state_cluster_set(self->state, self->identity.cluster);
     self->digests.count = 0;
     storage_digest_keep(self);
     state_history_keep(self->state, self->options.keep_bytes, self->options.keep_revisions);

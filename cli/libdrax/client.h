@@ -113,7 +113,8 @@ typedef struct identity {
     bool used;        /* the client has made a call other than `status` and `ping` */
     uint64_t members[LIMIT_MEMBERS]; /* their ids */
     size_t member_count;
-    uint64_t lost_ms; /* when a connection to a member last ended */
+    uint64_t lost_ms;   /* when a connection to a member last ended */
+    uint64_t absent_ms; /* when the first attempt to reach one failed after that; 0: none has */
 } identity_t;
 
 struct drax {

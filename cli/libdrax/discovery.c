@@ -85,11 +85,10 @@ void discovery_enable(drax_t *self, bool enabled) {
 /* ---- asking ---- */
 
 /* A client that has never made a call does not connect just to learn. One that learns no addresses
- * asks periodically only until it is bound to a cluster. */
+ * still needs the members' ids, but asks for them only while it makes calls. */
 uint64_t discovery_next_ms(const drax_t *self) {
-    bool asks = learns(self)
-                    ? self->pending.first || self->identity.cluster != 0
-                    : self->pending.first && !self->identity.bound && identity_needed(self);
+    bool asks = learns(self) ? self->pending.first || self->identity.cluster != 0
+                             : self->pending.first && identity_needed(self);
     if (!asks)
         return UINT64_MAX;
     return self->discovery.asked_ms +

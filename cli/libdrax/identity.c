@@ -63,6 +63,8 @@ void identity_found(connection_t *connection, finding_t finding, uint64_t now_ms
 static void own_found(drax_t *self, connection_t *connection, uint64_t node, uint64_t now_ms) {
     identity_found(connection, FOUND_OWN, now_ms);
     connection->node = node;
+    if (is_member(&self->identity, node))
+        self->identity.absent_ms = 0;
     for (size_t i = 0; i < self->connection_count; i++) {
         connection_t *other = &self->connections[i];
         if (other->node == node && other->finding == FOUND_STRANGER)
@@ -71,8 +73,17 @@ static void own_found(drax_t *self, connection_t *connection, uint64_t node, uin
 }
 
 void identity_lost(drax_t *self, const connection_t *connection, uint64_t now_ms) {
-    if (reaches_member(self, connection))
-        self->identity.lost_ms = now_ms;
+    identity_t *identity = &self->identity;
+    if (reaches_member(self, connection)) {
+        identity->lost_ms = now_ms;
+        identity->absent_ms = 0;
+        return;
+    }
+    for (size_t i = 0; i < self->connection_count; i++)
+        if (reaches_member(self, &self->connections[i]))
+            return;
+    if (identity->absent_ms == 0)
+        identity->absent_ms = now_ms;
 }
 
 bool identity_tried(const drax_t *self, const connection_t *connection, uint64_t now_ms) {
@@ -101,6 +112,7 @@ static void bind_now(drax_t *self) {
 static void cluster_adopt(drax_t *self, uint64_t cluster) {
     self->identity.cluster = cluster;
     self->identity.member_count = 0;
+    self->identity.absent_ms = 0;
     for (size_t i = 0; i < self->connection_count; i++) {
         self->connections[i].node = 0;
         identity_found(&self->connections[i], FOUND_NOTHING, 0);
@@ -128,28 +140,41 @@ static bool members_absent(const drax_t *self, uint64_t now_ms) {
     return true;
 }
 
-/* A learned address does not count, because it may lead elsewhere from the client's network. */
 static bool rebuilt_at(const drax_t *self, const connection_t *connection) {
     const identity_t *identity = &self->identity;
     for (size_t i = 0; i < identity->member_count; i++)
         if (!member_replaced(self, identity->members[i]))
             return false;
-    return connection->origin == ORIGIN_GIVEN && is_member(identity, connection->node);
+    return is_member(identity, connection->node);
 }
 
-/* The jump of the revision is the only sign of a restore that all releases give. */
+/* A restore keeps the lineage only if the snapshot and the release know of that. Otherwise the jump
+ * of the revision is the only sign, and any restored cluster shows it. */
+static bool descends(const identity_t *self, const drax_field_t *status) {
+    char release[16] = "";
+    size_t size;
+    const char *text = drax_field_bytes(drax_field_find(status, "version"), &size);
+    if (text && size < sizeof release)
+        memcpy(release, text, size);
+    uint64_t lineage = CLUSTER_LINEAGE(number_of(status, "cluster"));
+    if (lineage != 0 && strverscmp(release, "0.4.0") >= 0)
+        return lineage == CLUSTER_LINEAGE(self->cluster);
+    return number_of(status, "revision") >= DRAX_NODE_SKIP_DEFAULT;
+}
+
 static bool restored_at(const drax_t *self, const connection_t *connection,
                         const drax_field_t *status, uint64_t now_ms) {
     const identity_t *identity = &self->identity;
     bool removed = connection->node != 0 && !is_member(identity, connection->node);
-    return !removed && number_of(status, "revision") >= DRAX_NODE_SKIP_DEFAULT &&
-           now_ms >= identity->lost_ms + CLIENT_RESTORE_PATIENCE_MS;
+    return !removed && descends(identity, status) && identity->absent_ms != 0 &&
+           now_ms >= identity->absent_ms + CLIENT_RESTORE_PATIENCE_MS;
 }
 
+/* A learned address does not count, because it may lead elsewhere from the client's network. */
 static bool may_move(const drax_t *self, const connection_t *connection, const drax_field_t *status,
                      uint64_t now_ms) {
     return self->identity.bound && connection->state == CONNECTION_OPENING &&
-           connection->origin != ORIGIN_NONE && members_absent(self, now_ms) &&
+           connection->origin == ORIGIN_GIVEN && members_absent(self, now_ms) &&
            (rebuilt_at(self, connection) || restored_at(self, connection, status, now_ms));
 }
 

@@ -93,6 +93,7 @@ static int state_make(restore_t *self, const char *path) {
         kv_close(&kv);
         return rc;
     }
+    self->cluster |= CLUSTER_LINEAGE(state_staging_cluster(staging) & LIMIT_INTEGER) << 32;
     self->index = state_staging_index(staging);
     self->term = state_staging_term(staging);
     self->revision = state_staging_revision(staging) + self->skip;
@@ -133,7 +134,7 @@ static int home_fill(restore_t *self) {
     uint64_t random[3];
     if (getrandom(random, sizeof random, 0) != sizeof random)
         return fail(self, DRAX_EIO, home, strerror(errno));
-    self->cluster = (random[0] & LIMIT_INTEGER) | 1;
+    self->cluster = (random[0] & UINT32_MAX) | 1; /* state_make adds the snapshot's lineage */
     self->node = (random[1] & UINT32_MAX) | 1;
     home_journal_path(journal, home);
     home_states_path(states, home);

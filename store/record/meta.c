@@ -25,8 +25,15 @@ static void size_add(buffer_t *out, size_t size) {
     buffer_append(out, bytes, sizeof bytes);
 }
 
+/* How many of the numbers after the marks are written. */
+static size_t optional_count(const meta_t *self) {
+    if (self->cluster && self->config.level >= CLUSTER_VERSION_3)
+        return 3;
+    return self->raised ? 2 : self->compacted != 0;
+}
+
 static uint32_t format_of(const meta_t *self) {
-    if (self->compacted || self->raised || (self->tombstones && self->numbered_range_tombstones))
+    if (optional_count(self) || (self->tombstones && self->numbered_range_tombstones))
         return META_FORMAT_NUMBERED;
     if (self->tombstones)
         return META_FORMAT_RANGE_TOMBSTONES;
@@ -57,10 +64,9 @@ void meta_encode(const meta_t *self, buffer_t *out) {
         number_add(out, self->marks[i].revision);
         number_add(out, self->marks[i].index);
     }
-    if (self->compacted || self->raised)
-        number_add(out, self->compacted);
-    if (self->raised)
-        number_add(out, self->raised);
+    const uint64_t optional[] = {self->compacted, self->raised, self->cluster};
+    for (size_t i = 0; i < optional_count(self); i++)
+        number_add(out, optional[i]);
     out->failed = out->failed || config.failed;
     buffer_free(&config);
 }
@@ -71,8 +77,8 @@ static int marks_decode(meta_t *out, slice_t bytes, uint32_t format) {
         return DRAX_ECORRUPT;
     out->mark_count = be32_read(bytes.data);
     size_t size = 4 + out->mark_count * 16;
-    uint64_t *const optional[] = {&out->compacted, &out->raised};
-    for (size_t i = 0; i < 2 && format >= META_FORMAT_NUMBERED && bytes.size >= size + 8; i++) {
+    uint64_t *const optional[] = {&out->compacted, &out->raised, &out->cluster};
+    for (size_t i = 0; i < 3 && format >= META_FORMAT_NUMBERED && bytes.size >= size + 8; i++) {
         *optional[i] = be64_read(bytes.data + size);
         size += 8;
     }

@@ -2,10 +2,12 @@
  *
  *   meta   = format:u32 applied:u64 term:u64 revision:u64 time_ms:u64 digest:u64 keys:u64
  *            expiring:u64 leases:u64 granted:u64 locks:u64 waiters:u64 queued:u64 config_size:u32
- *            config mark_count:u32 mark* [compacted:u64 [raised:u64]]    left out while they are 0
+ *            config mark_count:u32 mark* [compacted:u64 [raised:u64 [cluster:u64]]]
+ *            the numbers in brackets are left out while they are 0, and `cluster` also before
+ *            cluster version 3
  *   format = 3; 4 when the config has a level, which release 0.1.0 does not know; 5 while there are
  *            range tombstones, whose records an earlier release would take for keys; 6 while a
- *            range tombstone has a number, or with `compacted` or `raised`, which release 0.2.0
+ *            range tombstone has a number, or with a number in brackets, which release 0.2.0
  *            cannot read
  *   config = a membership as codec_config_encode writes it; empty: none yet
  *   mark   = revision:u64 index:u64    changes after `revision` are in entries from `index` on
@@ -32,6 +34,7 @@ typedef struct meta {
     uint64_t revision;
     uint64_t compacted; /* reads and watches below this revision are refused */
     uint64_t raised;    /* the revision to which revision_raise last skipped; 0: it never has */
+    uint64_t cluster;   /* its id, so that a snapshot names it; 0: not known */
     uint64_t time_ms;
     uint64_t digest;
     uint64_t keys;

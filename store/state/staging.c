@@ -267,6 +267,10 @@ uint64_t state_staging_index(const state_staging_t *self) {
     return self->meta.applied;
 }
 
+uint64_t state_staging_cluster(const state_staging_t *self) {
+    return self->meta.cluster;
+}
+
 bool state_staging_keyed(const state_staging_t *self) {
     return self->meta.config.keyed;
 }

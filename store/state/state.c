@@ -175,6 +175,10 @@ void state_touch(state_t *self) {
     self->cleared = true;
 }
 
+void state_cluster_set(state_t *self, uint64_t cluster) {
+    self->meta.cluster = cluster;
+}
+
 void state_release(state_t *self) {
     kv_release(self->kv);
 }

@@ -138,6 +138,8 @@ int state_clock_block(state_t *self, buffer_t *out);
 int state_freeze(state_t *self);
 int state_flush_write(state_t *self);
 int state_thaw(state_t *self, int write_code);
+/* From cluster version 3 on, later flushes record this id, and so their snapshots have it. */
+void state_cluster_set(state_t *self, uint64_t cluster);
 /* The next freeze takes place even if no entry was applied since the last one. */
 void state_touch(state_t *self);
 /* Memory that reads and flushes left behind goes back to the system. Touches only kv, so it may run
@@ -286,6 +288,7 @@ void state_staging_refound(state_staging_t *self, const config_t *config, uint64
                            uint64_t wall_us);
 /* What the first chunk tells; 0 before it. */
 uint64_t state_staging_index(const state_staging_t *self);
+uint64_t state_staging_cluster(const state_staging_t *self);
 bool state_staging_keyed(const state_staging_t *self);
 uint64_t state_staging_term(const state_staging_t *self);
 uint64_t state_staging_revision(const state_staging_t *self);

@@ -43,7 +43,8 @@ class Restores(DraxTestCase):
 
         first.crash()
         first.wipe()
-        self.cli(first, "snapshot", "restore", saved, first.home, first.addr, first.raft_addr)
+        restore = saved, first.home, first.addr, first.raft_addr
+        self.cli(first, "snapshot", "restore", "--skip", "1000", *restore)
         first.start(wait=False)
         wait_until(lambda: "does not serve" in str(first.status()["problem"]), 60, "the refusal")
         self.assertIsNone(first.status()["leader"])  # which is how clients know
@@ -62,7 +63,6 @@ class Restores(DraxTestCase):
         node.crash()
         node.wipe()
         node.start()
-        self.assertLess(node.status()["revision"], 10**9)  # or clients would take it for a restore
         self.expect("lost")
         self.expect("fenced")
         self.cli(node, "put", "n", "0")

@@ -94,7 +94,9 @@ static void status_pack(const gateway_status_t *status, uint32_t msgid, buffer_t
     size_t count = 0;
     while (count < GATEWAY_MEMBERS && status->members[count][0])
         count++;
-    answer_begin(out, msgid, 6);
+    answer_begin(out, msgid, 7);
+    pack_str(out, "version");
+    pack_str(out, status->release ? status->release : DRAX_VERSION);
     answer_number(out, "cluster", status->cluster);
     answer_number(out, "node", status->node);
     answer_number(out, "revision", status->revision);

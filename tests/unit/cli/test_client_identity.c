@@ -18,8 +18,9 @@
 #include "tests/support/ports.h"
 
 #define NODES 3u
-#define HOME 7u
-#define OTHER 8u
+#define LINEAGE(number) ((uint64_t) (number) << 32)
+#define HOME (LINEAGE(1) + 7)
+#define OTHER 8u /* in the lower bits of every other cluster's id */
 #define WAIT_S 30
 #define WAIT_MS (WAIT_S * UINT64_C(1000))
 #define HOUR_MS UINT64_C(3600000)
@@ -47,7 +48,7 @@ static bool is_key(const request_t *request, const char *key) {
     return request->key.size == strlen(key) && memcmp(request->key.data, key, strlen(key)) == 0;
 }
 
-/* The index in a response is the node's cluster id. HOME never responds about the key "open". */
+/* The index in a response is HOME or OTHER. HOME never responds about the key "open". */
 static gateway_action_t serve(gateway_t *self, const request_t *request, buffer_t *out) {
     pthread_mutex_lock(&self->lock);
     uint64_t cluster = self->status.cluster;
@@ -58,7 +59,7 @@ static gateway_action_t serve(gateway_t *self, const request_t *request, buffer_
     if (cluster == HOME && is_key(request, "open"))
         return GATEWAY_SILENT;
     answer_begin(out, request->msgid, 5);
-    answer_number(out, "index", cluster);
+    answer_number(out, "index", cluster == HOME ? HOME : OTHER);
     answer_number(out, "ttl_ms", HOUR_MS);
     answer_number(out, "token", self->count);
     answer_number(out, "watch", self->count);
@@ -84,14 +85,14 @@ static gateway_status_t home(const fixture_t *f, size_t at, size_t count) {
 }
 
 static gateway_status_t wiped(const fixture_t *f, size_t at) {
-    gateway_status_t status = {.cluster = OTHER, .node = 1, .members_index = 1};
+    gateway_status_t status = {.cluster = LINEAGE(2) + OTHER, .node = 1, .members_index = 1};
     memcpy(status.members[0], f->addresses[at], sizeof *f->addresses);
     return status;
 }
 
 static gateway_status_t restored(const fixture_t *f, size_t at) {
     gateway_status_t status = wiped(f, at);
-    status.revision = DRAX_NODE_SKIP_DEFAULT;
+    status.cluster = LINEAGE(1) + OTHER;
     return status;
 }
 
@@ -201,8 +202,8 @@ static void test_the_error_names_the_other_cluster(void **state) {
                      DRAX_ERR_UNAVAILABLE);
     drax_error_detail(f->drax, detail, sizeof detail);
     snprintf(expected, sizeof expected,
-             "%s: the node belongs to another cluster (8), and no member of this client's cluster "
-             "(7) responds",
+             "%s: the node belongs to another cluster (8589934600), and no member of this "
+             "client's cluster (4294967303) responds",
              f->addresses[0]);
     assert_string_equal(detail, expected);
 }
@@ -277,13 +278,36 @@ static void test_a_denial_counts_only_if_no_member_serves(void **state) {
     assert_int_equal(gateway_count(f->nodes[0]), 0);
 }
 
-static void test_calls_add_no_questions(void **state) {
+static void test_the_restore_of_another_cluster_is_not_followed(void **state) {
+    fixture_t *f = *state;
+    gateway_status_t unrelated = wiped(f, 0);
+    unrelated.revision = DRAX_NODE_SKIP_DEFAULT;
+    home_use(f, NODES, NODES, true);
+    all_stop(f);
+    node_start(f, 0, unrelated);
+    shunned_expect(f, 0);
+}
+
+static void test_a_restored_copy_at_a_learned_address_is_not_followed(void **state) {
+    fixture_t *f = *state;
+    home_use(f, NODES, 1, true);
+    all_stop(f);
+    node_start(f, 1, restored(f, 1));
+    shunned_expect(f, 1);
+}
+
+static void test_a_client_without_discovery_notices_new_members(void **state) {
     fixture_t *f = *state;
     home_use(f, 1, 1, false);
+    gateway_status_t grown = home(f, 0, NODES);
+    grown.members_index = 20;
+    gateway_status_set(f->nodes[0], &grown);
     size_t told = gateway_members_told(f->nodes[0]);
-    for (unsigned i = 0; i < 20; i++, skipped_s++)
+    for (unsigned i = 0; i < 20; i++, skipped_s += i % 10 == 5 ? 2 : 0)
         assert_int_equal(reader(f, WAIT_MS), HOME);
-    assert_int_equal(gateway_members_told(f->nodes[0]), told);
+    assert_in_range(gateway_members_told(f->nodes[0]) - told, 1, 15); /* not with every call */
+    node_start(f, 0, wiped(f, 0));
+    shunned_expect(f, 0);
 }
 
 /* ---- moving ---- */
@@ -307,10 +331,15 @@ static void test_a_rebuilt_cluster_is_followed(void **state) {
 
 static void test_a_restore_on_one_machine_is_followed_after_a_wait(void **state) {
     fixture_t *f = *state;
-    for (int discovery = 0; discovery < 2; discovery++) {
-        home_use(f, NODES, discovery ? 1 : NODES, discovery);
+    gateway_status_t kinds[] = {restored(f, 1), wiped(f, 1), wiped(f, 1)};
+    kinds[1].cluster = OTHER; /* of a snapshot that does not name its cluster */
+    kinds[2].release = "0.3.0";
+    kinds[1].revision = kinds[2].revision = DRAX_NODE_SKIP_DEFAULT;
+    for (size_t kind = 0; kind < sizeof kinds / sizeof *kinds; kind++) {
+        home_use(f, NODES, NODES, kind == 0);
         all_stop(f);
-        node_start(f, 1, restored(f, 1));
+        skipped_s += 2L * PATIENCE_S; /* which does not count, because it has not tried */
+        node_start(f, 1, kinds[kind]);
         time_t begin = time(NULL);
         unsigned skipped = move_await(f);
         assert_true(skipped + time(NULL) - begin + 1 >= PATIENCE_S);
@@ -388,7 +417,9 @@ int main(void) {
         T(test_a_removed_members_address_is_never_followed),
         T(test_a_learned_address_does_not_stand_for_a_wiped_node),
         T(test_a_denial_counts_only_if_no_member_serves),
-        T(test_calls_add_no_questions),
+        T(test_the_restore_of_another_cluster_is_not_followed),
+        T(test_a_restored_copy_at_a_learned_address_is_not_followed),
+        T(test_a_client_without_discovery_notices_new_members),
         T(test_a_wiped_single_node_is_followed),
         T(test_a_rebuilt_cluster_is_followed),
         T(test_a_restore_on_one_machine_is_followed_after_a_wait),
