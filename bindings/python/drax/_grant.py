@@ -190,7 +190,7 @@ def acquire(
 
 
 def release(self: Granting, *, timeout: float | None = None) -> Steps[None]:
-    """Releases the lock. Raises LockLost if the grant had already ended."""
+    """Releases the lock. Raises LockLost if it was lost or has already been released."""
     seconds = self._claim._engine.seconds(timeout)
     self._released = True
     yield from self._claim.release(seconds)

@@ -56,6 +56,7 @@ class _Delegation(NamedTuple):
 
     lock: "Locking"
     callers: Lineage
+    turn: _Turn | None  # that the caller meant at the lookup
 
 
 class Locking:
@@ -83,8 +84,10 @@ class Locking:
             """`wait_for` and executors run a method in another task or thread. Its lookup is the
             only step that happens in the caller that it runs for."""
             found = super().__getattribute__(name)
-            if name in _DELEGABLE and getattr(found, "__self__", None) is self:
-                return types.MethodType(found.__func__, _Delegation(self, lineage()))
+            if name in _DELEGABLE and getattr(found, "__wrapped__", None) is globals()[name]:
+                callers = lineage()  # an override or a wrapper gets the lock itself
+                delegation = _Delegation(self, callers, self._turn(callers))
+                return types.MethodType(found.__func__, delegation)
             return found
 
     @property
@@ -134,7 +137,15 @@ _Subject = Locking | _Delegation
 
 def _opened(subject: _Subject) -> tuple[Locking, Lineage]:
     """The lock, and the caller that a method runs for, with its ancestors."""
-    return subject if isinstance(subject, _Delegation) else (subject, lineage())
+    return subject[:2] if isinstance(subject, _Delegation) else (subject, lineage())
+
+
+def _opened_for_turn(subject: _Subject) -> tuple[Locking, Lineage]:
+    """As `_opened`. A method that was stored before the request, as `threading.Condition` does,
+    acts for whoever calls it."""
+    lock, origin = _opened(subject)
+    stored = isinstance(subject, _Delegation) and lock._turn(origin) is not subject.turn
+    return lock, lineage() if stored else origin
 
 
 def _turn_meant(self: Locking, origin: Lineage) -> _Turn | None:
@@ -208,7 +219,7 @@ def _release(self: Locking, turn: _Turn, timeout: float | None) -> Steps[None]:
 
 def release(self: _Subject, *, timeout: float | None = None) -> Steps[None]:
     """Releases the lock. Raises LockLost if it was lost, so others may have held it meanwhile."""
-    lock, origin = _opened(self)
+    lock, origin = _opened_for_turn(self)
     turn = _turn_meant(lock, origin)
     if turn and turn.released and not turn.claim.lost:
         # As with threading.Lock, a holder may leave the release to another caller.
@@ -220,7 +231,7 @@ def release(self: _Subject, *, timeout: float | None = None) -> Steps[None]:
 
 def wait_lost(self: _Subject, timeout: float | None = None) -> Steps[bool]:
     """Waits until the lock is no longer held. Returns False if it still is after `timeout`."""
-    turn = _turn_meant(*_opened(self))
+    turn = _turn_meant(*_opened_for_turn(self))
     return (yield from turn.claim.wait(timeout)) if turn else True
 
 

@@ -262,3 +262,25 @@ class Threads(unittest.TestCase):
                 db.put("k", "", fence=lock)
                 one.submit(lock.release).result()
         self.assertTrue(is_free("pool"))
+
+    def test_stored_methods_act_for_whoever_calls_them(self) -> None:
+        lock = db.lock("stored", ttl=LONG_S, timeout=0)
+        acquire, release = lock.acquire, lock.release
+        with concurrent.futures.ThreadPoolExecutor(1) as holder:
+            with concurrent.futures.ThreadPoolExecutor(1) as loser:
+                self.assertTrue(holder.submit(acquire).result())
+                self.assertFalse(loser.submit(acquire).result())
+                self.assertRaises(drax.Usage, loser.submit(release).result)
+                self.assertFalse(db.lock("stored").acquire(timeout=0))
+                holder.submit(release).result()
+        self.assertTrue(is_free("stored"))
+
+    def test_a_subclass_can_override_acquire(self) -> None:
+        class Traced(drax.Lock):
+            def acquire(self, **options: Any) -> Any:
+                return self.key and super().acquire(**options)
+
+        lock = db.lock("traced", ttl=LONG_S)
+        lock.__class__ = Traced
+        self.assertTrue(lock.acquire())
+        lock.release()
