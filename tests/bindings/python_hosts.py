@@ -10,7 +10,6 @@ import importlib
 import os
 import resource
 import signal
-import subprocess
 import sys
 import threading
 import time
@@ -44,11 +43,14 @@ def fork_from_c() -> None:
     db.put("fork/k", "2", fence=lock, lease=lease)
 
 
-def fork_and_exec() -> None:
-    """`preexec_fn` runs the at-fork hooks, and the child's descriptors are closed after it."""
-    with connect().cache("exec/"):
-        for _ in range(5):
-            subprocess.run(["true"], preexec_fn=lambda: time.sleep(0.05), check=True)
+def fork_and_close() -> None:
+    """A child that never uses the client has no threads, so it may close its descriptors."""
+    with connect().cache("close/"):
+        child = os.fork()
+        if child == 0:
+            time.sleep(1.5)
+            os._exit(len(os.listdir("/proc/self/task")) - 1)
+        assert os.waitpid(child, 0)[1] == 0
 
 
 def at_every_line(action: Callable[[], object], work: Callable[[], object]) -> None:

@@ -10,6 +10,7 @@ import importlib
 import os
 import sys
 import time
+from collections.abc import Callable
 from typing import Any
 
 PATIENCE_S = 20
@@ -55,27 +56,23 @@ def child_continue(child: int) -> None:
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, SIGKILL)
 
 
-def os_fork() -> None:
-    """The child does not call the client at all."""
-    cache = connect(drax()).cache(CASE)
-    if child := os.fork():
-        cache.close()
-    child_continue(child)
-    while len(os.listdir("/proc/self/task")) < 3:  # until libdrax and ZeroMQ have their threads
-        ctypes.CDLL(None).usleep(10_000)
-    ctypes.CDLL(None).sleep(2)  # a read within a second of connecting would wait for a node
-    report(cache, ctypes.CDLL(None))
-
-
-def c_fork() -> None:
+def forked(fork: Callable[[], int], libc: Any) -> None:
     db = connect(drax())
     cache = db.cache(CASE)
-    if child := ctypes.PyDLL(None).fork():
+    if child := fork():
         cache.close()
     child_continue(child)
     db.status()
-    time.sleep(2)
-    report(cache)
+    libc.sleep(2)  # a read within a second of connecting would wait for a node
+    report(cache, libc)
+
+
+def os_fork() -> None:
+    forked(os.fork, ctypes.CDLL(None))
+
+
+def c_fork() -> None:
+    forked(ctypes.PyDLL(None).fork, ctypes.PyDLL(None))
 
 
 def gevent() -> None:

@@ -13,7 +13,7 @@ EXAMPLES = SOURCE / "bindings/python/examples"
 CASES = (
     "busy_with_a_lease",
     "fork_from_c",
-    "fork_and_exec",
+    "fork_and_close",
     "calls_inside_calls",
     "call_from_del",
     "exit_while_a_daemon_waits",

@@ -12,7 +12,6 @@ import contextlib
 import os
 import time
 import types
-import weakref
 from collections.abc import ItemsView, Iterator, KeysView, Mapping, ValuesView
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -20,14 +19,12 @@ from . import _native
 from ._engine import Steps
 from ._handle import Handle
 from ._native import bytes_of, ffi, lib
-from ._sleep import thread_sleep, thread_start
 from ._store import Store, has_gap, history_pages
 from ._values import Text, decode, encode
-from .errors import Closed, Error, Timeout, Unavailable, Usage
+from .errors import Closed, Timeout, Unavailable, Usage
 
 # The child of a fork waits this long before it connects by itself. Many children first close their
 # descriptors or start another program, and ZeroMQ aborts if its descriptors are closed.
-_FORK_PAUSE_S = 1.0
 _CATCH_UP_S = 1.0  # for this long after a child has connected, its caches count as behind
 
 Snapshot = Mapping[str, bytes]
@@ -61,7 +58,6 @@ class Caching(_Mapping):
         self._process = os.getpid()  # where the cache has caught up
         self._source = self._source_open()
         self._subject = types.SimpleNamespace(address=self._source.address)
-        _caches[id(self)] = self
 
     def __del__(self) -> None:
         if hasattr(self, "_source"):
@@ -175,29 +171,6 @@ def _applied(pairs: _Pairs, changes: Any) -> _Pairs:
         else:
             copy.pop(key, None)
     return types.MappingProxyType(copy)
-
-
-_caches: weakref.WeakValueDictionary[int, Caching] = weakref.WeakValueDictionary()
-
-
-def _child_connect() -> None:
-    """Starts libdrax's thread in the child of a fork, so that caches follow before their use."""
-    deadline = time.monotonic() + _FORK_PAUSE_S
-    while (left := deadline - time.monotonic()) > 0:
-        thread_sleep(-1, left)
-    for reference in _caches.valuerefs():
-        with contextlib.suppress(Error):  # the next read raises it
-            if (cache := reference()) is not None and not cache._closed:
-                cache._engine.enter()
-
-
-def _forked() -> None:
-    if any(not (cache._closed or cache._engine.closed) for cache in _caches.values()):
-        with contextlib.suppress(RuntimeError):  # the child then connects at its first call
-            thread_start(_child_connect)
-
-
-os.register_at_fork(after_in_child=_forked)
 
 
 def _reach(self: Caching, revision: int, timeout: float) -> Steps[bool]:

@@ -1,12 +1,10 @@
 """Sleeps until a descriptor is readable: in a thread, or in a greenlet of gevent or eventlet."""
 
-import _thread
 import contextlib
 import math
 import os
 import sys
 import threading
-from collections.abc import Callable
 from typing import Any
 
 from ._native import ffi
@@ -35,17 +33,6 @@ class _Elapsed(Exception):
 def eventfd() -> int:
     """A new descriptor for a notifier, or -1 if the process has none left."""
     return _eventfd(0, os.O_CLOEXEC | os.O_NONBLOCK)
-
-
-def thread_start(work: Callable[[], object]) -> None:
-    """Starts a daemon thread of the system, even if gevent or eventlet would start a greenlet."""
-    start = _thread.start_new_thread
-    if monkey := sys.modules.get("gevent.monkey"):
-        start = monkey.get_original("_thread", "start_new_thread")
-    patcher = sys.modules.get("eventlet.patcher")
-    if patcher and patcher.is_monkey_patched("thread"):
-        start = patcher.original("_thread").start_new_thread
-    start(work, ())
 
 
 def thread_sleep(fd: int, seconds: float) -> None:
