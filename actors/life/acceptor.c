@@ -17,9 +17,11 @@
 #include <unistd.h>
 #include <zmq.h>
 
+#include "actors/life/crowd.h"
 #include "broker/address.h"
 #include "broker/thread.h"
 
+#define PEER_MARGIN_PARTS 4u
 #define POLL_BATCH 256u /* descriptors per call of poll */
 
 static rlim_t descriptors_end(void) {
@@ -104,7 +106,7 @@ unsigned acceptor_margin(const acceptor_t *self) {
  * the count is skipped as long as the descriptor `wanted` below the limit is still free. */
 static bool descriptors_short(const acceptor_t *self) {
     rlim_t end = acceptor_descriptors(self);
-    unsigned wanted = acceptor_margin(self);
+    unsigned wanted = acceptor_margin(self) / (self->for_clients ? 1 : PEER_MARGIN_PARTS);
     if (self->paused)
         wanted += wanted / 4; /* hysteresis, so that it does not resume for a single descriptor */
     return fcntl((int) (end - wanted), F_GETFD) >= 0 && free_count(end, wanted) < wanted;
@@ -158,6 +160,34 @@ static void change_log(acceptor_t *self, uint64_t now_ms) {
                     : "few file descriptors are left");
 }
 
+/* ---- closing connections ---- */
+
+uint32_t acceptor_idle_ms(const acceptor_t *self, uint64_t now_ms) {
+    bool starved = now_ms >= self->paused_ms + ACCEPTOR_STARVED_MS &&
+                   !acceptor_descriptors_left(acceptor_margin(self) / PEER_MARGIN_PARTS);
+    return starved ? 0 : CROWD_IDLE_MS;
+}
+
+static uint64_t no_user(void *hint, const sender_t *sender, uint64_t connection) {
+    (void) hint;
+    (void) sender;
+    (void) connection;
+    return 0;
+}
+
+/* Frees enough descriptors for the client port to resume too. */
+static void peers_close(const acceptor_t *self, uint64_t now_ms) {
+    crowd_t *crowd;
+    if (crowd_new(&crowd, no_user, NULL) != 0)
+        return;
+    crowd_census_t census = crowd_scan(crowd, self->listener);
+    size_t most = acceptor_descriptors(self);
+    size_t wanted = census.descriptors + 2 * (size_t) acceptor_margin(self);
+    if (census.connections >= most / 4 && wanted > most)
+        (void) crowd_close_idle(crowd, wanted - most, acceptor_idle_ms(self, now_ms));
+    crowd_destroy(&crowd);
+}
+
 void acceptor_turn(acceptor_t *self, uint64_t now_ms) {
     if (self->listener < 0 || now_ms < self->next_ms)
         return;
@@ -165,8 +195,11 @@ void acceptor_turn(acceptor_t *self, uint64_t now_ms) {
     bool paused = descriptors_short(self);
     if (paused != self->paused && paused_set(self, paused)) {
         self->paused = paused;
+        self->paused_ms = now_ms;
         change_log(self, now_ms);
     }
     if (self->paused)
         backlog_close(self);
+    if (self->paused && !self->for_clients && now_ms >= self->paused_ms + CROWD_IDLE_MS)
+        peers_close(self, now_ms);
 }

@@ -41,6 +41,7 @@ typedef struct connection {
     int descriptor;
     uint32_t idle_ms;
     uint64_t user;
+    bool used; /* a request has arrived on its descriptor */
     size_t unfinished_bytes;
 } connection_t;
 
@@ -128,14 +129,17 @@ static void connection_add(crowd_t *self, int descriptor) {
         (connection_t){.descriptor = descriptor,
                        .idle_ms = info.tcpi_last_data_recv,
                        .user = self->user(self->hint, &source->sender, source->connection),
+                       .used = source->last_bytes != 0,
                        .unfinished_bytes = unfinished_bytes(source, &info)};
 }
 
-/* Orders by user, and then by idle time, longest first. */
+/* Orders by user, then the unused before the used, and then by idle time, longest first. */
 static int idle_compare(const void *left, const void *right) {
     const connection_t *one = left, *other = right;
     if (one->user != other->user)
         return one->user < other->user ? -1 : 1;
+    if (one->used != other->used)
+        return one->used ? 1 : -1;
     return (one->idle_ms < other->idle_ms) - (one->idle_ms > other->idle_ms);
 }
 
@@ -192,10 +196,10 @@ static bool connection_close(crowd_t *self, const connection_t *connection) {
            shutdown(connection->descriptor, SHUT_RDWR) == 0;
 }
 
-size_t crowd_close_idle(crowd_t *self, size_t count) {
+size_t crowd_close_idle(crowd_t *self, size_t count, uint32_t idle_ms) {
     size_t held = 0, closed = 0;
     const connection_t *connections = largest_find(self, &held);
-    for (size_t i = 0; i < held && closed < count && connections[i].idle_ms >= CROWD_IDLE_MS; i++)
+    for (size_t i = 0; i < held && closed < count && connections[i].idle_ms >= idle_ms; i++)
         closed += connection_close(self, &connections[i]);
     return closed;
 }

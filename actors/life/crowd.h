@@ -14,7 +14,7 @@
 #include "actors/gateway/envelope.h"
 #include "broker/message/share.h"
 
-/* A connection must have been idle for this long before it is closed to free its descriptor. */
+/* A connection is normally idle for this long before it is closed to free its descriptor. */
 #define CROWD_IDLE_MS 400U
 /* An unfinished request must have at least this size before its connection is closed to free
  * memory. */
@@ -43,9 +43,10 @@ typedef struct crowd_census {
 /* Scans all connections that `listener` has accepted, at a cost of two system calls each. The next
  * two functions act on the result, and only one of them may be called after each scan. */
 crowd_census_t crowd_scan(crowd_t *self, int listener);
-/* Closes up to `count` connections of the user who has the most, starting with those that have been
- * idle the longest. Returns the number closed. */
-size_t crowd_close_idle(crowd_t *self, size_t count);
+/* Closes up to `count` connections of the user who has the most: first those that have sent no
+ * request, and those that have been idle the longest. It stops at one that has been idle for less
+ * than `idle_ms`. Returns the number closed. */
+size_t crowd_close_idle(crowd_t *self, size_t count, uint32_t idle_ms);
 /* Shares `bytes` among the partly received requests, favouring those that have received the most,
  * and closes the connections whose requests do not fit. Returns the number closed. */
 size_t crowd_close_uploads(crowd_t *self, size_t bytes);

@@ -190,7 +190,8 @@ static void crowd_report(front_t *self, crowd_census_t census, uint64_t now_ms) 
 }
 
 /* Closes idle connections while accepting is paused. With authentication, it closes enough for
- * other users to connect again. Without it, it closes only enough for the local administrator. */
+ * other users to connect again. Without it, it closes only enough for the local administrator, and
+ * for the files and peers of the other actors if they are in the same process. */
 static void crowd_turn(front_t *self, uint64_t now_ms) {
     if (self->crowded_ms && now_ms >= self->crowded_ms) {
         gateway_actor_connections(self->gateway, &(sender_t){0}, (pool_use_t){0});
@@ -205,9 +206,11 @@ static void crowd_turn(front_t *self, uint64_t now_ms) {
         return; /* something else has taken the descriptors, for example a host program */
     crowd_report(self, census, now_ms);
     size_t wanted = census.descriptors + (self->security->on ? 2 * margin + most / 32 : margin / 2);
-    if (!self->local.clients || wanted <= most)
+    bool shared = self->options->inproc || self->options->settings->threads;
+    if (!(self->local.clients || shared) || wanted <= most)
         return;
-    size_t closed = crowd_close_idle(self->crowd, wanted - most);
+    uint32_t idle_ms = acceptor_idle_ms(&self->acceptor, now_ms);
+    size_t closed = crowd_close_idle(self->crowd, wanted - most, idle_ms);
     closed_log(self, closed, "there are too many; drax-cli doctor names their user", now_ms);
     if (closed)
         self->acceptor.next_ms = now_ms + FRONT_CLOSED_MS;
@@ -238,6 +241,7 @@ static uint64_t front_deadline(const void *hint, uint64_t now_ms) {
 
 static int acceptor_register(front_t *self, void *socket) {
     acceptor_open(&self->acceptor, socket, self->options->log);
+    self->acceptor.for_clients = true;
     if (memory_limited(self))
         self->acceptor.most =
             FRONT_OTHER_DESCRIPTORS + self->options->memory_bytes / FRONT_CONNECTION_BYTES;

@@ -176,8 +176,8 @@ static int file_correct(void *hint, const char *name) {
     return rc;
 }
 
-/* CURRENT has no checksum, but if there is only one manifest, CURRENT must name it. A missing one is
- * not replaced, because other files may have been lost with it. */
+/* CURRENT has no checksum, but if there is only one manifest, CURRENT must name it. A missing one
+ * is not replaced, because other files may have been lost with it. */
 static int current_correct(const correction_t *self) {
     char path[PATH_BYTES];
     char text[sizeof self->current] = "";
