@@ -20,6 +20,9 @@ class Go(DraxTestCase):
         cluster_test("TestCluster", DRAX_TEST_KEY=key)
         cluster_test("TestNode")
 
+    def test_more_connections_than_descriptors(self) -> None:
+        cluster_test("TestCrowd")  # in a process of its own, because it lowers the limit
+
     def test_libkv_on_three_nodes_over_tls(self) -> None:
         cluster_test("TestLibkvUntimedOverTLS")
         timed(lambda: cluster_test("TestLibkvTimedOverTLS"))

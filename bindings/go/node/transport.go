@@ -16,7 +16,9 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 	"unsafe"
 
@@ -33,6 +35,13 @@ const (
 	firstByteTimeout = 10 * time.Second
 	// The shortest interval between two warnings about refused connections.
 	warningInterval = 10 * time.Second
+	// The interval at which a listener that has no room looks again.
+	roomPoll = 10 * time.Millisecond
+)
+
+var (
+	errNoRoom = errors.New("few file descriptors are left")
+	errIdle   = errors.New("few file descriptors are left, and it had sent nothing")
 )
 
 // prepareTransport returns the settings for libdrax_node.
@@ -98,18 +107,22 @@ type server struct {
 	quiet    bool // warnings are not logged
 	closed   atomic.Bool
 	warned   atomic.Int64 // the time of the last warning, in Unix nanoseconds
+	// Connections of one role reach the node one at a time, so each sees what the last has left.
+	admitting [roles]sync.Mutex
 }
 
 func (s *server) serve() {
 	for {
+		for !incoming.mayAccept() && !s.closed.Load() {
+			time.Sleep(roomPoll)
+		}
 		conn, err := s.listener.Accept()
-		var temporary interface{ Temporary() bool }
 		switch {
 		case err == nil:
-			go s.node.tunnels.Use(conn, func() { s.handle(conn) })
+			go s.handle(incoming.add(conn))
 		case s.closed.Load():
 			return
-		case errors.As(err, &temporary) && temporary.Temporary(): // such as too many open files
+		case isTemporary(err):
 			s.refused(err)
 			time.Sleep(tunnel.RetryPause)
 		default: // a node that cannot be reached must not look healthy
@@ -121,17 +134,35 @@ func (s *server) serve() {
 	}
 }
 
-func (s *server) handle(far net.Conn) {
-	near, err := s.connect(far)
-	if err == nil {
-		tunnel.Forward(near, far, func(error) {})
-	} else if !errors.Is(err, io.EOF) && !s.closed.Load() { // EOF: probably a health check
-		s.refused(fmt.Errorf("%v: %w", far.RemoteAddr(), err))
+func isTemporary(err error) bool {
+	var errno syscall.Errno
+	if errors.As(err, &errno) {
+		switch errno {
+		case syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM:
+			return true
+		}
 	}
+	var temporary interface{ Temporary() bool }
+	return errors.As(err, &temporary) && temporary.Temporary()
+}
+
+func (s *server) handle(far *trackedConn) {
+	defer incoming.release(far)
+	s.node.tunnels.Use(far, func() {
+		near, err := s.connect(far)
+		if errors.Is(err, net.ErrClosed) || errors.Is(err, io.ErrClosedPipe) {
+			err = errIdle
+		}
+		if err == nil {
+			tunnel.Forward(near, far, func(error) {})
+		} else if !errors.Is(err, io.EOF) && !s.closed.Load() { // EOF: probably a health check
+			s.refused(fmt.Errorf("%v: %w", far.RemoteAddr(), err))
+		}
+	})
 }
 
 // connect reads the first byte of a connection, and connects to the port that it selects.
-func (s *server) connect(far net.Conn) (net.Conn, error) {
+func (s *server) connect(far *trackedConn) (net.Conn, error) {
 	first := make([]byte, 1)
 	_ = far.SetDeadline(time.Now().Add(firstByteTimeout)) // not every net.Conn has deadlines
 	if _, err := io.ReadFull(far, first); err != nil {
@@ -140,9 +171,9 @@ func (s *server) connect(far net.Conn) (net.Conn, error) {
 	_ = far.SetDeadline(time.Time{})
 	switch string(first) {
 	case peerPreface:
-		return s.node.connect(C.DRAX_PORT_PEERS)
+		return s.admit(far, asPeer, C.DRAX_PORT_PEERS)
 	case zeromqSignal:
-		near, err := s.node.connect(C.DRAX_PORT_CLIENTS)
+		near, err := s.admit(far, asClient, C.DRAX_PORT_CLIENTS)
 		if err == nil {
 			_, _ = near.Write(first) // if this fails, so does forwarding
 		}
@@ -150,6 +181,34 @@ func (s *server) connect(far net.Conn) (net.Conn, error) {
 	default:
 		return nil, fmt.Errorf("not the Drax protocol: the first byte is %#x", first)
 	}
+}
+
+func (s *server) admit(far *trackedConn, as role, port C.drax_node_port_t) (net.Conn, error) {
+	s.admitting[as].Lock()
+	defer s.admitting[as].Unlock()
+	if !incoming.admit(far, as) {
+		return nil, errNoRoom
+	}
+	near, err := s.node.connect(port)
+	if err == nil {
+		awaitGreeting(near.(*net.UnixConn))
+	}
+	return near, err
+}
+
+// awaitGreeting waits until ZeroMQ has accepted the connection, and so has taken a descriptor for
+// it. Otherwise many connections could be waiting for one, and ZeroMQ aborts if it gets none.
+func awaitGreeting(near *net.UnixConn) {
+	raw, err := near.SyscallConn()
+	if err != nil {
+		return
+	}
+	_ = near.SetReadDeadline(time.Now().Add(dialTimeout))
+	_ = raw.Read(func(fd uintptr) bool {
+		_, _, err := syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK)
+		return err != syscall.EAGAIN
+	})
+	_ = near.SetReadDeadline(time.Time{})
 }
 
 func (n *Node) connect(port C.drax_node_port_t) (net.Conn, error) {
