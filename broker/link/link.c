@@ -452,7 +452,10 @@ static int errno_code(int error) {
     case ENOENT:
     case ENOTDIR:
         return DRAX_EINVAL;
-    default: /* ETERM, EMFILE, EACCES … */
+    case EMFILE:
+    case ENFILE:
+        return DRAX_EMFILE;
+    default: /* ETERM, EACCES … */
         return DRAX_EIO;
     }
 }
