@@ -23,8 +23,6 @@ from ._store import Store, has_gap, history_pages
 from ._values import Text, decode, encode
 from .errors import Closed, Timeout, Unavailable, Usage
 
-# The child of a fork waits this long before it connects by itself. Many children first close their
-# descriptors or start another program, and ZeroMQ aborts if its descriptors are closed.
 _CATCH_UP_S = 1.0  # for this long after a child has connected, its caches count as behind
 
 Snapshot = Mapping[str, bytes]
