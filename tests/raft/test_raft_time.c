@@ -101,6 +101,24 @@ static void paused_nodes_do_not_count_the_pause(void **unused) {
     }
 }
 
+/* The follower still answers heartbeats, so the leader stays, but no renewal could be committed. */
+static void a_leader_that_cannot_commit_does_not_count_that_time(void **unused) {
+    (void) unused;
+    sim_node_t *leader;
+    timed_t *cluster = cluster_led(NODES, &leader);
+    uint64_t away = leader->id % NODES + 1, stalled = away % NODES + 1;
+    sim_crash(&cluster->sim, away, 0);
+    cluster->disks[stalled].paused_ms = cluster->sim.now_ms + OUTAGE_MS;
+    uint64_t before_ms = stamp(cluster, leader);
+    while (cluster->sim.now_ms < cluster->disks[stalled].paused_ms)
+        (void) stamp(cluster, leader);
+    uint64_t after_ms = time_of_next_leader(cluster, leader->id);
+    assert_in_range(after_ms - before_ms, RAFT_TIME_GAP_MS / 2, RAFT_TIME_GAP_MS + NOTICE_MS);
+    timed_run(cluster, OUTAGE_MS);
+    assert_in_range(raft_time_ms(leader->core) - after_ms, OUTAGE_MS - NOTICE_MS, OUTAGE_MS);
+    timed_destroy(&cluster);
+}
+
 /* Each leader fails just after its election. No time is lost, so leases still end. */
 static void time_passes_under_a_flapping_leader(void **unused) {
     (void) unused;
@@ -174,6 +192,7 @@ int main(void) {
         cmocka_unit_test(a_leader_that_was_cut_off_does_not_count_the_outage),
         cmocka_unit_test(a_restarted_node_does_not_count_its_wait_for_a_quorum),
         cmocka_unit_test(paused_nodes_do_not_count_the_pause),
+        cmocka_unit_test(a_leader_that_cannot_commit_does_not_count_that_time),
         cmocka_unit_test(time_passes_under_a_flapping_leader),
         cmocka_unit_test(a_new_leader_continues_from_the_last_heartbeat),
         cmocka_unit_test(a_new_leader_continues_from_the_time_of_the_last_term),

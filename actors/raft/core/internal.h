@@ -278,6 +278,8 @@ struct raft {
     uint64_t time_base_ms, time_at_ms; /* cluster time was the first at the second */
     uint64_t time_term;                /* whose leader told it; 0: none did */
     uint64_t time_led_ms, time_led_at_ms; /* the latest time that a leader had, and when */
+    uint64_t time_limit_ms;               /* a leader's time stops there */
+    uint64_t time_commit;                 /* its commit index at the last tick */
 
     uint64_t term, vote;
     raft_role_t role; /* follower, candidate or leader; a learner is a follower here */

@@ -192,6 +192,8 @@ uint64_t raft_deadline_ms(const raft_t *self) {
 
 uint64_t raft_time_ms(const raft_t *self) {
     uint64_t time_ms = self->time_base_ms + (self->now_ms - self->time_at_ms);
+    if (self->role == RAFT_LEADER && time_ms > self->time_limit_ms)
+        time_ms = self->time_limit_ms;
     if (time_ms > RAFT_NUMBER_MAX) /* learned from who told a time near it */
         time_ms = RAFT_NUMBER_MAX;
     return time_ms > self->log.last_time_ms ? time_ms : self->log.last_time_ms;
@@ -227,17 +229,22 @@ void raft_time_lead(raft_t *self) {
         self->time_led_ms = self->log.last_time_ms;
         self->time_led_at_ms = self->now_ms;
     }
+    self->time_limit_ms = self->time_led_ms + RAFT_TIME_GAP_MS;
+    self->time_commit = UINT64_MAX; /* an election counts as progress */
     raft_time_advance(self);
 }
 
 /* Called when this node is elected, and with each tick while it leads. Clients could renew nothing
- * while there was no leader or this node was paused, so only the beginning of that period counts. */
+ * while there was no leader, this node was paused, or its entries were not committed. So the time
+ * stops RAFT_TIME_GAP_MS after the last tick at which the cluster made progress. */
 void raft_time_advance(raft_t *self) {
-    uint64_t passed_ms = self->now_ms - self->time_led_at_ms;
-    self->time_base_ms =
-        self->time_led_ms + (passed_ms < RAFT_TIME_GAP_MS ? passed_ms : RAFT_TIME_GAP_MS);
+    uint64_t time_ms = self->time_led_ms + (self->now_ms - self->time_led_at_ms);
+    self->time_base_ms = time_ms < self->time_limit_ms ? time_ms : self->time_limit_ms;
     self->time_at_ms = self->time_led_at_ms = self->now_ms;
     self->time_base_ms = self->time_led_ms = raft_time_ms(self); /* not before the last entry */
+    if (self->commit == self->log.last || self->commit != self->time_commit)
+        self->time_limit_ms = self->time_led_ms + RAFT_TIME_GAP_MS;
+    self->time_commit = self->commit;
 }
 
 /* splitmix64: small, and every seed is a good one. */

@@ -27,7 +27,7 @@
  *
  * Cluster time: entries are stamped with it by the leader. It advances with the leader's monotonic
  * clock, which followers follow, and no stamp is below the one before it. Of a period in which no
- * leader runs, it counts at most RAFT_TIME_GAP_MS.
+ * leader runs, or none can commit, it counts at most RAFT_TIME_GAP_MS.
  */
 #ifndef DRAX_RAFT_H
 #define DRAX_RAFT_H
