@@ -109,7 +109,8 @@ static bool names_wait(const settings_t *settings) {
     static bool told;
     struct pollfd signals = {.fd = process_signals(0), .events = POLLIN};
     if (!told)
-        log_warning(&log, "waiting: no --peer entry resolves to an address of this machine yet "
+        log_warning(&log, "waiting: --peer does not show this machine's address yet, because no "
+                          "entry resolves to it or there is no route "
                           "(use --addr to choose where to listen)");
     told = true;
     bool stopped = poll(&signals, 1, NAMES_RETRY_MS) > 0;

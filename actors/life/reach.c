@@ -68,9 +68,8 @@ int reach_member_check(reach_guard_t *self, uint64_t id, const config_t *members
     if (settings->peer_count && settings_peers_reach(settings, self->advice) == REACH_POSSIBLE)
         return 0;
     reach_t reach = members_reach(self, id, members);
-    if (reach == REACH_IMPOSSIBLE)
-        return DRAX_ECONFIG;
-    return reach == REACH_UNKNOWN && location_loopback(settings->raft_advertise) ? DRAX_EINVAL : 0;
+    bool unknown = reach == REACH_UNKNOWN && location_loopback(settings->raft_advertise);
+    return reach == REACH_IMPOSSIBLE || unknown ? DRAX_EINVAL : 0;
 }
 
 void reach_warn(reach_guard_t *self, const char *peer) {

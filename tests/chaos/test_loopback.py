@@ -6,7 +6,7 @@ import kernel
 from harness import START_TIMEOUT_S, DraxTestCase, Node, Process, cli_run, ports_find
 from hosts import Hosts
 
-EXIT_CONFIG = 78
+EXIT_UNAVAILABLE, EXIT_CONFIG = 69, 78
 
 
 def setUpModule() -> None:
@@ -39,10 +39,10 @@ class Loopback(DraxTestCase):
     def says(self, process: Process, words: str) -> None:
         process.line_wait(lambda line: words in line, START_TIMEOUT_S)
 
-    def refused(self, node: Node, words: str, *flags: str) -> None:
+    def refused(self, node: Node, words: str, *flags: str, code: int = EXIT_CONFIG) -> None:
         process = self.launch(node, *flags)
         self.says(process, words)
-        self.assertEqual(process.wait(START_TIMEOUT_S), EXIT_CONFIG)
+        self.assertEqual(process.wait(START_TIMEOUT_S), code)
 
     def members(self, node: Node) -> list[tuple[str, str]]:
         return sorted((m["raft_addr"], m["role"]) for m in node.status()["members"])
@@ -89,8 +89,8 @@ class Loopback(DraxTestCase):
         error = self.fails("INVALID_ARGUMENT", first.call, "member_add", "localhost:1", "[::1]:2")
         self.assertIn("loopback", str(error))
         second.stop()
-        self.refused(second, "Set --addr ")
-        self.refused(second, "Set --addr ", "--peer", first.addr)
+        for flags in (), ("--peer", first.addr):  # systemd tries again, as the network may be late
+            self.refused(second, "Set --addr ", *flags, code=EXIT_UNAVAILABLE)
         self.assertEqual(self.members(first), before)
         second.start()
 

@@ -119,14 +119,16 @@ static int restart(const char *logged, const char *other) {
 static void a_member_does_not_move_out_of_reach(void **state) {
     (void) state;
     node_set("127.0.0.1:1", NULL, NULL);
-    refused(restart("203.0.113.2:2", "far.test:2"), "Set --addr ");
+    assert_int_equal(restart("203.0.113.2:2", "far.test:2"), DRAX_EINVAL);
+    assert_non_null(strstr(guard.advice, "Set --addr "));
     assert_int_equal(restart("203.0.113.2:2", "unknown.test:2"), DRAX_EINVAL);
     assert_int_equal(restart("203.0.113.2:2", NULL), 0);
     assert_int_equal(restart("127.0.0.1:2", "far.test:2"), 0);
     node_set("127.0.0.1:1", "peer", "127.0.0.1:1,127.0.0.1:3");
     assert_int_equal(restart("203.0.113.2:2", "far.test:2"), 0);
     node_set("me.test:1", NULL, NULL);
-    refused(restart("me.test:2", "far.test:2"), "resolves to a loopback address");
+    assert_int_equal(restart("me.test:2", "far.test:2"), DRAX_EINVAL);
+    assert_non_null(strstr(guard.advice, "resolves to a loopback address"));
     assert_int_equal(restart("me.test:2", "unknown.test:2"), 0);
 }
 
