@@ -82,8 +82,13 @@ static found_t entries_examine(const char *home, char *path, size_t path_size) {
     return found;
 }
 
+/* The first draxd set-aside moves a node's files to old-1. */
+static bool is_drax(const char *home) {
+    return exists(home, "identity") || exists(home, "journal") || exists(home, "old-1/identity");
+}
+
 int home_etcd_data_check(const char *home, char *detail, size_t detail_size) {
-    if (exists(home, "identity") || exists(home, "journal"))
+    if (is_drax(home))
         return 0;
     char path[LIMIT_PATH_BYTES + NAME_MAX + 1];
     snprintf(path, sizeof path, "%s", home);
@@ -93,12 +98,13 @@ int home_etcd_data_check(const char *home, char *detail, size_t detail_size) {
     if (found == FOUND_NOTHING)
         return 0;
     snprintf(detail, detail_size,
-             "%s %s. Drax cannot read etcd's files, and would serve an empty store. Choose another "
+             "%s %s Drax cannot read etcd's files, and would serve an empty store. Choose another "
              "data directory than %s, and copy the keys with drax-cli import --from-etcd (see "
              "MIGRATING.md)",
              path,
-             found == FOUND_DATA ? "contains etcd's data"
-                                 : "cannot be read, and its name suggests that it is etcd's",
+             found == FOUND_DATA ? "contains etcd's data."
+                                 : "cannot be read. If it is a Drax node's, correct its owner and "
+                                   "mode. But its name suggests that it is etcd's.",
              home);
     return DRAX_ECONFIG;
 }

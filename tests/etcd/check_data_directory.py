@@ -109,3 +109,7 @@ class EtcdsDirectory(DraxTestCase):
         node.stop()
         shutil.copytree(self.volume / "member", Path(node.home, "member"), dirs_exist_ok=True)
         self.assertEqual(node.start().call("get", "a")["value"], b"1")
+        node.stop()
+        shutil.rmtree(Path(node.home, "old-1"))
+        subprocess.run([DRAXD, "set-aside", "--home", node.home], env=environment(), check=True)
+        self.assertFalse(node.start().call("exists", "a")["exists"])
