@@ -199,8 +199,9 @@ static bool connection_close(crowd_t *self, const connection_t *connection) {
 size_t crowd_close_idle(crowd_t *self, size_t count, uint32_t idle_ms) {
     size_t held = 0, closed = 0;
     const connection_t *connections = largest_find(self, &held);
-    for (size_t i = 0; i < held && closed < count && connections[i].idle_ms >= idle_ms; i++)
-        closed += connection_close(self, &connections[i]);
+    for (size_t i = 0; i < held && closed < count; i++)
+        if (connections[i].idle_ms >= idle_ms)
+            closed += connection_close(self, &connections[i]);
     return closed;
 }
 
