@@ -1,7 +1,8 @@
 /* scrub.c: reads the whole state, and checks its records against its digest.
  *
- * A pass checks the files, and then reads a snapshot and discards it. LevelDB verifies the checksums of what it reads, and the
- * snapshot adds up all records, including the derived ones. There are three occasions for a pass:
+ * A pass checks the files, and then reads a snapshot and discards it. LevelDB verifies the
+ * checksums of what it reads, and the snapshot adds up all records, including the derived ones.
+ * There are three occasions for a pass:
  *
  *   the schedule     So that corruption is found while other nodes still have the data. LevelDB has
  *                    to keep all data that is overwritten during a pass. So a pass is spread over

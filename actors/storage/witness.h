@@ -28,8 +28,8 @@ typedef struct witness_options {
     bool threaded; /* false, for tests: each call does its work at once */
 } witness_options_t;
 
-/* Sets `*seen` to the last mark in the file, or to zeros. DRAX_ETIMEDOUT: the file could not be read
- * in time, but `*out` is a witness that catches up later. After any other error `*out` is NULL. */
+/* Sets `*seen` to the last mark in the file, or to zeros. DRAX_ETIMEDOUT: the file could not be
+ * read in time, but `*out` is a witness that catches up later. After other errors it is NULL. */
 int witness_open(witness_t **out, const witness_options_t *options, sync_mark_t *seen);
 void witness_put(witness_t *self, const sync_mark_t *mark);
 /* For how long the oldest mark that is not in the file has waited, in real time, because

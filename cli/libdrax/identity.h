@@ -10,8 +10,8 @@
  *  2. The client moves to another cluster only if that has a leader and one of the given addresses,
  *     if it has just tried every address in use without finding a member of its own, and if either
  *      - every member has been replaced: a node that is not in the cluster has its address; or
- *      - the other cluster was restored from a snapshot of its own, and it has tried in vain to reach
- *        a member for CLIENT_RESTORE_PATIENCE_MS.
+ *      - the other cluster was restored from a snapshot of its own, and it has tried in vain to
+ *        reach a member for CLIENT_RESTORE_PATIENCE_MS.
  *     It never moves to the address of a member that was removed.
  *
  * Owns: the cluster id, the members' ids, and what was found at each address. Must not know: when

@@ -277,8 +277,8 @@ class Threads(unittest.TestCase):
 
     def test_a_subclass_can_override_acquire(self) -> None:
         class Traced(drax.Lock):
-            def acquire(self, **options: Any) -> Any:
-                return self.key and super().acquire(**options)
+            def acquire(self, *args: Any, **options: Any) -> Any:
+                return self.key and super().acquire(*args, **options)
 
         lock = db.lock("traced", ttl=LONG_S)
         lock.__class__ = Traced

@@ -130,10 +130,11 @@ static void machine_judge(doctor_t *self, const json_t *member) {
                     "that has no other load",
                     survey_number(vitals, "sync_us") / 1000);
     if (survey_number(vitals, "witness_lag_ms") >= WITNESS_LAG_MS)
-        doctor_find(self, "witness", member,
-                    "the node has not been able to write its witness file for %lld s, so it may not "
-                    "notice a restore of its data directory. Check the disk of --witness-dir",
-                    survey_number(vitals, "witness_lag_ms") / 1000);
+        doctor_find(
+            self, "witness", member,
+            "the node has not been able to write its witness file for %lld s, so it may not "
+            "notice a restore of its data directory. Check the disk of --witness-dir",
+            survey_number(vitals, "witness_lag_ms") / 1000);
     if (survey_number(vitals, "memory_percent") > MEMORY_HIGH_PERCENT)
         doctor_find(self, "memory", member,
                     "one of its processes uses %lld%% of its memory limit, and is restarted if it "

@@ -70,7 +70,7 @@ def troubled(node: Node) -> bool:
 
 
 class History:
-    """Writes through a node, and keeps the pairs of every revision and copies of the node's files."""
+    """Writes through a node, and keeps the pairs of every revision and copies of its files."""
 
     def __init__(self, node: Node, top: str, choose: random.Random) -> None:
         self.node, self.choose = node, choose
@@ -106,8 +106,10 @@ class History:
         if how == "frozen":
             for pid in pids:
                 pid_signal(pid, signal.SIGSTOP)
+        elif how == "stopped":
+            self.node.stop()
         else:
-            {"stopped": self.node.stop, "killed": self.node.crash}[how]()
+            self.node.crash()
         self.times.append(self.top / str(len(self.times)))
         files_copy(self.home, files(self.home), self.times[-1])
         for pid in pids if how == "frozen" else ():
@@ -187,6 +189,7 @@ class MixedFiles(DraxTestCase):
         """None until the node has served or refused. One that is alone may serve an earlier state,
         because that is how a backup of its files is restored."""
         node = history.node
+        assert node.process
         if any("storage: cannot start" in line for line in node.process.lines()):
             return "refused to start"
         self.read_check(history, pairs_read(node, stale=True))

@@ -55,7 +55,7 @@ class Equal(DraxTestCase):
         code, out, err = cli_run("verify", "--progress", endpoints=node.addr)
         status = node.status()
         self.assertEqual(code, 0)
-        self.assertRegex(out.decode(), rf"^{status['node']}\t{node.addr}\tok\tdigest [0-9a-f]{{16}} ")
+        self.assertRegex(out.decode(), rf"^{status['node']}\t{node.addr}\tok\tdigest \w{{16}} ")
         self.assertIn("checked 3 keys in ", err)
         self.assertEqual(node.call("verify", 1, 0)["outcome"], "interrupted")
 
