@@ -140,5 +140,7 @@ class Different(DraxTestCase):
         copy(nodes[0], other, back=True)
         for node in nodes:
             node.start(wait=False)
+        for node in nodes:
+            node.ready_wait()
         code, results = verify(nodes[0])
         self.assertEqual((code, set(results.values())), (1, {"differs"}))
