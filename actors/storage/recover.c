@@ -28,7 +28,7 @@
  *  2. A state is created again only if the journal has the cluster's first entry. If the journal is
  *     empty, it may have been lost too, and the node refuses to start.
  *  3. A state whose files are not continuous is served only after all of it has been read and has
- *     passed. The journal is not cut back to a state that has yet to pass.
+ *     passed. A journal that may have lost entries is cut back only to such a state.
  */
 #include <stdio.h>
 
@@ -349,9 +349,14 @@ int storage_state_recover(storage_actor_t *self, char *text, size_t size) {
     int rc = storage_state_open(self, false, text, size);
     if (rc == DRAX_ECORRUPT)
         rc = state_cut(self, detail);
+    /* Without a known loss, a state that is ahead of the journal is the only sign that the journal
+     * was rolled back. It must not be replaced before that was noticed. */
+    bool may_cut = storage_loss_possible(self);
+    if (rc == 0 && !may_cut)
+        rc = state_check(self, detail);
     if (rc == 0)
         rc = records_check(self, detail);
-    if (rc == 0)
+    if (rc == 0 && may_cut)
         rc = state_check(self, detail);
     if (rc == 0)
         rc = step_take(self, detail);

@@ -275,6 +275,13 @@ class Restored(DraxTestCase):
         read = wait_until(lambda: pairs_read(node), START_TIMEOUT_S, "a read")
         self.assertEqual(read[1], {b"changed": b"old"})
 
+    def test_a_wrong_state_still_shows_that_the_log_was_rolled_back(self) -> None:
+        """Without a witness nothing else does, and the node would vote without its last writes."""
+        node = self.node(flags=["--witness-dir", "none"])
+        self.mix(node, "")
+        node.start(wait=False).process.line_wait(lambda line: "lost entries" in line, 30)
+        self.assertIsNone(pairs_read(node, stale=True))
+
     def test_the_evidence_stays_until_it_is_recorded(self) -> None:
         node = self.node(flags=["--witness-dir", "none"])
         self.mix(node, "state")
