@@ -159,14 +159,18 @@ static int records_check(const kv_leveldb_t *self) {
     return damaged || rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
 }
 
-/* Without writes, LevelDB removes at most one log meanwhile, so a second look is reliable. After a
- * failed write, a damaged log is expected, and the next write repairs it. */
+/* LevelDB may remove a log during a look. Without writes that happens at most twice: to the log
+ * that is becoming a table, and to the one that a manual compaction ends. After a failed write, a
+ * damaged log is expected, and the next write repairs it. */
 int kv_leveldb_check(kv_t *kv) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     pthread_mutex_lock(&self->write_lock);
     int rc = self->open_error ? self->open_error : tables_check(self);
-    if (rc == 0 && !self->write_failed && records_check(self) != 0) {
-        rc = records_check(self);
+    if (rc == 0 && !self->write_failed) {
+        unsigned looks = 0;
+        do
+            rc = records_check(self);
+        while (rc && ++looks < 3);
         if (rc == DRAX_ECORRUPT)
             large_detail_note(self->large, self->directory,
                               "its manifest or a log is missing or damaged");
