@@ -109,6 +109,7 @@ typedef struct discovery {
 /* See identity.h. */
 typedef struct identity {
     uint64_t cluster; /* 0: none yet */
+    uint64_t left;    /* the cluster that it last moved away from; 0: none */
     bool bound;       /* until then, any given endpoint may replace `cluster` */
     bool used;        /* the client has made a call other than `status` and `ping` */
     uint64_t members[LIMIT_MEMBERS]; /* their ids */

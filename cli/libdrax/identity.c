@@ -63,7 +63,7 @@ void identity_found(connection_t *connection, finding_t finding, uint64_t now_ms
 static void own_found(drax_t *self, connection_t *connection, uint64_t node, uint64_t now_ms) {
     identity_found(connection, FOUND_OWN, now_ms);
     connection->node = node;
-    if (is_member(&self->identity, node))
+    if (self->identity.member_count == 0 || is_member(&self->identity, node))
         self->identity.absent_ms = 0;
     for (size_t i = 0; i < self->connection_count; i++) {
         connection_t *other = &self->connections[i];
@@ -157,7 +157,7 @@ static bool descends(const identity_t *self, const drax_field_t *status) {
     if (text && size < sizeof release)
         memcpy(release, text, size);
     uint64_t lineage = CLUSTER_LINEAGE(number_of(status, "cluster"));
-    if (lineage != 0 && strverscmp(release, "0.4.0") >= 0)
+    if (lineage != 0 && CLUSTER_LINEAGE(self->cluster) != 0 && strverscmp(release, "0.4.0") >= 0)
         return lineage == CLUSTER_LINEAGE(self->cluster);
     return number_of(status, "revision") >= DRAX_NODE_SKIP_DEFAULT;
 }
@@ -166,7 +166,8 @@ static bool restored_at(const drax_t *self, const connection_t *connection,
                         const drax_field_t *status, uint64_t now_ms) {
     const identity_t *identity = &self->identity;
     bool removed = connection->node != 0 && !is_member(identity, connection->node);
-    return !removed && descends(identity, status) && identity->absent_ms != 0 &&
+    bool left = connection->cluster == identity->left;
+    return !removed && !left && descends(identity, status) && identity->absent_ms != 0 &&
            now_ms >= identity->absent_ms + CLIENT_RESTORE_PATIENCE_MS;
 }
 
@@ -195,6 +196,7 @@ identity_verdict_t identity_judge(drax_t *self, connection_t *connection,
         if (!free_to_choose && !(serves && may_move(self, connection, status, now_ms)))
             return IDENTITY_FOREIGN;
         verdict = free_to_choose ? IDENTITY_ADOPTED : IDENTITY_MOVED;
+        self->identity.left = free_to_choose ? 0 : self->identity.cluster;
         cluster_adopt(self, cluster);
     }
     own_found(self, connection, number_of(status, "node"), now_ms);

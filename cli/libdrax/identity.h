@@ -12,7 +12,8 @@
  *      - every member has been replaced: a node that is not in the cluster has its address; or
  *      - the other cluster was restored from a snapshot of its own, and it has tried in vain to
  *        reach a member for CLIENT_RESTORE_PATIENCE_MS.
- *     It never moves to the address of a member that was removed.
+ *     It never moves to the address of a member that was removed, and does not take the cluster
+ *     that it has left for a restore.
  *
  * Owns: the cluster id, the members' ids, and what was found at each address. Must not know: when
  * `status` is sent, how the router opens and abandons connections. All functions require the

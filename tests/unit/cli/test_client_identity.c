@@ -346,6 +346,17 @@ static void test_a_restore_on_one_machine_is_followed_after_a_wait(void **state)
     }
 }
 
+static void test_the_client_does_not_return_to_the_cluster_that_it_left(void **state) {
+    fixture_t *f = *state;
+    home_use(f, NODES, NODES, true);
+    all_stop(f);
+    node_start(f, 0, restored(f, 0));
+    (void) move_await(f);
+    node_stop(f, 0);
+    node_start(f, 1, home(f, 1, NODES));
+    shunned_expect(f, 1);
+}
+
 static void test_a_removed_node_does_not_hold_the_client_back(void **state) {
     fixture_t *f = *state;
     home_use(f, 2, NODES, true);
@@ -423,6 +434,7 @@ int main(void) {
         T(test_a_wiped_single_node_is_followed),
         T(test_a_rebuilt_cluster_is_followed),
         T(test_a_restore_on_one_machine_is_followed_after_a_wait),
+        T(test_the_client_does_not_return_to_the_cluster_that_it_left),
         T(test_a_removed_node_does_not_hold_the_client_back),
         T(test_nothing_of_the_old_cluster_is_carried_over),
     };
