@@ -12,6 +12,7 @@ decides, so that a caller that has lost or failed to get the lock never acts on 
 """
 
 import functools
+import itertools
 import types
 import weakref
 from collections.abc import Callable
@@ -25,6 +26,7 @@ from ._values import Fence, Text
 from .errors import CannotLock, Error, Usage
 
 _DELEGABLE = frozenset(("acquire", "release", "wait_lost"))
+_moments = itertools.count()  # puts requests and lookups of methods in order
 
 
 class _Turn:
@@ -32,6 +34,7 @@ class _Turn:
 
     def __init__(self, claim: Claim, requester: Caller, in_block: bool) -> None:
         self.claim = claim
+        self.moment = next(_moments)
         self.requester = weakref.ref(requester)
         self.in_block = in_block  # it was made by a `with` block that has not been left yet
         self.released = False
@@ -57,6 +60,7 @@ class _Delegation(NamedTuple):
     lock: "Locking"
     callers: Lineage
     turn: _Turn | None  # that the caller meant at the lookup
+    moment: int
 
 
 class Locking:
@@ -86,7 +90,7 @@ class Locking:
             found = super().__getattribute__(name)
             if name in _DELEGABLE and getattr(found, "__wrapped__", None) is globals()[name]:
                 callers = lineage()  # an override or a wrapper gets the lock itself
-                delegation = _Delegation(self, callers, self._turn(callers))
+                delegation = _Delegation(self, callers, self._turn(callers), next(_moments))
                 return types.MethodType(found.__func__, delegation)
             return found
 
@@ -144,7 +148,10 @@ def _opened_for_turn(subject: _Subject) -> tuple[Locking, Lineage]:
     """As `_opened`. A method that was stored before the request, as `threading.Condition` does,
     acts for whoever calls it."""
     lock, origin = _opened(subject)
-    stored = isinstance(subject, _Delegation) and lock._turn(origin) is not subject.turn
+    if not isinstance(subject, _Delegation):
+        return lock, origin
+    own = lock._latest.get(lineage()[0])
+    stored = lock._turn(origin) is not subject.turn or bool(own and own.moment > subject.moment)
     return lock, lineage() if stored else origin
 
 

@@ -265,15 +265,17 @@ class Threads(unittest.TestCase):
 
     def test_stored_methods_act_for_whoever_calls_them(self) -> None:
         lock = db.lock("stored", ttl=LONG_S, timeout=0)
-        acquire, release = lock.acquire, lock.release
-        with concurrent.futures.ThreadPoolExecutor(1) as holder:
-            with concurrent.futures.ThreadPoolExecutor(1) as loser:
-                self.assertTrue(holder.submit(acquire).result())
-                self.assertFalse(loser.submit(acquire).result())
-                self.assertRaises(drax.Usage, loser.submit(release).result)
-                self.assertFalse(db.lock("stored").acquire(timeout=0))
-                holder.submit(release).result()
-        self.assertTrue(is_free("stored"))
+        for acquire in lock.acquire, lambda: lock.acquire():
+            release = lock.release  # the second time, after this thread has held the lock
+            with concurrent.futures.ThreadPoolExecutor(1) as holder:
+                with concurrent.futures.ThreadPoolExecutor(1) as loser:
+                    self.assertTrue(holder.submit(acquire).result())
+                    self.assertFalse(loser.submit(acquire).result())
+                    self.assertRaises(drax.Usage, loser.submit(release).result)
+                    self.assertFalse(db.lock("stored").acquire(timeout=0))
+                    holder.submit(release).result()
+            with lock:
+                pass
 
     def test_a_subclass_can_override_acquire(self) -> None:
         class Traced(drax.Lock):
