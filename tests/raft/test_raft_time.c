@@ -114,6 +114,7 @@ static void a_leader_that_cannot_commit_does_not_count_that_time(void **unused) 
         (void) stamp(cluster, leader);
     uint64_t after_ms = time_of_next_leader(cluster, leader->id);
     assert_in_range(after_ms - before_ms, RAFT_TIME_GAP_MS / 2, RAFT_TIME_GAP_MS + NOTICE_MS);
+    assert_true(raft_time_ms(cluster->sim.nodes[stalled].core) <= after_ms + RAFT_TIME_GAP_MS);
     timed_run(cluster, OUTAGE_MS);
     assert_in_range(raft_time_ms(leader->core) - after_ms, OUTAGE_MS - NOTICE_MS, OUTAGE_MS);
     timed_destroy(&cluster);

@@ -210,6 +210,8 @@ void raft_time_learn(raft_t *self, uint64_t time_ms) {
     }
     uint64_t passed_ms = self->now_ms - self->time_at_ms;
     uint64_t own_ms = self->time_base_ms + passed_ms;
+    if (time_ms == self->time_led_ms && own_ms > time_ms + RAFT_TIME_GAP_MS)
+        own_ms = time_ms; /* the leader's time has stood still */
     if (time_ms < own_ms && self->time_term == self->term) {
         if (passed_ms < TIME_SLEW_MS)
             return;
