@@ -172,17 +172,16 @@ class MixedFiles(DraxTestCase):
 
     def events_check(self, history: History, revision: int) -> None:
         """The node's history must lead from the pairs before its first revision to the present."""
-        page = history.node.call("history_tree", "")
-        pairs = dict(history.at[page["first"] - 1])
-        seen = set()
-        while True:
-            for event in page["events"]:
-                seen.add(event["index"])
-                pairs[key_bytes(event["key"])] = event.get("value")
-            if page["next"] > revision:
-                break
-            page = history.node.call("history_tree", "", **{"from": page["next"]})
-        self.assertEqual(seen, set(range(page["first"], revision + 1)))
+        page: dict[str, Any] = {"next": 1}
+        first, events = 1, list[Any]()
+        while page["next"] <= revision:
+            wanted = page["next"]
+            page = history.node.call("history_tree", "", **{"from": wanted})
+            if page["first"] >= wanted:  # on the first page, or the history was trimmed meanwhile
+                first, events = page["first"], []
+            events += page["events"]
+        self.assertEqual({event["index"] for event in events}, set(range(first, revision + 1)))
+        pairs = history.at[first - 1] | {key_bytes(e["key"]): e.get("value") for e in events}
         self.read_check(history, (revision, {k: v for k, v in pairs.items() if v is not None}))
 
     def outcome(self, history: History, alone: bool) -> str | None:
