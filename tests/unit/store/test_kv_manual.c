@@ -163,6 +163,20 @@ static void usable_check(void) {
     assert_int_equal(values_count(), KEYS / 2);
 }
 
+/* If it did, it would record a background error, and refuse all later writes. */
+static void leveldb_does_not_hear_of_a_failed_sync(void **unused) {
+    char *error = NULL;
+    (void) unused;
+    temp_dir_make(&bench.dir);
+    store_open();
+    syncs_fail = true;
+    int rc = keys_write('t', 1, 1, 1);
+    syncs_fail = false;
+    assert_int_equal(rc, DRAX_ENOSPC);
+    leveldb_put(store()->db, store()->write_options, "k", 1, "v", 1, &error);
+    assert_null(error);
+}
+
 static void a_failed_sync_of_the_log_fails_only_its_batch(void **unused) {
     (void) unused;
     fault_play(FAULT_LOG_SYNC);
@@ -188,6 +202,7 @@ static void closing_the_store_aborts_the_compaction(void **unused) {
 int main(void) {
     own_thread = true;
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(leveldb_does_not_hear_of_a_failed_sync, bench_teardown),
         cmocka_unit_test_teardown(a_failed_sync_of_the_log_fails_only_its_batch, bench_teardown),
         cmocka_unit_test_teardown(a_full_disk_stops_the_compaction, bench_teardown),
         cmocka_unit_test_teardown(closing_the_store_aborts_the_compaction, bench_teardown),
