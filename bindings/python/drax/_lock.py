@@ -60,7 +60,7 @@ class _Delegation(NamedTuple):
     lock: "Locking"
     callers: Lineage
     turn: _Turn | None  # that the caller meant at the lookup
-    moment: int
+    moment: int | None  # of the lookup; None if the caller had a grant of its own to release
 
 
 class Locking:
@@ -90,7 +90,9 @@ class Locking:
             found = super().__getattribute__(name)
             if name in _DELEGABLE and getattr(found, "__wrapped__", None) is globals()[name]:
                 callers = lineage()  # an override or a wrapper gets the lock itself
-                delegation = _Delegation(self, callers, self._turn(callers), next(_moments))
+                turn = self._turn(callers)
+                holds = turn and _is_releasable(turn) and turn.belongs_to(callers[0])
+                delegation = _Delegation(self, callers, turn, None if holds else next(_moments))
                 return types.MethodType(found.__func__, delegation)
             return found
 
@@ -151,7 +153,10 @@ def _opened_for_turn(subject: _Subject) -> tuple[Locking, Lineage]:
     if not isinstance(subject, _Delegation):
         return lock, origin
     own = lock._latest.get(lineage()[0])
-    stored = lock._turn(origin) is not subject.turn or bool(own and own.moment > subject.moment)
+    asked_later = (
+        own and not own.delegated and subject.moment is not None and own.moment > subject.moment
+    )
+    stored = asked_later or lock._turn(origin) is not subject.turn
     return lock, lineage() if stored else origin
 
 

@@ -6,6 +6,7 @@ import contextlib
 import gc
 import inspect
 import queue
+import threading
 import unittest
 import warnings
 from collections.abc import Awaitable, Callable
@@ -276,6 +277,20 @@ class Threads(unittest.TestCase):
                     holder.submit(release).result()
             with lock:
                 pass
+
+    def test_a_queued_release_does_not_act_for_a_request_ahead_of_it(self) -> None:
+        lock = db.lock("queued", ttl=LONG_S, timeout=0)
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            with concurrent.futures.ThreadPoolExecutor(1) as other:
+                for acquire in other.submit(lambda: lock.acquire).result(), lambda: lock.acquire():
+                    self.assertTrue(lock.acquire())
+                    started = threading.Event()
+                    pool.submit(started.wait)
+                    rival, release = pool.submit(acquire), pool.submit(lock.release)
+                    started.set()
+                    self.assertFalse(rival.result())
+                    release.result()
+                    self.assertTrue(is_free("queued"))
 
     def test_a_subclass_can_override_acquire(self) -> None:
         class Traced(drax.Lock):
