@@ -266,7 +266,8 @@ class Threads(unittest.TestCase):
 
     def test_stored_methods_act_for_whoever_calls_them(self) -> None:
         lock = db.lock("stored", ttl=LONG_S, timeout=0)
-        for acquire in lock.acquire, lambda: lock.acquire():
+        ways: list[Method] = [lock.acquire, lambda: lock.acquire()]
+        for acquire in ways:
             release = lock.release  # the second time, after this thread has held the lock
             with concurrent.futures.ThreadPoolExecutor(1) as holder:
                 with concurrent.futures.ThreadPoolExecutor(1) as loser:
@@ -282,7 +283,9 @@ class Threads(unittest.TestCase):
         lock = db.lock("queued", ttl=LONG_S, timeout=0)
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             with concurrent.futures.ThreadPoolExecutor(1) as other:
-                for acquire in other.submit(lambda: lock.acquire).result(), lambda: lock.acquire():
+                others_method = other.submit(lambda: lock.acquire).result()
+                ways: list[Method] = [others_method, lambda: lock.acquire()]
+                for acquire in ways:
                     self.assertTrue(lock.acquire())
                     started = threading.Event()
                     pool.submit(started.wait)
