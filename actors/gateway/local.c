@@ -9,11 +9,6 @@
 #include "broker/location.h"
 #include "broker/rpc/members.h"
 
-static void pack_named(buffer_t *out, const char *name, uint64_t value) {
-    pack_str(out, name);
-    pack_uint(out, value);
-}
-
 static void pack_id(buffer_t *out, const char *name, uint64_t id) {
     pack_str(out, name);
     if (id)

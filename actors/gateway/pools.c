@@ -65,11 +65,6 @@ typedef struct report {
     pool_use_t use;
 } report_t;
 
-static void number_pack(buffer_t *out, const char *name, size_t value) {
-    pack_str(out, name);
-    pack_uint(out, value);
-}
-
 static void report_pack(const report_t *report, buffer_t *out) {
     pool_use_t soon = report->use;
     soon.used += soon.size / FULL_PARTS;
@@ -77,11 +72,11 @@ static void report_pack(const report_t *report, buffer_t *out) {
     pack_map(out, 6);
     pack_str(out, "pool");
     pack_str(out, report->name);
-    number_pack(out, "size", report->use.size);
-    number_pack(out, "used", report->use.used);
+    pack_named(out, "size", report->use.size);
+    pack_named(out, "used", report->use.used);
     pack_str(out, "user");
     pack_str(out, report->largest->name);
-    number_pack(out, "held", report->use.held);
+    pack_named(out, "held", report->use.held);
     pack_str(out, "full");
     pack_bool(out, !share_allows(report->largest->kind, soon, 1));
 }

@@ -48,25 +48,20 @@ static const char *outcome_of(const storage_actor_t *self, uint64_t request) {
     return request <= scrub->passed ? "passed" : "interrupted";
 }
 
-static void number_pack(buffer_t *out, const char *name, uint64_t value) {
-    pack_str(out, name);
-    pack_uint(out, value);
-}
-
 int storage_verify_answer(storage_actor_t *self, const request_t *request, buffer_t *out) {
     const scrub_t *scrub = &self->scrub;
     uint64_t check = request->check ? request->check : ids_base(self) + storage_scrub_request(self);
     uint64_t number = check - ids_base(self);
     rpc_success(out);
     pack_map(out, 7);
-    number_pack(out, "check", check);
+    pack_named(out, "check", check);
     pack_str(out, "outcome");
     pack_str(out, outcome_of(self, number));
-    number_pack(out, "keys", state_keys(self->state));
+    pack_named(out, "keys", state_keys(self->state));
     /* Of an earlier check, if this one still waits for that. */
-    number_pack(out, "keys_read", scrub->snapshot ? state_snapshot_keys_read(scrub->snapshot) : 0);
-    number_pack(out, "repaired_s", self->damage.note.repaired_s);
-    number_pack(out, "applied", state_applied(self->state));
+    pack_named(out, "keys_read", scrub->snapshot ? state_snapshot_keys_read(scrub->snapshot) : 0);
+    pack_named(out, "repaired_s", self->damage.note.repaired_s);
+    pack_named(out, "applied", state_applied(self->state));
     pack_str(out, "digest");
     digest_pack(self, request->log_index, out);
     return 0;

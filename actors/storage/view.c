@@ -148,20 +148,15 @@ static void idle_close(storage_actor_t *self, uint64_t now_ms) {
 
 /* ---- pages ---- */
 
-static void number_pack(buffer_t *out, const char *name, uint64_t value) {
-    pack_str(out, name);
-    pack_uint(out, value);
-}
-
 /* As query_watch.c's, of the view's revision. */
 static void first_pack(buffer_t *out, const view_slot_t *slot, const buffer_t *pairs, size_t count,
                        bool more) {
     uint64_t revision = state_view_revision(slot->view);
     rpc_success(out);
     pack_map(out, 5);
-    number_pack(out, "next", revision + 1);
-    number_pack(out, "view", more ? slot->id : 0);
-    number_pack(out, "revision", revision);
+    pack_named(out, "next", revision + 1);
+    pack_named(out, "view", more ? slot->id : 0);
+    pack_named(out, "revision", revision);
     pack_str(out, "pairs");
     pack_array(out, count);
     buffer_append(out, pairs->data, pairs->size);

@@ -126,6 +126,11 @@ void pack_str(buffer_t *self, const char *text) {
     text_pack(self, text, strlen(text));
 }
 
+void pack_named(buffer_t *self, const char *name, uint64_t value) {
+    pack_str(self, name);
+    pack_uint(self, value);
+}
+
 void pack_bin(buffer_t *self, const void *data, size_t size) {
     msgpack_packer to = packer(self);
     (void) msgpack_pack_bin(&to, size);

@@ -38,6 +38,8 @@ void pack_str(buffer_t *self, const char *text); /* NUL-terminated */
 void pack_bin(buffer_t *self, const void *data, size_t size);
 /* As the protocol gives keys back: str when valid UTF-8, else bin. */
 void pack_key(buffer_t *self, const void *data, size_t size);
+/* Packs one entry of a map: the name and its integer value. */
+void pack_named(buffer_t *self, const char *name, uint64_t value);
 
 /* Walks one msgpack value at the start of `bytes` without allocating: DRAX_EPROTO when it is
  * truncated or uses a reserved byte, DRAX_ETOOLARGE when it nests deeper than `depth` or declares
