@@ -283,6 +283,8 @@ bool storage_no_space(const storage_actor_t *self);
 /* retention.c */
 /* Gives `keep_bytes` and `keep_revisions` their defaults, and fits them to the quota. */
 void storage_retention_settle(storage_options_t *options);
+/* Tells a state that was just opened how much history to keep. */
+void storage_history_set(storage_actor_t *self);
 /* Makes the file `members` durable at the index `dropped` or a later one. Call this before the
  * journal drops the entries up to that index, which must have been applied. */
 void storage_members_keep(storage_actor_t *self, uint64_t dropped);

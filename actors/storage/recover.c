@@ -62,10 +62,7 @@ void storage_state_set(storage_actor_t *self) {
     state_cluster_set(self->state, self->identity.cluster);
     self->digests.count = 0;
     storage_digest_keep(self);
-    state_history_keep(self->state, self->options.keep_bytes, self->options.keep_revisions);
-    state_history_previous_set(self->state, self->options.keep_previous);
-    if (self->options.memory_bytes) /* a watch needs several copies of a revision */
-        state_history_bound(self->state, self->options.memory_bytes / 24);
+    storage_history_set(self);
     state_heads_limit(self->state, self->sizes.heads);
     state_audit_set(self->state, storage_audit_command, self);
     state_busy_set(self->state, self->options.busy, self->options.hint);

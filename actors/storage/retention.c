@@ -27,6 +27,13 @@ void storage_retention_settle(storage_options_t *options) {
         options->keep_revisions = JOURNAL_KEEP_REVISIONS;
 }
 
+void storage_history_set(storage_actor_t *self) {
+    state_history_keep(self->state, self->options.keep_bytes, self->options.keep_revisions);
+    state_history_previous_set(self->state, self->options.keep_previous);
+    if (self->options.memory_bytes) /* a watch needs several copies of a revision */
+        state_history_bound(self->state, self->options.memory_bytes / 24);
+}
+
 /* ---- entries for a peer that is behind ---- */
 
 /* Keeps the lowest index that was fetched in this period, and in the one before it. */

@@ -51,6 +51,8 @@ typedef struct storage_options {
      * The default of keep_revisions grows in proportion to a larger keep_bytes. */
     uint64_t segment_bytes, keep_bytes, keep_revisions, chunk_bytes, flush_ms, digest_step;
     uint64_t bulk_delete_keys, scrub_ms;
+    uint64_t keep_ms;     /* history is also kept while it is younger than this, if there is room */
+    bool keep_bytes_firm; /* `keep_bytes` bounds the history even while it is that young */
     bool keep_previous;   /* the history keeps the pair that each change replaces */
     uint64_t slice_bytes; /* effort of one attempt at a scan; 0: STORAGE_SLICE_BYTES */
     uint64_t memory_bytes; /* that this actor may use; 0: there is no limit */
