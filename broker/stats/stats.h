@@ -67,6 +67,9 @@ typedef struct stats_storage {
     figure_t repaired_s; /* when damaged data was last repaired, in seconds since 1970; 0: never */
     figure_t verified_s; /* likewise, when the state last passed a check of all its records */
     figure_t witness_lag_ms;
+    figure_t history_age_ms; /* of the oldest revision that is kept */
+    figure_t history_bytes;
+    figure_t history_short; /* 1 while the disk or the quota has cut it below --history-age */
     timing_t syncs, flushes;
     figure_t recent_syncs_us[STATS_RECENT_SYNCS], recent_count;
 } stats_storage_t;
