@@ -62,6 +62,7 @@ DRAX_API void drax_node_options_destroy(drax_node_options_t **self);
  *   max-request     largest request in bytes                    1572864
  *   quota           size of the state at which writes that add data are refused     none
  *   history-size    how much history to keep for watches, 1MiB to 8GiB             64MiB
+ *   history-age     keep changes this long, even beyond the default history-size   0
  *   history-previous   keep previous values, for reads at a revision: on or off    off
  *   election-timeout   how long a leader may be silent, 500ms to 10s               800ms
  *   power-loss-wait    how long to wait for missing members after a power loss, or forever   30s

@@ -80,11 +80,12 @@ void child_exec(const child_exec_t *self) {
         snprintf(quota, sizeof quota, "%llu", (unsigned long long) settings->quota_bytes);
     if (settings->election_timeout_ms)
         snprintf(election_timeout, sizeof election_timeout, "%ums", settings->election_timeout_ms);
-    char history[32] = "", power_loss_wait[16] = "", token_ttl[16] = "";
+    char history[32] = "", history_age[16], power_loss_wait[16] = "", token_ttl[16] = "";
     if (settings->etcd[0])
         snprintf(token_ttl, sizeof token_ttl, "%us", settings->etcd_token_ttl_s);
-    if (settings->history_bytes)
+    if (settings->history_size_given) /* as a flag, the default would become an upper bound */
         snprintf(history, sizeof history, "%llu", (unsigned long long) settings->history_bytes);
+    snprintf(history_age, sizeof history_age, "%ums", settings->history_age_ms);
     if (settings->power_loss_wait_ms == UINT32_MAX)
         strcpy(power_loss_wait, "forever");
     else if (settings->power_loss_wait_ms)
@@ -115,6 +116,7 @@ void child_exec(const child_exec_t *self) {
     flag_add(argv, "--key", settings->key);
     flag_add(argv, "--quota", quota);
     flag_add(argv, "--history-size", history);
+    flag_add(argv, "--history-age", history_age);
     flag_add(argv, "--history-previous", settings->history_previous ? "on" : "off");
     flag_add(argv, "--election-timeout", election_timeout);
     flag_add(argv, "--power-loss-wait", power_loss_wait);

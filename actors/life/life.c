@@ -203,6 +203,8 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                                  .volume_bytes = volume_bytes(self->options.home),
                                  .quota_bytes = self->options.settings->quota_bytes,
                                  .keep_bytes = self->options.settings->history_bytes,
+                                 .keep_bytes_firm = self->options.settings->history_size_given,
+                                 .keep_ms = self->options.settings->history_age_ms,
                                  .keep_previous = self->options.settings->history_previous,
                                  .fs = fs_posix(),
                                  .post = mail_post(self->mail),

@@ -391,8 +391,10 @@ static int etcd_complete(loading_t *self) {
         return loading_fail(self, loading_code(self, SETTING_HISTORY_PREVIOUS),
                             "--history-previous cannot be off, because --etcd needs it");
     settings->history_previous = true;
-    if (!settings->history_bytes)
+    if (!settings->history_size_given)
         settings->history_bytes = SETTINGS_HISTORY_ETCD_BYTES;
+    if (self->origins[SETTING_HISTORY_AGE] == ORIGIN_DEFAULT)
+        settings->history_age_ms = SETTINGS_HISTORY_ETCD_MS;
     if (settings->etcd_advertise[0])
         return 0;
     const char *host = address_wildcard(settings->etcd) ? settings->advertise : settings->etcd;

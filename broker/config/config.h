@@ -23,8 +23,10 @@
 #define SETTINGS_QUOTA_LEAST_BYTES (16u << 20)
 #define SETTINGS_HISTORY_MIN_BYTES (UINT64_C(1) << 20)
 #define SETTINGS_HISTORY_MAX_BYTES (UINT64_C(8) << 30)
-/* The default with --etcd. It is larger because Kubernetes expects five minutes of history. */
+/* The defaults with --etcd. Every five minutes, Kubernetes compacts to the revision of five minutes
+ * earlier, so it expects up to ten minutes of history. */
 #define SETTINGS_HISTORY_ETCD_BYTES (UINT64_C(256) << 20)
+#define SETTINGS_HISTORY_ETCD_MS 600000u
 #define SETTINGS_TOKEN_TTL_DEFAULT_S 3600u
 #define SETTINGS_ELECTION_TIMEOUT_MIN_MS 500u
 #define SETTINGS_ELECTION_TIMEOUT_MAX_MS 10000u
@@ -67,6 +69,8 @@ typedef struct settings {
     uint64_t max_request_bytes;
     uint64_t quota_bytes; /* that the state may take on disk; 0: there is no quota */
     uint64_t history_bytes; /* how much history to keep; 0: JOURNAL_KEEP_BYTES */
+    bool history_size_given; /* `history_bytes` is no default, so it also limits young history */
+    uint32_t history_age_ms; /* younger history is kept beyond a default size; 0: it is not */
     bool history_previous;  /* history keeps the previous value of each change; set if `etcd` is */
     /* 0: RAFT_ELECTION_TIMEOUT_MS */
     uint32_t election_timeout_ms;

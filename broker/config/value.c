@@ -41,6 +41,7 @@ static const char *etcd_key_set(settings_t *settings, const char *value);
 static const char *etcd_ca_set(settings_t *settings, const char *value);
 static const char *etcd_token_ttl_set(settings_t *settings, const char *value);
 static const char *history_size_set(settings_t *settings, const char *value);
+static const char *history_age_set(settings_t *settings, const char *value);
 static const char *history_previous_set(settings_t *settings, const char *value);
 
 /* Decides what happens to characters that were pasted by mistake. */
@@ -79,6 +80,7 @@ static const struct {
     [SETTING_ETCD_TOKEN_TTL] = {"etcd-token-ttl", "DRAX_ETCD_TOKEN_TTL", etcd_token_ttl_set,
                                 FORM_TEXT},
     [SETTING_HISTORY_SIZE] = {"history-size", "DRAX_HISTORY_SIZE", history_size_set, FORM_TEXT},
+    [SETTING_HISTORY_AGE] = {"history-age", "DRAX_HISTORY_AGE", history_age_set, FORM_TEXT},
     [SETTING_HISTORY_PREVIOUS] = {"history-previous", "DRAX_HISTORY_PREVIOUS", history_previous_set,
                                   FORM_TEXT},
     [SETTING_LOG_FORMAT] = {"log-format", "DRAX_LOG_FORMAT", log_format_set, FORM_TEXT},
@@ -344,6 +346,16 @@ static const char *history_size_set(settings_t *settings, const char *value) {
         bytes > SETTINGS_HISTORY_MAX_BYTES)
         return "a size from 1MiB to 8GiB";
     settings->history_bytes = bytes;
+    settings->history_size_given = true;
+    return NULL;
+}
+
+static const char *history_age_set(settings_t *settings, const char *value) {
+    const uint64_t least_ms = 1000, most_ms = UINT64_C(30) * 24 * 3600 * 1000;
+    uint64_t ms;
+    if (!text_duration_parse(value, &ms) || (ms && ms < least_ms) || ms > most_ms)
+        return "a duration from 1s to 30 days, for example 10m, or 0 for none";
+    settings->history_age_ms = (uint32_t) ms;
     return NULL;
 }
 

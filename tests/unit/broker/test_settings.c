@@ -567,6 +567,23 @@ static void test_etcd_defaults(void **state) {
     assert_true(settings->history_previous);
 }
 
+static void test_history_age(void **state) {
+    fixture_t *fixture = *state;
+    const settings_t *settings = &fixture->settings;
+    assert_int_equal(LOAD(fixture, "--home", "/h"), 0);
+    assert_false(settings->history_age_ms || settings->history_size_given);
+    assert_int_equal(LOAD(fixture, "--etcd", "a:1"), 0);
+    assert_int_equal(settings->history_age_ms, 600000);
+    assert_false(settings->history_size_given);
+    assert_int_equal(LOAD(fixture, "--etcd", "a:1", "--history-age=0", "--history-s=256MiB"), 0);
+    assert_int_equal(settings->history_age_ms, 0);
+    assert_true(settings->history_size_given);
+    assert_int_equal(load_file(fixture, "etcd = a:1\nhistory-age = 30d\n"), 0);
+    assert_int_equal(settings->history_age_ms, 2592000000u);
+    assert_int_equal(from_pairs(fixture, PAIRS({"home", "/h"}, {"history-age", "90"})), 0);
+    assert_int_equal(settings->history_age_ms, 90000);
+}
+
 static void test_etcd_tls(void **state) {
     fixture_t *fixture = *state;
     const settings_t *settings = &fixture->settings;
@@ -608,6 +625,9 @@ static void test_etcd_refusals(void **state) {
         {"expected on or off", "--history-previous", "maybe"},
         {"from 1MiB to 8GiB", "--history-size", "1023KiB"},
         {"from 1MiB to 8GiB", "--history-size", "8193MiB"},
+        {"from 1s to 30 days", "--history-age", "999ms"},
+        {"from 1s to 30 days", "--history-age", "31d"},
+        {"from 1s to 30 days", "--history-age", "forever"},
     };
     fixture_t *fixture = *state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -641,6 +661,7 @@ int main(void) {
         TEST(test_loading_starts_no_thread),
         TEST(test_pairs),
         TEST(test_etcd_defaults),
+        TEST(test_history_age),
         TEST(test_etcd_tls),
         TEST(test_etcd_refusals),
     };
