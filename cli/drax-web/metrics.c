@@ -154,6 +154,15 @@ static void storage_write(writer_t *self, const stats_t *stats) {
            "Current revision of the store.");
 }
 
+static void history_write(writer_t *self, const stats_storage_t *storage) {
+    single(self, GAUGE, "history_age_seconds", figure_get(&storage->history_age_ms) / 1000,
+           "Age of the oldest revision in the history.");
+    single(self, GAUGE, "history_size_bytes", figure_get(&storage->history_bytes),
+           "Size of the history.");
+    single(self, GAUGE, "history_short", figure_get(&storage->history_short),
+           "1 if the disk or the quota has no room for --history-age of history, otherwise 0.");
+}
+
 static void peers_write(writer_t *self, const stats_raft_t *raft, kind_t kind) {
     for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
         char labels[LABELS_BYTES];
@@ -325,6 +334,7 @@ void metrics_serve(exchange_t *exchange) {
     server_write(&writer, stats);
     proposals_write(&writer, stats);
     storage_write(&writer, stats);
+    history_write(&writer, &stats->storage);
     network_write(&writer, &stats->raft);
     requests_write(&writer, &stats->gateway);
     clients_write(&writer, &stats->gateway);

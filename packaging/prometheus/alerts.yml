@@ -94,6 +94,14 @@ groups:
           summary: >-
             {{ $labels.instance }} uses more than 80% of its quota. Delete keys, or raise --quota on
             all nodes.
+      - alert: DraxHistoryShort
+        expr: drax_history_short == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has no room for --history-age of history. Free disk space, raise
+            --quota, or lower --history-age.
       - alert: DraxNoSpace
         expr: drax_server_no_space == 1
         for: 1m

@@ -139,6 +139,17 @@ tests:
         eval_time: 45m
         exp_samples:
           - {labels: '{alertname="DraxQuotaHigh", instance="a"}', value: 1}
+  - name: a short history for a moment, then for good
+    interval: 1m
+    input_series:
+      - series: drax_history_short{job="drax", instance="a"}
+        values: 0+0x16 1 1 1 0 1+0x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxHistoryShort", instance="a"}', value: 1}
   - name: no space for a moment, then for good
     interval: 1m
     input_series:

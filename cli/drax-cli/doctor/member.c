@@ -122,6 +122,20 @@ static void space_judge(doctor_t *self, const json_t *member) {
                     left / 1000000, size / 1000000);
 }
 
+static void history_judge(doctor_t *self, const json_t *member) {
+    const json_t *vitals = survey_field(member, "status.vitals");
+    if (!survey_number(vitals, "history_short"))
+        return;
+    long long quota = survey_number(vitals, "quota_bytes");
+    long long quota_left = quota - survey_number(vitals, "quota_used_bytes");
+    bool by_quota = quota && quota_left < survey_number(vitals, "disk_free_bytes");
+    doctor_find(self, "history", member,
+                "its %s has room for only %lld s of history, which is less than --history-age, so "
+                "watches and reads at a revision may fail as compacted. %s, or lower --history-age",
+                by_quota ? "quota" : "disk", survey_number(vitals, "history_age_ms") / 1000,
+                by_quota ? "Raise --quota on all nodes" : "Free space outside the data directory");
+}
+
 static void machine_judge(doctor_t *self, const json_t *member) {
     const json_t *vitals = survey_field(member, "status.vitals");
     if (survey_number(vitals, "sync_us") > SYNC_SLOW_US)
@@ -276,6 +290,7 @@ void doctor_member_judge(doctor_t *self, const json_t *member) {
     ports_judge(self, member);
     repair_judge(self, member);
     space_judge(self, member);
+    history_judge(self, member);
     machine_judge(self, member);
     etcd_judge(self, member);
     certificates_judge(self, member);
