@@ -65,8 +65,8 @@ const command_t commands_verify[] = {
      "[--progress]",
      "Checks the data of all members, and compares it",
      "Every member reads all the records of its state and checks them against its\n"
-     "digest. Then the digests are compared. The cluster keeps serving meanwhile, and a\n"
-     "member that finds damage repairs itself from the others.\n"
+     "digest. Then the digests are compared. The cluster keeps serving meanwhile, and\n"
+     "a member that finds damage repairs itself from the others.\n"
      "Prints one line per member: id, addr, result and detail. The exit code is 1 if a\n"
      "member is damaged or differs, and otherwise 69 if one could not be checked.\n"
      "\n"
