@@ -1,6 +1,6 @@
 /* query_watch.c: how a watch begins: what is there now, or a place in history.
  *
- *   outcome = nil, {next, view, revision, pairs}
+ *   outcome = nil, {next, view, revision, pairs, at_compaction?}
  *           | nil, {next, revision, pairs, more?, events}    with wait_ms and without from
  *
  * The second one is the whole answer: pairs that do not fit in a page are left out, and `more` is
@@ -58,8 +58,10 @@ int watch_answer(state_t *self, const request_t *request, buffer_t *out) {
     bool whole = request->has_wait && !request->from;
     if (page.full && !whole)
         return DRAX_ETOOLARGE;
+    bool at_compaction =
+        request->with_previous && request->from && request->from == self->meta.compacted;
     rpc_success(out);
-    pack_map(out, 4u + page.full);
+    pack_map(out, 4u + page.full + at_compaction);
     number_write(out, "next", request->from ? request->from : self->meta.revision + 1);
     if (!whole)
         number_write(out, "view", 0);
@@ -67,6 +69,10 @@ int watch_answer(state_t *self, const request_t *request, buffer_t *out) {
     page_write(&page, out);
     if (page.full) {
         pack_str(out, "more");
+        pack_bool(out, true);
+    }
+    if (at_compaction) { /* for drax-etcd, which omits the previous pairs of that revision */
+        pack_str(out, "at_compaction");
         pack_bool(out, true);
     }
     if (whole) {

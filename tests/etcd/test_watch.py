@@ -70,6 +70,26 @@ class Watch(EtcdTestCase):
         self.stream.create(key=b"gone", start_revision=floor)
         self.assertEqual(self.stream.events(1)[0].kv.mod_revision, floor)
 
+    def test_the_compacted_revision_has_no_previous_pairs(self) -> None:
+        first = self.etcd.put(b"edge/a", b"1")
+        self.etcd.put(b"edge/b", b"1")
+        floor = self.etcd.call("Txn", success=[
+            {"request_put": {"key": b"edge/a", "value": b"2"}},
+            {"request_delete_range": {"key": b"edge/b"}}]).header.revision
+        self.etcd.put(b"edge/a", b"3")
+
+        def previous_values() -> list[bytes | None]:
+            self.stream.create(**prefix(b"edge/"), start_revision=floor, prev_kv=True)
+            return [event.prev_kv.value if event.HasField("prev_kv") else None
+                    for event in self.stream.events(3)]
+
+        self.etcd.call("Compact", revision=first)
+        self.assertEqual(previous_values(), [b"1", b"1", b"2"])
+        self.etcd.call("Compact", revision=floor)
+        self.assertEqual(previous_values(), [None, None, b"2"])
+        native = self.server.call("watch_tree", "edge", previous=True, wait_ms=0, **{"from": floor})
+        self.assertEqual([e["previous"]["value"] for e in native["events"]], [b"1", b"1", b"2"])
+
     def test_progress_is_not_ahead_of_the_store(self) -> None:
         revision = self.etcd.put(b"elsewhere")
         self.stream.create(key=b"future", start_revision=revision + 100)

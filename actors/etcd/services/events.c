@@ -86,6 +86,8 @@ bool events_send(task_t *task, const event_options_t *options, elements_t change
     for (fields_t fields; elements_next_map(&changes, &fields); change++) {
         change_read(change, &fields);
         uint64_t revision = (uint64_t) change->pair.mod_revision;
+        if (revision == options->compacted)
+            change->event.prev_kv = NULL;
         if (is_wanted(change, options))
             collector_add(&collector, change, revision > past ? revision : past);
     }

@@ -4,11 +4,13 @@
 
 #include "actors/etcd/services/task.h"
 
-/* What a client has asked of one watch. */
+/* Which events one watch gets, and in which form. */
 typedef struct event_options {
     int64_t watch_id;
     bool no_put, no_delete;
     bool fragment; /* a response above the request size limit may be split */
+    /* The events of this revision have no previous pair, because etcd's Compact discards those. */
+    uint64_t compacted;
 } event_options_t;
 
 /* Sends the changes that pass the filters. As in etcd, those up to the revision `past` share a

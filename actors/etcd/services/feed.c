@@ -68,6 +68,7 @@ static void feed_answered(void *hint, const native_answer_t *answer) {
     }
     self->id = field_number(&answer->fields, "watch");
     self->next = field_number(&answer->fields, "next");
+    self->compacted_start = field_number(&answer->fields, "at_compaction") ? self->next : 0;
     if (RB_INSERT(feed_tree, &self->feeds->open, self)) {
         slice_t text = slice_of_text("the gateway gave two watches the same id");
         feed_end(self, 0, &(native_answer_t){.code = RPC_UNAVAILABLE, .text = text});

@@ -45,7 +45,8 @@ typedef struct feed {
     uint64_t next; /* the first revision that was not delivered; 0: start now */
 
     enum { FEED_CLOSED, FEED_OPENING, FEED_OPEN } state;
-    uint64_t id; /* of the native watch, while the feed is open */
+    uint64_t id;              /* of the native watch, while the feed is open */
+    uint64_t compacted_start; /* its first revision if Compact has named that one, otherwise 0 */
     unsigned credit;
     native_request_t request;
     RB_ENTRY(feed) link;

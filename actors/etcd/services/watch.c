@@ -242,6 +242,7 @@ static void watcher_continue(watcher_t *self) {
 static void watcher_opened(void *hint, uint64_t revision) {
     watcher_t *self = hint;
     self->stream->progress.outdated = true;
+    self->options.compacted = self->feed.compacted_start;
     if (self->created_revision)
         return;
     watcher_announce(self, revision);
