@@ -173,12 +173,16 @@ class WatchStream:
             self.receive()
         return self.controls.pop(0)
 
+    def events_wait(self, watch_id: int, revision: int) -> None:
+        """Waits until the watch has an event at `revision`, or a response has no events."""
+        events = self.events[watch_id]
+        while not self.controls and (events[-1]["kv"]["mod_revision"] if events else 0) < revision:
+            self.receive()
+
     def events_take(self, watch_id: int, revision: int) -> list[Message]:
         """Waits until the watch has an event at `revision`, and removes all of its events."""
-        events = self.events[watch_id]
-        while (events[-1]["kv"]["mod_revision"] if events else 0) < revision:
-            self.receive()
-            assert not self.controls, f"watch {watch_id} waits for events: {self.controls}"
+        self.events_wait(watch_id, revision)
+        assert not self.controls, f"watch {watch_id} waits for events: {self.controls}"
         return self.events.pop(watch_id)
 
     def receive(self) -> None:

@@ -57,15 +57,9 @@ def response_normalize(response: Message) -> Message:
     return response
 
 
-def events_at_compaction(events: list[Message], compacted: int) -> list[Message]:
-    """At the compacted revision itself, etcd has lost previous values, and 3.4 also deletions."""
-    kept = []
-    for event in events:
-        if event["kv"]["mod_revision"] != compacted:
-            kept.append(event)
-        elif "type" not in event:
-            kept.append({"kv": event["kv"]})
-    return kept
+def deletions_at_compaction(events: list[Message], compacted: int) -> list[Message]:
+    """etcd 3.4 loses the deletions at the compacted revision itself."""
+    return [e for e in events if e["kv"]["mod_revision"] != compacted or "type" not in e]
 
 
 def key_changed_twice(etcd: list[Message], drax: list[Message]) -> None:
@@ -101,6 +95,11 @@ def request_adapt(request: Message) -> Message:
 
 
 # ---- errors ----
+
+
+def trimmed(drax: Message) -> bool:
+    """Drax discards history beyond --history-size, although nobody has compacted it."""
+    return "compact_revision" in drax or drax.get("message", "").endswith("has been compacted")
 
 
 def another_error_of_the_same_txn(request: Message, etcd: Message, drax: Message) -> bool:

@@ -13,6 +13,7 @@ FEW_KEYS = [b"\0", b"/", b"/a", b"a", b"a\0", b"a/", b"a/b", b"a/b/c", b"a0", b"
             b"\xff\xff"]
 # A range of these keys needs several pages of the native protocol.
 MANY_KEYS = [b"many/%04d" % number for number in range(1536)]
+BULK_KEYS = 1024  # Drax deletes more keys than this in the background
 LARGE_VALUE_BYTES = 1500
 TXN_OPERATIONS_MAX = 128
 TXN_LEVELS = 4
@@ -145,8 +146,20 @@ class Requests:
         return {"success": [write() for _ in range(self.random.randint(1, 3))],
                 "failure": [write() for _ in range(self.random.randint(0, 1))]}
 
-    def bulk_put(self, keys: list[bytes]) -> Message:
-        return {"success": [{"request_put": {"key": key, "value": self.value()}} for key in keys]}
+    def bulk_put(self, keys: list[bytes], **options: Any) -> Message:
+        puts = [{"key": key, "value": self.value(), **options} for key in keys]
+        return {"success": [{"request_put": put} for put in puts]}
+
+    def most_keys(self) -> Message:
+        """A range of more than BULK_KEYS of MANY_KEYS."""
+        margin = (len(MANY_KEYS) - BULK_KEYS) // 2
+        first, end = self.random.randrange(margin), -self.random.randrange(1, margin)
+        return {"key": MANY_KEYS[first], "range_end": MANY_KEYS[end]}
+
+    def some_keys(self) -> Message:
+        """A range of 300 of MANY_KEYS."""
+        first = self.random.randrange(len(MANY_KEYS) - 300)
+        return {"key": MANY_KEYS[first], "range_end": MANY_KEYS[first + 300]}
 
     def compaction(self) -> Message:
         # Without `physical`, etcd discards old revisions at some later time.

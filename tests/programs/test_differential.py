@@ -15,11 +15,13 @@ from api_client import Client, Leases, Message, WatchStream
 from etcd_harness import EtcdTestCase
 from harness import Process, ports_find, wait_until
 from programs import etcd_addrs, fetch
-from random_requests import FEW_KEYS, MANY_KEYS, TXN_OPERATIONS_MAX, Requests
+from random_requests import BULK_KEYS, FEW_KEYS, MANY_KEYS, TXN_OPERATIONS_MAX, Requests
 
 FIRST_SEED, SEEDS = map(int, os.environ.get("DRAX_TEST_SEEDS", "1,1").split(","))
 NODES = 3
 REPORTS_MAX = 10
+HISTORY_BYTES = 24 << 20  # only Run.trim writes this much
+FILLER_BYTES = 512 << 10
 
 
 def brief(value: Any) -> Any:
@@ -58,15 +60,16 @@ class Store:
 class Run:
     """One seed's steps. Each step sends one request to etcd and to a random node of Drax."""
 
-    def __init__(self, requests: Requests, etcd: Store, drax: Store) -> None:
+    def __init__(self, requests: Requests, etcd: Store, drax: Store, etcd_version: str) -> None:
         self.requests = requests
         self.etcd, self.drax = etcd, drax
+        self.etcd_version = etcd_version
         self.node = 0
         self.step = 0
         self.watches: dict[tuple[int, int], Message] = {}  # by node and watch id
         self.reports: list[str] = []
 
-    def play(self, steps: int) -> None:
+    def play(self, steps: int, compacts: bool = True) -> None:
         requests = self.requests
         weights: dict[Callable[[], object], int] = {
             lambda: self.call("Put", requests.put()): 24,
@@ -79,7 +82,7 @@ class Run:
             lambda: self.call("LeaseKeepAlive", {"ID": requests.lease()}): 1,
             lambda: self.call("LeaseTimeToLive", requests.time_to_live()): 3,
             lambda: self.call("LeaseLeases", {}): 1,
-            self.compact: 1,
+            self.compact: int(compacts),
             self.watch_create: 4,
             self.watch_cancel: 2,
             self.progress_request: 1,
@@ -118,19 +121,19 @@ class Run:
             self.node_catch_up()
         return etcd
 
-    def fill(self) -> None:
-        keys = self.requests.keys
+    def fill(self, keys: list[bytes], **options: Any) -> None:
         for first in range(0, len(keys), TXN_OPERATIONS_MAX):
-            self.call("Txn", self.requests.bulk_put(keys[first:first + TXN_OPERATIONS_MAX]))
+            some = keys[first:first + TXN_OPERATIONS_MAX]
+            self.call("Txn", self.requests.bulk_put(some, **options))
 
     def lease_grant(self) -> None:
         response = self.call("LeaseGrant", self.requests.lease_grant())
         if "ID" in response:
             self.requests.leases.append(response["ID"])
 
-    def compact(self) -> None:
+    def compact(self, **fields: int) -> None:
         self.events_compare()  # because a compaction cancels the watches that are behind
-        request = self.requests.compaction()
+        request = self.requests.compaction() | fields
         if "header" in self.call("Compact", request):
             self.requests.compacted = request["revision"]
 
@@ -142,8 +145,8 @@ class Run:
         self.compare(what, etcd, drax)
         return etcd
 
-    def watch_create(self) -> None:
-        request = self.requests.watch()
+    def watch_create(self, chosen: Message | None = None) -> None:
+        request = chosen or self.requests.watch()
         if 0 < request.get("start_revision", 0) < self.requests.compacted:
             self.compacted_watch_create(request)
             return
@@ -184,12 +187,96 @@ class Run:
         for (node, watch_id), watch in self.watches.items():
             last = self.requests.revision - (watch.get("filters") == ["NODELETE"])
             awaited = last if watch["start_revision"] <= last else 0
-            etcd, drax = (
-                differences.events_at_compaction(store.streams[node].events_take(watch_id, awaited),
-                                                 self.requests.compacted)
-                for store in (self.etcd, self.drax))
+            etcd, drax = (store.streams[node].events_take(watch_id, awaited)
+                          for store in (self.etcd, self.drax))
+            if self.etcd_version.startswith("3.4."):
+                etcd, drax = (differences.deletions_at_compaction(events, self.requests.compacted)
+                              for events in (etcd, drax))
             differences.key_changed_twice(etcd, drax)
             self.compare(f"events of watch {watch}", {"events": etcd}, {"events": drax})
+
+    # ---- the history of large deletions ----
+
+    def history_play(self) -> None:
+        """Deletes most keys in each way, in a random order. Then reads and watches the revisions
+        around each deletion, before and after compacting up to them, and while they are trimmed."""
+        requests = self.requests
+        deletions = []
+        for delete in requests.random.sample([self.range_delete, self.lease_delete], 2):
+            delete()
+            deletions.append(requests.revision)
+            self.fill(requests.random.sample(MANY_KEYS, 100))  # while Drax clears the deleted keys
+            self.history_compare(deletions[-1] - 1)
+            self.play(8, compacts=False)
+        for revision in deletions[0] - 1, deletions[0], deletions[1] + 1:
+            self.compact(revision=revision)
+            self.history_compare(revision)
+        requests.pick(self.range_delete, self.lease_delete)()
+        self.trim(requests.revision)
+
+    def range_delete(self) -> None:
+        self.fill(MANY_KEYS)
+        request = self.requests.most_keys() | self.requests.flags(prev_kv=0.5)
+        assert self.call("DeleteRange", request)["deleted"] > BULK_KEYS
+
+    def lease_delete(self) -> None:
+        lease = self.call("LeaseGrant", {"TTL": 3600})["ID"]
+        self.fill(self.requests.random.sample(MANY_KEYS, BULK_KEYS + 50), lease=lease)
+        self.call("LeaseRevoke", {"ID": lease})
+
+    def history_compare(self, revision: int) -> None:
+        """Reads at this revision and its two neighbors, and resumes watches from it."""
+        for near in revision - 1, revision, revision + 1:
+            self.node = self.requests.random.randrange(NODES)
+            request = self.requests.most_keys() | {"revision": near}
+            self.call("Range", request | {"count_only": True})
+            self.pages_read(request | self.requests.flags(keys_only=0.5))
+        for previous in False, True:
+            self.node = self.requests.random.randrange(NODES)
+            options = {"start_revision": revision, "prev_kv": previous}
+            self.watch_create(self.requests.some_keys() | options)
+        while self.watches:
+            self.watch_cancel()
+
+    def pages_read(self, request: Message) -> None:
+        """Lists a range as Kubernetes does, while keys are written between the pages."""
+        request["limit"] = self.requests.random.randint(200, 600)
+        while (page := self.call("Range", request)).get("more"):
+            request["key"] = page["kvs"][-1]["key"] + b"\0"
+            self.fill(self.requests.random.sample(MANY_KEYS, 3))
+
+    def trim(self, revision: int) -> None:
+        """Writes another key until Drax has trimmed `revision` away. Meanwhile, it compares what is
+        left at the oldest revision."""
+        oldest, compared = self.requests.compacted, 0
+        for _ in range(4 * HISTORY_BYTES // FILLER_BYTES):
+            self.call("Put", {"key": b"filler", "value": bytes(FILLER_BYTES)})
+            before, client = oldest, self.drax.clients[self.node]
+            while differences.trimmed(client.call("Range", {"key": b"a", "revision": oldest})):
+                oldest += 1
+            if oldest > before:
+                compared += self.oldest_compare(oldest)
+            if oldest > revision and compared:
+                return
+        raise AssertionError(f"the history still starts at revision {oldest}")
+
+    def oldest_compare(self, oldest: int) -> bool:
+        """Reads at the oldest revision, and watches from the next. Returns False if Drax has
+        trimmed further in the meantime."""
+        keys = self.requests.some_keys()
+        self.fill([keys["key"]])  # the last event
+        results = []
+        for store in self.etcd, self.drax:
+            client = store.clients[self.node]
+            read = client.call("Range", keys | {"revision": oldest})
+            with contextlib.closing(WatchStream(client)) as stream:
+                stream.create(keys | {"start_revision": oldest + 1, "prev_kv": True})
+                stream.events_wait(0, self.requests.revision)
+            if any(map(differences.trimmed, [read, *stream.controls])):
+                return False
+            results.append({"read": read, "events": stream.events[0], "others": stream.controls})
+        self.compare(f"{keys} at the oldest revision, {oldest}", *results)
+        return True
 
 
 class Differential(EtcdTestCase):
@@ -203,18 +290,18 @@ class Differential(EtcdTestCase):
         stack.callback(process.close)
         return client.removeprefix("http://")
 
-    def seed_play(self, seed: int, keys: list[bytes], steps: int) -> None:
+    def seed_play(self, seed: int, keys: list[bytes], play: Callable[[Run], None],
+                  *flags: str) -> None:
         with self.subTest(seed=seed), contextlib.ExitStack() as stack:
             etcd = self.etcd_start(stack)
-            cluster = self.etcd_cluster(NODES)
+            cluster = self.etcd_cluster(NODES, flags=flags)
             stack.callback(cluster.close)
             wait_until(lambda: fetch(f"http://{etcd}/health").ok, 60, "etcd serves")
             drax = Store(etcd_addrs(cluster.nodes), stack)
-            run = Run(Requests(seed, keys), Store([etcd] * NODES, stack), drax)
+            version = fetch(f"http://{etcd}/version").json()["etcdserver"]
+            run = Run(Requests(seed, keys), Store([etcd] * NODES, stack), drax, version)
             try:
-                if keys is MANY_KEYS:
-                    run.fill()
-                run.play(steps)
+                play(run)
             except AssertionError as error:
                 run.reports.append(f"step {run.step}: {error}")
             if run.reports:
@@ -222,8 +309,16 @@ class Differential(EtcdTestCase):
 
     def test_few_keys(self) -> None:
         for seed in range(FIRST_SEED, FIRST_SEED + SEEDS):
-            self.seed_play(seed, FEW_KEYS, 1000)
+            self.seed_play(seed, FEW_KEYS, lambda run: run.play(1000))
 
     def test_ranges_of_several_pages(self) -> None:
+        def play(run: Run) -> None:
+            run.fill(MANY_KEYS)
+            run.play(40)
+
         for seed in range(FIRST_SEED, FIRST_SEED + SEEDS):
-            self.seed_play(seed, MANY_KEYS, 40)
+            self.seed_play(seed, MANY_KEYS, play)
+
+    def test_history_of_large_deletions(self) -> None:
+        for seed in range(FIRST_SEED, FIRST_SEED + SEEDS):
+            self.seed_play(seed, MANY_KEYS, Run.history_play, f"--history-size={HISTORY_BYTES}")
