@@ -140,7 +140,8 @@ class Requests:
             if level < TXN_LEVELS and self.chance(0.8 / level ** 2):
                 return {"request_txn": self.overlapping_txn(level + 1)}
             if self.chance(0.5):
-                return {"request_put": {"key": self.random.choice(self.keys)}}
+                key = self.random.choice(self.keys)  # values of MANY_KEYS must not tie in a sort
+                return {"request_put": {"key": key, "value": key}}
             return {"request_delete_range": self.interval(single=0.4)}
 
         return {"success": [write() for _ in range(self.random.randint(1, 3))],
