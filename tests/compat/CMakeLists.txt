@@ -43,7 +43,7 @@ function(drax_compat_release name release seconds)
                        TIMEOUT 3600)
 
   drax_compat_test(${name}_rolling 300 ${top} test_rolling.Rolling)
-  drax_compat_test(${name}_mixed ${seconds} ${top} ${ARGN})
+  drax_compat_test(${name}_mixed ${seconds} ${top} ${ARGN} test_downgrade)
   set_tests_properties(compat_${name}_rolling compat_${name}_mixed PROPERTIES
                        FIXTURES_REQUIRED released_${name})
   set_tests_properties(compat_${name}_rolling PROPERTIES RUN_SERIAL ON)
@@ -63,7 +63,7 @@ add_test(NAME compat_released COMMAND ${CMAKE_COMMAND} -DARCHIVE=${archive} -DTO
 set_tests_properties(compat_released PROPERTIES FIXTURES_SETUP released COST 1000 TIMEOUT 3600)
 
 drax_compat_test(test_rolling 300 ${released} test_rolling.Rolling)
-drax_compat_test(test_finish 30 ${released} test_rolling.Finish)
+drax_compat_test(test_finish 30 ${released} test_rolling.Finish test_downgrade)
 set_tests_properties(compat_test_rolling compat_test_finish PROPERTIES FIXTURES_REQUIRED released)
 set_tests_properties(compat_test_rolling PROPERTIES RUN_SERIAL ON)
 

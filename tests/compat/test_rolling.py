@@ -1,7 +1,8 @@
 """An earlier release and the present one in one cluster, whose nodes are upgraded and downgraded.
 
 No request of a client fails meanwhile, whichever release the client is of, and nothing that was
-acknowledged is lost. DRAX_COMPAT_ROUNDS says how often the cluster goes there and back.
+acknowledged is lost. A node is downgraded by the steps in docs/OPERATING.md. DRAX_COMPAT_ROUNDS
+says how often the cluster goes there and back.
 
 DRAX_RELEASED is the folder of the earlier release's programs. Rolling works with every release,
 Finish needs 0.1.0, and Mixed needs 0.2.0."""
@@ -11,6 +12,8 @@ from __future__ import annotations
 import itertools
 import json
 import os
+import pathlib
+import shutil
 import subprocess
 import threading
 import unittest
@@ -25,8 +28,22 @@ ROUNDS = int(os.environ.get("DRAX_COMPAT_ROUNDS", "1"))
 WRITES_BETWEEN = 50
 RECORDS = 300  # of an import
 PATIENCE = "--timeout=30s"  # as an import has by itself
-LARGE = os.urandom(200_000)  # a value that has a file of its own
+LARGE = os.urandom(200_000)  # a value that is stored outside LevelDB's tables
 TREE_KEYS = 3000  # enough for a delete_tree to leave a range tombstone
+
+
+def released_run(program: str, *words: str) -> str:
+    """The output of a program of the earlier release, which must succeed."""
+    command = [os.path.join(RELEASED, program), *words]
+    done = subprocess.run(
+        command, env=environment(), capture_output=True, text=True, timeout=60, check=False
+    )
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def released_version() -> str:
+    return released_run("draxd", "--version").split()[-1]
 
 
 class Member(Node):
@@ -36,6 +53,25 @@ class Member(Node):
 
     def argv(self, *command: str) -> list[str]:
         return [os.path.join(self.bin, "draxd"), *super().argv(*command)[1:]]
+
+    def states(self) -> list[pathlib.Path]:
+        return sorted(pathlib.Path(self.home).glob("state/0*"))
+
+    def logged(self, text: str) -> bool:
+        """Since its last start."""
+        assert self.process
+        return any(text in line for line in self.process.lines())
+
+    def applied(self) -> int:
+        """0 if the node cannot tell yet."""
+        try:
+            return int(self.status(timeout=2)["applied"])
+        except (NoAnswer, RpcError):
+            return 0
+
+    def set_aside(self) -> None:
+        command = [os.path.join(BIN, "draxd"), "set-aside", "--home", self.home]
+        subprocess.run(command, env=environment(), capture_output=True, timeout=60, check=True)
 
 
 class Client(threading.Thread):
@@ -78,6 +114,9 @@ class Client(threading.Thread):
 class RollingTestCase(LoadTestCase):
     """Three members, not started yet; the others join through the first."""
 
+    record: Any
+    watcher: Any
+
     def setUp(self) -> None:
         super().setUp()
         self.assertTrue(os.access(os.path.join(RELEASED, "draxd"), os.X_OK), "DRAX_RELEASED")
@@ -97,9 +136,33 @@ class RollingTestCase(LoadTestCase):
 
     def change(self, member: Member, folder: str) -> None:
         """The member goes on with the program of another release."""
+        if folder == RELEASED:
+            self.downgrade(member)
+            return
         self.assertEqual(member.stop()[0], 0)
         member.bin = folder
         member.start()
+
+    def downgrade(self, member: Member) -> None:
+        others = [other for other in self.members if other is not member]
+        node = member.status()["node"]
+        self.assertEqual(member.stop()[0], 0)
+        if released_version() == "0.1.0":  # it cannot start without a state
+            endpoints = ",".join(other.addr for other in others)
+            code, _, err = cli_run(PATIENCE, "member", "remove", str(node), endpoints=endpoints)
+            self.assertEqual(code, 0, err)
+            member.set_aside()
+            member.peers = [other.addr for other in others]
+        else:
+            (state,) = member.states()
+            shutil.rmtree(state)
+        if self.record:  # without a state, its status begins at revision 0 again
+            self.watcher.highest[member] = 0
+        member.bin = RELEASED
+        member.start()
+        self.rolling.voters_wait(len(self.members))
+        applied = max(other.applied() for other in others)
+        wait_until(lambda: member.applied() >= applied, 60, f"{member.name} to catch up")
 
     def finish(self) -> tuple[int, bytes]:
         code, out, _ = cli_run(PATIENCE, "upgrade", "finish", endpoints=self.members[1].addr)
@@ -108,8 +171,6 @@ class RollingTestCase(LoadTestCase):
 
 class Rolling(RollingTestCase):
     clients: list[Client]
-    record: Any
-    watcher: Any
 
     def test_there_and_back(self) -> None:
         self.start(RELEASED, RELEASED, RELEASED)
