@@ -38,7 +38,7 @@ const command_t commands_lease[] = {
      "Prints that duration in milliseconds.\n"
      "\n"
      "  --forever   keep renewing until SIGINT, like etcdctl lease keep-alive. Exits\n"
-     "              with 1 if the lease ends, or cannot be renewed within its duration.\n"
+     "              with 1 if the lease ends, or is not renewed within its duration.\n"
      "  --once      renew only once\n",
      1,
      1,
