@@ -5,18 +5,17 @@ a test creates a cluster, it asks this program for the address of an empty store
 lists the tests. DRAX_TEST_BUILT names a folder that keeps the compiled tests between runs.
 """
 
-import json
 import os
-import subprocess
 import sys
 from pathlib import Path
 
+import go_suites
 from etcd_harness import EtcdTestCase
-from harness import Cluster, environment, wait_until
+from harness import Cluster, wait_until
 from programs import etcd_addrs, fetch
 
-GOPATH = "/usr/share/gocode"
-SOURCES = Path(GOPATH, "src/go.etcd.io/etcd/integration")
+GOPATH = Path("/usr/share/gocode")
+SOURCES = GOPATH / "src/go.etcd.io/etcd/integration"
 PACKAGES = {"integration": "integration", "clientv3": "clientv3/integration"}
 QUESTION = "Which store is empty?"
 # For each file: a line, the code to put before it, and declarations to append.
@@ -29,17 +28,14 @@ ATTEMPTS = 3  # many of the tests allow only a second or less for a step
 
 
 def tests_build(folder: Path) -> None:
-    replacements = {}
+    overlay = {}
     for name, (line, before, appended) in PATCHES.items():
         text = (SOURCES / name).read_text(encoding="utf-8")
         assert text.count(line) == 1, f"{name} has changed"
-        (folder / name).write_text(text.replace(line, before + line) + appended, encoding="utf-8")
-        replacements[str(SOURCES / name)] = str(folder / name)
-    (folder / "overlay.json").write_text(json.dumps({"Replace": replacements}), encoding="utf-8")
+        overlay[SOURCES / name] = text.replace(line, before + line) + appended
     for name, package in PACKAGES.items():
-        subprocess.run(["go", "test", "-vet=off", "-overlay", "overlay.json", "-c", "-o",
-                        f"{name}.test", f"go.etcd.io/etcd/{package}"], check=True, cwd=folder,
-                       env=environment({"GO111MODULE": "off", "GOPATH": GOPATH, "GOFLAGS": ""}))
+        program = folder / f"{name}.test"
+        go_suites.tests_build(program, f"go.etcd.io/etcd/{package}", overlay, GOPATH)
 
 
 class EtcdSuite(EtcdTestCase):
@@ -59,25 +55,12 @@ class EtcdSuite(EtcdTestCase):
 
     def failure(self, program: Path, name: str) -> str:
         """Runs one test. Returns the lines that explain its failure, or "" if it has passed."""
-        folder, lines = self.directory(), []
-        argv = [str(program), "-test.v", f"-test.run=^{name}$", "-test.timeout=60s"]
-        env = environment({"TMPDIR": folder, "no_proxy": "*"})
-        with subprocess.Popen(argv, cwd=folder, env=env, text=True, errors="replace",
-                              stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT) as process:
-            assert process.stdin and process.stdout
-            for line in process.stdout:
-                lines.append(line)
-                if QUESTION in line:
-                    print(self.store_start(), file=process.stdin, flush=True)
-        if any(line.startswith(f"--- PASS: {name} ") for line in lines):
-            return ""
-        reasons = [line for line in lines if "_test.go:" in line or line.startswith("panic")]
-        return "".join(reasons[:5] or lines[-5:]) or "no output"
+        lines = go_suites.test_run(program, name, self.directory(), 60,
+                                   lambda line: self.store_start() if QUESTION in line else None)
+        return go_suites.failure(name, lines)
 
     def test_suite(self) -> None:
         built = Path(os.environ.get("DRAX_TEST_BUILT") or self.directory())
-        built.mkdir(parents=True, exist_ok=True)
         tests_build(built)
         rows = Path(__file__).with_name("etcd_suite.txt").read_text(encoding="utf-8").splitlines()
         for package, name in (row.split() for row in rows if row and row[0] != "#"):
