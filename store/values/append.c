@@ -1,0 +1,161 @@
+/* append.c: writes to the newest segment of the value log, in paced pieces (pace.h). */
+#include <assert.h>
+
+#include "broker/base/array.h"
+#include "broker/error.h"
+#include "store/fs/pace.h"
+#include "store/values/internal.h"
+
+int value_log_create(value_log_t *self) {
+    int rc = self->fs.mkdir(self->fs.self, self->directory);
+    return rc ? rc : self->fs.sync_dir(self->fs.self, self->parent);
+}
+
+/* ---- the tail ---- */
+
+static int tail_sync(value_log_t *self) {
+    tail_t *tail = &self->tail;
+    int rc = tail->unsynced ? fs_sync_timed(&self->fs, tail->file, &tail->sync_us) : 0;
+    tail->unsynced = 0;
+    return rc;
+}
+
+static int pending_write(value_log_t *self) {
+    tail_t *tail = &self->tail;
+    size_t size = tail->pending.size;
+    struct iovec part = {.iov_base = tail->pending.data, .iov_len = size};
+    int rc = size ? self->fs.pwritev(tail->file, &part, 1, tail->written) : 0;
+    buffer_reset(&tail->pending);
+    tail->written += size;
+    tail->unsynced += size;
+    bool due = !self->loading && tail->unsynced >= pace_piece_bytes(tail->sync_us);
+    return rc || !due ? rc : tail_sync(self);
+}
+
+static int tail_seal(value_log_t *self) {
+    if (!self->tail.file)
+        return 0;
+    int rc = pending_write(self);
+    if (rc == 0)
+        rc = tail_sync(self);
+    self->fs.close(&self->tail.file);
+    return rc;
+}
+
+/* Notes that the segment has changed since the last commit. */
+static int added_note(value_log_t *self, uint32_t number, uint64_t bytes) {
+    if (!self->added_count || self->added[self->added_count - 1].number != number) {
+        if (!ARRAY_RESERVE(self->added, self->added_capacity, self->added_count + 1))
+            return DRAX_ENOMEM;
+        self->added_count++;
+    }
+    self->added[self->added_count - 1] = (value_segment_t){number, bytes};
+    return 0;
+}
+
+static int tail_begin(value_log_t *self) {
+    tail_t *tail = &self->tail;
+    char path[LIMIT_PATH_BYTES];
+    assert(!tail->file && !tail->pending.size);
+    tail->number = ++self->last_number;
+    tail->written = tail->unsynced = 0;
+    bool room = ARRAY_RESERVE(self->added, self->added_capacity, self->added_count + 1);
+    int rc = room ? log_segment_add(self, tail->number) : DRAX_ENOMEM;
+    if (rc == 0)
+        rc = added_note(self, tail->number, 0);
+    if (rc == 0)
+        rc = value_log_create(self);
+    log_segment_path(self, tail->number, path);
+    if (rc == 0)
+        rc = self->fs.open(self->fs.self, path, true, &tail->file);
+    if (rc == 0)
+        rc = self->fs.sync_dir(self->fs.self, self->directory);
+    return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc; /* the store's directory is gone */
+}
+
+/* Adds the value, and sets its place in `reference`. */
+static int tail_append(value_log_t *self, slice_t value, reference_t *reference) {
+    tail_t *tail = &self->tail;
+    bool full = tail->written + tail->pending.size >= self->options.segment_bytes;
+    int rc = full ? tail_seal(self) : 0;
+    if (rc == 0 && !tail->file)
+        rc = tail_begin(self);
+    if (rc)
+        return rc;
+
+    uint64_t offset = tail->written + tail->pending.size;
+    assert(offset <= UINT32_MAX);
+    reference->segment = tail->number;
+    reference->offset = (uint32_t) offset;
+    rc = added_note(self, tail->number, offset + value.size);
+    for (size_t at = 0; rc == 0 && at < value.size;) {
+        size_t room = PACE_PIECE_BYTES - tail->pending.size, left = value.size - at;
+        size_t size = left < room ? left : room;
+        buffer_append(&tail->pending, value.data + at, size);
+        at += size;
+        if (tail->pending.failed)
+            rc = DRAX_ENOMEM;
+        else if (size == room)
+            rc = pending_write(self);
+    }
+    return rc;
+}
+
+/* ---- batches of values ---- */
+
+int value_log_append(value_log_t *self, slice_t value, reference_t *out) {
+    *out = reference_of(value);
+    return tail_append(self, value, out);
+}
+
+int value_log_relocate(value_log_t *self, reference_t *reference) {
+    buffer_t value = {0};
+    uint8_t *room = buffer_extend(&value, reference->size);
+    int rc = room ? log_segment_read(self, reference, room, reference->size) : DRAX_ENOMEM;
+    if (rc == DRAX_EIO)
+        rc = DRAX_ECORRUPT;
+    if (rc == 0)
+        rc = tail_append(self, (slice_t){value.data, value.size}, reference);
+    buffer_free(&value);
+    return rc;
+}
+
+int value_log_commit(value_log_t *self) {
+    if (!self->added_count)
+        return 0;
+    int rc = pending_write(self);
+    if (rc == 0 && !self->loading)
+        rc = tail_sync(self);
+    if (rc)
+        return rc;
+    for (size_t i = 0; i < self->added_count; i++)
+        log_segment_resize(self, self->added[i].number, self->added[i].bytes);
+    self->added_count = 0;
+    return 0;
+}
+
+/* Gives the space back, because the usual cause is a full disk. */
+void value_log_rollback(value_log_t *self) {
+    if (self->added_count && self->tail.file)
+        self->fs.close(&self->tail.file);
+    buffer_reset(&self->tail.pending);
+    for (; self->added_count; self->added_count--) {
+        uint32_t number = self->added[self->added_count - 1].number;
+        uint64_t committed = log_segment_size(self, number);
+        char path[LIMIT_PATH_BYTES];
+        fs_file_t *file = NULL;
+        log_segment_path(self, number, path);
+        if (!committed) {
+            log_segment_remove(self, number);
+        } else if (self->fs.open(self->fs.self, path, false, &file) == 0) {
+            (void) self->fs.truncate(file, committed);
+            self->fs.close(&file);
+        }
+    }
+}
+
+int value_log_load(value_log_t *self, bool loading) {
+    assert(!self->added_count);
+    self->loading = loading;
+    return loading ? 0 : tail_seal(self);
+}
