@@ -134,8 +134,7 @@
 #define STATE_BUFFER_BYTES (16u << 20)       /* LevelDB's write buffer, up to … */
 #define STATE_MANY_TABLE_BYTES (2ull << 30)  /* … so many bytes of tables; with more … */
 #define STATE_MANY_BUFFER_BYTES (128u << 20) /* … this */
-#define STATE_LARGE_BYTES (64u << 10)        /* a value beyond this has a file of its own */
-#define STATE_SPARE_BYTES (32u << 20)        /* of such files kept to be written over */
+#define STATE_LARGE_BYTES 1024u              /* a value beyond this goes to the value log */
 #define SNAPSHOT_CHUNK_BYTES (256u << 10)
 #define SNAPSHOT_WINDOW 8u /* chunks that a node has requested and not yet stored */
 #define SNAPSHOT_SESSIONS 4u

@@ -57,7 +57,6 @@ set(more
 set(thread
   "test_client(_async|_names|_watch)?"
   "test_host_(callbacks|waits)"
-  test_kv_large
   test_libkv_embedded
   test_peers
   "test_node_(cluster|failure|keys|life|lock|watch)"

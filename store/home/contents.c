@@ -17,7 +17,7 @@
 
 #include "broker/error.h"
 
-/* The deepest files are state/N/large/N.val. */
+/* The deepest files are state/N/values/N.vlog. */
 #define DEPTH_MAX 4u
 
 /* A node refuses a journal without an identity. So with this order, an interrupted move leaves a

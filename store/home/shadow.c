@@ -3,7 +3,8 @@
  *   identity, keyed, synced, state/CURRENT, state/DIFFERS copied
  *   journal/N.seg                                         copied
  *   state/N/CURRENT, MANIFEST-N, N.log                    copied
- *   state/N/N.ldb, state/N/large/N.val                    links
+ *   state/N/N.ldb, state/N/values/N.vlog                  links
+ *   state/N/large/N.val, of releases before 0.4.0         links
  *
  * The commit index is not copied, because a reader applies the whole write-ahead log.
  */
@@ -117,7 +118,7 @@ static bool ends(const char *name, const char *ending) {
 
 static int name_visit(void *hint, const char *name) {
     shadow_t *self = hint;
-    bool link = ends(name, ".ldb") || ends(name, ".val");
+    bool link = ends(name, ".ldb") || ends(name, ".vlog") || ends(name, ".val");
     if (!link && !ends(name, ".seg") && !ends(name, ".log") && strcmp(name, "CURRENT") != 0 &&
         strncmp(name, "MANIFEST-", 9) != 0)
         return 0;
@@ -205,10 +206,12 @@ static int state_shadow(shadow_t *self) {
         rc = current_shadow(self, &current);
     if (rc)
         return rc;
-    snprintf(folder, sizeof folder, "state/%08" PRIu64 "/", current.number);
-    rc = folder_shadow(self, folder);
-    snprintf(folder, sizeof folder, "state/%08" PRIu64 "/large/", current.number);
-    return rc ? rc : folder_shadow(self, folder);
+    static const char *const parts[] = {"", "values/", "large/"};
+    for (size_t i = 0; rc == 0 && i < sizeof parts / sizeof *parts; i++) {
+        snprintf(folder, sizeof folder, "state/%08" PRIu64 "/%s", current.number, parts[i]);
+        rc = folder_shadow(self, folder);
+    }
+    return rc;
 }
 
 /* ---- the whole ---- */

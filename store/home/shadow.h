@@ -2,7 +2,7 @@
  *
  * Opening a data directory changes it: a torn log is truncated, and LevelDB writes its own log to
  * tables and removes old files. A reader that must not change the directory opens a shadow, with
- * fs_posix_shadow. Tables and files of large values never change once they are written, so the
+ * fs_posix_shadow. Tables and segments of the value log are never changed by a later process, so the
  * shadow links to them. Everything else is copied, mainly the write-ahead log. So the original's
  * disk may be full or read-only.
  */

@@ -14,6 +14,8 @@ typedef struct kv_backend {
     int (*get)(kv_t *self, slice_t key, buffer_t *value); /* `value` is empty already */
     kv_batch_t *(*batch_new)(kv_t *self);
     void (*batch_put)(kv_batch_t *self, slice_t key, slice_t value);
+    void (*batch_put_near)(kv_batch_t *self, slice_t key, slice_t value); /* NULL: as batch_put */
+    void (*batch_copy)(kv_batch_t *self, slice_t key, slice_t from);
     void (*batch_delete)(kv_batch_t *self, slice_t key);
     void (*batch_destroy)(kv_batch_t *self);
     int (*write)(kv_t *self, kv_batch_t *batch, bool sync);
@@ -23,7 +25,7 @@ typedef struct kv_backend {
     void (*iterator_destroy)(kv_iterator_t *self);
     void (*spare_large)(kv_iterator_t *self); /* NULL: none are read from elsewhere */
     size_t (*size)(const kv_iterator_t *self); /* NULL with `spare_large` */
-    int (*whole)(kv_iterator_t *self);         /* NULL with `spare_large` */
+    int (*extend)(kv_iterator_t *self, size_t bytes); /* NULL with `spare_large` */
     void (*limit)(kv_iterator_t *self, const kv_limit_t *limit); /* NULL: it would save nothing */
     /* NULL: nothing is ever damaged. */
     void (*skip_damage)(kv_iterator_t *self, kv_damage_fn *report, void *hint);
@@ -42,13 +44,14 @@ typedef struct kv_backend {
     int (*check)(kv_t *self);                           /* NULL: it has no files */
     void (*detail)(kv_t *self, char *out, size_t size); /* NULL: there is none */
     uint64_t (*bytes)(kv_t *self);                      /* NULL: it takes no space */
+    void (*tighten)(kv_t *self, bool tight);            /* NULL: it wastes no space */
     uint64_t (*lost_ns)(kv_t *self);                    /* NULL: no move is slow */
 } kv_backend_t;
 
 /* The backend's `find`, or its `seek`. */
 void kv_iterator_find(kv_iterator_t *self, slice_t key);
-/* Reads one value with an iterator: all of it if `whole`, else as kv_peek does. */
-int kv_lookup(kv_t *self, slice_t key, bool whole, buffer_t *value, size_t *size);
+/* Makes kv_iterator_value show at least the first `bytes` of the value. As kv_iterator_whole. */
+int kv_iterator_extend(kv_iterator_t *self, size_t bytes);
 
 struct kv {
     const kv_backend_t *backend;

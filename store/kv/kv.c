@@ -33,6 +33,11 @@ int kv_check(kv_t *self) {
     return self->backend->check ? self->backend->check(self) : 0;
 }
 
+void kv_tighten(kv_t *self, bool tight) {
+    if (self->backend->tighten)
+        self->backend->tighten(self, tight);
+}
+
 uint64_t kv_lost_ns(kv_t *self) {
     return self->backend->lost_ns ? self->backend->lost_ns(self) : 0;
 }
@@ -61,6 +66,15 @@ void kv_batch_put(kv_batch_t *self, slice_t key, slice_t value) {
     self->backend->batch_put(self, key, value);
 }
 
+void kv_batch_put_near(kv_batch_t *self, slice_t key, slice_t value) {
+    const kv_backend_t *backend = self->backend;
+    (backend->batch_put_near ? backend->batch_put_near : backend->batch_put)(self, key, value);
+}
+
+void kv_batch_copy(kv_batch_t *self, slice_t key, slice_t from) {
+    self->backend->batch_copy(self, key, from);
+}
+
 void kv_batch_delete(kv_batch_t *self, slice_t key) {
     self->backend->batch_delete(self, key);
 }
@@ -75,30 +89,27 @@ void kv_iterator_find(kv_iterator_t *self, slice_t key) {
     (self->backend->find ? self->backend->find : self->backend->seek)(self, key);
 }
 
-int kv_lookup(kv_t *self, slice_t key, bool whole, buffer_t *value, size_t *size) {
+int kv_peek(kv_t *self, slice_t key, size_t bytes, buffer_t *value, size_t *size) {
     buffer_reset(value);
     kv_iterator_t *at = kv_iterator_new(self);
     if (!at)
         return DRAX_ENOMEM;
-    if (!whole)
-        kv_iterator_spare_large(at);
+    kv_iterator_spare_large(at);
     kv_iterator_find(at, key);
     int rc = kv_iterator_valid(at) ? 0 : kv_iterator_error(at);
-    if (rc == 0 && kv_iterator_valid(at) && kv_key_compare(kv_iterator_key(at), key) == 0) {
+    if (rc == 0 && !(kv_iterator_valid(at) && kv_key_compare(kv_iterator_key(at), key) == 0))
+        rc = DRAX_ENOTFOUND;
+    if (rc == 0)
+        rc = kv_iterator_extend(at, bytes);
+    if (rc == 0) {
         slice_t found = kv_iterator_value(at);
         buffer_append(value, found.data, found.size);
         if (size)
             *size = kv_iterator_size(at);
         rc = value->failed ? DRAX_ENOMEM : 0;
-    } else if (rc == 0) {
-        rc = DRAX_ENOTFOUND;
     }
     kv_iterator_destroy(&at);
     return rc;
-}
-
-int kv_peek(kv_t *self, slice_t key, buffer_t *value, size_t *size) {
-    return kv_lookup(self, key, false, value, size);
 }
 
 kv_iterator_t *kv_iterator_new(kv_t *self) {
@@ -162,8 +173,13 @@ size_t kv_iterator_size(const kv_iterator_t *self) {
     return self->backend->size ? self->backend->size(self) : kv_iterator_value(self).size;
 }
 
+int kv_iterator_extend(kv_iterator_t *self, size_t bytes) {
+    size_t shown = kv_iterator_value(self).size;
+    return shown < bytes && shown < kv_iterator_size(self) ? self->backend->extend(self, bytes) : 0;
+}
+
 int kv_iterator_whole(kv_iterator_t *self, slice_t *out) {
-    int rc = self->backend->whole ? self->backend->whole(self) : 0;
+    int rc = kv_iterator_extend(self, SIZE_MAX);
     *out = rc ? (slice_t){NULL, 0} : kv_iterator_value(self);
     return rc;
 }

@@ -18,8 +18,10 @@ typedef struct kv kv_t;
 typedef struct kv_iterator kv_iterator_t;
 typedef struct kv_batch kv_batch_t;
 
-/* The head of a large value: so many of its first bytes can be read without reading the rest. */
-#define KV_HEAD_BYTES 4096
+/* A large value is stored apart from its key. Its first KV_HEAD_BYTES cost no more to read than the
+ * key does, and its first KV_START_BYTES can be read without the rest. */
+#define KV_HEAD_BYTES 64
+#define KV_START_BYTES 4096
 
 /* The order of keys. */
 static inline int kv_key_compare(slice_t a, slice_t b) {
@@ -35,6 +37,9 @@ int kv_leveldb_open(kv_t **out, const char *directory, bool create);
  * pairs from different times. Opening it destroys this evidence. Reads no table. */
 bool kv_leveldb_continuous(const fs_t *fs, const char *directory);
 
+/* Whether a release before 0.4.0 has created the closed store. Such a store opens, but its large
+ * values stay where they are. Sets `*bytes` to the size of its files. Changes nothing. */
+bool kv_leveldb_outdated(const fs_t *fs, const char *directory, uint64_t *bytes);
 /* For a store that could not be opened as it is damaged (DRAX_ECORRUPT), as a power loss in the
  * middle of a write leaves it. Takes it back to what it was after an earlier batch: all that came
  * later is lost, synced or not, so the caller must know what the store then lacks, and have it.
@@ -53,21 +58,23 @@ int kv_leveldb_correct(const fs_t *fs, const char *directory);
 
 /* 0: as in production (limits.h). */
 typedef struct kv_leveldb_sizes {
-    size_t large;         /* a value beyond this has a file of its own */
+    size_t large;         /* a value beyond this goes to the value log */
     size_t buffer;        /* what LevelDB gathers before it makes a table, up to … */
     uint64_t many_tables; /* … so many bytes of tables; with more … */
     size_t many_buffer;   /* … this */
     size_t cache;         /* bytes of values that were read last */
     uint64_t slow_ns;     /* an iterator that takes so long to move has met a run of tombstones */
-    bool no_upkeep;       /* no thread compacts the store or removes its spare files */
+    bool no_upkeep;       /* no thread compacts the store or cleans its value log */
 } kv_leveldb_sizes_t;
 
-/* As kv_leveldb_open, with large values in files of `fs` (copied), and with other sizes. */
+/* As kv_leveldb_open, with the value log in files of `fs` (copied), and with other sizes. */
 int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const fs_t *fs,
                           const kv_leveldb_sizes_t *sizes);
 /* One round of the compaction that a store opened without `no_upkeep` runs by itself after
  * deletions. DRAX_ENOSPC: there is too little room, and the store is as usable as before. */
 int kv_leveldb_compact(kv_t *kv);
+/* Likewise, one pass of the cleaning that frees the dead values in the value log. */
+int kv_leveldb_clean(kv_t *kv);
 int kv_memory_open(kv_t **out);
 /* Whether a store of kv_memory_open has an open iterator. */
 bool kv_memory_viewed(kv_t *kv);
@@ -83,12 +90,17 @@ void kv_close(kv_t **self);
 int kv_get(kv_t *self, slice_t key, buffer_t *value);
 /* The same, of a key that is about to be written. LevelDB takes gets that had to look into several
  * tables as a reason to merge these, though who writes makes that worth nothing; a peek is none. It
- * takes longer itself, most of all when there is no such key. Of a large value it gives only the
- * head; `*size`, unless NULL, is the size of the whole value. */
-int kv_peek(kv_t *self, slice_t key, buffer_t *value, size_t *size);
+ * takes longer itself, most of all when there is no such key. Of a large value it may give only the
+ * first `bytes`; `*size`, unless NULL, is the size of the whole value. */
+int kv_peek(kv_t *self, slice_t key, size_t bytes, buffer_t *value, size_t *size);
 
 kv_batch_t *kv_batch_new(kv_t *self);
 void kv_batch_put(kv_batch_t *self, slice_t key, slice_t value);
+/* The same, but the value stays beside its key, whatever its size. */
+void kv_batch_put_near(kv_batch_t *self, slice_t key, slice_t value);
+/* Unless `key` exists, gives it the value that `from` has before the batch. A large value is shared
+ * and not written again. If `from` is missing or damaged, the value is empty. */
+void kv_batch_copy(kv_batch_t *self, slice_t key, slice_t from);
 void kv_batch_delete(kv_batch_t *self, slice_t key);
 void kv_batch_destroy(kv_batch_t **self);
 /* Applies the batch atomically; `sync`: durable on return. May stall. Thread-safe. The batch is
@@ -107,6 +119,9 @@ void kv_release(kv_t *self);
 int kv_check(kv_t *self);
 /* The bytes that the store takes on disk, large values included. Cheap and thread-safe. */
 uint64_t kv_bytes(kv_t *self);
+/* Sets whether space is short, so that freeing a little of it is worth much work. Thread-safe. */
+void kv_tighten(kv_t *self, bool tight);
+
 /* About how long all iterators have spent in slow moves, such as over tombstones. Cheap and
  * thread-safe. */
 uint64_t kv_lost_ns(kv_t *self);
@@ -117,7 +132,7 @@ void kv_detail(kv_t *self, char *out, size_t size);
  * next move. kv_iterator_error must be read after the iterator became invalid. */
 kv_iterator_t *kv_iterator_new(kv_t *self);
 void kv_iterator_destroy(kv_iterator_t **self);
-/* From now on large values, which would have to be read from files of their own, are cut to their
+/* From now on large values, which would have to be read from elsewhere, may be cut to their
  * first KV_HEAD_BYTES. Other values are still shown whole, whatever their size. */
 void kv_iterator_spare_large(kv_iterator_t *self);
 

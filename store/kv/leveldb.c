@@ -1,7 +1,7 @@
 /* leveldb.c: the ordered store of production, over LevelDB's C interface.
  *
- * Owns: one LevelDB database and its options, and beside it the files of large values (large.h):
- * for those LevelDB has a reference, which no caller ever sees. Must not know what the keys mean.
+ * Owns: one LevelDB database and its options, and beside it the value log (value_log.h). For
+ * a large value LevelDB has a reference, which no caller sees. Must not know what the keys mean.
  *
  * Settings on purpose
  *  - paranoid_checks, verify_checksums: damage is an error, never a wrong or missing value.
@@ -17,6 +17,7 @@
  * After a write that failed the database is opened again before the next one: leveldb_write.c.
  */
 #include "store/kv/leveldb_internal.h"
+#include "store/values/old_file.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,8 +27,6 @@
 #include "broker/limits.h"
 #include "store/kv/leveldb_env.h"
 
-/* In the database's directory, where LevelDB minds only names of its own. */
-#define LARGE_NAME "large"
 #define CACHE_BYTES (4u << 20)
 #define TABLE_BYTES (8u << 20)
 #define BLOOM_BITS 10
@@ -35,18 +34,16 @@
 
 /* ---- open and close ---- */
 
-static int record_get(void *store, slice_t key, buffer_t *record);
-
 /* Without a log LevelDB would open and lack its batches. Without CURRENT it would find no database,
  * or create an empty one and remove all tables. */
-static int files_check(const kv_leveldb_t *self) {
+static int files_check(kv_leveldb_t *self) {
     char name[KV_LEVELDB_NAME_BYTES], reason[KV_LEVELDB_NAME_BYTES + 32];
     uint64_t newest_log = leveldb_env_newest_log(self->env);
     int rc = kv_leveldb_files_check(&self->fs, self->directory, newest_log, name);
     if (rc != DRAX_ECORRUPT)
         return rc;
     (void) snprintf(reason, sizeof reason, "the file %s is missing", name);
-    large_detail_note(self->large, self->directory, reason);
+    kv_leveldb_damaged(self, self->directory, reason);
     return rc;
 }
 
@@ -69,15 +66,10 @@ int kv_leveldb_database_open(kv_leveldb_t *self) {
     return self->open_error;
 }
 
-int kv_leveldb_database_recover(kv_leveldb_t *self) {
-    int rc = kv_leveldb_database_open(self);
-    return rc ? rc : large_recover(self->large, record_get, self);
-}
-
 static void store_close(kv_t *kv) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     kv_leveldb_upkeep_stop(self);
-    large_close(&self->large);
+    value_log_close(&self->log);
     if (self->db)
         leveldb_close(self->db);
     leveldb_options_destroy(self->options);
@@ -91,15 +83,17 @@ static void store_close(kv_t *kv) {
     cursors_free(&self->cursors);
     pthread_rwlock_destroy(&self->lock);
     pthread_mutex_destroy(&self->write_lock);
+    waste_free(&self->waste);
+    views_free(&self->views);
+    pthread_mutex_destroy(&self->detail_lock);
+    free((void *) self->log_options.parent);
     free(self->directory);
     free(self);
 }
 
 /* ---- reads ---- */
 
-/* What the database has, a reference for a large value. `lock` is held. */
-static int record_get(void *store, slice_t key, buffer_t *record) {
-    const kv_leveldb_t *self = store;
+int kv_leveldb_record_get(const kv_leveldb_t *self, slice_t key, buffer_t *record) {
     char *text = NULL;
     size_t size = 0;
     char *bytes =
@@ -114,31 +108,28 @@ static int record_get(void *store, slice_t key, buffer_t *record) {
     return record->failed ? DRAX_ENOMEM : 0;
 }
 
-/* A file that cannot be read may have gone with a write that came in between, which changed the
- * record as well. Only when the record is the same, and was before, something is wrong. */
-static int value_get(const kv_leveldb_t *self, slice_t key, buffer_t *value) {
-    uint8_t reference[LARGE_REFERENCE_BYTES] = {0};
+int kv_leveldb_value_read(const kv_leveldb_t *self, slice_t record, size_t bytes, buffer_t *out) {
+    reference_t reference;
+    return reference_parse(record, &reference) ? value_log_read(self->log, &reference, bytes, out)
+                                               : old_file_read(&self->log_options, record, out);
+}
+
+static int value_get(kv_leveldb_t *self, slice_t key, buffer_t *value) {
     uint64_t ticket = value_cache_ticket(self->values);
-    int found = 0;
-    for (;;) {
+    uint8_t record[REFERENCE_BYTES];
+    view_t view;
+    view_open(&self->views, &view);
+    int rc = kv_leveldb_record_get(self, key, value);
+    if (rc == 0 && reference_marked((slice_t){value->data, value->size})) {
+        size_t size = value->size < sizeof record ? value->size : sizeof record;
+        memcpy(record, value->data, size);
         buffer_reset(value);
-        int rc = record_get((void *) self, key, value);
-        if (rc)
-            return rc;
-        if (!large_reference_is((slice_t){value->data, value->size})) {
-            value_cache_offer(self->values, ticket, key, (slice_t){value->data, value->size});
-            return 0;
-        }
-        if (value->size != sizeof reference)
-            return DRAX_ECORRUPT;
-        if (found && memcmp(reference, value->data, sizeof reference) == 0)
-            return found;
-        memcpy(reference, value->data, sizeof reference);
-        buffer_reset(value);
-        found = large_read(self->large, key, (slice_t){reference, sizeof reference}, value);
-        if (found != DRAX_ECORRUPT)
-            return found;
+        rc = kv_leveldb_value_read(self, (slice_t){record, size}, SIZE_MAX, value);
     }
+    view_close(&self->views, &view);
+    if (rc == 0 && value->size <= KV_LEVELDB_CACHED_BYTES)
+        value_cache_offer(self->values, ticket, key, (slice_t){value->data, value->size});
+    return rc;
 }
 
 static int store_get(kv_t *kv, slice_t key, buffer_t *value) {
@@ -152,13 +143,23 @@ static int store_get(kv_t *kv, slice_t key, buffer_t *value) {
     return rc == 0 && value->failed ? DRAX_ENOMEM : rc;
 }
 
+void kv_leveldb_damaged(void *store, const char *path, const char *reason) {
+    kv_leveldb_t *self = store;
+    pthread_mutex_lock(&self->detail_lock);
+    (void) snprintf(self->detail, sizeof self->detail, "%s: %s", path, reason);
+    pthread_mutex_unlock(&self->detail_lock);
+}
+
 static void store_detail(kv_t *kv, char *out, size_t size) {
-    large_detail(((kv_leveldb_t *) kv)->large, out, size);
+    kv_leveldb_t *self = (kv_leveldb_t *) kv;
+    pthread_mutex_lock(&self->detail_lock);
+    (void) snprintf(out, size, "%s", self->detail);
+    pthread_mutex_unlock(&self->detail_lock);
 }
 
 static uint64_t store_bytes(kv_t *kv) {
     const kv_leveldb_t *self = (const kv_leveldb_t *) kv;
-    return leveldb_env_bytes(self->env) + large_bytes(self->large);
+    return leveldb_env_bytes(self->env) + value_log_bytes(self->log);
 }
 
 static uint64_t store_lost_ns(kv_t *kv) {
@@ -178,15 +179,19 @@ static const kv_backend_t leveldb_backend = {
     .check = kv_leveldb_check,
     .detail = store_detail,
     .bytes = store_bytes,
+    .tighten = kv_leveldb_tighten,
     .lost_ns = store_lost_ns,
 };
 
-static int large_files_open(kv_leveldb_t *self, const char *parent) {
-    char path[LIMIT_PATH_BYTES];
-    int length = snprintf(path, sizeof path, "%s/" LARGE_NAME, parent);
-    return (unsigned) length < sizeof path
-               ? large_open(&self->large, &self->fs, path, self->sizes.large)
-               : DRAX_EINVAL;
+static int log_open(kv_leveldb_t *self, const char *parent) {
+    self->log_options = (value_log_options_t){.fs = &self->fs,
+                                              .parent = strdup(parent),
+                                              .segment_bytes = self->sizes.buffer,
+                                              .damaged = kv_leveldb_damaged,
+                                              .hint = self};
+    int rc = self->log_options.parent ? value_log_open(&self->log, &self->log_options) : DRAX_ENOMEM;
+    self->waste.unknown = rc == 0 && value_log_bytes(self->log) > 0;
+    return rc;
 }
 
 static void options_make(kv_leveldb_t *self) {
@@ -212,7 +217,7 @@ int kv_leveldb_open(kv_t **out, const char *directory, bool create) {
     return kv_leveldb_open_sized(out, directory, create, fs_posix(), &(kv_leveldb_sizes_t){0});
 }
 
-int kv_leveldb_new(kv_leveldb_t **out, const char *directory, const char *large_parent,
+int kv_leveldb_new(kv_leveldb_t **out, const char *directory, const char *log_parent,
                    const fs_t *fs, const kv_leveldb_sizes_t *sizes) {
     *out = NULL;
     kv_leveldb_t *self = calloc(1, sizeof *self);
@@ -222,9 +227,10 @@ int kv_leveldb_new(kv_leveldb_t **out, const char *directory, const char *large_
     kv_leveldb_sizes_set(self, sizes);
     self->directory = strdup(directory);
     self->values = value_cache_new(self->sizes.cache);
-    int rc = self->directory && self->values ? large_files_open(self, large_parent) : DRAX_ENOMEM;
+    int rc = self->directory && self->values ? log_open(self, log_parent) : DRAX_ENOMEM;
     if (rc) {
         value_cache_destroy(&self->values);
+        free((void *) self->log_options.parent);
         free(self->directory);
         free(self);
         return rc;
@@ -232,6 +238,8 @@ int kv_leveldb_new(kv_leveldb_t **out, const char *directory, const char *large_
     self->kv.backend = &leveldb_backend;
     pthread_rwlock_init(&self->lock, NULL);
     pthread_mutex_init(&self->write_lock, NULL);
+    pthread_mutex_init(&self->detail_lock, NULL);
+    views_init(&self->views);
     cursors_init(&self->cursors, self->sizes.slow_ns);
     options_make(self);
     self->buffer_bytes = kv_leveldb_buffer_wanted(self);
@@ -247,7 +255,9 @@ int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const 
     if (rc)
         return rc;
     leveldb_options_set_create_if_missing(self->options, create);
-    rc = kv_leveldb_database_recover(self);
+    rc = kv_leveldb_database_open(self);
+    if (rc == 0 && create) /* its directory marks the layout (kv_leveldb_outdated) */
+        rc = value_log_create(self->log);
     leveldb_options_set_create_if_missing(self->options, 0); /* for opening it again */
     if (rc == 0 && !sizes->no_upkeep)
         rc = kv_leveldb_upkeep_start(self);

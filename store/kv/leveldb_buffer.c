@@ -62,7 +62,7 @@ void kv_leveldb_buffer_fit(kv_leveldb_t *self) {
         kv_leveldb_buffer_wanted(self) <= self->buffer_bytes || !room_enough(self))
         return;
     pthread_rwlock_wrlock(&self->lock);
-    if (!large_viewed(self->large)) {
+    if (!views_any(&self->views)) {
         leveldb_close(self->db);
         self->buffer_bytes = self->sizes.many_buffer;
         int rc = kv_leveldb_database_open(self);

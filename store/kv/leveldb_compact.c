@@ -51,6 +51,15 @@ static uint64_t log_room(const kv_leveldb_t *self) {
     return log_bytes + log_bytes / 4 + ROOM_SPARE_BYTES;
 }
 
+uint64_t kv_leveldb_spare_room(const kv_leveldb_t *self) {
+    uint64_t room = kv_leveldb_room(self), needed = log_room(self);
+    return room > needed ? room - needed : 0;
+}
+
+uint64_t kv_leveldb_table_bytes(const kv_leveldb_t *self) {
+    return leveldb_env_bytes(self->env);
+}
+
 static bool log_fits(const kv_leveldb_t *self) {
     return kv_leveldb_room(self) >= log_room(self);
 }
@@ -73,18 +82,17 @@ bool kv_leveldb_may_grow(void *store) {
 
 /* ---- the database ---- */
 
-/* Opens a view, so that the database is not reopened (invariant 1). */
-static int database_hold(kv_leveldb_t *self, large_view_t *view) {
+int kv_leveldb_hold(kv_leveldb_t *self, view_t *view) {
     pthread_mutex_lock(&self->write_lock);
     int rc = self->write_failed ? DRAX_EAGAIN : 0;
     if (rc == 0)
-        large_view_open(self->large, view);
+        view_open(&self->views, view);
     pthread_mutex_unlock(&self->write_lock);
     return rc;
 }
 
-/* Reopens the database after a failure (invariant 2). Any write does that, even an empty one. */
-static void database_restore(kv_leveldb_t *self) {
+/* Any write reopens the database, even an empty one. */
+void kv_leveldb_restore(kv_leveldb_t *self) {
     pthread_mutex_lock(&self->write_lock);
     bool failed = self->write_failed;
     pthread_mutex_unlock(&self->write_lock);
@@ -136,12 +144,12 @@ static int buffer_flush(kv_leveldb_t *self) {
 }
 
 int kv_leveldb_flush(kv_leveldb_t *self) {
-    large_view_t view;
-    int rc = database_hold(self, &view);
+    view_t view;
+    int rc = kv_leveldb_hold(self, &view);
     if (rc)
         return rc;
     rc = buffer_flush(self);
-    large_view_close(self->large, &view);
+    view_close(&self->views, &view);
     return rc;
 }
 
@@ -231,7 +239,7 @@ static bool leftovers_matter(const kv_leveldb_t *self, uint64_t excused) {
     return listed && leveldb_env_bytes(self->env) >= tolerated;
 }
 
-static int waste_free(kv_leveldb_t *self, bool *compacted) {
+static int waste_compact(kv_leveldb_t *self, bool *compacted) {
     survey_t survey = {0};
     uint64_t waste = 0;
     int rc = survey_list(&survey, self->db);
@@ -249,7 +257,7 @@ static int waste_free(kv_leveldb_t *self, bool *compacted) {
 }
 
 int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *unfinished) {
-    large_view_t view;
+    view_t view;
     *unfinished = false;
     if (leveldb_env_bytes(self->env) < WORTH_LEAST_BYTES)
         return 0;
@@ -259,21 +267,21 @@ int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *unfinished) {
     if (self->stopped) /* one of LevelDB's own compactions was stopped */
         (void) database_probe(self);
     pthread_mutex_unlock(&self->write_lock);
-    database_restore(self);
-    int rc = database_hold(self, &view);
+    kv_leveldb_restore(self);
+    int rc = kv_leveldb_hold(self, &view);
     if (rc)
         return rc;
     rc = kv_leveldb_backlog_wait(self);
     if (rc == 0 && flush && leftovers_matter(self, 0))
         rc = buffer_flush(self);
     if (rc == 0)
-        rc = waste_free(self, unfinished);
+        rc = waste_compact(self, unfinished);
     /* The survey's reads can start one of LevelDB's own compactions. If that ends during the
      * survey, no waste is found, but the old tables stay on the disk. */
     if (rc == 0 && !*unfinished)
         *unfinished = leftovers_matter(self, leveldb_env_log_bytes(self->env));
-    large_view_close(self->large, &view);
-    database_restore(self);
+    view_close(&self->views, &view);
+    kv_leveldb_restore(self);
     return rc;
 }
 

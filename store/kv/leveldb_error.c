@@ -32,6 +32,6 @@ int kv_leveldb_error(char *text) {
 
 int kv_leveldb_failure(const kv_leveldb_t *self, char *text) {
     if (text)
-        large_detail_note(self->large, self->directory, text);
+        kv_leveldb_damaged((void *) self, self->directory, text);
     return kv_leveldb_error(text);
 }

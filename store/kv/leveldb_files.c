@@ -18,6 +18,7 @@
 #include "broker/error.h"
 #include "store/kv/leveldb_format.h"
 #include "store/kv/leveldb_internal.h"
+#include "store/values/old_file.h"
 
 #define BATCH_HEAD_BYTES 12U
 
@@ -109,6 +110,37 @@ bool kv_leveldb_continuous(const fs_t *fs, const char *directory) {
     return continuous;
 }
 
+/* ---- the layout of earlier releases ---- */
+
+typedef struct layout {
+    const char *directory;
+    bool has_log;
+    uint64_t bytes;
+} layout_t;
+
+static int layout_visit(void *hint, const char *name) {
+    layout_t *self = hint;
+    char path[LIMIT_PATH_BYTES];
+    struct stat found;
+    self->has_log |= strcmp(name, VALUE_LOG_DIRECTORY) == 0;
+    if ((size_t) snprintf(path, sizeof path, "%s/%s", self->directory, name) < sizeof path &&
+        stat(path, &found) == 0 && S_ISREG(found.st_mode))
+        self->bytes += (uint64_t) found.st_size;
+    return 0;
+}
+
+bool kv_leveldb_outdated(const fs_t *fs, const char *directory, uint64_t *bytes) {
+    char path[LIMIT_PATH_BYTES];
+    layout_t own = {.directory = directory}, large = {.directory = path};
+    *bytes = 0;
+    if (fs->list(fs->self, directory, layout_visit, &own) || own.has_log || !own.bytes)
+        return false;
+    if ((size_t) snprintf(path, sizeof path, "%s/" OLD_FILE_DIRECTORY, directory) < sizeof path)
+        (void) fs->list(fs->self, path, layout_visit, &large);
+    *bytes = own.bytes + large.bytes;
+    return true;
+}
+
 /* ---- the files of an open database ---- */
 
 /* A table's line in this property is " number:size[keys]", and keys have no raw newlines. */
@@ -129,7 +161,7 @@ static int table_check(const kv_leveldb_t *self, uint64_t number, uint64_t size)
     bool needed = tables && strstr(tables, line);
     leveldb_free(tables);
     if (needed)
-        large_detail_note(self->large, path, "the file is missing, or has the wrong size");
+        kv_leveldb_damaged((void *) self, path, "the file is missing, or has the wrong size");
     return needed ? DRAX_ECORRUPT : 0;
 }
 
@@ -166,13 +198,15 @@ int kv_leveldb_check(kv_t *kv) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     pthread_mutex_lock(&self->write_lock);
     int rc = self->open_error ? self->open_error : tables_check(self);
+    if (rc == 0)
+        rc = value_log_check(self->log);
     if (rc == 0 && !self->write_failed) {
         unsigned looks = 0;
         do
             rc = records_check(self);
         while (rc && ++looks < 3);
         if (rc == DRAX_ECORRUPT)
-            large_detail_note(self->large, self->directory,
+            kv_leveldb_damaged(self, self->directory,
                               "its manifest or a log is missing or damaged");
     }
     pthread_mutex_unlock(&self->write_lock);

@@ -3,6 +3,7 @@
  *   leveldb.c           open and close, single reads, snapshots
  *   leveldb_backlog.c   when writes and rounds of compaction wait for LevelDB
  *   leveldb_buffer.c    how large the write buffer is
+ *   leveldb_clean.c     a pass that frees the dead values of the value log
  *   leveldb_compact.c   a round of compaction;  leveldb_survey.c   where it is needed
  *   leveldb_cursor.c    jumping over runs of tombstones
  *   leveldb_cut.c       repairing torn files;  leveldb_format.c   reading them
@@ -11,7 +12,8 @@
  *   leveldb_files.c     finding missing files, and files from different times
  *   leveldb_iterator.c  iterators
  *   leveldb_remains.c   reading a database that does not open
- *   leveldb_upkeep.c    the thread that runs the rounds of compaction
+ *   leveldb_upkeep.c    the thread that runs those rounds and passes
+ *   leveldb_waste.c     estimates that tell when they are worth it
  *   leveldb_write.c     batches, and opening the database again after one that failed
  */
 #ifndef DRAX_STORE_KV_LEVELDB_INTERNAL_H
@@ -21,12 +23,17 @@
 #include <pthread.h>
 
 #include "broker/base/clock.h"
+#include "broker/limits.h"
 #include "store/kv/backend.h"
 #include "store/kv/leveldb_cursor.h"
+#include "store/kv/leveldb_waste.h"
 #include "store/kv/value_cache.h"
-#include "store/large/large.h"
+#include "store/kv/views.h"
+#include "store/values/value_log.h"
 
 #define KV_LEVELDB_NAME_BYTES 32
+#define KV_LEVELDB_DETAIL_BYTES (256U + LIMIT_PATH_BYTES)
+#define KV_LEVELDB_CACHED_BYTES (64U << 10) /* a larger value is not cached */
 
 /* When LevelDB may write tables. */
 typedef enum {
@@ -43,27 +50,32 @@ typedef struct upkeep {
     atomic_bool stopping;
     pthread_mutex_t lock; /* guards what follows; may be taken while `write_lock` is held */
     pthread_cond_t wake;
-    uint64_t deletions; /* since the last round became due */
+    uint64_t deleted;   /* bytes of tables, since the last round became due */
     uint64_t wanted_ms; /* since when a round is wanted */
     uint64_t busy_ms;   /* of the last large batch */
     uint64_t rest_ms;   /* no round begins before this */
-    uint64_t mark;      /* the round waits for views from before it (large_mark); 0: not yet due */
+    uint64_t mark;      /* the round waits for views from before it (views.h); 0: not yet due */
     uint64_t room_wanted; /* free bytes that the round waits for */
     bool flush;           /* the write buffer may hold tombstones */
     unsigned retries;     /* how many more rounds may follow one that freed little */
-    uint64_t tidy_ms;     /* when the files of large values are looked at */
+
+    uint64_t dead;          /* bytes of the value log, since the last pass began */
+    bool pass_wanted;       /* whatever `dead` is */
+    uint64_t pass_rest_ms;  /* no pass begins before this */
+    uint64_t reap_ms;       /* when the retired segments are looked at */
+    uint64_t logged;        /* bytes added to the value log since the write buffer was flushed */
 } upkeep_t;
 
 typedef struct kv_leveldb {
     kv_t kv;
     char *directory;
-    fs_t fs; /* of large values, and asked for room */
+    fs_t fs; /* of the value log, and asked for room */
     kv_leveldb_sizes_t sizes;
     size_t buffer_bytes; /* of these, what LevelDB was opened with; guarded by `write_lock` */
     leveldb_env_t *env;
     leveldb_options_t *options;
     leveldb_cache_t *cache;
-    value_cache_t *values; /* none that has a file of its own */
+    value_cache_t *values;
     leveldb_filterpolicy_t *bloom;
     leveldb_readoptions_t *get_options;
     leveldb_writeoptions_t *write_options, *sync_options;
@@ -74,7 +86,15 @@ typedef struct kv_leveldb {
     bool write_failed;          /* so the database must be opened again */
     bool loading;               /* during a bulk load; guarded by `write_lock` */
     uint64_t released;          /* when memory was last given back; guarded by `write_lock` */
-    large_t *large;             /* it also keeps the list of open iterators */
+    views_t views;
+    value_log_t *log; /* written under `write_lock` */
+    value_log_options_t log_options;
+    waste_t waste;     /* guarded by `write_lock` */
+    atomic_bool tight; /* kv_tighten */
+
+    pthread_mutex_t detail_lock;
+    char detail[KV_LEVELDB_DETAIL_BYTES]; /* for kv_detail */
+
     cursors_t cursors;
     upkeep_t upkeep;
     bool manual;                 /* a manual compaction runs; guarded by `write_lock` */
@@ -112,14 +132,19 @@ int kv_leveldb_failure(const kv_leveldb_t *self, char *text);
 
 /* ---- leveldb.c ---- */
 
-/* A store whose database is not open yet, with its large values under `large_parent`. */
-int kv_leveldb_new(kv_leveldb_t **out, const char *directory, const char *large_parent,
+/* A store whose database is not open yet, with its value log under `log_parent`. */
+int kv_leveldb_new(kv_leveldb_t **out, const char *directory, const char *log_parent,
                    const fs_t *fs, const kv_leveldb_sizes_t *sizes);
 /* Opens the database, with a write buffer of `buffer_bytes`. `lock` is held for writing, or nobody
  * knows the store yet. */
 int kv_leveldb_database_open(kv_leveldb_t *self);
-/* The same, and finds out which large values it refers to. */
-int kv_leveldb_database_recover(kv_leveldb_t *self);
+/* Appends the key's record, which is a reference for a large value. The database must stay open. */
+int kv_leveldb_record_get(const kv_leveldb_t *self, slice_t key, buffer_t *record);
+/* Appends at least the first `bytes` of the value for which a marked record stands. The caller holds
+ * a view from before it read the record. */
+int kv_leveldb_value_read(const kv_leveldb_t *self, slice_t record, size_t bytes, buffer_t *out);
+/* Notes what is damaged, for kv_detail. `store` is a kv_leveldb_t. */
+void kv_leveldb_damaged(void *store, const char *path, const char *reason);
 
 /* ---- leveldb_backlog.c ---- */
 
@@ -143,12 +168,28 @@ size_t kv_leveldb_buffer_wanted(const kv_leveldb_t *self);
  * viewed, or there is little room. `write_lock` is held, and the database open. */
 void kv_leveldb_buffer_fit(kv_leveldb_t *self);
 
+/* ---- leveldb_clean.c ---- */
+
+/* `*unfinished`: another pass would free more, if it has room. No lock is held. Errors as of a
+ * round. */
+int kv_leveldb_pass(kv_leveldb_t *self, bool *unfinished);
+/* Removes the retired segments that no reader can see. Returns whether others remain. */
+bool kv_leveldb_reap(kv_leveldb_t *self);
+
 /* ---- leveldb_compact.c ---- */
 
 /* Less waste than this is not worth a round. */
 uint64_t kv_leveldb_worth_bytes(const kv_leveldb_t *self);
 /* Free bytes on the disk; 0 if that is not known. */
 uint64_t kv_leveldb_room(const kv_leveldb_t *self);
+/* The part of them that opening the database again would not need. */
+uint64_t kv_leveldb_spare_room(const kv_leveldb_t *self);
+/* The size of LevelDB's own files. */
+uint64_t kv_leveldb_table_bytes(const kv_leveldb_t *self);
+/* Opens a view, which keeps the database from being reopened. DRAX_EAGAIN: it has to be first. */
+int kv_leveldb_hold(kv_leveldb_t *self, view_t *view);
+/* Reopens the database if a write has failed. No lock or view is held. */
+void kv_leveldb_restore(kv_leveldb_t *self);
 /* As leveldb_env_new's `may_grow`. */
 bool kv_leveldb_may_grow(void *store);
 /* `flush`: the write buffer may hold tombstones. `*unfinished`: another round may free more,
@@ -163,9 +204,16 @@ int kv_leveldb_flush(kv_leveldb_t *self);
 int kv_leveldb_upkeep_start(kv_leveldb_t *store); /* DRAX_ENOMEM */
 /* Breaks off a round under way. The database can only be closed afterwards. */
 void kv_leveldb_upkeep_stop(kv_leveldb_t *store);
-/* A batch was written, with so many deletions and bytes; `large`: with new large values.
- * `write_lock` is held. */
-void kv_leveldb_upkeep_note(kv_leveldb_t *store, uint64_t deletions, uint64_t bytes, bool large);
+/* What a batch has done, in bytes. */
+typedef struct batch_effect {
+    uint64_t written; /* to LevelDB */
+    uint64_t deleted; /* from its tables, about */
+    uint64_t logged;  /* added to the value log */
+    uint64_t dead;    /* in the value log, and no longer referred to */
+} batch_effect_t;
+void kv_leveldb_upkeep_note(kv_leveldb_t *store, const batch_effect_t *effect);
+/* Implements kv_tighten. */
+void kv_leveldb_tighten(kv_t *kv, bool tight);
 
 /* ---- leveldb_iterator.c, leveldb_write.c: as in kv_backend_t ---- */
 
@@ -175,5 +223,8 @@ int kv_leveldb_write(kv_t *kv, kv_batch_t *kv_batch, bool sync);
 void kv_leveldb_load_begin(kv_t *kv);
 int kv_leveldb_load_end(kv_t *kv);
 void kv_leveldb_release(kv_t *kv);
+/* Commits what was added to the value log, and then writes `records`. If `error` is not 0, it only
+ * discards those values and returns it. The caller has used kv_leveldb_write_lock. */
+int kv_leveldb_commit(kv_leveldb_t *self, leveldb_writebatch_t *records, int error, bool sync);
 
 #endif

@@ -19,15 +19,14 @@
 #include "broker/limits.h"
 #include "store/kv/leveldb_internal.h"
 
-static_assert(KV_HEAD_BYTES == LARGE_HEAD_BYTES, "a head is what a file can verify by itself");
-
-#define DETAIL_BYTES (256u + LIMIT_PATH_BYTES)
+static_assert(KV_HEAD_BYTES == REFERENCE_HEAD_BYTES && KV_START_BYTES == REFERENCE_START_BYTES,
+              "a reference provides what kv.h promises");
 
 typedef struct iterator {
     kv_iterator_t kv;
     kv_leveldb_t *store;
     cursor_t cursor;
-    large_view_t view;
+    view_t view;
     bool spares_large;
     buffer_t large; /* the last large value */
     int failed;     /* why a move or that value could not be read; the iterator is invalid then */
@@ -54,7 +53,7 @@ kv_iterator_t *kv_leveldb_iterator_new(kv_t *kv) {
     iterator->kv.backend = self->db ? &iterator_backend : &closed_backend;
     iterator->failed = self->open_error;
     if (self->db) {
-        large_view_open(self->large, &iterator->view);
+        view_open(&self->views, &iterator->view);
         cursor_open(&iterator->cursor, &self->cursors, self->db);
     }
     pthread_rwlock_unlock(&self->lock);
@@ -64,7 +63,7 @@ kv_iterator_t *kv_leveldb_iterator_new(kv_t *kv) {
 static void iterator_destroy(kv_iterator_t *kv) {
     iterator_t *self = (iterator_t *) kv;
     cursor_close(&self->cursor);
-    large_view_close(self->store->large, &self->view);
+    view_close(&self->store->views, &self->view);
     buffer_free(&self->large);
     buffer_free(&self->sound_key);
     buffer_free(&self->renew_key);
@@ -78,21 +77,23 @@ static int database_error(const iterator_t *self) {
 }
 
 /* Shows the pair that LevelDB stands at: a reference's place is taken by what it stands for. */
-static void pair_load(iterator_t *self, bool whole) {
-    large_reference_t reference = {0};
+static void pair_load(iterator_t *self, size_t bytes) {
+    reference_t reference;
     self->key = cursor_key(&self->cursor);
     self->value = cursor_value(&self->cursor);
     self->size = self->value.size;
-    if (!large_reference_is(self->value))
+    if (!reference_marked(self->value))
         return;
-    buffer_reset(&self->large);
-    self->failed = large_reference_parse(self->value, &reference);
-    if (!self->failed)
-        self->failed = (whole ? large_read : large_read_head)(self->store->large, self->key,
-                                                              self->value, &self->large);
-    self->valid = !self->failed;
-    self->value = (slice_t){self->large.data, self->large.size};
-    self->size = (size_t) reference.size;
+    bool logged = reference_parse(self->value, &reference);
+    if (logged && bytes <= KV_HEAD_BYTES) {
+        self->value = reference.head;
+    } else {
+        buffer_reset(&self->large);
+        self->failed = kv_leveldb_value_read(self->store, self->value, bytes, &self->large);
+        self->valid = !self->failed;
+        self->value = (slice_t){self->large.data, self->large.size};
+    }
+    self->size = logged ? reference.size : self->value.size;
 }
 
 /* Invariant 2. */
@@ -105,14 +106,14 @@ static bool database_valid(iterator_t *self) {
 static void iterator_settle(iterator_t *self) {
     self->valid = database_valid(self);
     if (self->valid)
-        pair_load(self, !self->spares_large);
+        pair_load(self, self->spares_large ? 0 : SIZE_MAX);
 }
 
 /* ---- skipping damage ---- */
 
 static void damage_report(const iterator_t *self, kv_damage_t damage) {
-    char detail[DETAIL_BYTES];
-    large_detail(self->store->large, detail, sizeof detail);
+    char detail[KV_LEVELDB_DETAIL_BYTES];
+    kv_detail(&self->store->kv, detail, sizeof detail);
     damage.detail = detail;
     self->report(self->report_hint, &damage);
 }
@@ -177,7 +178,7 @@ static void damage_skip(iterator_t *self) {
             self->failed = pair_confirm(self);
         self->valid = !self->failed && cursor_valid(&self->cursor);
         if (self->valid)
-            pair_load(self, !self->spares_large);
+            pair_load(self, self->spares_large ? 0 : SIZE_MAX);
         if (!self->failed || is_shortage(self->failed))
             return;
         damage_report(self, (kv_damage_t){.key = cursor_key(&self->cursor)});
@@ -223,7 +224,7 @@ static void iterator_find(kv_iterator_t *kv, slice_t key) {
     cursor_find(&self->cursor, key);
     self->valid = database_valid(self) && kv_key_compare(cursor_key(&self->cursor), key) == 0;
     if (self->valid)
-        pair_load(self, !self->spares_large);
+        pair_load(self, self->spares_large ? 0 : SIZE_MAX);
 }
 
 static void iterator_seek_before(kv_iterator_t *kv, slice_t key) {
@@ -266,10 +267,9 @@ static size_t iterator_size(const kv_iterator_t *kv) {
     return ((const iterator_t *) kv)->size;
 }
 
-static int iterator_whole(kv_iterator_t *kv) {
+static int iterator_extend(kv_iterator_t *kv, size_t bytes) {
     iterator_t *self = (iterator_t *) kv;
-    if (self->value.size < self->size)
-        pair_load(self, true);
+    pair_load(self, bytes);
     return self->failed;
 }
 
@@ -282,7 +282,7 @@ static const kv_backend_t iterator_backend = {
     .iterator_destroy = iterator_destroy,
     .spare_large = iterator_spare_large,
     .size = iterator_size,
-    .whole = iterator_whole,
+    .extend = iterator_extend,
     .skip_damage = iterator_skip_damage,
     .limit = iterator_limit,
     .find = iterator_find,

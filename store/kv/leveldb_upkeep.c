@@ -1,7 +1,10 @@
 /* leveldb_upkeep.c: the background thread that frees disk space.
  *
- * It runs a round of compaction (leveldb_compact.c) after the store is opened, and after enough
- * deletions. It also removes the obsolete files of large values, if no later batch has done that.
+ * It runs a round of compaction (leveldb_compact.c) and a pass over the value log (leveldb_clean.c)
+ * after the store is opened, and whenever writes have left enough waste to pay for the reading.
+ *
+ * It also flushes LevelDB's write buffer, which references alone would take very long to fill. A
+ * damaged log of LevelDB can be replaced only as far as the write-ahead log reaches back.
  *
  * Owns: the thread, and when each job is due. Must not know how the jobs are done.
  *
@@ -30,7 +33,14 @@
 #define RETRIES_AFTER_DELETIONS 3u
 #define RETRY_MS 500u
 #define ROOM_MORE_BYTES (8u << 20) /* more free space that justifies a retry */
-#define TIDY_MS 4000u              /* after the last large value; longer than the flush interval */
+#define WASTE_SHARE 64u /* a round is due when 1/64 of the tables has been deleted */
+
+/* A pass is due when the dead values take 1/8 of the store, or twice as much as the tables. */
+#define PASS_SHARE 8u
+#define PASS_SHARE_TIGHT 256u /* when space is short */
+#define PASS_LEAST_BYTES (256u << 10)
+#define PASS_REST_FACTOR 2u /* the pause after a pass is RETRY_MS plus this times its duration */
+#define LOGGED_BUFFERS 2u   /* the write buffer is flushed after so many times its size in values */
 
 static uint64_t lesser(uint64_t a, uint64_t b) {
     return a < b ? a : b;
@@ -58,15 +68,16 @@ static void round_want(upkeep_t *self, uint64_t at_ms) {
 static bool round_may_begin(kv_leveldb_t *store) {
     upkeep_t *self = &store->upkeep;
     if (!self->mark) {
-        self->mark = large_mark(store->large);
-        self->deletions = 0;
+        self->mark = views_mark(&store->views);
+        self->deleted = 0;
     }
-    return !large_viewed_before(store->large, self->mark) &&
+    return views_passed(&store->views) >= self->mark &&
            (!self->room_wanted || kv_leveldb_room(store) >= self->room_wanted);
 }
 
 static bool deletions_matter(const kv_leveldb_t *store) {
-    return store->upkeep.deletions * store->sizes.large >= kv_leveldb_worth_bytes(store);
+    uint64_t share = store->tight ? 0 : kv_leveldb_table_bytes(store) / WASTE_SHARE;
+    return store->upkeep.deleted >= greater(share, kv_leveldb_worth_bytes(store));
 }
 
 static void round_run(kv_leveldb_t *store) {
@@ -88,22 +99,54 @@ static void round_run(kv_leveldb_t *store) {
     self->rest_ms = ended_ms + lesser(rest_ms, ROUND_LATE_MS);
     if (again || rc == DRAX_ENOSPC || rc == DRAX_EAGAIN)
         round_want(self, ended_ms);
-    if (rc == DRAX_ENOSPC && !self->deletions)
+    if (rc == DRAX_ENOSPC && !self->deleted)
         self->room_wanted = room + ROOM_MORE_BYTES;
     self->flush = self->flush || unfinished;
 }
 
-static void tidy_run(kv_leveldb_t *store) {
+static uint64_t pass_due_ms(const kv_leveldb_t *store) {
+    const upkeep_t *self = &store->upkeep;
+    uint64_t tables = kv_leveldb_table_bytes(store), bytes = tables + value_log_bytes(store->log);
+    uint64_t worth = lesser(2 * tables, bytes / (store->tight ? PASS_SHARE_TIGHT : PASS_SHARE));
+    bool due = self->pass_wanted || self->dead >= greater(worth, PASS_LEAST_BYTES);
+    return due ? self->pass_rest_ms : NEVER;
+}
+
+static void pass_run(kv_leveldb_t *store) {
     upkeep_t *self = &store->upkeep;
-    assert(self->tidy_ms != NEVER);
-    self->tidy_ms = NEVER;
+    uint64_t began_ms = clock_now_ms(), bytes = value_log_bytes(store->log);
+    bool unfinished;
+    self->dead = 0;
+    self->pass_wanted = false;
     pthread_mutex_unlock(&self->lock);
-    pthread_mutex_lock(&store->write_lock);
-    bool more = large_tidy(store->large);
-    pthread_mutex_unlock(&store->write_lock);
+    int rc = kv_leveldb_pass(store, &unfinished);
+    uint64_t ended_ms = clock_now_ms();
     pthread_mutex_lock(&self->lock);
-    if (more)
-        self->tidy_ms = lesser(self->tidy_ms, clock_now_ms() + TIDY_MS);
+
+    /* A pass that has more to do goes on at once, unless it is stuck for lack of room. */
+    bool fruitful = value_log_bytes(store->log) < bytes;
+    uint64_t rest_ms = RETRY_MS + (ended_ms - began_ms) * PASS_REST_FACTOR;
+    if (rc || unfinished)
+        rest_ms = rc == 0 && fruitful ? 0 : rest_ms + REST_LEAST_MS;
+    self->pass_wanted |= unfinished || (rc && rc != DRAX_ECORRUPT);
+    self->pass_rest_ms = ended_ms + rest_ms;
+    self->reap_ms = ended_ms;
+}
+
+static void reap_run(kv_leveldb_t *store) {
+    upkeep_t *self = &store->upkeep;
+    pthread_mutex_unlock(&self->lock);
+    bool remain = kv_leveldb_reap(store);
+    pthread_mutex_lock(&self->lock);
+    self->reap_ms = remain ? clock_now_ms() + RETRY_MS : NEVER;
+}
+
+static void flush_run(kv_leveldb_t *store) {
+    upkeep_t *self = &store->upkeep;
+    self->logged = 0;
+    pthread_mutex_unlock(&self->lock);
+    (void) kv_leveldb_flush(store); /* the next write meets the same error */
+    pthread_mutex_lock(&self->lock);
 }
 
 /* ---- the thread ---- */
@@ -122,10 +165,15 @@ static void *upkeep_main(void *hint) {
     pthread_mutex_lock(&self->lock);
     while (!self->stopping) {
         uint64_t at_ms = clock_now_ms(), round_ms = round_due_ms(self);
-        if (at_ms >= self->tidy_ms)
-            tidy_run(store);
+        uint64_t pass_ms = pass_due_ms(store);
+        if (at_ms >= self->reap_ms)
+            reap_run(store);
+        else if (self->logged >= LOGGED_BUFFERS * (uint64_t) store->sizes.buffer)
+            flush_run(store);
+        else if (at_ms >= pass_ms && pass_ms <= round_ms)
+            pass_run(store);
         else if (at_ms < round_ms)
-            wake_wait(self, lesser(round_ms, self->tidy_ms));
+            wake_wait(self, lesser(round_ms, lesser(pass_ms, self->reap_ms)));
         else if (round_may_begin(store))
             round_run(store);
         else
@@ -145,7 +193,9 @@ int kv_leveldb_upkeep_start(kv_leveldb_t *store) {
     pthread_mutex_init(&self->lock, NULL);
     self->wanted_ms = clock_now_ms();
     self->retries = 1;
-    self->tidy_ms = NEVER;
+    self->pass_wanted = true;
+    self->pass_rest_ms = self->wanted_ms + ROUND_SOON_MS;
+    self->reap_ms = NEVER;
     self->running = thread_start(&self->thread, upkeep_main, store);
     if (self->running)
         return 0;
@@ -168,23 +218,34 @@ void kv_leveldb_upkeep_stop(kv_leveldb_t *store) {
     pthread_mutex_destroy(&self->lock);
 }
 
-void kv_leveldb_upkeep_note(kv_leveldb_t *store, uint64_t deletions, uint64_t bytes, bool large) {
+void kv_leveldb_upkeep_note(kv_leveldb_t *store, const batch_effect_t *effect) {
     upkeep_t *self = &store->upkeep;
     if (!self->running)
         return;
     uint64_t at_ms = clock_now_ms();
     pthread_mutex_lock(&self->lock);
-    self->deletions += deletions;
-    if (bytes >= BUSY_BYTES)
+    self->deleted += effect->deleted;
+    self->dead += effect->dead;
+    self->logged += store->loading ? 0 : effect->logged;
+    if (effect->written >= BUSY_BYTES)
         self->busy_ms = at_ms;
-    if (deletions && deletions_matter(store)) {
+    if (effect->deleted && deletions_matter(store)) {
         round_want(self, at_ms);
         self->flush = true;
         self->retries = RETRIES_AFTER_DELETIONS;
         self->room_wanted = 0;
     }
-    if (large_untidy(store->large))
-        self->tidy_ms = lesser(large ? NEVER : self->tidy_ms, at_ms + TIDY_MS);
+    pthread_cond_signal(&self->wake);
+    pthread_mutex_unlock(&self->lock);
+}
+
+void kv_leveldb_tighten(kv_t *kv, bool tight) {
+    kv_leveldb_t *store = (kv_leveldb_t *) kv;
+    upkeep_t *self = &store->upkeep;
+    if (atomic_exchange(&store->tight, tight) || !tight || !self->running)
+        return;
+    pthread_mutex_lock(&self->lock);
+    self->pass_wanted = true;
     pthread_cond_signal(&self->wake);
     pthread_mutex_unlock(&self->lock);
 }

@@ -1,8 +1,11 @@
-/* leveldb_write.c: batches, and what has to follow one: reclaimed files, memory given back, the
- * database opened again.
+/* leveldb_write.c: batches, and what has to follow one: memory given back, the database opened
+ * again.
  *
- * Owns: the batch's operations and its large values' files until it is written. Must not know: how
- * anything is read.
+ * A batch holds its operations as they were given. When it is written, its large values go to the
+ * value log and become durable there, and then LevelDB gets the records in one write. All of that
+ * happens under `write_lock`, so the cleaner never sees a value without its reference.
+ *
+ * Owns: the batch's operations until it is written. Must not know: how anything is read.
  *
  * Invariant: after a write that failed nothing more is written to the same open database. LevelDB
  * may have left half a record in its log, and what follows such a record is lost at the next open.
@@ -20,13 +23,27 @@
 /* Memory is given back this often, at a flush. */
 #define RELEASE_SECONDS 1
 
+/* What a table needs for a pair besides its key and value, about. */
+#define PAIR_BYTES 12u
+
+/* What a put in a batch's `ops` stands for. */
+typedef enum { PUT_RECORD, PUT_LOGGED, PUT_COPY } put_kind_t;
+
 typedef struct batch {
     kv_batch_t kv;
     kv_leveldb_t *store;
-    leveldb_writebatch_t *ops;
-    large_batch_t large;
-    int failed; /* of large_changed */
-    uint64_t deletions, bytes;
+    leveldb_writebatch_t *ops; /* a copy is a put whose value is the other key */
+    buffer_t kinds;            /* a put_kind_t in one byte for each put */
+    bool indirect;             /* some put is no PUT_RECORD */
+    uint64_t deletions, bytes; /* `bytes`: of the records, about */
+
+    /* While it is written. */
+    size_t at;                     /* in `kinds` */
+    leveldb_writebatch_t *records; /* what LevelDB gets; it is `ops` unless that is indirect */
+    buffer_t found;
+    batch_effect_t effect;
+    uint64_t shared; /* bytes of logged values that copies refer to */
+    int error;
 } batch_ops_t;
 
 static const kv_backend_t batch_backend;
@@ -41,18 +58,33 @@ kv_batch_t *kv_leveldb_batch_new(kv_t *kv) {
     return &batch->kv;
 }
 
-static void batch_put(kv_batch_t *kv, slice_t key, slice_t value) {
-    batch_ops_t *self = (batch_ops_t *) kv;
-    uint8_t reference[LARGE_REFERENCE_BYTES];
-    if (large_wanted(self->store->large, value)) {
-        if (self->large.failed ||
-            large_put(self->store->large, &self->large, key, value, reference) != 0)
-            return; /* the batch will not be written */
-        value = (slice_t){reference, sizeof reference};
-    }
-    self->bytes += key.size + value.size;
-    leveldb_writebatch_put(self->ops, kv_leveldb_chars(key), key.size, kv_leveldb_chars(value),
+static void pair_put(leveldb_writebatch_t *batch, slice_t key, slice_t value) {
+    leveldb_writebatch_put(batch, kv_leveldb_chars(key), key.size, kv_leveldb_chars(value),
                            value.size);
+}
+
+static void put_add(kv_batch_t *kv, put_kind_t kind, slice_t key, slice_t value) {
+    batch_ops_t *self = (batch_ops_t *) kv;
+    buffer_append(&self->kinds, &(uint8_t){(uint8_t) kind}, 1);
+    self->indirect |= kind != PUT_RECORD;
+    self->bytes += key.size + (kind == PUT_RECORD ? value.size : REFERENCE_BYTES);
+    pair_put(self->ops, key, value);
+}
+
+/* A value that would be taken for a reference has to be logged too. */
+static void batch_put_near(kv_batch_t *kv, slice_t key, slice_t value) {
+    put_add(kv, reference_marked(value) ? PUT_LOGGED : PUT_RECORD, key, value);
+}
+
+static void batch_put(kv_batch_t *kv, slice_t key, slice_t value) {
+    if (value.size > ((batch_ops_t *) kv)->store->sizes.large)
+        put_add(kv, PUT_LOGGED, key, value);
+    else
+        batch_put_near(kv, key, value);
+}
+
+static void batch_copy(kv_batch_t *kv, slice_t key, slice_t from) {
+    put_add(kv, PUT_COPY, key, from);
 }
 
 static void batch_delete(kv_batch_t *kv, slice_t key) {
@@ -63,8 +95,9 @@ static void batch_delete(kv_batch_t *kv, slice_t key) {
 
 static void batch_destroy(kv_batch_t *kv) {
     batch_ops_t *self = (batch_ops_t *) kv;
-    large_batch_end(self->store->large, &self->large, true);
     leveldb_writebatch_destroy(self->ops);
+    buffer_free(&self->kinds);
+    buffer_free(&self->found);
     free(self);
 }
 
@@ -74,42 +107,118 @@ static void batch_spend(batch_ops_t *self) {
     self->ops = leveldb_writebatch_create();
 }
 
-static void put_settle(void *batch, const char *key, size_t key_size, const char *value,
-                       size_t value_size) {
+/* ---- from operations to records ---- */
+
+static slice_t slice_of(const char *chars, size_t size) {
+    return (slice_t){(const uint8_t *) chars, size};
+}
+
+/* Gives the key's present record, borrowed until the next call. */
+static int record_find(batch_ops_t *self, slice_t key, slice_t *out) {
+    buffer_reset(&self->found);
+    int rc = kv_leveldb_record_get(self->store, key, &self->found);
+    *out = (slice_t){self->found.data, self->found.size};
+    return rc;
+}
+
+/* Adds up what it frees to replace or delete the key's record (leveldb_waste.h). */
+static void waste_add(batch_ops_t *self, slice_t key, bool deletion) {
+    waste_t *waste = &self->store->waste;
+    bool sampled = deletion && waste->deletions++ % WASTE_SAMPLE == 0;
+    slice_t record = {NULL, 0};
+    reference_t reference;
+    if (!sampled && (self->store->loading || !waste_may_be_logged(waste, key)))
+        return;
+    bool exists = record_find(self, key, &record) == 0;
+    if (reference_parse(record, &reference))
+        self->effect.dead += reference.size;
+    if (sampled)
+        self->effect.deleted += WASTE_SAMPLE * ((1u + exists) * (key.size + PAIR_BYTES) + record.size);
+}
+
+static void reference_put(batch_ops_t *self, slice_t key, const reference_t *reference) {
+    uint8_t room[REFERENCE_BYTES];
+    pair_put(self->records, key, reference_write(reference, room));
+    waste_logged(&self->store->waste, key);
+}
+
+static int logged_put(batch_ops_t *self, slice_t key, slice_t value) {
+    reference_t reference;
+    int rc = value_log_append(self->store->log, value, &reference);
+    if (rc == 0)
+        reference_put(self, key, &reference);
+    self->effect.logged += value.size;
+    return rc;
+}
+
+static bool is_damage(int rc) {
+    return rc == DRAX_ECORRUPT || rc == DRAX_EIO;
+}
+
+/* Implements kv_batch_copy. A value in a condemned segment is really copied (leveldb_clean.c). */
+static int copy_put(batch_ops_t *self, slice_t key, slice_t from) {
+    value_log_t *log = self->store->log;
+    slice_t record;
+    reference_t reference;
+    int rc = record_find(self, key, &record);
+    if (rc != DRAX_ENOTFOUND && !is_damage(rc))
+        return rc;
+    rc = record_find(self, from, &record);
+    if (rc && rc != DRAX_ENOTFOUND && !is_damage(rc))
+        return rc;
+    if (!reference_parse(record, &reference)) {
+        pair_put(self->records, key, record);
+        return 0;
+    }
+
+    self->shared += reference.size;
+    rc = value_log_condemned(log, reference.segment) ? value_log_relocate(log, &reference) : 0;
+    if (rc == 0)
+        reference_put(self, key, &reference);
+    if (rc == DRAX_ECORRUPT)
+        pair_put(self->records, key, (slice_t){NULL, 0});
+    return rc == DRAX_ECORRUPT ? 0 : rc;
+}
+
+static void put_resolve(void *batch, const char *key_chars, size_t key_size, const char *chars,
+                        size_t size) {
     batch_ops_t *self = batch;
-    if (self->failed == 0)
-        self->failed = large_changed(self->store->large, &self->large,
-                                     (slice_t){(const uint8_t *) key, key_size},
-                                     (slice_t){(const uint8_t *) value, value_size});
+    slice_t key = slice_of(key_chars, key_size), value = slice_of(chars, size);
+    put_kind_t kind = self->kinds.data[self->at++];
+    if (self->error)
+        return;
+    if (kind != PUT_COPY)
+        waste_add(self, key, false);
+    if (kind == PUT_COPY)
+        self->error = copy_put(self, key, value);
+    else if (kind == PUT_LOGGED)
+        self->error = logged_put(self, key, value);
+    else if (self->indirect)
+        pair_put(self->records, key, value);
 }
 
-static void delete_settle(void *batch, const char *key, size_t key_size) {
-    put_settle(batch, key, key_size, NULL, 0);
+static void delete_resolve(void *batch, const char *key, size_t key_size) {
+    batch_ops_t *self = batch;
+    waste_add(self, slice_of(key, key_size), true);
+    if (self->indirect)
+        leveldb_writebatch_delete(self->records, key, key_size);
 }
 
-static void put_tell(void *values, const char *key, size_t key_size, const char *value,
-                     size_t value_size) {
-    const slice_t record = {(const uint8_t *) value, value_size};
-    value_cache_change(values, (slice_t){(const uint8_t *) key, key_size},
-                       large_reference_is(record) ? NULL : &record);
+/* ---- the cache of values ---- */
+
+static void put_tell(void *batch, const char *key, size_t key_size, const char *chars,
+                     size_t size) {
+    batch_ops_t *self = batch;
+    const slice_t value = slice_of(chars, size);
+    bool cached = self->kinds.data[self->at++] != PUT_COPY && size <= KV_LEVELDB_CACHED_BYTES;
+    value_cache_change(self->store->values, slice_of(key, key_size), cached ? &value : NULL);
 }
 
-static void delete_tell(void *values, const char *key, size_t key_size) {
-    value_cache_change(values, (slice_t){(const uint8_t *) key, key_size}, NULL);
+static void delete_tell(void *batch, const char *key, size_t key_size) {
+    value_cache_change(((batch_ops_t *) batch)->store->values, slice_of(key, key_size), NULL);
 }
 
-/* The batch is durable: what it replaced can go. Without memory to note that, the database is
- * opened again, which finds out anew what is needed. */
-static void batch_settle(batch_ops_t *self) {
-    large_t *large = self->store->large;
-    if (self->large.count || large_any(large))
-        leveldb_writebatch_iterate(self->ops, self, put_settle, delete_settle);
-    large_batch_end(large, &self->large, false);
-    if (self->failed)
-        self->store->write_failed = true;
-    else
-        large_reclaim(large);
-}
+/* ---- writing ---- */
 
 /* What is due now and then. `write_lock` is held. */
 static void upkeep(kv_leveldb_t *self) {
@@ -134,37 +243,55 @@ void kv_leveldb_release(kv_t *kv) {
     pthread_mutex_unlock(&self->write_lock);
 }
 
-static int batch_write(kv_leveldb_t *self, batch_ops_t *batch, bool sync) {
-    int rc = large_publish(self->large, &batch->large);
-    if (rc) /* not found: the directory of large values, or a new file in it, is gone */
-        return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
-    /* Only a writer ever changes `db`, so `lock` is not needed here: readers must not wait behind a
-     * write that stalls. */
-    cursors_write_begin(&self->cursors, batch->ops);
-    rc = kv_leveldb_database_write(self, batch->ops, sync);
-    cursors_write_end(&self->cursors);
+int kv_leveldb_commit(kv_leveldb_t *self, leveldb_writebatch_t *records, int error, bool sync) {
+    int rc = error ? error : value_log_commit(self->log);
     if (rc) {
-        self->write_failed = true;
-        large_batch_end(self->large, &batch->large, false); /* the log may have it all the same */
+        value_log_rollback(self->log);
         return rc;
     }
+    /* Only a writer ever changes `db`, so `lock` is not needed here: readers must not wait behind a
+     * write that stalls. */
+    cursors_write_begin(&self->cursors, records);
+    rc = kv_leveldb_database_write(self, records, sync);
+    cursors_write_end(&self->cursors);
+    self->write_failed = rc != 0; /* the values stay, because LevelDB's log may have the batch */
+    return rc;
+}
+
+static int batch_write(kv_leveldb_t *self, batch_ops_t *batch, bool sync) {
+    batch_effect_t *effect = &batch->effect;
+    if (batch->kinds.failed)
+        return DRAX_ENOMEM;
+    batch->records = batch->indirect ? leveldb_writebatch_create() : batch->ops;
+    leveldb_writebatch_iterate(batch->ops, batch, put_resolve, delete_resolve);
+    /* The cleaner removes a value once it sees no reference to it, so that must be durable. */
+    sync = (sync || effect->dead) && !self->loading;
+    int rc = kv_leveldb_commit(self, batch->records, batch->error, sync);
+    if (batch->indirect)
+        leveldb_writebatch_destroy(batch->records);
+
+    if (rc && self->write_failed)
+        kv_leveldb_upkeep_note(self, &(batch_effect_t){.dead = effect->logged});
+    if (rc)
+        return rc;
+    batch->at = 0;
     if (value_cache_written(self->values))
-        leveldb_writebatch_iterate(batch->ops, self->values, put_tell, delete_tell);
-    bool large = batch->large.count > 0;
-    batch_settle(batch);
-    kv_leveldb_upkeep_note(self, batch->deletions, batch->bytes, large);
+        leveldb_writebatch_iterate(batch->ops, batch, put_tell, delete_tell);
+    effect->written = batch->bytes;
+    effect->dead -= batch->shared < effect->dead ? batch->shared : effect->dead;
+    kv_leveldb_upkeep_note(self, effect);
     return 0;
 }
 
 /* After a failed write; see the invariant. Called with the lock held for writing. */
 static int database_reopen(kv_leveldb_t *self) {
-    if (large_viewed(self->large))
+    if (views_any(&self->views))
         return DRAX_EAGAIN;
     if (self->db)
         leveldb_close(self->db);
     value_cache_clear(self->values); /* the write that failed may count from now on */
     cursors_forget(&self->cursors);
-    return kv_leveldb_database_recover(self);
+    return kv_leveldb_database_open(self);
 }
 
 static int write_ready(kv_leveldb_t *self) {
@@ -183,7 +310,7 @@ int kv_leveldb_write(kv_t *kv, kv_batch_t *kv_batch, bool sync) {
     kv_leveldb_write_admit(self, batch->deletions, batch->bytes);
     int rc = write_ready(self);
     if (rc == 0)
-        rc = batch_write(self, batch, sync && !self->loading);
+        rc = batch_write(self, batch, sync);
     batch_spend(batch);
     if (rc == 0)
         upkeep_due(self);
@@ -193,27 +320,31 @@ int kv_leveldb_write(kv_t *kv, kv_batch_t *kv_batch, bool sync) {
 
 /* A bulk load neither syncs nor paces its files. Most of LevelDB's logs are then removed before the
  * kernel has written them, so the data goes to the disk once instead of twice. */
-static void loading_set(kv_leveldb_t *self, bool loading) {
+static int loading_set(kv_leveldb_t *self, bool loading) {
     pthread_mutex_lock(&self->write_lock);
     self->loading = loading;
     leveldb_env_pace(self->env, !loading);
+    int rc = value_log_load(self->log, loading);
     pthread_mutex_unlock(&self->write_lock);
+    return rc;
 }
 
 void kv_leveldb_load_begin(kv_t *kv) {
-    loading_set((kv_leveldb_t *) kv, true);
+    (void) loading_set((kv_leveldb_t *) kv, true); /* only the end can fail */
 }
 
 /* A synced write would not be enough, because it syncs only the newest of LevelDB's logs. */
 int kv_leveldb_load_end(kv_t *kv) {
     int rc = kv_leveldb_flush((kv_leveldb_t *) kv);
-    loading_set((kv_leveldb_t *) kv, false);
-    return rc;
+    int ended = loading_set((kv_leveldb_t *) kv, false);
+    return rc ? rc : ended;
 }
 
 /* The part of the backend that batches need. */
 static const kv_backend_t batch_backend = {
     .batch_put = batch_put,
+    .batch_put_near = batch_put_near,
+    .batch_copy = batch_copy,
     .batch_delete = batch_delete,
     .batch_destroy = batch_destroy,
 };

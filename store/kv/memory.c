@@ -27,6 +27,7 @@ typedef struct version {
     slice_t key, value;
     uint64_t seq;
     bool tombstone;
+    bool copies; /* in a batch: `value` is the key whose value it gets */
     uint8_t bytes[];
 } version_t;
 
@@ -112,6 +113,46 @@ static void key_sweep(store_t *self, version_t *newest) {
     }
 }
 
+static version_t *version_new(slice_t key, slice_t value) {
+    version_t *version = calloc(1, sizeof *version + key.size + value.size);
+    if (!version)
+        return NULL;
+    if (key.size)
+        memcpy(version->bytes, key.data, key.size);
+    if (value.size)
+        memcpy(version->bytes + key.size, value.data, value.size);
+    version->key = (slice_t){version->bytes, key.size};
+    version->value = (slice_t){version->bytes + key.size, value.size};
+    return version;
+}
+
+/* NULL: the key does not exist. */
+static version_t *key_find(store_t *self, slice_t key) {
+    version_t *found = tree_find(self, key, self->seq);
+    return found && !found->tombstone && kv_key_compare(found->key, key) == 0 ? found : NULL;
+}
+
+/* Turns the copies of a batch into puts, or leaves them out. False: out of memory. */
+static bool copies_resolve(store_t *self, struct version_list *list) {
+    struct version_list resolved = STAILQ_HEAD_INITIALIZER(resolved);
+    bool complete = true;
+    while (!STAILQ_EMPTY(list)) {
+        version_t *version = STAILQ_FIRST(list), *put = version;
+        STAILQ_REMOVE_HEAD(list, next);
+        if (version->copies) {
+            const version_t *from = key_find(self, version->value);
+            bool wanted = !key_find(self, version->key);
+            put = wanted ? version_new(version->key, from ? from->value : (slice_t){0}) : NULL;
+            complete = complete && (put || !wanted);
+            free(version);
+        }
+        if (put)
+            STAILQ_INSERT_TAIL(&resolved, put, next);
+    }
+    STAILQ_CONCAT(list, &resolved);
+    return complete;
+}
+
 static int store_write(kv_t *kv, kv_batch_t *kv_batch, bool sync) {
     store_t *self = (store_t *) kv;
     batch_list_t *batch = (batch_list_t *) kv_batch;
@@ -119,7 +160,8 @@ static int store_write(kv_t *kv, kv_batch_t *kv_batch, bool sync) {
     if (batch->failed)
         return DRAX_ENOMEM;
     pthread_mutex_lock(&self->lock);
-    while (!STAILQ_EMPTY(&batch->list)) {
+    batch->failed = !copies_resolve(self, &batch->list);
+    while (!batch->failed && !STAILQ_EMPTY(&batch->list)) {
         version_t *version = STAILQ_FIRST(&batch->list);
         STAILQ_REMOVE_HEAD(&batch->list, next);
         version->seq = ++self->seq;
@@ -131,22 +173,17 @@ static int store_write(kv_t *kv, kv_batch_t *kv_batch, bool sync) {
             key_sweep(self, version);
     }
     pthread_mutex_unlock(&self->lock);
-    return 0;
+    return batch->failed ? DRAX_ENOMEM : 0;
 }
 
-static void batch_add(batch_list_t *self, slice_t key, slice_t value, bool tombstone) {
-    version_t *version = calloc(1, sizeof *version + key.size + value.size);
+static void batch_add(batch_list_t *self, slice_t key, slice_t value, bool tombstone, bool copies) {
+    version_t *version = version_new(key, value);
     if (!version) {
         self->failed = true;
         return;
     }
-    if (key.size)
-        memcpy(version->bytes, key.data, key.size);
-    if (value.size)
-        memcpy(version->bytes + key.size, value.data, value.size);
-    version->key = (slice_t){version->bytes, key.size};
-    version->value = (slice_t){version->bytes + key.size, value.size};
     version->tombstone = tombstone;
+    version->copies = copies;
     STAILQ_INSERT_TAIL(&self->list, version, next);
 }
 
@@ -160,11 +197,15 @@ static kv_batch_t *store_batch_new(kv_t *kv) {
 }
 
 static void store_batch_put(kv_batch_t *kv, slice_t key, slice_t value) {
-    batch_add((batch_list_t *) kv, key, value, false);
+    batch_add((batch_list_t *) kv, key, value, false, false);
+}
+
+static void store_batch_copy(kv_batch_t *kv, slice_t key, slice_t from) {
+    batch_add((batch_list_t *) kv, key, from, false, true);
 }
 
 static void store_batch_delete(kv_batch_t *kv, slice_t key) {
-    batch_add((batch_list_t *) kv, key, (slice_t){NULL, 0}, true);
+    batch_add((batch_list_t *) kv, key, (slice_t){NULL, 0}, true, false);
 }
 
 static void store_batch_destroy(kv_batch_t *kv) {
@@ -182,8 +223,8 @@ static void store_batch_destroy(kv_batch_t *kv) {
 static int store_get(kv_t *kv, slice_t key, buffer_t *value) {
     store_t *self = (store_t *) kv;
     pthread_mutex_lock(&self->lock);
-    version_t *found = tree_find(self, key, self->seq);
-    bool hit = found && !found->tombstone && kv_key_compare(found->key, key) == 0;
+    const version_t *found = key_find(self, key);
+    bool hit = found != NULL;
     if (hit)
         buffer_append(value, found->value.data, found->value.size);
     pthread_mutex_unlock(&self->lock);
@@ -318,6 +359,7 @@ static const kv_backend_t memory_backend = {
     .get = store_get,
     .batch_new = store_batch_new,
     .batch_put = store_batch_put,
+    .batch_copy = store_batch_copy,
     .batch_delete = store_batch_delete,
     .batch_destroy = store_batch_destroy,
     .write = store_write,

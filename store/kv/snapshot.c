@@ -65,18 +65,17 @@ static bool shared_resume(reader_t *self) {
     return self->valid;
 }
 
-static void pair_copy(reader_t *self, bool whole) {
+static void pair_copy(reader_t *self, size_t bytes) {
     kv_iterator_t *at = self->store->shared;
     self->valid = kv_iterator_valid(at);
     self->error = self->valid ? 0 : kv_iterator_error(at);
     if (!self->valid)
         return;
-    slice_t value = kv_iterator_value(at);
     self->size = kv_iterator_size(at);
     bytes_set(&self->key, kv_iterator_key(at));
-    if (whole)
-        self->error = kv_iterator_whole(at, &value);
-    bytes_set(&self->value, value);
+    self->error = kv_iterator_extend(at, bytes);
+    if (!self->error)
+        bytes_set(&self->value, kv_iterator_value(at));
     if (self->key.failed || self->value.failed)
         self->error = DRAX_ENOMEM;
     self->valid = !self->error;
@@ -112,32 +111,32 @@ static void reader_limit(kv_iterator_t *kv, const kv_limit_t *limit) {
 static void reader_seek(kv_iterator_t *kv, slice_t key) {
     reader_t *self = (reader_t *) kv;
     kv_iterator_seek(shared_take(self), key);
-    pair_copy(self, !self->spares_large);
+    pair_copy(self, self->spares_large ? 0 : SIZE_MAX);
 }
 
 static void reader_find(kv_iterator_t *kv, slice_t key) {
     reader_t *self = (reader_t *) kv;
     kv_iterator_find(shared_take(self), key);
-    pair_copy(self, !self->spares_large);
+    pair_copy(self, self->spares_large ? 0 : SIZE_MAX);
 }
 
 static void reader_seek_before(kv_iterator_t *kv, slice_t key) {
     reader_t *self = (reader_t *) kv;
     kv_iterator_seek_before(shared_take(self), key);
-    pair_copy(self, !self->spares_large);
+    pair_copy(self, self->spares_large ? 0 : SIZE_MAX);
 }
 
 static void reader_seek_last(kv_iterator_t *kv) {
     reader_t *self = (reader_t *) kv;
     kv_iterator_seek_last(shared_take(self));
-    pair_copy(self, !self->spares_large);
+    pair_copy(self, self->spares_large ? 0 : SIZE_MAX);
 }
 
 static void reader_step(reader_t *self, void (*step)(kv_iterator_t *at)) {
     if (!shared_resume(self))
         return;
     step(self->store->shared);
-    pair_copy(self, !self->spares_large);
+    pair_copy(self, self->spares_large ? 0 : SIZE_MAX);
 }
 
 static void reader_next(kv_iterator_t *kv) {
@@ -148,10 +147,10 @@ static void reader_prev(kv_iterator_t *kv) {
     reader_step((reader_t *) kv, kv_iterator_prev);
 }
 
-static int reader_whole(kv_iterator_t *kv) {
+static int reader_extend(kv_iterator_t *kv, size_t bytes) {
     reader_t *self = (reader_t *) kv;
-    if (self->value.size < self->size && shared_resume(self))
-        pair_copy(self, true);
+    if (shared_resume(self))
+        pair_copy(self, bytes);
     return self->error;
 }
 
@@ -184,7 +183,7 @@ static void store_close(kv_t *kv) {
 }
 
 static int store_get(kv_t *kv, slice_t key, buffer_t *value) {
-    return kv_lookup(kv, key, true, value, NULL);
+    return kv_peek(kv, key, SIZE_MAX, value, NULL);
 }
 
 static kv_batch_t *store_batch_new(kv_t *kv) {
@@ -204,7 +203,7 @@ static const kv_backend_t frozen_backend = {
     .iterator_destroy = reader_destroy,
     .spare_large = reader_spare_large,
     .size = reader_size,
-    .whole = reader_whole,
+    .extend = reader_extend,
     .limit = reader_limit,
     .find = reader_find,
     .seek = reader_seek,

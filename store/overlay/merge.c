@@ -30,8 +30,8 @@ static void key_pass(merge_t *self) {
         if (node && kv_key_compare(overlay_node_key(node), self->key) == 0)
             self->nodes[i] = self->reverse ? overlay_prev(node) : overlay_next(node);
     }
-    if (self->kv.valid && kv_key_compare(self->kv.key, self->key) == 0)
-        memo_walk_step(&self->kv, self->reverse);
+    if (kv_iterator_valid(self->kv) && kv_key_compare(kv_iterator_key(self->kv), self->key) == 0)
+        (self->reverse ? kv_iterator_prev : kv_iterator_next)(self->kv);
 }
 
 static bool out_of_bounds(const merge_t *self, slice_t key) {
@@ -46,12 +46,17 @@ static void layers_seek(merge_t *self, slice_t key) {
     }
 }
 
+static void kv_seek(const merge_t *self, slice_t key) {
+    (self->reverse ? kv_iterator_seek_before : kv_iterator_seek)(self->kv, key);
+}
+
 /* Moves all to the far end of the gap. kv is often beyond it already. */
 static void gap_pass(merge_t *self, const gap_t *gap) {
     slice_t end = self->reverse ? gap->low : gap->high;
     layers_seek(self, end);
-    if (self->kv.valid && (kv_key_compare(self->kv.key, end) < 0) != self->reverse)
-        memo_walk_seek(&self->kv, end, self->reverse);
+    if (kv_iterator_valid(self->kv) &&
+        (kv_key_compare(kv_iterator_key(self->kv), end) < 0) != self->reverse)
+        kv_seek(self, end);
 }
 
 /* Moves past the tombstone at `key`, and past the gap that it lies in, if any. Among keys of
@@ -84,12 +89,14 @@ static void run_note(const merge_t *self, const run_t *run) {
 static int tombstones_skip(merge_t *self, run_t *run) {
     for (;;) {
         bool deleted = false;
-        self->valid = self->kv.valid;
-        if (self->kv.error)
-            return self->kv.error;
-        self->key = self->kv.key;
-        self->value = self->kv.value;
-        self->size = self->kv.size;
+        self->valid = kv_iterator_valid(self->kv);
+        if (self->valid) {
+            self->key = kv_iterator_key(self->kv);
+            self->value = kv_iterator_value(self->kv);
+            self->size = kv_iterator_size(self->kv);
+        } else if (kv_iterator_error(self->kv)) {
+            return kv_iterator_error(self->kv);
+        }
         /* From the oldest layer to the newest, so that the newest wins among equals. */
         for (int i = MERGE_LAYERS - 1; i >= 0; i--) {
             const overlay_node_t *node = self->nodes[i];
@@ -120,7 +127,7 @@ int merge_seek(merge_t *self, slice_t key) {
     self->reverse = false;
     self->kind = key.size ? key.data[0] : 0;
     layers_seek(self, key);
-    memo_walk_seek(&self->kv, key, false);
+    kv_seek(self, key);
     return pair_find(self);
 }
 
@@ -130,7 +137,7 @@ int merge_seek_before(merge_t *self, slice_t key) {
     if (key.size == 1 && self->kind) /* `key` is the end of all that begin with the byte before */
         self->kind--;
     layers_seek(self, key);
-    memo_walk_seek(&self->kv, key, true);
+    kv_seek(self, key);
     return pair_find(self);
 }
 
@@ -156,7 +163,7 @@ int merge_find(merge_t *self, slice_t key) {
 static void bounds_set(merge_t *self, slice_t low, kv_limit_t high) {
     self->low = low;
     self->high = high;
-    kv_iterator_limit(self->kv.kv, &high);
+    kv_iterator_limit(self->kv, &high);
 }
 
 void merge_bound(merge_t *self, slice_t low, slice_t high) {
@@ -168,25 +175,36 @@ void merge_bound_prefix(merge_t *self, slice_t prefix) {
 }
 
 void merge_heads_only(merge_t *self) {
-    memo_walk_heads_only(&self->kv, self->layers[0], self->layers[1]);
+    kv_iterator_spare_large(self->kv);
 }
 
 int merge_whole(merge_t *self) {
-    memo_walk_bypass(&self->kv);
     if (self->value.size == self->size)
         return 0;
-    int rc = memo_walk_whole(&self->kv);
+    int rc = kv_iterator_whole(self->kv, &self->value);
     self->valid = rc == 0;
-    self->value = self->kv.value;
+    if (self->valid)
+        self->key = kv_iterator_key(self->kv);
     return rc;
 }
 
 int merge_open(merge_t *self, overlay_t *overlay, overlay_t *frozen, kv_t *kv,
                kv_iterator_t **spare) {
-    *self = (merge_t){.layers = {overlay, frozen}};
-    return memo_walk_open(&self->kv, kv, spare);
+    *self = (merge_t){.layers = {overlay, frozen}, .spare = spare};
+    if (spare && *spare) {
+        self->kv = *spare;
+        *spare = NULL;
+        kv_iterator_limit(self->kv, &self->high);
+    } else {
+        self->kv = kv_iterator_new(kv);
+    }
+    return self->kv ? 0 : DRAX_ENOMEM;
 }
 
 void merge_close(merge_t *self) {
-    memo_walk_close(&self->kv);
+    if (self->kv && self->spare && !*self->spare && !kv_iterator_error(self->kv)) {
+        *self->spare = self->kv;
+        self->kv = NULL;
+    }
+    kv_iterator_destroy(&self->kv);
 }

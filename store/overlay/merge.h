@@ -11,7 +11,7 @@
 #ifndef DRAX_STORE_MERGE_H
 #define DRAX_STORE_MERGE_H
 
-#include "store/overlay/memo.h"
+#include "store/overlay/overlay.h"
 #include "store/overlay/overlay.h"
 
 #define MERGE_LAYERS 2
@@ -19,7 +19,8 @@
 typedef struct merge {
     overlay_t *layers[MERGE_LAYERS];     /* newest first; NULL: none */
     overlay_node_t *nodes[MERGE_LAYERS]; /* where each layer stands; NULL: at its end */
-    memo_walk_t kv;
+    kv_iterator_t *kv;
+    kv_iterator_t **spare; /* receives `kv` when the walk is closed; NULL: destroy it */
     slice_t low; /* size 0: none */
     kv_limit_t high;
     bool reverse;
@@ -42,7 +43,7 @@ void merge_close(merge_t *self);
 void merge_bound(merge_t *self, slice_t low, slice_t high);
 /* The same for the keys that begin with `prefix`. */
 void merge_bound_prefix(merge_t *self, slice_t prefix);
-/* From now on `value` may be cut, but never to less than its first MEMO_HEAD_BYTES. */
+/* From now on `value` may be cut, but never to less than its first KV_HEAD_BYTES. */
 void merge_heads_only(merge_t *self);
 /* Makes `value` whole; slices into the head are no longer valid. 0, or the error of the kv
  * store. */

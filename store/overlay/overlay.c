@@ -77,7 +77,6 @@ struct overlay {
     change_t *changes;
     size_t change_count, change_capacity;
     gaps_t gaps;
-    overlay_memo_t memo;
 };
 
 static int node_compare(const overlay_node_t *a, const overlay_node_t *b) {
@@ -408,8 +407,6 @@ static void overlay_free(overlay_t *overlay) {
 }
 
 void overlay_destroy(overlay_t **self) {
-    if (*self)
-        overlay_free((*self)->memo.moves);
     overlay_free(*self);
     *self = NULL;
 }
@@ -424,10 +421,6 @@ size_t overlay_count(const overlay_t *self) {
 
 gaps_t *overlay_gaps(overlay_t *self) {
     return &self->gaps;
-}
-
-overlay_memo_t *overlay_memo(overlay_t *self) {
-    return &self->memo;
 }
 
 slice_t overlay_node_key(const overlay_node_t *self) {

@@ -54,14 +54,6 @@ overlay_node_t *overlay_prev(overlay_node_t *node);
  * (merge.h); the overlay splits them when a key may come back. */
 gaps_t *overlay_gaps(overlay_t *self);
 
-/* What walks remember of the kv store below the overlay (memo.h). It is freed with the overlay. */
-typedef struct overlay_memo {
-    overlay_t *moves; /* NULL: none */
-    bool over_frozen; /* they were made while there was a frozen overlay */
-} overlay_memo_t;
-
-overlay_memo_t *overlay_memo(overlay_t *self);
-
 typedef struct overlay_sorted {
     uint64_t chunk; /* of the sorting */
     overlay_node_t *node;

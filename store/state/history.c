@@ -33,7 +33,7 @@
 /* What a previous pair takes in an event besides its value, about. */
 #define PREVIOUS_PAIR_BYTES 48u
 
-_Static_assert(HISTORY_HEAD_BYTES < MEMO_HEAD_BYTES, "a walk shows the head of a record");
+_Static_assert(HISTORY_HEAD_BYTES < KV_HEAD_BYTES, "a walk shows the head of a record");
 
 static int history_cut(state_t *self, uint64_t first);
 

@@ -177,7 +177,7 @@ void state_digest_swap(state_t *self, slice_t key, slice_t was, slice_t is);
 int state_record_put(state_t *self, const record_key_t *key, const buffer_t *record);
 /* Opens a walk over the whole state. It may show only the head of a value (merge_heads_only). */
 int state_walk(state_t *self, merge_t *out);
-_Static_assert(RECORD_HEADER_BYTES <= MEMO_HEAD_BYTES && LEASE_BYTES <= MEMO_HEAD_BYTES,
+_Static_assert(RECORD_HEADER_BYTES <= KV_HEAD_BYTES && LEASE_BYTES <= MEMO_HEAD_BYTES,
                "a walk shows these whole");
 /* The same with merge_bound, and with merge_bound_prefix. */
 int state_walk_range(state_t *self, merge_t *out, slice_t start, slice_t end);

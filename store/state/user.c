@@ -49,7 +49,7 @@ static int user_peek(state_t *self, slice_t key, bool by_heads, user_t *out) {
             user_judge(self, out);
         if (rc != DRAX_EAGAIN)
             return 0;
-        rc = kv_peek(self->kv, pair_key, &self->scratch, NULL);
+        rc = kv_peek(self->kv, pair_key, KV_START_BYTES, &self->scratch, NULL);
         value = (slice_t){self->scratch.data, self->scratch.size};
         (void) budget_effort(&self->budget, EFFORT_WALK_BYTES + value.size);
         if (by_heads)
@@ -67,7 +67,7 @@ int user_head_load(state_t *self, slice_t key, user_t *out) {
 }
 
 int user_start_load(state_t *self, slice_t key, size_t bytes, user_t *out) {
-    static_assert(USER_START_BYTES + RECORD_HEADER_BYTES <= KV_HEAD_BYTES, "a peek has them");
+    static_assert(USER_START_BYTES + RECORD_HEADER_BYTES <= KV_START_BYTES, "a peek has them");
     if (bytes > USER_START_BYTES)
         return user_load(self, key, out);
     int rc = budget_spend(&self->budget, LIMIT_KEY_COST_BYTES + bytes);

@@ -145,9 +145,8 @@ static size_t faulty_size(const kv_iterator_t *kv) {
     return kv_iterator_size(((const faulty_iterator_t *) kv)->inner);
 }
 
-static int faulty_whole(kv_iterator_t *kv) {
-    slice_t value;
-    return kv_iterator_whole(((faulty_iterator_t *) kv)->inner, &value);
+static int faulty_extend(kv_iterator_t *kv, size_t bytes) {
+    return kv_iterator_extend(((faulty_iterator_t *) kv)->inner, bytes);
 }
 
 static uint64_t faulty_bytes(kv_t *kv) {
@@ -182,7 +181,7 @@ static const kv_backend_t faulty_backend = {
     .release = faulty_release,
     .spare_large = faulty_spare_large,
     .size = faulty_size,
-    .whole = faulty_whole,
+    .extend = faulty_extend,
     .bytes = faulty_bytes,
 };
 

@@ -95,7 +95,7 @@ static void random_get(pair_t *pair) {
     int codes[2];
     bool peek = random_next(&pair->seed) % 2;
     for (int i = 0; i < 2; i++)
-        codes[i] = peek ? kv_peek(pair->stores[i], at, &values[i], NULL)
+        codes[i] = peek ? kv_peek(pair->stores[i], at, SIZE_MAX, &values[i], NULL)
                         : kv_get(pair->stores[i], at, &values[i]);
     assert_int_equal(codes[0], codes[1]);
     slice_assert((slice_t){values[0].data, values[0].size},
@@ -276,7 +276,7 @@ static void leveldb_damage_is_found(void **unused) {
     assert_int_equal(kv_leveldb_open(&kv, dir.path, false), 0);
     assert_int_equal(get_assert(kv, "key", "value"), DRAX_ECORRUPT);
     buffer_t value = {0};
-    assert_int_equal(kv_peek(kv, slice("key"), &value, NULL), DRAX_ECORRUPT);
+    assert_int_equal(kv_peek(kv, slice("key"), SIZE_MAX, &value, NULL), DRAX_ECORRUPT);
     buffer_free(&value);
     kv_iterator_t *at = kv_iterator_new(kv);
     kv_iterator_seek(at, slice("a"));
@@ -332,7 +332,7 @@ static void leveldb_damage_is_not_stepped_over(void **unused) {
     for (int i = 0; i < KEYS; i++) {
         buffer_t value = {0};
         snprintf(key, sizeof key, "key%03d", i);
-        int rc = kv_peek(kv, slice(key), &value, NULL);
+        int rc = kv_peek(kv, slice(key), SIZE_MAX, &value, NULL);
         assert_true(rc == 0 || rc == DRAX_ECORRUPT);
         damaged += rc != 0;
         buffer_free(&value);
@@ -385,7 +385,7 @@ static void leveldb_minds_gets_but_no_peeks(void **unused) {
     }
     for (int i = 0; i < PEEKS; i++) {
         assert_int_equal(get_assert(kv, "c", "value"), 0);
-        assert_int_equal(kv_peek(kv, slice("c"), &value, NULL), 0);
+        assert_int_equal(kv_peek(kv, slice("c"), SIZE_MAX, &value, NULL), 0);
     }
     slice_assert((slice_t){value.data, value.size}, slice("value"));
     assert_int_equal(tables_count(&dir), 2);

@@ -229,7 +229,7 @@ static void *reader_run(void *hint) {
     while (!self->stop && !self->failed) {
         self->failed = kv_get(self->kv, key_of(0, text), &value);
         if (self->failed == 0)
-            self->failed = kv_peek(self->kv, key_of(0, text), &value, NULL);
+            self->failed = kv_peek(self->kv, key_of(0, text), SIZE_MAX, &value, NULL);
     }
     buffer_free(&value);
     return NULL;

@@ -89,7 +89,7 @@ static void reads_check(unsigned number, int code) {
     char text[KEY_BYTES];
     buffer_t value = {0};
     assert_int_equal(kv_get(bench.kv, key_of(number, text), &value), code);
-    assert_int_equal(kv_peek(bench.kv, key_of(number, text), &value, NULL), code);
+    assert_int_equal(kv_peek(bench.kv, key_of(number, text), SIZE_MAX, &value, NULL), code);
     buffer_free(&value);
     kv_iterator_t *at = kv_iterator_new(bench.kv);
     assert_non_null(at);

@@ -190,7 +190,7 @@ static kv_t *store_open(const temp_dir_t *dir, uint64_t slow_ns) {
 static void moves_make(kv_t *kv, size_t missing) {
     char text[KEY_BYTES];
     buffer_t value = {0};
-    assert_int_equal(kv_peek(kv, key_of(missing, text), &value, NULL), DRAX_ENOTFOUND);
+    assert_int_equal(kv_peek(kv, key_of(missing, text), SIZE_MAX, &value, NULL), DRAX_ENOTFOUND);
     kv_iterator_t *at = kv_iterator_new(kv);
     kv_iterator_seek(at, key_of(0, text));
     kv_iterator_next(at);

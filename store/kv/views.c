@@ -1,0 +1,44 @@
+/* views.c: see views.h. */
+#include "store/kv/views.h"
+
+#include <assert.h>
+#include <stddef.h>
+
+void views_init(views_t *self) {
+    pthread_mutex_init(&self->lock, NULL);
+    TAILQ_INIT(&self->open);
+    self->mark = 0;
+}
+
+void views_free(views_t *self) {
+    assert(TAILQ_EMPTY(&self->open));
+    pthread_mutex_destroy(&self->lock);
+}
+
+void view_open(views_t *self, view_t *view) {
+    pthread_mutex_lock(&self->lock);
+    view->mark = self->mark;
+    TAILQ_INSERT_TAIL(&self->open, view, link);
+    pthread_mutex_unlock(&self->lock);
+}
+
+void view_close(views_t *self, view_t *view) {
+    pthread_mutex_lock(&self->lock);
+    TAILQ_REMOVE(&self->open, view, link);
+    pthread_mutex_unlock(&self->lock);
+}
+
+uint64_t views_mark(views_t *self) {
+    pthread_mutex_lock(&self->lock);
+    uint64_t mark = ++self->mark;
+    pthread_mutex_unlock(&self->lock);
+    return mark;
+}
+
+uint64_t views_passed(views_t *self) {
+    pthread_mutex_lock(&self->lock);
+    const view_t *oldest = TAILQ_FIRST(&self->open);
+    uint64_t mark = oldest ? oldest->mark : UINT64_MAX;
+    pthread_mutex_unlock(&self->lock);
+    return mark;
+}
