@@ -7,8 +7,9 @@
 
 #include "actors/storage/internal.h"
 
-/* Previous values are stored in the state, so they count against its quota. The history takes at
- * most this fraction of the quota, because otherwise deleting keys might free nothing. */
+/* Previous values are stored in the state, so they count against its quota. Unless it is kept
+ * by age, the history takes at most this fraction of it, because otherwise deleting keys might free
+ * nothing. */
 #define QUOTA_SHARE 8u
 
 static uint64_t smaller(uint64_t a, uint64_t b) {
@@ -18,6 +19,7 @@ static uint64_t smaller(uint64_t a, uint64_t b) {
 void storage_retention_settle(storage_options_t *options) {
     if (!options->keep_bytes)
         options->keep_bytes = JOURNAL_KEEP_BYTES;
+    options->keep_most_bytes = options->keep_bytes_firm ? options->keep_bytes : UINT64_MAX;
     if (options->keep_previous && options->quota_bytes)
         options->keep_bytes = smaller(options->keep_bytes, 1 + options->quota_bytes / QUOTA_SHARE);
     if (options->keep_revisions)
@@ -28,10 +30,41 @@ void storage_retention_settle(storage_options_t *options) {
 }
 
 void storage_history_set(storage_actor_t *self) {
-    state_history_keep(self->state, self->options.keep_bytes, self->options.keep_revisions);
+    storage_history_fit(self, self->now_ms);
     state_history_previous_set(self->state, self->options.keep_previous);
     if (self->options.memory_bytes) /* a watch needs several copies of a revision */
         state_history_bound(self->state, self->options.memory_bytes / 24);
+}
+
+/* History that is kept by age may grow until it is as large as the space that is still free. This
+ * bound does not change when the history grows into that space, or gives it back. */
+static history_age_t age_limits(const storage_actor_t *self, uint64_t now_ms) {
+    const storage_options_t *options = &self->options;
+    uint64_t room = space_room(&self->space) / 2 + state_history_status(self->state).bytes / 2;
+    uint64_t most = options->keep_most_bytes;
+    return (history_age_t){.age_ms = options->keep_ms,
+                           .bytes = smaller(room, most),
+                           .by_space = room < most,
+                           .now_ms = storage_time_ms(self, now_ms)};
+}
+
+void storage_history_fit(storage_actor_t *self, uint64_t now_ms) {
+    const history_age_t age = age_limits(self, now_ms);
+    state_history_keep(self->state, space_history_bytes(&self->space, self->options.keep_bytes),
+                       self->options.keep_revisions);
+    state_history_age(self->state, &age);
+    if (!self->options.stats)
+        return;
+    const history_status_t status = state_history_status(self->state);
+    stats_storage_t *figures = &self->options.stats->storage;
+    figure_set(&figures->history_age_ms, status.age_ms);
+    figure_set(&figures->history_bytes, status.bytes);
+    figure_set(&figures->history_short, status.cut_short);
+}
+
+/* A portable record has each value twice, as that of a put and as a previous value. */
+uint64_t storage_backup_history_bytes(const storage_actor_t *self) {
+    return self->options.keep_bytes / (self->options.keep_previous ? 2 : 1);
 }
 
 /* ---- entries for a peer that is behind ---- */

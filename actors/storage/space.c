@@ -14,6 +14,7 @@
 #define RESTART_MOST_BYTES (256u << 20)
 /* Allocating takes time on some file systems, so the file grows by at most this much at once. */
 #define GROWTH_MOST_BYTES (64u << 20)
+#define TIGHT_SHARE 3u /* space is tight if the state could grow by less than a third */
 
 static uint64_t smaller(uint64_t a, uint64_t b) {
     return a < b ? a : b;
@@ -191,6 +192,15 @@ void space_check(space_t *self, uint64_t unflushed_bytes) {
 
 bool space_low(const space_t *self) {
     return self->disk_low || self->over_quota;
+}
+
+uint64_t space_room(const space_t *self) {
+    uint64_t quota = self->options->quota_bytes;
+    return smaller(self->surplus_bytes, quota ? beyond(quota, self->state_bytes) : UINT64_MAX);
+}
+
+bool space_tight(const space_t *self) {
+    return space_room(self) < self->state_bytes / TIGHT_SHARE;
 }
 
 uint64_t space_history_bytes(const space_t *self, uint64_t wanted_bytes) {

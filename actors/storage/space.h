@@ -63,6 +63,10 @@ void space_measure(space_t *self, uint64_t bytes, uint64_t now_ms);
 /* Decides whether the node is low on space. `unflushed_bytes` will be added to the state soon. */
 void space_check(space_t *self, uint64_t unflushed_bytes);
 bool space_low(const space_t *self);
+/* The bytes that the state may still grow by, before the node is low on space. */
+uint64_t space_room(const space_t *self);
+/* Whether so little is left that the state should free all the space that it can. */
+bool space_tight(const space_t *self);
 /* How many bytes of history there is room for; at most `wanted_bytes`. */
 uint64_t space_history_bytes(const space_t *self, uint64_t wanted_bytes);
 

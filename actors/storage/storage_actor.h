@@ -53,6 +53,7 @@ typedef struct storage_options {
     uint64_t bulk_delete_keys, scrub_ms;
     uint64_t keep_ms;     /* history is also kept while it is younger than this, if there is room */
     bool keep_bytes_firm; /* `keep_bytes` bounds the history even while it is that young */
+    uint64_t keep_most_bytes; /* that bound; it is computed from the other options */
     bool keep_previous;   /* the history keeps the pair that each change replaces */
     uint64_t slice_bytes; /* effort of one attempt at a scan; 0: STORAGE_SLICE_BYTES */
     uint64_t memory_bytes; /* that this actor may use; 0: there is no limit */

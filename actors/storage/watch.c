@@ -55,33 +55,35 @@ void storage_subscribe(storage_actor_t *self, bool on) {
         self->fatal = DRAX_ENOMEM;
 }
 
+#define CHANGES_SKIPPED 1
+
+static int change_add(void *hint, const history_change_t *change) {
+    storage_actor_t *self = hint;
+    storage_watch_t *watch = &self->watch;
+    buffer_reset(&self->outcome);
+    history_change_pack(&self->outcome, change, history_change_form(change));
+    batch_add(&watch->changes, change->revision, (slice_t){self->outcome.data, self->outcome.size});
+    watch->count++;
+    if (self->outcome.failed || watch->changes.failed)
+        return DRAX_ENOMEM;
+    return watch->unheard_bytes + watch->changes.size > unheard_most_bytes(self) ? CHANGES_SKIPPED
+                                                                                 : 0;
+}
+
 int storage_changed(storage_actor_t *self, const entry_t *entry) {
     storage_watch_t *watch = &self->watch;
-    history_reader_t reader;
-    history_change_t change;
     if (!watch->subscribed || watch->skipping)
         return 0;
-    int rc = state_changes(self->state, entry, &reader);
-    if (rc == DRAX_ECOMPACTED) { /* a gap: watches ask for what is in it */
-        storage_subscribe(self, true);
-        return 0;
+    int rc = state_changes(self->state, entry, change_add, self);
+    if (rc == CHANGES_SKIPPED) {
+        watch->skipping = true;
+        watch->skip_ms = self->now_ms;
+        watch->count = 0;
+        buffer_free(&watch->changes);
+    } else if (rc && rc != DRAX_ENOMEM) {
+        storage_subscribe(self, true); /* a gap: only the watches that need these changes read them */
     }
-    while (rc == 0 && (rc = history_next(&reader, &change)) == 1) {
-        buffer_reset(&self->outcome);
-        history_change_pack(&self->outcome, &change, history_change_form(&change));
-        batch_add(&watch->changes, change.revision,
-                  (slice_t){self->outcome.data, self->outcome.size});
-        watch->count++;
-        rc = self->outcome.failed || watch->changes.failed ? DRAX_ENOMEM : 0;
-        if (watch->unheard_bytes + watch->changes.size > unheard_most_bytes(self)) {
-            watch->skipping = true;
-            watch->skip_ms = self->now_ms;
-            watch->count = 0;
-            buffer_free(&watch->changes);
-            break;
-        }
-    }
-    return rc;
+    return rc == DRAX_ENOMEM ? rc : 0;
 }
 
 /* Not while the log is replayed after a start, because the gateway would be told of old users. */

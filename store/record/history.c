@@ -12,6 +12,7 @@
 
 #include "broker/error.h"
 #include "store/bytes.h"
+#include "store/record/version.h"
 #include "store/record/record.h"
 
 #define TYPE_MASK 3u
@@ -21,11 +22,17 @@
 #define HISTORY_VALUE_HERE 16u
 #define HISTORY_FULL 32u
 #define HISTORY_PREVIOUS 64u
-#define HEAD_BITS 127u
+#define HISTORY_HOW 128u
+#define HOW_VALUE 1u
+#define HOW_VERSION 2u
+#define HISTORY_DATE 11u
+#define DATE_REPEATS 16u
+#define DATE_VERSIONS 64u
+#define HISTORY_BULK 35u
+#define BULK_EXPIRES 8u
+#define BULK_PAIRS 16u
 #define HISTORY_SKIP (HISTORY_STAMP | HISTORY_NEXT)
 #define HISTORY_ALIASED (UINT64_C(1) << 62)
-
-static int change_take(history_reader_t *self, history_change_t *out);
 
 event_form_t history_change_form(const history_change_t *self) {
     if (self->type == HISTORY_PUT && !self->full.version)
@@ -53,7 +60,34 @@ void history_begin(history_writer_t *self, uint64_t index, slice_t payload) {
     buffer_reset(&self->record);
     buffer_append(&self->record, head, sizeof head);
     self->payload = index ? payload : (slice_t){NULL, 0};
+    self->dated = false;
     self->now = (history_mark_t){.size = sizeof head, .total = self->now.total};
+}
+
+static void date_add(buffer_t *out, uint64_t time_ms) {
+    uint8_t date[1 + VARINT_BYTES] = {HISTORY_DATE};
+    buffer_append(out, date, 1 + varint_write(date + 1, time_ms));
+}
+
+static void date_flag(buffer_t *record, uint8_t flag) {
+    if (!record->failed)
+        record->data[HISTORY_HEAD_BYTES] |= flag;
+}
+
+void history_date(history_writer_t *self, uint64_t time_ms) {
+    assert(!self->dated && !self->now.first);
+    date_add(&self->record, time_ms);
+    self->dated = true;
+    self->now.size = self->record.size;
+}
+
+uint32_t history_ordinal(const history_writer_t *self, uint64_t revision) {
+    return revision == self->now.last ? self->now.changes + 1 : 1;
+}
+
+void history_repeats(history_writer_t *self) {
+    assert(self->dated);
+    date_flag(&self->record, DATE_REPEATS);
 }
 
 /* Is it in the payload, behind what was named last? Addresses are compared as numbers: `bytes` may
@@ -110,34 +144,31 @@ static void stamp_add(history_writer_t *self, const history_change_t *change) {
         memcpy(last->by, change->by.data, change->by.size);
 }
 
-bool history_room(history_writer_t *self, uint64_t revision, uint64_t told) {
-    if (revision != self->now.last)
-        self->now.told = 0;
-    self->now.told += told;
-    self->now.lost = self->now.lost || (self->most && self->now.told > self->most);
-    return !self->now.lost;
+static void bulk_add(history_writer_t *self, const history_change_t *change, unsigned next) {
+    uint8_t bulk[1 + VARINT_BYTES] = {
+        (uint8_t) (HISTORY_BULK | next | (change->type == HISTORY_EXPIRE ? BULK_EXPIRES : 0) |
+                   (change->versioned ? BULK_PAIRS : 0))};
+    buffer_append(&self->record, bulk, 1 + varint_write(bulk + 1, change->bulk_id));
 }
 
-void history_add(history_writer_t *self, const history_change_t *change) {
-    if (!history_room(self, change->revision,
-                      HISTORY_EVENT_BYTES + change->key.size + change->value.size))
-        return;
-    stamp_add(self, change);
-    bool has_value = change->type == HISTORY_PUT;
-    bool key_here = self->copies_keys || !named(self, change->key);
-    uint8_t head = (uint8_t) change->type;
-    if (change->revision != self->now.last && self->now.last)
-        head |= HISTORY_NEXT;
+static void change_add(history_writer_t *self, const history_change_t *change, unsigned next) {
+    uint8_t how = (change->value_indexed ? HOW_VALUE : 0) | (change->versioned ? HOW_VERSION : 0);
+    bool key_here = how || !named(self, change->key);
+    uint8_t head = (uint8_t) (change->type | next);
     if (key_here)
         head |= HISTORY_KEY_HERE;
     if (change->full.version)
         head |= HISTORY_FULL;
     if (change->previous.index)
         head |= HISTORY_PREVIOUS;
+    if (how)
+        head |= HISTORY_HOW;
+    if (change->versioned)
+        date_flag(&self->record, DATE_VERSIONS);
     size_t head_at = self->record.size;
-    buffer_append(&self->record, &head, 1);
+    buffer_append(&self->record, (const uint8_t[]){head, how}, how ? 2 : 1);
     bytes_add(self, change->key, key_here);
-    if (has_value) {
+    if (change->type == HISTORY_PUT && !change->value_indexed) {
         bool value_here = !named(self, change->value);
         bytes_add(self, change->value, value_here);
         if (value_here && !self->record.failed)
@@ -147,66 +178,36 @@ void history_add(history_writer_t *self, const history_change_t *change) {
         full_add(&self->record, &change->full);
     if (change->previous.index)
         previous_add(&self->record, &change->previous);
-    if (!self->now.first)
-        self->now.first = change->revision;
-    self->now.last = change->revision;
-    self->now.total +=
-        change->key.size + (has_value ? change->value.size : 0) + change->previous.value.size;
-    self->now.size = self->record.size;
+}
+
+/* The index stores a value once, although one change writes it and another one replaces it. So a
+ * change counts with the larger of its two values. */
+void history_add(history_writer_t *self, const history_change_t *change) {
+    assert(self->dated || !(change->bulk || change->versioned || change->value_indexed));
+    history_mark_t *now = &self->now;
+    uint64_t value = change->type == HISTORY_PUT ? change->value.size : 0;
+    stamp_add(self, change);
+    (change->bulk ? bulk_add : change_add)(
+        self, change, change->revision != now->last && now->last ? HISTORY_NEXT : 0);
+
+    if (!now->first)
+        now->first = change->revision;
+    now->changes = history_ordinal(self, change->revision);
+    now->last = change->revision;
+    now->total += change->key.size + change->previous.value.size +
+                  (value > change->kept_bytes ? value : change->kept_bytes);
+    now->size = self->record.size;
 }
 
 void history_skip(history_writer_t *self, uint64_t first, uint64_t last) {
     uint8_t skip[1 + VARINT_BYTES] = {HISTORY_SKIP};
-    if (last < first || self->now.lost)
+    if (last < first)
         return;
     buffer_append(&self->record, skip, 1 + varint_write(skip + 1, last));
     if (!self->now.first)
         self->now.first = first;
     self->now.last = last;
-    self->now.size = self->record.size;
-}
-
-void history_pack_delete(buffer_t *out, slice_t key, const history_previous_t *previous) {
-    uint8_t head[1 + VARINT_BYTES] = {HISTORY_DELETE | HISTORY_KEY_HERE};
-    if (previous->index)
-        head[0] |= HISTORY_PREVIOUS;
-    buffer_append(out, head, 1 + varint_write(head + 1, key.size));
-    buffer_append(out, key.data, key.size);
-    if (previous->index)
-        previous_add(out, previous);
-}
-
-/* They were packed as deletions. */
-static void packed_retype(uint8_t *bytes, size_t count, history_type_t type) {
-    history_reader_t reader = {.rest = {bytes, count}};
-    history_change_t change;
-    while (reader.rest.size) {
-        uint8_t *head = bytes + (count - reader.rest.size);
-        if (change_take(&reader, &change))
-            return;
-        *head = (uint8_t) ((*head & ~TYPE_MASK) | type);
-    }
-}
-
-void history_add_packed(history_writer_t *self, const history_change_t *like, slice_t changes,
-                        uint64_t bytes) {
-    uint64_t revision = like->revision;
-    history_type_t type = like->type;
-    if (!changes.size)
-        return;
-    stamp_add(self, like);
-    size_t at = self->record.size;
-    buffer_append(&self->record, changes.data, changes.size);
-    if (self->record.failed)
-        return;
-    if (type != HISTORY_DELETE)
-        packed_retype(self->record.data + at, changes.size, type);
-    if (revision != self->now.last && self->now.last)
-        self->record.data[at] |= HISTORY_NEXT;
-    if (!self->now.first)
-        self->now.first = revision;
-    self->now.last = revision;
-    self->now.total += bytes;
+    self->now.changes = 0;
     self->now.size = self->record.size;
 }
 
@@ -234,14 +235,23 @@ int history_open(history_reader_t *out, uint64_t first, slice_t record) {
     if (record.size <= HISTORY_HEAD_BYTES)
         return DRAX_ECORRUPT;
     *out = (history_reader_t){
-        .index = be64_read(record.data),
-        .first = first,
-        .last = be64_read(record.data + 8),
-        .total = be64_read(record.data + 16),
+        .head = {.index = be64_read(record.data),
+                 .first = first,
+                 .last = be64_read(record.data + 8),
+                 .total = be64_read(record.data + 16)},
         .rest = {record.data + HISTORY_HEAD_BYTES, record.size - HISTORY_HEAD_BYTES},
         .revision = first,
     };
-    return out->last >= first ? 0 : DRAX_ECORRUPT;
+    uint8_t item = out->rest.data[0];
+    out->dated = (item & ~(DATE_REPEATS | DATE_VERSIONS)) == HISTORY_DATE;
+    if (out->dated) {
+        out->has_repeats = item & DATE_REPEATS;
+        out->has_versions = item & DATE_VERSIONS;
+        out->rest = (slice_t){out->rest.data + 1, out->rest.size - 1};
+        if (varint_take(&out->rest, &out->head.time_ms))
+            return DRAX_ECORRUPT;
+    }
+    return out->head.last >= first ? 0 : DRAX_ECORRUPT;
 }
 
 void history_payload(history_reader_t *self, slice_t payload) {
@@ -280,7 +290,7 @@ static int skips_take(history_reader_t *self) {
         slice_t head;
         uint64_t last;
         if (take(&self->rest, 1, &head) || varint_take(&self->rest, &last) ||
-            last < self->revision || last > self->last)
+            last < self->revision || last > self->head.last)
             return DRAX_ECORRUPT;
         self->revision = last;
     }
@@ -313,23 +323,50 @@ static int previous_take(history_reader_t *self, history_previous_t *out) {
     return bytes_take(self, true, &out->value);
 }
 
-static int change_take(history_reader_t *self, history_change_t *out) {
-    slice_t head;
-    if (take(&self->rest, 1, &head) || (head.data[0] & ~HEAD_BITS) ||
-        (head.data[0] & TYPE_MASK) > HISTORY_EXPIRE)
+static int bulk_take(history_reader_t *self, unsigned head, history_change_t *out) {
+    if (!self->dated || (head & ~(HISTORY_NEXT | BULK_EXPIRES | BULK_PAIRS)) != HISTORY_BULK)
         return DRAX_ECORRUPT;
-    if (head.data[0] & HISTORY_NEXT)
-        self->revision++;
+    out->type = head & BULK_EXPIRES ? HISTORY_EXPIRE : HISTORY_DELETE;
+    out->bulk = true;
+    out->versioned = head & BULK_PAIRS;
+    return varint_take(&self->rest, &out->bulk_id);
+}
+
+static int how_take(history_reader_t *self, history_change_t *out) {
+    slice_t how;
+    if (!self->dated || take(&self->rest, 1, &how))
+        return DRAX_ECORRUPT;
+    out->value_indexed = how.data[0] & HOW_VALUE;
+    out->versioned = how.data[0] & HOW_VERSION;
+    return 0;
+}
+
+static int change_take(history_reader_t *self, history_change_t *out) {
+    slice_t first;
+    if (take(&self->rest, 1, &first))
+        return DRAX_ECORRUPT;
+    unsigned head = first.data[0];
+    self->revision += (head & HISTORY_NEXT) != 0;
+    self->ordinal = head & HISTORY_NEXT ? 1 : self->ordinal + 1;
     *out = (history_change_t){.revision = self->revision,
-                              .type = (history_type_t) (head.data[0] & TYPE_MASK),
+                              .ordinal = self->ordinal,
                               .by = self->by,
                               .wall_s = self->wall_s};
-    int rc = bytes_take(self, head.data[0] & HISTORY_KEY_HERE, &out->key);
-    if (rc == 0 && out->type == HISTORY_PUT)
-        rc = bytes_take(self, head.data[0] & HISTORY_VALUE_HERE, &out->value);
-    if (rc == 0 && (head.data[0] & HISTORY_FULL))
+    if ((head & TYPE_MASK) > HISTORY_EXPIRE)
+        return bulk_take(self, head, out);
+
+    out->type = (history_type_t) (head & TYPE_MASK);
+    int rc = head & HISTORY_HOW ? how_take(self, out) : 0;
+    if (rc == 0)
+        rc = bytes_take(self, head & HISTORY_KEY_HERE, &out->key);
+    if (rc == 0 && out->key.size > LIMIT_KEY_BYTES)
+        rc = DRAX_ECORRUPT;
+    if (rc == 0 && out->type == HISTORY_PUT && !out->value_indexed)
+        rc = bytes_take(self, head & HISTORY_VALUE_HERE, &out->value);
+    if (rc == 0 && (head & HISTORY_FULL))
         rc = out->type == HISTORY_PUT ? full_take(&self->rest, &out->full) : DRAX_ECORRUPT;
-    if (rc == 0 && (head.data[0] & HISTORY_PREVIOUS))
+    self->change_bytes = (slice_t){first.data, (size_t) (self->rest.data - first.data)};
+    if (rc == 0 && (head & HISTORY_PREVIOUS))
         rc = previous_take(self, &out->previous);
     return rc;
 }
@@ -338,22 +375,68 @@ int history_next(history_reader_t *self, history_change_t *out) {
     if (skips_take(self))
         return DRAX_ECORRUPT;
     if (!self->rest.size)
-        return self->revision == self->last ? 0 : DRAX_ECORRUPT;
+        return self->revision == self->head.last ? 0 : DRAX_ECORRUPT;
     return stamp_take(self) || change_take(self, out) ? DRAX_ECORRUPT : 1;
 }
 
 int history_copy(history_writer_t *out, history_reader_t *in) {
     history_change_t change;
-    uint64_t next = in->first;
+    uint64_t next = in->head.first;
     int rc;
     history_begin(out, 0, (slice_t){NULL, 0});
+    if (in->dated)
+        history_date(out, in->head.time_ms);
+    if (in->has_repeats)
+        history_repeats(out);
     while ((rc = history_next(in, &change)) == 1) {
         history_skip(out, next, change.revision - 1);
         history_add(out, &change);
         next = change.revision + 1;
     }
-    history_skip(out, next, in->last);
-    out->now.total = in->total;
+    history_skip(out, next, in->head.last);
+    out->now.total = in->head.total;
+    return rc;
+}
+
+int history_convert(history_reader_t *in, uint64_t time_ms,
+                    bool (*keep)(void *hint, const history_change_t *change), void *hint,
+                    buffer_t *out) {
+    assert(!in->dated);
+    const uint8_t *copied = in->rest.data, *end = copied + in->rest.size;
+    history_change_t change;
+    int rc;
+    in->without_payload = true;
+    buffer_reset(out);
+    buffer_append(out, copied - HISTORY_HEAD_BYTES, HISTORY_HEAD_BYTES);
+    date_add(out, time_ms);
+    while ((rc = history_next(in, &change)) == 1) {
+        slice_t bytes = in->change_bytes;
+        bool versioned = keep(hint, &change);
+        uint8_t head = (uint8_t) ((bytes.data[0] & ~HISTORY_PREVIOUS) | (versioned ? HISTORY_HOW : 0));
+        buffer_append(out, copied, (size_t) (bytes.data - copied)); /* skips and a stamp */
+        buffer_append(out, (const uint8_t[]){head, HOW_VERSION}, versioned ? 2 : 1);
+        buffer_append(out, bytes.data + 1, bytes.size - 1);
+        if (versioned)
+            date_flag(out, DATE_VERSIONS);
+        copied = in->rest.data;
+    }
+    buffer_append(out, copied, (size_t) (end - copied));
+    return rc;
+}
+
+int history_versions_each(const history_reader_t *record, void (*visit)(void *hint, slice_t key),
+                          void *hint) {
+    history_reader_t reader = *record;
+    history_change_t change;
+    index_key_t key;
+    int rc = 0;
+    reader.without_payload = true;
+    while (reader.has_versions && (rc = history_next(&reader, &change)) == 1) {
+        if (!change.versioned || change.bulk)
+            continue;
+        version_key(&key, change.key, (moment_t){change.revision, change.ordinal});
+        visit(hint, index_key(&key));
+    }
     return rc;
 }
 

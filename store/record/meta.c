@@ -11,6 +11,7 @@
 #include "broker/message/codec.h"
 #include "store/record/record.h"
 
+#define STORED_BYTES (4 + 6 * 8)
 #define HEAD_BYTES (4 + 12 * 8)
 
 static void number_add(buffer_t *out, uint64_t number) {
@@ -71,6 +72,18 @@ void meta_encode(const meta_t *self, buffer_t *out) {
     buffer_free(&config);
 }
 
+void meta_encode_stored(const meta_t *self, buffer_t *out) {
+    const meta_history_t *history = &self->history;
+    size_add(out, META_FORMAT_STORED);
+    number_add(out, history->trimmed);
+    number_add(out, history->unindexed);
+    number_add(out, history->indexed);
+    number_add(out, history->bulk);
+    number_add(out, history->named_first);
+    number_add(out, history->named_last);
+    meta_encode(self, out);
+}
+
 /* The marks, and what follows them. */
 static int marks_decode(meta_t *out, slice_t bytes, uint32_t format) {
     if (bytes.size < 4)
@@ -92,7 +105,7 @@ static int marks_decode(meta_t *out, slice_t bytes, uint32_t format) {
     return 0;
 }
 
-int meta_decode(meta_t *out, slice_t bytes) {
+static int portable_decode(meta_t *out, slice_t bytes) {
     memset(out, 0, sizeof *out);
     if (bytes.size < HEAD_BYTES + 4)
         return DRAX_ECORRUPT;
@@ -116,6 +129,20 @@ int meta_decode(meta_t *out, slice_t bytes) {
             return rc == DRAX_ENOMEM || rc == DRAX_EVERSION ? rc : DRAX_ECORRUPT;
     }
     return marks_decode(out, (slice_t){rest.data + config_size, rest.size - config_size}, format);
+}
+
+int meta_decode(meta_t *out, slice_t bytes) {
+    if (bytes.size < STORED_BYTES || be32_read(bytes.data) != META_FORMAT_STORED) {
+        int rc = portable_decode(out, bytes);
+        out->portable = true;
+        out->history = (meta_history_t){.unindexed = out->revision, .named_last = out->revision};
+        return rc;
+    }
+    int rc = portable_decode(out, (slice_t){bytes.data + STORED_BYTES, bytes.size - STORED_BYTES});
+    const uint8_t *at = bytes.data + 4;
+    out->history = (meta_history_t){be64_read(at),      be64_read(at + 8),  be64_read(at + 16),
+                                    be64_read(at + 24), be64_read(at + 32), be64_read(at + 40)};
+    return rc;
 }
 
 void meta_mark(meta_t *self, uint64_t index) {

@@ -1,5 +1,7 @@
 /* meta.h: what the state knows about itself, one record that every flush writes.
  *
+ *   stored = 7:u32 trimmed:u64 unindexed:u64 indexed:u64 bulk:u64 named_first:u64 named_last:u64
+ *            meta                      a snapshot has only `meta`, and so had releases before 0.4.0
  *   meta   = format:u32 applied:u64 term:u64 revision:u64 time_ms:u64 digest:u64 keys:u64
  *            expiring:u64 leases:u64 granted:u64 locks:u64 waiters:u64 queued:u64 config_size:u32
  *            config mark_count:u32 mark* [compacted:u64 [raised:u64 [cluster:u64]]]
@@ -22,6 +24,7 @@
 #define META_FORMAT_LEVEL 4u
 #define META_FORMAT_RANGE_TOMBSTONES 5u
 #define META_FORMAT_NUMBERED 6u
+#define META_FORMAT_STORED 7u
 #define META_MARKS 128u
 #define META_MARK_REVISIONS 1000u /* marks reach back further than JOURNAL_KEEP_REVISIONS */
 
@@ -29,7 +32,18 @@ typedef struct meta_mark {
     uint64_t revision, index;
 } meta_mark_t;
 
+/* What a node knows about its own history (store/state/history.c). Revisions are 0 for none. */
+typedef struct meta_history {
+    uint64_t trimmed;   /* the `total` before the oldest record */
+    uint64_t unindexed; /* the last revision that may have replaced a pair without a version */
+    uint64_t indexed;   /* the last revision with a put whose value is found by its key */
+    uint64_t bulk;      /* the last revision with a bulk deletion */
+    uint64_t named_first, named_last; /* all records that name a log entry lie between these */
+} meta_history_t;
+
 typedef struct meta {
+    bool portable; /* it was decoded from the form without `history` */
+    meta_history_t history;
     uint64_t applied, term;
     uint64_t revision;
     uint64_t compacted; /* reads and watches below this revision are refused */
@@ -52,6 +66,8 @@ typedef struct meta {
 } meta_t;
 
 void meta_encode(const meta_t *self, buffer_t *out); /* appends; out->failed when out of memory */
+void meta_encode_stored(const meta_t *self, buffer_t *out);
+/* Of either form. */
 int meta_decode(meta_t *out, slice_t bytes);         /* DRAX_ECORRUPT, DRAX_EVERSION */
 
 /* Before the entry `index` is applied: notes where the journal stands, now and then. */

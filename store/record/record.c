@@ -234,11 +234,19 @@ int record_parse(slice_t bytes, record_t *out) {
     out->locked = out->lease & 1;
     out->lease >>= 1;
     out->value = rest;
+    out->value_size = rest.size;
     if (out->lease) {
         out->alias = out->due_ms;
         out->due_ms = 0;
     }
     return 0;
+}
+
+int record_parse_head(slice_t bytes, size_t size, record_t *out) {
+    int rc = record_parse(bytes, out);
+    if (rc == 0)
+        out->value_size += size - bytes.size;
+    return rc;
 }
 
 /* What is stored in the field due_ms. */

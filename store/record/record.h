@@ -9,6 +9,7 @@
  *           | "c" alias:u64 -> lease:u64   derived: leases by the ids that clients chose
  *           | "d" due_ms:u64 lease:u64 -> "" derived: leases by when they are due
  *           | "e" -> urls                  the members' etcd URLs (store/state/member_urls.h)
+ *           | "f", "h", "i", "v"           the history (history.h, version.h)
  *           | "g" lease:u64 -> lock        a lock that is held, by its lease
  *           | "k" key -> user              a user's key
  *           | "l" lease:u64 -> lease       a lease
@@ -142,7 +143,8 @@ typedef struct record {
     uint64_t alias;   /* of that lease; 0: none */
     bool locked;      /* a lock that is held, by `lease` */
     uint64_t hash;
-    slice_t value;
+    slice_t value;     /* it may be cut, where a function says so */
+    size_t value_size; /* of the whole value */
 } record_t;
 
 /* The id by which etcd clients know the key's lease; 0: it has no lease. */
@@ -154,6 +156,8 @@ static inline uint64_t record_alias(const record_t *self) {
 void alias_field_pack(buffer_t *out, uint64_t alias);
 
 int record_parse(slice_t bytes, record_t *out); /* DRAX_ECORRUPT; `value` borrows */
+/* The same if `bytes` may be only the beginning of a record of `size` bytes. */
+int record_parse_head(slice_t bytes, size_t size, record_t *out);
 /* For the pair key `key`. */
 uint64_t record_hash(const record_t *self, slice_t key);
 /* Writes what stands before the value, and returns its size. */

@@ -34,7 +34,7 @@ int state_apply(state_t *self, const entry_t *entry, state_applied_t *out) {
     if (entry->time_ms > self->meta.time_ms)
         self->meta.time_ms = entry->time_ms;
     budget_begin(&self->budget, UINT64_MAX);
-    self->entry_overlay_bytes = overlay_bytes(self->overlay);
+    self->entry_overlay_bytes = state_overlay_bytes(self);
     self->applying = true;
     int rc = entry_apply(self, entry, out);
     if (rc == 0)

@@ -27,6 +27,7 @@ savepoint_t changes_begin(state_t *self) {
         .settled_count = self->settled_count,
         .tombstones = self->tombstones.count,
         .history = self->history.now,
+        .history_meta = meta->history,
     };
 }
 
@@ -75,6 +76,7 @@ void changes_undo(state_t *self, const savepoint_t *before) {
     meta->granted = before->granted;
     meta->locks = before->locks;
     meta->waiters = before->waiters;
+    meta->history = before->history_meta;
     memcpy(self->dues, before->dues, sizeof self->dues);
     self->settled.size = before->settled_size;
     self->settled_count = before->settled_count;

@@ -1,5 +1,5 @@
-/* clear.c: removes the records that a range tombstone covers (range_tombstones.h), a few at a time
- * and between entries. Nothing that clients can see depends on its progress. */
+/* clear.c: removes the records that a range tombstone covers (range_tombstones.h), and the history
+ * that is due to be trimmed, a few at a time and between entries. Nothing that clients can see depends on its progress. */
 #include <assert.h>
 
 #include "store/state/internal.h"
@@ -10,6 +10,7 @@
 #define CLEAR_RECORDS 1024u  /* per batch */
 #define CLEAR_BYTES 1048576u /* of keys and record headers per batch */
 #define CLEAR_SHARE 4u
+#define CLEAR_EXTRA_RECORDS 8192u /* per call */
 
 /* Looks at the next `most` pairs, and gathers those that a range tombstone covers in self->pairs.
  * Sets `*more` if further pairs follow. */
@@ -27,7 +28,7 @@ static int covered_gather(state_t *self, range_tombstone_t *tombstone, size_t mo
         if (tombstone->lease)
             rc = lease_pair_find(users, walk->key);
         if (rc == 0 && range_tombstones_cover(&self->tombstones, at->key, at->value))
-            rc = user_gather(self, at->key, at->value);
+            rc = user_gather(self, at->key, at->value, at->size);
         if (rc == 0)
             rc = merge_next(walk);
     }
@@ -70,8 +71,14 @@ static int range_tombstone_clear(state_t *self, range_tombstone_t *tombstone, si
 /* Clears one extra record for every CLEAR_SHARE records that walks have skipped. So a client that
  * keeps reading a mostly deleted range is slow only a few times, even if the node is never idle. */
 int state_clear(state_t *self, size_t most) {
-    most += self->tombstones.skipped / CLEAR_SHARE;
-    self->tombstones.skipped = 0;
+    size_t extra = self->tombstones.skipped / CLEAR_SHARE;
+    if (!self->failed && self->trim_due) {
+        self->failed = history_trim(self, most + 2 * self->versions_added);
+        self->versions_added = 0;
+    }
+    extra = extra < CLEAR_EXTRA_RECORDS ? extra : CLEAR_EXTRA_RECORDS;
+    most += extra;
+    self->tombstones.skipped = self->tombstones.count ? self->tombstones.skipped - extra * CLEAR_SHARE : 0;
     while (!self->failed && self->tombstones.count && most) {
         size_t now = most < CLEAR_RECORDS ? most : CLEAR_RECORDS;
         self->failed = range_tombstone_clear(self, self->tombstones.items[0], now);
@@ -83,5 +90,5 @@ int state_clear(state_t *self, size_t most) {
 }
 
 bool state_clears(const state_t *self) {
-    return self->tombstones.count > 0;
+    return self->tombstones.count > 0 || self->trim_due;
 }

@@ -10,6 +10,7 @@
 #define SEGMENT_KEYS_LEAST 256u
 #define SEGMENT_BYTES (2u << 20) /* of records; a segment of large values has fewer keys */
 #define SEGMENT_GROWTH 4u        /* a segment that grew by this factor is counted again */
+#define PAST_IN_USE_MS 1000u     /* the counts of a revision stay this long after their last use */
 #define LEARN_KEYS 32u           /* fewer keys are not worth a new segment */
 
 static slice_t first_of(const counts_t *self, size_t at) {
@@ -123,8 +124,7 @@ static void segment_learn(counts_t *self, size_t at, slice_t start, slice_t end,
 
 typedef struct counting {
     counts_t *counts;
-    range_tombstones_t *tombstones;
-    merge_t *walk;
+    key_cursor_t *cursor;
     budget_t *budget;
     record_key_t from; /* `keys` keys were counted before this key */
     uint64_t keys;
@@ -133,19 +133,19 @@ typedef struct counting {
 
 /* Counts keys of segment `at` one by one, up to `end` or until they fill a new segment. */
 static int keys_visit(counting_t *self, size_t at, slice_t end) {
-    merge_t *walk = self->walk;
+    key_cursor_t *walk = self->cursor;
     uint64_t keys = 0, bytes = 0;
     int rc = self->positioned ? 0 : budget_effort(self->budget, EFFORT_WALK_BYTES);
     if (rc == 0 && !self->positioned)
-        rc = range_tombstones_seek(self->tombstones, walk, record_key(&self->from));
+        rc = walk->seek(walk, record_key(&self->from));
     while (rc == 0 && walk->valid && kv_key_compare(walk->key, end) < 0) {
         if (keys == self->counts->segment_keys || bytes >= SEGMENT_BYTES) {
             end = walk->key;
             break;
         }
         keys++;
-        bytes += walk->key.size + walk->value.size;
-        rc = range_tombstones_next(self->tombstones, walk);
+        bytes += walk->key.size + walk->bytes;
+        rc = walk->next(walk);
     }
     if (rc)
         return rc;
@@ -176,11 +176,10 @@ static int count_step(counting_t *self, slice_t end) {
     return 0;
 }
 
-int counts_get(counts_t *self, const count_query_t *query, range_tombstones_t *tombstones,
-               merge_t *walk, budget_t *budget, uint64_t *out) {
+int counts_get(counts_t *self, const count_query_t *query, key_cursor_t *cursor, budget_t *budget, uint64_t *out) {
     static const uint8_t first[] = {PREFIX_USER};
     counting_t counting = {
-        .counts = self, .tombstones = tombstones, .walk = walk, .budget = budget};
+        .counts = self, .cursor = cursor, .budget = budget};
     uint64_t share = query->store_keys / (SEGMENTS / SEGMENT_GROWTH);
     self->segment_keys = share > SEGMENT_KEYS_LEAST ? share : SEGMENT_KEYS_LEAST;
     int rc =
@@ -191,4 +190,44 @@ int counts_get(counts_t *self, const count_query_t *query, range_tombstones_t *t
         rc = count_step(&counting, query->end);
     *out = counting.keys;
     return rc;
+}
+
+/* ---- older revisions ---- */
+
+/* NULL if all are in use, because counts that evicted each other would never finish. */
+static struct past_count *past_find(past_counts_t *self, uint64_t revision, uint64_t time_ms) {
+    struct past_count *oldest = self->items;
+    for (struct past_count *item = self->items; item < self->items + PAST_COUNTS; item++) {
+        if (item->revision == revision)
+            return item;
+        if (oldest->revision && (!item->revision || item->used_ms < oldest->used_ms))
+            oldest = item;
+    }
+    if (oldest->revision && time_ms < oldest->used_ms + PAST_IN_USE_MS)
+        return NULL;
+    counts_free(&oldest->counts);
+    oldest->revision = revision;
+    return oldest;
+}
+
+int past_counts_get(past_counts_t *self, uint64_t revision, uint64_t time_ms,
+                    const count_query_t *query, key_cursor_t *cursor, budget_t *budget,
+                    uint64_t *out) {
+    struct past_count *item = past_find(self, revision, time_ms);
+    if (!item) {
+        counts_t once = {0};
+        int rc = counts_get(&once, query, cursor, budget, out);
+        counts_free(&once);
+        return rc;
+    }
+    uint64_t learned = item->counts.learned;
+    int rc = counts_get(&item->counts, query, cursor, budget, out);
+    self->learned += item->counts.learned - learned;
+    item->used_ms = time_ms;
+    return rc;
+}
+
+void past_counts_free(past_counts_t *self) {
+    for (size_t i = 0; i < PAST_COUNTS; i++)
+        counts_free(&self->items[i].counts);
 }

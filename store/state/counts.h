@@ -38,10 +38,19 @@ typedef struct count_query {
     uint64_t store_keys; /* in the whole store; sizes the segments */
 } count_query_t;
 
-/* Counts the live keys that `query` names, using `walk` and spending effort of `budget`. Errors of
- * the ordered store, and DRAX_EBUDGET. */
-int counts_get(counts_t *self, const count_query_t *query, range_tombstones_t *tombstones,
-               merge_t *walk, budget_t *budget, uint64_t *out);
+/* Walks upwards over the keys that are counted. */
+typedef struct key_cursor {
+    int (*seek)(struct key_cursor *self, slice_t key);
+    int (*next)(struct key_cursor *self);
+    bool valid;
+    slice_t key;
+    size_t bytes; /* that were read for it besides the key */
+} key_cursor_t;
+
+/* Counts the keys that `query` names, using `cursor` and spending effort of `budget`. Errors of the
+ * cursor, and DRAX_EBUDGET. */
+int counts_get(counts_t *self, const count_query_t *query, key_cursor_t *cursor, budget_t *budget,
+               uint64_t *out);
 
 /* A key was created (`change` 1) or deleted (-1). */
 void counts_change(counts_t *self, slice_t pair_key, int change);
@@ -50,5 +59,21 @@ void counts_forget_key(counts_t *self, slice_t pair_key);
 /* Any of the keys in `span` may have been created or deleted. */
 void counts_forget(counts_t *self, const span_t *span);
 void counts_free(counts_t *self);
+
+/* The counts at older revisions, for the clients that are paging through one. They never change. */
+#define PAST_COUNTS 16u
+typedef struct past_counts {
+    struct past_count {
+        uint64_t revision, used_ms;
+        counts_t counts;
+    } items[PAST_COUNTS];
+    uint64_t learned; /* as in counts_t, for all of them */
+} past_counts_t;
+
+/* As counts_get, with a cursor over the keys at `revision`. */
+int past_counts_get(past_counts_t *self, uint64_t revision, uint64_t time_ms,
+                    const count_query_t *query, key_cursor_t *cursor, budget_t *budget,
+                    uint64_t *out);
+void past_counts_free(past_counts_t *self);
 
 #endif

@@ -2,7 +2,7 @@
  *
  *   bucket = count:u8 marks:u8 bytes:u16 slot{count} free* head{count}
  *   slot   = tag:u8 size:u8            the head's: bits of its key's hash, and how long it is
- *   head   = key_size:u8 key header    header: as in a record
+ *   head   = key_size:u8 key header value_size:varint    header: as in a record
  *
  * A bucket's heads stand in the reverse order of their slots, the first one's at the end, so that a
  * search looks at a few cache lines of slots and then at a head.
@@ -29,6 +29,7 @@
 
 #include "broker/error.h"
 #include "broker/limits.h"
+#include "store/bytes.h"
 
 #define BUCKET_BYTES 2048u
 #define BUCKETS_STEP 64u /* there are a multiple of it: whole pages, of whatever size */
@@ -36,8 +37,8 @@
 #define MOVES 2u         /* of buckets with each put, while they become more */
 #define MARK_EARLIER 1u  /* something was forgotten before the reading began that goes on */
 #define MARK_NOW 2u      /* … since then */
-#define HEAD_LEAST (1 + 1 + 8 + 5) /* of a key of one byte; a hash and five numbers */
-#define HEAD_MOST (1 + HEADS_KEY_BYTES + RECORD_HEADER_BYTES)
+#define HEAD_LEAST (1 + 1 + 8 + 6) /* of a key of one byte; a hash and six numbers */
+#define HEAD_MOST (1 + HEADS_KEY_BYTES + RECORD_HEADER_BYTES + VARINT_BYTES)
 
 typedef struct slot {
     uint8_t tag, size;
@@ -211,7 +212,11 @@ int heads_find(const heads_t *self, slice_t key, record_t *out) {
     if (!head)
         return self->marks | bucket->marks ? DRAX_EAGAIN : DRAX_ENOTFOUND;
     slice_t header = {head + 1 + key.size, bucket->slots[at].size - 1 - key.size};
-    return record_parse(header, out) == 0 ? 0 : DRAX_EAGAIN;
+    uint64_t value_size;
+    if (record_parse(header, out) || varint_take(&out->value, &value_size))
+        return DRAX_EAGAIN;
+    out->value_size = (size_t) value_size;
+    return 0;
 }
 
 /* Addresses for all of them, which cost nothing; memory for the first. */
@@ -247,7 +252,8 @@ void heads_expect(heads_t *self, uint64_t keys) {
 static size_t head_write(slice_t key, const record_t *record, uint8_t head[HEAD_MOST]) {
     head[0] = (uint8_t) key.size;
     memcpy(head + 1, key.data, key.size);
-    return 1 + key.size + record_header_write(record, head + 1 + key.size);
+    size_t size = 1 + key.size + record_header_write(record, head + 1 + key.size);
+    return size + varint_write(head + size, record->value_size);
 }
 
 /* There is memory for heads, so that a key's can be kept; else the key is forgotten. */

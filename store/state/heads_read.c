@@ -62,12 +62,13 @@ static void reading_end(state_t *self) {
     self->reading.release = true;
 }
 
-static void head_read(state_t *self, slice_t pair_key, slice_t key, slice_t value) {
+static void head_read(state_t *self, slice_t pair_key, slice_t key, const kv_iterator_t *pair) {
+    slice_t value = kv_iterator_value(pair);
     record_t record;
     found_t at;
     self->reading.bytes += pair_key.size + value.size;
     if (state_lookup_unflushed(self, pair_key, &at) == DRAX_EAGAIN)
-        heads_offer(&self->heads, key, record_parse(value, &record) == 0 ? &record : NULL);
+        heads_offer(&self->heads, key, record_parse_head(value, kv_iterator_size(pair), &record) == 0 ? &record : NULL);
 }
 
 /* Up to `count` heads, from reading.next on. What cannot be read is left to those who need it. */
@@ -82,7 +83,7 @@ static void heads_read(state_t *self, kv_iterator_t *at, size_t count) {
             record_key_user(&self->reading.next, key);
             return;
         }
-        head_read(self, pair_key, key, kv_iterator_value(at));
+        head_read(self, pair_key, key, at);
     }
     if (kv_iterator_error(at))
         heads_doubt(&self->heads);

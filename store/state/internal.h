@@ -15,13 +15,16 @@
  *   rights.c           who may do what;  owned.c   whose a session is
  *   lease_rights.c     whether a user may write all keys of a lease
  *   access.c           the methods about users;  access_read.c;  principals.c   users in memory
- *   history.c    what changed, for watches;  history_read.c   reading it;  compact.c   its floor
+ *   history.c          what changed;  history_trim.c   how much of it stays;  compact.c   its floor
+ *   versions.c         replaced pairs by key;  history_bulk.c   large deletions in the history
+ *   history_read.c     pages of events;  history_events.c   their values;  stretches.c   a cache
+ *   history_transfer.c the history in snapshots, and that of earlier releases
  *   expiry.c           what is due
  *   budget.c           what an entry or a read may cost;  usage.c   users' shares of the pools
  *   read.c             starting and interrupting a read;  counts.c   how many keys a range has
  *   query.c            reads;  query_watch.c   the begin of a watch;  page.c   pairs in an answer
  *   query_leases.c     the list of leases;  previous.c   the option previous of writes
- *   query_past.c       reads at an older revision;  old_pairs.c   the replaced pairs for its page
+ *   query_past.c       reads at an older revision;  past_walk.c   the pairs at that revision
  *   span.c             ranges of stored keys
  *   snapshot.c   sending what is flushed;  staging.c   receiving it;  sum.c   what both check
  *
@@ -46,6 +49,7 @@
 #include "store/state/principals.h"
 #include "store/state/state.h"
 #include "store/state/precount.h"
+#include "store/state/stretches.h"
 #include "store/state/usage.h"
 
 /* What is due: keys by their ttl, and leases. */
@@ -90,6 +94,7 @@ struct state {
     budget_t budget;
     size_t entry_overlay_bytes; /* the size of the overlay before the entry being applied */
     counts_t counts;
+    past_counts_t past_counts;
     usage_t usage;
 
     principals_t principals;
@@ -105,7 +110,7 @@ struct state {
     range_tombstones_t tombstones;    /* what lies in them does not exist */
     uint64_t bulk_delete_keys;        /* deleting this many keys at once uses a range tombstone */
     precount_t *precount;     /* of a directory that is about to be deleted; NULL: none */
-    bool cleared;       /* records were cleared away since the last flush */
+    bool cleared;       /* records were cleared away or trimmed since the last flush */
 
     heads_t heads; /* of records in kv, unless a layer above it knows of the key */
     /* Of heads, from kv. Invariants: heads_read.c. */
@@ -120,19 +125,23 @@ struct state {
     } reading;
     history_writer_t history; /* of the block being applied */
     bool history_apart;       /* it holds less than all that the block changed */
-    /* The head of the oldest record kept; first 0: there is none. */
-    struct {
-        uint64_t first, last, total;
-    } oldest;
-    struct {
-        uint64_t first, index;
-    } named; /* the oldest record that names an entry, and which; first 0: none does */
+    history_head_t oldest;    /* of the oldest record kept; first 0: there is none */
+    uint64_t named_index;     /* the first entry that a record names; 0: none does */
     /* The first entry that history names, in `frozen` and in kv; UINT64_MAX: none. */
     uint64_t frozen_names, flushed_names;
-    uint64_t history_added; /* records since the last pruning */
-    uint64_t keep_bytes, keep_revisions;
+    struct {
+        uint64_t bytes, revisions;
+        history_age_t age;
+        uint64_t short_until_ms; /* until then, it would be longer if there had been space */
+    } keep;
     bool keep_previous;
-    uint64_t previous_bytes; /* that were read for the history in the entry being applied */
+    bool trim_due;
+    uint64_t history_added;  /* records since the last flush */
+    uint64_t versions_added; /* since the history was last trimmed between entries */
+    uint64_t previous_bytes; /* of the pairs that the entry being applied has kept */
+    size_t linked_bytes;     /* what the links in `overlay` will add to its flush (versions.h) */
+    uint64_t revision_bytes; /* state_history_bound */
+    stretches_t stretches;
 
     buffer_t scratch;   /* the record that state_lookup found in kv */
     buffer_t outcome;   /* of the command being applied */
@@ -170,6 +179,11 @@ int state_pair_delete(state_t *self, const found_t *at, slice_t key);
 /* The same for pairs of which nothing is known. */
 int state_pair_set(state_t *self, slice_t key, slice_t value);
 int state_pair_clear(state_t *self, slice_t key);
+/* Adds a pair of the state to a batch. */
+void state_pair_write(kv_batch_t *batch, slice_t key, slice_t value);
+/* A state that only reads `*kv` (taken over), and has loaded no more than its meta record and range
+ * tombstones. DRAX_ENOTFOUND: nothing was ever flushed. */
+int state_open_bare(state_t **out, kv_t **kv);
 /* What a record of any replicated kind but k counts for in the digest changes; size 0: there is
  * none. */
 void state_digest_swap(state_t *self, slice_t key, slice_t was, slice_t is);
@@ -177,7 +191,7 @@ void state_digest_swap(state_t *self, slice_t key, slice_t was, slice_t is);
 int state_record_put(state_t *self, const record_key_t *key, const buffer_t *record);
 /* Opens a walk over the whole state. It may show only the head of a value (merge_heads_only). */
 int state_walk(state_t *self, merge_t *out);
-_Static_assert(RECORD_HEADER_BYTES <= KV_HEAD_BYTES && LEASE_BYTES <= MEMO_HEAD_BYTES,
+_Static_assert(RECORD_HEADER_BYTES <= KV_HEAD_BYTES && LEASE_BYTES <= KV_HEAD_BYTES,
                "a walk shows these whole");
 /* The same with merge_bound, and with merge_bound_prefix. */
 int state_walk_range(state_t *self, merge_t *out, slice_t start, slice_t end);
@@ -231,8 +245,9 @@ typedef struct life {
 int user_put(state_t *self, user_t *user, slice_t value, life_t life);
 /* `type`: HISTORY_DELETE or HISTORY_EXPIRE. */
 int user_delete(state_t *self, user_t *user, history_type_t type);
-/* Adds a user's pair, without its value, to self->pairs, to be changed when the walk is closed. */
-int user_gather(state_t *self, slice_t pair_key, slice_t bytes);
+/* Adds a user's pair, without its value, to self->pairs, to be changed when the walk is closed.
+ * `bytes` is the beginning of its record of `size` bytes. */
+int user_gather(state_t *self, slice_t pair_key, slice_t bytes, size_t size);
 /* Reads the one at `*at` there, and goes on to the next. */
 int user_gathered(const state_t *self, size_t *at, user_t *out);
 /* Removes the record of a key that a range tombstone covers. */
@@ -313,6 +328,7 @@ typedef struct savepoint {
     due_t dues[DUE_KINDS];
     size_t settled_size, settled_count, tombstones;
     history_mark_t history;
+    meta_history_t history_meta;
 } savepoint_t;
 
 /* What is changed from here on is kept or undone by one of the other two. Not while `changing`. */
@@ -333,31 +349,51 @@ int txn_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer
 int query_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out);
 /* ---- history (history.c) ---- */
 
-/* user_put and user_delete add to the history of the block being applied (`self->history`); who
- * takes changes back must history_rewind it as well. */
 /* Before the first command of a block, and after each. */
 void history_block(state_t *self, slice_t payload);
 int history_command(state_t *self);
+/* Adds a change to the history of the block being applied. Call this before the key's record is
+ * replaced. `record` is the new one, or NULL for a deletion. */
+int history_change(state_t *self, const user_t *user, history_type_t type, const record_t *record);
 /* The block's record into the overlay. */
 int history_store(state_t *self);
 /* After opening: what is kept. */
 int history_load(state_t *self);
-/* Before a flush: forgets what is older than it has to be, a bounded number of records. */
-int history_prune(state_t *self);
+
+/* Whether each replaced pair gets a version. */
+bool history_indexes(const state_t *self);
+/* Whether the history needs the pair that was written at `index`, as the value of that put. */
+bool history_needs(const state_t *self, uint64_t index);
+/* The first revision that has a record, compacted or not; the next revision if none has. */
+uint64_t history_oldest(const state_t *self);
 /* The first entry that a record names, the overlay's included; UINT64_MAX: none. */
 uint64_t history_names(const state_t *self);
+/* Call this after records were removed. */
+int history_named_update(state_t *self);
 
-/* Gives the pair that `user` has now, if the history is to keep it. Otherwise `index` is 0. The
- * value is borrowed until the next lookup or change. */
-history_previous_t history_previous_of(state_t *self, const user_t *user);
-/* Appends the deletion of the data key at which `at` stands, as history_pack_delete does. `*bytes`
- * is how much the previous pairs of the whole deletion take so far. Returns the increase. */
-uint64_t history_deletion_pack(state_t *self, const merge_t *at, uint64_t *bytes, buffer_t *out);
-/* Opens a walk over the records, and moves it to the one that holds `revision`. The caller closes
- * the walk, also after an error. */
-int history_seek(state_t *self, uint64_t revision, merge_t *walk, history_reader_t *out);
-/* Moves to the next record. DRAX_ENOTFOUND: there is none. */
+/* Opens a walk over the records. The functions that move it give the head of a record, or
+ * DRAX_ENOTFOUND: to the first one that begins at `revision` or later, to the last one that begins
+ * at `revision` or earlier, and to the next one. */
+int history_walk(state_t *self, merge_t *out);
+int history_seek(merge_t *walk, uint64_t revision, history_reader_t *out);
+int history_seek_holder(merge_t *walk, uint64_t revision, history_reader_t *out);
 int history_step(merge_t *walk, history_reader_t *out);
+/* After these two, history_next reads the record at which the walk stands. The second one fails
+ * with the errors of the source. */
+int history_whole(merge_t *walk, history_reader_t *record);
+int history_entry_load(history_reader_t *record, const history_source_t *source);
+
+/* ---- how much history is kept (history_trim.c) ---- */
+
+/* The most bytes that the history may have now. */
+uint64_t history_room(const state_t *self);
+/* Whether the entry may keep so many more bytes of replaced pairs; if so, they are counted. A small
+ * request can delete any amount of data, and when the disk is filling, that must free space. */
+bool history_pairs_fit(state_t *self, uint64_t bytes);
+/* Removes about `most` of the pairs that need not be kept, and sets `trim_due` if more remain. */
+int history_trim(state_t *self, uint64_t most);
+/* Removes all those, and the records up to `revision`. */
+int history_cut(state_t *self, uint64_t revision);
 
 /* ---- the oldest revision that may be read, and the newest (compact.c) ---- */
 

@@ -67,6 +67,10 @@ static bool page_has_room(page_t *self, size_t size) {
     return !self->full;
 }
 
+bool page_admits(page_t *self, slice_t key, size_t value_size) {
+    return page_has_room(self, pair_bytes(self, key, value_size));
+}
+
 bool page_too_large(const page_t *self) {
     return self->whole && self->full && self->count != self->limit;
 }
@@ -84,7 +88,7 @@ static slice_t data_key(slice_t key) {
 }
 
 int page_record_add(page_t *self, slice_t key, const record_t *record) {
-    if (!page_has_room(self, pair_bytes(self, key, record->value.size)))
+    if (!page_admits(self, key, record->value.size))
         return 0;
     self->count++;
     bool mortal = self->lives && (record->due_ms || record->lease);

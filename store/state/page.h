@@ -44,6 +44,8 @@ page_t page_begin(state_t *self, const request_t *request);
 int page_add(page_t *self, slice_t key, slice_t bytes);
 /* The same for a record that has been parsed. */
 int page_record_add(page_t *self, slice_t key, const record_t *record);
+/* Whether a pair with this stored key and size of value fits. If not, the page is marked full. */
+bool page_admits(page_t *self, slice_t key, size_t value_size);
 /* Adds a key without a pair around it, or marks the page full. */
 void page_key_add(page_t *self, slice_t key);
 /* Whether a `whole` page was cut because of its size. The read then fails with TOO_LARGE. */

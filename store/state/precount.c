@@ -26,7 +26,6 @@ precount_t *precount_new(uint64_t lease, const span_t *span, uint64_t time_ms) {
 
 static void range_free(range_t *range) {
     free(range->first);
-    buffer_free(&range->changes);
     buffer_free(&range->runs);
 }
 

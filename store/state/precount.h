@@ -23,9 +23,7 @@ typedef struct range {
     uint8_t *first; /* the range starts at this key, and ends where the next range starts */
     size_t first_size;
     bool counted;
-    uint64_t digest, keys, expiring, key_bytes;
-    buffer_t changes;        /* the deletions, encoded for the history (history_deletion_pack) */
-    uint64_t previous_bytes; /* that were read for the previous pairs in `changes` */
+    uint64_t digest, keys, expiring, key_bytes, value_bytes;
     buffer_t runs;           /* an array of run_t */
 } range_t;
 
@@ -37,15 +35,10 @@ typedef struct precount {
     range_t *ranges;
     size_t count, capacity;
     size_t stale;                             /* the number of ranges that must be counted again */
-    uint64_t keys, key_bytes, previous_bytes; /* the sums over all ranges */
-    bool exceeds_history; /* the history cannot keep so much, so `changes` stay empty */
+    uint64_t keys, key_bytes, value_bytes;    /* the sums over all ranges */
+    span_t touched; /* all the data keys that were counted lie in it; sizes 0: none was */
     uint64_t wanted_ms;   /* the cluster time at which the count was last requested */
 } precount_t;
-
-/* The size of all the deletions as watch events. */
-static inline uint64_t precount_event_bytes(const precount_t *self) {
-    return self->keys * HISTORY_EVENT_BYTES + self->key_bytes;
-}
 
 /* A range has at most this many times the number of keys that makes a deletion large. */
 #define PRECOUNT_RANGE_SHARE 2u

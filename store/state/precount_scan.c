@@ -17,16 +17,21 @@ static void run_add(buffer_t *runs, const record_t *record) {
         buffer_append(runs, &one, sizeof one);
 }
 
-static void key_add(state_t *state, precount_t *self, range_t *range, const merge_t *at,
-                    const record_t *record) {
+static void touched_widen(span_t *touched, slice_t key) {
+    if (!touched->start.size || kv_key_compare(key, record_key(&touched->start)) < 0)
+        record_key_copy(&touched->start, key);
+    if (kv_key_compare(key, record_key(&touched->end)) >= 0)
+        record_key_after(&touched->end, key);
+}
+
+static void key_add(precount_t *self, range_t *range, const merge_t *at, const record_t *record) {
     range->digest += record->hash;
     range->keys++;
     range->expiring += record->due_ms != 0;
     range->key_bytes += at->key.size - 1;
+    range->value_bytes += record->value_size;
     run_add(&range->runs, record);
-    if (!self->exceeds_history)
-        range->previous_bytes +=
-            history_deletion_pack(state, at, &self->previous_bytes, &range->changes);
+    touched_widen(&self->touched, at->key);
 }
 
 /* Adds the data key at the walk's position. For a lease, the walk is over its index records and
@@ -39,13 +44,13 @@ static int pair_add(state_t *state, precount_t *self, range_t *range, const merg
     if (rc == 0)
         rc = budget_effort(&state->budget, LIMIT_KEY_COST_BYTES + at->key.size + at->value.size);
     if (rc == 0)
-        rc = record_parse(at->value, &record);
+        rc = record_parse_head(at->value, at->size, &record);
     if (rc)
         return rc;
     if (self->lease && record.lease != self->lease)
         return DRAX_ECORRUPT;
     if (!self->lease || !range_tombstones_of(&state->tombstones, at->key, &record))
-        key_add(state, self, range, at, &record);
+        key_add(self, range, at, &record);
     return 0;
 }
 
@@ -59,7 +64,7 @@ static int range_read(state_t *state, precount_t *self, range_t *range, const sl
     int rc = range_tombstones_seek(&state->tombstones, walk, first);
     while (rc == 0 && walk->valid && span_has(&self->span, walk->key) &&
            (!end || kv_key_compare(walk->key, *end) < 0)) {
-        if (!end && (pairs == most || bytes > RANGE_BYTES || range->previous_bytes > RANGE_BYTES)) {
+        if (!end && (pairs == most || bytes > RANGE_BYTES)) {
             memcpy(self->next.bytes, walk->key.data, walk->key.size);
             self->next.size = walk->key.size;
             return 0;
@@ -92,15 +97,15 @@ static int range_walk(state_t *state, precount_t *self, range_t *range, const sl
 static int range_count(state_t *state, precount_t *self, range_t *range, const slice_t *end) {
     self->keys -= range->keys;
     self->key_bytes -= range->key_bytes;
-    self->previous_bytes -= range->previous_bytes;
-    range->digest = range->keys = range->expiring = range->key_bytes = range->previous_bytes = 0;
-    buffer_reset(&range->changes);
+    self->value_bytes -= range->value_bytes;
+    range->digest = range->keys = range->expiring = range->key_bytes = range->value_bytes = 0;
     buffer_reset(&range->runs);
     int rc = range_walk(state, self, range, end);
     range->counted = true;
     self->keys += range->keys;
     self->key_bytes += range->key_bytes;
-    return rc == 0 && (range->changes.failed || range->runs.failed) ? DRAX_ENOMEM : rc;
+    self->value_bytes += range->value_bytes;
+    return rc == 0 && range->runs.failed ? DRAX_ENOMEM : rc;
 }
 
 static int range_append(state_t *state, precount_t *self) {
@@ -134,28 +139,10 @@ static int range_recount(state_t *state, precount_t *self) {
     return range_count(state, self, range, NULL);
 }
 
-/* The history keeps either all changes of a revision or none, so they are gathered only while all
- * of them fit. */
-static void history_fit_update(const state_t *state, precount_t *self) {
-    bool exceeds_history = precount_event_bytes(self) > state->history.most;
-    if (exceeds_history == self->exceeds_history)
-        return;
-    self->exceeds_history = exceeds_history;
-    for (size_t i = 0; i < self->count; i++) {
-        range_t *range = &self->ranges[i];
-        buffer_free(&range->changes);
-        self->stale += !exceeds_history &&
-                       range->counted; /* all fit again, so their changes must be gathered */
-        range->counted = range->counted && exceeds_history;
-    }
-}
-
 int precount_step(state_t *state, precount_t *self) {
     assert(!precount_complete(self));
     assert(self->stale <= self->count);
-    int rc = self->stale ? range_recount(state, self) : range_append(state, self);
-    history_fit_update(state, self);
-    return rc;
+    return self->stale ? range_recount(state, self) : range_append(state, self);
 }
 
 precount_t *precount_take(state_t *state, const span_t *span) {

@@ -165,13 +165,37 @@ static int list_answer(state_t *self, const request_t *request, uint64_t time_ms
     return 0;
 }
 
+typedef struct live_keys {
+    key_cursor_t cursor;
+    range_tombstones_t *tombstones;
+    merge_t *walk;
+} live_keys_t;
+
+static int live_moved(live_keys_t *self, int rc) {
+    self->cursor.valid = self->walk->valid;
+    self->cursor.key = self->walk->key;
+    self->cursor.bytes = self->walk->value.size;
+    return rc;
+}
+
+static int live_seek(key_cursor_t *cursor, slice_t key) {
+    live_keys_t *self = (live_keys_t *) cursor;
+    return live_moved(self, range_tombstones_seek(self->tombstones, self->walk, key));
+}
+
+static int live_next(key_cursor_t *cursor) {
+    live_keys_t *self = (live_keys_t *) cursor;
+    return live_moved(self, range_tombstones_next(self->tombstones, self->walk));
+}
+
 /* Counts the keys of the range, of which the page has gone over `seen` already. */
 static int range_count(state_t *self, merge_t *walk, count_query_t *range, uint64_t seen,
                        uint64_t *count) {
     uint64_t room = budget_room(&self->budget) / LIMIT_KEY_COST_BYTES;
     range->most = seen + (room < self->keys_left ? room : self->keys_left);
     range->store_keys = self->meta.keys;
-    int rc = counts_get(&self->counts, range, &self->tombstones, walk, &self->budget, count);
+    live_keys_t keys = {{.seek = live_seek, .next = live_next}, &self->tombstones, walk};
+    int rc = counts_get(&self->counts, range, &keys.cursor, &self->budget, count);
     /* How far beyond `most` it has counted differs between nodes. */
     return rc ? rc : page_keys_take(self, (*count > range->most ? range->most + 1 : *count) - seen);
 }
@@ -220,8 +244,8 @@ int range_page_fill(state_t *state, const request_t *request, page_t *page, uint
 }
 
 static int range_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
-    (void) time_ms;
     page_t page = page_begin(self, request);
+    page.time_ms = time_ms;
     uint64_t count;
     int rc = request->revision ? past_page_fill(self, request, &page, &count, out)
                                : range_page_fill(self, request, &page, &count);

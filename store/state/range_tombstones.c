@@ -131,16 +131,24 @@ static bool in_range(const range_tombstone_t *tombstone, slice_t pair_key) {
     return !tombstone->lease && span_has(&tombstone->span, pair_key);
 }
 
+static bool covers(const range_tombstone_t *tombstone, slice_t pair_key, const record_t *record) {
+    return tombstone->lease ? record->lease == tombstone->lease
+                            : record->index < tombstone->revision && in_range(tombstone, pair_key);
+}
+
 range_tombstone_t *range_tombstones_of(const range_tombstones_t *self, slice_t pair_key,
                                        const record_t *record) {
-    for (size_t i = self->count; i-- > 0;) {
-        range_tombstone_t *tombstone = self->items[i];
-        bool covered = tombstone->lease
-                           ? record->lease == tombstone->lease
-                           : record->index < tombstone->revision && in_range(tombstone, pair_key);
-        if (covered)
-            return tombstone;
-    }
+    for (size_t i = self->count; i-- > 0;)
+        if (covers(self->items[i], pair_key, record))
+            return self->items[i];
+    return NULL;
+}
+
+const range_tombstone_t *range_tombstones_first(const range_tombstones_t *self, slice_t pair_key,
+                                                const record_t *record) {
+    for (size_t i = 0; i < self->count; i++)
+        if (covers(self->items[i], pair_key, record))
+            return self->items[i];
     return NULL;
 }
 

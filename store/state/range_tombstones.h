@@ -27,16 +27,25 @@
 #include "store/state/budget.h"
 #include "store/state/span.h"
 
+/* What the history keeps of the deleted keys (history_bulk.h). */
+typedef enum { KEEPS_NOTHING, KEEPS_KEYS, KEEPS_PAIRS } keeps_t;
+
 typedef struct range_tombstone {
     uint64_t revision; /* at which the keys were deleted */
     uint64_t lease;    /* the lease that ended; 0 for a range */
     uint64_t number;   /* distinguishes the ranges that one transaction deleted */
     span_t span;       /* the range's records, or the lease's index records */
     record_key_t next; /* clearing continues at this key */
+    keeps_t keeps;
     /* The keys written in the range after the deletion, so that a walk can jump from one to the
      * next; some may have been deleted again; NULL if they are not known. */
     overlay_t *since;
 } range_tombstone_t;
+
+/* Tells the range tombstones of one revision apart. */
+static inline uint64_t range_tombstone_id(const range_tombstone_t *self) {
+    return self->lease ? self->lease | UINT64_C(1) << 63 : self->number;
+}
 
 typedef struct range_tombstones {
     range_tombstone_t **items;
@@ -64,6 +73,9 @@ int range_tombstones_load(range_tombstones_t *self, kv_iterator_t *at);
 /* Returns the range tombstone that covers the record of a data key, or NULL if the key is live. */
 range_tombstone_t *range_tombstones_of(const range_tombstones_t *self, slice_t pair_key,
                                        const record_t *record);
+/* The same, but of several it returns the oldest, which is the one that deleted the key. */
+const range_tombstone_t *range_tombstones_first(const range_tombstones_t *self, slice_t pair_key,
+                                                const record_t *record);
 /* Whether a range tombstone covers this encoded record. A damaged record is never covered. */
 bool range_tombstones_cover(const range_tombstones_t *self, slice_t pair_key, slice_t bytes);
 /* Moves `users` to the data key that a lease's index record refers to. DRAX_ECORRUPT if that key

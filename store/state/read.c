@@ -20,7 +20,7 @@ int state_query(state_t *self, const request_t *request, uint64_t time_ms, buffe
 
 int state_query_slice(state_t *self, const request_t *request, uint64_t time_ms, uint64_t effort,
                       buffer_t *out) {
-    uint64_t learned = self->counts.learned;
+    uint64_t learned = self->counts.learned + self->past_counts.learned;
     size_t size = out->size;
     budget_begin(&self->budget, effort);
     int rc = state_query(self, request, time_ms, out);
@@ -28,7 +28,7 @@ int state_query_slice(state_t *self, const request_t *request, uint64_t time_ms,
     if (rc != DRAX_EBUDGET)
         return rc;
     out->size = size;
-    return self->counts.learned > learned ? DRAX_EAGAIN : DRAX_EBUDGET;
+    return self->counts.learned + self->past_counts.learned > learned ? DRAX_EAGAIN : DRAX_EBUDGET;
 }
 
 uint64_t state_effort(const state_t *self) {

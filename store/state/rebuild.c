@@ -1,5 +1,7 @@
 /* rebuild.c: copies the readable part of a damaged state into an empty store (state_rebuild).
  *
+ * It also converts the state of an earlier release, because it writes the present layout.
+ *
  * Only replicated records and the history are read. Derived records are generated again (sum.h),
  * and records that a range tombstone covers are not copied. If a record is lost, the records that
  * depend on it are adjusted:
@@ -22,7 +24,8 @@
 #include <stdio.h>
 
 #include "broker/error.h"
-#include "store/state/internal.h"
+#include "store/record/version.h"
+#include "store/state/history_transfer.h"
 #include "store/state/member_urls.h"
 #include "store/state/sum.h"
 
@@ -51,6 +54,7 @@ typedef struct rebuild {
     overlay_t *known;
     sum_t sum;
     history_chain_t history;
+    history_import_t import;
     buffer_t record;
     uint8_t kind;   /* the PREFIX_ byte of the pairs that are being read */
     bool gap;       /* some of those pairs cannot be read */
@@ -156,7 +160,7 @@ static int pairs_visit(rebuild_t *self, kv_iterator_t *at, visit_fn *visit) {
         int rc = visit(self, kv_iterator_key(at), kv_iterator_value(at));
         if (rc)
             return rc;
-        if (count % BUSY_PAIRS == 0 || kv_iterator_value(at).size > KV_HEAD_BYTES)
+        if (count % BUSY_PAIRS == 0 || kv_iterator_value(at).size > STATE_LARGE_BYTES)
             self->options->busy(self->options->hint);
         kv_iterator_next(at);
     }
@@ -189,10 +193,14 @@ static int batch_flush(rebuild_t *self) {
     return rc || self->batch ? rc : DRAX_ENOMEM;
 }
 
-static int pair_put(rebuild_t *self, slice_t key, slice_t value) {
-    kv_batch_put(self->batch, key, value);
+static int batch_grow(rebuild_t *self, slice_t key, slice_t value) {
     self->batch_bytes += 2 * key.size + value.size; /* derived records repeat the key */
     return self->batch_bytes < BATCH_BYTES ? 0 : batch_flush(self);
+}
+
+static int pair_put(rebuild_t *self, slice_t key, slice_t value) {
+    state_pair_write(self->batch, key, value);
+    return batch_grow(self, key, value);
 }
 
 static int record_put(rebuild_t *self, slice_t key, slice_t value) {
@@ -397,6 +405,56 @@ static int history_note(rebuild_t *self, slice_t key, slice_t value) {
     return 0;
 }
 
+static int history_record_copy(rebuild_t *self, slice_t key, slice_t value) {
+    int rc = history_import(&self->import, self->batch, key, value);
+    return rc ? rc : batch_grow(self, key, value);
+}
+
+/* The records that a range tombstone covers are not copied, so its deletion has a hole. */
+static int holes_add(rebuild_t *self) {
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < self->tombstones.count; i++) {
+        const range_tombstone_t *tombstone = self->tombstones.items[i];
+        span_t span = tombstone->span;
+        index_key_t key;
+        if (tombstone->revision > self->meta.history.bulk) /* an earlier release has listed its keys */
+            continue;
+        if (tombstone->lease)
+            span_of_range(&span, (slice_t){NULL, 0}, (slice_t){NULL, 0});
+        deletion_key(&key, PREFIX_HOLE, tombstone->revision, range_tombstone_id(tombstone),
+                     (slice_t){NULL, 0});
+        buffer_reset(&self->record);
+        hole_write(&(hole_t){.start = record_key(&span.start), .end = record_key(&span.end)},
+                   &self->record);
+        rc = self->record.failed
+                 ? DRAX_ENOMEM
+                 : pair_put(self, index_key(&key), (slice_t){self->record.data, self->record.size});
+    }
+    return rc;
+}
+
+/* Copies the history if all of it is sound. That of an earlier release is converted. */
+static int history_keep(rebuild_t *self) {
+    static const uint8_t kinds[] = {PREFIX_HISTORY, PREFIX_HOLE, PREFIX_DELETED, PREFIX_VERSION};
+    meta_t *meta = &self->meta;
+    bool sound = self->meta_read;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && sound && i < sizeof kinds; i++) {
+        rc = kind_walk(self, kinds[i], history_note);
+        sound = !self->gap;
+    }
+    if (rc || !sound || !history_chain_whole(&self->history, meta->revision)) {
+        meta->history = (meta_history_t){0};
+        return rc;
+    }
+    self->import.time_ms = meta->time_ms;
+    for (size_t i = 0; rc == 0 && i < sizeof kinds; i++)
+        rc = kind_walk(self, kinds[i], kinds[i] == PREFIX_HISTORY ? history_record_copy : pair_put);
+    if (meta->portable)
+        meta->history.unindexed = self->import.unindexed;
+    return rc ? rc : holes_add(self);
+}
+
 static int others_copy(rebuild_t *self) {
     int rc = kind_copy(self, PREFIX_PRINCIPAL, record_put, "some users may be left out");
     if (rc == 0) /* losing them is harmless, because each node publishes its URL at its start */
@@ -409,12 +467,7 @@ static int others_copy(rebuild_t *self) {
                        "the stored responses are left out: a retried write may be applied twice");
     if (rc == 0 && !self->gap)
         rc = kind_walk(self, PREFIX_SESSION, record_put);
-    if (rc == 0)
-        rc = kind_walk(self, PREFIX_HISTORY, history_note);
-    if (rc == 0 && !self->gap && self->meta_read &&
-        history_chain_whole(&self->history, self->meta.revision))
-        rc = kind_walk(self, PREFIX_HISTORY, pair_put);
-    return rc;
+    return rc ? rc : history_keep(self);
 }
 
 static int meta_write(rebuild_t *self, state_rebuilt_t *out) {
@@ -432,10 +485,10 @@ static int meta_write(rebuild_t *self, state_rebuilt_t *out) {
     sum_adopt(&self->sum, meta);
     meta->tombstones = false;
     buffer_reset(&self->record);
-    meta_encode(meta, &self->record);
+    meta_encode_stored(meta, &self->record);
     if (self->record.failed)
         return DRAX_ENOMEM;
-    kv_batch_put(self->batch, (slice_t){key, sizeof key},
+    state_pair_write(self->batch, (slice_t){key, sizeof key},
                  (slice_t){self->record.data, self->record.size});
     return batch_flush(self);
 }
@@ -462,6 +515,7 @@ int state_rebuild(kv_t *from, kv_t *to, const state_rebuild_t *options, state_re
     kv_batch_destroy(&self.batch);
     overlay_destroy(&self.known);
     range_tombstones_free(&self.tombstones);
+    history_import_free(&self.import);
     buffer_free(&self.record);
     return rc;
 }

@@ -7,7 +7,7 @@
  * checksum is XXH3-64 of all that follows it; `applied` is the applied index of the whole snapshot,
  * so that chunks of two snapshots never mix. Only pairs of kinds m, a, e, g, h, k, l, o, s and w
  * travel (record.h). A chunk has the size asked for at most, or one pair. A history record travels
- * with all it tells; an empty one says that history begins behind it. A chunk ends early, and may
+ * in its portable form; an empty one says that history begins behind it. A chunk ends early, and may
  * have no pair, once it has read SKIPPED_FACTOR times its size in deleted records and log entries.
  *
  * Invariant: `chunk_count` chunks were made; `previous` is the last of them, and the iterator
@@ -19,17 +19,17 @@
 
 #include "broker/error.h"
 #include "store/hash.h"
-#include "store/state/internal.h"
+#include "store/record/version.h"
+#include "store/state/history_transfer.h"
 #include "store/state/member_urls.h"
 #include "store/state/sum.h"
 
 #define SKIPPED_FACTOR 4u
 
 struct state_snapshot {
+    state_t *state; /* as it was flushed; what its range tombstones cover does not travel */
     kv_iterator_t *at;
-    meta_t meta;
     buffer_t meta_bytes;
-    range_tombstones_t tombstones; /* what they hold does not travel */
     sum_t sum;       /* of what is in the chunks */
     bool unsound;
     bool checks_derived;
@@ -41,6 +41,8 @@ struct state_snapshot {
     buffer_t chunk;          /* being built */
     history_source_t source; /* entry NULL: no history */
     history_writer_t record;
+    size_t record_bytes;                  /* the most that one history record may have */
+    uint64_t newest_total, history_total; /* records before the second `total` do not travel */
 };
 
 uint64_t chunk_checksum(slice_t chunk) {
@@ -92,38 +94,40 @@ static void derived_skip(const range_tombstones_t *tombstones, kv_iterator_t *at
     }
 }
 
-/* A history record travels with all it tells, as the receiver has not the log. One that cannot, or
- * is too large, becomes an empty one: history begins behind it. */
+/* A history record travels in its portable form, as the receiver has not the log. One that cannot,
+ * or is too large, becomes an empty one: history begins behind it. */
 static int history_settle(state_snapshot_t *self, slice_t *value, size_t *left) {
+    state_t *state = self->state;
+    uint64_t first, effort = state->budget.effort;
     history_reader_t reader;
-    uint64_t first;
-    slice_t payload = {NULL, 0};
     int rc = history_key_parse(kv_iterator_key(self->at), &first);
     if (rc == 0)
         rc = history_open(&reader, first, *value);
-    if (rc == 0 && reader.index)
-        rc = self->source.entry ? self->source.entry(self->source.self, reader.index, &payload)
-                                : DRAX_ECOMPACTED;
-    if (rc == DRAX_ECOMPACTED) {
-        *value = (slice_t){NULL, 0};
-        return 0;
-    }
     if (rc)
         return rc;
-    spend(left, payload.size);
-    history_payload(&reader, payload);
-    rc = history_copy(&self->record, &reader);
-    *value = history_end(&self->record);
-    if (self->record.record.failed)
-        return DRAX_ENOMEM;
-    if (value->size > LIMIT_ENTRY_BYTES)
-        *value = (slice_t){NULL, 0};
-    return rc;
+    *value = (slice_t){NULL, 0};
+    if (!self->source.entry)
+        return 0;
+    rc = history_entry_load(&reader, &self->source);
+    if (rc == 0)
+        rc = history_export(state, &reader, self->record_bytes, &self->record, value);
+    spend(left, reader.payload.size + (size_t) (state->budget.effort - effort));
+    return rc == DRAX_ECOMPACTED ? 0 : rc;
+}
+
+/* Whether the iterator stands at a history record that is left out because of its age. */
+static bool history_too_old(const state_snapshot_t *self) {
+    history_reader_t reader;
+    return self->history_total && kv_iterator_key(self->at).data[0] == PREFIX_HISTORY &&
+           history_open(&reader, 0, kv_iterator_value(self->at)) == 0 &&
+           reader.head.total < self->history_total;
 }
 
 /* A pair that does not travel: it counts for the check of derived records. */
 static void pair_check(state_snapshot_t *self, slice_t key, slice_t value) {
-    if (key.data[0] != PREFIX_USER)
+    if (history_chain_kind(key.data[0]))
+        history_chain_add(&self->history, key, value);
+    else if (key.data[0] != PREFIX_USER)
         self->derived += record_hash_plain(key, value);
     else if (sum_add_bulk_deleted(&self->sum, key, value))
         self->unsound = true;
@@ -134,10 +138,10 @@ static bool local_check(state_snapshot_t *self, size_t *left) {
     for (kv_iterator_t *at = self->at; kv_iterator_valid(at); kv_iterator_next(at)) {
         slice_t key = kv_iterator_key(at), value = kv_iterator_value(at);
         bool bulk_deleted =
-            key.data[0] == PREFIX_USER && range_tombstones_cover(&self->tombstones, key, value);
+            key.data[0] == PREFIX_USER && range_tombstones_cover(&self->state->tombstones, key, value);
         if (key.data[0] == PREFIX_META || key.data[0] == PREFIX_RANGE_TOMBSTONE)
             continue;
-        if (!bulk_deleted && !sum_kind_derived(key.data[0]))
+        if (!bulk_deleted && !sum_kind_derived(key.data[0]) && !history_chain_kind(key.data[0]))
             break;
         if (!*left)
             return false;
@@ -151,7 +155,7 @@ static bool local_check(state_snapshot_t *self, size_t *left) {
 static bool pair_find(state_snapshot_t *self, size_t *left) {
     if (self->checks_derived && !local_check(self, left))
         return false;
-    derived_skip(&self->tombstones, self->at, left);
+    derived_skip(&self->state->tombstones, self->at, left);
     return *left && kv_iterator_valid(self->at);
 }
 
@@ -161,16 +165,22 @@ static int pairs_add(state_snapshot_t *self, size_t bytes) {
     size_t left = self->checks_derived ? bytes : bytes * SKIPPED_FACTOR;
     while (pair_find(self, &left)) {
         slice_t key = kv_iterator_key(self->at), value = kv_iterator_value(self->at);
+        if (history_too_old(self)) {
+            spend(&left, key.size + value.size);
+            kv_iterator_next(self->at);
+            continue;
+        }
+        uint64_t total = self->record.now.total;
         int rc = key.data[0] == PREFIX_HISTORY ? history_settle(self, &value, &left) : 0;
         if (rc)
             return rc;
-        if (any && self->chunk.size + 8 + key.size + value.size > bytes)
+        if (any && self->chunk.size + 8 + key.size + value.size > bytes) {
+            self->record.now.total = total; /* the next chunk converts it again */
             break;
+        }
         any = true;
         pair_add(&self->chunk, key, value);
-        if (key.data[0] == PREFIX_HISTORY)
-            history_chain_add(&self->history, key, kv_iterator_value(self->at));
-        else if (sum_add(&self->sum, NULL, key, value))
+        if (key.data[0] != PREFIX_HISTORY && sum_add(&self->sum, NULL, key, value))
             self->unsound = true;
         kv_iterator_next(self->at);
     }
@@ -182,7 +192,7 @@ static int chunk_build(state_snapshot_t *self, size_t bytes, bool *last) {
     buffer_t *out = &self->chunk;
     buffer_reset(out);
     be64_write(head + 8, self->chunk_count);
-    be64_write(head + 16, self->meta.applied);
+    be64_write(head + 16, self->state->meta.applied);
     buffer_append(out, head, sizeof head);
     if (self->chunk_count == 0) {
         static const uint8_t meta_key[] = {PREFIX_META};
@@ -222,45 +232,36 @@ int state_snapshot_read(state_snapshot_t *self, uint64_t chunk, size_t bytes, pa
     return 0;
 }
 
-/* The meta record as the view sees it. */
-static int meta_load(state_snapshot_t *self) {
-    static const uint8_t meta_key[] = {PREFIX_META};
-    slice_t key = {meta_key, sizeof meta_key};
-    kv_iterator_seek(self->at, key);
-    if (!kv_iterator_valid(self->at) || kv_key_compare(kv_iterator_key(self->at), key) != 0) {
-        int rc = kv_iterator_error(self->at);
-        return rc ? rc : DRAX_ENOTFOUND;
-    }
-    slice_t value = kv_iterator_value(self->at);
-    int rc = meta_decode(&self->meta, value);
-    if (rc == 0 && self->meta.tombstones) {
-        self->meta.tombstones = false; /* they do not travel */
-        meta_encode(&self->meta, &self->meta_bytes);
-    } else {
-        buffer_append(&self->meta_bytes, value.data, value.size);
-    }
-    return rc == 0 && self->meta_bytes.failed ? DRAX_ENOMEM : rc;
-}
-
 int state_snapshot_open(state_t *self, state_snapshot_t **out) {
     static const uint8_t first[] = {0};
+    kv_t *kv = NULL;
     *out = NULL;
     state_snapshot_t *snapshot = calloc(1, sizeof *snapshot);
     if (!snapshot)
         return DRAX_ENOMEM;
-    int rc = DRAX_ENOMEM;
-    snapshot->at = kv_iterator_new(self->kv);
-    if (snapshot->at)
-        rc = meta_load(snapshot);
+    int rc = state_pin(self, &kv);
     if (rc == 0)
-        rc = range_tombstones_load(&snapshot->tombstones, snapshot->at);
+        rc = state_open_bare(&snapshot->state, &kv);
+    if (rc == 0) {
+        snapshot->state->meta.tombstones = false; /* they do not travel */
+        meta_encode(&snapshot->state->meta, &snapshot->meta_bytes);
+        snapshot->at = kv_iterator_new(snapshot->state->kv);
+        rc = snapshot->at && !snapshot->meta_bytes.failed ? 0 : DRAX_ENOMEM;
+    }
     if (rc) {
         state_snapshot_close(&snapshot);
         return rc;
     }
+    uint64_t most = 2 * self->revision_bytes;
+    snapshot->record_bytes = most < LIMIT_ENTRY_BYTES ? (size_t) most : LIMIT_ENTRY_BYTES;
+    snapshot->newest_total = self->history.now.total;
     kv_iterator_seek(snapshot->at, (slice_t){first, sizeof first});
     *out = snapshot;
     return 0;
+}
+
+void state_snapshot_history_limit(state_snapshot_t *self, uint64_t bytes) {
+    self->history_total = self->newest_total > bytes ? self->newest_total - bytes : 0;
 }
 
 void state_snapshot_history(state_snapshot_t *self, const history_source_t *source) {
@@ -277,12 +278,12 @@ void state_snapshot_close(state_snapshot_t **snapshot) {
     buffer_free(&old->meta_bytes);
     buffer_free(&old->chunk);
     history_writer_free(&old->record);
-    range_tombstones_free(&old->tombstones);
+    state_close(&old->state);
     free(old);
 }
 
 bool state_snapshot_sound(const state_snapshot_t *self) {
-    return !self->previous_last || (!self->unsound && sum_agrees(&self->sum, &self->meta));
+    return !self->previous_last || (!self->unsound && sum_agrees(&self->sum, &self->state->meta));
 }
 
 void state_snapshot_check_derived(state_snapshot_t *self) {
@@ -291,7 +292,7 @@ void state_snapshot_check_derived(state_snapshot_t *self) {
 
 bool state_snapshot_derived_sound(const state_snapshot_t *self) {
     return self->derived == self->sum.derived &&
-           history_chain_whole(&self->history, self->meta.revision);
+           history_chain_whole(&self->history, self->state->meta.revision);
 }
 
 uint64_t state_snapshot_keys_read(const state_snapshot_t *self) {
@@ -299,21 +300,21 @@ uint64_t state_snapshot_keys_read(const state_snapshot_t *self) {
 }
 
 uint64_t state_snapshot_index(const state_snapshot_t *self) {
-    return self->meta.applied;
+    return self->state->meta.applied;
 }
 
 uint64_t state_snapshot_term(const state_snapshot_t *self) {
-    return self->meta.term;
+    return self->state->meta.term;
 }
 
 uint64_t state_snapshot_revision(const state_snapshot_t *self) {
-    return self->meta.revision;
+    return self->state->meta.revision;
 }
 
 uint64_t state_snapshot_time_ms(const state_snapshot_t *self) {
-    return self->meta.time_ms;
+    return self->state->meta.time_ms;
 }
 
 const config_t *state_snapshot_config(const state_snapshot_t *self) {
-    return &self->meta.config;
+    return &self->state->meta.config;
 }

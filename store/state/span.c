@@ -25,8 +25,9 @@ void span_of_range(span_t *out, slice_t start, slice_t end) {
 }
 
 void span_of_filter(span_t *out, const filter_t *filter) {
-    assert(filter->keys != FILTER_KEY);
     span_of_range(out, filter->key, filter->end);
+    if (filter->keys == FILTER_KEY)
+        record_key_after(&out->end, record_key(&out->start));
     if (filter->keys == FILTER_PREFIX)
         prefix_end(&out->end, record_key(&out->start));
 }

@@ -18,7 +18,7 @@ typedef struct span {
 void span_of_prefix(span_t *out, slice_t prefix);
 /* The data keys of a range as a client gives it: an empty `end` means no upper bound. */
 void span_of_range(span_t *out, slice_t start, slice_t end);
-/* The data keys of a prefix or a range that is watched. */
+/* The data keys that are watched. */
 void span_of_filter(span_t *out, const filter_t *filter);
 /* The records that a deletion has to visit: its data keys, or the index records of its lease. */
 void span_of_deletion(span_t *out, const deletion_t *deletion);

@@ -15,7 +15,7 @@
 #include <stdlib.h>
 
 #include "broker/error.h"
-#include "store/state/internal.h"
+#include "store/state/history_transfer.h"
 #include "store/state/sum.h"
 
 /* More leases than a cluster ever grants, and far enough from 2^53 for thousands of restores. */
@@ -27,9 +27,10 @@ struct state_staging {
     uint64_t chunks;
     bool complete;
     meta_t meta;
-    buffer_t meta_bytes;
+    bool has_meta;
     buffer_t last_key; /* of the pair before; empty: none */
     sum_t sum;
+    history_import_t import;
     uint64_t history_last; /* the last revision of the record before; 0: none */
     uint64_t history_lost; /* the first revision of the last record that did not come; 0: all did */
     config_t config; /* of the cluster that it is to be the beginning of; count 0: it stays */
@@ -59,18 +60,22 @@ static int history_add_pair(state_staging_t *self, kv_batch_t *batch, slice_t ke
         return 0;
     }
     rc = history_open(&reader, first, value);
-    if (rc || reader.index || reader.last > self->meta.revision ||
+    if (rc || reader.dated || reader.head.index || reader.head.last > self->meta.revision ||
         (self->history_last && first != self->history_last + 1))
         return DRAX_ECORRUPT;
     while ((rc = history_next(&reader, &change)) == 1) {
     }
-    self->history_last = reader.last;
-    pair_keep(batch, key, value);
-    return rc;
+    self->history_last = reader.head.last;
+    self->import.time_ms = self->meta.time_ms;
+    return rc || !batch ? rc : history_import(&self->import, batch, key, value);
+}
+
+static void version_remove(void *batch, slice_t key) {
+    kv_batch_delete(batch, key);
 }
 
 /* Takes out the records up to the last one that is lost. */
-static int history_trim(state_staging_t *self, kv_batch_t *batch) {
+static int lost_remove(state_staging_t *self, kv_batch_t *batch) {
     uint8_t key[HISTORY_KEY_BYTES];
     history_key(key, 0);
     kv_iterator_t *at = self->history_lost ? kv_iterator_new(self->kv) : NULL;
@@ -84,6 +89,10 @@ static int history_trim(state_staging_t *self, kv_batch_t *batch) {
         rc = history_key_parse(kv_iterator_key(at), &first);
         if (rc || first > self->history_lost)
             break;
+        history_reader_t record;
+        rc = history_open(&record, first, kv_iterator_value(at));
+        if (rc == 0)
+            rc = history_versions_each(&record, version_remove, batch);
         kv_batch_delete(batch, kv_iterator_key(at));
     }
     if (rc == 0)
@@ -93,14 +102,13 @@ static int history_trim(state_staging_t *self, kv_batch_t *batch) {
 }
 
 static int meta_add(state_staging_t *self, slice_t value) {
-    buffer_append(&self->meta_bytes, value.data, value.size);
-    if (self->meta_bytes.failed)
-        return DRAX_ENOMEM;
-    return meta_decode(&self->meta, value);
+    self->has_meta = true;
+    int rc = meta_decode(&self->meta, value);
+    return rc == 0 && !self->meta.portable ? DRAX_EVERSION : rc;
 }
 
 static int pair_take(state_staging_t *self, kv_batch_t *batch, slice_t key, slice_t value) {
-    if (!self->meta_bytes.size) /* the very first pair */
+    if (!self->has_meta) /* the very first pair */
         return key.size == 1 && key.data[0] == PREFIX_META ? meta_add(self, value) : DRAX_ECORRUPT;
     slice_t before = {self->last_key.data, self->last_key.size};
     if (key.size == 0 || kv_key_compare(key, before) <= 0)
@@ -182,19 +190,32 @@ static uint64_t granted_raise(const state_staging_t *self) {
 }
 
 /* What was checked becomes another cluster's; what it told of the first one's log is of no use. */
-static int refound(state_staging_t *self) {
-    meta_t meta = self->meta;
-    meta.config = self->config;
+static void refound(state_staging_t *self) {
+    meta_t *meta = &self->meta;
+    meta->config = self->config;
     if (self->skip) {
-        self->history_lost = meta.revision;
-        meta.revision += self->skip;
-        meta.granted = granted_raise(self);
-        meta.queued += self->skip;
-        meta.mark_count = 0;
+        self->history_lost = meta->revision;
+        meta->revision += self->skip;
+        meta->granted = granted_raise(self);
+        meta->queued += self->skip;
+        meta->mark_count = 0;
     }
-    buffer_reset(&self->meta_bytes);
-    meta_encode(&meta, &self->meta_bytes);
-    return self->meta_bytes.failed ? DRAX_ENOMEM : 0;
+}
+
+static int meta_write(state_staging_t *self) {
+    static const uint8_t key[] = {PREFIX_META};
+    buffer_t bytes = {0};
+    self->meta.history = (meta_history_t){.unindexed = self->import.unindexed};
+    meta_encode_stored(&self->meta, &bytes);
+    kv_batch_t *batch = bytes.failed ? NULL : kv_batch_new(self->kv);
+    int rc = batch ? lost_remove(self, batch) : DRAX_ENOMEM;
+    if (rc == 0) {
+        state_pair_write(batch, (slice_t){key, sizeof key}, (slice_t){bytes.data, bytes.size});
+        rc = kv_write(self->kv, batch, true);
+    }
+    kv_batch_destroy(&batch);
+    buffer_free(&bytes);
+    return rc;
 }
 
 static int staging_complete(state_staging_t *self) {
@@ -206,22 +227,10 @@ static int staging_complete(state_staging_t *self) {
         return DRAX_ECORRUPT;
     if (!self->kv)
         return 0;
-    if (self->config.count && refound(self))
-        return DRAX_ENOMEM;
+    if (self->config.count)
+        refound(self);
     int rc = kv_load_end(self->kv);
-    if (rc)
-        return rc;
-    static const uint8_t meta_key[] = {PREFIX_META};
-    kv_batch_t *batch = kv_batch_new(self->kv);
-    if (!batch)
-        return DRAX_ENOMEM;
-    kv_batch_put(batch, (slice_t){meta_key, sizeof meta_key},
-                 (slice_t){self->meta_bytes.data, self->meta_bytes.size});
-    rc = history_trim(self, batch);
-    if (rc == 0)
-        rc = kv_write(self->kv, batch, true);
-    kv_batch_destroy(&batch);
-    return rc;
+    return rc ? rc : meta_write(self);
 }
 
 int state_staging_open(state_staging_t **out, kv_t **kv) {
@@ -298,7 +307,7 @@ void state_staging_abort(state_staging_t **self, kv_t **kv) {
     if (!staging)
         return;
     *kv = staging->kv;
-    buffer_free(&staging->meta_bytes);
+    history_import_free(&staging->import);
     buffer_free(&staging->last_key);
     free(staging);
 }

@@ -6,13 +6,18 @@
  * While flushing, `frozen` and `frozen_meta` are read by two threads and changed by none.
  */
 #include "broker/base/array.h"
-#include "store/state/internal.h"
+#include "store/state/history_bulk.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "broker/error.h"
+
+/* Pairs of the history that go with one flush besides twice as many as there are new records. */
+#define TRIM_LEAST 1024u
+/* A longer history record has values in it, so it belongs in the value log. */
+#define NEAR_HISTORY_BYTES 8192u
 
 static const uint8_t meta_key_bytes[] = {PREFIX_META};
 static const slice_t meta_key = {meta_key_bytes, sizeof meta_key_bytes};
@@ -67,6 +72,14 @@ int state_pair_clear(state_t *self, slice_t key) {
     return state_pair_delete(self, &at, key);
 }
 
+/* The meta record must not depend on another file, and the history's records are too short-lived
+ * for the value log. */
+void state_pair_write(kv_batch_t *batch, slice_t key, slice_t value) {
+    bool near = key.data[0] == PREFIX_META ||
+                (key.data[0] == PREFIX_HISTORY && value.size <= NEAR_HISTORY_BYTES);
+    (near ? kv_batch_put_near : kv_batch_put)(batch, key, value);
+}
+
 void state_digest_swap(state_t *self, slice_t key, slice_t was, slice_t is) {
     if (was.size)
         self->meta.digest -= record_hash_plain(key, was);
@@ -113,7 +126,7 @@ int state_freeze(state_t *self) {
     if (self->flushing || (!self->frozen && self->meta.applied == self->flushed && !self->cleared))
         return DRAX_EAGAIN;
     if (!self->frozen) {
-        int rc = history_prune(self);
+        int rc = history_trim(self, 2 * self->history_added + TRIM_LEAST);
         if (rc)
             return rc;
         overlay_t *fresh = overlay_new();
@@ -122,7 +135,7 @@ int state_freeze(state_t *self) {
         buffer_reset(&self->frozen_meta);
         self->meta.tombstones = self->tombstones.count > 0;
         self->meta.numbered_range_tombstones = range_tombstones_numbered(&self->tombstones);
-        meta_encode(&self->meta, &self->frozen_meta);
+        meta_encode_stored(&self->meta, &self->frozen_meta);
         if (self->frozen_meta.failed) {
             overlay_destroy(&fresh);
             return DRAX_ENOMEM;
@@ -132,6 +145,8 @@ int state_freeze(state_t *self) {
         self->frozen_applied = self->meta.applied;
         self->frozen_names = history_names(self);
         self->cleared = false;
+        self->history_added = self->linked_bytes = 0;
+        stretches_rest(&self->stretches);
         state_heads_freeze(self);
     }
     self->flushing = true;
@@ -148,13 +163,14 @@ int state_flush_write(state_t *self) {
     }
     for (size_t i = 0; i < overlay_count(self->frozen); i++) {
         const overlay_node_t *node = overlay_sorted_at(nodes, overlay_count(self->frozen), i);
+        slice_t key = overlay_node_key(node), value = overlay_node_value(node);
         if (overlay_node_deleted(node))
-            kv_batch_delete(batch, overlay_node_key(node));
-        else
-            kv_batch_put(batch, overlay_node_key(node), overlay_node_value(node));
+            kv_batch_delete(batch, key);
+        else if (!version_link_write(batch, key, value))
+            state_pair_write(batch, key, value);
     }
     free(nodes);
-    kv_batch_put(batch, meta_key, (slice_t){self->frozen_meta.data, self->frozen_meta.size});
+    state_pair_write(batch, meta_key, (slice_t){self->frozen_meta.data, self->frozen_meta.size});
     int rc = kv_write(self->kv, batch, true);
     kv_batch_destroy(&batch);
     return rc;
@@ -218,7 +234,7 @@ static int state_range_tombstones_load(state_t *self) {
     kv_iterator_t *at = kv_iterator_new(self->kv);
     int rc = at ? range_tombstones_load(&self->tombstones, at) : DRAX_ENOMEM;
     kv_iterator_destroy(&at);
-    return rc;
+    return rc ? rc : bulk_load(self);
 }
 
 /* A store without a meta record is a new state, but only if nothing else is in it: a snapshot that
@@ -233,16 +249,19 @@ static int empty_check(state_t *self) {
     return rc;
 }
 
-static int state_load(state_t *self) {
+static int bare_load(state_t *self) {
     int rc = kv_get(self->kv, meta_key, &self->scratch);
+    if (rc == 0)
+        rc = meta_decode(&self->meta, (slice_t){self->scratch.data, self->scratch.size});
+    return rc ? rc : state_range_tombstones_load(self);
+}
+
+static int state_load(state_t *self) {
+    int rc = bare_load(self);
     if (rc == DRAX_ENOTFOUND)
         return empty_check(self);
     if (rc == 0)
-        rc = meta_decode(&self->meta, (slice_t){self->scratch.data, self->scratch.size});
-    if (rc == 0)
         rc = origins_load(self);
-    if (rc == 0)
-        rc = state_range_tombstones_load(self);
     if (rc == 0)
         rc = principals_load(&self->principals, self->kv);
     if (rc == 0)
@@ -253,7 +272,7 @@ static int state_load(state_t *self) {
     return rc;
 }
 
-int state_open(state_t **out, kv_t **kv) {
+static int state_make(state_t **out, kv_t **kv, int (*load)(state_t *self)) {
     *out = NULL;
     state_t *self = calloc(1, sizeof *self);
     if (!self) {
@@ -264,17 +283,25 @@ int state_open(state_t **out, kv_t **kv) {
     *kv = NULL;
     self->flushed_names = UINT64_MAX;
     self->bulk_delete_keys = BULK_DELETE_KEYS;
-    self->history.most = JOURNAL_KEEP_BYTES;
+    self->revision_bytes = JOURNAL_KEEP_BYTES;
     self->tombstones.budget = &self->budget;
     budget_begin(&self->budget, UINT64_MAX);
     self->author = &principal_anybody;
     state_history_keep(self, JOURNAL_KEEP_BYTES, JOURNAL_KEEP_REVISIONS);
     self->overlay = overlay_new();
-    int rc = self->overlay ? state_load(self) : DRAX_ENOMEM;
+    int rc = self->overlay ? load(self) : DRAX_ENOMEM;
     if (rc)
         state_close(&self);
     *out = self;
     return rc;
+}
+
+int state_open(state_t **out, kv_t **kv) {
+    return state_make(out, kv, state_load);
+}
+
+int state_open_bare(state_t **out, kv_t **kv) {
+    return state_make(out, kv, bare_load);
 }
 
 void state_close(state_t **self) {
@@ -292,6 +319,8 @@ void state_close(state_t **self) {
     principals_free(&state->principals);
     range_tombstones_free(&state->tombstones);
     counts_free(&state->counts);
+    past_counts_free(&state->past_counts);
+    stretches_free(&state->stretches);
     usage_free(&state->usage);
     precount_destroy(&state->precount);
     buffer_free(&state->scratch);
@@ -358,13 +387,17 @@ uint64_t state_disk_bytes(const state_t *self) {
     return kv_bytes(self->kv);
 }
 
+void state_tighten(state_t *self, bool tight) {
+    kv_tighten(self->kv, tight);
+}
+
 void state_heads_limit(state_t *self, size_t bytes) {
     self->heads.limit = bytes;
     heads_expect(&self->heads, self->meta.keys);
 }
 
 size_t state_overlay_bytes(const state_t *self) {
-    return overlay_bytes(self->overlay);
+    return overlay_bytes(self->overlay) + self->linked_bytes;
 }
 
 uint64_t state_applied(const state_t *self) {

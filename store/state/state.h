@@ -95,10 +95,13 @@ int state_pin(state_t *self, kv_t **out);
 /* Queries end with DRAX_EBUDGET soon after `*stop`, which is borrowed, has become true. */
 void state_stop_set(state_t *self, const atomic_bool *stop);
 
-/* What the last entry applied changed, to be read with history_next until the next apply; `entry`
- * is that entry. Only when it did (state_applied_t's `changed`). DRAX_ECOMPACTED: it is too much to
- * be read at once; state_history has it, if it is kept at all. */
-int state_changes(const state_t *self, const entry_t *entry, history_reader_t *out);
+/* Is called for each change of a key, with all that is known of it. Anything but 0 ends the pass,
+ * and is its result. */
+typedef int history_event_fn(void *hint, const history_change_t *event);
+/* Visits what the last entry applied has changed; `entry` is that entry. Only when it did
+ * (state_applied_t's `changed`). DRAX_ECOMPACTED: it is too much to be read at once; state_history
+ * has it, if it is kept at all. */
+int state_changes(state_t *self, const entry_t *entry, history_event_fn *visit, void *hint);
 
 /* An entry may delete any number of keys. It takes as long as looking at each of them; meanwhile
  * `busy` is called now and then. Their records stay, if there are many, until state_clear has taken
@@ -106,7 +109,7 @@ int state_changes(const state_t *self, const entry_t *entry, history_reader_t *o
 void state_busy_set(state_t *self, void (*busy)(void *hint), void *hint);
 /* From how many on (tests); at least 1. */
 void state_bulk_delete_set(state_t *self, uint64_t keys);
-bool state_clears(const state_t *self); /* is there anything to clear? */
+bool state_clears(const state_t *self); /* is there anything to clear, or history to trim? */
 /* Goes over `most` records, and more when reads went over many. Errors as of state_apply. */
 int state_clear(state_t *self, size_t most);
 
@@ -152,6 +155,8 @@ bool state_release_due(state_t *self);
 size_t state_overlay_bytes(const state_t *self); /* not yet frozen */
 /* The bytes that the state takes on disk, as kv_bytes. */
 uint64_t state_disk_bytes(const state_t *self);
+/* As kv_tighten. */
+void state_tighten(state_t *self, bool tight);
 /* Bounds the memory of the cache of record headers (heads.h). */
 void state_heads_limit(state_t *self, size_t bytes);
 /* A sentence on the last DRAX_ECORRUPT, as kv_detail. */
@@ -177,8 +182,24 @@ uint64_t state_gateway_boot(const state_t *self, uint64_t node);
 /* How much is kept: so many bytes of changes or so many revisions, whichever is less. From the
  * start JOURNAL_KEEP_BYTES and JOURNAL_KEEP_REVISIONS. */
 void state_history_keep(state_t *self, uint64_t bytes, uint64_t revisions);
-/* A revision with more than `bytes` of changes is not kept, and ends history up to there. At most
- * JOURNAL_KEEP_BYTES, as from the start. */
+/* History that is younger than `age_ms` is kept beyond that, while all of it has at most `bytes`. */
+typedef struct history_age {
+    uint64_t age_ms; /* 0, as from the start: none is */
+    uint64_t bytes;
+    bool by_space;   /* `bytes` is all that there is room for */
+    uint64_t now_ms; /* cluster time, so that an idle state trims its history too */
+} history_age_t;
+void state_history_age(state_t *self, const history_age_t *age);
+
+typedef struct history_status {
+    uint64_t age_ms; /* of the oldest change */
+    uint64_t bytes;
+    bool cut_short; /* it is younger than it should be, for lack of space */
+} history_status_t;
+history_status_t state_history_status(const state_t *self);
+
+/* state_history gives one reader at most `bytes` of events of one revision, and takes a revision
+ * with more for compacted. At most JOURNAL_KEEP_BYTES, as from the start. */
 void state_history_bound(state_t *self, uint64_t bytes);
 /* Whether each change also keeps the pair that it replaces, from cluster version 2 on. At first it
  * does not. */
@@ -246,6 +267,8 @@ typedef struct state_snapshot state_snapshot_t;
 int state_snapshot_open(state_t *self, state_snapshot_t **out);
 /* Before the first chunk: history travels too, as far as `source` reaches; else none does. */
 void state_snapshot_history(state_snapshot_t *self, const history_source_t *source);
+/* Before the first chunk: only the newest `bytes` of it do. */
+void state_snapshot_history_limit(state_snapshot_t *self, uint64_t bytes);
 /* What it includes. */
 uint64_t state_snapshot_index(const state_snapshot_t *self);
 uint64_t state_snapshot_term(const state_snapshot_t *self);

@@ -2,6 +2,7 @@
 #include "store/state/sum.h"
 
 #include "broker/error.h"
+#include "store/record/version.h"
 #include "store/state/internal.h"
 #include "store/state/member_urls.h"
 
@@ -236,15 +237,65 @@ bool sum_kind_derived(uint8_t kind) {
            kind == PREFIX_ALIAS;
 }
 
-void history_chain_add(history_chain_t *self, slice_t key, slice_t value) {
+/* ---- the history ---- */
+
+bool history_chain_kind(uint8_t kind) {
+    return kind == PREFIX_HISTORY || kind == PREFIX_VERSION || kind == PREFIX_DELETED ||
+           kind == PREFIX_HOLE;
+}
+
+static uint64_t key_hash(slice_t key) {
+    return record_hash_plain(key, (slice_t){NULL, 0});
+}
+
+static void version_expect(void *chain, slice_t key) {
+    ((history_chain_t *) chain)->versions += key_hash(key);
+}
+
+static bool record_chain(history_chain_t *self, slice_t key, slice_t value) {
     history_reader_t record = {0};
-    uint64_t first = 0;
-    if (history_key_parse(key, &first) || history_open(&record, first, value) ||
-        (self->last && first != self->last + 1))
-        self->broken = true;
-    self->last = record.last;
+    uint64_t first = 0, before = self->last;
+    bool sound = history_key_parse(key, &first) == 0 && history_open(&record, first, value) == 0 &&
+                 history_versions_each(&record, version_expect, self) == 0;
+    self->last = record.head.last;
+    return sound && (!before || first == before + 1);
+}
+
+static bool deleted_chain(history_chain_t *self, slice_t key, slice_t value) {
+    index_key_t version;
+    int rc = deleted_version_key(&version, key, value);
+    if (rc == 0)
+        version_expect(self, index_key(&version));
+    return rc != DRAX_ECORRUPT;
+}
+
+static bool version_chain(history_chain_t *self, slice_t key, slice_t value) {
+    record_key_t pair_key;
+    moment_t ended;
+    record_t record;
+    self->versions -= key_hash(key);
+    return version_key_parse(key, &pair_key, &ended) == 0 &&
+           (!value.size || (record_parse(value, &record) == 0 &&
+                            record.hash == record_hash(&record, record_key(&pair_key))));
+}
+
+void history_chain_add(history_chain_t *self, slice_t key, slice_t value) {
+    hole_t hole;
+    switch (key.data[0]) {
+    case PREFIX_HISTORY:
+        self->broken |= !record_chain(self, key, value);
+        break;
+    case PREFIX_DELETED:
+        self->broken |= !deleted_chain(self, key, value);
+        break;
+    case PREFIX_VERSION:
+        self->broken |= !version_chain(self, key, value);
+        break;
+    default:
+        self->broken |= hole_parse(value, &hole) != 0;
+    }
 }
 
 bool history_chain_whole(const history_chain_t *self, uint64_t revision) {
-    return !self->broken && (!self->last || self->last == revision);
+    return !self->broken && !self->versions && (!self->last || self->last == revision);
 }

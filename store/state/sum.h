@@ -38,15 +38,19 @@ bool sum_agrees(const sum_t *self, const meta_t *meta);
 /* Copies the digest and the counts into `meta`. */
 void sum_adopt(const sum_t *self, meta_t *meta);
 
-/* Checks that the history, which the digest does not cover, has no holes. It starts as zeros. */
+/* Checks the history, which the digest does not cover. It starts as zeros. */
 typedef struct history_chain {
-    uint64_t last; /* the revision at which the last record ends; 0: there was none */
+    uint64_t last;     /* the revision at which the last record ends; 0: there was none */
+    uint64_t versions; /* the hashes of the versions that are named, minus of those that exist */
     bool broken;
 } history_chain_t;
 
-/* Adds the next history record in key order. */
+/* Is this the first byte of the key of a history record, or of the history's index? */
+bool history_chain_kind(uint8_t kind);
+/* Adds the next pair of these kinds. Those of one kind must come in key order. */
 void history_chain_add(history_chain_t *self, slice_t key, slice_t value);
-/* After the last record: whether the history is empty, or leads to `revision`. */
+/* After the last pair: whether the history is empty or leads to `revision` without a gap, and
+ * whether it has exactly the versions that it names. */
 bool history_chain_whole(const history_chain_t *self, uint64_t revision);
 
 #endif

@@ -89,7 +89,7 @@ static int tree_gather(state_t *self, tree_t *tree, bool *large) {
         tree->key_bytes += walk.key.size - 1;
         *large = bulk_delete_wanted(self, tree->keys, tree->key_bytes);
         (void) budget_effort(&self->budget, keys_cost(1, walk.key.size) + walk.value.size);
-        rc = user_gather(self, walk.key, walk.value);
+        rc = user_gather(self, walk.key, walk.value, walk.size);
         if (rc || keys_excessive(self, tree->keys, tree->key_bytes))
             break;
         rc = range_tombstones_next(&self->tombstones, &walk);
@@ -147,31 +147,6 @@ static int runs_gather(const precount_t *precount, tree_t *tree, buffer_t *out) 
     return out->failed ? DRAX_ENOMEM : 0;
 }
 
-/* Whether `node` is a key in the span that the current command has written. */
-static bool written_within(const state_t *self, const overlay_node_t *node, const span_t *span) {
-    slice_t key = overlay_node_key(node);
-    record_t record;
-    return !overlay_node_deleted(node) && span_has(span, key) &&
-           overlay_find(self->overlay, key) == node &&
-           record_parse(overlay_node_value(node), &record) == 0 &&
-           record.index == self->change_revision;
-}
-
-/* A range tombstone covers only records of earlier revisions, because a transaction may write into
- * the span again after the deletion. So the keys that the transaction wrote before the deletion are
- * erased here. */
-static int written_erase(state_t *self, const span_t *span) {
-    const overlay_node_t *node;
-    int rc = 0;
-    buffer_reset(&self->pairs);
-    for (size_t i = 0; rc == 0 && (node = overlay_changed(self->overlay, i)); i++)
-        if (written_within(self, node, span))
-            rc = user_gather(self, overlay_node_key(node), overlay_node_value(node));
-    if (rc == 0 && self->pairs.failed)
-        rc = DRAX_ENOMEM;
-    return rc ? rc : users_erase(self);
-}
-
 static int precounted_delete(state_t *self, tree_t *tree, const precount_t *precount) {
     buffer_t runs = {0};
     int rc = runs_gather(precount, tree, &runs);
@@ -179,8 +154,6 @@ static int precounted_delete(state_t *self, tree_t *tree, const precount_t *prec
         rc = tree_check(self, tree);
     if (rc == 0 && tree->keys)
         rc = precount_delete(self, precount, HISTORY_DELETE);
-    if (rc == 0 && tree->keys)
-        rc = written_erase(self, &tree->span);
     if (rc == 0 && tree->keys)
         rc = leases_update(self, &runs);
     buffer_free(&runs);

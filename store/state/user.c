@@ -5,7 +5,7 @@
  *  2. A record's stored hash is right, so that taking a record out of the digest needs its header
  * alone.
  */
-#include "store/state/internal.h"
+#include "store/state/history_bulk.h"
 
 #include <assert.h>
 
@@ -34,8 +34,9 @@ int user_load(state_t *self, slice_t key, user_t *out) {
     return rc == DRAX_ENOTFOUND ? 0 : rc;
 }
 
-/* `by_heads`: the header is enough. */
-static int user_peek(state_t *self, slice_t key, bool by_heads, user_t *out) {
+/* Loads the header and at least `bytes` of the value. */
+static int user_peek(state_t *self, slice_t key, size_t bytes, user_t *out) {
+    bool by_heads = bytes == 0;
     record_key_user(&out->key, key);
     out->given = key;
     out->exists = out->bulk_deleted = false;
@@ -43,27 +44,28 @@ static int user_peek(state_t *self, slice_t key, bool by_heads, user_t *out) {
     int rc = state_lookup_unflushed(self, pair_key, &out->at);
     if (rc == 0)
         value = out->at.value;
+    size_t size = value.size;
     if (rc == DRAX_EAGAIN) {
         rc = by_heads ? heads_find(&self->heads, key, &out->record) : DRAX_EAGAIN;
         if (rc == 0)
             user_judge(self, out);
         if (rc != DRAX_EAGAIN)
             return 0;
-        rc = kv_peek(self->kv, pair_key, KV_START_BYTES, &self->scratch, NULL);
+        rc = kv_peek(self->kv, pair_key, RECORD_HEADER_BYTES + bytes, &self->scratch, &size);
         value = (slice_t){self->scratch.data, self->scratch.size};
         (void) budget_effort(&self->budget, EFFORT_WALK_BYTES + value.size);
         if (by_heads)
             state_heads_missed(self, key);
     }
     if (rc == 0)
-        rc = record_parse(value, &out->record);
+        rc = record_parse_head(value, size, &out->record);
     if (rc == 0)
         user_judge(self, out);
     return rc == DRAX_ENOTFOUND ? 0 : rc;
 }
 
 int user_head_load(state_t *self, slice_t key, user_t *out) {
-    return user_peek(self, key, true, out);
+    return user_peek(self, key, 0, out);
 }
 
 int user_start_load(state_t *self, slice_t key, size_t bytes, user_t *out) {
@@ -71,37 +73,18 @@ int user_start_load(state_t *self, slice_t key, size_t bytes, user_t *out) {
     if (bytes > USER_START_BYTES)
         return user_load(self, key, out);
     int rc = budget_spend(&self->budget, LIMIT_KEY_COST_BYTES + bytes);
-    return rc ? rc : user_peek(self, key, bytes == 0, out);
+    return rc ? rc : user_peek(self, key, bytes, out);
 }
 
 static slice_t user_key(const user_t *user) {
     return (slice_t){user->key.bytes + 1, user->key.size - 1};
 }
 
-/* Adds the change to the history. Call this before the key's record is replaced. `record` is the
- * new one, or NULL for a deletion. */
-static void user_changed(state_t *self, const user_t *user, history_type_t type,
-                         const record_t *record) {
-    history_change_t change = {.revision = self->change_revision,
-                               .type = type,
-                               .key = user->given.size ? user->given : user_key(user),
-                               .by = self->author->name,
-                               .wall_s = self->wall_s};
-    if (record)
-        change.value = record->value;
-    if (record && state_bounded(self))
-        change.full =
-            (history_full_t){record->created, record->version, record->lease, record->alias};
-    if (self->keep_previous)
-        change.previous = history_previous_of(self, user);
-    history_add(&self->history, &change);
-}
-
 /* Clears what follows from the record of a bulk-deleted key; it counts for nothing any more. */
 static int derived_clear(state_t *self, const user_t *user) {
     record_key_t key;
-    int rc = 0;
-    if (user->record.due_ms) {
+    int rc = bulk_key_keep(self, user);
+    if (rc == 0 && user->record.due_ms) {
         record_key_due(&key, user->record.due_ms, user_key(user));
         rc = expiry_remove(self, DUE_KEY, user->record.due_ms, &key);
     }
@@ -132,15 +115,16 @@ int users_erase(state_t *self) {
     return rc;
 }
 
-int user_gather(state_t *self, slice_t pair_key, slice_t bytes) {
+int user_gather(state_t *self, slice_t pair_key, slice_t bytes, size_t size) {
     record_t record;
-    int rc = record_parse(bytes, &record);
+    int rc = record_parse_head(bytes, size, &record);
     if (rc)
         return rc;
     size_t header_size = bytes.size - record.value.size;
-    uint8_t sizes[8];
+    uint8_t sizes[12];
     be32_write(sizes, (uint32_t) pair_key.size);
     be32_write(sizes + 4, (uint32_t) header_size);
+    be32_write(sizes + 8, (uint32_t) size);
     buffer_append(&self->pairs, sizes, sizeof sizes);
     buffer_append(&self->pairs, pair_key.data, pair_key.size);
     buffer_append(&self->pairs, bytes.data, header_size);
@@ -150,12 +134,12 @@ int user_gather(state_t *self, slice_t pair_key, slice_t bytes) {
 int user_gathered(const state_t *self, size_t *at, user_t *out) {
     const uint8_t *bytes = self->pairs.data + *at;
     size_t key_size = be32_read(bytes), header_size = be32_read(bytes + 4);
-    *at += 8 + key_size + header_size;
+    *at += 12 + key_size + header_size;
     out->given = (slice_t){NULL, 0};
     out->key.size = key_size;
-    memcpy(out->key.bytes, bytes + 8, key_size);
+    memcpy(out->key.bytes, bytes + 12, key_size);
     out->at.node = overlay_find(self->overlay, record_key(&out->key));
-    int rc = record_parse((slice_t){bytes + 8 + key_size, header_size}, &out->record);
+    int rc = record_parse_head((slice_t){bytes + 12 + key_size, header_size}, be32_read(bytes + 8), &out->record);
     if (rc == 0)
         user_judge(self, out);
     return rc;
@@ -192,12 +176,15 @@ int user_put(state_t *self, user_t *user, slice_t value, life_t life) {
         .alias = life.alias,
         .locked = life.locked,
         .value = value,
+        .value_size = value.size,
     };
     slice_t key = record_key(&user->key);
     uint8_t header[RECORD_HEADER_BYTES];
     record.hash = record_hash(&record, key);
     size_t size = record_header_write(&record, header);
-    user_changed(self, user, HISTORY_PUT, &record);
+    rc = history_change(self, user, HISTORY_PUT, &record);
+    if (rc)
+        return rc;
     uint8_t *room = overlay_put(self->overlay, user->at.node, key, size + value.size);
     if (!room)
         return DRAX_ENOMEM;
@@ -235,6 +222,6 @@ int user_delete(state_t *self, user_t *user, history_type_t type) {
         counts_change(&self->counts, record_key(&user->key), -1);
     if (self->precount)
         precount_touch(self->precount, record_key(&user->key), user->record.lease, 0);
-    user_changed(self, user, type, NULL);
-    return state_pair_delete(self, &user->at, record_key(&user->key));
+    rc = history_change(self, user, type, NULL);
+    return rc ? rc : state_pair_delete(self, &user->at, record_key(&user->key));
 }

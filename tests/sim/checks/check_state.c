@@ -64,7 +64,7 @@ static uint64_t history_named(const state_t *state) {
         if (history_key_parse(kv_iterator_key(at), &first) != 0 ||
             history_open(&record, first, kv_iterator_value(at)) != 0)
             break;
-        named = record.index;
+        named = record.head.index;
     }
     kv_iterator_destroy(&at);
     return named ? named : UINT64_MAX;

@@ -71,9 +71,9 @@ static void what_was_written_is_read(void **state) {
     (void) state;
     slice_t record = record_write_all(&history);
     assert_int_equal(history_open(&reader, 20, record), 0);
-    assert_int_equal(reader.index, 7);
-    assert_int_equal(reader.last, 25);
-    assert_int_equal(reader.total, 10 + 10 + 12 + 4 + 9 + 1);
+    assert_int_equal(reader.head.index, 7);
+    assert_int_equal(reader.head.last, 25);
+    assert_int_equal(reader.head.total, 10 + 10 + 12 + 4 + 9 + 1);
     history_payload(&reader, payload);
     change_expected(&reader, 20, HISTORY_PUT, "key1", "value1");
     change_expected(&reader, 21, HISTORY_PUT, "key2", "value2");
@@ -102,7 +102,7 @@ static void a_record_without_entry_holds_all(void **state) {
     history_begin(&history, 0, payload);
     add(&history, 20, HISTORY_PUT, in_log("key1"), in_log("value1"));
     assert_int_equal(history_open(&reader, 20, history_end(&history)), 0);
-    assert_int_equal(reader.index, 0);
+    assert_int_equal(reader.head.index, 0);
     change_expected(&reader, 20, HISTORY_PUT, "key1", "value1");
     end_expected(&reader);
     history_writer_free(&history);
@@ -131,8 +131,8 @@ static void what_is_taken_back_never_was(void **state) {
     history_rewind(&history, &one);
     add(&history, 21, HISTORY_DELETE, in_log("key2"), (slice_t){NULL, 0});
     assert_int_equal(history_open(&reader, 20, history_end(&history)), 0);
-    assert_int_equal(reader.last, 21);
-    assert_int_equal(reader.total, 14);
+    assert_int_equal(reader.head.last, 21);
+    assert_int_equal(reader.head.total, 14);
     history_payload(&reader, payload);
     change_expected(&reader, 20, HISTORY_PUT, "key1", "value1");
     change_expected(&reader, 21, HISTORY_DELETE, "key2", "");
@@ -148,7 +148,7 @@ static void the_total_goes_on(void **state) {
     history_begin(&history, 8, payload);
     add(&history, 26, HISTORY_DELETE, in_log("key1"), (slice_t){NULL, 0});
     assert_int_equal(history_open(&reader, 26, history_end(&history)), 0);
-    assert_int_equal(reader.total, 46 + 4);
+    assert_int_equal(reader.head.total, 46 + 4);
     history_writer_free(&history);
 }
 

@@ -208,22 +208,25 @@ static void a_block_of_many_is_told_from_its_middle(void **state) {
     entries_clear(&log);
 }
 
+static int deletion_note(void *names, const history_change_t *change) {
+    assert_int_equal(change->type, HISTORY_DELETE);
+    assert_int_equal(change->revision, 7);
+    buffer_append(names, change->key.data, change->key.size);
+    return 0;
+}
+
 static void the_last_entrys_changes_are_at_hand(void **state) {
     world_t world;
     entries_t log = {0};
-    history_reader_t reader;
-    history_change_t change;
+    buffer_t names = {0};
     (void) state;
     world_begin(&world, &log);
     story_apply(&world);
-    assert_int_equal(state_changes(world.state, &log.items[log.count - 1], &reader), 0);
-    for (const char *key = "xz"; *key; key++) {
-        assert_int_equal(history_next(&reader, &change), 1);
-        assert_int_equal(change.type, HISTORY_DELETE);
-        assert_int_equal(change.key.data[2], *key);
-        assert_int_equal(change.revision, 7);
-    }
-    assert_int_equal(history_next(&reader, &change), 0);
+    assert_int_equal(state_changes(world.state, &log.items[log.count - 1], deletion_note, &names),
+                     0);
+    assert_int_equal(names.size, 6);
+    assert_memory_equal(names.data, "a/xa/z", 6);
+    buffer_free(&names);
     world_close(&world);
     entries_clear(&log);
 }
@@ -717,7 +720,6 @@ static uint64_t both_apply(world_t *world, const char *first, const char *second
     uint64_t revision = state_revision(world->state) + 1;
     buffer_t block = {0}, command = {0};
     state_applied_t applied;
-    history_reader_t reader;
     block_begin(&block, WORLD_NODE, 1, world->seq + 1, world->seq, 2);
     for (size_t i = 0; i < 2; i++) {
         buffer_reset(&command);
@@ -729,7 +731,7 @@ static uint64_t both_apply(world_t *world, const char *first, const char *second
     assert_true(applied.changed);
     assert_int_equal(state_revision(world->state), revision + 1);
     const entry_t *entry = &world->log->items[world->log->count - 1];
-    assert_int_equal(state_changes(world->state, entry, &reader), DRAX_ECOMPACTED);
+    assert_int_equal(state_changes(world->state, entry, deletion_note, NULL), DRAX_ECOMPACTED);
     buffer_free(&block);
     buffer_free(&command);
     return revision;

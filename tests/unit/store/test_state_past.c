@@ -11,7 +11,6 @@
 
 #include "broker/error.h"
 #include "store/state/internal.h"
-#include "store/state/old_pairs.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
 
@@ -358,24 +357,6 @@ static void large_values_come_in_the_same_pages_as_then(void **state) {
     free(then);
 }
 
-static void only_the_old_pairs_of_one_page_are_held(void **state) {
-    static const uint8_t value[1000];
-    const page_t page = {0};
-    old_pairs_t pairs = {.page = &page};
-    (void) state;
-    for (uint32_t i = 20000; i > 0; i--) {
-        uint8_t key[4];
-        be32_write(key, i);
-        record_t record = {.value = {value, sizeof value}};
-        assert_int_equal(old_pairs_add(&pairs, (slice_t){key, sizeof key}, &record), 0);
-        assert_true(pairs.count * sizeof value < (size_t) 3 * LIMIT_PAGE_BYTES);
-    }
-    old_pairs_sort(&pairs);
-    for (size_t i = 0; i < pairs.count; i++)
-        assert_int_equal(be32_read(pairs.items[i]->key.data + 1), i + 1);
-    old_pairs_free(&pairs);
-}
-
 static void a_long_history_interrupts_a_read(void **state) {
     world_t *world = *state;
     buffer_t bytes = {0}, out = {0};
@@ -465,7 +446,6 @@ int main(void) {
         TEST(a_read_at_a_revision_gives_what_a_read_gave_then),
         TEST(a_get_at_a_revision_names_a_lease_that_has_ended),
         TEST(large_values_come_in_the_same_pages_as_then),
-        TEST(only_the_old_pairs_of_one_page_are_held),
         TEST(a_long_history_interrupts_a_read),
         TEST(only_a_transaction_without_writes_reads_the_past),
         TEST(the_digest_does_not_depend_on_what_is_kept),
