@@ -23,8 +23,8 @@ typedef struct kv_backend {
     int (*load_end)(kv_t *self);    /* NULL with `load_begin` */
     kv_iterator_t *(*iterator_new)(kv_t *self);
     void (*iterator_destroy)(kv_iterator_t *self);
-    void (*spare_large)(kv_iterator_t *self); /* NULL: none are read from elsewhere */
-    size_t (*size)(const kv_iterator_t *self); /* NULL with `spare_large` */
+    void (*spare_large)(kv_iterator_t *self);         /* NULL: none are read from elsewhere */
+    size_t (*size)(const kv_iterator_t *self);        /* NULL with `spare_large` */
     int (*extend)(kv_iterator_t *self, size_t bytes); /* NULL with `spare_large` */
     void (*limit)(kv_iterator_t *self, const kv_limit_t *limit); /* NULL: it would save nothing */
     /* NULL: nothing is ever damaged. */

@@ -189,7 +189,8 @@ static int log_open(kv_leveldb_t *self, const char *parent) {
                                               .segment_bytes = self->sizes.buffer,
                                               .damaged = kv_leveldb_damaged,
                                               .hint = self};
-    int rc = self->log_options.parent ? value_log_open(&self->log, &self->log_options) : DRAX_ENOMEM;
+    int rc =
+        self->log_options.parent ? value_log_open(&self->log, &self->log_options) : DRAX_ENOMEM;
     self->waste.unknown = rc == 0 && value_log_bytes(self->log) > 0;
     return rc;
 }

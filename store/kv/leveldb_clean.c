@@ -42,12 +42,13 @@ typedef struct pass {
     kv_leveldb_t *store;
     usage_t *usages; /* in the order of their segments */
     size_t count;
-    bool sweeps;     /* a condemned segment may have live values */
-    bool unfinished; /* more segments deserve cleaning */
+    bool sweeps;                /* a condemned segment may have live values */
+    bool unfinished;            /* more segments deserve cleaning */
     leveldb_writebatch_t *step; /* the keys and references that are moved next */
     uint64_t step_bytes;
     leveldb_writebatch_t *moved; /* those keys with their new references */
-    int error;                   /* of the step */
+    lookup_t lookup;
+    int error; /* of the step */
 } pass_t;
 
 typedef int visit_fn(pass_t *self, slice_t key, slice_t record, const reference_t *reference);
@@ -194,11 +195,10 @@ static void value_move(void *hint, const char *key_chars, size_t key_size, const
     pass_t *self = hint;
     slice_t key = {(const uint8_t *) key_chars, key_size}, record = {(const uint8_t *) chars, size};
     uint8_t room[REFERENCE_BYTES];
-    buffer_t present = {0};
+    slice_t present;
     reference_t reference;
-    int rc = self->error ? self->error : kv_leveldb_record_get(self->store, key, &present);
-    bool same = rc == 0 && slice_compare((slice_t){present.data, present.size}, record) == 0;
-    buffer_free(&present);
+    int rc = self->error ? self->error : lookup_find(&self->lookup, self->store, key, &present);
+    bool same = rc == 0 && slice_compare(present, record) == 0;
     self->error = rc == DRAX_ENOTFOUND ? 0 : rc;
     if (!same || !reference_parse(record, &reference))
         return;
@@ -220,6 +220,7 @@ static int step_write(pass_t *self) {
     kv_leveldb_write_admit(store, 0, 0);
     self->error = store->write_failed ? DRAX_EAGAIN : 0;
     leveldb_writebatch_iterate(self->step, self, value_move, NULL);
+    lookup_end(&self->lookup);
     int rc = kv_leveldb_commit(store, self->moved, self->error, true);
     pthread_mutex_unlock(&store->write_lock);
 

@@ -207,7 +207,7 @@ int kv_leveldb_check(kv_t *kv) {
         while (rc && ++looks < 3);
         if (rc == DRAX_ECORRUPT)
             kv_leveldb_damaged(self, self->directory,
-                              "its manifest or a log is missing or damaged");
+                               "its manifest or a log is missing or damaged");
     }
     pthread_mutex_unlock(&self->write_lock);
     return rc;

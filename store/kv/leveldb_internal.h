@@ -11,6 +11,7 @@
  *   leveldb_error.c     its errors as codes
  *   leveldb_files.c     finding missing files, and files from different times
  *   leveldb_iterator.c  iterators
+ *   leveldb_lookup.c    how a writer finds the records that it replaces
  *   leveldb_remains.c   reading a database that does not open
  *   leveldb_upkeep.c    the thread that runs those rounds and passes
  *   leveldb_waste.c     estimates that tell when they are worth it
@@ -50,20 +51,20 @@ typedef struct upkeep {
     atomic_bool stopping;
     pthread_mutex_t lock; /* guards what follows; may be taken while `write_lock` is held */
     pthread_cond_t wake;
-    uint64_t deleted;   /* bytes of tables, since the last round became due */
-    uint64_t wanted_ms; /* since when a round is wanted */
-    uint64_t busy_ms;   /* of the last large batch */
-    uint64_t rest_ms;   /* no round begins before this */
-    uint64_t mark;      /* the round waits for views from before it (views.h); 0: not yet due */
+    uint64_t deleted;     /* bytes of tables, since the last round became due */
+    uint64_t wanted_ms;   /* since when a round is wanted */
+    uint64_t busy_ms;     /* of the last large batch */
+    uint64_t rest_ms;     /* no round begins before this */
+    uint64_t mark;        /* the round waits for views from before it (views.h); 0: not yet due */
     uint64_t room_wanted; /* free bytes that the round waits for */
     bool flush;           /* the write buffer may hold tombstones */
     unsigned retries;     /* how many more rounds may follow one that freed little */
 
-    uint64_t dead;          /* bytes of the value log, since the last pass began */
-    bool pass_wanted;       /* whatever `dead` is */
-    uint64_t pass_rest_ms;  /* no pass begins before this */
-    uint64_t reap_ms;       /* when the retired segments are looked at */
-    uint64_t logged;        /* bytes added to the value log since the write buffer was flushed */
+    uint64_t dead;         /* bytes of the value log, since the last pass began */
+    bool pass_wanted;      /* whatever `dead` is */
+    uint64_t pass_rest_ms; /* no pass begins before this */
+    uint64_t reap_ms;      /* when the retired segments are looked at */
+    uint64_t logged;       /* bytes added to the value log since the write buffer was flushed */
 } upkeep_t;
 
 typedef struct kv_leveldb {
@@ -198,6 +199,18 @@ bool kv_leveldb_may_grow(void *store);
 int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *unfinished);
 /* Writes all of the write buffer to synced tables. No lock is held. Errors as of a round. */
 int kv_leveldb_flush(kv_leveldb_t *self);
+
+/* ---- leveldb_lookup.c ---- */
+
+/* It starts as zeros, and must end before the next write. `write_lock` is held meanwhile. */
+typedef struct lookup {
+    cursor_t cursor;
+    buffer_t found;
+} lookup_t;
+
+/* Gives the key's record, borrowed until the next call. After an error it is empty. */
+int lookup_find(lookup_t *self, kv_leveldb_t *store, slice_t key, slice_t *record);
+void lookup_end(lookup_t *self);
 
 /* ---- leveldb_upkeep.c ---- */
 

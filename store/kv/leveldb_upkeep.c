@@ -33,7 +33,7 @@
 #define RETRIES_AFTER_DELETIONS 3u
 #define RETRY_MS 500u
 #define ROOM_MORE_BYTES (8u << 20) /* more free space that justifies a retry */
-#define WASTE_SHARE 64u /* a round is due when 1/64 of the tables has been deleted */
+#define WASTE_SHARE 64u            /* a round is due when 1/64 of the tables has been deleted */
 
 /* A pass is due when the dead values take 1/8 of the store, or twice as much as the tables. */
 #define PASS_SHARE 8u

@@ -40,7 +40,7 @@ typedef struct batch {
     /* While it is written. */
     size_t at;                     /* in `kinds` */
     leveldb_writebatch_t *records; /* what LevelDB gets; it is `ops` unless that is indirect */
-    buffer_t found;
+    lookup_t targets, sources;     /* of the keys that change, and of those that are copied */
     batch_effect_t effect;
     uint64_t shared; /* bytes of logged values that copies refer to */
     int error;
@@ -97,7 +97,6 @@ static void batch_destroy(kv_batch_t *kv) {
     batch_ops_t *self = (batch_ops_t *) kv;
     leveldb_writebatch_destroy(self->ops);
     buffer_free(&self->kinds);
-    buffer_free(&self->found);
     free(self);
 }
 
@@ -113,14 +112,6 @@ static slice_t slice_of(const char *chars, size_t size) {
     return (slice_t){(const uint8_t *) chars, size};
 }
 
-/* Gives the key's present record, borrowed until the next call. */
-static int record_find(batch_ops_t *self, slice_t key, slice_t *out) {
-    buffer_reset(&self->found);
-    int rc = kv_leveldb_record_get(self->store, key, &self->found);
-    *out = (slice_t){self->found.data, self->found.size};
-    return rc;
-}
-
 /* Adds up what it frees to replace or delete the key's record (leveldb_waste.h). */
 static void waste_add(batch_ops_t *self, slice_t key, bool deletion) {
     waste_t *waste = &self->store->waste;
@@ -129,11 +120,12 @@ static void waste_add(batch_ops_t *self, slice_t key, bool deletion) {
     reference_t reference;
     if (!sampled && (self->store->loading || !waste_may_be_logged(waste, key)))
         return;
-    bool exists = record_find(self, key, &record) == 0;
+    bool exists = lookup_find(&self->targets, self->store, key, &record) == 0;
     if (reference_parse(record, &reference))
         self->effect.dead += reference.size;
     if (sampled)
-        self->effect.deleted += WASTE_SAMPLE * ((1u + exists) * (key.size + PAIR_BYTES) + record.size);
+        self->effect.deleted +=
+            WASTE_SAMPLE * ((1u + exists) * (key.size + PAIR_BYTES) + record.size);
 }
 
 static void reference_put(batch_ops_t *self, slice_t key, const reference_t *reference) {
@@ -160,10 +152,10 @@ static int copy_put(batch_ops_t *self, slice_t key, slice_t from) {
     value_log_t *log = self->store->log;
     slice_t record;
     reference_t reference;
-    int rc = record_find(self, key, &record);
+    int rc = lookup_find(&self->targets, self->store, key, &record);
     if (rc != DRAX_ENOTFOUND && !is_damage(rc))
         return rc;
-    rc = record_find(self, from, &record);
+    rc = lookup_find(&self->sources, self->store, from, &record);
     if (rc && rc != DRAX_ENOTFOUND && !is_damage(rc))
         return rc;
     if (!reference_parse(record, &reference)) {
@@ -264,6 +256,8 @@ static int batch_write(kv_leveldb_t *self, batch_ops_t *batch, bool sync) {
         return DRAX_ENOMEM;
     batch->records = batch->indirect ? leveldb_writebatch_create() : batch->ops;
     leveldb_writebatch_iterate(batch->ops, batch, put_resolve, delete_resolve);
+    lookup_end(&batch->targets);
+    lookup_end(&batch->sources);
     /* The cleaner removes a value once it sees no reference to it, so that must be durable. */
     sync = (sync || effect->dead) && !self->loading;
     int rc = kv_leveldb_commit(self, batch->records, batch->error, sync);

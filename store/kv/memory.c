@@ -41,7 +41,7 @@ typedef struct store {
     uint64_t seq;
     size_t views;
     uint64_t bytes; /* of the keys and values in the tree */
-    bool garbage; /* some version may be of no use any more */
+    bool garbage;   /* some version may be of no use any more */
 } store_t;
 
 typedef struct batch_list {

@@ -267,7 +267,8 @@ int value_log_list(value_log_t *self, value_segment_t **out, size_t *count) {
     *out = malloc((self->count + 1) * sizeof **out);
     for (size_t i = 0; *out && i < self->count; i++)
         if (!self->segments[i].retired)
-            (*out)[(*count)++] = (value_segment_t){self->segments[i].number, self->segments[i].bytes};
+            (*out)[(*count)++] =
+                (value_segment_t){self->segments[i].number, self->segments[i].bytes};
     pthread_mutex_unlock(&self->lock);
     return *out ? 0 : DRAX_ENOMEM;
 }
