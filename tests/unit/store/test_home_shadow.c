@@ -69,8 +69,12 @@ static uint8_t *file_load(const fixture_t *f, const char *name, size_t size) {
 }
 
 static int setup(void **state) {
-    static const char *const folders[] = {"", "/journal", "/state", "/state/00000003",
-                                          "/state/00000003/large"};
+    static const char *const folders[] = {"",
+                                          "/journal",
+                                          "/state",
+                                          "/state/00000003",
+                                          "/state/00000003/large",
+                                          "/state/00000003/values"};
     fixture_t *f = calloc(1, sizeof *f);
     assert_non_null(f);
     (void) snprintf(f->top, sizeof f->top, "/tmp/drax-shadow-XXXXXX");
@@ -107,6 +111,7 @@ static void test_copies_and_links(void **state) {
     file_make(f, "journal/spare", "spare", 5);
     file_make(f, "state/00000003/000005.ldb", "table", 5);
     file_make(f, "state/00000003/large/0000000000000001.val", "value", 5);
+    file_make(f, "state/00000003/values/00000001.vlog", "values", 6);
     assert_int_equal(home_identity_save(fs_posix(), f->home, &identity), 0);
     assert_int_equal(home_current_save(fs_posix(), f->home, &current), 0);
     for (int again = 0; again < 2; again++) /* an earlier shadow is removed */
@@ -120,6 +125,9 @@ static void test_copies_and_links(void **state) {
     assert_int_equal(access(path, F_OK), -1);
 
     (void) snprintf(path, sizeof path, "%s/state/00000003/000005.ldb", f->to);
+    assert_int_equal(lstat(path, &status), 0);
+    assert_true(S_ISLNK(status.st_mode));
+    (void) snprintf(path, sizeof path, "%s/state/00000003/values/00000001.vlog", f->to);
     assert_int_equal(lstat(path, &status), 0);
     assert_true(S_ISLNK(status.st_mode));
     fs_t fs = fs_posix_shadow();

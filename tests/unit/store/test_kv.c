@@ -362,7 +362,7 @@ static size_t tables_count(const temp_dir_t *dir) {
 }
 
 /* Two tables, both to be looked into for a key: gets of it have LevelDB merge them, peeks have not.
- * Nor have gets of a value that is kept, as all are but those with a file of their own. */
+ * Nor have gets of a value that is kept, as all are but the largest. */
 static void leveldb_minds_gets_but_no_peeks(void **unused) {
     (void) unused;
     temp_dir_t dir;
@@ -370,13 +370,15 @@ static void leveldb_minds_gets_but_no_peeks(void **unused) {
     buffer_t value = {0};
     enum { PEEKS = 20000 };
     int gets = 0;
+    static char large[100000]; /* too large for the cache */
+    memset(large, 'x', sizeof large - 1);
     temp_dir_make(&dir);
     for (int open = 0; open < 3; open++) { /* which moves the log to a table */
         assert_int_equal(kv_leveldb_open_sized(&kv, dir.path, true, fs_posix(),
                                                &(kv_leveldb_sizes_t){.large = 8}),
                          0);
         if (open == 0)
-            assert_int_equal(put(kv, "cc", "a large value"), 0);
+            assert_int_equal(put(kv, "cc", large), 0);
         if (open < 2)
             for (int i = open; i < 5; i += 2)
                 assert_int_equal(put(kv, (const char *[]){"a", "b", "c", "d", "e"}[i], "value"), 0);
@@ -406,7 +408,8 @@ static void leveldb_heals_after_failed_writes(void **unused) {
     static char big[60000]; /* no large value: LevelDB's own write is to fail */
     memset(big, 'x', sizeof big - 1);
     temp_dir_make(&dir);
-    assert_int_equal(kv_leveldb_open(&kv, dir.path, true), 0);
+    const kv_leveldb_sizes_t sizes = {.large = sizeof big};
+    assert_int_equal(kv_leveldb_open_sized(&kv, dir.path, true, fs_posix(), &sizes), 0);
     assert_int_equal(put(kv, "before", "1"), 0);
     signal(SIGXFSZ, SIG_IGN);
     getrlimit(RLIMIT_FSIZE, &was);

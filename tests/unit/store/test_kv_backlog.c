@@ -49,7 +49,7 @@ static void keys_write(kv_t *kv, unsigned step, size_t size) {
         char text[KEY_BYTES];
         slice_t key = {(const uint8_t *) text, (size_t) snprintf(text, sizeof text, "%07u", i)};
         if (size)
-            kv_batch_put(batch, key, (slice_t){value, size});
+            kv_batch_put_near(batch, key, (slice_t){value, size});
         else
             kv_batch_delete(batch, key);
     }

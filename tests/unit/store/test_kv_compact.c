@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "broker/error.h"
-#include "broker/limits.h"
 #include "store/kv/leveldb_internal.h"
 #include "store/kv/leveldb_survey.h"
 #include "tests/support/kv_helper.h"
@@ -21,7 +20,8 @@
 #define MIB ((uint64_t) 1 << 20)
 #define KEY_BYTES 16
 #define VALUE_BYTES 4000u
-#define KEYS 3000u /* 12 MB */
+#define LARGE_BYTES (128u << 10) /* goes to the value log */
+#define KEYS 3000u               /* 12 MB */
 #define PATIENCE_MS 60000
 
 typedef struct bench {
@@ -46,9 +46,9 @@ static uint64_t directory_bytes(const char *path) {
 }
 
 static uint64_t disk_bytes(void) {
-    char large[sizeof bench.dir.path + 8];
-    (void) snprintf(large, sizeof large, "%s/large", bench.dir.path);
-    return directory_bytes(bench.dir.path) + directory_bytes(large);
+    char values[sizeof bench.dir.path + 8];
+    (void) snprintf(values, sizeof values, "%s/values", bench.dir.path);
+    return directory_bytes(bench.dir.path) + directory_bytes(values);
 }
 
 static int disk_space(void *self, const char *path, uint64_t *bytes) {
@@ -65,7 +65,7 @@ static int disk_space(void *self, const char *path, uint64_t *bytes) {
 static void store_open(bool upkeep) {
     fs_t fs = *fs_posix();
     fs.space = disk_space;
-    kv_leveldb_sizes_t sizes = {.no_upkeep = !upkeep};
+    kv_leveldb_sizes_t sizes = {.large = VALUE_BYTES, .no_upkeep = !upkeep};
     kv_close(&bench.kv);
     assert_int_equal(kv_leveldb_open_sized(&bench.kv, bench.dir.path, true, &fs, &sizes), 0);
 }
@@ -94,7 +94,7 @@ static slice_t key_of(unsigned number, char text[KEY_BYTES]) {
 /* Puts values of `size` bytes under the keys from `first` to before `end`, or deletes the keys if
  * `size` is 0. Skips every `spared`-th key (0: none). */
 static void keys_write(unsigned first, unsigned end, size_t size, unsigned spared) {
-    static const uint8_t value[2 * STATE_LARGE_BYTES];
+    static const uint8_t value[LARGE_BYTES];
     char text[KEY_BYTES];
     kv_batch_t *batch = kv_batch_new(bench.kv);
     for (unsigned i = first; i < end; i++) {
@@ -202,7 +202,7 @@ static void space_comes_back_when_the_last_reader_is_done(void **unused) {
     kv_t *then;
     store_open(true);
     keys_write(0, KEYS / 3, VALUE_BYTES, 0);
-    keys_write(KEYS, KEYS + 10, 2 * (size_t) STATE_LARGE_BYTES, 0);
+    keys_write(KEYS, KEYS + 10, LARGE_BYTES, 0);
     assert_int_equal(kv_snapshot_open(&then, bench.kv), 0);
     keys_write(0, KEYS + 10, 0, 0);
     assert_int_equal(keys_count(then), KEYS / 3 + 10);

@@ -88,7 +88,7 @@ static int keys_write(char prefix, unsigned end, unsigned step, size_t size) {
         slice_t key = {(const uint8_t *) text,
                        (size_t) snprintf(text, sizeof text, "%c%06u", prefix, i)};
         if (size)
-            kv_batch_put(batch, key, (slice_t){value, size});
+            kv_batch_put_near(batch, key, (slice_t){value, size});
         else
             kv_batch_delete(batch, key);
     }

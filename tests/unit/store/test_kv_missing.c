@@ -228,13 +228,13 @@ static void a_store_does_not_reopen_without_its_newest_log(void **unused) {
 static void missing_files_of_large_values_are_damage(void **unused) {
     (void) unused;
     assert_int_equal(keys_write(0, 1, LARGE_BYTES), 0);
-    assert_int_equal(keys_write(0, 1, LARGE_BYTES), 0);
-    file_remove("large/*.old"); /* only a spare file */
-    assert_int_equal(keys_write(0, 1, LARGE_BYTES), 0);
-    file_remove("large/*.old");
-    file_remove("large/*");
+    assert_int_equal(kv_check(bench.kv), 0);
+    file_remove("values/*.vlog");
+    assert_int_equal(kv_check(bench.kv), DRAX_ECORRUPT);
     reads_check(0, DRAX_ECORRUPT);
-    file_remove("large");
+    assert_int_equal(store_open(false), 0);
+    reads_check(0, DRAX_ECORRUPT);
+    assert_int_equal(fs_posix()->remove_tree(NULL, bench.dir.path), 0);
     assert_int_equal(keys_write(1, 2, LARGE_BYTES), DRAX_ECORRUPT);
 }
 
@@ -257,6 +257,7 @@ static void a_lasting_lack_of_descriptors_is_not_damage(void **unused) {
     (void) unused;
     unsigned losses = 0;
     assert_int_equal(keys_write(0, 1, LARGE_BYTES), 0);
+    assert_int_equal(store_open(false), 0); /* so the next large value needs a new segment */
     descriptors_exhaust(0);
     reads_check(0, DRAX_EMFILE);
     reads_check(KEYS / 2, DRAX_EMFILE);
