@@ -18,7 +18,8 @@ typedef struct reading {
     history_page_t *page;
     events_t events;
     merge_t walk;
-    size_t scanned;     /* bytes of records and log entries */
+    size_t scanned;     /* bytes of the records and log entries that were read for events */
+    size_t sorted;      /* likewise for new stretches */
     uint64_t revision;  /* of the last event that was packed */
     size_t size, count; /* of the page before the first event of that revision */
 } reading_t;
@@ -69,14 +70,14 @@ static int event_take(void *hint, const history_change_t *event) {
 
 /* ---- records ---- */
 
-/* Makes the record at which the walk stands ready for history_next. DRAX_ECOMPACTED: the journal
- * lacks its entry. */
-static int record_load(reading_t *self, history_reader_t *record) {
+/* Makes the record at which the walk stands ready for history_next, and adds its bytes to `*read`.
+ * DRAX_ECOMPACTED: the journal lacks its entry. */
+static int record_load(reading_t *self, history_reader_t *record, size_t *read) {
     int rc = history_whole(&self->walk, record);
     if (rc == 0)
         rc = history_entry_load(record, self->source);
     size_t bytes = record->payload.size + record->rest.size;
-    self->scanned += bytes;
+    *read += bytes;
     (void) budget_effort(&self->state->budget, LIMIT_KEY_COST_BYTES + bytes);
     return rc;
 }
@@ -94,7 +95,7 @@ static int record_take(reading_t *self, uint64_t first) {
     history_key(key, first);
     int rc = merge_find(&self->walk, (slice_t){key, sizeof key});
     if (rc == 0)
-        rc = record_load(self, &record);
+        rc = record_load(self, &record, &self->scanned);
     if (rc)
         return rc == DRAX_ECOMPACTED ? record_drop(self, &record.head) : rc;
     rc = events_each(&self->events, &record);
@@ -109,35 +110,33 @@ static int record_take(reading_t *self, uint64_t first) {
 /* Reads the records from the page's next revision on, and not beyond `end`. */
 static int stretch_fill(reading_t *self, stretch_t *stretch, uint64_t end) {
     history_reader_t record;
-    size_t before = self->scanned;
     int rc = history_seek_holder(&self->walk, self->page->next, &record);
     if (rc == 0 && record.head.last < self->page->next)
         rc = DRAX_ECORRUPT;
     while (rc == 0) {
-        rc = record_load(self, &record);
+        rc = record_load(self, &record, &self->sorted);
         if (rc == DRAX_ECOMPACTED)
             return stretch->count ? 0 : record_drop(self, &record.head);
         if (rc == 0)
             rc = stretch_add(stretch, &record);
         if (rc || stretch_full(stretch) || stretch->last + 1 >= end ||
-            self->scanned - before >= self->query->scan_bytes)
+            self->sorted >= self->query->scan_bytes)
             break;
         rc = history_step(&self->walk, &record);
         if (rc == 0 && record.head.first != stretch->last + 1)
             rc = DRAX_ECORRUPT;
     }
-    self->scanned = before; /* the page has not got anything for it yet */
     return rc;
 }
 
-/* Finds the stretch with the page's next revision. A page pays for building only its first one. */
+/* Finds the stretch with the page's next revision. */
 static int stretch_get(reading_t *self, const stretch_t **out) {
     state_t *state = self->state;
     uint64_t end;
     *out = stretches_find(&state->stretches, self->page->next, &end);
     if (*out)
         return 0;
-    if (self->page->next > self->query->from)
+    if (self->sorted && self->sorted >= self->query->scan_bytes)
         return PAGE_ENDED;
     stretch_t *stretch = calloc(1, sizeof *stretch);
     if (!stretch)

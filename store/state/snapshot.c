@@ -141,7 +141,8 @@ static bool local_check(state_snapshot_t *self, size_t *left) {
             key.data[0] == PREFIX_USER && range_tombstones_cover(&self->state->tombstones, key, value);
         if (key.data[0] == PREFIX_META || key.data[0] == PREFIX_RANGE_TOMBSTONE)
             continue;
-        if (!bulk_deleted && !sum_kind_derived(key.data[0]) && !history_chain_kind(key.data[0]))
+        bool index = history_chain_kind(key.data[0]) && key.data[0] != PREFIX_HISTORY;
+        if (!bulk_deleted && !index && !sum_kind_derived(key.data[0]))
             break;
         if (!*left)
             return false;
@@ -180,7 +181,9 @@ static int pairs_add(state_snapshot_t *self, size_t bytes) {
         }
         any = true;
         pair_add(&self->chunk, key, value);
-        if (key.data[0] != PREFIX_HISTORY && sum_add(&self->sum, NULL, key, value))
+        if (key.data[0] == PREFIX_HISTORY)
+            history_chain_add(&self->history, key, kv_iterator_value(self->at));
+        else if (sum_add(&self->sum, NULL, key, value))
             self->unsound = true;
         kv_iterator_next(self->at);
     }

@@ -15,6 +15,7 @@
 #define PROCESS_HOME "."
 #define PROCESS_FLUSH_MS 300u /* more flushes to crash in than in production */
 #define PROCESS_SLICE_BYTES 40000u /* likewise: some scans continue later, or on the reader */
+#define PROCESS_HISTORY_MS 2000u /* of the nodes that keep history by age */
 #define PROCESS_BULK_DELETE_KEYS 3u  /* likewise: deletions whose keys are cleared away later */
 #define PROCESS_SCRUB_MS 2000u
 #define PROCESS_SCRUB_HOURS_MS 120000u
@@ -264,6 +265,7 @@ static int storage_make(process_t *self, char *detail, size_t detail_size) {
     bool hours = schedule_has(shape, FAULT_HOURS);
     stream_t setting = stream_new(self->boot, self->machine->slot);
     bool keep_previous = shape->extended == 1 || (shape->extended && stream_chance(&setting, 700));
+    uint64_t keep_ms = keep_previous && stream_chance(&setting, 500) ? PROCESS_HISTORY_MS : 0;
     storage_options_t options = {.home = PROCESS_HOME,
                                  .fs = disk_fs(self->machine->disk),
                                  .post = &self->post,
@@ -279,6 +281,7 @@ static int storage_make(process_t *self, char *detail, size_t detail_size) {
                                  .segment_bytes = shape->segment_bytes,
                                  .keep_bytes = shape->keep_bytes,
                                  .keep_revisions = shape->keep_revisions,
+                                 .keep_ms = keep_ms,
                                  .keep_previous = keep_previous,
                                  .chunk_bytes = shape->chunk_bytes,
                                  .flush_ms = PROCESS_FLUSH_MS,

@@ -1533,7 +1533,8 @@ static void searches_of_the_history_end_a_turn(void **state) {
     format(f);
     for (uint64_t index = 1; index <= 2; index++) {
         entry_t entry = block_entry(index, 1, NODE, index, index - 1,
-                                    "[0, 1, \"put\", [\"large\", \"v\"*600000]]");
+                                    "[0, 1, \"txn\", [[], [[\"put\", [\"k\", \"1\"]], "
+                                    "[\"put\", [\"large\", \"v\"*1200000]]], []]]");
         write_comes(f, &entry, 1, index);
         turn(f);
     }

@@ -506,7 +506,7 @@ static void alone_check(node_t *node, node_t *healthy, const char *damaged) {
         return;
     }
     EXPECT(node->storage->damage.told != DAMAGE_NONE);
-    EXPECT(strstr(damaged, ".ldb") || strstr(damaged, ".val")); /* all other files can be rebuilt */
+    EXPECT(strstr(damaged, ".ldb") || strstr(damaged, ".vlog")); /* all other files can be rebuilt */
 }
 
 static void a_node_that_is_alone_never_answers_wrongly(void **state) {
@@ -518,7 +518,7 @@ static void salvage_check(node_t *node, node_t *healthy, const char *damaged) {
     uint64_t all = state_keys(healthy->storage->state);
     uint64_t saved = salvage(node);
     EXPECT(saved <= all);
-    EXPECT(strstr(damaged, ".ldb") || saved >= all - (strstr(damaged, ".val") != NULL));
+    EXPECT(strstr(damaged, ".ldb") || saved >= all - (strstr(damaged, ".vlog") != NULL));
 }
 
 static void salvage_saves_a_consistent_state_whatever_is_damaged(void **state) {

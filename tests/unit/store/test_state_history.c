@@ -171,6 +171,7 @@ static void pages_end_between_revisions(void **state) {
     assert_int_equal(history_text(&world, query, &text), 7);
     assert_string_equal((const char *) text.data, "[" STORY "]");
     query = (history_query_t){filter_of("b", false), 1, ALL, 1, false}; /* a record a page */
+    stretches_free(&world.state->stretches);
     assert_int_equal(history_text(&world, query, &text), 7);
     assert_string_equal((const char *) text.data, "[" B_4 "]");
     buffer_free(&text);
@@ -764,7 +765,7 @@ static void large_changes_of_a_block_stand_apart(void **state) {
     entries_clear(&log);
 }
 
-static void one_revision_may_be_more_than_is_kept(void **state) {
+static void a_deletion_that_is_too_large_ends_only_the_readers_of_its_range(void **state) {
     world_t world;
     entries_t log = {0};
     (void) state;
@@ -776,10 +777,17 @@ static void one_revision_may_be_more_than_is_kept(void **state) {
     assert_int_equal(state_history_first(world.state), 1);
     uint64_t revision =
         both_apply(&world, "[0, 1, \"delete_tree\", [\"a\"]]", "[0, 1, \"put\", [\"b\", \"v\"]]");
-    assert_int_equal(state_history_first(world.state), revision + 1);
+    assert_int_equal(state_history_first(world.state), 1);
     assert_int_equal(events_count(&world, revision + 1), 1);
-    world_flush(&world);
-    assert_int_equal(state_history_index(world.state), state_applied(world.state));
+    history_query_t query = {filter_of("a/", true), revision, ALL, ALL, false};
+    history_page_t page;
+    buffer_t text = {0};
+    assert_int_equal(state_history(world.state, &query, &(history_source_t){&world, world_entry},
+                                   &text, &page),
+                     DRAX_ECOMPACTED);
+    assert_int_equal(page.next, revision + 1);
+    history_expected(&world, "b", false, revision,
+                     "[{type: \"put\", key: \"b\", value: 'v', index: 17002}]");
     world_close(&world);
     entries_clear(&log);
 }
@@ -828,7 +836,7 @@ int main(void) {
         cmocka_unit_test(what_is_kept_is_known_after_a_start),
         cmocka_unit_test(history_that_ends_early_is_damage),
         cmocka_unit_test(large_changes_of_a_block_stand_apart),
-        cmocka_unit_test(one_revision_may_be_more_than_is_kept),
+        cmocka_unit_test(a_deletion_that_is_too_large_ends_only_the_readers_of_its_range),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

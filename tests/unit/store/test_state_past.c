@@ -134,8 +134,8 @@ static void events_have_full_and_previous_pairs(void **state) {
 
 static void a_page_ends_before_a_revision_that_lacks_a_previous_pair(void **state) {
     world_t *world = *state;
-    APPLY(world, "'put', ['a/k', '1']");
     state_history_previous_set(world->state, false);
+    APPLY(world, "'put', ['a/k', '1']");
     APPLY(world, "'txn', [[], [['put', ['a/new', '1']], ['put', ['a/k', '2']]], []]");
     state_history_previous_set(world->state, true);
     APPLY(world, "'put', ['b', '1']");
@@ -159,6 +159,7 @@ static void nothing_more_is_kept_before_cluster_version_2(void **state) {
     state_bulk_delete_set(world->state, 1);
     APPLY(world, "'put', ['a/k', '1']");
     APPLY(world, "'delete_tree', ['a']");
+    assert_int_equal(state_clear(world->state, 10), 0);
     level_apply(fixture);
     assert_string_equal(events_of(world, "", EVENT_FULL, 1), "COMPACTED 2");
     assert_string_equal(events_of(world, "", EVENT_PREVIOUS, 2), "COMPACTED 3");
@@ -171,11 +172,14 @@ static void an_entry_keeps_a_bounded_amount_of_previous_values(void **state) {
         teardown(state);
         setup(state);
         state_bulk_delete_set(world->state, bulk_keys);
-        state_history_bound(world->state, 50000);
+        state_history_keep(world->state, 25000, 1);
         values_put(world, "a/", 8, 10000);
         APPLY(world, "'put', ['b', '1']");
+        world_flush(world); /* the puts are trimmed, so the history does not need their values */
+        state_history_keep(world->state, 25000, 100);
         APPLIED(world, "'delete_tree', ['a']", "{deleted: 8, revision: 10}");
-        assert_in_range(world->state->history.record.size, 20000, 25000);
+        assert_int_equal(state_clear(world->state, 10), 0);
+        assert_in_range(state_history_status(world->state).bytes, 1, 25000);
         assert_string_equal(events_of(world, "a/", EVENT_PREVIOUS, 10), "COMPACTED 11");
         assert_non_null(strstr(events_of(world, "a/", EVENT_PLAIN, 10), "a/07"));
         READ(world, "'range', ['a/', 'a0', {'revision': 9}]", "COMPACTED {compacted: 10}");
@@ -357,14 +361,14 @@ static void large_values_come_in_the_same_pages_as_then(void **state) {
     free(then);
 }
 
-static void a_long_history_interrupts_a_read(void **state) {
+static void a_range_with_many_later_keys_interrupts_a_read(void **state) {
     world_t *world = *state;
     buffer_t bytes = {0}, out = {0};
     request_t request;
     rpc_error_t error;
-    values_put(world, "a/", 20, 100000);
-    values_put(world, "a/", 20, 1);
-    text_msgpack(&bytes, request_of("'get', ['none', {'revision': 1}]"));
+    APPLY(world, "'put', ['b', '1']");
+    world_fill(world, "a/", 2000, "\"1\"");
+    text_msgpack(&bytes, request_of("'range', ['a/', 'a0', {'revision': 1}]"));
     assert_int_equal(request_decode((slice_t){bytes.data, bytes.size}, &request, &error), 0);
     assert_true(request_scans(&request));
     uint64_t before = state_effort(world->state);
@@ -446,7 +450,7 @@ int main(void) {
         TEST(a_read_at_a_revision_gives_what_a_read_gave_then),
         TEST(a_get_at_a_revision_names_a_lease_that_has_ended),
         TEST(large_values_come_in_the_same_pages_as_then),
-        TEST(a_long_history_interrupts_a_read),
+        TEST(a_range_with_many_later_keys_interrupts_a_read),
         TEST(only_a_transaction_without_writes_reads_the_past),
         TEST(the_digest_does_not_depend_on_what_is_kept),
         TEST(compact_sets_a_floor_that_a_snapshot_carries),

@@ -205,7 +205,7 @@ static void only_what_is_asked_for_reads_a_large_value(void **state) {
     assert_non_null(strstr(world_apply(&world, CALL("txn", "[], [[\"delete_tree\", [\"d\"]], "
                                                            "[\"get\", [\"no\"]]], []")),
                            "KEY_NOT_FOUND"));
-    assert_in_range(bytes_read, 1, 400000);
+    assert_in_range(bytes_read, 0, 2 * KV_START_BYTES); /* for the compare of a value */
     world_query(&world, CALL("list", "\"d\", {\"limit\": 1}"));
     assert_in_range(bytes_read, 500000, 900000);
     assert_int_equal(world_expire(&world, 100), 5);
