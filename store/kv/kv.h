@@ -65,6 +65,7 @@ typedef struct kv_leveldb_sizes {
     size_t cache;         /* bytes of values that were read last */
     uint64_t slow_ns;     /* an iterator that takes so long to move has met a run of tombstones */
     bool no_upkeep;       /* no thread compacts the store or cleans its value log */
+    bool frozen;          /* it is only read, so LevelDB's own compactions are stopped too */
 } kv_leveldb_sizes_t;
 
 /* As kv_leveldb_open, with the value log in files of `fs` (copied), and with other sizes. */

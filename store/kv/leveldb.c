@@ -257,6 +257,8 @@ int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const 
         return rc;
     leveldb_options_set_create_if_missing(self->options, create);
     rc = kv_leveldb_database_open(self);
+    if (sizes->frozen)
+        self->growth = GROWTH_NONE;
     if (rc == 0 && create) /* its directory marks the layout (kv_leveldb_outdated) */
         rc = value_log_create(self->log);
     leveldb_options_set_create_if_missing(self->options, 0); /* for opening it again */
