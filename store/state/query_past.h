@@ -1,5 +1,5 @@
 /* query_past.h: the pairs as they were at an older revision, for the option `revision` of get and
- * range (docs/internals/watches-and-locks.md).
+ * range (docs/internals/history.md).
  *
  * Both functions return 0, or STATE_REFUSED after they have appended an outcome to `refusal`, or an
  * error as state_query does.
