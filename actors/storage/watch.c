@@ -81,7 +81,8 @@ int storage_changed(storage_actor_t *self, const entry_t *entry) {
         watch->count = 0;
         buffer_free(&watch->changes);
     } else if (rc && rc != DRAX_ENOMEM) {
-        storage_subscribe(self, true); /* a gap: only the watches that need these changes read them */
+        storage_subscribe(self,
+                          true); /* a gap: only the watches that need these changes read them */
     }
     return rc == DRAX_ENOMEM ? rc : 0;
 }

@@ -412,7 +412,8 @@ int history_convert(history_reader_t *in, uint64_t time_ms,
     while ((rc = history_next(in, &change)) == 1) {
         slice_t bytes = in->change_bytes;
         bool versioned = keep(hint, &change);
-        uint8_t head = (uint8_t) ((bytes.data[0] & ~HISTORY_PREVIOUS) | (versioned ? HISTORY_HOW : 0));
+        uint8_t head =
+            (uint8_t) ((bytes.data[0] & ~HISTORY_PREVIOUS) | (versioned ? HISTORY_HOW : 0));
         buffer_append(out, copied, (size_t) (bytes.data - copied)); /* skips and a stamp */
         buffer_append(out, (const uint8_t[]){head, HOW_VERSION}, versioned ? 2 : 1);
         buffer_append(out, bytes.data + 1, bytes.size - 1);

@@ -13,7 +13,7 @@
  *   change = head:u8 how:u8? key value? full? previous?     no value: delete, expire, HOW_VALUE
  *   head   = type, 2 bits | HISTORY_NEXT | HISTORY_KEY_HERE | HISTORY_VALUE_HERE | HISTORY_FULL
  *            | HISTORY_PREVIOUS | HISTORY_HOW
- *   how    = HOW_VALUE, the value is found by the key | HOW_VERSION, the replaced pair has a version
+ *   how    = HOW_VALUE: the value is found by the key | HOW_VERSION: the old pair has a version
  *   full   = created:varint version:varint lease:varint [alias:varint]   of a put, with
  *            HISTORY_FULL; HISTORY_ALIASED is added to `lease` if an alias follows
  *   previous = index:varint full size:varint byte{size}        with HISTORY_PREVIOUS
@@ -22,13 +22,13 @@
  *
  * `index` is the log entry, 0 when the record needs none; `last` the revision at which it ends;
  * `total` counts the bytes that the history keeps up to the end of this record. HISTORY_NEXT says
- * that the change has the next revision, without it that of the change before. A varint has 7 bits a
- * byte, lowest first. Records are derived: equal on all nodes in what they tell, not in their bytes;
- * so they are not in the digest.
+ * that the change has the next revision, without it that of the change before. A varint has 7 bits
+ * a byte, lowest first. Records are derived: equal on all nodes in what they tell, not in their
+ * bytes; so they are not in the digest.
  *
  * A stored record has a `date`, and no `previous`. A portable one, as in snapshots, has no `date`,
- * `bulk` or `how`, and its `previous` is the pair that the change replaced or deleted. Release 0.2.0
- * cannot read `skip`, `full` or `previous`, so they are written only from cluster version 2 on.
+ * `bulk` or `how`, and its `previous` is the pair that the change replaced or deleted. Release
+ * 0.2.0 cannot read `skip`, `full` or `previous`, so they are written only from cluster version 2.
  */
 #ifndef DRAX_STORE_HISTORY_H
 #define DRAX_STORE_HISTORY_H

@@ -78,7 +78,8 @@ int state_clear(state_t *self, size_t most) {
     }
     extra = extra < CLEAR_EXTRA_RECORDS ? extra : CLEAR_EXTRA_RECORDS;
     most += extra;
-    self->tombstones.skipped = self->tombstones.count ? self->tombstones.skipped - extra * CLEAR_SHARE : 0;
+    self->tombstones.skipped =
+        self->tombstones.count ? self->tombstones.skipped - extra * CLEAR_SHARE : 0;
     while (!self->failed && self->tombstones.count && most) {
         size_t now = most < CLEAR_RECORDS ? most : CLEAR_RECORDS;
         self->failed = range_tombstone_clear(self, self->tombstones.items[0], now);

@@ -176,10 +176,10 @@ static int count_step(counting_t *self, slice_t end) {
     return 0;
 }
 
-int counts_get(counts_t *self, const count_query_t *query, key_cursor_t *cursor, budget_t *budget, uint64_t *out) {
+int counts_get(counts_t *self, const count_query_t *query, key_cursor_t *cursor, budget_t *budget,
+               uint64_t *out) {
     static const uint8_t first[] = {PREFIX_USER};
-    counting_t counting = {
-        .counts = self, .cursor = cursor, .budget = budget};
+    counting_t counting = {.counts = self, .cursor = cursor, .budget = budget};
     uint64_t share = query->store_keys / (SEGMENTS / SEGMENT_GROWTH);
     self->segment_keys = share > SEGMENT_KEYS_LEAST ? share : SEGMENT_KEYS_LEAST;
     int rc =

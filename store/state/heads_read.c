@@ -68,7 +68,9 @@ static void head_read(state_t *self, slice_t pair_key, slice_t key, const kv_ite
     found_t at;
     self->reading.bytes += pair_key.size + value.size;
     if (state_lookup_unflushed(self, pair_key, &at) == DRAX_EAGAIN)
-        heads_offer(&self->heads, key, record_parse_head(value, kv_iterator_size(pair), &record) == 0 ? &record : NULL);
+        heads_offer(&self->heads, key,
+                    record_parse_head(value, kv_iterator_size(pair), &record) == 0 ? &record
+                                                                                   : NULL);
 }
 
 /* Up to `count` heads, from reading.next on. What cannot be read is left to those who need it. */

@@ -93,7 +93,8 @@ int bulk_load(state_t *self) {
 int bulk_key_keep(state_t *self, const user_t *user) {
     const range_tombstones_t *tombstones = &self->tombstones;
     slice_t pair_key = record_key(&user->key);
-    const range_tombstone_t *tombstone = range_tombstones_first(tombstones, pair_key, &user->record);
+    const range_tombstone_t *tombstone =
+        range_tombstones_first(tombstones, pair_key, &user->record);
     if (!tombstone) /* the command that is deleting it has also written it */
         tombstone = tombstones->items[tombstones->count - 1];
     if (tombstone->keeps == KEEPS_NOTHING || tombstone->revision < history_oldest(self))

@@ -25,7 +25,8 @@ static int present_read(state_t *state, const history_change_t *change,
 static int written_read(events_t *self, bool repeats, record_t *out) {
     const history_change_t *change = &self->change;
     versions_t *versions = &self->versions;
-    int rc = repeats ? DRAX_ENOTFOUND : present_read(self->state, change, state_lookup_unflushed, out);
+    int rc =
+        repeats ? DRAX_ENOTFOUND : present_read(self->state, change, state_lookup_unflushed, out);
     if (rc != DRAX_ENOTFOUND)
         return rc;
     versions->state = self->state;
@@ -49,7 +50,8 @@ static int previous_load(events_t *self) {
         if (state->kept.failed)
             return DRAX_ENOMEM;
     }
-    int rc = version_read(state, change->key, (moment_t){change->revision, change->ordinal}, &record);
+    int rc =
+        version_read(state, change->key, (moment_t){change->revision, change->ordinal}, &record);
     if (rc == 0)
         change->previous = previous_of(&record);
     return rc == DRAX_ECOMPACTED ? 0 : rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;

@@ -6,9 +6,9 @@
 
 #include "store/state/history_events.h"
 
-#define PAGE_ENDED 1              /* and its `next` is set */
+#define PAGE_ENDED 1               /* and its `next` is set */
 #define STRETCHES_BYTES (8U << 20) /* of memory */
-#define MATCH_EFFORT_BYTES 16U    /* of looking at one key in a stretch */
+#define MATCH_EFFORT_BYTES 16U     /* of looking at one key in a stretch */
 
 typedef struct reading {
     state_t *state;
@@ -141,7 +141,8 @@ static int stretch_get(reading_t *self, const stretch_t **out) {
     stretch_t *stretch = calloc(1, sizeof *stretch);
     if (!stretch)
         return DRAX_ENOMEM;
-    int rc = stretch_fill(self, stretch, end > state->meta.revision ? state->meta.revision + 1 : end);
+    int rc =
+        stretch_fill(self, stretch, end > state->meta.revision ? state->meta.revision + 1 : end);
     if (rc) {
         stretch_destroy(&stretch);
         return rc;

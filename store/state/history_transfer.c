@@ -9,7 +9,8 @@ typedef struct export {
     history_writer_t *writer;
     uint64_t next; /* the first revision that the record does not cover yet */
     size_t bytes;
-} export_t;
+}
+export_t;
 
 static int event_add(void *hint, const history_change_t *event) {
     export_t *self = hint;
@@ -93,7 +94,8 @@ static bool version_add(void *hint, const history_change_t *change) {
     if (change->previous.index)
         version_build(&import->version, change);
     version_key(&key, change->key, (moment_t){change->revision, change->ordinal});
-    kv_batch_put(self->batch, index_key(&key), (slice_t){import->version.data, import->version.size});
+    kv_batch_put(self->batch, index_key(&key),
+                 (slice_t){import->version.data, import->version.size});
     return true;
 }
 

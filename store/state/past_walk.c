@@ -64,8 +64,8 @@ static bool key_choose(past_walk_t *self) {
 }
 
 static int key_pass(past_walk_t *self) {
-    int rc = stands_at(&self->present, self->present.key, &self->key) ? merge_next(&self->present)
-                                                                      : 0;
+    int rc =
+        stands_at(&self->present, self->present.key, &self->key) ? merge_next(&self->present) : 0;
     return rc ? rc : replaced_pass(self);
 }
 

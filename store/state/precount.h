@@ -24,7 +24,7 @@ typedef struct range {
     size_t first_size;
     bool counted;
     uint64_t digest, keys, expiring, key_bytes, value_bytes;
-    buffer_t runs;           /* an array of run_t */
+    buffer_t runs; /* an array of run_t */
 } range_t;
 
 typedef struct precount {
@@ -34,10 +34,10 @@ typedef struct precount {
     bool reached_end;
     range_t *ranges;
     size_t count, capacity;
-    size_t stale;                             /* the number of ranges that must be counted again */
-    uint64_t keys, key_bytes, value_bytes;    /* the sums over all ranges */
-    span_t touched; /* all the data keys that were counted lie in it; sizes 0: none was */
-    uint64_t wanted_ms;   /* the cluster time at which the count was last requested */
+    size_t stale;                          /* the number of ranges that must be counted again */
+    uint64_t keys, key_bytes, value_bytes; /* the sums over all ranges */
+    span_t touched;     /* all the data keys that were counted lie in it; sizes 0: none was */
+    uint64_t wanted_ms; /* the cluster time at which the count was last requested */
 } precount_t;
 
 /* A range has at most this many times the number of keys that makes a deletion large. */

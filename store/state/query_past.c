@@ -38,9 +38,10 @@ static int index_check(state_t *state, uint64_t revision, const span_t *span, ui
 static int loss_refuse(int rc, uint64_t lost, buffer_t *refusal) {
     if (rc != DRAX_ECOMPACTED)
         return rc;
-    rpc_failure_with(refusal, RPC_COMPACTED,
-                     "this node has not kept the values of that revision (draxd --history-previous)",
-                     "compacted", lost);
+    rpc_failure_with(
+        refusal, RPC_COMPACTED,
+        "this node has not kept the values of that revision (draxd --history-previous)",
+        "compacted", lost);
     return STATE_REFUSED;
 }
 
@@ -146,8 +147,8 @@ static int range_count(past_walk_t *walk, const span_t *span, uint64_t time_ms, 
     return rc ? rc : page_keys_take(state, *count);
 }
 
-static int range_read(past_walk_t *walk, const request_t *request, const span_t *span,
-                      page_t *page, uint64_t *count) {
+static int range_read(past_walk_t *walk, const request_t *request, const span_t *span, page_t *page,
+                      uint64_t *count) {
     int rc = request->count_only ? 0 : pairs_take(walk, span, request->reverse, page);
     *count = page->count;
     bool cut = page->full && !page_too_large(page);

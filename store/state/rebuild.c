@@ -417,7 +417,8 @@ static int holes_add(rebuild_t *self) {
         const range_tombstone_t *tombstone = self->tombstones.items[i];
         span_t span = tombstone->span;
         index_key_t key;
-        if (tombstone->revision > self->meta.history.bulk) /* an earlier release has listed its keys */
+        if (tombstone->revision >
+            self->meta.history.bulk) /* an earlier release has listed its keys */
             continue;
         if (tombstone->lease)
             span_of_range(&span, (slice_t){NULL, 0}, (slice_t){NULL, 0});
@@ -489,7 +490,7 @@ static int meta_write(rebuild_t *self, state_rebuilt_t *out) {
     if (self->record.failed)
         return DRAX_ENOMEM;
     state_pair_write(self->batch, (slice_t){key, sizeof key},
-                 (slice_t){self->record.data, self->record.size});
+                     (slice_t){self->record.data, self->record.size});
     return batch_flush(self);
 }
 

@@ -7,8 +7,8 @@
  * checksum is XXH3-64 of all that follows it; `applied` is the applied index of the whole snapshot,
  * so that chunks of two snapshots never mix. Only pairs of kinds m, a, e, g, h, k, l, o, s and w
  * travel (record.h). A chunk has the size asked for at most, or one pair. A history record travels
- * in its portable form; an empty one says that history begins behind it. A chunk ends early, and may
- * have no pair, once it has read SKIPPED_FACTOR times its size in deleted records and log entries.
+ * in its portable form; an empty one says that history begins behind it. A chunk ends early, and
+ * may have no pair, once it has read SKIPPED_FACTOR times its size in deleted records and history.
  *
  * Invariant: `chunk_count` chunks were made; `previous` is the last of them, and the iterator
  * stands at the first pair that is in none.
@@ -137,8 +137,8 @@ static void pair_check(state_snapshot_t *self, slice_t key, slice_t value) {
 static bool local_check(state_snapshot_t *self, size_t *left) {
     for (kv_iterator_t *at = self->at; kv_iterator_valid(at); kv_iterator_next(at)) {
         slice_t key = kv_iterator_key(at), value = kv_iterator_value(at);
-        bool bulk_deleted =
-            key.data[0] == PREFIX_USER && range_tombstones_cover(&self->state->tombstones, key, value);
+        bool bulk_deleted = key.data[0] == PREFIX_USER &&
+                            range_tombstones_cover(&self->state->tombstones, key, value);
         if (key.data[0] == PREFIX_META || key.data[0] == PREFIX_RANGE_TOMBSTONE)
             continue;
         bool index = history_chain_kind(key.data[0]) && key.data[0] != PREFIX_HISTORY;

@@ -109,7 +109,7 @@ int state_changes(state_t *self, const entry_t *entry, history_event_fn *visit, 
 void state_busy_set(state_t *self, void (*busy)(void *hint), void *hint);
 /* From how many on (tests); at least 1. */
 void state_bulk_delete_set(state_t *self, uint64_t keys);
-bool state_clears(const state_t *self); /* is there anything to clear, or history to trim? */
+bool state_clears(const state_t *self); /* anything to clear, or history to trim? */
 /* Goes over `most` records, and more when reads went over many. Errors as of state_apply. */
 int state_clear(state_t *self, size_t most);
 

@@ -139,7 +139,8 @@ int user_gathered(const state_t *self, size_t *at, user_t *out) {
     out->key.size = key_size;
     memcpy(out->key.bytes, bytes + 12, key_size);
     out->at.node = overlay_find(self->overlay, record_key(&out->key));
-    int rc = record_parse_head((slice_t){bytes + 12 + key_size, header_size}, be32_read(bytes + 8), &out->record);
+    int rc = record_parse_head((slice_t){bytes + 12 + key_size, header_size}, be32_read(bytes + 8),
+                               &out->record);
     if (rc == 0)
         user_judge(self, out);
     return rc;

@@ -506,7 +506,8 @@ static void alone_check(node_t *node, node_t *healthy, const char *damaged) {
         return;
     }
     EXPECT(node->storage->damage.told != DAMAGE_NONE);
-    EXPECT(strstr(damaged, ".ldb") || strstr(damaged, ".vlog")); /* all other files can be rebuilt */
+    EXPECT(strstr(damaged, ".ldb") ||
+           strstr(damaged, ".vlog")); /* all other files can be rebuilt */
 }
 
 static void a_node_that_is_alone_never_answers_wrongly(void **state) {

@@ -162,7 +162,8 @@ static void watches_share_their_catch_up(void **state) {
     world_fill(world, "own/", 2, "\"v\"");
     for (unsigned i = 0; i < 2; i++) {
         uint64_t before = world->state->budget.effort;
-        assert_int_equal(events_count(world, i ? "own/000001" : "own/000000", EVENT_PREVIOUS, 1), 1);
+        assert_int_equal(events_count(world, i ? "own/000001" : "own/000000", EVENT_PREVIOUS, 1),
+                         1);
         efforts[i] = world->state->budget.effort - before;
     }
     assert_in_range(efforts[1], 1, efforts[0] / 5);
@@ -228,7 +229,8 @@ static void turning_the_index_off_loses_no_event(void **state) {
     history_query_t query = {.filter.keys = FILTER_PREFIX, .from = 1, .bytes = 1, .scan_bytes = 1};
     history_page_t page;
     buffer_t events = {0};
-    assert_int_equal(state_history(world->state, &query, &(history_source_t){0}, &events, &page), 0);
+    assert_int_equal(state_history(world->state, &query, &(history_source_t){0}, &events, &page),
+                     0);
     assert_int_not_equal(page.count, 0);
     buffer_free(&events);
 }

@@ -33,9 +33,10 @@ static const struct {
     const char *bytes;
     size_t size;
 } keys[KEYS] = {
-    {"a/1", "a/1", 3}, {"a/1\\x00", "a/1\0", 4}, {"a/1\\x00x", "a/1\0x", 5}, {"a/1\\x01", "a/1\1", 4},
-    {"a/2", "a/2", 3}, {"a/3", "a/3", 3},        {"b/1", "b/1", 3},          {"b/10", "b/10", 4},
-    {"b/2", "b/2", 3}, {"b/3", "b/3", 3},        {"b/4", "b/4", 3},          {"c", "c", 1},
+    {"a/1", "a/1", 3},        {"a/1\\x00", "a/1\0", 4}, {"a/1\\x00x", "a/1\0x", 5},
+    {"a/1\\x01", "a/1\1", 4}, {"a/2", "a/2", 3},        {"a/3", "a/3", 3},
+    {"b/1", "b/1", 3},        {"b/10", "b/10", 4},      {"b/2", "b/2", 3},
+    {"b/3", "b/3", 3},        {"b/4", "b/4", 3},        {"c", "c", 1},
 };
 
 typedef struct event {
@@ -89,7 +90,8 @@ static int event_note(void *hint, const history_change_t *change) {
     if (change->value.size)
         memcpy(event->value, change->value.data, change->value.size);
     if (before)
-        event->change.previous = (history_previous_t){before->revision, before->full, before->value};
+        event->change.previous =
+            (history_previous_t){before->revision, before->full, before->value};
     self->count++;
     return 0;
 }
@@ -222,12 +224,13 @@ static void watch_check(trial_t *self, world_t *world, uint64_t from) {
     buffer_t expected = {0}, all = {0}, events = {0};
     for (const event_t *event = self->events; event < self->events + self->count; event++)
         if (event->change.revision >= from &&
- event->change.revision <= state_revision(world->state) && filter_covers(&query.filter, event->change.key))
+            event->change.revision <= state_revision(world->state) &&
+            filter_covers(&query.filter, event->change.key))
             history_change_pack(&expected, &event->change, query.filter.form);
     for (history_page_t page; query.from <= state_revision(world->state); query.from = page.next) {
         buffer_reset(&events);
-        assert_int_equal(state_history(world->state, &query, &(history_source_t){0}, &events, &page),
-                         0);
+        assert_int_equal(
+            state_history(world->state, &query, &(history_source_t){0}, &events, &page), 0);
         assert_true(page.next > query.from);
         buffer_append(&all, events.data, events.size);
     }
@@ -250,7 +253,8 @@ static void read_check(trial_t *self, world_t *world, uint64_t revision) {
                                .revision = revision};
     buffer_t pairs = {0}, expected = {0}, got = {0};
     for (size_t i = low; i < high; i++) {
-        const history_change_t *put = pair_at(self, request.reverse ? low + high - 1 - i : i, revision);
+        const history_change_t *put =
+            pair_at(self, request.reverse ? low + high - 1 - i : i, revision);
         if (!put || count++ >= request.limit)
             continue;
         pack_map(&pairs, 3);
