@@ -22,6 +22,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #include "broker/error.h"
 #include "broker/limits.h"
@@ -31,6 +32,9 @@
 #define TABLE_BYTES (8u << 20)
 #define BLOOM_BITS 10
 #define OPEN_FILES 2010
+/* The value log keeps open 1/32 of the files that the process may have, but at most 1,000. */
+#define SEGMENT_FILES_SHARE 32u
+#define SEGMENT_FILES_MOST 1000u
 
 /* ---- open and close ---- */
 
@@ -184,9 +188,14 @@ static const kv_backend_t leveldb_backend = {
 };
 
 static int log_open(kv_leveldb_t *self, const char *parent) {
+    struct rlimit limit = {0, 0};
+    (void) getrlimit(RLIMIT_NOFILE, &limit);
+    rlim_t files = limit.rlim_cur / SEGMENT_FILES_SHARE;
+    files = files < SEGMENT_FILES_MOST ? files : SEGMENT_FILES_MOST;
     self->log_options = (value_log_options_t){.fs = &self->fs,
                                               .parent = strdup(parent),
                                               .segment_bytes = self->sizes.buffer,
+                                              .open_files = (size_t) files,
                                               .damaged = kv_leveldb_damaged,
                                               .hint = self};
     int rc =

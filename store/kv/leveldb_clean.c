@@ -15,6 +15,8 @@
  *  1. Both scans begin between two batches, so they see a reference to every live value.
  *  2. No batch adds a reference to a condemned segment (leveldb_write.c). So none is left once the
  *     sweep has moved those that it sees.
+ *  3. Unless there is no room for a flush, LevelDB's tables alone need no retired segment. A damaged
+ *     log of LevelDB is cut off, and the write-ahead log is then applied to the older values.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -42,8 +44,9 @@ typedef struct pass {
     kv_leveldb_t *store;
     usage_t *usages; /* in the order of their segments */
     size_t count;
-    bool sweeps;                /* a condemned segment may have live values */
-    bool unfinished;            /* more segments deserve cleaning */
+    bool sweeps; /* a condemned segment has live values */
+    uint64_t
+        wanted; /* the live bytes of the next segment that deserves cleaning; 0: there is none */
     leveldb_writebatch_t *step; /* the keys and references that are moved next */
     uint64_t step_bytes;
     leveldb_writebatch_t *moved; /* those keys with their new references */
@@ -156,33 +159,43 @@ static bool deserves_cleaning(const pass_t *self, const usage_t *usage) {
     return usage->live * 100 <= bytes * (100 - percent);
 }
 
-/* How many bytes of values this pass may move. */
-static uint64_t allowance(const kv_leveldb_t *store) {
+/* How many bytes of values this pass may move. It leaves half of the room to other writers. */
+static uint64_t allowance(const kv_leveldb_t *store, uint64_t room) {
     uint64_t most = PASS_SEGMENTS * (uint64_t) store->sizes.buffer;
-    uint64_t tables = kv_leveldb_table_bytes(store), room = kv_leveldb_spare_room(store);
+    uint64_t tables = kv_leveldb_table_bytes(store);
     most = most > 2 * tables ? most : 2 * tables;
     return most < room / 2 ? most : room / 2;
 }
 
-/* The emptiest segments come first, because they free the most space for what they cost. The caller
- * holds `write_lock`. */
+/* What was appended during the mark counts as live. */
+static void usage_update(const pass_t *self, usage_t *usage) {
+    uint64_t bytes = value_log_size(self->store->log, usage->segment.number);
+    usage->live += bytes - usage->segment.bytes;
+    usage->segment.bytes = bytes;
+}
+
+/* The emptiest segments come first, because they free the most space for what they cost. The first
+ * one that has live values may exceed the allowance, if it fits. The caller holds `write_lock`. */
 static void choose(pass_t *self) {
-    uint64_t left = allowance(self->store);
-    for (size_t i = 0; i < self->count; i++)
-        self->usages[i].condemned = deserves_cleaning(self, &self->usages[i]);
+    uint64_t room = kv_leveldb_spare_room(self->store), most = allowance(self->store, room);
+    uint64_t moved = 0;
+    for (usage_t *usage = self->usages; usage < self->usages + self->count; usage++) {
+        usage_update(self, usage);
+        usage->condemned = deserves_cleaning(self, usage);
+    }
 
     qsort(self->usages, self->count, sizeof *self->usages, live_compare);
     for (usage_t *usage = self->usages; usage < self->usages + self->count; usage++) {
-        if (usage->condemned && usage->live > left) {
+        if (usage->condemned && moved + usage->live > (moved ? most : room)) {
             usage->condemned = false;
-            self->unfinished = true;
+            self->wanted = self->wanted ? self->wanted : usage->live;
         }
         if (!usage->condemned)
             continue;
-        left -= usage->live;
-        uint64_t bytes = value_log_condemn(self->store->log, usage->segment.number, true);
-        self->sweeps |= usage->live || bytes > usage->segment.bytes;
+        moved += usage->live;
+        value_log_condemn(self->store->log, usage->segment.number, true);
     }
+    self->sweeps = moved > 0;
     qsort(self->usages, self->count, sizeof *self->usages, number_compare);
 }
 
@@ -205,7 +218,7 @@ static void value_move(void *hint, const char *key_chars, size_t key_size, const
 
     usage_t *usage = usage_of(self, reference.segment);
     rc = value_log_relocate(self->store->log, &reference);
-    if (rc == DRAX_ECORRUPT) {
+    if (rc == DRAX_ENOTFOUND) {
         usage->condemned = false;
         return;
     }
@@ -252,29 +265,39 @@ static int sweep(pass_t *self) {
         rc = step_write(self);
     leveldb_writebatch_destroy(self->step);
     leveldb_writebatch_destroy(self->moved);
-
-    /* A damaged log of LevelDB is cut off, and replaying the write-ahead log would not repeat the
-     * moves. So they go into a table first, unless there is no room for that. */
-    if (rc == 0)
-        (void) kv_leveldb_flush(store);
     return rc;
 }
 
 /* ---- the pass ---- */
 
-/* Retires the condemned segments or, if the pass has failed, releases them. */
-static void conclude(pass_t *self, bool swept) {
+/* Leaves only the segments condemned that nothing refers to. Returns whether there are any. */
+static bool emptied_select(pass_t *self, bool swept) {
+    bool any = false;
+    for (usage_t *usage = self->usages; usage < self->usages + self->count; usage++) {
+        usage->condemned &= swept || !usage->live;
+        any |= usage->condemned;
+    }
+    return any;
+}
+
+/* Retires the emptied segments, and releases the others. Returns whether it has retired any. */
+static bool conclude(pass_t *self, bool swept) {
     kv_leveldb_t *store = self->store;
+    bool retires = !store->upkeep.stopping && emptied_select(self, swept);
+    if (retires)
+        (void) kv_leveldb_flush(store); /* invariant 3 */
+
     uint64_t now = views_mark(&store->views);
     pthread_mutex_lock(&store->write_lock);
     for (const usage_t *usage = self->usages; usage < self->usages + self->count; usage++) {
         uint32_t number = usage->segment.number;
-        if (swept && usage->condemned)
+        if (retires && usage->condemned)
             value_log_retire(store->log, number, now);
         else if (value_log_condemned(store->log, number))
-            (void) value_log_condemn(store->log, number, false);
+            value_log_condemn(store->log, number, false);
     }
     pthread_mutex_unlock(&store->write_lock);
+    return retires;
 }
 
 static int pass_run(pass_t *self) {
@@ -289,14 +312,15 @@ static int pass_run(pass_t *self) {
     pthread_mutex_unlock(&self->store->write_lock);
     if (rc == 0 && self->sweeps)
         rc = sweep(self);
-    conclude(self, rc == 0);
+    if (!conclude(self, rc == 0) && self->sweeps)
+        self->wanted = 0; /* the next pass would choose the same segments */
     return rc;
 }
 
-int kv_leveldb_pass(kv_leveldb_t *self, bool *unfinished) {
+int kv_leveldb_pass(kv_leveldb_t *self, uint64_t *room_wanted) {
     pass_t pass = {.store = self};
     view_t view;
-    *unfinished = false;
+    *room_wanted = 0;
     if (!value_log_bytes(self->log))
         return 0;
     kv_leveldb_restore(self);
@@ -306,7 +330,7 @@ int kv_leveldb_pass(kv_leveldb_t *self, bool *unfinished) {
     rc = pass_run(&pass);
     view_close(&self->views, &view);
     free(pass.usages);
-    *unfinished = pass.unfinished;
+    *room_wanted = rc ? 0 : pass.wanted;
     (void) kv_leveldb_reap(self);
     return rc;
 }
@@ -316,6 +340,6 @@ bool kv_leveldb_reap(kv_leveldb_t *self) {
 }
 
 int kv_leveldb_clean(kv_t *kv) {
-    bool unfinished;
-    return kv_leveldb_pass((kv_leveldb_t *) kv, &unfinished);
+    uint64_t room_wanted;
+    return kv_leveldb_pass((kv_leveldb_t *) kv, &room_wanted);
 }

@@ -62,6 +62,7 @@ typedef struct upkeep {
 
     uint64_t dead;         /* bytes of the value log, since the last pass began */
     bool pass_wanted;      /* whatever `dead` is */
+    uint64_t pass_room;    /* a pass is wanted once there is this much spare room; 0: it is not */
     uint64_t pass_rest_ms; /* no pass begins before this */
     uint64_t reap_ms;      /* when the retired segments are looked at */
     uint64_t logged;       /* bytes added to the value log since the write buffer was flushed */
@@ -171,9 +172,9 @@ void kv_leveldb_buffer_fit(kv_leveldb_t *self);
 
 /* ---- leveldb_clean.c ---- */
 
-/* `*unfinished`: another pass would free more, if it has room. No lock is held. Errors as of a
- * round. */
-int kv_leveldb_pass(kv_leveldb_t *self, bool *unfinished);
+/* Unless `*room_wanted` is 0, another pass would free more once there is that much spare room. No
+ * lock is held. Errors as of a round. */
+int kv_leveldb_pass(kv_leveldb_t *self, uint64_t *room_wanted);
 /* Removes the retired segments that no reader can see. Returns whether others remain. */
 bool kv_leveldb_reap(kv_leveldb_t *self);
 

@@ -14,6 +14,8 @@
  *  2. An unfinished round is followed by another round, which removes the tables that readers
  *     were still using, and the waste that LevelDB had moved to another level meanwhile. If the
  *     round freed little, another one follows only while `retries` lasts.
+ *  3. No pass begins while a reader keeps retired segments. It could free nothing, and its copies
+ *     would take the remaining space.
  */
 #include <assert.h>
 
@@ -40,7 +42,8 @@
 #define PASS_SHARE_TIGHT 256u /* when space is short */
 #define PASS_LEAST_BYTES (256u << 10)
 #define PASS_REST_FACTOR 2u /* the pause after a pass is RETRY_MS plus this times its duration */
-#define LOGGED_BUFFERS 2u   /* the write buffer is flushed after so many times its size in values */
+#define REAP_MS 50u /* between two looks at whether the readers of retired segments are done */
+#define LOGGED_BUFFERS 2u /* the write buffer is flushed after so many times its size in values */
 
 static uint64_t lesser(uint64_t a, uint64_t b) {
     return a < b ? a : b;
@@ -104,32 +107,43 @@ static void round_run(kv_leveldb_t *store) {
     self->flush = self->flush || unfinished;
 }
 
-static uint64_t pass_due_ms(const kv_leveldb_t *store) {
-    const upkeep_t *self = &store->upkeep;
+static bool dead_values_matter(const kv_leveldb_t *store) {
     uint64_t tables = kv_leveldb_table_bytes(store), bytes = tables + value_log_bytes(store->log);
     uint64_t worth = lesser(2 * tables, bytes / (store->tight ? PASS_SHARE_TIGHT : PASS_SHARE));
-    bool due = self->pass_wanted || self->dead >= greater(worth, PASS_LEAST_BYTES);
-    return due ? self->pass_rest_ms : NEVER;
+    return store->upkeep.dead >= greater(worth, PASS_LEAST_BYTES);
+}
+
+static uint64_t pass_due_ms(const kv_leveldb_t *store) {
+    const upkeep_t *self = &store->upkeep;
+    bool wanted = self->pass_wanted || self->pass_room || dead_values_matter(store);
+    return wanted && self->reap_ms == NEVER ? self->pass_rest_ms : NEVER; /* invariant 3 */
+}
+
+static bool pass_may_begin(const kv_leveldb_t *store) {
+    const upkeep_t *self = &store->upkeep;
+    return self->pass_wanted || dead_values_matter(store) ||
+           kv_leveldb_spare_room(store) >= self->pass_room;
 }
 
 static void pass_run(kv_leveldb_t *store) {
     upkeep_t *self = &store->upkeep;
-    uint64_t began_ms = clock_now_ms(), bytes = value_log_bytes(store->log);
-    bool unfinished;
+    uint64_t began_ms = clock_now_ms(), room_wanted;
+    if (!pass_may_begin(store)) {
+        self->pass_rest_ms = began_ms + RETRY_MS;
+        return;
+    }
     self->dead = 0;
     self->pass_wanted = false;
     pthread_mutex_unlock(&self->lock);
-    int rc = kv_leveldb_pass(store, &unfinished);
+    int rc = kv_leveldb_pass(store, &room_wanted);
+    bool goes_on = room_wanted && kv_leveldb_spare_room(store) >= room_wanted;
     uint64_t ended_ms = clock_now_ms();
     pthread_mutex_lock(&self->lock);
 
-    /* A pass that has more to do goes on at once, unless it is stuck for lack of room. */
-    bool fruitful = value_log_bytes(store->log) < bytes;
     uint64_t rest_ms = RETRY_MS + (ended_ms - began_ms) * PASS_REST_FACTOR;
-    if (rc || unfinished)
-        rest_ms = rc == 0 && fruitful ? 0 : rest_ms + REST_LEAST_MS;
-    self->pass_wanted |= unfinished || (rc && rc != DRAX_ECORRUPT);
-    self->pass_rest_ms = ended_ms + rest_ms;
+    self->pass_rest_ms = ended_ms + (goes_on ? 0 : rest_ms) + (rc ? REST_LEAST_MS : 0);
+    self->pass_wanted |= rc && rc != DRAX_ECORRUPT && rc != DRAX_EIO; /* damage does not go away */
+    self->pass_room = room_wanted;
     self->reap_ms = ended_ms;
 }
 
@@ -138,7 +152,7 @@ static void reap_run(kv_leveldb_t *store) {
     pthread_mutex_unlock(&self->lock);
     bool remain = kv_leveldb_reap(store);
     pthread_mutex_lock(&self->lock);
-    self->reap_ms = remain ? clock_now_ms() + RETRY_MS : NEVER;
+    self->reap_ms = remain ? clock_now_ms() + REAP_MS : NEVER;
 }
 
 static void flush_run(kv_leveldb_t *store) {
@@ -168,16 +182,16 @@ static void *upkeep_main(void *hint) {
         uint64_t pass_ms = pass_due_ms(store);
         if (at_ms >= self->reap_ms)
             reap_run(store);
-        else if (self->logged >= LOGGED_BUFFERS * (uint64_t) store->sizes.buffer)
-            flush_run(store);
         else if (at_ms >= pass_ms && pass_ms <= round_ms)
             pass_run(store);
-        else if (at_ms < round_ms)
-            wake_wait(self, lesser(round_ms, lesser(pass_ms, self->reap_ms)));
-        else if (round_may_begin(store))
+        else if (at_ms >= round_ms && round_may_begin(store))
             round_run(store);
-        else
+        else if (at_ms >= round_ms)
             self->rest_ms = at_ms + RETRY_MS;
+        else if (self->logged >= LOGGED_BUFFERS * (uint64_t) store->sizes.buffer)
+            flush_run(store); /* last, because heavy writing makes it due all the time */
+        else
+            wake_wait(self, lesser(round_ms, lesser(pass_ms, self->reap_ms)));
     }
     pthread_mutex_unlock(&self->lock);
     return NULL;

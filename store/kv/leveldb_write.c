@@ -167,9 +167,9 @@ static int copy_put(batch_ops_t *self, slice_t key, slice_t from) {
     rc = value_log_condemned(log, reference.segment) ? value_log_relocate(log, &reference) : 0;
     if (rc == 0)
         reference_put(self, key, &reference);
-    if (rc == DRAX_ECORRUPT)
+    if (rc == DRAX_ENOTFOUND)
         pair_put(self->records, key, (slice_t){NULL, 0});
-    return rc == DRAX_ECORRUPT ? 0 : rc;
+    return rc == DRAX_ENOTFOUND ? 0 : rc;
 }
 
 static void put_resolve(void *batch, const char *key_chars, size_t key_size, const char *chars,

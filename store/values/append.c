@@ -112,8 +112,8 @@ int value_log_relocate(value_log_t *self, reference_t *reference) {
     buffer_t value = {0};
     uint8_t *room = buffer_extend(&value, reference->size);
     int rc = room ? log_segment_read(self, reference, room, reference->size) : DRAX_ENOMEM;
-    if (rc == DRAX_EIO)
-        rc = DRAX_ECORRUPT;
+    if (rc == DRAX_EIO || rc == DRAX_ECORRUPT)
+        rc = DRAX_ENOTFOUND;
     if (rc == 0)
         rc = tail_append(self, (slice_t){value.data, value.size}, reference);
     buffer_free(&value);
@@ -136,12 +136,13 @@ int value_log_commit(value_log_t *self) {
 
 /* Gives the space back, because the usual cause is a full disk. */
 void value_log_rollback(value_log_t *self) {
+    self->load_failed |= self->loading;
     if (self->added_count && self->tail.file)
         self->fs.close(&self->tail.file);
     buffer_reset(&self->tail.pending);
     for (; self->added_count; self->added_count--) {
         uint32_t number = self->added[self->added_count - 1].number;
-        uint64_t committed = log_segment_size(self, number);
+        uint64_t committed = value_log_size(self, number);
         char path[LIMIT_PATH_BYTES];
         fs_file_t *file = NULL;
         log_segment_path(self, number, path);
@@ -156,6 +157,9 @@ void value_log_rollback(value_log_t *self) {
 
 int value_log_load(value_log_t *self, bool loading) {
     assert(!self->added_count);
+    bool failed = self->load_failed;
     self->loading = loading;
-    return loading ? 0 : tail_seal(self);
+    self->load_failed = false;
+    int rc = loading ? 0 : tail_seal(self);
+    return rc == 0 && failed ? DRAX_EIO : rc;
 }

@@ -15,6 +15,7 @@
 typedef struct segment {
     uint32_t number;
     uint64_t bytes; /* that are committed */
+    bool fresh;     /* it is new, and nothing is committed yet */
     bool condemned;
     uint64_t retired; /* the mark of value_log_retire; 0: it is not retired */
     fs_file_t *file;  /* for reading; NULL: it is not open */
@@ -38,7 +39,7 @@ struct value_log {
     char directory[LIMIT_PATH_BYTES];
     _Atomic uint64_t bytes;
 
-    pthread_mutex_t lock; /* guards the next three lines; never held during I/O */
+    pthread_mutex_t lock; /* guards the next three lines; not held while data is read or written */
     segment_t *segments;  /* in the order of their numbers */
     size_t count, capacity;
     size_t open_files, evicted; /* `evicted`: where the search for a file to close goes on */
@@ -46,7 +47,7 @@ struct value_log {
     /* For the writer only. */
     tail_t tail;
     uint32_t last_number; /* that any segment has had */
-    bool loading;
+    bool loading, load_failed;
     value_segment_t *added; /* the segments written to since the last commit, with their sizes */
     size_t added_count, added_capacity;
 };
@@ -54,10 +55,9 @@ struct value_log {
 void log_segment_path(const value_log_t *self, uint32_t number, char out[LIMIT_PATH_BYTES]);
 /* Lists a new, empty segment, whose number must be the highest. DRAX_ENOMEM. */
 int log_segment_add(value_log_t *self, uint32_t number);
-/* Sets the committed size of a listed segment, or returns it. */
+/* Sets the committed size of a listed segment. */
 void log_segment_resize(value_log_t *self, uint32_t number, uint64_t bytes);
-uint64_t log_segment_size(value_log_t *self, uint32_t number);
-/* Removes a segment that nobody reads, from the list and from the disk. */
+/* Removes a segment that has no committed value, from the list and from the disk. */
 void log_segment_remove(value_log_t *self, uint32_t number);
 /* Reads the first `size` bytes of a value without verifying them. DRAX_ECORRUPT. */
 int log_segment_read(value_log_t *self, const reference_t *reference, uint8_t *out, size_t size);

@@ -9,7 +9,6 @@
 #include "broker/error.h"
 #include "store/values/internal.h"
 
-#define OPEN_FILES 128U /* more segments than this are opened again when they are read */
 #define NAME_BYTES 24U
 #define NAME_FORMAT "%08" PRIu32 ".vlog"
 
@@ -68,7 +67,7 @@ int log_segment_add(value_log_t *self, uint32_t number) {
     pthread_mutex_lock(&self->lock);
     bool room = ARRAY_RESERVE(self->segments, self->capacity, self->count + 1);
     if (room)
-        self->segments[self->count++] = (segment_t){.number = number};
+        self->segments[self->count++] = (segment_t){.number = number, .fresh = true};
     pthread_mutex_unlock(&self->lock);
     return room ? 0 : DRAX_ENOMEM;
 }
@@ -77,10 +76,11 @@ void log_segment_resize(value_log_t *self, uint32_t number, uint64_t bytes) {
     segment_t *segment = segment_lock(self, number);
     self->bytes += bytes - segment->bytes;
     segment->bytes = bytes;
+    segment->fresh = false;
     pthread_mutex_unlock(&self->lock);
 }
 
-uint64_t log_segment_size(value_log_t *self, uint32_t number) {
+uint64_t value_log_size(value_log_t *self, uint32_t number) {
     uint64_t bytes = segment_lock(self, number)->bytes;
     pthread_mutex_unlock(&self->lock);
     return bytes;
@@ -130,6 +130,7 @@ static int segments_load(value_log_t *self) {
     self->last_number = self->segments[self->count - 1].number;
     for (size_t i = 0; i < self->count; i++) {
         segment_t *segment = &self->segments[i];
+        segment->fresh = false;
         rc = file_size(self, segment->number, &segment->bytes);
         if (rc == DRAX_ENOMEM || rc == DRAX_EMFILE) /* other errors are left to its readers */
             return rc;
@@ -193,12 +194,17 @@ static void file_evict(value_log_t *self) {
 }
 
 /* Returns the segment's open file, which the caller then uses. If it has none and `*opened` is not
- * NULL, it takes that over. NULL: it has none, or is not listed. */
+ * NULL, it takes that over. NULL: it has none, or is not listed.
+ *
+ * A new segment may have the number of one that is missing. It counts as not listed until its first
+ * commit, because a rollback would remove it under the reader. */
 static fs_file_t *file_borrow(value_log_t *self, uint32_t number, fs_file_t **opened) {
     pthread_mutex_lock(&self->lock);
     segment_t *segment = segment_find(self, number);
+    if (segment && segment->fresh)
+        segment = NULL;
     if (segment && !segment->file && *opened) {
-        if (self->open_files >= OPEN_FILES)
+        if (self->open_files >= self->options.open_files)
             file_evict(self);
         segment->file = *opened;
         *opened = NULL;
@@ -273,15 +279,12 @@ int value_log_list(value_log_t *self, value_segment_t **out, size_t *count) {
     return *out ? 0 : DRAX_ENOMEM;
 }
 
-uint64_t value_log_condemn(value_log_t *self, uint32_t number, bool condemned) {
+void value_log_condemn(value_log_t *self, uint32_t number, bool condemned) {
     assert(!self->added_count && !self->loading); /* so all of it is synced */
     if (self->tail.file && self->tail.number == number)
         self->fs.close(&self->tail.file);
-    segment_t *segment = segment_lock(self, number);
-    segment->condemned = condemned;
-    uint64_t bytes = segment->bytes;
+    segment_lock(self, number)->condemned = condemned;
     pthread_mutex_unlock(&self->lock);
-    return bytes;
 }
 
 bool value_log_condemned(value_log_t *self, uint32_t number) {

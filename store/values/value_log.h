@@ -30,6 +30,7 @@ typedef struct value_log_options {
     const fs_t *fs;       /* copied */
     const char *parent;   /* the directory that has the log's directory in it; copied */
     size_t segment_bytes; /* a segment of this size is sealed */
+    size_t open_files;    /* so many stay open for reading; others are opened when they are read */
     /* Called with each DRAX_ECORRUPT, on any thread. */
     void (*damaged)(void *hint, const char *path, const char *reason);
     void *hint;
@@ -55,13 +56,14 @@ int value_log_create(value_log_t *self);
 /* Adds a value. It may be referred to after value_log_commit. `out` borrows from `value`. */
 int value_log_append(value_log_t *self, slice_t value, reference_t *out);
 /* Adds a copy of a stored value, and points `reference` to it. The value is not verified, because
- * its checksum stays the same. DRAX_ECORRUPT: it cannot be read, and nothing was added. */
+ * its checksum stays the same. DRAX_ENOTFOUND: it cannot be read, and nothing was added. */
 int value_log_relocate(value_log_t *self, reference_t *reference);
 /* Makes all added values readable and, except during a bulk load, durable. */
 int value_log_commit(value_log_t *self);
 /* Discards what was added since the last commit. Must follow any other error of these functions. */
 void value_log_rollback(value_log_t *self);
-/* During a bulk load, a segment is synced only when it is sealed. Ending the load seals it. */
+/* During a bulk load, a segment is synced only when it is sealed. Ending the load seals it, and
+ * fails if there has been a rollback, because earlier values may then not be durable. */
 int value_log_load(value_log_t *self, bool loading);
 
 /* ---- cleaning; these count as writing ---- */
@@ -73,9 +75,11 @@ typedef struct value_segment {
 
 /* Lists the segments that are not retired, in order, in memory that the caller frees. */
 int value_log_list(value_log_t *self, value_segment_t **out, size_t *count);
-/* Sets whether a segment is about to be retired, and seals it. Returns its size. The store must not
- * create new references to a condemned segment. */
-uint64_t value_log_condemn(value_log_t *self, uint32_t number, bool condemned);
+/* The committed size of a listed segment. */
+uint64_t value_log_size(value_log_t *self, uint32_t number);
+/* Sets whether a segment is about to be retired, and seals it. The store must not create new
+ * references to a condemned segment. */
+void value_log_condemn(value_log_t *self, uint32_t number, bool condemned);
 bool value_log_condemned(value_log_t *self, uint32_t number);
 /* The store no longer refers to the segment. `mark`, which is not 0, says since when. */
 void value_log_retire(value_log_t *self, uint32_t number, uint64_t mark);

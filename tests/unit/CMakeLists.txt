@@ -7,7 +7,8 @@ function(drax_unit_tests folder)
   endforeach()
 endfunction()
 
-add_library(unit_store STATIC store/journal_bench.c store/journal_model.c store/state_helper.c)
+add_library(unit_store STATIC store/journal_bench.c store/journal_model.c store/state_helper.c
+  store/value_bench.c)
 target_link_libraries(unit_store PUBLIC drax_support drax_support_broker PkgConfig::CMOCKA)
 add_library(unit_actors STATIC actors/fake_post.c actors/gateway_fixture.c)
 target_link_libraries(unit_actors PUBLIC drax_actors drax_support drax_support_broker PkgConfig::CMOCKA)
@@ -39,6 +40,7 @@ target_link_libraries(test_client_work PRIVATE client_counted)
 target_sources(test_client_timers PRIVATE ${CMAKE_SOURCE_DIR}/cli/libdrax/timers.c)
 target_link_options(test_acceptor PRIVATE -Wl,--wrap=accept) # another thread is quicker
 target_link_options(test_home_shadow PRIVATE -Wl,--wrap=pread) # a disk that fails
+target_link_options(test_kv_clean PRIVATE -Wl,--wrap=leveldb_iter_seek_to_first) # within a pass
 target_compile_definitions(test_wire PRIVATE DRAX_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 target_compile_definitions(test_cli_program PRIVATE DRAX_CLI="$<TARGET_FILE:drax_cli>")
 add_dependencies(test_cli_program drax_cli)

@@ -1,0 +1,175 @@
+/* test_kv_upkeep.c: the background thread frees space when that pays, and otherwise rests. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <unistd.h>
+
+#include "broker/thread.h"
+#include "tests/unit/store/value_bench.h"
+
+#define KEYS 512U
+#define VALUE_BYTES ((size_t) 4096)
+#define LIVE_BYTES (KEYS * VALUE_BYTES)
+#define PATIENCE_MS 60000
+
+#define AWAIT(condition)                                                                           \
+    for (int waited_ms = 0; !(condition); waited_ms++) {                                           \
+        assert_in_range(waited_ms, 0, PATIENCE_MS);                                                \
+        (void) usleep(1000);                                                                       \
+    }
+
+static value_bench_t bench;
+static _Atomic uint64_t room;
+
+static int disk_space(void *self, const char *path, uint64_t *bytes) {
+    (void) self;
+    (void) path;
+    *bytes = room;
+    return 0;
+}
+
+static int bench_setup(void **unused) {
+    (void) unused;
+    room = UINT64_MAX;
+    values_begin(&bench, 1, false);
+    bench.fs.space = disk_space;
+    return 0;
+}
+
+static int bench_teardown(void **unused) {
+    (void) unused;
+    values_end(&bench);
+    return 0;
+}
+
+static void upkeep_start(void) {
+    bench.sizes.no_upkeep = false;
+    values_reopen(&bench);
+}
+
+typedef struct plans {
+    bool round_after_deletions, pass_due, pass_lacks_room;
+} plans_t;
+
+/* Also ends the thread's pause between two passes, so that the tests need not wait for it. */
+static plans_t plans(void) {
+    upkeep_t *upkeep = &values_store(&bench)->upkeep;
+    pthread_mutex_lock(&upkeep->lock);
+    plans_t found = {upkeep->flush, upkeep->pass_wanted, upkeep->pass_room > 0};
+    upkeep->pass_rest_ms = 0;
+    pthread_cond_signal(&upkeep->wake);
+    pthread_mutex_unlock(&upkeep->lock);
+    return found;
+}
+
+static bool log_shrinks_to(uint64_t bytes) {
+    (void) plans();
+    return value_log_bytes(values_store(&bench)->log) <= bytes;
+}
+
+/* ---- steady updates ---- */
+
+typedef struct reader {
+    atomic_bool stop;
+    int error;
+} reader_t;
+
+static void *reader_main(void *hint) {
+    reader_t *self = hint;
+    char text[BENCH_KEY_BYTES];
+    buffer_t value = {0};
+    for (unsigned key = 0; !self->stop && !self->error; key = (key + 1) % KEYS) {
+        self->error = kv_get(bench.kv, values_key(key, text), &value);
+        (void) usleep(100);
+    }
+    buffer_free(&value);
+    return NULL;
+}
+
+/* Each replaced value is kept for one more batch, as the history does it. */
+static void updates_write(unsigned batch) {
+    enum { UPDATES = 32 };
+    unsigned kept = KEYS + batch % 2 * UPDATES, dropped = KEYS + (batch + 1) % 2 * UPDATES;
+    for (unsigned i = 0; i < UPDATES; i++) {
+        unsigned key = (unsigned) (fs_faulty_random(&bench.seed) % KEYS);
+        values_copy(&bench, kept + i, key);
+        values_put(&bench, key, VALUE_BYTES);
+        values_delete(&bench, dropped + i);
+    }
+    assert_int_equal(values_write(&bench), 0);
+}
+
+static void disk_use_levels_off_below_twice_the_live_values(void **unused) {
+    (void) unused;
+    reader_t reader = {0};
+    pthread_t thread;
+    values_fill(&bench, 0, KEYS, 1, VALUE_BYTES);
+    upkeep_start();
+    assert_true(thread_start(&thread, reader_main, &reader));
+    for (unsigned batch = 0; batch < 80; batch++) { /* five times the live values */
+        updates_write(batch);
+        AWAIT(log_shrinks_to(2 * LIVE_BYTES))
+    }
+    reader.stop = true;
+    pthread_join(thread, NULL);
+    assert_int_equal(reader.error, 0);
+    values_compare(bench.kv, bench.model);
+}
+
+/* ---- when nothing is gained ---- */
+
+static void a_pass_waits_for_room_without_reading_the_store(void **unused) {
+    (void) unused;
+    values_fill(&bench, 0, KEYS, 1, VALUE_BYTES);
+    values_fill(&bench, 0, KEYS, 2, 0);
+    room = 0;
+    upkeep_start();
+    AWAIT(plans().pass_lacks_room)
+    assert_false(plans().pass_due);
+    room = UINT64_MAX;
+    AWAIT(log_shrinks_to(LIVE_BYTES / 2))
+    values_compare(bench.kv, bench.model);
+}
+
+/* More passes would only fill the disk with copies. */
+static void no_pass_begins_while_a_reader_keeps_cleaned_segments(void **unused) {
+    (void) unused;
+    values_fill(&bench, 0, 2 * KEYS, 1, VALUE_BYTES);
+    values_fill(&bench, 0, 2 * KEYS, 2, 0);
+    upkeep_start();
+    kv_iterator_t *reader = kv_iterator_new(bench.kv);
+    AWAIT(plans().pass_lacks_room)
+    uint64_t bytes = value_log_bytes(values_store(&bench)->log);
+    bool grew = false;
+    for (int look = 0; look < 200; look++, (void) usleep(1000))
+        grew |= !log_shrinks_to(bytes);
+    kv_iterator_destroy(&reader);
+    assert_false(grew);
+    AWAIT(log_shrinks_to(LIVE_BYTES))
+}
+
+static void small_deletions_start_no_round(void **unused) {
+    (void) unused;
+    values_fill(&bench, 0, 10000, 1, 100);
+    upkeep_start();
+    for (unsigned key = 0; key < 500; key += 10)
+        values_fill(&bench, key, key + 10, 1, 0);
+    assert_false(plans().round_after_deletions);
+    values_fill(&bench, 500, 5000, 1, 0);
+    assert_true(plans().round_after_deletions);
+}
+
+int main(void) {
+#define BENCH_TEST(name) cmocka_unit_test_setup_teardown(name, bench_setup, bench_teardown)
+    const struct CMUnitTest tests[] = {
+        BENCH_TEST(disk_use_levels_off_below_twice_the_live_values),
+        BENCH_TEST(a_pass_waits_for_room_without_reading_the_store),
+        BENCH_TEST(no_pass_begins_while_a_reader_keeps_cleaned_segments),
+        BENCH_TEST(small_deletions_start_no_round),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
