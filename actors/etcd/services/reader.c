@@ -21,7 +21,7 @@ static void page_ask(reader_t *self, slice_t last) {
 static void read_restart(reader_t *self) {
     static const failure_t outrun = {
         GRPC_UNAVAILABLE, "drax: the history was compacted while this range was being read; use a "
-                          "limit, or raise draxd --history-size"};
+                          "limit, or keep more history (draxd --history-age and --history-size)"};
     selection_clear(&self->selection);
     if (self->restarts++ < RESTARTS_MAX)
         page_ask(self, (slice_t){NULL, 0});
