@@ -92,6 +92,12 @@ class Doctor(KeyedTestCase):
             os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(last.base).free - (20 << 20))
         self.assertIn("full", self.finds(("space", last)))
 
+    def test_a_history_that_its_disk_has_no_room_for(self) -> None:
+        node = self.made(1, flags=["--history-previous=on", "--history-age=1h"]).start().nodes[0]
+        for _ in range(400):  # as much as the whole disk
+            node.call("put", "k", os.urandom(1 << 20))
+        self.assertIn("its disk has room for only", self.finds(("history", node)))
+
     def test_a_slow_disk(self) -> None:
         slow = Path(self.directory(), "ms")
         slow.write_text("40")
