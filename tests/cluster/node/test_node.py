@@ -383,14 +383,14 @@ class Lifecycle(NodeTest):
         node.restart()  # a stop flushes
         self.assertEqual(node.call("get", "large")["value"], value)
         node.stop()
-        file = next(pathlib.Path(node.home).glob("state/*/large/*.val"))
+        file = next(pathlib.Path(node.home).glob("state/*/values/*.vlog"))
         content = bytearray(file.read_bytes())
         content[50000] ^= 1
         file.write_bytes(content)
         node.start()
         with node.client() as client:
             client.send("get", "large")
-            node.process.line_wait(lambda line: f"{file.name}: the checksum of the value is wrong" in line, 20)
+            node.process.line_wait(lambda line: f"{file.name}: the checksum of a value is wrong" in line, 20)
 
     def test_sigterm_and_sigint(self):
         node = self.node(start=False)

@@ -11,6 +11,7 @@ import shutil
 
 from harness import START_TIMEOUT_S, Node, cli_run, put_until_done, wait_until
 from recovery.test_salvage import SalvageTestCase
+from recovery.value_log import SEGMENTS
 from wire import NoAnswer, RpcError
 
 KEYS = 2000
@@ -108,7 +109,7 @@ class WithPeers(DamageTestCase):
 
     def test_a_leader_restores_a_large_value_while_it_runs(self) -> None:
         (node,) = [each for each in self.members if each.status()["role"] == "leader"]
-        flip(node, "state/*/large/*.val", LARGE[-100:])
+        flip(node, SEGMENTS, LARGE[-100:])
         self.heals(node, "the state was replaced")
 
     def test_a_node_without_its_state_is_elected_if_only_it_has_the_last_entry(self) -> None:
@@ -127,8 +128,8 @@ class WithPeers(DamageTestCase):
 
     def test_nodes_that_are_all_damaged_keep_their_data_and_serve_the_rest(self) -> None:
         for node in self.members:
-            flip(node, "state/*/large/*.val", LARGE[-100:])
-        before = [files(node, "state/*/large/*.val") for node in self.members]
+            flip(node, SEGMENTS, LARGE[-100:])
+        before = [files(node, SEGMENTS) for node in self.members]
         for node in self.members:
             self.assertIsNone(value(node, "large"))
         for node in self.members:
@@ -137,15 +138,31 @@ class WithPeers(DamageTestCase):
             read = functools.partial(value, node, SMALL_KEY)
             self.assertEqual(wait_until(read, START_TIMEOUT_S, "a read"), SMALL)
             self.no_actor_ended(node)
-        self.assertEqual([files(node, "state/*/large/*.val") for node in self.members], before)
+        self.assertEqual([files(node, SEGMENTS) for node in self.members], before)
 
 
 class Alone(DamageTestCase):
+    def test_damage_in_a_value_that_only_the_history_has_spares_the_present(self) -> None:
+        node = self.first_node()
+        node.flags += ["--history-previous", "on"]
+        revision = node.restart().call("put", "other", "v")["revision"]
+        node.call("put", "large", LARGE[:5000])
+        self.assertEqual(node.restart().call("get", "large", revision=revision)["value"], LARGE)
+        node.stop()
+        flip(node, SEGMENTS, LARGE[-100:])
+        with self.assertRaises(RpcError) as refusal:
+            node.start().call("get", "large", revision=revision)
+        self.assertIn(refusal.exception.code, ("UNAVAILABLE", "COMPACTED"))
+        found = wait_until(functools.partial(value, node, "large"), START_TIMEOUT_S, "a read")
+        self.assertEqual(found, LARGE[:5000])
+        put_until_done(node, "large", "new", START_TIMEOUT_S)
+        self.no_actor_ended(node)
+
     def test_a_node_serves_what_it_can_and_the_rest_can_be_saved(self) -> None:
         node = self.first_node()
         node.restart().stop()
         flip(node, "state/*/*.ldb", SMALL)
-        flip(node, "state/*/large/*.val", LARGE[-100:])
+        flip(node, SEGMENTS, LARGE[-100:])
 
         saved, _ = self.saved(node.home, "the key 'large' is left out")
         left = self.keys(self.restored(saved))

@@ -18,6 +18,7 @@ import subprocess
 from typing import Any
 
 from harness import START_TIMEOUT_S, DraxTestCase, Node, pid_signal, put_until_done, wait_until
+from recovery.value_log import segments
 from wire import NoAnswer, RpcError, key_bytes
 
 DIRECTORIES = int(os.environ.get("DRAX_MIXED_DIRECTORIES", "12"))
@@ -95,6 +96,17 @@ class History:
         self.pairs = {key: value for key, value in self.pairs.items() if key not in gone} | puts
         self.done(revision)
 
+    def clean(self) -> None:
+        """Writes until cleaning has removed a segment of the value log."""
+        seen: set[pathlib.Path] = set()
+
+        def removed() -> set[pathlib.Path]:
+            seen.update(segments(self.node))
+            self.write()
+            return seen - segments(self.node)
+
+        wait_until(removed, START_TIMEOUT_S, "cleaning", interval=0.01)
+
     def lock(self) -> None:
         revision = self.node.call("lock", "lock", value="held", ttl_ms=DAY_MS)["revision"]
         self.pairs[b"lock"] = b"held"
@@ -117,7 +129,7 @@ class History:
 
     def run(self) -> None:
         """Leaves the node stopped."""
-        locked_at = self.choose.randrange(TIMES)
+        locked_at, cleaned_at = self.choose.randrange(TIMES), self.choose.randrange(1, TIMES)
         for time in range(TIMES):
             if not self.node.alive():
                 self.node.start()
@@ -126,6 +138,8 @@ class History:
                 self.lock()
             for _ in range(self.choose.choice([1, 8, 30])):
                 self.write()
+            if time == cleaned_at:
+                self.clean()
             ends = ["stopped", "killed"] + ["frozen"] * (time < TIMES - 1)
             self.copy(self.choose.choice(ends))
         shutil.copytree(self.witness, self.top / "witness")
@@ -152,7 +166,7 @@ class History:
             described.append(f"{share:.0%} of {source.name}/{part} over it")
         # Without its identity the node would join as another member, and replace this one.
         present = sorted(files(self.home) - {pathlib.Path("identity")})
-        ending = choose.choice(["", "", ".log", ".ldb", ".seg"])
+        ending = choose.choice(["", "", ".log", ".ldb", ".vlog", ".seg"])
         present = [name for name in present if name.name.endswith(ending)]
         for name in choose.sample(present, min(len(present), choose.choice([0, 0, 1, 3]))):
             (self.home / name).unlink()
@@ -211,7 +225,8 @@ class MixedFiles(DraxTestCase):
         return found
 
     def history_sweep(self, seed: int, members: int, count: int) -> list[str]:
-        node = self.cluster(members, flags=SMALL).nodes[-1]
+        previous = ["--history-previous", "on" if (seed + members // 2) % 2 else "off"]
+        node = self.cluster(members, flags=SMALL + previous).nodes[-1]
         history = History(node, self.directory(), random.Random(f"{seed} {members}"))
         history.run()
         outcomes = []

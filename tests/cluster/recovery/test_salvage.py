@@ -9,6 +9,7 @@ import shutil
 import threading
 
 from harness import START_TIMEOUT_S, DraxTestCase, Node, cli_run, wait_until
+from recovery.value_log import CLEANING, SEGMENTS, moved_values_write
 from wire import NoAnswer, RpcError, key_bytes
 
 WRITERS = 4
@@ -153,6 +154,15 @@ class MajorityLost(SalvageTestCase):
             node.close()
 
 
+class Cleaned(SalvageTestCase):
+    def test_values_are_saved_from_where_cleaning_has_left_them(self) -> None:
+        node = self.node(flags=CLEANING)
+        pairs = moved_values_write(node)
+        node.crash()
+        copy = self.restored(self.saved(node.home)[0])
+        self.assertTrue({key: copy.call("get", key)["value"] for key in self.keys(copy)} == pairs)
+
+
 class OneHome(SalvageTestCase):
     """Kinds of damage in the remaining data directory."""
 
@@ -164,7 +174,7 @@ class OneHome(SalvageTestCase):
         node = cls.class_node()
         with node.client() as client:
             for number in range(SOME):
-                client.call("put", f"early/{number}", "v" * 1000)
+                client.call("put", f"early/{number}", "v" * 900)  # stays in LevelDB's tables
             client.call("put", "large", "l" * 200_000)
         node.restart()  # the state is in a table by now
         with node.client() as client:
@@ -208,11 +218,11 @@ class OneHome(SalvageTestCase):
         self.whole_check("rebuilt from the write-ahead log")
 
     def test_its_state_is_damaged(self) -> None:
-        self.flip("state/*/*.ldb", b"v" * 1000)  # a value, because tables abbreviate keys
+        self.flip("state/*/*.ldb", b"v" * 900)  # a value, because tables abbreviate keys
         self.whole_check("rebuilt from the write-ahead log")
 
     def test_a_large_value_is_gone(self) -> None:
-        self.path("state/*/large/*.val").unlink()
+        self.path(SEGMENTS).unlink()
         self.whole_check("rebuilt from the write-ahead log")
 
     def test_all_but_its_journal_is_gone(self) -> None:

@@ -8,6 +8,7 @@ import time
 from pathlib import Path
 
 from harness import CLI, DraxTestCase, Node, cli_run, put_until_done, wait_until
+from recovery.value_log import CLEANING, moved_values_write
 from wire import Client, NoAnswer, RpcError
 
 SKIP = 1_000_000_000
@@ -150,6 +151,17 @@ class Snapshot(DraxTestCase):
             events = c.call("watch_tree", "", wait_ms=0, **{"from": first})["events"]
         self.assertEqual([(event["type"], event["key"]) for event in events],
                          [("put", "a"), ("delete", "a"), ("put", "b")])
+
+    def test_values_that_cleaning_has_moved_and_previous_ones_are_saved(self):
+        server = self.node(flags=CLEANING)
+        pairs = moved_values_write(server)
+        revision = server.call("put", "other", "v")["revision"]
+        server.call("put", "moved", "new")
+        path, _ = self.save(server.restart())
+        node, _ = self.restored(path, "--skip", "0")
+        node.flags += CLEANING
+        self.assertEqual(node.restart().call("get", "moved")["value"], b"new")
+        self.assertTrue(pairs == {key: node.call("get", key, revision=revision)["value"] for key in pairs})
 
     def test_under_load_and_with_others_that_join(self):
         cluster = self.cluster(3)

@@ -11,6 +11,7 @@ import time
 from harness import START_TIMEOUT_S, DraxTestCase, Node, cli_run, wait_until
 from recovery.test_damage import LARGE, DamageTestCase, files, flip, value
 from recovery.test_salvage import Writer
+from recovery.value_log import CLEANING, SEGMENTS, moved_values_write
 
 
 def verify(node: Node) -> tuple[int, dict[str, str]]:
@@ -63,18 +64,25 @@ class Equal(DraxTestCase):
 class Damaged(DamageTestCase):
     def test_damage_is_reported_and_repaired(self) -> None:
         first = self.first_node()
-        nodes = [first] + [self.node(name, peers=[first.addr]) for name in "bc"]
+        nodes = [first] + [self.node(name, peers=[first.addr], flags=CLEANING) for name in "bc"]
+        moved_values_write(nodes[2])
         all_ok = (0, {node.addr: "ok" for node in nodes})
         wait_until(lambda: verify(first) == all_ok, START_TIMEOUT_S, "three equal members")
-        flip(nodes[2], "state/*/large/*.val", LARGE[-100:])
+        flip(nodes[2], SEGMENTS, LARGE[-100:])
         self.assertEqual(verify(first), (1, {**all_ok[1], nodes[2].addr: "damaged"}))
         wait_until(lambda: verify(first) == all_ok, START_TIMEOUT_S, "the repair")
         self.assertEqual(value(nodes[2], "large"), LARGE)
 
     def test_files_that_the_running_node_does_not_read_are_checked(self) -> None:
         node = self.node()
-        for pattern, damage in (("*.ldb", "removed"), ("*.log", "zeroed"), ("MANIFEST*", "zeroed")):
+        for pattern, damage in (
+            ("*.ldb", "removed"),
+            ("values/*.vlog", "removed"),
+            ("*.log", "zeroed"),
+            ("MANIFEST*", "zeroed"),
+        ):
             node.call("put", "key", pattern)
+            node.call("put", "large", LARGE)
             node.restart().call("put", "later", pattern)  # a start makes a table of LevelDB's log
             self.assertEqual(verify(node), (0, {node.addr: "ok"}))
             for path in files(node, f"state/*/{pattern}"):
@@ -87,6 +95,7 @@ class Damaged(DamageTestCase):
             wait_until(lambda: int(time.time()) > repaired_s, START_TIMEOUT_S, "the next second")
             self.assertEqual(verify(node), (1, {node.addr: "damaged"}), pattern)
             self.assertEqual(value(node, "key"), pattern.encode())
+            self.assertEqual(value(node, "large"), LARGE)
 
     def test_a_node_without_a_state_fails(self) -> None:
         node = self.first_node()
