@@ -38,6 +38,7 @@ class FullDiskTest(LoadTestCase):
         self.arena = Arena(count, disks=size)
         self.nodes += self.arena.nodes
         self.addCleanup(self.arena.close)
+        self.arena.nodes[0].flags += ["--history-previous", "on"]
         self.arena.start()
 
     def bulk(self, node, numbers, key="bulk/{}".format):
@@ -141,6 +142,7 @@ class OfOne(FullDiskTest):
         self.assertEqual(refusal.code, "UNAVAILABLE")
         self.assertIn("space", refusal.text)
         self.check(node, acknowledged)
+        acknowledged = self.cleaned(node, acknowledged)
         for way in (node.crash, node.stop):  # what is full when it stops is full when it starts
             way()
             node.start(wait=False)
@@ -156,6 +158,18 @@ class OfOne(FullDiskTest):
         ballast.drain()
         self.healed_wait()
         self.check(node, acknowledged)
+
+    def cleaned(self, node, acknowledged):
+        """Deletes every second value, so that space returns only if the others are moved, and fills the
+        disk again. Returns the keys that there are then."""
+        for key in acknowledged[::2]:
+            node.call("delete", key)
+        wait_until(lambda: not node.status()["no_space"], FULL_S, "space from cleaning")
+        put_until_done(node, "probe", "cleaned", HEALED_S)
+        more, refusal = self.bulk(node, itertools.count(), "cleaned/{:05}".format)
+        self.assertEqual(refusal.code, "UNAVAILABLE")
+        self.check(node, acknowledged[1::2] + more)
+        return acknowledged[1::2] + more
 
     def check(self, node, acknowledged):
         found = set()

@@ -9,7 +9,6 @@ and at its journal's end, DRAX_TEST_SEED the choices."""
 
 import collections
 import contextlib
-import itertools
 import os
 import random
 import threading
@@ -22,6 +21,7 @@ import disk
 import kernel
 from arena import Arena
 from harness import DraxTestCase, wait_until
+from recovery.value_log import CLEANING, segments
 from wire import Client, NoAnswer, RpcError
 from workload import SEED, LoadTestCase
 
@@ -43,6 +43,8 @@ class Power(LoadTestCase):
         self.arena = Arena(3, disks=disk.IMAGE_BYTES)
         self.nodes += self.arena.nodes
         self.addCleanup(self.arena.close)
+        self.arena.nodes[0].flags += CLEANING
+        self.arena.nodes[1].flags += ["--history-previous", "on"]
         self.arena.start()
 
     def test_power_is_lost(self):
@@ -88,11 +90,11 @@ class Flushes(DraxTestCase):
     syncs the same disk: so a part of what is being written reaches it. Nobody else has the data."""
 
     DISK_BYTES = 640 << 20  # the journal's history, and the state several times
-    VALUE_BYTES = 60_000    # LevelDB itself gets it
-    KEYS = 250
+    VALUE_BYTES = (60_000, 960, 960)  # by key: the value log gets the first, and LevelDB itself the others
+    KEYS = 750
     AHEAD = 8               # requests under way
     FLUSH_S = 30            # one is due after 3 s
-    FLUSH_TAKES_S = 0.05
+    FLUSH_PARTS = (("*/*.log", 0.003), ("*/values/*.vlog", 0.05))  # files, and how long writing them takes
     WRITES_S = 0.5
 
     def setUp(self) -> None:
@@ -100,7 +102,7 @@ class Flushes(DraxTestCase):
         self.random = random.Random(f"{SEED} flushes")
         self.disk = disk.Disk(self.DISK_BYTES)
         self.addCleanup(self.disk.close)
-        self.lone = self.node(base=self.disk.path)
+        self.lone = self.node(base=self.disk.path, flags=["--history-size", "4MiB", "--history-previous", "on"])
         self.sent = [0] * self.KEYS  # by key: the number that was sent last, …
         self.had = [0] * self.KEYS   # … and acknowledged last
 
@@ -109,9 +111,12 @@ class Flushes(DraxTestCase):
         went_back = 0
         for cycle in range(FLUSHES):
             with self.beside(self.sync), self.beside(self.write):
+                if cycle % 4 == 3:
+                    self.cleaning_wait()
                 if cycle % 4:
-                    self.flush_wait()
-                    time.sleep(self.random.uniform(0, self.FLUSH_TAKES_S))
+                    files, takes_s = self.FLUSH_PARTS[cycle % 4 > 1]
+                    self.flush_wait(files)
+                    time.sleep(self.random.uniform(0, takes_s))
                 else:
                     time.sleep(self.random.uniform(0, self.WRITES_S))  # anywhere in the journal
                 self.disk.cut()
@@ -144,10 +149,12 @@ class Flushes(DraxTestCase):
 
     def write(self, ending: threading.Event) -> None:
         waiting: collections.deque[tuple[int, int, int]] = collections.deque()
+        choose = random.Random(f"{SEED} {sum(self.sent)}")
         with self.lone.client() as client:
-            for key in itertools.cycle(range(self.KEYS)):
+            while True:
+                key = choose.randrange(self.KEYS)  # so a segment keeps some live values, which are moved
                 self.sent[key] += 1
-                value = self.sent[key].to_bytes(8, "big") * (self.VALUE_BYTES // 8)
+                value = self.sent[key].to_bytes(8, "big") * (self.VALUE_BYTES[key % 3] // 8)
                 waiting.append((client.send("put", f"flush/{key}", value), key, self.sent[key]))
                 if len(waiting) == self.AHEAD and not self.answer_take(client, ending, *waiting.popleft()):
                     return
@@ -164,11 +171,20 @@ class Flushes(DraxTestCase):
                 return True
         return False
 
-    def flush_wait(self) -> None:
-        """Until LevelDB's log grows: batches come from nowhere else."""
+    def cleaning_wait(self) -> None:
+        """Until a segment is removed. From then on, cleaning writes about as much as flushes do."""
+        def removed() -> set[Path]:
+            seen.update(segments(self.lone))
+            return seen - segments(self.lone)
+
+        seen: set[Path] = set()
+        wait_until(removed, self.FLUSH_S, "cleaning")
+
+    def flush_wait(self, files: str) -> None:
+        """Until those files grow: only flushes and cleaning write to them."""
         def written() -> int:
             total = 0
-            for path in Path(self.lone.home, "state").glob("*/*.log"):
+            for path in Path(self.lone.home, "state").glob(files):
                 with contextlib.suppress(FileNotFoundError):
                     total += path.stat().st_size
             return total
@@ -186,7 +202,7 @@ class Flushes(DraxTestCase):
             for key, had in enumerate(self.had):
                 if had:
                     value = client.call("get", f"flush/{key}")["value"]
-                    self.assertEqual(value, value[:8] * (self.VALUE_BYTES // 8))
+                    self.assertEqual(value, value[:8] * (self.VALUE_BYTES[key % 3] // 8))
                     self.assertIn(int.from_bytes(value[:8], "big"), range(had, self.sent[key] + 1))
 
 

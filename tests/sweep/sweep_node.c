@@ -216,9 +216,11 @@ static void give(sweep_node_t *self, message_t *message, actor_t from) {
 
 /* All values of users are large ones, all other records are not. */
 static int kv_open(void *hint, kv_t **out, const char *directory, bool create) {
-    (void) hint;
-    return kv_leveldb_open_sized(out, directory, create, fs_posix(),
-                                 &(kv_leveldb_sizes_t){.large = VALUE_BYTES});
+    sweep_node_t *self = hint;
+    const kv_leveldb_sizes_t sizes = {.large = VALUE_BYTES, .no_upkeep = self->cleans};
+    int rc = kv_leveldb_open_sized(out, directory, create, fs_posix(), &sizes);
+    self->kv = *out;
+    return rc;
 }
 
 static int start(sweep_node_t *self) {
@@ -228,6 +230,8 @@ static int start(sweep_node_t *self) {
                                  .post = &self->post,
                                  .log = &self->log,
                                  .kv_open = kv_open,
+                                 .kv_hint = self,
+                                 .keep_previous = self->cleans,
                                  .seed = 3,
                                  .machine = 1,
                                  .segment_bytes = SEGMENT_BYTES,
@@ -410,10 +414,46 @@ static int run_recovery(sweep_node_t *self) {
     return rc ? rc : idle(self, 4);
 }
 
+/* A pass may fail, but it must lose nothing. */
+static int clean(sweep_node_t *self) {
+    kv_tighten(self->kv, true);
+    self->hold(false);
+    int rc = kv_leveldb_clean(self->kv);
+    self->hold(true);
+    return rc;
+}
+
+static bool segment_exists(const sweep_node_t *self, unsigned number) {
+    char path[256];
+    (void) snprintf(path, sizeof path, "%s/state/00000001/values/%08u.vlog", self->home, number);
+    return access(path, F_OK) == 0;
+}
+
+/* The first pass shows that these entries leave both live and dead values. */
+static int before_clean(sweep_node_t *self) {
+    self->cleans = true;
+    int rc = before_flush(self);
+    if (rc == 0)
+        rc = run_flush(self);
+    if (rc == 0)
+        rc = clean(self);
+    assert(rc || (!segment_exists(self, 1) && segment_exists(self, 2)));
+    if (rc == 0)
+        rc = load(self, 58);
+    return rc ? rc : idle(self, 6);
+}
+
+static int run_clean(sweep_node_t *self) {
+    (void) clean(self);
+    int rc = load(self, 62);
+    return rc ? rc : idle(self, 6);
+}
+
 const sweep_part_t sweep_parts[] = {
     {"start", NULL, run_start},
     {"load", before_load, run_load},
     {"flush", before_flush, run_flush},
+    {"cleaning", before_clean, run_clean},
     {"snapshot sent", before_send, run_send},
     {"snapshot taken", before_receive, run_receive},
     {"recovery", before_recovery, run_recovery},
@@ -449,6 +489,11 @@ void sweep_node_verify(sweep_node_t *self) {
         assert(rc == 0);
     }
     assert(self->applied == self->index); /* with the right digest: sent() has looked */
+    kv_iterator_t *at = kv_iterator_new(self->kv); /* reads every value */
+    for (kv_iterator_seek(at, (slice_t){NULL, 0}); kv_iterator_valid(at);)
+        kv_iterator_next(at);
+    assert(kv_iterator_error(at) == 0);
+    kv_iterator_destroy(&at);
 }
 
 void sweep_node_begin(sweep_node_t *self, const char *home, sweep_shared_t *shared,

@@ -44,6 +44,8 @@ typedef struct sweep_node {
     int staged_code;
     uint64_t chunk_session, chunks; /* of the snapshot being sent */
     bool chunk_last;
+    bool cleans; /* the history keeps previous values, and the part itself cleans the value log */
+    kv_t *kv;    /* the store that was opened last */
 } sweep_node_t;
 
 void sweep_node_begin(sweep_node_t *self, const char *home, sweep_shared_t *shared,

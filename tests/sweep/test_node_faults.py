@@ -53,7 +53,7 @@ class NodeFaults(unittest.TestCase):
     def put_try(self):
         """One put: acknowledged, refused, or not answered; what holds afterwards is noted."""
         self.puts += 1
-        key, value = f"k{self.puts}", f"v{self.puts}".encode()
+        key, value = f"k{self.puts}", f"v{self.puts}".encode() * (1 + self.puts % 2 * 1000)
         try:
             with self.node.client() as client:
                 client.call("put", key, value, timeout=2)
