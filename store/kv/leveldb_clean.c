@@ -32,7 +32,10 @@
 #define OVERHEAD_SHARE 256U
 /* A pass moves this many segments' worth of values, or twice the tables' size if that is more. */
 #define PASS_SEGMENTS 8U
-#define STEP_BYTES (1U << 20) /* of values that are moved while other writers wait */
+/* Other writers wait while a step moves values. It moves this many bytes or, so that cleaning keeps
+ * up with those writers, as many as they added before the last step, up to STEP_SEGMENTS. */
+#define STEP_BYTES (1U << 20)
+#define STEP_SEGMENTS 3U
 
 typedef struct usage {
     value_segment_t segment;
@@ -48,7 +51,8 @@ typedef struct pass {
     uint64_t
         wanted; /* the live bytes of the next segment that deserves cleaning; 0: there is none */
     leveldb_writebatch_t *step; /* the keys and references that are moved next */
-    uint64_t step_bytes;
+    uint64_t step_bytes, step_most;
+    uint64_t log_bytes;          /* the size of the value log after the last step */
     leveldb_writebatch_t *moved; /* those keys with their new references */
     lookup_t lookup;
     int error; /* of the step */
@@ -227,14 +231,23 @@ static void value_move(void *hint, const char *key_chars, size_t key_size, const
     leveldb_writebatch_put(self->moved, key_chars, key_size, (const char *) moved.data, moved.size);
 }
 
+static void step_resize(pass_t *self) {
+    uint64_t bytes = value_log_bytes(self->store->log);
+    uint64_t added = bytes > self->log_bytes ? bytes - self->log_bytes : 0;
+    uint64_t most = STEP_SEGMENTS * (uint64_t) self->store->sizes.buffer;
+    self->step_most = added < most ? added : most;
+}
+
 static int step_write(pass_t *self) {
     kv_leveldb_t *store = self->store;
     leveldb_writebatch_clear(self->moved);
     kv_leveldb_write_admit(store, 0, 0);
+    step_resize(self);
     self->error = store->write_failed ? DRAX_EAGAIN : 0;
     leveldb_writebatch_iterate(self->step, self, value_move, NULL);
     lookup_end(&self->lookup);
     int rc = kv_leveldb_commit(store, self->moved, self->error, true);
+    self->log_bytes = value_log_bytes(store->log);
     pthread_mutex_unlock(&store->write_lock);
 
     leveldb_writebatch_clear(self->step);
@@ -249,7 +262,8 @@ static int step_add(pass_t *self, slice_t key, slice_t record, const reference_t
     leveldb_writebatch_put(self->step, kv_leveldb_chars(key), key.size, (const char *) record.data,
                            record.size);
     self->step_bytes += key.size + reference->size;
-    return self->step_bytes < STEP_BYTES ? 0 : step_write(self);
+    bool full = self->step_bytes >= STEP_BYTES && self->step_bytes >= self->step_most;
+    return full ? step_write(self) : 0;
 }
 
 static int sweep(pass_t *self) {
@@ -258,6 +272,7 @@ static int sweep(pass_t *self) {
     leveldb_iterator_t *at = scan_begin(store);
     pthread_mutex_unlock(&store->write_lock);
 
+    step_resize(self);
     self->step = leveldb_writebatch_create();
     self->moved = leveldb_writebatch_create();
     int rc = scan(self, at, step_add);
@@ -318,10 +333,10 @@ static int pass_run(pass_t *self) {
 }
 
 int kv_leveldb_pass(kv_leveldb_t *self, uint64_t *room_wanted) {
-    pass_t pass = {.store = self};
+    pass_t pass = {.store = self, .log_bytes = value_log_bytes(self->log)};
     view_t view;
     *room_wanted = 0;
-    if (!value_log_bytes(self->log))
+    if (!pass.log_bytes)
         return 0;
     kv_leveldb_restore(self);
     int rc = kv_leveldb_hold(self, &view);

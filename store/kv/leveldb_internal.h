@@ -60,10 +60,11 @@ typedef struct upkeep {
     bool flush;           /* the write buffer may hold tombstones */
     unsigned retries;     /* how many more rounds may follow one that freed little */
 
-    uint64_t dead;         /* bytes of the value log, since the last pass began */
-    bool pass_wanted;      /* whatever `dead` is */
-    uint64_t pass_room;    /* a pass is wanted once there is this much spare room; 0: it is not */
-    uint64_t pass_rest_ms; /* no pass begins before this */
+    uint64_t dead;      /* bytes of the value log, since the last pass began */
+    bool pass_wanted;   /* whatever `dead` is */
+    uint64_t pass_room; /* a pass is wanted once there is this much spare room; 0: it is not */
+    uint64_t pass_ended_ms;
+    uint64_t pass_rest_ms; /* no pass begins before this, unless very much is dead */
     uint64_t reap_ms;      /* when the retired segments are looked at */
     uint64_t logged;       /* bytes added to the value log since the write buffer was flushed */
 } upkeep_t;

@@ -116,7 +116,11 @@ static bool dead_values_matter(const kv_leveldb_t *store) {
 static uint64_t pass_due_ms(const kv_leveldb_t *store) {
     const upkeep_t *self = &store->upkeep;
     bool wanted = self->pass_wanted || self->pass_room || dead_values_matter(store);
-    return wanted && self->reap_ms == NEVER ? self->pass_rest_ms : NEVER; /* invariant 3 */
+    if (!wanted || self->reap_ms != NEVER) /* invariant 3 */
+        return NEVER;
+    /* Under heavy writing, a pause would let the value log grow without bounds. */
+    uint64_t urgent = greater(value_log_bytes(store->log) / PASS_SHARE, store->sizes.buffer);
+    return self->dead >= urgent ? self->pass_ended_ms : self->pass_rest_ms;
 }
 
 static bool pass_may_begin(const kv_leveldb_t *store) {
@@ -144,7 +148,7 @@ static void pass_run(kv_leveldb_t *store) {
     self->pass_rest_ms = ended_ms + (goes_on ? 0 : rest_ms) + (rc ? REST_LEAST_MS : 0);
     self->pass_wanted |= rc && rc != DRAX_ECORRUPT && rc != DRAX_EIO; /* damage does not go away */
     self->pass_room = room_wanted;
-    self->reap_ms = ended_ms;
+    self->pass_ended_ms = self->reap_ms = ended_ms;
 }
 
 static void reap_run(kv_leveldb_t *store) {

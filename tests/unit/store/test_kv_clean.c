@@ -41,9 +41,11 @@ void __wrap_leveldb_iter_seek_to_first(leveldb_iterator_t *at) {
 /* ---- the disk ---- */
 
 static _Thread_local struct stat synced; /* the file that this thread has synced last */
+static _Thread_local unsigned syncs;
 
 /* These replace the C library's functions, also for LevelDB, so that syncs take no time. */
 __attribute__((visibility("default"))) int fdatasync(int fildes) {
+    syncs++;
     return fstat(fildes, &synced);
 }
 
@@ -204,6 +206,28 @@ static void a_value_that_is_appended_during_the_mark_is_live(void **unused) {
     clean();
     assert_int_equal(fs_faulty_size(bench.disk, values_segment(&bench, 1)), -1);
     values_compare(bench.kv, bench.model);
+}
+
+static void much_add(void) {
+    if (scans == 1)
+        values_fill(&bench, 10000, 10064, 1, BENCH_SEGMENT_BYTES);
+    syncs = 0;
+}
+
+/* A writer may get a turn after each step, and each step syncs LevelDB's log once. */
+static void steps_grow_with_what_others_write(void **unused) {
+    (void) unused;
+    unsigned counted[2];
+    bench.sizes.buffer = 32 * BENCH_SEGMENT_BYTES;
+    for (int busy = 0; busy < 2; busy++) {
+        values_reopen(&bench);
+        half_dead_write(128); /* 4 MiB stay */
+        scans = syncs = 0;
+        scan_hook = busy ? much_add : NULL;
+        clean();
+        counted[busy] = syncs;
+    }
+    assert_int_equal(counted[0] - counted[1], 3);
 }
 
 static void a_segment_stays_until_its_last_reader_is_done(void **unused) {
@@ -403,6 +427,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         BENCH_TEST(a_batch_during_the_sweep_is_neither_missed_nor_undone),
         BENCH_TEST(a_value_that_is_appended_during_the_mark_is_live),
+        BENCH_TEST(steps_grow_with_what_others_write),
         BENCH_TEST(a_segment_stays_until_its_last_reader_is_done),
         BENCH_TEST(the_tables_alone_need_no_removed_segment),
         BENCH_TEST(a_value_outlives_an_unsynced_deletion),

@@ -120,6 +120,18 @@ static void disk_use_levels_off_below_twice_the_live_values(void **unused) {
     values_compare(bench.kv, bench.model);
 }
 
+static void much_waste_ends_the_pause_between_passes(void **unused) {
+    (void) unused;
+    values_fill(&bench, 0, KEYS, 1, VALUE_BYTES);
+    upkeep_start();
+    upkeep_t *upkeep = &values_store(&bench)->upkeep;
+    pthread_mutex_lock(&upkeep->lock);
+    upkeep->pass_rest_ms = UINT64_MAX;
+    pthread_mutex_unlock(&upkeep->lock);
+    values_fill(&bench, 0, KEYS / 2, 1, 0);
+    AWAIT(value_log_bytes(values_store(&bench)->log) <= LIVE_BYTES / 2)
+}
+
 /* ---- when nothing is gained ---- */
 
 static void a_pass_waits_for_room_without_reading_the_store(void **unused) {
@@ -167,6 +179,7 @@ int main(void) {
 #define BENCH_TEST(name) cmocka_unit_test_setup_teardown(name, bench_setup, bench_teardown)
     const struct CMUnitTest tests[] = {
         BENCH_TEST(disk_use_levels_off_below_twice_the_live_values),
+        BENCH_TEST(much_waste_ends_the_pause_between_passes),
         BENCH_TEST(a_pass_waits_for_room_without_reading_the_store),
         BENCH_TEST(no_pass_begins_while_a_reader_keeps_cleaned_segments),
         BENCH_TEST(small_deletions_start_no_round),
