@@ -2,9 +2,9 @@
  *
  * Opening a data directory changes it: a torn log is truncated, and LevelDB writes its own log to
  * tables and removes old files. A reader that must not change the directory opens a shadow, with
- * fs_posix_shadow. Tables and segments of the value log are never changed by a later process, so the
- * shadow links to them. Everything else is copied, mainly the write-ahead log. So the original's
- * disk may be full or read-only.
+ * fs_posix_shadow. Tables and segments of the value log are never changed by a later process, so
+ * the shadow links to them. Everything else is copied, mainly the write-ahead log. So the
+ * original's disk may be full or read-only.
  */
 #ifndef DRAX_STORE_HOME_SHADOW_H
 #define DRAX_STORE_HOME_SHADOW_H

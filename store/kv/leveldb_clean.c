@@ -15,8 +15,8 @@
  *  1. Both scans begin between two batches, so they see a reference to every live value.
  *  2. No batch adds a reference to a condemned segment (leveldb_write.c). So none is left once the
  *     sweep has moved those that it sees.
- *  3. Unless there is no room for a flush, LevelDB's tables alone need no retired segment. A damaged
- *     log of LevelDB is cut off, and the write-ahead log is then applied to the older values.
+ *  3. Unless there is no room for a flush, LevelDB's tables alone need no retired segment. If
+ *     LevelDB's log is damaged, it is cut off, and the write-ahead log is applied to older values.
  */
 #include <assert.h>
 #include <stdlib.h>

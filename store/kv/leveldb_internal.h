@@ -143,8 +143,8 @@ int kv_leveldb_new(kv_leveldb_t **out, const char *directory, const char *log_pa
 int kv_leveldb_database_open(kv_leveldb_t *self);
 /* Appends the key's record, which is a reference for a large value. The database must stay open. */
 int kv_leveldb_record_get(const kv_leveldb_t *self, slice_t key, buffer_t *record);
-/* Appends at least the first `bytes` of the value for which a marked record stands. The caller holds
- * a view from before it read the record. */
+/* Appends at least the first `bytes` of the value for which a marked record stands. The caller
+ * holds a view from before it read the record. */
 int kv_leveldb_value_read(const kv_leveldb_t *self, slice_t record, size_t bytes, buffer_t *out);
 /* Notes what is damaged, for kv_detail. `store` is a kv_leveldb_t. */
 void kv_leveldb_damaged(void *store, const char *path, const char *reason);
@@ -197,7 +197,7 @@ void kv_leveldb_restore(kv_leveldb_t *self);
 bool kv_leveldb_may_grow(void *store);
 /* `flush`: the write buffer may hold tombstones. `*unfinished`: another round may free more,
  * because this one has compacted or obsolete tables remain. No lock is held. DRAX_ENOSPC;
- * DRAX_EAGAIN as of kv_write, or if LevelDB is busy with its own compactions; errors of the disk. */
+ * DRAX_EAGAIN as of kv_write, or if LevelDB is busy with its own compactions; disk errors. */
 int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *unfinished);
 /* Writes all of the write buffer to synced tables. No lock is held. Errors as of a round. */
 int kv_leveldb_flush(kv_leveldb_t *self);

@@ -4,7 +4,7 @@
  *   file   = header:byte{48} key value rest*         large/<number in 16 hex digits>.val
  *
  * Numbers are big-endian. `checksum` is the XXH3-64 of the value, seeded with the number. That
- * verifies the value, so the file's header is used only for the size of the key, a u32 at offset 12.
+ * verifies the value, so only the size of the key is read from the header: a u32 at offset 12.
  */
 #ifndef DRAX_STORE_VALUES_OLD_FILE_H
 #define DRAX_STORE_VALUES_OLD_FILE_H
