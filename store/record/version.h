@@ -2,15 +2,15 @@
  *
  *   "v" name revision:u64 ordinal:u32 -> user | ""     a version: the pair that a change replaced
  *   "i" revision:u64 id:u64 key -> [ordinal:u32]       a key of a bulk deletion, and its version
- *   "f" revision:u64 id:u64 -> keys:u8 size:u32 start end     a bulk deletion that is not kept whole
+ *   "f" revision:u64 id:u64 -> keys:u8 size:u32 start end     a deletion that is not kept whole
  *   name = (byte except 0 | 0 255)* 0 0                a data key; it sorts as the key does
  *
  * A version has the record of the data key as it was (record.h), or is empty if that was not kept.
  * Its ordinal is the position of the change in its revision, from 1. For a bulk deletion it is 0,
  * unless the pair is from that same revision. So the versions of a key are in the order of time.
  *
- * `id` tells the bulk deletions of one revision apart. An "f" record has the span of stored keys that
- * the deletion has touched, and `keys` is 1 if only their values were dropped.
+ * `id` tells the bulk deletions of one revision apart. An "f" record has the span of stored keys
+ * that the deletion has touched, and `keys` is 1 if only their values were dropped.
  *
  * Like the history's records (history.h), these differ between nodes and are not in the digest.
  */
@@ -40,7 +40,7 @@ static inline slice_t index_key(const index_key_t *self) {
 }
 
 void version_key(index_key_t *out, slice_t key, moment_t ended);
-/* Turns a bound among the stored data keys ("k" key, or "l" for the end) into one among versions. */
+/* Turns a bound of the stored data keys ("k" key, or "l" for the end) into one of versions. */
 void version_bound(index_key_t *out, slice_t bound);
 /* Gives the stored key ("k" key) of the version's data key. DRAX_ECORRUPT. */
 int version_key_parse(slice_t key, record_key_t *pair_key, moment_t *ended);

@@ -1,5 +1,6 @@
 /* clear.c: removes the records that a range tombstone covers (range_tombstones.h), and the history
- * that is due to be trimmed, a few at a time and between entries. Nothing that clients can see depends on its progress. */
+ * that is due to be trimmed, a few at a time and between entries. Nothing that clients can see
+ * depends on how far the clearing has come. */
 #include <assert.h>
 
 #include "store/state/internal.h"

@@ -1,8 +1,8 @@
 /* past_walk.h: an ordered walk over the pairs that a span had at an older revision.
  *
  * A key that existed at revision R still has a record, or has versions. So the walk merges these
- * two ranges. The key's pair at R is its record if that is not newer than R, and otherwise its first
- * version that ended after R, if that is not newer than R either.
+ * two ranges. The key's pair at R is its record if that is not newer than R, and otherwise its
+ * first version that ended after R, if that is not newer than R either.
  *
  * Must not know: whether the history reaches back to R.
  */

@@ -182,7 +182,7 @@ uint64_t state_gateway_boot(const state_t *self, uint64_t node);
 /* How much is kept: so many bytes of changes or so many revisions, whichever is less. From the
  * start JOURNAL_KEEP_BYTES and JOURNAL_KEEP_REVISIONS. */
 void state_history_keep(state_t *self, uint64_t bytes, uint64_t revisions);
-/* History that is younger than `age_ms` is kept beyond that, while all of it has at most `bytes`. */
+/* History younger than `age_ms` is kept beyond that, while all of it has at most `bytes`. */
 typedef struct history_age {
     uint64_t age_ms; /* 0, as from the start: none is */
     uint64_t bytes;

@@ -1,8 +1,8 @@
 /* stretches.h: a cache that tells which records of the history concern which keys.
  *
  * Watches tend to fall behind together, for example when their clients reconnect. The first one
- * reads a stretch of consecutive records and sorts their keys. Each later one finds its own range by
- * a binary search, and reads only the records that it finds there.
+ * reads a stretch of consecutive records and sorts their keys. Each later one finds its own range
+ * by a binary search, and reads only the records that it finds there.
  *
  * Owns: the stretches. Must not know: where records come from. A stretch never becomes wrong,
  * because a record's changes never change.
