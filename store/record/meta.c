@@ -34,7 +34,7 @@ static size_t optional_count(const meta_t *self) {
 }
 
 static uint32_t format_of(const meta_t *self) {
-    if (optional_count(self) || (self->tombstones && self->numbered_range_tombstones))
+    if (optional_count(self))
         return META_FORMAT_NUMBERED;
     if (self->tombstones)
         return META_FORMAT_RANGE_TOMBSTONES;
@@ -113,7 +113,6 @@ static int portable_decode(meta_t *out, slice_t bytes) {
     if (format < META_FORMAT || format > META_FORMAT_NUMBERED)
         return DRAX_EVERSION;
     out->tombstones = format >= META_FORMAT_RANGE_TOMBSTONES;
-    out->numbered_range_tombstones = format == META_FORMAT_NUMBERED;
     uint64_t *const fields[] = {&out->applied, &out->term,  &out->revision, &out->time_ms,
                                 &out->digest,  &out->keys,  &out->expiring, &out->leases,
                                 &out->granted, &out->locks, &out->waiters,  &out->queued};

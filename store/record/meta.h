@@ -8,9 +8,8 @@
  *            the numbers in brackets are left out while they are 0, and `cluster` also before
  *            cluster version 3
  *   format = 3; 4 when the config has a level, which release 0.1.0 does not know; 5 while there are
- *            range tombstones, whose records an earlier release would take for keys; 6 while a
- *            range tombstone has a number, or with a number in brackets, which release 0.2.0
- *            cannot read
+ *            range tombstones, whose records an earlier release would take for keys; 6 with a
+ *            number in brackets, which release 0.2.0 cannot read
  *   config = a membership as codec_config_encode writes it; empty: none yet
  *   mark   = revision:u64 index:u64    changes after `revision` are in entries from `index` on
  */
@@ -60,7 +59,6 @@ typedef struct meta {
     uint64_t queued;   /* the last waiter's number */
     config_t config;
     bool tombstones; /* there are pairs of kind b */
-    bool numbered_range_tombstones; /* one of them has a number; ignored without `tombstones` */
     size_t mark_count; /* oldest first */
     meta_mark_t marks[META_MARKS];
 } meta_t;

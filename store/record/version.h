@@ -9,7 +9,7 @@
  * Its ordinal is the position of the change in its revision, from 1. For a bulk deletion it is 0,
  * unless the pair is from that same revision. So the versions of a key are in the order of time.
  *
- * `id` tells the bulk deletions of one revision apart. An "f" record has the span of stored keys
+ * `id` is the number of the deletion in its revision. An "f" record has the span of stored keys
  * that the deletion has touched, and `keys` is 1 if only their values were dropped.
  *
  * Like the history's records (history.h), these differ between nodes and are not in the digest.

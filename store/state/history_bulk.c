@@ -32,7 +32,7 @@ static int hole_store(state_t *self, const range_tombstone_t *tombstone, const s
                          record_key(&span->end)};
     index_key_t key;
     buffer_t value = {0};
-    deletion_key(&key, PREFIX_HOLE, tombstone->revision, range_tombstone_id(tombstone), no_key);
+    deletion_key(&key, PREFIX_HOLE, tombstone->revision, tombstone->number, no_key);
     hole_write(&hole, &value);
     int rc = value.failed
                  ? DRAX_ENOMEM
@@ -52,7 +52,7 @@ int bulk_record(state_t *self, range_tombstone_t *tombstone, const precount_t *p
                                .by = self->author->name,
                                .wall_s = self->wall_s,
                                .bulk = true,
-                               .bulk_id = range_tombstone_id(tombstone)};
+                               .bulk_id = tombstone->number};
     if (indexes && history_pairs_fit(self, keys + precount->value_bytes)) {
         tombstone->keeps = KEEPS_PAIRS;
         change.versioned = true;
@@ -77,7 +77,7 @@ int bulk_load(state_t *self) {
     for (size_t i = 0; i < self->tombstones.count; i++) {
         range_tombstone_t *tombstone = self->tombstones.items[i];
         hole_t hole;
-        int rc = hole_find(self, tombstone->revision, range_tombstone_id(tombstone), &hole);
+        int rc = hole_find(self, tombstone->revision, tombstone->number, &hole);
         if (rc && rc != DRAX_ENOTFOUND)
             return rc;
         if (rc == 0)
@@ -109,8 +109,7 @@ int bulk_key_keep(state_t *self, const user_t *user) {
     uint8_t ordinal[4];
     index_key_t key;
     be32_write(ordinal, ended.ordinal);
-    deletion_key(&key, PREFIX_DELETED, ended.revision, range_tombstone_id(tombstone),
-                 data_key(pair_key));
+    deletion_key(&key, PREFIX_DELETED, ended.revision, tombstone->number, data_key(pair_key));
     int rc = state_pair_set(self, index_key(&key), (slice_t){ordinal, versioned ? 4 : 0});
     return rc || !versioned ? rc : version_keep(self, user, ended);
 }
@@ -266,8 +265,7 @@ int bulk_each(state_t *self, const history_change_t *change, const span_t *span,
     deleted_t deleted = {.state = self, .revision = change->revision, .span = span};
     for (size_t i = 0; i < self->tombstones.count; i++) {
         const range_tombstone_t *tombstone = self->tombstones.items[i];
-        if (tombstone->revision == change->revision &&
-            range_tombstone_id(tombstone) == change->bulk_id)
+        if (tombstone->revision == change->revision && tombstone->number == change->bulk_id)
             deleted.tombstone = tombstone;
     }
     rc = noted_open(&deleted, change->bulk_id);

@@ -32,8 +32,8 @@ range_tombstone_t *range_tombstones_add(range_tombstones_t *self, uint64_t revis
         return NULL;
     tombstone->revision = revision;
     tombstone->lease = lease;
-    for (size_t i = self->count; !lease && i-- > 0 && items[i]->revision == revision;)
-        tombstone->number += !items[i]->lease;
+    for (size_t i = self->count; i-- > 0 && items[i]->revision == revision;)
+        tombstone->number++;
     tombstone->span = *span;
     tombstone->next = span->start;
     items[self->count++] = tombstone;
@@ -55,13 +55,6 @@ void range_tombstone_value(const range_tombstone_t *tombstone, buffer_t *out) {
     buffer_append(out, head, sizeof head);
     buffer_append(out, span->start.bytes, span->start.size);
     buffer_append(out, span->end.bytes, span->end.size);
-}
-
-bool range_tombstones_numbered(const range_tombstones_t *self) {
-    for (size_t i = 0; i < self->count; i++)
-        if (self->items[i]->number)
-            return true;
-    return false;
 }
 
 void range_tombstones_remove(range_tombstones_t *self, range_tombstone_t *tombstone) {
@@ -110,9 +103,15 @@ static int range_tombstone_read(range_tombstones_t *self, slice_t key, slice_t v
         span_parse(value, &span))
         return DRAX_ECORRUPT;
     range_tombstone_t *tombstone = range_tombstones_add(self, revision, lease, &span);
-    if (tombstone)
-        tombstone->number = number;
-    return tombstone ? 0 : DRAX_ENOMEM;
+    if (!tombstone)
+        return DRAX_ENOMEM;
+    tombstone->number = number;
+    size_t at = self->count - 1; /* stored keys have the lease before the number */
+    for (; at && self->items[at - 1]->revision == revision && self->items[at - 1]->number > number;
+         at--)
+        self->items[at] = self->items[at - 1];
+    self->items[at] = tombstone;
+    return 0;
 }
 
 int range_tombstones_load(range_tombstones_t *self, kv_iterator_t *at) {

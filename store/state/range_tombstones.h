@@ -33,7 +33,7 @@ typedef enum { KEEPS_NOTHING, KEEPS_KEYS, KEEPS_PAIRS } keeps_t;
 typedef struct range_tombstone {
     uint64_t revision; /* at which the keys were deleted */
     uint64_t lease;    /* the lease that ended; 0 for a range */
-    uint64_t number;   /* distinguishes the ranges that one transaction deleted */
+    uint64_t number;   /* its position among the deletions of that revision */
     span_t span;       /* the range's records, or the lease's index records */
     record_key_t next; /* clearing continues at this key */
     keeps_t keeps;
@@ -42,13 +42,8 @@ typedef struct range_tombstone {
     overlay_t *since;
 } range_tombstone_t;
 
-/* Tells the range tombstones of one revision apart. */
-static inline uint64_t range_tombstone_id(const range_tombstone_t *self) {
-    return self->lease ? self->lease | UINT64_C(1) << 63 : self->number;
-}
-
 typedef struct range_tombstones {
-    range_tombstone_t **items;
+    range_tombstone_t **items; /* in the order of the deletions */
     size_t count;
     size_t skipped;   /* covered records that walks have skipped since the last clearing */
     gaps_t gaps;      /* long runs of such records */
@@ -62,8 +57,6 @@ range_tombstone_t *range_tombstones_add(range_tombstones_t *self, uint64_t revis
 void range_tombstone_key(const range_tombstone_t *tombstone, record_key_t *out);
 /* Appends the value with which it is stored. */
 void range_tombstone_value(const range_tombstone_t *tombstone, buffer_t *out);
-/* Whether any of them has a nonzero `number`, which needs a newer state format (meta.h). */
-bool range_tombstones_numbered(const range_tombstones_t *self);
 void range_tombstones_remove(range_tombstones_t *self, range_tombstone_t *tombstone);
 void range_tombstones_free(range_tombstones_t *self);
 /* Adds the stored range tombstones, which it reads with `at`. Fails with DRAX_ECORRUPT, DRAX_ENOMEM

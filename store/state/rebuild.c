@@ -422,8 +422,7 @@ static int holes_add(rebuild_t *self) {
             continue;
         if (tombstone->lease)
             span_of_range(&span, (slice_t){NULL, 0}, (slice_t){NULL, 0});
-        deletion_key(&key, PREFIX_HOLE, tombstone->revision, range_tombstone_id(tombstone),
-                     (slice_t){NULL, 0});
+        deletion_key(&key, PREFIX_HOLE, tombstone->revision, tombstone->number, (slice_t){NULL, 0});
         buffer_reset(&self->record);
         hole_write(&(hole_t){.start = record_key(&span.start), .end = record_key(&span.end)},
                    &self->record);

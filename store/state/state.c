@@ -134,7 +134,6 @@ int state_freeze(state_t *self) {
             return DRAX_ENOMEM;
         buffer_reset(&self->frozen_meta);
         self->meta.tombstones = self->tombstones.count > 0;
-        self->meta.numbered_range_tombstones = range_tombstones_numbered(&self->tombstones);
         meta_encode_stored(&self->meta, &self->frozen_meta);
         if (self->frozen_meta.failed) {
             overlay_destroy(&fresh);

@@ -126,7 +126,7 @@ static void a_transaction_takes_no_memory_for_the_keys_it_deletes(void **state) 
         world_query(world, CALL("range", "\"a\", \"c\", {\"keys_only\": true}")),
         "{pairs: [{key: \"a/after\", index: 4001}], count: 1, more: false, revision: 4001}");
     world_flush(world);
-    assert_true(world->state->meta.numbered_range_tombstones); /* so release 0.2.0 refuses it */
+    assert_int_not_equal(world->state->tombstones.items[1]->number, 0);
     while (state_clears(world->state))
         assert_int_equal(state_clear(world->state, 1000), 0);
     world_flush(world);

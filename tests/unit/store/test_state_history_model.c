@@ -137,7 +137,7 @@ static const char *const writes[] = {
     "'lease_revoke', [L]",
     "'lock', ['c', {'ttl_ms': 60000}]",
     ("'txn', [[], [['put', ['K', V, {'lease': L}]], ['put', ['K', V, {'lease': L}]], "
-     "['delete', ['c']]], [], {'fence': ['c', L]}]"),
+     "['delete', ['c']], ['delete_range', ['K', '']]], [], {'fence': ['c', L]}]"),
 };
 
 static void write_make(trial_t *self, char *out, size_t size) {
