@@ -28,6 +28,7 @@ savepoint_t changes_begin(state_t *self) {
         .tombstones = self->tombstones.count,
         .history = self->history.now,
         .history_meta = meta->history,
+        .previous_bytes = self->previous_bytes,
     };
 }
 
@@ -77,6 +78,7 @@ void changes_undo(state_t *self, const savepoint_t *before) {
     meta->locks = before->locks;
     meta->waiters = before->waiters;
     meta->history = before->history_meta;
+    self->previous_bytes = before->previous_bytes;
     memcpy(self->dues, before->dues, sizeof self->dues);
     self->settled.size = before->settled_size;
     self->settled_count = before->settled_count;

@@ -1,6 +1,6 @@
 /* clear.c: removes the records that a range tombstone covers (range_tombstones.h), and the history
- * that is due to be trimmed, a few at a time and between entries. Nothing that clients can see
- * depends on how far the clearing has come. */
+ * that is due to be trimmed, a few at a time and between entries. The present state, and all
+ * that the history promises, do not depend on its progress. */
 #include <assert.h>
 
 #include "store/state/internal.h"
@@ -74,8 +74,10 @@ static int range_tombstone_clear(state_t *self, range_tombstone_t *tombstone, si
 int state_clear(state_t *self, size_t most) {
     size_t extra = self->tombstones.skipped / CLEAR_SHARE;
     if (!self->failed && self->trim_due) {
-        self->failed = history_trim(self, most + 2 * self->versions_added);
-        self->versions_added = 0;
+        size_t added = self->versions_added;
+        added = added < CLEAR_EXTRA_RECORDS / 2 ? added : CLEAR_EXTRA_RECORDS / 2;
+        self->failed = history_trim(self, most + 2 * added);
+        self->versions_added = self->trim_due ? self->versions_added - added : 0;
     }
     extra = extra < CLEAR_EXTRA_RECORDS ? extra : CLEAR_EXTRA_RECORDS;
     most += extra;

@@ -5,6 +5,10 @@
 
 #include "store/bytes.h"
 
+/* What a table needs for a noted key, and for a version, besides the data key and its value. */
+#define NOTED_BYTES 16U
+#define VERSION_BYTES 40U
+
 static const slice_t no_key = {NULL, 0};
 
 static slice_t data_key(slice_t pair_key) {
@@ -41,11 +45,13 @@ static int hole_store(state_t *self, const range_tombstone_t *tombstone, const s
     return rc;
 }
 
-/* Even a small history keeps the keys of a deletion, so that watches of its range go on. They count
- * as half of it at most, so that they do not push out the changes of all other keys. */
+/* Unless space is short, even a small history keeps the keys of a deletion, so that watches of its
+ * range go on. They count as half of it at most, so that they do not push out all other changes. */
 int bulk_record(state_t *self, range_tombstone_t *tombstone, const precount_t *precount,
                 history_type_t type) {
     uint64_t room = history_room(self), keys = precount->key_bytes;
+    uint64_t noted = keys + precount->keys * NOTED_BYTES;
+    uint64_t pairs = noted + keys + precount->keys * VERSION_BYTES + precount->value_bytes;
     bool indexes = history_indexes(self);
     history_change_t change = {.revision = self->change_revision,
                                .type = type,
@@ -53,13 +59,13 @@ int bulk_record(state_t *self, range_tombstone_t *tombstone, const precount_t *p
                                .wall_s = self->wall_s,
                                .bulk = true,
                                .bulk_id = tombstone->number};
-    if (indexes && history_pairs_fit(self, keys + precount->value_bytes)) {
+    if (indexes && history_pairs_fit(self, pairs)) {
         tombstone->keeps = KEEPS_PAIRS;
         change.versioned = true;
-        change.kept_bytes = keys + precount->value_bytes;
-    } else if (keys <= room || keys <= JOURNAL_KEEP_BYTES) {
+        change.kept_bytes = pairs;
+    } else if (noted <= room || (keys <= JOURNAL_KEEP_BYTES && !self->keep.tight)) {
         tombstone->keeps = KEEPS_KEYS;
-        change.kept_bytes = keys < room / 2 ? keys : room / 2;
+        change.kept_bytes = noted < room / 2 ? noted : room / 2;
     } else {
         tombstone->keeps = KEEPS_NOTHING;
     }

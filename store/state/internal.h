@@ -132,6 +132,7 @@ struct state {
     struct {
         uint64_t bytes, revisions;
         history_age_t age;
+        bool tight;              /* state_tighten */
         uint64_t short_until_ms; /* until then, it would be longer if there had been space */
     } keep;
     bool keep_previous;
@@ -329,6 +330,7 @@ typedef struct savepoint {
     size_t settled_size, settled_count, tombstones;
     history_mark_t history;
     meta_history_t history_meta;
+    uint64_t previous_bytes;
 } savepoint_t;
 
 /* What is changed from here on is kept or undone by one of the other two. Not while `changing`. */

@@ -387,6 +387,7 @@ uint64_t state_disk_bytes(const state_t *self) {
 }
 
 void state_tighten(state_t *self, bool tight) {
+    self->keep.tight = tight;
     kv_tighten(self->kv, tight);
 }
 

@@ -155,7 +155,7 @@ bool state_release_due(state_t *self);
 size_t state_overlay_bytes(const state_t *self); /* not yet frozen */
 /* The bytes that the state takes on disk, as kv_bytes. */
 uint64_t state_disk_bytes(const state_t *self);
-/* As kv_tighten. */
+/* As kv_tighten. Meanwhile the history also keeps no deletion that is larger than it may be. */
 void state_tighten(state_t *self, bool tight);
 /* Bounds the memory of the cache of record headers (heads.h). */
 void state_heads_limit(state_t *self, size_t bytes);
