@@ -287,8 +287,8 @@ void storage_retention_settle(storage_options_t *options);
 void storage_history_set(storage_actor_t *self);
 /* Fits the history to the space that is left, and reports on it. */
 void storage_history_fit(storage_actor_t *self, uint64_t now_ms);
-/* How much history a backup has. It leaves out what is kept only because of its age. */
-uint64_t storage_backup_history_bytes(const storage_actor_t *self);
+/* How much history a snapshot has, for a peer or for a backup. */
+uint64_t storage_snapshot_history_bytes(const storage_actor_t *self, bool for_peer);
 /* Makes the file `members` durable at the index `dropped` or a later one. Call this before the
  * journal drops the entries up to that index, which must have been applied. */
 void storage_members_keep(storage_actor_t *self, uint64_t dropped);

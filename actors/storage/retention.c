@@ -37,7 +37,7 @@ void storage_history_set(storage_actor_t *self) {
 }
 
 /* History that is kept by age may grow until it is as large as the space that is still free. This
- * bound does not change when the history grows into that space, or gives it back. */
+ * bound stays the same while the history grows into that space. */
 static history_age_t age_limits(const storage_actor_t *self, uint64_t now_ms) {
     const storage_options_t *options = &self->options;
     uint64_t room = space_room(&self->space) / 2 + state_history_status(self->state).bytes / 2;
@@ -62,9 +62,16 @@ void storage_history_fit(storage_actor_t *self, uint64_t now_ms) {
     figure_set(&figures->history_short, status.cut_short);
 }
 
-/* A portable record has each value twice, as that of a put and as a previous value. */
-uint64_t storage_backup_history_bytes(const storage_actor_t *self) {
-    return self->options.keep_bytes / (self->options.keep_previous ? 2 : 1);
+/* A portable record has each value twice, as that of a put and as a previous value. A peer must
+ * store that beside its old state, so it gets only as much as this node would have room for. */
+uint64_t storage_snapshot_history_bytes(const storage_actor_t *self, bool for_peer) {
+    const storage_options_t *options = &self->options;
+    uint64_t usual = options->keep_bytes / (options->keep_previous ? 2 : 1);
+    uint64_t room = space_room(&self->space) / 4;
+    if (!options->keep_ms)
+        return UINT64_MAX;
+    bool trims_by_age = for_peer && state_config(self->state)->level >= CLUSTER_VERSION_3;
+    return trims_by_age && room > usual ? room : usual;
 }
 
 /* ---- entries for a peer that is behind ---- */

@@ -80,8 +80,8 @@ static int session_open(storage_actor_t *self, uint64_t peer, snapshot_session_t
     if (rc)
         return rc;
     state_snapshot_history(session->snapshot, &source);
-    if (peer == BACKUP_PEER && self->options.keep_ms)
-        state_snapshot_history_limit(session->snapshot, storage_backup_history_bytes(self));
+    state_snapshot_history_limit(session->snapshot,
+                                 storage_snapshot_history_bytes(self, peer != BACKUP_PEER));
     session->id = (self->options.seed + ++self->session_count) & LIMIT_INTEGER;
     session->id += !session->id;
     session->peer = peer;

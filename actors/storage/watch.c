@@ -181,7 +181,7 @@ int storage_history_answer(storage_actor_t *self, const request_t *request, buff
     buffer_reset(events);
     int rc = state_history(self->state, &query, &source, events, &page);
     if (rc == DRAX_ECOMPACTED)
-        rpc_compacted(out, first);
+        rpc_compacted(out, page.next);
     if (rc)
         return rc == DRAX_ECOMPACTED ? 0 : rc;
     rpc_success(out);

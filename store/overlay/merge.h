@@ -12,7 +12,6 @@
 #define DRAX_STORE_MERGE_H
 
 #include "store/overlay/overlay.h"
-#include "store/overlay/overlay.h"
 
 #define MERGE_LAYERS 2
 

@@ -42,10 +42,10 @@ static int record_export(state_t *state, history_reader_t record, event_form_t f
     return rc;
 }
 
-int history_export(state_t *state, const history_reader_t *record, size_t bytes,
+int history_export(state_t *state, const history_reader_t *record, uint64_t kept, size_t bytes,
                    history_writer_t *writer, slice_t *out) {
     export_t export = {.writer = writer, .bytes = bytes};
-    int rc = record_export(state, *record, EVENT_PREVIOUS, &export);
+    int rc = kept > bytes ? DRAX_ETOOLARGE : record_export(state, *record, EVENT_PREVIOUS, &export);
     if (rc == DRAX_ETOOLARGE)
         rc = record_export(state, *record, EVENT_FULL, &export);
     if (rc)
@@ -77,16 +77,15 @@ static void version_build(buffer_t *out, const history_change_t *change) {
     buffer_append(out, record.value.data, record.value.size);
 }
 
-/* A change without its previous pair fails the reads of its key. If no change has had one yet, the
- * sender has not kept any, and it is cheaper to refuse all earlier reads. */
+/* A change without its previous pair fails the reads of its key, or all earlier reads if that key
+ * is only in the log. */
 static bool version_add(void *hint, const history_change_t *change) {
     const importing_t *self = hint;
     history_import_t *import = self->import;
     index_key_t key;
-    import->has_previous |= change->previous.index != 0;
     if (history_change_creates(change) && !change->previous.index)
         return false;
-    if (!import->has_previous || !change->key.size) {
+    if (!change->key.size) {
         import->unindexed = change->revision;
         return false;
     }

@@ -8,17 +8,16 @@
 
 #include "store/state/internal.h"
 
-/* Gives the portable form of a record that is ready for history_next; it is borrowed from `writer`.
- * If it would exceed `bytes`, it lacks the previous pairs. DRAX_ECOMPACTED: it is too large even
- * so, or a key or a value was not kept. */
-int history_export(state_t *state, const history_reader_t *record, size_t bytes,
+/* Gives the portable form of a record that is ready for history_next, and that counts as `kept`
+ * bytes of the history. It is borrowed from `writer`. If it would exceed `bytes`, it lacks the
+ * previous pairs. DRAX_ECOMPACTED: it is too large even so, or a key or a value was not kept. */
+int history_export(state_t *state, const history_reader_t *record, uint64_t kept, size_t bytes,
                    history_writer_t *writer, slice_t *out);
 
 /* Set `time_ms`, and zero the rest. */
 typedef struct history_import {
     uint64_t time_ms;   /* stands for the time of the records, which have none */
     uint64_t unindexed; /* for meta_history_t */
-    bool has_previous;  /* some change so far had its previous pair */
     buffer_t record, version;
 } history_import_t;
 

@@ -41,6 +41,8 @@ struct state_snapshot {
     buffer_t chunk;          /* being built */
     history_source_t source; /* entry NULL: no history */
     history_writer_t record;
+    slice_t exported;                        /* the last history record, borrowed from `record` */
+    uint64_t exported_first, exported_total; /* its first revision and `total`, as it is stored */
     size_t record_bytes;                  /* the most that one history record may have */
     uint64_t newest_total, history_total; /* records before the second `total` do not travel */
 };
@@ -105,12 +107,17 @@ static int history_settle(state_snapshot_t *self, slice_t *value, size_t *left) 
         rc = history_open(&reader, first, *value);
     if (rc)
         return rc;
-    *value = (slice_t){NULL, 0};
-    if (!self->source.entry)
+    *value = self->exported;
+    if (!self->source.entry || first == self->exported_first) /* it did not fit the last chunk */
         return 0;
+    uint64_t kept = self->exported_first ? reader.head.total - self->exported_total : 0;
+    *value = (slice_t){NULL, 0};
     rc = history_entry_load(&reader, &self->source);
     if (rc == 0)
-        rc = history_export(state, &reader, self->record_bytes, &self->record, value);
+        rc = history_export(state, &reader, kept, self->record_bytes, &self->record, value);
+    self->exported = *value;
+    self->exported_first = first;
+    self->exported_total = reader.head.total;
     spend(left, reader.payload.size + (size_t) (state->budget.effort - effort));
     return rc == DRAX_ECOMPACTED ? 0 : rc;
 }
@@ -171,14 +178,11 @@ static int pairs_add(state_snapshot_t *self, size_t bytes) {
             kv_iterator_next(self->at);
             continue;
         }
-        uint64_t total = self->record.now.total;
         int rc = key.data[0] == PREFIX_HISTORY ? history_settle(self, &value, &left) : 0;
         if (rc)
             return rc;
-        if (any && self->chunk.size + 8 + key.size + value.size > bytes) {
-            self->record.now.total = total; /* the next chunk converts it again */
+        if (any && self->chunk.size + 8 + key.size + value.size > bytes)
             break;
-        }
         any = true;
         pair_add(&self->chunk, key, value);
         if (key.data[0] == PREFIX_HISTORY)
@@ -255,8 +259,9 @@ int state_snapshot_open(state_t *self, state_snapshot_t **out) {
         state_snapshot_close(&snapshot);
         return rc;
     }
-    uint64_t most = 2 * self->revision_bytes;
+    uint64_t most = 2 * self->revision_bytes; /* raft and the gateway must be able to pass it on */
     snapshot->record_bytes = most < LIMIT_ENTRY_BYTES ? (size_t) most : LIMIT_ENTRY_BYTES;
+    state_busy_set(snapshot->state, self->budget.busy, self->budget.busy_hint);
     snapshot->newest_total = self->history.now.total;
     kv_iterator_seek(snapshot->at, (slice_t){first, sizeof first});
     *out = snapshot;

@@ -20,6 +20,7 @@
 
 /* More leases than a cluster ever grants, and far enough from 2^53 for thousands of restores. */
 #define LEASE_SKIP_MAX (UINT64_C(1) << 39)
+#define LOST_BATCH_BYTES (1u << 20) /* of history records that are removed at a time */
 
 struct state_staging {
     kv_t *kv;
@@ -74,31 +75,42 @@ static void version_remove(void *batch, slice_t key) {
     kv_batch_delete(batch, key);
 }
 
-/* Takes out the records up to the last one that is lost. */
-static int lost_remove(state_staging_t *self, kv_batch_t *batch) {
-    uint8_t key[HISTORY_KEY_BYTES];
-    history_key(key, 0);
-    kv_iterator_t *at = self->history_lost ? kv_iterator_new(self->kv) : NULL;
-    if (!at)
-        return self->history_lost ? DRAX_ENOMEM : 0;
-    int rc = 0;
+/* Removes the record at which `at` stands, with its versions. DRAX_ENOTFOUND: it is not lost. */
+static int lost_gather(const state_staging_t *self, kv_iterator_t *at, kv_batch_t *batch) {
+    history_reader_t record;
     uint64_t first;
-    for (kv_iterator_seek(at, (slice_t){key, sizeof key});
-         rc == 0 && kv_iterator_valid(at) && kv_iterator_key(at).data[0] == PREFIX_HISTORY;
-         kv_iterator_next(at)) {
-        rc = history_key_parse(kv_iterator_key(at), &first);
-        if (rc || first > self->history_lost)
-            break;
-        history_reader_t record;
-        rc = history_open(&record, first, kv_iterator_value(at));
-        if (rc == 0)
-            rc = history_versions_each(&record, version_remove, batch);
-        kv_batch_delete(batch, kv_iterator_key(at));
+    if (!kv_iterator_valid(at))
+        return kv_iterator_error(at) ? kv_iterator_error(at) : DRAX_ENOTFOUND;
+    if (history_key_parse(kv_iterator_key(at), &first) || first > self->history_lost)
+        return DRAX_ENOTFOUND;
+    kv_batch_delete(batch, kv_iterator_key(at));
+    int rc = history_open(&record, first, kv_iterator_value(at));
+    return rc ? rc : history_versions_each(&record, version_remove, batch);
+}
+
+/* Takes out the records up to the last one that is lost. */
+static int lost_remove(state_staging_t *self) {
+    static const uint8_t first[] = {PREFIX_HISTORY};
+    kv_iterator_t *at = kv_iterator_new(self->kv);
+    int rc = at ? 0 : DRAX_ENOMEM;
+    if (at)
+        kv_iterator_seek(at, (slice_t){first, sizeof first});
+    while (rc == 0) {
+        kv_batch_t *batch = kv_batch_new(self->kv);
+        rc = batch ? 0 : DRAX_ENOMEM;
+        for (size_t bytes = 0; rc == 0 && bytes < LOST_BATCH_BYTES;) {
+            rc = lost_gather(self, at, batch);
+            if (rc)
+                break;
+            bytes += kv_iterator_value(at).size;
+            kv_iterator_next(at);
+        }
+        int written = rc == 0 || rc == DRAX_ENOTFOUND ? kv_write(self->kv, batch, true) : 0;
+        rc = written ? written : rc;
+        kv_batch_destroy(&batch);
     }
-    if (rc == 0)
-        rc = kv_iterator_error(at);
     kv_iterator_destroy(&at);
-    return rc;
+    return rc == DRAX_ENOTFOUND ? 0 : rc;
 }
 
 static int meta_add(state_staging_t *self, slice_t value) {
@@ -208,7 +220,7 @@ static int meta_write(state_staging_t *self) {
     self->meta.history = (meta_history_t){.unindexed = self->import.unindexed};
     meta_encode_stored(&self->meta, &bytes);
     kv_batch_t *batch = bytes.failed ? NULL : kv_batch_new(self->kv);
-    int rc = batch ? lost_remove(self, batch) : DRAX_ENOMEM;
+    int rc = batch ? 0 : DRAX_ENOMEM;
     if (rc == 0) {
         state_pair_write(batch, (slice_t){key, sizeof key}, (slice_t){bytes.data, bytes.size});
         rc = kv_write(self->kv, batch, true);
@@ -229,7 +241,9 @@ static int staging_complete(state_staging_t *self) {
         return 0;
     if (self->config.count)
         refound(self);
-    int rc = kv_load_end(self->kv);
+    int rc = self->history_lost ? lost_remove(self) : 0;
+    if (rc == 0)
+        rc = kv_load_end(self->kv);
     return rc ? rc : meta_write(self);
 }
 
