@@ -6,9 +6,9 @@
 
 #include "store/state/history_events.h"
 
-#define PAGE_ENDED 1               /* and its `next` is set */
-#define STRETCHES_BYTES (8U << 20) /* of memory */
-#define MATCH_EFFORT_BYTES 16U     /* of looking at one key in a stretch */
+#define PAGE_ENDED 1                /* and its `next` is set */
+#define STRETCHES_BYTES (32U << 20) /* of memory */
+#define MATCH_EFFORT_BYTES 16U      /* of looking at one key in a stretch */
 
 typedef struct reading {
     state_t *state;

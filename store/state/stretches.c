@@ -7,6 +7,9 @@
 #include "broker/base/array.h"
 #include "broker/error.h"
 
+#define UNUSED_RESTS 10U
+#define GOLDEN_RATIO UINT64_C(0x9e3779b97f4a7c15)
+
 static void record_set_add(record_set_t *self, size_t record) {
     self->bits[record / 64] |= UINT64_C(1) << record % 64;
 }
@@ -63,8 +66,8 @@ static void stretch_sort(stretch_t *self) {
 }
 
 static size_t stretch_bytes(const stretch_t *self) {
-    return sizeof *self + self->capacity * sizeof *self->firsts +
-           self->key_capacity * sizeof *self->keys + self->names.capacity;
+    return sizeof *self + self->count * sizeof *self->firsts +
+           self->key_count * sizeof *self->keys + self->names.size;
 }
 
 /* The keys that any filter covers are consecutive, and none is below the filter's `key`. */
@@ -87,45 +90,40 @@ size_t stretch_match(const stretch_t *self, const filter_t *filter, record_set_t
 
 const stretch_t *stretches_find(stretches_t *self, uint64_t revision, uint64_t *next) {
     *next = UINT64_MAX;
-    self->uses++;
+    self->rests = 0;
     for (size_t i = 0; i < self->count; i++) {
         stretch_t *stretch = self->items[i];
         uint64_t first = stretch->firsts[0];
-        if (first <= revision && revision <= stretch->last) {
-            stretch->used = self->uses;
+        if (first <= revision && revision <= stretch->last)
             return stretch;
-        }
         if (first > revision && first < *next)
             *next = first;
     }
     return NULL;
 }
 
+/* Watches scan the history in order, so evicting the least recently used stretch would evict each
+ * one just before the next watch needs it. A victim is chosen by a hash instead. */
 void stretches_add(stretches_t *self, stretch_t *stretch, size_t bytes) {
     assert(stretch->count > 0);
     stretch_sort(stretch);
-    stretch->used = self->uses;
-    while (self->count) {
-        size_t total = stretch_bytes(stretch), oldest = 0;
-        for (size_t i = 0; i < self->count; i++) {
-            total += stretch_bytes(self->items[i]);
-            oldest = self->items[i]->used < self->items[oldest]->used ? i : oldest;
-        }
-        if (total <= bytes && self->count < STRETCHES)
-            break;
-        stretch_destroy(&self->items[oldest]);
-        self->items[oldest] = self->items[--self->count];
+    self->bytes += stretch_bytes(stretch);
+    while (self->count && (self->bytes > bytes || self->count == STRETCHES)) {
+        size_t victim = (size_t) (++self->evicted * GOLDEN_RATIO >> 32) % self->count;
+        self->bytes -= stretch_bytes(self->items[victim]);
+        stretch_destroy(&self->items[victim]);
+        self->items[victim] = self->items[--self->count];
     }
     self->items[self->count++] = stretch;
 }
 
 void stretches_rest(stretches_t *self) {
-    if (self->uses == self->uses_at_rest)
+    if (++self->rests > UNUSED_RESTS)
         stretches_free(self);
-    self->uses_at_rest = self->uses;
 }
 
 void stretches_free(stretches_t *self) {
     while (self->count)
         stretch_destroy(&self->items[--self->count]);
+    self->bytes = 0;
 }

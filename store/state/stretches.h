@@ -37,14 +37,14 @@ typedef struct stretch {
     size_t key_count, key_capacity;
     buffer_t names;    /* the bytes of the keys */
     record_set_t bulk; /* the records with a bulk deletion, which may concern any key */
-    uint64_t used;
 } stretch_t;
 
 /* It starts as zeros. */
 typedef struct stretches {
     stretch_t *items[STRETCHES];
-    size_t count;
-    uint64_t uses, uses_at_rest;
+    size_t count, bytes;
+    uint64_t evicted; /* stretches so far */
+    unsigned rests;   /* since the last use */
 } stretches_t;
 
 /* Adds the next record, which must be ready for history_next. DRAX_ECORRUPT, DRAX_ENOMEM. */
@@ -60,7 +60,7 @@ size_t stretch_match(const stretch_t *self, const filter_t *filter, record_set_t
 const stretch_t *stretches_find(stretches_t *self, uint64_t revision, uint64_t *next);
 /* Takes over a stretch that has all its records, and evicts others beyond `bytes` of memory. */
 void stretches_add(stretches_t *self, stretch_t *stretch, size_t bytes);
-/* Empties the cache if it was not used since the last such call. */
+/* Empties the cache if it was not used during the last ten such calls. */
 void stretches_rest(stretches_t *self);
 void stretches_free(stretches_t *self);
 

@@ -171,6 +171,22 @@ static void watches_share_their_catch_up(void **state) {
 
 /* ---- large deletions ---- */
 
+static void trimming_a_large_deletion_takes_small_steps(void **state) {
+    world_t *world = *state;
+    world_fill(world, "own/", 30000, "\"v\"");
+    world_apply(world, CALL("delete_tree", "\"own\""));
+    settle(world);
+    assert_true(state_history_status(world->state).bytes > 30000 * 80);
+    state_history_keep(world->state, 0, 0);
+    state_history_age(world->state, &(history_age_t){.age_ms = 1, .now_ms = AGE_MS});
+    while (state_clears(world->state)) {
+        size_t before = overlay_count(world->state->overlay);
+        assert_int_equal(state_clear(world->state, 128), 0);
+        assert_in_range(overlay_count(world->state->overlay) - before, 0, 10000);
+    }
+    assert_true(overlay_count(world->state->overlay) > 60000);
+}
+
 static void a_large_deletion_is_kept_whatever_the_memory(void **state) {
     fixture_t *fixture = *state;
     world_t *world = &fixture->world;
@@ -334,6 +350,7 @@ int main(void) {
         TEST(an_old_read_pays_nothing_for_other_keys),
         TEST(later_pages_do_not_count_the_range_again),
         TEST(watches_share_their_catch_up),
+        TEST(trimming_a_large_deletion_takes_small_steps),
         TEST(a_large_deletion_is_kept_whatever_the_memory),
         TEST(a_deletion_without_room_fails_only_the_readers_of_its_values),
         TEST(turning_the_index_off_loses_no_event),

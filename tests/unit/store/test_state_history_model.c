@@ -52,6 +52,7 @@ typedef struct trial {
     world_t world, plain;
     entries_t log, plain_log;
     bool frozen;
+    bool fickle; /* its settings change at each start, so a reader may get COMPACTED */
     uint64_t keep_revisions;
     event_t events[EVENTS];
     size_t count, bulk_steps;
@@ -110,8 +111,10 @@ static void world_reopen(trial_t *self, bool create) {
     self->world.seq = seq;
     self->world.time_ms = time_ms;
     self->world.log = &self->log;
-    state_history_previous_set(state, true);
-    state_history_keep(state, JOURNAL_KEEP_BYTES, self->keep_revisions);
+    state_history_previous_set(state, !self->fickle || below(self, 3));
+    state_history_keep(
+        state, self->fickle && below(self, 2) ? 300 + below(self, 2000) : JOURNAL_KEEP_BYTES,
+        self->keep_revisions);
     state_bulk_delete_set(state, 2);
     if (create)
         world_level(&self->world, LEVEL_BOUNDS, false);
@@ -200,6 +203,10 @@ static void step(trial_t *self) {
         assert_int_equal(kv_leveldb_clean(self->kv), 0);
     } else if (what == 10 && !self->frozen) {
         world_reopen(self, false);
+    } else if (what == 12) {
+        const history_source_t source = {&self->world, world_entry};
+        state_t *state = self->world.state;
+        assert_int_equal(state_history_settle(state, state_flushed(state), 500, &source), 0);
     } else if (what == 11 && revision > 20) {
         (void) snprintf(command, sizeof command, "[0, 1, \"compact\", [%u]]",
                         (unsigned) (revision - 20));
@@ -229,8 +236,13 @@ static void watch_check(trial_t *self, world_t *world, uint64_t from) {
             history_change_pack(&expected, &event->change, query.filter.form);
     for (history_page_t page; query.from <= state_revision(world->state); query.from = page.next) {
         buffer_reset(&events);
-        assert_int_equal(
-            state_history(world->state, &query, &(history_source_t){0}, &events, &page), 0);
+        int rc = state_history(world->state, &query, &(history_source_t){&self->world, world_entry},
+                               &events, &page);
+        if (rc == DRAX_ECOMPACTED && self->fickle && query.filter.form == EVENT_PREVIOUS) {
+            expected.size = all.size < expected.size ? all.size : expected.size;
+            break;
+        }
+        assert_int_equal(rc, 0);
         assert_true(page.next > query.from);
         buffer_append(&all, events.data, events.size);
     }
@@ -276,8 +288,11 @@ static void read_check(trial_t *self, world_t *world, uint64_t revision) {
     pack_named(&expected, "revision", state_revision(world->state));
 
     assert_int_equal(state_query(world->state, &request, 0, &got), 0);
-    assert_int_equal(got.size, expected.size);
-    assert_memory_equal(got.data, expected.data, got.size);
+    outcome_text(&pairs, (slice_t){got.data, got.size});
+    if (!self->fickle || !strstr((const char *) pairs.data, "COMPACTED")) {
+        assert_int_equal(got.size, expected.size);
+        assert_memory_equal(got.data, expected.data, got.size);
+    }
     buffer_free(&pairs);
     buffer_free(&expected);
     buffer_free(&got);
@@ -286,7 +301,7 @@ static void read_check(trial_t *self, world_t *world, uint64_t revision) {
 static void history_check(trial_t *self, world_t *world, unsigned times) {
     uint64_t revision = state_revision(world->state), first = state_history_first(world->state);
     uint64_t promised = revision > self->keep_revisions ? revision - self->keep_revisions + 1 : 1;
-    assert_true(first <= promised || first == world->state->meta.compacted);
+    assert_true(self->fickle || first <= promised || first == world->state->meta.compacted);
     for (unsigned i = 0; first <= revision && i < times; i++) {
         watch_check(self, world, first + below(self, revision - first + 1));
         read_check(self, world, first + below(self, revision - first + 1));
@@ -369,10 +384,11 @@ static void the_history_gives_what_the_model_gives(void **state) {
     const char *wanted = getenv("DRAX_TEST_SEEDS");
     size_t events = 0, bulk_steps = 0;
     (void) state;
-    for (uint64_t seed = 1; seed <= (wanted ? strtoull(wanted, NULL, 10) : 6); seed++) {
+    for (uint64_t seed = 1; seed <= (wanted ? strtoull(wanted, NULL, 10) : 9); seed++) {
         trial_t *trial = calloc(1, sizeof *trial);
         assert_non_null(trial);
         trial->seed = seed;
+        trial->fickle = seed % 3 == 0;
         trial->keep_revisions = seed % 2 ? 30 : 1000;
         trial_run(trial);
         events += trial->count;
