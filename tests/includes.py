@@ -72,7 +72,7 @@ MAY_SEE = {
     "store/fs": "broker",
     "store/journal": "store store/fs broker broker/message",
     "store/values": "store store/fs broker broker/pack",
-    "store/kv": "store/fs store/values broker broker/pack",
+    "store/kv": "store store/fs store/values broker broker/pack",
     "store/overlay": "store store/kv broker",
     "store/record": "store store/kv broker broker/pack broker/message",
     "store/state": "store store/kv store/overlay store/record broker broker/pack broker/message broker/rpc",
