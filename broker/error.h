@@ -31,7 +31,8 @@
     X(EBEHIND, -22, "the learner is not keeping up with the log")                                  \
     X(EVACATED, -23, "the data directory was abandoned")                                           \
     X(EBUDGET, -24, "the work budget is used up")                                                  \
-    X(EMFILE, -25, "too many open files")
+    X(EMFILE, -25, "too many open files")                                                          \
+    X(ECONVERT, -26, "no space to convert the data directory")
 
 enum {
 #define X(name, code, text) DRAX_##name = (code),

@@ -61,6 +61,8 @@ int process_exit_code(int rc) {
         return 0;
     if (rc == DRAX_ECONFIG)
         return EXIT_CONFIG;
+    if (rc == DRAX_ECONVERT)
+        return EXIT_CANTCREAT;
     return rc == DRAX_EINUSE || rc == DRAX_EINVAL ? EXIT_UNAVAILABLE : EXIT_SOFTWARE;
 }
 

@@ -166,7 +166,8 @@ static void child_exited(supervisor_t *self, child_t *child, int status, uint64_
         return;
     bool needed = child->actor == CHILD_ETCD ? !self->announced : child->actor != CHILD_WEB;
     bool misled = needed && (code == EXIT_USAGE || code == EXIT_CONFIG);
-    if (misled || (code == EXIT_UNAVAILABLE && !self->announced)) {
+    bool refused = code == EXIT_UNAVAILABLE || (needed && code == EXIT_CANTCREAT);
+    if (misled || (refused && !self->announced)) {
         end_with(self, code, now_ms);
         return;
     }

@@ -202,6 +202,7 @@ int node_error(int rc) {
     case DRAX_EIO:
     case DRAX_ENOSPC:
     case DRAX_ECORRUPT:
+    case DRAX_ECONVERT:
         return DRAX_ERR_STORAGE;
     default:
         return DRAX_ERR_SYSTEM;

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "actors/storage/convert.h"
 #include "actors/storage/internal.h"
 
 /* ---- messages and turns ---- */
@@ -285,6 +286,10 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
                       size_t detail_size) {
     *out = NULL;
     detail[0] = '\0';
+    bool converts = !options->kv_open; /* a salvage, which only reads, brings its own store */
+    int rc = converts ? storage_convert_check(options, detail, detail_size) : 0;
+    if (rc)
+        return rc;
     storage_actor_t *self = calloc(1, sizeof *self);
     if (!self)
         return DRAX_ENOMEM;
@@ -317,7 +322,7 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
     self->watch.waits_last = &self->watch.waits;
     self->watch.view_count = options->seed & (LIMIT_INTEGER >> 1); /* not those of another life */
     self->status_first = 1;
-    int rc = worker_new(&self->flusher, options->workers);
+    rc = worker_new(&self->flusher, options->workers);
     if (rc == 0)
         rc = worker_new(&self->reserver, options->workers);
     if (rc == 0)
@@ -327,6 +332,8 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
     bool vacates = rc == 0 && options->join && storage_home_unused(self);
     if (vacates)
         rc = storage_home_vacate(self, &config_none);
+    if (rc == 0 && converts)
+        rc = storage_convert(self, detail, detail_size);
     if (rc)
         storage_actor_destroy(&self);
     if (rc == DRAX_EVACATED)

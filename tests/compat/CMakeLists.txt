@@ -52,6 +52,11 @@ endfunction()
 drax_compat_release(v2 0.2.0 60 test_rolling.Mixed) # commit b39963d
 drax_compat_release(v3 0.3.0 40 test_upgrade.Upgrade) # commit 4e1b0e0a
 
+drax_compat_test(v3_convert 30 ${released}/0.3.0 test_convert)
+drax_compat_test(v3_convert_faults 20 ${released}/0.3.0 test_convert_faults)
+set_tests_properties(compat_v3_convert compat_v3_convert_faults PROPERTIES
+                     FIXTURES_REQUIRED released_v3)
+
 # ---- the programs of release 0.1.0, likewise ----
 
 # The archive: git archive --format=tar --prefix=drax-0.1.0/ f9901d5 CMakeLists.txt README.md broker

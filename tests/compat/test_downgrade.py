@@ -7,7 +7,7 @@ import unittest
 
 import test_rolling
 from harness import BIN, cli_run, wait_until
-from test_rolling import LARGE, RELEASED, Member, released_run
+from test_rolling import LARGE, RELEASED, Member
 
 VALUES = b"small", LARGE[:8000], LARGE
 
@@ -38,11 +38,24 @@ class Downgrade(test_rolling.RollingTestCase):
         code, _, err = cli_run("snapshot", "save", saved, "--home", member.home)
         self.assertEqual(code, 0, err)
         member.set_aside()
-        released_run(
-            "drax-cli", "snapshot", "restore", saved, member.home, member.addr, member.raft_addr
-        )
+        member.restore(saved)
         member.bin = RELEASED
         member.start()
+
+    def test_a_converted_state_is_refused_and_not_harmed(self) -> None:
+        member = self.members[0]
+        self.start(RELEASED)
+        self.write(member)
+        self.change(member, BIN)
+        self.write(member)
+        member.stop()
+        member.bin = RELEASED
+        member.start(wait=False)
+        assert member.process
+        member.process.line_wait(lambda line: "unsupported version" in line, 30)
+        member.crash()
+        member.bin = BIN
+        self.written_check(member.start())
 
     def test_single_node(self) -> None:
         member = self.members[0]

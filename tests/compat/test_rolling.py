@@ -69,6 +69,10 @@ class Member(Node):
         except (NoAnswer, RpcError):
             return 0
 
+    def restore(self, saved: str) -> None:
+        """With the earlier release."""
+        released_run("drax-cli", "snapshot", "restore", saved, self.home, self.addr, self.raft_addr)
+
     def set_aside(self) -> None:
         command = [os.path.join(BIN, "draxd"), "set-aside", "--home", self.home]
         subprocess.run(command, env=environment(), capture_output=True, timeout=60, check=True)
