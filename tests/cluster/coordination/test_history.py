@@ -136,9 +136,10 @@ class OneNode(DraxTestCase):
         node = self.node("small", flags=(*PREVIOUS, "--history-size", "1MiB"))
         for _ in range(10):
             node.call("put", "k", b"v" * 100000)
+            node.call("put", "k", b"")  # it counts only with its previous value
         wait_until(lambda: node.call("history", "none")["first"] > 2, 30, "a shorter history")
         self.fails("COMPACTED", node.call, "get", "k", revision=1)
-        self.assertEqual(node.call("get", "k", revision=6)["index"], 6)
+        self.assertEqual(node.call("get", "k", revision=15)["index"], 15)
 
     def test_a_deletion_brings_a_node_below_its_quota(self) -> None:
         node = self.node("quota", flags=(*PREVIOUS, "--quota", "16MiB"))

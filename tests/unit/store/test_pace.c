@@ -74,23 +74,25 @@ static unsigned syncs_take(uint64_t sync_us) {
     return syncs;
 }
 
-static void file_worth_write(kv_t *kv) {
+typedef void put_fn(kv_batch_t *batch, slice_t key, slice_t value);
+
+static void file_worth_write(kv_t *kv, put_fn *put) {
     static const uint8_t value[VALUE_BYTES];
     kv_batch_t *batch = kv_batch_new(kv);
     for (uint32_t key = 0; key < FILE_BYTES / VALUE_BYTES; key++)
-        kv_batch_put(batch, (slice_t){(const uint8_t *) &key, sizeof key},
-                     (slice_t){value, sizeof value});
+        put(batch, (slice_t){(const uint8_t *) &key, sizeof key}, (slice_t){value, sizeof value});
     assert_int_equal(kv_write(kv, batch, true), 0);
     kv_batch_destroy(&batch);
 }
 
-static unsigned log_syncs(uint64_t sync_us) {
+/* Of LevelDB's log or, with kv_batch_put, of the value log. */
+static unsigned log_syncs(uint64_t sync_us, put_fn *put) {
     temp_dir_t dir;
     kv_t *kv;
     temp_dir_make(&dir);
     assert_int_equal(kv_leveldb_open(&kv, dir.path, true), 0);
     (void) syncs_take(sync_us);
-    file_worth_write(kv);
+    file_worth_write(kv, put);
     unsigned syncs = syncs_take(0);
     kv_close(&kv);
     assert_int_equal(kv_leveldb_open(&kv, dir.path, false), 0);
@@ -122,14 +124,16 @@ static unsigned spare_syncs(uint64_t sync_us) {
 static void a_quick_disk_gets_small_pieces(void **unused) {
     const unsigned pieces = FILE_BYTES / PACE_PIECE_BYTES;
     (void) unused;
-    assert_in_range(log_syncs(1000), pieces - 1, pieces + 1);
+    assert_in_range(log_syncs(1000, kv_batch_put_near), pieces - 1, pieces + 1);
+    assert_in_range(log_syncs(1000, kv_batch_put), pieces, pieces + 2);
     assert_int_equal(spare_syncs(1000), pieces);
 }
 
 static void a_slow_disk_gets_large_ones(void **unused) {
     const unsigned pieces = 2 + FILE_BYTES / (SLOW_US * PACE_BYTES_PER_US);
     (void) unused;
-    assert_int_equal(log_syncs(SLOW_US), pieces);
+    assert_int_equal(log_syncs(SLOW_US, kv_batch_put_near), pieces);
+    assert_in_range(log_syncs(SLOW_US, kv_batch_put), pieces, pieces + 2);
     assert_int_equal(spare_syncs(SLOW_US), pieces);
 }
 
@@ -142,7 +146,7 @@ static void a_log_becomes_a_table_and_goes_in_pieces(void **unused) {
     (void) unused;
     temp_dir_make(&dir);
     assert_int_equal(kv_leveldb_open_sized(&kv, dir.path, true, fs_posix(), &sizes), 0);
-    file_worth_write(kv);
+    file_worth_write(kv, kv_batch_put_near);
     (void) syncs_take(0);
     kv_batch_t *next = kv_batch_new(kv); /* finds the buffer full */
     assert_int_equal(kv_write(kv, next, false), 0);
@@ -186,7 +190,7 @@ static void a_bulk_load_is_synced_once_at_its_end(void **unused) {
     assert_int_equal(kv_leveldb_open(&kv, dir.path, true), 0);
     (void) syncs_take(1000);
     kv_load_begin(kv);
-    file_worth_write(kv);
+    file_worth_write(kv, kv_batch_put_near);
     assert_int_equal(syncs_take(1000), 0);
     assert_int_equal(kv_load_end(kv), 0);
     assert_in_range(syncs_take(0), 2, 4); /* the table, the manifest and an empty log */
@@ -207,7 +211,7 @@ static void writes_are_paced_again_after_a_bulk_load(void **unused) {
     kv_load_begin(kv);
     assert_int_equal(kv_load_end(kv), 0);
     (void) syncs_take(1000);
-    file_worth_write(kv);
+    file_worth_write(kv, kv_batch_put_near);
     assert_true(syncs_take(0) >= FILE_BYTES / PACE_PIECE_BYTES - 1);
     kv_close(&kv);
     temp_dir_remove(&dir);
