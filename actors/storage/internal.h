@@ -285,8 +285,8 @@ bool storage_no_space(const storage_actor_t *self);
 void storage_retention_settle(storage_options_t *options);
 /* Tells a state that was just opened how much history to keep. */
 void storage_history_set(storage_actor_t *self);
-/* Fits the history to the space that is left, and reports on it. */
-void storage_history_fit(storage_actor_t *self, uint64_t now_ms);
+/* Fits the history to the space that is left, and reports on it. `time_ms` is cluster time. */
+void storage_history_fit(storage_actor_t *self, uint64_t time_ms);
 /* How much history a snapshot has, for a peer or for a backup. */
 uint64_t storage_snapshot_history_bytes(const storage_actor_t *self, bool for_peer);
 /* Makes the file `members` durable at the index `dropped` or a later one. Call this before the

@@ -37,7 +37,7 @@ static void space_turn(storage_actor_t *self, uint64_t now_ms) {
     space_measure(space, state_disk_bytes(self->state), now_ms);
     space_check(space, unflushed_bytes);
     uint64_t history_bytes = space_history_bytes(space, self->options.keep_bytes);
-    storage_history_fit(self, now_ms);
+    storage_history_fit(self, storage_time_ms(self, now_ms));
     state_tighten(self->state, space_tight(space));
     if (history_bytes < self->options.keep_bytes && journal_rest(self->journal) != 0)
         self->fatal = DRAX_EIO;

@@ -30,7 +30,7 @@ void storage_retention_settle(storage_options_t *options) {
 }
 
 void storage_history_set(storage_actor_t *self) {
-    storage_history_fit(self, self->now_ms);
+    storage_history_fit(self, 0);
     state_history_previous_set(self->state, self->options.keep_previous);
     if (self->options.memory_bytes) /* a watch needs several copies of a revision */
         state_history_bound(self->state, self->options.memory_bytes / 24);
@@ -38,18 +38,18 @@ void storage_history_set(storage_actor_t *self) {
 
 /* History that is kept by age may grow until it is as large as the space that is still free. This
  * bound stays the same while the history grows into that space. */
-static history_age_t age_limits(const storage_actor_t *self, uint64_t now_ms) {
+static history_age_t age_limits(const storage_actor_t *self, uint64_t time_ms) {
     const storage_options_t *options = &self->options;
     uint64_t room = space_room(&self->space) / 2 + state_history_status(self->state).bytes / 2;
     uint64_t most = options->keep_most_bytes;
     return (history_age_t){.age_ms = options->keep_ms,
                            .bytes = smaller(room, most),
                            .by_space = room < most,
-                           .now_ms = storage_time_ms(self, now_ms)};
+                           .now_ms = time_ms};
 }
 
-void storage_history_fit(storage_actor_t *self, uint64_t now_ms) {
-    const history_age_t age = age_limits(self, now_ms);
+void storage_history_fit(storage_actor_t *self, uint64_t time_ms) {
+    const history_age_t age = age_limits(self, time_ms);
     state_history_keep(self->state, space_history_bytes(&self->space, self->options.keep_bytes),
                        self->options.keep_revisions);
     state_history_age(self->state, &age);

@@ -97,21 +97,6 @@ static void store_close(kv_t *kv) {
 
 /* ---- reads ---- */
 
-int kv_leveldb_record_get(const kv_leveldb_t *self, slice_t key, buffer_t *record) {
-    char *text = NULL;
-    size_t size = 0;
-    char *bytes =
-        leveldb_get(self->db, self->get_options, kv_leveldb_chars(key), key.size, &size, &text);
-    int rc = kv_leveldb_failure(self, text);
-    if (rc)
-        return rc;
-    if (!bytes)
-        return DRAX_ENOTFOUND;
-    buffer_append(record, bytes, size);
-    leveldb_free(bytes);
-    return record->failed ? DRAX_ENOMEM : 0;
-}
-
 int kv_leveldb_value_read(const kv_leveldb_t *self, slice_t record, size_t bytes, buffer_t *out) {
     reference_t reference;
     return reference_parse(record, &reference) ? value_log_read(self->log, &reference, bytes, out)
@@ -145,13 +130,6 @@ static int store_get(kv_t *kv, slice_t key, buffer_t *value) {
         rc = value_get(self, key, value);
     pthread_rwlock_unlock(&self->lock);
     return rc == 0 && value->failed ? DRAX_ENOMEM : rc;
-}
-
-void kv_leveldb_damaged(void *store, const char *path, const char *reason) {
-    kv_leveldb_t *self = store;
-    pthread_mutex_lock(&self->detail_lock);
-    (void) snprintf(self->detail, sizeof self->detail, "%s: %s", path, reason);
-    pthread_mutex_unlock(&self->detail_lock);
 }
 
 static void store_detail(kv_t *kv, char *out, size_t size) {

@@ -114,3 +114,18 @@ int kv_leveldb_database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch, b
     leveldb_write(self->db, sync ? self->sync_options : self->write_options, batch, &text);
     return kv_leveldb_failure(self, text ? text : leveldb_env_sync_error(self->env));
 }
+
+int kv_leveldb_commit(kv_leveldb_t *self, leveldb_writebatch_t *records, int error, bool sync) {
+    int rc = error ? error : value_log_commit(self->log);
+    if (rc) {
+        value_log_rollback(self->log);
+        return rc;
+    }
+    /* Only a writer ever changes `db`, so `lock` is not needed here: readers must not wait behind a
+     * write that stalls. */
+    cursors_write_begin(&self->cursors, records);
+    rc = kv_leveldb_database_write(self, records, sync);
+    cursors_write_end(&self->cursors);
+    self->write_failed = rc != 0; /* the values stay, because LevelDB's log may have the batch */
+    return rc;
+}

@@ -1,5 +1,6 @@
 /* leveldb_error.c: converts LevelDB's error messages to error codes. Owns nothing. */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "broker/error.h"
@@ -28,6 +29,13 @@ int kv_leveldb_error(char *text) {
         code = DRAX_ENOTFOUND;
     leveldb_free(text);
     return code;
+}
+
+void kv_leveldb_damaged(void *store, const char *path, const char *reason) {
+    kv_leveldb_t *self = store;
+    pthread_mutex_lock(&self->detail_lock);
+    (void) snprintf(self->detail, sizeof self->detail, "%s: %s", path, reason);
+    pthread_mutex_unlock(&self->detail_lock);
 }
 
 int kv_leveldb_failure(const kv_leveldb_t *self, char *text) {

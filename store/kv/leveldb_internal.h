@@ -132,6 +132,8 @@ int kv_leveldb_check(kv_t *kv);
 int kv_leveldb_error(char *text);
 /* The same, and the text is kept for kv_detail: it may name a damaged table. */
 int kv_leveldb_failure(const kv_leveldb_t *self, char *text);
+/* Notes what is damaged, for kv_detail. `store` is a kv_leveldb_t. */
+void kv_leveldb_damaged(void *store, const char *path, const char *reason);
 
 /* ---- leveldb.c ---- */
 
@@ -141,13 +143,9 @@ int kv_leveldb_new(kv_leveldb_t **out, const char *directory, const char *log_pa
 /* Opens the database, with a write buffer of `buffer_bytes`. `lock` is held for writing, or nobody
  * knows the store yet. */
 int kv_leveldb_database_open(kv_leveldb_t *self);
-/* Appends the key's record, which is a reference for a large value. The database must stay open. */
-int kv_leveldb_record_get(const kv_leveldb_t *self, slice_t key, buffer_t *record);
 /* Appends at least the first `bytes` of the value for which a marked record stands. The caller
  * holds a view from before it read the record. */
 int kv_leveldb_value_read(const kv_leveldb_t *self, slice_t record, size_t bytes, buffer_t *out);
-/* Notes what is damaged, for kv_detail. `store` is a kv_leveldb_t. */
-void kv_leveldb_damaged(void *store, const char *path, const char *reason);
 
 /* ---- leveldb_backlog.c ---- */
 
@@ -161,6 +159,9 @@ void kv_leveldb_write_lock(kv_leveldb_t *self, bool exclusive);
 void kv_leveldb_write_admit(kv_leveldb_t *self, uint64_t deletions, uint64_t bytes);
 /* The only way to write to the database. The caller has used kv_leveldb_write_lock. */
 int kv_leveldb_database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch, bool sync);
+/* Commits what was added to the value log, and then writes `records`. If `error` is not 0, it only
+ * discards those values and returns it. The caller has used kv_leveldb_write_lock. */
+int kv_leveldb_commit(kv_leveldb_t *self, leveldb_writebatch_t *records, int error, bool sync);
 
 /* ---- leveldb_buffer.c ---- */
 
@@ -204,6 +205,9 @@ int kv_leveldb_flush(kv_leveldb_t *self);
 
 /* ---- leveldb_lookup.c ---- */
 
+/* Appends the key's record, which is a reference for a large value. The database must stay open. */
+int kv_leveldb_record_get(const kv_leveldb_t *self, slice_t key, buffer_t *record);
+
 /* It starts as zeros, and must end before the next write. `write_lock` is held meanwhile. */
 typedef struct lookup {
     cursor_t cursor;
@@ -238,8 +242,5 @@ int kv_leveldb_write(kv_t *kv, kv_batch_t *kv_batch, bool sync);
 void kv_leveldb_load_begin(kv_t *kv);
 int kv_leveldb_load_end(kv_t *kv);
 void kv_leveldb_release(kv_t *kv);
-/* Commits what was added to the value log, and then writes `records`. If `error` is not 0, it only
- * discards those values and returns it. The caller has used kv_leveldb_write_lock. */
-int kv_leveldb_commit(kv_leveldb_t *self, leveldb_writebatch_t *records, int error, bool sync);
 
 #endif

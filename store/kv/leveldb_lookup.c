@@ -1,4 +1,4 @@
-/* leveldb_lookup.c: how a writer finds the present records of keys.
+/* leveldb_lookup.c: finds the present records of keys, with a get or, for a writer, with seeks.
  *
  * LevelDB compacts a table after a few hundred gets have had to look past it. With gets, each batch
  * would therefore have the tables of all its keys rewritten. A seek has no such effect, and seeks
@@ -8,6 +8,21 @@
  */
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
+
+int kv_leveldb_record_get(const kv_leveldb_t *self, slice_t key, buffer_t *record) {
+    char *text = NULL;
+    size_t size = 0;
+    char *bytes =
+        leveldb_get(self->db, self->get_options, kv_leveldb_chars(key), key.size, &size, &text);
+    int rc = kv_leveldb_failure(self, text);
+    if (rc)
+        return rc;
+    if (!bytes)
+        return DRAX_ENOTFOUND;
+    buffer_append(record, bytes, size);
+    leveldb_free(bytes);
+    return record->failed ? DRAX_ENOMEM : 0;
+}
 
 void lookup_end(lookup_t *self) {
     if (self->cursor.at)

@@ -235,21 +235,6 @@ void kv_leveldb_release(kv_t *kv) {
     pthread_mutex_unlock(&self->write_lock);
 }
 
-int kv_leveldb_commit(kv_leveldb_t *self, leveldb_writebatch_t *records, int error, bool sync) {
-    int rc = error ? error : value_log_commit(self->log);
-    if (rc) {
-        value_log_rollback(self->log);
-        return rc;
-    }
-    /* Only a writer ever changes `db`, so `lock` is not needed here: readers must not wait behind a
-     * write that stalls. */
-    cursors_write_begin(&self->cursors, records);
-    rc = kv_leveldb_database_write(self, records, sync);
-    cursors_write_end(&self->cursors);
-    self->write_failed = rc != 0; /* the values stay, because LevelDB's log may have the batch */
-    return rc;
-}
-
 static int batch_write(kv_leveldb_t *self, batch_ops_t *batch, bool sync) {
     batch_effect_t *effect = &batch->effect;
     if (batch->kinds.failed)

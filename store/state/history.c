@@ -14,7 +14,7 @@
  *  3. Every change after meta.history.unindexed that replaced a pair has a version or a hole.
  *  4. While a record finds a put's value by its key, replacing that pair makes a version.
  */
-#include "store/state/history_bulk.h"
+#include "store/state/versions.h"
 
 /* A record that has become so large between two commands is ended there. */
 #define PART_BYTES (4U << 20)
@@ -94,6 +94,17 @@ uint64_t state_history_first(const state_t *self) {
 
 bool history_needs(const state_t *self, uint64_t index) {
     return index <= self->meta.history.indexed && index >= state_history_first(self);
+}
+
+uint64_t history_room(const state_t *self) {
+    uint64_t aged = self->keep.age.age_ms ? self->keep.age.bytes : 0;
+    return aged > self->keep.bytes ? aged : self->keep.bytes;
+}
+
+bool history_pairs_fit(state_t *self, uint64_t bytes) {
+    bool fits = self->previous_bytes + bytes <= history_room(self);
+    self->previous_bytes += fits ? bytes : 0;
+    return fits;
 }
 
 static void record_begin(state_t *self, slice_t payload) {
@@ -254,26 +265,6 @@ int state_history_settle(state_t *self, uint64_t upto, size_t bytes,
             rc = named_find(self, copy.now.last + 1);
     }
     history_writer_free(&copy);
-    return rc;
-}
-
-int state_history_forget(state_t *self, uint64_t first) {
-    history_reader_t record;
-    uint64_t unreadable = 0;
-    merge_t walk;
-    if (history_names(self) >= first)
-        return 0;
-    int rc = history_walk(self, &walk);
-    if (rc == 0)
-        rc = history_seek(&walk, self->meta.history.named_first, &record);
-    for (; rc == 0 && record.head.index < first; rc = history_step(&walk, &record)) {
-        unreadable = record.head.index ? record.head.last : unreadable;
-        (void) budget_effort(&self->budget, LIMIT_KEY_COST_BYTES + walk.value.size);
-    }
-    merge_close(&walk);
-    if (rc == 0 || rc == DRAX_ENOTFOUND)
-        rc = history_cut(self, unreadable);
-    self->flushed_names = history_names(self); /* a start that finds the others forgets them too */
     return rc;
 }
 

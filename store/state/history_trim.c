@@ -10,7 +10,7 @@
  * Invariant: nothing is removed that a reader at state_history_first or later needs.
  */
 #include "store/bytes.h"
-#include "store/state/history_bulk.h"
+#include "store/state/versions.h"
 
 void state_history_keep(state_t *self, uint64_t bytes, uint64_t revisions) {
     self->keep.bytes = bytes;
@@ -20,17 +20,6 @@ void state_history_keep(state_t *self, uint64_t bytes, uint64_t revisions) {
 static uint64_t now_ms(const state_t *self) {
     uint64_t told = self->keep.age.now_ms;
     return told > self->meta.time_ms ? told : self->meta.time_ms;
-}
-
-uint64_t history_room(const state_t *self) {
-    uint64_t aged = self->keep.age.age_ms ? self->keep.age.bytes : 0;
-    return aged > self->keep.bytes ? aged : self->keep.bytes;
-}
-
-bool history_pairs_fit(state_t *self, uint64_t bytes) {
-    bool fits = self->previous_bytes + bytes <= history_room(self);
-    self->previous_bytes += fits ? bytes : 0;
-    return fits;
 }
 
 /* ---- what stays ---- */
@@ -179,6 +168,22 @@ int history_trim(state_t *self, uint64_t most) {
     return trim_run(&(trim_t){.state = self, .left = most});
 }
 
-int history_cut(state_t *self, uint64_t revision) {
-    return trim_run(&(trim_t){.state = self, .left = UINT64_MAX, .through = revision});
+int state_history_forget(state_t *self, uint64_t first) {
+    history_reader_t record;
+    uint64_t unreadable = 0;
+    merge_t walk;
+    if (history_names(self) >= first)
+        return 0;
+    int rc = history_walk(self, &walk);
+    if (rc == 0)
+        rc = history_seek(&walk, self->meta.history.named_first, &record);
+    for (; rc == 0 && record.head.index < first; rc = history_step(&walk, &record)) {
+        unreadable = record.head.index ? record.head.last : unreadable;
+        (void) budget_effort(&self->budget, LIMIT_KEY_COST_BYTES + walk.value.size);
+    }
+    merge_close(&walk);
+    if (rc == 0 || rc == DRAX_ENOTFOUND)
+        rc = trim_run(&(trim_t){.state = self, .left = UINT64_MAX, .through = unreadable});
+    self->flushed_names = history_names(self); /* a start that finds the others forgets them too */
+    return rc;
 }

@@ -1,6 +1,6 @@
 /* internal.h: what the parts of the state share; nobody else includes this.
  *
- *   state.c            opening, flushing, lookups, single pairs
+ *   state.c            opening, flushing;  pairs.c   lookups, single pairs, walks
  *   apply.c            entries, blocks and commands
  *   write.c            the methods that write keys;  txn.c   transactions
  *   tree.c             delete_tree;  outcome.c   how what a command came to is told
@@ -162,7 +162,7 @@ static inline bool state_bounded(const state_t *self) {
     return self->meta.config.level >= LEVEL_BOUNDS;
 }
 
-/* ---- single pairs (state.c) ---- */
+/* ---- single pairs (pairs.c, state.c) ---- */
 
 /* Where a key was found. `node` is its node in the active overlay, if any: for overlay_put. `value`
  * is borrowed until the next lookup or change. */
@@ -255,6 +255,8 @@ int user_gathered(const state_t *self, size_t *at, user_t *out);
 int user_erase(state_t *self, const user_t *user);
 /* The same for all that were gathered. */
 int users_erase(state_t *self);
+/* Call this after a bulk deletion. It erases the keys that the same command had written. */
+int users_written_erase(state_t *self);
 
 /* ---- many keys that go at once (bulk_delete.c) ---- */
 
@@ -366,6 +368,11 @@ int history_load(state_t *self);
 bool history_indexes(const state_t *self);
 /* Whether the history needs the pair that was written at `index`, as the value of that put. */
 bool history_needs(const state_t *self, uint64_t index);
+/* The most bytes that the history may have now. */
+uint64_t history_room(const state_t *self);
+/* Whether the entry may keep so many more bytes of replaced pairs; if so, they are counted. A small
+ * request can delete any amount of data, and when the disk is filling, that must free space. */
+bool history_pairs_fit(state_t *self, uint64_t bytes);
 /* The first revision that has a record, compacted or not; the next revision if none has. */
 uint64_t history_oldest(const state_t *self);
 /* The first entry that a record names, the overlay's included; UINT64_MAX: none. */
@@ -387,15 +394,8 @@ int history_entry_load(history_reader_t *record, const history_source_t *source)
 
 /* ---- how much history is kept (history_trim.c) ---- */
 
-/* The most bytes that the history may have now. */
-uint64_t history_room(const state_t *self);
-/* Whether the entry may keep so many more bytes of replaced pairs; if so, they are counted. A small
- * request can delete any amount of data, and when the disk is filling, that must free space. */
-bool history_pairs_fit(state_t *self, uint64_t bytes);
 /* Removes about `most` of the pairs that need not be kept, and sets `trim_due` if more remain. */
 int history_trim(state_t *self, uint64_t most);
-/* Removes all those, and the records up to `revision`. */
-int history_cut(state_t *self, uint64_t revision);
 
 /* ---- the oldest revision that may be read, and the newest (compact.c) ---- */
 

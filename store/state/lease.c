@@ -198,6 +198,8 @@ static int keys_end(state_t *self, const lease_use_t *use, history_type_t type) 
     int rc = budget_cost(&self->budget, keys * LIMIT_KEY_COST_BYTES);
     if (rc == 0 && in_bulk)
         rc = lease_bulk_delete(self, use->id, type, &gone);
+    if (rc == 0 && in_bulk)
+        rc = users_written_erase(self);
     record_key_lease_key(&from, use->id, (slice_t){NULL, 0});
     while (rc == 0 && count == END_BATCH) {
         rc = keys_gather(self, use->id, &from, &count);

@@ -247,8 +247,9 @@ static int range_answer(state_t *self, const request_t *request, uint64_t time_m
     page_t page = page_begin(self, request);
     page.time_ms = time_ms;
     uint64_t count;
-    int rc = request->revision ? past_page_fill(self, request, &page, &count, out)
-                               : range_page_fill(self, request, &page, &count);
+    bool past = request->revision && (request->revision != self->meta.revision || self->applying);
+    int rc = past ? past_page_fill(self, request, &page, &count, out)
+                  : range_page_fill(self, request, &page, &count);
     if (rc)
         return rc;
     if (page_too_large(&page)) {

@@ -167,8 +167,6 @@ int past_page_fill(state_t *state, const request_t *request, page_t *page, uint6
     int rc = revision_check(state, request->revision, refusal);
     if (rc || span_is_empty(&span))
         return rc;
-    if (request->revision == state->meta.revision)
-        return range_page_fill(state, request, page, count);
 
     uint64_t lost;
     rc = index_check(state, request->revision, &span, &lost);

@@ -155,6 +155,8 @@ static int precounted_delete(state_t *self, tree_t *tree, const precount_t *prec
     if (rc == 0 && tree->keys)
         rc = precount_delete(self, precount, HISTORY_DELETE);
     if (rc == 0 && tree->keys)
+        rc = users_written_erase(self);
+    if (rc == 0 && tree->keys)
         rc = leases_update(self, &runs);
     buffer_free(&runs);
     return rc;

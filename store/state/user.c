@@ -115,6 +115,36 @@ int users_erase(state_t *self) {
     return rc;
 }
 
+/* Whether `node` is a key that the current command has written, and is now deleting. */
+static bool written_within(const state_t *self, const overlay_node_t *node,
+                           const range_tombstone_t *tombstone) {
+    slice_t key = overlay_node_key(node);
+    record_t record;
+    return !overlay_node_deleted(node) && key.data[0] == PREFIX_USER &&
+           overlay_find(self->overlay, key) == node &&
+           record_parse(overlay_node_value(node), &record) == 0 &&
+           record.index == self->change_revision &&
+           (tombstone->lease ? record.lease == tombstone->lease : span_has(&tombstone->span, key));
+}
+
+/* A range tombstone stands only for records of earlier revisions, because a transaction may write
+ * the keys again after the deletion. So the keys that the transaction wrote before the deletion are
+ * erased here. */
+int users_written_erase(state_t *self) {
+    const range_tombstone_t *tombstone = self->tombstones.items[self->tombstones.count - 1];
+    const overlay_node_t *node;
+    int rc = 0;
+    buffer_reset(&self->pairs);
+    for (size_t i = 0; rc == 0 && (node = overlay_changed(self->overlay, i)); i++) {
+        slice_t record = overlay_node_value(node);
+        if (written_within(self, node, tombstone))
+            rc = user_gather(self, overlay_node_key(node), record, record.size);
+    }
+    if (rc == 0 && self->pairs.failed)
+        rc = DRAX_ENOMEM;
+    return rc ? rc : users_erase(self);
+}
+
 int user_gather(state_t *self, slice_t pair_key, slice_t bytes, size_t size) {
     record_t record;
     int rc = record_parse_head(bytes, size, &record);
