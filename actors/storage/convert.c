@@ -55,7 +55,7 @@ static uint64_t available_bytes(const storage_options_t *options) {
     uint64_t reserve_bytes = 0;
     if (!options->volume_bytes || fs->space(fs->self, options->home, &free_bytes) != 0)
         return UINT64_MAX;
-    (void) snprintf(path, sizeof path, "%s/reserve", options->home);
+    (void) snprintf(path, sizeof path, "%s/" RESERVE_NAME, options->home);
     if (fs->open(fs->self, path, false, &file) == 0) {
         (void) fs->size(file, &reserve_bytes);
         fs->close(&file);

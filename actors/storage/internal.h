@@ -3,6 +3,7 @@
  *   storage_actor.c     life, messages, turns
  *   open.c      opening and making what the home holds, and telling raft of it
  *   recover.c   the state that a start goes on from
+ *   convert.c   the state of an earlier release, copied into the current layout
  *   write.c     the write queue, the journal
  *   retention.c   old entries: reading them for followers, and dropping them
  *   reserve.c   checks of free disk space; segments ahead

@@ -6,7 +6,6 @@
 
 #include "broker/error.h"
 
-#define RESERVE_NAME "reserve"
 /* The reserve is measured in units of one segment, but a unit is at most 1/12 of the volume. So a
  * small volume has a smaller reserve. */
 #define UNITS_IN_VOLUME 12u
