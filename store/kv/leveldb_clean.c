@@ -47,6 +47,8 @@ typedef struct pass {
     kv_leveldb_t *store;
     usage_t *usages; /* in the order of their segments */
     size_t count;
+    /* A long reader keeps the segments up to this one, so copies of their values would free nothing. */
+    uint32_t kept;
     bool sweeps; /* a condemned segment has live values */
     uint64_t
         wanted; /* the live bytes of the next segment that deserves cleaning; 0: there is none */
@@ -185,7 +187,9 @@ static void choose(pass_t *self) {
     uint64_t moved = 0;
     for (usage_t *usage = self->usages; usage < self->usages + self->count; usage++) {
         usage_update(self, usage);
-        usage->condemned = deserves_cleaning(self, usage);
+        bool deserves = deserves_cleaning(self, usage);
+        usage->condemned = deserves && usage->segment.number > self->kept;
+        self->store->spared |= deserves && !usage->condemned;
     }
 
     qsort(self->usages, self->count, sizeof *self->usages, live_compare);
@@ -338,6 +342,8 @@ int kv_leveldb_pass(kv_leveldb_t *self, uint64_t *room_wanted) {
     *room_wanted = 0;
     if (!pass.log_bytes)
         return 0;
+    pass.kept = kv_leveldb_reap(self);
+    self->spared = false;
     kv_leveldb_restore(self);
     int rc = kv_leveldb_hold(self, &view);
     if (rc)
@@ -350,8 +356,12 @@ int kv_leveldb_pass(kv_leveldb_t *self, uint64_t *room_wanted) {
     return rc;
 }
 
-bool kv_leveldb_reap(kv_leveldb_t *self) {
-    return value_log_reap(self->log, views_passed(&self->views));
+static uint32_t readers_reach(void *views, uint64_t mark) {
+    return views_reach(views, mark);
+}
+
+uint32_t kv_leveldb_reap(kv_leveldb_t *self) {
+    return value_log_reap(self->log, readers_reach, &self->views);
 }
 
 int kv_leveldb_clean(kv_t *kv) {

@@ -93,6 +93,7 @@ typedef struct kv_leveldb {
     value_log_t *log; /* written under `write_lock` */
     value_log_options_t log_options;
     waste_t waste;     /* guarded by `write_lock` */
+    bool spared; /* the last pass has left segments to a long reader; for whoever runs passes */
     atomic_bool tight; /* kv_tighten */
 
     pthread_mutex_t detail_lock;
@@ -177,8 +178,9 @@ void kv_leveldb_buffer_fit(kv_leveldb_t *self);
 /* Unless `*room_wanted` is 0, another pass would free more once there is that much spare room. No
  * lock is held. Errors as of a round. */
 int kv_leveldb_pass(kv_leveldb_t *self, uint64_t *room_wanted);
-/* Removes the retired segments that no reader can see. Returns whether others remain. */
-bool kv_leveldb_reap(kv_leveldb_t *self);
+/* Removes the retired segments that no reader can see. If others remain, returns the newest
+ * segment that their readers can see, and otherwise 0. */
+uint32_t kv_leveldb_reap(kv_leveldb_t *self);
 
 /* ---- leveldb_compact.c ---- */
 

@@ -55,6 +55,7 @@ kv_iterator_t *kv_leveldb_iterator_new(kv_t *kv) {
     if (self->db) {
         view_open(&self->views, &iterator->view);
         cursor_open(&iterator->cursor, &self->cursors, self->db);
+        view_narrow(&self->views, &iterator->view, value_log_newest(self->log));
     }
     pthread_rwlock_unlock(&self->lock);
     return &iterator->kv;

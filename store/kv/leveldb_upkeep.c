@@ -14,8 +14,6 @@
  *  2. An unfinished round is followed by another round, which removes the tables that readers
  *     were still using, and the waste that LevelDB had moved to another level meanwhile. If the
  *     round freed little, another one follows only while `retries` lasts.
- *  3. No pass begins while a reader keeps retired segments. It could free nothing, and its copies
- *     would take the remaining space.
  */
 #include <assert.h>
 
@@ -116,11 +114,12 @@ static bool dead_values_matter(const kv_leveldb_t *store) {
 static uint64_t pass_due_ms(const kv_leveldb_t *store) {
     const upkeep_t *self = &store->upkeep;
     bool wanted = self->pass_wanted || self->pass_room || dead_values_matter(store);
-    if (!wanted || self->reap_ms != NEVER) /* invariant 3 */
+    if (!wanted)
         return NEVER;
     /* Under heavy writing, a pause would let the value log grow without bounds. */
     uint64_t urgent = greater(value_log_bytes(store->log) / PASS_SHARE, store->sizes.buffer);
-    return self->dead >= urgent ? self->pass_ended_ms : self->pass_rest_ms;
+    return self->dead >= urgent && dead_values_matter(store) ? self->pass_ended_ms
+                                                             : self->pass_rest_ms;
 }
 
 static bool pass_may_begin(const kv_leveldb_t *store) {
@@ -154,8 +153,9 @@ static void pass_run(kv_leveldb_t *store) {
 static void reap_run(kv_leveldb_t *store) {
     upkeep_t *self = &store->upkeep;
     pthread_mutex_unlock(&self->lock);
-    bool remain = kv_leveldb_reap(store);
+    bool remain = kv_leveldb_reap(store) != 0;
     pthread_mutex_lock(&self->lock);
+    self->pass_wanted |= store->spared && !remain;
     self->reap_ms = remain ? clock_now_ms() + REAP_MS : NEVER;
 }
 

@@ -18,7 +18,14 @@ void views_free(views_t *self) {
 void view_open(views_t *self, view_t *view) {
     pthread_mutex_lock(&self->lock);
     view->mark = self->mark;
+    view->reach = UINT32_MAX;
     TAILQ_INSERT_TAIL(&self->open, view, link);
+    pthread_mutex_unlock(&self->lock);
+}
+
+void view_narrow(views_t *self, view_t *view, uint32_t reach) {
+    pthread_mutex_lock(&self->lock);
+    view->reach = reach;
     pthread_mutex_unlock(&self->lock);
 }
 
@@ -41,4 +48,14 @@ uint64_t views_passed(views_t *self) {
     uint64_t mark = oldest ? oldest->mark : UINT64_MAX;
     pthread_mutex_unlock(&self->lock);
     return mark;
+}
+
+uint32_t views_reach(views_t *self, uint64_t mark) {
+    uint32_t reach = 0;
+    pthread_mutex_lock(&self->lock);
+    for (const view_t *view = TAILQ_FIRST(&self->open); view && view->mark < mark;
+         view = TAILQ_NEXT(view, link))
+        reach = view->reach > reach ? view->reach : reach;
+    pthread_mutex_unlock(&self->lock);
+    return reach;
 }

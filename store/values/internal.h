@@ -38,6 +38,7 @@ struct value_log {
     char parent[LIMIT_PATH_BYTES];
     char directory[LIMIT_PATH_BYTES];
     _Atomic uint64_t bytes;
+    _Atomic uint32_t last_number; /* that any segment has had */
 
     pthread_mutex_t lock; /* guards the next three lines; not held while data is read or written */
     segment_t *segments;  /* in the order of their numbers */
@@ -46,7 +47,6 @@ struct value_log {
 
     /* For the writer only. */
     tail_t tail;
-    uint32_t last_number; /* that any segment has had */
     bool loading, load_failed;
     value_segment_t *added; /* the segments written to since the last commit, with their sizes */
     size_t added_count, added_capacity;

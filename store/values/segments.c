@@ -180,6 +180,10 @@ uint64_t value_log_bytes(const value_log_t *self) {
     return self->bytes;
 }
 
+uint32_t value_log_newest(const value_log_t *self) {
+    return self->last_number;
+}
+
 /* ---- reading ---- */
 
 /* Closes the next file that is not in use, in a round robin. `lock` is held. */
@@ -302,19 +306,25 @@ void value_log_retire(value_log_t *self, uint32_t number, uint64_t mark) {
     pthread_mutex_unlock(&self->lock);
 }
 
-bool value_log_reap(value_log_t *self, uint64_t mark) {
+uint32_t value_log_reap(value_log_t *self, uint32_t (*reach)(void *hint, uint64_t mark),
+                        void *hint) {
     for (;;) {
         segment_t *due = NULL;
-        bool remain = false;
+        uint32_t kept = 0;
         pthread_mutex_lock(&self->lock);
         for (size_t i = 0; i < self->count && !due; i++) {
             segment_t *segment = &self->segments[i];
-            remain |= segment->retired > mark;
-            due = segment->retired && segment->retired <= mark ? segment : NULL;
+            if (!segment->retired)
+                continue;
+            uint32_t reached = reach(hint, segment->retired);
+            if (reached < segment->number)
+                due = segment;
+            else if (reached > kept)
+                kept = reached;
         }
         if (!due) {
             pthread_mutex_unlock(&self->lock);
-            return remain;
+            return kept;
         }
         listed_remove(self, due);
     }

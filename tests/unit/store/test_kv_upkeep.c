@@ -148,7 +148,7 @@ static void a_pass_waits_for_room_without_reading_the_store(void **unused) {
 }
 
 /* More passes would only fill the disk with copies. */
-static void no_pass_begins_while_a_reader_keeps_cleaned_segments(void **unused) {
+static void no_pass_copies_values_that_a_long_reader_keeps(void **unused) {
     (void) unused;
     values_fill(&bench, 0, 2 * KEYS, 1, VALUE_BYTES);
     values_fill(&bench, 0, 2 * KEYS, 2, 0);
@@ -162,6 +162,24 @@ static void no_pass_begins_while_a_reader_keeps_cleaned_segments(void **unused) 
     kv_iterator_destroy(&reader);
     assert_false(grew);
     AWAIT(log_shrinks_to(LIVE_BYTES))
+}
+
+/* A scrub or a backup reads for minutes. */
+static void a_long_reader_keeps_only_the_segments_that_it_can_see(void **unused) {
+    (void) unused;
+    struct {
+        kv_t *kv, *model;
+    } view;
+    values_fill(&bench, 0, KEYS, 1, VALUE_BYTES);
+    upkeep_start();
+    assert_int_equal(kv_snapshot_open(&view.kv, bench.kv), 0);
+    assert_int_equal(kv_snapshot_open(&view.model, bench.model), 0);
+    for (unsigned round = 0; round < 6; round++)
+        values_fill(&bench, 0, KEYS, 1, VALUE_BYTES);
+    AWAIT(log_shrinks_to(3 * LIVE_BYTES))
+    values_compare(view.kv, view.model);
+    kv_close(&view.kv);
+    kv_close(&view.model);
 }
 
 static void small_deletions_start_no_round(void **unused) {
@@ -181,7 +199,8 @@ int main(void) {
         BENCH_TEST(disk_use_levels_off_below_twice_the_live_values),
         BENCH_TEST(much_waste_ends_the_pause_between_passes),
         BENCH_TEST(a_pass_waits_for_room_without_reading_the_store),
-        BENCH_TEST(no_pass_begins_while_a_reader_keeps_cleaned_segments),
+        BENCH_TEST(no_pass_copies_values_that_a_long_reader_keeps),
+        BENCH_TEST(a_long_reader_keeps_only_the_segments_that_it_can_see),
         BENCH_TEST(small_deletions_start_no_round),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
