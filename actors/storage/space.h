@@ -24,8 +24,8 @@
 #include "actors/storage/storage_actor.h"
 #include "broker/limits.h"
 
-/* Free space is checked this often, and after this many bytes were appended to the journal. */
 #define RESERVE_NAME "reserve"
+/* Free space is checked this often, and after this many bytes were appended to the journal. */
 #define SPACE_CHECK_MS 500u
 #define SPACE_CHECK_BYTES (1u << 20)
 /* For this long, growth that no flush explains is attributed to a running compaction. */

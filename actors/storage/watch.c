@@ -81,8 +81,7 @@ int storage_changed(storage_actor_t *self, const entry_t *entry) {
         watch->count = 0;
         buffer_free(&watch->changes);
     } else if (rc && rc != DRAX_ENOMEM) {
-        storage_subscribe(self,
-                          true); /* a gap: only the watches that need these changes read them */
+        storage_subscribe(self, true); /* a gap: watches ask for what is in it */
     }
     return rc == DRAX_ENOMEM ? rc : 0;
 }

@@ -114,7 +114,7 @@ bool kv_leveldb_continuous(const fs_t *fs, const char *directory) {
 
 typedef struct layout {
     const char *directory;
-    bool has_log;
+    bool has_log, has_files; /* the directories of the value log, and of the earlier large values */
     uint64_t bytes;
 } layout_t;
 
@@ -123,6 +123,7 @@ static int layout_visit(void *hint, const char *name) {
     char path[LIMIT_PATH_BYTES];
     struct stat found;
     self->has_log |= strcmp(name, VALUE_LOG_DIRECTORY) == 0;
+    self->has_files |= strcmp(name, OLD_FILE_DIRECTORY) == 0;
     if ((size_t) snprintf(path, sizeof path, "%s/%s", self->directory, name) < sizeof path &&
         stat(path, &found) == 0 && S_ISREG(found.st_mode))
         self->bytes += (uint64_t) found.st_size;
@@ -133,10 +134,13 @@ bool kv_leveldb_outdated(const fs_t *fs, const char *directory, uint64_t *bytes)
     char path[LIMIT_PATH_BYTES];
     layout_t own = {.directory = directory}, large = {.directory = path};
     *bytes = 0;
-    if (fs->list(fs->self, directory, layout_visit, &own) || own.has_log || !own.bytes)
+    if (fs->list(fs->self, directory, layout_visit, &own) || (own.has_log && !own.has_files) ||
+        !own.bytes)
         return false;
-    if ((size_t) snprintf(path, sizeof path, "%s/" OLD_FILE_DIRECTORY, directory) < sizeof path)
-        (void) fs->list(fs->self, path, layout_visit, &large);
+    static const char *const parts[] = {OLD_FILE_DIRECTORY, VALUE_LOG_DIRECTORY};
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
+        if ((size_t) snprintf(path, sizeof path, "%s/%s", directory, parts[i]) < sizeof path)
+            (void) fs->list(fs->self, path, layout_visit, &large);
     *bytes = own.bytes + large.bytes;
     return true;
 }

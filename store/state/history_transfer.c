@@ -5,15 +5,14 @@
 
 /* ---- export ---- */
 
-typedef struct export {
+typedef struct exporting {
     history_writer_t *writer;
     uint64_t next; /* the first revision that the record does not cover yet */
     size_t bytes;
-}
-export_t;
+} exporting_t;
 
 static int event_add(void *hint, const history_change_t *event) {
-    export_t *self = hint;
+    exporting_t *self = hint;
     size_t size = event->key.size + event->value.size + event->previous.value.size;
     if (self->writer->record.size + size > self->bytes)
         return DRAX_ETOOLARGE;
@@ -24,30 +23,30 @@ static int event_add(void *hint, const history_change_t *event) {
 }
 
 static int record_export(state_t *state, history_reader_t record, event_form_t form,
-                         export_t *export) {
+                         exporting_t *self) {
     events_t events = {.state = state,
                        .filter = {.keys = FILTER_PREFIX, .form = form},
                        .visit = event_add,
-                       .hint = export};
-    uint64_t total = export->writer->now.total;
-    export->next = record.head.first;
-    history_begin(export->writer, 0, (slice_t){NULL, 0});
+                       .hint = self};
+    uint64_t total = self->writer->now.total;
+    self->next = record.head.first;
+    history_begin(self->writer, 0, (slice_t){NULL, 0});
     int rc = events_each(&events, &record);
     events_close(&events);
-    history_skip(export->writer, export->next, record.head.last);
-    if (rc == 0 && export->writer->record.size > export->bytes)
+    history_skip(self->writer, self->next, record.head.last);
+    if (rc == 0 && self->writer->record.size > self->bytes)
         rc = DRAX_ETOOLARGE;
     if (rc)
-        export->writer->now.total = total;
+        self->writer->now.total = total;
     return rc;
 }
 
 int history_export(state_t *state, const history_reader_t *record, uint64_t kept, size_t bytes,
                    history_writer_t *writer, slice_t *out) {
-    export_t export = {.writer = writer, .bytes = bytes};
-    int rc = kept > bytes ? DRAX_ETOOLARGE : record_export(state, *record, EVENT_PREVIOUS, &export);
+    exporting_t self = {.writer = writer, .bytes = bytes};
+    int rc = kept > bytes ? DRAX_ETOOLARGE : record_export(state, *record, EVENT_PREVIOUS, &self);
     if (rc == DRAX_ETOOLARGE)
-        rc = record_export(state, *record, EVENT_FULL, &export);
+        rc = record_export(state, *record, EVENT_FULL, &self);
     if (rc)
         return rc == DRAX_ETOOLARGE ? DRAX_ECOMPACTED : rc;
     *out = history_end(writer);

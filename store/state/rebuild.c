@@ -56,8 +56,9 @@ typedef struct rebuild {
     history_chain_t history;
     history_import_t import;
     buffer_t record;
-    uint8_t kind;   /* the PREFIX_ byte of the pairs that are being read */
-    bool gap;       /* some of those pairs cannot be read */
+    uint8_t kind; /* the PREFIX_ byte of the pairs that are being read */
+    bool gap;     /* some of those pairs cannot be read */
+    bool history_lost;
     bool explained; /* a loss of replicated records was reported */
 } rebuild_t;
 
@@ -417,9 +418,8 @@ static int holes_add(rebuild_t *self) {
         const range_tombstone_t *tombstone = self->tombstones.items[i];
         span_t span = tombstone->span;
         index_key_t key;
-        if (tombstone->revision >
-            self->meta.history.bulk) /* an earlier release has listed its keys */
-            continue;
+        if (tombstone->revision > self->meta.history.bulk)
+            continue; /* an earlier release has listed its keys */
         if (tombstone->lease)
             span_of_range(&span, (slice_t){NULL, 0}, (slice_t){NULL, 0});
         deletion_key(&key, PREFIX_HOLE, tombstone->revision, tombstone->number, (slice_t){NULL, 0});
@@ -445,6 +445,7 @@ static int history_keep(rebuild_t *self) {
     }
     if (rc || !sound || !history_chain_whole(&self->history, meta->revision)) {
         meta->history = (meta_history_t){0};
+        self->history_lost = true;
         return rc;
     }
     self->import.time_ms = meta->time_ms;
@@ -475,6 +476,7 @@ static int meta_write(rebuild_t *self, state_rebuilt_t *out) {
     static const uint8_t key[] = {PREFIX_META};
     meta_t *meta = &self->meta;
     out->whole = self->meta_read && sum_agrees(&self->sum, meta);
+    out->history_lost = self->history_lost;
     out->keys_lost = meta->keys > self->sum.keys ? meta->keys - self->sum.keys : 0;
     bool named = self->tolerance == STATE_LOSE_NAMED && self->explained;
     if (!out->whole && !named && self->tolerance != STATE_LOSE_ANYTHING)

@@ -352,6 +352,7 @@ typedef struct state_rebuild {
 typedef struct state_rebuilt {
     bool whole; /* no replicated record is missing, whatever `lost` has heard */
     uint64_t keys_lost;
+    bool history_lost; /* it was damaged, so the copy has none */
 } state_rebuilt_t;
 
 /* Copies the state in `from` into the empty store `to`, and makes all derived records again. Both

@@ -28,7 +28,7 @@ CONNECTION_WATCHES = 16_384
 
 # Random bytes, because they cannot be compressed.
 LARGE = random.Random(0).randbytes(VALUE_BYTES)
-MEDIUM = LARGE[:60_000]  # just small enough to be stored in LevelDB rather than in a file
+MEDIUM = LARGE[:60_000]  # in the value log, and just small enough to be cached
 SMALL = LARGE[:100]
 
 # What every kind may read and none changes: directory, number of keys, value.

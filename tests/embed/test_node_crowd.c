@@ -25,7 +25,7 @@
 #define OWN_FIRST 2048 /* so far above the limit that the node does not count them */
 #define CROWD 240
 #define PROBES 64
-#define LARGE_BYTES 200000 /* such a value needs a file of its own */
+#define LARGE_BYTES 200000 /* such a value goes to the value log */
 
 /* ZeroMQ's greeting, and the handshake of a DEALER socket without authentication. */
 #define GREETING_BYTES 64

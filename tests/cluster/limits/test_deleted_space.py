@@ -7,10 +7,7 @@ import unittest
 
 from harness import DraxTestCase, Node, wait_until
 
-KEYS = 12_000
-VALUE_BYTES = 4000  # small enough to be stored in LevelDB, and not in a file of its own
 PUTS_PER_TXN = 100
-TOTAL_BYTES = KEYS * VALUE_BYTES
 PATIENCE_S = 150  # on a busy machine, rounds of compaction are up to 30 s apart
 
 
@@ -27,17 +24,24 @@ def state_bytes(node: Node) -> int:
 
 
 class DeletedSpace(DraxTestCase):
-    def test_the_state_shrinks_after_a_tree_is_deleted(self) -> None:
+    def test_the_tables_shrink_after_a_tree_is_deleted(self) -> None:
+        self.shrinks(keys=24_000, value_bytes=900)
+
+    def test_the_value_log_shrinks_after_a_tree_is_deleted(self) -> None:
+        self.shrinks(keys=12_000, value_bytes=4000)
+
+    def shrinks(self, keys: int, value_bytes: int) -> None:
+        total = keys * value_bytes
         node = self.node()
         client = self.client(node)
-        for first in range(0, KEYS, PUTS_PER_TXN):
-            keys = (f"old/{number:05}" for number in range(first, first + PUTS_PER_TXN))
-            client.call("txn", [], [["put", [key, os.urandom(VALUE_BYTES)]] for key in keys], [])
-        wait_until(lambda: state_bytes(node) > TOTAL_BYTES, PATIENCE_S, "a flush of all keys")
+        for first in range(0, keys, PUTS_PER_TXN):
+            names = (f"old/{number:05}" for number in range(first, first + PUTS_PER_TXN))
+            client.call("txn", [], [["put", [key, os.urandom(value_bytes)]] for key in names], [])
+        wait_until(lambda: state_bytes(node) > total, PATIENCE_S, "a flush of all keys")
 
-        self.assertEqual(client.call("delete_tree", "old")["deleted"], KEYS)
+        self.assertEqual(client.call("delete_tree", "old")["deleted"], keys)
         try:
-            wait_until(lambda: state_bytes(node) < TOTAL_BYTES // 10, PATIENCE_S, "a smaller state")
+            wait_until(lambda: state_bytes(node) < total // 10, PATIENCE_S, "a smaller state")
         except AssertionError:
             print(state_files(node))
             raise
