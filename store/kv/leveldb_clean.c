@@ -189,7 +189,8 @@ static void choose(pass_t *self) {
         usage_update(self, usage);
         bool deserves = deserves_cleaning(self, usage);
         usage->condemned = deserves && usage->segment.number > self->kept;
-        self->store->spared |= deserves && !usage->condemned;
+        if (deserves && !usage->condemned)
+            self->store->spared = true;
     }
 
     qsort(self->usages, self->count, sizeof *self->usages, live_compare);

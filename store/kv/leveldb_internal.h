@@ -92,9 +92,9 @@ typedef struct kv_leveldb {
     views_t views;
     value_log_t *log; /* written under `write_lock` */
     value_log_options_t log_options;
-    waste_t waste;     /* guarded by `write_lock` */
-    bool spared; /* the last pass has left segments to a long reader; for whoever runs passes */
-    atomic_bool tight; /* kv_tighten */
+    waste_t waste;      /* guarded by `write_lock` */
+    atomic_bool spared; /* the last pass has left segments to a long reader */
+    atomic_bool tight;  /* kv_tighten */
 
     pthread_mutex_t detail_lock;
     char detail[KV_LEVELDB_DETAIL_BYTES]; /* for kv_detail */

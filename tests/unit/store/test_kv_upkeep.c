@@ -154,7 +154,7 @@ static void no_pass_copies_values_that_a_long_reader_keeps(void **unused) {
     values_fill(&bench, 0, 2 * KEYS, 2, 0);
     upkeep_start();
     kv_iterator_t *reader = kv_iterator_new(bench.kv);
-    AWAIT(plans().pass_lacks_room)
+    AWAIT(!log_shrinks_to(2 * LIVE_BYTES) && values_store(&bench)->spared)
     uint64_t bytes = value_log_bytes(values_store(&bench)->log);
     bool grew = false;
     for (int look = 0; look < 200; look++, (void) usleep(1000))
