@@ -262,8 +262,10 @@ int bulk_each(state_t *self, const history_change_t *change, const span_t *span,
               bulk_key_fn *visit, void *hint) {
     assert(change->bulk);
     hole_t hole;
-    int rc = span_is_empty(span) ? 0 : hole_find(self, change->revision, change->bulk_id, &hole);
-    if (span_is_empty(span) || (rc && rc != DRAX_ENOTFOUND))
+    if (span_is_empty(span))
+        return 0;
+    int rc = hole_find(self, change->revision, change->bulk_id, &hole);
+    if (rc && rc != DRAX_ENOTFOUND)
         return rc;
     if (rc == 0 && !hole.has_keys)
         return hole_touches(&hole, span) ? DRAX_ECOMPACTED : 0;

@@ -176,7 +176,7 @@ static void trimming_a_large_deletion_takes_small_steps(void **state) {
     world_fill(world, "own/", 30000, "\"v\"");
     world_apply(world, CALL("delete_tree", "\"own\""));
     settle(world);
-    assert_true(state_history_status(world->state).bytes > 30000 * 80);
+    assert_true(state_history_status(world->state).bytes > UINT64_C(30000) * 80);
     state_history_keep(world->state, 0, 0);
     state_history_age(world->state, &(history_age_t){.age_ms = 1, .now_ms = AGE_MS});
     while (state_clears(world->state)) {

@@ -23,7 +23,7 @@
 
 #define KEYS 12U
 #define STEPS 400U
-#define EVENTS (STEPS * 2 * KEYS)
+#define EVENTS ((size_t) STEPS * 2 * KEYS)
 #define VALUE_BYTES 200U
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
