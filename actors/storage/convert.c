@@ -136,9 +136,8 @@ static int state_copy(storage_actor_t *self, uint64_t old_bytes) {
     if (rc == 0)
         rc = state_rebuild(from, conversion.to, &rebuild, &copy);
     if (rc == 0 && copy.history_lost)
-        log_warning(
-            self->log,
-            "the history is damaged and is left out: watches and reads cannot start from an earlier revision");
+        log_warning(self->log, "the history is damaged and is left out: watches and reads "
+                               "cannot start from an earlier revision");
     kv_close(&from);
     watchdog_feed(options);
     kv_close(&conversion.to);

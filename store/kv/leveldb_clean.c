@@ -47,7 +47,7 @@ typedef struct pass {
     kv_leveldb_t *store;
     usage_t *usages; /* in the order of their segments */
     size_t count;
-    /* A long reader keeps the segments up to this one, so copies of their values would free nothing. */
+    /* A long reader keeps the segments up to this one, so cleaning them would free nothing. */
     uint32_t kept;
     bool sweeps; /* a condemned segment has live values */
     uint64_t

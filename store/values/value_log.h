@@ -85,8 +85,8 @@ void value_log_condemn(value_log_t *self, uint32_t number, bool condemned);
 bool value_log_condemned(value_log_t *self, uint32_t number);
 /* The store no longer refers to the segment. `mark`, which is not 0, says since when. */
 void value_log_retire(value_log_t *self, uint32_t number, uint64_t mark);
-/* Removes each retired segment, unless `reach` gives its number or a higher one for its mark. Returns
- * the highest reach that has kept one, or 0. This one is thread-safe. */
+/* Removes each retired segment, unless `reach` gives its number or a higher one for its mark.
+ * Returns the highest reach that has kept one, or 0. This one is thread-safe. */
 uint32_t value_log_reap(value_log_t *self, uint32_t (*reach)(void *hint, uint64_t mark),
                         void *hint);
 

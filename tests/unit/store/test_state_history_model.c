@@ -132,7 +132,8 @@ static const char *const writes[] = {
     "'txn', [[], [['put', ['K', V, {'lease': L}]], ['put', ['K', V, {'lease': L}]]], []]",
     "'txn', [[], [['put', ['K', V, {'lease': L}]], ['put', ['K', V, {'lease': L}]]], []]",
     "'txn', [[], [['put', ['K', V]], ['delete_tree', ['D']], ['put', ['K', V]]], []]",
-    "'txn', [[], [['delete_range', ['K', 'K']], ['put', ['K', V]], ['delete_range', ['K', '']]], []]",
+    ("'txn', [[], [['delete_range', ['K', 'K']], ['put', ['K', V]], "
+     "['delete_range', ['K', '']]], []]"),
     "'txn', [[], [['delete_tree', ['D']], ['put', ['K', V]], ['delete', ['none']]], []]",
     "'delete', ['K']",
     "'delete_range', ['K', 'K']",
