@@ -16,7 +16,8 @@
 
 #include "broker/pack/pack.h"
 
-#define WASTE_SAMPLE 16U /* one of so many deletions is looked up */
+#define WASTE_SAMPLE 16U   /* one of so many deletions is looked up, */
+#define WASTE_SAMPLES 512U /* and at most so many in one batch */
 
 /* Each function needs the store's write lock, except waste_renew_add. It starts as zeros. */
 typedef struct waste {

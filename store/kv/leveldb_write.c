@@ -115,7 +115,8 @@ static slice_t slice_of(const char *chars, size_t size) {
 /* Adds up what it frees to replace or delete the key's record (leveldb_waste.h). */
 static void waste_add(batch_ops_t *self, slice_t key, bool deletion) {
     waste_t *waste = &self->store->waste;
-    bool sampled = deletion && waste->deletions++ % WASTE_SAMPLE == 0;
+    uint64_t period = WASTE_SAMPLE + self->deletions / WASTE_SAMPLES;
+    bool sampled = deletion && waste->deletions++ % period == 0;
     slice_t record = {NULL, 0};
     reference_t reference;
     if (!sampled && (self->store->loading || !waste_may_be_logged(waste, key)))
@@ -125,7 +126,7 @@ static void waste_add(batch_ops_t *self, slice_t key, bool deletion) {
         self->effect.dead += reference.size;
     if (sampled)
         self->effect.deleted +=
-            WASTE_SAMPLE * ((1u + exists) * (key.size + PAIR_BYTES) + record.size);
+            period * ((1u + exists) * (key.size + PAIR_BYTES) + record.size);
 }
 
 static void reference_put(batch_ops_t *self, slice_t key, const reference_t *reference) {
