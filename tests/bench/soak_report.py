@@ -32,8 +32,8 @@ Latency is measured for each minute, and the table shows the median of those val
 space are sampled once a minute, and the table shows the highest sample.
 [performance-soak.json](performance-soak.json) has the figures of every minute. The disk space
 includes up to 256 MiB of [history](OPERATING.md#configuration), the write-ahead log and the
-[reserve for a full disk](OPERATING.md#a-full-disk). A failed run is a minute in which a request of
-one workload failed.
+[reserve for a full disk](OPERATING.md#a-full-disk), but no history that is kept by age. A failed
+run is a minute in which a request of one workload failed.
 
 `./run bench soak --write` repeats the measurement. Three nodes with the etcd API and 100,000 keys
 run five workloads at once, which keep two CPUs almost fully busy. Each has a fixed rate, and its
