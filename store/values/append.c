@@ -1,4 +1,5 @@
-/* append.c: writes to the newest segment of the value log, in paced pieces (pace.h). */
+/* append.c: writes to the newest segment of the value log, in paced pieces (pace.h). A value is
+ * never divided, so a large one needs no copy and only one sync. */
 #include <assert.h>
 
 #include "broker/base/array.h"
@@ -20,11 +21,14 @@ static int tail_sync(value_log_t *self) {
     return rc;
 }
 
-static int pending_write(value_log_t *self) {
+/* Writes what is pending, and then `more`. */
+static int tail_write(value_log_t *self, slice_t more) {
     tail_t *tail = &self->tail;
-    size_t size = tail->pending.size;
-    struct iovec part = {.iov_base = tail->pending.data, .iov_len = size};
-    int rc = size ? self->fs.pwritev(tail->file, &part, 1, tail->written) : 0;
+    size_t size = tail->pending.size + more.size;
+    struct iovec parts[] = {{.iov_base = tail->pending.data, .iov_len = tail->pending.size},
+                            {.iov_base = (void *) more.data, .iov_len = more.size}};
+    int first = tail->pending.size ? 0 : 1, end = more.size ? 2 : 1;
+    int rc = size ? self->fs.pwritev(tail->file, parts + first, end - first, tail->written) : 0;
     buffer_reset(&tail->pending);
     tail->written += size;
     tail->unsynced += size;
@@ -35,7 +39,7 @@ static int pending_write(value_log_t *self) {
 static int tail_seal(value_log_t *self) {
     if (!self->tail.file)
         return 0;
-    int rc = pending_write(self);
+    int rc = tail_write(self, (slice_t){NULL, 0});
     if (rc == 0)
         rc = tail_sync(self);
     self->fs.close(&self->tail.file);
@@ -88,17 +92,10 @@ static int tail_append(value_log_t *self, slice_t value, reference_t *reference)
     reference->segment = tail->number;
     reference->offset = (uint32_t) offset;
     rc = added_note(self, tail->number, offset + value.size);
-    for (size_t at = 0; rc == 0 && at < value.size;) {
-        size_t room = PACE_PIECE_BYTES - tail->pending.size, left = value.size - at;
-        size_t size = left < room ? left : room;
-        buffer_append(&tail->pending, value.data + at, size);
-        at += size;
-        if (tail->pending.failed)
-            rc = DRAX_ENOMEM;
-        else if (size == room)
-            rc = pending_write(self);
-    }
-    return rc;
+    if (rc || tail->pending.size + value.size >= PACE_PIECE_BYTES)
+        return rc ? rc : tail_write(self, value);
+    buffer_append(&tail->pending, value.data, value.size);
+    return tail->pending.failed ? DRAX_ENOMEM : 0;
 }
 
 /* ---- batches of values ---- */
@@ -123,7 +120,7 @@ int value_log_relocate(value_log_t *self, reference_t *reference) {
 int value_log_commit(value_log_t *self) {
     if (!self->added_count)
         return 0;
-    int rc = pending_write(self);
+    int rc = tail_write(self, (slice_t){NULL, 0});
     if (rc == 0 && !self->loading)
         rc = tail_sync(self);
     if (rc)
