@@ -209,6 +209,13 @@ sockets_t *sockets_new(server_t *server, int listener) {
     return NULL;
 }
 
+void sockets_stop_accepting(sockets_t *self) {
+    if (self->listener >= 0)
+        (void) close(self->listener);
+    self->listener = -1;
+    self->resume_ms = 0;
+}
+
 static void changed_flush(sockets_t *self) {
     for (connection_t *connection; (connection = server_next_changed(self->server));) {
         client_t *client = connection_socket(connection);
@@ -221,6 +228,7 @@ void sockets_destroy(sockets_t **pointer) {
     sockets_t *self = *pointer;
     if (!self)
         return;
+    sockets_stop_accepting(self);
     changed_flush(self);
     server_end_connections(self->server);
     changed_flush(self);

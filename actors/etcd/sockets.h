@@ -10,8 +10,11 @@ typedef struct sockets sockets_t;
 /* How many connections the process's limit on open files allows. */
 size_t sockets_max_connections(void);
 
-/* Borrows its arguments. `listener` must be listening and non-blocking. NULL, with errno. */
+/* Borrows `server`, and owns `listener`, which must be listening and non-blocking. Returns NULL,
+ * with errno, if it fails. */
 sockets_t *sockets_new(server_t *server, int listener);
+/* Closes the listeners, so that new clients are refused. Open connections go on. */
+void sockets_stop_accepting(sockets_t *self);
 /* Writes what can be written without waiting, and closes all connections. */
 void sockets_destroy(sockets_t **self);
 
