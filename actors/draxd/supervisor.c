@@ -162,6 +162,8 @@ static void child_exited(supervisor_t *self, child_t *child, int status, uint64_
         close(child->ready_fd);
     child->ready_fd = -1;
     child_count(self, child);
+    if (self->stopping && child->actor == CHILD_ETCD)
+        self->kill_ms = now_ms + SUPERVISOR_STOP_MS; /* its clients take none of the actors' time */
     if (self->stopping)
         return;
     bool needed = child->actor == CHILD_ETCD ? !self->announced : child->actor != CHILD_WEB;

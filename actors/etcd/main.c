@@ -22,6 +22,7 @@ typedef struct program {
     services_t *services;
     server_t *server;
     sockets_t *sockets;
+    server_phase_t phase;
 } program_t;
 
 static uint64_t wall_s(void) {
@@ -79,10 +80,17 @@ static uint64_t earlier(uint64_t a_ms, uint64_t b_ms) {
     return a_ms < b_ms ? a_ms : b_ms;
 }
 
+/* Once a stop has ended the calls, the services must not undo anything for them. A client may be
+ * repeating its Lock on another node already, where it takes over the same key. */
+static bool services_run(const program_t *self) {
+    return self->phase == SERVER_RUNNING || self->phase == SERVER_DRAINING;
+}
+
 static int wait_ms(const program_t *self, uint64_t now_ms) {
     uint64_t at_ms =
-        earlier(server_deadline(self->server, now_ms), services_deadline(self->services, now_ms));
-    at_ms = earlier(at_ms, companion_deadline(&self->process));
+        earlier(server_deadline(self->server, now_ms), companion_deadline(&self->process));
+    if (services_run(self))
+        at_ms = earlier(at_ms, services_deadline(self->services, now_ms));
     return at_ms > now_ms ? (int) (at_ms - now_ms) : 0;
 }
 
@@ -94,7 +102,8 @@ static void turn(program_t *self, bool sockets_ready, uint64_t now_ms) {
     if (sockets_ready)
         sockets_serve(self->sockets, now_ms);
     server_turn(self->server, now_ms);
-    services_turn(self->services, now_ms);
+    if (services_run(self))
+        services_turn(self->services, now_ms);
     server_turn(self->server, now_ms);
     sockets_flush(self->sockets, now_ms);
     companion_turn(&self->process, now_ms);
@@ -104,16 +113,22 @@ static int program_run(program_t *self) {
     struct pollfd fds[FD_COUNT] = {
         [FD_SIGNALS] = {.fd = self->process.signal_fd, .events = POLLIN},
         [FD_SOCKETS] = {.fd = sockets_fd(self->sockets), .events = POLLIN},
-        [FD_SERVICES] = {.fd = services_fd(self->services), .events = POLLIN},
+        [FD_SERVICES] = {.events = POLLIN},
     };
     companion_ready(&self->process);
-    while (!fds[FD_SIGNALS].revents || !companion_stop_requested(&self->process)) {
-        if (companion_reload_requested(&self->process))
-            program_reload(self);
+    while (self->phase != SERVER_STOPPED) {
+        fds[FD_SERVICES].fd = services_run(self) ? services_fd(self->services) : -1;
         if (poll(fds, FD_COUNT, wait_ms(self, clock_now_ms())) < 0 && errno != EINTR) {
             log_error(&self->process.log, "cannot wait for clients: %s", strerror(errno));
             return EX_SOFTWARE;
         }
+        bool stop = fds[FD_SIGNALS].revents && companion_stop_requested(&self->process);
+        if (companion_reload_requested(&self->process))
+            program_reload(self);
+        if (stop && self->phase == SERVER_RUNNING)
+            sockets_stop_accepting(self->sockets);
+        if (stop || self->phase != SERVER_RUNNING)
+            self->phase = server_stop(self->server, clock_now_ms());
         turn(self, fds[FD_SOCKETS].revents != 0, clock_now_ms());
     }
     return EX_OK;

@@ -169,6 +169,7 @@ static void head_write(connection_t *connection, stream_t *stream) {
     self->chunked = !sized && modern;
     /* The rest of a refused request may be huge, or may never come. */
     self->keep_alive &= (sized || modern) && (self->parsed || !stream->ended);
+    self->keep_alive &= connection->admission == ADMISSION_OPEN;
     char line[LINE_BYTES];
     (void) snprintf(line, sizeof line, "HTTP/1.1 %u %s\r\nContent-Type: application/json\r\n",
                     stream->http_status, problem_http_reason(stream->http_status));
@@ -228,6 +229,15 @@ static void http1_update(connection_t *connection, stream_t *stream) {
 
 /* ---- the rest of the protocol ---- */
 
+/* The only notice that HTTP/1 has is the header "Connection: close" of the next response. */
+static void http1_stop(connection_t *connection) {
+    http1_t *self = connection->session;
+    if (connection->admission != ADMISSION_CLOSED)
+        return;
+    self->keep_alive = false;
+    connection->closing = !self->stream;
+}
+
 static bool http1_open(connection_t *connection) {
     connection->session = calloc(1, sizeof(http1_t));
     if (connection->session)
@@ -246,5 +256,6 @@ const protocol_t protocol_http1 = {
     .receive = http1_receive,
     .update = http1_update,
     .produce = http1_produce,
+    .stop = http1_stop,
     .wants_input = http1_wants_input,
 };

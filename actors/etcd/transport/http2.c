@@ -77,7 +77,9 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
 
 static void request_begin(connection_t *connection, int32_t id) {
     http2_t *self = connection->session;
-    stream_t *stream = requests_begin(connection, &self->head);
+    /* nghttp2 accepts streams until the last GOAWAY has been written, although it excludes them. */
+    stream_t *stream =
+        connection->admission == ADMISSION_CLOSED ? NULL : requests_begin(connection, &self->head);
     if (!stream) {
         stream_reset(connection, id, NGHTTP2_REFUSED_STREAM);
         return;
@@ -267,6 +269,18 @@ static void http2_produce(connection_t *connection) {
     }
 }
 
+/* The first GOAWAY asks for no more calls, and the second names the last call that is served. A
+ * client may safely repeat all later calls (RFC 9113, section 6.8). */
+static void http2_stop(connection_t *connection) {
+    nghttp2_session *session = session_of(connection);
+    int32_t last = nghttp2_session_get_last_proc_stream_id(session);
+    if (connection->admission == ADMISSION_ENDING)
+        result_check(connection, nghttp2_submit_shutdown_notice(session));
+    else
+        result_check(connection, nghttp2_submit_goaway(session, NGHTTP2_FLAG_NONE, last,
+                                                       NGHTTP2_NO_ERROR, NULL, 0));
+}
+
 static void http2_goodbye(connection_t *connection) {
     if (nghttp2_session_terminate_session(session_of(connection), NGHTTP2_NO_ERROR) == 0)
         http2_produce(connection);
@@ -348,6 +362,7 @@ const protocol_t protocol_http2 = {
     .receive = http2_receive,
     .update = http2_update,
     .produce = http2_produce,
+    .stop = http2_stop,
     .goodbye = http2_goodbye,
     .wants_input = http2_wants_input,
     .memory = http2_memory,

@@ -1,5 +1,6 @@
 /* internal.h: the state that the files of the transport share. Each calls only those below it:
  *
+ *   stop.c            a planned stop
  *   server.c          turns and timeouts
  *   connection.c      the bytes of a connection, and the choice of its protocol
  *   handshake.c       admits a client by its TLS handshake
@@ -74,6 +75,9 @@ typedef struct stream {
     size_t unacknowledged; /* input for which the client has not got new credit yet */
 } stream_t;
 
+/* Whether a connection takes new calls. In a planned stop, its client is first given notice. */
+typedef enum { ADMISSION_OPEN, ADMISSION_ENDING, ADMISSION_CLOSED } admission_t;
+
 /* HTTP/1 or HTTP/2. None of these functions calls the services. */
 typedef struct protocol {
     bool (*open)(connection_t *self); /* false: out of memory */
@@ -84,6 +88,8 @@ typedef struct protocol {
     void (*update)(connection_t *self, stream_t *stream);
     /* Appends to the connection's output, until that has about BOUND_BATCH_BYTES. */
     void (*produce)(connection_t *self);
+    /* The connection's `admission` has changed. It must be closing after its last response. */
+    void (*stop)(connection_t *self);
     /* Appends what tells the client that the connection is about to be closed. May be NULL. */
     void (*goodbye)(connection_t *self);
     bool (*wants_input)(const connection_t *self);
@@ -114,6 +120,7 @@ struct connection {
     account_t account;
     budget_client_t client;
 
+    admission_t admission;
     bool surplus; /* it is beyond the limit, so its requests are refused */
     bool closing; /* the protocol has produced its last output */
     bool dead;
@@ -139,6 +146,10 @@ struct server {
         unsigned logged;
         size_t suppressed; /* since the last line */
     } handshake_log;
+    struct {
+        server_phase_t phase;
+        uint64_t began_ms, step_ms;
+    } stop;
 };
 
 /* ---- connection.c ---- */

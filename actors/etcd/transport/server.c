@@ -124,6 +124,8 @@ void server_turn(server_t *self, uint64_t now_ms) {
 uint64_t server_deadline(const server_t *self, uint64_t now_ms) {
     if (self->due_count)
         return now_ms;
+    if (self->stop.phase != SERVER_RUNNING)
+        return self->stop.step_ms;
     return self->connection_count ? self->sweep_ms : UINT64_MAX;
 }
 

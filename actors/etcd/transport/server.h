@@ -6,7 +6,7 @@
  * arrived, and then server_turn. For each connection from server_next_changed, it then writes the
  * output and follows connection_state.
  *
- * The services are called only from server_turn and server_destroy.
+ * The services are called only from server_turn, server_stop, server_end_calls and server_destroy.
  */
 #ifndef DRAX_ACTORS_ETCD_SERVER_H
 #define DRAX_ACTORS_ETCD_SERVER_H
@@ -48,8 +48,19 @@ uint64_t server_deadline(const server_t *self, uint64_t now_ms);
 /* Takes the next connection that may have new output or a new state. NULL: there is none. */
 connection_t *server_next_changed(server_t *self);
 
-/* Stopping has two steps, and output should be written after each. The first fails all calls, so
- * that their clients try another node. The second asks for all connections to be closed. */
+typedef enum {
+    SERVER_RUNNING,
+    SERVER_DRAINING, /* clients are told to go elsewhere, and the accepted calls are answered */
+    SERVER_CLOSING,  /* the services hold no call and get no more; clients read their responses */
+    SERVER_STOPPED
+} server_phase_t;
+
+/* Begins or continues a planned stop. Open no more connections, and call this before every turn
+ * until it returns SERVER_STOPPED, which takes at most 4 s. */
+server_phase_t server_stop(server_t *self, uint64_t now_ms);
+
+/* Stopping at once has two steps, and output should be written after each. The first fails all
+ * calls, so that their clients try another node. The second closes all connections. */
 void server_end_calls(server_t *self, uint64_t now_ms);
 void server_end_connections(server_t *self);
 

@@ -1,0 +1,88 @@
+/* stop.c: a planned stop. Clients repeat a write that gets UNAVAILABLE, so every call that was
+ * accepted is answered first, and a client can tell which of its calls were never started.
+ *
+ *   notice --> refusal of new calls --> end of the calls that never end by themselves --> closing
+ *
+ * A step waits only while some connection needs it, so a port without clients stops at once.
+ */
+#include "actors/etcd/transport/internal.h"
+#include "broker/limits.h"
+
+#define STEP_MS 20u
+/* For the calls that a client has sent before it has read the notice. */
+#define NOTICE_MS 250u
+/* For a Lock or a Campaign that need not wait, and for a client to take its last response. */
+#define SETTLE_MS 500u
+/* From the start of the stop: for the answers, and for the end of the last connection. */
+#define DRAIN_MS 3000u
+#define CLOSE_MS 4000u
+_Static_assert(CLOSE_MS < SUPERVISOR_STOP_MS, "the supervisor would kill the process");
+
+/* Whether only the client, or another client, decides when the call ends. */
+static bool is_open_ended(const stream_t *stream) {
+    etcd_method_t method = stream->call.method;
+    return stream->shape == SHAPE_STREAMS || method == ETCD_METHOD_OBSERVE ||
+           method == ETCD_METHOD_LOCK || method == ETCD_METHOD_CAMPAIGN;
+}
+
+static bool answer_is_awaited(const stream_t *stream, uint64_t now_ms) {
+    if (stream->ended)
+        return false;
+    return !is_open_ended(stream) || (stream->input_ended && now_ms < stream->input_ms + SETTLE_MS);
+}
+
+/* Takes the connection's next step. Returns whether it has, or may still get, a call to answer. */
+static bool connection_stop(connection_t *self, admission_t admission) {
+    uint64_t now_ms = self->server->now_ms;
+    if (self->dead)
+        return false;
+    if (self->closing) {
+        /* If a client sends to a closed socket, the reset can discard what it has not read yet. */
+        if (connection_state(self) == CONNECTION_FINISHED && now_ms >= self->idle_ms + SETTLE_MS)
+            connection_dismiss(self);
+        return false;
+    }
+    if (self->protocol && self->admission != admission) {
+        self->admission = admission;
+        self->protocol->stop(self);
+        connection_mark_changed(self);
+    } else if (!self->protocol && admission == ADMISSION_CLOSED) {
+        connection_dismiss(self);
+    }
+    bool busy = admission != ADMISSION_CLOSED;
+    const stream_t *stream;
+    TAILQ_FOREACH(stream, &self->streams, sibling) {
+        busy = busy || answer_is_awaited(stream, now_ms);
+    }
+    return busy;
+}
+
+server_phase_t server_stop(server_t *self, uint64_t now_ms) {
+    self->now_ms = now_ms;
+    if (self->stop.phase == SERVER_RUNNING) {
+        self->stop.phase = SERVER_DRAINING;
+        self->stop.began_ms = now_ms;
+    } else if (self->connection_count && now_ms < self->stop.step_ms) {
+        return self->stop.phase;
+    }
+    self->stop.step_ms = now_ms + STEP_MS;
+    uint64_t elapsed_ms = now_ms - self->stop.began_ms;
+    admission_t admission = elapsed_ms < NOTICE_MS ? ADMISSION_ENDING : ADMISSION_CLOSED;
+    size_t busy = 0;
+    connection_t *connection;
+    TAILQ_FOREACH(connection, &self->connections, link) {
+        busy += connection_stop(connection, admission);
+    }
+    if (self->stop.phase == SERVER_DRAINING && (!busy || elapsed_ms >= DRAIN_MS)) {
+        if (busy)
+            log_warning(self->options.log,
+                        "stopping with calls that are unanswered after %u ms; their writes may "
+                        "have been applied connections=%zu",
+                        DRAIN_MS, busy);
+        self->stop.phase = SERVER_CLOSING;
+        server_end_calls(self, now_ms);
+    }
+    if (!self->connection_count || elapsed_ms >= CLOSE_MS)
+        self->stop.phase = SERVER_STOPPED;
+    return self->stop.phase;
+}

@@ -1,0 +1,72 @@
+"""A node that gets SIGTERM first answers the etcd calls that it has accepted."""
+
+import contextlib
+import json
+import signal
+import socket
+
+from etcd_harness import EtcdNode, EtcdTestCase, EtcdUser, b64, http_connection
+from grpc_client import GrpcClient, error_of, prefix
+from harness import pid_signal, wait_until
+from wire import RpcError
+
+
+def refuses_connections(node: EtcdNode) -> bool:
+    try:
+        socket.create_connection(("127.0.0.1", int(node.etcd.rpartition(":")[2])), 30).close()
+    except ConnectionError:
+        return True
+    return False
+
+
+class Stopping(EtcdTestCase):
+    def test_accepted_writes_are_answered_and_streams_end(self) -> None:
+        node = self.etcd_node(tls=True)
+        user = EtcdUser(node.secrets, "anybody")
+        client = GrpcClient(self, node, user)
+        client.put(b"first")
+        watch = client.stream()
+        watch.create(key=b"watched")
+        http = self.enterContext(contextlib.closing(http_connection(node, user)))
+        http.connect()
+        storage = node.kill("storage", signal.SIGSTOP)  # so no write is answered yet
+        put = client.start("Put", key=b"grpc")
+        http.request("POST", "/v3/kv/put", json.dumps({"key": b64("json")}))
+        client.channel.unary_unary("/grpc.health.v1.Health/Check")(b"", 30)  # follows the put
+
+        node.kill("supervisor", signal.SIGTERM)
+        wait_until(lambda: refuses_connections(node), 30, "the end of accepting")
+        pid_signal(storage, signal.SIGCONT)
+        self.assertGreater(put.result().header.revision, 0)
+        response = self.enterContext(http.getresponse())
+        self.assertEqual((response.status, response.getheader("Connection")), (200, "close"))
+        self.assertEqual(error_of(watch.next), "UNAVAILABLE etcdserver: server stopped")
+        self.assertEqual(node.process.wait(30), 0)
+
+    def test_a_waiter_keeps_its_place(self) -> None:
+        """Its client may repeat the call elsewhere at once, so nothing may delete its key."""
+        node = self.etcd_node()
+        client = GrpcClient(self, node)
+        holder = client.call("Lock", name=b"lock", lease=client.grant())
+        request = {"name": b"lock", "lease": client.grant()}
+        waiter = client.start("Lock", **request)
+        wait_until(lambda: len(client.keys(**prefix(b"lock/"))) == 2, 30, "the waiter's key")
+        queue = client.call("Range", **prefix(b"lock/")).kvs
+        node.restart()
+        self.assertEqual(error_of(waiter.result), "UNAVAILABLE etcdserver: server stopped")
+        client = GrpcClient(self, node)
+        self.assertEqual(client.call("Range", **prefix(b"lock/")).kvs, queue)
+        waiter = client.start("Lock", **request)
+        client.call("Unlock", key=holder.key)
+        self.assertIn(waiter.result().key, [pair.key for pair in queue])
+
+    def test_the_actors_stop_in_order_after_a_drax_etcd_that_hangs(self) -> None:
+        node = self.etcd_node()
+        client = self.enterContext(node.client())
+        client.call("lock", "lock", ttl_ms=60_000)
+        waiter = client.send("lock", "lock", {"ttl_ms": 60_000, "wait_ms": 60_000})
+        client.call("put", "k", "v")  # follows the waiter
+        pid_signal(node.etcd_pid(), signal.SIGSTOP)
+        self.assertEqual(node.stop()[0], 0)
+        with self.assertRaisesRegex(RpcError, "the node is stopping"):
+            client.answer(waiter)

@@ -1,0 +1,140 @@
+/* test_etcd_stop.c: a planned stop answers every call that it has accepted, and accepts no call
+ * that it has declared as not started. */
+#include "tests/unit/etcd/port_fixture.h"
+
+#define PUT "/v3/kv/put"
+#define NOTICE_MS 250u
+#define SETTLE_MS 500u
+#define DRAIN_MS 3000u
+#define CLOSE_MS 4000u
+
+/* Lets time pass, and continues the stop. */
+static server_phase_t stop_after(port_t *port, uint64_t ms) {
+    port->now_ms += ms;
+    server_phase_t phase = server_stop(port->server, port->now_ms);
+    port_run(port);
+    return phase;
+}
+
+static exchange_t *exchange_lock(client_t *client) {
+    exchange_t *self = exchange_new(client, "/v3lockpb.Lock/Lock", NULL, NULL);
+    exchange_write(self, "\0\0\0\0\0", 5, true);
+    return self;
+}
+
+static void a_port_without_connections_stops_at_once(void **state) {
+    assert_int_equal(stop_after(*state, 0), SERVER_STOPPED);
+}
+
+static void accepted_calls_are_answered_before_streams_end(void **state) {
+    port_t *port = *state;
+    client_t *client = client_new(port);
+    exchange_t *watch = exchange_watch(client), *lock = exchange_lock(client);
+    exchange_t *put = exchange_put(client);
+    assert_int_equal(stop_after(port, 0), SERVER_DRAINING);
+    assert_true(client->goaway);
+    assert_int_equal(stop_after(port, DRAIN_MS - 100), SERVER_DRAINING);
+    assert_int_equal(port->cancelled, 0);
+    port_reply(port, port->call, 1);
+    assert_contains(put->headers, "grpc-status: 0\n");
+    assert_int_equal(stop_after(port, 50), SERVER_CLOSING);
+    assert_contains(watch->headers, "grpc-status: 14\n");
+    assert_contains(lock->headers, "grpc-status: 14\n");
+    assert_true(port->cancelled == 2 && client->finished);
+    client_vanish(client);
+    assert_int_equal(stop_after(port, 0), SERVER_STOPPED);
+    assert_string_equal(port->logged, "");
+}
+
+static void a_call_in_transit_is_served_or_never_started(void **state) {
+    port_t *port = *state;
+    client_t *client = client_new(port);
+    exchange_watch(client);
+    client->stalled = true; /* so the first GOAWAY is not read, and the second is not written */
+    stop_after(port, 0);
+    exchange_t *early = exchange_put(client);
+    stop_after(port, NOTICE_MS);
+    exchange_t *late = exchange_put(client);
+    assert_int_equal(port->requests, 2);
+    client->stalled = false;
+    port_reply(port, port->call, 1);
+    assert_contains(early->headers, "grpc-status: 0\n");
+    assert_true(late->closed && late->reset_code == NGHTTP2_REFUSED_STREAM);
+}
+
+static void a_new_lock_has_time_to_succeed(void **state) {
+    port_t *port = *state;
+    exchange_lock(client_new(port));
+    stop_after(port, 0);
+    assert_int_equal(stop_after(port, NOTICE_MS), SERVER_DRAINING);
+    assert_int_equal(stop_after(port, SETTLE_MS - NOTICE_MS), SERVER_CLOSING);
+}
+
+static void http1_closes_after_its_response(void **state) {
+    port_t *port = *state;
+    client_t *busy = client_new(port), *idle = client_new(port), *silent = client_new(port);
+    client_write(idle, "GET /version HTTP/1.1\r\n\r\n");
+    port_wait(port, SETTLE_MS);
+    stop_after(port, 0);
+    client_write(busy, "POST " PUT " HTTP/1.1\r\n\r\nPOST " PUT " HTTP/1.1\r\n\r\n");
+    assert_int_equal(stop_after(port, NOTICE_MS), SERVER_DRAINING);
+    assert_true(idle->finished && !silent->connection);
+    port_reply(port, port->call, 0);
+    assert_contains(client_read(busy), "Connection: close\r\nContent-Length: 3\r\n\r\n{}\n");
+    assert_true(busy->finished && port->requests == 1);
+    assert_int_equal(stop_after(port, 50), SERVER_CLOSING);
+    assert_true(busy->connection && !idle->connection);
+    stop_after(port, SETTLE_MS);
+    assert_int_equal(stop_after(port, 0), SERVER_STOPPED);
+}
+
+static void an_http1_stream_ends_with_its_connection(void **state) {
+    port_t *port = *state;
+    client_t *client = client_new(port);
+    client_post(client, "/v3/watch", "", "{}");
+    port_send(port, port->call, 0);
+    stop_after(port, 0);
+    assert_int_equal(stop_after(port, SETTLE_MS), SERVER_CLOSING);
+    assert_contains(client_read(client), "\"grpc_code\":14");
+    assert_true(client->finished);
+}
+
+static void a_slow_reader_gets_all_of_its_response(void **state) {
+    port_t *port = *state;
+    exchange_t *put = exchange_put(client_new(port));
+    put->stalled = true;
+    port_reply(port, port->call, 300000);
+    stop_after(port, 0);
+    assert_int_equal(stop_after(port, CLOSE_MS - 1), SERVER_CLOSING);
+    exchange_resume(put);
+    assert_contains(put->headers, "grpc-status: 0\n");
+    assert_true(put->body.size > 300000);
+}
+
+static void no_call_and_no_client_holds_up_a_stop(void **state) {
+    port_t *port = *state;
+    client_t *deaf = client_new(port);
+    exchange_watch(deaf);
+    deaf->stalled = true;
+    exchange_t *put = exchange_put(client_new(port));
+    stop_after(port, 0);
+    assert_int_equal(stop_after(port, DRAIN_MS), SERVER_CLOSING);
+    assert_contains(put->headers, "grpc-status: 14\n");
+    assert_contains(port->logged, "stopping with calls that are unanswered");
+    assert_int_equal(stop_after(port, CLOSE_MS - DRAIN_MS), SERVER_STOPPED);
+    assert_non_null(deaf->connection);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        PORT_TEST(a_port_without_connections_stops_at_once),
+        PORT_TEST(accepted_calls_are_answered_before_streams_end),
+        PORT_TEST(a_call_in_transit_is_served_or_never_started),
+        PORT_TEST(a_new_lock_has_time_to_succeed),
+        PORT_TEST(http1_closes_after_its_response),
+        PORT_TEST(an_http1_stream_ends_with_its_connection),
+        PORT_TEST(a_slow_reader_gets_all_of_its_response),
+        PORT_TEST(no_call_and_no_client_holds_up_a_stop),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
