@@ -53,6 +53,23 @@ bool address_same_host(const char *a, const char *b) {
            strcmp(first.host, second.host) == 0;
 }
 
+static bool address_covers(const char *wide, const char *other) {
+    return address_wildcard(wide) && (address_ipv6(wide) || !address_ipv6(other));
+}
+
+bool address_overlaps(const char *a, const char *b) {
+    return address_port(a) == address_port(b) &&
+           (address_same_host(a, b) || address_covers(a, b) || address_covers(b, a));
+}
+
+bool address_next(const char **list, char out[LIMIT_ADDR_BYTES]) {
+    const char *text = *list;
+    size_t size = strcspn(text, ",");
+    snprintf(out, LIMIT_ADDR_BYTES, "%.*s", size < LIMIT_ADDR_BYTES ? (int) size : 0, text);
+    *list = text + size + (text[size] == ',');
+    return text[0] != '\0';
+}
+
 unsigned address_port(const char *address) {
     address_t parts;
     return address_split(&parts, address) ? parts.port : 0;

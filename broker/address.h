@@ -27,6 +27,12 @@ bool address_numeric(const char *address);
 bool address_ipv6(const char *address);
 /* Whether both are valid, and spell their host in the same way. */
 bool address_same_host(const char *a, const char *b);
+/* Whether both cannot be listened on at once, as far as their spelling shows: they are the same, or
+ * one is a wildcard that covers the other. [::] covers IPv4 too. */
+bool address_overlaps(const char *a, const char *b);
+/* Takes the first address off `*list`, which is HOST:PORT[,HOST:PORT...] or "". Returns false if
+ * none is left. An address that does not fit comes out as "". */
+bool address_next(const char **list, char out[LIMIT_ADDR_BYTES]);
 /* The same host with another port into `out`. DRAX_EINVAL. */
 int address_with_port(char out[LIMIT_ADDR_BYTES], const char *address, unsigned port);
 unsigned address_port(const char *address); /* 0 when invalid */

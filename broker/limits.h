@@ -68,6 +68,8 @@
 #define LIMIT_EVENTS_BYTES                                                                         \
     (128u << 10)                   /* of events in one notification, about; one revision's whole */
 #define LIMIT_WATCH_IDLE_MS 10000u /* a watch with nothing to say says so */
+#define LIMIT_WATCH_IDLE_MIN_MS 100u /* the shortest `heartbeat_ms` */
+#define LIMIT_HEARTBEATS_PER_MS 32u  /* of all streams of a gateway; more streams get them later */
 
 /* ---- blocks, entries, messages between actors ---- */
 #define LIMIT_BLOCK_BYTES (1u << 20) /* a block is closed when it reaches this */

@@ -81,8 +81,12 @@ void child_exec(const child_exec_t *self) {
     if (settings->election_timeout_ms)
         snprintf(election_timeout, sizeof election_timeout, "%ums", settings->election_timeout_ms);
     char history[32] = "", history_age[16], power_loss_wait[16] = "", token_ttl[16] = "";
-    if (settings->etcd[0])
+    char progress[16] = "", txn_ops[16] = "";
+    if (settings->etcd[0]) {
         snprintf(token_ttl, sizeof token_ttl, "%us", settings->etcd_token_ttl_s);
+        snprintf(progress, sizeof progress, "%ums", settings->etcd_progress_ms);
+        snprintf(txn_ops, sizeof txn_ops, "%u", settings->max_txn_ops);
+    }
     if (settings->history_size_given) /* as a flag, the default would become an upper bound */
         snprintf(history, sizeof history, "%llu", (unsigned long long) settings->history_bytes);
     snprintf(history_age, sizeof history_age, "%ums", settings->history_age_ms);
@@ -129,6 +133,8 @@ void child_exec(const child_exec_t *self) {
     flag_add(argv, "--etcd-key", settings->etcd_key);
     flag_add(argv, "--etcd-ca", settings->etcd_ca);
     flag_add(argv, "--etcd-token-ttl", token_ttl);
+    flag_add(argv, "--etcd-progress-interval", progress);
+    flag_add(argv, "--max-txn-ops", txn_ops);
     assert(!argv[ARGV_WORDS - 1]);
     static const char *const variables[] = {
         "NOTIFY_SOCKET",       "WATCHDOG_USEC",         "WATCHDOG_PID",        "DRAX_HOME",

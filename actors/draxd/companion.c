@@ -64,6 +64,20 @@ static void gateway_find(companion_t *self) {
     self->gateway_ipv6 = strchr(self->gateway, '[') != NULL;
 }
 
+static bool listeners_open(companion_t *self) {
+    char address[LIMIT_ADDR_BYTES];
+    int *fd = self->listener;
+    for (const char *rest = self->settings.etcd, *why; address_next(&rest, address); fd++) {
+        *fd = address_listen(address, &why);
+        if (*fd < 0) {
+            log_error(&self->log, "cannot listen on %s (--etcd): %s", address, why);
+            return false;
+        }
+    }
+    *fd = -1;
+    return true;
+}
+
 bool companion_open(companion_t *self, int argc, char **argv, int *exit_code) {
     memset(self, 0, sizeof *self);
     *exit_code = EXIT_SOFTWARE;
@@ -80,10 +94,7 @@ bool companion_open(companion_t *self, int argc, char **argv, int *exit_code) {
         log_error(&self->log, "cannot start: %s", strerror(errno));
         return false;
     }
-    const char *why;
-    self->listener = address_listen(self->settings.etcd, &why);
-    if (self->listener < 0) {
-        log_error(&self->log, "cannot listen on %s (--etcd): %s", self->settings.etcd, why);
+    if (!listeners_open(self)) {
         *exit_code = EXIT_UNAVAILABLE;
         return false;
     }

@@ -1,6 +1,6 @@
 /* companion.h: what makes drax-etcd one of a node's processes.
  *
- * Owns: its settings, its signals, its listening socket, its memory limit, and what it reports to
+ * Owns: its settings, its signals, its listening sockets, its memory limit, and what it reports to
  * the supervisor: readiness and heartbeats (watchdog.h). Must not know: what it serves.
  *
  * drax-etcd also runs without draxd's supervisor, as a service with the node's flags. It then
@@ -18,9 +18,9 @@
 typedef struct companion {
     settings_t settings;
     log_t log;
-    stats_etcd_t *stats;          /* never NULL */
-    int listener;                 /* listens on --etcd; non-blocking */
-    int signal_fd;                /* when it is readable, call companion_stop_requested */
+    stats_etcd_t *stats;                 /* never NULL */
+    int listener[SETTINGS_ETCD_MAX + 1]; /* one for each --etcd, and then -1; non-blocking */
+    int signal_fd;                       /* when it is readable, call companion_stop_requested */
     char gateway[ENDPOINT_BYTES]; /* its ZeroMQ endpoint; the proxy socket if there is --key */
     bool gateway_ipv6;
     bool keyed;            /* authentication was already enabled when this process started */

@@ -1,8 +1,9 @@
-/* sockets.c: one level-triggered epoll set with the listener and all connections. A connection that
- * has more to read or write than a turn allows is simply reported again. */
+/* sockets.c: one level-triggered epoll set with the listeners and all connections. A connection
+ * that has more to read or write than a turn allows is simply reported again. */
 #include "actors/etcd/sockets.h"
 
 #include <arpa/inet.h>
+#include <assert.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -38,7 +39,8 @@ typedef struct client {
 
 struct sockets {
     server_t *server;
-    int epoll, listener;
+    int epoll, listeners[SETTINGS_ETCD_MAX];
+    size_t listener_count;
     uint64_t resume_ms; /* when accepting is tried again; 0: it is not paused */
     uint8_t input[READ_BYTES];
 };
@@ -174,11 +176,18 @@ static void client_open(sockets_t *self, int fd, const peer_t *peer, uint64_t no
         client_close(client);
 }
 
-static void listener_serve(sockets_t *self, uint64_t now_ms) {
+static bool listeners_set(sockets_t *self, int operation, uint32_t events) {
+    bool done = true;
+    for (size_t i = 0; i < self->listener_count; i++)
+        done = done && events_set(self, operation, self->listeners[i], events, NULL);
+    return done;
+}
+
+static void listener_serve(sockets_t *self, int listener, uint64_t now_ms) {
     for (unsigned i = 0; i < ACCEPTS_PER_TURN; i++) {
         peer_t peer = {.v6 = {0}};
         socklen_t size = sizeof peer;
-        int fd = accept4(self->listener, &peer.any, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        int fd = accept4(listener, &peer.any, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd >= 0) {
             client_open(self, fd, &peer, now_ms);
             continue;
@@ -186,7 +195,7 @@ static void listener_serve(sockets_t *self, uint64_t now_ms) {
         /* Without files or memory the listener stays readable, and the loop would spin. */
         if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
             self->resume_ms = now_ms + ACCEPT_PAUSE_MS;
-            (void) events_set(self, EPOLL_CTL_MOD, self->listener, 0, NULL);
+            (void) listeners_set(self, EPOLL_CTL_MOD, 0);
         }
         return;
     }
@@ -194,14 +203,17 @@ static void listener_serve(sockets_t *self, uint64_t now_ms) {
 
 /* ---- all connections ---- */
 
-sockets_t *sockets_new(server_t *server, int listener) {
+sockets_t *sockets_new(server_t *server, const int *listeners) {
     sockets_t *self = calloc(1, sizeof *self);
     if (!self)
         return NULL;
     self->server = server;
-    self->listener = listener;
+    for (; *listeners >= 0; listeners++) {
+        assert(self->listener_count < SETTINGS_ETCD_MAX);
+        self->listeners[self->listener_count++] = *listeners;
+    }
     self->epoll = epoll_create1(EPOLL_CLOEXEC);
-    if (self->epoll >= 0 && events_set(self, EPOLL_CTL_ADD, listener, EPOLLIN, NULL))
+    if (self->epoll >= 0 && listeners_set(self, EPOLL_CTL_ADD, EPOLLIN))
         return self;
     int error = errno;
     sockets_destroy(&self);
@@ -210,10 +222,8 @@ sockets_t *sockets_new(server_t *server, int listener) {
 }
 
 void sockets_stop_accepting(sockets_t *self) {
-    if (self->listener >= 0)
-        (void) close(self->listener);
-    self->listener = -1;
-    self->resume_ms = 0;
+    while (self->listener_count)
+        (void) close(self->listeners[--self->listener_count]);
 }
 
 static void changed_flush(sockets_t *self) {
@@ -246,6 +256,7 @@ void sockets_serve(sockets_t *self, uint64_t now_ms) {
     struct epoll_event events[EVENTS_PER_TURN];
     int count = epoll_wait(self->epoll, events, EVENTS_PER_TURN, 0);
     unsigned handshake_steps = 0;
+    bool newcomers = false;
     /* Serving one client frees no other, so the rest of the events stay valid. */
     for (int i = 0; i < count; i++) {
         client_t *client = events[i].data.ptr;
@@ -253,15 +264,16 @@ void sockets_serve(sockets_t *self, uint64_t now_ms) {
             ++handshake_steps > HANDSHAKE_STEPS_PER_TURN)
             continue;
         if (!client)
-            listener_serve(self, now_ms);
+            newcomers = true;
         else if (!client_serve(self, client, events[i].events, now_ms))
             client_close(client);
     }
+    for (size_t i = 0; newcomers && i < self->listener_count; i++)
+        listener_serve(self, self->listeners[i], now_ms);
 }
 
 void sockets_flush(sockets_t *self, uint64_t now_ms) {
     changed_flush(self);
-    if (self->resume_ms && now_ms >= self->resume_ms &&
-        events_set(self, EPOLL_CTL_MOD, self->listener, EPOLLIN, NULL))
+    if (self->resume_ms && now_ms >= self->resume_ms && listeners_set(self, EPOLL_CTL_MOD, EPOLLIN))
         self->resume_ms = 0;
 }

@@ -10,9 +10,9 @@ typedef struct sockets sockets_t;
 /* How many connections the process's limit on open files allows. */
 size_t sockets_max_connections(void);
 
-/* Borrows `server`, and owns `listener`, which must be listening and non-blocking. Returns NULL,
- * with errno, if it fails. */
-sockets_t *sockets_new(server_t *server, int listener);
+/* Borrows `server`, and owns the non-blocking sockets in `listeners`, which are up to
+ * SETTINGS_ETCD_MAX, followed by -1. Returns NULL, with errno, if it fails. */
+sockets_t *sockets_new(server_t *server, const int *listeners);
 /* Closes the listeners, so that new clients are refused. Open connections go on. */
 void sockets_stop_accepting(sockets_t *self);
 /* Writes what can be written without waiting, and closes all connections. */

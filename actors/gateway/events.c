@@ -72,6 +72,13 @@ static bool poll_answer(gateway_actor_t *self, watch_t *watch, slice_t events, s
     return sent;
 }
 
+/* Many streams with short heartbeats must not keep the gateway busy. */
+static void heartbeat_plan(gateway_actor_t *self, watch_t *watch) {
+    uint64_t least_ms = watches_count(self->watch.table) / LIMIT_HEARTBEATS_PER_MS;
+    uint64_t delay_ms = watch->heartbeat_ms > least_ms ? watch->heartbeat_ms : least_ms;
+    watches_due_set(self->watch.table, watch, self->now_ms + delay_ms);
+}
+
 /* Tells `watch` of events, after which it goes on at `next`. A poll ends with that. False: it
  * cannot be told now, and nothing has changed. */
 static bool events_tell(gateway_actor_t *self, watch_t *watch, slice_t events, size_t count,
@@ -87,7 +94,7 @@ static bool events_tell(gateway_actor_t *self, watch_t *watch, slice_t events, s
         return false;
     watch->credit--;
     watch->next = next;
-    watches_due_set(self->watch.table, watch, self->now_ms + LIMIT_WATCH_IDLE_MS);
+    heartbeat_plan(self, watch);
     return true;
 }
 
@@ -101,7 +108,7 @@ static void watch_idle(gateway_actor_t *self, watch_t *watch) {
             gateway_watch_end(self, watch, NULL);
         return;
     }
-    watches_due_set(self->watch.table, watch, self->now_ms + LIMIT_WATCH_IDLE_MS);
+    heartbeat_plan(self, watch);
     if (watch->account->unsent)
         return; /* it has something to read */
     event_begin(&self->watch.note, watch, 2);
@@ -310,7 +317,7 @@ static void pairs_take(gateway_actor_t *self, watch_t *watch, const past_answer_
         return;
     }
     watch->credit--;
-    watches_due_set(self->watch.table, watch, self->now_ms + LIMIT_WATCH_IDLE_MS);
+    heartbeat_plan(self, watch);
     if (!answer->more)
         watches_view_end(self->watch.table, watch);
     gateway_watch_ask(self, watch);

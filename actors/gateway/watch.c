@@ -97,6 +97,7 @@ static watch_t *watch_open(gateway_actor_t *self, const pending_t *pending,
                            const request_t *request, const beginning_t *beginning) {
     uint8_t scratch[LIMIT_KEY_BYTES + 1];
     uint64_t credit = request->has_credit ? request->credit : LIMIT_WATCH_CREDIT;
+    uint64_t heartbeat_ms = request->heartbeat_ms ? request->heartbeat_ms : LIMIT_WATCH_IDLE_MS;
     watch_spec_t spec = {
         .poll = is_poll(request),
         .filter = request_filter(request, scratch),
@@ -104,9 +105,10 @@ static watch_t *watch_open(gateway_actor_t *self, const pending_t *pending,
         .next = beginning->next,
         .view = beginning->view,
         .credit = is_poll(request) ? 1 : credit,
+        .heartbeat_ms = heartbeat_ms,
         .due_ms = is_poll(request)
                       ? gateway_wait_end(request, pending->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS)
-                      : self->now_ms + LIMIT_WATCH_IDLE_MS};
+                      : self->now_ms + heartbeat_ms};
     envelope_t *envelope = envelope_copy(pending->envelope);
     watch_t *watch =
         envelope ? watches_open(self->watch.table, &spec, pending->account, &envelope) : NULL;

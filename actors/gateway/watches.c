@@ -206,6 +206,7 @@ watch_t *watches_open(watches_t *self, const watch_spec_t *spec, account_t *acco
     watch->view = spec->view;
     watch->credit = spec->credit;
     watch->due_ms = spec->due_ms;
+    watch->heartbeat_ms = spec->heartbeat_ms;
     watch->envelope = *envelope;
     *envelope = NULL;
     watch->account = account;

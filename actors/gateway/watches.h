@@ -33,6 +33,7 @@ typedef struct watch {
     uint64_t view;      /* its first pairs come from this view of storage's; 0: it has them all */
     uint64_t credit;    /* notifications that it may get */
     uint64_t due_ms;    /* when it is to hear something at the latest */
+    uint64_t heartbeat_ms;
     envelope_t *envelope;
     account_t *account;
     share_t *share; /* that it counts against */
@@ -69,7 +70,7 @@ typedef struct watch_spec {
     bool poll;
     filter_t filter;
     uint32_t msgid;
-    uint64_t next, view, credit, due_ms;
+    uint64_t next, view, credit, due_ms, heartbeat_ms;
 } watch_spec_t;
 
 /* A new watch, BEHIND, of the connection `account`; takes `*envelope` over. NULL, and the envelope

@@ -119,9 +119,10 @@ static void plain_warn(front_t *self) {
     const char *open = address_loopback(settings->addr) ? settings->raft_addr : settings->addr;
     bool off = security_off(self->security);
     /* With --etcd-ca, the etcd port accepts only clients that have a certificate. */
-    bool etcd = settings->etcd[0] && !settings->etcd_ca[0] && !address_loopback(settings->etcd);
+    char exposed[LIMIT_ADDR_BYTES];
+    bool etcd = !settings->etcd_ca[0] && settings_etcd_exposed(settings, exposed);
     if (etcd)
-        open = settings->etcd;
+        open = exposed;
     if (self->security->on || !life_binds_tcp(self->options) || (address_loopback(open) && !off))
         return;
     snprintf(self->warning, sizeof self->warning,

@@ -8,7 +8,7 @@
  *   1. home is absolute; every address is valid.
  *   2. advertise, raft_advertise, etcd_advertise and peers can be connected to: none is a wildcard.
  *   3. addr and raft_addr differ.
- *   4. If etcd and key are both set, etcd has TLS or is a loopback address.
+ *   4. If etcd and key are both set, etcd has TLS or only loopback addresses.
  */
 #include "broker/config/config.h"
 
@@ -98,6 +98,8 @@ static loading_t loading_begin(settings_t *settings, char *detail, size_t detail
                              .addr = "127.0.0.1:2380",
                              .max_request_bytes = LIMIT_REQUEST_DEFAULT_BYTES,
                              .etcd_token_ttl_s = SETTINGS_TOKEN_TTL_DEFAULT_S,
+                             .etcd_progress_ms = LIMIT_WATCH_IDLE_MS,
+                             .max_txn_ops = SETTINGS_TXN_OPS_DEFAULT,
                              .log_level = LOG_LEVEL_INFO,
                              .ready_fd = -1};
     return (loading_t){.settings = settings, .detail = detail, .detail_size = detail_size};
@@ -319,12 +321,53 @@ static int advertise_default(loading_t *self) {
     return 0;
 }
 
-/* The setting that has the same address as `etcd`, or NULL. */
-static const char *etcd_rival(const settings_t *settings) {
-    return strcmp(settings->etcd, settings->addr) == 0        ? "addr"
-           : strcmp(settings->etcd, settings->raft_addr) == 0 ? "raft-addr"
-           : strcmp(settings->etcd, settings->http) == 0      ? "http"
-                                                              : NULL;
+/* The setting that has the same address as one of `etcd`, or NULL. */
+static const char *etcd_rival(const settings_t *settings, const char *address) {
+    return strcmp(address, settings->addr) == 0        ? "addr"
+           : strcmp(address, settings->raft_addr) == 0 ? "raft-addr"
+           : strcmp(address, settings->http) == 0      ? "http"
+                                                       : NULL;
+}
+
+static int etcd_addresses_check(loading_t *self) {
+    const settings_t *settings = self->settings;
+    int code = loading_code(self, SETTING_ETCD);
+    char address[LIMIT_ADDR_BYTES], other[LIMIT_ADDR_BYTES];
+    for (const char *rest = settings->etcd; address_next(&rest, address);) {
+        if (etcd_rival(settings, address))
+            return loading_fail(self, code, "%s and etcd are both %s: they must differ",
+                                etcd_rival(settings, address), address);
+        for (const char *later = rest; address_next(&later, other);)
+            if (address_overlaps(address, other))
+                return loading_fail(self, code,
+                                    "etcd: %s and %s overlap, so give only one of them. 0.0.0.0 "
+                                    "includes all IPv4 addresses, and [::] includes all addresses",
+                                    address, other);
+    }
+    return 0;
+}
+
+bool settings_etcd_exposed(const settings_t *self, char out[LIMIT_ADDR_BYTES]) {
+    for (const char *rest = self->etcd; address_next(&rest, out);)
+        if (!address_loopback(out))
+            return true;
+    return false;
+}
+
+/* Lists often begin with a loopback address, which is of no use to clients on other machines. */
+static int etcd_advertise_default(loading_t *self) {
+    settings_t *settings = self->settings;
+    char address[LIMIT_ADDR_BYTES];
+    const char *list = settings->etcd;
+    if (!settings_etcd_exposed(settings, address))
+        (void) address_next(&list, address);
+    const char *host = address_wildcard(address) ? settings->advertise : address;
+    if (address_with_port(settings->etcd_advertise, host, address_port(address)))
+        return loading_fail(self, loading_code(self, SETTING_ETCD),
+                            "etcd %s listens on every interface: set --etcd-advertise to the "
+                            "address that etcd clients should connect to",
+                            address);
+    return 0;
 }
 
 /* Refuses a setting of the etcd API that would have no effect without another one. */
@@ -335,6 +378,8 @@ static int etcd_needs_check(loading_t *self) {
     } needs[] = {
         {SETTING_ETCD_ADVERTISE, SETTING_ETCD, "the address to listen on"},
         {SETTING_ETCD_TOKEN_TTL, SETTING_ETCD, "the address to listen on"},
+        {SETTING_ETCD_PROGRESS_INTERVAL, SETTING_ETCD, "the address to listen on"},
+        {SETTING_MAX_TXN_OPS, SETTING_ETCD, "the address to listen on"},
         {SETTING_ETCD_CERT, SETTING_ETCD, "the address to listen on"},
         {SETTING_ETCD_CERT, SETTING_ETCD_KEY, "the certificate's private key"},
         {SETTING_ETCD_KEY, SETTING_ETCD_CERT, "the server's certificate"},
@@ -353,9 +398,10 @@ static int etcd_needs_check(loading_t *self) {
 static int etcd_tls_complete(loading_t *self) {
     settings_t *settings = self->settings;
     int code = loading_code(self, SETTING_ETCD);
+    char exposed[LIMIT_ADDR_BYTES];
     if (!settings->etcd_cert[0] && self->etcd_https)
         return loading_fail(self, code, "an https:// address needs --etcd-cert and --etcd-key");
-    if (!settings->etcd_cert[0] && settings->key[0] && !address_loopback(settings->etcd))
+    if (!settings->etcd_cert[0] && settings->key[0] && settings_etcd_exposed(settings, exposed))
         return loading_fail(self, code,
                             "with --key, --etcd must be a loopback address or use TLS, because "
                             "passwords would cross the network unencrypted. Set --etcd-cert and "
@@ -377,16 +423,14 @@ const char *settings_etcd_scheme(const settings_t *self) {
 /* Checks `etcd` against the other settings, and fills in the defaults that depend on it. */
 static int etcd_complete(loading_t *self) {
     settings_t *settings = self->settings;
-    int code = loading_code(self, SETTING_ETCD);
     int rc = etcd_needs_check(self);
     if (rc || !settings->etcd[0])
         return rc;
     rc = etcd_tls_complete(self);
+    if (!rc)
+        rc = etcd_addresses_check(self);
     if (rc)
         return rc;
-    if (etcd_rival(settings))
-        return loading_fail(self, code, "%s and etcd are both %s: they must differ",
-                            etcd_rival(settings), settings->etcd);
     if (self->origins[SETTING_HISTORY_PREVIOUS] != ORIGIN_DEFAULT && !settings->history_previous)
         return loading_fail(self, loading_code(self, SETTING_HISTORY_PREVIOUS),
                             "--history-previous cannot be off, because --etcd needs it");
@@ -395,15 +439,7 @@ static int etcd_complete(loading_t *self) {
         settings->history_bytes = SETTINGS_HISTORY_ETCD_BYTES;
     if (self->origins[SETTING_HISTORY_AGE] == ORIGIN_DEFAULT)
         settings->history_age_ms = SETTINGS_HISTORY_ETCD_MS;
-    if (settings->etcd_advertise[0])
-        return 0;
-    const char *host = address_wildcard(settings->etcd) ? settings->advertise : settings->etcd;
-    if (address_with_port(settings->etcd_advertise, host, address_port(settings->etcd)))
-        return loading_fail(self, code,
-                            "etcd %s listens on every interface: set --etcd-advertise to the "
-                            "address that etcd clients should connect to",
-                            settings->etcd);
-    return 0;
+    return settings->etcd_advertise[0] ? 0 : etcd_advertise_default(self);
 }
 
 /* What a setting that fits with the others badly is called: a bad flag, or a bad configuration. */

@@ -19,6 +19,7 @@
 #include "broker/message/message.h"
 
 #define SETTINGS_PEERS_MAX 16
+#define SETTINGS_ETCD_MAX 8 /* addresses */
 #define SETTINGS_ADVICE_BYTES 1024u
 #define SETTINGS_QUOTA_LEAST_BYTES (16u << 20)
 #define SETTINGS_HISTORY_MIN_BYTES (UINT64_C(1) << 20)
@@ -28,6 +29,7 @@
 #define SETTINGS_HISTORY_ETCD_BYTES (UINT64_C(256) << 20)
 #define SETTINGS_HISTORY_ETCD_MS 600000u
 #define SETTINGS_TOKEN_TTL_DEFAULT_S 3600u
+#define SETTINGS_TXN_OPS_DEFAULT 128u /* as in etcd */
 #define SETTINGS_ELECTION_TIMEOUT_MIN_MS 500u
 #define SETTINGS_ELECTION_TIMEOUT_MAX_MS 10000u
 
@@ -60,12 +62,15 @@ typedef struct settings {
     size_t peer_count;
     char http[LIMIT_ADDR_BYTES];      /* where drax-web listens; "": there is none */
     char http_host[LIMIT_ADDR_BYTES]; /* names under which its page is shown, with commas */
-    char etcd[LIMIT_ADDR_BYTES];      /* where drax-etcd listens; "": there is none */
+    /* Where drax-etcd listens, as a list for address_next; "": there is none. */
+    char etcd[SETTINGS_ETCD_MAX * LIMIT_ADDR_BYTES];
     char etcd_advertise[LIMIT_ADDR_BYTES]; /* never a wildcard; "" exactly if `etcd` is */
     /* PEM files for TLS on `etcd`, absolute; "": none. The first two are set together. */
     char etcd_cert[LIMIT_PATH_BYTES], etcd_key[LIMIT_PATH_BYTES];
     char etcd_ca[LIMIT_PATH_BYTES]; /* verifies client certificates; only with `etcd_cert` */
     uint32_t etcd_token_ttl_s;      /* how long the token of a login is valid */
+    uint32_t etcd_progress_ms;      /* how often an idle etcd watch is told the revision */
+    uint32_t max_txn_ops;           /* of an etcd txn; at most LIMIT_TXN_OPERATIONS */
     uint64_t max_request_bytes;
     uint64_t quota_bytes; /* that the state may take on disk; 0: there is no quota */
     uint64_t history_bytes; /* how much history to keep; 0: JOURNAL_KEEP_BYTES */
@@ -136,6 +141,9 @@ void settings_peers(const settings_t *self, char out[LIMIT_PEERS_BYTES]);
 
 /* How this node's etcd URL begins: "https://" or "http://". */
 const char *settings_etcd_scheme(const settings_t *self);
+
+/* Finds the first address of `etcd` that is not a loopback address. False if there is none. */
+bool settings_etcd_exposed(const settings_t *self, char out[LIMIT_ADDR_BYTES]);
 
 /* Whether an HTTP request with this Host header is addressed to the node by a name that a malicious
  * web page cannot control (DNS rebinding): an IP address, localhost, a name in --http-host, or the

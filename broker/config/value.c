@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "broker/address.h"
@@ -40,6 +41,8 @@ static const char *etcd_cert_set(settings_t *settings, const char *value);
 static const char *etcd_key_set(settings_t *settings, const char *value);
 static const char *etcd_ca_set(settings_t *settings, const char *value);
 static const char *etcd_token_ttl_set(settings_t *settings, const char *value);
+static const char *etcd_progress_set(settings_t *settings, const char *value);
+static const char *max_txn_ops_set(settings_t *settings, const char *value);
 static const char *history_size_set(settings_t *settings, const char *value);
 static const char *history_age_set(settings_t *settings, const char *value);
 static const char *history_previous_set(settings_t *settings, const char *value);
@@ -79,6 +82,9 @@ static const struct {
     [SETTING_ETCD_CA] = {"etcd-ca", "DRAX_ETCD_CA", etcd_ca_set, FORM_PATH},
     [SETTING_ETCD_TOKEN_TTL] = {"etcd-token-ttl", "DRAX_ETCD_TOKEN_TTL", etcd_token_ttl_set,
                                 FORM_TEXT},
+    [SETTING_ETCD_PROGRESS_INTERVAL] = {"etcd-progress-interval", "DRAX_ETCD_PROGRESS_INTERVAL",
+                                        etcd_progress_set, FORM_TEXT},
+    [SETTING_MAX_TXN_OPS] = {"max-txn-ops", "DRAX_MAX_TXN_OPS", max_txn_ops_set, FORM_TEXT},
     [SETTING_HISTORY_SIZE] = {"history-size", "DRAX_HISTORY_SIZE", history_size_set, FORM_TEXT},
     [SETTING_HISTORY_AGE] = {"history-age", "DRAX_HISTORY_AGE", history_age_set, FORM_TEXT},
     [SETTING_HISTORY_PREVIOUS] = {"history-previous", "DRAX_HISTORY_PREVIOUS", history_previous_set,
@@ -308,8 +314,19 @@ static const char *http_host_set(settings_t *settings, const char *value) {
     return fits && names ? NULL : "NAME[,NAME...], without a port";
 }
 
+_Static_assert(SETTINGS_ETCD_MAX == 8, "a text below says so");
+
 static const char *etcd_set(settings_t *settings, const char *value) {
-    return address_set(settings->etcd, value, true);
+    char address[LIMIT_ADDR_BYTES];
+    size_t count = 0;
+    bool valid = value[0] != '\0';
+    for (const char *rest = value; address_next(&rest, address); count++)
+        valid = valid && address_valid(address);
+    if (!valid)
+        return "HOST:PORT[,HOST:PORT...]";
+    bool fits =
+        count <= SETTINGS_ETCD_MAX && path_copy(settings->etcd, sizeof settings->etcd, value);
+    return fits ? NULL : "no more than 8 addresses";
 }
 
 static const char *etcd_advertise_set(settings_t *settings, const char *value) {
@@ -334,6 +351,30 @@ static const char *etcd_token_ttl_set(settings_t *settings, const char *value) {
     if (!text_duration_parse(value, &ms) || ms < least_ms || ms > most_ms)
         return "a duration from 1s to 30 days, for example 1h";
     settings->etcd_token_ttl_s = (uint32_t) (ms / 1000);
+    return NULL;
+}
+
+_Static_assert(LIMIT_WATCH_IDLE_MIN_MS == 100, "a text below says so");
+
+static const char *etcd_progress_set(settings_t *settings, const char *value) {
+    const uint64_t most_ms = UINT64_C(24) * 3600 * 1000;
+    uint64_t ms;
+    if (!text_duration_parse(value, &ms) || ms < LIMIT_WATCH_IDLE_MIN_MS || ms > most_ms)
+        return "a duration from 100ms to 24h, for example 5s";
+    settings->etcd_progress_ms = (uint32_t) ms;
+    return NULL;
+}
+
+/* Every release since 0.1.0 applies native transactions of this size, so the nodes of a cluster
+ * need neither the same setting nor a certain cluster version. */
+_Static_assert(LIMIT_TXN_OPERATIONS == 1024 && LIMIT_TXN_COMPARES >= LIMIT_TXN_OPERATIONS,
+               "a text below says so");
+
+static const char *max_txn_ops_set(settings_t *settings, const char *value) {
+    unsigned long count = value[strspn(value, "0123456789")] ? 0 : strtoul(value, NULL, 10);
+    if (count < 1 || count > LIMIT_TXN_OPERATIONS)
+        return "a number from 1 to 1024";
+    settings->max_txn_ops = (uint32_t) count;
     return NULL;
 }
 

@@ -491,6 +491,9 @@ static int option_decode(option_t option, slice_t *rest, request_t *out, const c
         *wanted = "credit must be an integer from 0 to 2^53-1";
         out->has_credit = true;
         return uint_decode(rest, 0, LIMIT_INTEGER, &out->credit);
+    case OPTION_HEARTBEAT_MS:
+        *wanted = "heartbeat_ms must be an integer from 100 to 10000";
+        return uint_decode(rest, LIMIT_WATCH_IDLE_MIN_MS, LIMIT_WATCH_IDLE_MS, &out->heartbeat_ms);
     case OPTION_REVISION:
         *wanted = "revision must be an integer from 1 to 2^53-1";
         return uint_decode(rest, 1, LIMIT_INTEGER, &out->revision);

@@ -78,10 +78,12 @@ typedef uint64_t option_t;
 #define OPTION_COMPACT (UINT64_C(1) << 35)
 #define OPTION_ALIAS (UINT64_C(1) << 36)
 #define OPTION_BACKUP (UINT64_C(1) << 37)
+#define OPTION_HEARTBEAT_MS (UINT64_C(1) << 38)
 
 #define OPTIONS_NONE 0
 #define OPTIONS_WATCH                                                                              \
-    (OPTION_FROM | OPTION_WAIT_MS | OPTION_FULL | OPTION_PREVIOUS | OPTION_PAIRS | OPTION_CREDIT)
+    (OPTION_FROM | OPTION_WAIT_MS | OPTION_FULL | OPTION_PREVIOUS | OPTION_PAIRS | OPTION_CREDIT | \
+     OPTION_HEARTBEAT_MS)
 #define OPTIONS_ONCE (OPTION_CLIENT | OPTION_SEQ)
 #define OPTIONS_USER                                                                               \
     (OPTIONS_ONCE | OPTION_ADMIN | OPTION_KEYS | OPTION_READ | OPTION_WRITE | OPTION_READ_PREFIX | \

@@ -82,6 +82,7 @@ static const struct {
     {"credit", OPTION_CREDIT},         {"read_prefix", OPTION_READ_PREFIX},
     {"compact", OPTION_COMPACT},       {"write_prefix", OPTION_WRITE_PREFIX},
     {"alias", OPTION_ALIAS},           {"backup", OPTION_BACKUP},
+    {"heartbeat_ms", OPTION_HEARTBEAT_MS},
 };
 /* clang-format on */
 

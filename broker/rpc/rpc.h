@@ -150,6 +150,7 @@ typedef struct request {
     slice_t watches;                   /* watch_progress: a list of ids with its head, checked */
     uint64_t watch;                    /* watch_cancel and credit: which */
     uint64_t credit;                   /* of a watch; of a notification, 0 if it is another */
+    uint64_t heartbeat_ms;             /* of a watch; 0: LIMIT_WATCH_IDLE_MS */
     bool admin;                        /* users */
     slice_t public_keys, read, write;  /* users: each a list of strings, checked; size 0: none */
     slice_t read_prefix, write_prefix; /* users: likewise */

@@ -88,6 +88,7 @@ static void feed_ask(feed_t *self) {
     encode_options(body);
     encode_number(body, "from", (int64_t) self->next);
     encode_number(body, "credit", self->credit);
+    encode_number(body, "heartbeat_ms", self->heartbeat_ms);
     encode_flag(body, self->previous ? "previous" : "full", true);
     encode_option(body, "pairs");
     pack_bool(&body->bytes, false);

@@ -41,8 +41,9 @@ typedef struct feed {
     void *hint;
     size_t lane;
     span_t span;
-    bool previous; /* changes include the previous pair */
-    uint64_t next; /* the first revision that was not delivered; 0: start now */
+    bool previous;         /* changes include the previous pair */
+    uint32_t heartbeat_ms; /* 0: LIMIT_WATCH_IDLE_MS */
+    uint64_t next;         /* the first revision that was not delivered; 0: start now */
 
     enum { FEED_CLOSED, FEED_OPENING, FEED_OPEN } state;
     uint64_t id;              /* of the native watch, while the feed is open */

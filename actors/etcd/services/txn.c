@@ -75,12 +75,6 @@ static void compare_begin(const Etcd__Compare *compare, const char *target, cons
     pack_str(&out->bytes, relation);
 }
 
-/* The native comparison "!=" of a value holds for a missing key, whereas none does in etcd. */
-static bool needs_exists(const Etcd__Compare *compare) {
-    return compare->target == ETCD__COMPARE__TARGET__VALUE &&
-           compare->result == ETCD__COMPARE__RESULT__NOT_EQUAL;
-}
-
 static void value_compare_encode(const Etcd__Compare *compare, encoder_t *out) {
     slice_t value = has_operand(compare) ? slice_of(compare->value) : slice_of_text("");
     if (needs_exists(compare)) {
@@ -111,10 +105,7 @@ static void number_compare_encode(const Etcd__Compare *compare, encoder_t *out) 
 }
 
 static void compares_encode(const Etcd__TxnRequest *request, encoder_t *out) {
-    size_t count = request->n_compare;
-    for (size_t i = 0; i < request->n_compare; i++)
-        count += needs_exists(request->compare[i]);
-    pack_array(&out->bytes, count);
+    pack_array(&out->bytes, txn_native_compares(request));
     for (size_t i = 0; i < request->n_compare; i++) {
         if (request->compare[i]->target == ETCD__COMPARE__TARGET__VALUE)
             value_compare_encode(request->compare[i], out);
@@ -327,7 +318,8 @@ static void operations_add(txn_t *self, const Etcd__TxnRequest *request) {
 static void txn_begin(task_t *task) {
     txn_t *self = (txn_t *) task;
     size_t count;
-    const failure_t *failure = txn_check(task->message, &count);
+    const failure_t *failure =
+        txn_check(task->message, task->context->settings->max_txn_ops, &count);
     if (!failure) {
         self->operations = calloc(count + 1, sizeof *self->operations);
         self->responses = (Etcd__ResponseOp **) calloc(count + 1, sizeof(Etcd__ResponseOp *));

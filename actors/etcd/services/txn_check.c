@@ -11,8 +11,6 @@
 #include "actors/etcd/services/kv.h"
 #include "broker/limits.h"
 
-#define OPERATIONS_MAX 128u /* comparisons, and operations in each branch: etcd's default */
-
 /* ---- sizes and single operations ---- */
 
 static const failure_t *operation_check(const Etcd__RequestOp *op) {
@@ -32,7 +30,7 @@ static const failure_t *lists_check(const Etcd__TxnRequest *txn, size_t room, un
                                        "drax: transactions can be nested up to 14 levels deep"};
     size_t longest = txn->n_success > txn->n_failure ? txn->n_success : txn->n_failure;
     longest = txn->n_compare > longest ? txn->n_compare : longest;
-    if (longest > room)
+    if (longest > room || txn_native_compares(txn) > LIMIT_TXN_COMPARES)
         return &failure_too_many_operations;
     if (level > LIMIT_TXN_LEVELS)
         return &too_deep;
@@ -87,13 +85,16 @@ static bool write_covers(const write_t *self, slice_t key) {
     return slice_compare(self->key, key) == 0;
 }
 
-/* Goes through sorted writes, and remembers for each step the write that reaches furthest. */
+/* Goes through sorted writes, and remembers for each step the write that reaches furthest, until
+ * the keys have passed it. */
 static bool writes_overlap(const write_t *writes, const write_t *end) {
-    const write_t *furthest[OPERATIONS_MAX + 1] = {NULL};
+    const write_t *furthest[LIMIT_TXN_OPERATIONS + 1] = {NULL};
     for (const write_t *write = writes; write < end; write++) {
-        for (size_t step = 0; !write->deletion && step < write->step; step++)
+        for (size_t step = 0; !write->deletion && step < write->step; step++) {
             if (furthest[step] && write_covers(furthest[step], write->key))
                 return true;
+            furthest[step] = NULL;
+        }
         const write_t *old = furthest[write->step];
         bool further = !old || !write_covers(old, write->key);
         if (!further && write->deletion && write->deletion->range_end.len)
@@ -109,7 +110,7 @@ static bool writes_overlap(const write_t *writes, const write_t *end) {
 static bool branch_has_duplicate(Etcd__RequestOp *const *ops, size_t count, write_t *scratch) {
     write_t *end = scratch;
     size_t step = 0;
-    assert(count <= OPERATIONS_MAX);
+    assert(count <= LIMIT_TXN_OPERATIONS);
     for (size_t i = 0; i < count; i++)
         if (!put_of(ops[i]))
             end = writes_collect(ops[i], txn_of(ops[i]) ? ++step : 0, end);
@@ -117,7 +118,7 @@ static bool branch_has_duplicate(Etcd__RequestOp *const *ops, size_t count, writ
         if (put_of(ops[i]))
             end = writes_collect(ops[i], ++step, end);
     qsort(scratch, (size_t) (end - scratch), sizeof *scratch, write_compare);
-    return writes_overlap(scratch, end);
+    return end - scratch > 1 && writes_overlap(scratch, end);
 }
 
 static bool has_duplicate(const Etcd__TxnRequest *txn, write_t *scratch) {
@@ -130,9 +131,10 @@ static bool has_duplicate(const Etcd__TxnRequest *txn, write_t *scratch) {
            branch_has_duplicate(txn->failure, txn->n_failure, scratch);
 }
 
-const failure_t *txn_check(const Etcd__TxnRequest *request, size_t *operations) {
+const failure_t *txn_check(const Etcd__TxnRequest *request, size_t max_operations,
+                           size_t *operations) {
     *operations = 0;
-    const failure_t *failure = lists_check(request, OPERATIONS_MAX, 1, operations);
+    const failure_t *failure = lists_check(request, max_operations, 1, operations);
     if (failure || *operations < 2)
         return failure;
     write_t *scratch = malloc(*operations * sizeof *scratch);

@@ -28,7 +28,6 @@
 #define REOPEN_BATCH 32u /* feeds that are reopened at a time */
 #define REOPEN_PAUSE_MS 10u
 #define PROGRESS_RETRY_MS 20u
-#define NOTIFY_IDLE_MS (LIMIT_WATCH_IDLE_MS - 1000u) /* the native heartbeat comes after this */
 #define NO_WATCH_ID (-1)
 
 typedef struct watcher {
@@ -249,13 +248,20 @@ static void watcher_opened(void *hint, uint64_t revision) {
     watcher_continue(self);
 }
 
+/* Progress notifications are sent on native heartbeats, so these must divide the interval. */
+static uint32_t heartbeat_of(uint32_t interval_ms) {
+    return interval_ms / ((interval_ms + LIMIT_WATCH_IDLE_MS - 1) / LIMIT_WATCH_IDLE_MS);
+}
+
 static void watcher_idle(watcher_t *self) {
     stream_t *stream = self->stream;
     const context_t *context = stream->task.context;
     uint64_t revision = self->feed.next - 1; /* ahead of the store if the watch starts later */
     revision = revision < context->node.revision ? revision : context->node.revision;
-    if (!self->progress_notify || context->timeouts.now_ms < self->sent_ms + NOTIFY_IDLE_MS ||
-        !revision || revision + 1 < self->start_revision || call_congested(stream->task.call))
+    /* The heartbeat that is nearest to the end of the interval counts. */
+    uint64_t idle_ms = context->settings->etcd_progress_ms - self->feed.heartbeat_ms / 2;
+    if (!self->progress_notify || context->timeouts.now_ms < self->sent_ms + idle_ms || !revision ||
+        revision + 1 < self->start_revision || call_congested(stream->task.call))
         return;
     self->sent_ms = context->timeouts.now_ms;
     response_send(stream, response_of(self->options.watch_id), revision);
@@ -349,6 +355,8 @@ static watcher_t *watcher_new(stream_t *stream, const Etcd__WatchCreateRequest *
                           .span = span,
                           .previous = request->prev_kv,
                           .next = self->start_revision};
+    if (self->progress_notify)
+        self->feed.heartbeat_ms = heartbeat_of(stream->task.context->settings->etcd_progress_ms);
     return self;
 }
 

@@ -294,6 +294,27 @@ static void what_concerns_it_not_needs_no_credit(void **state) {
     event_expected(f, 'A', watch, "\"events\": [], \"next\": 46");
 }
 
+static void short_heartbeats_slow_down_with_many_watches(void **state) {
+    fixture_t *f = *state;
+    uint64_t watch =
+        watch_begins(f, 'A', "[0, 1, \"watch\", [\"k\", {\"heartbeat_ms\": 100}]]", 5);
+    turn_at(f, f->now_ms + 99);
+    no_answer_expected(f);
+    turn_at(f, f->now_ms + 1);
+    event_expected(f, 'A', watch, "\"events\": [], \"next\": 6");
+    for (unsigned i = 0; i < 101 * LIMIT_HEARTBEATS_PER_MS; i++) {
+        (void) watch_begins(f, 'B', WATCH_K, 5);
+        f->answer_at = --f->answer_count; /* the fixture has room for only a few */
+        buffer_free(&f->answers[f->answer_at].bytes);
+    }
+    turn_at(f, f->now_ms + 100);
+    event_expected(f, 'A', watch, "\"events\": [], \"next\": 6");
+    turn_at(f, f->now_ms + 100);
+    no_answer_expected(f);
+    turn_at(f, f->now_ms + 1);
+    event_expected(f, 'A', watch, "\"events\": [], \"next\": 6");
+}
+
 static void a_client_that_does_not_read_falls_behind(void **state) {
     fixture_t *f = *state;
     uint64_t watch = watch_begins(f, 'A', WATCH_K, 5);
@@ -846,6 +867,7 @@ int main(void) {
         TEST(notifications_end_between_revisions),
         TEST(a_watch_without_credit_keeps_its_place_alone),
         TEST(what_concerns_it_not_needs_no_credit),
+        TEST(short_heartbeats_slow_down_with_many_watches),
         TEST(a_client_that_does_not_read_falls_behind),
         TEST(a_client_that_is_gone_frees_its_watches),
         TEST(from_the_past_to_the_present),

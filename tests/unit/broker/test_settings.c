@@ -567,6 +567,30 @@ static void test_etcd_defaults(void **state) {
     assert_true(settings->history_previous);
 }
 
+static void test_etcd_addresses(void **state) {
+    fixture_t *fixture = *state;
+    const settings_t *settings = &fixture->settings;
+    assert_int_equal(LOAD(fixture, "--etcd", "http://127.0.0.1:1,http://m1:2,m2:3"), 0);
+    assert_string_equal(settings->etcd, "127.0.0.1:1,m1:2,m2:3");
+    assert_string_equal(settings->etcd_advertise, "m1:2");
+    assert_true(http_host_allowed("m2", settings));
+    assert_int_equal(LOAD(fixture, "--etcd", "[::1]:1,127.0.0.1:1", "--key", "/k"), 0);
+    assert_string_equal(settings->etcd_advertise, "[::1]:1");
+    assert_int_equal(LOAD(fixture, "--addr", "m2:2380", "--etcd", "[::1]:1,0.0.0.0:1"), 0);
+    assert_string_equal(settings->etcd_advertise, "m2:1");
+    assert_int_equal(LOAD(fixture, "--etcd", "a:1,a:2,a:3,a:4,a:5,a:6,a:7,a:8"), 0);
+}
+
+static void test_etcd_tuning(void **state) {
+    fixture_t *fixture = *state;
+    const settings_t *settings = &fixture->settings;
+    assert_int_equal(LOAD(fixture, "--etcd", "a:1"), 0);
+    assert_true(settings->max_txn_ops == 128 && settings->etcd_progress_ms == 10000);
+    assert_int_equal(
+        load_file(fixture, "etcd = a:1\nmax-txn-ops = 1024\netcd-progress-interval = 10m\n"), 0);
+    assert_true(settings->max_txn_ops == 1024 && settings->etcd_progress_ms == 600000);
+}
+
 static void test_history_age(void **state) {
     fixture_t *fixture = *state;
     const settings_t *settings = &fixture->settings;
@@ -608,6 +632,16 @@ static void test_etcd_refusals(void **state) {
     static const char *const cases[][6] = {
         {"must be a loopback address or use TLS", "--etcd", "a:1", "--key", "/k"},
         {"must be a loopback address or use TLS", "--etcd", "*:1", "--key", "/k"},
+        {"must be a loopback address or use TLS", "--etcd", "[::1]:1,a:1", "--key", "/k"},
+        {"addr and etcd are both a:2", "--etcd", "a:1,a:2", "--addr", "a:2"},
+        {"a:1 and a:1 overlap", "--etcd", "a:1,b:1,a:1"},
+        {"0.0.0.0:1 and [::]:1 overlap", "--etcd", "0.0.0.0:1,[::]:1"},
+        {"expected HOST:PORT[,HOST:PORT...]", "--etcd", "a:1,b:0"},
+        {"no more than 8 addresses", "--etcd", "a:1,a:2,a:3,a:4,a:5,a:6,a:7,a:8,a:9"},
+        {"a number from 1 to 1024", "--etcd", "a:1", "--max-txn-ops", "1025"},
+        {"a number from 1 to 1024", "--etcd", "a:1", "--max-txn-ops", "1k"},
+        {"--max-txn-ops needs --etcd", "--max-txn-ops", "5"},
+        {"from 100ms to 24h", "--etcd", "a:1", "--etcd-progress-interval", "99ms"},
         {"--etcd-cert needs --etcd,", "--etcd-cert", "c", "--etcd-key", "k"},
         {"--etcd-cert needs --etcd-key", "--etcd", "a:1", "--etcd-cert", "c"},
         {"--etcd-token-ttl needs --etcd", "--etcd-token-ttl", "5m"},
@@ -661,6 +695,8 @@ int main(void) {
         TEST(test_loading_starts_no_thread),
         TEST(test_pairs),
         TEST(test_etcd_defaults),
+        TEST(test_etcd_addresses),
+        TEST(test_etcd_tuning),
         TEST(test_history_age),
         TEST(test_etcd_tls),
         TEST(test_etcd_refusals),
