@@ -110,8 +110,8 @@ class Bounds(EtcdTestCase):
             self.grpc_call("Txn", b"\x0a\x00" * 500000)
         with self.refused(3, "more than 16384 fields"):
             call(self.served, "kv/txn", compare=[{}] * 100000)
-        with self.refused(12, "compressed requests are not supported"):
-            self.grpc_call("Put", field(1, bytes(1000)), compression=grpc.Compression.Gzip)
+        with self.refused(3, "etcdserver: request is too large"):
+            self.grpc_call("Put", bytes(64 * MIB), compression=grpc.Compression.Gzip)
 
     def large_is_read(self) -> bool:
         try:
@@ -183,8 +183,8 @@ class Bounds(EtcdTestCase):
         wait_until(self.is_served, TIMEOUT_S, "a free call")
 
     def test_a_web_page_cannot_write(self) -> None:
-        for header, status in (({"Origin": "null"}, 403), ({"Host": "page.example"}, 421)):
+        for header in {"Origin": "null"}, {"Host": "page.example", "Origin": "http://page.example"}:
             with contextlib.closing(http.client.HTTPConnection(self.served.etcd)) as connection:
                 connection.request("POST", "/v3/kv/put", json.dumps({"key": b64("page")}), header)
-                self.assertEqual(connection.getresponse().status, status)
+                self.assertEqual(connection.getresponse().status, 403)
         self.assertNotIn("kvs", call(self.served, "kv/range", key=b64("page")))

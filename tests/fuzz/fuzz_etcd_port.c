@@ -59,6 +59,9 @@ static const char *const paths[][2] = {
 #define ROW(id, name, shape, type, request, grpc, json) {grpc, "/v3" json},
     ETCD_METHODS(ROW)
 #undef ROW
+        {"/grpc.health.v1.Health/Check"},
+    {"/grpc.health.v1.Health/Watch"},
+    {"/grpc.health.v1.Health/List"},
 };
 
 static const log_t quiet = {.level = LOG_LEVEL_ERROR, .actor = "etcd"};
@@ -182,21 +185,23 @@ static void post_write(world_t *self, client_t *client, fuzz_input_t *in) {
     client_write(self, client, body.data, body.size);
 }
 
-/* Opens a stream, and sends an empty message. */
+/* Opens a stream, and sends an empty message. The choice's highest bit means gzip. */
 static void grpc_write(world_t *self, client_t *client, uint8_t choice) {
     static const char greeting[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0";
-    enum { DATA = 0, HEADERS = 1, END_STREAM = 1, END_HEADERS = 4 };
+    enum { DATA = 0, HEADERS = 1, END_STREAM = 1, END_HEADERS = 4, GZIP = 0x80 };
+    static const uint8_t plain[5], compressed[25] = {1, 0, 0, 0, 20, 0x1f, 0x8b, 8, [15] = 3};
     if (!client->connection)
         client_write(self, client, greeting, sizeof greeting - 1);
     char headers[128]; /* HPACK for :method, :path and content-type */
-    const char *path = paths[choice / 2 % ETCD_METHOD_END][0];
+    const char *path = paths[choice % GZIP / 2 % (sizeof paths / sizeof *paths)][0];
     int size = snprintf(headers, sizeof headers, "\x83\x04%c%s\x0f\x10\x10%s", (int) strlen(path),
                         path, "application/grpc");
     uint8_t id = (uint8_t) (client->streams++ * 2 + 1);
     frame_write(self, client, HEADERS, END_HEADERS, id,
                 (slice_t){(const uint8_t *) headers, (size_t) size});
     frame_write(self, client, DATA, choice & END_STREAM, id,
-                (slice_t){(const uint8_t *) "\0\0\0\0", 5});
+                choice & GZIP ? (slice_t){compressed, sizeof compressed}
+                              : (slice_t){plain, sizeof plain});
 }
 
 static void client_step(world_t *self, client_t *client, unsigned step, fuzz_input_t *in) {

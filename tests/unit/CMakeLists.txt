@@ -13,7 +13,8 @@ target_link_libraries(unit_store PUBLIC drax_support drax_support_broker PkgConf
 add_library(unit_actors STATIC actors/fake_post.c actors/gateway_fixture.c)
 target_link_libraries(unit_actors PUBLIC drax_actors drax_support drax_support_broker PkgConfig::CMOCKA)
 add_library(unit_etcd STATIC etcd/port_fixture.c etcd/tls_client.c)
-target_link_libraries(unit_etcd PUBLIC drax_etcd_services PkgConfig::NGHTTP2 PkgConfig::CMOCKA)
+target_link_libraries(unit_etcd PUBLIC drax_etcd_services PkgConfig::NGHTTP2 PkgConfig::ZLIB
+  PkgConfig::CMOCKA)
 
 drax_unit_tests(broker drax_support_broker)
 drax_unit_tests(store unit_store)

@@ -10,6 +10,9 @@
 #define BOUND_HEAD_BYTES ((size_t) 16 << 10) /* the path and all headers */
 #define BOUND_DEPTH 64u     /* nested messages; protobuf-c and jansson are recursive */
 #define BOUND_FIELDS 16384u /* a field takes up to 100 times its size once it is decoded */
+/* A large --max-txn-ops raises that to this many for each operation, which is enough for a
+ * comparison and two ranges that have all their fields. */
+#define BOUND_FIELDS_PER_OPERATION 40u
 /* What a JSON request may take for names and spaces, beyond its keys and values in base64. */
 #define BOUND_JSON_EXTRA_BYTES ((size_t) 64 << 10)
 

@@ -68,7 +68,7 @@ typedef struct call {
  * used, on any call, inside these functions. */
 typedef struct call_handler {
     void *self;
-    /* A request of the method's type. It has no unknown fields or enum values, but a submessage may
+    /* A request of the method's type. It has no unknown enum values, but a submessage may
      * be NULL and a oneof unset. If the method's shape is STREAMS, the request is valid only until
      * this function returns. Otherwise it is valid for as long as the call. */
     void (*request)(void *self, call_t *call, const ProtobufCMessage *request, uint64_t now_ms);

@@ -1,9 +1,9 @@
 /* head.c: reads the headers of a request, and decides whether it is served.
  *
  * A malicious web page can make a browser send requests here. Browsers add the header Origin to
- * every POST, and no page is served from this port, so each request with an Origin is refused. As
- * in drax-web, JSON is also served only under host names that an attacker cannot control. TLS makes
- * that unnecessary, because the browser checks the name against the node's certificate.
+ * every POST, and no page is served from this port, so each request with an Origin is refused. That
+ * includes a page whose own host name leads to this port (DNS rebinding), so the header Host does
+ * not matter. Without POST, a page can read only the version and the health.
  */
 #include "actors/etcd/transport/head.h"
 
@@ -50,6 +50,8 @@ static verb_t verb_read(slice_t value) {
         return VERB_POST;
     if (is(value, "GET"))
         return VERB_GET;
+    if (is(value, "OPTIONS"))
+        return VERB_OPTIONS;
     return is(value, "HEAD") ? VERB_HEAD : VERB_OTHER;
 }
 
@@ -80,14 +82,23 @@ static void token_read(head_t *self, slice_t value) {
     text_read(self->token, sizeof self->token, value);
 }
 
+/* As in etcd, OPTIONS succeeds for every path, because load balancers send it as a health check.
+ * The method and the path may come in either order. */
+static void options_route(head_t *self) {
+    if (self->verb != VERB_OPTIONS || (self->route && route_is_probe(self->route)))
+        return;
+    self->route = &route_options;
+    self->grpc_path = false;
+}
+
 void head_add(head_t *self, slice_t name, slice_t value) {
     self->bytes += name.size + value.size;
     if (is(name, ":method")) {
         self->verb = verb_read(value);
+        options_route(self);
     } else if (is(name, ":path")) {
         self->route = route_find(value, &self->grpc_path);
-    } else if (is(name, ":authority") || is(name, "host")) {
-        text_read(self->host, sizeof self->host, value);
+        options_route(self);
     } else if (is(name, "token") || is(name, "grpc-metadata-token") ||
                (is(name, "authorization") && !self->token[0])) {
         token_read(self, value);
@@ -114,27 +125,24 @@ static unsigned refuse(problem_t *problem, unsigned status, grpc_code_t code, co
     return status;
 }
 
-static unsigned json_check(const head_t *self, const settings_t *settings, problem_t *problem) {
+static unsigned json_check(const head_t *self, problem_t *problem) {
     if (!self->route || self->grpc_path)
         return refuse(
             problem, 404, GRPC_NOT_FOUND,
             "there is no such path; this port serves etcd's v3 API, /version and /health");
     if (route_is_probe(self->route))
-        return self->verb == VERB_GET || self->verb == VERB_HEAD
+        return self->verb == VERB_GET || self->verb == VERB_HEAD || self->verb == VERB_OPTIONS
                    ? 0
                    : refuse(problem, 405, GRPC_UNIMPLEMENTED, "this path needs the method GET");
     if (self->verb != VERB_POST)
         return refuse(problem, 405, GRPC_UNIMPLEMENTED, "this path needs the method POST");
-    if (self->host[0] && !settings->etcd_cert[0] && !http_host_allowed(self->host, settings))
-        return refuse(problem, 421, GRPC_PERMISSION_DENIED,
-                      "the JSON API is not served under this host name; use the node's IP address, "
-                      "or name the host in the node's --http-host");
     if (self->compressed)
-        return refuse(problem, 415, GRPC_UNIMPLEMENTED, "compressed requests are not supported");
+        return refuse(problem, 415, GRPC_UNIMPLEMENTED, "a JSON request cannot be compressed");
     return 0;
 }
 
 unsigned head_check(const head_t *self, const settings_t *settings, problem_t *problem) {
+    (void) settings;
     if (self->bytes > BOUND_HEAD_BYTES) {
         problem_set(problem, GRPC_INVALID_ARGUMENT, "drax: the headers are larger than %zu KiB",
                     BOUND_HEAD_BYTES >> 10);
@@ -146,7 +154,7 @@ unsigned head_check(const head_t *self, const settings_t *settings, problem_t *p
         return refuse(problem, 403, GRPC_PERMISSION_DENIED,
                       "requests from web pages (with the header Origin) are not allowed");
     if (!head_is_grpc(self))
-        return json_check(self, settings, problem);
+        return json_check(self, problem);
     if (!self->grpc_path || self->verb != VERB_POST)
         return refuse(problem, 501, GRPC_UNIMPLEMENTED, "there is no such gRPC method");
     return 0;

@@ -6,7 +6,7 @@
 #include "actors/etcd/transport/routes.h"
 #include "broker/config/config.h"
 
-typedef enum { VERB_OTHER, VERB_POST, VERB_GET, VERB_HEAD } verb_t;
+typedef enum { VERB_OTHER, VERB_POST, VERB_GET, VERB_HEAD, VERB_OPTIONS } verb_t;
 
 /* It starts as all zeros. */
 typedef struct head {
@@ -18,7 +18,6 @@ typedef struct head {
     bool grpc_path, grpc_content;
     bool has_origin, compressed, expects_continue, needs_leader, has_timeout;
     uint64_t timeout_ms, content_length;
-    char host[LIMIT_ADDR_BYTES];
     char token[CALL_TOKEN_BYTES];
 } head_t;
 

@@ -21,8 +21,8 @@ typedef struct jsonpb_scan {
 } jsonpb_scan_t;
 
 /* Continues the search in `text`, which starts with the bytes that were seen before. Returns false
- * and sets `problem` if the text is not an object, or exceeds BOUND_DEPTH or BOUND_FIELDS. */
-bool jsonpb_scan(jsonpb_scan_t *self, slice_t text, problem_t *problem);
+ * and sets `problem` if the text is not an object, or exceeds BOUND_DEPTH or `max_fields`. */
+bool jsonpb_scan(jsonpb_scan_t *self, slice_t text, size_t max_fields, problem_t *problem);
 
 /* Whether the object has ended, after `size` bytes. */
 static inline bool jsonpb_scan_done(const jsonpb_scan_t *self) {

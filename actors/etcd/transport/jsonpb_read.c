@@ -26,12 +26,11 @@ static bool structure_scan(jsonpb_scan_t *self, uint8_t byte, problem_t *problem
         self->depth--;
     if (opens && ++self->depth > BOUND_DEPTH)
         return problem_too_deep(problem);
-    if ((opens || byte == ',') && ++self->fields > BOUND_FIELDS)
-        return problem_too_many_fields(problem);
+    self->fields += opens || byte == ',';
     return true;
 }
 
-bool jsonpb_scan(jsonpb_scan_t *self, slice_t text, problem_t *problem) {
+bool jsonpb_scan(jsonpb_scan_t *self, slice_t text, size_t max_fields, problem_t *problem) {
     while (self->size < text.size && !jsonpb_scan_done(self)) {
         uint8_t byte = text.data[self->size++];
         if (self->in_string) {
@@ -39,6 +38,8 @@ bool jsonpb_scan(jsonpb_scan_t *self, slice_t text, problem_t *problem) {
             self->escaped = !self->escaped && byte == '\\';
         } else if (!structure_scan(self, byte, problem)) {
             return false;
+        } else if (self->fields > max_fields) {
+            return problem_too_many_fields(problem, max_fields);
         }
     }
     return true;

@@ -25,9 +25,9 @@ bool problem_too_deep(problem_t *self) {
                        "drax: the request is nested more than %u levels deep", BOUND_DEPTH);
 }
 
-bool problem_too_many_fields(problem_t *self) {
-    return problem_set(self, GRPC_INVALID_ARGUMENT, "drax: the request has more than %u fields",
-                       BOUND_FIELDS);
+bool problem_too_many_fields(problem_t *self, size_t max_fields) {
+    return problem_set(self, GRPC_INVALID_ARGUMENT, "drax: the request has more than %zu fields",
+                       max_fields);
 }
 
 bool problem_no_memory(problem_t *self) {
@@ -74,7 +74,6 @@ const char *problem_http_reason(unsigned status) {
         {408, "Request Timeout"},
         {409, "Conflict"},
         {415, "Unsupported Media Type"},
-        {421, "Misdirected Request"},
         {429, "Too Many Requests"},
         {431, "Request Header Fields Too Large"},
         {501, "Not Implemented"},

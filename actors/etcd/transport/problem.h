@@ -16,7 +16,7 @@ bool problem_set(problem_t *self, grpc_code_t code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 bool problem_too_large(problem_t *self);
 bool problem_too_deep(problem_t *self);
-bool problem_too_many_fields(problem_t *self);
+bool problem_too_many_fields(problem_t *self, size_t max_fields);
 bool problem_no_memory(problem_t *self);
 
 /* The status with which the JSON gateway reports a code. */

@@ -1,9 +1,9 @@
 /* proto.c: checks a message against its descriptor without allocating, and then unpacks it.
  *
  *   message = { tag:varint value }       tag = field number << 3 | wire type
- *   value   = varint | size:varint byte{size}
+ *   value   = varint | size:varint byte{size} | byte{4} | byte{8}
  *
- * etcd.proto has no fields of the other wire types.
+ * Only unknown fields can have the last two forms. Groups, which proto3 lacks, are refused.
  */
 #include "actors/etcd/transport/proto.h"
 
@@ -14,6 +14,7 @@
 
 typedef struct check {
     size_t fields; /* so far, in all nested messages */
+    size_t max_fields;
     problem_t *problem;
 } check_t;
 
@@ -33,17 +34,39 @@ static bool varint_take(slice_t *rest, uint64_t *out) {
     return false;
 }
 
-static bool sized_take(slice_t *rest, slice_t *out) {
-    uint64_t size;
-    if (!varint_take(rest, &size) || size > rest->size)
+static bool bytes_take(slice_t *rest, uint64_t size, slice_t *out) {
+    if (size > rest->size)
         return false;
     *out = (slice_t){rest->data, (size_t) size};
     *rest = (slice_t){rest->data + size, rest->size - (size_t) size};
     return true;
 }
 
+static bool sized_take(slice_t *rest, slice_t *out) {
+    uint64_t size;
+    return varint_take(rest, &size) && bytes_take(rest, size, out);
+}
+
+static bool unknown_skip(slice_t *rest, uint64_t wire_type) {
+    uint64_t number;
+    slice_t bytes;
+    switch (wire_type) {
+    case PROTOBUF_C_WIRE_TYPE_VARINT:
+        return varint_take(rest, &number);
+    case PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED:
+        return sized_take(rest, &bytes);
+    case PROTOBUF_C_WIRE_TYPE_32BIT:
+        return bytes_take(rest, sizeof(uint32_t), &bytes);
+    case PROTOBUF_C_WIRE_TYPE_64BIT:
+        return bytes_take(rest, sizeof(uint64_t), &bytes);
+    default:
+        return false;
+    }
+}
+
 static bool field_count(check_t *self) {
-    return ++self->fields <= BOUND_FIELDS || problem_too_many_fields(self->problem);
+    return ++self->fields <= self->max_fields ||
+           problem_too_many_fields(self->problem, self->max_fields);
 }
 
 static bool number_check(check_t *self, const ProtobufCFieldDescriptor *field, slice_t *rest) {
@@ -76,8 +99,11 @@ static bool string_check(check_t *self, const ProtobufCFieldDescriptor *field, s
 static bool message_check(check_t *self, const ProtobufCMessageDescriptor *type, slice_t rest,
                           unsigned depth);
 
+/* `field` is NULL if it is unknown. */
 static bool value_check(check_t *self, const ProtobufCFieldDescriptor *field, uint64_t wire_type,
                         slice_t *rest, unsigned depth) {
+    if (!field)
+        return unknown_skip(rest, wire_type) || malformed(self->problem);
     bool number = field->type != PROTOBUF_C_TYPE_MESSAGE && field->type != PROTOBUF_C_TYPE_BYTES &&
                   field->type != PROTOBUF_C_TYPE_STRING;
     if (number && wire_type == PROTOBUF_C_WIRE_TYPE_VARINT)
@@ -104,10 +130,6 @@ static bool message_check(check_t *self, const ProtobufCMessageDescriptor *type,
         unsigned number = (unsigned) (tag >> 3);
         const ProtobufCFieldDescriptor *field =
             protobuf_c_message_descriptor_get_field(type, number);
-        if (!field)
-            return problem_set(self->problem, GRPC_UNIMPLEMENTED,
-                               "drax: field number %u of the message %s is not supported", number,
-                               type->short_name);
         if (!field_count(self) || !value_check(self, field, tag & 7, &rest, depth))
             return false;
     }
@@ -124,8 +146,8 @@ static void memory_keep(void *arena, void *memory) {
 }
 
 ProtobufCMessage *proto_decode(const ProtobufCMessageDescriptor *type, slice_t bytes,
-                               arena_t *arena, problem_t *problem) {
-    check_t check = {.problem = problem};
+                               size_t max_fields, arena_t *arena, problem_t *problem) {
+    check_t check = {.max_fields = max_fields, .problem = problem};
     if (!message_check(&check, type, bytes, 1))
         return NULL;
     ProtobufCAllocator allocator = {memory_take, memory_keep, arena};

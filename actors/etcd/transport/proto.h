@@ -7,10 +7,9 @@
 #include "broker/pack/payload.h"
 
 /* Returns the message, which lives in `arena` and does not refer to `bytes`. Returns NULL and sets
- * `problem` if the message is malformed, exceeds BOUND_DEPTH or BOUND_FIELDS, or has a field or an
- * enum value that `type` lacks. Encoders omit default values, so an unknown field means that the
- * client has asked for something that would be ignored. */
+ * `problem` if the message is malformed, exceeds BOUND_DEPTH or `max_fields`, or has an enum value
+ * that `type` lacks. Unknown fields count toward `max_fields`, and have no other effect. */
 ProtobufCMessage *proto_decode(const ProtobufCMessageDescriptor *type, slice_t bytes,
-                               arena_t *arena, problem_t *problem);
+                               size_t max_fields, arena_t *arena, problem_t *problem);
 
 #endif

@@ -4,7 +4,11 @@
  * request is a sequence of objects. A method that takes one request gets it when the body has
  * ended, so that a malformed rest cannot follow a write that has been applied.
  */
+#include <stdlib.h>
+
 #include "actors/etcd/transport/base64.h"
+#include "actors/etcd/transport/gzip.h"
+#include "actors/etcd/transport/health.h"
 #include "actors/etcd/transport/internal.h"
 #include "actors/etcd/transport/proto.h"
 
@@ -16,10 +20,16 @@ static size_t json_max_bytes(const stream_t *self) {
     return base64_size(grpc_max_bytes(self)) + BOUND_JSON_EXTRA_BYTES;
 }
 
+static size_t max_fields(const stream_t *self) {
+    size_t of_txn =
+        (size_t) self->server->options.settings->max_txn_ops * BOUND_FIELDS_PER_OPERATION;
+    return of_txn > BOUND_FIELDS ? of_txn : BOUND_FIELDS;
+}
+
 /* ---- the head ---- */
 
 static void constant_reply(stream_t *self, const char *body, size_t size) {
-    uint8_t *data = stream_output(self, size);
+    uint8_t *data = size ? stream_output(self, size) : NULL;
     if (data)
         memcpy(data, body, size);
     stream_end(self, &(problem_t){.code = GRPC_OK});
@@ -39,23 +49,18 @@ static bool room_check(stream_t *self, bool fits, problem_t *problem) {
 }
 
 static bool route_follow(stream_t *self, const head_t *head, problem_t *problem) {
-    static const char version[] =
-        "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION "\"}\n";
-    static const char serving[] = {0, 0, 0, 0, 2, 0x08, 1}; /* the message {status: SERVING} */
     const route_t *route = self->route = head->route;
     switch (route->kind) {
     case ROUTE_REFUSED:
         return problem_set(problem, route->code, "%s", route->text);
-    case ROUTE_VERSION:
-        constant_reply(self, version, strlen(version));
-        break;
-    case ROUTE_GRPC_HEALTH:
-        constant_reply(self, serving, sizeof serving);
+    case ROUTE_CONSTANT:
+        constant_reply(self, route->text, strlen(route->text));
         break;
     case ROUTE_READY:
     case ROUTE_ALIVE:
         self->format = FORMAT_HEALTH;
         break;
+    case ROUTE_GRPC_HEALTH:
     case ROUTE_METHOD:
         if (route->shape != SHAPE_STREAMS && head->content_length > json_max_bytes(self))
             return problem_too_large(problem);
@@ -99,6 +104,7 @@ typedef struct frame {
     bool begun;  /* there is more than white space */
     size_t size; /* in the input; 0 while the message is incomplete */
     slice_t message;
+    bool compressed;
 } frame_t;
 
 static slice_t input_rest(const stream_t *self) {
@@ -114,22 +120,22 @@ static bool grpc_frame(stream_t *self, frame_t *out, problem_t *problem) {
     size_t size = 0;
     for (unsigned i = 1; i < GRPC_PREFIX_BYTES; i++)
         size = size << 8 | rest.data[i];
-    if (rest.data[0])
-        return problem_set(problem, GRPC_UNIMPLEMENTED,
-                           "drax: compressed requests are not supported");
     if (size > grpc_max_bytes(self))
         return problem_too_large(problem);
     if (rest.size - GRPC_PREFIX_BYTES >= size)
-        *out = (frame_t){true, GRPC_PREFIX_BYTES + size, {rest.data + GRPC_PREFIX_BYTES, size}};
+        *out = (frame_t){true,
+                         GRPC_PREFIX_BYTES + size,
+                         {rest.data + GRPC_PREFIX_BYTES, size},
+                         rest.data[0] != 0};
     return true;
 }
 
 static bool json_frame(stream_t *self, frame_t *out, problem_t *problem) {
     slice_t rest = input_rest(self);
-    if (!jsonpb_scan(&self->scan, rest, problem))
+    if (!jsonpb_scan(&self->scan, rest, max_fields(self), problem))
         return false;
     size_t size = jsonpb_scan_done(&self->scan) ? self->scan.size : 0;
-    *out = (frame_t){self->scan.begun, size, {rest.data, size}};
+    *out = (frame_t){self->scan.begun, size, {rest.data, size}, false};
     return self->scan.size <= json_max_bytes(self) || problem_too_large(problem);
 }
 
@@ -183,7 +189,7 @@ static ProtobufCMessage *message_decode(stream_t *self, slice_t bytes, problem_t
         return NULL;
     }
     if (grpc)
-        return proto_decode(type, bytes, &self->arena, problem);
+        return proto_decode(type, bytes, max_fields(self), &self->arena, problem);
     if (!bytes.size) /* as in etcd, an empty body is an empty request */
         bytes = (slice_t){(const uint8_t *) "{}", 2};
     ProtobufCMessage *request = jsonpb_decode(type, bytes, &self->arena, problem);
@@ -193,9 +199,29 @@ static ProtobufCMessage *message_decode(stream_t *self, slice_t bytes, problem_t
     return NULL;
 }
 
+static ProtobufCMessage *compressed_decode(stream_t *self, slice_t packed, problem_t *problem) {
+    size_t size;
+    if (!gzip_measure(packed, &size, problem))
+        return NULL;
+    if (size > grpc_max_bytes(self)) {
+        problem_too_large(problem);
+        return NULL;
+    }
+    /* For the unpacked bytes, and for the decoded message. */
+    if (size > BOUND_SMALL_BYTES && !stream_admit(self, 2 * size)) {
+        problem_no_memory(problem);
+        return NULL;
+    }
+    uint8_t *data = gzip_unpack(packed, size, problem);
+    ProtobufCMessage *request = data ? message_decode(self, (slice_t){data, size}, problem) : NULL;
+    free(data);
+    return request;
+}
+
 static bool frame_deliver(stream_t *self, const frame_t *frame, problem_t *problem) {
     const call_handler_t *handler = &self->server->options.handler;
-    const ProtobufCMessage *request = message_decode(self, frame->message, problem);
+    const ProtobufCMessage *request =
+        (frame->compressed ? compressed_decode : message_decode)(self, frame->message, problem);
     if (!request)
         return false;
     input_consume(self, frame->size);
@@ -203,6 +229,11 @@ static bool frame_deliver(stream_t *self, const frame_t *frame, problem_t *probl
     /* Many small fields take more memory than was admitted for their bytes. */
     if (self->arena.bytes > 2 * frame->size + BOUND_SMALL_BYTES && !stream_admit(self, 0))
         return problem_no_memory(problem);
+    if (self->route->kind == ROUTE_GRPC_HEALTH) {
+        health_answer(self, request);
+        arena_free(&self->arena);
+        return true;
+    }
     stream_set_serving(self, true);
     handler->request(handler->self, &self->call, request, self->server->now_ms);
     return true;

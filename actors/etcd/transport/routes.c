@@ -7,6 +7,12 @@
         .code = GRPC_UNIMPLEMENTED, .text = "drax: " sentence                                      \
     }
 
+#define HEALTH(name, its_shape, message)                                                           \
+    {                                                                                              \
+        .kind = ROUTE_GRPC_HEALTH, .grpc_path = "/grpc.health.v1.Health/" name,                    \
+        .shape = SHAPE_##its_shape, .request = &etcd__##message##__descriptor                      \
+    }
+
 /* The first row that matches counts. */
 static const route_t methods[] = {
 #define ROW(id, name, its_shape, type, message, grpc, json)                                        \
@@ -29,10 +35,15 @@ static const route_t methods[] = {
             "etcd's hashes are not supported; use `drax-cli doctor` to check the nodes"),
     REFUSED("Maintenance/Downgrade", "/maintenance/downgrade",
             "etcd's downgrade is not supported; see `drax-cli upgrade`"),
-    {.kind = ROUTE_GRPC_HEALTH, .grpc_path = "/grpc.health.v1.Health/Check"},
+    HEALTH("Check", UNARY, health_check_request),
+    HEALTH("Watch", RESPONSE_STREAM, health_check_request),
+    HEALTH("List", UNARY, empty),
 };
 
-static const route_t version = {.kind = ROUTE_VERSION};
+const route_t route_options = {.kind = ROUTE_CONSTANT, .text = ""};
+static const route_t version = {.kind = ROUTE_CONSTANT,
+                                .text = "{\"etcdserver\":\"" ETCD_VERSION
+                                        "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION "\"}\n"};
 static const route_t ready = {.kind = ROUTE_READY, .method = ETCD_METHOD_RANGE};
 static const route_t alive = {.kind = ROUTE_ALIVE, .method = ETCD_METHOD_RANGE};
 

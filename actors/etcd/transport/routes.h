@@ -11,9 +11,9 @@ typedef enum {
     ROUTE_METHOD,  /* a row of methods.h */
     ROUTE_REFUSED, /* a method of etcd that always fails with `code` and `text` */
     ROUTE_GRPC_HEALTH,
-    ROUTE_VERSION,
-    ROUTE_READY, /* succeeds if a linearizable read does */
-    ROUTE_ALIVE  /* succeeds if a serializable read does */
+    ROUTE_CONSTANT, /* always succeeds, with the body `text` */
+    ROUTE_READY,    /* succeeds if a linearizable read does */
+    ROUTE_ALIVE     /* succeeds if a serializable read does */
 } route_kind_t;
 
 typedef struct route {
@@ -30,9 +30,13 @@ typedef struct route {
  * that of gRPC. Returns static storage, or NULL. */
 const route_t *route_find(slice_t target, bool *grpc);
 
-/* Whether the route is one of the plain HTTP paths for monitoring, which are read with GET. */
+/* The route of an OPTIONS request for any other path than a probe's. Its body is empty. */
+extern const route_t route_options;
+
+/* Whether the route is one of the plain HTTP paths for monitoring, which are read with GET, HEAD or
+ * OPTIONS. */
 static inline bool route_is_probe(const route_t *self) {
-    return self->kind == ROUTE_VERSION || self->kind == ROUTE_READY || self->kind == ROUTE_ALIVE;
+    return self->kind == ROUTE_CONSTANT || self->kind == ROUTE_READY || self->kind == ROUTE_ALIVE;
 }
 
 #endif

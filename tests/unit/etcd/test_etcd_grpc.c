@@ -33,11 +33,11 @@ static void bad_requests_never_reach_the_services(void **state) {
         const char *wanted;
     } cases[] = {
         {PUT, "\0\0\x10\0\0", 5, false, "3\ngrpc-message: etcdserver: request is too large"},
-        {PUT, "\1\0\0\0\0", 5, true, "12\ngrpc-message: drax: compressed"},
+        {PUT, "\1\0\0\0\0", 5, true, "12\ngrpc-message: drax: a request can be compressed only"},
         {PUT, "\0\0\0\0\2a", 6, true, "the request is incomplete"},
         {PUT, "", 0, true, "exactly one request"},
         {PUT, "\0\0\0\0\0\0\0\0\0\0", 10, true, "exactly one request"},
-        {PUT, "\0\0\0\0\2\x38\1", 7, true, "12\ngrpc-message: drax: field number 7"},
+        {PUT, "\0\0\0\0\2\x3e\1", 7, true, "3\ngrpc-message: drax: the request is not valid"},
         {"/etcdserverpb.KV/Get", "", 0, false, "12\ngrpc-message: drax: there is no such"},
         {"/v3/kv/put", "", 0, false, "no such gRPC method"},
         {"/etcdserverpb.Cluster/MemberAdd", "", 0, false, "drax-cli member"},

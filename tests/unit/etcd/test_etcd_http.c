@@ -83,7 +83,7 @@ static void a_token_belongs_to_one_request(void **state) {
 static void bad_requests_never_reach_the_services(void **state) {
     static const char *const cases[][4] = {
         {PUT, "Origin: http://localhost\r\n", "{}", "403 Forbidden"},
-        {PUT, "Host: evil.example\r\n", "{}", "421 Misdirected"},
+        {PUT, "Host: page.example\r\nOrigin: http://page.example\r\n", "{}", "403 Forbidden"},
         {PUT, "Content-Encoding: gzip\r\n", "{}", "415 Unsupported"},
         {PUT, "", "{} {}", "exactly one request"},
         {PUT, "", "{\"key\":", "the request is incomplete"},
@@ -102,7 +102,7 @@ static void bad_requests_never_reach_the_services(void **state) {
     client_write(client, "GET " PUT " HTTP/1.1\r\n\r\n");
     assert_contains(client_read(client), "Allow: POST");
     assert_int_equal(port->requests, 0);
-    client_post(client, PUT, "Host: DB.example:2379\r\nUpgrade: h2c\r\nConnection: upgrade\r\n",
+    client_post(client, PUT, "Host: any.example:2379\r\nUpgrade: h2c\r\nConnection: upgrade\r\n",
                 "{}");
     assert_int_equal(port->requests, 1);
 }

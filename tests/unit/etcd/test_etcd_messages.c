@@ -38,7 +38,7 @@ static void outcome_check(const ProtobufCMessage *message, const problem_t *prob
 static void proto_check(const ProtobufCMessageDescriptor *type, slice_t bytes, const char *wanted) {
     arena_t arena = {0};
     problem_t problem;
-    outcome_check(proto_decode(type, bytes, &arena, &problem), &problem, wanted);
+    outcome_check(proto_decode(type, bytes, BOUND_FIELDS, &arena, &problem), &problem, wanted);
     arena_free(&arena);
 }
 
@@ -48,7 +48,7 @@ static void json_check(const ProtobufCMessageDescriptor *type, const char *json,
     arena_t arena = {0};
     problem_t problem;
     jsonpb_scan_t scan = {0};
-    bool scanned = jsonpb_scan(&scan, text, &problem);
+    bool scanned = jsonpb_scan(&scan, text, BOUND_FIELDS, &problem);
     outcome_check(scanned ? jsonpb_decode(type, text, &arena, &problem) : NULL, &problem, wanted);
     arena_free(&arena);
 }
@@ -65,10 +65,21 @@ static void protobuf_is_decoded(void **state) {
     proto_check(TXN, BYTES("\x0a\x02\x20\x00"), "{\"compare\":[{\"version\":\"0\"}]}");
 }
 
-static void nothing_in_protobuf_is_ignored(void **state) {
+static void unknown_fields_are_ignored(void **state) {
     (void) state;
-    proto_check(RANGE, BYTES("\x70\x01"), "field number 14 of the message RangeRequest");
-    proto_check(TXN, BYTES("\x12\x04\x12\x02\x38\x01"), "field number 7 of the message PutRequest");
+    const slice_t whole[] = {BYTES("\x18\x05\x70\x81\x01"), BYTES("\x18\x05\x72\x02\xff\xff"),
+                             BYTES("\x18\x05\x75tiny"), BYTES("\x18\x05\x71overlong")};
+    for (size_t i = 0; i < sizeof whole / sizeof *whole; i++) {
+        proto_check(RANGE, whole[i], "{\"limit\":\"5\"}");
+        proto_check(RANGE, (slice_t){whole[i].data, whole[i].size - 1}, "not valid protobuf");
+    }
+    proto_check(TXN, BYTES("\x12\x06\x12\x04\x38\x01\x20\x01"),
+                "{\"success\":[{\"request_put\":{\"prev_kv\":true}}]}");
+    proto_check(RANGE, BYTES("\x76\x01"), "not valid protobuf");
+}
+
+static void unknown_enum_values_are_refused(void **state) {
+    (void) state;
     proto_check(RANGE, BYTES("\x28\x03"), "3 is not a known value of the field sort_order");
     proto_check(RANGE, BYTES("\x28\x81\x80\x80\x80\x10"), "not a known value");
     proto_check(WATCH, BYTES("\x2a\x02\x00\x02"), "not a known value of the field filters");
@@ -94,7 +105,9 @@ static void txn_nested_check(unsigned levels, bool accepted) {
     }
     arena_t arena = {0};
     problem_t problem;
-    assert_int_equal(proto_decode(TXN, (slice_t){bytes, size}, &arena, &problem) != NULL, accepted);
+    assert_int_equal(proto_decode(TXN, (slice_t){bytes, size}, BOUND_FIELDS, &arena, &problem) !=
+                         NULL,
+                     accepted);
     assert_true(accepted || strstr(problem.text, "nested more than 64 levels"));
     arena_free(&arena);
     free(bytes);
@@ -116,6 +129,8 @@ static void depth_and_fields_are_limited(void **state) {
     buffer_append(&deep, "", 1);
     buffer_append(&many, "", 1);
     proto_check(TXN, (slice_t){wide.data, wide.size}, "more than 16384 fields");
+    proto_check(&etcd__empty__descriptor, (slice_t){wide.data, wide.size},
+                "more than 16384 fields");
     json_check(TXN, (char *) deep.data, "nested more than 64 levels");
     json_check(TXN, (char *) many.data, "more than 16384 fields");
     buffer_free(&wide);
@@ -161,7 +176,7 @@ static void the_end_of_an_object_is_found_in_parts(void **state) {
     jsonpb_scan_t scan = {0};
     problem_t problem;
     for (size_t size = 0; size <= first.size; size++) {
-        assert_true(jsonpb_scan(&scan, (slice_t){first.data, size}, &problem));
+        assert_true(jsonpb_scan(&scan, (slice_t){first.data, size}, BOUND_FIELDS, &problem));
         assert_int_equal(jsonpb_scan_done(&scan), size == first.size);
     }
 }
@@ -208,7 +223,8 @@ static void base64_round_trips(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(protobuf_is_decoded),
-        cmocka_unit_test(nothing_in_protobuf_is_ignored),
+        cmocka_unit_test(unknown_fields_are_ignored),
+        cmocka_unit_test(unknown_enum_values_are_refused),
         cmocka_unit_test(malformed_protobuf_is_refused),
         cmocka_unit_test(depth_and_fields_are_limited),
         cmocka_unit_test(json_has_several_spellings),
