@@ -66,7 +66,7 @@ static void gateway_find(companion_t *self) {
 
 static bool listeners_open(companion_t *self) {
     char address[LIMIT_ADDR_BYTES];
-    int *fd = self->listener;
+    int *fd = self->listeners;
     for (const char *rest = self->settings.etcd, *why; address_next(&rest, address); fd++) {
         *fd = address_listen(address, &why);
         if (*fd < 0) {

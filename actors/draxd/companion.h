@@ -18,11 +18,11 @@
 typedef struct companion {
     settings_t settings;
     log_t log;
-    stats_etcd_t *stats;                 /* never NULL */
-    int listener[SETTINGS_ETCD_MAX + 1]; /* one for each --etcd, and then -1; non-blocking */
-    int signal_fd;                       /* when it is readable, call companion_stop_requested */
+    stats_etcd_t *stats;          /* never NULL */
+    int signal_fd;                /* when it is readable, call companion_stop_requested */
     char gateway[ENDPOINT_BYTES]; /* its ZeroMQ endpoint; the proxy socket if there is --key */
     bool gateway_ipv6;
+    int listeners[SETTINGS_ETCD_MAX + 1]; /* one for each --etcd, and then -1; non-blocking */
     bool keyed;            /* authentication was already enabled when this process started */
     uint64_t memory_bytes; /* the process exits if it uses more */
 

@@ -54,7 +54,7 @@ static bool program_open(program_t *self) {
         .memory_bytes = (size_t) (process->memory_bytes / TRANSPORT_MEMORY_DIVISOR),
         .max_connections = sockets_max_connections(),
     });
-    self->sockets = self->server ? sockets_new(self->server, process->listener) : NULL;
+    self->sockets = self->server ? sockets_new(self->server, process->listeners) : NULL;
     if (!self->sockets)
         log_error(&process->log, "cannot start: %s", strerror(errno));
     return self->sockets != NULL;

@@ -77,6 +77,15 @@ class Accepted(EtcdTestCase):
             check(b"", TIMEOUT_S)
             self.assertTrue(watch.cancel(), "the stream has ended")
 
+    def test_a_stop_does_not_wait_for_a_health_watch(self) -> None:
+        node = self.etcd_node()
+        start = GrpcClient(self, node).channel.unary_stream("/grpc.health.v1.Health/Watch")
+        watch = start(b"", TIMEOUT_S)
+        next(watch)
+        node.stop()
+        self.assertIn("UNAVAILABLE", error_of(next, watch))
+        self.assertNotIn("unanswered", "".join(node.log))
+
     def test_gzip_and_unknown_fields(self) -> None:
         value = b"compressible" * 100000
         request = MESSAGES["etcd.PutRequest"](key=b"zip", value=value).SerializeToString()

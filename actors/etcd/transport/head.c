@@ -141,8 +141,7 @@ static unsigned json_check(const head_t *self, problem_t *problem) {
     return 0;
 }
 
-unsigned head_check(const head_t *self, const settings_t *settings, problem_t *problem) {
-    (void) settings;
+unsigned head_check(const head_t *self, problem_t *problem) {
     if (self->bytes > BOUND_HEAD_BYTES) {
         problem_set(problem, GRPC_INVALID_ARGUMENT, "drax: the headers are larger than %zu KiB",
                     BOUND_HEAD_BYTES >> 10);

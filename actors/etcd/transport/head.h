@@ -4,7 +4,6 @@
 
 #include "actors/etcd/transport/problem.h"
 #include "actors/etcd/transport/routes.h"
-#include "broker/config/config.h"
 
 typedef enum { VERB_OTHER, VERB_POST, VERB_GET, VERB_HEAD, VERB_OPTIONS } verb_t;
 
@@ -31,6 +30,6 @@ static inline bool head_is_grpc(const head_t *self) {
 
 /* Returns 0 if the request may be served, and then it has a route. Otherwise sets `problem` and
  * returns the HTTP status that goes with it. */
-unsigned head_check(const head_t *self, const settings_t *settings, problem_t *problem);
+unsigned head_check(const head_t *self, problem_t *problem);
 
 #endif

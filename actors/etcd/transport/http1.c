@@ -126,7 +126,7 @@ static void malformed_refuse(connection_t *connection) {
     self->keep_alive = false;
     self->head.malformed = true;
     if (self->stream) {
-        (void) head_check(&self->head, connection->server->options.settings, &problem);
+        (void) head_check(&self->head, &problem);
         stream_end(self->stream, &problem);
         return;
     }
@@ -175,8 +175,8 @@ static void head_write(connection_t *connection, stream_t *stream) {
                     stream->http_status, problem_http_reason(stream->http_status));
     text_write(connection, line);
     if (stream->http_status == HTTP_METHOD_NOT_ALLOWED)
-        text_write(connection,
-                   route_is_probe(self->head.route) ? "Allow: GET, HEAD\r\n" : "Allow: POST\r\n");
+        text_write(connection, route_is_probe(self->head.route) ? "Allow: GET, HEAD, OPTIONS\r\n"
+                                                                : "Allow: POST\r\n");
     if (!self->keep_alive)
         text_write(connection, "Connection: close\r\n");
     else if (!modern)

@@ -210,7 +210,7 @@ static void response_begin(connection_t *connection, stream_t *stream) {
         header_add(&headers, ":status", "200", false);
         header_add(&headers, "content-type", "application/grpc", false);
         if (empty) {
-            header_add(&headers, "grpc-accept-encoding", "identity", false);
+            header_add(&headers, "grpc-accept-encoding", "identity,gzip", false);
             outcome_add(&headers, &stream->outcome);
         }
     } else {

@@ -6,6 +6,7 @@
  *   handshake.c       admits a client by its TLS handshake
  *   http1.c, http2.c  from bytes to streams, and back
  *   requests.c        from the head and the body of a stream to the services
+ *   health.c          answers grpc.health.v1 without the services
  *   call.c            from the services to the output of a stream
  *   stream.c          the buffers and the lifetime of a stream
  *
@@ -133,6 +134,7 @@ struct server {
     size_t connection_bytes; /* the estimated cost of each */
     size_t max_connections, max_streams;
     size_t connection_count, surplus_count, stream_count, due_count;
+    size_t unpacked_bytes; /* from gzip, in this turn */
     uint64_t last_connection_id;
     TAILQ_HEAD(, connection) connections, changed;
     /* What the services do not hold waits for its client, and may belong to no user. So it makes

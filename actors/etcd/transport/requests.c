@@ -90,7 +90,7 @@ stream_t *requests_begin(connection_t *connection, const head_t *head) {
     problem_t problem;
     self->format = head_is_grpc(head) ? FORMAT_GRPC : FORMAT_JSON;
     self->bodiless = head->verb == VERB_HEAD;
-    self->http_status = head_check(head, server->options.settings, &problem);
+    self->http_status = head_check(head, &problem);
     if (self->http_status || !room_check(self, fits, &problem) ||
         !route_follow(self, head, &problem))
         stream_end(self, &problem);
@@ -212,10 +212,20 @@ static ProtobufCMessage *compressed_decode(stream_t *self, slice_t packed, probl
         problem_no_memory(problem);
         return NULL;
     }
+    self->server->unpacked_bytes += size;
     uint8_t *data = gzip_unpack(packed, size, problem);
     ProtobufCMessage *request = data ? message_decode(self, (slice_t){data, size}, problem) : NULL;
     free(data);
     return request;
+}
+
+/* A few bytes can unpack to a thousand times as many, so the bytes that a turn reads do not bound
+ * its work. Returns true if the frame has to wait for the next turn. */
+static bool frame_postpone(stream_t *self, const frame_t *frame) {
+    if (!frame->compressed || self->server->unpacked_bytes < BOUND_UNPACKED_BYTES)
+        return false;
+    stream_wake(self);
+    return true;
 }
 
 static bool frame_deliver(stream_t *self, const frame_t *frame, problem_t *problem) {
@@ -253,7 +263,7 @@ static bool single_deliver(stream_t *self, problem_t *problem) {
         return false;
     if (input_rest(self).size > json_max_bytes(self))
         return problem_too_large(problem);
-    if (!self->input_ended)
+    if (!self->input_ended || frame_postpone(self, &frame))
         return true;
     if (!nothing_follows(self, &frame) || (self->format == FORMAT_GRPC && !frame.size))
         return problem_set(problem, GRPC_INVALID_ARGUMENT,
@@ -288,6 +298,9 @@ static bool many_deliver(stream_t *self, problem_t *problem) {
                 many_end(self);
             break;
         }
+        self->backlogged = frame_postpone(self, &frame);
+        if (self->backlogged)
+            break;
         if (!frame_deliver(self, &frame, problem))
             return false;
         arena_free(&self->arena);

@@ -113,6 +113,7 @@ static void stream_turn(server_t *self, stream_t *stream) {
 
 void server_turn(server_t *self, uint64_t now_ms) {
     self->now_ms = now_ms;
+    self->unpacked_bytes = 0;
     if (now_ms >= self->sweep_ms)
         server_sweep(self);
     /* A stream that becomes due again waits for the next turn. */

@@ -21,7 +21,8 @@ _Static_assert(CLOSE_MS < SUPERVISOR_STOP_MS, "the supervisor would kill the pro
 /* Whether only the client, or another client, decides when the call ends. */
 static bool is_open_ended(const stream_t *stream) {
     etcd_method_t method = stream->call.method;
-    return stream->shape == SHAPE_STREAMS || method == ETCD_METHOD_OBSERVE ||
+    bool health = stream->route && stream->route->kind == ROUTE_GRPC_HEALTH;
+    return health || stream->shape == SHAPE_STREAMS || method == ETCD_METHOD_OBSERVE ||
            method == ETCD_METHOD_LOCK || method == ETCD_METHOD_CAMPAIGN;
 }
 

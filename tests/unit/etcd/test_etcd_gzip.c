@@ -82,11 +82,27 @@ static void a_stream_may_compress_some_messages(void **state) {
     assert_int_equal(port->requests, 3);
 }
 
+static void a_turn_unpacks_a_bounded_amount(void **state) {
+    enum { FIRST_TURN = BOUND_UNPACKED_BYTES / PORT_REQUEST_BYTES + 1, COUNT = 2 * FIRST_TURN };
+    port_t *port = *state;
+    packed_t message = packed_of(PORT_REQUEST_BYTES);
+    exchange_t *exchange = exchange_watch(client_new(port));
+    call_pause(port->call, true);
+    for (unsigned i = 0; i < COUNT; i++)
+        exchange_write(exchange, message.data, message.size, false);
+    call_pause(port->call, false);
+    server_turn(port->server, port->now_ms);
+    assert_int_equal(port->requests, 1 + FIRST_TURN);
+    port_run(port);
+    assert_int_equal(port->requests, 1 + COUNT);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         PORT_TEST(the_unpacked_size_is_limited),
         PORT_TEST(a_damaged_message_is_refused),
         PORT_TEST(a_stream_may_compress_some_messages),
+        PORT_TEST(a_turn_unpacks_a_bounded_amount),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
