@@ -412,7 +412,7 @@ DRAX_API int drax_ping(drax_t *self, const drax_options_t *options, drax_result_
  * use a client that makes no other calls than this and drax_ping. */
 DRAX_API int drax_status(drax_t *self, const drax_options_t *options, drax_result_t **out);
 
-/* members, revision; a member is a map of id, addr, raft_addr, role. */
+/* members, revision; a member is a map of id, addr, raft_addr, role. Options: stale. */
 DRAX_API int drax_member_list(drax_t *self, const drax_options_t *options, drax_result_t **out);
 
 /* id, members. The addresses (HOST:PORT, ended by NUL) are where clients and peers will find the

@@ -94,7 +94,7 @@
   ROW(14, LEASE_GET, "lease_get", lease_answer, 0, OWN_LEASE, NO_TXN, POINT,                       \
       (PARAM_LEASE), OPTION_WITH_KEYS | OPTION_AFTER | OPTION_LIMIT)                               \
   ROW(20, MEMBER_LIST, "member_list", members_answer, 0, ANY_USER, NO_TXN, POINT,                  \
-      (PARAM_NONE), OPTIONS_NONE)                                                                  \
+      (PARAM_NONE), OPTION_STALE)                                                                  \
   ROW(27, WATCH, "watch", watch_begin_answer, 0, READ_KEY, NO_TXN, POINT,                          \
       (PARAM_KEY), OPTIONS_WATCH)                                                                  \
   ROW(28, WATCH_TREE, "watch_tree", watch_begin_answer, 0, READ_DIRECTORY, NO_TXN, SCAN,           \

@@ -1,6 +1,7 @@
 """Each member's etcd URL is replicated, and follows the member's settings."""
 
 import os
+from typing import Any
 
 from etcd_harness import EtcdTestCase, call
 from harness import Node, cli_run, wait_until
@@ -41,6 +42,27 @@ class MemberUrls(EtcdTestCase):
         wait_until(lambda: not os.path.exists(marker), 30, "the end of the withdrawal")
         first.crash()
         urls_wait(third, urls)
+
+    def test_a_node_without_a_quorum_lists_them_also_after_a_restart(self) -> None:
+        nodes = self.etcd_cluster(3).nodes
+        node, *others = nodes
+        urls = {each.addr: each.etcd_url for each in nodes}
+        urls_wait(node, urls)
+        for other in others:
+            other.crash()
+
+        def members() -> Any:
+            try:
+                return call(node, "cluster/member/list")["members"]
+            except ConnectionError:
+                return None
+
+        for end in node.crash, node.stop:
+            end()
+            node.start(wait=False)
+            listed = wait_until(members, 30, "the port")
+            self.assertCountEqual([url for each in listed for url in each.get("clientURLs", [])],
+                                  urls.values())
 
     def test_nodes_that_bootstrap_together_publish_them_at_once(self) -> None:
         """Their gateways can be ready just before they know the cluster version."""

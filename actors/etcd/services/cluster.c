@@ -8,6 +8,7 @@
 #include "actors/etcd/services/task.h"
 
 #define NAME_BYTES 32u
+#define MEMBER_URL_BYTES (LIMIT_ADDR_BYTES + sizeof "https://")
 
 static void text_copy(char *out, size_t size, const char *prefix, slice_t text) {
     snprintf(out, size, "%s%.*s", prefix, (int) text.size, (const char *) text.data);
@@ -21,17 +22,6 @@ typedef struct listed_member {
     char *peer_urls[1], *client_urls[1];
 } listed_member_t;
 
-/* This node's own URL is known before the cluster has recorded it. */
-static void client_url_find(const context_t *context, uint64_t id, char out[MEMBER_URL_BYTES]) {
-    out[0] = '\0';
-    for (size_t i = 0; i < LIMIT_MEMBERS; i++)
-        if (context->member_urls[i].id == id)
-            memcpy(out, context->member_urls[i].url, MEMBER_URL_BYTES);
-    if (id == context->node.id)
-        snprintf(out, MEMBER_URL_BYTES, "%s%s", settings_etcd_scheme(context->settings),
-                 context->settings->etcd_advertise);
-}
-
 static void member_read(listed_member_t *out, const context_t *context, const fields_t *fields) {
     Etcd__Member *member = &out->member;
     etcd__member__init(member);
@@ -43,13 +33,16 @@ static void member_read(listed_member_t *out, const context_t *context, const fi
     out->peer_urls[0] = out->peer_url;
     member->peerurls = out->peer_urls;
     member->n_peerurls = 1;
-    client_url_find(context, member->id, out->client_url);
+    if (member->id == context->node.id) /* the cluster may not have recorded its URL yet */
+        text_copy(out->client_url, sizeof out->client_url, settings_etcd_scheme(context->settings),
+                  slice_of_text(context->settings->etcd_advertise));
+    else
+        text_copy(out->client_url, sizeof out->client_url, "", field_bytes(fields, "etcd_url"));
     out->client_urls[0] = out->client_url;
     member->clienturls = out->client_urls;
     member->n_clienturls = out->client_url[0] != '\0';
 }
 
-/* `result` is that of member_list or of status. */
 static void members_reply(task_t *task, const fields_t *result) {
     listed_member_t listed[LIMIT_MEMBERS];
     Etcd__Member *members[LIMIT_MEMBERS];
@@ -67,43 +60,53 @@ static void members_reply(task_t *task, const fields_t *result) {
     task_reply(task, &response.base);
 }
 
-static void local_members_answered(void *hint, const native_answer_t *answer) {
-    if (task_status_take(hint, answer))
-        members_reply(hint, &answer->fields);
+static void members_ask(task_t *task, bool stale, native_answered_fn *answered) {
+    encode_method(&task->request.body, METHOD_MEMBER_LIST, 0);
+    encode_options(&task->request.body);
+    encode_flag(&task->request.body, "stale", stale);
+    task_ask(task, NATIVE_REPEATABLE, answered);
 }
 
-static void urls_remember(context_t *context, elements_t members) {
-    for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
-        struct member_url *known = &context->member_urls[i];
-        fields_t fields;
-        (void) elements_next_map(&members, &fields);
-        known->id = field_number(&fields, "id");
-        text_copy(known->url, sizeof known->url, "", field_bytes(&fields, "etcd_url"));
-    }
+/* The state of a node that is still joining lacks that node, and may lack others. Clients replace
+ * their endpoints with the list, so an error is better. */
+static bool is_usable(const task_t *task, const native_answer_t *answer) {
+    elements_t members = field_elements(&answer->fields, "members");
+    for (fields_t member; !answer->code && elements_next_map(&members, &member);)
+        if (field_number(&member, "id") == task->context->node.id)
+            return true;
+    return false;
 }
 
 static void members_answered(void *hint, const native_answer_t *answer) {
-    task_t *task = hint;
-    if (!answer->code) {
-        urls_remember(task->context, field_elements(&answer->fields, "members"));
-        members_reply(task, &answer->fields);
-    } else if (((const Etcd__MemberListRequest *) task->message)->linearizable) {
-        task_fail_native(task, answer);
-    } else {
-        task_status_ask(task, local_members_answered);
-    }
+    if (answer->code)
+        task_fail_native(hint, answer);
+    else
+        members_reply(hint, &answer->fields);
 }
 
-/* Only member_list has the URLs of the other members, and it needs a quorum. */
+static void stale_members_answered(void *hint, const native_answer_t *answer) {
+    if (is_usable(hint, answer))
+        members_reply(hint, &answer->fields);
+    else
+        members_ask(hint, false, members_answered);
+}
+
+static void fresh_members_answered(void *hint, const native_answer_t *answer) {
+    if (answer->code)
+        members_ask(hint, true, stale_members_answered);
+    else
+        members_reply(hint, &answer->fields);
+}
+
+/* A node that is catching up may have an old list, so the cluster is asked whenever it can be. */
 static void member_list_begin(task_t *task) {
-    const Etcd__MemberListRequest *request = task->message;
-    if (!request->linearizable && node_is_cut_off(&task->context->node)) {
-        task_status_ask(task, local_members_answered);
-        return;
-    }
-    encode_method(&task->request.body, METHOD_MEMBER_LIST, 0);
-    encode_options(&task->request.body);
-    task_ask(task, NATIVE_REPEATABLE, members_answered);
+    const node_t *node = &task->context->node;
+    if (((const Etcd__MemberListRequest *) task->message)->linearizable)
+        members_ask(task, false, members_answered);
+    else if (node_has_leader(node) && !node_is_cut_off(node))
+        members_ask(task, false, fresh_members_answered);
+    else
+        members_ask(task, true, stale_members_answered);
 }
 
 const service_t member_list_service = {

@@ -15,8 +15,6 @@
 #include "broker/config/config.h"
 #include "broker/stats/stats.h"
 
-#define MEMBER_URL_BYTES (LIMIT_ADDR_BYTES + sizeof "https://")
-
 /* What all tasks share. */
 typedef struct context {
     const settings_t *settings;
@@ -28,10 +26,6 @@ typedef struct context {
     logins_t logins;
     tenants_t tenants;
     LIST_HEAD(, task) tasks;
-    struct member_url {
-        uint64_t id;
-        char url[MEMBER_URL_BYTES];
-    } member_urls[LIMIT_MEMBERS]; /* of the last member_list, for when there is no quorum */
 } context_t;
 
 typedef struct task task_t;

@@ -518,7 +518,7 @@ static void refused_table(void **unused) {
         /* options: unknown, of another method, twice, of a wrong type */
         {"ping", "[{\"stale\": true}]"},
         {"status", "[{\"x\": nil}]"},
-        {"member_list", "[{\"stale\": true}]"},
+        {"user_list", "[{\"stale\": true}]"},
         {"get", "[\"k\", {\"x\": 1}]"},
         {"get", "[\"k\", {\"x\": nil}]"},
         {"get", "[\"k\", {\"\": nil}]"},
