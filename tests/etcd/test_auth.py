@@ -36,6 +36,7 @@ from user_client import (
 )
 
 TIMEOUT_S = 60
+IDLE_S = 2  # between the checks of a token with a TTL of 1 s, because each check extends it
 
 
 def token_error(node: EtcdNode, token: str) -> str | None:
@@ -133,7 +134,7 @@ class Tokens(EtcdTestCase):
         token, stream = wait_until(opened_in_time, TIMEOUT_S, "a watch")
         client = UserClient(self, node, token)
 
-        wait_until(lambda: token_error(node, token), TIMEOUT_S, "the token's expiry")
+        wait_until(lambda: token_error(node, token), TIMEOUT_S, "the token's expiry", IDLE_S)
         self.assertEqual(error_of(client.put, b"app/k"), INVALID_TOKEN)
         self.assertEqual(client.stream().create(key=b"app/k").cancel_reason,
                          cancel_reason(INVALID_TOKEN))
@@ -153,7 +154,8 @@ class Tokens(EtcdTestCase):
             assert etcdctl.stdout
             self.assertEqual(etcdctl.stdout.readline(), "compares:\n")  # it has logged in
             younger = login(node, user)
-            wait_until(lambda: token_error(node, younger), TIMEOUT_S, "the expiry of both tokens")
+            wait_until(lambda: token_error(node, younger), TIMEOUT_S, "the expiry of both tokens",
+                       IDLE_S)
             output, _ = etcdctl.communicate("\nput app/k v\n\n\n", TIMEOUT_S)
         self.assertRegex(output, "(?s)invalid auth token.*SUCCESS")
 

@@ -7,6 +7,7 @@ from typing import Any
 
 from apiserver import EVENTS, MAPS, ApiServerTestCase
 from etcd_harness import EtcdError, call, login
+from harness import wait_until
 from postgres import PatroniTestCase
 from programs import fetch
 
@@ -40,10 +41,11 @@ class KubernetesWithCertificate(ApiServerTestCase):
 
 class PatroniWithPassword(PatroniTestCase):
     def drax_start(self) -> Any:
-        return self.etcd_cluster(3, key=True, tls=True, flags=["--etcd-token-ttl", "5"])
+        """The TTL is shorter than Patroni's loop, so that use does not keep its tokens valid."""
+        return self.etcd_cluster(3, key=True, tls=True, flags=["--etcd-token-ttl", "1"])
 
     def tokens_expire(self) -> None:
-        """Waits until every token that exists now has expired."""
+        """Waits until every token that exists now, and is not in use, has expired."""
         token = login(self.drax.nodes[0], self.user)
 
         def expired() -> bool:
@@ -52,7 +54,7 @@ class PatroniWithPassword(PatroniTestCase):
             except EtcdError as error:
                 return bool(error.code == 16)
             return False
-        self.eventually("a token expires", expired)
+        wait_until(expired, 120, "the expiry of a token", 5)  # each check extends it
 
     def test_the_primary_outlives_its_tokens(self) -> None:
         self.user = self.drax.user_add("patroni", write=["/service"])

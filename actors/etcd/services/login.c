@@ -81,19 +81,44 @@ bool logins_blocked(const logins_t *self, const call_t *call, uint64_t now_ms) {
 
 /* ---- tokens and certificates ---- */
 
-/* Ignores the expiry. */
 static bool token_read(const logins_t *self, const call_t *call, token_t *out) {
-    return token_open(&self->keys, slice_of_text(call->token), 0, out);
+    return token_open(&self->keys, slice_of_text(call->token), out);
 }
 
-static login_t token_check(logins_t *self, const call_t *call, access_t access, uint64_t wall_s,
+int64_t logins_lease(const logins_t *self, const call_t *call, token_t *out) {
+    return token_read(self, call, out) ? token_alias(&self->keys, slice_of_text(call->token)) : 0;
+}
+
+uint64_t logins_ttl_ms(const logins_t *self) {
+    return 1000 * (uint64_t) self->settings->etcd_token_ttl_s;
+}
+
+/* Returns false if the token has lapsed. */
+static bool token_use(logins_t *self, const call_t *call, const token_t *token, uint64_t wall_ms) {
+    token_state_t state = token_uses_extend(&self->uses, token, wall_ms, logins_ttl_ms(self));
+    if (state == TOKEN_DUE &&
+        self->share(self->hint, token, token_alias(&self->keys, slice_of_text(call->token))))
+        token_uses_share(&self->uses, token, wall_ms + logins_ttl_ms(self));
+    return state != TOKEN_LAPSED;
+}
+
+void logins_extend(logins_t *self, const call_t *call, uint64_t wall_ms) {
+    token_t token;
+    if (token_read(self, call, &token))
+        (void) token_use(self, call, &token, wall_ms);
+}
+
+static login_t token_check(logins_t *self, const call_t *call, access_t access, uint64_t wall_ms,
                            const char **failure) {
     token_t token;
-    if (!token_read(self, call, &token))
+    if (!token_read(self, call, &token)) {
         *failure = "the token is not valid in this cluster";
-    else if (wall_s < token.expires_s || access == ACCESS_RENEWAL)
-        return (login_t){.sender = {.kind = SENDER_USER, .key = token.key}};
-    return (login_t){.denial = &failure_invalid_token};
+        return (login_t){.denial = &failure_invalid_token};
+    }
+    bool lapsed = !token_use(self, call, &token, wall_ms);
+    if (lapsed && access != ACCESS_RENEWAL)
+        return (login_t){.denial = &failure_invalid_token, .lapsed = true};
+    return (login_t){.sender = token_sender(&token), .lapsed = lapsed};
 }
 
 static login_t certificate_check(const call_t *call, const char **failure) {
@@ -106,13 +131,13 @@ static login_t certificate_check(const call_t *call, const char **failure) {
 }
 
 login_t logins_check(logins_t *self, const call_t *call, access_t access, bool required,
-                     uint64_t now_ms, uint64_t wall_s) {
+                     uint64_t now_ms, uint64_t wall_ms) {
     if (access == ACCESS_OPEN || call->probe)
         return (login_t){.sender.kind = SENDER_LOCAL, .open = true, .required = required};
     if (!self->settings->key[0])
         return (login_t){0};
     const char *failure = NULL;
-    login_t login = call->token[0] ? token_check(self, call, access, wall_s, &failure)
+    login_t login = call->token[0] ? token_check(self, call, access, wall_ms, &failure)
                                    : certificate_check(call, &failure);
     login.required = required;
     if (!required)

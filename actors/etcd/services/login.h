@@ -1,6 +1,6 @@
 /* login.h: finds out on whose behalf a call is made, and limits and logs failed logins.
  *
- * It checks only what needs no replicated state: that a token is authentic and has not expired.
+ * It checks only that a token is authentic and has not expired, and extends a token that is used.
  * Whether the user exists, and what it may do, is checked by the state for every native request. So
  * nothing about a user is cached here. The gateway also refuses requests without a login, so it is
  * harmless that drax-etcd learns of `key on` a moment late.
@@ -14,7 +14,7 @@
 
 #include "actors/etcd/services/failure.h"
 #include "actors/etcd/services/throttle.h"
-#include "actors/etcd/services/token.h"
+#include "actors/etcd/services/token_uses.h"
 #include "broker/config/config.h"
 #include "broker/log.h"
 #include "broker/stats/stats.h"
@@ -35,6 +35,7 @@ typedef struct login {
     sender_t sender;
     const failure_t *denial; /* NULL if the call may proceed */
     bool open;               /* the call needs no login */
+    bool lapsed;             /* its token has expired, unless it was used at another node */
     bool required;           /* authentication is known to be enabled */
 } login_t;
 
@@ -43,20 +44,29 @@ typedef struct logins {
     const log_t *log;
     stats_etcd_t *stats;
     token_keys_t keys;
+    token_uses_t uses;
+    /* Tells the cluster that a token is in use. Returns false if it cannot do so now. */
+    bool (*share)(void *hint, const token_t *token, int64_t lease);
+    void *hint;
     uint64_t seed; /* of the hashes of addresses */
     throttle_t address_failures, connection_failures, address_lines, all_lines;
     uint64_t unlogged; /* failures since the last line in the log */
 } logins_t;
 
 /* `self` must be all zeros. Borrows its arguments. Returns false, and logs why, if the node has a
- * cluster secret file that cannot be read. */
+ * cluster secret file that cannot be read. Set `share` and `hint` before a token is checked. */
 bool logins_open(logins_t *self, const settings_t *settings, const log_t *log, stats_etcd_t *stats);
 void logins_reload(logins_t *self);
 
 /* Identifies a new call by its token, or else by its certificate. `now_ms` is the monotonic clock,
- * and `wall_s` the time since 1970. */
+ * and `wall_ms` the time since 1970. */
 login_t logins_check(logins_t *self, const call_t *call, access_t access, bool required,
-                     uint64_t now_ms, uint64_t wall_s);
+                     uint64_t now_ms, uint64_t wall_ms);
+/* Extends the token of a stream that has sent a further request, unless the token has lapsed. */
+void logins_extend(logins_t *self, const call_t *call, uint64_t wall_ms);
+/* Reads the call's token, and returns the alias of its lease, or 0 if it is not authentic. */
+int64_t logins_lease(const logins_t *self, const call_t *call, token_t *out);
+uint64_t logins_ttl_ms(const logins_t *self);
 /* Whether `sender` comes from the call's token, and the secret that sealed it has been dropped. */
 bool logins_outdated(const logins_t *self, const call_t *call, const sender_t *sender);
 

@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "actors/etcd/services/task.h"
+#include "actors/etcd/services/token_lease.h"
 #include "broker/base/clock.h"
 
 struct services {
@@ -21,12 +21,14 @@ static context_t *context_at(void *hint, uint64_t now_ms) {
     return &self->context;
 }
 
+static login_t login_of(context_t *context, const call_t *call) {
+    return logins_check(&context->logins, call, SERVICES[call->method]->access,
+                        context->node.authenticates, context->timeouts.now_ms, clock_wall_ms());
+}
+
 /* Returns NULL if the call has been refused. */
-static task_t *task_begin(context_t *context, call_t *call) {
+static task_t *task_begin(context_t *context, call_t *call, login_t login) {
     const service_t *service = SERVICES[call->method];
-    const login_t login =
-        logins_check(&context->logins, call, service->access, context->node.authenticates,
-                     context->timeouts.now_ms, clock_wall_ms() / 1000);
     if (login.denial && service->access != ACCESS_WATCH) {
         call_fail(call, login.denial->code, "%s", login.denial->text);
         return NULL;
@@ -36,16 +38,32 @@ static task_t *task_begin(context_t *context, call_t *call) {
     return task_new(context, service, call, &login);
 }
 
-static void on_request(void *hint, call_t *call, const ProtobufCMessage *request, uint64_t now_ms) {
-    context_t *context = context_at(hint, now_ms);
-    task_t *task = call->data ? call->data : task_begin(context, call);
+static void request_serve(task_t *task, const ProtobufCMessage *request) {
     if (!task)
         return;
     task->message = request;
-    if (call->needs_leader && node_is_cut_off(&context->node))
+    if (task->call->needs_leader && node_is_cut_off(&task->context->node))
         task_fail(task, &failure_no_leader);
     else
         task->service->request(task);
+}
+
+static void on_token_asked(context_t *context, call_t *call, const ProtobufCMessage *request) {
+    request_serve(task_begin(context, call, login_of(context, call)), request);
+}
+
+static void on_request(void *hint, call_t *call, const ProtobufCMessage *request, uint64_t now_ms) {
+    context_t *context = context_at(hint, now_ms);
+    if (call->data) {
+        logins_extend(&context->logins, call, clock_wall_ms());
+        request_serve(call->data, request);
+        return;
+    }
+    const login_t login = login_of(context, call);
+    if (login.lapsed)
+        token_lease_ask(context, call, request, on_token_asked);
+    else
+        request_serve(task_begin(context, call, login), request);
 }
 
 static void on_requests_ended(void *hint, call_t *call, uint64_t now_ms) {
@@ -145,6 +163,8 @@ services_t *services_new(const settings_t *settings, const char *gateway, bool g
     }
     context->settings = settings;
     context->stats = stats;
+    context->logins.share = token_lease_renew;
+    context->logins.hint = context;
     context->tenants.timeouts = &context->timeouts;
     context->feeds.native = context->native;
     context->node = (node_t){.native = context->native,
@@ -165,6 +185,7 @@ void services_destroy(services_t **self_p) {
         assert(!task->call);
         task_free(task);
     }
+    token_leases_free(context);
     node_stop(&context->node);
     feeds_free(&context->feeds);
     native_destroy(&context->native);

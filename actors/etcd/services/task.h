@@ -26,6 +26,8 @@ typedef struct context {
     logins_t logins;
     tenants_t tenants;
     LIST_HEAD(, task) tasks;
+    LIST_HEAD(, token_renewal) token_renewals; /* see token_lease.h */
+    size_t token_renewal_count;
 } context_t;
 
 typedef struct task task_t;

@@ -69,22 +69,40 @@ static bool hex_parse(slice_t text, uint8_t out[TOKEN_BYTES]) {
     return true;
 }
 
-static bool is_sealed(const token_keys_t *keys, const uint8_t bytes[TOKEN_BYTES]) {
+/* Returns the key that has sealed the token, or NULL. */
+static const uint8_t *seal_check(const token_keys_t *keys, slice_t text,
+                                 uint8_t bytes[TOKEN_BYTES]) {
     uint8_t mac[TOKEN_MAC_BYTES];
+    if (!hex_parse(text, bytes))
+        return NULL;
     for (size_t i = 0; i < keys->count; i++)
         if (mac_compute(keys->items[i], bytes, CLAIM_BYTES, mac) &&
             CRYPTO_memcmp(mac, bytes + CLAIM_BYTES, sizeof mac) == 0)
-            return true;
-    return false;
+            return keys->items[i];
+    return NULL;
 }
 
-bool token_open(const token_keys_t *keys, slice_t text, uint64_t now_s, token_t *out) {
+static uint64_t number_read(const uint8_t *bytes) {
+    uint64_t number;
+    memcpy(&number, bytes, sizeof number);
+    return be64toh(number);
+}
+
+bool token_open(const token_keys_t *keys, slice_t text, token_t *out) {
     uint8_t bytes[TOKEN_BYTES];
-    uint64_t expires_s;
-    if (!hex_parse(text, bytes) || !is_sealed(keys, bytes))
+    if (!seal_check(keys, text, bytes))
         return false;
     memcpy(out->key.bytes, bytes, CURVE_KEY_BYTES);
-    memcpy(&expires_s, bytes + CURVE_KEY_BYTES, sizeof expires_s);
-    out->expires_s = be64toh(expires_s);
-    return now_s < out->expires_s;
+    out->expires_s = number_read(bytes + CURVE_KEY_BYTES);
+    out->id = number_read(bytes + CLAIM_BYTES);
+    return true;
+}
+
+int64_t token_alias(const token_keys_t *keys, slice_t text) {
+    uint8_t bytes[TOKEN_BYTES], mac[TOKEN_MAC_BYTES];
+    const uint8_t *key = seal_check(keys, text, bytes);
+    if (!key || !mac_compute(key, bytes, sizeof bytes, mac))
+        return 0;
+    /* It is positive, as etcd's ids are, and above every lease number. */
+    return (int64_t) (number_read(mac) >> 2 | UINT64_C(1) << 62);
 }

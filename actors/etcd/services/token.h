@@ -1,8 +1,9 @@
 /* token.h: passwords and tokens (docs/SECURITY.md).
  *
- * A password is a user's secret key, and a token names the matching public key. So nothing is
- * stored for a login, and both stop working when the user loses that key. A token is valid at every
- * node, because the key that seals it is derived from the cluster secrets.
+ * A password is a user's secret key, and a token names the matching public key. So a login stores
+ * nothing, and both stop working when the user loses that key. A token is valid at every node,
+ * because the key that seals it is derived from the cluster secrets. Use extends it beyond
+ * `expires_s` (token_uses.h).
  *
  *   token = hexadecimal(public_key expires_s:u64 mac)
  *   mac   = HMAC-SHA256(sealing key, public_key expires_s)
@@ -14,6 +15,7 @@
 #define DRAX_ACTORS_ETCD_TOKEN_H
 
 #include "broker/keys/keys.h"
+#include "broker/message/sender.h"
 #include "broker/pack/payload.h"
 
 #define TOKEN_MAC_BYTES 32u
@@ -28,7 +30,12 @@ typedef struct token_keys {
 typedef struct token {
     curve_key_t key;
     uint64_t expires_s; /* seconds since 1970 */
+    uint64_t id;        /* a part of the mac, which tells tokens apart; token_seal ignores it */
 } token_t;
+
+static inline sender_t token_sender(const token_t *token) {
+    return (sender_t){.kind = SENDER_USER, .key = token->key};
+}
 
 /* Computes the public key of a password, which is a secret key in hexadecimal or Z85. Returns false
  * for any other text. Whether a user has that public key is for the state to say. */
@@ -39,7 +46,10 @@ bool password_key(curve_key_t *public_key, slice_t password);
 int token_keys_load(token_keys_t *self, const char *path, char *detail, size_t detail_size);
 /* Writes the token as NUL-terminated text. Returns false if there is no key or no memory. */
 bool token_seal(const token_keys_t *keys, const token_t *token, char out[TOKEN_TEXT_BYTES]);
-/* Returns false if the text is malformed, was not sealed with one of the keys, or has expired. */
-bool token_open(const token_keys_t *keys, slice_t text, uint64_t now_s, token_t *out);
+/* Returns false if the text is malformed, or was not sealed with one of the keys. */
+bool token_open(const token_keys_t *keys, slice_t text, token_t *out);
+/* The alias of the token's lease (token_lease.h), or 0 if the token cannot be opened. The token's
+ * holder cannot compute it, and so cannot revive the token by granting that lease. */
+int64_t token_alias(const token_keys_t *keys, slice_t text);
 
 #endif

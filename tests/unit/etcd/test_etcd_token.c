@@ -11,10 +11,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "actors/etcd/services/token.h"
+#include "actors/etcd/services/token_uses.h"
 #include "broker/error.h"
 
 #define EXPIRES_S 1000u
+#define TTL_MS UINT64_C(1000000) /* so TOKEN is from time 0 */
 
 static const token_t TOKEN = {.key = {{1, 2, 3}}, .expires_s = EXPIRES_S};
 
@@ -48,7 +49,7 @@ static bool accepts(const token_keys_t *opener, const token_keys_t *sealer) {
     char sealed[TOKEN_TEXT_BYTES];
     token_t token;
     assert_true(token_seal(sealer, &TOKEN, sealed));
-    return token_open(opener, text(sealed), 0, &token);
+    return token_open(opener, text(sealed), &token);
 }
 
 static void a_password_gives_its_public_key(void **state) {
@@ -65,15 +66,68 @@ static void a_password_gives_its_public_key(void **state) {
     assert_false(password_key(&key, (slice_t){NULL, 0}));
 }
 
-static void a_token_expires(void **state) {
-    const token_keys_t keys = keys_of((pairs_t){1, {pair_new()}});
-    char sealed[TOKEN_TEXT_BYTES];
-    token_t token;
+static void a_token_has_its_own_id_and_a_secret_alias(void **state) {
+    const pair_t old = pair_new();
+    const token_keys_t keys = keys_of((pairs_t){1, {old}}), none = {0},
+                       rotated = keys_of((pairs_t){2, {pair_new(), old}});
+    char first[TOKEN_TEXT_BYTES], second[TOKEN_TEXT_BYTES], alias[17];
+    token_t token = {0}, other;
     (void) state;
-    assert_true(token_seal(&keys, &TOKEN, sealed));
-    assert_true(token_open(&keys, text(sealed), EXPIRES_S - 1, &token));
+    assert_true(token_seal(&keys, &TOKEN, first) && token_open(&keys, text(first), &token));
     assert_memory_equal(&token.key, &TOKEN.key, sizeof token.key);
-    assert_false(token_open(&keys, text(sealed), EXPIRES_S, &token));
+    assert_int_equal(token.expires_s, EXPIRES_S);
+    assert_true(token_seal(&keys, &(token_t){.key = TOKEN.key, .expires_s = 1}, second));
+    assert_true(token_open(&keys, text(second), &other) && other.id != token.id);
+    const int64_t lease = token_alias(&keys, text(first));
+    assert_true(lease > INT64_C(1) << 53 && lease != token_alias(&keys, text(second)));
+    assert_int_equal(token_alias(&rotated, text(first)), lease);
+    assert_int_equal(token_alias(&none, text(first)), 0);
+    snprintf(alias, sizeof alias, "%016llX", (unsigned long long) lease << 2);
+    alias[15] = '\0';
+    assert_null(strstr(first, alias));
+}
+
+static void use_extends_a_token_until_it_has_lapsed(void **state) {
+    static token_uses_t uses;
+    const token_t busy = {.expires_s = EXPIRES_S, .id = 1},
+                  idle = {.expires_s = EXPIRES_S, .id = 2};
+    uint64_t now_ms = 0;
+    (void) state;
+    for (unsigned i = 0; i < 5; i++)
+        assert_int_equal(token_uses_extend(&uses, &busy, now_ms += TTL_MS - 1, TTL_MS), TOKEN_DUE);
+    assert_int_equal(token_uses_extend(&uses, &idle, TTL_MS, TTL_MS), TOKEN_LAPSED);
+    now_ms += TTL_MS;
+    for (unsigned i = 0; i < 2; i++)
+        assert_int_equal(token_uses_extend(&uses, &busy, now_ms, TTL_MS), TOKEN_LAPSED);
+    token_uses_share(&uses, &idle, now_ms + 1); /* it was used at another node */
+    assert_int_equal(token_uses_extend(&uses, &idle, now_ms, TTL_MS), TOKEN_DUE);
+}
+
+static void the_cluster_is_told_ten_times_in_a_ttl(void **state) {
+    static token_uses_t uses;
+    const token_t token = {.expires_s = EXPIRES_S, .id = 1};
+    unsigned told = 0;
+    (void) state;
+    for (uint64_t now_ms = 0; now_ms <= TTL_MS + TTL_MS / 20; now_ms += 100) {
+        if (token_uses_extend(&uses, &token, now_ms, TTL_MS) == TOKEN_EXTENDED)
+            continue;
+        token_uses_share(&uses, &token, now_ms + TTL_MS);
+        assert_true(now_ms > ++told * (TTL_MS / 10));
+    }
+    assert_int_equal(told, 10);
+}
+
+static void a_displaced_token_falls_back_to_its_sealed_expiry(void **state) {
+    static token_uses_t uses;
+    token_t tokens[TOKEN_USES_WAYS + 1]; /* all in one set */
+    (void) state;
+    for (uint64_t i = 0; i <= TOKEN_USES_WAYS; i++) {
+        tokens[i] = (token_t){.expires_s = EXPIRES_S, .id = 1 + i * TOKEN_USES_SETS};
+        assert_int_equal(token_uses_extend(&uses, &tokens[i], TTL_MS / 2 + i, TTL_MS), TOKEN_DUE);
+    }
+    for (size_t i = 0; i <= TOKEN_USES_WAYS; i++)
+        assert_int_equal(token_uses_extend(&uses, &tokens[i], TTL_MS, TTL_MS),
+                         i ? TOKEN_DUE : TOKEN_LAPSED);
 }
 
 static void a_changed_token_is_refused(void **state) {
@@ -83,9 +137,9 @@ static void a_changed_token_is_refused(void **state) {
     (void) state;
     for (size_t i = 0; i + 1 < sizeof sealed; i++) {
         assert_true(token_seal(&keys, &TOKEN, sealed));
-        assert_false(token_open(&keys, (slice_t){(const uint8_t *) sealed, i}, 0, &token));
+        assert_false(token_open(&keys, (slice_t){(const uint8_t *) sealed, i}, &token));
         sealed[i] = sealed[i] == '0' ? '1' : '0';
-        assert_false(token_open(&keys, text(sealed), 0, &token));
+        assert_false(token_open(&keys, text(sealed), &token));
     }
     assert_false(accepts(&none, &keys));
     assert_false(token_seal(&none, &TOKEN, sealed));
@@ -105,7 +159,10 @@ static void nodes_that_are_one_step_apart_accept_each_others_tokens(void **state
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_password_gives_its_public_key),
-        cmocka_unit_test(a_token_expires),
+        cmocka_unit_test(a_token_has_its_own_id_and_a_secret_alias),
+        cmocka_unit_test(use_extends_a_token_until_it_has_lapsed),
+        cmocka_unit_test(the_cluster_is_told_ten_times_in_a_ttl),
+        cmocka_unit_test(a_displaced_token_falls_back_to_its_sealed_expiry),
         cmocka_unit_test(a_changed_token_is_refused),
         cmocka_unit_test(nodes_that_are_one_step_apart_accept_each_others_tokens),
     };
