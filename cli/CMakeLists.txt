@@ -42,7 +42,7 @@ set_target_properties(drax_cli PROPERTIES
   INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}"
 )
 target_link_libraries(drax_cli PRIVATE drax_survey drax_node PkgConfig::EDIT PkgConfig::ZMQ
-  OpenSSL::Crypto)
+  drax_x509 OpenSSL::Crypto)
 install(TARGETS drax_cli RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
 add_subdirectory(drax-web)

@@ -17,6 +17,7 @@
 
 #include "actors/etcd/transport/bounds.h"
 #include "broker/pack/pack.h"
+#include "broker/x509/chain.h"
 
 /* For TLS 1.2. HTTP/2 forbids ciphers without forward secrecy or authenticated encryption. */
 #define CIPHERS "ECDHE+AESGCM:ECDHE+CHACHA20"
@@ -55,6 +56,7 @@ SSL_CTX *tls_context_new(void) {
     (void) SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
     (void) SSL_CTX_set_max_cert_list(context, (long) BOUND_HANDSHAKE_INPUT_BYTES);
     SSL_CTX_set_alpn_select_cb(context, protocol_select, NULL);
+    SSL_CTX_set_cert_verify_callback(context, chain_verify, NULL);
     /* The system may demand a newer version. As in etcd, a CA need not be a root. */
     if ((SSL_CTX_get_min_proto_version(context) >= TLS1_2_VERSION ||
          SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION)) &&

@@ -4,17 +4,22 @@
 #include <curl/curl.h>
 #include <dlfcn.h>
 #include <endian.h>
+#include <openssl/ssl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/x509/chain.h"
+
 #define LIBRARY "libcurl.so.4"
+#define OWN_TLS_LIBRARY "OpenSSL/" OPENSSL_MSTR(OPENSSL_VERSION_MAJOR) "."
 #define FRAME_HEAD_BYTES 5u /* a flag for compression, and the message's size */
 #define POLL_MS 2
 #define STATUS_HEADER "grpc-status:"
 #define MESSAGE_HEADER "grpc-message:"
 
 #define FUNCTIONS(ROW)                                                                             \
+    ROW(version_info)                                                                              \
     ROW(easy_init)                                                                                 \
     ROW(easy_setopt)                                                                               \
     ROW(multi_init)                                                                                \
@@ -33,6 +38,7 @@ struct grpc {
     grpc_settings_t settings;
 #define MEMBER(name) __typeof__(curl_##name) *(name);
     FUNCTIONS(MEMBER)
+    __typeof__(SSL_CTX_set_cert_verify_callback) *verify_set; /* from libcurl's libssl */
     CURLM *multi; /* it and `curl` are NULL before the first call */
     CURL *curl;
     protobuf_t request, response;
@@ -117,7 +123,26 @@ static bool function_load(void *library, const char *name, void *out) {
 static bool library_load(grpc_t *self) {
     void *library = dlopen(LIBRARY, RTLD_NOW);
 #define LOAD(name) &&function_load(library, "curl_" #name, (void *) &self->name)
+    if (library)
+        (void) function_load(library, "SSL_CTX_set_cert_verify_callback",
+                             (void *) &self->verify_set);
     return library FUNCTIONS(LOAD);
+}
+
+static CURLcode tls_prepare(CURL *curl, void *context, void *hint) {
+    (void) curl;
+    ((const grpc_t *) hint)->verify_set(context, chain_verify, NULL);
+    return CURLE_OK;
+}
+
+/* A libcurl that uses another TLS library than drax-cli keeps its own rules for chains. Either way,
+ * libcurl checks the server's name. */
+static void verification_choose(grpc_t *self) {
+    const char *tls = self->version_info(CURLVERSION_NOW)->ssl_version;
+    if (!self->verify_set || !tls || strncmp(tls, OWN_TLS_LIBRARY, strlen(OWN_TLS_LIBRARY)) != 0)
+        return;
+    self->easy_setopt(self->curl, CURLOPT_SSL_CTX_FUNCTION, tls_prepare);
+    self->easy_setopt(self->curl, CURLOPT_SSL_CTX_DATA, self);
 }
 
 /* The scheme to put before the URL. */
@@ -153,6 +178,7 @@ static int curl_open(grpc_t *self) {
         self->easy_setopt(curl, CURLOPT_CAINFO, settings->ca);
         self->easy_setopt(curl, CURLOPT_CAPATH, (const char *) NULL);
     }
+    verification_choose(self);
     return GRPC_OK;
 }
 

@@ -3,6 +3,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "broker/x509/chain.h"
 #include "tests/unit/etcd/port_fixture.h"
 
 #define PUT "/v3/kv/put"
@@ -202,6 +203,148 @@ static void a_ca_may_be_an_intermediate(void **state) {
     credential_free(&middle);
 }
 
+/* ---- certificates that share a name ---- */
+
+#define SAME(...) CREDENTIAL(.names = "same,", __VA_ARGS__)
+#define EXPIRED .from_s = -2L * DAY_S, .for_s = DAY_S
+
+/* Trusts `count` CAs that have signed nothing, and then `last`. All have the same subject. */
+static void namesakes_trust(port_t *port, unsigned count, const credential_t *last) {
+    pem_chain_write(port->files.ca, &port->authority);
+    BIO *file = BIO_new_fd(port->files.ca, BIO_NOCLOSE);
+    for (unsigned i = 0; i < count; i++) {
+        credential_t namesake = SAME(.authority = true);
+        assert_true(PEM_write_bio_X509(file, namesake.certificate));
+        credential_free(&namesake);
+    }
+    assert_true(PEM_write_bio_X509(file, last->certificate));
+    BIO_free(file);
+    certificates_reload(port->certificates, now_s());
+}
+
+static void any_ca_of_the_issuers_name_may_have_signed(void **state) {
+    port_t *port = *state;
+    credential_t ca = SAME(.authority = true), middle = SAME(.issuer = &ca, .authority = true);
+    credential_t cases[] = {SAME(.issuer = &ca), CREDENTIAL(.names = "app,", .issuer = &ca),
+                            SAME(.issuer = &middle),
+                            CREDENTIAL(.names = "app,", .issuer = &middle)};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        for (unsigned namesakes = 0; namesakes < 3; namesakes++) {
+            namesakes_trust(port, namesakes, &ca);
+            const call_t *call = call_through(port, tls_client_new(&cases[i]));
+            assert_true(call && call->certified);
+            assert_string_equal(call->common_name, i % 2 ? "app" : "same");
+            client_vanish(port->clients);
+        }
+        credential_free(&cases[i]);
+    }
+    credential_free(&middle);
+    credential_free(&ca);
+}
+
+/* A wrong CA is tried first. Its error must not fail the handshake when the input runs dry. */
+static void a_handshake_may_pause_after_the_certificate(void **state) {
+    port_t *port = *state;
+    credential_t ca = SAME(.authority = true), own = SAME(.issuer = &ca);
+    namesakes_trust(port, 2, &ca);
+    client_t *client = client_new(port);
+    SSL *ssl = tls_client_new(&own);
+    buffer_t bytes = {0}, plain = {0};
+    client->stalled = true;
+    for (unsigned flight = 0; flight < 2; flight++) {
+        slice_t output = connection_output(client->connection);
+        assert_int_equal(tls_client_receive(ssl, output, &plain), 0);
+        connection_sent(client->connection, output.size);
+        buffer_reset(&bytes);
+        tls_client_take(ssl, &bytes);
+        for (size_t i = 0; i < bytes.size; i++)
+            connection_receive(client->connection, (slice_t){bytes.data + i, 1}, port->now_ms);
+    }
+    assert_false(connection_is_handshaking(client->connection));
+    assert_int_equal(figure_get(&port->stats.handshakes_failed), 0);
+    SSL_free(ssl);
+    buffer_free(&bytes);
+    credential_free(&own);
+    credential_free(&ca);
+}
+
+static void a_shared_name_excuses_no_fault(void **state) {
+    static const struct {
+        credential_options_t ca, middle, own; /* there is a `middle` if it has names */
+        const char *reason;
+    } cases[] = {
+        {.own = {EXPIRED}, .reason = "certificate has expired"},
+        {.own = {.from_s = DAY_S}, .reason = "not yet valid"},
+        {.own = {.usage = "serverAuth"}, .reason = "purpose"},
+        {.own = {.extension = NID_netscape_comment, .value = "critical,x"}, .reason = "critical"},
+        {.ca = {EXPIRED}, .reason = "certificate has expired"},
+        {.ca = {.usage = "serverAuth"}, .reason = "purpose"},
+        {.ca = {.extension = NID_basic_constraints, .value = "CA:FALSE"}, .reason = "invalid CA"},
+        {.ca = {.extension = NID_key_usage, .value = "digitalSignature"}, .reason = "invalid CA"},
+        {.ca = {.extension = NID_name_constraints, .value = "permitted;DNS:a.test"},
+         .own = {.extension = NID_subject_alt_name, .value = "DNS:b.test"},
+         .reason = "permitted subtree"},
+        {.middle = {.names = "same,"}, .reason = "invalid CA"},
+        {.middle = {.names = "same,", .authority = true, EXPIRED}, .reason = "has expired"},
+        {.ca = {.extension = NID_basic_constraints, .value = "CA:TRUE,pathlen:0"},
+         .middle = {.names = "mid,", .authority = true},
+         .reason = "path length"},
+    };
+    port_t *port = *state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        credential_options_t of_ca = cases[i].ca, of_middle = cases[i].middle,
+                             of_own = cases[i].own;
+        of_ca.names = of_own.names = "same,";
+        of_ca.authority = true;
+        credential_t ca = credential_new(of_ca);
+        of_middle.issuer = &ca;
+        credential_t middle = credential_new(of_middle);
+        of_own.issuer = of_middle.names ? &middle : &ca;
+        credential_t own = credential_new(of_own);
+        namesakes_trust(port, 1, &ca);
+        refusal_check(port, tls_client_new(&own), cases[i].reason);
+        client_vanish(port->clients);
+        credential_free(&own);
+        credential_free(&middle);
+        credential_free(&ca);
+    }
+}
+
+static void a_shared_name_is_no_signature(void **state) {
+    port_t *port = *state;
+    credential_t ca = SAME(.authority = true), impostor = SAME(.authority = true);
+    credential_t middle = SAME(.issuer = &impostor, .authority = true);
+    credential_t cases[] = {SAME(.authority = true), SAME(.issuer = &impostor),
+                            SAME(.issuer = &middle)};
+    namesakes_trust(port, 1, &ca);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        SSL *ssl = tls_client_new(&cases[i]);
+        assert_true(SSL_add1_chain_cert(ssl, impostor.certificate) &&
+                    SSL_add1_chain_cert(ssl, ca.certificate));
+        refusal_check(port, ssl, "signature failure");
+        credential_free(&cases[i]);
+    }
+    credential_free(&middle);
+    credential_free(&impostor);
+    credential_free(&ca);
+}
+
+/* Without the limit, all orders of these certificates would be tried. */
+static void the_search_for_a_chain_has_a_limit(void **state) {
+    port_t *port = *state;
+    credential_t ca = SAME(.authority = true), own = SAME(.authority = false);
+    namesakes_trust(port, 0, &ca);
+    SSL *ssl = tls_client_new(&own);
+    for (unsigned i = 0; i < CHAIN_MAX_TRIES / 2; i++) {
+        credential_t namesake = SAME(.authority = true);
+        assert_true(SSL_add1_chain_cert(ssl, namesake.certificate));
+        credential_free(&namesake);
+    }
+    refusal_check(port, ssl, "signature failure");
+    credential_free(&own);
+    credential_free(&ca);
+}
+
 /* ---- failed handshakes ---- */
 
 static void plain_text_is_explained_at_a_bounded_rate(void **state) {
@@ -394,6 +537,11 @@ int main(void) {
         TLS_TEST(an_invalid_certificate_is_refused),
         TLS_TEST(only_an_unambiguous_common_name_is_passed_on),
         TLS_TEST(a_ca_may_be_an_intermediate),
+        TLS_TEST(any_ca_of_the_issuers_name_may_have_signed),
+        TLS_TEST(a_handshake_may_pause_after_the_certificate),
+        TLS_TEST(a_shared_name_excuses_no_fault),
+        TLS_TEST(a_shared_name_is_no_signature),
+        TLS_TEST(the_search_for_a_chain_has_a_limit),
         TLS_TEST(plain_text_is_explained_at_a_bounded_rate),
         TLS_TEST(a_client_that_rejects_the_node_is_reported),
         TLS_TEST(a_handshake_has_a_deadline),

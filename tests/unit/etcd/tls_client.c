@@ -46,7 +46,10 @@ credential_t credential_new(credential_options_t options) {
     must(X509_NAME_add_entry_by_NID(X509_get_subject_name(made), NID_organizationName, MBSTRING_ASC,
                                     (const unsigned char *) "test", -1, -1, 0));
     names_add(X509_get_subject_name(made), options.names);
-    extension_add(made, NID_basic_constraints, options.authority ? "CA:TRUE" : "CA:FALSE");
+    if (options.extension != NID_basic_constraints)
+        extension_add(made, NID_basic_constraints, options.authority ? "CA:TRUE" : "CA:FALSE");
+    if (options.extension)
+        extension_add(made, options.extension, options.value);
     if (options.usage)
         extension_add(made, NID_ext_key_usage, options.usage);
     must(X509_set_version(made, X509_VERSION_3) && X509_set_pubkey(made, self.key) &&

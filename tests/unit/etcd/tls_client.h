@@ -21,6 +21,8 @@ typedef struct credential_options {
     const char *names; /* the CNs, each followed by a comma; `~` stands for a NUL */
     bool authority;
     const char *usage;  /* the extended key usage; NULL: any */
+    int extension;      /* the NID of a further extension, or 0 */
+    const char *value;  /* of that extension, as in OpenSSL's configuration files */
     long from_s, for_s; /* the start of its validity from now, and its length; 0: 100 days */
 } credential_options_t;
 
