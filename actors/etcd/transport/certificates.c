@@ -1,5 +1,8 @@
 /* certificates.c: see certificates.h. The files are read into a new context, which replaces the
- * current one only when it is complete. */
+ * current one only when it is complete.
+ *
+ * Changes are noticed by hashing the files' contents. That works on every file system and however a
+ * file is replaced, and ignores a file that is written again with the same content. */
 #include "actors/etcd/transport/certificates.h"
 
 #include <assert.h>
@@ -15,6 +18,7 @@
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #include "actors/etcd/transport/tls.h"
 
@@ -29,6 +33,9 @@ struct certificates {
     const log_t *log;
     stats_etcd_t *stats;
     SSL_CTX *context;
+    uint64_t tried_hash, seen_hash; /* of the files at the last attempt and at the last check */
+    uint64_t check_ms, retry_ms;
+    char problem[SENTENCE_BYTES]; /* of the last attempt; empty if it succeeded */
 };
 
 /* One attempt to read all files. */
@@ -81,6 +88,25 @@ static FILE *file_open(attempt_t *self, const char *flag, const char *path) {
     if (fd >= 0)
         (void) close(fd);
     return NULL;
+}
+
+/* A file that cannot be read counts as empty. */
+static uint64_t file_hash(const char *path, uint64_t hash) {
+    uint8_t part[4096];
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    ssize_t size = file_fault(fd) ? 0 : 1;
+    for (ssize_t total = 0; size > 0 && total <= FILE_MAX_BYTES; total += size) {
+        size = read(fd, part, sizeof part);
+        hash = size > 0 ? XXH3_64bits_withSeed(part, (size_t) size, hash) : hash;
+    }
+    if (fd >= 0)
+        (void) close(fd);
+    return hash;
+}
+
+static uint64_t files_hash(const settings_t *settings) {
+    uint64_t hash = file_hash(settings->etcd_key, file_hash(settings->etcd_cert, 0));
+    return settings->etcd_ca[0] ? file_hash(settings->etcd_ca, hash) : hash;
 }
 
 /* Without this, OpenSSL would ask at the terminal. */
@@ -198,6 +224,7 @@ static const char *certificate_fault(SSL_CTX *context, uint64_t now_s) {
 
 /* Replaces the context, or returns false and leaves the reason in `attempt`. */
 static bool certificates_load(certificates_t *self, attempt_t *attempt, uint64_t now_s) {
+    self->tried_hash = files_hash(self->settings); /* first, so that no later change is missed */
     bool loaded = attempt_load(attempt, self->settings);
     const char *fault = loaded ? certificate_fault(attempt->context, now_s) : NULL;
     if (fault && self->context && !certificate_fault(self->context, now_s))
@@ -240,19 +267,43 @@ void certificates_destroy(certificates_t **self) {
     *self = NULL;
 }
 
-void certificates_reload(certificates_t *self, uint64_t now_s) {
+/* A failure is not logged if it is the same as that of the last attempt. */
+static void reload_try(certificates_t *self, uint64_t now_s) {
     attempt_t attempt;
     if (!certificates_load(self, &attempt, now_s)) {
-        log_error(self->log,
-                  "cannot reload the TLS certificates, so the current ones stay in use: %s",
-                  attempt.problem);
+        if (strcmp(self->problem, attempt.problem) != 0)
+            log_error(self->log,
+                      "cannot reload the TLS certificates, so the current ones stay in use: %s",
+                      attempt.problem);
+        memcpy(self->problem, attempt.problem, sizeof self->problem);
         return;
     }
+    self->problem[0] = '\0';
     struct tm parts;
     char date[DATE_BYTES] = "";
     if (gmtime_r(&(time_t){(time_t) attempt.cert_expiry_s}, &parts))
         (void) strftime(date, sizeof date, "%FT%TZ", &parts);
     log_info(self->log, "TLS certificates reloaded expires=%s", date);
+}
+
+void certificates_reload(certificates_t *self, uint64_t now_s) {
+    self->problem[0] = '\0';
+    reload_try(self, now_s);
+}
+
+void certificates_check(certificates_t *self, uint64_t now_ms, uint64_t now_s) {
+    if (now_ms < self->check_ms)
+        return;
+    self->check_ms = now_ms + CERTIFICATES_CHECK_MS;
+    uint64_t hash = files_hash(self->settings);
+    bool settled = hash == self->seen_hash;
+    self->seen_hash = hash;
+    /* The same files can become usable, for example when a certificate's validity begins. */
+    bool retry = self->problem[0] && now_ms >= self->retry_ms;
+    if (!settled || (hash == self->tried_hash && !retry))
+        return;
+    self->retry_ms = now_ms + CERTIFICATES_RETRY_MS;
+    reload_try(self, now_s);
 }
 
 SSL_CTX *certificates_context(const certificates_t *self) {

@@ -527,6 +527,59 @@ static void a_certificate_that_clients_reject_never_replaces_a_good_one(void **s
     }
 }
 
+/* Lets the time of `count` checks pass, and returns how many lines they have logged. */
+static unsigned checks_run(port_t *port, unsigned count, uint64_t wall_s) {
+    unsigned lines = 0;
+    port->logged[0] = '\0';
+    for (unsigned i = 0; i < 4 * count; i++)
+        certificates_check(port->certificates, port->now_ms += CERTIFICATES_CHECK_MS / 4, wall_s);
+    for (const char *at = port->logged; *at; at++)
+        lines += *at == '\n';
+    return lines;
+}
+
+static void changed_files_are_loaded_when_they_have_settled(void **state) {
+    port_t *port = *state;
+    credential_t ca = CREDENTIAL(.names = "new,", .authority = true);
+    credential_t own = CREDENTIAL(.names = "m2,", .issuer = &ca);
+    assert_int_equal(checks_run(port, 3, now_s()), 0);
+    own_write(port, &port->own); /* the same content */
+    assert_int_equal(checks_run(port, 30, now_s()), 0);
+    pem_chain_write(port->files.cert, &own);
+    assert_int_equal(checks_run(port, 1, now_s()), 0);
+    pem_key_write(port->files.key, &own, NULL);
+    assert_int_equal(checks_run(port, 1, now_s()), 0);
+    assert_int_equal(checks_run(port, 30, now_s()), 1);
+    served_check(port, &port->own, &own);
+    pem_chain_write(port->files.ca, &ca);
+    assert_int_equal(checks_run(port, 2, now_s()), 1);
+    served_check(port, &own, &own);
+    credential_free(&own);
+    credential_free(&ca);
+}
+
+static void unusable_files_are_reported_once_and_tried_again(void **state) {
+    port_t *port = *state;
+    credential_t own = CREDENTIAL(.issuer = &port->authority, .from_s = DAY_S);
+    pem_chain_write(port->files.cert, &own);
+    assert_int_equal(checks_run(port, 100, now_s()), 1);
+    assert_contains(port->logged, "does not match --etcd-key");
+    for (off_t size = 100; size > 90; size--) {
+        assert_int_equal(ftruncate(port->files.key, size), 0);
+        assert_int_equal(checks_run(port, 3, now_s()), size == 100);
+    }
+    pem_key_write(port->files.key, &own, NULL);
+    assert_int_equal(checks_run(port, 100, now_s()), 1);
+    assert_contains(port->logged, "not valid yet");
+    assert_int_equal(figure_get(&port->stats.reload_failed), 1);
+    served_check(port, &port->own, &port->own);
+    assert_int_equal(
+        checks_run(port, CERTIFICATES_RETRY_MS / CERTIFICATES_CHECK_MS, now_s() + DAY_S), 1);
+    assert_int_equal(figure_get(&port->stats.reload_failed), 0);
+    served_check(port, &port->own, &own);
+    credential_free(&own);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         TLS_TEST(one_port_serves_grpc_and_json),
@@ -551,6 +604,8 @@ int main(void) {
         TLS_TEST(a_reload_keeps_the_connections),
         TLS_TEST(a_bad_file_changes_nothing),
         TLS_TEST(a_certificate_that_clients_reject_never_replaces_a_good_one),
+        TLS_TEST(changed_files_are_loaded_when_they_have_settled),
+        TLS_TEST(unusable_files_are_reported_once_and_tried_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
