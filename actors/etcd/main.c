@@ -107,6 +107,8 @@ static void turn(program_t *self, bool sockets_ready, uint64_t now_ms) {
     server_turn(self->server, now_ms);
     sockets_flush(self->sockets, now_ms);
     companion_turn(&self->process, now_ms);
+    if (self->certificates)
+        certificates_check(self->certificates, now_ms, wall_s());
 }
 
 static int program_run(program_t *self) {
