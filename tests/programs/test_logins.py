@@ -33,6 +33,8 @@ class KubernetesWithCertificate(ApiServerTestCase):
         old = f"{MAPS}?resourceVersion={version}&resourceVersionMatch=Exact"
         self.eventually("the old list is compacted", lambda: self.api(old).status == 410)
         self.assertNotRegex("\n".join(self.server.lines()), "permission denied|user name is empty")
+        for node in self.drax.nodes:
+            self.assertNotIn("TLS handshake failed", "\n".join(node.log))
 
         self.drax_leader_kill()
         self.eventually("a write succeeds", lambda: self.api(

@@ -96,10 +96,11 @@ connection_t *connection_open(server_t *server, void *socket, const char *peer, 
 void connection_close(connection_t **pointer) {
     connection_t *self = *pointer;
     server_t *server = self->server;
-    /* A load balancer's check of the port sends nothing, and is not worth a report. */
+    /* This is no failure: kube-apiserver, for example, closes the connections that it no longer
+     * needs in mid-handshake. A client that rejects the certificate says so with an alert. */
     if (self->tls && connection_is_handshaking(self))
-        handshake_report(self, "the client closed the connection; it may have rejected this node's "
-                               "certificate");
+        log_debug(server->options.log, "a client left during its TLS handshake client=%s",
+                  self->peer);
     connection_kill(self);
     if (self->protocol)
         self->protocol->close(self);

@@ -369,6 +369,15 @@ static void a_client_that_rejects_the_node_is_reported(void **state) {
     refusal_check(port, ssl, "the client rejected this node's certificate");
 }
 
+static void a_client_that_leaves_during_its_handshake_is_not_reported(void **state) {
+    port_t *port = *state;
+    client_t *client = client_new(port);
+    raw_write(client, BYTES("\x16\x03"));
+    client_vanish(client);
+    assert_string_equal(port->logged, "");
+    assert_int_equal(figure_get(&port->stats.handshakes_failed), 0);
+}
+
 static void a_handshake_has_a_deadline(void **state) {
     port_t *port = *state;
     client_t *silent = client_new(port), *slow = client_new(port);
@@ -597,6 +606,7 @@ int main(void) {
         TLS_TEST(the_search_for_a_chain_has_a_limit),
         TLS_TEST(plain_text_is_explained_at_a_bounded_rate),
         TLS_TEST(a_client_that_rejects_the_node_is_reported),
+        TLS_TEST(a_client_that_leaves_during_its_handshake_is_not_reported),
         TLS_TEST(a_handshake_has_a_deadline),
         TLS_TEST(a_handshake_has_a_size_limit),
         TLS_TEST(handshakes_count_against_the_memory),
