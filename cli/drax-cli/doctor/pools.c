@@ -1,8 +1,10 @@
 /* pools.c: findings about the resource pools that the users of a node share. `status` reports them
  * only to administrators. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/drax-cli/doctor/doctor.h"
+#include "cli/drax-cli/text/words.h"
 
 /* The pools of the member `member_id`. Prefers the status of the node that was contacted first,
  * which may have responded on its local socket even though its port is overloaded. */
@@ -28,6 +30,7 @@ static bool was_full(const doctor_t *self, const json_t *member, const char *nam
 static void pool_find(doctor_t *self, const json_t *member, const json_t *pool) {
     const char *user = survey_text(pool, "user"), *name = survey_text(pool, "pool");
     long long held = survey_number(pool, "held"), size = survey_number(pool, "size");
+    char *quoted = words_quote(user); /* a name may have any character that a shell acts on */
     if (strcmp(user, "@anybody") == 0)
         doctor_find(self, "pool", member,
                     "clients hold %lld of its %lld %s and are refused more. Look for a client that "
@@ -47,8 +50,9 @@ static void pool_find(doctor_t *self, const json_t *member, const json_t *pool) 
     else
         doctor_find(self, "pool", member,
                     "user %s holds %lld of its %lld %s and is refused more. Fix that client, or "
-                    "end its load: drax-cli user remove %s",
-                    user, held, size, name, user);
+                    "end its load: drax-cli user remove %s%s",
+                    user, held, size, name, user[0] == '-' ? "-- " : "", quoted ? quoted : "NAME");
+    free(quoted);
 }
 
 void doctor_pools_judge(doctor_t *self, const json_t *member) {
