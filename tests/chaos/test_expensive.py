@@ -31,17 +31,15 @@ import small_puts
 from burst import SERVED, Burst, Target
 from harness import ACTORS, Cluster, Node, wait_until
 from keyed import KeyedTestCase, key_give
+from meter import LIMIT_BYTES, MIB, Meter, memory_limit
 from small_puts import Put, SmallPuts
 from wire import response_unpack
 from workload import SEED
 
 SECONDS = float(os.environ.get("DRAX_EXPENSIVE_SECONDS", "20"))
 KINDS = os.environ.get("DRAX_EXPENSIVE_KINDS", ",".join(expensive.KINDS)).split(",")
-SHIM = os.environ["DRAX_MEMORY_LIMIT_SHIM"]
 PROTOCOL = pathlib.Path(__file__).resolve().parents[2] / "docs/PROTOCOL.md"
 
-MIB = 1 << 20
-LIMIT_BYTES = 512 * MIB
 DISK_BYTES = 2048 * MIB  # of one node
 PARALLEL_BURSTS = 3
 BURST_S = min(10.0, max(1.0, SECONDS * PARALLEL_BURSTS / len(KINDS)))
@@ -59,11 +57,6 @@ class Run(NamedTuple):
     began: float
     ended: float
     outcomes: collections.Counter[tuple[str, str]]
-
-
-class Peak(NamedTuple):
-    size: int  # bytes of memory
-    moment: float
 
 
 class Generator:
@@ -97,34 +90,6 @@ class Generator:
 
     def kinds_at(self, moment: float) -> str:
         return ", ".join(run.kind for run in self.runs if run.began <= moment <= run.ended)
-
-
-class Meter:
-    """Samples the memory of the actors, and notices when one of them ends."""
-
-    def __init__(self, nodes: list[Node]) -> None:
-        self.pids = {node.name: node.actors() for node in nodes}
-        self.peaks: dict[str, dict[str, Peak]] = {name: {} for name in self.pids}
-        self.ended: dict[str, float] = {}
-
-    def sample(self) -> None:
-        for name, pids in self.pids.items():
-            sizes = {actor: private_bytes(pid) for actor, pid in pids.items()}
-            for part, size in {**sizes, "total": sum(sizes.values())}.items():
-                now = Peak(size, time.monotonic())
-                self.peaks[name][part] = max(now, self.peaks[name].get(part, now))
-            for actor in sizes:
-                if not sizes[actor]:
-                    self.ended.setdefault(f"{actor} of {name}", time.monotonic())
-
-
-def private_bytes(pid: int) -> int:
-    """Resident memory that no file backs, so the kernel cannot reclaim it; 0 after the end."""
-    try:
-        _, resident, shared, *_ = pathlib.Path(f"/proc/{pid}/statm").read_text().split()
-    except OSError:
-        return 0
-    return (int(resident) - int(shared)) * resource.getpagesize()
 
 
 def disk_bytes(node: Node) -> int:
@@ -174,9 +139,7 @@ def puts_report(puts: list[Put], generator: Generator) -> None:
 
 def nodes_report(nodes: list[Node], meter: Meter, generator: Generator) -> None:
     for node in nodes:
-        peaks = meter.peaks[node.name]
-        memory = ", ".join(f"{part} {peaks[part].size // MIB}" for part in (*ACTORS, "total"))
-        print(f"{node.name}: peak memory in MiB: {memory}; disk {disk_bytes(node) // MIB} MiB")
+        print(f"{meter.peaks_text(node.name)}; disk {disk_bytes(node) // MIB} MiB")
     for actor in ACTORS:
         peak = max(peaks[actor] for peaks in meter.peaks.values())
         print(f"{actor}: at most {peak.size // MIB} MiB (during {generator.kinds_at(peak.moment)})")
@@ -196,9 +159,9 @@ class Expensive(KeyedTestCase):
     def setUp(self) -> None:
         super().setUp()
         self.assertEqual(set(KINDS) - set(expensive.KINDS), set(), "unknown kinds")
-        env = {"LD_PRELOAD": SHIM, "TEST_MEMORY_LIMIT_BYTES": str(LIMIT_BYTES)}
-        self.all = Cluster(3, env=env)
+        self.all = Cluster(3)
         self.addCleanup(self.all.close)
+        memory_limit(self, self.all.nodes)
         self.nodes += [key_give(node, self.key_file) for node in self.all.nodes]
         self.first = self.all.start().nodes[0]
 
@@ -261,10 +224,9 @@ class Expensive(KeyedTestCase):
         requests_report(generator.runs)
         puts_report(puts, generator)
         nodes_report(self.nodes, meter, generator)
-        self.assertEqual(list(meter.ended), [], "actors ended")
+        meter.check(self)
         self.assertEqual(sum(put.error is not None for put in puts), 0, "puts failed")
         for node in self.nodes:
-            self.assertLessEqual(meter.peaks[node.name]["total"].size, LIMIT_BYTES)
             self.assertLessEqual(disk_bytes(node), DISK_BYTES)
         self.generator_check(generator.runs)
         wait_until(self.digests_agree, 60, "the same applied index on all nodes")
