@@ -8,7 +8,8 @@ set -euo pipefail
 here=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 
 PACKAGES=(etcd-server python3-etcd3 python3-tooz python3-testtools python3-fixtures
-    patroni python3-etcd postgresql golang-go golang-etcd-server-dev openssl)
+    patroni python3-etcd postgresql golang-go golang-etcd-server-dev openssl
+    python3-grpcio python3-protobuf protobuf-compiler)
 CONDA_PACKAGES=(kubernetes-server=1.34 vault=2.0 traefik=3.7 coredns=1.8)
 NPM_PACKAGE=etcd3@1.1.2
 
@@ -37,6 +38,8 @@ programs_install() {
 
 programs_install
 "$here/../bench/etcd.sh" "$build/etcd"
+export DRAX_MEMORY_LIMIT_SHIM=$build/libdrax_memory_limit.so
+cc -shared -fPIC -D_GNU_SOURCE "$here/../chaos/memory_limit.c" -o "$DRAX_MEMORY_LIMIT_SHIM"
 
 export PATH=$programs/conda/bin:$PATH NODE_PATH=$programs/node_modules
 export PYTHONPATH=$here/../cluster:$here/../etcd:$here/../chaos DRAX_BIN=$build/bin
