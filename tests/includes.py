@@ -17,7 +17,7 @@ SHOWS = {
     "broker/password": "bcrypt",
     "broker/keys": "handshake keys local",
     "broker/pack": "pack payload unpack",
-    "broker/message": "block codec message past roster sender share",
+    "broker/message": "block codec message past proxy roster sender share",
     "broker/rpc": "members rpc",
     "broker/stats": "stats",
     "broker/link": "endpoint link monitor queue zap",

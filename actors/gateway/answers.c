@@ -8,12 +8,34 @@
 
 #include "actors/gateway/internal.h"
 #include "broker/limits.h"
+#include "broker/message/proxy.h"
+
+static_assert(PENDING_OWED_BYTES >= GATEWAY_SMALL_BYTES, "a dropped response gets an error");
 
 static void response_make(gateway_actor_t *self, const envelope_t *envelope, uint32_t msgid,
                           slice_t outcome) {
     stats_answered(self->options.stats, envelope->method, outcome, envelope->came_us);
     buffer_reset(&self->response);
     rpc_response(&self->response, msgid, outcome);
+}
+
+static bool has_window(const gateway_actor_t *self, const envelope_t *envelope) {
+    const proxy_window_t *window = &self->proxy;
+    uint16_t id_size; /* of the routing id alone, without the origin */
+    memcpy(&id_size, envelope->bytes, sizeof id_size);
+    return envelope->connection == CONNECTION_PROXY &&
+           routing_id_compare(window->id, window->id_size, envelope->bytes + 2, id_size) == 0;
+}
+
+int gateway_transmit(gateway_actor_t *self, const envelope_t *envelope, slice_t message,
+                     payload_t *holder) {
+    bool counted = proxy_counted(message.size) && has_window(self, envelope);
+    if (counted && self->proxy.sent_bytes >= self->proxy.limit_bytes)
+        return DRAX_EAGAIN;
+    int rc = self->options.respond(self->options.hint, envelope, message, holder);
+    if (rc == 0 && counted)
+        self->proxy.sent_bytes += message.size;
+    return rc;
 }
 
 int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope,
@@ -26,11 +48,11 @@ int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope
     }
     if (!bytes.size)
         return DRAX_ENOMEM;
-    envelope->user = account ? account->share->id : 0;
+    if (account)
+        envelope->user = account->share->id;
     /* If earlier responses are queued, this one is queued too, to keep their order. */
-    int rc = account && account->unsent
-                 ? DRAX_EAGAIN
-                 : self->options.respond(self->options.hint, envelope, bytes, kept);
+    int rc =
+        account && account->unsent ? DRAX_EAGAIN : gateway_transmit(self, envelope, bytes, kept);
     if (rc == DRAX_EAGAIN && account) {
         if (!kept)
             kept = payload_copy(bytes.data, bytes.size);
@@ -45,16 +67,19 @@ int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope
 
 /* Tries to send a small error in place of a large response that had to be dropped, so that the
  * client can retry without waiting for its own timeout. */
-static void dropped_error_send(gateway_actor_t *self, const envelope_t *envelope, uint32_t msgid) {
+static void dropped_error_send(gateway_actor_t *self, account_t *account, envelope_t *envelope,
+                               uint32_t msgid) {
     buffer_t outcome = {0};
     bool read = method_kind(envelope->method) == METHOD_KIND_READ;
-    rpc_failure(&outcome, read ? RPC_UNAVAILABLE : RPC_TIMEOUT,
-                "the response was dropped, because too many responses are waiting to be read");
+    rpc_failure_because(
+        &outcome, read ? RPC_UNAVAILABLE : RPC_TIMEOUT, REASON_BUSY,
+        "the response was dropped, because too many responses are waiting to be read");
     buffer_reset(&self->response);
     rpc_response(&self->response, msgid, (slice_t){outcome.data, outcome.size});
-    if (!outcome.failed && !self->response.failed)
-        (void) self->options.respond(self->options.hint, envelope,
-                                     (slice_t){self->response.data, self->response.size}, NULL);
+    self->response.failed |= outcome.failed;
+    /* Only the proxy socket has a queue that is sure to take it. */
+    (void) gateway_send(self, account && account_is_proxied(account) ? account : NULL, envelope,
+                        &self->response);
     buffer_free(&outcome);
 }
 
@@ -62,13 +87,14 @@ static bool response_send(gateway_actor_t *self, account_t *account, envelope_t 
                           uint32_t msgid) {
     size_t size = self->response.size;
     int rc = gateway_send(self, account, envelope, &self->response);
-    if (rc == DRAX_ETOOLARGE && self->now_ms >= self->dropped_ms) {
+    bool proxied = envelope->connection == CONNECTION_PROXY; /* drax-etcd reads, and asks again */
+    if (rc == DRAX_ETOOLARGE && !proxied && self->now_ms >= self->dropped_ms) {
         self->dropped_ms = self->now_ms + GATEWAY_WARN_MS;
         log_warning(self->log, "a client is not reading its responses, so some are dropped user=%s",
                     shares_find(self->shares, &envelope->sender)->name);
     }
     if (rc == DRAX_ETOOLARGE && size > GATEWAY_SMALL_BYTES && envelope->method != METHOD_UNKNOWN)
-        dropped_error_send(self, envelope, msgid);
+        dropped_error_send(self, account, envelope, msgid);
     free(envelope);
     return rc == 0;
 }
@@ -108,12 +134,21 @@ void gateway_forget(gateway_actor_t *self, uint64_t token) {
     free(envelope);
 }
 
-void gateway_fail(gateway_actor_t *self, uint64_t token, rpc_code_t code, const char *text) {
+static void failure_answer(gateway_actor_t *self, uint64_t token, rpc_code_t code,
+                           rpc_reason_t reason, const char *text) {
     buffer_t outcome = {0};
     assert(code != RPC_OK);
-    rpc_failure(&outcome, code, text);
+    rpc_failure_because(&outcome, code, reason, text);
     gateway_answer(self, token, (slice_t){outcome.data, outcome.size});
     buffer_free(&outcome);
+}
+
+void gateway_fail(gateway_actor_t *self, uint64_t token, rpc_code_t code, const char *text) {
+    failure_answer(self, token, code, REASON_NONE, text);
+}
+
+void gateway_refuse(gateway_actor_t *self, uint64_t token, rpc_reason_t reason, const char *text) {
+    failure_answer(self, token, RPC_UNAVAILABLE, reason, text);
 }
 
 const char *gateway_timeout_reason(const gateway_actor_t *self) {

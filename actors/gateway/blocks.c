@@ -425,10 +425,13 @@ void gateway_refused(gateway_actor_t *self, const message_propose_t *refused, ui
     /* Those after it would be skipped: they follow it, or the one before it, again. */
     for (block_item_t *later = block; later; later = later->next)
         later->proposed = false;
-    if (refused->code == DRAX_ENOSPC && !block->exposed)
-        block_fail(self, block, RPC_UNAVAILABLE, "no space left on disk");
-    else
+    if (refused->code != DRAX_ENOSPC || block->exposed) {
         self->propose_ms = now_ms + GATEWAY_REFUSED_MS;
+        return;
+    }
+    for (size_t i = 0; i < block->count; i++)
+        gateway_refuse(self, block->tokens[i], REASON_NO_SPACE, "no space left on disk");
+    block_remove(self, block);
 }
 
 uint64_t gateway_blocks_deadline(const gateway_actor_t *self) {

@@ -7,8 +7,9 @@
 
 #include "broker/rpc/rpc.h"
 
-/* The `connection` of all messages on the local socket, and on the proxy socket. A message on the
- * proxy socket begins with its sender (sender.h), which the gateway moves to the envelope. */
+/* The `connection` of all messages on the local socket, and on the proxy socket. For the latter,
+ * the gateway moves the sender to the envelope, and extends the routing id over the origin
+ * (message/proxy.h). */
 #define CONNECTION_LOCAL UINT64_C(1)
 #define CONNECTION_PROXY UINT64_MAX
 

@@ -39,11 +39,11 @@ static void answer_at_once(gateway_actor_t *self, envelope_t **envelope, uint32_
 }
 
 static void refuse(gateway_actor_t *self, envelope_t **envelope, uint32_t msgid, rpc_code_t code,
-                   const char *text) {
+                   rpc_reason_t reason, const char *text) {
     buffer_t outcome = {0};
     if (self->options.stats)
         figure_add(&self->options.stats->gateway.refused[code], 1);
-    rpc_failure(&outcome, code, text);
+    rpc_failure_because(&outcome, code, reason, text);
     answer_at_once(self, envelope, msgid, &outcome);
     buffer_free(&outcome);
 }
@@ -54,18 +54,18 @@ static void size_refuse(gateway_actor_t *self, envelope_t **envelope, uint32_t m
         text, sizeof text,
         "the request has %zu bytes, but this node's limit is %llu (draxd --max-request, up to 16MiB)",
         size, (unsigned long long) self->options.max_request_bytes);
-    refuse(self, envelope, msgid, RPC_TOO_LARGE, text);
+    refuse(self, envelope, msgid, RPC_TOO_LARGE, REASON_REQUEST_SIZE, text);
 }
 
 /* Answers that a client did not take at once. */
 static void unsent_turn(gateway_actor_t *self) {
     account_t *next;
     for (account_t *account = pendings_unsent(self->pendings); account; account = next) {
-        next = account->unsent_next;
+        next = TAILQ_NEXT(account, in_unsent);
         while (account->unsent) {
             payload_t *response = account->unsent->response;
-            int rc = self->options.respond(self->options.hint, account->unsent->envelope,
-                                           payload_slice(response), response);
+            int rc = gateway_transmit(self, account->unsent->envelope, payload_slice(response),
+                                      response);
             if (rc == DRAX_EAGAIN)
                 break;
             if (rc)
@@ -166,7 +166,8 @@ static void request_serve(gateway_actor_t *self, envelope_t **envelope, const re
                                  now_ms + LIMIT_REQUEST_TIMEOUT_MS, &token);
     payload_unref(&kept);
     if (rc) {
-        refuse(self, envelope, request->msgid, RPC_UNAVAILABLE, "too many requests are waiting");
+        refuse(self, envelope, request->msgid, RPC_UNAVAILABLE, REASON_BUSY,
+               "too many requests are waiting");
         return;
     }
     pending_t *pending = pendings_find(self->pendings, token);
@@ -191,13 +192,18 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
                            uint64_t now_ms) {
     request_t request;
     rpc_error_t error;
-    gateway_proxy_sender_take(self, *envelope, &payload);
+    error.reason = REASON_NONE;
+    if (!gateway_proxy_take(self, *envelope, &payload)) {
+        free(*envelope);
+        *envelope = NULL;
+        return;
+    }
     int rc = request_decode(payload, &request, &error);
     request.sender = (*envelope)->sender;
     (*envelope)->method = request.method;
     (*envelope)->came_us = stats_now_us(self->options.stats);
     const rpc_error_t *objection =
-        rc ? &error : gateway_proxy_objection(self, *envelope);
+        rc ? &error : gateway_proxy_objection(self, *envelope, &request);
     if (!objection)
         objection = gateway_objection(self, &request);
     if (!objection) /* so the request was decoded */
@@ -209,14 +215,14 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     } else if (payload.size > self->options.max_request_bytes) {
         size_refuse(self, envelope, request.msgid, payload.size);
     } else if (objection) {
-        refuse(self, envelope, request.msgid, objection->code, objection->text);
+        refuse(self, envelope, request.msgid, objection->code, objection->reason, objection->text);
     } else if (method_kind(request.method) == METHOD_KIND_LOCAL &&
                request.sender.kind != SENDER_USER) {
         request_local(self, envelope, &request, now_ms);
     } else if (connection_handlers[request.method]) {
         connection_handlers[request.method](self, envelope, &request);
     } else if (self->stopping) {
-        refuse(self, envelope, request.msgid, RPC_UNAVAILABLE, "the node is stopping");
+        refuse(self, envelope, request.msgid, RPC_UNAVAILABLE, REASON_NONE, "the node is stopping");
     } else {
         request_serve(self, envelope, &request, payload, now_ms);
     }

@@ -14,6 +14,9 @@
  * A txn without writes is a read, but it keeps its position among the writes of its connection: it
  * starts when the earlier writes have their results, and the later writes wait for its response.
  *
+ * The requests of an etcd connection have no order (message/proxy.h). Such a request waits only for
+ * a reason of its own, and a small one is never a bulk write, so that leases are renewed in time.
+ *
  * The queue of a connection is called its lane. Lanes are served round-robin, and those of users
  * with few open requests go first.
  *
@@ -49,7 +52,9 @@ typedef struct lane {
 } lane_t;
 
 static bool is_bulk(const pending_t *pending) {
-    return pending->account->bytes > LIGHT_BYTES;
+    const account_t *account = pending->account;
+    return account->bytes > LIGHT_BYTES &&
+           (!account_is_proxied(account) || pending->bytes > GATEWAY_SMALL_BYTES);
 }
 
 static bool needs_room(const pending_t *pending) {
@@ -67,6 +72,8 @@ static bool has_room(const gateway_actor_t *self, const pending_t *pending) {
 /* Have the earlier requests of its connection that it must wait for been answered? */
 static bool in_order(const gateway_actor_t *self, const pending_t *pending) {
     const account_t *account = pending->account;
+    if (account_is_proxied(account))
+        return true;
     return pending->kind == PENDING_WRITE ? account->txn_reads == 0
                                           : gateway_blocks_done(self, account->last_block);
 }
@@ -109,7 +116,8 @@ void gateway_order(gateway_actor_t *self, uint64_t token, slice_t command, uint6
     bool write = pending->kind == PENDING_WRITE;
     bool deletion = pending->counts_ahead;
     bool crowded = needs_room(pending) && (self->crowded || !has_room(self, pending));
-    if (!pending->account->lane && !deletion && !crowded && in_order(self, pending)) {
+    bool behind = pending->account->lane && !account_is_proxied(pending->account);
+    if (!behind && !deletion && !crowded && in_order(self, pending)) {
         request_release(self, pending, command);
         return;
     }
@@ -147,7 +155,8 @@ static bool item_advance(gateway_actor_t *self, waiting_t *item) {
     if (!pending)
         return true; /* it was cancelled or has timed out */
     if (self->now_ms >= item->received_ms + WAIT_MS) {
-        gateway_fail(self, item->token, RPC_UNAVAILABLE, gateway_timeout_reason(self));
+        gateway_refuse(self, item->token, self->raft.leader ? REASON_BUSY : REASON_NONE,
+                       gateway_timeout_reason(self));
         return true;
     }
     if (pending->share->removed) {
@@ -166,17 +175,29 @@ static bool item_advance(gateway_actor_t *self, waiting_t *item) {
     }
     const rpc_error_t *objection = space_objection(self, item);
     if (objection)
-        gateway_fail(self, item->token, objection->code, objection->text);
+        gateway_refuse(self, item->token, objection->reason, objection->text);
     else
         request_release(self, pending, payload_slice(item->command));
     return true;
 }
 
-/* Drops the first item. False: that was the last one, and the lane is freed. */
-static bool lane_shift(gateway_actor_t *self, lane_t *lane) {
+/* The item that may go although `item` waits, or NULL. */
+static waiting_t *item_overtaking(const lane_t *lane, const waiting_t *item) {
+    return item->deletion && account_is_proxied(lane->account) ? STAILQ_NEXT(item, link) : NULL;
+}
+
+/* Returns an item that was passed on or has ended, or NULL if all must wait. */
+static waiting_t *lane_advance(gateway_actor_t *self, const lane_t *lane) {
     waiting_t *item = STAILQ_FIRST(&lane->items);
+    while (item && !item_advance(self, item))
+        item = item_overtaking(lane, item);
+    return item;
+}
+
+/* Drops an item. False: that was the last one, and the lane is freed. */
+static bool lane_drop(gateway_actor_t *self, lane_t *lane, waiting_t *item) {
     assert(item); /* invariant 2 */
-    STAILQ_REMOVE_HEAD(&lane->items, link);
+    STAILQ_REMOVE(&lane->items, item, waiting, link);
     item_free(item);
     if (!STAILQ_EMPTY(&lane->items))
         return true;
@@ -194,10 +215,11 @@ static void lanes_advance(gateway_actor_t *self, size_t most_requests) {
     struct lanes waiting = TAILQ_HEAD_INITIALIZER(waiting);
     for (lane_t *lane; (lane = TAILQ_FIRST(&self->lanes)) != NULL;) {
         TAILQ_REMOVE(&self->lanes, lane, link);
-        if (lane->account->share->held[POOL_REQUESTS] > most_requests ||
-            !item_advance(self, STAILQ_FIRST(&lane->items)))
+        bool skipped = lane->account->share->held[POOL_REQUESTS] > most_requests;
+        waiting_t *item = skipped ? NULL : lane_advance(self, lane);
+        if (!item)
             TAILQ_INSERT_TAIL(&waiting, lane, link);
-        else if (lane_shift(self, lane))
+        else if (lane_drop(self, lane, item))
             TAILQ_INSERT_TAIL(&self->lanes, lane, link);
     }
     TAILQ_CONCAT(&self->lanes, &waiting, link);
@@ -213,10 +235,12 @@ uint64_t gateway_order_deadline(const gateway_actor_t *self) {
     uint64_t at = UINT64_MAX;
     const lane_t *lane;
     TAILQ_FOREACH(lane, &self->lanes, link) {
-        const waiting_t *item = STAILQ_FIRST(&lane->items);
-        uint64_t next_ms = item->deletion ? gateway_count_ahead_deadline(&item->counting)
-                                          : item->received_ms + WAIT_MS;
-        at = next_ms < at ? next_ms : at;
+        for (const waiting_t *item = STAILQ_FIRST(&lane->items); item;
+             item = item_overtaking(lane, item)) {
+            uint64_t next_ms = item->deletion ? gateway_count_ahead_deadline(&item->counting)
+                                              : item->received_ms + WAIT_MS;
+            at = next_ms < at ? next_ms : at;
+        }
     }
     return at;
 }
@@ -224,7 +248,7 @@ uint64_t gateway_order_deadline(const gateway_actor_t *self) {
 void gateway_order_free(gateway_actor_t *self) {
     for (lane_t *lane; (lane = TAILQ_FIRST(&self->lanes)) != NULL;) {
         TAILQ_REMOVE(&self->lanes, lane, link);
-        while (lane_shift(self, lane))
+        while (lane_drop(self, lane, STAILQ_FIRST(&lane->items)))
             continue;
     }
 }

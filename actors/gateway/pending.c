@@ -22,7 +22,7 @@ struct pendings {
     size_t unchecked;   /* of all accounts */
     size_t reading;     /* of all accounts */
     zhashx_t *accounts; /* by routing id */
-    account_t *unsent;
+    TAILQ_HEAD(, account) unsent;
 };
 
 /* ---- accounts ---- */
@@ -112,8 +112,10 @@ int account_keep(pendings_t *self, account_t *account, envelope_t **envelope,
                  payload_t **response) {
     size_t size = unsent_size(*envelope, *response);
     unsent_t *item = NULL;
-    if (account->unsent_bytes + size <= LIMIT_CLIENT_UNSENT_BYTES &&
-        shares_allow(self->shares, account->share, POOL_UNSENT_BYTES, size))
+    /* drax-etcd bounds its open requests, and must learn the outcome of each. */
+    bool owed = account_is_proxied(account) && payload_size(*response) <= PENDING_OWED_BYTES;
+    if (owed || (account->unsent_bytes + size <= LIMIT_CLIENT_UNSENT_BYTES &&
+                 shares_allow(self->shares, account->share, POOL_UNSENT_BYTES, size)))
         item = malloc(sizeof *item);
     if (!item) {
         account->overflowed = true;
@@ -125,20 +127,17 @@ int account_keep(pendings_t *self, account_t *account, envelope_t **envelope,
     *item = (unsent_t){*envelope, *response, account->share, NULL};
     *envelope = NULL;
     *response = NULL;
+    if (!account->unsent)
+        TAILQ_INSERT_TAIL(&self->unsent, account, in_unsent);
     *account->unsent_last = item;
     account->unsent_last = &item->next;
     account->unsent_bytes += size;
     shares_take(self->shares, item->share, POOL_UNSENT_BYTES, size);
-    if (!account->listed) {
-        account->listed = true;
-        account->unsent_next = self->unsent;
-        self->unsent = account;
-    }
     return 0;
 }
 
 account_t *pendings_unsent(pendings_t *self) {
-    return self->unsent;
+    return TAILQ_FIRST(&self->unsent);
 }
 
 void account_sent(pendings_t *self, account_t *account) {
@@ -152,11 +151,7 @@ void account_sent(pendings_t *self, account_t *account) {
         return;
     account->overflowed = false;
     account->unsent_last = &account->unsent;
-    account->listed = false;
-    account_t **at = &self->unsent;
-    while (*at != account)
-        at = &(*at)->unsent_next;
-    *at = account->unsent_next;
+    TAILQ_REMOVE(&self->unsent, account, in_unsent);
 }
 
 /* ---- requests ---- */
@@ -349,6 +344,7 @@ int pendings_new(pendings_t **out, uint64_t seed) {
     pendings_t *self = calloc(1, sizeof *self);
     if (!self)
         return DRAX_ENOMEM;
+    TAILQ_INIT(&self->unsent);
     self->slots = calloc(SLOTS, sizeof *self->slots);
     self->free = malloc(SLOTS * sizeof *self->free);
     self->accounts = zhashx_new();

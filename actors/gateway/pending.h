@@ -4,7 +4,7 @@
  * many requests and bytes each has open, and answers it has not taken. A connection's account lasts
  * as long as it has anything open. Everything is bounded for a connection (limits.h), and counts
  * against the share of the connection's user (shares.h). A connection to the proxy socket has one
- * account for each sender.
+ * account for each origin and sender.
  */
 #ifndef DRAX_ACTORS_PENDING_H
 #define DRAX_ACTORS_PENDING_H
@@ -14,6 +14,9 @@
 #include "actors/gateway/envelope.h"
 #include "actors/gateway/shares.h"
 #include "broker/rpc/rpc.h"
+
+/* For the proxy socket, a response of up to this size is never dropped. */
+#define PENDING_OWED_BYTES 512u
 
 typedef struct unsent {
     envelope_t *envelope;
@@ -29,8 +32,7 @@ typedef struct account {
     size_t bytes;
     unsent_t *unsent, **unsent_last;
     size_t unsent_bytes;
-    struct account *unsent_next; /* the list of accounts with unsent answers */
-    bool listed;
+    TAILQ_ENTRY(account) in_unsent; /* the list of accounts with unsent answers */
     bool overflowed; /* answers were dropped since the list was last empty */
     /* Reads that wait for their turn (admission.h): tokens queue[queue_head .. queue_count). */
     uint64_t *queue;
@@ -54,6 +56,10 @@ typedef struct account {
     uint32_t id_size;
     uint8_t id[];
 } account_t;
+
+static inline bool account_is_proxied(const account_t *self) {
+    return self->connection == CONNECTION_PROXY;
+}
 
 /* LOCAL: ping and status, while the gateway does not know its node yet. */
 typedef enum {
@@ -144,7 +150,7 @@ account_t *pendings_account(pendings_t *self, const envelope_t *envelope);
 int account_keep(pendings_t *self, account_t *account, envelope_t **envelope, payload_t **response);
 /* Frees an account with nothing open. */
 void account_settle(pendings_t *self, account_t *account);
-/* Accounts with unsent answers: a list linked by unsent_next. */
+/* Accounts with unsent answers: a list linked by in_unsent, the longest waiting first. */
 account_t *pendings_unsent(pendings_t *self);
 /* Drops the first unsent answer of an account; takes the account off the list when it was the last.
  */

@@ -64,8 +64,10 @@ static void reads_expire(gateway_actor_t *self, uint64_t now_ms) {
                          "no result in time; the request may still take effect");
         else if (pending->kind == PENDING_LOCAL)
             gateway_local_answer(self, token);
-        else
-            gateway_fail(self, token, RPC_UNAVAILABLE, gateway_timeout_reason(self));
+        else /* one that never got to storage has only waited for room */
+            gateway_refuse(self, token,
+                           self->raft.leader && !pending->reading ? REASON_BUSY : REASON_NONE,
+                           gateway_timeout_reason(self));
     }
 }
 

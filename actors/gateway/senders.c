@@ -14,15 +14,16 @@
 
 /* Refuses a request that needs a higher cluster version than the committed one. */
 static const rpc_error_t *version_objection(const gateway_actor_t *self, const request_t *request) {
-    static const rpc_error_t starting = {RPC_UNAVAILABLE, "the node is starting"};
+    static const rpc_error_t starting = {.code = RPC_UNAVAILABLE, .text = "the node is starting"};
     static const rpc_error_t users = {
-        RPC_INVALID_ARGUMENT,
-        "users and authentication are available only after drax-cli upgrade finish"};
+        .code = RPC_INVALID_ARGUMENT,
+        .text = "users and authentication are available only after drax-cli upgrade finish"};
     static const rpc_error_t count = {
-        RPC_INVALID_ARGUMENT,
-        "a txn that writes accepts the option count only after drax-cli upgrade finish"};
+        .code = RPC_INVALID_ARGUMENT,
+        .text = "a txn that writes accepts the option count only after drax-cli upgrade finish"};
     static const rpc_error_t other = {
-        RPC_INVALID_ARGUMENT, "this request is available only after drax-cli upgrade finish"};
+        .code = RPC_INVALID_ARGUMENT,
+        .text = "this request is available only after drax-cli upgrade finish"};
     /* A read may have the option count at any version, because it does not reach other nodes. */
     bool read = request_kind(request) == METHOD_KIND_READ;
     unsigned needed = read ? request->version : request->level;
@@ -40,10 +41,11 @@ static const rpc_error_t *version_objection(const gateway_actor_t *self, const r
 }
 
 const rpc_error_t *gateway_objection(const gateway_actor_t *self, const request_t *request) {
-    static const rpc_error_t keys_on = {RPC_UNAVAILABLE, RPC_KEYS_ON_TEXT};
+    static const rpc_error_t keys_on = {.code = RPC_UNAVAILABLE, .text = RPC_KEYS_ON_TEXT};
     static const rpc_error_t no_key = {
-        RPC_INVALID_ARGUMENT, "this node has no cluster secret file: create one with drax-cli key "
-                              "new FILE, and start all nodes with --key FILE"};
+        .code = RPC_INVALID_ARGUMENT,
+        .text = "this node has no cluster secret file: create one with drax-cli key "
+                "new FILE, and start all nodes with --key FILE"};
     method_t method = request->method;
     bool needs_secret = method == METHOD_KEY_ON || method_changes_user(method);
     if (needs_secret && !self->options.keys->file)

@@ -15,6 +15,10 @@ bool request_adds_data(const request_t *request) {
 
 const rpc_error_t *gateway_space_objection(const message_raft_status_t *raft,
                                            const request_t *request) {
-    static const rpc_error_t full = {RPC_UNAVAILABLE, RPC_NO_SPACE_TEXT};
+    static const rpc_error_t full = {
+        RPC_UNAVAILABLE,
+        "no space left on disk, or the size quota is reached: writes that add data are refused "
+        "until keys are deleted or space is added",
+        REASON_NO_SPACE};
     return raft->cluster_full && request_adds_data(request) ? &full : NULL;
 }

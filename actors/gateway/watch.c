@@ -134,7 +134,10 @@ void gateway_watch_answer(gateway_actor_t *self, uint64_t token, slice_t outcome
     watch_t *watch = self->stopping ? NULL : watch_open(self, pending, &request, &beginning);
     if (!watch) {
         gateway_watch_orphan(self, outcome);
-        gateway_fail(self, token, RPC_UNAVAILABLE, RPC_TOO_MANY_WATCHES_TEXT);
+        if (self->stopping)
+            gateway_refuse(self, token, REASON_NONE, "the node is stopping");
+        else
+            gateway_refuse(self, token, REASON_TOO_MANY_WATCHES, "too many watches");
         return;
     }
     if (watch->poll) {

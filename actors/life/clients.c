@@ -12,6 +12,7 @@
 #include "broker/address.h"
 #include "broker/error.h"
 #include "broker/limits.h"
+#include "broker/message/proxy.h"
 
 /* Answers that ZeroMQ queues for one client, and no more large ones than outgoing.h says; what it
  * does not take beyond that waits, bounded in bytes, with the gateway. */
@@ -141,6 +142,8 @@ int clients_bind_local(clients_t *self, const char *endpoint) {
 }
 
 int clients_bind_proxy(clients_t *self, const char *endpoint) {
+    if (option_set(self->socket, ZMQ_SNDHWM, PROXY_QUEUE_MESSAGES) != 0)
+        return DRAX_EIO;
     return ipc_bind(self, endpoint, CONNECTION_PROXY);
 }
 

@@ -49,7 +49,8 @@ int storage_admit(storage_actor_t *self, const request_t *request, refusal_t *ou
         storage_audit(self, true, out->text);
     if (rc || !storage_lost_touched(self, request))
         return rc;
-    *out = (refusal_t){RPC_UNAVAILABLE, "the request reads keys that were damaged on this node's "
-                                        "disk, and no other node has them"};
+    *out = (refusal_t){.code = RPC_UNAVAILABLE,
+                       .text = "the request reads keys that were damaged on this node's "
+                               "disk, and no other node has them"};
     return STATE_REFUSED;
 }

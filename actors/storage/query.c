@@ -152,7 +152,7 @@ static int request_answer(storage_actor_t *self, const request_t *request, uint6
         return deletion_count_ahead(self, request, &deletion, effort, out);
     int rc = storage_admit(self, request, &refusal);
     if (rc == STATE_REFUSED)
-        rpc_failure(out, refusal.code, refusal.text);
+        rpc_failure_because(out, refusal.code, refusal.reason, refusal.text);
     if (rc)
         return rc < 0 ? rc : 0;
     if (request_kind(request) == METHOD_KIND_READ || request->sender.kind != SENDER_USER)

@@ -42,10 +42,8 @@ static history_age_t age_limits(const storage_actor_t *self, uint64_t time_ms) {
     const storage_options_t *options = &self->options;
     uint64_t room = space_room(&self->space) / 2 + state_history_status(self->state).bytes / 2;
     uint64_t most = options->keep_most_bytes;
-    return (history_age_t){.age_ms = options->keep_ms,
-                           .bytes = smaller(room, most),
-                           .by_space = room < most,
-                           .now_ms = time_ms};
+    return (history_age_t){
+        .age_ms = options->keep_ms, .bytes = smaller(room, most), .room = room, .now_ms = time_ms};
 }
 
 void storage_history_fit(storage_actor_t *self, uint64_t time_ms) {

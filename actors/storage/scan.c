@@ -131,7 +131,7 @@ static int long_answer(storage_actor_t *self, const reader_t *reader) {
     if (rc == 0)
         rc = storage_admit(self, &request, &refusal);
     if (rc == STATE_REFUSED)
-        rpc_failure(out, refusal.code, refusal.text);
+        rpc_failure_because(out, refusal.code, refusal.reason, refusal.text);
     else if (rc == 0 && reader->code == 0)
         buffer_append(out, reader->outcome.data, reader->outcome.size);
     else if (rc || reader->code != DRAX_EBUDGET) /* a stopped scan is returned unanswered */

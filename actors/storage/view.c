@@ -211,7 +211,7 @@ static int wait_answer(storage_actor_t *self, const view_wait_t *wait, view_slot
     if (rc < 0)
         return rc;
     buffer_reset(&self->outcome);
-    rpc_failure(&self->outcome, refusal.code, refusal.text);
+    rpc_failure_because(&self->outcome, refusal.code, refusal.reason, refusal.text);
     batch_add(&self->scratch, wait->token, (slice_t){self->outcome.data, self->outcome.size});
     return self->outcome.failed || self->scratch.failed ? DRAX_ENOMEM : 0;
 }

@@ -67,6 +67,13 @@ void rpc_failure_with(buffer_t *out, rpc_code_t code, const char *text, const ch
     pack_nil(out);
 }
 
+void rpc_failure_because(buffer_t *out, rpc_code_t code, rpc_reason_t reason, const char *text) {
+    if (reason)
+        rpc_failure_with(out, code, text, "reason", reason);
+    else
+        rpc_failure(out, code, text);
+}
+
 void rpc_compacted(buffer_t *out, uint64_t first) {
     rpc_failure_with(out, RPC_COMPACTED,
                      "the requested revision is older than the retained history", "compacted",

@@ -411,7 +411,7 @@ static int options_decode(slice_t *rest, size_t count, request_t *out, rpc_error
         if (!flag && option_decode(option, rest, out, &wanted) != 0)
             return rpc_invalid(error, wanted);
     }
-    out->reads_alone = seen & (OPTION_AS | OPTION_LIVES);
+    out->reads_alone = seen & (OPTION_AS | OPTION_LIVES | OPTIONS_PROXY);
     if ((seen & OPTION_COUNT) && out->level < LEVEL_BOUNDS)
         out->level = LEVEL_BOUNDS;
     if (seen & OPTIONS_VERSION_2)
@@ -459,6 +459,12 @@ static bool *flag_find(option_t option, request_t *request) {
         return &request->backup;
     case OPTION_FULL:
         return &request->full;
+    case OPTION_PIN:
+        return &request->pin;
+    case OPTION_PINNED:
+        return &request->pinned;
+    case OPTION_SIZES:
+        return &request->sizes;
     case OPTION_WHOLE:
         return &request->whole;
     case OPTION_SHALLOW:

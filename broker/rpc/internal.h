@@ -79,6 +79,9 @@ typedef uint64_t option_t;
 #define OPTION_ALIAS (UINT64_C(1) << 36)
 #define OPTION_BACKUP (UINT64_C(1) << 37)
 #define OPTION_HEARTBEAT_MS (UINT64_C(1) << 38)
+#define OPTION_PIN (UINT64_C(1) << 39)
+#define OPTION_PINNED (UINT64_C(1) << 40)
+#define OPTION_SIZES (UINT64_C(1) << 41)
 
 #define OPTIONS_NONE 0
 #define OPTIONS_WATCH                                                                              \
@@ -90,6 +93,7 @@ typedef uint64_t option_t;
      OPTION_WRITE_PREFIX | OPTION_COMPACT | OPTION_BACKUP)
 #define OPTIONS_WRITE (OPTIONS_ONCE | OPTION_FENCE)
 #define OPTIONS_PUT (OPTIONS_WRITE | OPTION_TTL_MS | OPTION_LEASE)
+#define OPTIONS_PROXY (OPTION_PIN | OPTION_PINNED | OPTION_SIZES) /* see message/proxy.h */
 /* The options that need cluster version 2. */
 #define OPTIONS_VERSION_2                                                                          \
     (OPTION_FULL | OPTION_WHOLE | OPTION_SHALLOW | OPTION_PREVIOUS | OPTION_KEEP_VALUE |           \

@@ -83,6 +83,8 @@ static const struct {
     {"compact", OPTION_COMPACT},       {"write_prefix", OPTION_WRITE_PREFIX},
     {"alias", OPTION_ALIAS},           {"backup", OPTION_BACKUP},
     {"heartbeat_ms", OPTION_HEARTBEAT_MS},
+    {"pin", OPTION_PIN},               {"pinned", OPTION_PINNED},
+    {"sizes", OPTION_SIZES},
 };
 /* clang-format on */
 

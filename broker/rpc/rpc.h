@@ -115,6 +115,7 @@ typedef struct request {
     bool stale, keys_only, count_only, reverse, lives;
     bool full, whole, shallow, keep_value, keep_lease, with_keys;
     bool with_previous; /* the option previous */
+    bool pin, pinned, sizes; /* range, on the proxy socket (message/proxy.h) */
     bool uncounted; /* range: `count` is false */
     bool txn_writes; /* txn: one of its branches has a write, possibly in a nested txn */
     bool txn_nests;  /* txn: one of its branches has a txn */
@@ -165,19 +166,27 @@ method_kind_t request_kind(const request_t *request);
 /* As method_scans, but it takes the request's parameters and options into account. */
 bool request_scans(const request_t *request);
 
-/* If a write gets UNAVAILABLE because the disk is full, the text starts with these words. */
-#define RPC_NO_SPACE_START "no space left on disk"
-#define RPC_NO_SPACE_TEXT                                                                          \
-    RPC_NO_SPACE_START ", or the size quota is reached: writes that add data are refused until "   \
-                       "keys are deleted or space is added"
+/* What an error's code does not tell. It is the number `reason` in the error's details, so that no
+ * program has to match the text. docs/PROTOCOL.md lists the numbers. */
+typedef enum {
+    REASON_NONE = 0,
+    REASON_BUSY = 1,     /* the node lacks room at the moment, and a retry will succeed */
+    REASON_NO_SPACE = 2, /* on the disk, or under the quota */
+    REASON_TOO_MANY_WATCHES = 3,
+    REASON_NO_LOGIN = 4,
+    REASON_UNKNOWN_USER = 5,
+    REASON_REQUEST_SIZE = 6,
+    REASON_NOT_STORABLE = 7 /* there is no room to keep the response for a retry */
+} rpc_reason_t;
 
-/* The text of UNAVAILABLE for a watch beyond the limits. */
+#define RPC_NO_SPACE_START "no space left on disk"
 #define RPC_TOO_MANY_WATCHES_TEXT "too many watches"
 
 /* Why a request was refused: a code of the protocol and a sentence. Static or in-struct storage. */
 typedef struct rpc_error {
     rpc_code_t code;
     char text[160];
+    rpc_reason_t reason;
 } rpc_error_t;
 
 /* Decodes one client payload: pre-scan, then every rule of the protocol that needs no state: shape,
@@ -345,6 +354,8 @@ void rpc_failure(buffer_t *out, rpc_code_t code, const char *text);
 /* A failure with the details {name: number}. */
 void rpc_failure_with(buffer_t *out, rpc_code_t code, const char *text, const char *name,
                       uint64_t number);
+/* A failure with the detail `reason`, unless that is REASON_NONE. */
+void rpc_failure_because(buffer_t *out, rpc_code_t code, rpc_reason_t reason, const char *text);
 /* COMPACTED with its details: the first revision still kept. */
 void rpc_compacted(buffer_t *out, uint64_t first);
 

@@ -294,7 +294,7 @@ static int request_refuse(state_t *self, const request_t *request, const refusal
     int rc = request->client.size ? session_begin(self, request, &use, out) : 1;
     *out = (outcome_t){.code = refusal->code, .written = true};
     buffer_reset(&self->outcome);
-    rpc_failure(&self->outcome, refusal->code, refusal->text);
+    rpc_failure_because(&self->outcome, refusal->code, refusal->reason, refusal->text);
     if (refusal->code == RPC_PERMISSION_DENIED)
         state_audit(self, true, refusal->text);
     if (rc)

@@ -98,6 +98,8 @@ bool history_needs(const state_t *self, uint64_t index) {
 
 uint64_t history_room(const state_t *self) {
     uint64_t aged = self->keep.age.age_ms ? self->keep.age.bytes : 0;
+    if (history_pinned(self) != UINT64_MAX)
+        aged = self->keep.age.room;
     return aged > self->keep.bytes ? aged : self->keep.bytes;
 }
 

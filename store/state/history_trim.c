@@ -2,7 +2,8 @@
  *
  * A record stays while it is among the last `bytes` and `revisions` of changes. It also stays while
  * it is younger than `age_ms`, as far as `aged_bytes` allow. A record before the revision that
- * `compact` has set always goes.
+ * `compact` has set goes in any case, unless a range that is being read has pinned it. A pin also
+ * extends the age by up to PIN_MOST_MS, as far as there is space.
  *
  * Records go oldest first, with their versions: some before each flush, and the rest between
  * entries (clear.c). The keys of a bulk deletion follow their record, a few at a time.
@@ -11,6 +12,9 @@
  */
 #include "store/bytes.h"
 #include "store/state/versions.h"
+
+#define PIN_PERIOD_MS 30000u /* a pin lasts for one to two periods after its last use */
+#define PIN_MOST_MS 600000u
 
 void state_history_keep(state_t *self, uint64_t bytes, uint64_t revisions) {
     self->keep.bytes = bytes;
@@ -24,6 +28,21 @@ static uint64_t now_ms(const state_t *self) {
 
 /* ---- what stays ---- */
 
+void history_pin(state_t *self, uint64_t revision) {
+    uint64_t period = 1 + now_ms(self) / PIN_PERIOD_MS; /* 0 is an unused pin */
+    struct history_pin *pin = &self->keep.pins[period % 2];
+    if (pin->period != period || revision < pin->revision)
+        *pin = (struct history_pin){period, revision};
+}
+
+uint64_t history_pinned(const state_t *self) {
+    uint64_t lowest = UINT64_MAX;
+    for (const struct history_pin *pin = self->keep.pins; pin < self->keep.pins + 2; pin++)
+        if (pin->period && pin->period >= now_ms(self) / PIN_PERIOD_MS && pin->revision < lowest)
+            lowest = pin->revision;
+    return lowest;
+}
+
 static bool young(const state_t *self, const history_head_t *record) {
     return self->keep.age.age_ms && now_ms(self) < record->time_ms + self->keep.age.age_ms;
 }
@@ -34,7 +53,10 @@ static bool young(const state_t *self, const history_head_t *record) {
 static bool outlived(const state_t *self, const history_head_t *record) {
     uint64_t total = self->history.now.total, before = self->meta.history.trimmed;
     uint64_t since = record->last > self->meta.raised ? record->last : self->meta.raised;
-    if (record->last < self->meta.compacted)
+    bool pinned = record->last > history_pinned(self) && total - before <= self->keep.age.room;
+    if (pinned && now_ms(self) < record->time_ms + self->keep.age.age_ms + PIN_MOST_MS)
+        return false;
+    if (record->last < self->meta.compacted && !pinned)
         return true;
     if (young(self, record) && total - before <= self->keep.age.bytes)
         return false;
@@ -101,7 +123,8 @@ static int oldest_gather(trim_t *self, merge_t *walk, history_reader_t *record) 
         rc = history_versions_each(record, key_gather, self);
     if (rc)
         return rc;
-    if (state->keep.age.by_space && young(state, head) && head->last >= state->meta.compacted)
+    bool by_space = state->keep.age.bytes == state->keep.age.room;
+    if (by_space && young(state, head) && head->last >= state->meta.compacted)
         state->keep.short_until_ms = head->time_ms + state->keep.age.age_ms;
     state->meta.history.trimmed = head->total;
     key_gather(self, walk->key);

@@ -134,6 +134,9 @@ struct state {
         history_age_t age;
         bool tight;              /* state_tighten */
         uint64_t short_until_ms; /* until then, it would be longer if there had been space */
+        struct history_pin {
+            uint64_t period, revision;
+        } pins[2]; /* the lowest revision that was pinned in each of the last two periods */
     } keep;
     bool keep_previous;
     bool trim_due;
@@ -285,6 +288,7 @@ int count_ahead_apply(state_t *self, const deletion_t *deletion);
 typedef struct outcome {
     rpc_code_t code;
     const char *text;         /* static; NULL: the usual one of the code */
+    rpc_reason_t reason;      /* only of an outcome that is not stored */
     uint64_t index, revision; /* index: of a key, or a lease's number */
     uint64_t number;          /* of keys deleted, or ttl_ms */
     uint64_t waits;           /* a waiter's number: there is no outcome yet */
@@ -370,6 +374,10 @@ bool history_indexes(const state_t *self);
 bool history_needs(const state_t *self, uint64_t index);
 /* The most bytes that the history may have now. */
 uint64_t history_room(const state_t *self);
+/* Keeps `revision` readable for a while, for the later pages of a range (history_trim.c). */
+void history_pin(state_t *self, uint64_t revision);
+/* The lowest revision that is pinned, or UINT64_MAX. */
+uint64_t history_pinned(const state_t *self);
 /* Whether the entry may keep so many more bytes of replaced pairs; if so, they are counted. A small
  * request can delete any amount of data, and when the disk is filling, that must free space. */
 bool history_pairs_fit(state_t *self, uint64_t bytes);

@@ -36,7 +36,8 @@ static void field_write(buffer_t *out, const char *name, uint64_t value) {
 
 void outcome_write(const outcome_t *self, const request_t *request, buffer_t *out) {
     if (self->code) {
-        rpc_failure(out, self->code, self->text ? self->text : refusal_text(self->code));
+        rpc_failure_because(out, self->code, self->reason,
+                            self->text ? self->text : refusal_text(self->code));
         return;
     }
     rpc_success(out);

@@ -9,7 +9,8 @@ page_t page_begin(state_t *self, const request_t *request) {
                     .limit = request->limit,
                     .keys_only = request->keys_only,
                     .full_pairs = request->full,
-                    .whole = request->whole};
+                    .whole = request->whole,
+                    .sizes = request->sizes};
 }
 
 /* As pair_pack, in a map that has room for `more` further fields. */
@@ -93,7 +94,9 @@ int page_record_add(page_t *self, slice_t key, const record_t *record) {
     self->count++;
     bool mortal = self->lives && (record->due_ms || record->lease);
     unsigned form = (self->keys_only ? 0u : PAIR_VALUE) | (self->full_pairs ? PAIR_FULL : 0u);
-    pair_begin(self->pairs, data_key(key), record, form, 2u * mortal);
+    pair_begin(self->pairs, data_key(key), record, form, 2u * mortal + self->sizes);
+    if (self->sizes)
+        pack_named(self->pairs, "size", record->value_size);
     int rc = mortal ? life_write(self, record) : 0;
     return self->pairs->failed ? DRAX_ENOMEM : rc;
 }
@@ -133,7 +136,9 @@ static int pair_take(page_t *self, state_t *state, merge_t *walk) {
     rc = budget_spend(&state->budget, size);
     if (rc == 0 && !self->keys_only)
         rc = merge_whole(walk);
-    return rc ? rc : page_add(self, walk->key, walk->value);
+    if (rc == 0)
+        rc = record_parse_head(walk->value, walk->size, &record);
+    return rc ? rc : page_record_add(self, walk->key, &record);
 }
 
 int page_fill(page_t *self, state_t *state, merge_t *walk) {

@@ -28,10 +28,10 @@ typedef struct page {
     size_t count;
     uint64_t limit; /* 0: none */
     bool keys_only;
-    bool full_pairs, whole; /* the options `full` and `whole` */
-    state_t *lives;         /* not NULL: pairs tell what is left of theirs, */
-    uint64_t time_ms;       /* at this time */
-    bool full;              /* `more` */
+    bool full_pairs, whole, sizes; /* the options `full`, `whole` and `sizes` */
+    state_t *lives;                /* not NULL: pairs tell what is left of theirs, */
+    uint64_t time_ms;              /* at this time */
+    bool full;                     /* `more` */
 } page_t;
 
 static inline size_t page_most_bytes(const page_t *self) {

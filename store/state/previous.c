@@ -77,6 +77,7 @@ int previous_apply(state_t *self, write_handler_t *handler, const request_t *req
         *out = (outcome_t){.code = RPC_TOO_LARGE, .written = true};
     } else if (rc == 0 && !result_storable(self, request, &previous)) {
         *out = (outcome_t){.code = RPC_UNAVAILABLE,
+                           .reason = REASON_NOT_STORABLE,
                            .text = "too many large responses are stored for this user's retries; "
                                    "send the write without the option previous"};
     } else if (rc == 0) {

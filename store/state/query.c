@@ -250,6 +250,9 @@ static int range_answer(state_t *self, const request_t *request, uint64_t time_m
     bool past = request->revision && (request->revision != self->meta.revision || self->applying);
     int rc = past ? past_page_fill(self, request, &page, &count, out)
                   : range_page_fill(self, request, &page, &count);
+    /* An interrupted read may continue on the reader's thread, which cannot pin. */
+    if (request->pinned || (request->pin && (rc == DRAX_EBUDGET || (rc == 0 && page.full))))
+        history_pin(self, past ? request->revision : self->meta.revision);
     if (rc)
         return rc;
     if (page_too_large(&page)) {
@@ -257,8 +260,11 @@ static int range_answer(state_t *self, const request_t *request, uint64_t time_m
         return 0;
     }
     rpc_success(out);
-    pack_map(out, request->uncounted ? 3 : 4);
+    pack_map(out, 3u + !request->uncounted + request->pinned);
     page_write(&page, out);
+    uint64_t room = history_indexes(self) ? history_room(self) : 0;
+    if (request->pinned)
+        pack_named(out, "room", room < LIMIT_INTEGER ? room : LIMIT_INTEGER);
     if (!request->uncounted) {
         pack_str(out, "count");
         pack_uint(out, count);

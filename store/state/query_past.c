@@ -11,9 +11,9 @@
 
 /* ---- what the history can answer ---- */
 
-static int revision_check(const state_t *state, uint64_t revision, buffer_t *refusal) {
-    uint64_t oldest = state_history_first(state) - 1;
-    if (oldest < state->meta.compacted)
+static int revision_check(const state_t *state, const request_t *request, buffer_t *refusal) {
+    uint64_t revision = request->revision, oldest = history_oldest(state) - 1;
+    if (oldest < state->meta.compacted && !request->pinned)
         oldest = state->meta.compacted;
     if (state->applying) /* the outcome of an entry must not depend on the history */
         rpc_failure_with(refusal, RPC_INVALID_ARGUMENT,
@@ -79,7 +79,7 @@ static int replaced_load(state_t *state, const request_t *request, user_t *out, 
 }
 
 int past_user_load(state_t *state, const request_t *request, user_t *out, buffer_t *refusal) {
-    int rc = revision_check(state, request->revision, refusal);
+    int rc = revision_check(state, request, refusal);
     if (rc)
         return rc;
     rc = request->keys_only || request->count_only ? user_start_load(state, request->key, 0, out)
@@ -164,7 +164,7 @@ int past_page_fill(state_t *state, const request_t *request, page_t *page, uint6
         return single_fill(state, request, page, count, refusal);
     span_t span;
     span_of_range(&span, request->key, request->end);
-    int rc = revision_check(state, request->revision, refusal);
+    int rc = revision_check(state, request, refusal);
     if (rc || span_is_empty(&span))
         return rc;
 

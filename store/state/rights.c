@@ -219,23 +219,24 @@ static int part_check(void *hint, const request_t *part, bool compare) {
 
 static int stranger_refuse(const sender_t *sender, refusal_t *out) {
     if (sender->name_size) {
-        snprintf(out->text, sizeof out->text, SENDER_UNKNOWN_NAME_START " %.*s",
-                 (int) sender->name_size, (const char *) sender->name);
+        snprintf(out->text, sizeof out->text, "no user is called %.*s", (int) sender->name_size,
+                 (const char *) sender->name);
         return STATE_REFUSED;
     }
     curve_hex_t hex = curve_hex(&sender->key);
     snprintf(out->text, sizeof out->text,
-             SENDER_UNKNOWN_KEY_START " %.8s...; drax-cli user add NAME --public-key %s", hex.text,
+             "no user has the key %.8s...; drax-cli user add NAME --public-key %s", hex.text,
              hex.text);
     return STATE_REFUSED;
 }
 
 int rights_check(state_t *self, const principal_t *who, const request_t *request, refusal_t *out) {
     out->code = RPC_PERMISSION_DENIED;
+    out->reason = who ? REASON_NONE : REASON_UNKNOWN_USER;
     if (!who)
         return stranger_refuse(&request->sender, out);
     if (who == &principal_anybody && self->meta.config.keyed) {
-        *out = (refusal_t){RPC_UNAVAILABLE, RPC_KEYS_ON_TEXT};
+        *out = (refusal_t){.code = RPC_UNAVAILABLE, .text = RPC_KEYS_ON_TEXT};
         return STATE_REFUSED;
     }
     if (who->admin)

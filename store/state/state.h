@@ -63,6 +63,7 @@ int state_apply(state_t *self, const entry_t *entry, state_applied_t *out);
 typedef struct refusal {
     rpc_code_t code;
     char text[STATE_LINE_BYTES]; /* printable */
+    rpc_reason_t reason; /* never of a refusal that is stored, because that is in the digest */
 } refusal_t;
 
 /* May its sender have this request served, of whatever method? 0, STATE_REFUSED with `out`, or an
@@ -186,7 +187,7 @@ void state_history_keep(state_t *self, uint64_t bytes, uint64_t revisions);
 typedef struct history_age {
     uint64_t age_ms; /* 0, as from the start: none is */
     uint64_t bytes;
-    bool by_space;   /* `bytes` is all that there is room for */
+    uint64_t room;   /* the most that there is space for; `bytes` is at most this */
     uint64_t now_ms; /* cluster time, so that an idle state trims its history too */
 } history_age_t;
 void state_history_age(state_t *self, const history_age_t *age);

@@ -173,6 +173,7 @@ int txn_apply(state_t *self, const request_t *request, outcome_t *out) {
     bool kept = false;
     if (self->results.size > LIMIT_BLOCK_ANSWER_BYTES) {
         *out = (outcome_t){.code = RPC_UNAVAILABLE,
+                           .reason = REASON_BUSY,
                            .text = "too many large responses were requested at once"};
         return 0;
     }
@@ -186,6 +187,7 @@ int txn_apply(state_t *self, const request_t *request, outcome_t *out) {
         kept = false;
         buffer_reset(&self->outcome);
         *out = (outcome_t){.code = RPC_UNAVAILABLE,
+                           .reason = REASON_NOT_STORABLE,
                            .text = "too many large answers are stored for this user's retries; "
                                    "read large values outside of transactions that write"};
     }

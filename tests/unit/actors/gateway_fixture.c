@@ -214,7 +214,8 @@ void error_expected(fixture_t *f, char client, uint32_t msgid, const char *code)
     pack_array(&wanted, 4);
     pack_uint(&wanted, 1);
     pack_uint(&wanted, msgid);
-    pack_array(&wanted, 2);
+    assert_true(answer->bytes.size > wanted.size);
+    pack_array(&wanted, answer->bytes.data[wanted.size] == 0x93 ? 3 : 2); /* it may have details */
     pack_str(&wanted, code);
     assert_true(answer->bytes.size > wanted.size);
     assert_memory_equal(answer->bytes.data, wanted.data, wanted.size);

@@ -1,4 +1,4 @@
-/* test_gateway_proxy.c: the sender and the share of a request on the proxy socket. */
+/* test_gateway_proxy.c: the senders, shares, order and window of the proxy socket. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "actors/gateway/internal.h"
+#include "broker/message/proxy.h"
 #include "broker/message/roster.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/actors/gateway_fixture.h"
@@ -31,19 +32,22 @@ static void cluster_becomes(fixture_t *fixture, unsigned level, bool keyed) {
     gateway->members.keyed = keyed;
 }
 
-static void sends_on(fixture_t *fixture, uint64_t connection, sender_t sender, const char *call) {
+static void bytes_send(fixture_t *fixture, uint64_t connection, slice_t bytes) {
     const uint8_t frame[] = {1, 0, CLIENT};
-    buffer_t bytes = {0};
     envelope_t *envelope = calloc(1, sizeof *envelope + sizeof frame);
     assert_non_null(envelope);
     envelope->connection = connection;
     envelope->size = sizeof frame;
     envelope->id_size = 1;
     memcpy(envelope->bytes, frame, sizeof frame);
+    gateway_actor_request(fixture->gateway, &envelope, bytes, fixture->now_ms);
+}
+
+static void sends_on(fixture_t *fixture, uint64_t connection, sender_t sender, const char *call) {
+    buffer_t bytes = {0};
     sender_write(&bytes, &sender);
     text_msgpack(&bytes, call);
-    gateway_actor_request(fixture->gateway, &envelope, (slice_t){bytes.data, bytes.size},
-                          fixture->now_ms);
+    bytes_send(fixture, connection, (slice_t){bytes.data, bytes.size});
     buffer_free(&bytes);
 }
 
@@ -167,6 +171,71 @@ static void a_watch_that_is_overtaken_by_key_on_does_not_begin(void **state) {
     assert_int_equal(watches_count(fixture->gateway->watch.table), 0);
 }
 
+static void no_other_socket_takes_the_options_of_the_proxy(void **state) {
+    sends_on(*state, CONNECTION_LOCAL, ANYBODY,
+             "[0, 1, \"range\", [\"a\", \"b\", {\"pinned\": true}]]");
+    refused_with(*state, "INVALID_ARGUMENT");
+}
+
+/* Takes a turn, and returns its last message of this kind. */
+static const message_t *posted(fixture_t *fixture, message_kind_t kind) {
+    const message_t *found = NULL;
+    turn(fixture);
+    for (const message_t *message; (message = fake_post_next(&fixture->post)) != NULL;)
+        found = message->kind == kind ? message : found;
+    return found;
+}
+
+static void a_write_waits_neither_for_a_read_nor_for_a_deletion(void **state) {
+    fixture_t *fixture = *state;
+    sends(fixture, named("a"), "[0, 2, \"txn\", [[], [[\"get\", [\"k\"]]], []]]");
+    sends(fixture, named("a"), "[0, 3, \"delete_range\", [\"a\", \"b\"]]");
+    assert_null(posted(fixture, MESSAGE_PROPOSE));
+    sends(fixture, named("a"), PUT);
+    assert_non_null(posted(fixture, MESSAGE_PROPOSE));
+}
+
+static void window_sends(fixture_t *fixture, uint64_t limit) {
+    uint8_t message[PROXY_WINDOW_MESSAGE_BYTES];
+    proxy_window_write(message, limit);
+    bytes_send(fixture, CONNECTION_PROXY, (slice_t){message, sizeof message});
+    turn(fixture);
+}
+
+static void stale_read(fixture_t *fixture, sender_t sender, const char *outcome) {
+    sends(fixture, sender, "[0, 1, \"get\", [\"k\", {\"stale\": true}]]");
+    answer_comes(fixture, query_token(posted(fixture, MESSAGE_QUERY)), outcome);
+}
+
+static void large_responses_wait_for_the_window(void **state) {
+    fixture_t *fixture = *state;
+    window_sends(fixture, 1);
+    stale_read(fixture, named("a"), "nil \"v\"*5000");
+    stale_read(fixture, named("a"), "nil \"v\"*5000");
+    assert_int_equal(fixture->answer_count, 1);
+    stale_read(fixture, named("b"), "nil \"v\"");
+    assert_int_equal(fixture->answer_count, 2);
+    window_sends(fixture, 5000);
+    assert_int_equal(fixture->answer_count, 2);
+    window_sends(fixture, 6000);
+    assert_int_equal(fixture->answer_count, 3);
+    fixture->answer_at = 3;
+}
+
+static void a_response_that_is_dropped_leaves_an_error(void **state) {
+    fixture_t *fixture = *state;
+    shares_resize(fixture->gateway->shares, POOL_UNSENT_BYTES, 1);
+    window_sends(fixture, 0);
+    fixture->refusing = CLIENT;
+    fixture->refusing_code = DRAX_EAGAIN;
+    stale_read(fixture, named("a"), "nil \"v\"*5000");
+    fixture->refusing = 0;
+    turn(fixture);
+    error_expected(fixture, CLIENT, 1, "UNAVAILABLE");
+    const buffer_t *bytes = &fixture->answers[0].bytes;
+    assert_non_null(memmem(bytes->data, bytes->size, "reason\1", 7));
+}
+
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, fixture_destroy)
     const struct CMUnitTest tests[] = {
@@ -177,6 +246,10 @@ int main(void) {
         TEST(nothing_new_is_proposed_before_cluster_version_2),
         TEST(each_user_of_a_connection_has_its_own_share),
         TEST(a_watch_that_is_overtaken_by_key_on_does_not_begin),
+        TEST(no_other_socket_takes_the_options_of_the_proxy),
+        TEST(a_write_waits_neither_for_a_read_nor_for_a_deletion),
+        TEST(large_responses_wait_for_the_window),
+        TEST(a_response_that_is_dropped_leaves_an_error),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

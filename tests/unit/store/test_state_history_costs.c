@@ -255,7 +255,7 @@ static void turning_the_index_off_loses_no_event(void **state) {
 
 static void age_set(world_t *world, uint64_t bytes, uint64_t now_ms) {
     state_history_keep(world->state, 2500, 1000);
-    state_history_age(world->state, &(history_age_t){AGE_MS, bytes, true, now_ms});
+    state_history_age(world->state, &(history_age_t){AGE_MS, bytes, bytes, now_ms});
     settle(world);
 }
 
@@ -291,6 +291,46 @@ static void young_history_gives_way_to_space_and_to_compact(void **state) {
     assert_true(state_history_status(world->state).cut_short);
     age_set(world, 6500, 4000 + AGE_MS);
     assert_false(state_history_status(world->state).cut_short);
+}
+
+#define RANGE_AT(revision, option)                                                                 \
+    CALL("range", "\"k\", \"l\", {\"revision\": " revision ", \"" option "\": true}")
+
+static bool is_readable(world_t *world, const char *request) {
+    return strstr(world_query(world, request), "COMPACTED") == NULL;
+}
+
+static void a_pin_outlasts_compact_for_a_while(void **state) {
+    world_t *world = *state;
+    puts_apply(world);
+    age_set(world, UINT64_MAX, 20000);
+    assert_true(is_readable(world, RANGE_AT("2", "pin"))); /* no page follows, so it pins nothing */
+    assert_true(is_readable(world, RANGE_AT("4", "pinned")));
+    world_apply(world, CALL("compact", "9"));
+    age_set(world, UINT64_MAX, 50000);
+    assert_false(is_readable(world, RANGE_AT("4", "pin")));
+    assert_int_equal(history_oldest(world->state), 5);
+    assert_true(is_readable(world, RANGE_AT("4", "pinned")));
+    age_set(world, UINT64_MAX, 80000);
+    assert_int_equal(history_oldest(world->state), 5);
+    age_set(world, UINT64_MAX, 110000);
+    assert_false(is_readable(world, RANGE_AT("4", "pinned")));
+}
+
+static void a_pin_is_bounded_by_time_and_by_space(void **state) {
+    world_t *world = *state;
+    puts_apply(world);
+    uint64_t now_ms = 20000;
+    for (age_set(world, UINT64_MAX, now_ms); is_readable(world, RANGE_AT("1", "pinned"));) {
+        assert_true(now_ms < 3 * (uint64_t) AGE_MS);
+        age_set(world, UINT64_MAX, now_ms += 20000);
+    }
+    assert_true(now_ms > 2 * (uint64_t) AGE_MS);
+    world->time_ms = now_ms;
+    puts_apply(world);
+    assert_true(is_readable(world, RANGE_AT("11", "pinned")));
+    age_set(world, 6500, now_ms);
+    assert_false(is_readable(world, RANGE_AT("11", "pinned")));
 }
 
 /* No later changes would ever push it out. */
@@ -356,6 +396,8 @@ int main(void) {
         TEST(turning_the_index_off_loses_no_event),
         TEST(age_extends_the_history_until_it_has_passed),
         TEST(young_history_gives_way_to_space_and_to_compact),
+        TEST(a_pin_outlasts_compact_for_a_while),
+        TEST(a_pin_is_bounded_by_time_and_by_space),
         TEST(the_values_of_a_huge_deletion_go_when_it_is_old),
         TEST(the_scrub_finds_a_missing_version),
     };

@@ -1,0 +1,57 @@
+/* proxy.h: the messages on the proxy socket, between drax-etcd and the gateway.
+ *
+ *   request  = origin-frame, [sender] message     sender: see sender.h
+ *   response = origin-frame, message              also a notification
+ *   window   = 0xc1 0 limit:u64                   big-endian; it has no origin
+ *
+ * A message is one of the native protocol. The origin has 8 bytes, and names the etcd connection
+ * that the request comes from. The gateway treats each origin like a connection of its own, but
+ * does not apply its requests in order, because gRPC does not order calls either. It does keep the
+ * order of what it sends to an origin.
+ *
+ * ZeroMQ limits a queue by its number of messages, so the window limits the bytes. Both sides add
+ * up proxy_counted of the responses on a connection. The gateway sends a counted response only
+ * while that sum is below the latest limit, and otherwise queues it like one for a slow client.
+ *
+ * Only here, `range` has three more options:
+ *
+ *   sizes   each pair has the `size` of its value, also with keys_only
+ *   pin     if more pages follow, the history keeps the revision for at least 30 s
+ *   pinned  likewise in any case, and `compact` does not hide the revision. The result has `room`,
+ *           the bytes that the history can keep.
+ */
+#ifndef DRAX_BROKER_PROXY_H
+#define DRAX_BROKER_PROXY_H
+
+#include <endian.h>
+#include <stdbool.h>
+#include <string.h>
+
+#include "broker/pack/payload.h"
+
+#define PROXY_SMALL_BYTES 4096u
+#define PROXY_QUEUE_MESSAGES 1024 /* that ZeroMQ queues on each side */
+#define PROXY_WINDOW_MESSAGE_BYTES 10u
+
+/* Small responses are not counted, so they never wait for large ones of other origins. */
+static inline size_t proxy_counted(size_t size) {
+    return size > PROXY_SMALL_BYTES ? size : 0;
+}
+
+static inline void proxy_window_write(uint8_t out[PROXY_WINDOW_MESSAGE_BYTES], uint64_t limit) {
+    const uint64_t bytes = htobe64(limit);
+    out[0] = 0xc1;
+    out[1] = 0;
+    memcpy(out + 2, &bytes, sizeof bytes);
+}
+
+/* Returns false if the message is not a window. */
+static inline bool proxy_window_read(slice_t message, uint64_t *limit) {
+    if (message.size != PROXY_WINDOW_MESSAGE_BYTES || message.data[0] != 0xc1 || message.data[1])
+        return false;
+    memcpy(limit, message.data + 2, sizeof *limit);
+    *limit = be64toh(*limit);
+    return true;
+}
+
+#endif
