@@ -48,20 +48,9 @@ static void stats_open(companion_t *self) {
     figure_set(&self->stats->streams, 0);
     figure_set(&self->stats->watches, 0);
     figure_set(&self->stats->buffered_bytes, 0);
+    figure_set(&self->stats->waiting, 0);
     figure_set(&self->stats->client_expiry_s, 0);
     figure_set(&self->stats->reload_failed, 0);
-}
-
-/* On the proxy socket, each request says on whose behalf it is made. */
-static void gateway_find(companion_t *self) {
-    char local[LIMIT_ADDR_BYTES];
-    if (self->settings.key[0]) {
-        (void) proxy_endpoint(self->gateway, self->settings.home); /* open until the exit */
-        return;
-    }
-    address_local(local, self->settings.addr);
-    endpoint_tcp_bind(self->gateway, local); /* resolves a name as the gateway does */
-    self->gateway_ipv6 = strchr(self->gateway, '[') != NULL;
 }
 
 static bool listeners_open(companion_t *self) {
@@ -99,8 +88,8 @@ bool companion_open(companion_t *self, int argc, char **argv, int *exit_code) {
         return false;
     }
     process_files_raise();
-    (void) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0); /* as run.c does for the gateway */
-    gateway_find(self);
+    (void) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);              /* as run.c does for the gateway */
+    (void) proxy_endpoint(self->gateway, self->settings.home); /* open until the exit */
     self->keyed = self->settings.key[0] && home_keyed(self->settings.home);
     stats_open(self);
     self->notify = notify_open();

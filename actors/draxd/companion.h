@@ -18,10 +18,9 @@
 typedef struct companion {
     settings_t settings;
     log_t log;
-    stats_etcd_t *stats;          /* never NULL */
-    int signal_fd;                /* when it is readable, call companion_stop_requested */
-    char gateway[ENDPOINT_BYTES]; /* its ZeroMQ endpoint; the proxy socket if there is --key */
-    bool gateway_ipv6;
+    stats_etcd_t *stats;                  /* never NULL */
+    int signal_fd;                        /* when it is readable, call companion_stop_requested */
+    char gateway[ENDPOINT_BYTES];         /* the ZeroMQ endpoint of its proxy socket */
     int listeners[SETTINGS_ETCD_MAX + 1]; /* one for each --etcd, and then -1; non-blocking */
     bool keyed;            /* authentication was already enabled when this process started */
     uint64_t memory_bytes; /* the process exits if it uses more */

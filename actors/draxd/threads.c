@@ -108,7 +108,8 @@ static bool threads_open(threads_t *self) {
         if (link_queue_new(&self->queues[stopping_order[i]]) != 0)
             return false;
     return shared->context &&
-           (!self->settings->key[0] || zap_new(&shared->zap, shared->context) == 0) &&
+           ((!self->settings->key[0] && !self->settings->etcd[0]) ||
+            zap_new(&shared->zap, shared->context) == 0) &&
            loop_new(&self->loop) == 0 &&
            loop_add(self->loop, NULL, self->signal_fd, signal_read, self) == 0 &&
            loop_add_bell(self->loop, self->bell, strands_check, self) == 0 &&

@@ -40,9 +40,9 @@ static bool certificates_open(program_t *self) {
 
 static bool program_open(program_t *self) {
     companion_t *process = &self->process;
-    self->services = services_new(&process->settings, process->gateway, process->gateway_ipv6,
-                                  process->stats, &process->log,
-                                  process->memory_bytes / SERVICES_MEMORY_DIVISOR, clock_now_ms());
+    self->services =
+        services_new(&process->settings, process->gateway, process->stats, &process->log,
+                     process->memory_bytes / SERVICES_MEMORY_DIVISOR, clock_now_ms());
     if (!self->services)
         return false;
     self->server = server_new(&(server_options_t){

@@ -335,7 +335,7 @@ static void local_visibility_update(front_t *self) {
 void front_turn(front_t *self, uint64_t now_ms) {
     bool checks = now_ms >= self->acceptor.next_ms;
     acceptor_turn(&self->acceptor, now_ms);
-    if (checks && self->local.clients)
+    if (checks && (self->local.clients || self->proxy.clients))
         local_visibility_update(self);
     crowd_turn(self, now_ms);
     uploads_turn(self, now_ms);
@@ -379,7 +379,7 @@ int front_new(front_t **out, const life_options_t *options, const security_t *se
         rc = front_listen(self, detail, detail_size);
     if (rc == 0 && security->keys.node.count)
         rc = local_listen(self, &self->local, detail, detail_size);
-    if (rc == 0 && security->keys.node.count && options->settings->etcd[0])
+    if (rc == 0 && options->settings->etcd[0])
         rc = local_listen(self, &self->proxy, detail, detail_size);
     if (rc == 0 && inproc)
         rc = clients_bind_inproc(self->local.clients ? self->local.clients : self->port.clients,

@@ -31,9 +31,6 @@ typedef enum {
 #define SENDER_BYTES (3u + LIMIT_USER_NAME_BYTES)
 /* Why the proxy socket refuses a request without a sender while authentication is enabled. */
 #define SENDER_NO_LOGIN_TEXT "authentication is enabled, and the request names no user"
-/* How the refusals of an unknown public key and of an unknown name begin. */
-#define SENDER_UNKNOWN_KEY_START "no user has the key"
-#define SENDER_UNKNOWN_NAME_START "no user is called"
 
 typedef struct sender {
     sender_kind_t kind;

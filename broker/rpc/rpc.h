@@ -179,9 +179,6 @@ typedef enum {
     REASON_NOT_STORABLE = 7 /* there is no room to keep the response for a retry */
 } rpc_reason_t;
 
-#define RPC_NO_SPACE_START "no space left on disk"
-#define RPC_TOO_MANY_WATCHES_TEXT "too many watches"
-
 /* Why a request was refused: a code of the protocol and a sentence. Static or in-struct storage. */
 typedef struct rpc_error {
     rpc_code_t code;

@@ -105,6 +105,7 @@ typedef struct stats_etcd {
     stats_actor_t process;
     figure_t connections, streams, watches;
     figure_t buffered_bytes;
+    figure_t waiting;   /* calls that wait for memory */
     figure_t refused;   /* connections and calls that were refused at a limit */
     figure_t evictions; /* stalled clients that were dropped to free memory */
     figure_t handshakes_failed, logins_failed;

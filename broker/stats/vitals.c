@@ -63,13 +63,15 @@ static void unreached_pack(const stats_raft_t *raft, buffer_t *out) {
 }
 
 static void etcd_pack(const stats_etcd_t *etcd, buffer_t *out) {
-    pack_map(out, 7);
+    pack_map(out, 9);
     pack_str(out, "running");
     pack_bool(out, figure_get(&etcd->process.running) != 0);
     pack_str(out, "restarts");
     pack_uint(out, figure_get(&etcd->process.restarts));
     pack_str(out, "connections");
     pack_uint(out, figure_get(&etcd->connections));
+    pack_named(out, "refused", figure_get(&etcd->refused));
+    pack_named(out, "evictions", figure_get(&etcd->evictions));
     pack_str(out, "cert_expiry_s");
     pack_uint(out, figure_get(&etcd->cert_expiry_s));
     pack_str(out, "ca_expiry_s");

@@ -273,6 +273,8 @@ static void etcd_write(writer_t *self, const stats_etcd_t *etcd) {
            "Number of active watches of etcd clients.");
     single(self, GAUGE, "etcd_buffered_bytes", figure_get(&etcd->buffered_bytes),
            "Size of the requests and responses that drax-etcd holds.");
+    single(self, GAUGE, "etcd_waiting_calls", figure_get(&etcd->waiting),
+           "Number of calls that wait for memory.");
     single(self, COUNTER, "etcd_refused", figure_get(&etcd->refused),
            "Number of connections and calls that drax-etcd refused at a limit.");
     single(self, COUNTER, "etcd_evictions", figure_get(&etcd->evictions),

@@ -3,7 +3,7 @@
 from etcd_harness import EtcdTestCase
 from grpc_client import GrpcClient
 
-WATCHES_OF_A_STREAM = 12288
+WATCHES_OF_A_STREAM = 16384
 
 
 class WatchLimits(EtcdTestCase):
@@ -17,7 +17,7 @@ class WatchLimits(EtcdTestCase):
         for number in range(WATCHES_OF_A_STREAM + 1):
             full.send(create_request={"key": b"%d" % number})
         self.assertFalse(any(full.next().canceled for _ in range(WATCHES_OF_A_STREAM)))
-        self.assertIn("at most 12288 watches", full.next().cancel_reason)
+        self.assertIn("too many watches", full.next().cancel_reason)
         full.send(progress_request={})
         self.assertEqual(full.next().header.revision, revision)
         notice = idle.next()

@@ -20,6 +20,7 @@ HAS_LEADER = [("hasleader", "true")]
 # For each method: its service, its request and its response.
 METHODS = {
     "Range": "etcdserverpb.KV RangeRequest RangeResponse",
+    "RangeStream": "etcdserverpb.KV RangeRequest RangeStreamResponse",
     "Put": "etcdserverpb.KV PutRequest PutResponse",
     "DeleteRange": "etcdserverpb.KV DeleteRangeRequest DeleteRangeResponse",
     "Txn": "etcdserverpb.KV TxnRequest TxnResponse",

@@ -356,7 +356,6 @@ class Shares(EtcdTestCase):
     def test_memory(self) -> None:
         client = UserClient(self, self.server, self.greedy)
         large = {"create_request": {"key": bytes(500000)}}
-        error = error_of(lambda: [client.first_response("Watch", **large) for _ in range(48)])
-        self.assertEqual(error,
-                         "RESOURCE_EXHAUSTED drax: this user has used up its share of the node")
+        reasons = [client.first_response("Watch", **large)[1].cancel_reason for _ in range(48)]
+        self.assertEqual((reasons[0], reasons[-1]), ("", "drax: too many watches"))
         self.another_user_is_served()

@@ -113,27 +113,28 @@ class Bounds(EtcdTestCase):
         with self.refused(3, "etcdserver: request is too large"):
             self.grpc_call("Put", bytes(64 * MIB), compression=grpc.Compression.Gzip)
 
-    def large_is_read(self) -> bool:
-        try:
-            pairs = call(self.served, "kv/range", key=b64("large"))["kvs"]
-        except EtcdError as error:
-            self.assertEqual(error.code, 8)
-            return False
-        return unb64(pairs[0]["value"]) == LARGE
+    def large_is_served_at_their_cost(self, evictions: int) -> None:
+        call(self.served, "kv/put", key=b64("large"), value=b64(LARGE))
+        pairs = call(self.served, "kv/range", key=b64("large"))["kvs"]
+        self.assertEqual(unb64(pairs[0]["value"]), LARGE)
+        self.assertGreater(self.evictions(), evictions)
+
+    def evictions(self) -> int:
+        return self.served.status()["vitals"]["etcd"]["evictions"]
 
     def test_clients_that_do_not_read(self) -> None:
-        for _ in range(100):  # their responses would take more than the process may use
-            self.connect(post("kv/range", key=b64("large"))).recv(1)
+        evictions = self.evictions()
+        for _ in range(40):  # their responses take more than the pool has
+            self.connect(post("kv/range", key=b64("large")))
             call(self.served, "kv/range", key=b64("small"))
-        wait_until(self.large_is_read, TIMEOUT_S, "a large read beside the slow clients")
+        self.large_is_served_at_their_cost(evictions)
 
     def test_clients_that_do_not_finish_their_requests(self) -> None:
-        request = post("kv/put", key=b64("k"), value=b64(LARGE))[:-1]
-        for _ in range(100):
-            with contextlib.suppress(ConnectionError):
-                self.connect(request)
+        evictions = self.evictions()
+        for _ in range(5):
+            self.connect(post("kv/put", key=b64("k"), value=b64(LARGE))[:20000])
             call(self.served, "kv/put", key=b64("small"))
-        wait_until(self.large_is_read, TIMEOUT_S, "a large read beside the slow clients")
+        self.large_is_served_at_their_cost(evictions)
 
     def test_a_vanished_client_leaves_the_queue_of_a_lock(self) -> None:
         def waiters() -> str:

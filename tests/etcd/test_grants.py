@@ -67,11 +67,13 @@ TABLE: list[tuple[str, Fields, set[str]]] = [
     ("Range", prefix(b"app"), READERS_OF_ALL | {"read-prefix", "write-prefix"}),
     ("Range", {"key": b"app/k", "range_end": b"\0"}, READERS_OF_ALL),
     ("Range", {"key": b"health", "count_only": True}, READERS_OF_ALL),  # as /health reads it
+    ("RangeStream", prefix(b"app/"), READERS),
     ("Put", {"key": b"app/k", "prev_kv": True}, WRITERS),
     ("Put", lambda *who: {"key": next(NAMES), "lease": own_lease(*who)["ID"]}, WRITERS),
     ("Put", lambda *who: {"key": next(NAMES), "lease": other_lease(*who)["ID"]}, ADMINS),
     ("DeleteRange", {"key": b"app/none"}, WRITERS),
     ("DeleteRange", prefix(b"app/none/"), WRITERS),
+    ("DeleteRange", {**prefix(b"app/none/"), "prev_kv": True}, WRITERS),
     ("DeleteRange", {"key": b"z", "range_end": b"\0"}, ADMINS | {"write-all"}),
     ("Txn", {}, ANY_USER),
     ("Txn", {"compare": [{"key": b"app/k"}]}, READERS),
@@ -119,7 +121,7 @@ TABLE: list[tuple[str, Fields, set[str]]] = [
 def outcome(client: UserClient, method: str, fields: dict[str, Any]) -> str:
     """"OK", or the error."""
     try:
-        if method not in ("Watch", "LeaseKeepAlive", "Observe"):
+        if method not in ("Watch", "LeaseKeepAlive", "Observe", "RangeStream"):
             client.call(method, **fields)
             return "OK"
         stream, response = client.first_response(method, **fields)

@@ -1,6 +1,5 @@
 """The proxy socket, on which drax-etcd makes native requests on behalf of users."""
 
-import os
 from typing import Any
 
 import msgpack
@@ -125,7 +124,6 @@ class OnBehalf(ProxyTestCase):
 class KeyOn(ProxyTestCase):
     def test_open_connections_and_watches_need_a_user_afterwards(self) -> None:
         node = self.etcd_node()
-        self.assertFalse(os.path.exists(f"{node.home}/run/proxy.ipc"))
         node.flags += ["--key", node.secrets.key_file]
         node.restart()
         node.call("user_add", "app", write=["app"])

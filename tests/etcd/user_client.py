@@ -38,6 +38,6 @@ class UserClient(GrpcClient):
         """Opens a stream with one request."""
         stream = self.stream(method)
         stream.send(**fields)
-        if method == "Observe":
+        if method in ("Observe", "RangeStream"):
             stream.end_requests()
         return stream, stream.next()

@@ -102,8 +102,9 @@ static void call_step(call_t **slot, unsigned step, uint8_t number) {
     } else if (step == STEP_PAUSE) {
         call_pause(call, number & 1);
     } else if (step == STEP_HOLD) {
-        call_set_owner(call, 1 + number % 3u);
-        (void) call_hold(call, pair.value.len);
+        bool (*const declare[])(call_t *, size_t) = {call_hold, call_reserve, call_keep};
+        (void) call_set_owner(call, number % 4u);
+        (void) declare[number % 3u](call, pair.value.len);
     } else {
         *slot = NULL;
         if (number % GRPC_CODE_END)
@@ -272,7 +273,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     (void) fuzz_bytes(&in, tls ? 3 : 0);
     world_t self = {.handshakes_left = tls ? HANDSHAKES_MAX : 0};
     self.server = server_new(&(server_options_t){
-        .handler = {&self, on_request, on_news, on_news, on_cancel},
+        .handler = {&self, on_request, on_news, on_news, on_cancel, NULL},
         .settings = tls ? &tls_settings : &settings,
         .log = &quiet,
         .stats = &stats,

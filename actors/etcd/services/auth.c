@@ -83,11 +83,11 @@ static void password_check(task_t *task) {
 
 static void enabled_found(void *hint, const native_answer_t *answer) {
     task_t *task = hint;
-    if (answer->cause == CAUSE_NO_LOGIN)
+    if (answer->reason == REASON_NO_LOGIN)
         task->context->node.authenticates = true;
     else if (!task_status_take(task, answer))
         return;
-    task->lane = LANE_OPEN;
+    task->requester.needs = NEEDS_CLUSTER;
     if (task->context->node.authenticates)
         password_check(task);
     else

@@ -28,12 +28,15 @@ bool candidates_open(candidates_t *self, ProtobufCBinaryData name, const feed_ha
                           .requester = &task->requester,
                           .handler = handler,
                           .hint = self};
-    return task_hold(task, &self->held_bytes, 2 * self->bounds.capacity);
+    if (task_keep(task, &self->kept_bytes, 2 * self->bounds.capacity))
+        return true;
+    task_fail(task, &failure_too_many_waits);
+    return false;
 }
 
 void candidates_watch(candidates_t *self, span_t span) {
     feed_close(&self->feed);
-    self->feed.lane = feeds_lane(self->feed.feeds);
+    (void) task_hold(&self->reader.task, &self->reader.held_bytes, 0); /* only one key is left */
     self->feed.span = span;
     self->feed.next = self->reader.revision + 1;
     feed_resume(&self->feed);

@@ -15,7 +15,7 @@ typedef struct candidates {
     buffer_t bounds;          /* NAME/ and NAME0 */
     Etcd__RangeRequest range; /* of the whole queue, oldest first, with a limit of 1 */
     feed_t feed;
-    size_t held_bytes;
+    size_t kept_bytes;
 } candidates_t;
 
 /* Prepares `range`, and `feed` except for its span. Returns false, and ends the task, if the name

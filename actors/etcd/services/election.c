@@ -83,23 +83,38 @@ const service_t leader_service = {
 /* ---- Observe ---- */
 
 /* An observer reads the leader, and then follows the queue's changes until that key is deleted. The
- * reader's selection holds the leader, or nothing while the queue is empty. */
+ * reader's selection holds the leader's key, or nothing while the queue is empty. */
+
+/* Returns false if there is no memory. */
+static bool leader_remember(pair_list_t *leader, const Etcd__KeyValue *pair) {
+    Etcd__KeyValue key = ETCD__KEY_VALUE__INIT;
+    pair_list_t copy = {0};
+    key.key = pair->key;
+    bool added = pair_list_add(&copy, &key);
+    pair_list_free(leader);
+    *leader = copy;
+    return added;
+}
 
 static void observed_read(task_t *task, const failure_t *failure) {
     candidates_t *self = (candidates_t *) task;
-    const pair_list_t *leader = &self->reader.selection.pairs;
+    pair_list_t *leader = &self->reader.selection.pairs;
     if (failure) {
         task_fail(task, failure);
         return;
     }
     if (leader->count)
         leader_send(task, leader->items[0], self->reader.revision);
-    candidates_watch(self, span_of(self->range.key, self->range.range_end));
+    if (leader->count && !leader_remember(leader, leader->items[0]))
+        task_fail(task, &failure_no_memory);
+    else
+        candidates_watch(self, span_of(self->range.key, self->range.range_end));
 }
 
 /* Reads the leader again, but not before the client has caught up. */
 static void observer_restart(candidates_t *self) {
     feed_close(&self->feed);
+    self->feed.next = 0;
     if (!call_congested(self->reader.task.call))
         range_read(&self->reader, &self->range, observed_read);
 }
@@ -108,20 +123,24 @@ static void observed_changed(void *hint, elements_t changes, uint64_t from) {
     candidates_t *self = hint;
     task_t *task = hint;
     pair_list_t *leader = &self->reader.selection.pairs;
-    (void) from;
+    if (changes.count && !call_reserve(task->call, changes.bytes.size)) {
+        feed_close(&self->feed);
+        self->feed.next = from;
+        return;
+    }
     for (fields_t change; elements_next_map(&changes, &change);) {
         Etcd__KeyValue pair = pair_of(&change);
         if (leader->count &&
             slice_compare(slice_of(pair.key), slice_of(leader->items[0]->key)) != 0)
             continue;
         if (!field_is(&change, "type", "put") ||
-            (!leader->count && !pair_list_add(leader, &pair))) {
+            (!leader->count && !leader_remember(leader, &pair))) {
             observer_restart(self);
             return;
         }
         leader_send(task, &pair, (uint64_t) pair.mod_revision);
     }
-    if (task_hold(task, &self->reader.held_bytes, leader->bytes) && !call_congested(task->call))
+    if (!call_congested(task->call))
         feed_resume(&self->feed);
 }
 
@@ -141,7 +160,7 @@ static void observe_begin(task_t *task) {
 
 static void observe_drained(task_t *task) {
     candidates_t *self = (candidates_t *) task;
-    if (self->feed.state != FEED_CLOSED)
+    if (self->feed.next)
         feed_resume(&self->feed);
     else if (task->request.state == REQUEST_IDLE)
         observer_restart(self);

@@ -71,12 +71,17 @@ static void collector_add(collector_t *self, change_t *change, uint64_t revision
     self->bytes += bytes;
 }
 
+static size_t decoded_bytes(elements_t changes) {
+    return changes.count * (sizeof(change_t) + sizeof(Etcd__Event *));
+}
+
+size_t events_bytes(elements_t changes) {
+    return changes.bytes.size + decoded_bytes(changes);
+}
+
 bool events_send(task_t *task, const event_options_t *options, elements_t changes, uint64_t past,
                  uint64_t *sent) {
-    size_t held = 0, bytes = changes.count * (sizeof(change_t) + sizeof(Etcd__Event *));
-    if (!task_hold(task, &held, bytes))
-        return false;
-    change_t *decoded = malloc(bytes), *change = decoded;
+    change_t *decoded = malloc(decoded_bytes(changes)), *change = decoded;
     if (!decoded) {
         task_fail(task, &failure_no_memory);
         return false;
@@ -94,5 +99,5 @@ bool events_send(task_t *task, const event_options_t *options, elements_t change
     collector_flush(&collector, false);
     free(decoded);
     *sent = collector.revision > *sent ? collector.revision : *sent;
-    return task_hold(task, &held, 0);
+    return true;
 }

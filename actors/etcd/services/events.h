@@ -13,6 +13,8 @@ typedef struct event_options {
     uint64_t compacted;
 } event_options_t;
 
+/* About the memory that events_send takes. */
+size_t events_bytes(elements_t changes);
 /* Sends the changes that pass the filters. As in etcd, those up to the revision `past` share a
  * response, and each later revision has its own. A response's header has a revision up to which
  * the watch has been sent everything, and `*sent` is raised to it. Returns false, and ends the

@@ -7,7 +7,7 @@
 FAILURES(ROW)
 #undef ROW
 
-const failure_t *failure_of(const native_answer_t *answer, bool has_leader) {
+const failure_t *failure_of(const native_answer_t *answer, bool has_leader, bool has_token) {
     static const failure_t busy = {GRPC_UNAVAILABLE, NULL}, invalid = {GRPC_INVALID_ARGUMENT, NULL},
                            too_large = {GRPC_RESOURCE_EXHAUSTED, NULL},
                            locked = {GRPC_FAILED_PRECONDITION, NULL},
@@ -15,7 +15,7 @@ const failure_t *failure_of(const native_answer_t *answer, bool has_leader) {
     assert(answer->code != RPC_OK);
     switch (answer->code) {
     case RPC_UNAVAILABLE:
-        if (answer->cause == CAUSE_NO_SPACE)
+        if (answer->reason == REASON_NO_SPACE)
             return &failure_no_space;
         if (!has_leader)
             return &failure_no_leader;
@@ -23,9 +23,9 @@ const failure_t *failure_of(const native_answer_t *answer, bool has_leader) {
     case RPC_TIMEOUT:
         return &failure_timed_out;
     case RPC_INVALID_ARGUMENT:
-        return answer->cause == CAUSE_FUTURE_REVISION ? &failure_future_revision : &invalid;
+        return native_is_future(answer) ? &failure_future_revision : &invalid;
     case RPC_TOO_LARGE:
-        return answer->cause == CAUSE_REQUEST_SIZE ? &failure_request_too_large : &too_large;
+        return answer->reason == REASON_REQUEST_SIZE ? &failure_request_too_large : &too_large;
     case RPC_COMPACTED:
         return &failure_compacted;
     case RPC_KEY_NOT_FOUND:
@@ -33,13 +33,18 @@ const failure_t *failure_of(const native_answer_t *answer, bool has_leader) {
     case RPC_LEASE_NOT_FOUND:
         return &failure_lease_not_found;
     case RPC_PERMISSION_DENIED:
-        if (answer->cause == CAUSE_NO_LOGIN)
+        if (answer->reason == REASON_NO_LOGIN)
             return &failure_no_login;
-        return answer->cause == CAUSE_UNKNOWN_KEY ? &failure_invalid_token
-                                                  : &failure_permission_denied;
+        return answer->reason == REASON_UNKNOWN_USER && has_token ? &failure_invalid_token
+                                                                  : &failure_permission_denied;
     case RPC_CANNOT_LOCK:
         return &locked;
     default:
         return &unexpected;
     }
+}
+
+bool failure_is_refusal(const failure_t *self) {
+    return self->code == GRPC_RESOURCE_EXHAUSTED || self == &failure_request_too_large ||
+           self == &failure_too_many_operations || self == &failure_key_too_long;
 }

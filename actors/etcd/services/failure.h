@@ -43,13 +43,19 @@ typedef struct failure {
     ROW(login_outdated, UNAVAILABLE,                                                               \
         "drax: the cluster's authentication has changed; log in again")                            \
     ROW(share_used, RESOURCE_EXHAUSTED, "drax: this user has used up its share of the node")       \
-    ROW(no_memory, RESOURCE_EXHAUSTED, "drax: the node does not have enough memory for this call")
+    ROW(too_many_waits, RESOURCE_EXHAUSTED, "drax: too many watches and waiting calls are open")   \
+    ROW(result_too_large, RESOURCE_EXHAUSTED,                                                      \
+        "drax: the result is too large to be collected in memory; read it in the order of its "    \
+        "keys, outside of a txn, or with a limit")                                                 \
+    ROW(no_memory, UNAVAILABLE, "drax: out of memory")
 
 #define ROW(name, ...) extern const failure_t failure_##name;
 FAILURES(ROW)
 #undef ROW
 
 /* The etcd error for a native error. If etcd has none, its text is NULL. */
-const failure_t *failure_of(const native_answer_t *answer, bool has_leader);
+const failure_t *failure_of(const native_answer_t *answer, bool has_leader, bool has_token);
+/* Whether the failure means that the call was beyond a limit. */
+bool failure_is_refusal(const failure_t *self);
 
 #endif

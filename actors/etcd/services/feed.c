@@ -4,14 +4,12 @@
 #include <assert.h>
 
 static int feed_compare(const feed_t *left, const feed_t *right) {
-    if (left->lane != right->lane)
-        return left->lane < right->lane ? -1 : 1;
     return (left->id > right->id) - (left->id < right->id);
 }
 
 RB_GENERATE_INTERNAL(feed_tree, feed, link, feed_compare, static __attribute__((unused)))
 
-static void cancel_post(feeds_t *self, size_t lane, const sender_t *sender, uint64_t id) {
+static void cancel_post(feeds_t *self, const requester_t *requester, uint64_t id) {
     buffer_t *out = &self->message;
     buffer_reset(out);
     pack_array(out, 4);
@@ -20,7 +18,7 @@ static void cancel_post(feeds_t *self, size_t lane, const sender_t *sender, uint
     pack_str(out, method_name(METHOD_WATCH_CANCEL));
     pack_array(out, 1);
     pack_uint(out, id);
-    native_post(self->native, lane, sender, out);
+    native_post(self->native, requester, out);
 }
 
 static void credit_post(feed_t *self) {
@@ -32,7 +30,7 @@ static void credit_post(feed_t *self) {
     pack_array(out, 2);
     pack_uint(out, self->id);
     pack_uint(out, FEED_CREDIT - self->credit);
-    native_post(self->feeds->native, self->lane, &self->requester->sender, out);
+    native_post(self->feeds->native, self->requester, out);
     self->credit = FEED_CREDIT;
 }
 
@@ -41,10 +39,9 @@ void feed_close(feed_t *self) {
         return;
     if (self->state == FEED_OPEN) {
         RB_REMOVE(feed_tree, &self->feeds->open, self);
-        cancel_post(self->feeds, self->lane, &self->requester->sender, self->id);
+        cancel_post(self->feeds, self->requester, self->id);
     }
     native_cancel(&self->request);
-    self->feeds->counts[self->lane]--;
     self->state = FEED_CLOSED;
 }
 
@@ -58,7 +55,7 @@ static void feed_ask(feed_t *self);
 static void feed_answered(void *hint, const native_answer_t *answer) {
     feed_t *self = hint;
     bool transient = answer->code == RPC_UNAVAILABLE || answer->code == RPC_TIMEOUT;
-    if (transient && answer->cause == CAUSE_OTHER) {
+    if (transient && answer->reason != REASON_TOO_MANY_WATCHES) {
         feed_ask(self);
         return;
     }
@@ -92,13 +89,12 @@ static void feed_ask(feed_t *self) {
     encode_flag(body, self->previous ? "previous" : "full", true);
     encode_option(body, "pairs");
     pack_bool(&body->bytes, false);
-    native_ask(self->feeds->native, self->requester, &self->request, self->lane, NATIVE_REPEATABLE,
+    native_ask(self->feeds->native, self->requester, &self->request, NATIVE_REPEATABLE,
                feed_answered, self);
 }
 
 void feed_resume(feed_t *self) {
     if (self->state == FEED_CLOSED) {
-        self->feeds->counts[self->lane]++;
         feed_ask(self);
     } else if (self->state == FEED_OPEN && self->credit <= FEED_CREDIT / 2) {
         credit_post(self);
@@ -128,33 +124,24 @@ static void feed_notified(feed_t *self, const fields_t *fields) {
     self->handler->changed(self->hint, changes, from);
 }
 
-void feeds_notified(void *hint, size_t lane, const fields_t *fields) {
+void feeds_notified(void *hint, const fields_t *fields) {
     feeds_t *self = hint;
-    feed_t wanted = {.lane = lane, .id = field_number(fields, "watch")};
+    feed_t wanted = {.id = field_number(fields, "watch")};
     feed_t *feed = RB_FIND(feed_tree, &self->open, &wanted);
     if (feed)
         feed_notified(feed, fields);
 }
 
-void feeds_orphaned(void *hint, size_t lane, const sender_t *sender, const fields_t *result) {
+void feeds_orphaned(void *hint, const requester_t *requester, const fields_t *result) {
     uint64_t id = field_number(result, "watch");
     if (id)
-        cancel_post(hint, lane, sender, id);
+        cancel_post(hint, requester, id);
 }
 
-void feeds_disconnected(void *hint, size_t lane) {
+void feeds_disconnected(void *hint) {
     feeds_t *self = hint;
-    feed_t first = {.lane = lane}, *feed;
-    while ((feed = RB_NFIND(feed_tree, &self->open, &first)) && feed->lane == lane)
+    for (feed_t *feed; (feed = RB_MIN(feed_tree, &self->open)) != NULL;)
         feed_reopen(feed);
-}
-
-size_t feeds_lane(const feeds_t *self) {
-    size_t best = LANE_WATCHES;
-    for (size_t lane = best + 1; lane < LANE_WATCHES + LANE_WATCHES_COUNT; lane++)
-        if (self->counts[lane] < self->counts[best])
-            best = lane;
-    return best;
 }
 
 void feeds_free(feeds_t *self) {

@@ -28,8 +28,7 @@ typedef struct feed_handler {
 
 typedef struct feeds {
     native_t *native;
-    RB_HEAD(feed_tree, feed) open; /* by lane and id */
-    size_t counts[LANE_COUNT];     /* of the feeds that are not closed */
+    RB_HEAD(feed_tree, feed) open; /* by id */
     buffer_t message;
 } feeds_t;
 
@@ -39,7 +38,6 @@ typedef struct feed {
     const requester_t *requester;
     const feed_handler_t *handler;
     void *hint;
-    size_t lane;
     span_t span;
     bool previous;         /* changes include the previous pair */
     uint32_t heartbeat_ms; /* 0: LIMIT_WATCH_IDLE_MS */
@@ -58,12 +56,10 @@ void feed_resume(feed_t *self);
 /* Keeps `next`, so that the feed can be resumed. Does nothing if the feed is closed. */
 void feed_close(feed_t *self);
 
-/* The lane with the fewest feeds. */
-size_t feeds_lane(const feeds_t *self);
 /* The callbacks of native_options_t. `hint` is the feeds_t. */
-void feeds_notified(void *hint, size_t lane, const fields_t *fields);
-void feeds_orphaned(void *hint, size_t lane, const sender_t *sender, const fields_t *result);
-void feeds_disconnected(void *hint, size_t lane);
+void feeds_notified(void *hint, const fields_t *fields);
+void feeds_orphaned(void *hint, const requester_t *requester, const fields_t *result);
+void feeds_disconnected(void *hint);
 /* All feeds must be closed. */
 void feeds_free(feeds_t *self);
 

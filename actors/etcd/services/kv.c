@@ -1,32 +1,7 @@
-/* kv.c: the methods Range, Put, DeleteRange and Compact. */
+/* kv.c: the methods Put and Compact, and the parts of a DeleteRange. */
 #include "actors/etcd/services/kv.h"
 
-#include "actors/etcd/services/reader.h"
-
-/* ---- Range ---- */
-
-static void range_done(task_t *task, const failure_t *failure) {
-    reader_t *self = (reader_t *) task;
-    if (failure) {
-        task_fail(task, failure);
-        return;
-    }
-    Etcd__ResponseHeader header = node_header(&task->context->node, self->revision);
-    Etcd__RangeResponse response = selection_response(&self->selection);
-    response.header = &header;
-    task_reply(task, &response.base);
-}
-
-static void range_begin(task_t *task) {
-    const Etcd__RangeRequest *request = task->message;
-    if (request->key.len)
-        range_read((reader_t *) task, request, range_done);
-    else
-        task_fail(task, &failure_empty_key);
-}
-
-const service_t range_service = {
-    .size = sizeof(reader_t), .request = range_begin, .release = range_release};
+#include "actors/etcd/services/task.h"
 
 /* ---- Put ---- */
 
@@ -91,7 +66,7 @@ static void put_begin(task_t *task) {
         return;
     }
     put_request_encode(request, &task->request.body);
-    task_ask(task, request->prev_kv ? NATIVE_READING_WRITE : NATIVE_WRITE, put_answered);
+    task_ask(task, NATIVE_WRITE, put_answered);
 }
 
 const service_t put_service = {.size = sizeof(task_t), .request = put_begin};
@@ -120,34 +95,6 @@ bool delete_response_read(Etcd__DeleteRangeResponse *out, const fields_t *result
     out->n_prev_kvs = previous->count;
     return true;
 }
-
-static void delete_answered(void *hint, const native_answer_t *answer) {
-    task_t *task = hint;
-    Etcd__ResponseHeader header = task_header(task, &answer->fields);
-    Etcd__DeleteRangeResponse response;
-    pair_list_t previous = {0};
-    if (answer->code) {
-        task_fail_native(task, answer);
-    } else if (delete_response_read(&response, &answer->fields, &previous)) {
-        response.header = &header;
-        task_reply(task, &response.base);
-    } else {
-        task_fail(task, &failure_no_memory);
-    }
-    pair_list_free(&previous);
-}
-
-static void delete_begin(task_t *task) {
-    const Etcd__DeleteRangeRequest *request = task->message;
-    if (!request->key.len) {
-        task_fail(task, &failure_empty_key);
-        return;
-    }
-    delete_request_encode(request, &task->request.body);
-    task_ask(task, request->prev_kv ? NATIVE_READING_WRITE : NATIVE_WRITE, delete_answered);
-}
-
-const service_t delete_range_service = {.size = sizeof(task_t), .request = delete_begin};
 
 /* ---- Compact ---- */
 

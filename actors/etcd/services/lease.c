@@ -9,6 +9,7 @@
 #define TTL_MIN_S 2          /* etcd's with its default settings; a shorter TTL is raised to it */
 #define TTL_MAX_S 9000000000 /* etcd's */
 #define RENEWALS_MAX 128u    /* in flight for one stream */
+#define RENEWAL_BYTES 512u   /* with its native request */
 
 static void lease_request_encode(encoder_t *out, method_t method, int64_t lease) {
     encode_method(out, method, 1);
@@ -84,7 +85,7 @@ typedef struct renewal {
 typedef struct keeper {
     task_t task;
     STAILQ_HEAD(, renewal) renewals;
-    size_t count, held_bytes;
+    size_t count, kept_bytes;
     bool requests_ended;
 } keeper_t;
 
@@ -107,10 +108,12 @@ static void keeper_continue(keeper_t *self) {
         call_send(self->task.call, &response.base);
         renewal_drop_first(self);
     }
-    if (self->requests_ended && !self->count)
+    if (self->requests_ended && !self->count) {
         task_finish(&self->task);
-    else if (task_hold(&self->task, &self->held_bytes, self->count * sizeof(renewal_t)))
-        call_pause(self->task.call, self->count >= RENEWALS_MAX);
+        return;
+    }
+    bool fits = task_keep(&self->task, &self->kept_bytes, self->count * RENEWAL_BYTES);
+    call_pause(self->task.call, self->count >= RENEWALS_MAX || !fits);
 }
 
 /* A lease that is gone is not an error: its TTL is 0. */
@@ -140,7 +143,7 @@ static void keep_alive_request(task_t *task) {
     renewal->lease = request->id;
     lease_request_encode(&renewal->request.body, METHOD_LEASE_KEEPALIVE, request->id);
     encode_flag(&renewal->request.body, "full", true);
-    task_send(task, &renewal->request, LANE_RENEWALS, NATIVE_REPEATABLE, renewal_answered, renewal);
+    task_send(task, &renewal->request, NATIVE_REPEATABLE, renewal_answered, renewal);
     keeper_continue(self);
 }
 

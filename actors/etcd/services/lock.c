@@ -104,7 +104,7 @@ static void own_key_find(waiter_t *self) {
 }
 
 static void right_checked(void *hint, const native_answer_t *answer) {
-    if (answer->code && answer->cause != CAUSE_NO_SPACE)
+    if (answer->code && answer->reason != REASON_NO_SPACE)
         task_fail_native(hint, answer);
     else
         own_key_find(hint);

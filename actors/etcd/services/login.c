@@ -147,6 +147,27 @@ login_t logins_check(logins_t *self, const call_t *call, access_t access, bool r
     return login;
 }
 
+uint64_t logins_owner(const logins_t *self, const login_t *login, const call_t *call) {
+    if (!login->required)
+        return 0;
+    slice_t identity = sender_identity(&login->sender);
+    uint64_t hash = login->open ? address_of(self, call)
+                                : XXH3_64bits_withSeed(identity.data, identity.size, ~self->seed);
+    return hash | 1;
+}
+
+uint64_t logins_claimed_owner(const logins_t *self, const call_t *call, bool required) {
+    const char *failure;
+    token_t token;
+    login_t login = {0};
+    if (required && !call->token[0])
+        login = certificate_check(call, &failure);
+    else if (required && token_read(self, call, &token))
+        login.sender = token_sender(&token);
+    login.required = required;
+    return logins_owner(self, &login, call);
+}
+
 bool logins_outdated(const logins_t *self, const call_t *call, const sender_t *sender) {
     token_t token;
     return call->token[0] && sender->kind == SENDER_USER && !token_read(self, call, &token);

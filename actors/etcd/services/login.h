@@ -67,6 +67,12 @@ void logins_extend(logins_t *self, const call_t *call, uint64_t wall_ms);
 /* Reads the call's token, and returns the alias of its lease, or 0 if it is not authentic. */
 int64_t logins_lease(const logins_t *self, const call_t *call, token_t *out);
 uint64_t logins_ttl_ms(const logins_t *self);
+/* Whose share of the port a call counts against (call_set_owner): that of its password or its
+ * certificate's name. Calls that need no login have a share for each address, and all that were
+ * denied have one together. Without authentication there are no shares. */
+uint64_t logins_owner(const logins_t *self, const login_t *login, const call_t *call);
+/* The same for a call that has not been checked yet. Nothing is logged or extended. */
+uint64_t logins_claimed_owner(const logins_t *self, const call_t *call, bool required);
 /* Whether `sender` comes from the call's token, and the secret that sealed it has been dropped. */
 bool logins_outdated(const logins_t *self, const call_t *call, const sender_t *sender);
 

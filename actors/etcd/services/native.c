@@ -1,8 +1,9 @@
 /* native.c: see native.h.
  *
  *   IDLE --> QUEUED --> SENT --> IDLE, with the response
- *              ^          |
- *              +- PAUSED <+      after UNAVAILABLE, TIMEOUT or the end of the connection
+ *             ^  ^        | |
+ *             |  PAUSED <-+ |    after UNAVAILABLE, TIMEOUT or the end of the connection
+ *             DEFERRED <----+    there was no room for the result
  *
  * FAILED is a request that cannot be sent, and whose timeout will report that.
  */
@@ -12,99 +13,104 @@
 #include <stdlib.h>
 
 #include "actors/etcd/services/channel.h"
+#include "broker/base/array.h"
 #include "broker/limits.h"
-#include "broker/message/share.h"
 
-#define SLOTS 1024u                /* requests in flight on one lane */
-#define IN_FLIGHT_BYTES (8u << 20) /* their size at most, but a user may always send one */
-#define TURN_MESSAGES 256u         /* received from one lane in one turn, or else ... */
-#define TURN_BYTES (4u << 20)      /* ... this many bytes */
-#define FRAMING_BYTES 48u          /* added to a body: the msgid, `client` and `seq` */
+#define TURN_MESSAGES 1024u   /* received in one turn, or else ... */
+#define TURN_BYTES (4u << 20) /* ... this many bytes */
+#define FRAMING_BYTES 48u     /* added to a body: the msgid, `client` and `seq` */
+#define MESSAGE_BYTES 256u    /* what a message in flight takes besides its body */
+#define WINDOW_MAX_BYTES (16u << 20)
 #define RETRY_PAUSE_MS 50u
+#define BUSY_DOUBLINGS 4u      /* of that pause, while the gateway has no room */
 #define RETRY_REFUSED_MS 3000u /* later, the gateway's definite refusal is the better answer */
+/* A write that may have been applied must not be repeated after its session has been forgotten. */
+#define UNCERTAIN_MAX_MS (SESSION_IDLE_MS / 2)
 #define RECONNECT_MS 100u
 #define SILENCE_MS 10000u /* the gateway responds within 5 s, so the connection is broken */
 
-typedef struct native_queue queue_t;
+TAILQ_HEAD(request_list, native_request);
 
+/* The state keeps the last SESSION_ANSWERS responses of a session. So if one write is slow, later
+ * writes move on to another session. Each user has its own sessions under these names. */
+typedef struct native_session {
+    uint64_t client[2]; /* random */
+    uint64_t next_seq;
+    struct request_list open; /* the writes that have a seq, oldest first */
+    struct native_session *next;
+} session_t;
+
+/* A request in flight. Its msgid is its index + 1. */
 typedef struct slot {
     native_request_t *request; /* NULL if it was cancelled */
-    queue_t *queue;
-    sender_t sender; /* of a cancelled request */
-    uint32_t msgid;  /* 0 if the slot is free */
-    uint32_t bytes;
+    requester_t requester;     /* of a cancelled request */
+    size_t bytes;              /* 0 if the slot is free */
+    uint32_t next_free;        /* a msgid, or 0 */
     uint64_t sent_ms;
 } slot_t;
 
-typedef struct lane {
-    native_t *native;
-    channel_t channel;
-    timeout_t timeout;                /* closed: to connect; open: to look for silence */
-    bool broken;                      /* a message could not be sent */
-    TAILQ_HEAD(, native_queue) turns; /* the queues in which requests wait */
-    uint64_t client[2];               /* random; a session's name also has the user's id in it */
-    uint64_t next_seq;
-    uint32_t msgid;
-    size_t in_flight, in_flight_bytes;
-    slot_t slots[SLOTS]; /* indexed by msgid % SLOTS */
-} lane_t;
-
 struct native {
     native_options_t options;
-    dialer_t dialer;
-    size_t last_lane; /* that may send */
-    size_t in_flight_bytes_max;
+    channel_t channel;
+    timeout_t timeout; /* disconnected: to connect; otherwise to look for silence */
+    native_needs_t known;
+    struct request_list queues[NEEDS_END];
+    session_t *sessions;
+    slot_t *slots;
+    size_t slot_count, slot_capacity, in_flight_bytes;
+    uint32_t first_free;
     buffer_t head;
-    lane_t lanes[LANE_COUNT];
 };
 
-static size_t lane_index(const lane_t *lane) {
-    return (size_t) (lane - lane->native->lanes);
+static uint64_t now_ms(const native_t *self) {
+    return self->options.timeouts->now_ms;
 }
 
-static timeouts_t *lane_timeouts(const lane_t *lane) {
-    return lane->native->options.timeouts;
+/* ---- sessions ---- */
+
+static bool session_has_room(const session_t *self) {
+    const native_request_t *oldest = TAILQ_FIRST(&self->open);
+    return !oldest || self->next_seq - oldest->seq < SESSION_ANSWERS;
+}
+
+/* Returns false if there is no memory. */
+static bool seq_take(native_request_t *request) {
+    session_t **at = &request->native->sessions;
+    while (*at && !session_has_room(*at))
+        at = &(*at)->next;
+    if (!*at) {
+        *at = calloc(1, sizeof **at);
+        if (!*at)
+            return false;
+        arc4random_buf((*at)->client, sizeof(*at)->client);
+        (*at)->next_seq = 1;
+        TAILQ_INIT(&(*at)->open);
+    }
+    request->session = *at;
+    request->seq = (*at)->next_seq++;
+    TAILQ_INSERT_TAIL(&(*at)->open, request, in_session);
+    return true;
+}
+
+static void seq_release(native_request_t *request) {
+    if (request->session)
+        TAILQ_REMOVE(&request->session->open, request, in_session);
+    request->session = NULL;
 }
 
 /* ---- requests ---- */
 
-static queue_t *queue_of(const native_request_t *request) {
-    return &request->requester->user->queues[lane_index(request->lane)];
-}
-
-/* A write that has a seq goes first, because later writes may be waiting for it to end. */
-static void queue_add(native_request_t *request) {
-    queue_t *queue = queue_of(request);
-    if (TAILQ_EMPTY(&queue->waiting))
-        TAILQ_INSERT_TAIL(&request->lane->turns, queue, in_turns);
-    if (request->seq)
-        TAILQ_INSERT_HEAD(&queue->waiting, request, in_queue);
-    else
-        TAILQ_INSERT_TAIL(&queue->waiting, request, in_queue);
-}
-
-/* This also ends the queue's turn. */
-static void queue_remove(native_request_t *request) {
-    queue_t *queue = queue_of(request);
-    TAILQ_REMOVE(&queue->waiting, request, in_queue);
-    TAILQ_REMOVE(&request->lane->turns, queue, in_turns);
-    if (!TAILQ_EMPTY(&queue->waiting))
-        TAILQ_INSERT_TAIL(&request->lane->turns, queue, in_turns);
-}
-
-static void seq_release(native_request_t *request) {
-    if (request->seq)
-        TAILQ_REMOVE(&queue_of(request)->session, request, in_session);
-    request->seq = 0;
+static struct request_list *queue_of(const native_request_t *request) {
+    return &request->native->queues[request->requester->needs];
 }
 
 void native_cancel(native_request_t *request) {
     if (request->state == REQUEST_QUEUED)
-        queue_remove(request);
+        TAILQ_REMOVE(queue_of(request), request, in_queue);
     if (request->state == REQUEST_SENT) {
-        slot_t *slot = &request->lane->slots[request->msgid % SLOTS];
+        slot_t *slot = &request->native->slots[request->msgid - 1];
         slot->request = NULL;
-        slot->sender = request->requester->sender;
+        slot->requester = *request->requester;
     }
     seq_release(request);
     timeout_stop(&request->timeout);
@@ -124,8 +130,7 @@ static void request_finish(native_request_t *request, const native_answer_t *ans
 }
 
 static bool request_oversized(const native_request_t *request) {
-    return request->body.bytes.size + FRAMING_BYTES >
-           request->lane->native->options.max_request_bytes;
+    return request->body.bytes.size + FRAMING_BYTES > request->native->options.max_request_bytes;
 }
 
 static void request_give_up(void *hint) {
@@ -134,270 +139,239 @@ static void request_give_up(void *hint) {
                               .text = slice_of_text("")};
     if (request_oversized(request)) {
         answer.code = RPC_TOO_LARGE;
-        answer.cause = CAUSE_REQUEST_SIZE;
+        answer.reason = REASON_REQUEST_SIZE;
     }
     request_finish(request, &answer);
 }
 
-static void request_fail_soon(native_request_t *request) {
-    request->state = REQUEST_FAILED;
-    timeout_start(&request->timeout, lane_timeouts(request->lane), RETRY_PAUSE_MS, request_give_up,
-                  request);
+static void request_wait(native_request_t *request, request_state_t state, uint64_t delay_ms,
+                         void (*then)(void *hint)) {
+    request->state = state;
+    timeout_start(&request->timeout, request->native->options.timeouts, delay_ms, then, request);
 }
 
-static uint64_t request_age_ms(const native_request_t *request) {
-    return lane_timeouts(request->lane)->now_ms - request->started_ms;
+static void request_fail_soon(native_request_t *request) {
+    request_wait(request, REQUEST_FAILED, RETRY_PAUSE_MS, request_give_up);
 }
 
 static void request_enqueue(void *hint) {
     native_request_t *request = hint;
-    lane_t *lane = request->lane;
-    uint64_t age_ms = request_age_ms(request);
-    if (age_ms >= NATIVE_GIVE_UP_MS) {
+    uint64_t now = now_ms(request->native);
+    if (now >= request->deadline_ms) {
         request_give_up(request);
         return;
     }
-    queue_add(request);
-    request->state = REQUEST_QUEUED;
-    timeout_start(&request->timeout, lane_timeouts(lane), NATIVE_GIVE_UP_MS - age_ms,
-                  request_give_up, request);
+    TAILQ_INSERT_TAIL(queue_of(request), request, in_queue);
+    request_wait(request, REQUEST_QUEUED, request->deadline_ms - now, request_give_up);
 }
 
-static void request_pause(native_request_t *request) {
-    request->state = REQUEST_PAUSED;
-    timeout_start(&request->timeout, lane_timeouts(request->lane), RETRY_PAUSE_MS, request_enqueue,
-                  request);
+static bool may_be_applied(const native_request_t *request) {
+    return request->uncertain && request->kind == NATIVE_WRITE;
+}
+
+/* The time for which a request waits for memory does not count. Returns false if it is too old. */
+static bool deadline_renew(native_request_t *request) {
+    uint64_t now = now_ms(request->native);
+    if (may_be_applied(request) && now >= request->started_ms + UNCERTAIN_MAX_MS)
+        return false;
+    request->deadline_ms = now + NATIVE_GIVE_UP_MS;
+    if (!may_be_applied(request))
+        request->started_ms = now;
+    return true;
+}
+
+static void request_pause(native_request_t *request, rpc_reason_t reason) {
+    uint64_t pause_ms = RETRY_PAUSE_MS;
+    if (reason == REASON_BUSY && deadline_renew(request)) {
+        pause_ms <<= request->busy_count;
+        request->busy_count += request->busy_count < BUSY_DOUBLINGS;
+    }
+    request_wait(request, REQUEST_PAUSED, pause_ms, request_enqueue);
+}
+
+static void request_defer(native_request_t *request) {
+    timeout_stop(&request->timeout);
+    request->state = REQUEST_DEFERRED;
+}
+
+void native_resume(native_request_t *request) {
+    if (request->state != REQUEST_DEFERRED)
+        return;
+    if (deadline_renew(request))
+        request_enqueue(request);
+    else
+        request_fail_soon(request);
 }
 
 /* The attempt may or may not have been applied. */
-static void request_lost(native_request_t *request) {
+static void request_lost(native_request_t *request, rpc_reason_t reason) {
     request->uncertain = true;
     if (request->untracked)
         request_fail_soon(request);
     else
-        request_pause(request);
+        request_pause(request, reason);
 }
 
 /* The attempt was not applied. Returns false if the request is not worth another one. */
-static bool request_refused(native_request_t *request, native_cause_t cause) {
-    if (request->uncertain && request->kind != NATIVE_REPEATABLE) {
-        request_pause(request); /* only a repetition can tell the earlier attempt's outcome */
+static bool request_refused(native_request_t *request, rpc_reason_t reason) {
+    uint64_t waited_ms = now_ms(request->native) + NATIVE_GIVE_UP_MS - request->deadline_ms;
+    if (may_be_applied(request)) {
+        request_pause(request, reason); /* only a repetition can tell the earlier outcome */
         return true;
     }
-    if (cause != CAUSE_OTHER || request_age_ms(request) >= RETRY_REFUSED_MS)
+    bool passing = reason == REASON_NONE || reason == REASON_NOT_STORABLE;
+    if (reason != REASON_BUSY && (!passing || waited_ms >= RETRY_REFUSED_MS))
         return false;
-    /* A write is also refused if there is no room to store its large response for retries. It does
-     * not need that room if it gives up being retried. */
-    request->untracked = request->kind == NATIVE_READING_WRITE;
     seq_release(request);
-    request_pause(request);
+    /* Its response need not be stored if it gives up being retried. It then cannot be fetched again
+     * either, so it needs room for the largest one. */
+    request->untracked |= reason == REASON_NOT_STORABLE;
+    if (request->untracked && request->reserve &&
+        !request->reserve(request->hint, LIMIT_TXN_ANSWER_BYTES))
+        request_defer(request);
+    else
+        request_pause(request, reason);
     return true;
 }
 
 void native_ask(native_t *self, const requester_t *requester, native_request_t *request,
-                size_t lane, native_kind_t kind, native_answered_fn *answered, void *hint) {
-    assert(request->state == REQUEST_IDLE && lane < LANE_COUNT);
+                native_kind_t kind, native_answered_fn *answered, void *hint) {
+    assert(request->state == REQUEST_IDLE);
+    request->native = self;
     request->requester = requester;
-    request->lane = &self->lanes[lane];
     request->kind = kind;
     request->answered = answered;
     request->hint = hint;
-    request->started_ms = self->options.timeouts->now_ms;
+    (void) deadline_renew(request);
     if (request->body.bytes.failed || request_oversized(request))
         request_fail_soon(request);
     else
         request_enqueue(request);
 }
 
-/* ---- connections ---- */
+/* ---- the connection ---- */
 
-static void lane_connect(void *hint);
+static void connect_due(void *hint);
 
-static void slot_release(lane_t *lane, slot_t *slot) {
-    lane->in_flight--;
-    lane->in_flight_bytes -= slot->bytes;
-    slot->queue->in_flight--;
-    slot->queue->in_flight_bytes -= slot->bytes;
-    slot->msgid = 0;
-}
-
-static void lane_disconnect(lane_t *lane) {
-    native_t *self = lane->native;
-    channel_close(&lane->channel, &self->dialer);
-    for (slot_t *slot = lane->slots; lane->in_flight; slot++) {
-        if (!slot->msgid)
-            continue;
+static void disconnect(native_t *self) {
+    channel_disconnect(&self->channel);
+    for (const slot_t *slot = self->slots; slot < self->slots + self->slot_count; slot++)
         if (slot->request)
-            request_lost(slot->request);
-        slot_release(lane, slot);
-    }
-    lane->broken = false;
-    timeout_start(&lane->timeout, lane_timeouts(lane), RECONNECT_MS, lane_connect, lane);
-    self->options.disconnected(self->options.hint, lane_index(lane));
+            request_lost(slot->request, REASON_NONE);
+    self->slot_count = self->in_flight_bytes = self->first_free = 0;
+    timeout_start(&self->timeout, self->options.timeouts, RECONNECT_MS, connect_due, self);
+    self->options.disconnected(self->options.hint);
 }
 
-/* A gateway that is short of memory may drop responses, whose slots would otherwise stay used. */
-static void lane_check_silence(void *hint) {
-    lane_t *lane = hint;
-    timeouts_t *timeouts = lane_timeouts(lane);
-    bool silent = !lane->channel.up;
-    for (const slot_t *slot = lane->slots; lane->in_flight && slot < lane->slots + SLOTS; slot++)
-        silent = silent || (slot->msgid && slot->sent_ms + SILENCE_MS <= timeouts->now_ms);
+static void silence_check(void *hint) {
+    native_t *self = hint;
+    bool silent = !self->channel.up;
+    for (size_t i = 0; i < self->slot_count; i++)
+        silent |= self->slots[i].bytes && self->slots[i].sent_ms + SILENCE_MS <= now_ms(self);
     if (silent)
-        lane_disconnect(lane);
+        disconnect(self);
     else
-        timeout_start(&lane->timeout, timeouts, SILENCE_MS / 2, lane_check_silence, lane);
+        timeout_start(&self->timeout, self->options.timeouts, SILENCE_MS / 2, silence_check, self);
 }
 
-static void lane_connect(void *hint) {
-    lane_t *lane = hint;
-    if (channel_open(&lane->channel, &lane->native->dialer) == 0)
-        timeout_start(&lane->timeout, lane_timeouts(lane), SILENCE_MS / 2, lane_check_silence,
-                      lane);
+static void connect_due(void *hint) {
+    native_t *self = hint;
+    if (channel_connect(&self->channel, self->options.endpoint) == 0)
+        timeout_start(&self->timeout, self->options.timeouts, SILENCE_MS / 2, silence_check, self);
     else
-        timeout_start(&lane->timeout, lane_timeouts(lane), RECONNECT_MS, lane_connect, lane);
+        timeout_start(&self->timeout, self->options.timeouts, RECONNECT_MS, connect_due, self);
 }
 
 /* ---- sending ---- */
 
-static bool needs_seq(const native_request_t *request) {
-    return request->kind != NATIVE_REPEATABLE && !request->untracked && !request->seq;
-}
-
-/* Whether the lane, which has a free slot, has room for the first request of a queue. */
-static bool request_fits(const lane_t *lane, const native_request_t *request) {
-    const queue_t *queue = queue_of(request);
-    const native_request_t *oldest = TAILQ_FIRST(&queue->session);
-    if (needs_seq(request) && oldest && queue->writes - oldest->ordinal >= SESSION_ANSWERS)
-        return false;
-    sender_kind_t kind = request->requester->user->limited ? SENDER_USER : SENDER_ANYBODY;
-    const pool_use_t slots = {SLOTS, lane->in_flight, queue->in_flight};
-    const pool_use_t bytes = {lane->native->in_flight_bytes_max, lane->in_flight_bytes,
-                              queue->in_flight_bytes};
-    return !queue->in_flight ||
-           (share_allows(kind, slots, 1) && share_allows(kind, bytes, request->body.bytes.size));
-}
-
-/* The request that the lane can send now, or NULL. */
-static native_request_t *lane_next(const lane_t *lane) {
-    if (!lane->channel.up || lane->broken || lane->in_flight == SLOTS ||
-        lane_index(lane) > lane->native->last_lane)
+/* The request that can be sent now, or NULL. The transport admits fewer bytes of requests than may
+ * be in flight, so only cancelled ones reach that limit. */
+static native_request_t *request_next(const native_t *self) {
+    if (!self->channel.up || self->channel.broken ||
+        self->in_flight_bytes >= self->options.memory_bytes / 2)
         return NULL;
-    const queue_t *queue;
-    TAILQ_FOREACH(queue, &lane->turns, in_turns) {
-        if (request_fits(lane, TAILQ_FIRST(&queue->waiting)))
-            return TAILQ_FIRST(&queue->waiting);
-    }
+    for (size_t needs = NEEDS_END; needs-- > self->known;)
+        if (!TAILQ_EMPTY(&self->queues[needs]))
+            return TAILQ_FIRST(&self->queues[needs]);
     return NULL;
 }
 
-static slot_t *slot_take(lane_t *lane, native_request_t *request) {
-    do
-        lane->msgid++;
-    while (!lane->msgid || lane->slots[lane->msgid % SLOTS].msgid);
-    slot_t *slot = &lane->slots[lane->msgid % SLOTS];
-    *slot = (slot_t){.request = request,
-                     .queue = queue_of(request),
-                     .msgid = lane->msgid,
-                     .bytes = (uint32_t) request->body.bytes.size,
-                     .sent_ms = lane_timeouts(lane)->now_ms};
-    lane->in_flight++;
-    lane->in_flight_bytes += slot->bytes;
-    slot->queue->in_flight++;
-    slot->queue->in_flight_bytes += slot->bytes;
-    return slot;
+/* Returns false if there is no memory. */
+static bool slot_take(native_t *self, native_request_t *request) {
+    if (self->first_free) {
+        request->msgid = self->first_free;
+        self->first_free = self->slots[request->msgid - 1].next_free;
+    } else if (ARRAY_RESERVE(self->slots, self->slot_capacity, self->slot_count + 1)) {
+        request->msgid = (uint32_t) ++self->slot_count;
+    } else {
+        return false;
+    }
+    size_t bytes = request->body.bytes.size + MESSAGE_BYTES;
+    self->slots[request->msgid - 1] =
+        (slot_t){.request = request, .bytes = bytes, .sent_ms = now_ms(self)};
+    self->in_flight_bytes += bytes;
+    return true;
 }
 
 /* Begins a message in the scratch buffer. */
-static buffer_t *head_begin(native_t *self, const sender_t *sender) {
+static buffer_t *head_begin(native_t *self, const requester_t *requester) {
     buffer_reset(&self->head);
-    if (self->options.proxy)
-        sender_write(&self->head, sender);
+    sender_write(&self->head, &requester->sender);
     return &self->head;
 }
 
 /* Sends [0, msgid, body ...], with `client` and `seq` added to the options at the body's end. */
-static bool message_send(lane_t *lane, const native_request_t *request) {
-    buffer_t *head = head_begin(lane->native, &request->requester->sender);
+static void message_send(native_t *self, const native_request_t *request) {
+    buffer_t *head = head_begin(self, request->requester);
     const uint8_t *body = request->body.bytes.data;
     size_t options_at = request->body.options_at;
-    const uint8_t options = (uint8_t) (body[options_at] + (request->seq ? 2 : 0));
+    const uint8_t options = (uint8_t) (body[options_at] + (request->session ? 2 : 0));
     pack_array(head, 4);
     pack_uint(head, RPC_REQUEST);
     pack_uint(head, request->msgid);
     size_t front = head->size;
-    if (request->seq) {
-        const uint64_t client[] = {lane->client[0], lane->client[1] ^ request->requester->user->id};
+    if (request->session) {
         pack_str(head, "client");
-        pack_bin(head, client, sizeof client);
-        pack_str(head, "seq");
-        pack_uint(head, request->seq);
+        pack_bin(head, request->session->client, sizeof request->session->client);
+        pack_named(head, "seq", request->seq);
     }
+    self->channel.broken |= head->failed;
     if (head->failed)
-        return false;
+        return;
     const slice_t parts[] = {{head->data, front},
                              {body, options_at},
                              {&options, 1},
                              {body + options_at + 1, request->body.bytes.size - options_at - 1},
                              {head->data + front, head->size - front}};
-    return channel_send(&lane->channel, parts, sizeof parts / sizeof *parts);
+    channel_send(&self->channel, request->requester->origin, parts, sizeof parts / sizeof *parts);
 }
 
-static void request_send(lane_t *lane, native_request_t *request) {
-    queue_t *queue = queue_of(request);
-    queue_remove(request);
-    if (needs_seq(request)) {
-        request->seq = lane->next_seq++;
-        request->ordinal = queue->writes++;
-        TAILQ_INSERT_TAIL(&queue->session, request, in_session);
+static void request_send(native_t *self, native_request_t *request) {
+    bool needs_seq = request->kind == NATIVE_WRITE && !request->untracked && !request->session;
+    TAILQ_REMOVE(queue_of(request), request, in_queue);
+    if ((needs_seq && !seq_take(request)) || !slot_take(self, request)) {
+        request_fail_soon(request);
+        return;
     }
     request->state = REQUEST_SENT;
-    request->msgid = slot_take(lane, request)->msgid;
-    lane->broken = !message_send(lane, request);
+    message_send(self, request);
 }
 
-void native_post(native_t *self, size_t lane, const sender_t *sender, const buffer_t *message) {
-    buffer_t *head = head_begin(self, sender);
-    buffer_append(head, message->data, message->size);
-    const slice_t bytes = {head->data, head->size};
-    if (message->failed || head->failed || !channel_send(&self->lanes[lane].channel, &bytes, 1))
-        self->lanes[lane].broken = true;
+void native_post(native_t *self, const requester_t *requester, const buffer_t *message) {
+    const buffer_t *head = head_begin(self, requester);
+    const slice_t parts[] = {{head->size ? head->data : message->data, head->size},
+                             {message->data, message->size}};
+    self->channel.broken |= message->failed || head->failed;
+    channel_send(&self->channel, requester->origin, parts, sizeof parts / sizeof *parts);
 }
 
 void native_send(native_t *self) {
-    for (lane_t *lane = self->lanes; lane < self->lanes + LANE_COUNT; lane++) {
-        for (native_request_t *request; (request = lane_next(lane)) != NULL;)
-            request_send(lane, request);
-        channel_flush(&lane->channel);
-    }
+    for (native_request_t *request; (request = request_next(self)) != NULL;)
+        request_send(self, request);
+    channel_flush(&self->channel);
 }
 
 /* ---- receiving ---- */
-
-static bool text_begins(slice_t text, const char *prefix) {
-    return text.size >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
-}
-
-static native_cause_t denial_cause(slice_t text) {
-    if (text_begins(text, SENDER_NO_LOGIN_TEXT))
-        return CAUSE_NO_LOGIN;
-    if (text_begins(text, SENDER_UNKNOWN_KEY_START))
-        return CAUSE_UNKNOWN_KEY;
-    return text_begins(text, SENDER_UNKNOWN_NAME_START) ? CAUSE_UNKNOWN_NAME : CAUSE_OTHER;
-}
-
-static native_cause_t cause_of(const native_answer_t *answer) {
-    if (answer->code == RPC_PERMISSION_DENIED)
-        return denial_cause(answer->text);
-    if (answer->code == RPC_INVALID_ARGUMENT && field_value(&answer->fields, "revision").size)
-        return CAUSE_FUTURE_REVISION;
-    if (answer->code != RPC_UNAVAILABLE)
-        return CAUSE_OTHER;
-    if (text_begins(answer->text, RPC_NO_SPACE_START))
-        return CAUSE_NO_SPACE;
-    return text_begins(answer->text, RPC_TOO_MANY_WATCHES_TEXT) ? CAUSE_TOO_MANY_WATCHES
-                                                                : CAUSE_OTHER;
-}
 
 /* Reads the error and the result of a response. */
 static void answer_read(native_answer_t *out, elements_t *response) {
@@ -407,70 +381,71 @@ static void answer_read(native_answer_t *out, elements_t *response) {
     (void) elements_next(&parts);
     out->text = elements_next_bytes(&parts);
     (void) fields_open(&out->fields, elements_next(out->code ? &parts : response));
-    out->cause = cause_of(out);
+    out->reason = out->code ? (rpc_reason_t) field_number(&out->fields, "reason") : REASON_NONE;
 }
 
-static void response_take(lane_t *lane, elements_t *response) {
-    const native_options_t *options = &lane->native->options;
+static void answer_take(native_request_t *request, const native_answer_t *answer, size_t bytes) {
+    if (answer->code == RPC_TIMEOUT) {
+        request_lost(request, answer->reason);
+    } else if (answer->code == RPC_PERMISSION_DENIED && may_be_applied(request)) {
+        request_give_up(request); /* the earlier attempt may have come before the revocation */
+    } else if (answer->code == RPC_OK && request->reserve && !request->untracked &&
+               !request->reserve(request->hint, bytes)) {
+        request->uncertain = true;
+        request_defer(request);
+    } else if (answer->code != RPC_UNAVAILABLE || !request_refused(request, answer->reason)) {
+        request_finish(request, answer);
+    }
+}
+
+static void response_take(native_t *self, elements_t *response, size_t bytes) {
     uint64_t msgid = elements_next_number(response);
-    slot_t *slot = &lane->slots[msgid % SLOTS];
-    if (!msgid || slot->msgid != msgid)
+    if (!msgid || msgid > self->slot_count || !self->slots[msgid - 1].bytes)
         return; /* the response to a native_post */
-    native_request_t *request = slot->request;
-    slot_release(lane, slot);
+    const slot_t slot = self->slots[msgid - 1];
+    self->slots[msgid - 1] = (slot_t){.next_free = self->first_free};
+    self->first_free = (uint32_t) msgid;
+    self->in_flight_bytes -= slot.bytes;
     native_answer_t answer;
     answer_read(&answer, response);
-    if (!request)
-        options->orphaned(options->hint, lane_index(lane), &slot->sender, &answer.fields);
-    else if (answer.code == RPC_TIMEOUT)
-        request_lost(request);
-    else if (answer.code == RPC_PERMISSION_DENIED && request->uncertain &&
-             request->kind != NATIVE_REPEATABLE)
-        request_give_up(request); /* the earlier attempt may have come before the revocation */
-    else if (answer.code != RPC_UNAVAILABLE || !request_refused(request, answer.cause))
-        request_finish(request, &answer);
+    if (!slot.request) {
+        self->options.orphaned(self->options.hint, &slot.requester, &answer.fields);
+        return;
+    }
+    slot.request->state = REQUEST_PAUSED; /* it has no slot any more */
+    answer_take(slot.request, &answer, bytes);
 }
 
-static void message_take(lane_t *lane, slice_t bytes) {
-    const native_options_t *options = &lane->native->options;
+static void message_take(native_t *self, slice_t bytes) {
     elements_t message = elements_open(bytes);
     uint64_t kind = elements_next_number(&message);
     if (kind == RPC_RESPONSE) {
-        response_take(lane, &message);
+        response_take(self, &message, bytes.size);
         return;
     }
     (void) elements_next(&message); /* "event", the only notification */
     elements_t parameters = elements_open(elements_next(&message));
     fields_t fields;
     if (kind == RPC_NOTIFICATION && elements_next_map(&parameters, &fields))
-        options->notified(options->hint, lane_index(lane), &fields);
-}
-
-static void lane_receive(lane_t *lane) {
-    zmq_msg_t message;
-    size_t count = 0, bytes = 0;
-    while (count++ < TURN_MESSAGES && bytes < TURN_BYTES &&
-           channel_receive(&lane->channel, &message)) {
-        bytes += zmq_msg_size(&message);
-        message_take(lane, (slice_t){zmq_msg_data(&message), zmq_msg_size(&message)});
-        (void) zmq_msg_close(&message);
-    }
-    if (!channel_check(&lane->channel) || lane->broken)
-        lane_disconnect(lane);
+        self->options.notified(self->options.hint, &fields);
 }
 
 void native_receive(native_t *self) {
-    dialer_poll(&self->dialer);
-    for (size_t i = 0; i < LANE_COUNT; i++)
-        lane_receive(&self->lanes[i]);
+    zmq_msg_t message;
+    size_t count = 0, bytes = 0;
+    channel_poll(&self->channel);
+    while (count++ < TURN_MESSAGES && bytes < TURN_BYTES &&
+           channel_receive(&self->channel, &message)) {
+        bytes += zmq_msg_size(&message);
+        message_take(self, (slice_t){zmq_msg_data(&message), zmq_msg_size(&message)});
+        (void) zmq_msg_close(&message);
+    }
+    if (!channel_check(&self->channel))
+        disconnect(self);
 }
 
 bool native_busy(const native_t *self) {
-    for (const lane_t *lane = self->lanes; lane < self->lanes + LANE_COUNT; lane++)
-        if (channel_has_input(&lane->channel) || lane->channel.sent || lane->broken ||
-            lane_next(lane))
-            return true;
-    return false;
+    return channel_busy(&self->channel) || request_next(self);
 }
 
 /* ---- the client as a whole ---- */
@@ -479,24 +454,17 @@ native_t *native_new(const native_options_t *options) {
     native_t *self = calloc(1, sizeof *self);
     if (!self)
         return NULL;
-    /* A lane's share is for its responses, which rarely exceed a page, and its requests. */
-    uint64_t share = options->memory_bytes / LANE_COUNT, pages = share * 3 / 4 / LIMIT_PAGE_BYTES;
+    uint64_t window_bytes = options->memory_bytes / 4;
     self->options = *options;
-    self->in_flight_bytes_max = share / 4 < IN_FLIGHT_BYTES ? share / 4 : IN_FLIGHT_BYTES;
-    self->dialer = (dialer_t){.endpoint = options->endpoint,
-                              .ipv6 = options->ipv6,
-                              .queue_messages = pages < 2 ? 2 : (int) pages};
-    if (dialer_open(&self->dialer) != 0) {
+    self->known = NEEDS_NOTHING;
+    for (size_t needs = 0; needs < NEEDS_END; needs++)
+        TAILQ_INIT(&self->queues[needs]);
+    if (channel_init(&self->channel,
+                     window_bytes < WINDOW_MAX_BYTES ? window_bytes : WINDOW_MAX_BYTES) != 0) {
         native_destroy(&self);
         return NULL;
     }
-    for (lane_t *lane = self->lanes; lane < self->lanes + LANE_COUNT; lane++) {
-        lane->native = self;
-        lane->next_seq = 1;
-        arc4random_buf(lane->client, sizeof lane->client);
-        TAILQ_INIT(&lane->turns);
-        lane_connect(lane);
-    }
+    connect_due(self);
     return self;
 }
 
@@ -505,35 +473,22 @@ void native_destroy(native_t **self_p) {
     *self_p = NULL;
     if (!self)
         return;
-    for (lane_t *lane = self->lanes; lane < self->lanes + LANE_COUNT; lane++) {
-        assert(TAILQ_EMPTY(&lane->turns));
-        timeout_stop(&lane->timeout);
-        channel_close(&lane->channel, &self->dialer);
+    for (session_t *session = self->sessions, *next; session; session = next) {
+        assert(TAILQ_EMPTY(&session->open));
+        next = session->next;
+        free(session);
     }
-    dialer_close(&self->dialer);
+    timeout_stop(&self->timeout);
+    channel_free(&self->channel);
     buffer_free(&self->head);
+    free(self->slots);
     free(self);
 }
 
-void native_admit(native_t *self, size_t last_lane) {
-    self->last_lane = last_lane;
-}
-
-void native_user_init(native_user_t *self, uint64_t id, bool limited) {
-    *self = (native_user_t){.id = id, .limited = limited};
-    for (queue_t *queue = self->queues; queue < self->queues + LANE_COUNT; queue++) {
-        TAILQ_INIT(&queue->waiting);
-        TAILQ_INIT(&queue->session);
-    }
-}
-
-bool native_user_busy(const native_user_t *self) {
-    for (size_t lane = 0; lane < LANE_COUNT; lane++)
-        if (self->queues[lane].in_flight)
-            return true;
-    return false;
+void native_admit(native_t *self, native_needs_t known) {
+    self->known = known;
 }
 
 int native_fd(const native_t *self) {
-    return self->dialer.epoll_fd;
+    return self->channel.epoll_fd;
 }

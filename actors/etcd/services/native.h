@@ -1,19 +1,16 @@
 /* native.h: an asynchronous client of this node's gateway.
  *
- * Owns: the connections, which are called lanes, the requests that wait for a lane or a response,
- * and their retries. Must not know: etcd.
+ * Owns: the connection, the requests that wait for it or for a response, their sessions and their
+ * retries. Must not know: etcd.
  *
- * There are several lanes because the gateway limits each connection, and applies its writes in
- * order. A slow transaction must not delay the renewal of a lease, for example.
- *
- * Users share the lanes. Each message names its sender, so the gateway checks that user's rights.
- * Each user has its own queue on a lane and its own sessions. The queues take turns, and the room
- * for requests in flight is divided by the rule in broker/message/share.h.
+ * Each message names its origin and its sender. The gateway checks that user's rights, and decides
+ * whose turn it is, so requests are simply sent in the order in which they are made.
  *
  * Invariants
  *  1. A write is applied at most once. It keeps its `client` and `seq` while its outcome is
- *     unknown, and its queue sends no write that would push that `seq` out of the session.
- *  2. A request is answered exactly once, within NATIVE_GIVE_UP_MS, unless it is cancelled.
+ *     unknown, and no later write pushes that `seq` out of its session.
+ *  2. A request is answered exactly once, unless it is cancelled. That takes at most
+ *     NATIVE_GIVE_UP_MS, not counting the time for which it waits for memory here or in the gateway.
  *  3. Callbacks run only from native_receive and from timeouts.
  *  4. A write that fails with UNAVAILABLE was not applied.
  */
@@ -29,79 +26,64 @@
 
 #define NATIVE_GIVE_UP_MS 7000u /* as long as etcd waits, with its default settings */
 
-enum {
-    LANE_STATUS,
-    LANE_OPEN, /* for the calls that need no login */
-    LANE_RENEWALS,
-    LANE_REQUESTS,
-    LANE_REQUESTS_COUNT = 6,
-    LANE_WATCHES = LANE_REQUESTS + LANE_REQUESTS_COUNT,
-    LANE_WATCHES_COUNT = 4,
-    LANE_COUNT = LANE_WATCHES + LANE_WATCHES_COUNT
-};
-
 typedef enum {
-    NATIVE_REPEATABLE,   /* a read, or a write that may be applied twice */
-    NATIVE_WRITE,        /* a write that must be applied only once */
-    NATIVE_READING_WRITE /* the same, and its result may contain pairs */
+    NATIVE_REPEATABLE, /* a read, or a write that may be applied twice */
+    NATIVE_WRITE       /* a write that must be applied only once */
 } native_kind_t;
 
-/* Failures that the protocol's error codes do not tell apart. None of them is retried. */
-typedef enum {
-    CAUSE_OTHER,
-    CAUSE_NO_SPACE,
-    CAUSE_TOO_MANY_WATCHES,
-    CAUSE_REQUEST_SIZE,
-    CAUSE_FUTURE_REVISION,
-    CAUSE_NO_LOGIN,
-    CAUSE_UNKNOWN_KEY,
-    CAUSE_UNKNOWN_NAME
-} native_cause_t;
+/* What must be known of the node before a request is sent (native_admit). */
+typedef enum { NEEDS_REVISION, NEEDS_CLUSTER, NEEDS_NOTHING, NEEDS_END } native_needs_t;
 
 /* Valid only during the callback. */
 typedef struct native_answer {
     rpc_code_t code;
-    native_cause_t cause;
+    rpc_reason_t reason;
     slice_t text;    /* of an error; empty if the gateway did not respond */
     fields_t fields; /* the result, or the details of an error */
 } native_answer_t;
 
+/* Whether a read was refused because the store has not reached its revision. */
+static inline bool native_is_future(const native_answer_t *answer) {
+    return answer->code == RPC_INVALID_ARGUMENT && field_value(&answer->fields, "revision").size;
+}
+
 /* The request is idle by then, so the callback may send it again or free it. */
 typedef void native_answered_fn(void *hint, const native_answer_t *answer);
-
-TAILQ_HEAD(request_list, native_request);
-
-/* The requests of one user, on all lanes. It is private, and must not move. */
-typedef struct native_user {
-    uint64_t id;
-    bool limited;
-    struct native_queue {
-        struct request_list waiting;
-        struct request_list session; /* the writes that have a seq, oldest first */
-        uint64_t writes;             /* that have been given a seq */
-        size_t in_flight, in_flight_bytes;
-        TAILQ_ENTRY(native_queue) in_turns; /* while requests are waiting */
-    } queues[LANE_COUNT];
-} native_user_t;
 
 /* On whose behalf a request is sent. It must not change or move until the request is idle. */
 typedef struct requester {
     sender_t sender;
-    native_user_t *user;
+    uint64_t origin; /* the etcd connection; 0: drax-etcd itself */
+    native_needs_t needs;
 } requester_t;
 
-/* A request that is all zeros is idle. Its owner writes `body`; the rest is private. */
+typedef enum {
+    REQUEST_IDLE,
+    REQUEST_QUEUED,
+    REQUEST_SENT,
+    REQUEST_PAUSED,
+    REQUEST_DEFERRED,
+    REQUEST_FAILED
+} request_state_t;
+
+/* A request that is all zeros is idle. Its owner writes the first two fields, and may read
+ * `state`. */
 typedef struct native_request {
     encoder_t body;
-    enum { REQUEST_IDLE, REQUEST_QUEUED, REQUEST_SENT, REQUEST_PAUSED, REQUEST_FAILED } state;
+    /* Whether there is room for a result of this size. If not, the result is dropped, and the
+     * request is deferred until native_resume. NULL: there always is. */
+    bool (*reserve)(void *hint, size_t bytes);
+
+    request_state_t state;
     native_kind_t kind;
     bool uncertain; /* an earlier attempt may have been applied */
     bool untracked; /* it is sent without `client` and `seq` */
+    unsigned busy_count;
+    struct native *native;
     const requester_t *requester;
-    struct lane *lane;
+    struct native_session *session; /* NULL: it has no seq */
     uint32_t msgid;
-    uint64_t seq, started_ms;
-    uint64_t ordinal; /* among the writes of its queue */
+    uint64_t seq, started_ms, deadline_ms;
     native_answered_fn *answered;
     void *hint;
     timeout_t timeout;
@@ -109,18 +91,16 @@ typedef struct native_request {
 } native_request_t;
 
 typedef struct native_options {
-    const char *endpoint;
-    bool ipv6;
-    bool proxy;                 /* the endpoint is the proxy socket, which accepts senders */
+    const char *endpoint;       /* of the proxy socket */
     uint64_t max_request_bytes; /* the gateway's limit */
     uint64_t memory_bytes;      /* for the messages in ZeroMQ's queues */
     timeouts_t *timeouts;
     void *hint;
-    void (*notified)(void *hint, size_t lane, const fields_t *fields);
+    void (*notified)(void *hint, const fields_t *fields);
     /* The result of a cancelled request, which may have begun a watch. */
-    void (*orphaned)(void *hint, size_t lane, const sender_t *sender, const fields_t *result);
-    /* The lane's connection has ended, and so have its watches. */
-    void (*disconnected)(void *hint, size_t lane);
+    void (*orphaned)(void *hint, const requester_t *requester, const fields_t *result);
+    /* The connection has ended, and so have its watches. */
+    void (*disconnected)(void *hint);
 } native_options_t;
 
 typedef struct native native_t;
@@ -129,24 +109,20 @@ typedef struct native native_t;
 native_t *native_new(const native_options_t *options);
 /* All requests must be idle. */
 void native_destroy(native_t **self);
-/* Makes the requests on all lanes after `last_lane` wait. At first, that is LANE_STATUS. */
-void native_admit(native_t *self, size_t last_lane);
-
-/* `id` names the user's sessions. A user that is not `limited` may fill a lane. */
-void native_user_init(native_user_t *self, uint64_t id, bool limited);
-/* Whether the gateway has yet to answer a request, which may be a cancelled one. The user must not
- * be freed before then, or else before native_destroy. */
-bool native_user_busy(const native_user_t *self);
+/* Makes the requests wait that need more than this. At first, that is NEEDS_NOTHING. */
+void native_admit(native_t *self, native_needs_t known);
 
 /* Sends an idle request, whose body ends with its options. Consumes the body. */
 void native_ask(native_t *self, const requester_t *requester, native_request_t *request,
-                size_t lane, native_kind_t kind, native_answered_fn *answered, void *hint);
+                native_kind_t kind, native_answered_fn *answered, void *hint);
+/* Sends the request again, if it is deferred. A write then gets its stored response. */
+void native_resume(native_request_t *request);
 /* Makes the request idle and frees its body. A write that was sent may still be applied. */
 void native_cancel(native_request_t *request);
 /* Whether a request that is not idle may have reached the gateway. */
 bool native_was_sent(const native_request_t *request);
-/* Sends a whole message that needs no response, on the lane's current connection. */
-void native_post(native_t *self, size_t lane, const sender_t *sender, const buffer_t *message);
+/* Sends a whole message that needs no response, on the current connection. */
+void native_post(native_t *self, const requester_t *requester, const buffer_t *message);
 
 /* A descriptor that becomes readable when native_receive has work. */
 int native_fd(const native_t *self);

@@ -9,15 +9,14 @@
 #define STALLED_POLLS 24u /* the pause between probes, and the 5 s that a read may take */
 
 static void node_ask(node_t *self, native_request_t *request, native_answered_fn *answered) {
-    native_ask(self->native, &self->requester, request, LANE_STATUS, NATIVE_REPEATABLE, answered,
-               self);
+    native_ask(self->native, &self->requester, request, NATIVE_REPEATABLE, answered, self);
 }
 
 /* ---- the first revision ---- */
 
 static void ready_set(node_t *self, bool ready) {
     self->ready = ready;
-    native_admit(self->native, ready ? LANE_COUNT - 1 : LANE_OPEN);
+    native_admit(self->native, ready ? NEEDS_REVISION : NEEDS_CLUSTER);
 }
 
 static void first_written(void *hint, const native_answer_t *answer) {
@@ -141,8 +140,7 @@ static void poll_due(void *hint) {
 }
 
 void node_start(node_t *self) {
-    native_user_init(&self->user, 0, false);
-    self->requester = (requester_t){.sender.kind = SENDER_LOCAL, .user = &self->user};
+    self->requester = (requester_t){.sender.kind = SENDER_LOCAL, .needs = NEEDS_NOTHING};
     self->revision = 1;
     poll_due(self);
 }

@@ -27,7 +27,6 @@ typedef struct node {
     bool ready;                /* the clients' requests are admitted */
     bool authenticates;        /* it is known that authentication is enabled, which is for good */
     timeout_t poll;
-    native_user_t user;
     requester_t requester; /* drax-etcd itself */
     native_request_t status, first, probe;
 } node_t;

@@ -4,10 +4,6 @@
 #include <assert.h>
 #include <stdlib.h>
 
-static bool sorts_by_key(const Etcd__RangeRequest *request) {
-    return request->sort_target == ETCD__SORT_TARGET__KEY;
-}
-
 static bool descends(const Etcd__RangeRequest *request) {
     return request->sort_order == ETCD__SORT_ORDER__DESCEND;
 }
@@ -19,7 +15,12 @@ static bool limit_is_native(const Etcd__RangeRequest *request) {
            !request->max_create_revision;
 }
 
-void selection_encode(const selection_t *self, slice_t last, encoder_t *out) {
+static uint64_t taken(const selection_t *self) {
+    return self->passed + self->pairs.count;
+}
+
+void selection_encode(const selection_t *self, encoder_t *out) {
+    const slice_t last = {self->last.data, self->last.size};
     const Etcd__RangeRequest *request = self->request;
     span_t span = span_of(request->key, request->range_end);
     bool reverse = sorts_by_key(request) && descends(request);
@@ -37,10 +38,12 @@ void selection_encode(const selection_t *self, slice_t last, encoder_t *out) {
         return;
     encode_flag(out, "reverse", reverse);
     encode_flag(out, "keys_only",
-                request->keys_only && request->sort_target != ETCD__SORT_TARGET__VALUE);
+                self->measures ||
+                    (request->keys_only && request->sort_target != ETCD__SORT_TARGET__VALUE));
+    encode_flag(out, "sizes", self->measures && !request->keys_only);
     if (limit_is_native(request))
-        encode_number(out, "limit", request->limit - (int64_t) self->pairs.count);
-    if (self->pages) {
+        encode_number(out, "limit", request->limit - (int64_t) taken(self));
+    if (self->pages || self->uncounted) {
         encode_option(out, "count");
         pack_bool(&out->bytes, false);
     }
@@ -81,8 +84,8 @@ static void sort_and_limit(selection_t *self) {
     pair_list_t *pairs = &self->pairs;
     if (!sorts_by_key(request) && pairs->count > 1)
         qsort_r((void *) pairs->items, pairs->count, sizeof(Etcd__KeyValue *), pair_compare, self);
-    if (request->limit > 0 && pairs->count > (uint64_t) request->limit) {
-        pair_list_truncate(pairs, (size_t) request->limit);
+    if (request->limit > 0 && taken(self) > (uint64_t) request->limit) {
+        pair_list_truncate(pairs, (size_t) ((uint64_t) request->limit - self->passed));
         self->more = true;
     }
 }
@@ -91,7 +94,7 @@ static void sort_and_limit(selection_t *self) {
 static void page_end(selection_t *self, bool range_continues) {
     const Etcd__RangeRequest *request = self->request;
     uint64_t limit = request->limit > 0 ? (uint64_t) request->limit : UINT64_MAX;
-    size_t count = self->pairs.count;
+    uint64_t count = taken(self);
     if (limit_is_native(request) && count == limit)
         self->more = range_continues;
     self->complete = !range_continues || (sorts_by_key(request) && (self->more || count > limit));
@@ -103,20 +106,44 @@ static void page_end(selection_t *self, bool range_continues) {
     }
 }
 
-bool selection_add(selection_t *self, const fields_t *page, slice_t *last) {
+bool selection_add(selection_t *self, const fields_t *page) {
     assert(!self->complete);
     if (!self->pages++)
         self->count = field_number(page, "count");
-    *last = (slice_t){NULL, 0};
+    slice_t last = {NULL, 0};
     elements_t pairs = field_elements(page, "pairs");
     for (fields_t fields; elements_next_map(&pairs, &fields);) {
         Etcd__KeyValue pair = pair_of(&fields);
-        *last = slice_of(pair.key);
+        last = slice_of(pair.key);
+        if (self->measures)
+            pair.value = (ProtobufCBinaryData){(size_t) field_number(&fields, "size"), NULL};
         if (passes_filters(self->request, &pair) && !pair_list_add(&self->pairs, &pair))
             return false;
     }
-    page_end(self, last->size && field_number(page, "more"));
-    return true;
+    page_end(self, last.size && field_number(page, "more"));
+    buffer_reset(&self->last);
+    if (!self->complete)
+        buffer_append(&self->last, last.data, last.size);
+    return !self->last.failed;
+}
+
+void selection_pass(selection_t *self) {
+    assert(sorts_by_key(self->request));
+    self->passed += self->pairs.count;
+    pair_list_free(&self->pairs);
+    self->pairs.borrows = true;
+}
+
+bool selection_fork(const selection_t *self, selection_t *out) {
+    assert(!self->pairs.count);
+    selection_clear(out);
+    *out = *self;
+    out->measures = true;
+    out->pairs = (pair_list_t){.borrows = true};
+    out->last = (buffer_t){0};
+    if (self->last.size)
+        buffer_append(&out->last, self->last.data, self->last.size);
+    return !out->last.failed;
 }
 
 Etcd__RangeResponse selection_response(const selection_t *self) {
@@ -130,5 +157,6 @@ Etcd__RangeResponse selection_response(const selection_t *self) {
 
 void selection_clear(selection_t *self) {
     pair_list_free(&self->pairs);
+    buffer_free(&self->last);
     *self = (selection_t){.request = self->request};
 }

@@ -76,6 +76,8 @@ static void on_requests_ended(void *hint, call_t *call, uint64_t now_ms) {
 static void on_drained(void *hint, call_t *call, uint64_t now_ms) {
     task_t *task = call->data;
     (void) context_at(hint, now_ms);
+    if (task)
+        native_resume(&task->request);
     if (task && task->service->drained)
         task->service->drained(task);
 }
@@ -84,6 +86,11 @@ static void on_cancel(void *hint, call_t *call, uint64_t now_ms) {
     (void) context_at(hint, now_ms);
     if (call->data)
         task_abandon(call->data);
+}
+
+static uint64_t on_owner(void *hint, const call_t *call) {
+    const context_t *context = &((services_t *) hint)->context;
+    return logins_claimed_owner(&context->logins, call, context->node.authenticates);
 }
 
 /* Without this, a client that watches a node that is cut off would never notice. */
@@ -116,7 +123,8 @@ call_handler_t services_handler(services_t *self) {
                             .request = on_request,
                             .requests_ended = on_requests_ended,
                             .drained = on_drained,
-                            .cancel = on_cancel};
+                            .cancel = on_cancel,
+                            .owner = on_owner};
 }
 
 int services_fd(const services_t *self) {
@@ -135,9 +143,8 @@ uint64_t services_deadline(const services_t *self, uint64_t now_ms) {
     return due_ms < now_ms || native_busy(self->context.native) ? now_ms : due_ms;
 }
 
-services_t *services_new(const settings_t *settings, const char *gateway, bool gateway_ipv6,
-                         stats_etcd_t *stats, const log_t *log, uint64_t memory_bytes,
-                         uint64_t now_ms) {
+services_t *services_new(const settings_t *settings, const char *gateway, stats_etcd_t *stats,
+                         const log_t *log, uint64_t memory_bytes, uint64_t now_ms) {
     services_t *self = calloc(1, sizeof *self);
     context_t *context = self ? context_at(self, now_ms) : NULL;
     if (context && !logins_open(&context->logins, settings, log, stats)) {
@@ -147,8 +154,6 @@ services_t *services_new(const settings_t *settings, const char *gateway, bool g
     if (context)
         context->native =
             native_new(&(native_options_t){.endpoint = gateway,
-                                           .ipv6 = gateway_ipv6,
-                                           .proxy = settings->key[0] != '\0',
                                            .max_request_bytes = settings->max_request_bytes,
                                            .memory_bytes = memory_bytes,
                                            .timeouts = &context->timeouts,
@@ -165,7 +170,6 @@ services_t *services_new(const settings_t *settings, const char *gateway, bool g
     context->stats = stats;
     context->logins.share = token_lease_renew;
     context->logins.hint = context;
-    context->tenants.timeouts = &context->timeouts;
     context->feeds.native = context->native;
     context->node = (node_t){.native = context->native,
                              .timeouts = &context->timeouts,
@@ -189,6 +193,5 @@ void services_destroy(services_t **self_p) {
     node_stop(&context->node);
     feeds_free(&context->feeds);
     native_destroy(&context->native);
-    tenants_free(&context->tenants);
     free(self);
 }

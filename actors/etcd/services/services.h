@@ -1,10 +1,11 @@
 /* services.h: serves etcd's methods by translating them to the native protocol.
  *
- * The services are a client of this node's gateway, and hold no data. What they keep for a call is
- * declared with call_hold, so it counts against the transport's memory limit.
+ * The services are a client of this node's gateway, and hold no data. They reserve the memory for a
+ * result before they take it, so it counts against the transport's limit.
  *
- *   kv, txn, watch, lease, lock, election, cluster   the methods
- *   auth, login, token, throttle, tenant             users: their logins and their fair shares
+ *   pager, kv, deletion, txn, watch, lease, lock,
+ *   election, cluster                                the methods
+ *   auth, login, token, throttle                     users and their logins
  *   reader, selection, pairs, events, candidacy      ranges, events and queues in etcd's form
  *   task, failure, node                              a call's life cycle, errors and headers
  *   feed, native, channel, encode, fields, timeout   the native client
@@ -21,9 +22,8 @@ typedef struct services services_t;
 
 /* Borrows its arguments for its lifetime, and does not wait for the gateway at the endpoint
  * `gateway`. `memory_bytes` is for ZeroMQ's queues. Returns NULL, and logs why, if it fails. */
-services_t *services_new(const settings_t *settings, const char *gateway, bool gateway_ipv6,
-                         stats_etcd_t *stats, const log_t *log, uint64_t memory_bytes,
-                         uint64_t now_ms);
+services_t *services_new(const settings_t *settings, const char *gateway, stats_etcd_t *stats,
+                         const log_t *log, uint64_t memory_bytes, uint64_t now_ms);
 /* Every call must have ended or been cancelled. */
 void services_destroy(services_t **self);
 

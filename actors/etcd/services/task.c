@@ -2,34 +2,28 @@
 #include "actors/etcd/services/task.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
-
-/* Leaves the seat if there is no memory. */
-static task_t *task_allocate(const service_t *service, call_t *call, seat_t *seat) {
-    task_t *self = call_hold(call, service->size) ? calloc(1, service->size) : NULL;
-    if (!self)
-        seat_leave(seat);
-    return self;
-}
 
 task_t *task_new(context_t *context, const service_t *service, call_t *call, const login_t *login) {
     assert(service->size >= sizeof(task_t) && !call->data);
-    seat_t *seat = NULL;
-    const failure_t *failure = seat_take(&seat, &context->tenants, login, call);
-    task_t *self = failure ? NULL : task_allocate(service, call, seat);
-    if (!self) {
-        failure = failure ? failure : &failure_no_memory;
-        call_fail(call, failure->code, "%s", failure->text);
+    if (!call_set_owner(call, logins_owner(&context->logins, login, call))) {
+        call_log_refusal(call, failure_share_used.text);
+        call_fail(call, failure_share_used.code, "%s", failure_share_used.text);
         return NULL;
     }
-    self->seat = seat;
+    task_t *self = calloc(1, service->size);
+    if (!self) {
+        call_fail(call, failure_no_memory.code, "%s", failure_no_memory.text);
+        return NULL;
+    }
     self->context = context;
     self->service = service;
     self->call = call;
-    self->requester = (requester_t){login->sender, seat_user(self->seat)};
+    self->requester = (requester_t){.sender = login->sender,
+                                    .origin = call->connection,
+                                    .needs = login->open ? NEEDS_CLUSTER : NEEDS_REVISION};
     self->denial = login->denial;
-    /* The gateway serves its connections in turn, so this keeps busy clients apart from others. */
-    self->lane = login->open ? LANE_OPEN : LANE_REQUESTS + call->connection % LANE_REQUESTS_COUNT;
     LIST_INSERT_HEAD(&context->tasks, self, link);
     call->data = self;
     return self;
@@ -40,8 +34,6 @@ void task_free(task_t *self) {
     if (self->service->release)
         self->service->release(self);
     native_cancel(&self->request);
-    seat_hold(self->seat, self->held_bytes, 0);
-    seat_leave(self->seat);
     LIST_REMOVE(self, link);
     free(self);
 }
@@ -49,33 +41,43 @@ void task_free(task_t *self) {
 bool task_hold(task_t *self, size_t *part, size_t bytes) {
     assert(*part <= self->held_bytes);
     size_t total = self->held_bytes - *part + bytes;
-    if (self->call && bytes > *part && !seat_may_hold(self->seat, self->call, bytes - *part)) {
-        task_fail(self, &failure_share_used);
+    if (self->call && !call_hold(self->call, total)) {
+        task_fail(self, &failure_result_too_large);
         return false;
     }
-    if (self->call && !call_hold(self->call, self->service->size + total) && bytes > *part) {
-        task_fail(self, &failure_no_memory);
-        return false;
-    }
-    seat_hold(self->seat, self->held_bytes, total);
     self->held_bytes = total;
     *part = bytes;
     return true;
 }
 
-void task_send(task_t *self, native_request_t *request, size_t lane, native_kind_t kind,
+bool task_keep(task_t *self, size_t *part, size_t bytes) {
+    assert(*part <= self->kept_bytes);
+    size_t total = self->kept_bytes - *part + bytes;
+    if (self->call && !call_keep(self->call, total))
+        return false;
+    self->kept_bytes = total;
+    *part = bytes;
+    return true;
+}
+
+void task_send(task_t *self, native_request_t *request, native_kind_t kind,
                native_answered_fn *answered, void *hint) {
     assert(!self->denial);
-    native_ask(self->context->native, &self->requester, request, lane, kind, answered, hint);
+    native_ask(self->context->native, &self->requester, request, kind, answered, hint);
+}
+
+static bool result_reserve(void *hint, size_t bytes) {
+    task_t *self = hint;
+    return !self->call || call_reserve(self->call, bytes);
 }
 
 void task_ask(task_t *self, native_kind_t kind, native_answered_fn *answered) {
-    if (task_hold(self, &self->body_bytes, self->request.body.bytes.size))
-        task_send(self, &self->request, self->lane, kind, answered, self);
+    self->request.reserve = result_reserve;
+    task_send(self, &self->request, kind, answered, self);
 }
 
 void task_status_ask(task_t *self, native_answered_fn *answered) {
-    self->lane = LANE_STATUS;
+    self->requester.needs = NEEDS_NOTHING;
     encode_method(&self->request.body, METHOD_STATUS, 0);
     encode_options(&self->request.body);
     task_ask(self, NATIVE_REPEATABLE, answered);
@@ -96,12 +98,13 @@ Etcd__ResponseHeader task_header(task_t *self, const fields_t *result) {
 const failure_t *task_failure(task_t *self, const native_answer_t *answer) {
     logins_t *logins = &self->context->logins;
     uint64_t now_ms = self->context->timeouts.now_ms;
-    if (answer->cause == CAUSE_UNKNOWN_KEY)
+    bool has_token = !self->requester.sender.name_size;
+    if (answer->reason == REASON_UNKNOWN_USER && has_token)
         logins_log_failure(logins, self->call, "the token's password was revoked", "", now_ms);
-    if (answer->cause == CAUSE_UNKNOWN_NAME)
+    if (answer->reason == REASON_UNKNOWN_USER && !has_token)
         logins_log_failure(logins, self->call, LOGIN_UNKNOWN_NAME_TEXT, self->call->common_name,
                            now_ms);
-    return failure_of(answer, node_has_leader(&self->context->node));
+    return failure_of(answer, node_has_leader(&self->context->node), has_token);
 }
 
 void task_reply(task_t *self, const ProtobufCMessage *response) {
@@ -117,11 +120,14 @@ void task_finish(task_t *self) {
 void task_abandon(task_t *self) {
     self->call = NULL;
     self->message = NULL;
+    native_resume(&self->request); /* its result needs no memory any more */
     if (!self->service->abandoned || !self->service->abandoned(self))
         task_free(self);
 }
 
 void task_fail(task_t *self, const failure_t *failure) {
+    if (failure_is_refusal(failure))
+        call_log_refusal(self->call, failure->text);
     call_fail(self->call, failure->code, "%s", failure->text);
     task_abandon(self);
 }
@@ -132,9 +138,10 @@ void task_fail_native(task_t *self, const native_answer_t *answer) {
         task_fail(self, failure);
         return;
     }
-    call_fail(self->call, failure->code, "drax: %.*s", (int) answer->text.size,
-              (const char *) answer->text.data);
-    task_abandon(self);
+    char text[LIMIT_PROBLEM_BYTES];
+    snprintf(text, sizeof text, "drax: %.*s", (int) answer->text.size,
+             (const char *) answer->text.data);
+    task_fail(self, &(failure_t){failure->code, text});
 }
 
 void task_acknowledge(void *hint, const native_answer_t *answer) {

@@ -11,7 +11,6 @@
 #include "actors/etcd/services/feed.h"
 #include "actors/etcd/services/login.h"
 #include "actors/etcd/services/node.h"
-#include "actors/etcd/services/tenant.h"
 #include "broker/config/config.h"
 #include "broker/stats/stats.h"
 
@@ -24,7 +23,6 @@ typedef struct context {
     feeds_t feeds;
     node_t node;
     logins_t logins;
-    tenants_t tenants;
     LIST_HEAD(, task) tasks;
     LIST_HEAD(, token_renewal) token_renewals; /* see token_lease.h */
     size_t token_renewal_count;
@@ -59,9 +57,7 @@ struct task {
     const void *message; /* the request, for as long as call.h says */
     requester_t requester;
     const failure_t *denial; /* only with ACCESS_WATCH: why the call has no valid login */
-    seat_t *seat;
-    size_t lane;
-    size_t held_bytes, body_bytes;
+    size_t held_bytes, kept_bytes;
     native_request_t request;
     LIST_ENTRY(task) link;
 };
@@ -70,19 +66,22 @@ struct task {
 task_t *task_new(context_t *context, const service_t *service, call_t *call, const login_t *login);
 void task_free(task_t *self);
 
-/* Sends `request`, whose body the caller has written, on the task's lane. The callback's hint is
- * the task. May end the task. */
+/* Sends `request`, whose body the caller has written. The callback's hint is the task. It runs only
+ * when the call has the memory to send or to hold the result. */
 void task_ask(task_t *self, native_kind_t kind, native_answered_fn *answered);
-/* Asks for the node's status, and moves the task to LANE_STATUS. May end the task. */
+/* Asks for the node's status, which needs neither a cluster nor a revision. */
 void task_status_ask(task_t *self, native_answered_fn *answered);
 /* Passes that status to the node_t. Returns false, and ends the task, if the request has failed. */
 bool task_status_take(task_t *self, const native_answer_t *answer);
-/* Sends a further request on behalf of the task's user. The caller accounts for its memory. */
-void task_send(task_t *self, native_request_t *request, size_t lane, native_kind_t kind,
+/* Sends a request whose result takes no memory: it is small, or is not kept. */
+void task_send(task_t *self, native_request_t *request, native_kind_t kind,
                native_answered_fn *answered, void *hint);
-/* Changes a part of the memory that counts against the transport's limit from `*part` to `bytes`.
- * Returns false, and ends the task, if a larger amount does not fit. */
+/* Changes a part of the memory of a result that is being collected from `*part` to `bytes`. Returns
+ * false, and ends the task, if that is more than one call may hold. */
 bool task_hold(task_t *self, size_t *part, size_t bytes);
+/* The same for memory that stays for as long as the client likes (call_keep). If this returns
+ * false, nothing has changed, and the task goes on. */
+bool task_keep(task_t *self, size_t *part, size_t bytes);
 /* A header with the `revision` of a native result, or else the highest revision that was seen. */
 Etcd__ResponseHeader task_header(task_t *self, const fields_t *result);
 /* The etcd error for a native one (failure_of). Logs it if it means that the login has failed. */

@@ -31,8 +31,8 @@ static void renewal_free(renewal_t *self) {
 }
 
 static void renewal_send(renewal_t *self, native_answered_fn *answered) {
-    native_ask(self->context->native, &self->requester, &self->request, LANE_RENEWALS,
-               NATIVE_REPEATABLE, answered, self);
+    native_ask(self->context->native, &self->requester, &self->request, NATIVE_REPEATABLE, answered,
+               self);
 }
 
 static void grant_answered(void *hint, const native_answer_t *answer) {
@@ -100,8 +100,10 @@ static bool takes_many_requests(const call_t *call) {
 /* Returns false if it has ended the task. */
 static bool request_copy(lookup_t *self, const ProtobufCMessage *request) {
     size_t size = protobuf_c_message_get_packed_size(request);
-    if (!task_hold(&self->task, &self->copy_bytes, size))
+    if (!task_keep(&self->task, &self->copy_bytes, size)) {
+        task_fail(&self->task, &failure_too_many_waits);
         return false;
+    }
     uint8_t *bytes = malloc(size + 1);
     if (bytes && protobuf_c_message_pack(request, bytes) == size)
         self->task.message = self->copy =
@@ -124,6 +126,8 @@ static void lookup_answered(void *hint, const native_answer_t *answer) {
         token_uses_share(&self->task.context->logins.uses, &self->token, clock_wall_ms() + left_ms);
     const lookup_t ended = *self;
     self->copy = NULL;
+    if (self->copy_bytes)
+        (void) task_keep(&self->task, &self->copy_bytes, 0); /* less cannot fail */
     task_free(&self->task);
     call_t *call = ended.task.call;
     call->data = NULL;

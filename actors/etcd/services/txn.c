@@ -36,8 +36,7 @@ typedef struct txn {
     operation_t *operations;
     Etcd__ResponseOp **responses; /* of the operations at the same indexes */
     size_t count;
-    size_t next;       /* the operations before it have read the past */
-    size_t held_bytes; /* by the operations */
+    size_t next; /* the operations before it have read the past */
 } txn_t;
 
 static bool reads_past(const Etcd__RequestOp *op) {
@@ -136,9 +135,8 @@ static bool result_read(operation_t *self, const fields_t *result) {
         response->response_delete_range = &self->deletion;
         return read;
     }
-    slice_t last;
     self->selection.pairs.borrows = !self->read_ahead; /* the response is sent at once */
-    if (!self->read_ahead && !selection_add(&self->selection, result, &last))
+    if (!self->read_ahead && !selection_add(&self->selection, result))
         return false;
     self->range = selection_response(&self->selection);
     self->range.header = &self->header;
@@ -225,7 +223,7 @@ static void operation_encode(const operation_t *self, encoder_t *out) {
         pack_bin(&out->bytes, key.data, key.size < LIMIT_KEY_BYTES ? key.size : LIMIT_KEY_BYTES);
         encode_options(out);
     } else {
-        selection_encode(&self->selection, (slice_t){NULL, 0}, out);
+        selection_encode(&self->selection, out);
         encode_flag(out, "whole", true);
         encode_number(out, "revision", range->revision);
     }
@@ -258,16 +256,10 @@ static void lists_encode(const txn_t *self, const Etcd__TxnRequest *request, siz
 }
 
 static native_kind_t txn_kind(const txn_t *self) {
-    bool writes = false, reads = false;
-    for (size_t i = 0; i < self->count; i++) {
-        const Etcd__RequestOp *op = self->operations[i].request;
-        writes = writes || put_of(op) || deletion_of(op);
-        reads = reads || range_of(op) || (put_of(op) && put_of(op)->prev_kv) ||
-                (deletion_of(op) && deletion_of(op)->prev_kv);
-    }
-    if (!writes)
-        return NATIVE_REPEATABLE;
-    return reads ? NATIVE_READING_WRITE : NATIVE_WRITE;
+    for (size_t i = 0; i < self->count; i++)
+        if (put_of(self->operations[i].request) || deletion_of(self->operations[i].request))
+            return NATIVE_WRITE;
+    return NATIVE_REPEATABLE;
 }
 
 static void txn_send(txn_t *self) {
@@ -301,8 +293,7 @@ static void past_read(task_t *task, const failure_t *failure) {
     if (failure)
         selection_clear(&operation->selection);
     self->reader.selection = (selection_t){0};
-    self->held_bytes += self->reader.held_bytes;
-    self->reader.held_bytes = 0;
+    self->reader.held_bytes = 0; /* the task goes on holding them */
     txn_continue(self);
 }
 
@@ -337,8 +328,7 @@ static void txn_begin(task_t *task) {
             operations_add(self, txn_of(operation->request));
     }
     assert(self->count == count);
-    if (task_hold(task, &self->held_bytes, count * (sizeof(operation_t) + sizeof(void *))))
-        txn_continue(self);
+    txn_continue(self);
 }
 
 static void txn_release(task_t *task) {

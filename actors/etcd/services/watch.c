@@ -6,13 +6,14 @@
  * credit that they already have brings in more than EXCESS_BYTES, further notifications are dropped
  * and their feeds are closed. Such a watcher is stalled until the stream has drained, and then
  * continues from the history. So a slow client costs bounded memory, however many watchers it has.
+ * The same happens to a notification for which the port has no memory at the moment.
  *
  * As in etcd, a watch that is not allowed is refused in a response, and the stream goes on. But the
  * stream ends with the error if its login ceases to be valid, or if the client can send no more
  * requests and has no watcher left, because some clients ignore such a response and would wait.
  *
  * Invariants
- *  1. All feeds of a stream use one lane, so a response to watch_progress follows their events.
+ *  1. All feeds of a stream have one origin, so a response to watch_progress follows their events.
  *  2. A reported progress is a revision up to which every watcher has been sent everything, and is
  *     not below any event that was sent. Clients resume from it.
  */
@@ -23,12 +24,12 @@
 #include "actors/etcd/services/events.h"
 #include "actors/etcd/services/pairs.h"
 
-#define WATCHERS_MAX 12288u /* of one stream; it leaves a quarter of its lane to other streams */
 #define EXCESS_BYTES (2u << 20)
 #define REOPEN_BATCH 32u /* feeds that are reopened at a time */
 #define REOPEN_PAUSE_MS 10u
 #define PROGRESS_RETRY_MS 20u
 #define NO_WATCH_ID (-1)
+#define TOO_MANY_TEXT "drax: too many watches"
 
 typedef struct watcher {
     struct stream *stream;
@@ -38,7 +39,7 @@ typedef struct watcher {
     uint64_t start_revision;   /* as requested */
     uint64_t created_revision; /* 0 until the client has been told of the watcher */
     uint64_t sent_ms;          /* the time of its last response */
-    size_t held_bytes;
+    size_t kept_bytes;
     RB_ENTRY(watcher) by_id;
     TAILQ_ENTRY(watcher) in_stalled;
     uint8_t bounds[]; /* the start and the end of the feed's span */
@@ -129,7 +130,7 @@ static void denial_send(stream_t *self, int64_t watch_id, const failure_t *denia
 
 /* Ends the task. After `key on`, clientv3 opens another stream only if it is told UNAVAILABLE. */
 static void login_lost(stream_t *self, const native_answer_t *answer) {
-    if (answer->cause == CAUSE_NO_LOGIN)
+    if (answer->reason == REASON_NO_LOGIN)
         task_fail(&self->task, &failure_login_outdated);
     else
         task_fail_native(&self->task, answer);
@@ -196,7 +197,7 @@ static void progress_ask(void *hint) {
     encode_options(body);
     self->progress.outdated = false;
     call_pause(self->task.call, true);
-    task_ask(&self->task, NATIVE_REPEATABLE, progress_answered);
+    task_send(&self->task, &self->task.request, NATIVE_REPEATABLE, progress_answered, self);
 }
 
 /* ---- watchers ---- */
@@ -210,7 +211,7 @@ static void watcher_free(watcher_t *self) {
     RB_REMOVE(watcher_tree, &stream->watchers, self);
     stream->count--;
     figure_set(watches, figure_get(watches) - 1);
-    (void) task_hold(&stream->task, &self->held_bytes, 0); /* holding less cannot fail */
+    (void) task_keep(&stream->task, &self->kept_bytes, 0); /* keeping less cannot fail */
     free(self);
 }
 
@@ -275,7 +276,8 @@ static void watcher_changed(void *hint, elements_t changes, uint64_t from) {
         return;
     }
     bool congested = call_congested(stream->task.call);
-    if (congested && stream->excess_bytes >= EXCESS_BYTES) {
+    if ((congested && stream->excess_bytes >= EXCESS_BYTES) ||
+        !call_reserve(stream->task.call, events_bytes(changes))) {
         feed_close(&self->feed);
         self->feed.next = from;
         watcher_continue(self);
@@ -307,6 +309,8 @@ static void watcher_refused(watcher_t *self, const native_answer_t *refusal) {
         char reason[LIMIT_PROBLEM_BYTES];
         snprintf(reason, sizeof reason, "drax: %.*s", (int) refusal->text.size,
                  (const char *) refusal->text.data);
+        if (refusal->reason == REASON_TOO_MANY_WATCHES)
+            call_log_refusal(stream->task.call, reason);
         refusal_send(stream, id, reason);
     }
     stream->creating = stream->creating && self->created_revision;
@@ -319,7 +323,7 @@ static void watcher_ended(void *hint, uint64_t compacted, const native_answer_t 
     if (compacted) {
         watcher_compacted(self, compacted);
     } else if (stream->admitted && refusal->code == RPC_PERMISSION_DENIED &&
-               refusal->cause != CAUSE_OTHER) {
+               refusal->reason != REASON_NONE) {
         login_lost(stream, refusal);
         return;
     } else {
@@ -351,7 +355,6 @@ static watcher_t *watcher_new(stream_t *stream, const Etcd__WatchCreateRequest *
                           .requester = &stream->task.requester,
                           .handler = &handler,
                           .hint = self,
-                          .lane = stream->task.lane,
                           .span = span,
                           .previous = request->prev_kv,
                           .next = self->start_revision};
@@ -370,7 +373,7 @@ static const char *create_refusal(stream_t *self, const Etcd__WatchCreateRequest
         return "mvcc: duplicate watch ID provided on the WatchStream";
     if (request->watch_id == NO_WATCH_ID)
         return "drax: the watch ID -1 is reserved";
-    return self->count < WATCHERS_MAX ? NULL : "drax: a stream can have at most 12288 watches";
+    return NULL;
 }
 
 static int64_t id_choose(stream_t *self) {
@@ -387,15 +390,21 @@ static void create_serve(stream_t *self, const Etcd__WatchCreateRequest *request
         refusal_send(self, NO_WATCH_ID, refusal);
         return;
     }
-    if (!self->count) {
-        TAILQ_INIT(&self->stalled);
-        self->task.lane = feeds_lane(&context->feeds);
+    /* The bounds count twice, because the feed's request has a copy of them. */
+    size_t kept_bytes = 0, bytes = sizeof(watcher_t) + 2 * (span.start.size + span.end.size);
+    if (self->count == LIMIT_CLIENT_WATCHES || !task_keep(&self->task, &kept_bytes, bytes)) {
+        call_log_refusal(self->task.call, TOO_MANY_TEXT);
+        refusal_send(self, NO_WATCH_ID, TOO_MANY_TEXT);
+        return;
     }
+    if (!self->count)
+        TAILQ_INIT(&self->stalled);
     watcher_t *watcher = watcher_new(self, request, span);
     if (!watcher) {
         task_fail(&self->task, &failure_no_memory);
         return;
     }
+    watcher->kept_bytes = kept_bytes;
     watcher->options.watch_id = request->watch_id ? request->watch_id : id_choose(self);
     RB_INSERT(watcher_tree, &self->watchers, watcher);
     self->count++;
@@ -403,9 +412,6 @@ static void create_serve(stream_t *self, const Etcd__WatchCreateRequest *request
     self->creating = true;
     pause_update(self);
     feed_resume(&watcher->feed);
-    /* The bounds count twice, because the feed's request has a copy of them. */
-    (void) task_hold(&self->task, &watcher->held_bytes,
-                     sizeof *watcher + 2 * (span.start.size + span.end.size));
 }
 
 static void cancel_serve(stream_t *self, int64_t id) {

@@ -21,7 +21,7 @@
 /* Connections may use half of the memory and calls a quarter, at these estimated costs. */
 #define BOUND_CONNECTION_BYTES ((size_t) 32 << 10)
 #define BOUND_CALL_BYTES ((size_t) 4 << 10)
-/* This much of a call's buffers is included in its cost, so a small call never lacks memory. */
+/* A request or a response that takes only this much is included, so it never waits for memory. */
 #define BOUND_SMALL_BYTES ((size_t) 3 << 10)
 #define BOUND_CALLS_PER_CONNECTION 4096u
 /* Connections and calls beyond their limits that are kept until they have been told so. */
@@ -32,7 +32,8 @@
  * nghttp2's defaults of 1,000 and 33 are too low. */
 #define BOUND_RESET_BURST 50000u
 #define BOUND_RESETS_PER_SECOND 10000u
-#define BOUND_STREAM_WINDOW_BYTES (1 << 20)
+/* What a client may send of a request before it is admitted. A larger one takes a round trip more. */
+#define BOUND_STREAM_WINDOW_BYTES (16 << 10)
 #define BOUND_CONNECTION_WINDOW_BYTES (16 << 20)
 
 /* ---- TLS ---- */
@@ -54,7 +55,9 @@
 #define BOUND_REQUEST_MS 30000u
 /* For a client to read the last response of a connection that is being closed. */
 #define BOUND_LINGER_MS 5000u
-/* After this time, a buffer or an idle connection must make room for another client. */
+/* A client that moves nothing for this long has stopped, and is cut off if others need the memory. */
+#define BOUND_STALL_MS 3000u
+/* After this time, an idle connection or call must make room for another client. */
 #define BOUND_GRACE_MS 1000u
 /* How often the times above and the deadlines of calls are checked. */
 #define BOUND_SWEEP_MS 250u

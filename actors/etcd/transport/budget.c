@@ -1,114 +1,186 @@
-/* budget.c: the two lists of accounts, and eviction from their fronts. */
+/* budget.c: see budget.h. */
 #include "actors/etcd/transport/budget.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-#include "actors/etcd/transport/bounds.h"
+/* More would only make writes queue in the gateway, which has a few MiB of them in flight. */
+#define REQUESTS_MAX_BYTES ((size_t) 96 << 20)
+#define LIGHT_PARTS 256u /* an amount is small if its pool holds so many of it */
+#define RESERVE_PARTS 8u
+
+static int user_compare(const budget_user_t *left, const budget_user_t *right) {
+    return (left->id > right->id) - (left->id < right->id);
+}
+
+RB_GENERATE_INTERNAL(user_tree, budget_user, link, user_compare, static __attribute__((unused)))
 
 void budget_init(budget_t *self, size_t limit) {
     *self = (budget_t){.limit = limit};
-    TAILQ_INIT(&self->waiting);
-    TAILQ_INIT(&self->working);
-    LIST_INIT(&self->users);
+    TAILQ_INIT(&self->line);
 }
 
-static size_t *user_bytes(budget_t *self, const budget_client_t *client) {
-    return client->user ? &client->user->bytes : &self->anonymous_bytes;
+size_t budget_fixed(const budget_t *self) {
+    size_t sum = 0;
+    for (budget_pool_t pool = BUDGET_CONNECTIONS; pool < BUDGET_POOLS; pool++)
+        sum += self->used.bytes[pool];
+    return sum;
 }
 
-static budget_user_t *user_join(budget_t *self, uint64_t id) {
-    budget_user_t *user = LIST_FIRST(&self->users);
-    while (user && user->id != id)
-        user = LIST_NEXT(user, link);
-    if (!user) {
-        user = calloc(1, sizeof *user);
-        if (!user)
-            return NULL;
-        user->id = id;
-        LIST_INSERT_HEAD(&self->users, user, link);
+size_t budget_size(const budget_t *self, budget_pool_t pool) {
+    if (pool == BUDGET_CALLS)
+        return self->limit / 4;
+    if (pool != BUDGET_REQUESTS && pool != BUDGET_RESPONSES)
+        return self->limit / 2;
+    size_t fixed = budget_fixed(self), least = self->limit / 4;
+    size_t room = fixed + least < self->limit ? self->limit - fixed : least;
+    size_t requests = room / 3 < REQUESTS_MAX_BYTES ? room / 3 : REQUESTS_MAX_BYTES;
+    return pool == BUDGET_REQUESTS ? requests : room - requests;
+}
+
+/* ---- accounts ---- */
+
+static void holding_change(holding_t *self, budget_pool_t pool, size_t before, size_t after) {
+    assert(self->bytes[pool] >= before);
+    self->bytes[pool] = self->bytes[pool] - before + after;
+}
+
+void budget_set(budget_t *self, account_t *account, budget_pool_t pool, size_t bytes) {
+    size_t before = account->held.bytes[pool];
+    if (self->overdrawn == account && !account->collects) {
+        self->overdrawn = NULL;
+        self->changed = true;
     }
-    user->client_count++;
+    if (bytes == before)
+        return;
+    account->held.bytes[pool] = bytes;
+    holding_change(account->connection, pool, before, bytes);
+    holding_change(&self->used, pool, before, bytes);
+    if (account->user)
+        holding_change(&account->user->held, pool, before, bytes);
+    self->changed |= bytes < before;
+}
+
+static budget_user_t *user_find(budget_t *self, uint64_t id) {
+    budget_user_t wanted = {.id = id}, *user = RB_FIND(user_tree, &self->users, &wanted);
+    if (user)
+        return user;
+    user = malloc(sizeof *user);
+    if (user) {
+        *user = wanted;
+        RB_INSERT(user_tree, &self->users, user);
+    }
     return user;
 }
 
-void budget_assign(budget_t *self, budget_client_t *client, uint64_t id) {
-    budget_user_t *old = client->user;
+void budget_assign(budget_t *self, account_t *account, uint64_t id) {
+    budget_user_t *old = account->user;
     if (id == (old ? old->id : 0))
         return;
-    *user_bytes(self, client) -= client->bytes;
-    client->user = id ? user_join(self, id) : NULL;
-    *user_bytes(self, client) += client->bytes;
-    if (old && --old->client_count == 0) {
-        assert(old->bytes == 0);
-        LIST_REMOVE(old, link);
+    budget_user_t *user = account->user = id ? user_find(self, id) : NULL;
+    for (budget_pool_t pool = 0; pool < BUDGET_POOLS; pool++) {
+        if (old)
+            holding_change(&old->held, pool, account->held.bytes[pool], 0);
+        if (user)
+            holding_change(&user->held, pool, 0, account->held.bytes[pool]);
+    }
+    if (user)
+        user->accounts++;
+    if (old && --old->accounts == 0) {
+        RB_REMOVE(user_tree, &self->users, old);
         free(old);
     }
 }
 
-static struct accounts *list_for(budget_t *self, bool waiting) {
-    return waiting ? &self->waiting : &self->working;
+void budget_close(budget_t *self, account_t *account) {
+    account->collects = false;
+    budget_withdraw(self, account);
+    for (budget_pool_t pool = 0; pool < BUDGET_POOLS; pool++)
+        budget_set(self, account, pool, 0);
+    budget_assign(self, account, 0);
 }
 
-void budget_set(budget_t *self, account_t *account, size_t bytes, bool waiting, uint64_t now_ms) {
-    if (bytes == 0 && account->bytes == 0)
-        return; /* its connection may be gone */
-    bool stays = bytes && account->bytes && waiting == account->waiting;
-    if (account->bytes && !stays)
-        TAILQ_REMOVE(list_for(self, account->waiting), account, link);
-    if (bytes && !stays) {
-        account->since_ms = now_ms;
-        TAILQ_INSERT_TAIL(list_for(self, waiting), account, link);
-    }
-    size_t *sums[] = {&account->client->bytes, user_bytes(self, account->client), &self->buffered};
-    for (size_t i = 0; i < sizeof sums / sizeof *sums; i++) {
-        assert(account->bytes <= *sums[i]);
-        *sums[i] = *sums[i] - account->bytes + bytes;
-    }
-    account->bytes = bytes;
-    account->waiting = waiting;
+/* ---- the line ---- */
+
+typedef enum { VERDICT_GRANTED, VERDICT_BEYOND_SHARE, VERDICT_NO_ROOM } verdict_t;
+
+static bool holds_less(const holding_t *holder, const holding_t *used, budget_pool_t pool,
+                       size_t size) {
+    return !holder->bytes[pool] || holder->bytes[pool] + used->bytes[pool] < size;
 }
 
-static bool budget_fits(const budget_t *self, size_t more) {
-    return self->fixed + self->buffered + more <= self->limit;
+bool budget_within_share(const budget_t *self, const account_t *account, budget_pool_t pool) {
+    return !account->user ||
+           holds_less(&account->user->held, &self->used, pool, budget_size(self, pool));
 }
 
-static bool holds_more(budget_t *self, const budget_client_t *client, const budget_client_t *asker,
-                       size_t more) {
-    if (client->user == asker->user)
-        return client->bytes > asker->bytes + more;
-    return *user_bytes(self, client) > *user_bytes(self, asker) + more;
+static verdict_t verdict_of(budget_t *self, const account_t *account, budget_pool_t pool,
+                            size_t more) {
+    size_t size = budget_size(self, pool);
+    bool light = more <= size / LIGHT_PARTS;
+    /* An amount that the pool could never hold must get its turn too. */
+    more = more < size / 2 ? more : size / 2;
+    size += light ? size / RESERVE_PARTS : 0;
+    verdict_t verdict = VERDICT_GRANTED;
+    if (!holds_less(account->connection, &self->used, pool, size) ||
+        (account->user && !holds_less(&account->user->held, &self->used, pool, size)))
+        verdict = VERDICT_BEYOND_SHARE;
+    else if (self->used.bytes[pool] + more > size || (self->blocked[pool] && !light))
+        verdict = VERDICT_NO_ROOM;
+    if (verdict != VERDICT_GRANTED && account->collects && !self->overdrawn)
+        self->overdrawn = account;
+    if (self->overdrawn == account)
+        return VERDICT_GRANTED;
+    self->blocked[pool] |= verdict == VERDICT_NO_ROOM;
+    return verdict;
 }
 
-static bool must_yield(budget_t *self, const account_t *account, const account_t *asker,
-                       size_t more, uint64_t now_ms) {
-    if (account == asker)
+static void wait_begin(budget_t *self, account_t *account, budget_pool_t pool, size_t more) {
+    budget_withdraw(self, account); /* a stream asks for its next request again later */
+    account->pool = pool;
+    account->wanted = more;
+    self->waiting++;
+}
+
+bool budget_ask(budget_t *self, account_t *account, budget_pool_t pool, size_t more) {
+    assert(more > 0 && (pool == BUDGET_REQUESTS || pool == BUDGET_RESPONSES));
+    if (account->wanted && account->pool == pool) {
+        account->wanted = more > account->wanted ? more : account->wanted;
         return false;
-    return (account->waiting && now_ms >= account->since_ms + BOUND_GRACE_MS) ||
-           (asker && holds_more(self, account->client, asker->client, more));
-}
-
-static void room_make(budget_t *self, struct accounts *list, const account_t *asker, size_t more,
-                      uint64_t now_ms) {
-    account_t *account = TAILQ_FIRST(list);
-    while (account && !budget_fits(self, more)) {
-        account_t *next = TAILQ_NEXT(account, link);
-        if (must_yield(self, account, asker, more, now_ms)) {
-            account->evict(account->owner);
-            assert(account->bytes == 0);
-        }
-        account = next;
     }
+    if (verdict_of(self, account, pool, more) == VERDICT_GRANTED)
+        return true;
+    wait_begin(self, account, pool, more);
+    TAILQ_INSERT_TAIL(&self->line, account, link);
+    return false;
 }
 
-bool budget_admit(budget_t *self, const account_t *asker, size_t more, uint64_t now_ms) {
-    if (more > self->limit || self->fixed + asker->bytes + more > self->limit)
-        return false; /* no eviction would help */
-    room_make(self, &self->waiting, asker, more, now_ms);
-    room_make(self, &self->working, asker, more, now_ms);
-    return budget_fits(self, more);
+void budget_wait_first(budget_t *self, account_t *account, budget_pool_t pool, size_t more) {
+    wait_begin(self, account, pool, more);
+    TAILQ_INSERT_HEAD(&self->line, account, link);
+    self->changed = true;
 }
 
-void budget_trim(budget_t *self, uint64_t now_ms) {
-    room_make(self, &self->waiting, NULL, 0, now_ms);
+void budget_withdraw(budget_t *self, account_t *account) {
+    if (!account->wanted)
+        return;
+    account->wanted = 0;
+    self->waiting--;
+    self->changed = true;
+    TAILQ_REMOVE(&self->line, account, link);
+}
+
+void budget_grant(budget_t *self, budget_granted_fn *granted) {
+    if (!self->changed)
+        return;
+    self->blocked[BUDGET_REQUESTS] = self->blocked[BUDGET_RESPONSES] = false;
+    for (account_t *account = TAILQ_FIRST(&self->line), *next; account; account = next) {
+        size_t more = account->wanted;
+        next = TAILQ_NEXT(account, link);
+        if (verdict_of(self, account, account->pool, more) != VERDICT_GRANTED)
+            continue;
+        budget_withdraw(self, account);
+        granted(account, account->pool, more);
+    }
+    self->changed = false;
 }

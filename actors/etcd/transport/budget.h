@@ -1,71 +1,99 @@
-/* budget.h: the limit on the memory of all clients together, and who must make room.
+/* budget.h: the memory of all clients together, and who has to wait for it.
  *
- * Each call and each connection has an account of the bytes that it holds. An account is `waiting`
- * if it holds bytes that its client has yet to read, or a request that is not complete. A client
- * that keeps up ends that within milliseconds. So when memory runs short, these are evicted:
+ * Each call has an account, which counts for its connection and for its user. Requests and
+ * responses have a pool each, and a call that needs more of one than there is waits in line:
  *
- *  1. Waiting accounts, the oldest first, if they are older than BOUND_GRACE_MS or if their client
- *     holds more than the client that needs the room would.
- *  2. Then the other accounts of the clients that hold more.
+ *  1. A connection, and likewise a user, gets more only while it holds less than what is free
+ *     (broker/message/share.h). Others go past it meanwhile.
+ *  2. Otherwise the line is served in order. Small amounts may go past, and have a reserve.
+ *  3. A call that waits for a response never holds up one that waits for its request, or the other
+ *     way round. So neither can deadlock the other.
+ *  4. Calls that collect a result could wait for each other forever. So one of them at a time may
+ *     go beyond the size of the pool.
  *
- * A client is a connection. But between different users, all connections of each user count
- * together, so that a user gains nothing by opening many. Those without a login are one more user.
+ * Nobody can wait for the other pools. They are only counted here, and what they leave of the limit
+ * is divided between requests and responses.
+ *
+ * Must not know: what the bytes are for, or the time.
  */
 #ifndef DRAX_ACTORS_ETCD_BUDGET_H
 #define DRAX_ACTORS_ETCD_BUDGET_H
 
 #include <bsd/sys/queue.h>
+#include <bsd/sys/tree.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
+typedef enum {
+    BUDGET_REQUESTS,
+    BUDGET_RESPONSES,
+    BUDGET_CONNECTIONS, /* at their estimated cost */
+    BUDGET_CALLS,       /* likewise */
+    BUDGET_BUFFERS,     /* of connections, and input that has not been admitted yet */
+    BUDGET_KEPT,        /* for as long as a client likes: its watches, and its waits for locks */
+    BUDGET_POOLS
+} budget_pool_t;
+
+/* The bytes that a call, a connection, a user or all together hold in each pool. */
+typedef struct holding {
+    size_t bytes[BUDGET_POOLS];
+} holding_t;
+
 typedef struct budget_user {
     uint64_t id;
-    size_t bytes, client_count;
-    LIST_ENTRY(budget_user) link;
+    size_t accounts;
+    holding_t held;
+    RB_ENTRY(budget_user) link;
 } budget_user_t;
 
-/* It starts as all zeros. */
-typedef struct budget_client {
-    size_t bytes;        /* the sum of its accounts */
-    budget_user_t *user; /* NULL: it has not logged in */
-} budget_client_t;
-
+/* Set `connection`, and leave the rest zero. */
 typedef struct account {
-    budget_client_t *client;
-    /* Gives up the memory of `owner`. It must set this account to 0, and change no other. */
-    void (*evict)(void *owner);
-    void *owner;
-    size_t bytes;
-    bool waiting;
-    uint64_t since_ms; /* when it joined its list */
+    holding_t *connection;
+    budget_user_t *user; /* NULL: it counts for no user */
+    holding_t held;
+    bool collects;      /* see rule 4 */
+    budget_pool_t pool; /* for which it waits, */
+    size_t wanted;      /* until it may hold this much more; 0: it does not wait */
     TAILQ_ENTRY(account) link;
 } account_t;
 
-TAILQ_HEAD(accounts, account);
-
 typedef struct budget {
     size_t limit;
-    size_t fixed;    /* the estimated cost of the connections and calls; kept by their owners */
-    size_t buffered; /* the sum of all accounts */
-    struct accounts waiting, working; /* the accounts above 0, oldest first */
-    LIST_HEAD(, budget_user) users;   /* those that have a client */
-    size_t anonymous_bytes;
+    holding_t used;
+    TAILQ_HEAD(, account) line;
+    size_t waiting;             /* accounts in the line */
+    bool blocked[BUDGET_POOLS]; /* an account in the line lacks only room */
+    bool changed;               /* since budget_grant has gone through the line */
+    const account_t *overdrawn; /* rule 4 */
+    RB_HEAD(user_tree, budget_user) users;
 } budget_t;
 
 void budget_init(budget_t *self, size_t limit);
+size_t budget_size(const budget_t *self, budget_pool_t pool);
+/* The sum of the pools that nobody can wait for. */
+size_t budget_fixed(const budget_t *self);
 
-/* Moves a client to the user `id`, or to no user if `id` is 0 or memory has run out. A client must
- * belong to no user when it is freed. */
-void budget_assign(budget_t *self, budget_client_t *client, uint64_t id);
-
+/* Moves an account to the user `id`, or to no user if `id` is 0 or memory has run out. */
+void budget_assign(budget_t *self, account_t *account, uint64_t id);
 /* Records what an account holds now, whether or not that fits. */
-void budget_set(budget_t *self, account_t *account, size_t bytes, bool waiting, uint64_t now_ms);
+void budget_set(budget_t *self, account_t *account, budget_pool_t pool, size_t bytes);
+/* Empties an account, and takes it out of the line and away from its user. */
+void budget_close(budget_t *self, account_t *account);
 
-/* Evicts other accounts until `more` bytes fit for `asker`. Returns whether they fit. */
-bool budget_admit(budget_t *self, const account_t *asker, size_t more, uint64_t now_ms);
+/* Whether the account's user, if it has one, is within its share of a pool. */
+bool budget_within_share(const budget_t *self, const account_t *account, budget_pool_t pool);
+/* Returns true if the account may take `more` bytes of requests or responses now. Otherwise it is
+ * put in line, or keeps its place there. */
+bool budget_ask(budget_t *self, account_t *account, budget_pool_t pool, size_t more);
+/* Puts the account at the front of the line. */
+void budget_wait_first(budget_t *self, account_t *account, budget_pool_t pool, size_t more);
+/* Takes the account out of the line, if it is in it. */
+void budget_withdraw(budget_t *self, account_t *account);
 
-/* Evicts old accounts while the budget is exceeded, which new connections and calls can cause. */
-void budget_trim(budget_t *self, uint64_t now_ms);
+/* Is called for an account whose wait is over. It must record the `more` bytes with budget_set. */
+typedef void budget_granted_fn(account_t *account, budget_pool_t pool, size_t more);
+/* Serves the line as far as there is room. */
+void budget_grant(budget_t *self, budget_granted_fn *granted);
 
 #endif

@@ -9,15 +9,19 @@ static stream_t *stream_of(call_t *call) {
     return (stream_t *) call;
 }
 
+static void prefix_write(uint8_t *data, size_t size) {
+    assert(size <= UINT32_MAX);
+    data[0] = 0;
+    for (unsigned i = 1; i < GRPC_PREFIX_BYTES; i++)
+        data[i] = (uint8_t) (size >> 8 * (GRPC_PREFIX_BYTES - 1 - i));
+}
+
 static void grpc_send(stream_t *self, const ProtobufCMessage *response) {
     size_t size = protobuf_c_message_get_packed_size(response);
     uint8_t *data = stream_output(self, GRPC_PREFIX_BYTES + size);
     if (!data)
         return;
-    assert(size <= UINT32_MAX); /* server_new limits the budget */
-    data[0] = 0;
-    for (unsigned i = 1; i < GRPC_PREFIX_BYTES; i++)
-        data[i] = (uint8_t) (size >> 8 * (GRPC_PREFIX_BYTES - 1 - i));
+    prefix_write(data, size);
     (void) protobuf_c_message_pack(response, data + GRPC_PREFIX_BYTES);
 }
 
@@ -51,6 +55,84 @@ void call_send(call_t *self, const ProtobufCMessage *response) {
         json_send(stream, response);
 }
 
+/* ---- a response in parts ---- */
+
+static const problem_t missized = {GRPC_INTERNAL, "drax: the response differs from its size"};
+
+/* Protobuf messages that are put one after the other read as one. */
+static void grpc_part_send(stream_t *self, const ProtobufCMessage *part) {
+    if (self->parts == PARTS_NONE) {
+        self->parts = PARTS_UNSIZED;
+        grpc_send(self, part);
+        return;
+    }
+    assert(self->parts == PARTS_FLOWING);
+    size_t size = protobuf_c_message_get_packed_size(part);
+    if (size > self->parts_left) {
+        stream_end(self, &missized);
+        return;
+    }
+    self->parts_left -= size;
+    uint8_t *data = size ? stream_output(self, size) : NULL;
+    if (data)
+        (void) protobuf_c_message_pack(part, data);
+}
+
+/* A NULL `part` ends the object. */
+static void json_part_send(stream_t *self, const ProtobufCMessage *part) {
+    jsonpb_parts_t parts = self->json_parts;
+    jsonpb_writer_t writer = {0};
+    self->parts = PARTS_FLOWING;
+    jsonpb_put_part(&writer, &parts, part);
+    jsonpb_put(&writer, part ? "" : "\n");
+    writer = (jsonpb_writer_t){.data = writer.size ? stream_output(self, writer.size) : NULL};
+    jsonpb_put_part(&writer, &self->json_parts, part);
+    jsonpb_put(&writer, part ? "" : "\n");
+}
+
+void call_send_part(call_t *self, const ProtobufCMessage *part) {
+    stream_t *stream = stream_of(self);
+    assert(stream->shape == SHAPE_UNARY && stream->format != FORMAT_HEALTH);
+    if (stream->ended)
+        return;
+    (stream->format == FORMAT_GRPC ? grpc_part_send : json_part_send)(stream, part);
+    stream_reservation_use(stream); /* even if the part was empty */
+}
+
+bool call_needs_size(const call_t *self) {
+    return ((const stream_t *) self)->parts == PARTS_UNSIZED;
+}
+
+uint64_t call_max_response(const call_t *self) {
+    return ((const stream_t *) self)->format == FORMAT_GRPC ? INT32_MAX : UINT64_MAX;
+}
+
+bool call_set_size(call_t *self, uint64_t rest_bytes) {
+    stream_t *stream = stream_of(self);
+    if (stream->ended)
+        return true;
+    assert(stream->parts == PARTS_UNSIZED);
+    uint64_t size = stream->out_bytes - GRPC_PREFIX_BYTES + rest_bytes;
+    if (size > call_max_response(self))
+        return false;
+    prefix_write(STAILQ_FIRST(&stream->out)->data, (size_t) size);
+    stream->parts = PARTS_FLOWING;
+    stream->parts_left = (size_t) rest_bytes;
+    stream->moved_ms = stream->server->now_ms;
+    stream_wake(stream);
+    return true;
+}
+
+static void parts_end(stream_t *self) {
+    assert(self->parts == PARTS_FLOWING);
+    if (self->format != FORMAT_GRPC)
+        json_part_send(self, NULL);
+    else if (self->parts_left)
+        stream_end(self, &missized);
+}
+
+/* ---- the end ---- */
+
 /* Streams, and calls that wait for another client, would hide how fast the node is. */
 static bool is_timed(const stream_t *self) {
     return self->shape == SHAPE_UNARY && self->call.method != ETCD_METHOD_LOCK &&
@@ -62,14 +144,17 @@ static void call_end(stream_t *self, const problem_t *outcome) {
     if (self->serving && is_timed(self))
         timing_add(&self->server->options.stats->took, clock_now_us() - self->began_us);
     stream_set_serving(self, false);
-    self->held = 0;
+    self->held = self->kept = 0;
     stream_end(self, outcome);
     stream_account(self);
 }
 
 void call_finish(call_t *self) {
     static const problem_t success = {.code = GRPC_OK};
-    call_end(stream_of(self), &success);
+    stream_t *stream = stream_of(self);
+    if (stream->parts != PARTS_NONE && !stream->ended)
+        parts_end(stream);
+    call_end(stream, &success);
 }
 
 void call_reply(call_t *self, const ProtobufCMessage *response) {
@@ -87,8 +172,15 @@ void call_fail(call_t *self, grpc_code_t code, const char *format, ...) {
     call_end(stream_of(self), &problem);
 }
 
+void call_log_refusal(call_t *self, const char *why) {
+    server_refused_call(stream_of(self)->server, why);
+}
+
+/* ---- flow control and memory ---- */
+
 bool call_congested(const call_t *self) {
-    return ((const stream_t *) self)->out_bytes >= CALL_CONGESTED_BYTES;
+    const stream_t *stream = (const stream_t *) self;
+    return stream->out_bytes >= CALL_CONGESTED_BYTES || stream_waits(stream, BUDGET_RESPONSES);
 }
 
 void call_pause(call_t *self, bool paused) {
@@ -98,22 +190,38 @@ void call_pause(call_t *self, bool paused) {
     stream->paused = paused;
 }
 
+bool call_reserve(call_t *self, size_t bytes) {
+    stream_t *stream = stream_of(self);
+    return stream->ended ||
+           memory_for_response(stream, stream->format == FORMAT_GRPC ? bytes : bytes / 2 * 3);
+}
+
 bool call_hold(call_t *self, size_t bytes) {
     stream_t *stream = stream_of(self);
-    if (bytes > stream->held && (stream->ended || !stream_admit(stream, bytes - stream->held)))
+    if (bytes > stream->server->budget.limit / 2)
         return false;
     stream->held = bytes;
+    stream_reservation_use(stream);
+    return true;
+}
+
+bool call_keep(call_t *self, size_t bytes) {
+    stream_t *stream = stream_of(self);
+    budget_t *budget = &stream->server->budget;
+    bool single = stream->shape != SHAPE_STREAMS;
+    bytes += single ? 2 * stream->arena.bytes : 0;
+    if (bytes > stream->kept && bytes > BOUND_SMALL_BYTES && !stream->ended &&
+        (budget->used.bytes[BUDGET_KEPT] + bytes - stream->kept >
+             budget_size(budget, BUDGET_KEPT) ||
+         !budget_within_share(budget, &stream->account, BUDGET_KEPT)))
+        return false;
+    stream->kept = bytes > BOUND_SMALL_BYTES ? bytes : 0;
+    stream->request_bytes = single ? 0 : stream->request_bytes;
     stream_account(stream);
     return true;
 }
 
-void call_set_owner(call_t *self, uint64_t id) {
+bool call_set_owner(call_t *self, uint64_t id) {
     stream_t *stream = stream_of(self);
-    if (stream->connection)
-        budget_assign(&stream->server->budget, &stream->connection->client, id);
-}
-
-call_limits_t call_limits(const call_t *self) {
-    const server_t *server = ((const stream_t *) self)->server;
-    return (call_limits_t){server->max_connections, server->max_streams, server->budget.limit};
+    return !stream->connection || stream_set_user(stream, id);
 }

@@ -74,17 +74,30 @@ typedef struct call_handler {
     void (*request)(void *self, call_t *call, const ProtobufCMessage *request, uint64_t now_ms);
     /* Only for STREAMS: all requests have been delivered, and the client will send no more. */
     void (*requests_ended)(void *self, call_t *call, uint64_t now_ms);
-    /* The call was congested, and is no longer. */
+    /* The call was congested, and is no longer. If it waited for a reservation, it has it. */
     void (*drained)(void *self, call_t *call, uint64_t now_ms);
     /* The call is over: the client has cancelled it or is gone, its deadline has passed, it has
      * broken a limit, or the process stops. The call and its request are valid until this returns,
      * and call_ functions do nothing with it. */
     void (*cancel)(void *self, call_t *call, uint64_t now_ms);
+    /* The id for call_set_owner, of a call whose request has yet to be admitted. May be NULL. */
+    uint64_t (*owner)(void *self, const call_t *call);
 } call_handler_t;
 
 /* Queues one response of a stream, also if the call is congested. The response is serialized at
  * once, so it may be on the stack and may borrow its bytes. */
 void call_send(call_t *self, const ProtobufCMessage *response);
+/* Queues a part of the single response of a UNARY method. Together, the parts must have each field
+ * once and in order, except that a repeated field may continue in the next part. If the call fails
+ * after a part has been sent, the client discards the parts. */
+void call_send_part(call_t *self, const ProtobufCMessage *part);
+/* Whether the parts are held back, because gRPC must begin with their size. */
+bool call_needs_size(const call_t *self);
+/* Declares the packed size of all parts that will follow. Returns false if gRPC cannot carry the
+ * whole response. */
+bool call_set_size(call_t *self, uint64_t rest_bytes);
+/* The most bytes that a single response can have. */
+uint64_t call_max_response(const call_t *self);
 /* Ends the call successfully, after the responses that are queued. */
 void call_finish(call_t *self);
 /* call_send and call_finish. */
@@ -94,27 +107,29 @@ void call_reply(call_t *self, const ProtobufCMessage *response);
 void call_fail(call_t *self, grpc_code_t code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Whether the client is behind with reading. If so, produce nothing more that can wait, until
- * `drained`. No requests are delivered to a congested call. */
+/* Counts a refusal at a limit, and logs it unless something was logged recently. */
+void call_log_refusal(call_t *self, const char *why);
+
+/* Whether the client is behind with reading, or the call waits for a reservation. If so, produce
+ * nothing more that can wait, until `drained`. No requests are delivered to a congested call. */
 bool call_congested(const call_t *self);
 /* Stops or resumes the delivery of a stream's requests. Flow control then holds the client back. */
 void call_pause(call_t *self, bool paused);
 
-/* Declares that the services now hold `bytes` in total for this call, for example the pages of a
- * range. They count against the process's buffer limit until the call ends or the number is set
- * again. Returns false, and changes nothing, if a larger number does not fit. The services then
- * fail the call with GRPC_RESOURCE_EXHAUSTED. */
+/* Reserves memory for a response of about `bytes`, until it is sent or held. If this returns false,
+ * drop the response, and fetch it again after `drained`. */
+bool call_reserve(call_t *self, size_t bytes);
+/* Declares that the services now hold `bytes` of a result that they are collecting. Returns false,
+ * and changes nothing, if one call may never hold that much. */
 bool call_hold(call_t *self, size_t bytes);
+/* Declares that the services keep `bytes` for as long as the client likes, for example for its
+ * watches. Unless the shape is STREAMS, the request is counted with them from now on. Returns
+ * false, and changes nothing, if a larger number exceeds the limit or the user's share of it. */
+bool call_keep(call_t *self, size_t bytes);
 
-/* Declares that the call's connection belongs to the user `id`, which is not 0. When memory runs
- * short, the user that holds most must make room, however many connections it has. */
-void call_set_owner(call_t *self, uint64_t id);
-
-/* What all clients together may have. */
-typedef struct call_limits {
-    size_t connections, calls, bytes;
-} call_limits_t;
-
-call_limits_t call_limits(const call_t *self);
+/* Declares that the call belongs to the user `id`, or to none if that is 0. Users share the port by
+ * the rule in broker/message/share.h. Returns false if this user may have no more calls, or no more
+ * connections. */
+bool call_set_owner(call_t *self, uint64_t id);
 
 #endif

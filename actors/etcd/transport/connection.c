@@ -21,8 +21,10 @@ static void connection_account(connection_t *self) {
         if (self->protocol && self->protocol->memory)
             bytes += self->protocol->memory(self);
     }
-    budget_set(&self->server->budget, &self->account, bytes > KEPT_BYTES ? bytes : 0, true,
-               self->server->now_ms);
+    if (!self->account.held.bytes[BUDGET_BUFFERS])
+        self->buffered_ms = self->server->now_ms;
+    budget_set(&self->server->budget, &self->account, BUDGET_BUFFERS,
+               bytes > KEPT_BYTES ? bytes : 0);
 }
 
 static void connection_kill(connection_t *self) {
@@ -30,12 +32,6 @@ static void connection_kill(connection_t *self) {
     connection_account(self);
     connection_mark_idle(self);
     connection_mark_changed(self);
-}
-
-static void connection_evict(void *owner) {
-    connection_t *self = owner;
-    server_evicted(self->server, "closed a slow connection to free memory");
-    connection_kill(self);
 }
 
 void connection_dismiss(connection_t *self) {
@@ -80,7 +76,7 @@ connection_t *connection_open(server_t *server, void *socket, const char *peer, 
         .socket = socket,
         .id = ++server->last_connection_id,
         .deadline_ms = now_ms + (surplus ? BOUND_LINGER_MS : greeting_ms),
-        .account = {.client = &self->client, .evict = connection_evict, .owner = self},
+        .account = {.connection = &self->held},
         .surplus = surplus,
     };
     (void) snprintf(self->peer, sizeof self->peer, "%s", peer);
@@ -88,7 +84,7 @@ connection_t *connection_open(server_t *server, void *socket, const char *peer, 
     TAILQ_INSERT_TAIL(&server->connections, self, link);
     connection_mark_idle(self);
     server->surplus_count += surplus;
-    server->budget.fixed += server->connection_bytes;
+    budget_set(&server->budget, &self->account, BUDGET_CONNECTIONS, server->connection_bytes);
     figure_set(&server->options.stats->connections, ++server->connection_count);
     return self;
 }
@@ -108,12 +104,11 @@ void connection_close(connection_t **pointer) {
         next = TAILQ_NEXT(stream, sibling);
         stream_release(stream);
     }
-    assert(self->client.bytes == 0 && !self->idle);
-    budget_assign(&server->budget, &self->client, 0);
+    assert(!self->idle);
+    budget_close(&server->budget, &self->account);
     TAILQ_REMOVE(&server->changed, self, changed_link);
     TAILQ_REMOVE(&server->connections, self, link);
     server->surplus_count -= self->surplus;
-    server->budget.fixed -= server->connection_bytes;
     figure_set(&server->options.stats->connections, --server->connection_count);
     buffer_free(&self->in);
     buffer_free(&self->out);
@@ -126,13 +121,18 @@ void *connection_socket(const connection_t *self) {
     return self->socket;
 }
 
+/* Its first bytes are kept until there is memory for a handshake. */
+static bool handshake_waits(const connection_t *self) {
+    return connection_is_handshaking(self) && !self->tls && self->in.size;
+}
+
 connection_state_t connection_state(const connection_t *self) {
     if (self->dead)
         return CONNECTION_DEAD;
     size_t encrypted = self->tls ? tls_output(self->tls).size : 0;
     if (self->closing)
         return self->out.size || encrypted ? CONNECTION_READING : CONNECTION_FINISHED;
-    if (encrypted >= BOUND_TLS_OUTPUT_BYTES)
+    if (encrypted >= BOUND_TLS_OUTPUT_BYTES || handshake_waits(self))
         return CONNECTION_WAITING;
     return !self->protocol || self->protocol->wants_input(self) ? CONNECTION_READING
                                                                 : CONNECTION_WAITING;
@@ -201,15 +201,36 @@ void connection_receive(connection_t *self, slice_t bytes, uint64_t now_ms) {
     server->now_ms = now_ms;
     if (self->closing || self->dead || !bytes.size)
         return;
-    (server->options.certificates ? encrypted_receive : plain_receive)(self, bytes);
+    bool full = memory_buffers_full(server);
+    if (connection_is_handshaking(self) && !self->tls && (full || self->in.size))
+        buffer_append(&self->in, bytes.data, bytes.size);
+    else
+        (server->options.certificates ? encrypted_receive : plain_receive)(self, bytes);
     connection_account(self);
-    /* A few bytes can start a handshake that takes much memory, so it must fit at once. */
-    if (connection_is_handshaking(self) &&
-        !budget_admit(&server->budget, &self->account, 0, now_ms)) {
+    /* A few bytes can claim a ClientHello that is far larger than any real one. */
+    if (full && connection_is_handshaking(self) &&
+        (self->in.size > BOUND_HANDSHAKE_INPUT_BYTES ||
+         self->account.held.bytes[BUDGET_BUFFERS] >= BOUND_HELLO_BYTES)) {
         server_refused(server, "refused a TLS handshake for lack of memory");
         connection_kill(self);
     }
     connection_mark_changed(self);
+}
+
+void connection_sweep(connection_t *self) {
+    server_t *server = self->server;
+    bool full = memory_buffers_full(server);
+    if (handshake_waits(self) && !full) {
+        buffer_t first = self->in;
+        self->in = (buffer_t){0};
+        self->buffered_ms = server->now_ms;
+        connection_receive(self, (slice_t){first.data, first.size}, server->now_ms);
+        buffer_free(&first);
+    } else if (full && self->account.held.bytes[BUDGET_BUFFERS] && !handshake_waits(self) &&
+               server->now_ms >= self->buffered_ms + BOUND_STALL_MS) {
+        server_evicted(server, "closed a connection whose client has stopped");
+        connection_kill(self);
+    }
 }
 
 /* ---- output ---- */
@@ -268,6 +289,7 @@ slice_t connection_output(connection_t *self) {
 }
 
 void connection_sent(connection_t *self, size_t size) {
+    self->buffered_ms = self->server->now_ms;
     if (self->tls)
         tls_sent(self->tls, size);
     else

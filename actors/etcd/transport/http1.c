@@ -158,14 +158,16 @@ static size_t http1_receive(connection_t *connection, slice_t bytes) {
 static bool http1_wants_input(const connection_t *connection) {
     const http1_t *self = connection->session;
     /* After a request, reading goes on in order to notice that the client has left. */
-    return connection->in.size == 0 && (self->parsed || !self->stream || !self->stream->backlogged);
+    return connection->in.size == 0 &&
+           (self->parsed || !self->stream || stream_window(self->stream));
 }
 
 /* ---- output ---- */
 
 static void head_write(connection_t *connection, stream_t *stream) {
     http1_t *self = connection->session;
-    bool sized = stream->shape == SHAPE_UNARY, modern = self->parser.http_minor > 0;
+    bool sized = stream->shape == SHAPE_UNARY && stream->parts == PARTS_NONE;
+    bool modern = self->parser.http_minor > 0;
     self->chunked = !sized && modern;
     /* The rest of a refused request may be huge, or may never come. */
     self->keep_alive &= (sized || modern) && (self->parsed || !stream->ended);

@@ -1,7 +1,7 @@
 /* http2.c: HTTP/2 with prior knowledge, as gRPC uses it. nghttp2 does the framing.
  *
  * The connection's window is renewed at once, so a stream that is held back never blocks another.
- * A stream's window is renewed only while its requests are being delivered.
+ * A stream's window follows the room that it has for input.
  */
 #include <nghttp2/nghttp2.h>
 #include <stdio.h>
@@ -89,11 +89,20 @@ static void request_begin(connection_t *connection, int32_t id) {
         stream_release(stream);
 }
 
+static void streams_wake(connection_t *connection) {
+    stream_t *stream;
+    TAILQ_FOREACH(stream, &connection->streams, sibling) {
+        stream_wake(stream);
+    }
+}
+
 static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *hint) {
     connection_t *connection = hint;
     ((http2_t *) connection->session)->block_bytes = 0;
     if (frame->hd.type == NGHTTP2_SETTINGS && !connection->surplus)
         connection->deadline_ms = UINT64_MAX; /* the greeting is complete */
+    if (frame->hd.type == NGHTTP2_SETTINGS && frame->hd.flags & NGHTTP2_FLAG_ACK)
+        streams_wake(connection); /* their windows have just shrunk to our setting */
     if (is_request(frame))
         request_begin(connection, frame->hd.stream_id);
     stream_t *stream = ends_stream(frame)
@@ -109,10 +118,8 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
     (void) flags;
     stream_t *stream = nghttp2_session_get_stream_user_data(session, id);
     result_check(hint, nghttp2_session_consume_connection(session, size));
-    if (stream) {
-        stream->unacknowledged += size;
+    if (stream)
         stream_input(stream, (slice_t){data, size});
-    }
     return 0;
 }
 
@@ -174,6 +181,14 @@ static void outcome_add(headers_t *self, const problem_t *outcome) {
     header_add(self, "grpc-message", self->message, true);
 }
 
+static void trailers_submit(connection_t *connection, const stream_t *stream) {
+    headers_t trailers;
+    trailers.count = 0;
+    outcome_add(&trailers, &stream->outcome);
+    result_check(connection, nghttp2_submit_trailer(session_of(connection), stream->id,
+                                                    trailers.list, trailers.count));
+}
+
 static ssize_t body_read(nghttp2_session *session, int32_t id, uint8_t *out, size_t room,
                          uint32_t *flags, nghttp2_data_source *source, void *hint) {
     (void) source;
@@ -192,11 +207,8 @@ static ssize_t body_read(nghttp2_session *session, int32_t id, uint8_t *out, siz
         return filled ? (ssize_t) filled : NGHTTP2_ERR_DEFERRED;
     *flags |= NGHTTP2_DATA_FLAG_EOF;
     if (stream->format == FORMAT_GRPC) {
-        headers_t trailers;
-        trailers.count = 0;
-        outcome_add(&trailers, &stream->outcome);
         *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
-        result_check(hint, nghttp2_submit_trailer(session, id, trailers.list, trailers.count));
+        trailers_submit(hint, stream);
     }
     return (ssize_t) filled;
 }
@@ -223,17 +235,35 @@ static void response_begin(connection_t *connection, stream_t *stream) {
                                          headers.count, empty ? NULL : &body));
 }
 
+/* Trailers need no window, and they have a status. No code of a reset would mean UNAVAILABLE to a
+ * client without also meaning that its call was never started. */
+static void response_abort(connection_t *connection, stream_t *stream) {
+    if (stream->aborted)
+        return;
+    stream->aborted = true;
+    if (stream->format == FORMAT_GRPC && stream->responding)
+        trailers_submit(connection, stream);
+    else
+        stream_reset(connection, stream->id, NGHTTP2_ENHANCE_YOUR_CALM);
+}
+
+static void window_update(connection_t *connection, const stream_t *stream) {
+    nghttp2_session *session = session_of(connection);
+    int64_t window = nghttp2_session_get_stream_local_window_size(session, stream->id);
+    int64_t more = (int64_t) stream_window(stream) - window;
+    if (more >= BOUND_STREAM_WINDOW_BYTES / 2 || (more > 0 && more > window))
+        result_check(connection, nghttp2_submit_window_update(session, NGHTTP2_FLAG_NONE,
+                                                              stream->id, (int32_t) more));
+}
+
 static void http2_update(connection_t *connection, stream_t *stream) {
     nghttp2_session *session = session_of(connection);
     if (stream->broken) {
-        stream_reset(connection, stream->id, NGHTTP2_ENHANCE_YOUR_CALM);
+        response_abort(connection, stream);
         return;
     }
-    if (stream->unacknowledged && !stream->backlogged && !stream->input_ended) {
-        result_check(connection,
-                     nghttp2_session_consume_stream(session, stream->id, stream->unacknowledged));
-        stream->unacknowledged = 0;
-    }
+    if (!stream->input_ended)
+        window_update(connection, stream);
     if (!stream_ready(stream))
         return;
     if (stream->responding)
@@ -288,6 +318,10 @@ static void http2_goodbye(connection_t *connection) {
 
 static bool http2_wants_input(const connection_t *connection) {
     return nghttp2_session_get_outbound_queue_size(session_of(connection)) < QUEUED_FRAMES_MAX;
+}
+
+static bool http2_blocks(const connection_t *connection, const stream_t *stream) {
+    return nghttp2_session_get_stream_remote_window_size(session_of(connection), stream->id) <= 0;
 }
 
 static size_t http2_memory(const connection_t *connection) {
@@ -365,5 +399,6 @@ const protocol_t protocol_http2 = {
     .stop = http2_stop,
     .goodbye = http2_goodbye,
     .wants_input = http2_wants_input,
+    .blocks = http2_blocks,
     .memory = http2_memory,
 };

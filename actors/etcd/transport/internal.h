@@ -8,6 +8,7 @@
  *   requests.c        from the head and the body of a stream to the services
  *   health.c          answers grpc.health.v1 without the services
  *   call.c            from the services to the output of a stream
+ *   memory.c          makes streams wait for memory, and cuts off those that have stalled
  *   stream.c          the buffers and the lifetime of a stream
  *
  * A stream is one HTTP request with its response, and so at most one call.
@@ -35,6 +36,9 @@ typedef struct chunk {
 
 typedef enum { FORMAT_GRPC, FORMAT_JSON, FORMAT_HEALTH } format_t;
 
+/* A single response may be sent in parts. gRPC needs its size first. */
+typedef enum { PARTS_NONE, PARTS_UNSIZED, PARTS_FLOWING } parts_t;
+
 typedef struct stream {
     call_t call; /* first, so that a call can be cast to its stream */
     server_t *server;
@@ -46,26 +50,39 @@ typedef struct stream {
     const route_t *route;
     format_t format;
     shape_t shape;
-    account_t account;
-    size_t held;       /* by the services */
     uint64_t began_us; /* only for the metrics */
+
+    account_t account;
+    bool identified;      /* the services have said whose call it is */
+    bool stalled;         /* at the last sweep */
+    size_t request_bytes; /* granted for the request that is arriving or being served */
+    size_t held, kept;    /* by the services: call_hold and call_keep */
+    struct {
+        size_t bytes;
+        uint64_t since_ms;
+        bool claimed; /* the next output is what it was made for */
+    } reservation;    /* call_reserve */
 
     buffer_t in;
     size_t in_used;    /* the bytes before this offset have been delivered */
+    size_t announced;  /* the size of the whole body, if the head has named it */
+    size_t input_room; /* how much undelivered input the client may send */
     uint64_t input_ms; /* when input last arrived */
     jsonpb_scan_t scan;
     arena_t arena;
     bool input_ended; /* the client has sent everything */
     bool delivered;   /* the services have been told everything */
     bool paused;      /* by the services */
-    bool backlogged;  /* delivery has stopped, so the client should stop sending */
 
     STAILQ_HEAD(, chunk) out;
-    size_t out_bytes; /* the whole size of the chunks in `out` */
+    size_t out_bytes;  /* the whole size of the chunks in `out` */
+    uint64_t moved_ms; /* when the client last took some, or there was none */
+    parts_t parts;
+    size_t parts_left; /* gRPC: the bytes of the response that are still to come */
+    jsonpb_parts_t json_parts;
     bool was_congested;
     bool bodiless; /* the request's method is HEAD */
     bool ended;    /* `outcome` is final, and follows the queued output */
-    bool evicted;  /* it has given up its buffers for another client */
     bool broken;   /* the response cannot be completed, so the protocol must abort it */
     problem_t outcome;
     unsigned http_status; /* 0 until it is known */
@@ -73,7 +90,7 @@ typedef struct stream {
     /* For the protocol. */
     bool responding; /* the head of the response is on its way */
     int32_t id;
-    size_t unacknowledged; /* input for which the client has not got new credit yet */
+    bool aborted; /* it has told the client that the stream is broken */
 } stream_t;
 
 /* Whether a connection takes new calls. In a planned stop, its client is first given notice. */
@@ -94,6 +111,8 @@ typedef struct protocol {
     /* Appends what tells the client that the connection is about to be closed. May be NULL. */
     void (*goodbye)(connection_t *self);
     bool (*wants_input)(const connection_t *self);
+    /* Whether the client holds this stream back, rather than all. May be NULL. */
+    bool (*blocks)(const connection_t *self, const stream_t *stream);
     /* The memory that it uses beyond BOUND_CONNECTION_BYTES. May be NULL. */
     size_t (*memory)(const connection_t *self);
 } protocol_t;
@@ -118,8 +137,11 @@ struct connection {
     buffer_t in;  /* what the protocol has not taken yet */
     buffer_t out; /* before encryption */
     size_t out_sent;
-    account_t account;
-    budget_client_t client;
+    account_t account;    /* its user is that of its oldest call */
+    holding_t held;       /* with its streams */
+    uint64_t buffered_ms; /* since when it has had input or output that has not moved */
+    uint64_t read_ms,
+        sent_ms; /* when its client last took some of a response, or sent a request's */
 
     admission_t admission;
     bool surplus; /* it is beyond the limit, so its requests are refused */
@@ -160,6 +182,8 @@ struct server {
 void connection_dismiss(connection_t *self);
 /* Dismisses a connection whose deadline has passed. */
 void connection_expire(connection_t *self);
+/* Starts a handshake that has waited for memory, or closes a connection whose buffers have stalled. */
+void connection_sweep(connection_t *self);
 
 /* ---- handshake.c ---- */
 
@@ -176,10 +200,22 @@ stream_t *requests_begin(connection_t *connection, const head_t *head);
 /* Gives the services the requests that have arrived, as far as they can take them. */
 void requests_deliver(stream_t *self);
 
+/* ---- memory.c ---- */
+
+/* Each returns false if the stream has to wait. It is then woken when it has the memory. */
+bool memory_for_request(stream_t *self, size_t bytes);
+bool memory_for_response(stream_t *self, size_t bytes);
+void memory_turn_grant(server_t *server);
+/* Whether the memory that nobody can wait for has reached its limit. */
+bool memory_buffers_full(const server_t *server);
+/* Cuts the stream off if its client has stopped, and others need the memory. */
+void memory_sweep(stream_t *self);
+
 /* ---- stream.c ---- */
 
 /* These count what happened at a limit, and log it unless something was logged recently. */
 void server_refused(server_t *self, const char *what);
+void server_refused_call(server_t *self, const char *why);
 void server_evicted(server_t *self, const char *what);
 void connection_mark_changed(connection_t *self);
 /* Updates whether the connection is in the server's list of idle connections, and moves it last. */
@@ -189,6 +225,8 @@ stream_t *stream_new(connection_t *connection);
 /* The protocol is done with the stream. It is freed now, or after its call has been cancelled. */
 void stream_release(stream_t *self);
 void stream_free(stream_t *self);
+/* As call_set_owner. */
+bool stream_set_user(stream_t *self, uint64_t id);
 void stream_set_serving(stream_t *self, bool serving);
 /* Aborts the oldest stream that has been unserved for BOUND_GRACE_MS. False if there is none. */
 bool stream_displace(server_t *server);
@@ -199,11 +237,15 @@ stream_t *stream_next_due(server_t *server);
 
 /* Records the stream's memory in the budget, after it has changed. */
 void stream_account(stream_t *self);
-/* Whether `more` bytes fit, if necessary at the cost of other streams. */
-bool stream_admit(stream_t *self, size_t more);
+/* Ends the reservation for a response, if that response has come. */
+void stream_reservation_use(stream_t *self);
 
 void stream_input(stream_t *self, slice_t bytes);
 void stream_input_end(stream_t *self);
+/* How much more input the client may send now. */
+size_t stream_window(const stream_t *self);
+/* Whether a request has begun, and only its client keeps it from being complete. */
+bool stream_awaits_input(const stream_t *self);
 
 /* Queues `size` bytes of output, for the caller to fill. NULL: the stream has failed instead. */
 uint8_t *stream_output(stream_t *self, size_t size);
@@ -213,10 +255,19 @@ slice_t stream_peek(const stream_t *self);
 void stream_consume(stream_t *self, size_t size);
 /* Sets the outcome, unless there is one. Input is dropped from now on. */
 void stream_end(stream_t *self, const problem_t *outcome);
+/* The same for a call that is beyond a limit, which is counted and logged. */
+void stream_refuse(stream_t *self, const problem_t *outcome);
+/* Drops the output, and replaces the outcome by an error. */
+void stream_abort(stream_t *self, const problem_t *outcome);
+
+static inline bool stream_waits(const stream_t *self, budget_pool_t pool) {
+    return self->account.wanted && self->account.pool == pool;
+}
 
 /* Whether the head of the response can be sent. */
 static inline bool stream_ready(const stream_t *self) {
-    return self->ended || (self->out_bytes && self->shape != SHAPE_UNARY);
+    return self->ended ||
+           (self->out_bytes && (self->shape != SHAPE_UNARY || self->parts == PARTS_FLOWING));
 }
 
 #endif

@@ -29,9 +29,8 @@ static inline bool jsonpb_scan_done(const jsonpb_scan_t *self) {
     return self->begun && self->depth == 0;
 }
 
-/* Like proto_decode. `text` must have passed jsonpb_scan. While it runs, this takes up to
- * JSONPB_DECODE_FACTOR times the size of the text in memory. */
-#define JSONPB_DECODE_FACTOR 3u
+/* Like proto_decode. `text` must have passed jsonpb_scan. While it runs, this takes up to three
+ * times the size of the text in memory. */
 ProtobufCMessage *jsonpb_decode(const ProtobufCMessageDescriptor *type, slice_t text,
                                 arena_t *arena, problem_t *problem);
 
@@ -49,6 +48,15 @@ void jsonpb_put_number(jsonpb_writer_t *self, uint64_t number);
 /* Quotes and escapes `text`, and replaces bytes that are not valid UTF-8. */
 void jsonpb_put_string(jsonpb_writer_t *self, const char *text);
 void jsonpb_put_message(jsonpb_writer_t *self, const ProtobufCMessage *message);
+
+/* An object that is written in parts. It starts as all zeros. */
+typedef struct jsonpb_parts {
+    bool begun, has_fields;
+    const ProtobufCFieldDescriptor *open; /* the repeated field that was written last */
+} jsonpb_parts_t;
+
+/* Adds the fields of `part` to the object, or ends the object if `part` is NULL. */
+void jsonpb_put_part(jsonpb_writer_t *self, jsonpb_parts_t *parts, const ProtobufCMessage *part);
 
 /* The size of one value of a field in a message's struct. */
 static inline size_t jsonpb_value_size(const ProtobufCFieldDescriptor *field) {

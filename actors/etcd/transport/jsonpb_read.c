@@ -219,7 +219,7 @@ ProtobufCMessage *jsonpb_decode(const ProtobufCMessageDescriptor *type, slice_t 
     json_error_t error;
     json_t *object = json_loadb((const char *) text.data, text.size, 0, &error);
     if (!object && !error.text[0]) { /* jansson sets no text when it runs out of memory */
-        problem_set(problem, GRPC_RESOURCE_EXHAUSTED, "drax: out of memory");
+        problem_no_memory(problem);
         return NULL;
     }
     if (!object) {

@@ -108,33 +108,52 @@ static bool field_is_set(const ProtobufCFieldDescriptor *field, const void *memb
     return !value_is_default(field, member);
 }
 
-static void array_put(jsonpb_writer_t *self, const ProtobufCFieldDescriptor *field,
-                      const char *items, size_t count) {
+static void field_begin(jsonpb_writer_t *self, jsonpb_parts_t *parts,
+                        const ProtobufCFieldDescriptor *field) {
+    jsonpb_put(self, parts->open ? "]" : "");
+    jsonpb_put(self, parts->has_fields ? ",\"" : "\"");
+    jsonpb_put(self, field->name);
+    jsonpb_put(self, "\":");
+    parts->has_fields = true;
+    parts->open = NULL;
+}
+
+static void array_put(jsonpb_writer_t *self, jsonpb_parts_t *parts,
+                      const ProtobufCFieldDescriptor *field, const char *items, size_t count) {
+    if (parts->open != field)
+        field_begin(self, parts, field);
     for (size_t i = 0; i < count; i++) {
-        jsonpb_put(self, i ? "," : "[");
+        jsonpb_put(self, parts->open ? "," : "[");
+        parts->open = field;
         value_put(self, field, items + i * jsonpb_value_size(field));
     }
-    jsonpb_put(self, "]");
+}
+
+void jsonpb_put_part(jsonpb_writer_t *self, jsonpb_parts_t *parts, const ProtobufCMessage *part) {
+    jsonpb_put(self, parts->begun ? "" : "{");
+    parts->begun = true;
+    if (!part) {
+        jsonpb_put(self, parts->open ? "]}" : "}");
+        return;
+    }
+    for (unsigned i = 0; i < part->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &part->descriptor->fields[i];
+        const void *member = (const char *) part + field->offset;
+        const void *quantifier = (const char *) part + field->quantifier_offset;
+        if (!field_is_set(field, member, quantifier))
+            continue;
+        if (field->label == PROTOBUF_C_LABEL_REPEATED) {
+            array_put(self, parts, field, *(const char *const *) member,
+                      *(const size_t *) quantifier);
+        } else {
+            field_begin(self, parts, field);
+            value_put(self, field, member);
+        }
+    }
 }
 
 void jsonpb_put_message(jsonpb_writer_t *self, const ProtobufCMessage *message) {
-    const ProtobufCMessageDescriptor *type = message->descriptor;
-    bool first = true;
-    jsonpb_put(self, "{");
-    for (unsigned i = 0; i < type->n_fields; i++) {
-        const ProtobufCFieldDescriptor *field = &type->fields[i];
-        const void *member = (const char *) message + field->offset;
-        const void *quantifier = (const char *) message + field->quantifier_offset;
-        if (!field_is_set(field, member, quantifier))
-            continue;
-        jsonpb_put(self, first ? "\"" : ",\"");
-        jsonpb_put(self, field->name);
-        jsonpb_put(self, "\":");
-        if (field->label == PROTOBUF_C_LABEL_REPEATED)
-            array_put(self, field, *(const char *const *) member, *(const size_t *) quantifier);
-        else
-            value_put(self, field, member);
-        first = false;
-    }
-    jsonpb_put(self, "}");
+    jsonpb_parts_t parts = {0};
+    jsonpb_put_part(self, &parts, message);
+    jsonpb_put_part(self, &parts, NULL);
 }

@@ -18,6 +18,8 @@
 
 #define ETCD_METHODS(ROW)                                                                          \
     ROW(RANGE, range, UNARY, RangeRequest, range_request, "/etcdserverpb.KV/Range", "/kv/range")   \
+    ROW(RANGE_STREAM, range_stream, RESPONSE_STREAM, RangeRequest, range_request,                  \
+        "/etcdserverpb.KV/RangeStream", "/kv/rangestream")                                         \
     ROW(PUT, put, UNARY, PutRequest, put_request, "/etcdserverpb.KV/Put", "/kv/put")               \
     ROW(TXN, txn, UNARY, TxnRequest, txn_request, "/etcdserverpb.KV/Txn", "/kv/txn")               \
     ROW(DELETE_RANGE, delete_range, UNARY, DeleteRangeRequest, delete_range_request,               \

@@ -31,8 +31,7 @@ bool problem_too_many_fields(problem_t *self, size_t max_fields) {
 }
 
 bool problem_no_memory(problem_t *self) {
-    return problem_set(self, GRPC_RESOURCE_EXHAUSTED,
-                       "drax: the node has no memory left for this call's request or response");
+    return problem_set(self, GRPC_UNAVAILABLE, "drax: out of memory");
 }
 
 unsigned problem_http_status(grpc_code_t code) {

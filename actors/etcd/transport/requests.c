@@ -3,6 +3,9 @@
  * The body of a gRPC request is a sequence of messages with a size before each. The body of a JSON
  * request is a sequence of objects. A method that takes one request gets it when the body has
  * ended, so that a malformed rest cannot follow a write that has been applied.
+ *
+ * A client may send more than BOUND_STREAM_WINDOW_BYTES of a message only after the memory for the
+ * whole request has been granted.
  */
 #include <stdlib.h>
 
@@ -11,6 +14,9 @@
 #include "actors/etcd/transport/health.h"
 #include "actors/etcd/transport/internal.h"
 #include "actors/etcd/transport/proto.h"
+
+/* A request is in memory as it was decoded, as a native request, and in ZeroMQ's queue. */
+#define REQUEST_COPIES 3u
 
 static size_t grpc_max_bytes(const stream_t *self) {
     return (size_t) self->server->options.settings->max_request_bytes;
@@ -24,6 +30,12 @@ static size_t max_fields(const stream_t *self) {
     size_t of_txn =
         (size_t) self->server->options.settings->max_txn_ops * BOUND_FIELDS_PER_OPERATION;
     return of_txn > BOUND_FIELDS ? of_txn : BOUND_FIELDS;
+}
+
+static bool too_large(const stream_t *self, problem_t *problem) {
+    (void) problem_too_large(problem);
+    server_refused_call(self->server, problem->text);
+    return false;
 }
 
 /* ---- the head ---- */
@@ -63,10 +75,11 @@ static bool route_follow(stream_t *self, const head_t *head, problem_t *problem)
     case ROUTE_GRPC_HEALTH:
     case ROUTE_METHOD:
         if (route->shape != SHAPE_STREAMS && head->content_length > json_max_bytes(self))
-            return problem_too_large(problem);
+            return too_large(self, problem);
         break;
     }
     self->shape = route->shape;
+    self->announced = route->shape == SHAPE_STREAMS ? 0 : (size_t) head->content_length;
     self->call.method = route->method;
     self->call.needs_leader = head->needs_leader || route->kind == ROUTE_READY;
     self->call.probe = route_is_probe(route);
@@ -103,6 +116,7 @@ stream_t *requests_begin(connection_t *connection, const head_t *head) {
 typedef struct frame {
     bool begun;  /* there is more than white space */
     size_t size; /* in the input; 0 while the message is incomplete */
+    size_t most; /* the size that it will have at most; 0 while that is not needed */
     slice_t message;
     bool compressed;
 } frame_t;
@@ -121,12 +135,11 @@ static bool grpc_frame(stream_t *self, frame_t *out, problem_t *problem) {
     for (unsigned i = 1; i < GRPC_PREFIX_BYTES; i++)
         size = size << 8 | rest.data[i];
     if (size > grpc_max_bytes(self))
-        return problem_too_large(problem);
-    if (rest.size - GRPC_PREFIX_BYTES >= size)
-        *out = (frame_t){true,
-                         GRPC_PREFIX_BYTES + size,
-                         {rest.data + GRPC_PREFIX_BYTES, size},
-                         rest.data[0] != 0};
+        return too_large(self, problem);
+    out->most = GRPC_PREFIX_BYTES + size;
+    out->size = rest.size >= out->most ? out->most : 0;
+    out->message = (slice_t){rest.data + GRPC_PREFIX_BYTES, size};
+    out->compressed = rest.data[0] != 0;
     return true;
 }
 
@@ -135,8 +148,10 @@ static bool json_frame(stream_t *self, frame_t *out, problem_t *problem) {
     if (!jsonpb_scan(&self->scan, rest, max_fields(self), problem))
         return false;
     size_t size = jsonpb_scan_done(&self->scan) ? self->scan.size : 0;
-    *out = (frame_t){self->scan.begun, size, {rest.data, size}, false};
-    return self->scan.size <= json_max_bytes(self) || problem_too_large(problem);
+    *out = (frame_t){.begun = self->scan.begun, .size = size, .message = {rest.data, size}};
+    if (rest.size >= BOUND_STREAM_WINDOW_BYTES)
+        out->most = self->announced > rest.size ? self->announced : json_max_bytes(self);
+    return self->scan.size <= json_max_bytes(self) || too_large(self, problem);
 }
 
 static bool frame_find(stream_t *self, frame_t *out, problem_t *problem) {
@@ -147,7 +162,15 @@ static bool frame_find(stream_t *self, frame_t *out, problem_t *problem) {
     return true;
 }
 
+/* Lets the client send the rest of a large message, now or when there is memory for it. */
+static void frame_await(stream_t *self, const frame_t *frame) {
+    if (frame->most >= BOUND_STREAM_WINDOW_BYTES && self->input_room < frame->most + 1 &&
+        memory_for_request(self, REQUEST_COPIES * frame->most))
+        self->input_room = frame->most + BOUND_STREAM_WINDOW_BYTES;
+}
+
 static void input_consume(stream_t *self, size_t size) {
+    self->input_room = BOUND_STREAM_WINDOW_BYTES;
     self->scan = (jsonpb_scan_t){0};
     self->in_used += size;
     slice_t rest = input_rest(self);
@@ -182,20 +205,14 @@ static ProtobufCMessage *message_decode(stream_t *self, slice_t bytes, problem_t
     const ProtobufCMessageDescriptor *type = self->route->request;
     if (self->format == FORMAT_HEALTH)
         return health_request(self, problem);
-    bool grpc = self->format == FORMAT_GRPC;
-    if (bytes.size > BOUND_SMALL_BYTES &&
-        !stream_admit(self, bytes.size * (grpc ? 1 : JSONPB_DECODE_FACTOR))) {
-        problem_no_memory(problem);
-        return NULL;
-    }
-    if (grpc)
+    if (self->format == FORMAT_GRPC)
         return proto_decode(type, bytes, max_fields(self), &self->arena, problem);
     if (!bytes.size) /* as in etcd, an empty body is an empty request */
         bytes = (slice_t){(const uint8_t *) "{}", 2};
     ProtobufCMessage *request = jsonpb_decode(type, bytes, &self->arena, problem);
     if (!request || protobuf_c_message_get_packed_size(request) <= grpc_max_bytes(self))
         return request;
-    problem_too_large(problem);
+    too_large(self, problem);
     return NULL;
 }
 
@@ -204,12 +221,7 @@ static ProtobufCMessage *compressed_decode(stream_t *self, slice_t packed, probl
     if (!gzip_measure(packed, &size, problem))
         return NULL;
     if (size > grpc_max_bytes(self)) {
-        problem_too_large(problem);
-        return NULL;
-    }
-    /* For the unpacked bytes, and for the decoded message. */
-    if (size > BOUND_SMALL_BYTES && !stream_admit(self, 2 * size)) {
-        problem_no_memory(problem);
+        too_large(self, problem);
         return NULL;
     }
     self->server->unpacked_bytes += size;
@@ -228,25 +240,39 @@ static bool frame_postpone(stream_t *self, const frame_t *frame) {
     return true;
 }
 
-static bool frame_deliver(stream_t *self, const frame_t *frame, problem_t *problem) {
+static void request_free(stream_t *self) {
+    arena_free(&self->arena);
+    self->request_bytes = 0;
+}
+
+typedef enum { DELIVERY_DONE, DELIVERY_WAITS, DELIVERY_FAILED } delivery_t;
+
+static delivery_t frame_deliver(stream_t *self, const frame_t *frame, problem_t *problem) {
     const call_handler_t *handler = &self->server->options.handler;
+    if (frame_postpone(self, frame) || !memory_for_request(self, REQUEST_COPIES * frame->size))
+        return DELIVERY_WAITS;
     const ProtobufCMessage *request =
         (frame->compressed ? compressed_decode : message_decode)(self, frame->message, problem);
     if (!request)
-        return false;
+        return DELIVERY_FAILED;
+    /* A compressed request, or one with many small fields, takes more than its bytes suggest. */
+    size_t bytes = REQUEST_COPIES * self->arena.bytes;
+    if (self->arena.bytes > 2 * frame->size + BOUND_SMALL_BYTES &&
+        !memory_for_request(self, bytes)) {
+        arena_free(&self->arena);
+        return DELIVERY_WAITS;
+    }
+    self->request_bytes = self->arena.bytes > BOUND_SMALL_BYTES ? bytes : 0;
     input_consume(self, frame->size);
     stream_account(self);
-    /* Many small fields take more memory than was admitted for their bytes. */
-    if (self->arena.bytes > 2 * frame->size + BOUND_SMALL_BYTES && !stream_admit(self, 0))
-        return problem_no_memory(problem);
     if (self->route->kind == ROUTE_GRPC_HEALTH) {
         health_answer(self, request);
-        arena_free(&self->arena);
-        return true;
+        request_free(self);
+        return DELIVERY_DONE;
     }
     stream_set_serving(self, true);
     handler->request(handler->self, &self->call, request, self->server->now_ms);
-    return true;
+    return DELIVERY_DONE;
 }
 
 static bool nothing_follows(const stream_t *self, const frame_t *frame) {
@@ -262,15 +288,19 @@ static bool single_deliver(stream_t *self, problem_t *problem) {
     if (!frame_find(self, &frame, problem))
         return false;
     if (input_rest(self).size > json_max_bytes(self))
-        return problem_too_large(problem);
-    if (!self->input_ended || frame_postpone(self, &frame))
-        return true;
-    if (!nothing_follows(self, &frame) || (self->format == FORMAT_GRPC && !frame.size))
+        return too_large(self, problem);
+    bool missing = self->format == FORMAT_GRPC && !frame.size && self->input_ended;
+    if (missing || (frame.size && !nothing_follows(self, &frame)))
         return problem_set(problem, GRPC_INVALID_ARGUMENT,
                            "drax: this method takes exactly one request");
-    self->delivered = true;
+    if (!self->input_ended) {
+        frame_await(self, &frame);
+        return true;
+    }
     frame.size = input_rest(self).size;
-    return frame_deliver(self, &frame, problem);
+    delivery_t delivery = frame_deliver(self, &frame, problem);
+    self->delivered = delivery == DELIVERY_DONE;
+    return delivery != DELIVERY_FAILED;
 }
 
 static void many_end(stream_t *self) {
@@ -283,37 +313,34 @@ static void many_end(stream_t *self) {
 }
 
 static bool many_deliver(stream_t *self, problem_t *problem) {
-    for (unsigned count = 0; !self->ended; count++) {
-        if (count == BOUND_REQUESTS_PER_TURN)
-            stream_wake(self);
-        self->backlogged =
-            count == BOUND_REQUESTS_PER_TURN || self->paused || call_congested(&self->call);
-        if (self->backlogged)
-            break;
+    for (unsigned count = 0; count < BOUND_REQUESTS_PER_TURN; count++) {
         frame_t frame;
+        if (self->ended || self->paused || call_congested(&self->call))
+            return true;
         if (!frame_find(self, &frame, problem))
             return false;
         if (!frame.size) {
             if (self->input_ended)
                 many_end(self);
-            break;
+            else
+                frame_await(self, &frame);
+            return true;
         }
-        self->backlogged = frame_postpone(self, &frame);
-        if (self->backlogged)
-            break;
-        if (!frame_deliver(self, &frame, problem))
-            return false;
-        arena_free(&self->arena);
+        delivery_t delivery = frame_deliver(self, &frame, problem);
+        if (delivery != DELIVERY_DONE)
+            return delivery == DELIVERY_WAITS;
+        request_free(self);
     }
+    stream_wake(self);
     return true;
 }
 
 void requests_deliver(stream_t *self) {
     problem_t problem;
-    if (!self->ended && !self->delivered &&
+    if (!self->ended && !self->delivered && !self->account.wanted &&
         !(self->shape == SHAPE_STREAMS ? many_deliver : single_deliver)(self, &problem))
         stream_end(self, &problem);
     if (self->ended && !self->serving)
-        arena_free(&self->arena);
+        request_free(self);
     stream_account(self);
 }

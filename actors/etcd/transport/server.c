@@ -14,7 +14,7 @@ server_t *server_new(const server_options_t *options) {
     server_t *self = calloc(1, sizeof *self);
     if (!self)
         return NULL;
-    size_t memory = smaller(options->memory_bytes, INT32_MAX); /* gRPC's limit for a message */
+    size_t memory = options->memory_bytes;
     self->options = *options;
     self->connection_bytes = BOUND_CONNECTION_BYTES + (options->certificates ? BOUND_TLS_BYTES : 0);
     self->max_connections = smaller(options->max_connections, memory / 2 / self->connection_bytes);
@@ -35,7 +35,9 @@ void server_destroy(server_t **pointer) {
     for (connection_t *connection; (connection = TAILQ_FIRST(&self->connections));)
         connection_close(&connection);
     server_turn(self, self->now_ms);
-    assert(self->stream_count == 0 && self->budget.fixed == 0 && self->budget.buffered == 0);
+    assert(self->stream_count == 0 && self->budget.waiting == 0 && RB_EMPTY(&self->budget.users));
+    for (budget_pool_t pool = 0; pool < BUDGET_POOLS; pool++)
+        assert(self->budget.used.bytes[pool] == 0);
     free(self);
     *pointer = NULL;
 }
@@ -52,9 +54,10 @@ static void stream_sweep(stream_t *stream, uint64_t now_ms) {
                                       "drax: the rest of the request did not arrive"};
     if (now_ms >= stream->call.deadline_ms)
         stream_end(stream, &late);
-    else if (stream->shape != SHAPE_STREAMS && !stream->input_ended &&
+    else if (stream->shape != SHAPE_STREAMS && stream_awaits_input(stream) &&
              now_ms >= stream->input_ms + BOUND_REQUEST_MS)
         stream_end(stream, &stalled);
+    memory_sweep(stream);
 }
 
 /* When the first certificate of a connected client expires, or 0 if none has presented one. */
@@ -76,11 +79,11 @@ static void server_sweep(server_t *self) {
     TAILQ_FOREACH(connection, &self->connections, link) {
         if (self->now_ms >= connection->deadline_ms)
             connection_expire(connection);
+        connection_sweep(connection);
         TAILQ_FOREACH(stream, &connection->streams, sibling) {
             stream_sweep(stream, self->now_ms);
         }
     }
-    budget_trim(&self->budget, self->now_ms);
     if (self->options.certificates)
         figure_set(&self->options.stats->client_expiry_s, client_expiry_s(self));
 }
@@ -96,7 +99,7 @@ static void stream_turn(server_t *self, stream_t *stream) {
     }
     if (stream->serving && stream->ended) {
         stream_set_serving(stream, false);
-        stream->held = 0;
+        stream->held = stream->kept = 0;
         handler->cancel(handler->self, &stream->call, self->now_ms);
     }
     connection_t *connection = stream->connection;
@@ -119,11 +122,11 @@ void server_turn(server_t *self, uint64_t now_ms) {
     /* A stream that becomes due again waits for the next turn. */
     for (size_t count = self->due_count; count && self->due_count; count--)
         stream_turn(self, stream_next_due(self));
-    figure_set(&self->options.stats->buffered_bytes, self->budget.buffered);
+    memory_turn_grant(self);
 }
 
 uint64_t server_deadline(const server_t *self, uint64_t now_ms) {
-    if (self->due_count)
+    if (self->due_count || (self->budget.waiting && self->budget.changed))
         return now_ms;
     if (self->stop.phase != SERVER_RUNNING)
         return self->stop.step_ms;

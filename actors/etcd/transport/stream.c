@@ -5,6 +5,7 @@
  *  2. A stream that has ended while the services hold it is due, so they get `cancel`.
  *  3. A stream that has ended has no input, and gets no more output.
  */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "actors/etcd/transport/internal.h"
@@ -20,15 +21,23 @@ static void limit_warn(server_t *self, const char *what) {
     if (self->now_ms < self->warning_ms)
         return;
     self->warning_ms = self->now_ms + WARNING_INTERVAL_MS;
+    const size_t *used = self->budget.used.bytes;
+    size_t bytes = budget_fixed(&self->budget) + used[BUDGET_REQUESTS] + used[BUDGET_RESPONSES];
     log_warning(self->options.log, "%s connections=%zu/%zu calls=%zu/%zu memory_mib=%zu/%zu", what,
                 self->connection_count, self->max_connections, self->stream_count,
-                self->max_streams, (self->budget.fixed + self->budget.buffered) >> 20,
-                self->budget.limit >> 20);
+                self->max_streams, bytes >> 20, self->budget.limit >> 20);
 }
 
 void server_refused(server_t *self, const char *what) {
     figure_add(&self->options.stats->refused, 1);
     limit_warn(self, what);
+}
+
+void server_refused_call(server_t *self, const char *why) {
+    char escaped[PROBLEM_TEXT_BYTES], line[2 * PROBLEM_TEXT_BYTES];
+    (void) snprintf(line, sizeof line, "refused a call: %s",
+                    log_escape(escaped, sizeof escaped, why, strlen(why)));
+    server_refused(self, line);
 }
 
 void server_evicted(server_t *self, const char *what) {
@@ -59,6 +68,34 @@ static void unserved_set(stream_t *self, bool unserved) {
         TAILQ_INSERT_TAIL(&self->server->unserved, self, unserved_link);
 }
 
+/* A connection counts for a user only while it has calls, because an idle one makes room. */
+static void connection_user_update(connection_t *self) {
+    const stream_t *stream = self->serving_count ? TAILQ_FIRST(&self->streams) : NULL;
+    while (stream && !stream->serving)
+        stream = TAILQ_NEXT(stream, sibling);
+    const budget_user_t *user = stream ? stream->account.user : NULL;
+    budget_assign(&self->server->budget, &self->account, user ? user->id : 0);
+}
+
+bool stream_set_user(stream_t *self, uint64_t id) {
+    budget_t *budget = &self->server->budget;
+    connection_t *connection = self->connection;
+    account_t *account = &self->account;
+    self->identified = true;
+    budget_set(budget, account, BUDGET_CALLS, 0);
+    budget_assign(budget, account, id);
+    bool within = budget_within_share(budget, account, BUDGET_CALLS);
+    budget_set(budget, account, BUDGET_CALLS, BOUND_CALL_BYTES);
+    if (account->user != connection->account.user) {
+        budget_set(budget, &connection->account, BUDGET_CONNECTIONS, 0);
+        within = within && budget_within_share(budget, account, BUDGET_CONNECTIONS);
+        budget_set(budget, &connection->account, BUDGET_CONNECTIONS,
+                   self->server->connection_bytes);
+    }
+    connection_user_update(connection);
+    return within;
+}
+
 void stream_set_serving(stream_t *self, bool serving) {
     connection_t *connection = self->connection;
     if (connection && serving != self->serving) {
@@ -67,6 +104,8 @@ void stream_set_serving(stream_t *self, bool serving) {
         unserved_set(self, !serving);
     }
     self->serving = serving;
+    if (connection && !serving)
+        connection_user_update(connection);
 }
 
 void stream_wake(stream_t *self) {
@@ -92,53 +131,47 @@ stream_t *stream_next_due(server_t *server) {
 
 /* ---- memory ---- */
 
-static size_t stream_memory(const stream_t *self) {
-    return self->in.size + self->arena.bytes + self->held + self->out_bytes;
+static size_t unless_small(size_t bytes) {
+    return bytes > BOUND_SMALL_BYTES ? bytes : 0;
 }
 
 void stream_account(stream_t *self) {
-    size_t bytes = self->connection && !self->evicted ? stream_memory(self) : 0;
-    bool waiting = self->in.size + self->out_bytes > 0;
-    budget_set(&self->server->budget, &self->account, bytes > BOUND_SMALL_BYTES ? bytes : 0,
-               waiting, self->server->now_ms);
+    budget_t *budget = &self->server->budget;
+    account_t *account = &self->account;
+    if (!self->connection)
+        return;
+    size_t unadmitted = self->in.size > self->request_bytes ? self->in.size : 0;
+    account->collects = self->held > 0;
+    budget_set(budget, account, BUDGET_REQUESTS, self->request_bytes);
+    budget_set(budget, account, BUDGET_RESPONSES,
+               unless_small(self->held + self->out_bytes) + self->reservation.bytes);
+    budget_set(budget, account, BUDGET_BUFFERS, unless_small(unadmitted));
+    budget_set(budget, account, BUDGET_KEPT, self->kept);
 }
 
-bool stream_admit(stream_t *self, size_t more) {
-    server_t *server = self->server;
-    if ((more <= BOUND_SMALL_BYTES && stream_memory(self) + more <= BOUND_SMALL_BYTES) ||
-        budget_admit(&server->budget, &self->account, more, server->now_ms))
-        return true;
-    server_refused(server, "refused a call for lack of memory");
-    return false;
+void stream_reservation_use(stream_t *self) {
+    if (self->reservation.claimed)
+        self->reservation.bytes = 0;
+    self->reservation.claimed = false;
+    stream_account(self);
 }
 
 static void input_drop(stream_t *self) {
     buffer_free(&self->in);
     self->in_used = 0;
-    self->backlogged = false;
+    self->input_room = BOUND_STREAM_WINDOW_BYTES;
 }
 
 static void output_drop(stream_t *self) {
-    while (self->out_bytes)
-        stream_consume(self, stream_peek(self).size);
+    for (chunk_t *chunk; (chunk = STAILQ_FIRST(&self->out)) != NULL; free(chunk))
+        STAILQ_REMOVE_HEAD(&self->out, link);
+    self->out_bytes = 0;
 }
 
 static void stream_fail_no_memory(stream_t *self) {
     problem_t problem;
     problem_no_memory(&problem);
     stream_end(self, &problem);
-}
-
-static void stream_evict(void *owner) {
-    stream_t *self = owner;
-    server_evicted(self->server, "cancelled a slow call to free memory");
-    self->evicted = true;
-    self->broken |= self->responding;
-    output_drop(self);
-    /* A success that the client has not seen yet is replaced. */
-    self->ended = false;
-    self->http_status = 0;
-    stream_fail_no_memory(self);
 }
 
 /* ---- lifetime ---- */
@@ -162,7 +195,8 @@ stream_t *stream_new(connection_t *connection) {
         .call = {.connection = connection->id, .deadline_ms = UINT64_MAX},
         .server = server,
         .connection = connection,
-        .account = {.client = &connection->client, .evict = stream_evict, .owner = self},
+        .account = {.connection = &connection->held},
+        .input_room = BOUND_STREAM_WINDOW_BYTES,
         .began_us = clock_now_us(),
         .unserved_ms = UINT64_MAX,
         .input_ms = server->now_ms,
@@ -173,17 +207,16 @@ stream_t *stream_new(connection_t *connection) {
     TAILQ_INSERT_TAIL(&connection->streams, self, sibling);
     connection_mark_idle(connection);
     unserved_set(self, true);
-    server->budget.fixed += BOUND_CALL_BYTES;
+    budget_set(&server->budget, &self->account, BUDGET_CALLS, BOUND_CALL_BYTES);
     figure_set(&server->options.stats->streams, ++server->stream_count);
     return self;
 }
 
 void stream_free(stream_t *self) {
     server_t *server = self->server;
-    assert(!self->connection && !self->serving && self->account.bytes == 0);
+    assert(!self->connection && !self->serving);
     if (self->due)
         due_leave(self);
-    server->budget.fixed -= BOUND_CALL_BYTES;
     figure_set(&server->options.stats->streams, --server->stream_count);
     figure_add(&server->options.stats->answers[self->outcome.code], 1);
     arena_free(&self->arena);
@@ -195,12 +228,13 @@ void stream_release(stream_t *self) {
     TAILQ_REMOVE(&connection->streams, self, sibling);
     connection->serving_count -= self->serving;
     connection_mark_idle(connection);
+    connection_user_update(connection);
     unserved_set(self, false);
+    budget_close(&self->server->budget, &self->account);
     self->connection = NULL;
     self->ended = true;
     input_drop(self);
     output_drop(self);
-    stream_account(self);
     if (self->serving)
         stream_wake(self);
     else
@@ -216,9 +250,9 @@ bool stream_displace(server_t *server) {
     server_evicted(server,
                    "cancelled a call that waited for its client, because too many are open");
     unserved_set(self, false);
-    /* Only a reset is sure to end it, and only if the client reads from its socket. */
+    /* It is sure to end only if the client reads from its socket. */
     self->broken = true;
-    stream_end(self, &displaced);
+    stream_abort(self, &displaced);
     stream_wake(self);
     connection->dead |=
         connection->out.size || (connection->tls && tls_output(connection->tls).size);
@@ -228,17 +262,35 @@ bool stream_displace(server_t *server) {
 
 /* ---- input ---- */
 
+/* The first window of each call cannot be held back, and thousands of them add up. */
+static bool buffers_overflow(const stream_t *self) {
+    const budget_t *budget = &self->server->budget;
+    return self->account.held.bytes[BUDGET_BUFFERS] &&
+           budget->used.bytes[BUDGET_BUFFERS] > budget_size(budget, BUDGET_BUFFERS) / 2 * 3;
+}
+
 void stream_input(stream_t *self, slice_t bytes) {
+    static const problem_t overflow = {GRPC_UNAVAILABLE, "drax: too many requests are waiting"};
     stream_wake(self);
     if (self->ended)
         return;
-    bool fits = stream_admit(self, bytes.size);
-    if (fits)
-        buffer_append(&self->in, bytes.data, bytes.size);
-    if (!fits || self->in.failed)
-        stream_fail_no_memory(self);
-    self->input_ms = self->server->now_ms;
+    buffer_append(&self->in, bytes.data, bytes.size);
+    self->input_ms = self->connection->sent_ms = self->server->now_ms;
     stream_account(self);
+    if (self->in.failed)
+        stream_fail_no_memory(self);
+    else if (buffers_overflow(self))
+        stream_refuse(self, &overflow);
+}
+
+size_t stream_window(const stream_t *self) {
+    size_t rest = self->in.size - self->in_used;
+    return rest < self->input_room ? self->input_room - rest : 0;
+}
+
+bool stream_awaits_input(const stream_t *self) {
+    return !self->ended && !self->input_ended && !self->account.wanted && !self->paused &&
+           stream_window(self) && (self->shape != SHAPE_STREAMS || self->in.size);
 }
 
 void stream_input_end(stream_t *self) {
@@ -255,6 +307,8 @@ static uint8_t *chunk_add(stream_t *self, size_t size) {
         return NULL;
     *chunk = (chunk_t){.size = size};
     STAILQ_INSERT_TAIL(&self->out, chunk, link);
+    if (!self->out_bytes)
+        self->moved_ms = self->server->now_ms;
     self->out_bytes += size;
     self->was_congested |= self->out_bytes >= CALL_CONGESTED_BYTES;
     return chunk->data;
@@ -262,15 +316,13 @@ static uint8_t *chunk_add(stream_t *self, size_t size) {
 
 uint8_t *stream_output(stream_t *self, size_t size) {
     assert(!self->ended);
-    /* The response to a large write is small, and must not be lost after the write was applied. */
-    bool fits = self->out_bytes + size <= BOUND_SMALL_BYTES || stream_admit(self, size);
-    uint8_t *data = fits ? chunk_add(self, size) : NULL;
+    uint8_t *data = chunk_add(self, size);
     if (!data) {
         stream_fail_no_memory(self);
         return NULL;
     }
     self->http_status = HTTP_OK;
-    stream_account(self);
+    stream_reservation_use(self);
     stream_wake(self);
     return data;
 }
@@ -284,6 +336,7 @@ void stream_consume(stream_t *self, size_t size) {
     chunk_t *chunk = STAILQ_FIRST(&self->out);
     assert(chunk && size <= chunk->size - chunk->sent);
     chunk->sent += size;
+    self->moved_ms = self->connection->read_ms = self->server->now_ms;
     if (chunk->sent < chunk->size)
         return;
     STAILQ_REMOVE_HEAD(&self->out, link);
@@ -329,19 +382,42 @@ static void error_queue(stream_t *self) {
     error_put(&writer, self);
 }
 
-void stream_end(stream_t *self, const problem_t *outcome) {
-    if (self->ended)
-        return;
+static void outcome_set(stream_t *self, const problem_t *outcome) {
     bool failed = outcome->code != GRPC_OK;
     self->ended = true;
+    self->reservation.bytes = 0;
+    budget_withdraw(&self->server->budget, &self->account);
     self->outcome = *outcome;
     if (!self->http_status)
         self->http_status = failed && self->format == FORMAT_HEALTH
                                 ? HTTP_UNAVAILABLE
                                 : problem_http_status(outcome->code);
-    if (failed && self->format != FORMAT_GRPC)
+    if (failed && self->format != FORMAT_GRPC && !self->broken)
         error_queue(self);
     input_drop(self);
     stream_account(self);
     stream_wake(self);
+}
+
+void stream_abort(stream_t *self, const problem_t *outcome) {
+    assert(outcome->code != GRPC_OK);
+    output_drop(self);
+    self->parts = PARTS_NONE;
+    self->broken |= self->responding;
+    self->http_status = 0;
+    outcome_set(self, outcome);
+}
+
+void stream_end(stream_t *self, const problem_t *outcome) {
+    if (self->ended)
+        return;
+    if (self->parts != PARTS_NONE && outcome->code != GRPC_OK)
+        stream_abort(self, outcome);
+    else
+        outcome_set(self, outcome);
+}
+
+void stream_refuse(stream_t *self, const problem_t *outcome) {
+    server_refused_call(self->server, outcome->text);
+    stream_end(self, outcome);
 }

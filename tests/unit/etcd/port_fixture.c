@@ -41,6 +41,11 @@ static void on_cancel(void *hint, call_t *call, uint64_t now_ms) {
     ((port_t *) hint)->cancelled++;
 }
 
+static uint64_t on_owner(void *hint, const call_t *call) {
+    (void) hint;
+    return (uint8_t) call->token[0];
+}
+
 static void response_send(call_t *call, size_t size) {
     Etcd__KeyValue pair = ETCD__KEY_VALUE__INIT;
     pair.value = (ProtobufCBinaryData){size, calloc(1, size + 1)};
@@ -81,7 +86,7 @@ static port_t *port_new(void) {
 
 static int port_start(port_t *self) {
     self->server = server_new(&(server_options_t){
-        .handler = {self, on_request, on_requests_ended, on_drained, on_cancel},
+        .handler = {self, on_request, on_requests_ended, on_drained, on_cancel, on_owner},
         .settings = &self->settings,
         .log = &self->log,
         .stats = &self->stats,

@@ -213,71 +213,6 @@ static void the_token_stays_with_its_call(void **state) {
     }
 }
 
-static exchange_t *stalled_reply(client_t *client, size_t size) {
-    exchange_t *exchange = exchange_put(client);
-    exchange->stalled = true;
-    port_reply(client->port, client->port->call, size);
-    return exchange;
-}
-
-static void a_slow_reader_makes_room_for_others(void **state) {
-    port_t *port = *state;
-    client_t *slow = client_new(port), *other = client_new(port);
-    exchange_t *oldest = stalled_reply(slow, MIB), *newer = stalled_reply(slow, 2 * MIB);
-    assert_contains(stalled_reply(slow, MIB)->headers,
-                    "8\ngrpc-message: drax: the node has no mem");
-    exchange_t *served = exchange_put(other);
-    port_reply(port, port->call, MIB);
-    assert_contains(served->headers, "grpc-status: 0\n");
-    assert_true(oldest->closed && oldest->reset_code == NGHTTP2_ENHANCE_YOUR_CALM);
-    assert_false(newer->closed);
-    /* Once it is old, a buffer makes room even for a larger one. */
-    exchange_put(other);
-    assert_false(call_hold(port->call, 3 * MIB));
-    port_wait(port, BOUND_GRACE_MS);
-    assert_false(call_hold(port->call, PORT_MEMORY_BYTES));
-    assert_int_equal(figure_get(&port->stats.evictions), 1);
-    assert_true(call_hold(port->call, 3 * MIB));
-    port_reply(port, port->call, 1);
-    assert_true(newer->closed);
-    assert_int_equal(figure_get(&port->stats.buffered_bytes), 0);
-}
-
-static void a_healthy_stream_makes_room_only_for_a_smaller_client(void **state) {
-    port_t *port = *state;
-    exchange_t *watch = exchange_watch(client_new(port));
-    assert_true(call_hold(port->call, 2 * MIB));
-    port_wait(port, BOUND_GRACE_MS);
-    exchange_t *slow = stalled_reply(client_new(port), MIB);
-    exchange_put(client_new(port));
-    assert_false(call_hold(port->call, 2 * MIB));
-    assert_true(call_hold(port->call, MIB - 1));
-    port_run(port);
-    assert_true(slow->closed && !watch->closed);
-    exchange_put(client_new(port));
-    assert_true(call_hold(port->call, MIB));
-    port_run(port);
-    assert_contains(watch->headers, "grpc-status: 8\n");
-}
-
-static void a_user_gains_no_memory_from_many_connections(void **state) {
-    port_t *port = *state;
-    exchange_t *watch = exchange_watch(client_new(port));
-    call_t *large = port->call;
-    call_set_owner(large, 1);
-    assert_true(call_hold(large, 3 * MIB / 2));
-    for (unsigned i = 0; i < 5; i++) {
-        exchange_put(client_new(port));
-        call_set_owner(port->call, 2);
-        assert_int_equal(call_hold(port->call, MIB / 2 + (i << 10)), i < 4);
-    }
-    port_run(port);
-    assert_false(watch->closed);
-    assert_true(call_hold(large, 3 * MIB / 2 + 3 * MIB / 8));
-    port_run(port);
-    assert_int_equal(port->cancelled, 1);
-}
-
 static void headers_are_limited_and_counted(void **state) {
     port_t *port = *state;
     static char value[BOUND_HEAD_BYTES + 1];
@@ -319,9 +254,6 @@ int main(void) {
         PORT_TEST(a_call_that_sends_nothing_makes_room),
         PORT_TEST(a_connection_whose_calls_send_nothing_is_idle),
         PORT_TEST(the_token_stays_with_its_call),
-        PORT_TEST(a_slow_reader_makes_room_for_others),
-        PORT_TEST(a_healthy_stream_makes_room_only_for_a_smaller_client),
-        PORT_TEST(a_user_gains_no_memory_from_many_connections),
         PORT_TEST(headers_are_limited_and_counted),
         PORT_TEST(stopping_tells_clients_to_go_elsewhere),
     };

@@ -177,6 +177,11 @@ static void a_client_that_does_not_read_is_dropped_for_others(void **state) {
     port_send(port, port->call, PORT_MEMORY_BYTES / 2);
     assert_true(call_congested(port->call));
     client_post(other, PUT, "", "{}");
+    assert_false(call_reserve(port->call, PORT_MEMORY_BYTES / 3));
+    port_wait(port, BOUND_STALL_MS);
+    assert_non_null(slow->connection); /* it may be the port that has stood still */
+    port_wait(port, BOUND_SWEEP_MS);
+    assert_int_equal(port->drained, 1);
     port_reply(port, port->call, PORT_MEMORY_BYTES / 3);
     assert_contains(client_read(other), "200 OK");
     assert_true(!slow->connection && port->cancelled == 1);

@@ -413,9 +413,23 @@ static void handshakes_count_against_the_memory(void **state) {
         raw_write(client_new(port), BYTES(HUGE_HELLO));
         assert_true(figure_get(&port->stats.buffered_bytes) < PORT_MEMORY_BYTES);
     }
-    assert_true(figure_get(&port->stats.connections) < PORT_MEMORY_BYTES / BOUND_HELLO_BYTES);
-    port_wait(port, BOUND_GRACE_MS);
-    client_post(client_new_tls(port, tls_client_new(&port->own)), PUT, "", "{}");
+    assert_true(figure_get(&port->stats.buffered_bytes) > PORT_MEMORY_BYTES / 2);
+    port_wait(port, BOUND_STALL_MS);
+    assert_true(figure_get(&port->stats.evictions) > 0);
+}
+
+static void a_handshake_waits_for_memory(void **state) {
+    port_t *port = *state;
+    client_t *patient = client_new(port);
+    while (figure_get(&port->stats.buffered_bytes) <= PORT_MEMORY_BYTES / 2)
+        raw_write(client_new(port), BYTES(HUGE_HELLO));
+    patient->ssl = tls_client_new(&port->own);
+    assert_int_equal(tls_client_receive(patient->ssl, (slice_t){0}, &patient->received), 0);
+    port_run(port);
+    assert_false(SSL_is_init_finished(patient->ssl));
+    port_wait(port, BOUND_STALL_MS);
+    port_wait(port, BOUND_SWEEP_MS);
+    client_post(patient, PUT, "", "{}");
     assert_int_equal(port->requests, 1);
 }
 
@@ -610,6 +624,7 @@ int main(void) {
         TLS_TEST(a_handshake_has_a_deadline),
         TLS_TEST(a_handshake_has_a_size_limit),
         TLS_TEST(handshakes_count_against_the_memory),
+        TLS_TEST(a_handshake_waits_for_memory),
         TLS_TEST(reading_stops_while_much_output_waits),
         TLS_TEST(a_reload_keeps_the_connections),
         TLS_TEST(a_bad_file_changes_nothing),
