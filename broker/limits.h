@@ -44,7 +44,14 @@
 #define LIMIT_USER_NAME_BYTES 64u
 #define LIMIT_USER_KEYS 32u
 #define LIMIT_USER_GRANTS 64u
+#define LIMIT_USER_ROLES 64u
+#define LIMIT_ROLES 4096u
+#define LIMIT_ROLE_NAME_BYTES 255u
+#define LIMIT_ROLE_GRANTS 256u
+#define LIMIT_PASSWORD_HASH_BYTES 60u /* exactly, as bcrypt writes it */
+#define LIMIT_PASSWORD_COST 16u       /* of such a hash; checking a password then takes seconds */
 #define LIMIT_GRANT_BYTES 512u /* of its directory */
+#define LIMIT_PERMIT_BYTES 1024u /* of the start and of the end of a role's grant */
 #define AUDIT_SPAN_MS 10000u   /* in so long a time the log gets no more than … */
 #define AUDIT_REFUSALS 20u     /* … so many lines about refusals, … */
 #define AUDIT_DEEDS 1000u      /* … and so many about what administrators did */

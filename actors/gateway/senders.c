@@ -78,8 +78,8 @@ void gateway_audit(const gateway_actor_t *self, const request_t *request, slice_
     if (kind == SENDER_ANYBODY || (kind == SENDER_NODE && request->method == METHOD_MEMBER_ADD))
         return;
     if (kind == SENDER_USER)
-        log_info(self->log, "administration: %s by=%.*s id=%llu", method, (int) name.size,
-                 (const char *) name.data, id);
+        log_info(self->log, "administration: %s by=%s id=%llu", method, rpc_name_shown(name).text,
+                 id);
     else
         log_info(self->log, "administration: %s by=%s id=%llu", method,
                  kind == SENDER_LOCAL ? SENDER_NAME_LOCAL : SENDER_NAME_NODE, id);

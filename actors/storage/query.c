@@ -112,7 +112,7 @@ static void backup_tell(storage_actor_t *self, const sender_t *sender) {
     slice_t by = state_sender_name(self->state, sender);
     if (!by.size)
         return;
-    snprintf(line, sizeof line, "snapshot by=%.*s", (int) by.size, (const char *) by.data);
+    snprintf(line, sizeof line, "snapshot by=%s", rpc_name_shown(by).text);
     storage_audit(self, false, line);
 }
 

@@ -25,6 +25,7 @@
 #define REFUSED_NAME_BYTES 40u
 #define RAISE_MAX (UINT64_C(1) << 52) /* leaves as many revisions for later writes */
 #define LEASE_WANTED "a lease must be an integer from 1 to 2^53-1, or an alias of 8 bytes"
+#define NAME_WANTED " bytes of UTF-8 without control characters, and must not start with @"
 #define CREDIT_NAME "credit"
 
 static int head_decode(slice_t *rest, size_t *arity, request_t *out);
@@ -379,9 +380,12 @@ static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_e
         rc = uint_decode(rest, 1, LIMIT_INTEGER, &out->revision);
         break;
     case PARAM_NAME:
-        wanted = "a user name has up to 64 of the characters a-z A-Z 0-9 . _ - @, and must start "
-                 "with a letter or digit";
-        rc = rpc_bytes_decode(rest, 0, SIZE_MAX, &out->key) || !rpc_name_valid(out->key);
+        wanted = "a user name has 1 to 64" NAME_WANTED;
+        rc = rpc_user_decode(rest, out);
+        break;
+    case PARAM_ROLE:
+        wanted = "a role name has 1 to 255" NAME_WANTED;
+        rc = rpc_bytes_decode(rest, 0, SIZE_MAX, &out->role) || !rpc_role_valid(out->role);
         break;
     case PARAM_NONE:
         break;
@@ -416,6 +420,8 @@ static int options_decode(slice_t *rest, size_t count, request_t *out, rpc_error
         out->level = LEVEL_BOUNDS;
     if (seen & OPTIONS_VERSION_2)
         rpc_version_need(out, LEVEL_BOUNDS);
+    if (seen & OPTIONS_VERSION_3)
+        rpc_version_need(out, CLUSTER_VERSION_3);
     return options_check(out, error);
 }
 
@@ -457,6 +463,8 @@ static bool *flag_find(option_t option, request_t *request) {
         return &request->compact;
     case OPTION_BACKUP:
         return &request->backup;
+    case OPTION_SHARED:
+        return &request->shared;
     case OPTION_FULL:
         return &request->full;
     case OPTION_PIN:
@@ -545,6 +553,16 @@ static int option_decode(option_t option, slice_t *rest, request_t *out, const c
     case OPTION_KEYS:
         *wanted = "keys must be a list of up to 32 public keys, each 64 hexadecimal digits";
         return rpc_public_keys_decode(rest, &out->public_keys);
+    case OPTION_ROLES:
+        *wanted = "roles must be a list of up to 64 role names";
+        return rpc_roles_decode(rest, &out->roles);
+    case OPTION_PASSWORD_HASH:
+        *wanted = "password_hash must be a bcrypt hash with a cost from 4 to 16";
+        return rpc_bytes_decode(rest, 0, SIZE_MAX, &out->password_hash) ||
+               !rpc_password_hash_valid(out->password_hash);
+    case OPTION_RIGHT:
+        *wanted = "right must be read, write or write_only";
+        return rpc_right_decode(rest, out);
     case OPTION_READ:
     case OPTION_WRITE:
         *wanted = "read and write must be lists of up to 64 directories of 1 to 512 bytes; / means "
@@ -581,6 +599,8 @@ static int options_check(const request_t *out, rpc_error_t *error) {
         return rpc_invalid(error, "the revision can be raised to at most 2^52");
     if (out->method == METHOD_LOCK && out->ttl_ms == 0)
         return rpc_invalid(error, "a lock needs ttl_ms");
+    if (out->method == METHOD_ROLE_GRANT && !out->may_read && !out->may_write)
+        return rpc_invalid(error, "role_grant needs the option right");
     if (out->method == METHOD_USER_REKEY && !out->public_keys.size)
         return rpc_invalid(error, "user_rekey needs the option keys, with at least one public key");
     return 0;

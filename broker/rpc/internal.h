@@ -33,6 +33,7 @@ typedef enum {
     PARAM_LOG_INDEX,
     PARAM_WATCH,
     PARAM_NAME,
+    PARAM_ROLE,
     PARAM_REVISION,
     PARAM_WATCHES
 } param_t;
@@ -82,6 +83,10 @@ typedef uint64_t option_t;
 #define OPTION_PIN (UINT64_C(1) << 39)
 #define OPTION_PINNED (UINT64_C(1) << 40)
 #define OPTION_SIZES (UINT64_C(1) << 41)
+#define OPTION_ROLES (UINT64_C(1) << 42)
+#define OPTION_PASSWORD_HASH (UINT64_C(1) << 43)
+#define OPTION_RIGHT (UINT64_C(1) << 44)
+#define OPTION_SHARED (UINT64_C(1) << 45)
 
 #define OPTIONS_NONE 0
 #define OPTIONS_WATCH                                                                              \
@@ -90,7 +95,7 @@ typedef uint64_t option_t;
 #define OPTIONS_ONCE (OPTION_CLIENT | OPTION_SEQ)
 #define OPTIONS_USER                                                                               \
     (OPTIONS_ONCE | OPTION_ADMIN | OPTION_KEYS | OPTION_READ | OPTION_WRITE | OPTION_READ_PREFIX | \
-     OPTION_WRITE_PREFIX | OPTION_COMPACT | OPTION_BACKUP)
+     OPTION_WRITE_PREFIX | OPTION_COMPACT | OPTION_BACKUP | OPTION_ROLES)
 #define OPTIONS_WRITE (OPTIONS_ONCE | OPTION_FENCE)
 #define OPTIONS_PUT (OPTIONS_WRITE | OPTION_TTL_MS | OPTION_LEASE)
 #define OPTIONS_PROXY (OPTION_PIN | OPTION_PINNED | OPTION_SIZES) /* see message/proxy.h */
@@ -99,6 +104,7 @@ typedef uint64_t option_t;
     (OPTION_FULL | OPTION_WHOLE | OPTION_SHALLOW | OPTION_PREVIOUS | OPTION_KEEP_VALUE |           \
      OPTION_KEEP_LEASE | OPTION_WITH_KEYS | OPTION_REVISION | OPTION_PAIRS | OPTION_CREDIT |       \
      OPTION_READ_PREFIX | OPTION_WRITE_PREFIX | OPTION_COMPACT | OPTION_ALIAS | OPTION_BACKUP)
+#define OPTIONS_VERSION_3 (OPTION_ROLES | OPTION_PASSWORD_HASH | OPTION_SHARED)
 
 typedef struct method_spec {
     const char *name;
@@ -135,6 +141,10 @@ int rpc_operations_decode(slice_t *rest, const char *branch, slice_t *out, reque
 /* Reads a list of public keys or directories; *out is the list without its head. DRAX_EPROTO. */
 int rpc_public_keys_decode(slice_t *rest, slice_t *out);
 int rpc_directories_decode(slice_t *rest, slice_t *out);
+int rpc_roles_decode(slice_t *rest, slice_t *out);
+/* Each reads one parameter or option into `out`. DRAX_EPROTO. */
+int rpc_user_decode(slice_t *rest, request_t *out);
+int rpc_right_decode(slice_t *rest, request_t *out);
 
 static inline bool rpc_name_is(slice_t name, const char *text) {
     return name.size && name.data[0] == (uint8_t) text[0] && name.size == strlen(text) &&

@@ -79,6 +79,8 @@ static const struct {
     {"previous", OPTION_PREVIOUS},     {"keep_value", OPTION_KEEP_VALUE},
     {"keep_lease", OPTION_KEEP_LEASE}, {"with_keys", OPTION_WITH_KEYS},
     {"revision", OPTION_REVISION},     {"pairs", OPTION_PAIRS},
+    {"roles", OPTION_ROLES},           {"password_hash", OPTION_PASSWORD_HASH},
+    {"right", OPTION_RIGHT},           {"shared", OPTION_SHARED},
     {"credit", OPTION_CREDIT},         {"read_prefix", OPTION_READ_PREFIX},
     {"compact", OPTION_COMPACT},       {"write_prefix", OPTION_WRITE_PREFIX},
     {"alias", OPTION_ALIAS},           {"backup", OPTION_BACKUP},
@@ -144,7 +146,8 @@ method_result_t method_result(method_t method) {
 
 bool method_changes_user(method_t method) {
     const method_spec_t *spec = method_spec(method);
-    return spec->kind == METHOD_KIND_WRITE && spec->positional[0] == PARAM_NAME;
+    return spec->kind == METHOD_KIND_WRITE &&
+           (spec->positional[0] == PARAM_NAME || spec->positional[0] == PARAM_ROLE);
 }
 
 const char *method_name(method_t method) {

@@ -51,7 +51,7 @@
   ROW(11, TXN, "txn", txn_apply, 0, OPERATIONS, IN_TXN, SCAN,                                      \
       (PARAM_COMPARES, PARAM_THEN, PARAM_ELSE), OPTIONS_WRITE, ADDS, CUSTOM)                       \
   ROW(12, LEASE_GRANT, "lease_grant", lease_grant_apply, 0, ANY_USER, NO_TXN, POINT,               \
-      (PARAM_TTL_MS), OPTIONS_WRITE | OPTION_FULL | OPTION_ALIAS, ADDS, LEASE)                     \
+      (PARAM_TTL_MS), OPTIONS_WRITE | OPTION_FULL | OPTION_ALIAS | OPTION_SHARED, ADDS, LEASE)     \
   ROW(13, LEASE_KEEPALIVE, "lease_keepalive", lease_keepalive_apply, 0, OWN_LEASE, NO_TXN, POINT,  \
       (PARAM_LEASE), OPTIONS_WRITE | OPTION_FULL, RESERVE, LEASE)                                  \
   ROW(15, LEASE_REVOKE, "lease_revoke", lease_revoke_apply, 0, OWN_LEASE, NO_TXN, SCAN,            \
@@ -65,7 +65,7 @@
   ROW(47, REVISION_RAISE, "revision_raise", revision_raise_apply, 2, ADMIN, NO_TXN, POINT,         \
       (PARAM_REVISION), OPTIONS_WRITE, ADDS, REVISION)                                             \
   ROW(36, USER_ADD, "user_add", user_add_apply, 1, ADMIN, NO_TXN, POINT,                           \
-      (PARAM_NAME), OPTIONS_USER, ADDS, CUSTOM)                                                    \
+      (PARAM_NAME), OPTIONS_USER | OPTION_PASSWORD_HASH, ADDS, CUSTOM)                             \
   ROW(37, USER_GRANT, "user_grant", user_grant_apply, 1, ADMIN, NO_TXN, POINT,                     \
       (PARAM_NAME), OPTIONS_USER, ADDS, CUSTOM)                                                    \
   ROW(38, USER_REVOKE, "user_revoke", user_revoke_apply, 1, ADMIN, NO_TXN, POINT,                  \
@@ -77,7 +77,17 @@
   ROW(42, DELETE_RANGE, "delete_range", delete_range_apply, 2, WRITE_RANGE, IN_TXN, SCAN,          \
       (PARAM_START, PARAM_END), OPTIONS_WRITE | OPTION_PREVIOUS, RESERVE, DELETED)                 \
   ROW(46, MEMBER_ADVERTISE, "member_advertise", member_advertise_apply, 2, ADMIN, NO_TXN, POINT,   \
-      (PARAM_VALUE), OPTIONS_ONCE, RESERVE, REVISION)
+      (PARAM_VALUE), OPTIONS_ONCE, RESERVE, REVISION)                                              \
+  ROW(49, USER_PASSWORD, "user_password", user_password_apply, 3, ADMIN, NO_TXN, POINT,            \
+      (PARAM_NAME), OPTIONS_ONCE | OPTION_PASSWORD_HASH, RESERVE, CUSTOM)                          \
+  ROW(50, ROLE_ADD, "role_add", role_add_apply, 3, ADMIN, NO_TXN, POINT,                           \
+      (PARAM_ROLE), OPTIONS_ONCE, ADDS, CUSTOM)                                                    \
+  ROW(51, ROLE_GRANT, "role_grant", role_grant_apply, 3, ADMIN, NO_TXN, POINT,                     \
+      (PARAM_ROLE, PARAM_START, PARAM_END), OPTIONS_ONCE | OPTION_RIGHT, ADDS, CUSTOM)             \
+  ROW(52, ROLE_REVOKE, "role_revoke", role_revoke_apply, 3, ADMIN, NO_TXN, POINT,                  \
+      (PARAM_ROLE, PARAM_START, PARAM_END), OPTIONS_ONCE, RESERVE, CUSTOM)                         \
+  ROW(53, ROLE_REMOVE, "role_remove", role_remove_apply, 3, ADMIN, NO_TXN, SCAN,                   \
+      (PARAM_ROLE), OPTIONS_ONCE, RESERVE, CUSTOM)
 
 /* Reads of the state. The handler is a read_handler_t (store/state/internal.h). */
 #define METHODS_STATE_READ(ROW)                                                                    \
@@ -101,8 +111,12 @@
       (PARAM_DIRECTORY), OPTIONS_WATCH)                                                            \
   ROW(32, WHOAMI, "whoami", whoami_answer, 0, ANY_USER, NO_TXN, POINT, (PARAM_NONE), OPTION_STALE) \
   ROW(34, USER_GET, "user_get", user_get_answer, 0, ADMIN, NO_TXN, POINT,                          \
-      (PARAM_NAME), OPTIONS_NONE)                                                                  \
+      (PARAM_NAME), OPTION_FULL)                                                                   \
   ROW(35, USER_LIST, "user_list", user_list_answer, 0, ADMIN, NO_TXN, POINT,                       \
+      (PARAM_NONE), OPTION_AFTER)                                                                  \
+  ROW(54, ROLE_GET, "role_get", role_get_answer, 0, OWN_ROLE, NO_TXN, POINT,                       \
+      (PARAM_ROLE), OPTIONS_NONE)                                                                  \
+  ROW(55, ROLE_LIST, "role_list", role_list_answer, 0, ADMIN, NO_TXN, POINT,                       \
       (PARAM_NONE), OPTION_AFTER)                                                                  \
   ROW(41, LEASE_LIST, "lease_list", leases_answer, 0, ADMIN, NO_TXN, SCAN,                         \
       (PARAM_NONE), OPTION_FROM | OPTION_FULL)                                                     \

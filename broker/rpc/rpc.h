@@ -49,6 +49,7 @@ typedef enum {
     METHOD_RIGHT_WRITE_DIRECTORY,
     METHOD_RIGHT_WRITE_RANGE,
     METHOD_RIGHT_OWN_LEASE, /* the request's lease belongs to the user */
+    METHOD_RIGHT_OWN_ROLE,  /* the user has the request's role */
     METHOD_RIGHT_COMPACT,   /* the right to compact the history */
     METHOD_RIGHT_BACKUP,    /* the right to take backups */
     METHOD_RIGHT_OPERATIONS /* the rights for all compares and operations of the transaction */
@@ -71,7 +72,7 @@ method_right_t method_right(method_t method);
 bool method_scans(method_t method);
 bool method_adds_data(method_t method);         /* false for all but writes */
 method_result_t method_result(method_t method); /* only for writes */
-/* Is it a write whose first parameter is a user's name? */
+/* Is it a write whose first parameter is the name of a user or a role? */
 bool method_changes_user(method_t method);
 const char *method_name(method_t method);
 method_t method_find(slice_t name); /* METHOD_UNKNOWN when it is none that a client may call */
@@ -157,6 +158,11 @@ typedef struct request {
     slice_t read_prefix, write_prefix; /* users: likewise */
     bool compact;                      /* users: the right to compact */
     bool backup;                       /* users: the right to take backups */
+    slice_t roles;                     /* users: a list of names, checked; size 0: none */
+    slice_t password_hash;             /* users: size 0: none */
+    slice_t role;                      /* the name of a role; its range is `key` and `end` */
+    bool may_read, may_write;          /* role_grant: the option right */
+    bool shared;                       /* lease_grant: the lease gets no owner */
     slice_t as;                        /* a read with no more than this user may; size 0: none */
     sender_t sender;                   /* from command_decode */
 } request_t;
@@ -176,7 +182,10 @@ typedef enum {
     REASON_NO_LOGIN = 4,
     REASON_UNKNOWN_USER = 5,
     REASON_REQUEST_SIZE = 6,
-    REASON_NOT_STORABLE = 7 /* there is no room to keep the response for a retry */
+    REASON_NOT_STORABLE = 7, /* there is no room to keep the response for a retry */
+    REASON_NO_ROLE = 8,
+    REASON_NOT_GRANTED = 9, /* the role to the user, or the range to the role */
+    REASON_PROTECTED = 10   /* the role root */
 } rpc_reason_t;
 
 /* Why a request was refused: a code of the protocol and a sentence. Static or in-struct storage. */
@@ -210,8 +219,19 @@ request_t filter_request(const filter_t *filter, const sender_t *sender);
 /* With UNAVAILABLE, to who is still at a plain listener: a client that has keys goes on with them. */
 #define RPC_KEYS_ON_TEXT "the cluster takes keys now: connect anew, with credentials"
 
-/* Letters, digits and . _ - @, with a letter or digit first. */
+/* The name of a user or a role is UTF-8 without control characters, and does not begin with @. */
 bool rpc_name_valid(slice_t name);
+bool rpc_role_valid(slice_t name);
+/* A name for a log line or a message: printable ASCII without spaces, and otherwise \xHH. A longer
+ * name than a user's may be cut. */
+typedef struct shown_name {
+    char text[4 * LIMIT_USER_NAME_BYTES + 1];
+} shown_name_t;
+shown_name_t rpc_name_shown(slice_t name);
+/* Whether it is a bcrypt hash whose cost is at most LIMIT_PASSWORD_COST. */
+bool rpc_password_hash_valid(slice_t hash);
+/* The value of the option `right` of role_grant. At least one of the two must be true. */
+const char *rpc_right_name(bool read, bool write);
 /* Takes the next string off `list`, which a decoded request has. False: no more. */
 bool rpc_string_next(slice_t *list, slice_t *out);
 

@@ -17,6 +17,7 @@
  *           | "n" size:u16 key waiter:u64 -> "" derived: who is next for a lock
  *           | "o" node:u64 -> origin       blocks of a node's gateway
  *           | "p" client seq:u64 -> waiter:u64 arguments:u64 derived: a client's requests that wait
+ *           | "r" name -> permit*          a role (role.h)
  *           | "s" client -> session        exactly once: a client
  *           | "s" client page:u64 -> answers   its answers to the requests of a page
  *           | "s" client page:u64 at:u8 -> outcome   one that stands apart
@@ -43,8 +44,8 @@
  * request `seq` is in page seq / ANSWERS_PAGE, at seq % ANSWERS_PAGE; those up to the session's
  * floor stand in a page until all of it goes, and do not count.
  *
- * a, e, g, k, l, o, s and w are the replicated state: the digest is the sum of their hashes, and a
- * snapshot carries them alone. The others follow from them. Numbers are hashed as u64, one after
+ * a, e, g, k, l, o, r, s and w are the replicated state: the digest is the sum of their hashes, and
+ * a snapshot carries them alone. The others follow from them. Numbers are hashed as u64, one after
  * the other, and a whole page counts as the sum of its answers.
  *
  *   hash of k         = XXH3(value, seed XXH3(index created version due_ms lease, seed XXH3(pair
@@ -73,6 +74,7 @@
 #define PREFIX_NEXT 'n'
 #define PREFIX_ORIGIN 'o'
 #define PREFIX_WAITING 'p'
+#define PREFIX_ROLE 'r'
 #define PREFIX_SESSION 's'
 #define PREFIX_DUE 't'
 #define PREFIX_USED 'u'

@@ -4,16 +4,17 @@
  *
  * Invariants
  *  1. self->principals matches the user records of the state. No two users share a public key.
- *  2. After user_revoke succeeds, the user has none of the rights that the request named.
+ *  2. After user_revoke succeeds, the user has none of the rights that the request named, except
+ *     through the roles that it keeps.
  *  3. The texts of refusals must not change, because they are stored for retries, and so are part
  *     of the replicated state.
  */
 #include <assert.h>
 #include <stdio.h>
 
-#include "broker/log.h"
 #include "store/state/internal.h"
 
+#define AUDIT_WORD_BYTES (CURVE_HEX_DIGITS + 16)
 #define STILL_ADMIN_TEXT "the user is an administrator: revoke that as well"
 
 /* Why a request is refused, or NULL if it is not. */
@@ -38,6 +39,8 @@ static why_t keys_give(principal_t *self, principals_t *all, slice_t list) {
         const principal_t *holder = principals_find(all, &sender);
         if (holder && holder->id != self->id)
             return "another user has this key";
+        if (holder && key_index(holder, &sender.key) == holder->key_count)
+            return "this key stands for the user's password";
         size_t at = key_index(self, &sender.key);
         if (at == LIMIT_USER_KEYS)
             return "a user has 32 keys at most";
@@ -176,51 +179,92 @@ static why_t take(principal_t *self, const request_t *request) {
     return why ? why : access_take(self, &before, request->write, request->write_prefix, true);
 }
 
-/* Replaces the user called `name` by `user`, or removes it if `user` is NULL. `user` may point into
- * the old user. So may self->author, which is therefore reset. */
-static int user_store(state_t *self, slice_t name, const principal_t *user) {
-    assert(!user || (user->key_count <= LIMIT_USER_KEYS && user->right_count <= LIMIT_USER_GRANTS));
-    record_key_t key;
+/* A hash that is empty removes the password. */
+static why_t password_set(state_t *self, principal_t *user, slice_t hash) {
+    user->password = hash;
+    user->password_id = self->command_id;
+    if (!hash.size)
+        return NULL;
+    const sender_t sender = {.kind = SENDER_USER, .key = principal_password_key(user)};
+    bool taken = principals_find(&self->principals, &sender) ||
+                 key_index(user, &sender.key) < user->key_count;
+    return taken ? "a user has the key that would stand for this password" : NULL;
+}
+
+int access_record_replace(state_t *self, record_key_t *key, bool remove) {
     found_t at;
-    record_key_principal(&key, name);
-    int rc = state_lookup(self, record_key(&key), &at);
+    int rc = state_lookup(self, record_key(key), &at);
     if (rc == 0)
-        state_digest_swap(self, record_key(&key), at.value, (slice_t){NULL, 0});
+        self->meta.digest -= record_hash_plain(record_key(key), at.value);
     else if (rc != DRAX_ENOTFOUND)
         return rc;
+    self->access_changed = true;
+    if (remove)
+        return state_pair_clear(self, record_key(key));
+    if (self->record.failed)
+        return DRAX_ENOMEM;
+    const slice_t value = {self->record.data, self->record.size}; /* that of a role may be empty */
+    self->meta.digest += record_hash_plain(record_key(key), value);
+    return state_pair_set(self, record_key(key), value);
+}
+
+int access_user_store(state_t *self, slice_t name, const principal_t *user) {
+    assert(!user || (user->key_count <= LIMIT_USER_KEYS && user->right_count <= LIMIT_USER_GRANTS));
+    record_key_t key;
+    record_key_principal(&key, name);
     buffer_reset(&self->record);
     if (user)
         principal_write(user, &self->record);
+    int rc = access_record_replace(self, &key, !user);
+    if (rc)
+        return rc;
     self->author = &principal_anybody;
-    self->access_changed = true;
     usage_users_changed(&self->usage);
     principals_remove(&self->principals, name);
     if (!user)
-        return state_pair_clear(self, record_key(&key));
-    rc = state_record_put(self, &key, &self->record);
-    return rc ? rc
-              : principals_add(&self->principals, record_key(&key),
-                               (slice_t){self->record.data, self->record.size});
+        return 0;
+    return principals_add(&self->principals, record_key(&key),
+                          (slice_t){self->record.data, self->record.size});
 }
 
 /* ---- the audit log ---- */
 
-static void words_add(char line[STATE_LINE_BYTES], const char *name, slice_t list) {
-    for (slice_t word; rpc_string_next(&list, &word);) {
-        char shown[CURVE_HEX_DIGITS + 16];
-        size_t size = strlen(line);
-        snprintf(line + size, STATE_LINE_BYTES - size, " %s=%s", name,
-                 log_escape(shown, sizeof shown, word.data, word.size));
-    }
+static void word_add(char line[STATE_LINE_BYTES], const char *name, slice_t word) {
+    size_t size = strlen(line);
+    snprintf(line + size, STATE_LINE_BYTES - size, " %s=%.*s", name, (int) AUDIT_WORD_BYTES,
+             rpc_name_shown(word).text);
 }
 
-static void audit(state_t *self, const request_t *request) {
+static void words_add(char line[STATE_LINE_BYTES], const char *name, slice_t list) {
+    for (slice_t word; rpc_string_next(&list, &word);)
+        word_add(line, name, word);
+}
+
+static void flag_add(char line[STATE_LINE_BYTES], const char *name, bool set) {
+    size_t size = strlen(line);
+    if (set)
+        snprintf(line + size, STATE_LINE_BYTES - size, " %s", name);
+}
+
+void access_audit(state_t *self, const request_t *request) {
     char line[STATE_LINE_BYTES];
     slice_t by = self->author->name.size ? self->author->name : (slice_t){(const uint8_t *) "-", 1};
-    snprintf(line, sizeof line, "%s by=%.*s user=%.*s%s%s%s", method_name(request->method),
-             (int) by.size, (const char *) by.data, (int) request->key.size,
-             (const char *) request->key.data, request->admin ? " admin" : "",
-             request->compact ? " compact" : "", request->backup ? " backup" : "");
+    snprintf(line, sizeof line, "%s", method_name(request->method));
+    word_add(line, "by", by);
+    if (request->role.size)
+        word_add(line, "role", request->role);
+    if (request->key.size)
+        word_add(line, request->role.size ? "start" : "user", request->key);
+    if (request->end.size)
+        word_add(line, "end", request->end);
+    flag_add(line, "single", request->single);
+    flag_add(line, "read", request->may_read);
+    flag_add(line, "write", request->may_write);
+    flag_add(line, "admin", request->admin);
+    flag_add(line, "compact", request->compact);
+    flag_add(line, "backup", request->backup);
+    flag_add(line, "password", request->password_hash.size != 0);
+    words_add(line, "role", request->roles);
     words_add(line, "write", request->write);
     words_add(line, "read", request->read);
     words_add(line, "write_prefix", request->write_prefix);
@@ -231,10 +275,15 @@ static void audit(state_t *self, const request_t *request) {
 
 /* ---- the methods ---- */
 
-static int refuse(state_t *self, rpc_code_t code, why_t why, outcome_t *out) {
-    rpc_failure(&self->outcome, code, why);
+int access_refuse(state_t *self, rpc_code_t code, rpc_reason_t reason, const char *text,
+                  outcome_t *out) {
+    rpc_failure_because(&self->outcome, code, reason, text);
     out->written = true;
     return 0;
+}
+
+static int refuse(state_t *self, rpc_code_t code, why_t why, outcome_t *out) {
+    return access_refuse(self, code, REASON_NONE, why, out);
 }
 
 static void succeed(state_t *self, const request_t *request, const principal_t *user,
@@ -242,7 +291,7 @@ static void succeed(state_t *self, const request_t *request, const principal_t *
     rpc_success(&self->outcome);
     access_pack(&self->outcome, user);
     out->written = true;
-    audit(self, request);
+    access_audit(self, request);
 }
 
 /* Stores the changed copy of a user, unless `why` refuses the change. */
@@ -251,7 +300,7 @@ static int change_end(state_t *self, const request_t *request, const principal_t
     if (why)
         return refuse(self, RPC_INVALID_ARGUMENT, why, out);
     succeed(self, request, user, out);
-    return user_store(self, request->key, user);
+    return access_user_store(self, request->key, user);
 }
 
 /* Copies the user that the request names. If there is none, refuses the request. */
@@ -264,27 +313,54 @@ static bool user_copy(state_t *self, const request_t *request, principal_t *copy
     return user != NULL;
 }
 
+/* Gives a copy of a user all that the request names, and stores it. */
+static int grant_end(state_t *self, const request_t *request, principal_t *user, outcome_t *out) {
+    why_t why = give(user, &self->principals, request);
+    for (slice_t list = request->roles, role; !why && rpc_string_next(&list, &role);) {
+        if (!role_is_root(role) && !roles_named(&self->principals.roles, role))
+            return access_refuse(self, RPC_KEY_NOT_FOUND, REASON_NO_ROLE, ACCESS_NO_ROLE_TEXT, out);
+        if (!principal_role_add(user, role))
+            why = "a user has at most 64 roles";
+    }
+    if (!why && request->password_hash.size)
+        why = password_set(self, user, request->password_hash);
+    return change_end(self, request, user, why, out);
+}
+
 int user_add_apply(state_t *self, const request_t *request, outcome_t *out) {
     if (principals_named(&self->principals, request->key))
         return refuse(self, RPC_KEY_EXISTS, "there is a user of this name", out);
     if (self->principals.count >= LIMIT_USERS)
         return refuse(self, RPC_TOO_LARGE, "a cluster has 2048 users at most", out);
     principal_t user = {.id = self->command_id, .name = request->key};
-    return change_end(self, request, &user, give(&user, &self->principals, request), out);
+    return grant_end(self, request, &user, out);
 }
 
 int user_grant_apply(state_t *self, const request_t *request, outcome_t *out) {
     principal_t user;
     if (!user_copy(self, request, &user, out))
         return 0;
-    return change_end(self, request, &user, give(&user, &self->principals, request), out);
+    return grant_end(self, request, &user, out);
 }
 
 int user_revoke_apply(state_t *self, const request_t *request, outcome_t *out) {
     principal_t user;
     if (!user_copy(self, request, &user, out))
         return 0;
+    for (slice_t list = request->roles, role; rpc_string_next(&list, &role);) {
+        if (!principal_has_role(&user, role))
+            return access_refuse(self, RPC_INVALID_ARGUMENT, REASON_NOT_GRANTED,
+                                 "the user does not have this role", out);
+        principal_role_remove(&user, role);
+    }
     return change_end(self, request, &user, take(&user, request), out);
+}
+
+int user_password_apply(state_t *self, const request_t *request, outcome_t *out) {
+    principal_t user;
+    if (!user_copy(self, request, &user, out))
+        return 0;
+    return change_end(self, request, &user, password_set(self, &user, request->password_hash), out);
 }
 
 int user_rekey_apply(state_t *self, const request_t *request, outcome_t *out) {
@@ -301,6 +377,6 @@ int user_remove_apply(state_t *self, const request_t *request, outcome_t *out) {
         return 0;
     succeed(self, request, &user, out);
     bool waits = state_bounded(self) && usage_user_waits(self, &user);
-    int rc = user_store(self, request->key, NULL);
+    int rc = access_user_store(self, request->key, NULL);
     return rc == 0 && waits ? waiters_deny(self) : rc;
 }

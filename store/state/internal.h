@@ -15,6 +15,7 @@
  *   rights.c           who may do what;  owned.c   whose a session is
  *   lease_rights.c     whether a user may write all keys of a lease
  *   access.c           the methods about users;  access_read.c;  principals.c   users in memory
+ *   access_roles.c     the methods that change roles;  roles.c   roles in memory
  *   history.c          what changed;  history_trim.c   how much of it stays;  compact.c   its floor
  *   versions.c         replaced pairs by key;  history_bulk.c   large deletions in the history
  *   history_read.c     pages of events;  history_events.c   their values;  stretches.c   a cache
@@ -306,9 +307,10 @@ typedef int write_handler_t(state_t *self, const request_t *request, outcome_t *
 typedef int read_handler_t(state_t *self, const request_t *request, uint64_t time_ms,
                            buffer_t *out);
 
-/* ---- users (rights.c, lease_rights.c, access.c, access_read.c, owned.c) ---- */
+/* ---- users and roles (rights.c, lease_rights.c, access*.c, owned.c) ---- */
 
 #define ACCESS_NOBODY_TEXT "there is no such user"
+#define ACCESS_NO_ROLE_TEXT "there is no such role"
 
 /* As state_admit. `who` NULL: no user has the sender's key. */
 int rights_check(state_t *self, const principal_t *who, const request_t *request, refusal_t *out);
@@ -316,9 +318,20 @@ int rights_check(state_t *self, const principal_t *who, const request_t *request
  * on the number of grants, not of keys. Returns 0, or an error of the kv store. */
 int lease_keys_writable(state_t *self, const principal_t *who, uint64_t lease, bool *out);
 write_handler_t user_add_apply, user_grant_apply, user_revoke_apply, user_rekey_apply,
-    user_remove_apply;
-read_handler_t whoami_answer, user_get_answer, user_list_answer;
+    user_remove_apply, user_password_apply;
+write_handler_t role_add_apply, role_grant_apply, role_revoke_apply, role_remove_apply;
+read_handler_t whoami_answer, user_get_answer, user_list_answer, role_get_answer, role_list_answer;
 void access_pack(buffer_t *out, const principal_t *principal);
+/* Writes the outcome of a refused change of a user or a role. Returns 0. */
+int access_refuse(state_t *self, rpc_code_t code, rpc_reason_t reason, const char *text,
+                  outcome_t *out);
+/* Logs a change of a user or a role. Call it before the change, which resets self->author. */
+void access_audit(state_t *self, const request_t *request);
+/* Replaces the stored record of a user or a role by self->record, or removes it. */
+int access_record_replace(state_t *self, record_key_t *key, bool remove);
+/* Replaces the user called `name` by `user`, or removes it if `user` is NULL. Both may point into
+ * the old user. So may self->author, which is therefore reset. */
+int access_user_store(state_t *self, slice_t name, const principal_t *user);
 /* The request's client becomes the name under which the author's answers are kept; that may lie in
  * `scratch`. */
 int owned_name(state_t *self, request_t *request, uint8_t scratch[RECORD_CLIENT_BYTES]);

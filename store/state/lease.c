@@ -251,7 +251,7 @@ static int number_next(state_t *self, uint64_t *out) {
 }
 
 /* Completes `lease`, and stores it under a new number. */
-static int lease_create(state_t *self, lease_t lease, uint64_t *id) {
+static int lease_create(state_t *self, lease_t lease, bool shared, uint64_t *id) {
     record_key_t key;
     lease_use_t use = {0};
     int rc = number_next(self, &use.id);
@@ -260,7 +260,7 @@ static int lease_create(state_t *self, lease_t lease, uint64_t *id) {
     if (rc)
         return rc;
     lease.due_ms = self->meta.time_ms + lease.ttl_ms;
-    lease.owner = self->meta.config.keyed ? self->author->id : 0;
+    lease.owner = self->meta.config.keyed && !shared ? self->author->id : 0;
     record_key_lease(&key, use.id);
     use.at.node = overlay_find(self->overlay, record_key(&key));
     self->meta.granted = use.id;
@@ -270,7 +270,7 @@ static int lease_create(state_t *self, lease_t lease, uint64_t *id) {
 }
 
 int lease_make(state_t *self, uint64_t ttl_ms, bool lock, uint64_t *id) {
-    return lease_create(self, (lease_t){.ttl_ms = ttl_ms, .lock = lock}, id);
+    return lease_create(self, (lease_t){.ttl_ms = ttl_ms, .lock = lock}, false, id);
 }
 
 /* ---- methods ---- */
@@ -310,7 +310,7 @@ int lease_grant_apply(state_t *self, const request_t *request, outcome_t *out) {
     out->number = request->ttl_ms;
     out->revision = result_revision(self, request);
     return lease_create(self, (lease_t){.ttl_ms = request->ttl_ms, .alias = request->alias},
-                        &out->index);
+                        request->shared, &out->index);
 }
 
 /* Checks the fence, and loads the request's lease. */

@@ -3,7 +3,8 @@
  * Every renewal asks this, and a lease may have LIMIT_LEASE_KEYS keys, so the keys are not visited
  * one by one. The lease's index is sorted by key, and a grant covers a contiguous range of keys. So
  * when a grant covers one key, the search skips to the end of that grant. That takes at most two
- * steps for each grant. Nothing is cached, so nothing has to be updated when grants or keys change.
+ * steps for each grant of the user or its roles. Nothing is cached, so nothing has to be updated
+ * when grants or keys change.
  *
  * Invariant: the result depends only on the replicated state. The index still lists keys that were
  * deleted in bulk until this node has cleared them, so these are stepped over.
@@ -38,6 +39,12 @@ static int key_pass(state_t *self, const principal_t *who, merge_t *walk, bool *
     if (grant) {
         record_key_t next;
         grant_skip(&next, lease, grant, reach.key);
+        return merge_seek(walk, record_key(&next));
+    }
+    run_end_t run;
+    if (roles_write_run(&self->principals.roles, who, reach.key, &run)) {
+        record_key_t next; /* after an endless run, that is the start of the next lease */
+        record_key_lease_key(&next, lease + !run.size, (slice_t){run.bytes, run.size});
         return merge_seek(walk, record_key(&next));
     }
     user_t user;

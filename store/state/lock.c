@@ -97,6 +97,12 @@ static int lock_take(state_t *self, slice_t key, const grant_t *grant, uint64_t 
     return user_put(self, &user, value, (life_t){.lease = *token, .locked = true});
 }
 
+static bool may_lock(state_t *self, const principal_t *who, slice_t key) {
+    const reach_t reach = {.kind = REACH_KEY, .key = key};
+    return roles_allow(&self->principals.roles, who, &reach, true) &&
+           roles_allow(&self->principals.roles, who, &reach, false);
+}
+
 /* The first of those who wait that may still have the lock; 0: nobody. Those before it are refused. */
 static int heir_find(state_t *self, slice_t key, uint64_t *next) {
     static const outcome_t denied = {.code = RPC_PERMISSION_DENIED};
@@ -112,7 +118,7 @@ static int heir_find(state_t *self, slice_t key, uint64_t *next) {
         if (rc || !*next)
             return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
         const principal_t *who = principals_find(&self->principals, &waiter.sender);
-        if (who && principal_may(who, &(reach_t){.kind = REACH_KEY, .key = key}, true))
+        if (who && may_lock(self, who, key))
             return 0;
         rc = waiter_settle(self, *next, &waiter, &denied);
         if (rc)

@@ -14,10 +14,11 @@ typedef struct key_node {
 typedef struct principal_node {
     RB_ENTRY(principal_node) entry;
     principal_t principal;
-    key_node_t keys[LIMIT_USER_KEYS];
-    size_t key_count; /* how many of `keys` are in the tree by_key */
-    uint8_t *pair;    /* a copy of the stored key and value, which `principal` points into */
-    uint64_t hash;    /* of the pair */
+    curve_key_t password_key;
+    key_node_t keys[LIMIT_USER_KEYS + 1]; /* its public keys, and then `password_key` */
+    size_t key_count;                     /* how many of `keys` are in the tree by_key */
+    uint8_t *pair; /* a copy of the stored key and value, which `principal` points into */
+    uint64_t hash; /* of the pair */
 } principal_node_t;
 
 #define OPERATOR(text)                                                                             \
@@ -104,8 +105,13 @@ static int node_insert(principals_t *self, principal_node_t *node, slice_t key, 
     node->hash = XXH3_64bits(node->pair, key.size + value.size);
     if (principal_parse(key, value, principal))
         return DRAX_ECORRUPT;
-    for (size_t i = 0; i < principal->key_count; i++, node->key_count++) {
-        node->keys[i] = (key_node_t){.key = &principal->keys[i], .principal = principal};
+    bool has_password = principal->password.size != 0;
+    if (has_password)
+        node->password_key = principal_password_key(principal);
+    for (size_t i = 0; i < principal->key_count + has_password; i++, node->key_count++) {
+        const curve_key_t *own =
+            i < principal->key_count ? &principal->keys[i] : &node->password_key;
+        node->keys[i] = (key_node_t){.key = own, .principal = principal};
         if (RB_INSERT(by_key, &self->by_key, &node->keys[i]))
             return DRAX_ECORRUPT;
     }
@@ -139,21 +145,29 @@ void principals_remove(principals_t *self, slice_t name) {
 void principals_free(principals_t *self) {
     while (!RB_EMPTY(&self->by_name))
         principals_remove(self, RB_ROOT(&self->by_name)->principal.name);
+    roles_free(&self->roles);
     assert(RB_EMPTY(&self->by_key) && self->count == 0 && self->digest == 0);
 }
 
+static int kind_load(principals_t *self, kv_iterator_t *at, uint8_t prefix) {
+    int rc = 0;
+    for (kv_iterator_seek(at, (slice_t){&prefix, sizeof prefix});
+         rc == 0 && kv_iterator_valid(at) && kv_iterator_key(at).data[0] == prefix;
+         kv_iterator_next(at)) {
+        slice_t key = kv_iterator_key(at), value = kv_iterator_value(at);
+        rc = prefix == PREFIX_ROLE ? roles_add(&self->roles, key, value)
+                                   : principals_add(self, key, value);
+    }
+    return rc ? rc : kv_iterator_error(at);
+}
+
 int principals_load(principals_t *self, kv_t *kv) {
-    static const uint8_t first[] = {PREFIX_PRINCIPAL};
     kv_iterator_t *at = kv_iterator_new(kv);
     if (!at)
         return DRAX_ENOMEM;
-    int rc = 0;
-    for (kv_iterator_seek(at, (slice_t){first, sizeof first});
-         rc == 0 && kv_iterator_valid(at) && kv_iterator_key(at).data[0] == PREFIX_PRINCIPAL;
-         kv_iterator_next(at))
-        rc = principals_add(self, kv_iterator_key(at), kv_iterator_value(at));
+    int rc = kind_load(self, at, PREFIX_PRINCIPAL);
     if (rc == 0)
-        rc = kv_iterator_error(at);
+        rc = kind_load(self, at, PREFIX_ROLE);
     kv_iterator_destroy(&at);
     return rc;
 }

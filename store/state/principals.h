@@ -8,7 +8,7 @@
 
 #include <bsd/sys/tree.h>
 
-#include "store/record/principal.h"
+#include "store/state/roles.h"
 
 /* The id of administrators that have no user account. The ids of users are greater. */
 #define PRINCIPAL_OPERATOR 1u
@@ -18,6 +18,7 @@ typedef struct principals {
     RB_HEAD(by_name, principal_node) by_name;
     RB_HEAD(by_key, key_node) by_key;
     size_t count;
+    roles_t roles;   /* that the users refer to; not part of `count` and `digest` */
     uint64_t digest; /* the sum of the hashes of their records */
 } principals_t;
 
@@ -25,7 +26,8 @@ typedef struct principals {
  * no name and no id, and may do everything. */
 extern const principal_t principal_anybody;
 
-/* Adds all users that `kv` has. Fails with the errors of the kv store and of principals_add. */
+/* Adds all users and roles that `kv` has. Fails with the errors of the kv store and of
+ * principals_add. */
 int principals_load(principals_t *self, kv_t *kv);
 /* Adds the user in a stored record. Fails with DRAX_ENOMEM, or with DRAX_ECORRUPT if the record is
  * malformed or if its name or one of its public keys is already in the set. */

@@ -29,7 +29,7 @@ static int attached_add(state_t *self, const principal_t *who, const merge_t *wa
     if (rc)
         return rc;
     page_key_add(page, reach.key);
-    *denied = !page->full && !(who && principal_may(who, &reach, false));
+    *denied = !page->full && !(who && roles_allow(&self->principals.roles, who, &reach, false));
     return page->pairs->failed ? DRAX_ENOMEM : 0;
 }
 

@@ -458,6 +458,8 @@ static int history_keep(rebuild_t *self) {
 
 static int others_copy(rebuild_t *self) {
     int rc = kind_copy(self, PREFIX_PRINCIPAL, record_put, "some users may be left out");
+    if (rc == 0)
+        rc = kind_copy(self, PREFIX_ROLE, record_put, "some roles may be left out");
     if (rc == 0) /* losing them is harmless, because each node publishes its URL at its start */
         rc = kind_walk(self, PREFIX_MEMBER_URLS, record_put);
     if (rc == 0)

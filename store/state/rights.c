@@ -27,9 +27,9 @@ typedef struct check {
 } check_t;
 
 static int refuse(const check_t *self, const char *what, const char *why) {
-    snprintf(self->refusal->text, sizeof self->refusal->text, "user %.*s may not %s%s%s: %s",
-             (int) self->who->name.size, (const char *) self->who->name.data,
-             method_name(self->method), what[0] ? " " : "", what, why);
+    snprintf(self->refusal->text, sizeof self->refusal->text, "user %s may not %s%s%s: %s",
+             rpc_name_shown(self->who->name).text, method_name(self->method), what[0] ? " " : "",
+             what, why);
     return STATE_REFUSED;
 }
 
@@ -44,7 +44,7 @@ static const char *denial_reason(const reach_t *reach, bool write) {
 
 static int reach_check(const check_t *self, const reach_t *reach, bool write) {
     char shown[SHOWN_BYTES];
-    if (principal_may(self->who, reach, write))
+    if (roles_allow(&self->state->principals.roles, self->who, reach, write))
         return 0;
     log_escape(shown, sizeof shown, reach->key.data, reach->key.size);
     return refuse(self, shown[0] ? shown : "/", denial_reason(reach, write));
@@ -54,9 +54,9 @@ static int key_check(const check_t *self, slice_t key, bool write) {
     return reach_check(self, &(reach_t){.kind = REACH_KEY, .key = key}, write);
 }
 
-static int directory_check(const check_t *self, slice_t directory, bool write) {
+static int directory_check(const check_t *self, const request_t *request, bool write) {
     uint8_t scratch[LIMIT_KEY_BYTES + 1];
-    reach_t reach = {.kind = REACH_PREFIX, .key = rpc_directory_prefix(directory, scratch)};
+    reach_t reach = {.kind = REACH_PREFIX, .key = rpc_directory_prefix(request->key, scratch)};
     return reach_check(self, &reach, write);
 }
 
@@ -169,7 +169,28 @@ static int locks_check(const check_t *self, const request_t *request) {
 
 /* ---- requests ---- */
 
+/* A role may allow writing without reading. That is enough only for these writes, whose outcome
+ * tells no more about the keys than how many were deleted. */
+static bool writes_blindly(const request_t *request) {
+    method_t method = request->method;
+    return !request->with_previous &&
+           (method == METHOD_PUT || method == METHOD_DELETE || method == METHOD_DELETE_TREE ||
+            method == METHOD_DELETE_RANGE);
+}
+
+static int request_key_check(const check_t *self, const request_t *request, bool write) {
+    return key_check(self, request->key, write);
+}
+
+static int write_check(const check_t *self, const request_t *request,
+                       int (*check)(const check_t *self, const request_t *request, bool write)) {
+    int rc = check(self, request, true);
+    return rc || writes_blindly(request) ? rc : check(self, request, false);
+}
+
 static int method_check(const check_t *self, const request_t *request) {
+    if (request->shared)
+        return refuse(self, "without an owner", "that is for administrators");
     switch (method_right(request->method)) {
     case METHOD_RIGHT_ANY_USER:
     case METHOD_RIGHT_OWN_LEASE:  /* request_check checks the lease of every request */
@@ -178,19 +199,23 @@ static int method_check(const check_t *self, const request_t *request) {
     case METHOD_RIGHT_READ_KEY:
         return key_check(self, request->key, false);
     case METHOD_RIGHT_READ_DIRECTORY:
-        return directory_check(self, request->key, false);
+        return directory_check(self, request, false);
     case METHOD_RIGHT_READ_RANGE:
         return range_check(self, request, false);
     case METHOD_RIGHT_WRITE_KEY:
-        return key_check(self, request->key, true);
+        return write_check(self, request, request_key_check);
     case METHOD_RIGHT_WRITE_DIRECTORY:
-        return directory_check(self, request->key, true);
+        return write_check(self, request, directory_check);
     case METHOD_RIGHT_WRITE_RANGE:
-        return range_check(self, request, true);
+        return write_check(self, request, range_check);
     case METHOD_RIGHT_COMPACT:
         return self->who->compact ? 0 : refuse(self, "", "that needs the right to compact");
     case METHOD_RIGHT_BACKUP:
         return self->who->backup ? 0 : refuse(self, "", "that needs the right to take backups");
+    case METHOD_RIGHT_OWN_ROLE:
+        return principal_has_role(self->who, request->role)
+                   ? 0
+                   : refuse(self, "", "the user does not have this role");
     case METHOD_RIGHT_ADMIN:
         break;
     }
@@ -219,8 +244,8 @@ static int part_check(void *hint, const request_t *part, bool compare) {
 
 static int stranger_refuse(const sender_t *sender, refusal_t *out) {
     if (sender->name_size) {
-        snprintf(out->text, sizeof out->text, "no user is called %.*s", (int) sender->name_size,
-                 (const char *) sender->name);
+        snprintf(out->text, sizeof out->text, "no user is called %s",
+                 rpc_name_shown(sender_identity(sender)).text);
         return STATE_REFUSED;
     }
     curve_hex_t hex = curve_hex(&sender->key);

@@ -76,6 +76,10 @@ static uint64_t strings_hash(slice_t list, uint64_t hash) {
 static uint64_t access_hash(const request_t *request, uint64_t hash) {
     hash = strings_hash(request->public_keys, hash + request->admin);
     hash = strings_hash(request->write, strings_hash(request->read, hash));
+    if (request->level >= CLUSTER_VERSION_3) {
+        hash = strings_hash(request->roles, hash + request->may_read + 2u * request->may_write);
+        hash = slice_hash(request->password_hash, slice_hash(request->role, hash));
+    }
     uint64_t flags = (uint64_t) request->compact | (uint64_t) request->backup << 1;
     if (!flags && !request->read_prefix.size && !request->write_prefix.size)
         return hash; /* as in cluster version 1 */
@@ -93,7 +97,7 @@ static uint64_t arguments_hash(const request_t *request, uint64_t seed) {
                      (uint64_t) request->full << 10 | (uint64_t) request->whole << 11 |
                      (uint64_t) request->shallow << 12 | (uint64_t) request->with_previous << 13 |
                      (uint64_t) request->keep_value << 14 | (uint64_t) request->keep_lease << 15 |
-                     (uint64_t) request->by_alias << 24;
+                     (uint64_t) request->by_alias << 24 | (uint64_t) request->shared << 25;
     const uint64_t numbers[HASHED_NUMBERS] = {
         request->method, flags,          request->previous,    request->ttl_ms,
         request->lease,  request->limit, request->fence_token,

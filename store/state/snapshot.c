@@ -81,6 +81,7 @@ static void derived_skip(const range_tombstones_t *tombstones, kv_iterator_t *at
             kv_iterator_next(at);
             break;
         case PREFIX_PRINCIPAL:
+        case PREFIX_ROLE:
         case PREFIX_MEMBER_URLS:
         case PREFIX_HISTORY:
         case PREFIX_LOCK:

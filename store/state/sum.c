@@ -188,6 +188,12 @@ static int principal_add(sum_t *self, slice_t key, slice_t value) {
     return principal_parse(key, value, &principal);
 }
 
+static int role_add(sum_t *self, slice_t key, slice_t value) {
+    role_t role;
+    self->digest += record_hash_plain(key, value);
+    return role_parse(key, value, &role);
+}
+
 static int member_urls_add(sum_t *self, slice_t key, slice_t value) {
     self->digest += record_hash_plain(key, value);
     return member_urls_valid(key, value) ? 0 : DRAX_ECORRUPT;
@@ -199,6 +205,8 @@ int sum_add(sum_t *self, kv_batch_t *derived, slice_t key, slice_t value) {
         return user_add(self, derived, key, value);
     case PREFIX_PRINCIPAL:
         return principal_add(self, key, value);
+    case PREFIX_ROLE:
+        return role_add(self, key, value);
     case PREFIX_MEMBER_URLS:
         return member_urls_add(self, key, value);
     case PREFIX_LOCK:

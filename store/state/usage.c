@@ -105,6 +105,10 @@ static held_t waiters_of(overlay_t *sums, const principal_t *user) {
     held_t sum = held_get(sums, user->id);
     for (size_t i = 0; i < user->key_count; i++)
         sum = held_add(sum, held_find(sums, public_key(&user->keys[i])));
+    if (user->password.size) {
+        const curve_key_t key = principal_password_key(user);
+        sum = held_add(sum, held_find(sums, public_key(&key)));
+    }
     if (user->name.size) {
         sender_t named = sender_named(user->name);
         sum = held_add(sum, held_find(sums, user_key(&named)));

@@ -412,7 +412,7 @@ def verifications(burst: Burst) -> None:
 
 @kind
 def large_users(burst: Burst) -> None:
-    """Users with as many public keys and grants as a user may have."""
+    """Users with as many public keys and grants as a user may have, and the largest role."""
     burst.keys = burst.target.administrator
     names = [f"large-{number}" for number in range(100)]
     grants = keys("granted", 64, 512)
@@ -425,6 +425,14 @@ def large_users(burst: Burst) -> None:
     burst.call("user_rekey", names[0], keys=public_keys())
     if burst.call("user_grant", names[0], write=grants):
         burst.call("user_revoke", names[0], read=grants)
+    burst.call("user_password", names[0])
+    burst.call("role_add", "large")
+    burst.flood(request("role_grant", "large", start, False, right="read")
+                for start in keys("granted", 256, 1024))
+    burst.flood(request("user_grant", name, roles=["large"]) for name in names)
+    burst.flood([request("role_list"), request("role_get", "large")] * 10)
+    burst.call("role_revoke", "large", "absent", False)
+    burst.call("role_remove", "large")
     burst.flood(request("user_remove", name) for name in names)
 
 

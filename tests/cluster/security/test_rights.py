@@ -69,7 +69,15 @@ ADMINS: list[Call] = [
     ("user_grant", "x", {"admin": True}),
     ("user_revoke", "x", {"admin": True}),
     ("user_rekey", "x", {"keys": ["ab" * 32]}),
+    ("user_password", "x"),
     ("user_remove", "x"),
+    ("role_add", "x"),
+    ("role_get", "x"),
+    ("role_list",),
+    ("role_grant", "x", "a", "b", {"right": "read"}),
+    ("role_revoke", "x", "a", "b"),
+    ("role_remove", "x"),
+    ("lease_grant", 1000, {"shared": True}),
 ]
 
 

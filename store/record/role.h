@@ -1,0 +1,51 @@
+/* role.h: the record of a role, which is a named set of rights on ranges of keys.
+ *
+ *   pair   = "r" name -> permit*
+ *   permit = flags:u8 size:varint start size:varint end
+ *
+ * The flags are 1 read, 2 write and 4 single. The permits ascend by permit_compare, so a role has
+ * at most one for each range. Roles exist from cluster version 3 on.
+ */
+#ifndef DRAX_STORE_ROLE_H
+#define DRAX_STORE_ROLE_H
+
+#include "store/record/record.h"
+
+/* A user has this role if it is an administrator. A record of that name has no effect. */
+#define ROLE_ROOT "root"
+
+/* One grant of a role. Unlike a user's own grant, it may allow writing without reading. */
+typedef struct permit {
+    slice_t start;
+    slice_t end; /* exclusive; empty for no bound, and if `single` */
+    bool single; /* it covers only the key `start` */
+    bool read, write;
+} permit_t;
+
+/* The slices point into the record that was parsed. */
+typedef struct role {
+    slice_t name;
+    slice_t permits; /* for permit_next */
+    size_t permit_count;
+} role_t;
+
+bool role_is_root(slice_t name);
+void record_key_role(record_key_t *out, slice_t name);
+int role_parse(slice_t key, slice_t value, role_t *out); /* DRAX_ECORRUPT */
+/* Appends `permits`, with `permit` in place of the one for the same range, and returns their
+ * number. A permit that allows neither reading nor writing only removes that one. */
+size_t role_put(slice_t permits, const permit_t *permit, buffer_t *out);
+
+/* The first key of a range. No key is empty, so an empty start is the same as one zero byte. */
+slice_t range_first(slice_t start);
+/* Whether it allows something for at least one key, and is within the limits. */
+bool permit_valid(const permit_t *self);
+/* Orders by the range alone, and first by its start. */
+int permit_compare(const permit_t *a, const permit_t *b);
+void permit_write(const permit_t *self, buffer_t *out);
+/* Takes the first permit off `permits`. Returns false if there is none, or if it is malformed. */
+bool permit_next(slice_t *permits, permit_t *out);
+/* Converts etcd's Permission, whose `type` is 0 to read, 1 to write, or 2 for both. */
+permit_t permit_of_etcd(slice_t key, slice_t range_end, unsigned type);
+
+#endif

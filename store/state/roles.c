@@ -1,0 +1,149 @@
+/* roles.c: see roles.h. */
+#include "store/state/roles.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+typedef struct role_node {
+    RB_ENTRY(role_node) entry;
+    role_t role;
+    uint8_t pair[]; /* a copy of the stored key and value, which `role` points into */
+} role_node_t;
+
+static int name_order(const role_node_t *a, const role_node_t *b) {
+    return kv_key_compare(a->role.name, b->role.name);
+}
+
+/* NOLINTBEGIN: libbsd's code */
+RB_GENERATE_INTERNAL(role_tree, role_node, entry, name_order, __attribute__((unused)) static)
+/* NOLINTEND */
+
+/* ---- the set ---- */
+
+static role_node_t *node_find(roles_t *self, slice_t name) {
+    role_node_t wanted = {.role.name = name};
+    return RB_FIND(role_tree, &self->by_name, &wanted);
+}
+
+const role_t *roles_named(roles_t *self, slice_t name) {
+    const role_node_t *found = node_find(self, name);
+    return found ? &found->role : NULL;
+}
+
+const role_t *roles_after(roles_t *self, slice_t name) {
+    role_node_t wanted = {.role.name = name};
+    role_node_t *found = RB_NFIND(role_tree, &self->by_name, &wanted);
+    if (found && name_order(found, &wanted) == 0)
+        found = RB_NEXT(role_tree, &self->by_name, found);
+    return found ? &found->role : NULL;
+}
+
+int roles_add(roles_t *self, slice_t key, slice_t value) {
+    role_node_t *node = malloc(sizeof *node + key.size + value.size);
+    if (!node)
+        return DRAX_ENOMEM;
+    key.data = memcpy(node->pair, key.data, key.size);
+    if (value.size)
+        value.data = memcpy(node->pair + key.size, value.data, value.size);
+    if (role_parse(key, value, &node->role) || RB_INSERT(role_tree, &self->by_name, node)) {
+        free(node);
+        return DRAX_ECORRUPT;
+    }
+    self->count++;
+    return 0;
+}
+
+void roles_remove(roles_t *self, slice_t name) {
+    role_node_t *node = node_find(self, name);
+    if (!node)
+        return;
+    RB_REMOVE(role_tree, &self->by_name, node);
+    free(node);
+    self->count--;
+}
+
+void roles_free(roles_t *self) {
+    while (!RB_EMPTY(&self->by_name))
+        roles_remove(self, RB_ROOT(&self->by_name)->role.name);
+    assert(self->count == 0);
+}
+
+/* ---- what a user's roles cover ---- */
+
+/* A search for the end of the run of covered keys that begins at some key. Each role's permits are
+ * sorted by their start, so the search reads each of them once. */
+typedef struct search {
+    bool write;
+    slice_t at;     /* the first key that is not known to be covered */
+    run_end_t *end; /* the same, once `found` */
+    bool found;     /* the first key is covered */
+    size_t role_count;
+    slice_t unread[LIMIT_USER_ROLES];
+} search_t;
+
+static bool search_endless(const search_t *self) {
+    return self->found && !self->end->size;
+}
+
+/* Moves past a permit that starts at or before the position, and returns whether it has moved. */
+static bool permit_pass(search_t *self, const permit_t *permit) {
+    slice_t last = permit->single ? permit->start : permit->end;
+    int order = last.size ? kv_key_compare(last, self->at) : 1;
+    if (!(self->write ? permit->write : permit->read) || order < (permit->single ? 0 : 1))
+        return false;
+    memcpy(self->end->bytes, last.data, last.size);
+    self->end->bytes[last.size] = 0; /* the first key after a single one */
+    self->end->size = last.size + permit->single;
+    self->at = (slice_t){self->end->bytes, self->end->size};
+    self->found = true;
+    return true;
+}
+
+static bool role_pass(search_t *self, slice_t *unread) {
+    bool moved = false;
+    permit_t permit;
+    for (slice_t rest = *unread; !search_endless(self) && permit_next(&rest, &permit) &&
+                                 kv_key_compare(permit.start, self->at) <= 0;
+         *unread = rest)
+        moved |= permit_pass(self, &permit);
+    return moved;
+}
+
+/* Returns false if `key` is not covered. Otherwise it follows the run to its end, or until that is
+ * at least `*enough`. */
+static bool run_follow(roles_t *self, const principal_t *user, slice_t key, bool write,
+                       const slice_t *enough, run_end_t *out) {
+    search_t search = {.write = write, .at = range_first(key), .end = out};
+    for (size_t i = 0; i < user->role_count; i++) {
+        const role_t *role = roles_named(self, user->roles[i]);
+        if (role) /* a rebuild may have lost it */
+            search.unread[search.role_count++] = role->permits;
+    }
+    for (size_t i = 0, idle = 0; idle < search.role_count; i = (i + 1) % search.role_count) {
+        idle = role_pass(&search, &search.unread[i]) ? 0 : idle + 1;
+        if (search.found && enough && kv_key_compare(search.at, *enough) >= 0)
+            break;
+    }
+    return search.found;
+}
+
+bool roles_write_run(roles_t *self, const principal_t *user, slice_t key, run_end_t *out) {
+    return run_follow(self, user, key, true, NULL, out);
+}
+
+static bool roles_cover(roles_t *self, const principal_t *user, const reach_t *reach, bool write) {
+    uint8_t scratch[LIMIT_KEY_BYTES + 1];
+    run_end_t run;
+    if (reach->kind == REACH_KEY)
+        return run_follow(self, user, reach->key, write, &reach->key, &run);
+    assert(reach->key.size <= sizeof scratch);
+    slice_t end = reach->kind == REACH_RANGE ? reach->end : prefix_end(reach->key, scratch);
+    if (!run_follow(self, user, reach->key, write, end.size ? &end : NULL, &run))
+        return false;
+    return !run.size || (end.size && kv_key_compare((slice_t){run.bytes, run.size}, end) >= 0);
+}
+
+bool roles_allow(roles_t *self, const principal_t *user, const reach_t *reach, bool write) {
+    return principal_may(user, reach, write) ||
+           (user->role_count && roles_cover(self, user, reach, write));
+}
