@@ -41,7 +41,8 @@ set_target_properties(drax_cli PROPERTIES
   RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin
   INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}"
 )
-target_link_libraries(drax_cli PRIVATE drax_survey drax_node PkgConfig::EDIT PkgConfig::ZMQ
+target_link_libraries(drax_cli PRIVATE drax_password PkgConfig::BSD
+  drax_survey drax_node PkgConfig::EDIT PkgConfig::ZMQ
   drax_x509 OpenSSL::Crypto)
 install(TARGETS drax_cli RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 

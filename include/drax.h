@@ -442,8 +442,9 @@ DRAX_API int drax_upgrade_finish(drax_t *self, const drax_options_t *options, dr
  * those bytes. An administrator may do anything, and only an administrator may call the
  * drax_user_… functions.
  *
- * Their result is the user: name, admin, compact (only if it is true), keys, and grants (maps of
- * directory or prefix, and right, which is "read" or "write"). Names are NUL-terminated.
+ * Their result is the user: name, admin, keys, and grants (maps of directory or prefix, and right,
+ * which is "read" or "write"); also compact, backup and password if they are true, and roles if it
+ * has any. Names are NUL-terminated.
  * DRAX_ERR_KEY_NOT_FOUND: there is no such user.
  */
 
@@ -466,6 +467,15 @@ DRAX_API void drax_options_compact_set(drax_options_t *self, bool compact);
 /* The right to take backups: to save snapshots, and to write the keys that start with
  * ".drax/backup". Needs cluster version 2. */
 DRAX_API void drax_options_backup_set(drax_options_t *self, bool backup);
+/* A role for drax_user_add, _grant and _revoke. The role "root" is the same as `admin`. This and
+ * the next option need cluster version 3. */
+DRAX_API int drax_options_role_add(drax_options_t *self, const char *role);
+/* The password for the etcd API, for drax_user_add and _password. `hash` is its bcrypt hash, as
+ * crypt(3) returns it. */
+DRAX_API int drax_options_password_hash_set(drax_options_t *self, const char *hash);
+/* For drax_lease_grant: the lease gets no owner, so every user may use it. Only for administrators,
+ * from cluster version 3 on. */
+DRAX_API void drax_options_shared_set(drax_options_t *self, bool shared);
 
 /* The calling user. Its name is nil if authentication is disabled. Options: stale. */
 DRAX_API int drax_whoami(drax_t *self, const drax_options_t *options, drax_result_t **out);
@@ -490,6 +500,43 @@ DRAX_API int drax_user_revoke(drax_t *self, const char *name, const drax_options
 DRAX_API int drax_user_rekey(drax_t *self, const char *name, const drax_options_t *options,
                              drax_result_t **out);
 DRAX_API int drax_user_remove(drax_t *self, const char *name, const drax_options_t *options,
+                              drax_result_t **out);
+/* Replaces the user's password by the one in the options, or removes it if they have none. That
+ * ends the tokens of the old password. */
+DRAX_API int drax_user_password(drax_t *self, const char *name, const drax_options_t *options,
+                                drax_result_t **out);
+
+/* ---- roles ---- */
+
+/* A role is a named set of grants on ranges of keys. These functions are for administrators, except
+ * that a user may get its own roles. The changes need cluster version 3, and their result has only
+ * the revision. DRAX_ERR_KEY_NOT_FOUND: there is no such role. */
+
+typedef enum {
+    DRAX_RIGHT_READ = 0,
+    DRAX_RIGHT_WRITE = 1, /* and read */
+    DRAX_RIGHT_WRITE_ONLY = 2
+} drax_right_t;
+
+/* name, and grants: maps of start, end (false for one key, empty for no bound) and right, which is
+ * "read", "write" or "write_only". */
+DRAX_API int drax_role_get(drax_t *self, const char *name, const drax_options_t *options,
+                           drax_result_t **out);
+/* roles, more: in the order of their names. Options: after. */
+DRAX_API int drax_role_list(drax_t *self, const drax_options_t *options, drax_result_t **out);
+/* Adds a role without grants. DRAX_ERR_KEY_EXISTS. */
+DRAX_API int drax_role_add(drax_t *self, const char *name, const drax_options_t *options,
+                           drax_result_t **out);
+/* Sets the role's right on a range, which is given as for drax_range. Options: timeout. */
+DRAX_API int drax_role_grant(drax_t *self, const char *name, drax_right_t right, const void *start,
+                             size_t start_size, const void *end, size_t end_size,
+                             const drax_options_t *options, drax_result_t **out);
+/* Removes the grant for exactly this range. DRAX_ERR_INVALID_ARGUMENT: the role has none. */
+DRAX_API int drax_role_revoke(drax_t *self, const char *name, const void *start, size_t start_size,
+                              const void *end, size_t end_size, const drax_options_t *options,
+                              drax_result_t **out);
+/* Removes the role, and takes it from all its users. */
+DRAX_API int drax_role_remove(drax_t *self, const char *name, const drax_options_t *options,
                               drax_result_t **out);
 
 /* ---- cluster secrets and credentials (SECURITY.md) ---- */

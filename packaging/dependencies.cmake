@@ -67,6 +67,7 @@ drax_package(CURL 7.74 libcurl4-openssl-dev libcurl)
 drax_package(NGHTTP2 1.43 libnghttp2-dev libnghttp2)
 drax_package(PROTOBUF_C 1.3.3 libprotobuf-c-dev libprotobuf-c)
 drax_package(ZLIB 1.2.11 zlib1g-dev zlib)
+drax_package(CRYPT 4.4 libcrypt-dev libxcrypt)
 find_package(OpenSSL QUIET)
 drax_require(OpenSSL 3.0 "${OPENSSL_VERSION}" libssl-dev)
 drax_library(HTTP_PARSER 2.9 libhttp-parser-dev http_parser http_parser.h

@@ -93,6 +93,7 @@ extern const command_t commands_txn[];
 extern const command_t commands_cluster[];
 extern const command_t commands_history[];
 extern const command_t commands_user[];
+extern const command_t commands_role[];
 extern const command_t commands_key[];
 extern const command_t commands_cert[];
 extern const command_t commands_transfer[]; /* import */

@@ -41,6 +41,8 @@ static const struct {
     {"snapshot status|snapshot inspect", "snapshot check", NULL},
     {"user delete|user rm", "user remove", NULL},
     {"users|user ls", "user list", NULL},
+    {"role delete|role rm", "role remove", NULL},
+    {"roles|role ls", "role list", NULL},
 };
 
 static const struct {
@@ -93,8 +95,9 @@ static const advice_t command_advice[] = {
     {"defrag|alarm", "doctor: Drax reclaims space and clears alarms automatically"},
     {"check", "bench mixed --prefill for speed, doctor for health"},
     {"auth", "key on to enable authentication, or --endpoints ./NAME.drax to log in"},
-    {"role|acl|user grant-role|user revoke-role", "user grant NAME --read DIR, or user revoke"},
-    {"user passwd", "user rekey NAME: users have credentials files, not passwords"},
+    {"acl", "user grant NAME --read DIR, or user revoke"},
+    {"user grant-role|user revoke-role", "user grant NAME --role ROLE, or user revoke"},
+    {"role grant-permission|role revoke-permission", "role grant NAME RIGHT KEY, or role revoke"},
     {"member update", "member list, after starting the node at its new address: the node announces "
                       "the change itself"},
     {"catalog|services", "put services/NAME/ID ADDRESS --ttl 30s, and ls services"},

@@ -42,8 +42,8 @@ static bool family_print(const char *first, bool print) {
 }
 
 static const char *command_nearest(const char *first, const char *second) {
-    static const char *const others[] = {"set",    "delete",   "list", "help", "lease",
-                                         "member", "snapshot", "user", "bench"};
+    static const char *const others[] = {"set",    "delete",   "list", "help",  "lease",
+                                         "member", "snapshot", "user", "bench", "role"};
     char both[64];
     snprintf(both, sizeof both, "%s %s", first, second);
     nearest_t one = {.word = first}, two = {.word = both};

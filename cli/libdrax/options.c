@@ -20,6 +20,8 @@ void drax_options_destroy(drax_options_t **self) {
         buffer_free(&(*self)->write.packed);
         buffer_free(&(*self)->read_prefix.packed);
         buffer_free(&(*self)->write_prefix.packed);
+        buffer_free(&(*self)->roles.packed);
+        free((*self)->password_hash);
     }
     free(*self);
     *self = NULL;
@@ -169,6 +171,23 @@ int drax_options_write_prefix_add(drax_options_t *self, const void *prefix, size
     return strings_add(&self->write_prefix, prefix, prefix_size);
 }
 
+int drax_options_role_add(drax_options_t *self, const char *role) {
+    return strings_add(&self->roles, role, strlen(role));
+}
+
+int drax_options_password_hash_set(drax_options_t *self, const char *hash) {
+    char *copy = strdup(hash);
+    if (!copy)
+        return DRAX_ERR_NO_MEMORY;
+    free(self->password_hash);
+    self->password_hash = copy;
+    return 0;
+}
+
+void drax_options_shared_set(drax_options_t *self, bool shared) {
+    self->shared = shared;
+}
+
 int drax_options_public_key_add(drax_options_t *self, const char *public_key) {
     curve_key_t key;
     if (!keys_text_parse(&key, public_key, strlen(public_key)))
@@ -187,7 +206,8 @@ size_t options_count(const drax_options_t *self) {
         self->uncounted,   self->full,       self->previous,         self->revision != 0,
         self->shallow,     self->whole,      self->keep_value,       self->keep_lease,
         self->with_keys,   self->no_pairs,   self->compact,          self->read_prefix.count,
-        self->write_prefix.count, self->alias != 0, self->backup};
+        self->write_prefix.count, self->alias != 0, self->backup, self->shared,
+        self->roles.count, self->password_hash != NULL, self->right != NULL};
     size_t count = 0;
     for (size_t i = 0; i < sizeof set / sizeof *set; i++)
         count += set[i];
@@ -214,6 +234,13 @@ static void off_pack(buffer_t *out, const char *name, bool off) {
         return;
     pack_str(out, name);
     pack_bool(out, false);
+}
+
+static void text_pack(buffer_t *out, const char *name, const char *text) {
+    if (!text)
+        return;
+    pack_str(out, name);
+    pack_key(out, text, strlen(text));
 }
 
 static void strings_pack(buffer_t *out, const char *name, const strings_t *strings) {
@@ -268,6 +295,10 @@ void options_pack(buffer_t *out, const drax_options_t *self) {
     flag_pack(out, "admin", self->admin);
     flag_pack(out, "compact", self->compact);
     flag_pack(out, "backup", self->backup);
+    flag_pack(out, "shared", self->shared);
+    text_pack(out, "password_hash", self->password_hash);
+    text_pack(out, "right", self->right);
+    strings_pack(out, "roles", &self->roles);
     strings_pack(out, "keys", &self->public_keys);
     strings_pack(out, "read", &self->read);
     strings_pack(out, "write", &self->write);

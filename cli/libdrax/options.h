@@ -33,8 +33,10 @@ struct drax_options {
     uint8_t *after; /* owned; NULL: none */
     size_t after_size;
     bool no_discovery; /* the client's own */
-    bool admin, compact, backup;
-    strings_t public_keys, read, write, read_prefix, write_prefix;
+    bool admin, compact, backup, shared;
+    strings_t public_keys, read, write, read_prefix, write_prefix, roles;
+    char *password_hash; /* owned; NULL: none */
+    const char *right;   /* role_grant; static; NULL: none */
 };
 
 size_t options_count(const drax_options_t *self);             /* names that options_pack writes */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/libdrax/client.h"
+#include "cli/libdrax/options.h"
 
 static param_t key_param(const void *key, size_t size) {
     return (param_t){PARAM_KEY, {key, size}, 0};
@@ -210,6 +211,60 @@ int drax_user_rekey(drax_t *self, const char *name, const drax_options_t *option
 int drax_user_remove(drax_t *self, const char *name, const drax_options_t *options,
                      drax_result_t **out) {
     return call1(self, "user_remove", CALL_WRITE, text_param(name), options, out);
+}
+
+int drax_user_password(drax_t *self, const char *name, const drax_options_t *options,
+                       drax_result_t **out) {
+    return call1(self, "user_password", CALL_WRITE, text_param(name), options, out);
+}
+
+int drax_role_get(drax_t *self, const char *name, const drax_options_t *options,
+                  drax_result_t **out) {
+    return call1(self, "role_get", CALL_READ, text_param(name), options, out);
+}
+
+int drax_role_list(drax_t *self, const drax_options_t *options, drax_result_t **out) {
+    return call0(self, "role_list", CALL_READ, options, out);
+}
+
+int drax_role_add(drax_t *self, const char *name, const drax_options_t *options,
+                  drax_result_t **out) {
+    return call1(self, "role_add", CALL_WRITE, text_param(name), options, out);
+}
+
+static int role_change(drax_t *self, const char *method, const char *name, param_t start,
+                       param_t end, const drax_options_t *options, drax_result_t **out) {
+    const call_spec_t spec = {.method = method,
+                              .kind = CALL_WRITE,
+                              .options = options,
+                              .param_count = 3,
+                              .params = {text_param(name), start, end}};
+    return client_call(self, &spec, out);
+}
+
+int drax_role_grant(drax_t *self, const char *name, drax_right_t right, const void *start,
+                    size_t start_size, const void *end, size_t end_size,
+                    const drax_options_t *options, drax_result_t **out) {
+    static const char *const names[] = {[DRAX_RIGHT_READ] = "read",
+                                        [DRAX_RIGHT_WRITE] = "write",
+                                        [DRAX_RIGHT_WRITE_ONLY] = "write_only"};
+    bool known = (unsigned) right < sizeof names / sizeof *names; /* otherwise the node refuses */
+    const drax_options_t with_right = {.timeout_ms = options_timeout_ms(options, 0),
+                                       .right = known ? names[right] : ""};
+    return role_change(self, "role_grant", name, key_param(start, start_size),
+                       call_end_param(end, end_size), &with_right, out);
+}
+
+int drax_role_revoke(drax_t *self, const char *name, const void *start, size_t start_size,
+                     const void *end, size_t end_size, const drax_options_t *options,
+                     drax_result_t **out) {
+    return role_change(self, "role_revoke", name, key_param(start, start_size),
+                       call_end_param(end, end_size), options, out);
+}
+
+int drax_role_remove(drax_t *self, const char *name, const drax_options_t *options,
+                     drax_result_t **out) {
+    return call1(self, "role_remove", CALL_WRITE, text_param(name), options, out);
 }
 
 int drax_history(drax_t *self, const void *key, size_t key_size, const drax_options_t *options,

@@ -3,7 +3,7 @@ and meets what only etcd can store. test_import.py has everything else about the
 
 from typing import Any
 
-from etcd_harness import EtcdTestCase, etcdctl
+from etcd_harness import EtcdTestCase, EtcdUser, etcdctl
 from grpc_client import GrpcClient
 from harness import cli_run
 from real_etcd import RealEtcd
@@ -48,6 +48,44 @@ class RealSource(EtcdTestCase):
         code, err = self.run_import(etcd, "--prefix=app/", "--etcd-user=app:se:cret")
         self.assertEqual(code, 0, err)
         self.assertEqual(etcdctl(self.drax, "get", "--prefix", "").split(), ["app/k", "1"])
+        self.assertIn("left out etcd's users and roles", err)
+        self.assertIn("etcd has authentication enabled, but Drax has not", err)
+
+    def test_users_roles_and_leases(self) -> None:
+        etcd = RealEtcd(self)
+        lease = etcd.ctl("lease", "grant", "600").split()[1]
+        etcd.ctl("put", "app/k", "1", "--lease", lease)
+        etcd.login_require("app", "secret", "app/")
+        for line in ("role grant-permission app write in", "role add taken",
+                     "role grant-permission app read x --from-key",
+                     "role grant-permission taken read t", "user grant-role app taken",
+                     "user add @odd:p", "user add other:p", "user grant-role other root"):
+            etcd.ctl(*line.split())
+        code, err = self.run_import(etcd, "--etcd-user=root:root")
+        self.assertEqual(code, 0, err)
+        self.assertRegex(err, "left out the user 'app': .* --key FILE")
+
+        drax = self.etcd_node("keyed", key=True)
+        drax.call("role_add", "taken")
+        drax.call("role_grant", "taken", "", "", right="write")
+        drax.user_add("other")
+        code, _, err = cli_run("import", "--from-etcd", etcd.url, "--observe=0",
+                               "--etcd-user=root:root", endpoints=drax.home)
+        self.assertEqual(code, 0, err)
+        for omitted in "role 'taken'", "user '@odd'", "user 'other'", "passwords of 2 users":
+            self.assertIn(f"left out the {omitted}", err)
+        self.assertNotIn("but Drax has not", err)
+        self.assertEqual({user["name"]: (user["admin"], user.get("roles"))
+                          for user in drax.call("user_list")["users"]},
+                         {"app": (False, ["app"]), "other": (False, None), "root": (True, None)})
+        self.assertEqual(drax.call("role_get", "app")["grants"], [
+            {"start": "app/", "end": "app0", "right": "write"},
+            {"start": "in", "end": False, "right": "write_only"},
+            {"start": "x", "end": "", "right": "read"}])
+        app = EtcdUser(drax.secrets, "app")
+        drax.call("user_rekey", "app", keys=[app.hex])
+        self.assertIn("keepalived",
+                      etcdctl(drax, "lease", "keep-alive", "--once", lease, password_of=app))
 
     def test_a_long_key_and_a_page_that_is_too_large(self) -> None:
         etcd: Any = RealEtcd(self)

@@ -25,6 +25,7 @@
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/certificate.h"
 #include "cli/drax-cli/commands/output.h"
+#include "cli/drax-cli/text/format.h"
 
 #define DAYS_DEFAULT 365
 #define DAYS_CA 3650
@@ -174,6 +175,11 @@ static certificate_role_t role_of(const cli_t *cli, size_t at) {
 
 static void file_name(char out[NAME_MAX + 1], certificate_role_t role, const char *names,
                       const char *suffix) {
+    char stem[FILE_STEM_BYTES];
+    if (role == CERTIFICATE_USER) {
+        format_file_stem(stem, sizeof stem, names);
+        names = stem;
+    }
     size_t size = strcspn(names, ",");
     snprintf(out, NAME_MAX + 1, "%s-%.*s.%s", role == CERTIFICATE_SERVER ? "server" : "user",
              size < FILE_STEM_BYTES ? (int) size : FILE_STEM_BYTES, names, suffix);
@@ -262,13 +268,14 @@ static int flags_check(const cli_t *cli) {
                         cli->command->name, cli->command->usage);
     for (size_t i = 0; i < cli->text_count; i++)
         if (!certificate_names_valid(role_of(cli, i), cli->texts[i].text))
-            return cli_fail(EXIT_USAGE, "%s, not '%s'",
-                            role_of(cli, i) == CERTIFICATE_SERVER
-                                ? "--server needs host names or IP addresses, separated by commas "
-                                  "and without ports or brackets"
-                                : "--user needs one user name, of up to 64 letters, digits and "
-                                  "the characters . _ - @",
-                            cli->texts[i].text);
+            return cli_fail(
+                EXIT_USAGE, "%s, not '%s'",
+                role_of(cli, i) == CERTIFICATE_SERVER
+                    ? "--server needs host names or IP addresses, separated by commas "
+                      "and without ports or brackets"
+                    : "--user needs one user name of up to 64 bytes, without a comma "
+                      "or a slash, and without @ at its start",
+                cli->texts[i].text);
     return EXIT_OK;
 }
 

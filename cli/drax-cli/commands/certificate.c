@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/drax-cli/text/format.h"
+
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define HOST_BYTES 254 /* the longest DNS name, and its NUL */
 #define SERIAL_BITS 127
@@ -40,8 +42,9 @@ static bool host_valid(const char *host) {
 }
 
 bool certificate_names_valid(certificate_role_t role, const char *names) {
-    if (role == CERTIFICATE_USER)
-        return name_valid(names, ALPHANUMERIC "._-@") && strlen(names) <= CERTIFICATE_NAME_BYTES;
+    if (role == CERTIFICATE_USER) /* a comma or a slash suggests a list or a path by mistake */
+        return names[0] && names[0] != '@' && !strpbrk(names, ",/\t\n") &&
+               strlen(names) <= CERTIFICATE_NAME_BYTES && format_plain(names, strlen(names));
     while (names) {
         char host[HOST_BYTES];
         host_next(&names, host);
@@ -93,7 +96,7 @@ static bool subject_set(X509 *self, const char *names) {
         snprintf(name, sizeof name, "Drax CA %02x%02x%02x%02x", hash[0], hash[1], hash[2], hash[3]);
     else
         return false;
-    return X509_NAME_add_entry_by_NID(X509_get_subject_name(self), NID_commonName, MBSTRING_ASC,
+    return X509_NAME_add_entry_by_NID(X509_get_subject_name(self), NID_commonName, MBSTRING_UTF8,
                                       (const unsigned char *) name, -1, -1, 0);
 }
 

@@ -118,7 +118,7 @@ static bool steps_run(migration_t *self, source_state_t *source) {
     source_state_t last;
     uint64_t revision = 0;
     if (!source_login(self) || !source_state_read(self, source) || !keys_target_check(self) ||
-        !revision_raise(self, source, &revision))
+        !revision_raise(self, source, &revision) || !users_copy(self))
         return false;
     census_t census = {.revision = source->revision};
     progress_begin(&self->progress, "imported", source->keys, self->settings->progress);
@@ -137,6 +137,10 @@ static void success_report(migration_t *self, const source_state_t *source) {
             leases, source->revision, self->marker_index);
     if (self->expired)
         fprintf(stderr, "left out %" PRIu64 " keys whose leases had expired\n", self->expired);
+    users_report(self);
+    if (self->leases_owned && self->protected && leases)
+        cli_fail(EXIT_OK, "warning: only administrators can use the leases if authentication is "
+                          "enabled, because the upgrade of Drax was not finished");
     if (self->settings->allow_writes)
         cli_fail(EXIT_OK, "warning: what was written to etcd after that revision is not in Drax");
 }
@@ -151,6 +155,7 @@ static void failure_report(migration_t *self) {
 int migration_run(drax_t *drax, const migration_settings_t *settings) {
     migration_t self = {.settings = settings,
                         .drax = drax,
+                        .access = {.drax = drax},
                         .etcd = grpc_new(&settings->etcd),
                         .options = drax_options_new(),
                         .renew_ms = UINT64_MAX};
@@ -167,6 +172,7 @@ int migration_run(drax_t *drax, const migration_settings_t *settings) {
         exit(self.code);
     keys_free(&self);
     leases_free(&self);
+    access_import_free(&self.access);
     free(self.token);
     grpc_destroy(&self.etcd);
     drax_options_destroy(&self.options);

@@ -1,8 +1,9 @@
-/* import_etcd.h: `import --from-etcd`, which copies the keys and leases of a running etcd.
+/* import_etcd.h: `import --from-etcd`, which copies the contents of a running etcd.
  *
  *   import_etcd.c     the steps, and the check that nobody still uses etcd
  *   import_keys.c     writing keys, and the marker of an unfinished import
  *   import_leases.c   granting leases
+ *   import_users.c    copying users and roles
  *   import_source.c   reading from etcd
  *   import_renewals.c renewing the leases until the import ends
  *   import_failure.c  the first failure
@@ -22,6 +23,7 @@
 #define DRAX_CLI_IMPORT_ETCD_H
 
 #include "cli/drax-cli/commands/grpc.h"
+#include "cli/drax-cli/commands/import_access.h"
 #include "cli/drax-cli/commands/pages.h"
 #include "cli/drax-cli/commands/progress.h"
 
@@ -82,6 +84,11 @@ typedef struct migration {
     imported_lease_t **leases;
     size_t lease_count, lease_capacity;
     uint64_t renew_ms; /* no lease has to be renewed earlier */
+    bool leases_owned; /* the cluster is too old for leases without an owner */
+
+    access_import_t access;
+    const char *users_omitted; /* why the users and roles were not copied; NULL: they were */
+    bool protected;            /* etcd has authentication enabled */
 } migration_t;
 
 /* ---- import_failure.c ---- */
@@ -115,6 +122,9 @@ typedef struct source_lease {
 typedef bool source_page_fn(migration_t *self, pairs_t *page, void *hint);
 typedef bool source_lease_fn(migration_t *self, int64_t id);
 
+/* Returns gRPC's status, and frees the request. The response is borrowed until the next call. */
+int source_call(migration_t *self, const char *method, protobuf_t *request, bytes_t *response);
+bool source_status_check(migration_t *self, int status);
 bool source_login(migration_t *self);
 bool source_state_read(migration_t *self, source_state_t *out);
 /* Reads all keys to import as they were at that state, in pages. */
@@ -136,6 +146,12 @@ bool keys_waiters_write(migration_t *self);
 /* Checks the number of keys, and deletes the marker. */
 bool keys_finish(migration_t *self);
 void keys_free(migration_t *self);
+
+/* ---- import_users.c ---- */
+
+bool users_copy(migration_t *self);
+/* Says what was copied, and what was left out. */
+void users_report(const migration_t *self);
 
 /* ---- import_leases.c ---- */
 

@@ -33,10 +33,16 @@ static int lease_adopt(const migration_t *self, const imported_lease_t *lease,
     return same ? drax_lease_keepalive(self->drax, number, NULL, out) : DRAX_ERR_KEY_EXISTS;
 }
 
-static int lease_grant(const migration_t *self, const imported_lease_t *lease,
-                       drax_result_t **out) {
+/* As in etcd, the lease has no owner, so that its client can go on using it. */
+static int lease_grant(migration_t *self, const imported_lease_t *lease, drax_result_t **out) {
     drax_options_alias_set(self->options, lease->id);
+    drax_options_shared_set(self->options, !self->leases_owned);
     int error = drax_lease_grant(self->drax, lease->ttl_ms, self->options, out);
+    drax_options_shared_set(self->options, false);
+    if (error == DRAX_ERR_INVALID_ARGUMENT && !self->leases_owned) {
+        error = drax_lease_grant(self->drax, lease->ttl_ms, self->options, out);
+        self->leases_owned = error == 0;
+    }
     drax_options_alias_set(self->options, 0);
     return error;
 }

@@ -54,7 +54,7 @@ static const char *advice(const migration_t *self, int code) {
     return connecting ? " (check the URL, and for TLS --etcd-ca, --etcd-cert and --etcd-key)" : "";
 }
 
-static bool status_check(migration_t *self, int status) {
+bool source_status_check(migration_t *self, int status) {
     if (status == GRPC_OK)
         return true;
     int code = exit_code(self, status);
@@ -79,7 +79,7 @@ static int login(migration_t *self) {
 }
 
 bool source_login(migration_t *self) {
-    return !self->settings->user || status_check(self, login(self));
+    return !self->settings->user || source_status_check(self, login(self));
 }
 
 /* Whether a failed call may succeed later. An expired token is replaced. */
@@ -90,8 +90,7 @@ static bool call_prepare_retry(migration_t *self, int status) {
            (status == GRPC_UNREACHABLE && self->reached);
 }
 
-/* Returns the call's status, and frees the request. */
-static int call(migration_t *self, const char *method, protobuf_t *request, bytes_t *response) {
+int source_call(migration_t *self, const char *method, protobuf_t *request, bytes_t *response) {
     uint64_t deadline_ms = clock_now_ms() + self->settings->etcd.timeout_ms;
     int status;
     while ((status = grpc_call(self->etcd, method, self->token, request, response)) != GRPC_OK &&
@@ -129,7 +128,7 @@ bool source_state_read(migration_t *self, source_state_t *out) {
     protobuf_t request = range_request(self, self->start.bytes, self->start.size);
     bytes_t response;
     protobuf_number_add(&request, RANGE_COUNT_ONLY, true);
-    if (!status_check(self, call(self, "etcdserverpb.KV/Range", &request, &response)))
+    if (!source_status_check(self, source_call(self, "etcdserverpb.KV/Range", &request, &response)))
         return false;
     out->revision = protobuf_number(protobuf_bytes(response, RESPONSE_HEADER), HEADER_REVISION);
     out->keys = protobuf_number(response, RANGE_COUNT);
@@ -149,7 +148,7 @@ static int page_ask(migration_t *self, const scan_t *scan, bytes_t *response) {
     protobuf_number_add(&request, RANGE_LIMIT, scan->limit);
     protobuf_number_add(&request, RANGE_REVISION, scan->revision);
     request.failed = request.failed || scan->next.failed;
-    return call(self, "etcdserverpb.KV/Range", &request, response);
+    return source_call(self, "etcdserverpb.KV/Range", &request, response);
 }
 
 static bool page_decode(migration_t *self, scan_t *scan, bytes_t response) {
@@ -181,7 +180,7 @@ static bool page_read(migration_t *self, scan_t *scan) {
     int status;
     while ((status = page_ask(self, scan, &response)) == GRPC_TOO_LARGE && scan->limit > 1)
         scan->limit = (scan->limit + PAGE_SHRINK_FACTOR - 1) / PAGE_SHRINK_FACTOR;
-    if (!status_check(self, status) || !response_keep(self, &response, &scan->response))
+    if (!source_status_check(self, status) || !response_keep(self, &response, &scan->response))
         return false;
     if (response.size < PAGE_SMALL_BYTES && scan->limit < PAGE_MOST_KEYS)
         scan->limit *= 2;
@@ -215,7 +214,8 @@ bool source_lease_read(migration_t *self, int64_t id, source_lease_t *out) {
     protobuf_t request = {0};
     bytes_t response;
     protobuf_number_add(&request, LEASE_ID, (uint64_t) id);
-    if (!status_check(self, call(self, "etcdserverpb.Lease/LeaseTimeToLive", &request, &response)))
+    if (!source_status_check(
+            self, source_call(self, "etcdserverpb.Lease/LeaseTimeToLive", &request, &response)))
         return false;
     out->left_s = (int64_t) protobuf_number(response, LEASE_LEFT);
     out->granted_s = protobuf_number(response, LEASE_GRANTED);
@@ -225,9 +225,9 @@ bool source_lease_read(migration_t *self, int64_t id, source_lease_t *out) {
 bool source_leases_visit(migration_t *self, source_lease_fn *visit) {
     protobuf_t request = {0}, copy = {0};
     bytes_t response;
-    bool ok =
-        status_check(self, call(self, "etcdserverpb.Lease/LeaseLeases", &request, &response)) &&
-        response_keep(self, &response, &copy);
+    bool ok = source_status_check(
+                  self, source_call(self, "etcdserverpb.Lease/LeaseLeases", &request, &response)) &&
+              response_keep(self, &response, &copy);
     for (bytes_t lease; ok && protobuf_next(&response, LEASE_LIST, &lease);)
         ok = visit(self, (int64_t) protobuf_number(lease, LEASE_ID));
     free(copy.data);

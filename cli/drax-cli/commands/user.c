@@ -13,17 +13,18 @@
 
 #include "broker/base/outfile.h"
 #include "broker/text/zpl.h"
+#include "cli/drax-cli/commands/password.h"
 #include "cli/drax-cli/commands/rows.h"
 #include "cli/drax-cli/text/json.h"
 
 #define WEB_USER "web"
 #define RIGHTS_USAGE                                                                               \
     "[--read DIR]... [--write DIR]... [--read-prefix P]... [--write-prefix P]... [--compact] "     \
-    "[--backup] [--admin] [--public-key KEY]..."
+    "[--backup] [--admin] [--role ROLE]... [--public-key KEY]..."
 #define RIGHTS_FLAGS                                                                               \
     {"read", FLAG_TEXT}, {"write", FLAG_TEXT}, {"read-prefix", FLAG_TEXT},                         \
         {"write-prefix", FLAG_TEXT}, {"compact", FLAG_SWITCH}, {"backup", FLAG_SWITCH},            \
-        {"admin", FLAG_SWITCH}, {                                                                  \
+        {"admin", FLAG_SWITCH}, {"role", FLAG_TEXT}, {                                             \
         "public-key", FLAG_TEXT                                                                    \
     }
 #define RIGHTS_HELP                                                                                \
@@ -35,14 +36,15 @@
     "  --compact          the right to compact the history of all keys\n"                          \
     "  --backup           the right to take backups, which contain all keys\n"                     \
     "  --admin            full access, including members, snapshots and users\n"                   \
+    "  --role ROLE        the rights of a role\n"                                                  \
     "  --public-key KEY   a public key generated elsewhere, in hexadecimal or Z85\n"
 #define FILE_HELP                                                                                  \
     "  --file FILE        write the credentials to FILE instead of NAME.drax; - means\n"           \
     "                     standard output\n"
 #define LINES_HELP                                                                                 \
     "Each line has the user name and one of: admin, compact, backup, read DIR,\n"                  \
-    "write DIR, read-prefix P, write-prefix P, key KEY or none. The fields are\n"                  \
-    "separated by tabs.\n"
+    "write DIR, read-prefix P, write-prefix P, role ROLE, password, key KEY or none.\n"            \
+    "The fields are separated by tabs.\n"
 
 typedef int user_call_fn(drax_t *self, const char *name, const drax_options_t *options,
                          drax_result_t **out);
@@ -56,6 +58,7 @@ static int revoke_run(cli_t *cli);
 static int rekey_run(cli_t *cli);
 static int remove_run(cli_t *cli);
 static int password_run(cli_t *cli);
+static int passwd_run(cli_t *cli);
 
 const command_t commands_user[] = {
     {"whoami", "", "Prints your user name and permissions", LINES_HELP, 0, 0, {{0}}, whoami_run},
@@ -99,6 +102,7 @@ const command_t commands_user[] = {
      "  --compact          revoke the right to compact\n"
      "  --backup           revoke the right to take backups\n"
      "  --admin            revoke administrator access\n"
+     "  --role ROLE        take a role from the user; only this revokes its rights\n"
      "  --public-key KEY   revoke one of the user's public keys\n",
      1,
      SIZE_MAX,
@@ -127,6 +131,18 @@ const command_t commands_user[] = {
      1,
      {{0}},
      password_run},
+    {"user passwd",
+     "NAME [--remove]",
+     "Sets a password of your choice for the etcd API",
+     "Asks for the password, or reads it from the first line of standard input. The\n"
+     "previous chosen password and its tokens stop working. The credentials file, and\n"
+     "the password that user password prints, keep working.\n"
+     "\n"
+     "  --remove           remove the chosen password\n",
+     1,
+     1,
+     {{"remove", FLAG_SWITCH}},
+     passwd_run},
     {0}};
 
 /* ---- printing ---- */
@@ -152,6 +168,7 @@ static void grant_print(rows_t *rows, const drax_field_t *user, const drax_field
 static int user_print(const cli_t *cli, rows_t *rows, const drax_field_t *user, bool with_keys) {
     const drax_field_t *grants = drax_field_find(user, "grants"),
                        *keys = drax_field_find(user, "keys");
+    const drax_field_t *roles = drax_field_find(user, "roles");
     bool admin = drax_field_bool(drax_field_find(user, "admin"));
     bool compact = drax_field_bool(drax_field_find(user, "compact"));
     bool backup = drax_field_bool(drax_field_find(user, "backup"));
@@ -159,7 +176,7 @@ static int user_print(const cli_t *cli, rows_t *rows, const drax_field_t *user, 
         return json_line_print(stdout, json_from_field(user))
                    ? EXIT_OK
                    : cli_fail(EXIT_SYSTEM, "out of memory");
-    if (admin || (!compact && !backup && !drax_field_count(grants)))
+    if (admin || (!compact && !backup && !drax_field_count(grants) && !drax_field_count(roles)))
         row_add(rows, user, admin ? "admin" : "none", NULL);
     if (compact)
         row_add(rows, user, "compact", NULL);
@@ -167,6 +184,10 @@ static int user_print(const cli_t *cli, rows_t *rows, const drax_field_t *user, 
         row_add(rows, user, "backup", NULL);
     for (size_t i = 0; i < drax_field_count(grants); i++)
         grant_print(rows, user, drax_field_at(grants, i));
+    for (size_t i = 0; i < drax_field_count(roles); i++)
+        row_add(rows, user, "role", drax_field_at(roles, i));
+    if (with_keys && drax_field_bool(drax_field_find(user, "password")))
+        row_add(rows, user, "password", NULL);
     for (size_t i = 0; with_keys && i < drax_field_count(keys); i++)
         row_add(rows, user, "key", drax_field_at(keys, i));
     return EXIT_OK;
@@ -194,34 +215,12 @@ static int get_run(cli_t *cli) {
     return result_print(cli, error, &result, true);
 }
 
-/* Prints one page, and updates `options` for the next one. */
-static int page_print(cli_t *cli, rows_t *rows, drax_options_t *options, bool *more) {
-    drax_result_t *result;
-    int error = drax_user_list(cli->drax, options, &result);
-    int code = error ? cli_call_fail(cli, error) : EXIT_OK;
-    const drax_field_t *users = drax_field_find(drax_result_map(result), "users"), *user = NULL;
-    for (size_t i = 0; code == EXIT_OK && i < drax_field_count(users); i++) {
-        user = drax_field_at(users, i);
-        code = user_print(cli, rows, user, false);
-    }
-    size_t size;
-    const void *last = drax_field_bytes(drax_field_find(user, "name"), &size);
-    *more = last && drax_result_more(result);
-    if (*more && drax_options_after_set(options, last, size) != 0)
-        code = cli_fail(EXIT_SYSTEM, "out of memory");
-    drax_result_destroy(&result);
-    return code;
+static int listed_print(const cli_t *cli, rows_t *rows, const drax_field_t *user) {
+    return user_print(cli, rows, user, false);
 }
 
 static int list_run(cli_t *cli) {
-    rows_t rows;
-    drax_options_t *options = cli_options();
-    int code = options ? EXIT_OK : EXIT_SYSTEM;
-    rows_begin(&rows, cli, head);
-    for (bool more = true; code == EXIT_OK && more;)
-        code = page_print(cli, &rows, options, &more);
-    drax_options_destroy(&options);
-    return rows_end(&rows, code);
+    return rows_list(cli, head, drax_user_list, "users", listed_print);
 }
 
 /* ---- reading the command line ---- */
@@ -249,6 +248,8 @@ static int option_add(drax_options_t *options, const char *flag, const char *tex
                   {"read-prefix", drax_options_read_prefix_add},
                   {"write-prefix", drax_options_write_prefix_add}};
     int error = strcmp(flag, "public-key") == 0 ? drax_options_public_key_add(options, text) : 0;
+    if (strcmp(flag, "role") == 0)
+        error = drax_options_role_add(options, text);
     for (size_t i = 0; i < sizeof grants / sizeof *grants; i++)
         if (strcmp(flag, grants[i].flag) == 0)
             error = grants[i].add(options, text, strlen(text));
@@ -321,6 +322,23 @@ static int password_run(cli_t *cli) {
     return EXIT_OK;
 }
 
+static int passwd_run(cli_t *cli) {
+    char hash[BCRYPT_HASH_BYTES] = "";
+    int code = flag_value(cli, "remove") ? EXIT_OK : password_hash_read(cli, hash);
+    drax_options_t *options = code == EXIT_OK ? cli_options() : NULL;
+    if (!options)
+        return code == EXIT_OK ? EXIT_SYSTEM : code;
+    drax_result_t *result = NULL;
+    int error = hash[0] ? drax_options_password_hash_set(options, hash) : 0;
+    if (error == 0)
+        error = drax_user_password(cli->drax, cli->arguments[0], options, &result);
+    drax_options_destroy(&options);
+    if (result && cli->output == OUTPUT_JSON)
+        code = cli_json_print(result);
+    drax_result_destroy(&result);
+    return error ? cli_call_fail(cli, error) : code;
+}
+
 /* ---- commands that create credentials ---- */
 
 typedef struct path {
@@ -329,7 +347,9 @@ typedef struct path {
 
 /* The path of the credentials file, in a form that --endpoints accepts. */
 static path_t file_path(const cli_t *cli, const char *suffix) {
-    const char *file = flag_value(cli, "file"), *name = file ? file : cli->arguments[0];
+    char stem[NAME_MAX + 1];
+    format_file_stem(stem, sizeof stem, cli->arguments[0]);
+    const char *file = flag_value(cli, "file"), *name = file ? file : stem;
     bool bare = !file || (file[0] != '/' && strncmp(file, "./", 2) != 0 && !output_taken(cli));
     path_t path;
     snprintf(path.text, sizeof path.text, "%s%.*s%s%s", bare ? "./" : "", PATH_MAX, name,
@@ -357,9 +377,6 @@ static bool is_cluster_secret(const char *path) {
 
 static int credentials_give(cli_t *cli, user_call_fn *call, const char *file) {
     char public_key[DRAX_PUBLIC_KEY_BYTES], detail[1024];
-    if (strchr(cli->arguments[0], '/'))
-        return cli_fail(EXIT_USAGE, "a user name cannot contain a slash; use --file to choose "
-                                    "where the credentials are written");
     int error = drax_credentials_new(cli->drax, file, public_key, detail, sizeof detail);
     if (error != 0)
         return cli_file_fail(error, detail);

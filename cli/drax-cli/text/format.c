@@ -184,3 +184,15 @@ void *format_base64_decode(const char *text, size_t size, size_t *out_size) {
     *out_size = to;
     return bytes;
 }
+
+void format_file_stem(char *out, size_t size, const char *name) {
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
+    size_t at = 0;
+    for (size_t i = 0; name[i] && at + sizeof "%HH" <= size; i++) {
+        if (strchr(plain, name[i]) || (i && strchr("._-@", name[i])))
+            out[at++] = name[i];
+        else
+            at += (size_t) snprintf(out + at, size - at, "%%%02X", (unsigned char) name[i]);
+    }
+    out[at] = '\0';
+}

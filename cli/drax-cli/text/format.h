@@ -31,6 +31,10 @@ void format_json(FILE *out, const char *json, size_t size);
 /* How wide the terminal is; SIZE_MAX: `out` is none. */
 size_t format_columns(FILE *out);
 
+/* A user's name as a file name that is neither a path, nor hidden, nor special in a shell. It keeps
+ * letters, digits and, except at the start, . _ - @. Other bytes become %HH. It is cut to fit. */
+void format_file_stem(char *out, size_t size, const char *name);
+
 /* Base64 (RFC 4648, with padding). NULL: out of memory, or not base64. The caller frees the result,
  * which for encoding ends in NUL. */
 char *format_base64_encode(const void *data, size_t size);

@@ -1,0 +1,36 @@
+/* import_access.h: creates etcd's roles and users in Drax, and says what it has left out.
+ *
+ * Invariants
+ *  1. A user that exists in Drax is never changed, because it may be somebody else.
+ *  2. No user gets a right that it lacks in etcd. So a role that exists in Drax is used only if
+ *     etcd's role has all its grants, as after an interrupted import.
+ */
+#ifndef DRAX_CLI_IMPORT_ACCESS_H
+#define DRAX_CLI_IMPORT_ACCESS_H
+
+#include "cli/drax-cli/commands/protobuf.h"
+#include "drax.h"
+
+/* It begins with only `drax` set. */
+typedef struct access_import {
+    drax_t *drax;
+    size_t roles, users; /* that Drax now has as etcd does */
+    size_t passwordless; /* of those users, the new ones that got no password */
+    size_t omissions;    /* the number of warnings about what was left out */
+    protobuf_t unused;   /* the names of the roles that were left out, each as a field */
+} access_import_t;
+
+/* Both print a warning for what Drax refuses, and go on. They return 0, or the error of a call that
+ * has failed for another reason. Import all roles before the first user. */
+
+/* `role` is etcd's authpb.Role or AuthRoleGetResponse. Both have the permissions in field 2. */
+int access_role_import(access_import_t *self, bytes_t name, bytes_t role);
+/* The user's roles are the field `roles_field` of `user`. `hash` is empty if it is not known. */
+int access_user_import(access_import_t *self, bytes_t name, bytes_t hash, bytes_t user,
+                       unsigned roles_field);
+
+/* Prints the numbers, and warns if only etcd has authentication enabled (`protected`). */
+void access_import_report(const access_import_t *self, bool protected);
+void access_import_free(access_import_t *self);
+
+#endif
