@@ -3,6 +3,9 @@
  *
  *   notice --> refusal of new calls --> end of the calls that never end by themselves --> closing
  *
+ * A call that still waits for memory or for its request after START_MS fails without being started,
+ * because its write could otherwise be applied just before the time for answers is over.
+ *
  * A step waits only while some connection needs it, so a port without clients stops at once.
  */
 #include "actors/etcd/transport/internal.h"
@@ -13,7 +16,9 @@
 #define NOTICE_MS 250u
 /* For a Lock or a Campaign that need not wait, and for a client to take its last response. */
 #define SETTLE_MS 500u
-/* From the start of the stop: for the answers, and for the end of the last connection. */
+/* From the start of the stop: for starting calls, for their answers, and for the end of the last
+ * connection. */
+#define START_MS 1500u
 #define DRAIN_MS 3000u
 #define CLOSE_MS 4000u
 _Static_assert(CLOSE_MS < SUPERVISOR_STOP_MS, "the supervisor would kill the process");
@@ -30,6 +35,12 @@ static bool answer_is_awaited(const stream_t *stream, uint64_t now_ms) {
     if (stream->ended)
         return false;
     return !is_open_ended(stream) || (stream->input_ended && now_ms < stream->input_ms + SETTLE_MS);
+}
+
+static void unstarted_end(stream_t *stream) {
+    static const problem_t stopped = {GRPC_UNAVAILABLE, "etcdserver: server stopped"};
+    if (!stream->serving && !stream->delivered)
+        stream_end(stream, &stopped);
 }
 
 /* Takes the connection's next step. Returns whether it has, or may still get, a call to answer. */
@@ -51,8 +62,10 @@ static bool connection_stop(connection_t *self, admission_t admission) {
         connection_dismiss(self);
     }
     bool busy = admission != ADMISSION_CLOSED;
-    const stream_t *stream;
+    stream_t *stream;
     TAILQ_FOREACH(stream, &self->streams, sibling) {
+        if (now_ms >= self->server->stop.began_ms + START_MS)
+            unstarted_end(stream);
         busy = busy || answer_is_awaited(stream, now_ms);
     }
     return busy;

@@ -5,6 +5,7 @@
 #define PUT "/v3/kv/put"
 #define NOTICE_MS 250u
 #define SETTLE_MS 500u
+#define START_MS 1500u
 #define DRAIN_MS 3000u
 #define CLOSE_MS 4000u
 
@@ -60,6 +61,23 @@ static void a_call_in_transit_is_served_or_never_started(void **state) {
     port_reply(port, port->call, 1);
     assert_contains(early->headers, "grpc-status: 0\n");
     assert_true(late->closed && late->reset_code == NGHTTP2_REFUSED_STREAM);
+}
+
+static void no_call_starts_too_late_to_be_answered(void **state) {
+    port_t *port = *state;
+    client_t *client = client_new(port);
+    exchange_t *early = exchange_new(client, "/etcdserverpb.KV/Put", NULL, NULL);
+    exchange_t *late = exchange_new(client, "/etcdserverpb.KV/Put", NULL, NULL);
+    stop_after(port, 0);
+    stop_after(port, START_MS - 100);
+    exchange_write(early, "\0\0\0\0\0", 5, true);
+    assert_int_equal(stop_after(port, 100), SERVER_DRAINING);
+    assert_contains(late->headers, "grpc-status: 14\n");
+    assert_true(late->closed && port->requests == 1);
+    port_reply(port, port->call, 1);
+    assert_contains(early->headers, "grpc-status: 0\n");
+    assert_int_equal(stop_after(port, 50), SERVER_CLOSING);
+    assert_string_equal(port->logged, "");
 }
 
 static void a_new_lock_has_time_to_succeed(void **state) {
@@ -130,6 +148,7 @@ int main(void) {
         PORT_TEST(a_port_without_connections_stops_at_once),
         PORT_TEST(accepted_calls_are_answered_before_streams_end),
         PORT_TEST(a_call_in_transit_is_served_or_never_started),
+        PORT_TEST(no_call_starts_too_late_to_be_answered),
         PORT_TEST(a_new_lock_has_time_to_succeed),
         PORT_TEST(http1_closes_after_its_response),
         PORT_TEST(an_http1_stream_ends_with_its_connection),
