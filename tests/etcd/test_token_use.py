@@ -83,3 +83,15 @@ class TokenUse(EtcdTestCase):
         wait_until(lambda: client.put(b"app/k") and leases(node), 60, "the token's lease", 0.2)
         node.call("user_rekey", "app", keys=["ab" * 32])
         self.assertEqual(error_of(client.put, b"app/k"), INVALID_TOKEN)
+
+    def test_a_lease_with_a_longer_ttl_does_not_keep_an_idle_token(self) -> None:
+        """Such a lease also remains after --etcd-token-ttl has been lowered."""
+        node = self.etcd_node(key=True, flags=FLAGS)
+        admin = node.user_add("admin", admin=True)
+        client = UserClient(self, node, login(node, admin))
+        (lease,) = wait_until(lambda: client.put(b"k") and leases(node), 60, "its lease", 0.2)
+        native = self.client(node, **admin.keys)  # the token's own calls would grant it again
+        native.call("lease_revoke", lease["lease"])
+        native.call("lease_grant", 3600000, alias=lease["alias"])
+        time.sleep(TTL_S + 1)
+        self.assertEqual(error_of(client.put, b"k"), INVALID_TOKEN)

@@ -115,15 +115,24 @@ static bool request_copy(lookup_t *self, const ProtobufCMessage *request) {
     return false;
 }
 
+/* The token ends `ttl_ms` after the last renewal, even if its lease was granted for longer. */
+static uint64_t token_left_ms(const fields_t *lease, uint64_t ttl_ms) {
+    uint64_t left_ms = field_number(lease, "ttl_ms"),
+             granted_ms = field_number(lease, "granted_ms");
+    uint64_t excess_ms = granted_ms > ttl_ms ? granted_ms - ttl_ms : 0;
+    return left_ms > excess_ms ? left_ms - excess_ms : 0;
+}
+
 static void lookup_answered(void *hint, const native_answer_t *answer) {
     lookup_t *self = hint;
     if (answer->code == RPC_UNAVAILABLE || answer->code == RPC_TIMEOUT) {
         task_fail_native(&self->task, answer);
         return;
     }
-    uint64_t left_ms = answer->code ? 0 : field_number(&answer->fields, "ttl_ms");
+    logins_t *logins = &self->task.context->logins;
+    uint64_t left_ms = answer->code ? 0 : token_left_ms(&answer->fields, logins_ttl_ms(logins));
     if (left_ms)
-        token_uses_share(&self->task.context->logins.uses, &self->token, clock_wall_ms() + left_ms);
+        token_uses_share(&logins->uses, &self->token, clock_wall_ms() + left_ms);
     const lookup_t ended = *self;
     self->copy = NULL;
     if (self->copy_bytes)
