@@ -247,6 +247,7 @@ static int method_apply(state_t *self, const request_t *request, outcome_t *out)
 static int budget_refuse(state_t *self, rpc_code_t code, outcome_t *out) {
     buffer_reset(&self->outcome);
     *out = (outcome_t){.code = code,
+                       .reason = REASON_BUSY,
                        .text = "too many expensive requests arrived at once; retry this one"};
     return 0;
 }

@@ -46,6 +46,9 @@ static void a_request_always_fits_on_its_own(void **state) {
                             "," GET_LARGE "," GET_LARGE "," GET_LARGE "," GET_LARGE),
               2);
     assert_string_equal(world_commit(world), "OK*1 UNAVAILABLE*1");
+    const buffer_t *last =
+        &world->state->outcome; /* drax-etcd repeats it for as long as it takes */
+    assert_non_null(memmem(last->data, last->size, "reason\1", 7));
 }
 
 static void refusals_cost_a_bounded_effort_too(void **state) {
