@@ -50,6 +50,7 @@ static void large_deleted(void *hint, const native_answer_t *answer) {
         deletion_reply(self, answer);
         return;
     }
+    pager->reader.task.call->irrevocable = true;
     pager->reader.revision = field_number(&answer->fields, "revision");
     self->range.revision = (int64_t) pager->reader.revision - 1;
     pager_send(pager, &self->range, PAGER_DELETION);

@@ -1,8 +1,6 @@
 /* pager.c: see pager.h. This file also has the methods Range and RangeStream. */
 #include "actors/etcd/services/pager.h"
 
-#include <stdio.h>
-
 #define PAGE_BYTES ((size_t) LIMIT_PAGE_BYTES)
 
 static task_t *task_of(pager_t *self) {
@@ -11,23 +9,11 @@ static task_t *task_of(pager_t *self) {
 
 /* ---- failures ---- */
 
-/* After a deletion, no error may suggest that nothing has changed, or that a retry would help. */
-static void pager_fail(pager_t *self, const failure_t *failure) {
-    char text[LIMIT_PROBLEM_BYTES];
-    if (!self->deleted) {
-        task_fail(task_of(self), failure);
-        return;
-    }
-    snprintf(text, sizeof text, "drax: the keys were deleted, but cannot be returned (%s)",
-             failure->text ? failure->text : "the node could not read them");
-    task_fail(task_of(self), &(failure_t){GRPC_DATA_LOSS, text});
-}
-
 static void too_large_fail(pager_t *self) {
     static const failure_t too_large = {
         GRPC_RESOURCE_EXHAUSTED, "drax: the response would have more than 2 GiB, which gRPC cannot "
                                  "carry; use a limit, a smaller range, or RangeStream"};
-    pager_fail(self, &too_large);
+    task_fail(task_of(self), &too_large);
 }
 
 /* Adds a page to the selection. Returns false if it has ended the task or asked again instead. */
@@ -40,11 +26,11 @@ static bool page_take(pager_t *self, selection_t *selection, const native_answer
     if (!answer->code && selection_add(selection, &answer->fields))
         return true;
     if (!answer->code)
-        pager_fail(self, &failure_no_memory);
+        task_fail(task_of(self), &failure_no_memory);
     else if (reader_page_repeats(&self->reader, answer) || (passing && self->deleted))
         ask(self);
-    else if (unreadable || self->deleted)
-        pager_fail(self, unreadable ? unreadable : task_failure(task_of(self), answer));
+    else if (unreadable)
+        task_fail(task_of(self), unreadable);
     else
         task_fail_native(task_of(self), answer);
     return false;
@@ -131,7 +117,7 @@ static void rest_measure(pager_t *self, pager_fn *measured) {
     if (selection_fork(&self->reader.selection, &self->measure))
         measure_ask(self);
     else
-        pager_fail(self, &failure_no_memory);
+        task_fail(task_of(self), &failure_no_memory);
 }
 
 static void selection_begin(pager_t *self, const Etcd__RangeRequest *request, pager_form_t form) {

@@ -49,7 +49,8 @@ bool token_seal(const token_keys_t *keys, const token_t *token, char out[TOKEN_T
 /* Returns false if the text is malformed, or was not sealed with one of the keys. */
 bool token_open(const token_keys_t *keys, slice_t text, token_t *out);
 /* The alias of the token's lease (token_lease.h), or 0 if the token cannot be opened. The token's
- * holder cannot compute it, and so cannot revive the token by granting that lease. */
+ * holder cannot compute it, and so cannot revive the token by granting that lease. Only an
+ * administrator can find it, in the list of leases. */
 int64_t token_alias(const token_keys_t *keys, slice_t text);
 
 #endif

@@ -52,6 +52,9 @@ typedef struct call {
     uint64_t connection;  /* the same for all calls of a client's connection; never 0 or reused */
     uint64_t deadline_ms; /* when the transport will cancel the call; UINT64_MAX: never */
     void *data;           /* for the services; NULL at first */
+    /* Set by the services once a write is applied whose result a retry could not get. From then on,
+     * any error reaches the client as GRPC_DATA_LOSS. */
+    bool irrevocable;
 
     /* Who is calling. None of this changes during a call. */
     bool probe;     /* the call is the read behind /health, /readyz or /livez */

@@ -388,10 +388,14 @@ static void outcome_set(stream_t *self, const problem_t *outcome) {
     self->reservation.bytes = 0;
     budget_withdraw(&self->server->budget, &self->account);
     self->outcome = *outcome;
+    if (failed && self->call.irrevocable)
+        problem_set(&self->outcome, GRPC_DATA_LOSS,
+                    "drax: the write was applied, but its response is lost (%.180s)",
+                    outcome->text);
     if (!self->http_status)
         self->http_status = failed && self->format == FORMAT_HEALTH
                                 ? HTTP_UNAVAILABLE
-                                : problem_http_status(outcome->code);
+                                : problem_http_status(self->outcome.code);
     if (failed && self->format != FORMAT_GRPC && !self->broken)
         error_queue(self);
     input_drop(self);

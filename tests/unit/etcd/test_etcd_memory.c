@@ -203,6 +203,15 @@ static void only_a_reader_that_has_stopped_is_cut_off(void **state) {
     assert_contains(port->logged, "stopped reading");
 }
 
+static void a_write_whose_result_is_lost_is_not_to_be_repeated(void **state) {
+    port_t *port = *state;
+    exchange_t *exchange = exchange_put(client_new(port));
+    port->call->irrevocable = true;
+    server_end_calls(port->server, port->now_ms);
+    port_run(port);
+    assert_contains(exchange->headers, "15\ngrpc-message: drax: the write was applied");
+}
+
 static void a_reservation_that_is_never_used_ends(void **state) {
     port_t *port = *state;
     exchange_watch(client_new(port));
@@ -318,6 +327,7 @@ int main(void) {
         PORT_TEST(a_slow_connection_leaves_room_for_others),
         PORT_TEST(a_response_that_is_larger_than_the_pool_gets_its_turn),
         PORT_TEST(only_a_reader_that_has_stopped_is_cut_off),
+        PORT_TEST(a_write_whose_result_is_lost_is_not_to_be_repeated),
         PORT_TEST(a_reservation_that_is_never_used_ends),
         PORT_TEST(calls_that_collect_results_do_not_wait_for_each_other_forever),
         PORT_TEST(what_is_kept_has_a_limit_and_shares),
