@@ -3,6 +3,7 @@
 import json
 import os
 import pty
+import re
 import shutil
 import signal
 import subprocess
@@ -183,6 +184,22 @@ class Doctor(KeyedTestCase):
         self.assertEqual(len(lost[1].call("list", "")["pairs"]), 12)
         self.asked = left.home
         self.finds()
+
+    def test_changes_are_advised_only_with_a_quorum(self) -> None:
+        cluster = self.made(4).start()
+        first, second, third, last = cluster.nodes
+        cli("backup", first.base, endpoints=first.addr)
+        first.call("put", ".drax/backup", "malformed")
+        last.crash()
+        said = self.finds(("down", last), ("voters", None), ("backup", None))
+        self.assertEqual(re.findall(r"drax-cli (\w+)", said), ["member", "member", "backup"])
+        third.crash()
+        wait_until(lambda: not any(n.status()["leader"] for n in (first, second)), 30, "no leader")
+        said = cli_run("doctor", endpoints=self.asked)[1].decode()
+        for kind in "majority", "down", "voters", "backup", "rescue":
+            self.assertRegex(said, f"(?m)^{kind}: ")
+        # The commands of the rescue work on the files of a stopped node.
+        self.assertEqual(set(re.findall(r"drax-cli (\w+)", said)), {"snapshot"})
 
     def test_the_rescue_begins_with_the_newest_log(self) -> None:
         cluster = self.made(4).start()

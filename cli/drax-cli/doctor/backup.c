@@ -4,7 +4,8 @@
 #include "cli/drax-cli/doctor/doctor.h"
 
 #define OVERDUE_H 36
-#define ADVICE "Check journalctl -u drax-backup for the cause, or run drax-cli backup DIR"
+#define CHECK_LOG "Check journalctl -u drax-backup for the cause"
+#define BACKUP_NOW "To make a backup now, run drax-cli backup DIR"
 
 static void attempt_judge(doctor_t *self, const backups_t *backups) {
     const backup_note_t *attempt = &backups->attempt;
@@ -14,20 +15,25 @@ static void attempt_judge(doctor_t *self, const backups_t *backups) {
     if (attempt->exit_code)
         snprintf(outcome, sizeof outcome, "failed with exit code %lld", attempt->exit_code);
     long long ago_s = self->now_s > attempt->time_s ? self->now_s - attempt->time_s : 0;
-    doctor_find(self, "backup", NULL,
-                "the backup that was started %lld minutes ago (%s on %s) %s. " ADVICE, ago_s / 60,
-                attempt->file, attempt->host, outcome);
+    json_t *finding =
+        doctor_find(self, "backup", NULL,
+                    "the backup that was started %lld minutes ago (%s on %s) %s. " CHECK_LOG,
+                    ago_s / 60, attempt->file, attempt->host, outcome);
+    doctor_advise_change(self, finding, BACKUP_NOW);
 }
 
 static void record_judge(doctor_t *self, const backup_note_t *record) {
+    json_t *finding = NULL;
     if (record->flaw)
-        doctor_find(self, "backup", NULL,
-                    "no backup of this cluster is known, because the key " BACKUP_RECORD
-                    " %s. Run drax-cli backup DIR",
-                    record->flaw);
+        finding =
+            doctor_find(self, "backup", NULL,
+                        "no backup of this cluster is known, because the key " BACKUP_RECORD " %s",
+                        record->flaw);
     else if (record->index && (self->now_s - record->time_s) / 3600 >= OVERDUE_H)
-        doctor_find(self, "backup", NULL, "the last backup is %lld hours old (%s on %s). " ADVICE,
-                    (self->now_s - record->time_s) / 3600, record->file, record->host);
+        finding = doctor_find(self, "backup", NULL,
+                              "the last backup is %lld hours old (%s on %s). " CHECK_LOG,
+                              (self->now_s - record->time_s) / 3600, record->file, record->host);
+    doctor_advise_change(self, finding, BACKUP_NOW);
 }
 
 void doctor_backups_judge(doctor_t *self, const backups_t *backups) {

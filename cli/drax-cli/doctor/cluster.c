@@ -38,6 +38,16 @@ static summary_t summary_make(const json_t *report) {
     return summary;
 }
 
+static void voters_judge(doctor_t *self, size_t voters) {
+    if (!voters || voters % 2)
+        return;
+    json_t *finding =
+        doctor_find(self, "voters", NULL,
+                    "the number of voters is even: %zu voters tolerate no more failures than %zu",
+                    voters, voters - 1);
+    doctor_advise_change(self, finding, "Add a node, or remove one with drax-cli member remove ID");
+}
+
 static long long quorum_rtt_ms(const json_t *member) {
     return survey_number(member, "status.vitals.quorum_rtt_ms");
 }
@@ -97,6 +107,7 @@ void doctor_judge(doctor_t *self) {
     summary_t summary = summary_make(self->report);
     bool lost = !summary.has_leader && 2 * summary.answering <= summary.voters;
     const json_t *member;
+    self->has_leader = summary.has_leader;
     if (!doctor_member(self->report, 0) && survey_field(self->report, "status.problem"))
         doctor_find(self, "problem", NULL, "%s", survey_text(self->report, "status.problem"));
     else if (lost)
@@ -112,11 +123,7 @@ void doctor_judge(doctor_t *self) {
         doctor_member_judge(self, member);
     for (size_t i = 0; (member = doctor_member(self->report, i)); i++)
         doctor_pools_judge(self, member);
-    if (summary.voters && summary.voters % 2 == 0)
-        doctor_find(self, "voters", NULL,
-                    "the number of voters is even: %zu voters tolerate no more failures than %zu. "
-                    "Add a node, or remove one with drax-cli member remove ID",
-                    summary.voters, summary.voters - 1);
+    voters_judge(self, summary.voters);
     if (summary.has_leader && summary.upgrade_due)
         doctor_find(self, "level", NULL,
                     "all nodes run the new release, but its new features are still off. When you "

@@ -18,6 +18,7 @@ typedef struct doctor {
     const json_t *before, *report; /* two reports from survey.h */
     long long now_s;
     json_t *findings; /* an array */
+    bool has_leader;  /* set by doctor_judge */
     bool incomplete;  /* memory ran out */
 } doctor_t;
 
@@ -34,6 +35,10 @@ void doctor_backups_judge(doctor_t *self, const backups_t *backups);
  * NULL. This function and those below are in findings.c. */
 json_t *doctor_find(doctor_t *self, const char *kind, const json_t *member, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
+/* Appends advice that needs a quorum to the text of `finding`, which may be NULL. Appends nothing
+ * if the cluster has no leader, because the advice could not be followed. */
+void doctor_advise_change(doctor_t *self, json_t *finding, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 /* The member at index `at` of a report, or NULL after the last one. */
 const json_t *doctor_member(const json_t *report, size_t at);
 bool doctor_answers(const json_t *member);

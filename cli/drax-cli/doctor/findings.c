@@ -15,6 +15,20 @@ json_t *doctor_find(doctor_t *self, const char *kind, const json_t *member, cons
     return NULL;
 }
 
+void doctor_advise_change(doctor_t *self, json_t *finding, const char *format, ...) {
+    if (!self->has_leader || !finding)
+        return;
+    va_list arguments;
+    va_start(arguments, format);
+    json_t *advice = json_vsprintf(format, arguments);
+    va_end(arguments);
+    json_t *text =
+        advice ? json_sprintf("%s. %s", survey_text(finding, "text"), json_string_value(advice))
+               : NULL;
+    self->incomplete |= json_object_set_new(finding, "text", text) != 0;
+    json_decref(advice);
+}
+
 const json_t *doctor_member(const json_t *report, size_t at) {
     return json_array_get(survey_field(report, "members"), at);
 }

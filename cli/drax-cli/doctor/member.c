@@ -37,24 +37,29 @@ static bool reached_by_any(const doctor_t *self, const json_t *member) {
 }
 
 static void silence_judge(doctor_t *self, const json_t *member) {
-    if (survey_is(member, "error", "PERMISSION_DENIED"))
+    long long id = survey_number(member, "id");
+    if (survey_is(member, "error", "PERMISSION_DENIED")) {
         doctor_find(self, "key", member,
                     "authentication with the node failed. Give it the same cluster secret file as "
                     "the other nodes, and restart it");
-    else if (survey_is(member, "error", drax_error_name(DRAX_ERR_IN_USE)))
-        doctor_find(self, "home", member,
-                    "a different node responds at this address, so member %lld has lost its data "
-                    "directory. Mount its disk, or let the new node join with --peer",
-                    survey_number(member, "id"));
-    else if (reached_by_any(self, member))
+    } else if (survey_is(member, "error", drax_error_name(DRAX_ERR_IN_USE))) {
+        json_t *finding = doctor_find(self, "home", member,
+                                      "a different node responds at this address, so member %lld "
+                                      "has lost its data directory. Mount its disk",
+                                      id);
+        doctor_advise_change(self, finding,
+                             "If the disk is lost, let the new node join with --peer");
+    } else if (reached_by_any(self, member)) {
         doctor_find(self, "port", member,
                     "the node is running but does not respond on this port. Open the port and "
                     "check --advertise. If both are correct, the node may be hung: check its log");
-    else
-        doctor_find(self, "down", member,
-                    "the node does not respond. Start it, and open its client and raft ports. If "
-                    "it is permanently lost, run drax-cli member remove %lld",
-                    survey_number(member, "id"));
+    } else {
+        json_t *finding =
+            doctor_find(self, "down", member,
+                        "the node does not respond. Start it, and open its client and raft ports");
+        doctor_advise_change(self, finding,
+                             "If it is permanently lost, run drax-cli member remove %lld", id);
+    }
 }
 
 static void ports_judge(doctor_t *self, const json_t *member) {

@@ -48,10 +48,13 @@ static void pool_find(doctor_t *self, const json_t *member, const json_t *pool) 
                     "a client that leaks them",
                     user, held, size, name);
     else
-        doctor_find(self, "pool", member,
-                    "user %s holds %lld of its %lld %s and is refused more. Fix that client, or "
-                    "end its load: drax-cli user remove %s%s",
-                    user, held, size, name, user[0] == '-' ? "-- " : "", quoted ? quoted : "NAME");
+        doctor_advise_change(
+            self,
+            doctor_find(self, "pool", member,
+                        "user %s holds %lld of its %lld %s and is refused more. Fix that client",
+                        user, held, size, name),
+            "To end its load at once, run drax-cli user remove %s%s", user[0] == '-' ? "-- " : "",
+            quoted ? quoted : "NAME");
     free(quoted);
 }
 
