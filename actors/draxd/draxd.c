@@ -2,6 +2,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "actors/draxd/accept_loss.h"
@@ -28,6 +29,15 @@ static void refusal_print(const settings_t *settings, const char *text) {
         log_error(&log, "%s", text);
     else
         fprintf(stderr, "draxd: %s\n", text);
+}
+
+/* Loading stops at the first bad flag, which `detail` names. A command line that was written for
+ * etcd has many, and its author should not have to find them one by one. */
+static void etcd_flags_print(const settings_t *settings, char *const *argv, const char *detail) {
+    char text[512];
+    for (size_t i = 1; argv[i]; i++)
+        if (settings_etcd_flag(argv[i], text, sizeof text) && strcmp(text, detail) != 0)
+            refusal_print(settings, text);
 }
 
 /* Says so in one sentence if a node is to run under a memory limit that is too small for it. */
@@ -131,6 +141,8 @@ int main(int argc, char **argv) {
     }
     if (rc) {
         refusal_print(&settings, detail[0] ? detail : error_text(rc));
+        if (rc == DRAX_EUSAGE)
+            etcd_flags_print(&settings, argv, detail);
         if (rc == DRAX_EUSAGE && !settings.log_json)
             fputs("Try 'draxd --help'.\n", stderr);
         return rc == DRAX_EUSAGE ? EXIT_USAGE : EXIT_CONFIG;

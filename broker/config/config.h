@@ -113,8 +113,13 @@ int settings_from_pairs(settings_t *out, const settings_pair_t *pairs, size_t co
 log_t settings_log(const settings_t *self, const char *actor);
 
 /* Logs a warning for each DRAX_ variable of the environment that is neither a setting, nor used by
- * clients, nor set by Kubernetes, and for an empty DRAX_KEY. */
+ * clients, nor set by Kubernetes, for each ETCD_ variable that is not set by Kubernetes, and for an
+ * empty DRAX_KEY. */
 void settings_variables_warn(const settings_t *self, const log_t *log);
+
+/* Whether `word` of a command line is a flag that etcd has and draxd does not. If so, writes a
+ * sentence that says what to do instead. */
+bool settings_etcd_flag(const char *word, char *out, size_t size);
 
 /* Logs a warning if the path of the data directory has a character that was probably pasted by
  * mistake. Loading accepts such a path only if it exists. */

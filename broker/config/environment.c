@@ -1,4 +1,4 @@
-/* environment.c: warns about DRAX_ variables that are not settings.
+/* environment.c: warns about DRAX_ variables that are not settings, and about etcd's variables.
  *
  * Such a variable is not an error, because the environment is shared with other programs, unless
  * its name looks exactly like a setting's. Only the name is logged, because the value may be a
@@ -30,12 +30,11 @@ static const char *const ignored[] = {
     "DRAX_WATCH_*",
     /* The package's restart script reads this. */
     "DRAX_RESTART_WAIT",
-    /* Kubernetes sets these for a Service named drax, or drax-something. */
-    "DRAX_PORT*",
-    "DRAX_SERVICE_*",
-    "DRAX_*_SERVICE_HOST",
-    "DRAX_*_SERVICE_PORT*",
 };
+
+/* Kubernetes sets these for a Service named drax or etcd, or drax-something or etcd-something. */
+static const char *const of_services[] = {"????_PORT*", "????_SERVICE_*", "*_SERVICE_HOST",
+                                          "*_SERVICE_PORT*"};
 
 /* Whether this is one of the variables X_PORT... that Kubernetes sets beside X_SERVICE_HOST. */
 static bool is_service_port(const char *name) {
@@ -48,6 +47,13 @@ static bool is_service_port(const char *name) {
     return false;
 }
 
+static bool is_of_service(const char *name) {
+    for (size_t i = 0; i < sizeof of_services / sizeof *of_services; i++)
+        if (fnmatch(of_services[i], name, 0) == 0)
+            return true;
+    return is_service_port(name);
+}
+
 static bool is_known(const char *name) {
     for (setting_t setting = 0; setting < SETTING_COUNT; setting++)
         if (strcmp(name, setting_environment(setting)) == 0)
@@ -55,7 +61,7 @@ static bool is_known(const char *name) {
     for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++)
         if (fnmatch(ignored[i], name, 0) == 0)
             return true;
-    return is_service_port(name);
+    return is_of_service(name);
 }
 
 /* The longest variable of a setting with which `name` begins, or NULL. */
@@ -94,6 +100,12 @@ int environment_names_check(loading_t *self) {
     return 0;
 }
 
+static void etcd_variable_warn(const char *name, const log_t *log) {
+    char advice[ETCD_ADVICE_BYTES];
+    log_warning(log, "ignoring etcd's environment variable %s: %s", name,
+                etcd_advice(name, advice) ? advice : "see draxd --help");
+}
+
 void settings_variables_warn(const settings_t *self, const log_t *log) {
     const char *key = getenv("DRAX_KEY");
     if (key && !key[0] && !self->key[0])
@@ -101,6 +113,8 @@ void settings_variables_warn(const settings_t *self, const log_t *log) {
     for (char *const *entry = environ; entry && *entry; entry++) {
         char name[NAME_BYTES];
         log_escape(name, sizeof name, *entry, strcspn(*entry, "="));
+        if (strncmp(name, ETCD_PREFIX, strlen(ETCD_PREFIX)) == 0 && !is_of_service(name))
+            etcd_variable_warn(name, log);
         if (strncmp(name, PREFIX, strlen(PREFIX)) != 0 || is_known(name))
             continue;
         const char *meant = meant_find(name);

@@ -41,6 +41,12 @@ int file_read(loading_t *self, const char *path) {
 
 static int line_read(reader_t *self, const char *name, const char *value) {
     int setting = setting_find(name);
+    char advice[ETCD_ADVICE_BYTES], shown[96];
+    if (setting < 0 && etcd_advice(name, advice))
+        return loading_fail(
+            self->loading, DRAX_ECONFIG,
+            "%s:%u: the line has an unknown name: '%s', which is a setting of etcd: %s", self->path,
+            self->at.line, log_escape(shown, sizeof shown, name, strlen(name)), advice);
     if (setting < 0)
         return file_fail(self, "has an unknown name", name);
     if (self->seen[setting] && setting != SETTING_PEER)

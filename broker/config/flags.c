@@ -48,16 +48,17 @@ int flags_read(loading_t *self, int argc, char *const *argv) {
     bool has_command = false;
     opterr = 0; /* the detail line says it */
     optind = 0; /* starts anew, also after an earlier call */
-    int rc = 0, flag;
+    int rc = 0, flag, at = 1; /* getopt_long stays at a word such as -name after its first letter */
     while (!rc && (flag = flag_next("draxd", "", argc, argv, "-:", options)) != -1) {
         if (flag == FLAG_WORD)
             rc = command_set(self, optarg, &has_command);
         else if (flag == '?' || flag == ':')
-            rc = flag_unknown(self, flag, argv[optind - 1]);
+            rc = flag_unknown(self, flag, argv[at]);
         else
             rc = flag_take(self, flag, optarg);
         if (flag == FLAG_HELP || flag == FLAG_VERSION)
             return rc;
+        at = optind;
     }
     for (int i = optind; !rc && i < argc; i++) /* after -- */
         rc = command_set(self, argv[i], &has_command);
@@ -222,7 +223,7 @@ static int flag_take(loading_t *self, int flag, const char *value) {
     }
 }
 
-/* `text` is the word that getopt_long stopped after. */
+/* `text` is the word that getopt_long has refused. */
 static int flag_unknown(loading_t *self, int flag, const char *text) {
     char shown[128], hint[TEXT_HINT_BYTES];
     log_escape(shown, sizeof shown, text, strlen(text));
@@ -230,6 +231,8 @@ static int flag_unknown(loading_t *self, int flag, const char *text) {
         return loading_fail(self, DRAX_EUSAGE, "%s: expected a value", shown);
     if (optopt >= FLAG_FIRST)
         return loading_fail(self, DRAX_EUSAGE, "%s: expected no value", shown);
+    if (settings_etcd_flag(text, self->detail, self->detail_size))
+        return DRAX_EUSAGE;
     return loading_fail(self, DRAX_EUSAGE, "unknown flag '%s'%s", shown, text_hint(hint, text));
 }
 

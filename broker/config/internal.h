@@ -6,6 +6,7 @@
  * file.c   the file
  * path.c   paths with characters that were pasted by mistake
  * environment.c  unknown and mistyped variables
+ * etcd_flags.c   what replaces each of etcd's flags
  * own.c    which of the peers this node is, and whether they can reach it
  */
 #ifndef DRAX_BROKER_CONFIG_PARTS_H
@@ -80,6 +81,12 @@ bool path_mistyped(const char *path, char out[TEXT_HINT_BYTES]);
 /* Refuses a variable whose name would be that of an unset setting, but for spaces or invisible
  * characters. 0 or DRAX_ECONFIG. */
 int environment_names_check(loading_t *self);
+
+#define ETCD_PREFIX "ETCD_"
+#define ETCD_ADVICE_BYTES 160u
+
+/* If `word` is a flag of etcd, the name of one, or its variable, writes what to do instead. */
+bool etcd_advice(const char *word, char out[ETCD_ADVICE_BYTES]);
 
 /* Fills the detail line and returns `code`. */
 int loading_fail(loading_t *self, int code, const char *format, ...)
