@@ -134,6 +134,7 @@ void child_exec(const child_exec_t *self) {
     flag_add(argv, "--etcd-ca", settings->etcd_ca);
     flag_add(argv, "--etcd-token-ttl", token_ttl);
     flag_add(argv, "--etcd-progress-interval", progress);
+    flag_add(argv, "--etcd-version", settings->etcd[0] ? settings->etcd_version : "");
     flag_add(argv, "--max-txn-ops", txn_ops);
     assert(!argv[ARGV_WORDS - 1]);
     static const char *const variables[] = {

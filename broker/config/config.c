@@ -99,6 +99,7 @@ static loading_t loading_begin(settings_t *settings, char *detail, size_t detail
                              .max_request_bytes = LIMIT_REQUEST_DEFAULT_BYTES,
                              .etcd_token_ttl_s = SETTINGS_TOKEN_TTL_DEFAULT_S,
                              .etcd_progress_ms = LIMIT_WATCH_IDLE_MS,
+                             .etcd_version = SETTINGS_ETCD_VERSION_DEFAULT,
                              .max_txn_ops = SETTINGS_TXN_OPS_DEFAULT,
                              .log_level = LOG_LEVEL_INFO,
                              .ready_fd = -1};
@@ -379,6 +380,7 @@ static int etcd_needs_check(loading_t *self) {
         {SETTING_ETCD_ADVERTISE, SETTING_ETCD, "the address to listen on"},
         {SETTING_ETCD_TOKEN_TTL, SETTING_ETCD, "the address to listen on"},
         {SETTING_ETCD_PROGRESS_INTERVAL, SETTING_ETCD, "the address to listen on"},
+        {SETTING_ETCD_VERSION, SETTING_ETCD, "the address to listen on"},
         {SETTING_MAX_TXN_OPS, SETTING_ETCD, "the address to listen on"},
         {SETTING_ETCD_CERT, SETTING_ETCD, "the address to listen on"},
         {SETTING_ETCD_CERT, SETTING_ETCD_KEY, "the certificate's private key"},

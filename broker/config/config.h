@@ -30,6 +30,9 @@
 #define SETTINGS_HISTORY_ETCD_MS 600000u
 #define SETTINGS_TOKEN_TTL_DEFAULT_S 3600u
 #define SETTINGS_TXN_OPS_DEFAULT 128u /* as in etcd */
+/* kubeadm needs 3.5.24. The only feature that kube-apiserver enables by the number is the progress
+ * request of a watch, from 3.5.13 on. A client may expect calls of 3.6 that Drax lacks. */
+#define SETTINGS_ETCD_VERSION_DEFAULT "3.5.30"
 #define SETTINGS_ELECTION_TIMEOUT_MIN_MS 500u
 #define SETTINGS_ELECTION_TIMEOUT_MAX_MS 10000u
 
@@ -70,6 +73,7 @@ typedef struct settings {
     char etcd_ca[LIMIT_PATH_BYTES]; /* verifies client certificates; only with `etcd_cert` */
     uint32_t etcd_token_ttl_s;      /* how long the token of a login is valid */
     uint32_t etcd_progress_ms;      /* how often an idle etcd watch is told the revision */
+    char etcd_version[16];          /* 3.MINOR.PATCH, as reported to etcd clients */
     uint32_t max_txn_ops;           /* of an etcd txn; at most LIMIT_TXN_OPERATIONS */
     uint64_t max_request_bytes;
     uint64_t quota_bytes; /* that the state may take on disk; 0: there is no quota */

@@ -42,6 +42,7 @@ static const char *etcd_key_set(settings_t *settings, const char *value);
 static const char *etcd_ca_set(settings_t *settings, const char *value);
 static const char *etcd_token_ttl_set(settings_t *settings, const char *value);
 static const char *etcd_progress_set(settings_t *settings, const char *value);
+static const char *etcd_version_set(settings_t *settings, const char *value);
 static const char *max_txn_ops_set(settings_t *settings, const char *value);
 static const char *history_size_set(settings_t *settings, const char *value);
 static const char *history_age_set(settings_t *settings, const char *value);
@@ -84,6 +85,7 @@ static const struct {
                                 FORM_TEXT},
     [SETTING_ETCD_PROGRESS_INTERVAL] = {"etcd-progress-interval", "DRAX_ETCD_PROGRESS_INTERVAL",
                                         etcd_progress_set, FORM_TEXT},
+    [SETTING_ETCD_VERSION] = {"etcd-version", "DRAX_ETCD_VERSION", etcd_version_set, FORM_TEXT},
     [SETTING_MAX_TXN_OPS] = {"max-txn-ops", "DRAX_MAX_TXN_OPS", max_txn_ops_set, FORM_TEXT},
     [SETTING_HISTORY_SIZE] = {"history-size", "DRAX_HISTORY_SIZE", history_size_set, FORM_TEXT},
     [SETTING_HISTORY_AGE] = {"history-age", "DRAX_HISTORY_AGE", history_age_set, FORM_TEXT},
@@ -355,6 +357,17 @@ static const char *etcd_token_ttl_set(settings_t *settings, const char *value) {
 }
 
 _Static_assert(LIMIT_WATCH_IDLE_MIN_MS == 100, "a text below says so");
+
+/* Clients parse it as a semantic version, which has no sign and no leading zero. */
+static const char *etcd_version_set(settings_t *settings, const char *value) {
+    unsigned minor = 0, patch = 0;
+    (void) sscanf(value, "3.%3u.%3u", &minor, &patch);
+    snprintf(settings->etcd_version, sizeof settings->etcd_version, "3.%u.%u", minor % 1000,
+             patch % 1000);
+    return strcmp(value, settings->etcd_version) == 0
+               ? NULL
+               : "a version of etcd 3, for example " SETTINGS_ETCD_VERSION_DEFAULT;
+}
 
 static const char *etcd_progress_set(settings_t *settings, const char *value) {
     const uint64_t most_ms = UINT64_C(24) * 3600 * 1000;
