@@ -19,7 +19,7 @@ SHOWS = {
     "broker/pack": "pack payload unpack",
     "broker/message": "block codec message past proxy roster sender share",
     "broker/rpc": "members rpc",
-    "broker/stats": "stats",
+    "broker/stats": "exposition stats",
     "broker/link": "endpoint link monitor queue zap",
     "broker/config": "config",
     "store": "bytes hash",

@@ -30,8 +30,9 @@
 
 /* ---- current usage ---- */
 
-/* Resident bytes that are not backed by a file, or 0 if the kernel does not report them. */
-static uint64_t resident_bytes(void) {
+/* Resident bytes that are not backed by a file, or 0 if the kernel does not report them. Also
+ * updates `resident`. */
+static uint64_t resident_bytes(memory_t *self) {
     unsigned long long resident = 0, shared = 0;
     FILE *statm = fopen("/proc/self/statm", "re");
     if (!statm)
@@ -39,25 +40,29 @@ static uint64_t resident_bytes(void) {
     if (fscanf(statm, "%*u %llu %llu", &resident, &shared) != 2)
         resident = shared = 0;
     (void) fclose(statm);
-    return resident > shared ? (resident - shared) * (uint64_t) sysconf(_SC_PAGESIZE) : 0;
+    uint64_t page_bytes = (uint64_t) sysconf(_SC_PAGESIZE);
+    self->resident = resident * page_bytes;
+    return resident > shared ? (resident - shared) * page_bytes : 0;
 }
 
 memory_t memory_allow(uint64_t bytes, const log_t *log) {
     if (bytes < TIGHT_BYTES)
         (void) mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES);
-    uint64_t present = resident_bytes();
-    return (memory_t){.log = log, .most = present ? present + bytes : UINT64_MAX};
+    memory_t self = {.log = log};
+    uint64_t present = resident_bytes(&self);
+    self.most = present ? present + bytes : UINT64_MAX;
+    return self;
 }
 
 /* malloc keeps what a past load has freed. That memory would count against the limit, and could not
  * be lent to another actor, so it goes back to the kernel when memory is short. */
 static uint64_t used_bytes(memory_t *self, uint64_t most, uint64_t now_ms) {
-    uint64_t present = resident_bytes();
+    uint64_t present = resident_bytes(self);
     if (present <= most && (present <= self->most / 2 || now_ms < self->trim_ms))
         return present;
     (void) malloc_trim(0);
     self->trim_ms = now_ms + TRIM_MS;
-    return resident_bytes();
+    return resident_bytes(self);
 }
 
 void memory_turn(memory_t *self, uint64_t now_ms) {

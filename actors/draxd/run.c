@@ -55,6 +55,7 @@ static int memory_look(void *hint, uint64_t now_ms) {
     memory_turn(&self->memory, now_ms);
     if (self->figures) {
         figure_set(&self->figures->memory_bytes, self->memory.present);
+        figure_set(&self->figures->resident_bytes, self->memory.resident);
         figure_set(&self->figures->memory_most_bytes, self->memory.most + self->memory.lent);
     }
     return 0;

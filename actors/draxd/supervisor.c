@@ -358,10 +358,12 @@ int supervisor_run(settings_t *settings, const log_t *log) {
     if (self.beat_fd < 0)
         log_warning(log, "cannot start the watchdog for hung actors: %s", strerror(errno));
     self.stats = stats_share();
-    if (!self.stats)
-        log_warning(log, "cannot create the shared memory for metrics: %s", strerror(errno));
-    else
+    if (self.stats) {
         figure_set(&self.stats->etcd.enabled, settings->etcd[0] != '\0');
+        settings_common(settings, stats_setting_add, self.stats);
+    } else {
+        log_warning(log, "cannot create the shared memory for metrics: %s", strerror(errno));
+    }
     code = supervise(&self);
     if (code == 0)
         log_info(log, "stopped");

@@ -87,6 +87,7 @@ static int threads_turn(void *hint, uint64_t now_ms) {
     for (size_t i = 0; self->shared.stats && i < STRANDS; i++) {
         stats_actor_t *figures = &self->shared.stats->actors[stopping_order[i]];
         figure_set(&figures->memory_bytes, self->memory.present);
+        figure_set(&figures->resident_bytes, i ? 0 : self->memory.resident);
         figure_set(&figures->memory_most_bytes, self->memory.most);
     }
     return 0;

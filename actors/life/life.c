@@ -350,6 +350,7 @@ static int life_open(life_t *self, char *detail, size_t detail_size) {
                               .boot = self->boot,
                               .election_ms = own->settings->election_timeout_ms,
                               .log = own->log,
+                              .stats = own->stats,
                               .security = &self->security,
                               .ops = self->ops};
     int rc = security_open(&self->security, own->settings, own->log, detail, detail_size);

@@ -200,6 +200,7 @@ static void hello_receive(mail_t *self, const message_t *message, uint64_t now_m
 static void peer_receive(mail_t *self, message_t *message, uint64_t now_ms) {
     const actor_ops_t *ops = self->options.ops;
     uint64_t own = ops->misdirected ? ops->misdirected(self->options.self, message) : 0;
+    stats_peer_received(self->options.stats, message->from, link_received_bytes(self->peer_inbox));
     if (own)
         link_inbox_identify(self->peer_inbox, own);
     ops->receive(self->options.self, message, now_ms);
@@ -357,6 +358,7 @@ int mail_new(mail_t **out, const mail_options_t *options, char *detail, size_t d
         rc = peers_new(&self->peers, &(peers_options_t){.context = options->context,
                                                         .election_ms = options->election_ms,
                                                         .log = options->log,
+                                                        .stats = options->stats,
                                                         .transport = options->transport,
                                                         .large = options->actor == ACTOR_RAFT,
                                                         .event = peer_event,

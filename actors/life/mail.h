@@ -22,6 +22,7 @@
 #include "actors/life/transport.h"
 #include "broker/link/queue.h"
 #include "broker/log.h"
+#include "broker/stats/stats.h"
 
 typedef struct mail mail_t;
 
@@ -35,6 +36,7 @@ typedef struct mail_options {
     uint64_t boot;         /* not 0 */
     uint32_t election_ms;  /* the election timeout; 0: the default */
     const log_t *log;
+    stats_t *stats; /* NULL: nothing is counted */
     const security_t *security; /* NULL: no keys */
     const transport_t *transport; /* NULL: peers are reached over TCP */
     const actor_ops_t *ops;

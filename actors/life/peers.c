@@ -401,6 +401,7 @@ static bool peer_send(peer_t *self, const message_t *message) {
     link_outlet_t *outlet = self->outlets[large ? channel_of(message) : CHANNEL_SMALL];
     if (!outlet || link_send(outlet, message) != 0)
         return false;
+    stats_peer_sent(self->peers->options.stats, self->id, link_sent_bytes(outlet));
     if (self->end == END_RENEWED) {
         self->end = END_ON_TRIAL;
         self->trusted_ms = clock_now_ms() + PEERS_TRIAL_MS;
@@ -413,6 +414,8 @@ bool peers_send(peers_t *self, message_t *message) {
     while (at < self->count && self->items[at]->id != message->to)
         at++;
     bool sent = at < self->count && peer_send(self->items[at], message);
+    if (!sent && self->options.large) /* the other actors then try another route */
+        stats_peer_send_failed(self->options.stats, message->to);
     message_clear(message);
     return sent;
 }

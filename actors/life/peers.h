@@ -25,12 +25,14 @@
 #include "broker/keys/keys.h"
 #include "broker/log.h"
 #include "broker/message/message.h"
+#include "broker/stats/stats.h"
 
 typedef struct peers peers_t;
 
 typedef struct peers_options {
     void *context; /* the ZeroMQ context */
     const log_t *log;
+    stats_t *stats;               /* NULL: nothing is counted */
     const transport_t *transport; /* NULL: peers are reached over TCP */
     bool large;                   /* whether this actor also sends large messages */
     uint32_t election_ms;         /* the election timeout; 0: the default */

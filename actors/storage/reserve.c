@@ -7,13 +7,22 @@
 
 /* ---- disk space ---- */
 
+static uint64_t capacity_bytes(const storage_actor_t *self, uint64_t used_bytes) {
+    uint64_t room = space_room(&self->space);
+    if (self->options.quota_bytes)
+        return self->options.quota_bytes;
+    return room < UINT64_MAX - used_bytes ? used_bytes + room : 0;
+}
+
 static void space_figures_set(const storage_actor_t *self, uint64_t unflushed_bytes) {
     if (!self->options.stats)
         return;
     stats_storage_t *figures = &self->options.stats->storage;
+    uint64_t used_bytes = self->space.state_bytes + unflushed_bytes;
     figure_set(&figures->reserve_bytes, self->space.held_bytes);
     figure_set(&figures->quota_bytes, self->options.quota_bytes);
-    figure_set(&figures->quota_used_bytes, self->space.state_bytes + unflushed_bytes);
+    figure_set(&figures->quota_used_bytes, used_bytes);
+    figure_set(&figures->capacity_bytes, capacity_bytes(self, used_bytes));
 }
 
 static bool space_check_due(const storage_actor_t *self, uint64_t now_ms) {

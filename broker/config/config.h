@@ -129,6 +129,12 @@ bool settings_etcd_flag(const char *word, char *out, size_t size);
  * mistake. Loading accepts such a path only if it exists. */
 void settings_home_warn(const settings_t *self, const log_t *log);
 
+typedef void settings_take_fn(void *hint, const char *name, const char *value);
+
+/* Calls `take` for each setting that should be the same on all members. Equal settings have the
+ * same text, of letters, digits and dots. An address or a path is only "on" or "off". */
+void settings_common(const settings_t *self, settings_take_fn *take, void *hint);
+
 /* Whether only this machine can reach the node's raft address. May block to resolve its name. */
 bool settings_loopback_only(const settings_t *self);
 

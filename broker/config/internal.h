@@ -6,6 +6,7 @@
  * file.c   the file
  * path.c   paths with characters that were pasted by mistake
  * environment.c  unknown and mistyped variables
+ * common.c       the settings that all members should share
  * etcd_flags.c   what replaces each of etcd's flags
  * own.c    which of the peers this node is, and whether they can reach it
  */

@@ -52,6 +52,7 @@ struct link_inbox {
     size_t header_bytes_max;
     payload_t *payloads[LIMIT_MESSAGE_FRAMES];
     size_t count; /* of payloads; 0 between calls */
+    size_t bytes; /* of the last message */
 };
 
 struct link_outlet {
@@ -65,6 +66,7 @@ struct link_outlet {
     zmq_msg_t *outgoing; /* the frames of the message that is being sent; reused */
     size_t count;        /* initialised ones among them; 0 between calls */
     size_t capacity;
+    size_t bytes; /* of the last message */
 };
 
 static int frames_receive(link_inbox_t *self, zmq_msg_t *header);
@@ -82,12 +84,28 @@ static int monitor_open(link_outlet_t *self, void *context);
 static size_t header_bytes_max(link_scope_t scope);
 static int errno_code(int error);
 
+static size_t payloads_bytes(payload_t *const *payloads, size_t count) {
+    size_t bytes = 0;
+    for (size_t i = 0; i < count; i++)
+        bytes += payload_size(payloads[i]);
+    return bytes;
+}
+
+size_t link_received_bytes(const link_inbox_t *self) {
+    return self->bytes;
+}
+
+size_t link_sent_bytes(const link_outlet_t *self) {
+    return self->bytes;
+}
+
 int link_receive(link_inbox_t *self, message_t *out) {
     zmq_msg_t header;
     zmq_msg_init(&header);
     int rc = frames_receive(self, &header);
     if (!rc) {
         slice_t slice = {zmq_msg_data(&header), zmq_msg_size(&header)};
+        self->bytes = slice.size + payloads_bytes(self->payloads, self->count);
         rc = codec_decode(out, slice, self->payloads, self->count);
     }
     while (self->count > 0)
@@ -146,6 +164,8 @@ int link_send(link_outlet_t *self, const message_t *message) {
         rc = outgoing_build(self);
     if (!rc)
         rc = outgoing_send(self);
+    self->bytes =
+        self->frames.header.size + payloads_bytes(self->frames.payloads, self->frames.count);
     while (self->count > 0)
         zmq_msg_close(&self->outgoing[--self->count]); /* empty where it was sent */
     frames_reset(&self->frames);

@@ -39,6 +39,8 @@ void *link_inbox_socket(link_inbox_t *self); /* for zmq_poll */
  * was malformed or had no room and is gone (count and go on). DRAX_EIO: the context is terminated.
  * On 0 the caller owns `out`, else it holds nothing. */
 int link_receive(link_inbox_t *self, message_t *out);
+/* The size of all frames of the message that link_receive has just given. */
+size_t link_received_bytes(const link_inbox_t *self);
 /* The message that link_receive has just given was meant for another node: tells its sender that it
  * has reached node `id` (not 0). Each connection is told once. */
 void link_inbox_identify(link_inbox_t *self, uint64_t id);
@@ -59,6 +61,8 @@ void link_outlet_destroy(link_outlet_t **self);
  * sent. 0 does not mean that it arrived: for a moment after the connection is lost, also after
  * LINK_DOWN, a message may still be taken and is then discarded. */
 int link_send(link_outlet_t *self, const message_t *message);
+/* The size of all frames of the message that link_send has just sent to a socket. */
+size_t link_sent_bytes(const link_outlet_t *self);
 /* The id that the other end has given to link_inbox_identify since the last call; 0: none. Only for
  * outlets to peers. Does not wait. */
 uint64_t link_outlet_identified(link_outlet_t *self);

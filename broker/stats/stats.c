@@ -79,3 +79,68 @@ void stats_answered(stats_t *self, method_t method, slice_t outcome, uint64_t be
     figure_add(&self->gateway.methods[method].answers[rpc_outcome_code(outcome)], 1);
     timing_add(&self->gateway.methods[method].took, stats_now_us(self) - began_us);
 }
+
+static stats_peer_t *peer_find(stats_t *self, uint64_t peer) {
+    for (size_t i = 0; self && peer && i < LIMIT_MEMBERS; i++)
+        if (figure_get(&self->raft.peers[i].id) == peer)
+            return &self->raft.peers[i];
+    return NULL;
+}
+
+/* Besides the raft actor, other actors send to peers too. */
+void stats_peer_sent(stats_t *self, uint64_t peer, size_t bytes) {
+    stats_peer_t *found = peer_find(self, peer);
+    if (found)
+        atomic_fetch_add_explicit(&found->sent_bytes, bytes, memory_order_relaxed);
+}
+
+void stats_peer_send_failed(stats_t *self, uint64_t peer) {
+    stats_peer_t *found = peer_find(self, peer);
+    if (found)
+        figure_add(&found->send_failures, 1);
+}
+
+void stats_peer_received(stats_t *self, uint64_t peer, size_t bytes) {
+    stats_peer_t *found = peer_find(self, peer);
+    if (found)
+        figure_add(&found->received_bytes, bytes);
+}
+
+void stats_setting_add(void *hint, const char *name, const char *value) {
+    stats_t *self = hint;
+    assert(self->setting_count < STATS_SETTINGS);
+    stats_setting_t *setting = &self->settings[self->setting_count++];
+    snprintf(setting->name, sizeof setting->name, "%s", name);
+    snprintf(setting->value, sizeof setting->value, "%s", value);
+}
+
+const char *stats_setting(const stats_t *self, const char *name) {
+    for (size_t i = 0; i < self->setting_count; i++)
+        if (strcmp(self->settings[i].name, name) == 0)
+            return self->settings[i].value;
+    return "";
+}
+
+uint64_t stats_leader(const stats_t *self) {
+    return figure_get(&self->actors[ACTOR_RAFT].running) ? figure_get(&self->raft.leader) : 0;
+}
+
+uint64_t stats_writes_failed(const stats_t *self) {
+    uint64_t sum = 0;
+    for (method_t method = METHOD_PING; method < METHOD_EXPIRE; method++) {
+        const figure_t *answers = self->gateway.methods[method].answers;
+        if (method_kind(method) == METHOD_KIND_WRITE)
+            sum += figure_get(&answers[RPC_UNAVAILABLE]) + figure_get(&answers[RPC_TIMEOUT]);
+    }
+    return sum;
+}
+
+const char *stats_etcd_code_name(size_t code) {
+    static const char *const codes[STATS_ETCD_CODES] = {
+        "OK",       "Canceled",       "Unknown",          "InvalidArgument",   "DeadlineExceeded",
+        "NotFound", "AlreadyExists",  "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
+        "Aborted",  "OutOfRange",     "Unimplemented",    "Internal",          "Unavailable",
+        "DataLoss", "Unauthenticated"};
+    assert(code < STATS_ETCD_CODES);
+    return codes[code];
+}

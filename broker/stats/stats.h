@@ -5,8 +5,8 @@
  * a store into a mapped file can wait for the disk.
  *
  * Invariants
- *  1. Each metric has one writer, which its struct names. Each read of a metric is atomic, but
- *     reads of several metrics are not a consistent snapshot.
+ *  1. Each metric has one writer, which its struct names, except for a peer's `sent_bytes`. Each
+ *     read of a metric is atomic, but reads of several metrics are not a consistent snapshot.
  *  2. A node's behaviour never depends on a metric. So actors stay deterministic, although this
  *     module reads the clock.
  */
@@ -55,8 +55,9 @@ uint64_t timing_count(const timing_t *self);
 typedef struct stats_actor {
     figure_t turn_ms; /* the time of its last turn, by CLOCK_MONOTONIC; 0: none yet */
     figure_t memory_bytes, memory_most_bytes;
-    figure_t restarts; /* by the supervisor */
-    figure_t running;  /* it is ready; the supervisor resets this when the actor ends */
+    figure_t resident_bytes; /* with mapped files; of threads, only one actor has it */
+    figure_t restarts;       /* by the supervisor */
+    figure_t running;        /* it is ready; the supervisor resets this when the actor ends */
 } stats_actor_t;
 
 typedef struct stats_storage {
@@ -64,6 +65,7 @@ typedef struct stats_storage {
     figure_t disk_bytes, disk_free_bytes;
     figure_t reserve_bytes, quota_bytes;
     figure_t quota_used_bytes; /* the state on disk, and what is about to be flushed */
+    figure_t capacity_bytes;   /* the quota, or else what the disk has room for; 0: not known */
     figure_t repaired_s; /* when damaged data was last repaired, in seconds since 1970; 0: never */
     figure_t verified_s; /* likewise, when the state last passed a check of all its records */
     figure_t witness_lag_ms;
@@ -78,6 +80,7 @@ typedef struct stats_peer {
     figure_t id; /* 0: none */
     figure_t connected;
     timing_t rtts; /* of heartbeats, while this node leads */
+    figure_t sent_bytes, received_bytes, send_failures;
 } stats_peer_t;
 
 typedef struct stats_raft {
@@ -100,6 +103,14 @@ typedef struct stats_gateway {
 
 #define STATS_ETCD_CODES 17u /* gRPC's status codes */
 
+#define STATS_ETCD_METHODS 64u
+
+typedef struct stats_etcd_method {
+    char labels[128]; /* its name, service and type, as they are written in /metrics */
+    figure_t started, handled[STATS_ETCD_CODES];
+    timing_t took;
+} stats_etcd_method_t;
+
 typedef struct stats_etcd {
     figure_t enabled; /* by the supervisor: the node has --etcd */
     stats_actor_t process;
@@ -114,8 +125,17 @@ typedef struct stats_etcd {
     figure_t cert_expiry_s, ca_expiry_s, client_expiry_s;
     figure_t reload_failed; /* the last reload of the certificates failed */
     figure_t answers[STATS_ETCD_CODES];
-    timing_t took; /* of the calls that are not streams */
+    timing_t took;                       /* of the calls that are not streams */
+    figure_t received_bytes, sent_bytes; /* of the methods' requests and responses */
+    stats_etcd_method_t methods[STATS_ETCD_METHODS];
+    figure_t method_count; /* set once, after the labels of that many methods */
 } stats_etcd_t;
+
+#define STATS_SETTINGS 16u
+
+typedef struct stats_setting {
+    char name[32], value[32];
+} stats_setting_t;
 
 /* All metrics start as zero. */
 typedef struct stats {
@@ -125,6 +145,9 @@ typedef struct stats {
     stats_raft_t raft;
     stats_gateway_t gateway;
     stats_etcd_t etcd;
+    /* Those that all members should share. The supervisor sets them before it has a child. */
+    stats_setting_t settings[STATS_SETTINGS];
+    size_t setting_count;
 } stats_t;
 
 /* Creates the metrics for this process and its children; they are never freed. NULL, with errno. */
@@ -139,6 +162,23 @@ uint64_t stats_now_us(const stats_t *self);
 void stats_synced(stats_t *self, uint64_t began_us);
 void stats_flushed(stats_t *self, uint64_t began_us);
 void stats_answered(stats_t *self, method_t method, slice_t outcome, uint64_t began_us);
+
+/* Each of these counts a message to or from the member `peer`. `self` may be NULL. */
+void stats_peer_sent(stats_t *self, uint64_t peer, size_t bytes);
+void stats_peer_send_failed(stats_t *self, uint64_t peer);
+void stats_peer_received(stats_t *self, uint64_t peer, size_t bytes);
+
+/* Adds a setting to the stats_t `hint`. The texts need no escaping in a label. */
+void stats_setting_add(void *hint, const char *name, const char *value);
+/* The value of that setting, or "". */
+const char *stats_setting(const stats_t *self, const char *name);
+
+/* The leader that the node knows; 0: none, or the raft actor is down. */
+uint64_t stats_leader(const stats_t *self);
+/* The number of writes that have failed with UNAVAILABLE or TIMEOUT. */
+uint64_t stats_writes_failed(const stats_t *self);
+/* The name of a gRPC status code, which is below STATS_ETCD_CODES. */
+const char *stats_etcd_code_name(size_t code);
 
 /* The map `vitals` of a status (docs/PROTOCOL.md); nil where `self` is NULL. */
 void stats_vitals_pack(const stats_t *self, buffer_t *out);

@@ -62,6 +62,14 @@ static void unreached_pack(const stats_raft_t *raft, buffer_t *out) {
         pack_uint(out, ids[i]);
 }
 
+static void settings_pack(const stats_t *self, buffer_t *out) {
+    pack_map(out, self->setting_count);
+    for (size_t i = 0; i < self->setting_count; i++) {
+        pack_str(out, self->settings[i].name);
+        pack_str(out, self->settings[i].value);
+    }
+}
+
 static void etcd_pack(const stats_etcd_t *etcd, buffer_t *out) {
     pack_map(out, 9);
     pack_str(out, "running");
@@ -116,13 +124,15 @@ void stats_vitals_pack(const stats_t *self, buffer_t *out) {
     };
     const size_t count = sizeof numbers / sizeof *numbers;
     bool etcd = figure_get(&self->etcd.enabled);
-    pack_map(out, count + 1 + etcd);
+    pack_map(out, count + 2 + etcd);
     for (size_t i = 0; i < count; i++) {
         pack_str(out, numbers[i].name);
         pack_uint(out, numbers[i].value < LIMIT_INTEGER ? numbers[i].value : LIMIT_INTEGER);
     }
     pack_str(out, "unreached");
     unreached_pack(&self->raft, out);
+    pack_str(out, "settings");
+    settings_pack(self, out);
     if (!etcd)
         return;
     pack_str(out, "etcd");

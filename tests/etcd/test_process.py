@@ -144,8 +144,10 @@ class Running(EtcdTestCase):
         limit = wait_until(lambda: metrics(node)[name], 30, name)
         self.assertTrue(384 * MIB < limit < 1024 * MIB, limit)
 
-    def test_without_the_flag_nothing_mentions_it(self) -> None:
+    def test_without_the_flag_only_the_setting_is_reported(self) -> None:
         node = self.node(**with_http())
         self.assertNotIn("etcd", node.status()["vitals"])
-        self.assertNotIn("etcd", fetch(http_addr(node), "/metrics").text)
+        lines = fetch(http_addr(node), "/metrics").text.splitlines()
+        self.assertEqual([line for line in lines if "etcd" in line or "grpc" in line],
+                         ['drax_setting{setting="etcd",value="off"} 1'])
         self.assertNotIn("etcd", fetch(http_addr(node), "/readyz?verbose").text)

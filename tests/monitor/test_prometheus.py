@@ -79,7 +79,7 @@ class Prometheus(DraxTestCase):
     def names_check(self, text: str) -> None:
         """The manual lists every metric of a node, and a node has every metric that the rules
         use."""
-        for name in re.findall(r"# TYPE drax_(\w+)", text):
+        for name in re.findall(r"# TYPE (?:drax_)?(\w+)", text):
             self.assertIn(f"`{name}`", (TOP / "docs/MONITORING.md").read_text())
         for name in re.findall(r"drax_\w+", RULES.read_text()):
             self.assertRegex(text, rf"\n{name}\b")

@@ -1,0 +1,49 @@
+/* exposition.c: the text format; see exposition.h. */
+#include "broker/stats/exposition.h"
+
+#include <assert.h>
+#include <inttypes.h>
+
+void metric_family(exposition_t *self, metric_kind_t kind, const char *name, const char *help) {
+    static const char *const kinds[] = {"gauge", "counter", "histogram"};
+    const char *suffix = kind == METRIC_COUNTER && !self->open_metrics ? "_total" : "";
+    self->name = name;
+    self->kind = kind;
+    fprintf(self->out, "# HELP %s%s %s\n", name, suffix, help);
+    fprintf(self->out, "# TYPE %s%s %s\n", name, suffix, kinds[kind]);
+}
+
+static void line_begin(const exposition_t *self, const char *suffix, const char *labels) {
+    fprintf(self->out, "%s%s", self->name, suffix);
+    if (labels[0])
+        fprintf(self->out, "{%s}", labels);
+}
+
+void metric_sample(const exposition_t *self, const char *labels, uint64_t value) {
+    assert(self->name && self->kind != METRIC_HISTOGRAM);
+    line_begin(self, self->kind == METRIC_COUNTER ? "_total" : "", labels);
+    fprintf(self->out, " %" PRIu64 "\n", value);
+}
+
+void metric_single(exposition_t *self, metric_kind_t kind, const char *name, uint64_t value,
+                   const char *help) {
+    metric_family(self, kind, name, help);
+    metric_sample(self, "", value);
+}
+
+void metric_histogram(const exposition_t *self, const char *labels, const timing_t *timing) {
+    assert(self->name && self->kind == METRIC_HISTOGRAM);
+    uint64_t count = 0;
+    for (unsigned i = 0; i < TIMING_BUCKETS; i++) {
+        char bound[16] = "+Inf";
+        if (i + 1 < TIMING_BUCKETS)
+            snprintf(bound, sizeof bound, "%g", (TIMING_FIRST_US << i) / 1e6);
+        count += figure_get(&timing->buckets[i]);
+        fprintf(self->out, "%s_bucket{%s%sle=\"%s\"} %" PRIu64 "\n", self->name, labels,
+                labels[0] ? "," : "", bound, count);
+    }
+    line_begin(self, "_sum", labels);
+    fprintf(self->out, " %.6f\n", (double) figure_get(&timing->sum_us) / 1e6);
+    line_begin(self, "_count", labels);
+    fprintf(self->out, " %" PRIu64 "\n", count);
+}
