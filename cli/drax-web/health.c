@@ -1,7 +1,8 @@
-/* health.c: serves /livez and /readyz, in the format that Kubernetes' own components use.
+/* health.c: serves /livez and /readyz, in the format that Kubernetes' own components use, and
+ * /health, in etcd's format.
  *
- * Neither fails because of a full disk or a finding of `doctor`, because a restart would not fix
- * those.
+ * None of them fails because of a full disk or a finding of `doctor`, because a restart would not
+ * fix those.
  */
 #include "cli/drax-web/web.h"
 
@@ -11,16 +12,26 @@ typedef struct check {
     const char *otherwise;
 } check_t;
 
-static void checks_print(exchange_t *exchange, const check_t *checks, size_t count) {
-    bool ok = true;
-    for (size_t i = 0; i < count; i++)
-        ok = ok && checks[i].ok;
+/* The list ends before the first check without a name. */
+typedef struct checks {
+    check_t items[8];
+} checks_t;
+
+static const check_t *failed_find(const checks_t *checks) {
+    for (const check_t *check = checks->items; check->name; check++)
+        if (!check->ok)
+            return check;
+    return NULL;
+}
+
+static void checks_print(exchange_t *exchange, const checks_t *checks) {
+    bool ok = !failed_find(checks);
     bool verbose = !ok || exchange_argument(exchange, "verbose").data;
-    for (size_t i = 0; verbose && i < count; i++) {
-        if (checks[i].ok)
-            fprintf(exchange->body, "[+]%s ok\n", checks[i].name);
+    for (const check_t *check = checks->items; verbose && check->name; check++) {
+        if (check->ok)
+            fprintf(exchange->body, "[+]%s ok\n", check->name);
         else
-            fprintf(exchange->body, "[-]%s failed: %s\n", checks[i].name, checks[i].otherwise);
+            fprintf(exchange->body, "[-]%s failed: %s\n", check->name, check->otherwise);
     }
     fputs(ok ? "ok\n" : "failed\n", exchange->body);
     exchange->status = ok ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE;
@@ -47,24 +58,46 @@ static check_t running_check(const stats_t *stats, actor_t actor) {
                          : "it is down, or not ready yet"};
 }
 
-void livez_serve(exchange_t *exchange) {
-    const stats_t *stats = exchange->web->stats;
-    const check_t checks[] = {alive_check(stats, ACTOR_STORAGE), alive_check(stats, ACTOR_RAFT),
-                              alive_check(stats, ACTOR_GATEWAY)};
-    checks_print(exchange, checks, sizeof checks / sizeof *checks);
+static checks_t live_checks(const stats_t *stats) {
+    return (checks_t){{alive_check(stats, ACTOR_STORAGE), alive_check(stats, ACTOR_RAFT),
+                       alive_check(stats, ACTOR_GATEWAY)}};
 }
 
-void readyz_serve(exchange_t *exchange) {
-    const stats_t *stats = exchange->web->stats;
+static checks_t ready_checks(const stats_t *stats) {
     bool applied = figure_get(&stats->storage.applied) >= figure_get(&stats->raft.commit_before);
-    const check_t checks[] = {
+    return (checks_t){{
         running_check(stats, ACTOR_STORAGE),
         running_check(stats, ACTOR_RAFT),
         running_check(stats, ACTOR_GATEWAY),
         {"leader", figure_get(&stats->raft.leader) != 0, "this node knows no leader"},
         {"applied", applied || figure_get(&stats->raft.no_space), "this node is seconds behind"},
-        {"etcd", figure_get(&stats->etcd.process.running) != 0, "drax-etcd is down"},
-    };
-    size_t count = sizeof checks / sizeof *checks;
-    checks_print(exchange, checks, figure_get(&stats->etcd.enabled) ? count : count - 1);
+        {figure_get(&stats->etcd.enabled) ? "etcd" : NULL,
+         figure_get(&stats->etcd.process.running) != 0, "drax-etcd is down"},
+    }};
+}
+
+void livez_serve(exchange_t *exchange) {
+    const checks_t checks = live_checks(exchange->web->stats);
+    checks_print(exchange, &checks);
+}
+
+void readyz_serve(exchange_t *exchange) {
+    const checks_t checks = ready_checks(exchange->web->stats);
+    checks_print(exchange, &checks);
+}
+
+/* As in etcd, serializable=true asks only about this node, and not about the quorum. */
+void health_serve(exchange_t *exchange) {
+    const stats_t *stats = exchange->web->stats;
+    slice_t serializable = exchange_argument(exchange, "serializable");
+    bool local = slice_compare(serializable, (slice_t){(const uint8_t *) "true", 4}) == 0;
+    const checks_t checks = local ? live_checks(stats) : ready_checks(stats);
+    const check_t *failed = failed_find(&checks);
+    exchange->type = "application/json";
+    exchange->status = failed ? MHD_HTTP_SERVICE_UNAVAILABLE : MHD_HTTP_OK;
+    if (failed)
+        fprintf(exchange->body, "{\"health\":\"false\",\"reason\":\"%s: %s\"}\n", failed->name,
+                failed->otherwise);
+    else
+        fputs("{\"health\":\"true\",\"reason\":\"\"}\n", exchange->body);
 }

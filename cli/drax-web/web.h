@@ -3,7 +3,7 @@
  *   main.c      start and stop, as a child of the supervisor
  *   server.c    connections, routing, host checks and headers
  *   metrics.c   /metrics                from the metrics in shared memory (stats.h)
- *   health.c    /livez, /readyz         likewise
+ *   health.c    /livez, /health, ...    likewise
  *   cluster.c   /api/cluster            as a client of all members
  *   keys.c      /api/keys, /api/value   as a client of this node
  *   history.c   /api/history            likewise
@@ -73,6 +73,7 @@ backups_t backups_recent(web_t *self);
 void metrics_serve(exchange_t *exchange);
 void livez_serve(exchange_t *exchange);
 void readyz_serve(exchange_t *exchange);
+void health_serve(exchange_t *exchange);
 void cluster_serve(exchange_t *exchange);
 void keys_serve(exchange_t *exchange);
 void value_serve(exchange_t *exchange);
