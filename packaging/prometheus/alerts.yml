@@ -125,6 +125,15 @@ groups:
           summary: >-
             The {{ $labels.actor }} process on {{ $labels.instance }} keeps restarting. Check the
             node's log.
+      # It waits for longer than a rolling restart with a new setting should take.
+      - alert: DraxSettingsDiffer
+        expr: count by (job, setting) (count by (job, setting, value) (drax_setting)) > 1
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The nodes of {{ $labels.job }} differ in the setting --{{ $labels.setting }}. Run
+            drax-cli doctor.
       - alert: DraxBackupFailed
         expr: max by (job) (drax_backup_failed) == 1
         for: 5m

@@ -241,6 +241,25 @@ tests:
         eval_time: 45m
         exp_samples:
           - {labels: '{alertname="DraxClusterMissing"}', value: 1}
+  - name: a node is replaced by one without --etcd
+    interval: 1m
+    input_series:
+      - series: drax_setting{job="drax", instance="a", setting="etcd", value="on"}
+        values: 1+0x50
+      - series: drax_setting{job="drax", instance="b", setting="etcd", value="on"}
+        values: 1+0x20 stale
+      - series: drax_setting{job="drax", instance="b", setting="etcd", value="off"}
+        values: _x21 1+0x29
+      - series: drax_setting{job="drax", instance="a", setting="quota", value="0"}
+        values: 1+0x50
+      - series: drax_setting{job="drax2", instance="c", setting="quota", value="16MiB"}
+        values: 1+0x50
+    promql_expr_test:
+      - {expr: *firing, eval_time: 35m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxSettingsDiffer"}', value: 1}
   - name: a backup fails
     interval: 1m
     input_series:

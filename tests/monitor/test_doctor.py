@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import kernel
-from harness import BIN, CLI, Cluster, Node, cli_run, environment, wait_until
+from harness import BIN, CLI, Cluster, Node, cli_run, environment, ports_find, wait_until
 from keyed import KeyedTestCase, cli, key_give
 from line import Line
 from watched import disk
@@ -125,6 +125,25 @@ class Doctor(KeyedTestCase):
     def test_an_even_number_of_voters(self) -> None:
         self.made(2).start()
         self.finds(("voters", None))
+
+    def test_settings_that_differ(self) -> None:
+        cluster = self.made()
+        last = cluster.nodes[2]
+        for node, port in zip(cluster.nodes, ports_find(3)):
+            node.flags = ["--etcd", f"127.0.0.1:{port}"]
+        last.flags += ["--election-timeout=800ms", "--max-request=1536KiB"]  # as by default
+        cluster.start()
+        self.finds()
+        last.flags += ["--quota=64MiB", "--etcd-token-ttl=5m"]
+        last.restart()
+        said = self.finds(("settings", last), ("settings", last))
+        self.assertIn(f"--quota is 64MiB, but 0 at {cluster.nodes[0].addr}.", said)
+        self.assertIn("--etcd-token-ttl is 300s, but 3600s at", said)
+        last.flags = []
+        last.restart()
+        self.assertIn("its --etcd is off, but on at", self.finds(("settings", last)))
+        cluster.nodes[1].stop()  # so that neither value is the common one
+        self.finds(("settings", last), ("settings", cluster.nodes[0]), ("down", cluster.nodes[1]))
 
     def test_a_closed_raft_port(self) -> None:
         cluster = self.made()

@@ -21,7 +21,7 @@ const command_t commands_doctor[] = {
      "Queries every member twice and changes nothing. Prints one line per finding, and\n"
      "exits with code 1 if there are any. It checks ports in both directions,\n"
      "authentication, disks, memory, clocks, replication lag, state digests, releases,\n"
-     "the number of voters, and the daily backups.\n",
+     "settings, the number of voters, and the daily backups.\n",
      0,
      0,
      {{0}},

@@ -123,6 +123,8 @@ void doctor_judge(doctor_t *self) {
         doctor_member_judge(self, member);
     for (size_t i = 0; (member = doctor_member(self->report, i)); i++)
         doctor_pools_judge(self, member);
+    for (size_t i = 0; (member = doctor_member(self->report, i)); i++)
+        doctor_settings_judge(self, member);
     voters_judge(self, summary.voters);
     if (summary.has_leader && summary.upgrade_due)
         doctor_find(self, "level", NULL,

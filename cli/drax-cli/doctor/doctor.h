@@ -28,6 +28,8 @@ void doctor_judge(doctor_t *self);
 void doctor_member_judge(doctor_t *self, const json_t *member);
 /* Adds the findings about one member's resource pools (pools.c). */
 void doctor_pools_judge(doctor_t *self, const json_t *member);
+/* Adds the findings about one member's settings (settings.c). */
+void doctor_settings_judge(doctor_t *self, const json_t *member);
 /* Adds the findings about the daily backups (backup.c). */
 void doctor_backups_judge(doctor_t *self, const backups_t *backups);
 
