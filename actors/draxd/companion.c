@@ -43,6 +43,7 @@ static bool settings_read(settings_t *settings, int argc, char **argv, int *exit
 /* The counters outlive a restart of this process, but its gauges do not. */
 static void stats_open(companion_t *self) {
     stats_t *shared = stats_inherit();
+    self->node_stats = shared;
     self->stats = shared ? &shared->etcd : &self->unshared;
     figure_set(&self->stats->connections, 0);
     figure_set(&self->stats->streams, 0);
@@ -117,6 +118,7 @@ void companion_turn(companion_t *self, uint64_t now_ms) {
     memory_turn(&self->memory, now_ms);
     figure_set(&figures->turn_ms, now_ms);
     figure_set(&figures->memory_bytes, self->memory.present);
+    figure_set(&figures->resident_bytes, self->memory.resident);
     figure_set(&figures->memory_most_bytes, self->memory.most);
 }
 

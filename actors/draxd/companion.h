@@ -4,7 +4,7 @@
  * the supervisor: readiness and heartbeats (watchdog.h). Must not know: what it serves.
  *
  * drax-etcd also runs without draxd's supervisor, as a service with the node's flags. It then
- * reports to the service manager, and nobody reads its metrics.
+ * reports to the service manager, and has only its own metrics.
  */
 #ifndef DRAX_ACTORS_COMPANION_H
 #define DRAX_ACTORS_COMPANION_H
@@ -19,6 +19,7 @@ typedef struct companion {
     settings_t settings;
     log_t log;
     stats_etcd_t *stats;                  /* never NULL */
+    const stats_t *node_stats;            /* of the whole node; NULL without a supervisor */
     int signal_fd;                        /* when it is readable, call companion_stop_requested */
     char gateway[ENDPOINT_BYTES];         /* the ZeroMQ endpoint of its proxy socket */
     int listeners[SETTINGS_ETCD_MAX + 1]; /* one for each --etcd, and then -1; non-blocking */

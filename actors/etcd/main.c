@@ -50,6 +50,7 @@ static bool program_open(program_t *self) {
         .settings = &process->settings,
         .log = &process->log,
         .stats = process->stats,
+        .node_stats = process->node_stats,
         .certificates = self->certificates,
         .memory_bytes = (size_t) (process->memory_bytes / TRANSPORT_MEMORY_DIVISOR),
         .max_connections = sockets_max_connections(),

@@ -99,7 +99,7 @@ class Cluster(EtcdTestCase):
             return not failed and etcd.call("Status").leader == target_id
 
         wait_until(moved, 60, "the transfer")
-        self.assertEqual(etcd.call("Status").version, "3.5.16")
+        self.assertEqual(etcd.call("Status").version, "3.5.30")
         self.assertLess(etcd.call("Status").dbSize, 64 << 20)
         self.assertIn("FAILED_PRECONDITION", error_of(etcd.call, "MoveLeader", targetID=2 ** 40))
         self.assertFalse(etcd.call("Alarm").alarms)

@@ -125,7 +125,7 @@ static void status_answered(void *hint, const native_answer_t *answer) {
     Etcd__StatusResponse response = ETCD__STATUS_RESPONSE__INIT;
     char alarm[2 * NAME_BYTES], *errors[2];
     response.header = &header;
-    response.version = ETCD_VERSION;
+    response.version = (char *) task->context->settings->etcd_version;
     response.dbsize = (int64_t) field_number(&vitals, "quota_used_bytes");
     response.dbsizeinuse = response.dbsize; /* Defragment would free nothing */
     response.leader = field_number(status, "leader");

@@ -139,10 +139,17 @@ static bool is_timed(const stream_t *self) {
            self->call.method != ETCD_METHOD_CAMPAIGN;
 }
 
+static void duration_record(const stream_t *self) {
+    uint64_t took_us = clock_now_us() - self->began_us;
+    timing_add(&self->server->options.stats->took, took_us);
+    if (self->figures)
+        timing_add(&self->figures->took, took_us);
+}
+
 static void call_end(stream_t *self, const problem_t *outcome) {
     assert(self->serving || self->ended);
     if (self->serving && is_timed(self))
-        timing_add(&self->server->options.stats->took, clock_now_us() - self->began_us);
+        duration_record(self);
     stream_set_serving(self, false);
     self->held = self->kept = 0;
     stream_end(self, outcome);

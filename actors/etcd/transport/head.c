@@ -3,7 +3,7 @@
  * A malicious web page can make a browser send requests here. Browsers add the header Origin to
  * every POST, and no page is served from this port, so each request with an Origin is refused. That
  * includes a page whose own host name leads to this port (DNS rebinding), so the header Host does
- * not matter. Without POST, a page can read only the version and the health.
+ * not matter. Without POST, a page can read only the version, the health and the metrics.
  */
 #include "actors/etcd/transport/head.h"
 
@@ -127,9 +127,9 @@ static unsigned refuse(problem_t *problem, unsigned status, grpc_code_t code, co
 
 static unsigned json_check(const head_t *self, problem_t *problem) {
     if (!self->route || self->grpc_path)
-        return refuse(
-            problem, 404, GRPC_NOT_FOUND,
-            "there is no such path; this port serves etcd's v3 API, /version and /health");
+        return refuse(problem, 404, GRPC_NOT_FOUND,
+                      "there is no such path; this port serves etcd's v3 API, "
+                      "/version, /health and /metrics");
     if (route_is_probe(self->route))
         return self->verb == VERB_GET || self->verb == VERB_HEAD || self->verb == VERB_OPTIONS
                    ? 0

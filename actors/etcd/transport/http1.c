@@ -173,8 +173,9 @@ static void head_write(connection_t *connection, stream_t *stream) {
     self->keep_alive &= (sized || modern) && (self->parsed || !stream->ended);
     self->keep_alive &= connection->admission == ADMISSION_OPEN;
     char line[LINE_BYTES];
-    (void) snprintf(line, sizeof line, "HTTP/1.1 %u %s\r\nContent-Type: application/json\r\n",
-                    stream->http_status, problem_http_reason(stream->http_status));
+    (void) snprintf(line, sizeof line, "HTTP/1.1 %u %s\r\nContent-Type: %s\r\n",
+                    stream->http_status, problem_http_reason(stream->http_status),
+                    stream_content_type(stream));
     text_write(connection, line);
     if (stream->http_status == HTTP_METHOD_NOT_ALLOWED)
         text_write(connection, route_is_probe(self->head.route) ? "Allow: GET, HEAD, OPTIONS\r\n"

@@ -227,7 +227,7 @@ static void response_begin(connection_t *connection, stream_t *stream) {
         }
     } else {
         number_add(&headers, ":status", stream->http_status);
-        header_add(&headers, "content-type", "application/json", false);
+        header_add(&headers, "content-type", stream_content_type(stream), false);
     }
     stream->responding = true;
     result_check(connection,

@@ -7,6 +7,7 @@
  *   http1.c, http2.c  from bytes to streams, and back
  *   requests.c        from the head and the body of a stream to the services
  *   health.c          answers grpc.health.v1 without the services
+ *   metrics.c         answers /metrics without the services
  *   call.c            from the services to the output of a stream
  *   memory.c          makes streams wait for memory, and cuts off those that have stalled
  *   stream.c          the buffers and the lifetime of a stream
@@ -50,7 +51,8 @@ typedef struct stream {
     const route_t *route;
     format_t format;
     shape_t shape;
-    uint64_t began_us; /* only for the metrics */
+    uint64_t began_us;            /* only for the metrics */
+    stats_etcd_method_t *figures; /* of its method; NULL if it has none */
 
     account_t account;
     bool identified;      /* the services have said whose call it is */
@@ -157,6 +159,7 @@ struct server {
     size_t max_connections, max_streams;
     size_t connection_count, surplus_count, stream_count, due_count;
     size_t unpacked_bytes; /* from gzip, in this turn */
+    bool scraped;          /* /metrics has been answered in this turn */
     uint64_t last_connection_id;
     TAILQ_HEAD(, connection) connections, changed;
     /* What the services do not hold waits for its client, and may belong to no user. So it makes
@@ -199,6 +202,14 @@ void handshake_report(connection_t *connection, const char *why);
 stream_t *requests_begin(connection_t *connection, const head_t *head);
 /* Gives the services the requests that have arrived, as far as they can take them. */
 void requests_deliver(stream_t *self);
+
+/* ---- metrics.c ---- */
+
+/* Names the methods, or after a restart, ends the calls that the previous process had open. */
+void metrics_open(stats_etcd_t *stats);
+/* Answers /metrics, which anybody may ask for. So that it cannot delay other clients, only one
+ * stream is answered in a turn, and the others are woken again. False: out of memory. */
+bool metrics_answer(stream_t *stream, problem_t *problem);
 
 /* ---- memory.c ---- */
 
@@ -263,6 +274,11 @@ void stream_abort(stream_t *self, const problem_t *outcome);
 static inline bool stream_waits(const stream_t *self, budget_pool_t pool) {
     return self->account.wanted && self->account.pool == pool;
 }
+
+/* Queues a whole body, and ends the stream successfully unless that fails. */
+void stream_reply(stream_t *self, const char *body, size_t size);
+/* The content type of a response that is ready and is not gRPC. */
+const char *stream_content_type(const stream_t *self);
 
 /* Whether the head of the response can be sent. */
 static inline bool stream_ready(const stream_t *self) {

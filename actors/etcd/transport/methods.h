@@ -12,10 +12,6 @@
 #ifndef DRAX_ACTORS_ETCD_METHODS_H
 #define DRAX_ACTORS_ETCD_METHODS_H
 
-/* The etcd release that Status and /version report. Kubernetes enables features by this number. */
-#define ETCD_VERSION "3.5.16"
-#define ETCD_CLUSTER_VERSION "3.5.0"
-
 #define ETCD_METHODS(ROW)                                                                          \
     ROW(RANGE, range, UNARY, RangeRequest, range_request, "/etcdserverpb.KV/Range", "/kv/range")   \
     ROW(RANGE_STREAM, range_stream, RESPONSE_STREAM, RangeRequest, range_request,                  \

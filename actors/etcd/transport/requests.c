@@ -7,6 +7,7 @@
  * A client may send more than BOUND_STREAM_WINDOW_BYTES of a message only after the memory for the
  * whole request has been granted.
  */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "actors/etcd/transport/base64.h"
@@ -40,11 +41,20 @@ static bool too_large(const stream_t *self, problem_t *problem) {
 
 /* ---- the head ---- */
 
-static void constant_reply(stream_t *self, const char *body, size_t size) {
-    uint8_t *data = size ? stream_output(self, size) : NULL;
-    if (data)
-        memcpy(data, body, size);
-    stream_end(self, &(problem_t){.code = GRPC_OK});
+static void version_reply(stream_t *self) {
+    const char *version = self->server->options.settings->etcd_version, *minor = version + 2;
+    char text[96];
+    snprintf(text, sizeof text, "{\"etcdserver\":\"%s\",\"etcdcluster\":\"3.%.*s.0\"}\n", version,
+             (int) strcspn(minor, "."), minor);
+    stream_reply(self, text, strlen(text));
+}
+
+/* Counts a call of a method from now on, also if it is refused. */
+static void counting_begin(stream_t *self, const route_t *route) {
+    if (route->kind != ROUTE_METHOD)
+        return;
+    self->figures = &self->server->options.stats->methods[route->method];
+    figure_add(&self->figures->started, 1);
 }
 
 static bool room_check(stream_t *self, bool fits, problem_t *problem) {
@@ -65,8 +75,13 @@ static bool route_follow(stream_t *self, const head_t *head, problem_t *problem)
     switch (route->kind) {
     case ROUTE_REFUSED:
         return problem_set(problem, route->code, "%s", route->text);
-    case ROUTE_CONSTANT:
-        constant_reply(self, route->text, strlen(route->text));
+    case ROUTE_OPTIONS:
+        stream_reply(self, "", 0);
+        break;
+    case ROUTE_VERSION:
+        version_reply(self);
+        break;
+    case ROUTE_METRICS:
         break;
     case ROUTE_READY:
     case ROUTE_ALIVE:
@@ -104,6 +119,8 @@ stream_t *requests_begin(connection_t *connection, const head_t *head) {
     self->format = head_is_grpc(head) ? FORMAT_GRPC : FORMAT_JSON;
     self->bodiless = head->verb == VERB_HEAD;
     self->http_status = head_check(head, &problem);
+    if (!self->http_status)
+        counting_begin(self, head->route);
     if (self->http_status || !room_check(self, fits, &problem) ||
         !route_follow(self, head, &problem))
         stream_end(self, &problem);
@@ -297,6 +314,8 @@ static bool single_deliver(stream_t *self, problem_t *problem) {
         frame_await(self, &frame);
         return true;
     }
+    if (self->route->kind == ROUTE_METRICS)
+        return metrics_answer(self, problem);
     frame.size = input_rest(self).size;
     delivery_t delivery = frame_deliver(self, &frame, problem);
     self->delivered = delivery == DELIVERY_DONE;

@@ -40,10 +40,9 @@ static const route_t methods[] = {
     HEALTH("List", UNARY, empty),
 };
 
-const route_t route_options = {.kind = ROUTE_CONSTANT, .text = ""};
-static const route_t version = {.kind = ROUTE_CONSTANT,
-                                .text = "{\"etcdserver\":\"" ETCD_VERSION
-                                        "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION "\"}\n"};
+const route_t route_options = {.kind = ROUTE_OPTIONS};
+static const route_t version = {.kind = ROUTE_VERSION};
+static const route_t metrics = {.kind = ROUTE_METRICS};
 static const route_t ready = {.kind = ROUTE_READY, .method = ETCD_METHOD_RANGE};
 static const route_t alive = {.kind = ROUTE_ALIVE, .method = ETCD_METHOD_RANGE};
 
@@ -84,6 +83,8 @@ static const route_t *probe_find(slice_t path, slice_t target) {
         return &ready;
     if (matches(path, "/livez"))
         return &alive;
+    if (matches(path, "/metrics"))
+        return &metrics;
     return matches(path, "/version") ? &version : NULL;
 }
 

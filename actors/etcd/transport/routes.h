@@ -11,9 +11,12 @@ typedef enum {
     ROUTE_METHOD,  /* a row of methods.h */
     ROUTE_REFUSED, /* a method of etcd that always fails with `code` and `text` */
     ROUTE_GRPC_HEALTH,
-    ROUTE_CONSTANT, /* always succeeds, with the body `text` */
-    ROUTE_READY,    /* succeeds if a linearizable read does */
-    ROUTE_ALIVE     /* succeeds if a serializable read does */
+    /* The rest are probes. */
+    ROUTE_OPTIONS, /* always succeeds, with an empty body */
+    ROUTE_VERSION,
+    ROUTE_METRICS,
+    ROUTE_READY, /* succeeds if a linearizable read does */
+    ROUTE_ALIVE  /* succeeds if a serializable read does */
 } route_kind_t;
 
 typedef struct route {
@@ -36,7 +39,7 @@ extern const route_t route_options;
 /* Whether the route is one of the plain HTTP paths for monitoring, which are read with GET, HEAD or
  * OPTIONS. */
 static inline bool route_is_probe(const route_t *self) {
-    return self->kind == ROUTE_CONSTANT || self->kind == ROUTE_READY || self->kind == ROUTE_ALIVE;
+    return self->kind >= ROUTE_OPTIONS;
 }
 
 #endif

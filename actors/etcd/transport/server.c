@@ -20,6 +20,7 @@ server_t *server_new(const server_options_t *options) {
     self->max_connections = smaller(options->max_connections, memory / 2 / self->connection_bytes);
     self->max_streams = memory / 4 / BOUND_CALL_BYTES;
     budget_init(&self->budget, memory);
+    metrics_open(options->stats);
     TAILQ_INIT(&self->connections);
     TAILQ_INIT(&self->changed);
     TAILQ_INIT(&self->idle);
@@ -117,6 +118,7 @@ static void stream_turn(server_t *self, stream_t *stream) {
 void server_turn(server_t *self, uint64_t now_ms) {
     self->now_ms = now_ms;
     self->unpacked_bytes = 0;
+    self->scraped = false;
     if (now_ms >= self->sweep_ms)
         server_sweep(self);
     /* A stream that becomes due again waits for the next turn. */

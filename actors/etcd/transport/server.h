@@ -27,6 +27,7 @@ typedef struct server_options {
     const settings_t *settings;
     const log_t *log;
     stats_etcd_t *stats;
+    const stats_t *node_stats;          /* for /metrics; NULL without a supervisor */
     const certificates_t *certificates; /* NULL exactly if the settings name no certificate */
     size_t memory_bytes;                /* for connections, calls and their buffers */
     size_t max_connections;             /* the memory may allow fewer */

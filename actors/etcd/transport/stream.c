@@ -10,6 +10,7 @@
 
 #include "actors/etcd/transport/internal.h"
 #include "broker/base/clock.h"
+#include "broker/stats/exposition.h"
 
 #define WARNING_INTERVAL_MS 10000u
 #define HTTP_OK 200u
@@ -219,6 +220,8 @@ void stream_free(stream_t *self) {
         due_leave(self);
     figure_set(&server->options.stats->streams, --server->stream_count);
     figure_add(&server->options.stats->answers[self->outcome.code], 1);
+    if (self->figures)
+        figure_add(&self->figures->handled[self->outcome.code], 1);
     arena_free(&self->arena);
     free(self);
 }
@@ -274,6 +277,8 @@ void stream_input(stream_t *self, slice_t bytes) {
     stream_wake(self);
     if (self->ended)
         return;
+    if (self->figures)
+        figure_add(&self->server->options.stats->received_bytes, bytes.size);
     buffer_append(&self->in, bytes.data, bytes.size);
     self->input_ms = self->connection->sent_ms = self->server->now_ms;
     stream_account(self);
@@ -310,6 +315,8 @@ static uint8_t *chunk_add(stream_t *self, size_t size) {
     if (!self->out_bytes)
         self->moved_ms = self->server->now_ms;
     self->out_bytes += size;
+    if (self->figures)
+        figure_add(&self->server->options.stats->sent_bytes, size);
     self->was_congested |= self->out_bytes >= CALL_CONGESTED_BYTES;
     return chunk->data;
 }
@@ -424,4 +431,16 @@ void stream_end(stream_t *self, const problem_t *outcome) {
 void stream_refuse(stream_t *self, const problem_t *outcome) {
     server_refused_call(self->server, outcome->text);
     stream_end(self, outcome);
+}
+
+void stream_reply(stream_t *self, const char *body, size_t size) {
+    uint8_t *data = size ? stream_output(self, size) : NULL;
+    if (data)
+        memcpy(data, body, size);
+    stream_end(self, &(problem_t){.code = GRPC_OK});
+}
+
+const char *stream_content_type(const stream_t *self) {
+    bool is_metrics = self->route && self->route->kind == ROUTE_METRICS;
+    return is_metrics && self->outcome.code == GRPC_OK ? EXPOSITION_TEXT_TYPE : "application/json";
 }

@@ -40,6 +40,21 @@ static void pipelined_requests_wait_for_their_turn(void **state) {
     assert_null(client->connection);
 }
 
+static void a_turn_answers_one_scrape(void **state) {
+    static const char request[] = "GET /metrics HTTP/1.1\r\n\r\n";
+    port_t *port = *state;
+    client_t *clients[] = {client_new(port), client_new(port)};
+    for (size_t i = 0; i < 2; i++)
+        connection_receive(clients[i]->connection,
+                           (slice_t){(const uint8_t *) request, strlen(request)}, port->now_ms);
+    server_turn(port->server, port->now_ms);
+    assert_true(connection_output(clients[0]->connection).size > 0);
+    assert_int_equal(connection_output(clients[1]->connection).size, 0);
+    port_run(port);
+    assert_contains(client_read(clients[1]), "Content-Type: text/plain");
+    assert_int_equal(port->requests, 0);
+}
+
 static void a_stream_sends_one_message_in_each_chunk(void **state) {
     port_t *port = *state;
     client_t *client = client_new(port);
@@ -191,6 +206,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         PORT_TEST(a_request_may_arrive_byte_by_byte),
         PORT_TEST(pipelined_requests_wait_for_their_turn),
+        PORT_TEST(a_turn_answers_one_scrape),
         PORT_TEST(a_stream_sends_one_message_in_each_chunk),
         PORT_TEST(health_is_a_read),
         PORT_TEST(a_token_belongs_to_one_request),
