@@ -42,6 +42,7 @@ METHODS = {
     "Status": "etcdserverpb.Maintenance Empty StatusResponse",
     "Alarm": "etcdserverpb.Maintenance AlarmRequest AlarmResponse",
     "Defragment": "etcdserverpb.Maintenance Empty HeaderResponse",
+    "HashKV": "etcdserverpb.Maintenance HashKVRequest HashKVResponse",
     "MoveLeader": "etcdserverpb.Maintenance MoveLeaderRequest HeaderResponse",
     "Authenticate": "etcdserverpb.Auth AuthenticateRequest AuthenticateResponse",
     "AuthStatus": "etcdserverpb.Auth Empty AuthStatusResponse",

@@ -111,6 +111,7 @@ TABLE: list[tuple[str, Fields, set[str]]] = [
     ("Status", {}, ANY_USER),
     ("Alarm", {}, ANY_USER),
     ("Defragment", {}, ANY_USER),
+    ("HashKV", {}, READERS_OF_ALL),
     ("MoveLeader", lambda test, _: {"targetID": test.server.status()["node"]}, ADMINS),
     ("Authenticate", lambda test, _: {"name": "nothing",
                                       "password": test.users["nothing"].password}, OPEN),

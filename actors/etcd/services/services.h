@@ -4,7 +4,7 @@
  * result before they take it, so it counts against the transport's limit.
  *
  *   pager, kv, deletion, txn, watch, lease, lock,
- *   election, cluster                                the methods
+ *   election, cluster, hash                          the methods
  *   auth, login, token, throttle                     users and their logins
  *   reader, selection, pairs, events, candidacy      ranges, events and queues in etcd's form
  *   task, failure, node                              a call's life cycle, errors and headers

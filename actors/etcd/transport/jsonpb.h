@@ -64,6 +64,8 @@ static inline size_t jsonpb_value_size(const ProtobufCFieldDescriptor *field) {
     case PROTOBUF_C_TYPE_BOOL:
     case PROTOBUF_C_TYPE_ENUM:
         return sizeof(int);
+    case PROTOBUF_C_TYPE_UINT32:
+        return sizeof(uint32_t);
     case PROTOBUF_C_TYPE_INT64:
     case PROTOBUF_C_TYPE_UINT64:
         return sizeof(uint64_t);

@@ -70,6 +70,9 @@ static void value_put(jsonpb_writer_t *self, const ProtobufCFieldDescriptor *fie
     case PROTOBUF_C_TYPE_UINT64:
         integer_put(self, *(const uint64_t *) value, field->type == PROTOBUF_C_TYPE_INT64);
         break;
+    case PROTOBUF_C_TYPE_UINT32: /* only 64-bit numbers are quoted */
+        jsonpb_put_number(self, *(const uint32_t *) value);
+        break;
     case PROTOBUF_C_TYPE_BOOL:
         jsonpb_put(self, *(const protobuf_c_boolean *) value ? "true" : "false");
         break;

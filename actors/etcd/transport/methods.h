@@ -54,6 +54,8 @@
         "/maintenance/alarm")                                                                      \
     ROW(DEFRAGMENT, defragment, UNARY, Empty, empty, "/etcdserverpb.Maintenance/Defragment",       \
         "/maintenance/defragment")                                                                 \
+    ROW(HASH_KV, hash_kv, UNARY, HashKVRequest, hash_kvrequest,                                    \
+        "/etcdserverpb.Maintenance/HashKV", "/maintenance/hashkv")                                 \
     ROW(MOVE_LEADER, move_leader, UNARY, MoveLeaderRequest, move_leader_request,                   \
         "/etcdserverpb.Maintenance/MoveLeader", "/maintenance/transfer-leadership")                \
     ROW(AUTHENTICATE, authenticate, UNARY, AuthenticateRequest, authenticate_request,              \
