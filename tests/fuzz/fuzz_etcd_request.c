@@ -118,6 +118,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         round_trip(request, &arena);
     }
     gzip_round_trip(in.rest, &arena);
-    arena_free(&arena);
+    arena_clear(&arena);
     return 0;
 }

@@ -32,7 +32,7 @@ void *arena_alloc(arena_t *self, size_t size) {
     return block->data + block->used - size;
 }
 
-void arena_free(arena_t *self) {
+void arena_clear(arena_t *self) {
     for (struct arena_block *block = self->newest, *older; block; block = older) {
         older = block->older;
         free(block);

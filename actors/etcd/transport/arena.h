@@ -13,6 +13,6 @@ typedef struct arena {
 /* Returns uninitialized memory that is aligned for any type, or NULL if memory has run out. */
 void *arena_alloc(arena_t *self, size_t size);
 /* Frees all allocations, and leaves the arena empty. */
-void arena_free(arena_t *self);
+void arena_clear(arena_t *self);
 
 #endif

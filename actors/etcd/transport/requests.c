@@ -258,7 +258,7 @@ static bool frame_postpone(stream_t *self, const frame_t *frame) {
 }
 
 static void request_free(stream_t *self) {
-    arena_free(&self->arena);
+    arena_clear(&self->arena);
     self->request_bytes = 0;
 }
 
@@ -276,7 +276,7 @@ static delivery_t frame_deliver(stream_t *self, const frame_t *frame, problem_t 
     size_t bytes = REQUEST_COPIES * self->arena.bytes;
     if (self->arena.bytes > 2 * frame->size + BOUND_SMALL_BYTES &&
         !memory_for_request(self, bytes)) {
-        arena_free(&self->arena);
+        arena_clear(&self->arena);
         return DELIVERY_WAITS;
     }
     self->request_bytes = self->arena.bytes > BOUND_SMALL_BYTES ? bytes : 0;

@@ -222,7 +222,7 @@ void stream_free(stream_t *self) {
     figure_add(&server->options.stats->answers[self->outcome.code], 1);
     if (self->figures)
         figure_add(&self->figures->handled[self->outcome.code], 1);
-    arena_free(&self->arena);
+    arena_clear(&self->arena);
     free(self);
 }
 

@@ -39,7 +39,7 @@ static void proto_check(const ProtobufCMessageDescriptor *type, slice_t bytes, c
     arena_t arena = {0};
     problem_t problem;
     outcome_check(proto_decode(type, bytes, BOUND_FIELDS, &arena, &problem), &problem, wanted);
-    arena_free(&arena);
+    arena_clear(&arena);
 }
 
 static void json_check(const ProtobufCMessageDescriptor *type, const char *json,
@@ -50,7 +50,7 @@ static void json_check(const ProtobufCMessageDescriptor *type, const char *json,
     jsonpb_scan_t scan = {0};
     bool scanned = jsonpb_scan(&scan, text, BOUND_FIELDS, &problem);
     outcome_check(scanned ? jsonpb_decode(type, text, &arena, &problem) : NULL, &problem, wanted);
-    arena_free(&arena);
+    arena_clear(&arena);
 }
 
 static void protobuf_is_decoded(void **state) {
@@ -109,7 +109,7 @@ static void txn_nested_check(unsigned levels, bool accepted) {
                          NULL,
                      accepted);
     assert_true(accepted || strstr(problem.text, "nested more than 64 levels"));
-    arena_free(&arena);
+    arena_clear(&arena);
     free(bytes);
 }
 
