@@ -116,6 +116,12 @@ typedef void drax_node_ended_fn(void *hint, int error, const char *detail);
 DRAX_API void drax_node_options_ended_set(drax_node_options_t *self, drax_node_ended_fn *ended,
                                           void *hint);
 
+/* Told often, by the calling thread, how far drax_node_restore or drax_node_snapshot_to_etcd is. */
+typedef void drax_node_progress_fn(void *hint, unsigned percent);
+
+DRAX_API void drax_node_options_progress_set(drax_node_options_t *self,
+                                             drax_node_progress_fn *progress, void *hint);
+
 /* ---- from a snapshot ---- */
 
 /* Makes a home from `file`, which `drax-cli snapshot save` wrote: a node that is started there is a
@@ -123,6 +129,10 @@ DRAX_API void drax_node_options_ended_set(drax_node_options_t *self, drax_node_e
  * locks, and the answers that clients may still ask for. Of the options, "home" must be missing or
  * hold no node yet, and the four addresses say where the node will be. The file is checked whole;
  * after an error the home holds no node.
+ *
+ * Wherever a snapshot is read, it may also be one of etcd 3.4 to 3.7 (docs/MIGRATING.md). That needs
+ * temporary space of up to its own size: here in the home, and elsewhere in $TMPDIR. What the
+ * operator should know of it goes to the log of the options, as warnings.
  *
  * The revision goes on `skip` higher than the file's, which `revision` (may be NULL) gets: enough
  * that no client sees it go back, though the cluster had gone on after the file was written. So do
@@ -184,6 +194,14 @@ typedef bool drax_node_pair_fn(void *hint, const drax_node_pair_t *pair);
 DRAX_API int drax_node_snapshot_read(const char *file, drax_node_snapshot_t *out,
                                      drax_node_pair_fn *each, void *hint, char *detail,
                                      size_t detail_size);
+
+/* Checks the snapshot `from`, and then overwrites the file `to`, which may be the same one, with a
+ * snapshot that both etcd and Drax can restore. If that fails, `to` may be incomplete. It needs
+ * temporary space of the snapshot's size beside `to`. Of the options, only the log and the progress
+ * count: the log gets a warning for each feature in use that does not work in etcd. `detail` and
+ * the errors are as for drax_node_restore. */
+DRAX_API int drax_node_snapshot_to_etcd(const drax_node_options_t *options, const char *from,
+                                        const char *to, char *detail, size_t detail_size);
 
 /* ---- life ---- */
 

@@ -8,3 +8,5 @@ if(DRAX_XXH_DISPATCH)
   target_compile_definitions(drax_store PRIVATE DRAX_XXH_DISPATCH)
 endif()
 target_link_libraries(drax_store PUBLIC drax_broker PkgConfig::XXHASH PkgConfig::BSD ${LEVELDB_LIBRARY})
+# For the hash of etcd's snapshot files. A program that reads and writes none does not load it.
+target_link_libraries(drax_store PRIVATE OpenSSL::Crypto)

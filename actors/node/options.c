@@ -56,3 +56,19 @@ void drax_node_options_ended_set(drax_node_options_t *self, drax_node_ended_fn *
     self->ended = ended;
     self->ended_hint = hint;
 }
+
+void drax_node_options_progress_set(drax_node_options_t *self, drax_node_progress_fn *progress,
+                                    void *hint) {
+    self->progress = progress;
+    self->progress_hint = hint;
+}
+
+static void warning_pass(void *hint, const char *text) {
+    const drax_node_options_t *self = hint;
+    if (self->log)
+        self->log(self->log_hint, DRAX_LOG_WARNING, "storage", text);
+}
+
+observer_t node_options_observer(const drax_node_options_t *self) {
+    return (observer_t){warning_pass, (void *) self, self->progress, self->progress_hint};
+}

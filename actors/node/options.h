@@ -4,6 +4,7 @@
 
 #include "broker/config/config.h"
 #include "drax_node.h"
+#include "store/etcd/conversion.h"
 
 struct drax_node_options {
     settings_pair_t *pairs; /* their texts are owned */
@@ -15,6 +16,11 @@ struct drax_node_options {
     void *log_hint;
     drax_node_ended_fn *ended; /* NULL: none */
     void *ended_hint;
+    drax_node_progress_fn *progress; /* NULL: none */
+    void *progress_hint;
 };
+
+/* Passes warnings to the log of the options, which are borrowed, and progress to their function. */
+observer_t node_options_observer(const drax_node_options_t *self);
 
 #endif

@@ -17,11 +17,12 @@ int drax_node_restore(const drax_node_options_t *options, const char *file, uint
         detail_size = sizeof scratch;
     }
     detail[0] = '\0';
+    const observer_t observer = node_options_observer(options);
     int rc = settings_from_pairs(settings, options->pairs, options->count, detail, detail_size);
     if (rc == 0)
-        rc = home_restore(settings, file, skip, &begins, detail, detail_size);
+        rc = home_restore(settings, file, skip, &observer, &begins, detail, detail_size);
     free(settings);
-    int error = node_error(rc == DRAX_EVERSION ? DRAX_ECORRUPT : rc);
+    int error = node_error(rc == DRAX_EVERSION || rc == DRAX_ETOOLARGE ? DRAX_ECORRUPT : rc);
     if (error && !detail[0])
         snprintf(detail, detail_size, "%s", drax_error_text(error));
     if (error == 0 && revision)

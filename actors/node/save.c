@@ -1,9 +1,11 @@
-/* save.c: saves a snapshot from the data directory of a stopped node, and reads saved snapshots.
+/* save.c: saves a snapshot from the data directory of a stopped node, and reads and converts
+ * saved snapshots.
  *
  * The snapshot is in a temporary file until it is complete (broker/base/outfile.h). The same name
  * with ".home" appended is a shadow of the data directory, which is opened instead of the original.
  */
 #include <errno.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -125,7 +127,8 @@ static int save_run(save_t *self, const char *name, drax_node_saved_t *out) {
 static int error_report(int rc, char *detail, size_t detail_size) {
     if (rc && !detail[0])
         snprintf(detail, detail_size, "%s", error_text(rc));
-    return node_error(rc == DRAX_EVERSION || rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc);
+    bool unusable = rc == DRAX_EVERSION || rc == DRAX_ENOTFOUND || rc == DRAX_ETOOLARGE;
+    return node_error(unusable ? DRAX_ECORRUPT : rc);
 }
 
 int drax_node_save(const drax_node_options_t *options, const char *file, drax_node_saved_t *out,
@@ -186,4 +189,22 @@ int drax_node_snapshot_read(const char *file, drax_node_snapshot_t *out, drax_no
 int drax_node_snapshot_check(const char *file, char *detail, size_t detail_size) {
     drax_node_snapshot_t snapshot;
     return drax_node_snapshot_read(file, &snapshot, NULL, NULL, detail, detail_size);
+}
+
+int drax_node_snapshot_to_etcd(const drax_node_options_t *options, const char *from, const char *to,
+                               char *detail, size_t detail_size) {
+    char scratch[DRAX_NODE_DETAIL_BYTES];
+    char path[LIMIT_PATH_BYTES];
+    if (detail_size == 0) {
+        detail = scratch;
+        detail_size = sizeof scratch;
+    }
+    detail[0] = '\0';
+    snprintf(path, sizeof path, "%s", to);
+    saved_t saved = {
+        .path = from,
+        .detail = detail,
+        .detail_size = detail_size,
+        .conversion = {.directory = dirname(path), .observer = node_options_observer(options)}};
+    return error_report(saved_convert(&saved, to), detail, detail_size);
 }

@@ -23,6 +23,8 @@
 /* Two errno values that no file system call here returns. */
 #define ERROR_SECRET EKEYREJECTED
 #define ERROR_NO_SCRATCH ENOMEDIUM
+/* What remains of the start of etcd's snapshot without the zeros and the bytes outside ASCII. */
+#define ETCD_SNAPSHOT_START "\x04\x0c\x02"
 /* The start of a line that holds a secret. Bytes outside ASCII have been removed. */
 #define SECRET_LINE                                                                                \
     "^[ \t]*((secret[-_]key|node|server)[ \t]*=[ \t]*[\"']?[!-~]{40}|-----BEGIN .*PRIVATE KEY)"
@@ -105,6 +107,7 @@ static bool secrets_absent(const char *path) {
     if (regcomp(&secret, SECRET_LINE, REG_EXTENDED | REG_ICASE | REG_NEWLINE | REG_NOSUB) != 0)
         return false;
     bool absent = strncmp(text, "DRAXSNAP", strlen("DRAXSNAP")) == 0 ||
+                  strncmp(text, ETCD_SNAPSHOT_START, strlen(ETCD_SNAPSHOT_START)) == 0 ||
                   regexec(&secret, text, 0, NULL, 0) == REG_NOMATCH;
     regfree(&secret);
     explicit_bzero(text, sizeof text);
@@ -146,17 +149,32 @@ static int beside_create(char name[PATH_MAX], const char *path) {
     return -1;
 }
 
-static int scratch_create(char name[PATH_MAX]) {
+/* Unless `named`, the file has no name afterwards. Not every file system has O_TMPFILE. */
+static int inside_create(char name[PATH_MAX], const char *directory, bool named) {
+    int fd = named ? -1 : open(directory, O_TMPFILE | O_RDWR | O_EXCL | O_CLOEXEC, 0600);
+    if (fd >= 0 || !path_fits(snprintf(name, PATH_MAX, "%s/drax-XXXXXX", directory)))
+        return fd;
+    fd = mkostemp(name, O_CLOEXEC);
+    if (fd >= 0 && !named)
+        (void) unlink(name);
+    return fd;
+}
+
+static int scratch_create(char name[PATH_MAX], bool named) {
     const char *const directories[] = {secure_getenv("TMPDIR"), "/var/tmp", "/tmp", "/dev/shm"};
     for (size_t i = 0; i < sizeof directories / sizeof *directories; i++) {
-        bool named = directories[i] && directories[i][0] &&
-                     path_fits(snprintf(name, PATH_MAX, "%s/drax-XXXXXX", directories[i]));
-        int fd = named ? mkostemp(name, O_CLOEXEC) : -1;
+        bool set = directories[i] && directories[i][0];
+        int fd = set ? inside_create(name, directories[i], named) : -1;
         if (fd >= 0)
             return fd;
     }
     errno = ERROR_NO_SCRATCH;
     return -1;
+}
+
+int outfile_unnamed(const char *directory) {
+    char name[PATH_MAX];
+    return directory ? inside_create(name, directory, false) : scratch_create(name, false);
 }
 
 /* ---- opening; these functions return the descriptor for `file`, or -1 ---- */
@@ -169,7 +187,7 @@ static int stream_open(outfile_t *self) {
     if (fd < 0 || !(self->flags & OUTFILE_STAGED))
         return fd;
     self->stream = fd;
-    return scratch_create(self->temporary);
+    return scratch_create(self->temporary, true);
 }
 
 static int regular_open(outfile_t *self, bool exists) {
@@ -178,7 +196,7 @@ static int regular_open(outfile_t *self, bool exists) {
     int fd = beside_create(self->temporary, self->path);
     self->in_place = fd < 0 && exists && (errno == EACCES || errno == EROFS) &&
                      faccessat(AT_FDCWD, self->path, W_OK, AT_EACCESS) == 0;
-    return self->in_place ? scratch_create(self->temporary) : fd;
+    return self->in_place ? scratch_create(self->temporary, true) : fd;
 }
 
 static int target_open(outfile_t *self) {

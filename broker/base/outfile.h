@@ -52,6 +52,10 @@ void outfile_abort(outfile_t *self);
 /* Writes the contents of the file `from` to `path`, by the same rules. */
 bool outfile_copy(const char *from, const char *path, unsigned flags);
 
+/* Creates a temporary file without a name, and returns its descriptor or -1. It is in `directory`,
+ * or if that is NULL, where OUTFILE_STAGED says. */
+int outfile_unnamed(const char *directory);
+
 /* Whether outfile_open would write to standard output. */
 bool outfile_is_standard_output(const char *path);
 

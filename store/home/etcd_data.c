@@ -99,8 +99,8 @@ int home_etcd_data_check(const char *home, char *detail, size_t detail_size) {
         return 0;
     snprintf(detail, detail_size,
              "%s %s Drax cannot read etcd's files, and would serve an empty store. Choose another "
-             "data directory than %s, and copy the keys with drax-cli import --from-etcd (see "
-             "MIGRATING.md)",
+             "data directory than %s, and restore a snapshot of etcd there, or copy the keys with "
+             "drax-cli import --from-etcd (see MIGRATING.md)",
              path,
              found == FOUND_DATA ? "contains etcd's data."
                                  : "cannot be read. If it is a Drax node's, correct its owner and "

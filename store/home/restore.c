@@ -24,6 +24,9 @@
 #include "store/record/record.h"
 #include "store/state/state.h"
 
+/* What there was of the home before, which is all that a failure leaves. */
+typedef enum { FOUND_NOTHING, FOUND_DIRECTORY, FOUND_LOCK } found_t;
+
 typedef struct restore {
     const settings_t *settings;
     const fs_t *fs;
@@ -159,7 +162,15 @@ static int home_fill(restore_t *self) {
     return rc ? fail(self, rc, home, error_text(rc)) : 0;
 }
 
-static void home_undo(restore_t *self) {
+static found_t home_look(const char *home) {
+    char path[LIMIT_PATH_BYTES];
+    snprintf(path, sizeof path, "%.4000s/lock", home);
+    if (access(path, F_OK) == 0)
+        return FOUND_LOCK;
+    return access(home, F_OK) == 0 ? FOUND_DIRECTORY : FOUND_NOTHING;
+}
+
+static void home_undo(restore_t *self, found_t found) {
     char path[LIMIT_PATH_BYTES];
     snprintf(path, sizeof path, "%.4000s/identity", self->settings->home);
     (void) self->fs->remove(self->fs->self, path);
@@ -167,10 +178,18 @@ static void home_undo(restore_t *self) {
     (void) self->fs->remove_tree(self->fs->self, path);
     home_journal_path(path, self->settings->home);
     (void) self->fs->remove_tree(self->fs->self, path);
+    if (found == FOUND_LOCK)
+        return;
+    snprintf(path, sizeof path, "%.4000s/run", self->settings->home);
+    (void) rmdir(path);
+    snprintf(path, sizeof path, "%.4000s/lock", self->settings->home);
+    (void) unlink(path);
+    if (found == FOUND_NOTHING)
+        (void) rmdir(self->settings->home);
 }
 
-int home_restore(const settings_t *settings, const char *file, uint64_t skip, uint64_t *revision,
-                 char *detail, size_t detail_size) {
+int home_restore(const settings_t *settings, const char *file, uint64_t skip,
+                 const observer_t *observer, uint64_t *revision, char *detail, size_t detail_size) {
     restore_t self = {.settings = settings,
                       .fs = fs_posix(),
                       .file = {.path = file, .detail = detail, .detail_size = detail_size},
@@ -178,17 +197,23 @@ int home_restore(const settings_t *settings, const char *file, uint64_t skip, ui
                       .skip = skip,
                       .detail = detail,
                       .detail_size = detail_size};
+    self.file.conversion = (conversion_t){.directory = settings->home, .observer = *observer};
+    const found_t found = home_look(settings->home);
     int rc = saved_open(&self.file);
     if (rc == 0)
         rc = home_free(&self);
     if (rc == 0)
         rc = home_fill(&self);
-    if (self.lock >= 0) { /* also after a failure, which leaves the lock and run/ behind */
+    if (self.lock >= 0) { /* also after a failure, which may leave the lock and run/ behind */
         int owner_rc = home_owner_apply(settings->home, detail, detail_size);
         rc = rc ? rc : owner_rc;
     }
     if (rc && self.begun)
-        home_undo(&self);
+        home_undo(&self, found);
+    if (rc == 0 && self.keyed && self.file.of_etcd)
+        conversion_warn(&self.file.conversion,
+                        "authentication is enabled, so the node starts only with --key FILE; if you "
+                        "have no cluster secret file, create one with drax-cli key new");
     *revision = self.revision;
     saved_close(&self.file);
     if (self.lock >= 0)

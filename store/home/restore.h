@@ -4,13 +4,15 @@
 #define DRAX_ACTORS_HOME_RESTORE_H
 
 #include "broker/config/config.h"
+#include "store/etcd/conversion.h"
 
 /* `settings` names the home, which must hold no node, and where the node will be; the revision goes
  * on `skip` higher than the file's, which `revision` gets. After an error the home holds no node,
- * and `detail` gets a sentence when it was empty. DRAX_EIO; DRAX_ECORRUPT, DRAX_EVERSION: the file.
- * DRAX_EINUSE: the home. DRAX_EINVAL: `skip` is too large. DRAX_ENOSPC, DRAX_ENOMEM. If root calls
- * it, the files belong to the owner of the directory (home_owner_apply). */
-int home_restore(const settings_t *settings, const char *file, uint64_t skip, uint64_t *revision,
-                 char *detail, size_t detail_size);
+ * and `detail` gets a sentence when it was empty. DRAX_EIO; DRAX_ECORRUPT, DRAX_EVERSION,
+ * DRAX_ETOOLARGE: the file. DRAX_EINUSE: the home. DRAX_EINVAL: `skip` is too large. DRAX_ENOSPC,
+ * DRAX_ENOMEM. If root calls it,
+ * the files belong to the owner of the directory (home_owner_apply). */
+int home_restore(const settings_t *settings, const char *file, uint64_t skip,
+                 const observer_t *observer, uint64_t *revision, char *detail, size_t detail_size);
 
 #endif

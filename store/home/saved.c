@@ -6,17 +6,26 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/limits.h"
 #include "store/bytes.h"
+#include "store/etcd/writer.h"
 
 #define MAGIC "DRAXSNAP"
 #define VERSION 1u
 #define HEAD_BYTES 12
 /* No chunk is larger: it holds about SNAPSHOT_CHUNK_BYTES, or one pair. */
 #define CHUNK_MAX_BYTES ((size_t) 2 * LIMIT_ENTRY_BYTES)
+#define PIPE_BLOCK_BYTES 16384U
+#define CONVERT_READ_PERCENT 50U
+
+_Static_assert(HEAD_BYTES == ETCD_SIGNATURE_BYTES, "the first bytes tell the formats apart");
+
+typedef int chunk_fn(void *hint, uint64_t number, slice_t chunk);
 
 static int fail(saved_t *self, int rc, const char *what) {
     if (!self->detail[0])
@@ -26,6 +35,13 @@ static int fail(saved_t *self, int rc, const char *what) {
 
 static int system_fail(saved_t *self) {
     return fail(self, errno == ENOSPC || errno == EDQUOT ? DRAX_ENOSPC : DRAX_EIO, strerror(errno));
+}
+
+/* For a failure of the chunks, or of a conversion. */
+static int content_fail(saved_t *self, int rc) {
+    if (self->conversion.problem[0])
+        return fail(self, rc, self->conversion.problem);
+    return fail(self, rc, rc == DRAX_EVERSION ? "unsupported snapshot version" : error_text(rc));
 }
 
 /* ---- writing ---- */
@@ -79,15 +95,56 @@ int saved_open(saved_t *self) {
     int rc = file_read(self, head, sizeof head);
     if (rc)
         return rc;
+    self->of_etcd = etcd_signature_matches(head);
+    if (self->of_etcd) {
+        self->spool = spool_empty(&self->conversion);
+        return spool_append(&self->spool, (slice_t){head, sizeof head});
+    }
     if (memcmp(head, MAGIC, sizeof MAGIC - 1) != 0)
-        return fail(self, DRAX_ECORRUPT, "not a snapshot of Drax");
+        return fail(self, DRAX_ECORRUPT, "not a snapshot of Drax or etcd");
     if (be32_read(head + sizeof MAGIC - 1) != VERSION)
         return fail(self, DRAX_ECORRUPT, "unsupported snapshot version");
     return 0;
 }
 
+/* 0 for a pipe. */
+static uint64_t file_size(const saved_t *self) {
+    struct stat status;
+    bool regular = fstat(fileno(self->file), &status) == 0 && S_ISREG(status.st_mode);
+    return regular ? (uint64_t) status.st_size : 0;
+}
+
+/* etcd's file cannot be read from front to back, so a pipe is copied first. */
+static int etcd_open(saved_t *self, bool chunks) {
+    uint8_t block[PIPE_BLOCK_BYTES];
+    uint64_t size = file_size(self);
+    int rc = 0;
+    if (size) {
+        spool_free(&self->spool);
+        self->spool = spool_of_file(&self->conversion, fileno(self->file), size);
+    }
+    while (rc == 0 && !size && !feof(self->file)) {
+        size_t got = fread(block, 1, sizeof block, self->file);
+        rc = ferror(self->file) ? system_fail(self)
+                                : spool_append(&self->spool, (slice_t){block, got});
+    }
+    return rc ? rc : etcd_reader_open(&self->etcd, &self->spool, chunks, clock_wall_us());
+}
+
+int saved_etcd_check(saved_t *self, const meta_t **meta) {
+    assert(self->of_etcd && !self->etcd);
+    int rc = etcd_open(self, false);
+    if (rc)
+        return content_fail(self, rc);
+    *meta = etcd_reader_meta(self->etcd);
+    return 0;
+}
+
 static int chunk_read(saved_t *self, slice_t *out) {
     uint8_t head[4];
+    uint64_t total = self->conversion.observer.progress ? file_size(self) : 0;
+    if (total)
+        conversion_progress(&self->conversion, 0, 100, (uint64_t) ftello(self->file), total);
     int rc = file_read(self, head, sizeof head);
     if (rc)
         return rc;
@@ -102,24 +159,29 @@ static int chunk_read(saved_t *self, slice_t *out) {
     return file_read(self, grown, size);
 }
 
-int saved_stage(saved_t *self, state_staging_t *staging) {
+static int chunks_pass(saved_t *self, chunk_fn *take, void *hint) {
     assert(self->file);
     slice_t chunk = {NULL, 0};
-    bool last = false;
-    int rc = 0;
-    for (uint64_t number = 0; rc == 0 && !last; number++) {
-        rc = chunk_read(self, &chunk);
-        if (rc)
-            return rc;
-        last = state_chunk_last(chunk);
-        rc = state_staging_add(staging, number, chunk, last);
+    int rc = self->of_etcd && !self->etcd ? etcd_open(self, true) : 0;
+    for (uint64_t number = 0; rc == 0 && !state_chunk_last(chunk); number++) {
+        rc = self->of_etcd ? etcd_reader_chunk(self->etcd, number, &chunk)
+                           : chunk_read(self, &chunk);
+        if (rc == 0)
+            rc = take(hint, number, chunk);
     }
     if (rc)
-        return fail(self, rc,
-                    rc == DRAX_EVERSION ? "unsupported snapshot version" : error_text(rc));
-    return getc(self->file) == EOF
+        return content_fail(self, rc);
+    return self->of_etcd || getc(self->file) == EOF
                ? 0
                : fail(self, DRAX_ECORRUPT, "unexpected data after the snapshot");
+}
+
+static int chunk_stage(void *staging, uint64_t number, slice_t chunk) {
+    return state_staging_add(staging, number, chunk, state_chunk_last(chunk));
+}
+
+int saved_stage(saved_t *self, state_staging_t *staging) {
+    return chunks_pass(self, chunk_stage, staging);
 }
 
 int saved_verify(saved_t *self, state_staging_visit_fn *visit, void *hint) {
@@ -138,12 +200,15 @@ int saved_verify(saved_t *self, state_staging_visit_fn *visit, void *hint) {
 }
 
 int saved_rewind(saved_t *self) {
-    if (fseek(self->file, HEAD_BYTES, SEEK_SET) == 0)
+    if (self->of_etcd || fseek(self->file, HEAD_BYTES, SEEK_SET) == 0)
         return 0;
     return fail(self, DRAX_EIO, "a pipe cannot be read twice; save the snapshot to a file first");
 }
 
 void saved_close(saved_t *self) {
+    etcd_reader_close(&self->etcd);
+    if (self->of_etcd)
+        spool_free(&self->spool);
     if (self->file)
         (void) fclose(self->file); /* cannot lose data, because it was only read */
     free(self->room);
@@ -158,5 +223,45 @@ int saved_check(const char *path, char *detail, size_t detail_size) {
     if (rc == 0)
         rc = saved_verify(&self, NULL, NULL);
     saved_close(&self);
+    return rc;
+}
+
+/* ---- converting ---- */
+
+static int chunk_convert(void *writer, uint64_t number, slice_t chunk) {
+    (void) number;
+    return etcd_writer_add(writer, chunk);
+}
+
+static int pieces_write(saved_t *self, etcd_writer_t *writer, const char *to) {
+    uint64_t size;
+    slice_t piece;
+    int rc = etcd_writer_end(writer, &size);
+    if (rc)
+        return content_fail(self, rc);
+    self->path = to;
+    FILE *file = fopen(to, "we");
+    if (!file)
+        return system_fail(self);
+    while (rc == 0 && (rc = etcd_writer_read(writer, &piece)) == 0 && piece.size)
+        rc = fwrite(piece.data, 1, piece.size, file) == piece.size ? 0 : system_fail(self);
+    if (fclose(file) != 0 && rc == 0)
+        return system_fail(self);
+    return rc ? content_fail(self, rc) : 0;
+}
+
+int saved_convert(saved_t *self, const char *to) {
+    conversion_t *conversion = &self->conversion;
+    etcd_writer_t *writer = etcd_writer_new(conversion, ETCD_PAGE_BYTES);
+    conversion->to_percent = CONVERT_READ_PERCENT;
+    int rc = writer ? saved_open(self) : DRAX_ENOMEM;
+    if (rc == 0)
+        rc = chunks_pass(self, chunk_convert, writer);
+    saved_close(self);
+    conversion->from_percent = CONVERT_READ_PERCENT;
+    conversion->to_percent = 100;
+    if (rc == 0)
+        rc = pieces_write(self, writer, to);
+    etcd_writer_destroy(&writer);
     return rc;
 }

@@ -26,15 +26,18 @@ typedef struct reading {
     bool stopped;
 } reading_t;
 
+static void meta_take(reading_t *self, const meta_t *meta) {
+    *self->summary =
+        (saved_summary_t){.revision = meta->revision, .keys = meta->keys, .leases = meta->leases};
+    self->time_ms = meta->time_ms;
+}
+
 static int meta_note(reading_t *self, slice_t value) {
     meta_t meta;
     int rc = meta_decode(&meta, value);
-    if (rc)
-        return rc;
-    *self->summary =
-        (saved_summary_t){.revision = meta.revision, .keys = meta.keys, .leases = meta.leases};
-    self->time_ms = meta.time_ms;
-    return 0;
+    if (rc == 0)
+        meta_take(self, &meta);
+    return rc;
 }
 
 static int history_note(reading_t *self, slice_t key, slice_t value) {
@@ -109,12 +112,22 @@ static int key_visit(void *hint, slice_t key, slice_t value) {
     return 0;
 }
 
+static int summary_read(reading_t *self, saved_t *file) {
+    const meta_t *meta = NULL;
+    if (!file->of_etcd || self->each)
+        return saved_verify(file, summary_visit, self);
+    int rc = saved_etcd_check(file, &meta);
+    if (rc == 0)
+        meta_take(self, meta);
+    return rc;
+}
+
 int saved_read(saved_t *file, saved_summary_t *out, saved_key_fn *each, void *hint) {
     reading_t self = {.summary = out, .each = each, .hint = hint};
     *out = (saved_summary_t){0};
     int rc = saved_open(file);
     if (rc == 0)
-        rc = saved_verify(file, summary_visit, &self);
+        rc = summary_read(&self, file);
     if (rc == 0 && each)
         rc = saved_rewind(file);
     if (rc == 0 && each)

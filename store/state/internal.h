@@ -489,9 +489,6 @@ int lease_make(state_t *self, uint64_t ttl_ms, bool lock, uint64_t *id);
 int lease_end(state_t *self, const lease_use_t *use, history_type_t type);
 /* Has it so many keys that they are counted ahead of its end? */
 bool lease_large(const state_t *self, const lease_t *lease);
-/* The number after which the leases of a new cluster begin: the wall clock or, if that is clearly
- * wrong, a lower number that is made of the node's random id. */
-uint64_t lease_numbers_base(uint64_t wall_us, uint64_t node);
 /* So many of its keys are gone. */
 int lease_keys_lose(state_t *self, uint64_t id, uint64_t count);
 /* The key moves from one lease to another; 0: none. Those that are not 0 must exist. */

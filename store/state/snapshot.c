@@ -55,13 +55,30 @@ bool state_chunk_last(slice_t chunk) {
     return chunk.size >= CHUNK_HEAD_BYTES && chunk.data[CHUNK_HEAD_BYTES - 1] == 1;
 }
 
-static void pair_add(buffer_t *out, slice_t key, slice_t value) {
+void chunk_begin(buffer_t *out, uint64_t number, uint64_t applied) {
+    uint8_t head[CHUNK_HEAD_BYTES] = {0};
+    buffer_reset(out);
+    be64_write(head + 8, number);
+    be64_write(head + 16, applied);
+    buffer_append(out, head, sizeof head);
+}
+
+void chunk_pair_add(buffer_t *out, slice_t key, slice_t value, slice_t value_rest) {
     uint8_t sizes[8];
     be32_write(sizes, (uint32_t) key.size);
-    be32_write(sizes + 4, (uint32_t) value.size);
+    be32_write(sizes + 4, (uint32_t) (value.size + value_rest.size));
     buffer_append(out, sizes, sizeof sizes);
     buffer_append(out, key.data, key.size);
     buffer_append(out, value.data, value.size);
+    buffer_append(out, value_rest.data, value_rest.size);
+}
+
+int chunk_end(buffer_t *out, bool last) {
+    if (out->failed)
+        return DRAX_ENOMEM;
+    out->data[CHUNK_HEAD_BYTES - 1] = last;
+    be64_write(out->data, chunk_checksum((slice_t){out->data, out->size}));
+    return 0;
 }
 
 static void spend(size_t *left, size_t bytes) {
@@ -185,7 +202,7 @@ static int pairs_add(state_snapshot_t *self, size_t bytes) {
         if (any && self->chunk.size + 8 + key.size + value.size > bytes)
             break;
         any = true;
-        pair_add(&self->chunk, key, value);
+        chunk_pair_add(&self->chunk, key, value, (slice_t){NULL, 0});
         if (key.data[0] == PREFIX_HISTORY)
             history_chain_add(&self->history, key, kv_iterator_value(self->at));
         else if (sum_add(&self->sum, NULL, key, value))
@@ -196,24 +213,16 @@ static int pairs_add(state_snapshot_t *self, size_t bytes) {
 }
 
 static int chunk_build(state_snapshot_t *self, size_t bytes, bool *last) {
-    uint8_t head[CHUNK_HEAD_BYTES] = {0};
     buffer_t *out = &self->chunk;
-    buffer_reset(out);
-    be64_write(head + 8, self->chunk_count);
-    be64_write(head + 16, self->state->meta.applied);
-    buffer_append(out, head, sizeof head);
+    chunk_begin(out, self->chunk_count, self->state->meta.applied);
     if (self->chunk_count == 0) {
         static const uint8_t meta_key[] = {PREFIX_META};
-        pair_add(out, (slice_t){meta_key, sizeof meta_key},
-                 (slice_t){self->meta_bytes.data, self->meta_bytes.size});
+        chunk_pair_add(out, (slice_t){meta_key, sizeof meta_key},
+                       (slice_t){self->meta_bytes.data, self->meta_bytes.size}, (slice_t){NULL, 0});
     }
     int rc = pairs_add(self, bytes);
     *last = !kv_iterator_valid(self->at);
-    if (rc || out->failed)
-        return rc ? rc : DRAX_ENOMEM;
-    out->data[CHUNK_HEAD_BYTES - 1] = *last;
-    be64_write(out->data, chunk_checksum((slice_t){out->data, out->size}));
-    return 0;
+    return rc ? rc : chunk_end(out, *last);
 }
 
 int state_snapshot_read(state_snapshot_t *self, uint64_t chunk, size_t bytes, payload_t **out,

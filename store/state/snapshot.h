@@ -11,4 +11,10 @@
 /* Of a chunk of at least CHUNK_HEAD_BYTES. */
 uint64_t chunk_checksum(slice_t chunk);
 
+/* Making a chunk: chunk_begin empties the buffer. A pair's value is given in two parts. chunk_end
+ * fails with DRAX_ENOMEM if any of these has. */
+void chunk_begin(buffer_t *out, uint64_t number, uint64_t applied);
+void chunk_pair_add(buffer_t *out, slice_t key, slice_t value, slice_t value_rest);
+int chunk_end(buffer_t *out, bool last);
+
 #endif

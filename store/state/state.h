@@ -310,6 +310,9 @@ int state_staging_add(state_staging_t *self, uint64_t chunk, slice_t bytes, bool
  * begins at `wall_us`. Their numbers skip at most 2^39. */
 void state_staging_refound(state_staging_t *self, const config_t *config, uint64_t skip,
                            uint64_t wall_us);
+/* The number after which the leases of a new cluster begin: the wall clock or, if that is clearly
+ * wrong, a lower number that is made of the node's random id. */
+uint64_t lease_numbers_base(uint64_t wall_us, uint64_t node);
 /* What the first chunk tells; 0 before it. */
 uint64_t state_staging_index(const state_staging_t *self);
 uint64_t state_staging_cluster(const state_staging_t *self);

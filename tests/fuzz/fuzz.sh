@@ -13,6 +13,7 @@ mkdir -p "$found"
 
 case $name in
 snapshot | settings) max_len=1024 ;;
+etcd_file) max_len=12288 ;; # 24 of the smallest pages
 raft_actor | storage) max_len=192 ;; # the slow ones: short inputs, more of them
 *) max_len=384 ;;
 esac

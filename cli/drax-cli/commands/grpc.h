@@ -6,7 +6,7 @@
 #ifndef DRAX_CLI_GRPC_H
 #define DRAX_CLI_GRPC_H
 
-#include "cli/drax-cli/commands/protobuf.h"
+#include "broker/base/protobuf.h"
 
 #define GRPC_RESPONSE_BYTES (32u << 20)
 

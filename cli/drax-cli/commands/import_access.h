@@ -8,7 +8,7 @@
 #ifndef DRAX_CLI_IMPORT_ACCESS_H
 #define DRAX_CLI_IMPORT_ACCESS_H
 
-#include "cli/drax-cli/commands/protobuf.h"
+#include "broker/base/protobuf.h"
 #include "drax.h"
 
 /* It begins with only `drax` set. */

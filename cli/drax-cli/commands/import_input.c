@@ -6,6 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
+
+#include "drax_node.h"
 
 typedef enum { KIND_ANY, KIND_JSON, KIND_RECORDS, KIND_NESTED, KIND_ENV, KIND_DIRECTORY } kind_t;
 
@@ -60,6 +63,14 @@ static int text_open(import_input_t *self, kind_t kind) {
                        kind == KIND_NESTED ? NULL : "nested JSON");
 }
 
+/* It begins with the header of bbolt's first meta page. A pipe cannot be looked into. */
+static bool is_etcd_snapshot(int fd) {
+    static const char signature[12] = {[8] = 4};
+    char head[sizeof signature];
+    return pread(fd, head, sizeof head, 0) == sizeof head &&
+           memcmp(head, signature, sizeof head) == 0;
+}
+
 int import_input_open(import_input_t *self, const cli_t *cli, const char *format,
                       const char *into) {
     const struct format *chosen = format_find(format ? format : "auto");
@@ -80,6 +91,12 @@ int import_input_open(import_input_t *self, const cli_t *cli, const char *format
     if (code != EXIT_OK) {
         self->input.fd = -1;
         return code;
+    }
+    if ((chosen->kind == KIND_ANY || chosen->records == RECORDS_ETCD) &&
+        is_etcd_snapshot(self->input.fd)) {
+        self->snapshot = path;
+        self->input.bytes = 0; /* the keys do not come in the order of the file */
+        return EXIT_OK;
     }
     self->records = (records_t){.file = self->input.text, .format = chosen->records};
     return text_open(self, chosen->kind);
@@ -109,7 +126,7 @@ static void *key_make(const char *directory, const char *key, size_t *size) {
     return made;
 }
 
-bool import_input_next(import_input_t *self, imported_t *out) {
+static bool pair_next(import_input_t *self, imported_t *out) {
     void *read_key = NULL;
     if (self->next < self->list.count) {
         *out = self->list.items[self->next];
@@ -131,11 +148,45 @@ bool import_input_next(import_input_t *self, imported_t *out) {
     return records_no_memory(&self->records);
 }
 
+typedef struct visitor {
+    import_input_t *input;
+    import_input_fn *each;
+    void *hint;
+} visitor_t;
+
+static bool saved_pass(void *hint, const drax_node_pair_t *saved) {
+    const visitor_t *visitor = hint;
+    import_input_t *self = visitor->input;
+    imported_t pair = {.key_size = saved->key_size,
+                       .value = (void *) saved->value,
+                       .value_size = saved->value_size,
+                       .ttl_ms = saved->ttl_ms,
+                       .position = ++self->records.line};
+    pair.key = key_make(self->into, saved->key, &pair.key_size);
+    return pair.key ? visitor->each(visitor->hint, &pair) : records_no_memory(&self->records);
+}
+
+int import_input_each(import_input_t *self, import_input_fn *each, void *hint) {
+    char detail[DRAX_NODE_DETAIL_BYTES];
+    drax_node_snapshot_t info;
+    if (self->snapshot)
+        return drax_node_snapshot_read(self->snapshot, &info, saved_pass,
+                                       &(visitor_t){self, each, hint}, detail, sizeof detail) == 0
+                   ? EXIT_OK
+                   : cli_fail(EXIT_IO, "%s", detail);
+    bool wanted = true;
+    for (imported_t pair; wanted && pair_next(self, &pair);) {
+        wanted = each(hint, &pair);
+        free(pair.value);
+    }
+    return EXIT_OK;
+}
+
 void import_input_place(const import_input_t *self, uint64_t position, char *out, size_t size) {
     if (position >= 1 && position <= self->list.count)
         snprintf(out, size, "key %s", (const char *) self->list.items[position - 1].key);
     else
-        snprintf(out, size, "line %" PRIu64, position);
+        snprintf(out, size, "%s %" PRIu64, self->snapshot ? "key number" : "line", position);
 }
 
 /* ---- warnings ---- */
@@ -170,6 +221,10 @@ static void records_warn(const records_t *records) {
 }
 
 void import_input_warn(const import_input_t *self) {
+    if (self->snapshot)
+        cli_fail(EXIT_OK, "warning: this imports only keys and values, and leases become TTLs; to "
+                          "keep etcd's revisions, leases, users, roles and authentication, use "
+                          "snapshot restore");
     records_warn(&self->records);
     for (notice_t notice = 0; notice < NOTICE_COUNT; notice++) {
         size_t count = self->list.notices[notice].count;

@@ -14,6 +14,7 @@ typedef struct import_input {
     keylist_t list; /* if it has keys, they are the input, and `records` is not */
     size_t next;    /* an index into `list` */
     const char *into;
+    const char *snapshot; /* if the input is a snapshot of etcd, its name */
 } import_input_t;
 
 /* Opens the command's first argument. `format` is the value of --format, and `into` the directory
@@ -21,9 +22,12 @@ typedef struct import_input {
  * afterwards, also after a failure. */
 int import_input_open(import_input_t *self, const cli_t *cli, const char *format, const char *into);
 
-/* Reads the next key. Returns false at the end, or if `records.problem` is set. The positions of
- * the keys never decrease. */
-bool import_input_next(import_input_t *self, imported_t *out);
+/* Takes over the pair's key, but not its value. Returns false if it wants no more. */
+typedef bool import_input_fn(void *hint, const imported_t *pair);
+
+/* Calls `each` for every key, unless `records.problem` is set before. The positions of the keys
+ * never decrease. Returns an exit code, which reports only a snapshot that cannot be read. */
+int import_input_each(import_input_t *self, import_input_fn *each, void *hint);
 
 /* Names the key at a position for a message, for example "line 7". */
 void import_input_place(const import_input_t *self, uint64_t position, char *out, size_t size);

@@ -44,24 +44,45 @@ static void line_draw(const progress_t *self, const char *text, int size, uint64
     fprintf(stderr, "%.*s", room, text);
 }
 
-void progress_show(progress_t *self, uint64_t keys, uint64_t done) {
+/* The seconds since the beginning if it is time for another line, and otherwise 0. */
+static double line_due(progress_t *self) {
     if (!self->terminal && !self->lines)
-        return;
+        return 0;
     uint64_t now = clock_now_ms();
     if (now - self->shown_ms < (self->terminal ? TERMINAL_MS : LINES_MS))
-        return;
+        return 0;
     self->shown_ms = now;
-    double elapsed = (double) (now - self->start_ms) / 1000;
-    double rate = elapsed > 0 ? (double) keys / elapsed : 0;
-    char text[LINE_BYTES];
-    int size = snprintf(text, sizeof text, "%s %" PRIu64 " keys, %.0f/s, %.1f s", self->verb, keys,
-                        rate, elapsed);
+    return (double) (now - self->start_ms) / 1000;
+}
+
+static void line_show(progress_t *self, const char *text, int size, uint64_t done) {
     if (self->terminal)
         line_draw(self, text, size, done);
     else
         fprintf(stderr, "%s\n", text);
     self->drawn = self->terminal;
     fflush(stderr);
+}
+
+void progress_show(progress_t *self, uint64_t keys, uint64_t done) {
+    char text[LINE_BYTES];
+    double elapsed = line_due(self);
+    if (elapsed <= 0)
+        return;
+    int size = snprintf(text, sizeof text, "%s %" PRIu64 " keys, %.0f/s, %.1f s", self->verb, keys,
+                        (double) keys / elapsed, elapsed);
+    line_show(self, text, size, done);
+}
+
+void progress_bytes_show(progress_t *self, uint64_t bytes, uint64_t done) {
+    char text[LINE_BYTES];
+    double elapsed = line_due(self);
+    if (elapsed <= 0)
+        return;
+    int size = bytes ? snprintf(text, sizeof text, "%s %" PRIu64 " MiB, %.1f s", self->verb,
+                                bytes >> 20, elapsed)
+                     : snprintf(text, sizeof text, "%s, %.1f s", self->verb, elapsed);
+    line_show(self, text, size, done);
 }
 
 void progress_wipe(progress_t *self) {

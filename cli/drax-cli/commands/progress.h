@@ -1,4 +1,4 @@
-/* progress.h: how far an import or export is, on standard error.
+/* progress.h: how far a long command is, on standard error.
  *
  * On a terminal one line is redrawn; elsewhere, and only when asked for, a line is printed every
  * second. */
@@ -21,6 +21,9 @@ void progress_begin(progress_t *self, const char *verb, uint64_t total, bool ask
 
 /* Shows `keys` so far, and how much of the total is `done`, unless it did so just now. */
 void progress_show(progress_t *self, uint64_t keys, uint64_t done);
+
+/* The same for work that is not counted in keys: the verb, and the mebibytes unless they are 0. */
+void progress_bytes_show(progress_t *self, uint64_t bytes, uint64_t done);
 
 /* Wipes the bar away, so that something else can be printed. */
 void progress_wipe(progress_t *self);

@@ -1,4 +1,4 @@
-/* snapshot.c: snapshot save, check, info and restore.
+/* snapshot.c: snapshot save, convert, check, info and restore.
  *
  *   file  = "DRAXSNAP" version:u32 frame{1,}    version 1; numbers are big endian
  *   frame = size:u32 chunk                      as the server gives them
@@ -15,6 +15,7 @@
 
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/output.h"
+#include "cli/drax-cli/commands/progress.h"
 #include "cli/drax-cli/text/json.h"
 #include "drax_node.h"
 
@@ -23,14 +24,17 @@
 /* A snapshot is kept by the node where it was begun: it is begun again when that one goes. */
 #define SAVE_TRIES 3u
 
+enum { SAVE_HOME, SAVE_FOR_ETCD };
+
 static int save_run(cli_t *cli);
+static int convert_run(cli_t *cli);
 static int check_run(cli_t *cli);
 static int info_run(cli_t *cli);
 static int restore_run(cli_t *cli);
 
 const command_t commands_snapshot[] = {
     {"snapshot save",
-     "FILE [--home DIR]",
+     "FILE [--for-etcd] [--home DIR]",
      "Saves a snapshot of the cluster to a file",
      "The snapshot contains the keys with their remaining TTLs, the leases, the locks,\n"
      "and the responses stored for client retries. All are from one revision, which is\n"
@@ -39,6 +43,7 @@ const command_t commands_snapshot[] = {
      "the snapshot is complete and verified. If FILE is -, the snapshot goes to\n"
      "standard output, and the revision to standard error.\n"
      "\n"
+     "  --for-etcd   write etcd's format, as snapshot convert does\n"
      "  --home DIR   read the data directory of a stopped node instead, to recover a\n"
      "               cluster that has permanently lost quorum. DIR is not modified.\n"
      "               The term and index are printed too: of several directories, use\n"
@@ -46,11 +51,23 @@ const command_t commands_snapshot[] = {
      "               --data-dir is an alias\n",
      1,
      1,
-     {{"home", FLAG_TEXT}},
+     {{"home", FLAG_TEXT}, {"for-etcd", FLAG_SWITCH}},
      save_run},
+    {"snapshot convert",
+     "FILE ETCD-FILE",
+     "Converts a snapshot to etcd's format",
+     "`etcdutl snapshot restore` accepts ETCD-FILE, and etcd then serves the same keys,\n"
+     "revisions, leases, users and roles. Drax can restore it too, with everything but\n"
+     "the history. Warnings name what does not work in etcd, such as native TTLs and\n"
+     "derived passwords. Needs no running node, and room for twice the snapshot beside\n"
+     "ETCD-FILE. - means standard input or output.\n",
+     2,
+     2,
+     {{0}},
+     convert_run},
     {"snapshot check",
      "FILE",
-     "Verifies a snapshot file and prints ok",
+     "Verifies a snapshot of Drax or etcd and prints ok",
      "",
      1,
      1,
@@ -78,6 +95,9 @@ const command_t commands_snapshot[] = {
      "If root restores into an existing directory of another user, the new files\n"
      "belong to that user. If FILE is -, reads standard input.\n"
      "\n"
+     "FILE may also come from `etcdctl snapshot save`. Its keys keep their revisions\n"
+     "and leases, and its users their roles and passwords.\n"
+     "\n"
      "Prints the new cluster's revision. It is 1,000,000,000 above the snapshot's, so\n"
      "that no client sees the revision decrease even if the old cluster accepted\n"
      "writes after the save. Watches that ask for earlier changes end with COMPACTED.\n"
@@ -99,7 +119,64 @@ static int revision_print(const cli_t *cli, FILE *out, uint64_t revision) {
     return EXIT_OK;
 }
 
-/* ---- save ---- */
+/* ---- work that libdrax_node does ---- */
+
+static void percent_show(void *progress, unsigned percent) {
+    progress_bytes_show(progress, 0, percent);
+}
+
+static void warning_print(void *progress, drax_log_level_t level, const char *actor,
+                          const char *text) {
+    (void) level;
+    (void) actor;
+    progress_wipe(progress);
+    cli_fail(EXIT_OK, "warning: %s", text);
+}
+
+/* Options that print warnings and show `progress`, which they borrow. NULL: out of memory. */
+static drax_node_options_t *options_new(progress_t *progress, const char *verb) {
+    drax_node_options_t *options = drax_node_options_new();
+    progress_begin(progress, verb, 100, false);
+    if (!options)
+        return NULL;
+    drax_node_options_log_set(options, warning_print, progress);
+    drax_node_options_progress_set(options, percent_show, progress);
+    return options;
+}
+
+static int node_exit(int error) {
+    switch (error) {
+    case DRAX_ERR_USAGE:
+        return EXIT_USAGE;
+    case DRAX_ERR_IN_USE:
+        return EXIT_NOT;
+    case DRAX_ERR_STORAGE:
+        return EXIT_IO;
+    default:
+        return EXIT_SYSTEM;
+    }
+}
+
+/* Ends what options_new began, and returns the exit code for `error`. */
+static int work_end(drax_node_options_t **options, progress_t *progress, int error,
+                    const char *detail) {
+    drax_node_options_destroy(options);
+    progress_wipe(progress);
+    if (error == 0)
+        return EXIT_OK;
+    return cli_fail(node_exit(error), "%s", detail[0] ? detail : drax_error_text(error));
+}
+
+static int file_convert(const char *from, const char *to) {
+    char detail[DRAX_NODE_DETAIL_BYTES] = "";
+    progress_t progress;
+    drax_node_options_t *options = options_new(&progress, "converting");
+    int error = options ? drax_node_snapshot_to_etcd(options, from, to, detail, sizeof detail)
+                        : DRAX_ERR_NO_MEMORY;
+    return work_end(&options, &progress, error, detail);
+}
+
+/* ---- save and convert ---- */
 
 typedef struct save {
     cli_t *cli;
@@ -108,6 +185,9 @@ typedef struct save {
     uint64_t chunk;    /* the next */
     uint64_t revision;
     bool complete;
+    bool for_etcd;
+    uint64_t bytes;
+    progress_t progress;
     unsigned spared_percent;
     bool crowded; /* so much of the disk would not stay free */
 } save_t;
@@ -143,13 +223,15 @@ static bool chunk_write(save_t *self, const drax_result_t *result) {
     self->revision = drax_field_uint(drax_field_find(map, "revision"));
     self->complete = drax_field_bool(drax_field_find(map, "last"));
     self->chunk++;
+    self->bytes += size;
+    progress_bytes_show(&self->progress, self->bytes, 0);
     return room_left(self, size) && fwrite(head, 1, sizeof head, self->file) == sizeof head &&
            fwrite(data, 1, size, self->file) == size;
 }
 
 /* One try. 0, or a DRAX_ERR_… of the call; DRAX_ERR_STORAGE: the file, with errno. */
 static int chunks_save(save_t *self) {
-    self->snapshot = self->chunk = 0;
+    self->snapshot = self->chunk = self->bytes = 0;
     self->complete = false;
     rewind(self->file);
     if (ftruncate(fileno(self->file), 0) != 0 ||
@@ -180,35 +262,64 @@ static int write_fail(const save_t *self, const char *part) {
 static int file_save(save_t *self, const char *part) {
     char detail[DRAX_NODE_DETAIL_BYTES];
     int error = DRAX_ERR_INVALID_ARGUMENT;
+    progress_begin(&self->progress, "saved", 0, false);
     for (unsigned tries = 0; error == DRAX_ERR_INVALID_ARGUMENT && tries < SAVE_TRIES; tries++)
         error = chunks_save(self);
+    progress_wipe(&self->progress);
     if (error != 0)
         return error == DRAX_ERR_STORAGE ? write_fail(self, part) : cli_call_fail(self->cli, error);
+    if (self->for_etcd)
+        return file_convert(part, part);
     if (drax_node_snapshot_check(part, detail, sizeof detail) != 0)
         return cli_fail(EXIT_IO, "%s", detail);
     return EXIT_OK;
 }
 
-int cli_snapshot_save(cli_t *cli, const char *name, unsigned spared_percent, uint64_t *revision) {
+static int named_save(save_t *self, const char *name) {
     outfile_t output;
     int code = output_begin(&output, name, OUTFILE_STAGED);
     if (code != EXIT_OK)
         return code;
-    save_t self = {.cli = cli, .file = output.file, .spared_percent = spared_percent};
-    code = output_end(&output, file_save(&self, output.temporary));
+    self->file = output.file;
+    return output_end(&output, file_save(self, output.temporary));
+}
+
+int cli_snapshot_save(cli_t *cli, const char *name, unsigned spared_percent, uint64_t *revision) {
+    save_t self = {.cli = cli, .spared_percent = spared_percent};
+    int code = named_save(&self, name);
     *revision = self.revision;
     return code;
 }
 
+static int terminal_refuse(const char *name) {
+    if (!outfile_is_standard_output(name) || !isatty(STDOUT_FILENO))
+        return EXIT_OK;
+    return cli_fail(EXIT_USAGE, "a snapshot is binary data; redirect it to a file or a pipe");
+}
+
 static int save_run(cli_t *cli) {
-    uint64_t revision = 0;
-    bool piped = outfile_is_standard_output(cli->arguments[0]);
-    if (piped && isatty(STDOUT_FILENO))
-        return cli_fail(EXIT_USAGE, "a snapshot is binary data; redirect it to a file or a pipe");
-    if (cli->given[0])
-        return cli_salvage(cli, cli->arguments[0], cli->text[0]);
-    int code = cli_snapshot_save(cli, cli->arguments[0], 0, &revision);
-    return code == EXIT_OK ? revision_print(cli, piped ? stderr : stdout, revision) : code;
+    const char *name = cli->arguments[0];
+    save_t self = {.cli = cli, .for_etcd = cli->given[SAVE_FOR_ETCD]};
+    bool piped = outfile_is_standard_output(name);
+    int code = terminal_refuse(name);
+    if (code != EXIT_OK)
+        return code;
+    if (cli->given[SAVE_HOME] && self.for_etcd)
+        return cli_fail(EXIT_USAGE, "--home cannot write etcd's format; save without --for-etcd, "
+                                    "and then use snapshot convert");
+    if (cli->given[SAVE_HOME])
+        return cli_salvage(cli, name, cli->text[SAVE_HOME]);
+    code = named_save(&self, name);
+    return code == EXIT_OK ? revision_print(cli, piped ? stderr : stdout, self.revision) : code;
+}
+
+static int convert_run(cli_t *cli) {
+    outfile_t output;
+    int code = terminal_refuse(cli->arguments[1]);
+    if (code == EXIT_OK)
+        code = output_begin(&output, cli->arguments[1], OUTFILE_STAGED);
+    return code == EXIT_OK ? output_end(&output, file_convert(cli->arguments[0], output.temporary))
+                           : code;
 }
 
 static int check_run(cli_t *cli) {
@@ -244,33 +355,21 @@ static int info_run(cli_t *cli) {
 
 /* ---- restore ---- */
 
-static int restore_exit(int error) {
-    switch (error) {
-    case DRAX_ERR_USAGE:
-        return EXIT_USAGE;
-    case DRAX_ERR_IN_USE:
-        return EXIT_NOT;
-    case DRAX_ERR_STORAGE:
-        return EXIT_IO;
-    default:
-        return EXIT_SYSTEM;
-    }
-}
-
 static int restore_run(cli_t *cli) {
     static const char *const names[] = {NULL, "home", "addr", "raft-addr"};
     char detail[DRAX_NODE_DETAIL_BYTES] = "";
     uint64_t skip = cli->given[0] ? cli->number[0] : DRAX_NODE_SKIP_DEFAULT, revision = 0;
-    drax_node_options_t *options = drax_node_options_new();
+    progress_t progress;
+    drax_node_options_t *options = options_new(&progress, "restoring");
     int error = options ? 0 : DRAX_ERR_NO_MEMORY;
     for (size_t i = 1; error == 0 && i < cli->argument_count; i++)
         error = drax_node_options_set(options, names[i], cli->arguments[i]);
     if (error == 0)
         error =
             drax_node_restore(options, cli->arguments[0], skip, &revision, detail, sizeof detail);
-    drax_node_options_destroy(&options);
-    if (error != 0)
-        return cli_fail(restore_exit(error), "%s", detail[0] ? detail : drax_error_text(error));
+    int code = work_end(&options, &progress, error, detail);
+    if (code != EXIT_OK)
+        return code;
     if (isatty(STDERR_FILENO)) /* programs read the new node's log, which says it as well */
         fputs("drax-cli: restored a new single-node cluster; let the other nodes join it with "
               "empty data directories\n",

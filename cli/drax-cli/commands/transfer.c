@@ -53,7 +53,8 @@ const command_t commands_transfer[] = {
      "\n"
      "  drax        lines of {\"key\": ..., \"value\": ...}, as export writes them; bytes\n"
      "              that are not UTF-8 are {\"base64\": \"...\"}\n"
-     "  etcd        the output of `etcdctl get -w json`\n"
+     "  etcd        the output of `etcdctl get -w json`, or the keys of a file from\n"
+     "              `etcdctl snapshot save`\n"
      "  consul      the output of `consul kv export`, with values in base64\n"
      "  nested      one JSON object: {\"db\": {\"port\": 5432}} is the key db/port\n"
      "  env         a .env file, with lines of NAME=VALUE\n"
@@ -113,7 +114,8 @@ struct import {
     drax_options_t *options;
     record_t records[IMPORT_WINDOW];
     uint64_t line, acknowledged;
-    uint64_t bytes_read;
+    uint64_t submitted;
+    const records_t *input;
     uint64_t failed_line; /* the first that failed; 0: none */
     int failed_code;      /* exit code */
     char failure[400];
@@ -146,7 +148,7 @@ static void record_done(void *arg, int error, const char *detail, const drax_res
 /* Waits for acknowledgements; false after a local failure. */
 static bool import_poll(import_t *self, uint64_t wait_ms) {
     int count = drax_poll(self->drax, wait_ms);
-    progress_show(&self->progress, self->acknowledged, self->bytes_read);
+    progress_show(&self->progress, self->acknowledged, self->input->bytes);
     if (count >= 0)
         return true;
     import_fail(self, self->line, cli_error_exit(count), drax_error_text(count));
@@ -194,24 +196,26 @@ static void record_submit(import_t *self, void *key, size_t key_size, const void
     free(key);
 }
 
-static void import_lines(import_t *self, import_input_t *input) {
+static bool pair_submit(void *hint, const imported_t *pair) {
+    import_t *self = hint;
+    self->line = pair->position;
+    drax_options_ttl_set(self->options, pair->ttl_ms);
+    record_submit(self, pair->key, pair->key_size, pair->value, pair->value_size);
+    /* What is already answered is taken in without waiting, so that the window is always well
+     * filled. */
+    if (++self->submitted % 32 == 0 && self->failed_line == 0)
+        (void) import_poll(self, 0);
+    return self->failed_line == 0;
+}
+
+static int import_lines(import_t *self, import_input_t *input) {
     const records_t *records = &input->records;
-    imported_t pair;
-    for (uint64_t count = 1; self->failed_line == 0 && import_input_next(input, &pair); count++) {
-        self->line = pair.position;
-        self->bytes_read = records->bytes;
-        drax_options_ttl_set(self->options, pair.ttl_ms);
-        record_submit(self, pair.key, pair.key_size, pair.value, pair.value_size);
-        free(pair.value);
-        /* What is already answered is taken in without waiting, so that the window is always well
-         * filled. */
-        if (count % 32 == 0 && self->failed_line == 0)
-            (void) import_poll(self, 0);
-    }
+    int code = import_input_each(input, pair_submit, self);
     if (records->problem[0])
         import_fail(self, records->line, input_fault_exit(records->fault), records->problem);
     while (drax_pending(self->drax) > 0 && import_poll(self, IMPORT_POLL_MS))
         ;
+    return code;
 }
 
 static int import_tell(import_t *self, const import_input_t *input) {
@@ -228,15 +232,16 @@ static int import_tell(import_t *self, const import_input_t *input) {
 }
 
 static int keys_write(cli_t *cli, import_input_t *input) {
-    import_t self = {.drax = cli->drax, .options = cli_options()};
+    import_t self = {.drax = cli->drax, .options = cli_options(), .input = &input->records};
     if (!self.options)
         return EXIT_SYSTEM;
     if (!cli->timeout_given)
         (void) drax_timeout_set(cli->drax, IMPORT_TIMEOUT_MS);
     progress_begin(&self.progress, "imported", input->list.count ? 0 : input->input.bytes,
                    cli->given[PROGRESS]);
-    import_lines(&self, input);
-    int code = import_tell(&self, input);
+    int code = import_lines(&self, input);
+    if (code == EXIT_OK)
+        code = import_tell(&self, input);
     if (drax_pending(cli->drax) > 0) /* the client is broken, and its calls refer to the records */
         exit(code);
     drax_options_destroy(&self.options);
@@ -258,27 +263,38 @@ static bool pair_print(const cli_t *cli, const imported_t *pair) {
 }
 
 /* --dry-run, which needs no node. */
+typedef struct dry_run {
+    const cli_t *cli;
+    const import_input_t *input;
+    uint64_t count;
+    int code;
+} dry_run_t;
+
+static bool pair_try(void *hint, const imported_t *pair) {
+    dry_run_t *self = hint;
+    char place[200];
+    import_input_place(self->input, pair->position, place, sizeof place);
+    if (pair->key_size == 0 || pair->key_size > KEYLIST_KEY_BYTES)
+        self->code =
+            cli_fail(EXIT_USAGE, "%s: a key must have 1 to %u bytes", place, KEYLIST_KEY_BYTES);
+    else if (!pair_print(self->cli, pair))
+        self->code = cli_fail(EXIT_SYSTEM, "out of memory");
+    free(pair->key);
+    self->count++;
+    return self->code == EXIT_OK;
+}
+
 static int keys_print(const cli_t *cli, import_input_t *input) {
     const records_t *records = &input->records;
-    uint64_t count = 0;
-    int code = EXIT_OK;
-    for (imported_t pair; code == EXIT_OK && import_input_next(input, &pair); count++) {
-        char place[200];
-        import_input_place(input, pair.position, place, sizeof place);
-        if (pair.key_size == 0 || pair.key_size > KEYLIST_KEY_BYTES)
-            code = cli_fail(EXIT_USAGE, "%s: a key must have 1 to %u bytes", place,
-                            KEYLIST_KEY_BYTES);
-        else if (!pair_print(cli, &pair))
-            code = cli_fail(EXIT_SYSTEM, "out of memory");
-        free(pair.key);
-        free(pair.value);
-    }
+    dry_run_t run = {.cli = cli, .input = input};
+    int code = import_input_each(input, pair_try, &run);
+    code = code == EXIT_OK ? run.code : code;
     if (records->problem[0])
         return cli_fail(input_fault_exit(records->fault), "line %" PRIu64 ": %s", records->line,
                         records->problem);
     if (code != EXIT_OK || fflush(stdout) != 0)
         return code;
-    fprintf(stderr, "would import %" PRIu64 " keys\n", count);
+    fprintf(stderr, "would import %" PRIu64 " keys\n", run.count);
     import_input_warn(input);
     return EXIT_OK;
 }

@@ -95,6 +95,9 @@ static void not_json_refuse(records_t *self, int byte) {
         head[i] = (char) byte;
     if (strcmp(head, "DRAXSNAP") == 0)
         refuse(self, RECORDS_SNAPSHOT);
+    else if (!head[0])
+        refuse(self,
+               "not JSON, but binary data; a snapshot of etcd must be given by its file name");
     else if (strncmp(head, "\x1f\x8b", 2) == 0)
         refuse(self, "not JSON, but compressed data; pipe it through zcat");
     else

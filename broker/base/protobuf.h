@@ -1,10 +1,11 @@
-/* protobuf.h: the part of protobuf's wire format that `import --from-etcd` needs.
+/* protobuf.h: the part of protobuf's wire format that is needed to read etcd's responses and
+ * to read and write its snapshot files.
  *
  * Unknown fields are skipped, so that every release of etcd can be read. Reading allocates nothing,
  * and its results borrow from the message.
  */
-#ifndef DRAX_CLI_PROTOBUF_H
-#define DRAX_CLI_PROTOBUF_H
+#ifndef DRAX_BASE_PROTOBUF_H
+#define DRAX_BASE_PROTOBUF_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -26,6 +27,8 @@ void protobuf_append(protobuf_t *self, const void *data, size_t size);
 void protobuf_number_add(protobuf_t *self, unsigned field, uint64_t number);
 void protobuf_bytes_add(protobuf_t *self, unsigned field, const void *data, size_t size);
 
+/* Whether it consists of well-formed fields. Those of bytes are not looked into. */
+bool protobuf_valid(bytes_t message);
 /* A field that is absent, or that follows malformed bytes, is 0 or empty. */
 uint64_t protobuf_number(bytes_t message, unsigned field);
 bytes_t protobuf_bytes(bytes_t message, unsigned field);

@@ -1,5 +1,5 @@
 /* protobuf.c: see protobuf.h. */
-#include "cli/drax-cli/commands/protobuf.h"
+#include "broker/base/protobuf.h"
 
 #include <string.h>
 
@@ -87,6 +87,13 @@ static bool field_find(bytes_t *rest, unsigned field, unsigned type, field_t *ou
         if (out->tag == (field << TYPE_BITS | type))
             return true;
     return false;
+}
+
+bool protobuf_valid(bytes_t message) {
+    for (field_t field; message.size;)
+        if (!field_take(&message, &field))
+            return false;
+    return true;
 }
 
 uint64_t protobuf_number(bytes_t message, unsigned field) {

@@ -1,0 +1,82 @@
+/* fuzz_etcd_file.c: any bytes as the database in a snapshot file of etcd.
+ *
+ * The harness fills up the last sector, corrects the checksums of the meta pages, and appends the
+ * hash. A file that opens must give chunks that can be restored. Those are written as a file again,
+ * which must give the same state.
+ */
+#include <openssl/evp.h>
+
+#include "broker/error.h"
+#include "store/etcd/bolt.h"
+#include "store/etcd/reader.h"
+#include "store/etcd/schema.h"
+#include "store/etcd/writer.h"
+#include "store/state/state.h"
+#include "tests/fuzz/fuzz.h"
+
+#define SORT_BYTES 300U /* so that a few pairs make several runs */
+#define WALL_US (UINT64_C(1) << 51)
+
+static void meta_correct(buffer_t *file, uint64_t offset) {
+    if (offset + BOLT_META_BYTES <= file->size)
+        le_write(file->data + offset + BOLT_CHECKSUM_AT, 8,
+                 bolt_meta_checksum(file->data + offset));
+}
+
+static void file_make(buffer_t *file, slice_t input) {
+    static const uint8_t zeros[BOLT_PAGE_LEAST_BYTES];
+    uint8_t hash[ETCD_HASH_BYTES];
+    buffer_append(file, input.data, input.size);
+    buffer_append(file, zeros, (sizeof zeros - input.size % sizeof zeros) % sizeof zeros);
+    meta_correct(file, 0);
+    if (file->size)
+        meta_correct(file, le_read(file->data + BOLT_PAGE_SIZE_AT, 4));
+    int hashed = EVP_Digest(file->data, file->size, hash, NULL, EVP_sha256(), NULL);
+    buffer_append(file, hash, sizeof hash);
+    assert(hashed && !file->failed);
+}
+
+/* The writer checks the chunks as a restore does. */
+static void file_rewrite(etcd_reader_t *reader, spool_t *out) {
+    etcd_writer_t *writer = etcd_writer_new(out->conversion, BOLT_PAGE_LEAST_BYTES);
+    slice_t bytes = {NULL, 0};
+    uint64_t size;
+    assert(writer);
+    for (uint64_t number = 0; !state_chunk_last(bytes); number++)
+        assert(etcd_reader_chunk(reader, number, &bytes) == 0 &&
+               etcd_writer_add(writer, bytes) == 0);
+    assert(etcd_writer_end(writer, &size) == 0);
+    while (bytes.size)
+        assert(etcd_writer_read(writer, &bytes) == 0 && spool_append(out, bytes) == 0);
+    assert(spool_size(out) == size);
+    etcd_writer_destroy(&writer);
+}
+
+static void round_trip(etcd_reader_t *reader, conversion_t *conversion) {
+    spool_t file = spool_empty(conversion);
+    etcd_reader_t *again;
+    file_rewrite(reader, &file);
+    assert(etcd_reader_open(&again, &file, false, WALL_US + 1) == 0);
+    const meta_t *before = etcd_reader_meta(reader);
+    const meta_t *after = etcd_reader_meta(again);
+    assert(before->digest == after->digest && before->revision == after->revision &&
+           before->config.keyed == after->config.keyed);
+    etcd_reader_close(&again);
+    spool_free(&file);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    conversion_t conversion = {.sort_bytes = SORT_BYTES};
+    spool_t file = spool_empty(&conversion);
+    etcd_reader_t *reader;
+    file_make(&file.tail, (slice_t){data, size});
+    int rc = etcd_reader_open(&reader, &file, true, WALL_US);
+    if (rc == 0)
+        round_trip(reader, &conversion);
+    else
+        assert(conversion.problem[0] &&
+               (rc == DRAX_ECORRUPT || rc == DRAX_EVERSION || rc == DRAX_ETOOLARGE));
+    etcd_reader_close(&reader);
+    spool_free(&file);
+    return 0;
+}
