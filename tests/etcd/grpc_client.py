@@ -43,6 +43,7 @@ METHODS = {
     "Alarm": "etcdserverpb.Maintenance AlarmRequest AlarmResponse",
     "Defragment": "etcdserverpb.Maintenance Empty HeaderResponse",
     "HashKV": "etcdserverpb.Maintenance HashKVRequest HashKVResponse",
+    "Snapshot": "etcdserverpb.Maintenance Empty SnapshotResponse",
     "MoveLeader": "etcdserverpb.Maintenance MoveLeaderRequest HeaderResponse",
     "Authenticate": "etcdserverpb.Auth AuthenticateRequest AuthenticateResponse",
     "AuthStatus": "etcdserverpb.Auth Empty AuthStatusResponse",

@@ -16,6 +16,7 @@ USERS: dict[str, dict[str, Any]] = {
     "nothing": {},
     "elsewhere": {"write": ["ap", "apple", "app/other"], "write_prefix": ["app0", "app/other"]},
     "compactor": {"compact": True},
+    "backup": {"backup": True},
     "read-directory": {"read": ["app"]},
     "read-prefix": {"read_prefix": ["ap"]},
     "read-all": {"read": ["/"]},
@@ -112,6 +113,7 @@ TABLE: list[tuple[str, Fields, set[str]]] = [
     ("Alarm", {}, ANY_USER),
     ("Defragment", {}, ANY_USER),
     ("HashKV", {}, READERS_OF_ALL),
+    ("Snapshot", {}, ADMINS | {"backup"}),
     ("MoveLeader", lambda test, _: {"targetID": test.server.status()["node"]}, ADMINS),
     ("Authenticate", lambda test, _: {"name": "nothing",
                                       "password": test.users["nothing"].password}, OPEN),
@@ -122,7 +124,7 @@ TABLE: list[tuple[str, Fields, set[str]]] = [
 def outcome(client: UserClient, method: str, fields: dict[str, Any]) -> str:
     """"OK", or the error."""
     try:
-        if method not in ("Watch", "LeaseKeepAlive", "Observe", "RangeStream"):
+        if method not in ("Watch", "LeaseKeepAlive", "Observe", "RangeStream", "Snapshot"):
             client.call(method, **fields)
             return "OK"
         stream, response = client.first_response(method, **fields)

@@ -38,6 +38,6 @@ class UserClient(GrpcClient):
         """Opens a stream with one request."""
         stream = self.stream(method)
         stream.send(**fields)
-        if method in ("Observe", "RangeStream"):
+        if method in ("Observe", "RangeStream", "Snapshot"):
             stream.end_requests()
         return stream, stream.next()

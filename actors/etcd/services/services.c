@@ -7,6 +7,8 @@
 #include "actors/etcd/services/token_lease.h"
 #include "broker/base/clock.h"
 
+#define SNAPSHOT_MEMORY_DIVISOR 4U
+
 struct services {
     context_t context;
 };
@@ -131,9 +133,14 @@ int services_fd(const services_t *self) {
     return native_fd(self->context.native);
 }
 
+int services_snapshot_fd(const services_t *self) {
+    return snapshots_fd(self->context.snapshots);
+}
+
 void services_turn(services_t *self, uint64_t now_ms) {
     context_t *context = context_at(self, now_ms);
     native_receive(context->native);
+    snapshots_turn(context->snapshots);
     timeouts_run(&context->timeouts);
     native_send(context->native);
 }
@@ -166,6 +173,13 @@ services_t *services_new(const settings_t *settings, const char *gateway, stats_
         free(self);
         return NULL;
     }
+    context->snapshots = snapshots_new(settings->home, memory_bytes / SNAPSHOT_MEMORY_DIVISOR);
+    if (!context->snapshots) {
+        log_error(log, "cannot start the thread for snapshots: out of memory or descriptors");
+        native_destroy(&context->native);
+        free(self);
+        return NULL;
+    }
     context->settings = settings;
     context->stats = stats;
     context->logins.share = token_lease_renew;
@@ -189,6 +203,7 @@ void services_destroy(services_t **self_p) {
         assert(!task->call);
         task_free(task);
     }
+    snapshots_destroy(&context->snapshots);
     token_leases_free(context);
     node_stop(&context->node);
     feeds_free(&context->feeds);

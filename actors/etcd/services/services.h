@@ -4,7 +4,7 @@
  * result before they take it, so it counts against the transport's limit.
  *
  *   pager, kv, deletion, txn, watch, lease, lock,
- *   election, cluster, hash                          the methods
+ *   election, cluster, hash, snapshot                the methods
  *   auth, login, token, throttle                     users and their logins
  *   reader, selection, pairs, events, candidacy      ranges, events and queues in etcd's form
  *   task, failure, node                              a call's life cycle, errors and headers
@@ -36,6 +36,8 @@ bool services_logins_required(const services_t *self);
 call_handler_t services_handler(services_t *self);
 /* A descriptor that becomes readable when a turn is needed. It never changes. */
 int services_fd(const services_t *self);
+/* The same for the thread that makes snapshots. */
+int services_snapshot_fd(const services_t *self);
 /* Handles the gateway's messages and the timeouts, and sends the requests that are waiting. */
 void services_turn(services_t *self, uint64_t now_ms);
 /* The latest time of the next turn. Ask after the last call of the handler. */

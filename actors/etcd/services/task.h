@@ -11,6 +11,7 @@
 #include "actors/etcd/services/feed.h"
 #include "actors/etcd/services/login.h"
 #include "actors/etcd/services/node.h"
+#include "actors/etcd/services/snapshot.h"
 #include "broker/config/config.h"
 #include "broker/stats/stats.h"
 
@@ -23,6 +24,7 @@ typedef struct context {
     feeds_t feeds;
     node_t node;
     logins_t logins;
+    snapshots_t *snapshots;
     LIST_HEAD(, task) tasks;
     LIST_HEAD(, token_renewal) token_renewals; /* see token_lease.h */
     size_t token_renewal_count;

@@ -56,6 +56,8 @@
         "/maintenance/defragment")                                                                 \
     ROW(HASH_KV, hash_kv, UNARY, HashKVRequest, hash_kvrequest,                                    \
         "/etcdserverpb.Maintenance/HashKV", "/maintenance/hashkv")                                 \
+    ROW(SNAPSHOT, snapshot, RESPONSE_STREAM, Empty, empty, "/etcdserverpb.Maintenance/Snapshot",   \
+        "/maintenance/snapshot")                                                                   \
     ROW(MOVE_LEADER, move_leader, UNARY, MoveLeaderRequest, move_leader_request,                   \
         "/etcdserverpb.Maintenance/MoveLeader", "/maintenance/transfer-leadership")                \
     ROW(AUTHENTICATE, authenticate, UNARY, AuthenticateRequest, authenticate_request,              \

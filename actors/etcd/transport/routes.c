@@ -27,8 +27,6 @@ static const route_t methods[] = {
         REFUSED("Auth/", "/auth/", "etcd's users and roles are not supported; see `drax-cli user`"),
     REFUSED("Cluster/", "/cluster/member/",
             "members cannot be changed through the etcd API; use `drax-cli member`"),
-    REFUSED("Maintenance/Snapshot", "/maintenance/snapshot",
-            "etcd's snapshots are not supported; use `drax-cli snapshot save`"),
     REFUSED("Maintenance/Hash", "/maintenance/hash",
             "the hash of etcd's database is not supported; use HashKV to compare the members"),
     REFUSED("Maintenance/Downgrade", "/maintenance/downgrade",

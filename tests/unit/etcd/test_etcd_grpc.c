@@ -41,7 +41,7 @@ static void bad_requests_never_reach_the_services(void **state) {
         {"/etcdserverpb.KV/Get", "", 0, false, "12\ngrpc-message: drax: there is no such"},
         {"/v3/kv/put", "", 0, false, "no such gRPC method"},
         {"/etcdserverpb.Cluster/MemberAdd", "", 0, false, "drax-cli member"},
-        {"/etcdserverpb.Maintenance/Snapshot", "", 0, false, "drax-cli snapshot save"},
+        {"/etcdserverpb.Maintenance/Downgrade", "", 0, false, "drax-cli upgrade"},
         {"/etcdserverpb.Auth/UserAdd", "", 0, false, "drax-cli user"},
     };
     port_t *port = *state;

@@ -1,0 +1,232 @@
+/* snapshot.c: the method Snapshot, which sends the node's native snapshot as a file of etcd.
+ *
+ *   (ask for a chunk -> ADD)... -> END -> (READ -> send a piece)... -> CLOSE
+ *
+ * The steps in capitals use the disk, so they run on a thread of their own (store/etcd/writer.h).
+ * A snapshot takes as much temporary space as the store, so the calls are served one at a time.
+ *
+ * Invariant: while `working`, only that thread touches the fields of the step. A call may end
+ * meanwhile, and the next one begins after CLOSE.
+ */
+#include "actors/etcd/services/snapshot.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "actors/etcd/services/task.h"
+#include "actors/storage/worker.h"
+#include "broker/error.h"
+#include "store/etcd/writer.h"
+
+typedef enum { STEP_ADD, STEP_END, STEP_READ, STEP_CLOSE } step_t;
+
+typedef struct download {
+    task_t task;
+    uint64_t snapshot, chunk; /* of the next native request */
+    bool last;                /* the chunk that is being added is */
+    bool congested;           /* the next piece waits for `drained` */
+    TAILQ_ENTRY(download) link;
+} download_t;
+
+struct snapshots {
+    worker_job_t job;
+    worker_t *worker;
+    TAILQ_HEAD(, download) waiting;
+    download_t *current; /* it is not among those; NULL: none, or it has ended */
+    bool working;
+    /* The step: */
+    step_t step;
+    conversion_t conversion;
+    etcd_writer_t *writer; /* NULL: no snapshot has begun */
+    buffer_t chunk;
+    slice_t piece;
+    uint64_t bytes_left;
+    int rc;
+};
+
+/* ---- on the worker's thread ---- */
+
+static void step_run(worker_job_t *job) {
+    snapshots_t *self = (snapshots_t *) job;
+    switch (self->step) {
+    case STEP_ADD:
+        if (!self->writer)
+            self->writer = etcd_writer_new(&self->conversion, ETCD_PAGE_BYTES);
+        self->rc =
+            self->writer && !self->chunk.failed
+                ? etcd_writer_add(self->writer, (slice_t){self->chunk.data, self->chunk.size})
+                : DRAX_ENOMEM;
+        break;
+    case STEP_END:
+        self->rc = etcd_writer_end(self->writer, &self->bytes_left);
+        break;
+    case STEP_READ:
+        self->rc = etcd_writer_read(self->writer, &self->piece);
+        break;
+    case STEP_CLOSE:
+        etcd_writer_destroy(&self->writer);
+        buffer_free(&self->chunk);
+        self->conversion.problem[0] = '\0';
+        break;
+    }
+}
+
+/* ---- on the main thread ---- */
+
+static void step_begin(snapshots_t *self, step_t step) {
+    assert(!self->working);
+    self->working = true;
+    self->step = step;
+    worker_submit(self->worker, &self->job);
+}
+
+static void chunk_answered(void *hint, const native_answer_t *answer) {
+    download_t *download = hint;
+    snapshots_t *self = download->task.context->snapshots;
+    if (answer->code) {
+        task_fail_native(&download->task, answer);
+        return;
+    }
+    slice_t data = field_bytes(&answer->fields, "data");
+    download->snapshot = field_number(&answer->fields, "snapshot");
+    download->last = field_number(&answer->fields, "last");
+    download->chunk++;
+    buffer_reset(&self->chunk);
+    buffer_append(&self->chunk, data.data, data.size);
+    step_begin(self, STEP_ADD);
+}
+
+/* The gateway checks the right to take backups. */
+static void chunk_ask(download_t *download) {
+    task_t *task = &download->task;
+    encode_method(&task->request.body, METHOD_SNAPSHOT, 2);
+    pack_uint(&task->request.body.bytes, download->snapshot);
+    pack_uint(&task->request.body.bytes, download->chunk);
+    encode_options(&task->request.body);
+    task_send(task, &task->request, NATIVE_REPEATABLE, chunk_answered, download);
+}
+
+static void next_begin(snapshots_t *self) {
+    if (self->current || self->working || TAILQ_EMPTY(&self->waiting))
+        return;
+    self->current = TAILQ_FIRST(&self->waiting);
+    TAILQ_REMOVE(&self->waiting, self->current, link);
+    chunk_ask(self->current);
+}
+
+static void piece_want(snapshots_t *self) {
+    call_t *call = self->current->task.call;
+    self->current->congested = call_congested(call) || !call_reserve(call, ETCD_PIECE_BYTES);
+    if (!self->current->congested)
+        step_begin(self, STEP_READ);
+}
+
+/* As in etcd, the hash does not count among the remaining bytes. */
+static void piece_send(snapshots_t *self) {
+    task_t *task = &self->current->task;
+    Etcd__SnapshotResponse response = ETCD__SNAPSHOT_RESPONSE__INIT;
+    self->bytes_left -= self->piece.size;
+    response.remaining_bytes = self->bytes_left ? self->bytes_left - ETCD_HASH_BYTES : 0;
+    response.blob = (ProtobufCBinaryData){self->piece.size, (uint8_t *) self->piece.data};
+    call_send(task->call, &response.base);
+    if (self->bytes_left)
+        piece_want(self);
+    else
+        task_finish(task);
+}
+
+static void conversion_refuse(const snapshots_t *self) {
+    char text[CONVERSION_TEXT_BYTES + 100];
+    bool no_space = self->rc == DRAX_ENOSPC;
+    snprintf(text, sizeof text, "drax: cannot make the snapshot%s: %s",
+             no_space ? " here; use `drax-cli snapshot save --for-etcd`" : "",
+             self->conversion.problem[0] ? self->conversion.problem : error_text(self->rc));
+    task_fail(&self->current->task,
+              &(failure_t){no_space ? GRPC_RESOURCE_EXHAUSTED : GRPC_INTERNAL, text});
+}
+
+static void step_done(worker_job_t *job) {
+    snapshots_t *self = (snapshots_t *) job;
+    self->working = false;
+    if (self->step == STEP_CLOSE)
+        next_begin(self);
+    else if (!self->current)
+        step_begin(self, STEP_CLOSE);
+    else if (self->rc)
+        conversion_refuse(self);
+    else if (self->step == STEP_READ)
+        piece_send(self);
+    else if (self->step == STEP_END)
+        piece_want(self);
+    else if (self->current->last)
+        step_begin(self, STEP_END);
+    else
+        chunk_ask(self->current);
+}
+
+/* ---- the method ---- */
+
+static void snapshot_begin(task_t *task) {
+    snapshots_t *self = task->context->snapshots;
+    TAILQ_INSERT_TAIL(&self->waiting, (download_t *) task, link);
+    next_begin(self);
+}
+
+static void snapshot_drained(task_t *task) {
+    if (((download_t *) task)->congested)
+        piece_want(task->context->snapshots);
+}
+
+static void snapshot_release(task_t *task) {
+    snapshots_t *self = task->context->snapshots;
+    download_t *download = (download_t *) task;
+    if (download == self->current) {
+        self->current = NULL;
+        if (!self->working)
+            step_begin(self, STEP_CLOSE);
+    } else if (download->link.tqe_prev) { /* a call can fail before it is served */
+        TAILQ_REMOVE(&self->waiting, download, link);
+    }
+}
+
+const service_t snapshot_service = {.size = sizeof(download_t),
+                                    .request = snapshot_begin,
+                                    .drained = snapshot_drained,
+                                    .release = snapshot_release};
+
+snapshots_t *snapshots_new(const char *directory, uint64_t memory_bytes) {
+    snapshots_t *self = calloc(1, sizeof *self);
+    if (!self || worker_new(&self->worker, WORKER_THREAD)) {
+        free(self);
+        return NULL;
+    }
+    self->job = (worker_job_t){.run = step_run, .done = step_done};
+    self->conversion = (conversion_t){
+        .directory = directory,
+        .spares_disk = true,
+        .sort_bytes = memory_bytes < CONVERSION_SORT_BYTES ? (size_t) memory_bytes : 0};
+    TAILQ_INIT(&self->waiting);
+    return self;
+}
+
+void snapshots_destroy(snapshots_t **self) {
+    snapshots_t *old = *self;
+    *self = NULL;
+    if (!old)
+        return;
+    assert(!old->current && TAILQ_EMPTY(&old->waiting));
+    while (old->working)
+        worker_wait(old->worker);
+    worker_destroy(&old->worker);
+    free(old);
+}
+
+int snapshots_fd(const snapshots_t *self) {
+    return worker_fd(self->worker);
+}
+
+void snapshots_turn(snapshots_t *self) {
+    if (self->working)
+        worker_collect(self->worker);
+}

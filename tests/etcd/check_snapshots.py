@@ -1,0 +1,121 @@
+"""Drax writes snapshot files that a real etcd restores, and that are complete backups too.
+
+tests/programs/test_snapshot_moves.py compares what both stores serve after random requests."""
+
+import os
+import pathlib
+import pty
+import subprocess
+from typing import Any
+
+from etcd_harness import EtcdError, EtcdTestCase, b64, call, etcdctl
+from grpc_client import GrpcClient, prefix
+from harness import CLI, environment
+from real_etcd import RealEtcd
+from snapshot_files import accounts_of, cli, data_of, drax_restore, token_of
+
+
+class Snapshots(EtcdTestCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.folder = self.directory()
+        self.file = f"{self.folder}/drax.db"
+
+    def through_etcd(self, *words: str) -> tuple[Any, str]:
+        """Restores etcd's snapshot after a command there. Returns the node and the warnings."""
+        etcd, again = RealEtcd(self, snapshot=self.file), f"{self.folder}/etcd.db"
+        etcd.ctl(*words)
+        etcd.ctl("snapshot", "save", again)
+        etcd.process.close()
+        node = self.etcd_node(f"again{len(self.nodes)}", start=False)
+        err = cli("snapshot", "restore", again, node.home, node.addr, node.raft_addr, "--skip=0")[1]
+        return node.start(), err
+
+    def test_native_features(self) -> None:
+        node = self.etcd_node()
+        node.call("put", "session", "x", ttl_ms=3_000_000)
+        token = node.call("lock", "job", ttl_ms=2_999_500)["token"]
+        err = cli("snapshot", "save", "--for-etcd", self.file, endpoints=node.addr)[1]
+        self.assertRegex(err, "native TTL never expire in etcd.* 1\n.*native locks")
+        self.assertEqual(os.listdir(self.folder), ["drax.db"])
+
+        for restored in (drax_restore(self, self.file), self.through_etcd("defrag")[0]):
+            self.assertEqual(data_of(restored), data_of(node))
+            self.assertGreater(restored.call("get", "session")["ttl_ms"], 2_000_000)
+            restored.call("unlock", "job", token)
+            restored.close()
+        for change in ("put other 1", "lease grant 500", "role add readers"):
+            restored, err = self.through_etcd(*change.split())
+            self.assertIn("etcd has changed this data since Drax saved it", err)
+            self.assertNotIn("ttl_ms", restored.call("get", "session"))
+            self.assertEqual(data_of(restored)["leases"][str(token)], ("3000", [b64("job")]))
+            restored.close()
+
+    def test_empty_store(self) -> None:
+        cli("snapshot", "save", self.file, endpoints=self.node().addr)
+        cli("snapshot", "convert", self.file, self.file)
+        self.assertEqual(data_of(RealEtcd(self, snapshot=self.file)),
+                         {"revision": "1", "leases": {}, "pairs": {}})
+        self.assertEqual(cli("snapshot", "info", self.file)[0], "revision\t0\nkeys\t0\nleases\t0\n")
+
+    def test_watch_from_the_last_revision(self) -> None:
+        node = self.etcd_node()
+        client = GrpcClient(self, node)
+        client.put_all([b"a/1", b"a/2", b"b"])
+        revision = client.call("DeleteRange", **prefix(b"a/")).header.revision
+        etcdctl(node, "snapshot", "save", self.file)
+        etcd: Any = RealEtcd(self, snapshot=self.file)
+        stream = GrpcClient(self, etcd).stream()
+        stream.create(key=b"\0", range_end=b"\0", start_revision=revision)
+        self.assertEqual([(event.type, event.kv.key) for event in stream.events(2)],
+                         [(1, b"a/1"), (1, b"a/2")])
+        stream.create(key=b"b", start_revision=revision - 1)
+        self.assertEqual(stream.next().compact_revision, revision)
+
+    def test_users(self) -> None:
+        node = self.etcd_node(key=True)
+        app = node.user_add("app", write=["app"], read_prefix=["public-"])
+        backup = node.user_add("backup", backup=True)
+        node.user_add("boss", admin=True)
+        cli("role", "add", "user:app", endpoints=node.home)
+        err = cli("snapshot", "save", "--for-etcd", self.file, endpoints=node.home)[1]
+        self.assertRegex(err, "derived passwords do not work in etcd, and 3 users.*\n"
+                              ".*take backups\n.*no administrator has a chosen password")
+        for name in ("app", "boss"):
+            cli("user", "passwd", name, endpoints=node.home, stdin=b"chosen\n")
+        etcdctl(node, "snapshot", "save", self.file, password_of=backup)
+
+        etcd: Any = RealEtcd(self, snapshot=self.file)
+        self.assertEqual(accounts_of(etcd, token_of(etcd, "boss", "chosen"))["users"],
+                         {"app": ["user:app:2"], "backup": ["user:backup"], "boss": ["root"]})
+        token = token_of(etcd, "app", "chosen")
+        for key in ("app", "app/a"):
+            call(etcd, "kv/put", token, key=b64(key))
+        call(etcd, "kv/range", token, key=b64("public-"), range_end=b64("public."))
+        for key, who in (("app.old", token), ("public-1", token), ("app", None)):
+            self.assertRaises(EtcdError, call, etcd, "kv/put", who, key=b64(key))
+        self.assertRaises(EtcdError, token_of, etcd, "backup", backup.password)
+
+        restored = drax_restore(self, self.file, key=True, secrets=node.secrets)
+        self.assertEqual(cli("user", "list", endpoints=restored.home),
+                         cli("user", "list", endpoints=node.home))
+        etcdctl(restored, "put", "app/a", "1", password_of=app)
+
+    def test_progress_on_a_terminal(self) -> None:
+        """The input stalls, so that there is time for a line of progress."""
+        cli("snapshot", "save", self.file, endpoints=self.node().addr)
+        cli("snapshot", "convert", self.file, self.file)
+        contents = pathlib.Path(self.file).read_bytes()
+        for words, verb in ((["restore", "-", f"{self.folder}/home"], b"restoring"),
+                            (["convert", "-", f"{self.folder}/again.db"], b"converting")):
+            terminal, side = pty.openpty()
+            self.addCleanup(os.close, terminal)
+            with subprocess.Popen([CLI, "snapshot", *words], stdin=subprocess.PIPE, stderr=side,
+                                  stdout=subprocess.DEVNULL, env=environment()) as process:
+                os.close(side)
+                assert process.stdin
+                process.stdin.write(contents)
+                process.stdin.flush()
+                self.assertRaises(subprocess.TimeoutExpired, process.wait, 1)
+            self.assertEqual(process.returncode, 0)
+            self.assertRegex(os.read(terminal, 4096), rb"\] +\d+% +" + verb)
