@@ -1,5 +1,5 @@
-"""Moves kube-apiserver and Patroni from a real etcd to Drax, by the steps in docs/MIGRATING.md.
-The commands and the settings are read from that page."""
+"""Moves kube-apiserver from a real etcd to Drax and back, and Patroni from etcd to Drax, by the
+steps in docs/MIGRATING.md. The commands and Patroni's settings are read from that page."""
 
 import http.client
 import json
@@ -13,10 +13,11 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from apiserver import EVENTS, MAPS, SECRETS, ApiServerTestCase
+from etcd_harness import EtcdCluster
 from harness import BIN, Process
 from postgres import PatroniTestCase
 from programs import PATIENCE_S, ProgramTestCase
-from real_etcd import RealEtcd
+from real_etcd import ETCDUTL, RealEtcd
 
 PAGE = pathlib.Path(__file__).parents[2] / "docs/MIGRATING.md"
 OBJECTS = {MAPS: 8000, SECRETS: 1000, EVENTS: 1000}
@@ -24,7 +25,7 @@ WRITERS = 8
 
 
 def page_blocks(heading: str) -> list[str]:
-    section = PAGE.read_text(encoding="utf-8").split(f"\n### {heading}\n")[1].split("\n#")[0]
+    section = PAGE.read_text(encoding="utf-8").split(f"\n{heading}\n")[1].split("\n#")[0]
     return re.findall(r"^```\w+\n(.*?)^```$", section, re.M | re.S)
 
 
@@ -36,9 +37,6 @@ class MigrationTestCase(ProgramTestCase):
         super().setUp()
         self.variables = {"PATH": f"{BIN}:{os.environ['PATH']}",
                           "DRAX_ENDPOINTS": self.drax.nodes[0].home}
-        os.mkdir(f"{self.folder}/pki")
-        for name in ("ca.crt", "ca.key"):
-            shutil.copy(f"{self.drax.secrets.folder}/{name}", f"{self.folder}/pki")
 
     def typed(self, block: str) -> str:
         return self.finish(self.start("bash", "-euc", block, env=self.variables))
@@ -54,6 +52,13 @@ class MigrationTestCase(ProgramTestCase):
 
 
 class Kubernetes(MigrationTestCase, ApiServerTestCase):
+    def drax_start(self) -> Any:
+        """The nodes start after the restore."""
+        cluster = EtcdCluster(3, key=True, tls=True)
+        self.nodes += cluster.nodes
+        self.addCleanup(cluster.close)
+        return cluster
+
     def objects_create(self, share: int) -> None:
         """Creates one writer's share of the objects, over one connection."""
         _, _, _, headers, certificate = self.request_of("")
@@ -74,8 +79,8 @@ class Kubernetes(MigrationTestCase, ApiServerTestCase):
                 self.assertEqual(response.status, 201, response.read())
         connection.close()
 
-    def objects_list(self) -> tuple[list[Any], list[int]]:
-        """All objects without their resource versions, and those versions."""
+    def objects_list(self) -> list[Any]:
+        """All objects, each with its resourceVersion."""
         items = []
         for path in OBJECTS:
             token: str | None = ""
@@ -83,44 +88,64 @@ class Kubernetes(MigrationTestCase, ApiServerTestCase):
                 page = self.api(f"{path}?limit=500&continue={token}").json()
                 items += page["items"]
                 token = page["metadata"].get("continue")
-        return items, [int(item["metadata"].pop("resourceVersion")) for item in items]
+        return items
 
-    def test_move(self) -> None:
-        prepare, move, flags = page_blocks("Kubernetes")
-        etcd = RealEtcd(self, tls=True)
-        os.makedirs(f"{self.folder}/old/etcd")
-        for path, name in ((etcd.ca, "etcd/ca.crt"), (etcd.cert, "apiserver-etcd-client.crt"),
-                           (etcd.key, "apiserver-etcd-client.key")):
-            shutil.copy(path, f"{self.folder}/old/{name}")
-        self.variables |= {"ETCD": etcd.url, "PKI": "old"}
+    def same_check(self, objects: list[Any], mark: str) -> list[Any]:
+        """Checks that nothing has changed, and that the server works. Returns the new objects."""
+        self.assertTrue(self.objects_list() == objects, "the objects or their versions differ")
+        version = self.api(f"{MAPS}?limit=1").json()["metadata"]["resourceVersion"]
+        changed = {**objects[0], "data": {"text": mark}}
+        path = f"{MAPS}/{changed['metadata']['name']}"
+        self.assertTrue(self.api(path, "PUT", changed).ok)
+        self.assertEqual(self.api(path, "PUT", changed).status, 409)
+        watch = f"{MAPS}?watch=1&timeoutSeconds=2&resourceVersion={version}"
+        self.eventually("the change is watched", lambda: mark in self.api(watch).text)
+        return self.objects_list()
+
+    def test_there_and_back(self) -> None:
+        move, _, secure = page_blocks("## Move from etcd")
+        save, restore = page_blocks("## Go back to etcd")
+        first, *others = self.drax.nodes
+        etcd = RealEtcd(self, tls=True, secrets=self.drax.secrets)
+        flags = [f"--etcd-cafile={etcd.ca}", f"--etcd-certfile={etcd.cert}",
+                 f"--etcd-keyfile={etcd.key}"]
+        self.variables |= {"ETCDCTL_ENDPOINTS": etcd.url, "ETCDCTL_CACERT": etcd.ca,
+                           "ETCDCTL_CERT": etcd.cert, "ETCDCTL_KEY": etcd.key, "NAME": "default",
+                           "CLUSTER": f"default={etcd.peer_url}", "PEER_URL": etcd.peer_url}
         self.urls = [etcd.url]
-        self.server_start(f"--etcd-cafile={etcd.ca}", f"--etcd-certfile={etcd.cert}",
-                          f"--etcd-keyfile={etcd.key}")
+        self.server_start(*flags)
         with ThreadPoolExecutor(WRITERS) as pool:
             list(pool.map(self.objects_create, range(WRITERS)))
-        objects, old_versions = self.objects_list()
+        objects = self.objects_list()
         self.assertEqual(len(objects), sum(OBJECTS.values()))
-        event = "/registry/events/default/o1"
-        lease = json.loads(etcd.ctl("get", event, "-w", "json"))["kvs"][0]["lease"]
+        event = ("get", "/registry/events/default/o1", "-w", "json")
+        leased = json.loads(etcd.ctl(*event))["kvs"]
+        self.assertIn("lease", leased[0])
 
-        self.typed(prepare)
         self.stop(self.server)
-        print(self.typed(move))
+        self.typed(move.replace("/var/lib/drax m1:2380",
+                                f"{first.home} {first.addr} {first.raft_addr}"))
         etcd.process.close()
-        servers, *others = self.on_this_cluster(flags).split()
-        self.urls = servers.removeprefix("--etcd-servers=").split(",")
-        self.server_start(*others)
+        first.start()
+        self.typed(secure.replace("kube-apiserver-etcd-client", "client"))
+        for node in others:
+            node.start()
+        self.drax.voters_wait(3)
+        self.urls = [node.etcd_url for node in self.drax.nodes]
+        self.server_start(*flags)
+        objects = self.same_check(objects, "in-drax")
 
-        moved, versions = self.objects_list()
-        self.assertTrue(moved == objects, "the objects differ")
-        self.assertGreater(min(versions), max(old_versions))
-        self.assertEqual(self.drax.nodes[0].call("get", event, full=True)["alias"],
-                         lease.to_bytes(8, "big"))
-        watch = f"{MAPS}?watch=1&timeoutSeconds=2&resourceVersion="
-        self.assertIn('"code":410', self.api(f"{watch}{max(old_versions)}").text)
-        version = self.api(f"{MAPS}?limit=1").json()["metadata"]["resourceVersion"]
-        self.assertTrue(self.api(f"{MAPS}/o1", "PATCH", {"data": {"text": "moved"}}).ok)
-        self.eventually("the change is watched", lambda: "moved" in self.api(watch + version).text)
+        self.stop(self.server)
+        self.variables["ETCDCTL_ENDPOINTS"] = others[0].etcd_url
+        self.typed(save)
+        for node in self.drax.nodes:
+            node.stop()
+        self.typed(restore.replace("etcdutl", ETCDUTL).replace("/var/lib/etcd", self.folder))
+        etcd = RealEtcd(self, tls=True, secrets=self.drax.secrets, data=f"{self.folder}/restored")
+        self.urls = [etcd.url]
+        self.server_start(*flags)
+        self.same_check(objects, "in-etcd")
+        self.assertEqual(json.loads(etcd.ctl(*event))["kvs"], leased)
 
 
 class Patroni(MigrationTestCase, PatroniTestCase):
@@ -129,7 +154,7 @@ class Patroni(MigrationTestCase, PatroniTestCase):
                 for index in range(2)]
 
     def test_move(self) -> None:
-        prepare, pause, move, settings, resume = page_blocks("Patroni")
+        prepare, pause, move, settings, resume = page_blocks("### Patroni")
         etcd = RealEtcd(self)
         etcd.login_require("old", "secret", "/service/")
         self.variables |= {"ETCD": etcd.url, "ETCD_USER": "old", "SCOPE": "pg", "CONFIG": "n0.yml"}
@@ -148,6 +173,8 @@ class Patroni(MigrationTestCase, PatroniTestCase):
             self.stop(member)
         print(self.typed(f"export ETCDCTL_PASSWORD=secret\n{move}"))
         etcd.process.close()
+        os.mkdir(f"{self.folder}/pki")
+        shutil.copy(self.drax.secrets.ca, f"{self.folder}/pki")
         os.chmod(f"{self.folder}/pki/ca.crt", 0o644)
         settings = self.on_this_cluster(settings).replace("PASSWORD", password)
         etcd3 = dict(re.findall(r"^  (\w+): (.*)$", settings, re.M))
