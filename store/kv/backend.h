@@ -59,6 +59,7 @@ struct kv {
 
 struct kv_batch {
     const kv_backend_t *backend;
+    bool borrows; /* kv_batch_borrow */
 };
 
 struct kv_iterator {

@@ -62,6 +62,10 @@ kv_batch_t *kv_batch_new(kv_t *self) {
     return self->backend->batch_new(self);
 }
 
+void kv_batch_borrow(kv_batch_t *self) {
+    self->borrows = true;
+}
+
 void kv_batch_put(kv_batch_t *self, slice_t key, slice_t value) {
     self->backend->batch_put(self, key, value);
 }

@@ -96,6 +96,9 @@ int kv_get(kv_t *self, slice_t key, buffer_t *value);
 int kv_peek(kv_t *self, slice_t key, size_t bytes, buffer_t *value, size_t *size);
 
 kv_batch_t *kv_batch_new(kv_t *self);
+/* Promises that the values of later puts stay valid and unchanged until the batch is spent, so that
+ * large ones need not be copied. */
+void kv_batch_borrow(kv_batch_t *self);
 void kv_batch_put(kv_batch_t *self, slice_t key, slice_t value);
 /* The same, but the value stays beside its key, whatever its size. */
 void kv_batch_put_near(kv_batch_t *self, slice_t key, slice_t value);

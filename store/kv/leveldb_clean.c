@@ -30,12 +30,18 @@
 #define DEAD_PERCENT_TIGHT 6U /* when space is short */
 /* Each segment counts as wasting 1/256 of a full one, so that many tiny ones are merged. */
 #define OVERHEAD_SHARE 256U
-/* A pass moves this many segments' worth of values, or twice the tables' size if that is more. */
+/* While values are being added, none is moved out of the newest segments. If these are dead enough
+ * already, the rest of them is likely to die soon. */
+#define YOUNG_SEGMENTS 3U
+/* A pass moves this many segments' worth of values, or twice the tables' size if that is more. The
+ * originals take space until it ends, so it moves fewer while values are being added. */
 #define PASS_SEGMENTS 8U
+#define PASS_SEGMENTS_ADDING 2U
 /* Other writers wait while a step moves values. It moves this many bytes or, so that cleaning keeps
  * up with those writers, as many as they added before the last step, up to STEP_SEGMENTS. */
 #define STEP_BYTES (1U << 20)
 #define STEP_SEGMENTS 3U
+#define SPARES 4U /* so many emptied segments stay while values are being added */
 
 typedef struct usage {
     value_segment_t segment;
@@ -165,9 +171,16 @@ static bool deserves_cleaning(const pass_t *self, const usage_t *usage) {
     return usage->live * 100 <= bytes * (100 - percent);
 }
 
+static bool too_young(const pass_t *self, const usage_t *usage) {
+    const kv_leveldb_t *store = self->store;
+    return usage->live && store->adding && !store->tight &&
+           value_log_newest(store->log) - usage->segment.number < YOUNG_SEGMENTS;
+}
+
 /* How many bytes of values this pass may move. It leaves half of the room to other writers. */
 static uint64_t allowance(const kv_leveldb_t *store, uint64_t room) {
-    uint64_t most = PASS_SEGMENTS * (uint64_t) store->sizes.buffer;
+    uint64_t segments = store->adding ? PASS_SEGMENTS_ADDING : PASS_SEGMENTS;
+    uint64_t most = segments * store->sizes.buffer;
     uint64_t tables = kv_leveldb_table_bytes(store);
     most = most > 2 * tables ? most : 2 * tables;
     return most < room / 2 ? most : room / 2;
@@ -188,6 +201,10 @@ static void choose(pass_t *self) {
     for (usage_t *usage = self->usages; usage < self->usages + self->count; usage++) {
         usage_update(self, usage);
         bool deserves = deserves_cleaning(self, usage);
+        if (deserves && too_young(self, usage)) {
+            self->store->postponed = true;
+            continue;
+        }
         usage->condemned = deserves && usage->segment.number > self->kept;
         if (deserves && !usage->condemned)
             self->store->spared = true;
@@ -243,15 +260,19 @@ static void step_resize(pass_t *self) {
     self->step_most = added < most ? added : most;
 }
 
+/* The copies get segments of their own. Those of the history die soon, and would leave holes among
+ * new values, which are too few to be cleaned until the history has given up these as well. */
 static int step_write(pass_t *self) {
     kv_leveldb_t *store = self->store;
     leveldb_writebatch_clear(self->moved);
     kv_leveldb_write_admit(store, 0, 0);
     step_resize(self);
     self->error = store->write_failed ? DRAX_EAGAIN : 0;
+    value_log_switch(store->log);
     leveldb_writebatch_iterate(self->step, self, value_move, NULL);
     lookup_end(&self->lookup);
     int rc = kv_leveldb_commit(store, self->moved, self->error, true);
+    value_log_switch(store->log);
     self->log_bytes = value_log_bytes(store->log);
     pthread_mutex_unlock(&store->write_lock);
 
@@ -344,7 +365,7 @@ int kv_leveldb_pass(kv_leveldb_t *self, uint64_t *room_wanted) {
     if (!pass.log_bytes)
         return 0;
     pass.kept = kv_leveldb_reap(self);
-    self->spared = false;
+    self->spared = self->postponed = false;
     kv_leveldb_restore(self);
     int rc = kv_leveldb_hold(self, &view);
     if (rc)
@@ -362,7 +383,8 @@ static uint32_t readers_reach(void *views, uint64_t mark) {
 }
 
 uint32_t kv_leveldb_reap(kv_leveldb_t *self) {
-    return value_log_reap(self->log, readers_reach, &self->views);
+    unsigned spares = self->adding && !self->tight ? SPARES : 0;
+    return value_log_reap(self->log, spares, readers_reach, &self->views);
 }
 
 int kv_leveldb_clean(kv_t *kv) {

@@ -51,6 +51,7 @@ typedef struct upkeep {
     atomic_bool stopping;
     pthread_mutex_t lock; /* guards what follows; may be taken while `write_lock` is held */
     pthread_cond_t wake;
+    pthread_cond_t pass_begun;
     uint64_t deleted;     /* bytes of tables, since the last round became due */
     uint64_t wanted_ms;   /* since when a round is wanted */
     uint64_t busy_ms;     /* of the last large batch */
@@ -66,6 +67,8 @@ typedef struct upkeep {
     uint64_t pass_ended_ms;
     uint64_t pass_rest_ms; /* no pass begins before this, unless very much is dead */
     uint64_t reap_ms;      /* when the retired segments are looked at */
+    uint64_t await_ms;     /* how long a batch waits for an urgent pass at most */
+    uint64_t adding_ms;    /* when `adding` ends */
     uint64_t logged;       /* bytes added to the value log since the write buffer was flushed */
 } upkeep_t;
 
@@ -95,6 +98,8 @@ typedef struct kv_leveldb {
     waste_t waste;      /* guarded by `write_lock` */
     atomic_bool spared; /* the last pass has left segments to a long reader */
     atomic_bool tight;  /* kv_tighten */
+    atomic_bool adding; /* a batch has added to the value log a moment ago */
+    bool postponed;     /* the last pass has left young segments because of that */
 
     pthread_mutex_t detail_lock;
     char detail[KV_LEVELDB_DETAIL_BYTES]; /* for kv_detail */
@@ -225,6 +230,8 @@ void lookup_end(lookup_t *self);
 int kv_leveldb_upkeep_start(kv_leveldb_t *store); /* DRAX_ENOMEM */
 /* Breaks off a round under way. The database can only be closed afterwards. */
 void kv_leveldb_upkeep_stop(kv_leveldb_t *store);
+/* Delays a batch that adds to the value log while cleaning is behind. No lock is held. */
+void kv_leveldb_upkeep_await(kv_leveldb_t *store);
 /* What a batch has done, in bytes. */
 typedef struct batch_effect {
     uint64_t written; /* to LevelDB */

@@ -14,6 +14,8 @@
  *  2. An unfinished round is followed by another round, which removes the tables that readers
  *     were still using, and the waste that LevelDB had moved to another level meanwhile. If the
  *     round freed little, another one follows only while `retries` lasts.
+ *  3. While a pass is urgent and has not begun, batches that add to the value log wait for it, each
+ *     for at most AWAIT_MS. So writers cannot outrun the cleaning.
  */
 #include <assert.h>
 
@@ -35,13 +37,18 @@
 #define ROOM_MORE_BYTES (8u << 20) /* more free space that justifies a retry */
 #define WASTE_SHARE 64u            /* a round is due when 1/64 of the tables has been deleted */
 
-/* A pass is due when the dead values take 1/8 of the store, or twice as much as the tables. */
+/* A pass is due when the dead values take 1/8 of the store, or as much as the tables. */
 #define PASS_SHARE 8u
 #define PASS_SHARE_TIGHT 256u /* when space is short */
 #define PASS_LEAST_BYTES (256u << 10)
+/* It is urgent, and begins without a pause, if they also take half a segment and the value log has
+ * at least this many segments. */
+#define URGENT_SEGMENTS 6u
 #define PASS_REST_FACTOR 2u /* the pause after a pass is RETRY_MS plus this times its duration */
 #define REAP_MS 50u /* between two looks at whether the readers of retired segments are done */
 #define LOGGED_BUFFERS 2u /* the write buffer is flushed after so many times its size in values */
+#define AWAIT_MS 1000u
+#define ADDING_MS 1000u /* how long `adding` lasts after a batch */
 
 static uint64_t lesser(uint64_t a, uint64_t b) {
     return a < b ? a : b;
@@ -107,8 +114,14 @@ static void round_run(kv_leveldb_t *store) {
 
 static bool dead_values_matter(const kv_leveldb_t *store) {
     uint64_t tables = kv_leveldb_table_bytes(store), bytes = tables + value_log_bytes(store->log);
-    uint64_t worth = lesser(2 * tables, bytes / (store->tight ? PASS_SHARE_TIGHT : PASS_SHARE));
+    uint64_t worth = lesser(tables, bytes / (store->tight ? PASS_SHARE_TIGHT : PASS_SHARE));
     return store->upkeep.dead >= greater(worth, PASS_LEAST_BYTES);
+}
+
+static bool pass_urgent(const kv_leveldb_t *store) {
+    uint64_t segment = store->sizes.buffer;
+    return value_log_bytes(store->log) >= URGENT_SEGMENTS * segment &&
+           store->upkeep.dead >= segment / 2 && dead_values_matter(store);
 }
 
 static uint64_t pass_due_ms(const kv_leveldb_t *store) {
@@ -116,10 +129,7 @@ static uint64_t pass_due_ms(const kv_leveldb_t *store) {
     bool wanted = self->pass_wanted || self->pass_room || dead_values_matter(store);
     if (!wanted)
         return NEVER;
-    /* Under heavy writing, a pause would let the value log grow without bounds. */
-    uint64_t urgent = greater(value_log_bytes(store->log) / PASS_SHARE, store->sizes.buffer);
-    return self->dead >= urgent && dead_values_matter(store) ? self->pass_ended_ms
-                                                             : self->pass_rest_ms;
+    return pass_urgent(store) ? self->pass_ended_ms : self->pass_rest_ms;
 }
 
 static bool pass_may_begin(const kv_leveldb_t *store) {
@@ -137,6 +147,7 @@ static void pass_run(kv_leveldb_t *store) {
     }
     self->dead = 0;
     self->pass_wanted = false;
+    pthread_cond_broadcast(&self->pass_begun);
     pthread_mutex_unlock(&self->lock);
     int rc = kv_leveldb_pass(store, &room_wanted);
     bool goes_on = room_wanted && kv_leveldb_spare_room(store) >= room_wanted;
@@ -159,6 +170,20 @@ static void reap_run(kv_leveldb_t *store) {
     self->reap_ms = remain ? clock_now_ms() + REAP_MS : NEVER;
 }
 
+/* Frees what was kept for the sake of further batches. */
+static void adding_end(kv_leveldb_t *store) {
+    upkeep_t *self = &store->upkeep;
+    store->adding = false;
+    self->adding_ms = NEVER;
+    self->reap_ms = 0;
+    self->pass_wanted |= store->postponed;
+    pthread_mutex_unlock(&self->lock);
+    pthread_mutex_lock(&store->write_lock);
+    value_log_trim(store->log);
+    pthread_mutex_unlock(&store->write_lock);
+    pthread_mutex_lock(&self->lock);
+}
+
 static void flush_run(kv_leveldb_t *store) {
     upkeep_t *self = &store->upkeep;
     self->logged = 0;
@@ -169,12 +194,12 @@ static void flush_run(kv_leveldb_t *store) {
 
 /* ---- the thread ---- */
 
-static void wake_wait(upkeep_t *self, uint64_t until_ms) {
+static void signal_wait(upkeep_t *self, pthread_cond_t *signal, uint64_t until_ms) {
     struct timespec until = {(time_t) (until_ms / 1000), (long) (until_ms % 1000) * 1000000};
     if (until_ms == NEVER)
-        pthread_cond_wait(&self->wake, &self->lock);
+        pthread_cond_wait(signal, &self->lock);
     else
-        pthread_cond_timedwait(&self->wake, &self->lock, &until);
+        pthread_cond_timedwait(signal, &self->lock, &until);
 }
 
 static void *upkeep_main(void *hint) {
@@ -184,7 +209,10 @@ static void *upkeep_main(void *hint) {
     while (!self->stopping) {
         uint64_t at_ms = clock_now_ms(), round_ms = round_due_ms(self);
         uint64_t pass_ms = pass_due_ms(store);
-        if (at_ms >= self->reap_ms)
+        uint64_t files_ms = lesser(self->adding_ms, self->reap_ms);
+        if (at_ms >= self->adding_ms)
+            adding_end(store);
+        else if (at_ms >= self->reap_ms)
             reap_run(store);
         else if (at_ms >= pass_ms && pass_ms <= round_ms)
             pass_run(store);
@@ -195,7 +223,7 @@ static void *upkeep_main(void *hint) {
         else if (self->logged >= LOGGED_BUFFERS * (uint64_t) store->sizes.buffer)
             flush_run(store); /* last, because heavy writing makes it due all the time */
         else
-            wake_wait(self, lesser(round_ms, lesser(pass_ms, self->reap_ms)));
+            signal_wait(self, &self->wake, lesser(round_ms, lesser(pass_ms, files_ms)));
     }
     pthread_mutex_unlock(&self->lock);
     return NULL;
@@ -207,17 +235,20 @@ int kv_leveldb_upkeep_start(kv_leveldb_t *store) {
     pthread_condattr_init(&monotonic);
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
     pthread_cond_init(&self->wake, &monotonic);
+    pthread_cond_init(&self->pass_begun, &monotonic);
     pthread_condattr_destroy(&monotonic);
     pthread_mutex_init(&self->lock, NULL);
     self->wanted_ms = clock_now_ms();
     self->retries = 1;
+    self->await_ms = AWAIT_MS;
     self->pass_wanted = true;
     self->pass_rest_ms = self->wanted_ms + ROUND_SOON_MS;
-    self->reap_ms = NEVER;
+    self->reap_ms = self->adding_ms = NEVER;
     self->running = thread_start(&self->thread, upkeep_main, store);
     if (self->running)
         return 0;
     pthread_cond_destroy(&self->wake);
+    pthread_cond_destroy(&self->pass_begun);
     pthread_mutex_destroy(&self->lock);
     return DRAX_ENOMEM;
 }
@@ -233,7 +264,19 @@ void kv_leveldb_upkeep_stop(kv_leveldb_t *store) {
     leveldb_env_abort(store->env);
     pthread_join(self->thread, NULL);
     pthread_cond_destroy(&self->wake);
+    pthread_cond_destroy(&self->pass_begun);
     pthread_mutex_destroy(&self->lock);
+}
+
+void kv_leveldb_upkeep_await(kv_leveldb_t *store) {
+    upkeep_t *self = &store->upkeep;
+    if (!self->running)
+        return;
+    pthread_mutex_lock(&self->lock);
+    uint64_t until_ms = clock_now_ms() + self->await_ms;
+    while (pass_urgent(store) && clock_now_ms() < until_ms)
+        signal_wait(self, &self->pass_begun, until_ms);
+    pthread_mutex_unlock(&self->lock);
 }
 
 void kv_leveldb_upkeep_note(kv_leveldb_t *store, const batch_effect_t *effect) {
@@ -245,6 +288,10 @@ void kv_leveldb_upkeep_note(kv_leveldb_t *store, const batch_effect_t *effect) {
     self->deleted += effect->deleted;
     self->dead += effect->dead;
     self->logged += store->loading ? 0 : effect->logged;
+    if (effect->logged) {
+        store->adding = true;
+        self->adding_ms = at_ms + ADDING_MS;
+    }
     if (effect->written >= BUSY_BYTES)
         self->busy_ms = at_ms;
     if (effect->deleted && deletions_matter(store)) {

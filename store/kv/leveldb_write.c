@@ -15,6 +15,7 @@
  */
 #include <malloc.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "broker/error.h"
 #include "store/kv/leveldb_env.h"
@@ -26,8 +27,9 @@
 /* What a table needs for a pair besides its key and value, about. */
 #define PAIR_BYTES 12u
 
-/* What a put in a batch's `ops` stands for. */
-typedef enum { PUT_RECORD, PUT_LOGGED, PUT_COPY } put_kind_t;
+/* What a put in a batch's `ops` stands for. PUT_BORROWED is like PUT_LOGGED, but `ops` has only the
+ * slice_t of its value. */
+typedef enum { PUT_RECORD, PUT_LOGGED, PUT_BORROWED, PUT_COPY } put_kind_t;
 
 typedef struct batch {
     kv_batch_t kv;
@@ -35,6 +37,7 @@ typedef struct batch {
     leveldb_writebatch_t *ops; /* a copy is a put whose value is the other key */
     buffer_t kinds;            /* a put_kind_t in one byte for each put */
     bool indirect;             /* some put is no PUT_RECORD */
+    bool logs;                 /* some put adds to the value log */
     uint64_t deletions, bytes; /* `bytes`: of the records, about */
 
     /* While it is written. */
@@ -67,6 +70,7 @@ static void put_add(kv_batch_t *kv, put_kind_t kind, slice_t key, slice_t value)
     batch_ops_t *self = (batch_ops_t *) kv;
     buffer_append(&self->kinds, &(uint8_t){(uint8_t) kind}, 1);
     self->indirect |= kind != PUT_RECORD;
+    self->logs |= kind == PUT_LOGGED || kind == PUT_BORROWED;
     self->bytes += key.size + (kind == PUT_RECORD ? value.size : REFERENCE_BYTES);
     pair_put(self->ops, key, value);
 }
@@ -77,10 +81,12 @@ static void batch_put_near(kv_batch_t *kv, slice_t key, slice_t value) {
 }
 
 static void batch_put(kv_batch_t *kv, slice_t key, slice_t value) {
-    if (value.size > ((batch_ops_t *) kv)->store->sizes.large)
-        put_add(kv, PUT_LOGGED, key, value);
-    else
+    if (value.size <= ((batch_ops_t *) kv)->store->sizes.large)
         batch_put_near(kv, key, value);
+    else if (kv->borrows)
+        put_add(kv, PUT_BORROWED, key, (slice_t){(const uint8_t *) &value, sizeof value});
+    else
+        put_add(kv, PUT_LOGGED, key, value);
 }
 
 static void batch_copy(kv_batch_t *kv, slice_t key, slice_t from) {
@@ -112,6 +118,13 @@ static slice_t slice_of(const char *chars, size_t size) {
     return (slice_t){(const uint8_t *) chars, size};
 }
 
+static slice_t value_of(put_kind_t kind, const char *chars, size_t size) {
+    slice_t value = slice_of(chars, size);
+    if (kind == PUT_BORROWED)
+        memcpy(&value, chars, sizeof value);
+    return value;
+}
+
 /* Adds up what it frees to replace or delete the key's record (leveldb_waste.h). */
 static void waste_add(batch_ops_t *self, slice_t key, bool deletion) {
     waste_t *waste = &self->store->waste;
@@ -125,8 +138,7 @@ static void waste_add(batch_ops_t *self, slice_t key, bool deletion) {
     if (reference_parse(record, &reference))
         self->effect.dead += reference.size;
     if (sampled)
-        self->effect.deleted +=
-            period * ((1u + exists) * (key.size + PAIR_BYTES) + record.size);
+        self->effect.deleted += period * ((1u + exists) * (key.size + PAIR_BYTES) + record.size);
 }
 
 static void reference_put(batch_ops_t *self, slice_t key, const reference_t *reference) {
@@ -176,15 +188,15 @@ static int copy_put(batch_ops_t *self, slice_t key, slice_t from) {
 static void put_resolve(void *batch, const char *key_chars, size_t key_size, const char *chars,
                         size_t size) {
     batch_ops_t *self = batch;
-    slice_t key = slice_of(key_chars, key_size), value = slice_of(chars, size);
     put_kind_t kind = self->kinds.data[self->at++];
+    slice_t key = slice_of(key_chars, key_size), value = value_of(kind, chars, size);
     if (self->error)
         return;
     if (kind != PUT_COPY)
         waste_add(self, key, false);
     if (kind == PUT_COPY)
         self->error = copy_put(self, key, value);
-    else if (kind == PUT_LOGGED)
+    else if (kind != PUT_RECORD)
         self->error = logged_put(self, key, value);
     else if (self->indirect)
         pair_put(self->records, key, value);
@@ -202,8 +214,9 @@ static void delete_resolve(void *batch, const char *key, size_t key_size) {
 static void put_tell(void *batch, const char *key, size_t key_size, const char *chars,
                      size_t size) {
     batch_ops_t *self = batch;
-    const slice_t value = slice_of(chars, size);
-    bool cached = self->kinds.data[self->at++] != PUT_COPY && size <= KV_LEVELDB_CACHED_BYTES;
+    put_kind_t kind = self->kinds.data[self->at++];
+    const slice_t value = value_of(kind, chars, size);
+    bool cached = kind != PUT_COPY && value.size <= KV_LEVELDB_CACHED_BYTES;
     value_cache_change(self->store->values, slice_of(key, key_size), cached ? &value : NULL);
 }
 
@@ -287,6 +300,8 @@ static int write_ready(kv_leveldb_t *self) {
 int kv_leveldb_write(kv_t *kv, kv_batch_t *kv_batch, bool sync) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     batch_ops_t *batch = (batch_ops_t *) kv_batch;
+    if (batch->logs)
+        kv_leveldb_upkeep_await(self);
     kv_leveldb_write_admit(self, batch->deletions, batch->bytes);
     int rc = write_ready(self);
     if (rc == 0)

@@ -62,6 +62,7 @@ int state_flush_write(state_t *self) {
         free(nodes);
         return DRAX_ENOMEM;
     }
+    kv_batch_borrow(batch);
     for (size_t i = 0; i < overlay_count(self->frozen); i++) {
         const overlay_node_t *node = overlay_sorted_at(nodes, overlay_count(self->frozen), i);
         slice_t key = overlay_node_key(node), value = overlay_node_value(node);

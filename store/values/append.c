@@ -36,12 +36,18 @@ static int tail_write(value_log_t *self, slice_t more) {
     return rc || !due ? rc : tail_sync(self);
 }
 
+static void tail_trim(value_log_t *self, const tail_t *tail) {
+    if (tail->file && log_segment_file_size(self, tail->number) > tail->written)
+        log_segment_cut(self, tail->number, tail->file, tail->written);
+}
+
 static int tail_seal(value_log_t *self) {
     if (!self->tail.file)
         return 0;
     int rc = tail_write(self, (slice_t){NULL, 0});
     if (rc == 0)
         rc = tail_sync(self);
+    tail_trim(self, &self->tail);
     self->fs.close(&self->tail.file);
     return rc;
 }
@@ -57,9 +63,15 @@ static int added_note(value_log_t *self, uint32_t number, uint64_t bytes) {
     return 0;
 }
 
+static int file_create(value_log_t *self, uint32_t number, fs_file_t **out) {
+    char path[LIMIT_PATH_BYTES];
+    log_segment_path(self, number, path);
+    int rc = value_log_create(self);
+    return rc ? rc : self->fs.open(self->fs.self, path, true, out);
+}
+
 static int tail_begin(value_log_t *self) {
     tail_t *tail = &self->tail;
-    char path[LIMIT_PATH_BYTES];
     assert(!tail->file && !tail->pending.size);
     tail->number = ++self->last_number;
     tail->written = tail->unsynced = 0;
@@ -67,11 +79,8 @@ static int tail_begin(value_log_t *self) {
     int rc = room ? log_segment_add(self, tail->number) : DRAX_ENOMEM;
     if (rc == 0)
         rc = added_note(self, tail->number, 0);
-    if (rc == 0)
-        rc = value_log_create(self);
-    log_segment_path(self, tail->number, path);
-    if (rc == 0)
-        rc = self->fs.open(self->fs.self, path, true, &tail->file);
+    if (rc == 0 && !log_spare_take(self, tail->number, &tail->file))
+        rc = file_create(self, tail->number, &tail->file);
     if (rc == 0)
         rc = self->fs.sync_dir(self->fs.self, self->directory);
     return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc; /* the store's directory is gone */
@@ -146,10 +155,22 @@ void value_log_rollback(value_log_t *self) {
         if (!committed) {
             log_segment_remove(self, number);
         } else if (self->fs.open(self->fs.self, path, false, &file) == 0) {
-            (void) self->fs.truncate(file, committed);
+            log_segment_cut(self, number, file, committed);
             self->fs.close(&file);
         }
     }
+}
+
+void value_log_trim(value_log_t *self) {
+    tail_trim(self, &self->tail);
+    tail_trim(self, &self->other);
+}
+
+void value_log_switch(value_log_t *self) {
+    assert(!self->added_count);
+    tail_t tail = self->tail;
+    self->tail = self->other;
+    self->other = tail;
 }
 
 int value_log_load(value_log_t *self, bool loading) {

@@ -15,9 +15,11 @@
 typedef struct segment {
     uint32_t number;
     uint64_t bytes; /* that are committed */
+    uint64_t size;  /* of the file; it is greater while a spare is being overwritten */
     bool fresh;     /* it is new, and nothing is committed yet */
     bool condemned;
     uint64_t retired; /* the mark of value_log_retire; 0: it is not retired */
+    bool spare;       /* it is retired, and no reader can see it */
     fs_file_t *file;  /* for reading; NULL: it is not open */
     unsigned readers; /* that are using `file` */
 } segment_t;
@@ -26,7 +28,7 @@ typedef struct segment {
 typedef struct tail {
     fs_file_t *file; /* NULL: there is none */
     uint32_t number;
-    uint64_t written;  /* the size of the file */
+    uint64_t written;  /* where the next write goes */
     uint64_t unsynced; /* the part of it that is not synced */
     uint64_t sync_us;  /* how long the last sync took */
     buffer_t pending;  /* follows what is written */
@@ -46,7 +48,7 @@ struct value_log {
     size_t open_files, evicted; /* `evicted`: where the search for a file to close goes on */
 
     /* For the writer only. */
-    tail_t tail;
+    tail_t tail, other; /* see value_log_switch */
     bool loading, load_failed;
     value_segment_t *added; /* the segments written to since the last commit, with their sizes */
     size_t added_count, added_capacity;
@@ -55,6 +57,11 @@ struct value_log {
 void log_segment_path(const value_log_t *self, uint32_t number, char out[LIMIT_PATH_BYTES]);
 /* Lists a new, empty segment, whose number must be the highest. DRAX_ENOMEM. */
 int log_segment_add(value_log_t *self, uint32_t number);
+/* Gives the file of a spare to the new segment `number`, and opens it. False: there is none. */
+bool log_spare_take(value_log_t *self, uint32_t number, fs_file_t **out);
+uint64_t log_segment_file_size(value_log_t *self, uint32_t number);
+/* Cuts off what the open file of a listed segment has after `end`, if it can. */
+void log_segment_cut(value_log_t *self, uint32_t number, fs_file_t *file, uint64_t end);
 /* Sets the committed size of a listed segment. */
 void log_segment_resize(value_log_t *self, uint32_t number, uint64_t bytes);
 /* Removes a segment that has no committed value, from the list and from the disk. */

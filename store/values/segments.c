@@ -72,9 +72,16 @@ int log_segment_add(value_log_t *self, uint32_t number) {
     return room ? 0 : DRAX_ENOMEM;
 }
 
+/* `lock` is held. */
+static void size_set(value_log_t *self, segment_t *segment, uint64_t size) {
+    self->bytes += size - segment->size;
+    segment->size = size;
+}
+
 void log_segment_resize(value_log_t *self, uint32_t number, uint64_t bytes) {
     segment_t *segment = segment_lock(self, number);
-    self->bytes += bytes - segment->bytes;
+    if (bytes > segment->size)
+        size_set(self, segment, bytes);
     segment->bytes = bytes;
     segment->fresh = false;
     pthread_mutex_unlock(&self->lock);
@@ -95,22 +102,74 @@ static void file_close(value_log_t *self, segment_t *segment) {
     self->open_files--;
 }
 
-/* Releases `lock`, which is held. */
-static void listed_remove(value_log_t *self, segment_t *segment) {
-    char path[LIMIT_PATH_BYTES];
-    uint64_t bytes = segment->bytes;
+/* Takes the segment off the list, and releases `lock`, which is held. Returns its file's size. */
+static uint64_t unlist(value_log_t *self, segment_t *segment, char path[LIMIT_PATH_BYTES]) {
+    uint64_t size = segment->size;
     log_segment_path(self, segment->number, path);
     file_close(self, segment);
     size_t after = (size_t) (self->segments + --self->count - segment);
     memmove(segment, segment + 1, after * sizeof *segment);
     pthread_mutex_unlock(&self->lock);
+    return size;
+}
 
+static void file_remove(value_log_t *self, const char *path, uint64_t size) {
     (void) self->fs.remove(self->fs.self, path); /* or else it is found again at the next start */
-    self->bytes -= bytes;
+    self->bytes -= size;
+}
+
+/* Releases `lock`, which is held. */
+static void listed_remove(value_log_t *self, segment_t *segment) {
+    char path[LIMIT_PATH_BYTES];
+    file_remove(self, path, unlist(self, segment, path));
 }
 
 void log_segment_remove(value_log_t *self, uint32_t number) {
     listed_remove(self, segment_lock(self, number));
+}
+
+/* ---- spares ---- */
+
+/* The file is opened under its old name, so its writes go through the page cache like those of a
+ * new file, and not past it (direct.h). Readers use that cache at the same time. */
+bool log_spare_take(value_log_t *self, uint32_t number, fs_file_t **out) {
+    char from[LIMIT_PATH_BYTES], to[LIMIT_PATH_BYTES];
+    size_t at = 0;
+    pthread_mutex_lock(&self->lock);
+    while (at < self->count && !self->segments[at].spare)
+        at++;
+    if (at == self->count) {
+        pthread_mutex_unlock(&self->lock);
+        return false;
+    }
+    uint64_t size = unlist(self, &self->segments[at], from);
+
+    log_segment_path(self, number, to);
+    bool opened = self->fs.open(self->fs.self, from, false, out) == 0;
+    if (opened && self->fs.rename(self->fs.self, from, to) == 0) {
+        segment_lock(self, number)->size = size;
+        pthread_mutex_unlock(&self->lock);
+        return true;
+    }
+    if (opened)
+        self->fs.close(out);
+    file_remove(self, from, size);
+    return false;
+}
+
+uint64_t log_segment_file_size(value_log_t *self, uint32_t number) {
+    uint64_t size = segment_lock(self, number)->size;
+    pthread_mutex_unlock(&self->lock);
+    return size;
+}
+
+void log_segment_cut(value_log_t *self, uint32_t number, fs_file_t *file, uint64_t end) {
+    if (self->fs.truncate(file, end))
+        return;
+    segment_t *segment = segment_lock(self, number);
+    if (segment->size > end)
+        size_set(self, segment, end);
+    pthread_mutex_unlock(&self->lock);
 }
 
 /* ---- opening and closing ---- */
@@ -134,7 +193,7 @@ static int segments_load(value_log_t *self) {
         rc = file_size(self, segment->number, &segment->bytes);
         if (rc == DRAX_ENOMEM || rc == DRAX_EMFILE) /* other errors are left to its readers */
             return rc;
-        self->bytes += segment->bytes;
+        size_set(self, segment, segment->bytes);
     }
     return 0;
 }
@@ -160,16 +219,22 @@ int value_log_open(value_log_t **out, const value_log_options_t *options) {
     return rc;
 }
 
+static void tail_close(value_log_t *self, tail_t *tail) {
+    if (tail->file)
+        self->fs.close(&tail->file);
+}
+
 void value_log_close(value_log_t **self_p) {
     value_log_t *self = *self_p;
     *self_p = NULL;
     if (!self)
         return;
-    if (self->tail.file)
-        self->fs.close(&self->tail.file);
+    tail_close(self, &self->tail);
+    tail_close(self, &self->other);
     for (size_t i = 0; i < self->count; i++)
         file_close(self, &self->segments[i]);
     buffer_free(&self->tail.pending);
+    buffer_free(&self->other.pending);
     pthread_mutex_destroy(&self->lock);
     free(self->segments);
     free(self->added);
@@ -285,8 +350,10 @@ int value_log_list(value_log_t *self, value_segment_t **out, size_t *count) {
 
 void value_log_condemn(value_log_t *self, uint32_t number, bool condemned) {
     assert(!self->added_count && !self->loading); /* so all of it is synced */
-    if (self->tail.file && self->tail.number == number)
-        self->fs.close(&self->tail.file);
+    if (self->tail.number == number)
+        tail_close(self, &self->tail);
+    if (self->other.number == number)
+        tail_close(self, &self->other);
     segment_lock(self, number)->condemned = condemned;
     pthread_mutex_unlock(&self->lock);
 }
@@ -306,20 +373,22 @@ void value_log_retire(value_log_t *self, uint32_t number, uint64_t mark) {
     pthread_mutex_unlock(&self->lock);
 }
 
-uint32_t value_log_reap(value_log_t *self, uint32_t (*reach)(void *hint, uint64_t mark),
-                        void *hint) {
+uint32_t value_log_reap(value_log_t *self, unsigned spares,
+                        uint32_t (*reach)(void *hint, uint64_t mark), void *hint) {
     for (;;) {
         segment_t *due = NULL;
         uint32_t kept = 0;
+        unsigned unseen = 0;
         pthread_mutex_lock(&self->lock);
         for (size_t i = 0; i < self->count && !due; i++) {
             segment_t *segment = &self->segments[i];
             if (!segment->retired)
                 continue;
-            uint32_t reached = reach(hint, segment->retired);
-            if (reached < segment->number)
+            uint32_t reached = segment->spare ? 0 : reach(hint, segment->retired);
+            segment->spare = reached < segment->number;
+            if (segment->spare && ++unseen > spares)
                 due = segment;
-            else if (reached > kept)
+            else if (!segment->spare && reached > kept)
                 kept = reached;
         }
         if (!due) {

@@ -5,14 +5,17 @@
  *
  *   values/NNNNNNNN.vlog = value*      a segment; the checksums are in the references
  *
+ * A segment that is no longer needed may stay as a spare, whose file the next segment overwrites.
+ * That saves the file system from freeing and allocating its blocks and its cached pages.
+ *
  * Owns: the segments and their descriptors. Must not know: keys, or which values are still needed.
  * The store finds that out, and has segments removed (store/kv/leveldb_clean.c).
  *
  * Any thread may read. The functions under "writing" are for one thread at a time.
  *
  * Invariants
- *  1. A committed value is never overwritten or moved.
- *  2. Only a segment that this process has created is appended to, and not after a failure. So
+ *  1. A committed value is not overwritten or moved until its segment is reaped.
+ *  2. Only a segment that this process has started is appended to, and not after a failure. So
  *     nothing ever follows a torn write.
  *  3. A sealed segment is durable.
  */
@@ -40,7 +43,7 @@ typedef struct value_log_options {
 int value_log_open(value_log_t **out, const value_log_options_t *options);
 void value_log_close(value_log_t **self);
 
-/* The size of all segments. */
+/* The size of all files. */
 uint64_t value_log_bytes(const value_log_t *self);
 /* No segment has a higher number so far. */
 uint32_t value_log_newest(const value_log_t *self);
@@ -64,6 +67,10 @@ int value_log_relocate(value_log_t *self, reference_t *reference);
 int value_log_commit(value_log_t *self);
 /* Discards what was added since the last commit. Must follow any other error of these functions. */
 void value_log_rollback(value_log_t *self);
+/* Frees the part of a spare that has not been overwritten yet. */
+void value_log_trim(value_log_t *self);
+/* Two segments can be open for appending. Between commits, this switches to the other one. */
+void value_log_switch(value_log_t *self);
 /* During a bulk load, a segment is synced only when it is sealed. Ending the load seals it, and
  * fails if there has been a rollback, because earlier values may then not be durable. */
 int value_log_load(value_log_t *self, bool loading);
@@ -85,9 +92,10 @@ void value_log_condemn(value_log_t *self, uint32_t number, bool condemned);
 bool value_log_condemned(value_log_t *self, uint32_t number);
 /* The store no longer refers to the segment. `mark`, which is not 0, says since when. */
 void value_log_retire(value_log_t *self, uint32_t number, uint64_t mark);
-/* Removes each retired segment, unless `reach` gives its number or a higher one for its mark.
- * Returns the highest reach that has kept one, or 0. This one is thread-safe. */
-uint32_t value_log_reap(value_log_t *self, uint32_t (*reach)(void *hint, uint64_t mark),
-                        void *hint);
+/* Removes each retired segment, unless `reach` gives its number or a higher one for its mark. Up to
+ * `spares` of them become spares instead. Returns the highest reach that has kept one, or 0. This
+ * one is thread-safe. */
+uint32_t value_log_reap(value_log_t *self, unsigned spares,
+                        uint32_t (*reach)(void *hint, uint64_t mark), void *hint);
 
 #endif

@@ -141,6 +141,7 @@ static void random_step(snapshots_t views[2]) {
         random_write();
     } else if (what < 32) {
         kv_tighten(bench.kv, what == 26);
+        values_store(&bench)->adding = what > 28;
         clean();
         values_compare(bench.kv, bench.model);
     } else if (what < 35) {
@@ -165,6 +166,8 @@ static void random_operations_agree_with_the_model(void **unused) {
     snapshots_end(&views[0]);
     snapshots_end(&views[1]);
     scan_hook = NULL;
+    assert_int_equal(fs_faulty_used(bench.disk), log_bytes());
+    values_reopen(&bench);
     clean();
     assert_in_range(log_bytes(), 0, 2 * values_compare(bench.kv, bench.model));
     assert_int_equal(fs_faulty_used(bench.disk), log_bytes());
@@ -247,9 +250,43 @@ static void a_segment_stays_until_its_last_reader_is_done(void **unused) {
     assert_int_equal(log_bytes(), BENCH_SEGMENT_BYTES);
 }
 
+/* ---- while values are being added ---- */
+
+static void a_new_segment_overwrites_an_emptied_one(void **unused) {
+    (void) unused;
+    values_fill(&bench, 0, 6 * PER_SEGMENT, 1, VALUE_BYTES);
+    values_fill(&bench, 0, 6 * PER_SEGMENT, 1, 0);
+    values_store(&bench)->adding = true;
+    clean();
+    values_fill(&bench, 0, PER_SEGMENT + 1, 1, VALUE_BYTES);
+    assert_int_equal(fs_faulty_used(bench.disk), 4 * BENCH_SEGMENT_BYTES);
+    assert_int_equal(log_bytes(), 4 * BENCH_SEGMENT_BYTES);
+    values_compare(bench.kv, bench.model);
+
+    kv_tighten(bench.kv, true);
+    clean();
+    assert_int_equal(fs_faulty_used(bench.disk), 2 * BENCH_SEGMENT_BYTES);
+    value_log_trim(values_store(&bench)->log);
+    assert_int_equal(log_bytes(), BENCH_SEGMENT_BYTES + VALUE_BYTES);
+    power_cut(FS_CRASH_LOSE, false);
+    values_compare(bench.kv, bench.model);
+}
+
+static void no_value_is_moved_out_of_a_young_segment(void **unused) {
+    (void) unused;
+    half_dead_write(3);
+    values_store(&bench)->adding = true;
+    clean();
+    assert_int_equal(value_log_newest(values_store(&bench)->log), 3);
+    values_store(&bench)->adding = false;
+    clean();
+    assert_int_equal(fs_faulty_size(bench.disk, values_segment(&bench, 1)), -1);
+}
+
 /* ---- a fault at each call ---- */
 
-/* Batches that fill several segments, and two passes. Any of them may fail. */
+/* Batches that fill several segments, and two passes, of which the first leaves spares. Any of them
+ * may fail. */
 static void work(void) {
     for (unsigned round = 0; round < 4; round++) {
         for (unsigned key = 0; key < 12; key += 1 + round % 2) {
@@ -257,8 +294,10 @@ static void work(void) {
             values_put(&bench, key, 2 * VALUE_BYTES + key);
         }
         (void) values_write(&bench);
-        if (round % 2)
-            (void) kv_leveldb_clean(bench.kv);
+        if (round % 2 == 0)
+            continue;
+        values_store(&bench)->adding = round == 1;
+        (void) kv_leveldb_clean(bench.kv);
     }
 }
 
@@ -429,6 +468,8 @@ int main(void) {
         BENCH_TEST(a_value_that_is_appended_during_the_mark_is_live),
         BENCH_TEST(steps_grow_with_what_others_write),
         BENCH_TEST(a_segment_stays_until_its_last_reader_is_done),
+        BENCH_TEST(a_new_segment_overwrites_an_emptied_one),
+        BENCH_TEST(no_value_is_moved_out_of_a_young_segment),
         BENCH_TEST(the_tables_alone_need_no_removed_segment),
         BENCH_TEST(a_value_outlives_an_unsynced_deletion),
         BENCH_TEST(a_bulk_load_that_ends_well_is_durable),

@@ -23,7 +23,7 @@
     }
 
 static value_bench_t bench;
-static _Atomic uint64_t room;
+static _Atomic uint64_t room, peak_bytes;
 
 static int disk_space(void *self, const char *path, uint64_t *bytes) {
     (void) self;
@@ -35,6 +35,7 @@ static int disk_space(void *self, const char *path, uint64_t *bytes) {
 static int bench_setup(void **unused) {
     (void) unused;
     room = UINT64_MAX;
+    peak_bytes = 0;
     values_begin(&bench, 1, false);
     bench.fs.space = disk_space;
     return 0;
@@ -120,6 +121,70 @@ static void disk_use_levels_off_below_twice_the_live_values(void **unused) {
     values_compare(bench.kv, bench.model);
 }
 
+static kv_t *_Atomic measured; /* unlike bench.kv, it is still set while the store closes */
+
+/* Syncs take no time. They are frequent enough to see the greatest size of the store. */
+static int peak_note(fs_file_t *file) {
+    (void) file;
+    uint64_t bytes = measured ? kv_bytes(measured) : 0;
+    if (bytes > peak_bytes) /* only one thread at a time writes the value log */
+        peak_bytes = bytes;
+    return 0;
+}
+
+/* The proportions are those of 200 MB of live data: 12 segments, and a flush fills one. The history
+ * keeps each replaced value for `kept` batches. Returns the greatest size without the history, in
+ * percent of the live values. */
+static uint64_t peak_under_updates(unsigned kept) {
+    enum { BYTES = 16384, UPDATES = 32, LIVE = 12 * UPDATES };
+    bench.sizes.buffer = bench.sizes.many_buffer = (size_t) UPDATES * BYTES;
+    values_fill(&bench, 0, LIVE, 1, BYTES);
+    bench.fs.sync = peak_note;
+    measured = NULL;
+    upkeep_start();
+    measured = bench.kv;
+    upkeep_t *upkeep = &values_store(&bench)->upkeep;
+    pthread_mutex_lock(&upkeep->lock);
+    upkeep->await_ms = PATIENCE_MS; /* the result must not depend on the machine's speed */
+    pthread_mutex_unlock(&upkeep->lock);
+
+    for (unsigned update = 0; update < (60 + 2 * kept) * UPDATES; update++) {
+        unsigned key = (unsigned) (fs_faulty_random(&bench.seed) % LIVE);
+        values_copy(&bench, LIVE + update, key);
+        values_put(&bench, key, BYTES);
+        if (update >= kept * UPDATES)
+            values_delete(&bench, LIVE + update - kept * UPDATES);
+        if (update % UPDATES == UPDATES - 1)
+            assert_int_equal(values_write(&bench), 0);
+    }
+    values_compare(bench.kv, bench.model);
+    uint64_t percent = (peak_bytes - kept * bench.sizes.buffer) * 100 / LIVE / BYTES;
+    print_message("the peak is %u%% of the live values\n", (unsigned) percent);
+    return percent;
+}
+
+static void a_writer_that_never_pauses_stays_below_twice_the_live_values(void **unused) {
+    (void) unused;
+    assert_in_range(peak_under_updates(2), 100, 200);
+}
+
+static void a_long_history_adds_only_its_own_size(void **unused) {
+    (void) unused;
+    assert_in_range(peak_under_updates(36), 100, 200);
+}
+
+static void spares_and_young_segments_go_once_the_writer_stops(void **unused) {
+    (void) unused;
+    values_fill(&bench, 0, KEYS, 1, VALUE_BYTES);
+    upkeep_start();
+    values_fill(&bench, 0, KEYS, 1, VALUE_BYTES);
+    AWAIT(log_shrinks_to(LIVE_BYTES + LIVE_BYTES / 4))
+    values_fill(&bench, KEYS, KEYS + 4, 1, VALUE_BYTES); /* into a spare, unless this is slow */
+    values_fill(&bench, 0, KEYS - 1, 1, 0);
+    AWAIT(log_shrinks_to(5 * VALUE_BYTES))
+    values_compare(bench.kv, bench.model);
+}
+
 static void much_waste_ends_the_pause_between_passes(void **unused) {
     (void) unused;
     values_fill(&bench, 0, KEYS, 1, VALUE_BYTES);
@@ -197,6 +262,9 @@ int main(void) {
 #define BENCH_TEST(name) cmocka_unit_test_setup_teardown(name, bench_setup, bench_teardown)
     const struct CMUnitTest tests[] = {
         BENCH_TEST(disk_use_levels_off_below_twice_the_live_values),
+        BENCH_TEST(a_writer_that_never_pauses_stays_below_twice_the_live_values),
+        BENCH_TEST(a_long_history_adds_only_its_own_size),
+        BENCH_TEST(spares_and_young_segments_go_once_the_writer_stops),
         BENCH_TEST(much_waste_ends_the_pause_between_passes),
         BENCH_TEST(a_pass_waits_for_room_without_reading_the_store),
         BENCH_TEST(no_pass_copies_values_that_a_long_reader_keeps),
