@@ -73,7 +73,8 @@ static bool error_is_temporary(void) {
 
 /* False if the client has closed the connection. */
 static bool socket_read(sockets_t *self, client_t *client, uint64_t now_ms) {
-    ssize_t size = recv(client->fd, self->input, sizeof self->input, 0);
+    size_t limit = connection_read_limit(client->connection);
+    ssize_t size = recv(client->fd, self->input, limit < READ_BYTES ? limit : READ_BYTES, 0);
     if (size > 0)
         connection_receive(client->connection, (slice_t){self->input, (size_t) size}, now_ms);
     return size > 0 || (size < 0 && error_is_temporary());

@@ -62,6 +62,7 @@ static void unsent_turn(gateway_actor_t *self) {
     account_t *next;
     for (account_t *account = pendings_unsent(self->pendings); account; account = next) {
         next = TAILQ_NEXT(account, in_unsent);
+        bool served = false;
         while (account->unsent) {
             payload_t *response = account->unsent->response;
             int rc = gateway_transmit(self, account->unsent->envelope, payload_slice(response),
@@ -71,7 +72,10 @@ static void unsent_turn(gateway_actor_t *self) {
             if (rc)
                 gateway_client_gone(self, account);
             account_sent(self->pendings, account);
+            served = true;
         }
+        if (served && account->unsent) /* accounts may share a window, so they take turns */
+            account_requeue(self->pendings, account);
         if (!account->unsent)
             gateway_watches_resume(self, account);
         account_settle(self->pendings, account);

@@ -14,8 +14,9 @@
  * A txn without writes is a read, but it keeps its position among the writes of its connection: it
  * starts when the earlier writes have their results, and the later writes wait for its response.
  *
- * The requests of an etcd connection have no order (message/proxy.h). Such a request waits only for
- * a reason of its own, and a small one is never a bulk write, so that leases are renewed in time.
+ * The requests of an etcd connection have no order (message/proxy.h). They queue only with
+ * others that wait for room, and one of up to GATEWAY_SMALL_BYTES is never a bulk write, so that
+ * leases are renewed in time.
  *
  * The queue of a connection is called its lane. Lanes are served round-robin, and those of users
  * with few open requests go first.

@@ -140,6 +140,11 @@ account_t *pendings_unsent(pendings_t *self) {
     return TAILQ_FIRST(&self->unsent);
 }
 
+void account_requeue(pendings_t *self, account_t *account) {
+    TAILQ_REMOVE(&self->unsent, account, in_unsent);
+    TAILQ_INSERT_TAIL(&self->unsent, account, in_unsent);
+}
+
 void account_sent(pendings_t *self, account_t *account) {
     unsent_t *item = account->unsent;
     account->unsent = item->next;

@@ -152,6 +152,8 @@ int account_keep(pendings_t *self, account_t *account, envelope_t **envelope, pa
 void account_settle(pendings_t *self, account_t *account);
 /* Accounts with unsent answers: a list linked by in_unsent, the longest waiting first. */
 account_t *pendings_unsent(pendings_t *self);
+/* Moves an account to the end of that list. */
+void account_requeue(pendings_t *self, account_t *account);
 /* Drops the first unsent answer of an account; takes the account off the list when it was the last.
  */
 void account_sent(pendings_t *self, account_t *account);

@@ -420,6 +420,8 @@ static int options_decode(slice_t *rest, size_t count, request_t *out, rpc_error
         out->level = LEVEL_BOUNDS;
     if (seen & OPTIONS_VERSION_2)
         rpc_version_need(out, LEVEL_BOUNDS);
+    if (seen & OPTION_MAX_BYTES) /* a read may have it at any version */
+        out->level = CLUSTER_VERSION_3;
     if (seen & OPTIONS_VERSION_3)
         rpc_version_need(out, CLUSTER_VERSION_3);
     return options_check(out, error);
@@ -505,6 +507,9 @@ static int option_decode(option_t option, slice_t *rest, request_t *out, const c
         *wanted = "credit must be an integer from 0 to 2^53-1";
         out->has_credit = true;
         return uint_decode(rest, 0, LIMIT_INTEGER, &out->credit);
+    case OPTION_MAX_BYTES:
+        *wanted = "max_bytes must be a positive integer";
+        return uint_decode(rest, 1, LIMIT_INTEGER, &out->max_bytes);
     case OPTION_HEARTBEAT_MS:
         *wanted = "heartbeat_ms must be an integer from 100 to 10000";
         return uint_decode(rest, LIMIT_WATCH_IDLE_MIN_MS, LIMIT_WATCH_IDLE_MS, &out->heartbeat_ms);

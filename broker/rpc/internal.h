@@ -87,6 +87,7 @@ typedef uint64_t option_t;
 #define OPTION_PASSWORD_HASH (UINT64_C(1) << 43)
 #define OPTION_RIGHT (UINT64_C(1) << 44)
 #define OPTION_SHARED (UINT64_C(1) << 45)
+#define OPTION_MAX_BYTES (UINT64_C(1) << 46)
 
 #define OPTIONS_NONE 0
 #define OPTIONS_WATCH                                                                              \
@@ -98,7 +99,8 @@ typedef uint64_t option_t;
      OPTION_WRITE_PREFIX | OPTION_COMPACT | OPTION_BACKUP | OPTION_ROLES)
 #define OPTIONS_WRITE (OPTIONS_ONCE | OPTION_FENCE)
 #define OPTIONS_PUT (OPTIONS_WRITE | OPTION_TTL_MS | OPTION_LEASE)
-#define OPTIONS_PROXY (OPTION_PIN | OPTION_PINNED | OPTION_SIZES) /* see message/proxy.h */
+/* The options of a range on the proxy socket (message/proxy.h). */
+#define OPTIONS_PROXY (OPTION_PIN | OPTION_PINNED | OPTION_SIZES | OPTION_MAX_BYTES)
 /* The options that need cluster version 2. */
 #define OPTIONS_VERSION_2                                                                          \
     (OPTION_FULL | OPTION_WHOLE | OPTION_SHALLOW | OPTION_PREVIOUS | OPTION_KEEP_VALUE |           \

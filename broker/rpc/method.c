@@ -86,7 +86,7 @@ static const struct {
     {"alias", OPTION_ALIAS},           {"backup", OPTION_BACKUP},
     {"heartbeat_ms", OPTION_HEARTBEAT_MS},
     {"pin", OPTION_PIN},               {"pinned", OPTION_PINNED},
-    {"sizes", OPTION_SIZES},
+    {"sizes", OPTION_SIZES},           {"max_bytes", OPTION_MAX_BYTES},
 };
 /* clang-format on */
 

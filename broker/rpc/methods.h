@@ -49,7 +49,7 @@
   ROW(10, ATOMIC_DELETE, "atomic_delete", atomic_delete_apply, 0, WRITE_KEY, IN_TXN, POINT,        \
       (PARAM_KEY, PARAM_PREVIOUS), OPTIONS_WRITE, RESERVE, REVISION)                               \
   ROW(11, TXN, "txn", txn_apply, 0, OPERATIONS, IN_TXN, SCAN,                                      \
-      (PARAM_COMPARES, PARAM_THEN, PARAM_ELSE), OPTIONS_WRITE, ADDS, CUSTOM)                       \
+      (PARAM_COMPARES, PARAM_THEN, PARAM_ELSE), OPTIONS_WRITE | OPTION_MAX_BYTES, ADDS, CUSTOM)    \
   ROW(12, LEASE_GRANT, "lease_grant", lease_grant_apply, 0, ANY_USER, NO_TXN, POINT,               \
       (PARAM_TTL_MS), OPTIONS_WRITE | OPTION_FULL | OPTION_ALIAS | OPTION_SHARED, ADDS, LEASE)     \
   ROW(13, LEASE_KEEPALIVE, "lease_keepalive", lease_keepalive_apply, 0, OWN_LEASE, NO_TXN, POINT,  \

@@ -71,13 +71,14 @@ static void settings_pack(const stats_t *self, buffer_t *out) {
 }
 
 static void etcd_pack(const stats_etcd_t *etcd, buffer_t *out) {
-    pack_map(out, 9);
+    pack_map(out, 10);
     pack_str(out, "running");
     pack_bool(out, figure_get(&etcd->process.running) != 0);
     pack_str(out, "restarts");
     pack_uint(out, figure_get(&etcd->process.restarts));
     pack_str(out, "connections");
     pack_uint(out, figure_get(&etcd->connections));
+    pack_named(out, "buffered_bytes", figure_get(&etcd->buffered_bytes));
     pack_named(out, "refused", figure_get(&etcd->refused));
     pack_named(out, "evictions", figure_get(&etcd->evictions));
     pack_str(out, "cert_expiry_s");

@@ -7,6 +7,7 @@ page_t page_begin(state_t *self, const request_t *request) {
     buffer_reset(&self->pairs);
     return (page_t){.pairs = &self->pairs,
                     .limit = request->limit,
+                    .max_bytes = request->max_bytes,
                     .keys_only = request->keys_only,
                     .full_pairs = request->full,
                     .whole = request->whole,

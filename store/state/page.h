@@ -26,7 +26,7 @@ void pair_pack(buffer_t *out, slice_t key, const record_t *record, unsigned form
 typedef struct page {
     buffer_t *pairs; /* packed */
     size_t count;
-    uint64_t limit; /* 0: none */
+    uint64_t limit, max_bytes; /* 0: none */
     bool keys_only;
     bool full_pairs, whole, sizes; /* the options `full`, `whole` and `sizes` */
     state_t *lives;                /* not NULL: pairs tell what is left of theirs, */
@@ -35,7 +35,8 @@ typedef struct page {
 } page_t;
 
 static inline size_t page_most_bytes(const page_t *self) {
-    return self->whole ? PAGE_WHOLE_BYTES : LIMIT_PAGE_BYTES;
+    size_t most = self->whole ? PAGE_WHOLE_BYTES : LIMIT_PAGE_BYTES;
+    return self->max_bytes && self->max_bytes < most ? (size_t) self->max_bytes : most;
 }
 
 /* An empty page, in the state's own buffer: one at a time. */

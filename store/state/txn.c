@@ -27,6 +27,7 @@
 typedef struct txn {
     state_t *state;
     uint64_t time_ms;
+    uint64_t most_bytes; /* of the answer */
     /* Whether the compares held, for each transaction that runs, in the order of their starts. */
     bool held[1 + LIMIT_ELEMENTS / NESTED_ELEMENTS];
     size_t decided, started;
@@ -102,7 +103,7 @@ static int operation_run(txn_t *self, const request_t *operation, bool nested) {
         return rc;
     if (state->operation.failed)
         return DRAX_ENOMEM;
-    if (state->outcome.size + state->operation.size > LIMIT_TXN_ANSWER_BYTES)
+    if (state->outcome.size + state->operation.size > self->most_bytes)
         return DRAX_ETOOLARGE;
     if (!outcome_success(&state->operation, &result))
         return STATE_REFUSED;
@@ -131,7 +132,7 @@ static int branch_run(txn_t *self, const request_t *request, bool nested) {
                                             : operation_run(self, &operation, nested);
     pack_str(answer, "revision");
     pack_uint(answer, self->state->meta.revision);
-    return rc == 0 && nested && answer->size > LIMIT_TXN_ANSWER_BYTES ? DRAX_ETOOLARGE : rc;
+    return rc == 0 && nested && answer->size > self->most_bytes ? DRAX_ETOOLARGE : rc;
 }
 
 /* Writes the whole answer to state->outcome. `*kept` is false when that is a refusal. */
@@ -141,6 +142,9 @@ static int txn_run(state_t *state, const request_t *request, uint64_t time_ms, b
     txn_t txn; /* `held` is large, and is written before it is read */
     txn.state = state;
     txn.time_ms = time_ms;
+    txn.most_bytes = request->max_bytes && request->max_bytes < LIMIT_TXN_ANSWER_BYTES
+                         ? request->max_bytes
+                         : LIMIT_TXN_ANSWER_BYTES;
     txn.decided = txn.started = txn.operations = 0;
     state->keys_left = LIMIT_TXN_KEYS;
     rpc_success(answer);

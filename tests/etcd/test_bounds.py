@@ -131,7 +131,7 @@ class Bounds(EtcdTestCase):
 
     def test_clients_that_do_not_finish_their_requests(self) -> None:
         evictions = self.evictions()
-        for _ in range(5):
+        for _ in range(20):  # they announce more than the pool has
             self.connect(post("kv/put", key=b64("k"), value=b64(LARGE))[:20000])
             call(self.served, "kv/put", key=b64("small"))
         self.large_is_served_at_their_cost(evictions)

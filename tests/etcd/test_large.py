@@ -131,6 +131,20 @@ class SmallNode(LargeTestCase):
         self.assertEqual({pair.version for pair in self.etcd.call("Range", **prefix(b"w/")).kvs},
                          {2})
 
+    def test_a_txn_that_would_return_too_much_changes_nothing(self) -> None:
+        pairs = fill(self.etcd, b"t/", 200, 100_000)
+        self.assertIn("RESOURCE_EXHAUSTED", error_of(self.etcd.call, "Txn", success=[
+            {"request_delete_range": {**prefix(b"t/"), "prev_kv": True}}]))
+        self.assertEqual(self.etcd.keys(**prefix(b"t/"), keys_only=True), list(pairs))
+
+    def test_events_that_are_filtered_out_hold_no_memory(self) -> None:
+        stream = self.etcd.stream()
+        stream.create(key=b"f", filters=["NOPUT"])
+        self.etcd.put(b"f", bytes(MIB))
+        stream.send(progress_request={})
+        stream.next()
+        self.assertLess(self.vitals()["buffered_bytes"], MIB)
+
     def test_watchers_wait_and_one_that_has_stopped_may_resume(self) -> None:
         pairs = fill(self.etcd, b"e/", 150, 10_000)
         streams = [GrpcClient(self, self.served).stream() for _ in range(14)]
@@ -169,3 +183,12 @@ class LittleHistory(LargeTestCase):
         response = etcd.call("DeleteRange", key=b"d/", range_end=b"d/0200", prev_kv=True)
         self.same(pairs_of(response.prev_kvs), pairs[:200])
         self.assertEqual(len(etcd.keys(**prefix(b"d/"), keys_only=True)), 200)
+
+    def test_large_deletions_wait_for_room_in_the_history(self) -> None:
+        etcd = GrpcClient(self, self.etcd_node(env=SMALL_NODE, flags=["--quota", "128MiB"]))
+        pairs = [fill(etcd, b"%d/" % number, 110, 100_000) for number in range(10)]
+        for wanted, deletion in [
+            (wanted, etcd.start("DeleteRange", **prefix(b"%d/" % number), prev_kv=True))
+            for number, wanted in enumerate(pairs)
+        ]:
+            self.same(pairs_of(deletion.result().prev_kvs), list(wanted.items()))

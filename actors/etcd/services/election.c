@@ -140,6 +140,7 @@ static void observed_changed(void *hint, elements_t changes, uint64_t from) {
         }
         leader_send(task, &pair, (uint64_t) pair.mod_revision);
     }
+    call_unreserve(task->call); /* the changes may all have been of other candidates */
     if (!call_congested(task->call))
         feed_resume(&self->feed);
 }

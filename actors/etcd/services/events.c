@@ -98,6 +98,7 @@ bool events_send(task_t *task, const event_options_t *options, elements_t change
     }
     collector_flush(&collector, false);
     free(decoded);
+    call_unreserve(task->call); /* the filters may have left nothing to send */
     *sent = collector.revision > *sent ? collector.revision : *sent;
     return true;
 }

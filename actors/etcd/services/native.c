@@ -385,6 +385,7 @@ static void answer_read(native_answer_t *out, elements_t *response) {
 }
 
 static void answer_take(native_request_t *request, const native_answer_t *answer, size_t bytes) {
+    request->applied |= answer->code == RPC_OK && request->kind == NATIVE_WRITE;
     if (answer->code == RPC_TIMEOUT) {
         request_lost(request, answer->reason);
     } else if (answer->code == RPC_PERMISSION_DENIED && may_be_applied(request)) {

@@ -67,7 +67,7 @@ typedef enum {
 } request_state_t;
 
 /* A request that is all zeros is idle. Its owner writes the first two fields, and may read
- * `state`. */
+ * the next two. */
 typedef struct native_request {
     encoder_t body;
     /* Whether there is room for a result of this size. If not, the result is dropped, and the
@@ -75,6 +75,8 @@ typedef struct native_request {
     bool (*reserve)(void *hint, size_t bytes);
 
     request_state_t state;
+    bool applied; /* it is a write that has succeeded */
+
     native_kind_t kind;
     bool uncertain; /* an earlier attempt may have been applied */
     bool untracked; /* it is sent without `client` and `seq` */

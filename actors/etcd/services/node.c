@@ -95,6 +95,7 @@ void node_update(node_t *self, const fields_t *status) {
     }
     self->authenticates = self->authenticates || field_is(status, "keys", "on");
     self->id = field_number(status, "node");
+    self->version = field_number(status, "level");
     self->leader = field_number(status, "leader");
     raise_to(&self->term, field_number(status, "term"));
     raise_to(&self->revision, revision);

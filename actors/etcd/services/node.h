@@ -20,6 +20,7 @@ typedef struct node {
     void *hint;
 
     uint64_t cluster, id, leader;
+    uint64_t version;          /* of the cluster */
     uint64_t term, revision;   /* the highest that were seen */
     unsigned leaderless_polls; /* since the last status that named a leader */
     unsigned stalled_polls;    /* since the last probe that was served */

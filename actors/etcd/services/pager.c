@@ -1,7 +1,7 @@
 /* pager.c: see pager.h. This file also has the methods Range and RangeStream. */
 #include "actors/etcd/services/pager.h"
 
-#define PAGE_BYTES ((size_t) LIMIT_PAGE_BYTES)
+#define PIN_INTERVAL_MS 10000u
 
 static task_t *task_of(pager_t *self) {
     return &self->reader.task;
@@ -34,6 +34,37 @@ static bool page_take(pager_t *self, selection_t *selection, const native_answer
     else
         task_fail_native(task_of(self), answer);
     return false;
+}
+
+/* ---- keeping the revision ---- */
+
+void pager_pin_encode(const Etcd__RangeRequest *request, int64_t revision, encoder_t *out) {
+    encode_method(out, METHOD_RANGE, 2);
+    encode_span(out, (span_t){.start = slice_of(request->key), .single = true});
+    encode_options(out);
+    encode_flag(out, "count_only", true);
+    encode_flag(out, "stale", true);
+    encode_flag(out, "pinned", true);
+    encode_number(out, "revision", revision);
+}
+
+static void pin_answered(void *hint, const native_answer_t *answer) {
+    (void) hint;
+    (void) answer; /* if the revision is lost, the next page says so */
+}
+
+/* Each page pins the revision, but the next one may have to wait for long. */
+static void pin_due(void *hint) {
+    pager_t *self = hint;
+    const Etcd__RangeRequest *request = self->reader.selection.request;
+    timeout_start(&self->pin_due, &task_of(self)->context->timeouts, PIN_INTERVAL_MS, pin_due,
+                  self);
+    if (!self->reader.revision || self->pin.state != REQUEST_IDLE)
+        return;
+    pager_pin_encode(request,
+                     request->revision > 0 ? request->revision : (int64_t) self->reader.revision,
+                     &self->pin.body);
+    task_send(task_of(self), &self->pin, NATIVE_REPEATABLE, pin_answered, self);
 }
 
 /* ---- the parts of the response ---- */
@@ -143,7 +174,8 @@ static void page_ask(pager_t *self) {
 /* The memory is reserved first, so that a page is not read in vain. */
 static void pages_continue(pager_t *self) {
     call_t *call = task_of(self)->call;
-    self->waits = call_congested(call) || !call_reserve(call, PAGE_BYTES + PAGE_BYTES / 16);
+    self->waits =
+        call_congested(call) || !call_reserve(call, reader_page_bytes(&self->reader) / 16 * 17);
     if (!self->waits)
         page_ask(self);
 }
@@ -185,7 +217,7 @@ static void sorted_continue(pager_t *self) {
     while (!call_congested(call)) {
         Etcd__RangeResponse part = sorted_rest(self);
         size_t count = 0;
-        for (size_t bytes = 0; count < part.n_kvs && bytes < PAGE_BYTES; count++)
+        for (size_t bytes = 0; count < part.n_kvs && bytes < LIMIT_PAGE_BYTES; count++)
             bytes += protobuf_c_message_get_packed_size(&part.kvs[count]->base);
         bool last = count == part.n_kvs;
         part.n_kvs = count;
@@ -210,6 +242,9 @@ static void sorted_read(task_t *task, const failure_t *failure) {
 
 void pager_send(pager_t *self, const Etcd__RangeRequest *request, pager_form_t form) {
     selection_begin(self, request, form);
+    if (request->range_end.len)
+        timeout_start(&self->pin_due, &task_of(self)->context->timeouts, PIN_INTERVAL_MS, pin_due,
+                      self);
     if (!request->key.len)
         task_fail(task_of(self), &failure_empty_key);
     else if (sorts_by_key(request))
@@ -227,7 +262,10 @@ void pager_drained(task_t *task) {
 }
 
 void pager_release(task_t *task) {
-    selection_clear(&((pager_t *) task)->measure);
+    pager_t *self = (pager_t *) task;
+    timeout_stop(&self->pin_due);
+    native_cancel(&self->pin);
+    selection_clear(&self->measure);
     range_release(task);
 }
 

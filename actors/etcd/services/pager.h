@@ -27,6 +27,8 @@ struct pager {
     selection_t measure;
     uint64_t measured_bytes;
     pager_fn *measured;
+    timeout_t pin_due;
+    native_request_t pin;
 };
 
 /* Sends the result of `request`, which is borrowed, and ends the task. If the reader has a
@@ -35,6 +37,9 @@ void pager_send(pager_t *self, const Etcd__RangeRequest *request, pager_form_t f
 /* Only measures it, into `measured_bytes` and `measure.passed`. If it is too large for the call,
  * this ends the task instead of calling `measured`. */
 void pager_measure(pager_t *self, const Etcd__RangeRequest *request, pager_fn *measured);
+
+/* Writes a cheap request that pins a revision, or the current one if that is 0. */
+void pager_pin_encode(const Etcd__RangeRequest *request, int64_t revision, encoder_t *out);
 
 /* For the service_t. */
 void pager_drained(task_t *task);

@@ -1,6 +1,11 @@
 /* reader.c: see reader.h. */
 #include "actors/etcd/services/reader.h"
 
+/* A slow client holds a page for long, so small pages let more clients share the memory. */
+size_t reader_page_bytes(const reader_t *self) {
+    return call_memory_is_short(self->task.call) ? LIMIT_PAGE_BYTES / 8 : LIMIT_PAGE_BYTES;
+}
+
 void reader_page_encode(reader_t *self, const selection_t *selection) {
     const Etcd__RangeRequest *request = selection->request;
     encoder_t *body = &self->task.request.body;
@@ -10,6 +15,8 @@ void reader_page_encode(reader_t *self, const selection_t *selection) {
     encode_flag(body, "stale", later ? !self->waits : request->serializable);
     encode_number(body, "revision",
                   request->revision > 0 ? request->revision : (int64_t) self->revision);
+    if (!selection->measures && request->range_end.len)
+        encode_number(body, "max_bytes", (int64_t) reader_page_bytes(self));
     encode_flag(body, later ? "pinned" : "pin", request->range_end.len != 0);
 }
 

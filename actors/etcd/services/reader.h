@@ -20,6 +20,7 @@ typedef struct reader {
     range_read_fn *done;
 } reader_t;
 
+size_t reader_page_bytes(const reader_t *self);
 /* Writes the task's native request for the next page of a selection. */
 void reader_page_encode(reader_t *self, const selection_t *selection);
 /* Whether an answer means only that the same page must be asked for again. */

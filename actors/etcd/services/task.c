@@ -68,7 +68,10 @@ void task_send(task_t *self, native_request_t *request, native_kind_t kind,
 
 static bool result_reserve(void *hint, size_t bytes) {
     task_t *self = hint;
-    return !self->call || call_reserve(self->call, bytes);
+    if (!self->call || call_reserve(self->call, bytes))
+        return true;
+    self->call->irrevocable |= self->request.applied;
+    return false;
 }
 
 void task_ask(task_t *self, native_kind_t kind, native_answered_fn *answered) {

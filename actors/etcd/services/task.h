@@ -26,6 +26,7 @@ typedef struct context {
     logins_t logins;
     snapshots_t *snapshots;
     LIST_HEAD(, task) tasks;
+    uint64_t promised_bytes; /* of the history, to the large deletions in progress */
     LIST_HEAD(, token_renewal) token_renewals; /* see token_lease.h */
     size_t token_renewal_count;
 } context_t;

@@ -11,6 +11,7 @@
 #include "actors/etcd/services/kv.h"
 #include "actors/etcd/services/reader.h"
 #include "actors/etcd/services/txn_check.h"
+#include "broker/message/message.h"
 
 typedef struct operation {
     const Etcd__RequestOp *request;
@@ -268,7 +269,12 @@ static void txn_send(txn_t *self) {
     encode_method(body, METHOD_TXN, 3);
     lists_encode(self, task->message, 0, body);
     encode_options(body);
-    task_ask(task, txn_kind(self), txn_answered);
+    native_kind_t kind = txn_kind(self);
+    size_t most = call_max_held(task->call);
+    if (most < LIMIT_TXN_ANSWER_BYTES &&
+        (kind == NATIVE_REPEATABLE || task->context->node.version >= CLUSTER_VERSION_3))
+        encode_number(body, "max_bytes", (int64_t) most);
+    task_ask(task, kind, txn_answered);
 }
 
 /* ---- ranges at older revisions ---- */

@@ -30,6 +30,8 @@ size_t budget_fixed(const budget_t *self) {
 size_t budget_size(const budget_t *self, budget_pool_t pool) {
     if (pool == BUDGET_CALLS)
         return self->limit / 4;
+    if (pool == BUDGET_UPLOADS) /* which shares its room with what is kept */
+        return self->limit / 4 * 3 - self->used.bytes[BUDGET_KEPT];
     if (pool != BUDGET_REQUESTS && pool != BUDGET_RESPONSES)
         return self->limit / 2;
     size_t fixed = budget_fixed(self), least = self->limit / 4;

@@ -30,7 +30,8 @@ typedef enum {
     BUDGET_RESPONSES,
     BUDGET_CONNECTIONS, /* at their estimated cost */
     BUDGET_CALLS,       /* likewise */
-    BUDGET_BUFFERS,     /* of connections, and input that has not been admitted yet */
+    BUDGET_BUFFERS,     /* of connections and their handshakes */
+    BUDGET_UPLOADS,     /* input that has not been admitted yet */
     BUDGET_KEPT,        /* for as long as a client likes: its watches, and its waits for locks */
     BUDGET_POOLS
 } budget_pool_t;

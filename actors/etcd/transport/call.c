@@ -203,9 +203,22 @@ bool call_reserve(call_t *self, size_t bytes) {
            memory_for_response(stream, stream->format == FORMAT_GRPC ? bytes : bytes / 2 * 3);
 }
 
+void call_unreserve(call_t *self) {
+    stream_reservation_use(stream_of(self));
+}
+
+bool call_memory_is_short(const call_t *self) {
+    const budget_t *budget = &((const stream_t *) self)->server->budget;
+    return budget->used.bytes[BUDGET_RESPONSES] > budget_size(budget, BUDGET_RESPONSES) / 4;
+}
+
+size_t call_max_held(const call_t *self) {
+    return ((const stream_t *) self)->server->budget.limit / 2;
+}
+
 bool call_hold(call_t *self, size_t bytes) {
     stream_t *stream = stream_of(self);
-    if (bytes > stream->server->budget.limit / 2)
+    if (bytes > call_max_held(self))
         return false;
     stream->held = bytes;
     stream_reservation_use(stream);

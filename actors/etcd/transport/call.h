@@ -52,7 +52,7 @@ typedef struct call {
     uint64_t connection;  /* the same for all calls of a client's connection; never 0 or reused */
     uint64_t deadline_ms; /* when the transport will cancel the call; UINT64_MAX: never */
     void *data;           /* for the services; NULL at first */
-    /* Set by the services once a write is applied whose result a retry could not get. From then on,
+    /* Set by the services if a write is applied, but its result is still to be fetched. From then on,
      * any error reaches the client as GRPC_DATA_LOSS. */
     bool irrevocable;
 
@@ -122,8 +122,14 @@ void call_pause(call_t *self, bool paused);
 /* Reserves memory for a response of about `bytes`, until it is sent or held. If this returns false,
  * drop the response, and fetch it again after `drained`. */
 bool call_reserve(call_t *self, size_t bytes);
+/* Ends the reservation, if its response has turned out to be empty. */
+void call_unreserve(call_t *self);
+/* Whether memory for responses is getting short, so that smaller ones should be fetched. */
+bool call_memory_is_short(const call_t *self);
+/* The most bytes of a result that one call may have in memory. */
+size_t call_max_held(const call_t *self);
 /* Declares that the services now hold `bytes` of a result that they are collecting. Returns false,
- * and changes nothing, if one call may never hold that much. */
+ * and changes nothing, if that is more than call_max_held. */
 bool call_hold(call_t *self, size_t bytes);
 /* Declares that the services keep `bytes` for as long as the client likes, for example for its
  * watches. Unless the shape is STREAMS, the request is counted with them from now on. Returns

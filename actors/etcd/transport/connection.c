@@ -138,6 +138,12 @@ connection_state_t connection_state(const connection_t *self) {
                                                                 : CONNECTION_WAITING;
 }
 
+size_t connection_read_limit(const connection_t *self) {
+    if (!self->protocol)
+        return BOUND_STREAM_WINDOW_BYTES;
+    return self->protocol->read_limit ? self->protocol->read_limit(self) : SIZE_MAX;
+}
+
 bool connection_is_handshaking(const connection_t *self) {
     return self->server->options.certificates && !self->closing && !self->dead &&
            (!self->tls || tls_state(self->tls) == TLS_HANDSHAKING);

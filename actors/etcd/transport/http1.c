@@ -162,6 +162,12 @@ static bool http1_wants_input(const connection_t *connection) {
            (self->parsed || !self->stream || stream_window(self->stream));
 }
 
+static size_t http1_read_limit(const connection_t *connection) {
+    const http1_t *self = connection->session;
+    size_t window = self->stream && !self->parsed ? stream_window(self->stream) : 0;
+    return window > BOUND_STREAM_WINDOW_BYTES ? window : BOUND_STREAM_WINDOW_BYTES;
+}
+
 /* ---- output ---- */
 
 static void head_write(connection_t *connection, stream_t *stream) {
@@ -261,4 +267,5 @@ const protocol_t protocol_http1 = {
     .produce = http1_produce,
     .stop = http1_stop,
     .wants_input = http1_wants_input,
+    .read_limit = http1_read_limit,
 };

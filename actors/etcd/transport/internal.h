@@ -113,6 +113,8 @@ typedef struct protocol {
     /* Appends what tells the client that the connection is about to be closed. May be NULL. */
     void (*goodbye)(connection_t *self);
     bool (*wants_input)(const connection_t *self);
+    /* See connection_read_limit. May be NULL. */
+    size_t (*read_limit)(const connection_t *self);
     /* Whether the client holds this stream back, rather than all. May be NULL. */
     bool (*blocks)(const connection_t *self, const stream_t *stream);
     /* The memory that it uses beyond BOUND_CONNECTION_BYTES. May be NULL. */

@@ -13,8 +13,10 @@
 
 #include "actors/etcd/transport/internal.h"
 
-/* A reservation for a response that never came, for example because its watch was cancelled. */
+/* A reservation ends if its response does not come. A single response takes at most 7 s, but a
+ * stream may have cancelled the watch, or may get the events in other batches. */
 #define RESERVATION_MS 10000u
+#define STREAM_RESERVATION_MS 1000u
 
 static budget_t *budget_of(const stream_t *self) {
     return &self->server->budget;
@@ -62,7 +64,7 @@ static void wait_ended(account_t *account, budget_pool_t pool, size_t more) {
     stream_t *self = (stream_t *) ((char *) account - offsetof(stream_t, account));
     if (pool == BUDGET_REQUESTS) {
         self->request_bytes = more;
-        self->input_ms = self->moved_ms = self->server->now_ms;
+        self->input_ms = self->server->now_ms;
     } else {
         self->reservation.bytes = more;
         self->reservation.since_ms = self->server->now_ms;
@@ -78,7 +80,8 @@ void memory_turn_grant(server_t *server) {
     figure_set(&server->options.stats->waiting, server->budget.waiting);
     figure_set(&server->options.stats->buffered_bytes,
                used->bytes[BUDGET_REQUESTS] + used->bytes[BUDGET_RESPONSES] +
-                   used->bytes[BUDGET_BUFFERS] + used->bytes[BUDGET_KEPT]);
+                   used->bytes[BUDGET_BUFFERS] + used->bytes[BUDGET_UPLOADS] +
+                   used->bytes[BUDGET_KEPT]);
 }
 
 /* ---- clients that have stopped ---- */
@@ -86,6 +89,12 @@ void memory_turn_grant(server_t *server) {
 bool memory_buffers_full(const server_t *server) {
     const budget_t *budget = &server->budget;
     return budget->used.bytes[BUDGET_BUFFERS] > budget_size(budget, BUDGET_BUFFERS);
+}
+
+static bool is_short(const server_t *server) {
+    const budget_t *budget = &server->budget;
+    return budget->waiting || memory_buffers_full(server) ||
+           budget->used.bytes[BUDGET_UPLOADS] > budget_size(budget, BUDGET_UPLOADS) / 2;
 }
 
 static bool is_reading_stalled(const stream_t *self) {
@@ -113,14 +122,17 @@ void memory_sweep(stream_t *self) {
     static const problem_t not_sending = {
         GRPC_UNAVAILABLE, "drax: the client has stopped sending, and others need the memory"};
     server_t *server = self->server;
-    if (self->reservation.bytes && server->now_ms >= self->reservation.since_ms + RESERVATION_MS) {
+    uint64_t lasts_ms = self->shape == SHAPE_UNARY ? RESERVATION_MS : STREAM_RESERVATION_MS;
+    if (self->reservation.bytes && server->now_ms >= self->reservation.since_ms + lasts_ms) {
         self->reservation.bytes = 0;
         stream_account(self);
     }
+    if (!self->input_ended && !stream_awaits_input(self))
+        self->input_ms = server->now_ms; /* it is not the client's turn */
     /* It takes two sweeps, because this process itself may have stood still before the first. */
     bool unread = is_reading_stalled(self), was_stalled = self->stalled;
     self->stalled = unread || is_sending_stalled(self);
-    if (!self->stalled || !was_stalled || (!server->budget.waiting && !memory_buffers_full(server)))
+    if (!self->stalled || !was_stalled || !is_short(server))
         return;
     server_evicted(server, unread ? "cut off a call whose client has stopped reading"
                                   : "cut off a call whose client has stopped sending");

@@ -5,7 +5,8 @@
  * ended, so that a malformed rest cannot follow a write that has been applied.
  *
  * A client may send more than BOUND_STREAM_WINDOW_BYTES of a message only after the memory for the
- * whole request has been granted.
+ * whole message has been granted. The memory for its copies is asked for once it has arrived, so
+ * that a client that stops sending holds little.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -182,7 +183,7 @@ static bool frame_find(stream_t *self, frame_t *out, problem_t *problem) {
 /* Lets the client send the rest of a large message, now or when there is memory for it. */
 static void frame_await(stream_t *self, const frame_t *frame) {
     if (frame->most >= BOUND_STREAM_WINDOW_BYTES && self->input_room < frame->most + 1 &&
-        memory_for_request(self, REQUEST_COPIES * frame->most))
+        memory_for_request(self, frame->most))
         self->input_room = frame->most + BOUND_STREAM_WINDOW_BYTES;
 }
 

@@ -85,6 +85,8 @@ connection_state_t connection_state(const connection_t *self);
 /* Whether its next input belongs to a TLS handshake, which can take milliseconds of CPU time. */
 bool connection_is_handshaking(const connection_t *self);
 
+/* How many bytes should be read at most, because only HTTP/2 has a window of its own. */
+size_t connection_read_limit(const connection_t *self);
 /* Takes all of `bytes`. */
 void connection_receive(connection_t *self, slice_t bytes, uint64_t now_ms);
 /* The next bytes to write, which may be none. Valid until the connection is used again. */

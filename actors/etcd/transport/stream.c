@@ -146,7 +146,7 @@ void stream_account(stream_t *self) {
     budget_set(budget, account, BUDGET_REQUESTS, self->request_bytes);
     budget_set(budget, account, BUDGET_RESPONSES,
                unless_small(self->held + self->out_bytes) + self->reservation.bytes);
-    budget_set(budget, account, BUDGET_BUFFERS, unless_small(unadmitted));
+    budget_set(budget, account, BUDGET_UPLOADS, unless_small(unadmitted));
     budget_set(budget, account, BUDGET_KEPT, self->kept);
 }
 
@@ -266,10 +266,10 @@ bool stream_displace(server_t *server) {
 /* ---- input ---- */
 
 /* The first window of each call cannot be held back, and thousands of them add up. */
-static bool buffers_overflow(const stream_t *self) {
+static bool uploads_overflow(const stream_t *self) {
     const budget_t *budget = &self->server->budget;
-    return self->account.held.bytes[BUDGET_BUFFERS] &&
-           budget->used.bytes[BUDGET_BUFFERS] > budget_size(budget, BUDGET_BUFFERS) / 2 * 3;
+    return self->account.held.bytes[BUDGET_UPLOADS] &&
+           budget->used.bytes[BUDGET_UPLOADS] > budget_size(budget, BUDGET_UPLOADS);
 }
 
 void stream_input(stream_t *self, slice_t bytes) {
@@ -284,7 +284,7 @@ void stream_input(stream_t *self, slice_t bytes) {
     stream_account(self);
     if (self->in.failed)
         stream_fail_no_memory(self);
-    else if (buffers_overflow(self))
+    else if (uploads_overflow(self))
         stream_refuse(self, &overflow);
 }
 
@@ -295,7 +295,8 @@ size_t stream_window(const stream_t *self) {
 
 bool stream_awaits_input(const stream_t *self) {
     return !self->ended && !self->input_ended && !self->account.wanted && !self->paused &&
-           stream_window(self) && (self->shape != SHAPE_STREAMS || self->in.size);
+           self->out_bytes < CALL_CONGESTED_BYTES && stream_window(self) &&
+           (self->shape != SHAPE_STREAMS || self->in.size);
 }
 
 void stream_input_end(stream_t *self) {

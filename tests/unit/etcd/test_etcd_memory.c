@@ -7,7 +7,7 @@
 #define PUT "/etcdserverpb.KV/Put"
 #define KIB ((size_t) 1 << 10)
 #define MIB ((size_t) 1 << 20)
-#define UPLOAD_BYTES ((size_t) 170000) /* the pool for requests holds two of them */
+#define UPLOAD_BYTES ((size_t) 170000) /* the pool holds two with their copies, or eight without */
 #define SUCCESS "grpc-status: 0\n"
 #define UNAVAILABLE "grpc-status: 14\n"
 
@@ -53,10 +53,11 @@ static void writers_are_held_back_and_all_served(void **state) {
     assert_contains(small->headers, SUCCESS);
     for (unsigned i = 0; i < 20; i++) {
         port_reply(port, calls[i], 1);
-        assert_contains(puts[i]->headers, SUCCESS);
         if (port->requests - 1 > served)
             calls[served++] = port->call;
     }
+    for (unsigned i = 0; i < 20; i++)
+        assert_contains(puts[i]->headers, SUCCESS);
     assert_int_equal(figure_get(&port->stats.buffered_bytes), 0);
     assert_int_equal(figure_get(&port->stats.refused) + figure_get(&port->stats.evictions), 0);
 }
@@ -66,13 +67,17 @@ static void an_http1_writer_is_not_read_while_it_waits(void **state) {
     upload(client_new(port), NULL, 0);
     upload(client_new(port), NULL, 0);
     call_t *second = port->call;
+    exchange_t *third = upload(client_new(port), NULL, 0);
     client_t *client = client_new(port);
     char *spaces = calloc(1, UPLOAD_BYTES);
     memset(spaces, ' ', 20000);
     client_write(client, "POST /v3/kv/put HTTP/1.1\r\nContent-Length: 160002\r\n\r\n{");
     client_write(client, spaces);
     assert_int_equal(connection_state(client->connection), CONNECTION_WAITING);
+    assert_int_equal(connection_read_limit(client->connection), BOUND_STREAM_WINDOW_BYTES);
+    exchange_cancel(third);
     port_reply(port, second, 1);
+    assert_true(connection_read_limit(client->connection) > 140000);
     for (unsigned i = 0; i < 7; i++) {
         assert_int_equal(connection_state(client->connection), CONNECTION_READING);
         client_write(client, spaces);
@@ -84,14 +89,10 @@ static void an_http1_writer_is_not_read_while_it_waits(void **state) {
 
 static void a_user_gains_no_memory_from_many_connections(void **state) {
     port_t *port = *state;
-    for (unsigned i = 0; i < 3; i++)
-        upload(client_new(port), "a", 0);
-    assert_int_equal(port->requests, 2);
-    call_t *second = port->call;
-    upload(client_new(port), "b", 0);
-    port_reply(port, second, 1);
-    assert_int_equal(port->requests, 3);
-    assert_string_equal(port->call->token, "a"); /* it was first, and is within its share again */
+    upload(client_new(port), "a", 0);
+    upload(client_new(port), "a", 0);
+    assert_true(upload(client_new(port), "a", 0)->uploaded <= BOUND_STREAM_WINDOW_BYTES);
+    assert_true(upload(client_new(port), "b", 0)->uploaded > UPLOAD_BYTES);
 
     exchange_put(client_new(port));
     assert_true(call_set_owner(port->call, 'a') && call_reserve(port->call, 3 * MIB / 2));
@@ -103,8 +104,12 @@ static void a_user_gains_no_memory_from_many_connections(void **state) {
 
 static void a_writer_that_has_stopped_makes_room(void **state) {
     port_t *port = *state;
-    exchange_t *stopped = upload(client_new(port), NULL, 2),
-               *slow = upload(client_new(port), NULL, 2);
+    client_t *client = client_new(port);
+    exchange_t *stopped = upload(client, NULL, 2), *slow = upload(client_new(port), NULL, 2);
+    for (unsigned i = 0; i < 2; i++) {
+        upload(client, NULL, 2);
+        upload(client_new(port), NULL, 2);
+    }
     port_wait(port, BOUND_STALL_MS);
     assert_false(stopped->closed); /* nobody needs the memory */
     exchange_write(slow, "", 1, false);
@@ -113,6 +118,22 @@ static void a_writer_that_has_stopped_makes_room(void **state) {
     port_wait(port, BOUND_SWEEP_MS);
     assert_contains(stopped->headers, UNAVAILABLE);
     assert_true(port->requests == 1 && !slow->closed);
+}
+
+static void requests_that_wait_behind_responses_are_not_a_stall(void **state) {
+    port_t *port = *state;
+    static const uint8_t requests[5000]; /* a thousand empty ones */
+    exchange_t *watch = exchange_watch(client_new(port));
+    watch->stalled = true;
+    port_send(port, port->call, 2 * MIB);
+    exchange_write(watch, requests, sizeof requests, false);
+    exchange_put(client_new(port));
+    assert_false(call_reserve(port->call, MIB));
+    for (unsigned ms = 0; ms < 2 * BOUND_STALL_MS; ms += BOUND_SWEEP_MS) {
+        assert_int_equal(nghttp2_submit_window_update(watch->client->session, 0, watch->id, 9), 0);
+        port_wait(port, BOUND_SWEEP_MS);
+    }
+    assert_false(watch->closed);
 }
 
 static void a_request_that_grows_when_it_is_decoded_waits_too(void **state) {
@@ -321,6 +342,7 @@ int main(void) {
         PORT_TEST(an_http1_writer_is_not_read_while_it_waits),
         PORT_TEST(a_user_gains_no_memory_from_many_connections),
         PORT_TEST(a_writer_that_has_stopped_makes_room),
+        PORT_TEST(requests_that_wait_behind_responses_are_not_a_stall),
         PORT_TEST(a_request_that_grows_when_it_is_decoded_waits_too),
         PORT_TEST(a_response_waits_until_there_is_room),
         PORT_TEST(calls_that_need_more_than_they_reserved_do_not_block_each_other),
