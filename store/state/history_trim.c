@@ -13,7 +13,6 @@
 #include "store/bytes.h"
 #include "store/state/versions.h"
 
-#define PIN_PERIOD_MS 30000u /* a pin lasts for one to two periods after its last use */
 #define PIN_MOST_MS 600000u
 
 void state_history_keep(state_t *self, uint64_t bytes, uint64_t revisions) {
@@ -21,30 +20,10 @@ void state_history_keep(state_t *self, uint64_t bytes, uint64_t revisions) {
     self->keep.revisions = revisions;
 }
 
-static uint64_t now_ms(const state_t *self) {
-    uint64_t told = self->keep.age.now_ms;
-    return told > self->meta.time_ms ? told : self->meta.time_ms;
-}
-
 /* ---- what stays ---- */
 
-void history_pin(state_t *self, uint64_t revision) {
-    uint64_t period = 1 + now_ms(self) / PIN_PERIOD_MS; /* 0 is an unused pin */
-    struct history_pin *pin = &self->keep.pins[period % 2];
-    if (pin->period != period || revision < pin->revision)
-        *pin = (struct history_pin){period, revision};
-}
-
-uint64_t history_pinned(const state_t *self) {
-    uint64_t lowest = UINT64_MAX;
-    for (const struct history_pin *pin = self->keep.pins; pin < self->keep.pins + 2; pin++)
-        if (pin->period && pin->period >= now_ms(self) / PIN_PERIOD_MS && pin->revision < lowest)
-            lowest = pin->revision;
-    return lowest;
-}
-
 static bool young(const state_t *self, const history_head_t *record) {
-    return self->keep.age.age_ms && now_ms(self) < record->time_ms + self->keep.age.age_ms;
+    return self->keep.age.age_ms && history_now_ms(self) < record->time_ms + self->keep.age.age_ms;
 }
 
 /* Whether the oldest record may go. Skipped revisions must not age the history, so a record from
@@ -54,7 +33,7 @@ static bool outlived(const state_t *self, const history_head_t *record) {
     uint64_t total = self->history.now.total, before = self->meta.history.trimmed;
     uint64_t since = record->last > self->meta.raised ? record->last : self->meta.raised;
     bool pinned = record->last > history_pinned(self) && total - before <= self->keep.age.room;
-    if (pinned && now_ms(self) < record->time_ms + self->keep.age.age_ms + PIN_MOST_MS)
+    if (pinned && history_now_ms(self) < record->time_ms + self->keep.age.age_ms + PIN_MOST_MS)
         return false;
     if (record->last < self->meta.compacted && !pinned)
         return true;
@@ -72,7 +51,8 @@ void state_history_age(state_t *self, const history_age_t *age) {
 }
 
 history_status_t state_history_status(const state_t *self) {
-    uint64_t now = now_ms(self), oldest_ms = self->oldest.first ? self->oldest.time_ms : now;
+    uint64_t now = history_now_ms(self),
+             oldest_ms = self->oldest.first ? self->oldest.time_ms : now;
     return (history_status_t){.age_ms = oldest_ms && now > oldest_ms ? now - oldest_ms : 0,
                               .bytes = self->history.now.total - self->meta.history.trimmed,
                               .cut_short = now < self->keep.short_until_ms};

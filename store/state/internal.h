@@ -387,7 +387,9 @@ bool history_indexes(const state_t *self);
 bool history_needs(const state_t *self, uint64_t index);
 /* The most bytes that the history may have now. */
 uint64_t history_room(const state_t *self);
-/* Keeps `revision` readable for a while, for the later pages of a range (history_trim.c). */
+/* The cluster time, also while the state is idle. */
+uint64_t history_now_ms(const state_t *self);
+/* Keeps `revision` readable for a while, for the later pages of a range (history_pins.c). */
 void history_pin(state_t *self, uint64_t revision);
 /* The lowest revision that is pinned, or UINT64_MAX. */
 uint64_t history_pinned(const state_t *self);

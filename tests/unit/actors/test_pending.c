@@ -208,8 +208,9 @@ static void unsent_answers_are_a_queue(void **state) {
     assert_int_equal(keep(pendings, 1, 12), 0);
     account_t *one = account_of(pendings, 1), *other = account_of(pendings, 2);
     assert_int_equal(payload_size(one->unsent->response), 11);
-    assert_true((pendings_unsent(pendings) == one && one->unsent_next == other) ||
-                (pendings_unsent(pendings) == other && other->unsent_next == one));
+    assert_true(pendings_unsent(pendings) == one && TAILQ_NEXT(one, in_unsent) == other);
+    account_requeue(pendings, one);
+    assert_true(pendings_unsent(pendings) == other && TAILQ_NEXT(other, in_unsent) == one);
     account_sent(pendings, one);
     assert_int_equal(payload_size(one->unsent->response), 12);
     account_sent(pendings, one);
@@ -217,7 +218,7 @@ static void unsent_answers_are_a_queue(void **state) {
     assert_int_equal(one->unsent_bytes, 0);
     account_settle(pendings, one);
     assert_ptr_equal(pendings_unsent(pendings), other);
-    assert_null(other->unsent_next);
+    assert_null(TAILQ_NEXT(other, in_unsent));
     account_sent(pendings, other);
     account_settle(pendings, other);
     assert_null(pendings_unsent(pendings));
