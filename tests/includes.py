@@ -91,7 +91,7 @@ MAY_SEE = {
     "actors/life": f"actors actors/raft actors/storage actors/gateway store/home {BROKER} broker/link",
     "actors/draxd": f"actors/life store/home store/fs {BROKER} broker/link",
     "actors/etcd/transport": "broker broker/x509 broker/pack broker/config broker/stats",
-    "actors/etcd/services": f"actors/etcd/transport actors/storage store/etcd {BROKER} broker/link",
+    "actors/etcd/services": f"actors/etcd/transport actors/storage store/etcd {BROKER} broker/link broker/password",
     "actors/etcd": "actors/draxd actors/etcd/transport actors/etcd/services",
     "actors/node": f"include actors/life actors/storage store/etcd store/home store/fs {BROKER} broker/link",
     "cli/libdrax": "include broker broker/keys broker/pack broker/text",

@@ -23,7 +23,7 @@ target_link_libraries(drax_etcd_transport PUBLIC drax_broker PkgConfig::PROTOBUF
 file(GLOB DRAX_ETCD_SERVICES_SOURCES CONFIGURE_DEPENDS services/*.c)
 add_library(drax_etcd_services STATIC ${DRAX_ETCD_SERVICES_SOURCES} ../storage/worker.c)
 target_link_libraries(drax_etcd_services PUBLIC drax_etcd_transport
-  PRIVATE drax_store OpenSSL::Crypto PkgConfig::XXHASH)
+  PRIVATE drax_password drax_store OpenSSL::Crypto PkgConfig::XXHASH)
 
 add_executable(drax_etcd main.c sockets.c)
 set_target_properties(drax_etcd PROPERTIES

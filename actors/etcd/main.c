@@ -14,7 +14,7 @@
 #define TRANSPORT_MEMORY_DIVISOR 2u
 #define SERVICES_MEMORY_DIVISOR 4u
 
-enum { FD_SIGNALS, FD_SOCKETS, FD_SERVICES, FD_SNAPSHOTS, FD_COUNT };
+enum { FD_SIGNALS, FD_SOCKETS, FD_SERVICES, FD_SNAPSHOTS, FD_HASHER, FD_COUNT };
 
 typedef struct program {
     companion_t process;
@@ -118,11 +118,13 @@ static int program_run(program_t *self) {
         [FD_SOCKETS] = {.fd = sockets_fd(self->sockets), .events = POLLIN},
         [FD_SERVICES] = {.events = POLLIN},
         [FD_SNAPSHOTS] = {.events = POLLIN},
+        [FD_HASHER] = {.events = POLLIN},
     };
     companion_ready(&self->process);
     while (self->phase != SERVER_STOPPED) {
         fds[FD_SERVICES].fd = services_run(self) ? services_fd(self->services) : -1;
         fds[FD_SNAPSHOTS].fd = services_run(self) ? services_snapshot_fd(self->services) : -1;
+        fds[FD_HASHER].fd = services_run(self) ? services_hasher_fd(self->services) : -1;
         if (poll(fds, FD_COUNT, wait_ms(self, clock_now_ms())) < 0 && errno != EINTR) {
             log_error(&self->process.log, "cannot wait for clients: %s", strerror(errno));
             return EX_SOFTWARE;

@@ -47,6 +47,21 @@ METHODS = {
     "MoveLeader": "etcdserverpb.Maintenance MoveLeaderRequest HeaderResponse",
     "Authenticate": "etcdserverpb.Auth AuthenticateRequest AuthenticateResponse",
     "AuthStatus": "etcdserverpb.Auth Empty AuthStatusResponse",
+    "AuthEnable": "etcdserverpb.Auth Empty HeaderResponse",
+    "AuthDisable": "etcdserverpb.Auth Empty HeaderResponse",
+    "UserAdd": "etcdserverpb.Auth UserAddRequest HeaderResponse",
+    "UserGet": "etcdserverpb.Auth NameRequest RolesResponse",
+    "UserList": "etcdserverpb.Auth Empty UsersResponse",
+    "UserDelete": "etcdserverpb.Auth NameRequest HeaderResponse",
+    "UserChangePassword": "etcdserverpb.Auth UserPasswordRequest HeaderResponse",
+    "UserGrantRole": "etcdserverpb.Auth UserGrantRequest HeaderResponse",
+    "UserRevokeRole": "etcdserverpb.Auth UserRevokeRequest HeaderResponse",
+    "RoleAdd": "etcdserverpb.Auth NameRequest HeaderResponse",
+    "RoleGet": "etcdserverpb.Auth RoleRequest RoleGetResponse",
+    "RoleList": "etcdserverpb.Auth Empty RolesResponse",
+    "RoleDelete": "etcdserverpb.Auth RoleRequest HeaderResponse",
+    "RoleGrantPermission": "etcdserverpb.Auth RoleGrantRequest HeaderResponse",
+    "RoleRevokePermission": "etcdserverpb.Auth RoleRevokeRequest HeaderResponse",
 }
 
 

@@ -118,6 +118,22 @@ TABLE: list[tuple[str, Fields, set[str]]] = [
     ("Authenticate", lambda test, _: {"name": "nothing",
                                       "password": test.users["nothing"].password}, OPEN),
     ("AuthStatus", {}, ANY_USER),
+    ("AuthEnable", {}, ADMINS),
+    ("AuthDisable", {}, ADMINS),
+    ("RoleAdd", {"name": "r"}, ADMINS),
+    ("RoleGrantPermission", {"name": "r", "perm": {"key": b"k"}}, ADMINS),
+    ("RoleGet", {"role": "r"}, ADMINS),
+    ("RoleGet", {"role": "common"}, ANY_USER),
+    ("RoleList", {}, ADMINS),
+    ("UserAdd", {"name": "u"}, ADMINS),
+    ("UserChangePassword", {"name": "u", "password": "p"}, ADMINS),
+    ("UserGrantRole", {"user": "u", "role": "r"}, ADMINS),
+    ("UserGet", {"name": "nothing"}, ADMINS | {"nothing"}),
+    ("UserList", {}, ADMINS),
+    ("UserRevokeRole", {"name": "u", "role": "r"}, ADMINS),
+    ("UserDelete", {"name": "u"}, ADMINS),
+    ("RoleRevokePermission", {"role": "r", "key": b"k"}, ADMINS),
+    ("RoleDelete", {"role": "r"}, ADMINS),
 ]
 
 
@@ -131,6 +147,8 @@ def outcome(client: UserClient, method: str, fields: dict[str, Any]) -> str:
         stream.close()
         return getattr(response, "cancel_reason", "") or "OK"
     except grpc.RpcError as error:
+        if "cannot be disabled" in error.details():  # all that AuthDisable does
+            return "OK"
         return f"{error.code().name} {error.details()}"
 
 
@@ -144,7 +162,9 @@ class Grants(EtcdTestCase):
     def setUpClass(cls) -> None:
         super().setUpClass()
         cls.server = cls.class_etcd_node(key=True, tls=True)
-        cls.users = {name: cls.server.user_add(name, **rights) for name, rights in USERS.items()}
+        cls.server.call("role_add", "common")
+        cls.users = {name: cls.server.user_add(name, roles=["common"], **rights)
+                     for name, rights in USERS.items()}
         cls.root = cls.server.user_add("root", admin=True)
 
     def setUp(self) -> None:

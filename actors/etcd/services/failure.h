@@ -32,6 +32,17 @@ typedef struct failure {
         "etcdserver: authentication failed, invalid user ID or password")                          \
     ROW(invalid_token, UNAUTHENTICATED, "etcdserver: invalid auth token")                          \
     ROW(logins_disabled, FAILED_PRECONDITION, "etcdserver: authentication is not enabled")         \
+    ROW(user_exists, FAILED_PRECONDITION, "etcdserver: user name already exists")                  \
+    ROW(user_not_found, FAILED_PRECONDITION, "etcdserver: user name not found")                    \
+    ROW(role_exists, FAILED_PRECONDITION, "etcdserver: role name already exists")                  \
+    ROW(role_not_found, FAILED_PRECONDITION, "etcdserver: role name not found")                    \
+    ROW(role_empty, INVALID_ARGUMENT, "etcdserver: role name is empty")                            \
+    ROW(role_not_granted, FAILED_PRECONDITION, "etcdserver: role is not granted to the user")      \
+    ROW(permission_missing, INVALID_ARGUMENT, "etcdserver: permission not given")                  \
+    ROW(permission_not_granted, FAILED_PRECONDITION,                                               \
+        "etcdserver: permission is not granted to the role")                                       \
+    ROW(invalid_management, INVALID_ARGUMENT, "etcdserver: invalid auth management")               \
+    ROW(password_too_long, UNKNOWN, "bcrypt: password length exceeds 72 bytes")                    \
     ROW(too_many_requests, RESOURCE_EXHAUSTED, "etcdserver: too many requests")                    \
     ROW(not_leader, FAILED_PRECONDITION, "etcdserver: not leader")                                 \
     ROW(bad_transferee, FAILED_PRECONDITION, "etcdserver: bad leader transferee")                  \

@@ -46,7 +46,7 @@ void logins_reload(logins_t *self) {
 
 /* ---- failed logins ---- */
 
-static uint64_t address_of(const logins_t *self, const call_t *call) {
+uint64_t logins_address(const logins_t *self, const call_t *call) {
     return XXH3_64bits_withSeed(call->peer, strlen(call->peer), self->seed);
 }
 
@@ -54,7 +54,7 @@ static uint64_t address_of(const logins_t *self, const call_t *call) {
 void logins_log_failure(logins_t *self, const call_t *call, const char *reason, const char *name,
                         uint64_t now_ms) {
     figure_add(&self->stats->logins_failed, 1);
-    if (!throttle_allow(&self->address_lines, address_of(self, call), now_ms) ||
+    if (!throttle_allow(&self->address_lines, logins_address(self, call), now_ms) ||
         !throttle_allow(&self->all_lines, 0, now_ms)) {
         self->unlogged++;
         return;
@@ -71,7 +71,8 @@ void logins_log_failure(logins_t *self, const call_t *call, const char *reason, 
 
 uint64_t logins_penalty_ms(logins_t *self, const call_t *call, uint64_t now_ms) {
     uint64_t connection_ms = throttle_count(&self->connection_failures, call->connection, now_ms);
-    uint64_t address_ms = throttle_count(&self->address_failures, address_of(self, call), now_ms);
+    uint64_t address_ms =
+        throttle_count(&self->address_failures, logins_address(self, call), now_ms);
     return address_ms > connection_ms ? address_ms : connection_ms;
 }
 
@@ -151,7 +152,7 @@ uint64_t logins_owner(const logins_t *self, const login_t *login, const call_t *
     if (!login->required)
         return 0;
     slice_t identity = sender_identity(&login->sender);
-    uint64_t hash = login->open ? address_of(self, call)
+    uint64_t hash = login->open ? logins_address(self, call)
                                 : XXH3_64bits_withSeed(identity.data, identity.size, ~self->seed);
     return hash | 1;
 }

@@ -5,9 +5,9 @@
  * nothing about a user is cached here. The gateway also refuses requests without a login, so it is
  * harmless that drax-etcd learns of `key on` a moment late.
  *
- * A password is a random key of 256 bits, which cannot be guessed. The limits on failed logins
- * therefore only protect the node and its log, and never delay a correct password from another
- * connection, even one from the same address.
+ * The limits on failed logins protect the node and its log. They never refuse a correct password
+ * from another connection, even one from the same address, so nobody can lock a user out. As in
+ * etcd, it is the cost of bcrypt that slows down the guessing of a chosen password.
  */
 #ifndef DRAX_ACTORS_ETCD_LOGIN_H
 #define DRAX_ACTORS_ETCD_LOGIN_H
@@ -76,6 +76,8 @@ uint64_t logins_claimed_owner(const logins_t *self, const call_t *call, bool req
 /* Whether `sender` comes from the call's token, and the secret that sealed it has been dropped. */
 bool logins_outdated(const logins_t *self, const call_t *call, const sender_t *sender);
 
+/* A hash of the client's IP address. */
+uint64_t logins_address(const logins_t *self, const call_t *call);
 /* Counts a failed login, and logs it unless there are too many. `name` may be empty. */
 void logins_log_failure(logins_t *self, const call_t *call, const char *reason, const char *name,
                         uint64_t now_ms);

@@ -137,10 +137,15 @@ int services_snapshot_fd(const services_t *self) {
     return snapshots_fd(self->context.snapshots);
 }
 
+int services_hasher_fd(const services_t *self) {
+    return hasher_fd(self->context.hasher);
+}
+
 void services_turn(services_t *self, uint64_t now_ms) {
     context_t *context = context_at(self, now_ms);
     native_receive(context->native);
     snapshots_turn(context->snapshots);
+    hasher_report(context->hasher);
     timeouts_run(&context->timeouts);
     native_send(context->native);
 }
@@ -159,6 +164,8 @@ services_t *services_new(const settings_t *settings, const char *gateway, stats_
         return NULL;
     }
     if (context)
+        context->hasher = hasher_new();
+    if (context && context->hasher)
         context->native =
             native_new(&(native_options_t){.endpoint = gateway,
                                            .max_request_bytes = settings->max_request_bytes,
@@ -170,6 +177,8 @@ services_t *services_new(const settings_t *settings, const char *gateway, stats_
                                            .disconnected = feeds_disconnected});
     if (!context || !context->native) {
         log_error(log, "cannot create the client of the gateway: out of memory or descriptors");
+        if (context)
+            hasher_destroy(&context->hasher);
         free(self);
         return NULL;
     }
@@ -177,6 +186,7 @@ services_t *services_new(const settings_t *settings, const char *gateway, stats_
     if (!context->snapshots) {
         log_error(log, "cannot start the thread for snapshots: out of memory or descriptors");
         native_destroy(&context->native);
+        hasher_destroy(&context->hasher);
         free(self);
         return NULL;
     }
@@ -204,6 +214,7 @@ void services_destroy(services_t **self_p) {
         task_free(task);
     }
     snapshots_destroy(&context->snapshots);
+    hasher_destroy(&context->hasher);
     token_leases_free(context);
     node_stop(&context->node);
     feeds_free(&context->feeds);

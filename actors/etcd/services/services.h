@@ -38,6 +38,8 @@ call_handler_t services_handler(services_t *self);
 int services_fd(const services_t *self);
 /* The same for the thread that makes snapshots. */
 int services_snapshot_fd(const services_t *self);
+/* The same for the passwords that other threads have hashed. */
+int services_hasher_fd(const services_t *self);
 /* Handles the gateway's messages and the timeouts, and sends the requests that are waiting. */
 void services_turn(services_t *self, uint64_t now_ms);
 /* The latest time of the next turn. Ask after the last call of the handler. */

@@ -94,6 +94,18 @@ bool task_status_take(task_t *self, const native_answer_t *answer) {
     return !answer->code;
 }
 
+void task_hash(task_t *self, const char *password, const char *hash, hashed_fn *hashed,
+               hashing_t **job) {
+    const hashing_spec_t spec = {.password = password,
+                                 .hash = hash,
+                                 .connection = self->call->connection,
+                                 .address = logins_address(&self->context->logins, self->call),
+                                 .hashed = hashed,
+                                 .hint = self};
+    if (!hasher_add(self->context->hasher, &spec, job))
+        task_fail(self, &failure_no_memory);
+}
+
 Etcd__ResponseHeader task_header(task_t *self, const fields_t *result) {
     return node_header(&self->context->node, field_number(result, "revision"));
 }

@@ -9,6 +9,7 @@
 
 #include "actors/etcd/services/failure.h"
 #include "actors/etcd/services/feed.h"
+#include "actors/etcd/services/hasher.h"
 #include "actors/etcd/services/login.h"
 #include "actors/etcd/services/node.h"
 #include "actors/etcd/services/snapshot.h"
@@ -25,6 +26,7 @@ typedef struct context {
     node_t node;
     logins_t logins;
     snapshots_t *snapshots;
+    hasher_t *hasher;
     LIST_HEAD(, task) tasks;
     uint64_t promised_bytes; /* of the history, to the large deletions in progress */
     LIST_HEAD(, token_renewal) token_renewals; /* see token_lease.h */
@@ -85,6 +87,10 @@ bool task_hold(task_t *self, size_t *part, size_t bytes);
 /* The same for memory that stays for as long as the client likes (call_keep). If this returns
  * false, nothing has changed, and the task goes on. */
 bool task_keep(task_t *self, size_t *part, size_t bytes);
+/* Checks the password against `hash`, or else hashes it (hasher.h). The callback's hint is the
+ * task, whose release must cancel `*job`. May end the task. */
+void task_hash(task_t *self, const char *password, const char *hash, hashed_fn *hashed,
+               hashing_t **job);
 /* A header with the `revision` of a native result, or else the highest revision that was seen. */
 Etcd__ResponseHeader task_header(task_t *self, const fields_t *result);
 /* The etcd error for a native one (failure_of). Logs it if it means that the login has failed. */

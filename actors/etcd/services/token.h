@@ -1,9 +1,10 @@
 /* token.h: passwords and tokens (docs/SECURITY.md).
  *
- * A password is a user's secret key, and a token names the matching public key. So a login stores
- * nothing, and both stop working when the user loses that key. A token is valid at every node,
- * because the key that seals it is derived from the cluster secrets. Use extends it beyond
- * `expires_s` (token_uses.h).
+ * A derived password is a user's secret key, and a token names the matching public key, or the key
+ * that stands for a chosen password (store/record/principal.h). So a login stores nothing, and its
+ * token stops working when the user loses that key. A token is valid at every node, because the key
+ * that seals it is derived from the cluster secrets. Use extends it beyond `expires_s`
+ * (token_uses.h).
  *
  *   token = hexadecimal(public_key expires_s:u64 mac)
  *   mac   = HMAC-SHA256(sealing key, public_key expires_s)

@@ -62,6 +62,36 @@
         "/etcdserverpb.Maintenance/MoveLeader", "/maintenance/transfer-leadership")                \
     ROW(AUTHENTICATE, authenticate, UNARY, AuthenticateRequest, authenticate_request,              \
         "/etcdserverpb.Auth/Authenticate", "/auth/authenticate")                                   \
+    ROW(AUTH_ENABLE, auth_enable, UNARY, Empty, empty, "/etcdserverpb.Auth/AuthEnable",            \
+        "/auth/enable")                                                                            \
+    ROW(AUTH_DISABLE, auth_disable, UNARY, Empty, empty, "/etcdserverpb.Auth/AuthDisable",         \
+        "/auth/disable")                                                                           \
+    ROW(USER_ADD, user_add, UNARY, UserAddRequest, user_add_request, "/etcdserverpb.Auth/UserAdd", \
+        "/auth/user/add")                                                                          \
+    ROW(USER_GET, user_get, UNARY, NameRequest, name_request, "/etcdserverpb.Auth/UserGet",        \
+        "/auth/user/get")                                                                          \
+    ROW(USER_LIST, user_list, UNARY, Empty, empty, "/etcdserverpb.Auth/UserList",                  \
+        "/auth/user/list")                                                                         \
+    ROW(USER_DELETE, user_delete, UNARY, NameRequest, name_request,                                \
+        "/etcdserverpb.Auth/UserDelete", "/auth/user/delete")                                      \
+    ROW(USER_CHANGE_PASSWORD, user_change_password, UNARY, UserPasswordRequest,                    \
+        user_password_request, "/etcdserverpb.Auth/UserChangePassword", "/auth/user/changepw")     \
+    ROW(USER_GRANT_ROLE, user_grant_role, UNARY, UserGrantRequest, user_grant_request,             \
+        "/etcdserverpb.Auth/UserGrantRole", "/auth/user/grant")                                    \
+    ROW(USER_REVOKE_ROLE, user_revoke_role, UNARY, UserRevokeRequest, user_revoke_request,         \
+        "/etcdserverpb.Auth/UserRevokeRole", "/auth/user/revoke")                                  \
+    ROW(ROLE_ADD, role_add, UNARY, NameRequest, name_request, "/etcdserverpb.Auth/RoleAdd",        \
+        "/auth/role/add")                                                                          \
+    ROW(ROLE_GET, role_get, UNARY, RoleRequest, role_request, "/etcdserverpb.Auth/RoleGet",        \
+        "/auth/role/get")                                                                          \
+    ROW(ROLE_LIST, role_list, UNARY, Empty, empty, "/etcdserverpb.Auth/RoleList",                  \
+        "/auth/role/list")                                                                         \
+    ROW(ROLE_DELETE, role_delete, UNARY, RoleRequest, role_request,                                \
+        "/etcdserverpb.Auth/RoleDelete", "/auth/role/delete")                                      \
+    ROW(ROLE_GRANT_PERMISSION, role_grant_permission, UNARY, RoleGrantRequest, role_grant_request, \
+        "/etcdserverpb.Auth/RoleGrantPermission", "/auth/role/grant")                              \
+    ROW(ROLE_REVOKE_PERMISSION, role_revoke_permission, UNARY, RoleRevokeRequest,                  \
+        role_revoke_request, "/etcdserverpb.Auth/RoleRevokePermission", "/auth/role/revoke")       \
     ROW(AUTH_STATUS, auth_status, UNARY, Empty, empty, "/etcdserverpb.Auth/AuthStatus",            \
         "/auth/status")
 

@@ -268,14 +268,13 @@ static int flags_check(const cli_t *cli) {
                         cli->command->name, cli->command->usage);
     for (size_t i = 0; i < cli->text_count; i++)
         if (!certificate_names_valid(role_of(cli, i), cli->texts[i].text))
-            return cli_fail(
-                EXIT_USAGE, "%s, not '%s'",
-                role_of(cli, i) == CERTIFICATE_SERVER
-                    ? "--server needs host names or IP addresses, separated by commas "
-                      "and without ports or brackets"
-                    : "--user needs one user name of up to 64 bytes, without a comma "
-                      "or a slash, and without @ at its start",
-                cli->texts[i].text);
+            return cli_fail(EXIT_USAGE, "%s, not '%s'",
+                            role_of(cli, i) == CERTIFICATE_SERVER
+                                ? "--server needs host names or IP addresses, separated by commas "
+                                  "and without ports or brackets"
+                                : "--user needs one user name of up to 64 bytes, without a comma "
+                                  "or a slash, and without @ at its start",
+                            cli->texts[i].text);
     return EXIT_OK;
 }
 

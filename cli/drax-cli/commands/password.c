@@ -9,11 +9,12 @@ typedef struct password {
     char text[BCRYPT_PASSWORD_MAX + sizeof "\r\n"]; /* so that a longer one is noticed */
 } password_t;
 
+/* readpassphrase turns the echo off only on the controlling terminal. */
 static int terminal_read(password_t *out) {
     password_t again = {""};
     int code = EXIT_OK;
-    if (!readpassphrase("New password: ", out->text, sizeof out->text, RPP_ECHO_OFF) ||
-        !readpassphrase("Again: ", again.text, sizeof again.text, RPP_ECHO_OFF))
+    if (!readpassphrase("New password: ", out->text, sizeof out->text, RPP_REQUIRE_TTY) ||
+        !readpassphrase("Again: ", again.text, sizeof again.text, RPP_REQUIRE_TTY))
         code = cli_fail(EXIT_IO, "cannot read the password from the terminal");
     else if (strcmp(out->text, again.text) != 0)
         code = cli_fail(EXIT_USAGE, "the two passwords differ");

@@ -42,7 +42,6 @@ static void bad_requests_never_reach_the_services(void **state) {
         {"/v3/kv/put", "", 0, false, "no such gRPC method"},
         {"/etcdserverpb.Cluster/MemberAdd", "", 0, false, "drax-cli member"},
         {"/etcdserverpb.Maintenance/Downgrade", "", 0, false, "drax-cli upgrade"},
-        {"/etcdserverpb.Auth/UserAdd", "", 0, false, "drax-cli user"},
     };
     port_t *port = *state;
     client_t *client = client_new(port);
