@@ -35,8 +35,7 @@ class MigrationTestCase(ProgramTestCase):
 
     def setUp(self) -> None:
         super().setUp()
-        self.variables = {"PATH": f"{BIN}:{os.environ['PATH']}",
-                          "DRAX_ENDPOINTS": self.drax.nodes[0].home}
+        self.variables = {"PATH": f"{BIN}:{os.environ['PATH']}"}
 
     def typed(self, block: str) -> str:
         return self.finish(self.start("bash", "-euc", block, env=self.variables))
@@ -126,7 +125,7 @@ class Kubernetes(MigrationTestCase, ApiServerTestCase):
         self.typed(move.replace("/var/lib/drax m1:2380",
                                 f"{first.home} {first.addr} {first.raft_addr}"))
         etcd.process.close()
-        first.start()
+        self.variables["DRAX_ENDPOINTS"] = first.start().home
         self.typed(secure.replace("kube-apiserver-etcd-client", "client"))
         for node in others:
             node.start()
@@ -158,6 +157,7 @@ class Patroni(MigrationTestCase, PatroniTestCase):
         etcd = RealEtcd(self)
         etcd.login_require("old", "secret", "/service/")
         self.variables |= {"ETCD": etcd.url, "ETCD_USER": "old", "SCOPE": "pg", "CONFIG": "n0.yml"}
+        self.variables["DRAX_ENDPOINTS"] = self.drax.nodes[0].home
         self.addrs = [etcd.url.removeprefix("http://")]
         members = []
         for index, role in enumerate(("primary", "replica")):
