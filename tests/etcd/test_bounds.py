@@ -7,6 +7,7 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import socket
 import struct
 from collections.abc import Iterator
@@ -15,6 +16,7 @@ from typing import Any
 import grpc
 from etcd_harness import EtcdError, EtcdNode, EtcdTestCase, b64, call, unb64
 from harness import wait_until
+from watched import fetch
 
 MIB = 1 << 20
 TIMEOUT_S = 60
@@ -128,6 +130,20 @@ class Bounds(EtcdTestCase):
             self.connect(post("kv/range", key=b64("large")))
             call(self.served, "kv/range", key=b64("small"))
         self.large_is_served_at_their_cost(evictions)
+
+    def test_a_deletion_whose_response_is_cut_off_is_not_to_be_repeated(self) -> None:
+        def codes() -> list[str]:
+            text = fetch(self.served.etcd, "/metrics").text
+            return re.findall(r'code="(\w+)",grpc_method="DeleteRange".* 1$', text, re.MULTILINE)
+
+        for number in range(8):  # they fit into one native message
+            call(self.served, "kv/put", key=b64(f"d/{number}"), value=b64(LARGE))
+        client = self.connect(post("kv/deleterange", key=b64("d/"), range_end=b64("d0"),
+                                   prev_kv=True))
+        self.assertEqual(client.recv(12, socket.MSG_WAITALL), b"HTTP/1.1 200")
+        for _ in range(40):
+            self.connect(post("kv/range", key=b64("large")))
+        self.assertEqual(wait_until(codes, TIMEOUT_S, "the end of the deletion"), ["DataLoss"])
 
     def test_clients_that_do_not_finish_their_requests(self) -> None:
         evictions = self.evictions()

@@ -68,14 +68,17 @@ void task_send(task_t *self, native_request_t *request, native_kind_t kind,
 
 static bool result_reserve(void *hint, size_t bytes) {
     task_t *self = hint;
-    if (!self->call || call_reserve(self->call, bytes))
+    if (!self->call)
         return true;
-    self->call->irrevocable |= self->request.applied;
-    return false;
+    bool reserved = call_reserve(self->call, bytes);
+    if (self->request.applied) /* a Campaign goes on after its write, and may be repeated */
+        self->call->irrevocable = !reserved;
+    return reserved;
 }
 
 void task_ask(task_t *self, native_kind_t kind, native_answered_fn *answered) {
     self->request.reserve = result_reserve;
+    self->writes = kind == NATIVE_WRITE;
     task_send(self, &self->request, kind, answered, self);
 }
 
@@ -123,6 +126,7 @@ const failure_t *task_failure(task_t *self, const native_answer_t *answer) {
 }
 
 void task_reply(task_t *self, const ProtobufCMessage *response) {
+    self->call->irrevocable |= self->writes; /* a large response can still be cut off */
     call_reply(self->call, response);
     task_free(self);
 }

@@ -64,6 +64,7 @@ struct task {
     const failure_t *denial; /* only with ACCESS_WATCH: why the call has no valid login */
     size_t held_bytes, kept_bytes;
     native_request_t request;
+    bool writes; /* the request of the last task_ask is a write */
     LIST_ENTRY(task) link;
 };
 

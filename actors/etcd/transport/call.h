@@ -52,8 +52,8 @@ typedef struct call {
     uint64_t connection;  /* the same for all calls of a client's connection; never 0 or reused */
     uint64_t deadline_ms; /* when the transport will cancel the call; UINT64_MAX: never */
     void *data;           /* for the services; NULL at first */
-    /* Set by the services if a write is applied, but its result is still to be fetched. From then on,
-     * any error reaches the client as GRPC_DATA_LOSS. */
+    /* Set by the services if a write is applied, but its result is still to be fetched or sent.
+     * While it is set, any error reaches the client as GRPC_DATA_LOSS. */
     bool irrevocable;
 
     /* Who is calling. None of this changes during a call. */
