@@ -168,6 +168,21 @@ class SmallNode(LargeTestCase):
         self.assertTrue(0 < cut_off < len(streams), cut_off)
 
 
+class LargeNode(LargeTestCase):
+    def test_a_deletion_that_just_does_not_fit_into_one_native_message(self) -> None:
+        """A native pair has two ids for a lease whose id the client chose."""
+        etcd = GrpcClient(self, self.etcd_node())
+        etcd.call("LeaseGrant", ID=2 ** 40, TTL=600)
+        count = 1024
+        value = bytes(16 * MIB // count - 60)
+        for start in range(0, count, 64):
+            etcd.call("Txn", success=[
+                {"request_put": {"key": b"d/%04d" % number, "value": value, "lease": 2 ** 40}}
+                for number in range(start, start + 64)])
+        response = etcd.call("DeleteRange", **prefix(b"d/"), prev_kv=True)
+        self.assertEqual(len(response.prev_kvs), count)
+
+
 class LittleHistory(LargeTestCase):
     def test_a_deletion_returns_more_than_the_history_may_keep(self) -> None:
         etcd = GrpcClient(self, self.etcd_node(flags=["--history-size", "1MiB"]))

@@ -13,9 +13,9 @@
 #include "actors/etcd/services/pager.h"
 
 #define NATIVE_MAX_BYTES LIMIT_REQUEST_MAX_BYTES
-#define NATIVE_PAIR_BYTES 32u /* about what a native pair has more than one of etcd */
-#define HISTORY_PAIR_BYTES                                                                         \
-    256u /* generously, what the history takes for a pair besides its bytes */
+#define NATIVE_PAIR_BYTES 80u /* the most that a native pair has more than one of etcd */
+/* Generously, what the history takes for a pair besides its bytes. */
+#define HISTORY_PAIR_BYTES 256u
 /* The history has each key three times, and other clients and nodes use it meanwhile. */
 #define HISTORY_MARGIN 3u
 #define ROOM_RETRY_MS 100u
