@@ -148,6 +148,15 @@ class SingleNode(EtcdTestCase):
         wait_until(lambda: total(node, "grpc_server_handled", "Unavailable", WATCH), 30, "an end")
         self.assertEqual(watch_streams(node), 0)
 
+    def test_hashkv_keeps_its_revision_while_a_client_compacts(self) -> None:
+        etcd = GrpcClient(self, self.etcd_node())
+        for number in range(40):  # a page each
+            etcd.put(b"k%d" % number, bytes(MIB))
+        hashing = etcd.start("HashKV")
+        while not hashing.done():
+            etcd.call("Compact", revision=etcd.put(b"other"))
+        self.assertGreater(hashing.result().hash_revision, 40)
+
     def test_sizes_and_memory(self) -> None:
         for actors, quota in ("processes", 0), ("threads", 64 * MIB):
             node = self.etcd_node(flags=[f"--actors={actors}", f"--quota={quota}"])

@@ -15,17 +15,17 @@
  * if this field is equal. */
 #define NO_COMPACTION (-1)
 
-typedef struct hashing {
+typedef struct kv_hash {
     task_t task;
     int64_t revision;        /* that is hashed; 0 until the first page, if it is the current one */
     uint64_t first_revision; /* the store's, when the first page was read */
     uint64_t hash;
-} hashing_t;
+} kv_hash_t;
 
 static void page_answered(void *hint, const native_answer_t *answer);
 
 /* `last` is the last key of the previous page, and is empty for the first page. */
-static void page_ask(hashing_t *self, slice_t last) {
+static void page_ask(kv_hash_t *self, slice_t last) {
     static const slice_t smallest = {(const uint8_t *) "", 1};
     encoder_t *body = &self->task.request.body;
     encode_method(body, METHOD_RANGE, 2);
@@ -34,6 +34,7 @@ static void page_ask(hashing_t *self, slice_t last) {
     encode_flag(body, "full", true);
     encode_flag(body, "stale", true);
     encode_number(body, "revision", self->revision);
+    encode_flag(body, last.size ? "pinned" : "pin", true);
     encode_option(body, "count");
     pack_bool(&body->bytes, false);
     task_send(&self->task, &self->task.request, NATIVE_REPEATABLE, page_answered, self);
@@ -48,7 +49,7 @@ static uint64_t pair_hash(const Etcd__KeyValue *pair, uint64_t hash) {
     return XXH3_64bits_withSeed(numbers, sizeof numbers, hash);
 }
 
-static void hash_reply(hashing_t *self) {
+static void hash_reply(kv_hash_t *self) {
     Etcd__ResponseHeader header = node_header(&self->task.context->node, self->first_revision);
     Etcd__HashKVResponse response = ETCD__HASH_KVRESPONSE__INIT;
     response.header = &header;
@@ -59,7 +60,7 @@ static void hash_reply(hashing_t *self) {
 }
 
 static void page_answered(void *hint, const native_answer_t *answer) {
-    hashing_t *self = hint;
+    kv_hash_t *self = hint;
     if (answer->code) {
         task_fail_native(&self->task, answer);
         return;
@@ -82,10 +83,10 @@ static void page_answered(void *hint, const native_answer_t *answer) {
 }
 
 static void hash_kv_begin(task_t *task) {
-    hashing_t *self = (hashing_t *) task;
+    kv_hash_t *self = (kv_hash_t *) task;
     const Etcd__HashKVRequest *request = task->message;
     self->revision = request->revision > 0 ? request->revision : 0;
     page_ask(self, (slice_t){0});
 }
 
-const service_t hash_kv_service = {.size = sizeof(hashing_t), .request = hash_kv_begin};
+const service_t hash_kv_service = {.size = sizeof(kv_hash_t), .request = hash_kv_begin};
