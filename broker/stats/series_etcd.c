@@ -38,13 +38,15 @@ static void raft_write(exposition_t *self, const stats_t *stats) {
                   "Number of writes that are waiting for a response.");
 }
 
+/* etcd's requests wait for its backend's commit, so its alert expects 250 ms at most. Here they wait
+ * only for the write-ahead log. A flush of the state may take seconds on a healthy disk. */
 static void disk_write(exposition_t *self, const stats_storage_t *storage) {
     metric_family(self, METRIC_HISTOGRAM, "etcd_disk_wal_fsync_duration_seconds",
                   "Latency of write-ahead log syncs.");
     metric_histogram(self, "", &storage->syncs);
     metric_family(self, METRIC_HISTOGRAM, "etcd_disk_backend_commit_duration_seconds",
-                  "Latency of state flushes to LevelDB. Requests do not wait for these flushes.");
-    metric_histogram(self, "", &storage->flushes);
+                  "The same latency, because that sync is what commits a write to the disk.");
+    metric_histogram(self, "", &storage->syncs);
 }
 
 /* etcd's alerts compare the size with the quota, so a quota that is not known yet must not be 0. */

@@ -157,6 +157,13 @@ class SingleNode(EtcdTestCase):
             etcd.call("Compact", revision=etcd.put(b"other"))
         self.assertGreater(hashing.result().hash_revision, 40)
 
+    def test_a_commit_is_what_a_write_waits_for(self) -> None:
+        node = self.etcd_node()
+        etcd = GrpcClient(self, node)
+        for _ in range(20):
+            etcd.put(b"k")
+        self.assertGreaterEqual(total(node, "etcd_disk_backend_commit", "_count"), 20)
+
     def test_sizes_and_memory(self) -> None:
         for actors, quota in ("processes", 0), ("threads", 64 * MIB):
             node = self.etcd_node(flags=[f"--actors={actors}", f"--quota={quota}"])
