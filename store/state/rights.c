@@ -272,14 +272,18 @@ int rights_check(state_t *self, const principal_t *who, const request_t *request
     return rc == 0 && has_operations ? txn_visit(request, part_check, &check) : rc;
 }
 
-/* Checks the option `as`. An unknown name counts as a user without grants. */
+/* Checks the option `as`. An unknown name counts as a user without grants. Roles do not count,
+ * because the web UI shows to anyone what passes as the user `web`, and a user of that name may
+ * have come from etcd, where it means nothing special. */
 static int as_check(state_t *self, const principal_t *who, const request_t *request,
                     refusal_t *out) {
     if (!who->admin)
         return refuse(&(check_t){self, who, request->method, out, request}, "as another user",
                       "that is for administrators");
-    const principal_t *other = principals_named(&self->principals, request->as);
-    return rights_check(self, other ? other : &(principal_t){.name = request->as}, request, out);
+    const principal_t *named = principals_named(&self->principals, request->as);
+    principal_t other = named ? *named : (principal_t){.name = request->as};
+    other.role_count = 0;
+    return rights_check(self, &other, request, out);
 }
 
 int state_admit(state_t *self, const request_t *request, refusal_t *out) {

@@ -222,6 +222,16 @@ static void a_waiter_loses_its_turn_with_its_role(void **state) {
     assert_string_equal(world_settled(world), "1 PERMISSION_DENIED; ");
 }
 
+static void the_option_as_ignores_roles(void **state) {
+    const char *get = "'get', ['k', {'as': 'u'}]";
+    world_t *world = *state;
+    ADMIN("'user_add', ['boss', {'admin': true}]");
+    ADMIN("'role_grant', ['r', '', '', {'right': 'read'}]");
+    assert_false(admits(world, "boss", get));
+    ADMIN("'user_grant', ['u', {'read': ['k']}]");
+    assert_true(admits(world, "boss", get));
+}
+
 /* ---- changes ---- */
 
 static void a_new_role_with_an_old_name_has_no_users(void **state) {
@@ -347,6 +357,7 @@ int main(void) {
         TEST(writing_alone_reveals_nothing),
         TEST(a_shared_lease_needs_only_the_right_to_write_its_keys),
         TEST(a_waiter_loses_its_turn_with_its_role),
+        TEST(the_option_as_ignores_roles),
         TEST(a_new_role_with_an_old_name_has_no_users),
         TEST(a_refused_change_changes_nothing),
         TEST(the_limits_hold),
