@@ -35,6 +35,17 @@ class RealSource(EtcdTestCase):
         self.assertEqual(code, 0, err)
         self.assertRegex(etcdctl(self.drax, "lease", "timetolive", "--keys", lease),
                          rf"{lease} granted with TTL\(600s\).*\[leased\]")
+        self.assertNotIn("etcd has authentication enabled", err)
+
+    def test_authentication_is_noticed_without_a_password(self) -> None:
+        etcd = RealEtcd(self, tls=True)
+        for line in ("user add root:root", "user grant-role root root", "user add client:p",
+                     "user grant-role client root", "auth enable"):
+            etcd.ctl(*line.split())
+        code, err = self.run_import(etcd, "--etcd-ca", etcd.ca, "--etcd-cert", etcd.cert,
+                                    "--etcd-key", etcd.key)
+        self.assertEqual(code, 0, err)
+        self.assertIn("etcd has authentication enabled, but Drax has not", err)
 
     def test_password(self) -> None:
         etcd = RealEtcd(self)

@@ -126,6 +126,8 @@ typedef bool source_lease_fn(migration_t *self, int64_t id);
 int source_call(migration_t *self, const char *method, protobuf_t *request, bytes_t *response);
 bool source_status_check(migration_t *self, int status);
 bool source_login(migration_t *self);
+/* Whether etcd has authentication enabled. If it has, this may leave a failed login in its log. */
+bool source_checks_passwords(migration_t *self);
 bool source_state_read(migration_t *self, source_state_t *out);
 /* Reads all keys to import as they were at that state, in pages. */
 bool source_pages_visit(migration_t *self, const source_state_t *state, source_page_fn *visit,

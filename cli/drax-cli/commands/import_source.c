@@ -82,6 +82,14 @@ bool source_login(migration_t *self) {
     return !self->settings->user || source_status_check(self, login(self));
 }
 
+/* Without authentication, etcd refuses a login with FAILED_PRECONDITION. */
+bool source_checks_passwords(migration_t *self) {
+    protobuf_t nobody = {0};
+    bytes_t response;
+    return self->token || source_call(self, "etcdserverpb.Auth/Authenticate", &nobody, &response) ==
+                              GRPC_INVALID_ARGUMENT;
+}
+
 /* Whether a failed call may succeed later. An expired token is replaced. */
 static bool call_prepare_retry(migration_t *self, int status) {
     if (status == GRPC_UNAUTHENTICATED && self->settings->user)

@@ -53,7 +53,7 @@ bool users_copy(migration_t *self) {
     if (status == GRPC_OK)
         self->protected = protobuf_number(response, STATUS_ENABLED);
     else /* etcd 3.4 has no such call */
-        self->protected = status == GRPC_PERMISSION_DENIED || self->token;
+        self->protected = status == GRPC_PERMISSION_DENIED || source_checks_passwords(self);
     return all_copy(self, true) && (self->users_omitted || all_copy(self, false));
 }
 
