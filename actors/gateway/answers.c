@@ -5,6 +5,7 @@
  */
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "actors/gateway/internal.h"
 #include "broker/limits.h"
@@ -90,8 +91,9 @@ static bool response_send(gateway_actor_t *self, account_t *account, envelope_t 
     bool proxied = envelope->connection == CONNECTION_PROXY; /* drax-etcd reads, and asks again */
     if (rc == DRAX_ETOOLARGE && !proxied && self->now_ms >= self->dropped_ms) {
         self->dropped_ms = self->now_ms + GATEWAY_WARN_MS;
+        const char *user = shares_find(self->shares, &envelope->sender)->name;
         log_warning(self->log, "a client is not reading its responses, so some are dropped user=%s",
-                    shares_find(self->shares, &envelope->sender)->name);
+                    rpc_name_shown((slice_t){(const uint8_t *) user, strlen(user)}).text);
     }
     if (rc == DRAX_ETOOLARGE && size > GATEWAY_SMALL_BYTES && envelope->method != METHOD_UNKNOWN)
         dropped_error_send(self, account, envelope, msgid);
