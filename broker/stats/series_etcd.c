@@ -38,7 +38,7 @@ static void raft_write(exposition_t *self, const stats_t *stats) {
                   "Number of writes that are waiting for a response.");
 }
 
-/* etcd's requests wait for its backend's commit, so its alert expects 250 ms at most. Here they wait
+/* etcd's requests wait for its backend's commit, so its alert fires at 250 ms. Here they wait
  * only for the write-ahead log. A flush of the state may take seconds on a healthy disk. */
 static void disk_write(exposition_t *self, const stats_storage_t *storage) {
     metric_family(self, METRIC_HISTOGRAM, "etcd_disk_wal_fsync_duration_seconds",

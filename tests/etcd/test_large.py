@@ -121,7 +121,8 @@ class SmallNode(LargeTestCase):
         value = bytes(500_000)
         clients = [GrpcClient(self, self.served) for _ in range(4)]
         keys = [b"w/%d" % number for number in range(60)]
-        for put in [clients[i % 4].start("Put", key=key, value=value) for i, key in enumerate(keys)]:
+        puts = [clients[i % 4].start("Put", key=key, value=value) for i, key in enumerate(keys)]
+        for put in puts:
             put.result()
         for get in [clients[i % 4].start("Range", key=key) for i, key in enumerate(keys)]:
             self.assertEqual(len(get.result().kvs[0].value), len(value))

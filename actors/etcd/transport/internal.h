@@ -187,7 +187,7 @@ struct server {
 void connection_dismiss(connection_t *self);
 /* Dismisses a connection whose deadline has passed. */
 void connection_expire(connection_t *self);
-/* Starts a handshake that has waited for memory, or closes a connection whose buffers have stalled. */
+/* Starts a handshake that has waited for memory, or closes a connection with stalled buffers. */
 void connection_sweep(connection_t *self);
 
 /* ---- handshake.c ---- */
