@@ -10,7 +10,7 @@ from typing import Any
 
 from etcd_harness import EtcdError, EtcdTestCase, b64, call, etcdctl
 from grpc_client import GrpcClient, prefix
-from harness import CLI, environment
+from harness import CLI, cli_run, environment
 from real_etcd import RealEtcd
 from snapshot_files import accounts_of, cli, data_of, drax_restore, token_of
 
@@ -71,6 +71,17 @@ class Snapshots(EtcdTestCase):
                          [(1, b"a/1"), (1, b"a/2")])
         stream.create(key=b"b", start_revision=revision - 1)
         self.assertEqual(stream.next().compact_revision, revision)
+
+    def test_too_many_keys_on_a_lease(self) -> None:
+        etcd: Any = RealEtcd(self)
+        client = GrpcClient(self, etcd)
+        client.put_all([b"%d" % number for number in range(100_001)], lease=client.grant())
+        etcd.ctl("snapshot", "save", self.file)
+        code, _, err = cli_run("snapshot", "check", self.file)
+        self.assertEqual((code, "its lease has more than 100,000 keys" in err), (74, True), err)
+        client.put(b"0")
+        etcd.ctl("snapshot", "save", self.file)
+        self.assertIn("keys\t100001\n", cli("snapshot", "info", self.file)[0])
 
     def test_users(self) -> None:
         node = self.etcd_node(key=True)

@@ -37,10 +37,10 @@ def data_of(store: Any, token: str | None = None) -> dict[str, Any]:
 
 
 def accounts_of(store: Any, token: str | None = None) -> dict[str, Any]:
-    """Each user's roles, and each role's permissions."""
+    """Each user's roles, and each role's permissions. etcd 3.4 and 3.5 show root's differently."""
     users = {name: call(store, "auth/user/get", token, name=name).get("roles", [])
              for name in call(store, "auth/user/list", token).get("users", [])}
     roles = {name: sorted(sorted(permission.items()) for permission
                           in call(store, "auth/role/get", token, role=name).get("perm", []))
              for name in call(store, "auth/role/list", token).get("roles", [])}
-    return {"users": users, "roles": roles}
+    return {"users": users, "roles": roles | {"root": "root" in roles}}

@@ -4,7 +4,7 @@ set(environment
   DRAX_BIN=${CMAKE_BINARY_DIR}/bin
   PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster:${CMAKE_SOURCE_DIR}/tests/etcd
 )
-foreach(module test_differential test_openstack)
+foreach(module test_differential test_snapshot_moves test_openstack)
   add_test(NAME programs_${module} COMMAND ${DRAX_PYTHON} -B -m unittest -v ${module}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(programs_${module} PROPERTIES COST 30 TIMEOUT 600

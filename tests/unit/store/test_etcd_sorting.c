@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/statvfs.h>
 
 #include "broker/error.h"
 #include "store/bytes.h"
@@ -84,6 +85,27 @@ static void says_why_it_has_no_temporary_file(void **state) {
     assert_int_equal(rc, DRAX_EIO);
     assert_non_null(strstr(conversion.problem, "temporary file in /nonexistent: No such file"));
     sorter_destroy(&sorter);
+}
+
+/* Replaces libc's: a volume of 1000 MiB, of which `free_mib` are free. */
+static fsblkcnt_t free_mib;
+
+int fstatvfs(int fd, struct statvfs *out) { /* NOLINT(readability-inconsistent-*): libc's names */
+    (void) fd;
+    *out = (struct statvfs){.f_frsize = 1 << 20, .f_blocks = 1000, .f_bavail = free_mib};
+    return 0;
+}
+
+static void spares_a_tenth_of_the_disk(void **state) {
+    conversion_t conversion = {.spares_disk = true};
+    spool_t spool = spool_empty(&conversion);
+    int rc = 0;
+    (void) state;
+    for (free_mib = 200; rc == 0 && free_mib; free_mib--)
+        rc = spool_append(&spool, (slice_t){filler, VALUE_MOST_BYTES});
+    assert_int_equal(rc, DRAX_ENOSPC);
+    assert_in_range(spool.file_size, 1, 1 << 20);
+    spool_free(&spool);
 }
 
 /* ---- trees ---- */
@@ -183,6 +205,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(sorts_and_keeps_the_newest),
         cmocka_unit_test(says_why_it_has_no_temporary_file),
+        cmocka_unit_test(spares_a_tenth_of_the_disk),
         cmocka_unit_test(trees_of_every_size),
         cmocka_unit_test(a_branch_that_contains_itself),
     };
