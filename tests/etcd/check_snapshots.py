@@ -2,6 +2,7 @@
 
 tests/programs/test_snapshot_moves.py compares what both stores serve after random requests."""
 
+import fcntl
 import os
 import pathlib
 import pty
@@ -125,8 +126,9 @@ class Snapshots(EtcdTestCase):
                                   stdout=subprocess.DEVNULL, env=environment()) as process:
                 os.close(side)
                 assert process.stdin
+                fcntl.fcntl(process.stdin, fcntl.F_SETPIPE_SZ, 4096)  # to wait until it reads
                 process.stdin.write(contents)
                 process.stdin.flush()
-                self.assertRaises(subprocess.TimeoutExpired, process.wait, 1)
+                self.assertRaises(subprocess.TimeoutExpired, process.wait, 0.3)
             self.assertEqual(process.returncode, 0)
             self.assertRegex(os.read(terminal, 4096), rb"\] +\d+% +" + verb)
