@@ -10,7 +10,7 @@ import sys
 # What each folder shows to others.
 SHOWS = {
     "include": "drax drax_node",
-    "broker/base": "array clock outfile protobuf utf8",
+    "broker/base": "array clock outfile protobuf utf8 web_user",
     "broker": "address curve error lateness limits location log lookup memory thread",
     "broker/text": "flag text zpl",
     "broker/x509": "chain",

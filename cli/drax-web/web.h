@@ -22,12 +22,11 @@
 #include <pthread.h>
 #include <stdio.h>
 
+#include "broker/base/web_user.h"
 #include "broker/config/config.h"
 #include "broker/stats/stats.h"
 #include "cli/survey/backups.h"
 #include "cli/survey/survey.h"
-
-#define WEB_USER "web"
 
 /* Shared by the threads of all connections. */
 typedef struct web {

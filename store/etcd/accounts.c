@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "broker/base/web_user.h"
 #include "broker/rpc/rpc.h"
 
 /* The ids below this one are those of nobody and of the cluster's operator. */
@@ -69,6 +70,11 @@ int etcd_user_read(conversion_t *conversion, slice_t name, bytes_t message, size
                         .password = password_read(conversion, name, message)};
     for (bytes_t field; protobuf_next(&message, USER_ROLES, &field);) {
         const slice_t role = {field.data, field.size};
+        if (slice_compare(name, slice_of_text(WEB_USER)) == 0) {
+            conversion_warn(conversion, "the user '%s' gets no roles, because %s", WEB_USER,
+                            WEB_USER_DANGER);
+            break;
+        }
         if (!rpc_role_valid(role))
             return name_refuse(conversion, "role", role);
         if (!principal_role_add(&user, role))
@@ -95,8 +101,8 @@ int etcd_role_read(conversion_t *conversion, slice_t name, bytes_t message, size
             continue; /* it allows nothing in etcd either, and nor does an empty range */
         permit_t permit = permit_of_etcd(field_slice(permission, PERMISSION_KEY),
                                          field_slice(permission, PERMISSION_END), (unsigned) type);
-        if (permit.start.size > LIMIT_GRANT_BYTES || permit.end.size > LIMIT_GRANT_BYTES)
-            return refuse(conversion, "role", name, "a permission has a key of over 512 bytes");
+        if (permit.start.size > LIMIT_PERMIT_BYTES || permit.end.size > LIMIT_PERMIT_BYTES)
+            return refuse(conversion, "role", name, "a permission has a key of over 1024 bytes");
         if (permit_valid(&permit) && permits_merge(out, permit) > LIMIT_ROLE_GRANTS)
             return refuse(conversion, "role", name, "it has more than 256 permissions");
     }

@@ -70,7 +70,8 @@ class RealSource(EtcdTestCase):
         for line in ("role grant-permission app write in", "role add taken",
                      "role grant-permission app read x --from-key",
                      "role grant-permission taken read t", "user grant-role app taken",
-                     "user add @odd:p", "user add other:p", "user grant-role other root"):
+                     "user add @odd:p", "user add other:p", "user grant-role other root",
+                     "user add web:p", "user grant-role web root", "user grant-role web app"):
             etcd.ctl(*line.split())
         code, err = self.run_import(etcd, "--etcd-user=root:root")
         self.assertEqual(code, 0, err)
@@ -83,12 +84,14 @@ class RealSource(EtcdTestCase):
         code, _, err = cli_run("import", "--from-etcd", etcd.url, "--observe=0",
                                "--etcd-user=root:root", endpoints=drax.home)
         self.assertEqual(code, 0, err)
-        for omitted in "role 'taken'", "user '@odd'", "user 'other'", "passwords of 2 users":
+        for omitted in ("role 'taken'", "user '@odd'", "user 'other'", "roles of the user 'web'",
+                        "passwords of 3 users"):
             self.assertIn(f"left out the {omitted}", err)
         self.assertNotIn("but Drax has not", err)
         self.assertEqual({user["name"]: (user["admin"], user.get("roles"))
                           for user in drax.call("user_list")["users"]},
-                         {"app": (False, ["app"]), "other": (False, None), "root": (True, None)})
+                         {"app": (False, ["app"]), "other": (False, None), "root": (True, None),
+                          "web": (False, None)})
         self.assertEqual(drax.call("role_get", "app")["grants"], [
             {"start": "app/", "end": "app0", "right": "write"},
             {"start": "in", "end": False, "right": "write_only"},

@@ -102,6 +102,24 @@ class SnapshotFiles(EtcdTestCase):
                          "apps\twrite\trange\tapp/\tapp0\n")
         self.assertEqual(cli("user", "get", "root", endpoints=node.home)[0].split()[1], "admin")
 
+    def test_the_web_user_and_long_bounds(self) -> None:
+        """What the user web can read is public, which its name did not mean in etcd."""
+        node = self.etcd_node(start=False)
+        start, end = "a" * 1024, "b" * 1024
+        file = self.file(snapshot(
+            key=HISTORY, auth={b"authEnabled": b"\1"},
+            authUsers=user(b"web", b"", b"long", b"root") | user(b"webs", b"", b"long"),
+            authRoles=role(b"long", (0, start.encode(), end.encode()))))
+        err = cli("snapshot", "restore", file, node.home, node.addr, node.raft_addr)[1]
+        self.assertIn("the user 'web' gets no roles", err)
+        node.key_enable()
+        node.start()
+        self.assertEqual({each["name"]: (each["admin"], each.get("roles"))
+                          for each in node.call("user_list")["users"]},
+                         {"web": (False, None), "webs": (False, ["long"])})
+        self.assertEqual(node.call("role_get", "long")["grants"],
+                         [{"start": start, "end": end, "right": "read"}])
+
     def test_damage(self) -> None:
         self.refused(PLAIN[:1100] + b"?" + PLAIN[1101:], "damaged: its SHA-256 hash does not match")
         self.refused(PLAIN[:-32], "truncated or was copied from etcd's data directory")
@@ -120,6 +138,7 @@ class SnapshotFiles(EtcdTestCase):
         self.refused(snapshot(key={}, authUsers=user(b"u", b"", *roles)), "more than 64 roles")
         permissions = [(0, b"k%d" % number, b"") for number in range(257)]
         self.refused(snapshot(key={}, authRoles=role(b"r", *permissions)), "256 permissions")
+        self.refused(snapshot(key={}, authRoles=role(b"r", (0, b"k" * 1025, b""))), "1024 bytes")
 
 
 class SnapshotCall(EtcdTestCase):

@@ -4,15 +4,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/web_user.h"
 #include "cli/drax-cli/cli.h"
 
-#define TEXT_BYTES 256u /* more than any name or hash that Drax accepts */
+#define TEXT_BYTES 256u /* more than any name that Drax accepts */
 #define ROOT_ROLE "root"
 
 /* The numbers of the fields in etcd's messages, and the types of a permission. */
 enum { ROLE_PERMISSIONS = 2, PERMISSION_TYPE = 1, PERMISSION_KEY = 2, PERMISSION_END = 3 };
 enum { ETCD_READ, ETCD_WRITE, ETCD_READ_WRITE };
-enum { UNUSED_NAME = 1 };
+enum { USER_ROLES = 2, UNUSED_NAME = 1 };
 
 static bool bytes_equal(bytes_t a, bytes_t b) {
     return a.size == b.size && (!a.size || memcmp(a.data, b.data, a.size) == 0);
@@ -174,53 +175,50 @@ static bool user_has_role(const drax_field_t *user, bytes_t role) {
     return found;
 }
 
-static int existing_check(access_import_t *self, const char *name, bool has_hash, bytes_t roles,
-                          unsigned field) {
+static int existing_check(access_import_t *self, const char *name, bytes_t roles) {
     drax_result_t *result;
     int error = drax_user_get(self->drax, name, NULL, &result);
     if (error != 0)
         return refusal_omit(self, error, "the user", name);
     const drax_field_t *user = drax_result_map(result);
     bool same = true;
-    for (bytes_t role; same && protobuf_next(&roles, field, &role);)
+    for (bytes_t role; same && protobuf_next(&roles, USER_ROLES, &role);)
         same = user_has_role(user, role) || role_unused(self, role);
     if (!same)
         omit(self, "the user", name, "Drax has a user of that name with other roles");
-    else if (has_hash)
-        omit(self, "the password of the user", name, "Drax already has that user");
     self->users += same;
     drax_result_destroy(&result);
     return 0;
 }
 
-static int roles_add(const access_import_t *self, drax_options_t *options, bytes_t roles,
-                     unsigned field) {
+static int roles_add(const access_import_t *self, drax_options_t *options, bytes_t roles) {
     char text[TEXT_BYTES];
     int error = 0;
-    for (bytes_t role; error == 0 && protobuf_next(&roles, field, &role);)
+    for (bytes_t role; error == 0 && protobuf_next(&roles, USER_ROLES, &role);)
         if (!role_unused(self, role) && text_copy(text, role))
             error = drax_options_role_add(options, text);
     return error;
 }
 
-int access_user_import(access_import_t *self, bytes_t name, bytes_t hash, bytes_t user,
-                       unsigned roles_field) {
-    char text[TEXT_BYTES], hash_text[TEXT_BYTES];
-    if (!text_copy(text, name) || !text_copy(hash_text, hash)) {
-        omit(self, "the user", text, "its name or password is too long, or contains a NUL byte");
+int access_user_import(access_import_t *self, bytes_t name, bytes_t user) {
+    char text[TEXT_BYTES];
+    if (!text_copy(text, name)) {
+        omit(self, "the user", text, "its name is too long, or contains a NUL byte");
         return 0;
     }
+    if (bytes_are(name, WEB_USER) && protobuf_bytes(user, USER_ROLES).size) {
+        omit(self, "the roles of the user", text, WEB_USER_DANGER);
+        user.size = 0;
+    }
     drax_options_t *options = drax_options_new();
-    int error = options ? roles_add(self, options, user, roles_field) : DRAX_ERR_NO_MEMORY;
-    if (error == 0 && hash.size)
-        error = drax_options_password_hash_set(options, hash_text);
+    int error = options ? roles_add(self, options, user) : DRAX_ERR_NO_MEMORY;
     if (error == 0)
         error = drax_user_add(self->drax, text, options, NULL);
     drax_options_destroy(&options);
     if (error == DRAX_ERR_KEY_EXISTS)
-        return existing_check(self, text, hash.size != 0, user, roles_field);
+        return existing_check(self, text, user);
     self->users += error == 0;
-    self->passwordless += error == 0 && !hash.size;
+    self->passwordless += error == 0;
     return refusal_omit(self, error, "the user", text);
 }
 

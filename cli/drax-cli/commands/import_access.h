@@ -15,7 +15,7 @@
 typedef struct access_import {
     drax_t *drax;
     size_t roles, users; /* that Drax now has as etcd does */
-    size_t passwordless; /* of those users, the new ones that got no password */
+    size_t passwordless; /* of those users, the new ones; they get no password */
     size_t omissions;    /* the number of warnings about what was left out */
     protobuf_t unused;   /* the names of the roles that were left out, each as a field */
 } access_import_t;
@@ -23,11 +23,10 @@ typedef struct access_import {
 /* Both print a warning for what Drax refuses, and go on. They return 0, or the error of a call that
  * has failed for another reason. Import all roles before the first user. */
 
-/* `role` is etcd's authpb.Role or AuthRoleGetResponse. Both have the permissions in field 2. */
+/* `role` is etcd's AuthRoleGetResponse. */
 int access_role_import(access_import_t *self, bytes_t name, bytes_t role);
-/* The user's roles are the field `roles_field` of `user`. `hash` is empty if it is not known. */
-int access_user_import(access_import_t *self, bytes_t name, bytes_t hash, bytes_t user,
-                       unsigned roles_field);
+/* `user` is etcd's AuthUserGetResponse, which has the roles but no password. */
+int access_user_import(access_import_t *self, bytes_t name, bytes_t user);
 
 /* Prints the numbers, and warns if only etcd has authentication enabled (`protected`). */
 void access_import_report(const access_import_t *self, bool protected);

@@ -5,7 +5,7 @@
 #include "cli/drax-cli/commands/import_etcd.h"
 
 /* The numbers of the fields in etcd's messages. */
-enum { REQUEST_NAME = 1, LIST_NAMES = 2, USER_ROLES = 2, STATUS_ENABLED = 2 };
+enum { REQUEST_NAME = 1, LIST_NAMES = 2, STATUS_ENABLED = 2 };
 
 static bool one_copy(migration_t *self, bool role, bytes_t name) {
     protobuf_t request = {0};
@@ -16,7 +16,7 @@ static bool one_copy(migration_t *self, bool role, bytes_t name) {
     if (!source_status_check(self, status))
         return false;
     int error = role ? access_role_import(&self->access, name, response)
-                     : access_user_import(&self->access, name, (bytes_t){0}, response, USER_ROLES);
+                     : access_user_import(&self->access, name, response);
     return migration_check(self, error, role ? "add a role" : "add a user");
 }
 

@@ -12,12 +12,12 @@
 #include <unistd.h>
 
 #include "broker/base/outfile.h"
+#include "broker/base/web_user.h"
 #include "broker/text/zpl.h"
 #include "cli/drax-cli/commands/password.h"
 #include "cli/drax-cli/commands/rows.h"
 #include "cli/drax-cli/text/json.h"
 
-#define WEB_USER "web"
 #define RIGHTS_USAGE                                                                               \
     "[--read DIR]... [--write DIR]... [--read-prefix P]... [--write-prefix P]... [--compact] "     \
     "[--backup] [--admin] [--role ROLE]... [--public-key KEY]..."
