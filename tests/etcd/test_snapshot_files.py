@@ -178,6 +178,14 @@ class SnapshotCall(EtcdTestCase):
         self.assertIn("keys\t41\n", cli("snapshot", "info", "-", stdin=contents)[0])
         wait_until(lambda: not self.temporary_files(self.served), 30, "the file to be closed")
 
+    def test_a_client_that_stops_reading_loses_its_turn(self) -> None:
+        stalled = self.begin()
+        stalled.next()
+        waiting = self.begin()
+        contents = waiting.next().blob + b"".join(response.blob for response in waiting.call)
+        self.assertEqual(cli("snapshot", "check", "-", stdin=contents)[0], "ok\n")
+        self.assertRegex(error_of(list, stalled.call), "^UNAVAILABLE.*stopped reading")
+
     def test_stop_during_a_call(self) -> None:
         stream = self.begin()
         stream.next()

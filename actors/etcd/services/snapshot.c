@@ -4,6 +4,7 @@
  *
  * The steps in capitals use the disk, so they run on a thread of their own (store/etcd/writer.h).
  * A snapshot takes as much temporary space as the store, so the calls are served one at a time.
+ * A client that stops reading loses its turn if another call waits.
  *
  * Invariant: while `working`, only that thread touches the fields of the step. A call may end
  * meanwhile, and the next one begins after CLOSE.
@@ -19,6 +20,8 @@
 #include "broker/error.h"
 #include "store/etcd/writer.h"
 
+#define STALL_MS 10000U
+
 typedef enum { STEP_ADD, STEP_END, STEP_READ, STEP_CLOSE } step_t;
 
 typedef struct download {
@@ -26,6 +29,7 @@ typedef struct download {
     uint64_t snapshot, chunk; /* of the next native request */
     bool last;                /* the chunk that is being added is */
     bool congested;           /* the next piece waits for `drained` */
+    timeout_t stall;          /* runs while it does */
     TAILQ_ENTRY(download) link;
 } download_t;
 
@@ -115,10 +119,26 @@ static void next_begin(snapshots_t *self) {
     chunk_ask(self->current);
 }
 
+static void stall_expired(void *hint) {
+    static const failure_t not_reading = {
+        GRPC_UNAVAILABLE, "drax: the client has stopped reading, and another snapshot is waiting"};
+    download_t *download = hint;
+    context_t *context = download->task.context;
+    if (TAILQ_EMPTY(&context->snapshots->waiting))
+        timeout_start(&download->stall, &context->timeouts, STALL_MS, stall_expired, download);
+    else
+        task_fail(&download->task, &not_reading);
+}
+
 static void piece_want(snapshots_t *self) {
-    call_t *call = self->current->task.call;
-    self->current->congested = call_congested(call) || !call_reserve(call, ETCD_PIECE_BYTES);
-    if (!self->current->congested)
+    download_t *download = self->current;
+    task_t *task = &download->task;
+    timeout_stop(&download->stall);
+    download->congested = call_congested(task->call) || !call_reserve(task->call, ETCD_PIECE_BYTES);
+    if (download->congested)
+        timeout_start(&download->stall, &task->context->timeouts, STALL_MS, stall_expired,
+                      download);
+    else
         step_begin(self, STEP_READ);
 }
 
@@ -181,6 +201,7 @@ static void snapshot_drained(task_t *task) {
 static void snapshot_release(task_t *task) {
     snapshots_t *self = task->context->snapshots;
     download_t *download = (download_t *) task;
+    timeout_stop(&download->stall);
     if (download == self->current) {
         self->current = NULL;
         if (!self->working)
