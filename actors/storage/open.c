@@ -250,7 +250,8 @@ static int journal_check_unused(storage_actor_t *self) {
     bool used = journal_last_index(journal) != 0 || journal_term(journal) != 0;
     journal_close(&journal);
     if (used) {
-        log_error(self->log, "the data directory has a write-ahead log, but no file identity");
+        log_error(self->log, "the data directory has a write-ahead log, but no file identity; if a "
+                             "restore was interrupted, run draxd set-aside and restore again");
         return DRAX_ECORRUPT;
     }
     return 0;

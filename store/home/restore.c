@@ -114,18 +114,25 @@ static int state_make(restore_t *self, const char *path) {
     return rc ? fail(self, rc, self->file.path, error_text(rc)) : 0;
 }
 
-/* An empty log that begins after the snapshot, in its term. */
-static int journal_make(restore_t *self, const char *path, uint64_t salt) {
-    journal_t *journal;
+/* A node refuses a log that has a term but no identity. So this comes first: otherwise a node would
+ * take what an interrupted restore leaves for a new home, and serve an empty store to anyone. */
+static int journal_begin(restore_t *self, journal_t **journal, const char *path, uint64_t salt) {
     const journal_options_t options = {.salt = salt};
     char detail[256] = "";
-    int rc = journal_open(&journal, self->fs, path, &options, detail, sizeof detail);
+    int rc = journal_open(journal, self->fs, path, &options, detail, sizeof detail);
     if (rc)
         return fail(self, rc, path, detail);
-    rc = journal_append(journal, true, self->term, 0, NULL, 0);
+    rc = journal_append(*journal, true, 1, 0, NULL, 0);
+    if (rc == 0)
+        rc = journal_sync(*journal);
+    return rc ? fail(self, rc, path, error_text(rc)) : 0;
+}
+
+/* An empty log that begins after the snapshot, in its term. */
+static int journal_end(restore_t *self, journal_t *journal, const char *path) {
+    int rc = self->term > 1 ? journal_append(journal, true, self->term, 0, NULL, 0) : 0;
     if (rc == 0)
         rc = journal_reset(journal, self->index, self->term);
-    journal_close(&journal);
     return rc ? fail(self, rc, path, error_text(rc)) : 0;
 }
 
@@ -143,13 +150,17 @@ static int home_fill(restore_t *self) {
     home_states_path(states, home);
     home_state_path(state, home, 1);
     self->begun = true;
+    journal_t *log = NULL;
     int rc = fs->mkdir(fs->self, journal);
+    if (rc == 0)
+        rc = journal_begin(self, &log, journal, random[2]);
     if (rc == 0)
         rc = fs->mkdir(fs->self, states);
     if (rc == 0)
         rc = state_make(self, state);
     if (rc == 0)
-        rc = journal_make(self, journal, random[2]);
+        rc = journal_end(self, log, journal);
+    journal_close(&log);
     const home_current_t current = {.number = 1, .index = self->index, .term = self->term};
     const home_identity_t identity = {
         .cluster = self->cluster, .node = self->node, .restored = true};
@@ -211,9 +222,10 @@ int home_restore(const settings_t *settings, const char *file, uint64_t skip,
     if (rc && self.begun)
         home_undo(&self, found);
     if (rc == 0 && self.keyed && self.file.of_etcd)
-        conversion_warn(&self.file.conversion,
-                        "authentication is enabled, so the node starts only with --key FILE; if you "
-                        "have no cluster secret file, create one with drax-cli key new");
+        conversion_warn(
+            &self.file.conversion,
+            "authentication is enabled, so the node starts only with --key FILE; if you "
+            "have no cluster secret file, create one with drax-cli key new");
     *revision = self.revision;
     saved_close(&self.file);
     if (self.lock >= 0)

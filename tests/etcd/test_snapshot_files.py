@@ -6,11 +6,12 @@ import json
 import os
 import pathlib
 import random
+import subprocess
 
 from bolt_files import deletion, lease, put, revision, role, snapshot, user
 from etcd_harness import EtcdNode, EtcdTestCase, b64, call
 from grpc_client import GrpcClient, Stream, error_of
-from harness import cli_run, wait_until
+from harness import CLI, cli_run, wait_until
 from snapshot_files import cli, data_of, drax_restore
 
 LONG_KEY = b"long/" * 820
@@ -119,6 +120,18 @@ class SnapshotFiles(EtcdTestCase):
                          {"web": (False, None), "webs": (False, ["long"])})
         self.assertEqual(node.call("role_get", "long")["grants"],
                          [{"start": start, "end": end, "right": "read"}])
+
+    def test_interrupted_restore(self) -> None:
+        """A node must not take what is left for a new data directory, and serve it to anyone."""
+        node = self.etcd_node(start=False)
+        with subprocess.Popen([CLI, "snapshot", "restore", "-", node.home],
+                              stdin=subprocess.PIPE) as restore:
+            assert restore.stdin
+            restore.stdin.write(PLAIN[:100])
+            restore.stdin.flush()
+            wait_until(pathlib.Path(node.home, "state/00000001").exists, 30, "the restore to begin")
+            restore.kill()
+        node.start(wait=False).process.line_wait(lambda line: "no file identity" in line, 30)
 
     def test_damage(self) -> None:
         self.refused(PLAIN[:1100] + b"?" + PLAIN[1101:], "damaged: its SHA-256 hash does not match")
