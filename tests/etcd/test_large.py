@@ -15,7 +15,9 @@ TIMEOUT_S = 60
 SMALL_NODE = {
     "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
     "TEST_MEMORY_LIMIT_BYTES": str(128 * MIB),
-    "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=1:verify_asan_link_order=0",
+    # The sanitizer's allocator must give freed memory back, as malloc_trim does for the real one.
+    "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=0:allocator_release_to_os_interval_ms=0:"
+                    "verify_asan_link_order=0",
 }
 
 
