@@ -68,6 +68,7 @@ typedef struct upkeep {
     uint64_t pass_rest_ms; /* no pass begins before this, unless very much is dead */
     uint64_t reap_ms;      /* when the retired segments are looked at */
     uint64_t await_ms;     /* how long a batch waits for an urgent pass at most */
+    bool compacting; /* a round is running */
     uint64_t adding_ms;    /* when `adding` ends */
     uint64_t logged;       /* bytes added to the value log since the write buffer was flushed */
 } upkeep_t;

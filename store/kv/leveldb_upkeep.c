@@ -15,7 +15,8 @@
  *     were still using, and the waste that LevelDB had moved to another level meanwhile. If the
  *     round freed little, another one follows only while `retries` lasts.
  *  3. While a pass is urgent and has not begun, batches that add to the value log wait for it, each
- *     for at most AWAIT_MS. So writers cannot outrun the cleaning.
+ *     for at most AWAIT_MS. So writers cannot outrun the cleaning. They do not wait for a round,
+ *     which may take minutes.
  */
 #include <assert.h>
 
@@ -95,10 +96,13 @@ static void round_run(kv_leveldb_t *store) {
     bool flush = self->flush, unfinished;
     self->mark = self->room_wanted = 0;
     self->wanted_ms = deletions_matter(store) ? began_ms : NEVER;
+    self->compacting = true;
+    pthread_cond_broadcast(&self->pass_begun);
     pthread_mutex_unlock(&self->lock);
     int rc = kv_leveldb_round(store, flush, &unfinished);
     uint64_t room = rc == DRAX_ENOSPC ? kv_leveldb_room(store) : 0, ended_ms = clock_now_ms();
     pthread_mutex_lock(&self->lock);
+    self->compacting = false;
     /* Waste that a compaction cannot free must not cause endless rounds. */
     bool fruitful = leveldb_env_bytes(store->env) < bytes - bytes / FRUITFUL_SHARE;
     bool again = unfinished && (fruitful || self->retries); /* invariant 2 */
@@ -274,7 +278,7 @@ void kv_leveldb_upkeep_await(kv_leveldb_t *store) {
         return;
     pthread_mutex_lock(&self->lock);
     uint64_t until_ms = clock_now_ms() + self->await_ms;
-    while (pass_urgent(store) && clock_now_ms() < until_ms)
+    while (pass_urgent(store) && !self->compacting && clock_now_ms() < until_ms)
         signal_wait(self, &self->pass_begun, until_ms);
     pthread_mutex_unlock(&self->lock);
 }
