@@ -17,6 +17,8 @@ list(FILTER DRAX_DAEMON_SOURCES EXCLUDE REGEX "/(companion|memory|notify|process
 add_executable(draxd ${DRAX_DAEMON_SOURCES})
 target_link_libraries(draxd PRIVATE drax_process drax_actors)
 set_target_properties(draxd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+# The store needs libcrypto only for etcd's snapshot files, which draxd does not read.
+target_link_options(draxd PRIVATE -Wl,--as-needed)
 install(TARGETS draxd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
 add_subdirectory(etcd)
