@@ -13,11 +13,18 @@
 
 static_assert(PENDING_OWED_BYTES >= GATEWAY_SMALL_BYTES, "a dropped response gets an error");
 
+/* Other clients get their errors as earlier releases sent them. */
+static void reason_remove(gateway_actor_t *self, const envelope_t *envelope, slice_t outcome) {
+    if (envelope->connection != CONNECTION_PROXY && !self->response.failed)
+        rpc_reason_remove(&self->response, self->response.size - outcome.size);
+}
+
 static void response_make(gateway_actor_t *self, const envelope_t *envelope, uint32_t msgid,
                           slice_t outcome) {
     stats_answered(self->options.stats, envelope->method, outcome, envelope->came_us);
     buffer_reset(&self->response);
     rpc_response(&self->response, msgid, outcome);
+    reason_remove(self, envelope, outcome);
 }
 
 static bool has_window(const gateway_actor_t *self, const envelope_t *envelope) {
@@ -78,6 +85,7 @@ static void dropped_error_send(gateway_actor_t *self, account_t *account, envelo
     buffer_reset(&self->response);
     rpc_response(&self->response, msgid, (slice_t){outcome.data, outcome.size});
     self->response.failed |= outcome.failed;
+    reason_remove(self, envelope, (slice_t){outcome.data, outcome.size});
     /* Only the proxy socket has a queue that is sure to take it. */
     (void) gateway_send(self, account && account_is_proxied(account) ? account : NULL, envelope,
                         &self->response);

@@ -8,7 +8,7 @@
 
 #include "broker/limits.h"
 #include "broker/pack/unpack.h"
-#include "broker/rpc/rpc.h"
+#include "broker/rpc/internal.h"
 
 const char *rpc_code_name(rpc_code_t code) {
     static const char *const names[RPC_CODE_END] = {
@@ -78,6 +78,23 @@ void rpc_compacted(buffer_t *out, uint64_t first) {
     rpc_failure_with(out, RPC_COMPACTED,
                      "the requested revision is older than the retained history", "compacted",
                      first);
+}
+
+void rpc_reason_remove(buffer_t *response, size_t outcome_at) {
+    if (response->failed || outcome_at == response->size)
+        return;
+    slice_t rest = {response->data + outcome_at, response->size - outcome_at};
+    item_t head, code, text, details, name;
+    if (unpack_item(&rest, &head) != 0 || head.type != ITEM_ARRAY || head.count != 3 ||
+        unpack_item(&rest, &code) != 0 || unpack_item(&rest, &text) != 0)
+        return;
+    size_t details_at = response->size - rest.size;
+    if (unpack_item(&rest, &details) != 0 || unpack_item(&rest, &name) != 0 ||
+        name.type != ITEM_STR || !rpc_name_is(name.bytes, "reason"))
+        return;
+    response->data[outcome_at]--; /* the size of the array is in its first byte */
+    response->size = details_at;
+    pack_nil(response);
 }
 
 void rpc_response(buffer_t *out, uint32_t msgid, slice_t outcome) {

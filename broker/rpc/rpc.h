@@ -173,8 +173,8 @@ method_kind_t request_kind(const request_t *request);
 /* As method_scans, but it takes the request's parameters and options into account. */
 bool request_scans(const request_t *request);
 
-/* What an error's code does not tell. It is the number `reason` in the error's details, so that no
- * program has to match the text. docs/PROTOCOL.md lists the numbers. */
+/* What an error's code does not tell. It is the number `reason` in the error's details, so that
+ * drax-etcd need not match the text. Only the proxy socket gets it. */
 typedef enum {
     REASON_NONE = 0,
     REASON_BUSY = 1,     /* the node lacks room at the moment, and a retry will succeed */
@@ -374,6 +374,8 @@ void rpc_failure_with(buffer_t *out, rpc_code_t code, const char *text, const ch
                       uint64_t number);
 /* A failure with the detail `reason`, unless that is REASON_NONE. */
 void rpc_failure_because(buffer_t *out, rpc_code_t code, rpc_reason_t reason, const char *text);
+/* Takes that detail, if it is there, out of a response whose outcome begins at `outcome_at`. */
+void rpc_reason_remove(buffer_t *response, size_t outcome_at);
 /* COMPACTED with its details: the first revision still kept. */
 void rpc_compacted(buffer_t *out, uint64_t first);
 

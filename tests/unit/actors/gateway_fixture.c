@@ -23,6 +23,7 @@ static int respond(void *hint, const envelope_t *envelope, slice_t response, pay
     assert_true(f->answer_count < sizeof f->answers / sizeof f->answers[0]);
     given_answer_t *answer = &f->answers[f->answer_count++];
     answer->client = client;
+    f->proxied = envelope->connection == CONNECTION_PROXY;
     buffer_append(&answer->bytes, response.data, response.size);
     return 0;
 }
@@ -215,7 +216,7 @@ void error_expected(fixture_t *f, char client, uint32_t msgid, const char *code)
     pack_uint(&wanted, 1);
     pack_uint(&wanted, msgid);
     assert_true(answer->bytes.size > wanted.size);
-    pack_array(&wanted, answer->bytes.data[wanted.size] == 0x93 ? 3 : 2); /* it may have details */
+    pack_array(&wanted, answer->bytes.data[wanted.size] == 0x93 && f->proxied ? 3 : 2);
     pack_str(&wanted, code);
     assert_true(answer->bytes.size > wanted.size);
     assert_memory_equal(answer->bytes.data, wanted.data, wanted.size);

@@ -26,6 +26,7 @@ typedef struct fixture {
     uint64_t now_ms;
     char refusing; /* this client takes no answers */
     int refusing_code;
+    bool proxied; /* the last answer was for the proxy socket, so an error may have a reason */
     given_answer_t answers[64];
     size_t answer_count, answer_at;
 } fixture_t;

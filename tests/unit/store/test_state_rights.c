@@ -385,7 +385,7 @@ static void removing_a_user_ends_the_waiters_that_name_it(void **state) {
     usage_free(&world->state->usage); /* as after a restart */
     admin(world, "'user_remove', ['u']");
     assert_string_equal(world_settled(world), "1 PERMISSION_DENIED; ");
-    assert_string_equal(apply(world, "u", lock), DENIED);
+    assert_string_equal(apply(world, "u", lock), DENIED " {reason: 5}");
 }
 
 static void a_malformed_name_is_no_sender(void **state) {

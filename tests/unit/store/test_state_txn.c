@@ -283,7 +283,7 @@ static void blocks_answer_no_more_than_so_much(void **state) {
                      0);
     while (batch_next(&batch, &token, &outcome) == 1) {
         outcome_text(&world->text, outcome);
-        refused += strcmp((const char *) world->text.data, "UNAVAILABLE") == 0;
+        refused += strcmp((const char *) world->text.data, "UNAVAILABLE {reason: 1}") == 0;
     }
     assert_int_equal(refused, 4);
     assert_int_equal(state_revision(world->state), 1 + count - refused);
