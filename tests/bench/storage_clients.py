@@ -138,7 +138,7 @@ def frame(kind: int, flags: int, stream: int, payload: bytes = b"") -> bytes:
 
 
 class Grpc:
-    """A request must fit in HTTP/2's first window, so that flow control need not be tracked.
+    """A request must fit in the connection's first window, so that only the stream's is tracked.
     etcd returns the connection's window as soon as it has read a quarter of it."""
 
     def __init__(self, addr: str) -> None:
@@ -151,6 +151,10 @@ class Grpc:
             + frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", WINDOW_BYTES))
         )
         self.unreturned = 0  # bytes of the window that the last answer has used
+        kind, _, _, settings = self.frame_read(0)
+        assert kind == SETTINGS
+        values = {name: value for name, value in struct.iter_unpack(">HI", settings)}
+        self.stream_window = values.get(INITIAL_WINDOW_SIZE, FIRST_WINDOW_BYTES)
 
     def close(self) -> None:
         self.reader.close()
@@ -161,9 +165,14 @@ class Grpc:
         body = struct.pack(">BI", 0, len(message)) + message
         assert len(body) < FIRST_WINDOW_BYTES * 3 // 4
         frames = [frame(HEADERS, END_HEADERS, stream, self.headers(method))]
-        for first in range(0, len(body), FRAME_BYTES):
-            flags = END_STREAM if first + FRAME_BYTES >= len(body) else 0
-            frames.append(frame(DATA, flags, stream, body[first : first + FRAME_BYTES]))
+        window = self.stream_window
+        while body:
+            if not window:
+                self.socket.sendall(b"".join(frames))
+                frames, window = [], self.window_read(stream)
+            part = body[: min(window, FRAME_BYTES)]
+            body, window = body[len(part) :], window - len(part)
+            frames.append(frame(DATA, 0 if body else END_STREAM, stream, part))
         if self.unreturned:
             frames.append(frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", self.unreturned)))
         self.socket.sendall(b"".join(frames))
@@ -180,17 +189,29 @@ class Grpc:
         strings = [bytes([len(word)]) + word.encode() for word in words]
         return b"".join(b"\0" + name + value for name, value in zip(strings[::2], strings[1::2]))
 
+    def frame_read(self, stream: int) -> tuple[int, int, int, bytes]:
+        """The next frame's type, flags, stream and payload. Fails if it resets the given stream."""
+        header = self.reader.read(9)
+        assert len(header) == 9, "the server closed the connection"
+        kind, flags, of_stream = struct.unpack(">BBI", header[3:])
+        payload = self.reader.read(int.from_bytes(header[:3], "big"))
+        assert kind != GOAWAY and (kind, of_stream) != (RST_STREAM, stream), payload
+        if kind in (SETTINGS, PING) and not flags & ACK:
+            self.socket.sendall(frame(kind, ACK, 0, payload if kind == PING else b""))
+        return kind, flags, of_stream, payload
+
+    def window_read(self, stream: int) -> int:
+        while True:
+            kind, _, of_stream, payload = self.frame_read(stream)
+            assert kind != HEADERS, "the server refused the request"
+            if (kind, of_stream) == (WINDOW_UPDATE, stream):
+                return int.from_bytes(payload, "big")
+
     def answer_read(self, stream: int) -> bytes:
         parts = []
         while True:
-            header = self.reader.read(9)
-            assert len(header) == 9, "etcd closed the connection"
-            kind, flags, of_stream = struct.unpack(">BBI", header[3:])
-            payload = self.reader.read(int.from_bytes(header[:3], "big"))
-            assert kind != GOAWAY and (kind, of_stream) != (RST_STREAM, stream), payload
-            if kind in (SETTINGS, PING) and not flags & ACK:
-                self.socket.sendall(frame(kind, ACK, 0, payload if kind == PING else b""))
-            elif kind == DATA:
+            kind, flags, _, payload = self.frame_read(stream)
+            if kind == DATA:
                 parts.append(payload)
             elif kind == HEADERS and flags & END_STREAM:
                 return b"".join(parts)

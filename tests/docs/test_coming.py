@@ -103,6 +103,6 @@ class Coming(DraxTestCase):
         lease = self.typed("etcdctl", "lease grant 600").split()[1]
         for pair in "/a/b dGV4dA==", "empty ''", r"$'\xff' $'\xfe\r\n'", "up 1 --lease $LEASE":
             self.typed("etcdctl", f"put {pair}", lease)
-        printed = self.typed("etcdctl", re.findall("^etcdctl (.*)", PAGE, re.M)[0])
+        printed = self.typed("etcdctl", re.findall("^etcdctl (.*import)$", PAGE, re.M)[0])
         self.assertRegex(printed, "(?s)imported 4 keys.*1 of them had a lease")
         self.same_check()

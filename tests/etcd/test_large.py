@@ -70,14 +70,15 @@ class SmallNode(LargeTestCase):
 
         since = sorted(pair.mod_revision for pair in whole.kvs)[400]
         recent = [(pair.key, pair.value) for pair in whole.kvs if pair.mod_revision >= since]
-        for fields, wanted, more in (
+        cases: list[tuple[dict[str, Any], list[tuple[bytes, bytes]], bool]] = [
             ({"limit": 70}, pairs[:70], True),
             ({"limit": 70, "sort_order": "DESCEND"}, pairs[:-71:-1], True),
             ({"min_mod_revision": since}, recent, False),
             ({"min_mod_revision": since, "limit": 60}, recent[:60], True),
             ({"min_mod_revision": since, "limit": 100}, recent, False),
             ({"min_mod_revision": since, "keys_only": True}, [(k, b"") for k, _ in recent], False),
-        ):
+        ]
+        for fields, wanted, more in cases:
             response = self.etcd.call("Range", **prefix(b"r/"), **fields)
             self.same(pairs_of(response.kvs), wanted)
             self.assertEqual((response.count, response.more), (500, more), fields)

@@ -207,8 +207,10 @@ static void page_answered(void *hint, const native_answer_t *answer) {
 
 static Etcd__RangeResponse sorted_rest(const pager_t *self) {
     Etcd__RangeResponse rest = selection_response(&self->reader.selection);
-    rest.kvs = rest.n_kvs ? rest.kvs + self->sorted : NULL;
-    rest.n_kvs -= self->sorted;
+    if (self->sorted) {
+        rest.kvs += self->sorted;
+        rest.n_kvs -= self->sorted;
+    }
     return rest;
 }
 

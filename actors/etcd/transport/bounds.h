@@ -32,7 +32,7 @@
  * nghttp2's defaults of 1,000 and 33 are too low. */
 #define BOUND_RESET_BURST 50000u
 #define BOUND_RESETS_PER_SECOND 10000u
-/* What a client may send of a request before it is admitted. A larger one takes a round trip more. */
+/* What a client may send of a request before admission. A larger one takes a round trip more. */
 #define BOUND_STREAM_WINDOW_BYTES (16 << 10)
 #define BOUND_CONNECTION_WINDOW_BYTES (16 << 20)
 
@@ -55,7 +55,7 @@
 #define BOUND_REQUEST_MS 30000u
 /* For a client to read the last response of a connection that is being closed. */
 #define BOUND_LINGER_MS 5000u
-/* A client that moves nothing for this long has stopped, and is cut off if others need the memory. */
+/* A client that moves nothing for this long has stalled, and is cut off if memory is needed. */
 #define BOUND_STALL_MS 3000u
 /* After this time, an idle connection or call must make room for another client. */
 #define BOUND_GRACE_MS 1000u

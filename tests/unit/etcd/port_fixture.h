@@ -1,5 +1,6 @@
 /* port_fixture.h: drax-etcd's transport between scripted clients and services that only record
- * what they are told. A call's owner is the first byte of its token. There are no sockets, and time passes only in port_wait. */
+ * what they are told. A call's owner is the first byte of its token. There are no sockets, and
+ * time passes only in port_wait. */
 #ifndef DRAX_TESTS_PORT_FIXTURE_H
 #define DRAX_TESTS_PORT_FIXTURE_H
 
