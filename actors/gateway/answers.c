@@ -161,11 +161,18 @@ void gateway_refuse(gateway_actor_t *self, uint64_t token, rpc_reason_t reason, 
     failure_answer(self, token, RPC_UNAVAILABLE, reason, text);
 }
 
-const char *gateway_timeout_reason(const gateway_actor_t *self) {
-    const message_raft_status_t *raft = &self->raft;
+static const char *timeout_text(const message_raft_status_t *raft, bool exposed) {
+    if (exposed)
+        return "no result in time; the write may still be applied";
     if (raft->leader)
         return "the node is too busy and did not serve the request in time";
     return raft->problem[0] ? raft->problem : "no leader with a quorum was reached in time";
+}
+
+void gateway_expire(gateway_actor_t *self, uint64_t token, bool exposed, bool waited) {
+    failure_answer(self, token, exposed ? RPC_TIMEOUT : RPC_UNAVAILABLE,
+                   self->raft.leader && waited ? REASON_BUSY : REASON_NONE,
+                   timeout_text(&self->raft, exposed));
 }
 
 void gateway_client_gone(gateway_actor_t *self, account_t *account) {

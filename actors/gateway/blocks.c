@@ -144,15 +144,13 @@ static bool block_asks(const block_item_t *block) {
     return false;
 }
 
-#define NO_RESULT_TEXT "no result in time; the write may still be applied"
-
 /* Answers the commands that had waited before they entered the block, and whose time is over. */
 static void late_give_up(gateway_actor_t *self, block_item_t *block, uint64_t now_ms) {
     block->late_ms = UINT64_MAX;
     for (size_t i = 0; i < block->count; i++) {
         const pending_t *pending = pendings_find(self->pendings, block->tokens[i]);
         if (pending && pending->deadline_ms <= now_ms)
-            gateway_fail(self, block->tokens[i], RPC_TIMEOUT, NO_RESULT_TEXT);
+            gateway_expire(self, block->tokens[i], true, true);
         else if (pending && pending->deadline_ms < block->late_ms)
             block->late_ms = pending->deadline_ms;
     }
@@ -162,10 +160,9 @@ static void late_give_up(gateway_actor_t *self, block_item_t *block, uint64_t no
 static void block_give_up(gateway_actor_t *self, block_item_t *block) {
     if (block_asks(block))
         gateway_locks_unheard(self);
-    if (block->exposed)
-        block_fail(self, block, RPC_TIMEOUT, NO_RESULT_TEXT);
-    else
-        block_fail(self, block, RPC_UNAVAILABLE, gateway_timeout_reason(self));
+    for (size_t i = 0; i < block->count; i++)
+        gateway_expire(self, block->tokens[i], block->exposed, !block->exposed);
+    block_remove(self, block);
 }
 
 /* ---- proposing ---- */

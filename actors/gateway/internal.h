@@ -94,7 +94,7 @@
  * ones stay within the budget of their entry. */
 #define GATEWAY_PACED_COMMANDS 256u
 #define GATEWAY_PACED_BYTES (128u << 10)
-/* A command that waited for less than this before it entered its block has the block's deadline. */
+/* A shorter wait for room does not count. A command then has the deadline of its block. */
 #define GATEWAY_LATE_MS 250u
 /* Of a command of the gateway's own. */
 #define GATEWAY_NO_TOKEN UINT64_MAX
@@ -265,8 +265,9 @@ bool gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
 void gateway_fail(gateway_actor_t *self, uint64_t token, rpc_code_t code, const char *text);
 /* Ends the request with UNAVAILABLE. */
 void gateway_refuse(gateway_actor_t *self, uint64_t token, rpc_reason_t reason, const char *text);
-/* Why no leader took a request in time. */
-const char *gateway_timeout_reason(const gateway_actor_t *self);
+/* Ends a request whose time is over: with TIMEOUT if it is a write that may still be applied, and
+ * otherwise with UNAVAILABLE. `waited`: it spent some of that time waiting for room. */
+void gateway_expire(gateway_actor_t *self, uint64_t token, bool exposed, bool waited);
 /* Its watches end at the end of the turn. */
 void gateway_client_gone(gateway_actor_t *self, account_t *account);
 /* When the wait_ms of `request` are over, which came at `now_ms`. */

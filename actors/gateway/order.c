@@ -156,8 +156,7 @@ static bool item_advance(gateway_actor_t *self, waiting_t *item) {
     if (!pending)
         return true; /* it was cancelled or has timed out */
     if (self->now_ms >= item->received_ms + WAIT_MS) {
-        gateway_refuse(self, item->token, self->raft.leader ? REASON_BUSY : REASON_NONE,
-                       gateway_timeout_reason(self));
+        gateway_expire(self, item->token, false, true);
         return true;
     }
     if (pending->share->removed) {

@@ -82,6 +82,7 @@ typedef struct pending {
     bool unchecked; /* a write that is a read until its key is known to be a user's */
     bool reading; /* it is with storage */
     uint32_t answer_bytes; /* and then, about so much comes back */
+    bool delayed; /* a read that lost some of its time by waiting for room */
     uint32_t generation;
     uint32_t msgid;
     method_t method;

@@ -64,10 +64,8 @@ static void reads_expire(gateway_actor_t *self, uint64_t now_ms) {
                          "no result in time; the request may still take effect");
         else if (pending->kind == PENDING_LOCAL)
             gateway_local_answer(self, token);
-        else /* one that never got to storage has only waited for room */
-            gateway_refuse(self, token,
-                           self->raft.leader && !pending->reading ? REASON_BUSY : REASON_NONE,
-                           gateway_timeout_reason(self));
+        else
+            gateway_expire(self, token, false, !pending->reading || pending->delayed);
     }
 }
 
@@ -92,16 +90,20 @@ static bool reads_gather(gateway_actor_t *self, bool block_left, uint64_t now_ms
     return now_ms < self->gather_until_ms;
 }
 
-static void reads_take(gateway_actor_t *self) {
+static void reads_take(gateway_actor_t *self, uint64_t now_ms) {
     self->gather_until_ms = 0;
-    for (pending_t *pending; (pending = admission_next(&self->admission, self->pendings)) != NULL;)
+    pending_t *pending;
+    while ((pending = admission_next(&self->admission, self->pendings)) != NULL) {
+        uint64_t received_ms = pending->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS;
+        pending->delayed = now_ms >= received_ms + GATEWAY_LATE_MS;
         query_add(self, pending);
+    }
 }
 
 void gateway_reads_turn(gateway_actor_t *self, bool block_left, uint64_t now_ms) {
     reads_expire(self, now_ms);
     if (!reads_gather(self, block_left, now_ms))
-        reads_take(self);
+        reads_take(self, now_ms);
     if (!pendings_count_kind(self->pendings, PENDING_READ))
         gateway_held_end(self);
     bool held = gateway_held_may(self);

@@ -222,6 +222,11 @@ static void large_responses_wait_for_the_window(void **state) {
     fixture->answer_at = 3;
 }
 
+static bool last_error_says_busy(const fixture_t *fixture) {
+    const buffer_t *bytes = &fixture->answers[fixture->answer_at - 1].bytes;
+    return memmem(bytes->data, bytes->size, "reason\1", 7) != NULL;
+}
+
 static void a_response_that_is_dropped_leaves_an_error(void **state) {
     fixture_t *fixture = *state;
     shares_resize(fixture->gateway->shares, POOL_UNSENT_BYTES, 1);
@@ -232,8 +237,24 @@ static void a_response_that_is_dropped_leaves_an_error(void **state) {
     fixture->refusing = 0;
     turn(fixture);
     error_expected(fixture, CLIENT, 1, "UNAVAILABLE");
-    const buffer_t *bytes = &fixture->answers[0].bytes;
-    assert_non_null(memmem(bytes->data, bytes->size, "reason\1", 7));
+    assert_true(last_error_says_busy(fixture));
+}
+
+/* A read reaches storage after `waited_ms`, and gets no answer. */
+static void read_expires(fixture_t *fixture, uint64_t waited_ms) {
+    sends(fixture, named("a"), "[0, 1, \"get\", [\"k\"]]");
+    fixture->now_ms += waited_ms;
+    assert_non_null(posted(fixture, MESSAGE_QUERY));
+    fixture->now_ms += LIMIT_REQUEST_TIMEOUT_MS - waited_ms;
+    (void) posted(fixture, MESSAGE_QUERY);
+    error_expected(fixture, CLIENT, 1, "UNAVAILABLE");
+}
+
+static void a_read_that_expires_is_busy_only_if_it_has_waited(void **state) {
+    read_expires(*state, 0);
+    assert_false(last_error_says_busy(*state));
+    read_expires(*state, LIMIT_REQUEST_TIMEOUT_MS - 100);
+    assert_true(last_error_says_busy(*state));
 }
 
 int main(void) {
@@ -250,6 +271,7 @@ int main(void) {
         TEST(a_write_waits_neither_for_a_read_nor_for_a_deletion),
         TEST(large_responses_wait_for_the_window),
         TEST(a_response_that_is_dropped_leaves_an_error),
+        TEST(a_read_that_expires_is_busy_only_if_it_has_waited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
