@@ -114,6 +114,15 @@ static int state_make(restore_t *self, const char *path) {
     return rc ? fail(self, rc, self->file.path, error_text(rc)) : 0;
 }
 
+static int identity_remove(const restore_t *self) {
+    char path[LIMIT_PATH_BYTES];
+    snprintf(path, sizeof path, "%.4000s/identity", self->settings->home);
+    int rc = self->fs->remove(self->fs->self, path);
+    if (rc)
+        return rc == DRAX_ENOTFOUND ? 0 : rc;
+    return self->fs->sync_dir(self->fs->self, self->settings->home);
+}
+
 /* A node refuses a log that has a term but no identity. So this comes first: otherwise a node would
  * take what an interrupted restore leaves for a new home, and serve an empty store to anyone. */
 static int journal_begin(restore_t *self, journal_t **journal, const char *path, uint64_t salt) {
@@ -151,7 +160,9 @@ static int home_fill(restore_t *self) {
     home_state_path(state, home, 1);
     self->begun = true;
     journal_t *log = NULL;
-    int rc = fs->mkdir(fs->self, journal);
+    int rc = identity_remove(self); /* of a node that has only waited for its peers */
+    if (rc == 0)
+        rc = fs->mkdir(fs->self, journal);
     if (rc == 0)
         rc = journal_begin(self, &log, journal, random[2]);
     if (rc == 0)
@@ -183,8 +194,7 @@ static found_t home_look(const char *home) {
 
 static void home_undo(restore_t *self, found_t found) {
     char path[LIMIT_PATH_BYTES];
-    snprintf(path, sizeof path, "%.4000s/identity", self->settings->home);
-    (void) self->fs->remove(self->fs->self, path);
+    (void) identity_remove(self);
     home_states_path(path, self->settings->home);
     (void) self->fs->remove_tree(self->fs->self, path);
     home_journal_path(path, self->settings->home);

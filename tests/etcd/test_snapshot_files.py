@@ -123,7 +123,16 @@ class SnapshotFiles(EtcdTestCase):
 
     def test_interrupted_restore(self) -> None:
         """A node must not take what is left for a new data directory, and serve it to anyone."""
-        node = self.etcd_node(start=False)
+        self.interrupt(self.etcd_node(start=False))
+
+    def test_interrupted_restore_for_a_node_that_has_waited_for_peers(self) -> None:
+        absent = self.etcd_node("absent", start=False)
+        node = self.etcd_node(start=False, peers=[absent.addr]).start(wait=False)
+        wait_until(pathlib.Path(node.home, "identity").exists, 30, "the node to keep its id")
+        node.stop()
+        self.interrupt(node)
+
+    def interrupt(self, node: EtcdNode) -> None:
         with subprocess.Popen([CLI, "snapshot", "restore", "-", node.home],
                               stdin=subprocess.PIPE) as restore:
             assert restore.stdin
