@@ -166,8 +166,10 @@ static bool run_follow(roles_t *self, const principal_t *user, slice_t key, bool
         if (role) /* a rebuild may have lost it */
             search.roles[search.role_count++] = role;
     }
-    for (size_t i = 0, idle = 0; idle < search.role_count; i = (i + 1) % search.role_count) {
+    for (size_t i = 0, idle = 0; idle < search.role_count;) {
         idle = role_pass(&search, search.roles[i]) ? 0 : idle + 1;
+        if (idle) /* a role that has moved the position often has the next permit too */
+            i = (i + 1) % search.role_count;
         if (search.found && enough && kv_key_compare(search.at, *enough) >= 0)
             break;
     }
