@@ -155,6 +155,9 @@ static void selection_begin(pager_t *self, const Etcd__RangeRequest *request, pa
     self->form = form;
     self->reader.selection = (selection_t){
         .request = request, .uncounted = form == PAGER_DELETION, .pairs.borrows = true};
+    if (request->range_end.len)
+        timeout_start(&self->pin_due, &task_of(self)->context->timeouts, PIN_INTERVAL_MS, pin_due,
+                      self);
 }
 
 void pager_measure(pager_t *self, const Etcd__RangeRequest *request, pager_fn *measured) {
@@ -244,9 +247,6 @@ static void sorted_read(task_t *task, const failure_t *failure) {
 
 void pager_send(pager_t *self, const Etcd__RangeRequest *request, pager_form_t form) {
     selection_begin(self, request, form);
-    if (request->range_end.len)
-        timeout_start(&self->pin_due, &task_of(self)->context->timeouts, PIN_INTERVAL_MS, pin_due,
-                      self);
     if (!request->key.len)
         task_fail(task_of(self), &failure_empty_key);
     else if (sorts_by_key(request))

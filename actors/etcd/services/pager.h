@@ -35,7 +35,7 @@ struct pager {
  * `revision`, the pairs are read from the history without a quorum. */
 void pager_send(pager_t *self, const Etcd__RangeRequest *request, pager_form_t form);
 /* Only measures it, into `measured_bytes` and `measure.passed`. If it is too large for the call,
- * this ends the task instead of calling `measured`. */
+ * this ends the task instead of calling `measured`. The revision stays pinned afterwards. */
 void pager_measure(pager_t *self, const Etcd__RangeRequest *request, pager_fn *measured);
 
 /* Writes a cheap request that pins a revision, or the current one if that is 0. */
