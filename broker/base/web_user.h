@@ -7,7 +7,7 @@
 
 #define WEB_USER "web"
 #define WEB_USER_DANGER                                                                            \
-    "Drax's web UI (--http) shows everything that this user can read to anyone who reaches it; "   \
+    "Drax's web UI (--http) shows keys with this user's rights to anyone who reaches it; "         \
     "give the client a user with another name"
 
 #endif

@@ -15,8 +15,8 @@
  *     were still using, and the waste that LevelDB had moved to another level meanwhile. If the
  *     round freed little, another one follows only while `retries` lasts.
  *  3. While a pass is urgent and has not begun, batches that add to the value log wait for it, each
- *     for at most AWAIT_MS. So writers cannot outrun the cleaning. They do not wait for a round,
- *     which may take minutes.
+ *     for at most AWAIT_MS. So writers can outrun the cleaning only during a round, for which they
+ *     do not wait because it may take minutes.
  */
 #include <assert.h>
 

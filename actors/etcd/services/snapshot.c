@@ -124,7 +124,7 @@ static void stall_expired(void *hint) {
         GRPC_UNAVAILABLE, "drax: the client has stopped reading, and another snapshot is waiting"};
     download_t *download = hint;
     context_t *context = download->task.context;
-    if (TAILQ_EMPTY(&context->snapshots->waiting))
+    if (TAILQ_EMPTY(&context->snapshots->waiting) || !call_stalled(download->task.call))
         timeout_start(&download->stall, &context->timeouts, STALL_MS, stall_expired, download);
     else
         task_fail(&download->task, &not_reading);

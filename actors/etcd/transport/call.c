@@ -190,6 +190,10 @@ bool call_congested(const call_t *self) {
     return stream->out_bytes >= CALL_CONGESTED_BYTES || stream_waits(stream, BUDGET_RESPONSES);
 }
 
+bool call_stalled(const call_t *self) {
+    return ((const stream_t *) self)->stalled;
+}
+
 void call_pause(call_t *self, bool paused) {
     stream_t *stream = stream_of(self);
     if (stream->paused && !paused)

@@ -116,6 +116,8 @@ void call_log_refusal(call_t *self, const char *why);
 /* Whether the client is behind with reading, or the call waits for a reservation. If so, produce
  * nothing more that can wait, until `drained`. No requests are delivered to a congested call. */
 bool call_congested(const call_t *self);
+/* Whether the call waits for a client that has moved nothing for BOUND_STALL_MS. */
+bool call_stalled(const call_t *self);
 /* Stops or resumes the delivery of a stream's requests. Flow control then holds the client back. */
 void call_pause(call_t *self, bool paused);
 
