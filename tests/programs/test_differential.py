@@ -50,11 +50,22 @@ def first_difference(etcd: Any, drax: Any, path: str = "response") -> str | None
 class Store:
     """A client and a watch stream for each node of one store."""
 
-    def __init__(self, addrs: list[str], stack: contextlib.ExitStack) -> None:
-        leases = Leases()
-        self.clients = [stack.enter_context(contextlib.closing(Client(a, leases))) for a in addrs]
-        self.streams = [stack.enter_context(contextlib.closing(WatchStream(client)))
-                        for client in self.clients]
+    def __init__(self, addrs: list[str], stack: contextlib.ExitStack, cluster: Any = None) -> None:
+        self.addrs, self.cluster, self.leases = addrs, cluster, Leases()
+        self.connections = stack.enter_context(contextlib.ExitStack())
+        self.connect()
+
+    def connect(self) -> None:
+        keep = self.connections.enter_context
+        self.clients = [keep(contextlib.closing(Client(addr, self.leases))) for addr in self.addrs]
+        self.streams = [keep(contextlib.closing(WatchStream(client))) for client in self.clients]
+
+    def restart(self) -> None:
+        self.connections.close()
+        for node in self.cluster.nodes:
+            node.restart()
+        self.cluster.leader()
+        self.connect()
 
 
 class Run:
@@ -212,6 +223,7 @@ class Run:
             self.compact(revision=revision)
             self.history_compare(revision)
         requests.pick(self.range_delete, self.lease_delete)()
+        self.drax.restart()  # or else the ranges above would pin their revisions for a minute
         self.trim(requests.revision)
 
     def range_delete(self) -> None:
@@ -297,7 +309,7 @@ class Differential(EtcdTestCase):
             cluster = self.etcd_cluster(NODES, flags=flags)
             stack.callback(cluster.close)
             wait_until(lambda: fetch(f"http://{etcd}/health").ok, 60, "etcd serves")
-            drax = Store(etcd_addrs(cluster.nodes), stack)
+            drax = Store(etcd_addrs(cluster.nodes), stack, cluster)
             version = fetch(f"http://{etcd}/version").json()["etcdserver"]
             run = Run(Requests(seed, keys), Store([etcd] * NODES, stack), drax, version)
             try:
