@@ -14,7 +14,7 @@
  *   levels            nothing is served before the cluster has the version that it needs
  *   compacted         nothing is served from below a floor that had been told
  * At the end
- *   order             what one connection sent is applied in that order
+ *   order             what one native connection sent is applied in that order
  *   mutual exclusion  no two holders of a lock, nothing done under the token of an earlier one
  *   linearizable      the history, with nothing known but what users saw (linear.h)
  */
