@@ -137,7 +137,8 @@ class Doctor(KeyedTestCase):
         last.flags += ["--quota=64MiB", "--etcd-token-ttl=5m"]
         last.restart()
         said = self.finds(("settings", last), ("settings", last))
-        self.assertIn(f"--quota is 64MiB, but 0 at {cluster.nodes[0].addr}.", said)
+        others = "|".join(node.addr for node in cluster.nodes[:2])  # their random ids decide
+        self.assertRegex(said, rf"--quota is 64MiB, but 0 at ({others})\.")
         self.assertIn("--etcd-token-ttl is 300s, but 3600s at", said)
         last.flags = []
         last.restart()
