@@ -426,13 +426,16 @@ def large_users(burst: Burst) -> None:
     if burst.call("user_grant", names[0], write=grants):
         burst.call("user_revoke", names[0], read=grants)
     burst.call("user_password", names[0])
-    burst.call("role_add", "large")
-    burst.flood(request("role_grant", "large", start, False, right="read")
-                for start in keys("granted", 256, 1024))
-    burst.flood(request("user_grant", name, roles=["large"]) for name in names)
-    burst.flood([request("role_list"), request("role_get", "large")] * 10)
-    burst.call("role_revoke", "large", "absent", False)
-    burst.call("role_remove", "large")
+    role = f"large-{burst.random.getrandbits(32)}"  # another burst of this kind may be running
+    first, *starts = keys("granted", 256, 1024)
+    burst.call("role_add", role)
+    burst.flood(request("role_grant", role, start, False, right="read") for start in starts)
+    granted = burst.call("role_grant", role, first, False, right="read")
+    burst.flood(request("user_grant", name, roles=[role]) for name in names)
+    burst.flood([request("role_list"), request("role_get", role)] * 10)
+    if granted:
+        burst.call("role_revoke", role, first, False)
+    burst.call("role_remove", role)
     burst.flood(request("user_remove", name) for name in names)
 
 
