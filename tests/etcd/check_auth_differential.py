@@ -50,7 +50,8 @@ def essence(method: str, response: Any) -> Any:
 class Differential(EtcdTestCase):
     def setUp(self) -> None:
         super().setUp()
-        etcd: Any = RealEtcd(self)
+        # etcd 3.5 can still allow a revoked right until it commits its batch of changes.
+        etcd: Any = RealEtcd(self, flags=["--backend-batch-limit=1"])
         self.servers = [etcd, self.etcd_node(key=True)]
         self.checks_ranges = not UserClient(self, etcd).call("Status").version.startswith("3.4.")
         etcd.ctl("user", "add", "root:root")

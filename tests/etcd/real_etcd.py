@@ -3,6 +3,7 @@
 import os
 import shutil
 import subprocess
+from collections.abc import Sequence
 
 from etcd_harness import ETCDCTL_ENV, Secrets
 from harness import DraxTestCase, Process, ports_find, wait_until
@@ -24,7 +25,8 @@ class RealEtcd:
     `snapshot`, or with the data directory `data`."""
 
     def __init__(self, test: DraxTestCase, tls: bool = False, snapshot: str | None = None,
-                 data: str | None = None, secrets: Secrets | None = None) -> None:
+                 data: str | None = None, secrets: Secrets | None = None,
+                 flags: Sequence[str] = ()) -> None:
         self.data = data or f"{test.directory()}/etcd"
         if snapshot:
             etcdutl("snapshot", "restore", snapshot, f"--data-dir={self.data}")
@@ -39,7 +41,7 @@ class RealEtcd:
                  f"--listen-peer-urls=http://{peer}", f"--initial-cluster=default=http://{peer}",
                  f"--initial-advertise-peer-urls=http://{peer}", f"--data-dir={self.data}",
                  "--unsafe-no-fsync", "--bcrypt-cost=4", f"--quota-backend-bytes={8 << 30}",
-                 "--heartbeat-interval=20", "--election-timeout=200"]
+                 "--heartbeat-interval=20", "--election-timeout=200", *flags]
         if tls:
             self.ca = self.secrets.ca
             self.cert, self.key = self.secrets.certificate("client")
