@@ -18,6 +18,10 @@ typedef struct slice {
     size_t size;
 } slice_t;
 
+static inline slice_t slice_of_text(const char *text) {
+    return (slice_t){(const uint8_t *) text, strlen(text)};
+}
+
 /* By bytes, a prefix before what it begins. */
 static inline int slice_compare(slice_t a, slice_t b) {
     size_t size = a.size < b.size ? a.size : b.size;

@@ -85,6 +85,15 @@ int etcd_user_read(conversion_t *conversion, slice_t name, bytes_t message, size
     return out->failed ? DRAX_ENOMEM : 0;
 }
 
+static permit_t permit_of_etcd(slice_t key, slice_t range_end, unsigned type) {
+    bool endless = range_end.size == 1 && range_end.data[0] == 0;
+    return (permit_t){.start = key,
+                      .end = {range_end.data, endless ? 0 : range_end.size},
+                      .single = !range_end.size,
+                      .read = type == TYPE_READ || type == TYPE_READ_WRITE,
+                      .write = type == TYPE_WRITE || type == TYPE_READ_WRITE};
+}
+
 int etcd_role_read(conversion_t *conversion, slice_t name, bytes_t message, size_t number,
                    record_key_t *key, buffer_t *out) {
     if (!protobuf_valid(message))

@@ -10,8 +10,8 @@
  * on `skip` higher than the file's, which `revision` gets. After an error the home holds no node,
  * and `detail` gets a sentence when it was empty. DRAX_EIO; DRAX_ECORRUPT, DRAX_EVERSION,
  * DRAX_ETOOLARGE: the file. DRAX_EINUSE: the home. DRAX_EINVAL: `skip` is too large. DRAX_ENOSPC,
- * DRAX_ENOMEM. If root calls it,
- * the files belong to the owner of the directory (home_owner_apply). */
+ * DRAX_ENOMEM. If root calls it, the files belong to the owner of the directory
+ * (home_owner_apply). */
 int home_restore(const settings_t *settings, const char *file, uint64_t skip,
                  const observer_t *observer, uint64_t *revision, char *detail, size_t detail_size);
 

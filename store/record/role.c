@@ -5,7 +5,6 @@
 
 enum { PERMIT_READ = 1, PERMIT_WRITE = 2, PERMIT_SINGLE = 4 };
 enum { PERMIT_FLAGS = PERMIT_READ | PERMIT_WRITE | PERMIT_SINGLE };
-enum { ETCD_READ, ETCD_WRITE, ETCD_READ_WRITE };
 
 /* ---- permits ---- */
 
@@ -65,15 +64,6 @@ bool permit_next(slice_t *permits, permit_t *out) {
         return false;
     *permits = rest;
     return true;
-}
-
-permit_t permit_of_etcd(slice_t key, slice_t range_end, unsigned type) {
-    bool endless = range_end.size == 1 && range_end.data[0] == 0;
-    return (permit_t){.start = key,
-                      .end = {range_end.data, endless ? 0 : range_end.size},
-                      .single = !range_end.size,
-                      .read = type == ETCD_READ || type == ETCD_READ_WRITE,
-                      .write = type == ETCD_WRITE || type == ETCD_READ_WRITE};
 }
 
 /* ---- roles ---- */

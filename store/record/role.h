@@ -45,7 +45,5 @@ int permit_compare(const permit_t *a, const permit_t *b);
 void permit_write(const permit_t *self, buffer_t *out);
 /* Takes the first permit off `permits`. Returns false if there is none, or if it is malformed. */
 bool permit_next(slice_t *permits, permit_t *out);
-/* Converts etcd's Permission, whose `type` is 0 to read, 1 to write, or 2 for both. */
-permit_t permit_of_etcd(slice_t key, slice_t range_end, unsigned type);
 
 #endif

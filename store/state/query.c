@@ -262,9 +262,10 @@ static int range_answer(state_t *self, const request_t *request, uint64_t time_m
     rpc_success(out);
     pack_map(out, 3u + !request->uncounted + request->pinned);
     page_write(&page, out);
-    uint64_t room = history_indexes(self) ? history_room(self) : 0;
-    if (request->pinned)
+    if (request->pinned) {
+        uint64_t room = history_indexes(self) ? history_room(self) : 0;
         pack_named(out, "room", room < LIMIT_INTEGER ? room : LIMIT_INTEGER);
+    }
     if (!request->uncounted) {
         pack_str(out, "count");
         pack_uint(out, count);

@@ -74,6 +74,13 @@ void admin_write(task_t *task) {
     task_ask(task, NATIVE_WRITE, written);
 }
 
+void admin_name_write(task_t *task, method_t method, const char *name) {
+    if (!admin_encode(task, method, 1, name))
+        return;
+    encode_options(&task->request.body);
+    admin_write(task);
+}
+
 /* ---- lists ---- */
 
 static void list_reply(admin_task_t *self, const native_answer_t *answer) {

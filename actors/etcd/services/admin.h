@@ -38,6 +38,8 @@ void admin_release(task_t *task);
 bool admin_encode(task_t *task, method_t method, size_t positional, const char *name);
 /* Sends the task's request, and responds with a header or with etcd's error. */
 void admin_write(task_t *task);
+/* The same for a method whose only parameter is the name. */
+void admin_name_write(task_t *task, method_t method, const char *name);
 /* Ends the task with etcd's error for a native one. */
 void admin_fail(task_t *task, const native_answer_t *answer);
 /* Responds with the names of all users, or of all roles. */

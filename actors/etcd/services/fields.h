@@ -44,8 +44,4 @@ int64_t field_lease(const fields_t *self);
 /* Whether the field is the string `text`. */
 bool field_is(const fields_t *self, const char *name, const char *text);
 
-static inline slice_t slice_of_text(const char *text) {
-    return (slice_t){(const uint8_t *) text, strlen(text)};
-}
-
 #endif

@@ -1,13 +1,10 @@
 /* roles.c: the Auth methods that manage roles. */
 #include "actors/etcd/services/admin.h"
+#include "actors/etcd/services/pairs.h"
 #include "broker/pack/unpack.h"
 
 /* etcd writes a missing bound of a range as one zero byte. */
 static uint8_t no_bound[1];
-
-static slice_t slice_of(ProtobufCBinaryData bytes) {
-    return (slice_t){bytes.data, bytes.len};
-}
 
 static bool is_endless(ProtobufCBinaryData end) {
     return slice_compare(slice_of(end), (slice_t){no_bound, sizeof no_bound}) == 0;
@@ -15,19 +12,12 @@ static bool is_endless(ProtobufCBinaryData end) {
 
 /* ---- RoleAdd and RoleDelete ---- */
 
-static void name_write(task_t *task, method_t method, const char *name) {
-    if (!admin_encode(task, method, 1, name))
-        return;
-    encode_options(&task->request.body);
-    admin_write(task);
-}
-
 static void role_add(task_t *task) {
-    name_write(task, METHOD_ROLE_ADD, ((const Etcd__NameRequest *) task->message)->name);
+    admin_name_write(task, METHOD_ROLE_ADD, ((const Etcd__NameRequest *) task->message)->name);
 }
 
 static void role_delete(task_t *task) {
-    name_write(task, METHOD_ROLE_REMOVE, ((const Etcd__RoleRequest *) task->message)->role);
+    admin_name_write(task, METHOD_ROLE_REMOVE, ((const Etcd__RoleRequest *) task->message)->role);
 }
 
 ADMIN_SERVICE(role_add, role_add, true);

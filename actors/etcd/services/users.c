@@ -70,12 +70,10 @@ ADMIN_SERVICE(user_change_password, user_change_password, false);
 
 static void user_delete(task_t *task) {
     const Etcd__NameRequest *request = task->message;
-    if (root_protected(task, request->name)) {
+    if (root_protected(task, request->name))
         task_fail(task, &failure_invalid_management);
-    } else if (admin_encode(task, METHOD_USER_REMOVE, 1, request->name)) {
-        encode_options(&task->request.body);
-        admin_write(task);
-    }
+    else
+        admin_name_write(task, METHOD_USER_REMOVE, request->name);
 }
 
 static void role_change(task_t *task, method_t method, const char *user, const char *role) {

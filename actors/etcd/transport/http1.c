@@ -24,10 +24,6 @@ typedef struct http1 {
     bool keep_alive, chunked;
 } http1_t;
 
-static slice_t text_slice(const char *text) {
-    return (slice_t){(const uint8_t *) text, strlen(text)};
-}
-
 static void text_write(connection_t *connection, const char *text) {
     buffer_append(&connection->out, text, strlen(text));
 }
@@ -92,7 +88,7 @@ static int on_head(http_parser *parser) {
     connection_t *connection = parser->data;
     http1_t *self = connection->session;
     field_end(self);
-    head_add(&self->head, text_slice(":method"), text_slice(http_method_str(parser->method)));
+    head_add(&self->head, slice_of_text(":method"), slice_of_text(http_method_str(parser->method)));
     if (!connection->surplus)
         connection->deadline_ms = UINT64_MAX;
     self->keep_alive = http_should_keep_alive(parser) && !connection->surplus;

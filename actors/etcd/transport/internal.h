@@ -144,8 +144,8 @@ struct connection {
     account_t account;    /* its user is that of its oldest call */
     holding_t held;       /* with its streams */
     uint64_t buffered_ms; /* since when it has had input or output that has not moved */
-    uint64_t read_ms,
-        sent_ms; /* when its client last took some of a response, or sent a request's */
+    uint64_t read_ms;     /* when its client last read a part of a response */
+    uint64_t sent_ms;     /* when its client last sent a part of a request */
 
     admission_t admission;
     bool surplus; /* it is beyond the limit, so its requests are refused */
