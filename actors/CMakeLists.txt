@@ -2,7 +2,8 @@ file(GLOB DRAX_CORE_SOURCES CONFIGURE_DEPENDS raft/core/*.c)
 add_library(drax_raft STATIC ${DRAX_CORE_SOURCES})
 target_link_libraries(drax_raft PUBLIC drax_broker)
 
-file(GLOB DRAX_ACTOR_SOURCES CONFIGURE_DEPENDS gateway/*.c storage/*.c raft/*.c life/*.c)
+file(GLOB_RECURSE DRAX_ACTOR_SOURCES CONFIGURE_DEPENDS gateway/*.c storage/*.c raft/*.c life/*.c)
+list(REMOVE_ITEM DRAX_ACTOR_SOURCES ${DRAX_CORE_SOURCES})
 add_library(drax_actors STATIC ${DRAX_ACTOR_SOURCES})
 target_link_libraries(drax_actors PUBLIC drax_raft drax_store drax_broker)
 

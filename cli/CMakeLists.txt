@@ -1,5 +1,5 @@
 # libdrax: the client. What it takes from the broker is linked in and stays hidden.
-file(GLOB DRAX_CLIENT_SOURCES CONFIGURE_DEPENDS libdrax/*.c)
+file(GLOB_RECURSE DRAX_CLIENT_SOURCES CONFIGURE_DEPENDS libdrax/*.c)
 add_library(drax_client SHARED ${DRAX_CLIENT_SOURCES})
 set_target_properties(drax_client PROPERTIES
   OUTPUT_NAME drax
@@ -32,8 +32,8 @@ target_link_libraries(drax_survey PUBLIC drax_cli_text Threads::Threads)
 
 # drax-cli: stands on include/ alone, and on ZeroMQ for the context that the connections of bench share; on
 # libdrax_node to restore a home.
-file(GLOB DRAX_CLI_SOURCES CONFIGURE_DEPENDS drax-cli/*.c drax-cli/commands/*.c drax-cli/bench/*.c
-  drax-cli/doctor/*.c)
+file(GLOB DRAX_CLI_SOURCES CONFIGURE_DEPENDS drax-cli/*.c drax-cli/commands/*.c drax-cli/commands/*/*.c
+  drax-cli/bench/*.c drax-cli/doctor/*.c)
 list(REMOVE_ITEM DRAX_CLI_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/drax-cli/bench/histogram.c)
 add_executable(drax_cli ${DRAX_CLI_SOURCES})
 set_target_properties(drax_cli PROPERTIES

@@ -9,6 +9,8 @@ import subprocess
 import sys
 from collections import defaultdict
 
+from includes import module_of
+
 # Raft itself: elections replicate and replication deposes; who has no space hands over. A
 # transaction holds calls of methods. Sessions, locks, leases, keys: what ends one may end another.
 KNOWN = {
@@ -34,7 +36,7 @@ def objects(build: pathlib.Path) -> dict[str, list[pathlib.Path]]:
         for path in (build / part).rglob("*.c.o"):
             inside = path.relative_to(build).parts
             target = next(at for at, name in enumerate(inside) if name.endswith(".dir"))
-            found["/".join((part, *inside[target + 1:-1]))].append(path)
+            found[module_of("/".join((part, *inside[target + 1:-1])))].append(path)
     return found
 
 

@@ -1,7 +1,8 @@
 """Who may see whom (docs/internals/architecture.md): every include is in the table below.
 
 A folder's own files see each other. Another folder is seen by the headers that it shows, if the
-table allows it at all. The raft core sees little even of the standard library: it is pure."""
+table allows it at all. A subfolder that is not in the table only groups the files of its parent.
+The raft core sees little even of the standard library: it is pure."""
 
 import pathlib
 import re
@@ -110,10 +111,15 @@ CORE_SEES = ("broker/base/array.h", "broker/error.h", "broker/lateness.h", "brok
 CORE_SYSTEM = ("assert.h", "stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h")
 
 
+def module_of(folder: str) -> str:
+    """The folder of the tables that `folder` is, or whose files it groups."""
+    return folder if folder in SHOWS else folder.rpartition("/")[0]
+
+
 def allowed(folder: str, included: str) -> bool:
     """May a file of `folder` include "included"?"""
     home, _, header = included.rpartition("/")
-    home = home or "include"
+    home = module_of(home or "include")
     if home == folder:
         return True
     if folder == CORE and included not in CORE_SEES:
@@ -137,7 +143,7 @@ def main(top: pathlib.Path) -> int:
     for part in ("include", "broker", "store", "actors", "cli"):
         for path in sorted([*(top / part).rglob("*.[ch]"), *(top / part).rglob("*.cc")]):
             files += 1
-            for name in wrong_includes(path, path.parent.relative_to(top).as_posix()):
+            for name in wrong_includes(path, module_of(path.parent.relative_to(top).as_posix())):
                 print(f"{path.relative_to(top)} must not include {name}")
                 wrong += 1
     print(f"{files} files, {wrong} includes that are not in the table")

@@ -13,14 +13,14 @@ foreach(file ${proto}.pb-c.c ${proto}.pb-c.h)
   file(COPY_FILE ${generated}.new/${file} ${generated}/${file} ONLY_IF_DIFFERENT)
 endforeach()
 
-file(GLOB DRAX_ETCD_TRANSPORT_SOURCES CONFIGURE_DEPENDS transport/*.c)
+file(GLOB_RECURSE DRAX_ETCD_TRANSPORT_SOURCES CONFIGURE_DEPENDS transport/*.c)
 add_library(drax_etcd_transport STATIC ${DRAX_ETCD_TRANSPORT_SOURCES} ${generated}/${proto}.pb-c.c)
 target_include_directories(drax_etcd_transport PUBLIC ${generated} PRIVATE ${HTTP_PARSER_INCLUDE})
 target_link_libraries(drax_etcd_transport PUBLIC drax_broker PkgConfig::PROTOBUF_C OpenSSL::SSL
   PRIVATE drax_x509 PkgConfig::XXHASH
   PkgConfig::NGHTTP2 PkgConfig::JANSSON PkgConfig::ZLIB ${HTTP_PARSER_LIBRARY})
 
-file(GLOB DRAX_ETCD_SERVICES_SOURCES CONFIGURE_DEPENDS services/*.c)
+file(GLOB_RECURSE DRAX_ETCD_SERVICES_SOURCES CONFIGURE_DEPENDS services/*.c)
 add_library(drax_etcd_services STATIC ${DRAX_ETCD_SERVICES_SOURCES} ../storage/worker.c)
 target_link_libraries(drax_etcd_services PUBLIC drax_etcd_transport
   PRIVATE drax_password drax_store OpenSSL::Crypto PkgConfig::XXHASH)

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "actors/gateway/internal.h"
-#include "actors/gateway/space.h"
+#include "actors/gateway/limits/space.h"
 #include "broker/limits.h"
 
 /* ---- time ---- */

@@ -30,7 +30,7 @@
 #include "actors/gateway/pending.h"
 #include "actors/gateway/waits.h"
 #include "actors/gateway/watches.h"
-#include "actors/gateway/window.h"
+#include "actors/gateway/limits/window.h"
 #include "broker/error.h"
 #include "broker/message/block.h"
 #include "broker/message/message.h"

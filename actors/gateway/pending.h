@@ -12,7 +12,7 @@
 #include <bsd/sys/queue.h>
 
 #include "actors/gateway/envelope.h"
-#include "actors/gateway/shares.h"
+#include "actors/gateway/limits/shares.h"
 #include "broker/rpc/rpc.h"
 
 /* For the proxy socket, a response of up to this size is never dropped. */

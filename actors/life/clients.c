@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <zmq.h>
 
-#include "actors/life/outgoing.h"
+#include "actors/life/port/outgoing.h"
 #include "actors/life/transport.h"
 #include "broker/address.h"
 #include "broker/error.h"

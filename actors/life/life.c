@@ -9,10 +9,10 @@
 #include <zmq.h>
 
 #include "actors/gateway/gateway_actor.h"
-#include "actors/life/acceptor.h"
+#include "actors/life/port/acceptor.h"
 #include "actors/life/clients.h"
-#include "actors/life/front.h"
-#include "actors/life/join.h"
+#include "actors/life/port/front.h"
+#include "actors/life/membership/join.h"
 #include "actors/life/mail.h"
 #include "actors/raft/raft_actor.h"
 #include "actors/storage/storage_actor.h"

@@ -7,7 +7,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "actors/life/acceptor.h"
+#include "actors/life/port/acceptor.h"
 #include "broker/error.h"
 
 /* ZeroMQ aborts the process if it has no descriptor for accepting on a Unix socket. So connections

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "actors/node/internal.h"
-#include "actors/storage/salvage.h"
+#include "actors/storage/repair/salvage.h"
 #include "broker/base/outfile.h"
 #include "broker/error.h"
 #include "store/fs/fs.h"

@@ -26,13 +26,13 @@
 #ifndef DRAX_ACTORS_STORAGE_INTERNAL_H
 #define DRAX_ACTORS_STORAGE_INTERNAL_H
 
-#include "actors/storage/damage.h"
+#include "actors/storage/repair/damage.h"
 #include "actors/storage/sizes.h"
 #include "actors/storage/space.h"
 #include "actors/storage/reader.h"
 #include "actors/storage/storage_actor.h"
 #include "actors/storage/watch.h"
-#include "actors/storage/witness.h"
+#include "actors/storage/repair/witness.h"
 #include "broker/error.h"
 #include "broker/lateness.h"
 #include "broker/message/block.h"

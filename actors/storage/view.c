@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "actors/storage/internal.h"
-#include "store/state/users.h"
+#include "store/state/access/users.h"
 
 /* A view that nobody asked about for so long is closed; its watch then ends. */
 #define VIEW_IDLE_MS 600000u

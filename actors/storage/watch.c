@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "actors/storage/internal.h"
-#include "store/state/users.h"
+#include "store/state/access/users.h"
 
 /* CHANGES that the gateway has not worked through take this part of storage's memory at most. The
  * gateway has about a third as much memory. */

@@ -55,7 +55,7 @@ typedef enum {
     METHOD_RIGHT_OPERATIONS /* the rights for all compares and operations of the transaction */
 } method_right_t;
 
-/* The result of a successful write (store/state/outcome.c). */
+/* The result of a successful write (store/state/writes/outcome.c). */
 typedef enum {
     METHOD_RESULT_REVISION, /* {revision} */
     METHOD_RESULT_INDEX,    /* {index, revision} */

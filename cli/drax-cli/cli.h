@@ -146,13 +146,13 @@ char *cli_endpoints(const char *file, const char *addresses);
 /* elect --observe of the election at argument 0 (drax-cli/commands/observe.c). */
 int cli_observe(cli_t *cli);
 
-/* status of all members (drax-cli/commands/members.c). */
+/* status of all members (drax-cli/commands/admin/members.c). */
 int cli_status_all(cli_t *cli);
 
 /* snapshot save, without printing; it leaves `spared_percent` of the disk free, or fails. */
 int cli_snapshot_save(cli_t *cli, const char *name, unsigned spared_percent, uint64_t *revision);
 
-/* snapshot save with --home (drax-cli/commands/salvage.c). */
+/* snapshot save with --home (drax-cli/commands/admin/salvage.c). */
 int cli_salvage(const cli_t *cli, const char *file, const char *home);
 
 /* Argument `at` of the command, and its size. */

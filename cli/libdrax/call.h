@@ -14,7 +14,7 @@
 #include "broker/pack/pack.h"
 #include "cli/libdrax/connection.h"
 #include "cli/libdrax/limits.h"
-#include "cli/libdrax/timers.h"
+#include "cli/libdrax/async/timers.h"
 #include "drax.h"
 
 /* How a call may be sent again when it is not known what became of it. */

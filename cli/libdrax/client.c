@@ -10,10 +10,10 @@
 
 #include "broker/base/clock.h"
 #include "broker/thread.h"
-#include "cli/libdrax/context.h"
-#include "cli/libdrax/discovery.h"
-#include "cli/libdrax/fork.h"
-#include "cli/libdrax/keeper.h"
+#include "cli/libdrax/runtime/context.h"
+#include "cli/libdrax/endpoints/discovery.h"
+#include "cli/libdrax/runtime/fork.h"
+#include "cli/libdrax/features/keeper.h"
 #include "cli/libdrax/watch.h"
 
 static void parent_forget(drax_t *self);

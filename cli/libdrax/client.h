@@ -28,12 +28,12 @@
 #include <sys/queue.h>
 
 #include "cli/libdrax/call.h"
-#include "cli/libdrax/callbacks.h"
+#include "cli/libdrax/async/callbacks.h"
 #include "cli/libdrax/connection.h"
-#include "cli/libdrax/future.h"
+#include "cli/libdrax/async/future.h"
 #include "cli/libdrax/limits.h"
-#include "cli/libdrax/notifier.h"
-#include "cli/libdrax/target.h"
+#include "cli/libdrax/async/notifier.h"
+#include "cli/libdrax/endpoints/target.h"
 #include "drax.h"
 
 typedef struct call_list {

@@ -19,7 +19,7 @@
 #include "broker/limits.h"
 #include "broker/lookup.h"
 #include "broker/pack/payload.h"
-#include "cli/libdrax/pulse.h"
+#include "cli/libdrax/endpoints/pulse.h"
 #include "drax.h"
 
 typedef enum { CONNECTION_IDLE, CONNECTION_OPENING, CONNECTION_READY } connection_state_t;

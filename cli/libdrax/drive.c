@@ -17,7 +17,7 @@
 
 #include "broker/base/clock.h"
 #include "cli/libdrax/client.h"
-#include "cli/libdrax/keeper.h"
+#include "cli/libdrax/features/keeper.h"
 #include "cli/libdrax/options.h"
 #include "cli/libdrax/watch.h"
 

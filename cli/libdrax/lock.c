@@ -14,7 +14,7 @@
 #include <sys/random.h>
 
 #include "broker/base/clock.h"
-#include "cli/libdrax/keeper.h"
+#include "cli/libdrax/features/keeper.h"
 #include "cli/libdrax/options.h"
 
 struct drax_lock {

@@ -17,12 +17,12 @@
 #include "broker/base/clock.h"
 #include "broker/error.h"
 #include "cli/libdrax/client.h"
-#include "cli/libdrax/context.h"
-#include "cli/libdrax/discovery.h"
-#include "cli/libdrax/identity.h"
-#include "cli/libdrax/keeper.h"
+#include "cli/libdrax/runtime/context.h"
+#include "cli/libdrax/endpoints/discovery.h"
+#include "cli/libdrax/endpoints/identity.h"
+#include "cli/libdrax/features/keeper.h"
 #include "cli/libdrax/result.h"
-#include "cli/libdrax/scout.h"
+#include "cli/libdrax/endpoints/scout.h"
 #include "cli/libdrax/watch.h"
 
 static void network_read(drax_t *self, uint64_t now_ms);

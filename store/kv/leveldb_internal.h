@@ -27,7 +27,7 @@
 #include "broker/limits.h"
 #include "store/kv/backend.h"
 #include "store/kv/leveldb_cursor.h"
-#include "store/kv/leveldb_waste.h"
+#include "store/kv/space/leveldb_waste.h"
 #include "store/kv/value_cache.h"
 #include "store/kv/views.h"
 #include "store/values/value_log.h"

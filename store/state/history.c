@@ -14,7 +14,7 @@
  *  3. Every change after meta.history.unindexed that replaced a pair has a version or a hole.
  *  4. While a record finds a put's value by its key, replacing that pair makes a version.
  */
-#include "store/state/versions.h"
+#include "store/state/history/versions.h"
 
 /* A record that has become so large between two commands is ended there. */
 #define PART_BYTES (4U << 20)

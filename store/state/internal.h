@@ -43,15 +43,15 @@
 #include "store/record/history.h"
 #include "store/record/meta.h"
 #include "store/record/record.h"
-#include "store/state/budget.h"
-#include "store/state/counts.h"
-#include "store/state/range_tombstones.h"
+#include "store/state/writes/budget.h"
+#include "store/state/reads/counts.h"
+#include "store/state/deletion/range_tombstones.h"
 #include "store/state/heads.h"
-#include "store/state/principals.h"
+#include "store/state/access/principals.h"
 #include "store/state/state.h"
-#include "store/state/precount.h"
-#include "store/state/stretches.h"
-#include "store/state/usage.h"
+#include "store/state/deletion/precount.h"
+#include "store/state/history/stretches.h"
+#include "store/state/access/usage.h"
 
 /* What is due: keys by their ttl, and leases. */
 typedef enum { DUE_KEY, DUE_LEASE, DUE_KINDS } due_kind_t;

@@ -3,10 +3,10 @@
  * Answers with pairs are pages (page.h): small, whatever is asked for.
  */
 #include "store/state/member_urls.h"
-#include "store/state/page.h"
+#include "store/state/reads/page.h"
 
 #include "broker/error.h"
-#include "store/state/query_past.h"
+#include "store/state/history/query_past.h"
 
 static read_handler_t get_answer, exists_answer, list_answer, range_answer, members_answer,
     watch_begin_answer;

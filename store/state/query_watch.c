@@ -8,8 +8,8 @@
  * them; `view` is 0 here, as pairs that do not fit in a page need a view (view.c).
  */
 #include "broker/error.h"
-#include "store/state/page.h"
-#include "store/state/span.h"
+#include "store/state/reads/page.h"
+#include "store/state/reads/span.h"
 
 static void number_write(buffer_t *out, const char *name, uint64_t value) {
     pack_str(out, name);

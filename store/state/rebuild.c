@@ -25,7 +25,7 @@
 
 #include "broker/error.h"
 #include "store/record/version.h"
-#include "store/state/history_transfer.h"
+#include "store/state/history/history_transfer.h"
 #include "store/state/member_urls.h"
 #include "store/state/sum.h"
 

@@ -15,7 +15,7 @@
 #include <stdlib.h>
 
 #include "broker/error.h"
-#include "store/state/history_transfer.h"
+#include "store/state/history/history_transfer.h"
 #include "store/state/sum.h"
 
 /* More leases than a cluster ever grants, and far enough from 2^53 for thousands of restores. */

@@ -6,7 +6,7 @@
  * While flushing, `frozen` and `frozen_meta` are read by two threads and changed by none.
  */
 #include "broker/base/array.h"
-#include "store/state/history_bulk.h"
+#include "store/state/history/history_bulk.h"
 
 #include <assert.h>
 #include <stdlib.h>

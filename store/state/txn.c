@@ -19,7 +19,7 @@
 
 #include "broker/error.h"
 #include "broker/pack/unpack.h"
-#include "store/state/compare.h"
+#include "store/state/writes/compare.h"
 
 #define WRITE_RESULT_BYTES 48u /* at most, of an operation that returns no key and no value */
 #define NESTED_ELEMENTS 6u     /* at least, that a nested transaction has in a request */

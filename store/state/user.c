@@ -5,7 +5,7 @@
  *  2. A record's stored hash is right, so that taking a record out of the digest needs its header
  * alone.
  */
-#include "store/state/history_bulk.h"
+#include "store/state/history/history_bulk.h"
 
 #include <assert.h>
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "broker/error.h"
-#include "store/state/page.h"
-#include "store/state/span.h"
+#include "store/state/reads/page.h"
+#include "store/state/reads/span.h"
 
 struct state_view {
     kv_iterator_t *at; /* the first pair that is on no page yet */

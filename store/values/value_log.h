@@ -9,7 +9,7 @@
  * That saves the file system from freeing and allocating its blocks and its cached pages.
  *
  * Owns: the segments and their descriptors. Must not know: keys, or which values are still needed.
- * The store finds that out, and has segments removed (store/kv/leveldb_clean.c).
+ * The store finds that out, and has segments removed (store/kv/space/leveldb_clean.c).
  *
  * Any thread may read. The functions under "writing" are for one thread at a time.
  *

@@ -55,7 +55,7 @@ drax_fuzz(journal LIBS fuzz_fs)
 drax_fuzz(cut LIBS fuzz_fs)
 if(DRAX_FUZZ)
   # uncounted.txt knows functions by their names.
-  set_source_files_properties(fuzz_cut.c ${CMAKE_SOURCE_DIR}/store/kv/leveldb_cut.c
+  set_source_files_properties(fuzz_cut.c ${CMAKE_SOURCE_DIR}/store/kv/repair/leveldb_cut.c
     TARGET_DIRECTORY fuzz_cut drax_store PROPERTIES COMPILE_OPTIONS -fno-inline)
 endif()
 drax_fuzz(apply LIBS fuzz_forge drax_store)

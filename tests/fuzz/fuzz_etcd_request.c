@@ -13,9 +13,9 @@
 #include <zlib.h>
 
 #include "actors/etcd/transport/bounds.h"
-#include "actors/etcd/transport/gzip.h"
-#include "actors/etcd/transport/jsonpb.h"
-#include "actors/etcd/transport/proto.h"
+#include "actors/etcd/transport/encoding/gzip.h"
+#include "actors/etcd/transport/encoding/jsonpb.h"
+#include "actors/etcd/transport/encoding/proto.h"
 #include "tests/fuzz/fuzz.h"
 
 #define UNPACKED_MAX_BYTES ((size_t) 64 << 10)

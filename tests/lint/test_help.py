@@ -60,7 +60,7 @@ class Help(unittest.TestCase):
 
     def test_every_flag_of_the_sources_is_there(self) -> None:
         """Each command's table in the sources names the flags that it takes."""
-        sources = [path.read_text() for path in (files.TOP / "cli/drax-cli/commands").glob("*.c")]
+        sources = [path.read_text() for path in (files.TOP / "cli/drax-cli/commands").rglob("*.c")]
         flags = set(re.findall(r'\{"([a-z-]+)", FLAG_[A-Z]+\}', "".join(sources)))
         self.assertGreater(len(flags), 10)
         everything = "\n".join(self.texts.values())

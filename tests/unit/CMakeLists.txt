@@ -38,7 +38,7 @@ add_library(client_counted OBJECT $<TARGET_PROPERTY:drax_client,SOURCES>)
 target_link_libraries(client_counted PUBLIC drax_options drax_broker PkgConfig::ZMQ PkgConfig::MSGPACK)
 target_compile_options(client_counted PRIVATE -O0 -fsanitize-coverage=trace-pc)
 target_link_libraries(test_client_work PRIVATE client_counted)
-target_sources(test_client_timers PRIVATE ${CMAKE_SOURCE_DIR}/cli/libdrax/timers.c)
+target_sources(test_client_timers PRIVATE ${CMAKE_SOURCE_DIR}/cli/libdrax/async/timers.c)
 target_link_options(test_acceptor PRIVATE -Wl,--wrap=accept) # another thread is quicker
 target_link_options(test_home_shadow PRIVATE -Wl,--wrap=pread) # a disk that fails
 target_link_options(test_kv_clean PRIVATE -Wl,--wrap=leveldb_iter_seek_to_first) # within a pass

@@ -2,7 +2,7 @@
  * number, or the native alias if the client has chosen it. */
 #include <stdlib.h>
 
-#include "actors/etcd/services/pairs.h"
+#include "actors/etcd/services/kv/pairs.h"
 #include "actors/etcd/services/task.h"
 #include "broker/base/array.h"
 

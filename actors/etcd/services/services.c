@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "actors/etcd/services/token_lease.h"
+#include "actors/etcd/services/auth/token_lease.h"
 #include "broker/base/clock.h"
 
 #define SNAPSHOT_MEMORY_DIVISOR 4U

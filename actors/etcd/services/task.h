@@ -7,12 +7,12 @@
 #ifndef DRAX_ACTORS_ETCD_TASK_H
 #define DRAX_ACTORS_ETCD_TASK_H
 
+#include "actors/etcd/services/auth/hasher.h"
+#include "actors/etcd/services/auth/login.h"
 #include "actors/etcd/services/failure.h"
-#include "actors/etcd/services/feed.h"
-#include "actors/etcd/services/hasher.h"
-#include "actors/etcd/services/login.h"
 #include "actors/etcd/services/node.h"
 #include "actors/etcd/services/snapshot.h"
+#include "actors/etcd/services/watch/feed.h"
 #include "broker/config/config.h"
 #include "broker/stats/stats.h"
 

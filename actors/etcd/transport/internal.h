@@ -19,10 +19,10 @@
 
 #include "actors/etcd/transport/bounds.h"
 #include "actors/etcd/transport/budget.h"
+#include "actors/etcd/transport/encoding/jsonpb.h"
 #include "actors/etcd/transport/head.h"
-#include "actors/etcd/transport/jsonpb.h"
 #include "actors/etcd/transport/server.h"
-#include "actors/etcd/transport/tls.h"
+#include "actors/etcd/transport/tls/tls.h"
 #include "broker/pack/pack.h"
 
 /* Each gRPC message starts with `compressed:u8 size:u32`, big-endian. */

@@ -12,10 +12,10 @@
 #include <stdlib.h>
 
 #include "actors/etcd/transport/base64.h"
-#include "actors/etcd/transport/gzip.h"
+#include "actors/etcd/transport/encoding/gzip.h"
+#include "actors/etcd/transport/encoding/proto.h"
 #include "actors/etcd/transport/health.h"
 #include "actors/etcd/transport/internal.h"
-#include "actors/etcd/transport/proto.h"
 
 /* A request is in memory as it was decoded, as a native request, and in ZeroMQ's queue. */
 #define REQUEST_COPIES 3u

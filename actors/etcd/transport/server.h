@@ -12,7 +12,7 @@
 #define DRAX_ACTORS_ETCD_SERVER_H
 
 #include "actors/etcd/transport/call.h"
-#include "actors/etcd/transport/certificates.h"
+#include "actors/etcd/transport/tls/certificates.h"
 #include "broker/config/config.h"
 #include "broker/log.h"
 #include "broker/pack/payload.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "broker/base/clock.h"
-#include "cli/drax-cli/commands/pages.h"
+#include "cli/drax-cli/commands/io/pages.h"
 #include "cli/drax-cli/text/format.h"
 
 /* The limits on the time and the number of keys for one completion. If no node responds, no keys

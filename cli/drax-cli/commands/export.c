@@ -4,8 +4,8 @@
 #include <sys/stat.h>
 
 #include "cli/drax-cli/cli.h"
-#include "cli/drax-cli/commands/output.h"
-#include "cli/drax-cli/commands/pages.h"
+#include "cli/drax-cli/commands/io/output.h"
+#include "cli/drax-cli/commands/io/pages.h"
 #include "cli/drax-cli/commands/progress.h"
 #include "cli/drax-cli/text/json.h"
 #include "drax_node.h"

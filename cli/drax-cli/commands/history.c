@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <time.h>
 
-#include "cli/drax-cli/commands/rows.h"
+#include "cli/drax-cli/commands/io/rows.h"
 #include "cli/drax-cli/text/json.h"
 
 enum { TREE, FROM };

@@ -8,7 +8,7 @@
 
 #include "broker/base/array.h"
 #include "cli/drax-cli/cli.h"
-#include "cli/drax-cli/commands/pages.h"
+#include "cli/drax-cli/commands/io/pages.h"
 #include "cli/drax-cli/text/format.h"
 
 /* More than any server takes; what is longer is refused by the client library. */

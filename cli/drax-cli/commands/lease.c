@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "cli/drax-cli/cli.h"
-#include "cli/drax-cli/commands/rows.h"
+#include "cli/drax-cli/commands/io/rows.h"
 #include "cli/drax-cli/interrupt.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"

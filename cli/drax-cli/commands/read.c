@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/drax-cli/commands/pages.h"
-#include "cli/drax-cli/commands/rows.h"
+#include "cli/drax-cli/commands/io/pages.h"
+#include "cli/drax-cli/commands/io/rows.h"
 #include "cli/drax-cli/text/json.h"
 
 /* get and ls share their first flags, and each has more of its own. */

@@ -8,7 +8,7 @@
 #include "broker/base/array.h"
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/edit.h"
-#include "cli/drax-cli/commands/input.h"
+#include "cli/drax-cli/commands/io/input.h"
 #include "cli/drax-cli/text/words.h"
 
 static int shell_run(cli_t *cli);

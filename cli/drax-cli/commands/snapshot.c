@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "cli/drax-cli/cli.h"
-#include "cli/drax-cli/commands/output.h"
+#include "cli/drax-cli/commands/io/output.h"
 #include "cli/drax-cli/commands/progress.h"
 #include "cli/drax-cli/text/json.h"
 #include "drax_node.h"

@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "cli/drax-cli/cli.h"
-#include "cli/drax-cli/commands/import_etcd.h"
-#include "cli/drax-cli/commands/import_input.h"
+#include "cli/drax-cli/commands/import/import_etcd.h"
+#include "cli/drax-cli/commands/import/import_input.h"
 #include "cli/drax-cli/commands/progress.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "cli/drax-cli/cli.h"
-#include "cli/drax-cli/commands/input.h"
+#include "cli/drax-cli/commands/io/input.h"
 #include "cli/drax-cli/text/json.h"
 #include "cli/drax-cli/text/records.h"
 

@@ -5,7 +5,7 @@
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/follow.h"
 #include "cli/drax-cli/commands/handler.h"
-#include "cli/drax-cli/commands/pages.h"
+#include "cli/drax-cli/commands/io/pages.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
 

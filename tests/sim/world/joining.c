@@ -1,4 +1,4 @@
-/* joining.c: simulates actors/life/join.c: how a node contacts the others if it has no cluster, or
+/* joining.c: simulates actors/life/membership/join.c: how a node contacts the others if it has no cluster, or
  * cannot find it.
  *
  * A node's --peer names all slots but its own. If the cluster is bootstrapped from a list, every

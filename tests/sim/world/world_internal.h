@@ -27,8 +27,8 @@
 #define DRAX_TESTS_SIM_WORLD_INTERNAL_H
 
 #include "actors/gateway/internal.h"
-#include "actors/life/newcomer.h"
-#include "actors/life/reunion.h"
+#include "actors/life/membership/newcomer.h"
+#include "actors/life/membership/reunion.h"
 #include "actors/raft/internal.h"
 #include "actors/storage/internal.h"
 #include "broker/message/codec.h"

@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "actors/life/acceptor.h"
+#include "actors/life/port/acceptor.h"
 
 #define DESCRIPTORS 64
 

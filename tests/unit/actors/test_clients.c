@@ -16,7 +16,7 @@
 
 #include "actors/life/clients.h"
 #include "actors/life/life.h"
-#include "actors/life/outgoing.h"
+#include "actors/life/port/outgoing.h"
 #include "broker/error.h"
 #include "broker/limits.h"
 

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "actors/life/crowd.h"
+#include "actors/life/port/crowd.h"
 
 #define HEAVY 6U /* connections of the first user; two more belong to another user */
 #define CONNECTIONS (HEAVY + 2)

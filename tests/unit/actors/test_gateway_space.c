@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "actors/gateway/space.h"
+#include "actors/gateway/limits/space.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/actors/gateway_fixture.h"
 

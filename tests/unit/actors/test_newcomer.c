@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "actors/life/newcomer.h"
+#include "actors/life/membership/newcomer.h"
 #include "broker/rpc/rpc.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/actors/fake_post.h"

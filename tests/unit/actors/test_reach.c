@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "actors/life/reach.h"
+#include "actors/life/membership/reach.h"
 #include "broker/error.h"
 #include "tests/support/name_server.h"
 #include "tests/support/ports.h"

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "actors/life/reunion.h"
+#include "actors/life/membership/reunion.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/actors/fake_post.h"
 

@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "actors/storage/internal.h"
-#include "actors/storage/salvage.h"
+#include "actors/storage/repair/salvage.h"
 #include "store/record/record.h"
 #include "tests/support/kv_helper.h"
 #include "tests/support/text_msgpack.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "cli/libdrax/timers.h"
+#include "cli/libdrax/async/timers.h"
 
 #define TIMERS 100u
 #define STEPS 50000u

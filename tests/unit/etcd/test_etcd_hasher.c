@@ -9,7 +9,7 @@
 #include <poll.h>
 #include <stdio.h>
 
-#include "actors/etcd/services/hasher.h"
+#include "actors/etcd/services/auth/hasher.h"
 
 #define FLOOD (2 * (size_t) HASHER_QUEUE_MAX)
 #define WAIT_MS 60000

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "actors/etcd/services/login.h"
+#include "actors/etcd/services/auth/login.h"
 
 typedef struct fixture {
     settings_t settings;

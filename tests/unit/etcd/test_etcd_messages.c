@@ -9,8 +9,8 @@
 
 #include "actors/etcd/transport/base64.h"
 #include "actors/etcd/transport/bounds.h"
-#include "actors/etcd/transport/jsonpb.h"
-#include "actors/etcd/transport/proto.h"
+#include "actors/etcd/transport/encoding/jsonpb.h"
+#include "actors/etcd/transport/encoding/proto.h"
 #include "broker/pack/pack.h"
 
 #define BYTES(text) ((slice_t){(const uint8_t *) (text), sizeof(text) - 1})

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "actors/etcd/services/kv.h"
+#include "actors/etcd/services/kv/kv.h"
 
 static void previous_pairs_stay_in_their_message(void **state) {
     (void) state;

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "actors/etcd/services/token_uses.h"
+#include "actors/etcd/services/auth/token_uses.h"
 #include "broker/error.h"
 
 #define EXPIRES_S 1000u

@@ -14,7 +14,7 @@
 
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
-#include "store/kv/leveldb_survey.h"
+#include "store/kv/space/leveldb_survey.h"
 #include "tests/support/kv_helper.h"
 
 #define MIB ((uint64_t) 1 << 20)

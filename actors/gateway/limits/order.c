@@ -1,0 +1,254 @@
+/* order.c: decides when a write may enter a block.
+ *
+ * Most writes enter at once. A write waits here in these cases:
+ *   - Its cost depends on the data (a txn, for example), and GATEWAY_PACED_BLOCKS blocks with such
+ *     writes are in flight. The budget limits the work of one entry, and this rule limits how many
+ *     expensive entries can be ahead of another client's put.
+ *   - It is a bulk write, which means that its connection has more than LIGHT_BYTES of open
+ *     requests, and the blocks in flight have reached their size limit (window.h).
+ *   - A voter is falling behind, the write is expensive or comes from such a connection, and
+ *     its connection or its user is above the LIGHT_ limits.
+ *   - It is a deletion whose keys are being counted (count_ahead.c).
+ *   - An earlier request of its connection waits, because requests are applied in the order sent.
+ *
+ * A txn without writes is a read, but it keeps its position among the writes of its connection: it
+ * starts when the earlier writes have their results, and the later writes wait for its response.
+ *
+ * The requests of an etcd connection have no order (message/proxy.h). They queue only with
+ * others that wait for room, and one of up to GATEWAY_SMALL_BYTES is never a bulk write, so that
+ * leases are renewed in time.
+ *
+ * The queue of a connection is called its lane. Lanes are served round-robin, and those of users
+ * with few open requests go first.
+ *
+ * Invariants
+ *  1. A request that waits here is in no log yet, so it may be refused with UNAVAILABLE.
+ *  2. A connection has a lane if and only if one of its requests waits here.
+ */
+#include <assert.h>
+#include <stdlib.h>
+
+#include "actors/gateway/internal.h"
+#include "actors/gateway/limits/space.h"
+
+/* A request is refused after this wait, because too little of its timeout would be left. */
+#define WAIT_MS 3500u
+/* A connection with at most this many bytes of open requests is not held back for their size. */
+#define LIGHT_BYTES (64u << 10)
+/* The connections of a user with at most this many open requests go first. */
+#define LIGHT_REQUESTS 64u
+
+typedef struct waiting {
+    uint64_t token, received_ms;
+    payload_t *command; /* NULL: it is a read */
+    bool deletion;
+    counting_t counting;
+    STAILQ_ENTRY(waiting) link;
+} waiting_t;
+
+typedef struct lane {
+    account_t *account;
+    STAILQ_HEAD(, waiting) items;
+    TAILQ_ENTRY(lane) link;
+} lane_t;
+
+static bool is_bulk(const pending_t *pending) {
+    const account_t *account = pending->account;
+    return account->bytes > LIGHT_BYTES &&
+           (!account_is_proxied(account) || pending->bytes > GATEWAY_SMALL_BYTES);
+}
+
+static bool needs_room(const pending_t *pending) {
+    return pending->kind == PENDING_WRITE && (pending->scans || is_bulk(pending));
+}
+
+static bool has_room(const gateway_actor_t *self, const pending_t *pending) {
+    if (self->raft.cluster_late &&
+        (is_bulk(pending) || pending->share->held[POOL_REQUESTS] > LIGHT_REQUESTS))
+        return false;
+    return (!pending->scans || gateway_blocks_take_paced(self, pending->bytes)) &&
+           (!is_bulk(pending) || !gateway_blocks_full(self));
+}
+
+/* Have the earlier requests of its connection that it must wait for been answered? */
+static bool in_order(const gateway_actor_t *self, const pending_t *pending) {
+    const account_t *account = pending->account;
+    if (account_is_proxied(account))
+        return true;
+    return pending->kind == PENDING_WRITE ? account->txn_reads == 0
+                                          : gateway_blocks_done(self, account->last_block);
+}
+
+static void request_release(gateway_actor_t *self, pending_t *pending, slice_t command) {
+    uint64_t token = pendings_token(self->pendings, pending);
+    if (pending->kind == PENDING_WRITE) {
+        gateway_client_write(self, pending, command, pending->scans, is_bulk(pending));
+        return;
+    }
+    assert(pending->method == METHOD_TXN && !pending->txn_read);
+    pending->txn_read = true;
+    pending->account->txn_reads++;
+    gateway_read(self, token);
+}
+
+/* ---- arriving ---- */
+
+static void item_free(waiting_t *item) {
+    if (item)
+        payload_unref(&item->command);
+    free(item);
+}
+
+static lane_t *lane_of(gateway_actor_t *self, account_t *account) {
+    if (account->lane)
+        return account->lane;
+    lane_t *lane = malloc(sizeof *lane);
+    if (!lane)
+        return NULL;
+    lane->account = account;
+    STAILQ_INIT(&lane->items);
+    TAILQ_INSERT_TAIL(&self->lanes, lane, link);
+    account->lane = lane;
+    return lane;
+}
+
+void gateway_order(gateway_actor_t *self, uint64_t token, slice_t command, uint64_t received_ms) {
+    pending_t *pending = pendings_find(self->pendings, token);
+    bool write = pending->kind == PENDING_WRITE;
+    bool deletion = pending->counts_ahead;
+    bool crowded = needs_room(pending) && (self->crowded || !has_room(self, pending));
+    bool behind = pending->account->lane && !account_is_proxied(pending->account);
+    if (!behind && !deletion && !crowded && in_order(self, pending)) {
+        request_release(self, pending, command);
+        return;
+    }
+    waiting_t *item = malloc(sizeof *item);
+    if (item)
+        *item = (waiting_t){.token = token,
+                            .received_ms = received_ms,
+                            .command = write ? payload_copy(command.data, command.size) : NULL,
+                            .deletion = deletion};
+    lane_t *lane = item && (item->command || !write) ? lane_of(self, pending->account) : NULL;
+    if (!lane) {
+        item_free(item);
+        gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
+        return;
+    }
+    STAILQ_INSERT_TAIL(&lane->items, item, link);
+    if (deletion)
+        gateway_count_ahead_begin(self, &item->counting, token, item->command, received_ms);
+}
+
+/* ---- leaving ---- */
+
+/* The disks may have filled while it waited. */
+static const rpc_error_t *space_objection(const gateway_actor_t *self, const waiting_t *item) {
+    request_t request;
+    rpc_error_t error;
+    bool decoded = self->raft.cluster_full && item->command &&
+                   command_decode(payload_slice(item->command), &request, &error) == 0;
+    return decoded ? gateway_space_objection(&self->raft, &request) : NULL;
+}
+
+/* Returns true if the request was passed on or has ended, and false if it must wait. */
+static bool item_advance(gateway_actor_t *self, waiting_t *item) {
+    pending_t *pending = pendings_find(self->pendings, item->token);
+    if (!pending)
+        return true; /* it was cancelled or has timed out */
+    if (self->now_ms >= item->received_ms + WAIT_MS) {
+        gateway_expire(self, item->token, false, true);
+        return true;
+    }
+    if (pending->share->removed) {
+        gateway_fail(self, item->token, RPC_UNAVAILABLE,
+                     "the user was removed while the request was waiting");
+        return true;
+    }
+    if (item->deletion && gateway_count_ahead_waits(self, &item->counting, pending))
+        return false;
+    item->deletion = false;
+    if (!in_order(self, pending))
+        return false;
+    if (needs_room(pending) && !has_room(self, pending)) {
+        self->crowded = true;
+        return false;
+    }
+    const rpc_error_t *objection = space_objection(self, item);
+    if (objection)
+        gateway_refuse(self, item->token, objection->reason, objection->text);
+    else
+        request_release(self, pending, payload_slice(item->command));
+    return true;
+}
+
+/* The item that may go although `item` waits, or NULL. */
+static waiting_t *item_overtaking(const lane_t *lane, const waiting_t *item) {
+    return item->deletion && account_is_proxied(lane->account) ? STAILQ_NEXT(item, link) : NULL;
+}
+
+/* Returns an item that was passed on or has ended, or NULL if all must wait. */
+static waiting_t *lane_advance(gateway_actor_t *self, const lane_t *lane) {
+    waiting_t *item = STAILQ_FIRST(&lane->items);
+    while (item && !item_advance(self, item))
+        item = item_overtaking(lane, item);
+    return item;
+}
+
+/* Drops an item. False: that was the last one, and the lane is freed. */
+static bool lane_drop(gateway_actor_t *self, lane_t *lane, waiting_t *item) {
+    assert(item); /* invariant 2 */
+    STAILQ_REMOVE(&lane->items, item, waiting, link);
+    item_free(item);
+    if (!STAILQ_EMPTY(&lane->items))
+        return true;
+    account_t *account = lane->account;
+    assert(account->lane == lane);
+    account->lane = NULL;
+    free(lane);
+    account_settle(self->pendings, account);
+    return false;
+}
+
+/* Serves the lanes round-robin until each is empty or must wait. The lanes that were served least
+ * stay at the front. Skips users with more than `most_requests` open requests. */
+static void lanes_advance(gateway_actor_t *self, size_t most_requests) {
+    struct lanes waiting = TAILQ_HEAD_INITIALIZER(waiting);
+    for (lane_t *lane; (lane = TAILQ_FIRST(&self->lanes)) != NULL;) {
+        TAILQ_REMOVE(&self->lanes, lane, link);
+        bool skipped = lane->account->share->held[POOL_REQUESTS] > most_requests;
+        waiting_t *item = skipped ? NULL : lane_advance(self, lane);
+        if (!item)
+            TAILQ_INSERT_TAIL(&waiting, lane, link);
+        else if (lane_drop(self, lane, item))
+            TAILQ_INSERT_TAIL(&self->lanes, lane, link);
+    }
+    TAILQ_CONCAT(&self->lanes, &waiting, link);
+}
+
+void gateway_order_turn(gateway_actor_t *self) {
+    self->crowded = false;
+    lanes_advance(self, LIGHT_REQUESTS);
+    lanes_advance(self, SIZE_MAX);
+}
+
+uint64_t gateway_order_deadline(const gateway_actor_t *self) {
+    uint64_t at = UINT64_MAX;
+    const lane_t *lane;
+    TAILQ_FOREACH(lane, &self->lanes, link) {
+        for (const waiting_t *item = STAILQ_FIRST(&lane->items); item;
+             item = item_overtaking(lane, item)) {
+            uint64_t next_ms = item->deletion ? gateway_count_ahead_deadline(&item->counting)
+                                              : item->received_ms + WAIT_MS;
+            at = next_ms < at ? next_ms : at;
+        }
+    }
+    return at;
+}
+
+void gateway_order_free(gateway_actor_t *self) {
+    for (lane_t *lane; (lane = TAILQ_FIRST(&self->lanes)) != NULL;) {
+        TAILQ_REMOVE(&self->lanes, lane, link);
+        while (lane_drop(self, lane, STAILQ_FIRST(&lane->items)))
+            continue;
+    }
+}

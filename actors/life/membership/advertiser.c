@@ -1,0 +1,105 @@
+/* advertiser.c: see advertiser.h. */
+#include "actors/life/membership/advertiser.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "broker/pack/unpack.h"
+
+/* Longer than a request can take, so that only one is under way at a time. */
+#define RETRY_MS (LIMIT_REQUEST_TIMEOUT_MS + 500u)
+/* A gateway that has just started refuses the request until it knows the cluster version. */
+#define STARTING_RETRY_MS 50u
+/* The envelope has one frame, an empty routing id, which ZeroMQ never gives to a connection. */
+#define ENVELOPE_BYTES 2u
+
+static bool serves_etcd(const advertiser_t *self) {
+    return self->options->settings->etcd[0] != '\0';
+}
+
+void advertiser_open(advertiser_t *self, const life_options_t *options) {
+    *self = (advertiser_t){.options = options};
+    snprintf(self->path, sizeof self->path, "%s/" ADVERTISER_FILE, options->home);
+    self->due = serves_etcd(self) || access(self->path, F_OK) == 0;
+    /* Without the file, the worst case is that the URL is never withdrawn. */
+    int fd = serves_etcd(self) ? open(self->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
+    if (fd >= 0)
+        (void) close(fd);
+}
+
+static void request_pack(const advertiser_t *self, buffer_t *out) {
+    const settings_t *settings = self->options->settings;
+    char url[sizeof "https://" + LIMIT_ADDR_BYTES] = "";
+    if (serves_etcd(self))
+        snprintf(url, sizeof url, "%s%s", settings_etcd_scheme(settings), settings->etcd_advertise);
+    pack_array(out, 4);
+    pack_uint(out, RPC_REQUEST);
+    pack_uint(out, 0);
+    pack_str(out, method_name(METHOD_MEMBER_ADVERTISE));
+    pack_array(out, 1);
+    pack_str(out, url);
+}
+
+void advertiser_turn(advertiser_t *self, gateway_actor_t *gateway, uint64_t now_ms) {
+    if (!self->due || now_ms < self->next_ms || !gateway_actor_ops.ready(gateway))
+        return;
+    self->held = gateway_actor_unused(gateway);
+    if (self->held)
+        return;
+    self->first_ms = self->first_ms ? self->first_ms : now_ms;
+    self->last_ms = now_ms;
+    self->next_ms = now_ms + RETRY_MS;
+    buffer_t request = {0};
+    request_pack(self, &request);
+    envelope_t *envelope = request.failed ? NULL : calloc(1, sizeof *envelope + ENVELOPE_BYTES);
+    if (envelope) {
+        envelope->sender.kind = SENDER_LOCAL;
+        envelope->size = ENVELOPE_BYTES;
+        gateway_actor_request(gateway, &envelope, (slice_t){request.data, request.size}, now_ms);
+    }
+    buffer_free(&request);
+}
+
+uint64_t advertiser_deadline(const advertiser_t *self, uint64_t now_ms) {
+    return self->due && self->next_ms > now_ms ? self->next_ms : UINT64_MAX;
+}
+
+/* `error` is at the error of a response: [code, text, ...]. */
+static void failure_take(advertiser_t *self, unpack_t *error) {
+    static const char passing[] = "UNAVAILABLE";
+    (void) unpack_array(error, LIMIT_ELEMENTS);
+    slice_t code = unpack_str(error), text = unpack_str(error);
+    if (code.size == strlen(passing) && memcmp(code.data, passing, code.size) == 0 &&
+        self->last_ms < self->first_ms + RETRY_MS) {
+        self->next_ms = self->last_ms + STARTING_RETRY_MS;
+        return;
+    }
+    if (!self->failed)
+        log_warning(self->options->log,
+                    "cannot update this node's etcd URL in the cluster yet: %.*s", (int) text.size,
+                    text.size ? (const char *) text.data : "");
+    self->failed = true;
+}
+
+bool advertiser_receive(advertiser_t *self, const envelope_t *envelope, slice_t response) {
+    if (envelope->id_size)
+        return false;
+    unpack_t in = unpack_begin(response);
+    unpack_arity(&in, 4);
+    (void) unpack_uint(&in, RPC_NOTIFICATION);
+    (void) unpack_uint(&in, UINT32_MAX);
+    if (unpack_nil(&in))
+        self->due = false;
+    else
+        failure_take(self, &in);
+    if (!self->due && !serves_etcd(self))
+        (void) unlink(self->path);
+    return true;
+}
+
+bool advertiser_ready(const advertiser_t *self) {
+    return !self->due || self->held || self->failed;
+}

@@ -1,0 +1,410 @@
+#include "actors/life/membership/newcomer.h"
+
+#include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/error.h"
+#include "broker/rpc/members.h"
+
+typedef enum {
+    PEER_UNKNOWN, /* not queried yet, or its first response is pending */
+    PEER_SILENT,
+    PEER_STARTS, /* it does not know its state yet, or is about to join a cluster */
+    PEER_NEW,
+    PEER_MEMBER
+} peer_state_t;
+
+typedef struct peer {
+    uint32_t msgid;
+    bool adds; /* the pending request is member_add, not status */
+    peer_state_t state;
+    rpc_node_t node;
+} peer_t;
+
+struct newcomer {
+    raft_actor_t *raft;
+    const settings_t *settings;
+    const log_t *log;
+    newcomer_veto_fn *veto; /* may be NULL */
+    void *veto_hint;
+    char list[LIMIT_PEERS_BYTES];
+    uint32_t msgid;
+    bool stuck;      /* the cluster has lost quorum, so it cannot add this node */
+    size_t add_peer; /* the peer that gets the next member_add */
+    char logged[2 * LIMIT_PEERS_BYTES];
+    peer_t peers[SETTINGS_PEERS_MAX];
+};
+
+/* Logs a message, unless it is the same as the previous one. */
+__attribute__((format(printf, 2, 3))) static void log_once(newcomer_t *self, const char *format,
+                                                           ...) {
+    char text[sizeof self->logged];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    if (strcmp(text, self->logged) == 0)
+        return;
+    memcpy(self->logged, text, sizeof text);
+    log_info(self->log, "%s", text);
+}
+
+static const char *name_of(const newcomer_t *self, size_t peer) {
+    return self->settings->peers[peer];
+}
+
+/* Whether `member` has this node's advertised addresses. */
+static bool is_here(const newcomer_t *self, const member_t *member) {
+    return strcmp(member->addr, self->settings->advertise) == 0 &&
+           strcmp(member->raft_addr, self->settings->raft_advertise) == 0;
+}
+
+/* ---- a cluster exists ---- */
+
+/* Joins if the membership that `node` reports already includes this node's id. Returns true if
+ * nothing more needs to be decided. An uncommitted membership can be truncated, so it does not
+ * count, unless this node is a voter in it: then it is an initial member, whose vote may be needed
+ * to commit that membership. */
+static bool cluster_take(newcomer_t *self, uint64_t id, const rpc_node_t *node) {
+    const member_t *own = config_member(&node->members, id);
+    uint64_t index = node->members.index;
+    if (!own || index == 0 || (own->role != MEMBER_VOTER && index > node->commit))
+        return false;
+    if (!is_here(self, own)) { /* the data directory is a copy of another node's */
+        raft_actor_rename(self->raft);
+        return true;
+    }
+    config_t members = node->members;
+    members.index = index == 1 && config_voters(&members) == members.count;
+    raft_actor_joined(self->raft, node->cluster, &members);
+    return true;
+}
+
+static bool clusters_differ(newcomer_t *self) {
+    size_t first = SETTINGS_PEERS_MAX;
+    for (size_t i = 0; i < self->settings->peer_count; i++) {
+        if (self->peers[i].state != PEER_MEMBER)
+            continue;
+        if (first == SETTINGS_PEERS_MAX)
+            first = i;
+        if (self->peers[i].node.cluster == self->peers[first].node.cluster)
+            continue;
+        log_once(self, "not joining: %s and %s are in different clusters", name_of(self, first),
+                 name_of(self, i));
+        return true;
+    }
+    return false;
+}
+
+/* Whether an empty node with another id answers at the address of `member`. */
+static bool data_lost(const newcomer_t *self, const member_t *member) {
+    for (size_t i = 0; i < self->settings->peer_count; i++) {
+        const rpc_node_t *node = &self->peers[i].node;
+        if (self->peers[i].state == PEER_NEW && node->node != member->id &&
+            strcmp(node->members.members[0].addr, member->addr) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Whether so many voters have lost their data directories that the cluster cannot add this node.
+ * The loss may have happened during bootstrap, but the disks may also just be mounted late and
+ * still hold all data, so this only reports the problem. */
+static bool quorum_lost(newcomer_t *self, const rpc_node_t *node) {
+    char names[LIMIT_PEERS_BYTES] = "";
+    size_t used = 0, gone = 0;
+    for (size_t i = 0; i < node->members.count; i++) {
+        const member_t *member = &node->members.members[i];
+        if (member->role != MEMBER_VOTER || !data_lost(self, member))
+            continue;
+        used += (size_t) snprintf(names + used, sizeof names - used, "%s%s", used ? "," : "",
+                                  member->addr);
+        gone++;
+    }
+    if (2 * gone < config_voters(&node->members) || !gone)
+        return false;
+    log_once(
+        self,
+        "cluster %llu has lost quorum: the data directories of %s are empty; mount their disks, or "
+        "see RECOVERY.md",
+        (unsigned long long) node->cluster, names);
+    return true;
+}
+
+/* Whether any peer is in a cluster. If so, this node must join that cluster and not bootstrap
+ * one. */
+static bool cluster_find(newcomer_t *self, uint64_t id) {
+    bool found = false;
+    self->stuck = false;
+    for (size_t i = 0; i < self->settings->peer_count; i++) {
+        if (self->peers[i].state != PEER_MEMBER)
+            continue;
+        found = true;
+        if (cluster_take(self, id, &self->peers[i].node))
+            return true;
+        self->stuck = self->stuck || quorum_lost(self, &self->peers[i].node);
+    }
+    return found;
+}
+
+/* ---- no cluster exists yet ---- */
+
+static size_t own_entry(const newcomer_t *self, uint64_t id) {
+    size_t i = 0;
+    while (i < self->settings->peer_count &&
+           (self->peers[i].state != PEER_NEW || self->peers[i].node.node != id ||
+            !is_here(self, &self->peers[i].node.members.members[0])))
+        i++;
+    return i;
+}
+
+static bool addresses_overlap(const member_t *a, const member_t *b) {
+    return strcmp(a->addr, b->addr) == 0 || strcmp(a->raft_addr, b->raft_addr) == 0;
+}
+
+/* Whether something prevents `peer` and this node from bootstrapping a cluster together, and logs
+ * what it is. */
+static bool list_differs(newcomer_t *self, size_t peer) {
+    const rpc_node_t *node = &self->peers[peer].node;
+    if (!node->lists) {
+        log_once(
+            self,
+            "waiting: %s runs release 0.1.0, which cannot bootstrap a cluster from a --peer list",
+            name_of(self, peer));
+        return true;
+    }
+    if (strcmp(node->peers, self->list) != 0) {
+        log_once(self, "waiting: %s has a different --peer list, %s; this node has %s",
+                 name_of(self, peer), node->peers[0] ? node->peers : "none", self->list);
+        return true;
+    }
+    for (size_t i = 0; i < peer; i++) {
+        const member_t *other = &self->peers[i].node.members.members[0];
+        if (self->peers[i].state != PEER_NEW ||
+            !addresses_overlap(&node->members.members[0], other))
+            continue;
+        log_once(self, "waiting: %s and %s are the same node", name_of(self, i),
+                 name_of(self, peer));
+        return true;
+    }
+    return false;
+}
+
+/* Whether all nodes of the list are up, are new, and have the same list. If not, logs what this
+ * node is waiting for. */
+static bool list_agrees(newcomer_t *self) {
+    char missing[LIMIT_PEERS_BYTES] = "";
+    size_t used = 0, ready = 0;
+    for (size_t i = 0; i < self->settings->peer_count; i++) {
+        if (self->peers[i].state == PEER_NEW && list_differs(self, i))
+            return false;
+        ready += self->peers[i].state == PEER_NEW;
+        if (self->peers[i].state == PEER_SILENT)
+            used += (size_t) snprintf(missing + used, sizeof missing - used, "%s%s",
+                                      used ? "," : "", name_of(self, i));
+    }
+    if (used)
+        log_once(self,
+                 "waiting for %s: no other node is in a cluster yet, and all nodes must be up to "
+                 "bootstrap one",
+                 missing);
+    return ready == self->settings->peer_count;
+}
+
+/* Whether every peer has reported a definite state or has timed out. */
+static bool all_known(const newcomer_t *self) {
+    for (size_t i = 0; i < self->settings->peer_count; i++)
+        if (self->peers[i].state == PEER_UNKNOWN || self->peers[i].state == PEER_STARTS)
+            return false;
+    return true;
+}
+
+static int member_order(const void *a, const void *b) {
+    const member_t *first = a, *second = b;
+    return first->id < second->id ? -1 : first->id > second->id;
+}
+
+static void bootstrap(newcomer_t *self, uint64_t id) {
+    static_assert(SETTINGS_PEERS_MAX <= LIMIT_MEMBERS, "every peer must fit into a membership");
+    config_t members = {.level = UINT64_MAX, .count = self->settings->peer_count};
+    for (size_t i = 0; i < members.count; i++) {
+        const rpc_node_t *node = &self->peers[i].node;
+        members.members[i] = node->members.members[0];
+        if (node->members.level < members.level)
+            members.level = node->members.level;
+        if (node->awaits != id && node->node != id)
+            return;
+    }
+    qsort(members.members, members.count, sizeof members.members[0], member_order);
+    for (size_t i = 1; i < members.count; i++)
+        if (members.members[i].id == members.members[i - 1].id)
+            return; /* copied data directories; those nodes will choose new ids */
+    raft_actor_found(self->raft, &members);
+}
+
+static bool all_silent(const newcomer_t *self) {
+    for (size_t i = 0; i < self->settings->peer_count; i++)
+        if (self->peers[i].state != PEER_SILENT)
+            return false;
+    return true;
+}
+
+static void bootstrap_turn(newcomer_t *self, uint64_t id) {
+    const peer_t *first = &self->peers[0];
+    size_t own = own_entry(self, id);
+    if (first->state == PEER_NEW)
+        raft_actor_await(self->raft, first->node.node);
+    if (!all_known(self))
+        return;
+    if (all_silent(self))
+        log_once(
+            self,
+            "waiting: no answer from --peer %s: check that a node is running there, that this is "
+            "its --addr and not its raft port, and that the port is open",
+            self->list);
+    else if (own == self->settings->peer_count)
+        log_once(
+            self,
+            "waiting: no node of %s is in a cluster; to bootstrap one, give every node the same "
+            "--peer list, which includes all of them",
+            self->list);
+    else if (list_agrees(self) && own == 0)
+        bootstrap(self, id);
+}
+
+/* Whether another new node has this node's id, which happens if a data directory was copied. */
+static bool id_taken(const newcomer_t *self, uint64_t id) {
+    for (size_t i = 0; i < self->settings->peer_count; i++)
+        if (self->peers[i].state == PEER_NEW && self->peers[i].node.lists &&
+            self->peers[i].node.node == id &&
+            !is_here(self, &self->peers[i].node.members.members[0]))
+            return true;
+    return false;
+}
+
+static void decide(newcomer_t *self) {
+    uint64_t id;
+    if (!raft_actor_wants_join(self->raft, &id) || clusters_differ(self) || cluster_find(self, id))
+        return;
+    if (id_taken(self, id))
+        raft_actor_rename(self->raft);
+    else
+        bootstrap_turn(self, id);
+}
+
+/* ---- requests ---- */
+
+/* Whether to send member_add to `peer`. Only one is pending at a time, because each would start a
+ * membership change. */
+static bool adds_next(newcomer_t *self, size_t peer) {
+    assert(peer < self->settings->peer_count);
+    if (self->peers[peer].state != PEER_MEMBER || clusters_differ(self))
+        return false;
+    for (size_t i = 0; i < self->settings->peer_count; i++)
+        if (self->peers[i].adds && i != peer)
+            return false;
+    while (self->peers[self->add_peer].state != PEER_MEMBER)
+        self->add_peer = self->add_peer + 1 < self->settings->peer_count ? self->add_peer + 1 : 0;
+    return self->add_peer == peer;
+}
+
+bool newcomer_ask(newcomer_t *self, size_t peer, buffer_t *request) {
+    peer_t *asked = &self->peers[peer];
+    const settings_t *settings = self->settings;
+    uint64_t id;
+    asked->msgid = ++self->msgid;
+    asked->adds = raft_actor_wants_join(self->raft, &id) && adds_next(self, peer);
+    if (asked->adds) {
+        log_debug(self->log, "asking to join the cluster peer=%s", name_of(self, peer));
+        self->add_peer = (peer + 1) % settings->peer_count;
+        rpc_member_add(request, asked->msgid, id, settings->advertise, settings->raft_advertise);
+    } else {
+        rpc_status(request, asked->msgid);
+    }
+    return !request->failed;
+}
+
+static peer_state_t state_of(const rpc_node_t *node) {
+    if (node->cluster)
+        return node->members.count ? PEER_MEMBER : PEER_STARTS;
+    bool alone = node->members.count == 1 && node->members.members[0].id == node->node;
+    return alone || !node->lists ? PEER_NEW : PEER_STARTS;
+}
+
+static bool status_handle(newcomer_t *self, size_t index, slice_t payload) {
+    peer_t *peer = &self->peers[index];
+    rpc_node_t node;
+    int rc = rpc_status_told(payload, peer->msgid, &node);
+    if (rc == DRAX_EAGAIN)
+        return false;
+    peer->node = node;
+    peer->state = rc ? PEER_SILENT : state_of(&node);
+    const char *veto = !rc && self->veto ? self->veto(self->veto_hint, index, &node.members) : NULL;
+    if (veto)
+        peer->state = PEER_UNKNOWN;
+    if (veto && veto[0])
+        log_once(self, "not joining: %s", veto);
+    decide(self);
+    return true;
+}
+
+bool newcomer_hear(newcomer_t *self, size_t peer, slice_t payload) {
+    assert(peer < SETTINGS_PEERS_MAX);
+    peer_t *asked = &self->peers[peer];
+    if (!asked->adds)
+        return status_handle(self, peer, payload);
+    char text[160];
+    uint64_t cluster;
+    config_t members;
+    int rc = rpc_member_added(payload, asked->msgid, &cluster, &members, text);
+    if (rc == DRAX_EAGAIN && !text[0])
+        return false;
+    asked->adds = false;
+    if (rc == 0)
+        raft_actor_joined(self->raft, cluster, &members);
+    else if (!self->stuck)
+        log_once(self, "cannot join the cluster yet: %s", text[0] ? text : error_text(rc));
+    return true;
+}
+
+void newcomer_miss(newcomer_t *self, size_t peer) {
+    assert(peer < SETTINGS_PEERS_MAX);
+    self->peers[peer].adds = false;
+    self->peers[peer].state = PEER_SILENT;
+    decide(self);
+}
+
+void newcomer_obstacle(const newcomer_t *self, char *out, size_t size) {
+    if (self->logged[0])
+        snprintf(out, size, "%s", self->logged);
+    else
+        snprintf(out, size, "waiting for an answer from %s", self->list);
+}
+
+/* ---- creation and destruction ---- */
+
+int newcomer_new(newcomer_t **out, raft_actor_t *raft, const settings_t *settings,
+                 const log_t *log) {
+    newcomer_t *self = calloc(1, sizeof *self);
+    *out = self;
+    if (!self)
+        return DRAX_ENOMEM;
+    self->raft = raft;
+    self->settings = settings;
+    self->log = log;
+    settings_peers(settings, self->list);
+    return 0;
+}
+
+void newcomer_veto_set(newcomer_t *self, newcomer_veto_fn *veto, void *hint) {
+    self->veto = veto;
+    self->veto_hint = hint;
+}
+
+void newcomer_destroy(newcomer_t **self) {
+    free(*self);
+    *self = NULL;
+}

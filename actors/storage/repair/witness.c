@@ -1,0 +1,215 @@
+/* witness.c: see witness.h. */
+#include "actors/storage/repair/witness.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "broker/base/clock.h"
+#include "broker/error.h"
+#include "broker/limits.h"
+#include "broker/thread.h"
+
+/* The thread pauses after each write, so that a busy node does not wake it for every sync. */
+#define PAUSE_MS 10U
+#define RETRY_MS 1000U
+
+typedef enum { PHASE_OPENING, PHASE_IDLE, PHASE_WRITING, PHASE_ENDED } phase_t;
+
+struct witness {
+    fs_t fs;
+    char path[LIMIT_PATH_BYTES];
+    uint64_t salt;
+    bool threaded;
+    pthread_t thread;
+    sync_note_t *note; /* the thread's; NULL: it is not open */
+
+    pthread_mutex_t lock; /* guards the rest, and is never held during I/O */
+    pthread_cond_t changed;
+    phase_t phase;
+    int open_code;
+    sync_mark_t seen, latest;
+    uint64_t waiting_ms; /* when the oldest mark that the thread has not taken was put; 0: none */
+    uint64_t writing_ms; /* the same for the marks that it has taken and not written */
+    bool closing;
+    bool abandoned; /* witness_close has given up, so the thread frees the witness */
+};
+
+static void witness_free(witness_t *self) {
+    sync_note_close(&self->note);
+    pthread_cond_destroy(&self->changed);
+    pthread_mutex_destroy(&self->lock);
+    free(self);
+}
+
+/* ---- the file ---- */
+
+/* A directory that cannot be created shows as an error of the file. */
+static int note_open(witness_t *self) {
+    for (char *slash = self->path; (slash = strchr(slash + 1, '/'));) {
+        *slash = '\0';
+        (void) self->fs.mkdir(self->fs.self, self->path);
+        *slash = '/';
+    }
+    return sync_note_load(&self->note, &self->fs, self->path, self->salt);
+}
+
+static void first_read(witness_t *self) {
+    int rc = note_open(self);
+    pthread_mutex_lock(&self->lock);
+    self->open_code = rc;
+    if (rc == 0)
+        (void) sync_note_last(self->note, &self->seen);
+    self->phase = PHASE_IDLE;
+    pthread_cond_broadcast(&self->changed);
+    pthread_mutex_unlock(&self->lock);
+}
+
+/* `lock` is held before and after the call. */
+static int latest_write(witness_t *self) {
+    const sync_mark_t mark = self->latest;
+    if (!self->writing_ms)
+        self->writing_ms = self->waiting_ms;
+    self->waiting_ms = 0;
+    pthread_mutex_unlock(&self->lock);
+    int rc = self->note ? 0 : note_open(self);
+    if (rc == 0)
+        rc = sync_note_save(self->note, &mark);
+    pthread_mutex_lock(&self->lock);
+    if (rc == 0)
+        self->writing_ms = 0;
+    return rc;
+}
+
+/* ---- the thread ---- */
+
+static struct timespec deadline_in(unsigned ms) {
+    struct timespec at;
+    (void) clock_gettime(CLOCK_MONOTONIC, &at);
+    long ns = at.tv_nsec + (long) (ms % 1000) * 1000000;
+    return (struct timespec){at.tv_sec + ms / 1000 + ns / 1000000000, ns % 1000000000};
+}
+
+/* Returns false once `deadline` has passed. */
+static bool change_wait(witness_t *self, const struct timespec *deadline) {
+    return pthread_cond_timedwait(&self->changed, &self->lock, deadline) == 0;
+}
+
+static bool behind(const witness_t *self) {
+    return self->waiting_ms || self->writing_ms;
+}
+
+static void *thread_main(void *hint) {
+    witness_t *self = hint;
+    first_read(self);
+    pthread_mutex_lock(&self->lock);
+    while (!self->closing) {
+        self->phase = behind(self) ? PHASE_WRITING : PHASE_IDLE;
+        if (self->phase == PHASE_IDLE) {
+            pthread_cond_wait(&self->changed, &self->lock);
+            continue;
+        }
+        const struct timespec resume = deadline_in(latest_write(self) ? RETRY_MS : PAUSE_MS);
+        while (!self->closing && change_wait(self, &resume))
+            continue;
+    }
+    if (behind(self) && !self->abandoned) /* its successor may have written a later mark */
+        (void) latest_write(self);
+    self->phase = PHASE_ENDED;
+    pthread_cond_broadcast(&self->changed);
+    bool abandoned = self->abandoned;
+    pthread_mutex_unlock(&self->lock);
+    if (abandoned)
+        witness_free(self);
+    return NULL;
+}
+
+/* ---- the actor's side ---- */
+
+static witness_t *witness_new(const witness_options_t *options) {
+    witness_t *self = calloc(1, sizeof *self);
+    if (!self)
+        return NULL;
+    self->fs = *options->fs;
+    self->salt = options->salt;
+    (void) snprintf(self->path, sizeof self->path, "%s", options->path);
+    pthread_condattr_t monotonic;
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init(&self->changed, &monotonic);
+    pthread_condattr_destroy(&monotonic);
+    pthread_mutex_init(&self->lock, NULL);
+    self->threaded = options->threaded;
+    return self;
+}
+
+int witness_open(witness_t **out, const witness_options_t *options, sync_mark_t *seen) {
+    *seen = (sync_mark_t){0};
+    *out = NULL;
+    witness_t *self = witness_new(options);
+    if (!self)
+        return DRAX_ENOMEM;
+    if (!self->threaded) {
+        first_read(self);
+    } else if (!thread_start(&self->thread, thread_main, self)) {
+        witness_free(self);
+        return DRAX_ENOMEM;
+    }
+    const struct timespec deadline = deadline_in(WITNESS_WAIT_MS);
+    pthread_mutex_lock(&self->lock);
+    while (self->phase == PHASE_OPENING && change_wait(self, &deadline))
+        continue;
+    int rc = self->phase == PHASE_OPENING ? DRAX_ETIMEDOUT : self->open_code;
+    *seen = self->seen;
+    pthread_mutex_unlock(&self->lock);
+    if (rc && rc != DRAX_ETIMEDOUT)
+        witness_close(&self);
+    *out = self;
+    return rc;
+}
+
+void witness_put(witness_t *self, const sync_mark_t *mark) {
+    pthread_mutex_lock(&self->lock);
+    self->latest = *mark;
+    if (!self->waiting_ms)
+        self->waiting_ms = clock_now_ms();
+    if (!self->threaded)
+        (void) latest_write(self);
+    else if (self->phase == PHASE_IDLE)
+        pthread_cond_broadcast(&self->changed);
+    pthread_mutex_unlock(&self->lock);
+}
+
+uint64_t witness_lag_ms(witness_t *self) {
+    if (!self)
+        return 0;
+    pthread_mutex_lock(&self->lock);
+    uint64_t since_ms = self->writing_ms ? self->writing_ms : self->waiting_ms;
+    pthread_mutex_unlock(&self->lock);
+    return since_ms ? clock_now_ms() - since_ms : 0;
+}
+
+/* Returns false if the thread is stuck, and has taken over the witness. */
+static bool thread_end(witness_t *self) {
+    const struct timespec deadline = deadline_in(WITNESS_WAIT_MS);
+    const pthread_t thread = self->thread;
+    pthread_mutex_lock(&self->lock);
+    self->closing = true;
+    pthread_cond_broadcast(&self->changed);
+    while (self->phase != PHASE_ENDED && change_wait(self, &deadline))
+        continue;
+    bool ended = self->phase == PHASE_ENDED;
+    self->abandoned = !ended;
+    pthread_mutex_unlock(&self->lock);
+    (void) (ended ? pthread_join(thread, NULL) : pthread_detach(thread));
+    return ended;
+}
+
+void witness_close(witness_t **self) {
+    witness_t *witness = *self;
+    *self = NULL;
+    if (witness && (!witness->threaded || thread_end(witness)))
+        witness_free(witness);
+}

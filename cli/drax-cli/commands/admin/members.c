@@ -1,0 +1,147 @@
+/* members.c: the commands that query every member: status --all and health. */
+#include "cli/drax-cli/commands/io/rows.h"
+#include "cli/drax-cli/text/json.h"
+#include "cli/survey/survey.h"
+
+/* The timeout for each member's status. */
+#define MEMBER_TIMEOUT_MS 1000u
+
+/* Prints one member, and returns an exit code. */
+typedef int member_fn(const cli_t *cli, rows_t *rows, const json_t *report, json_t *member);
+
+static int health_run(cli_t *cli);
+static int version_run(cli_t *cli);
+
+const command_t commands_health[] = {
+    {"health",
+     "[--all]",
+     "Checks that the cluster serves requests",
+     "Tries a read that needs a quorum, and prints healthy. doctor checks more.\n"
+     "\n"
+     "  --all   print one line per member; the exit code is 1 unless all have a leader\n",
+     0,
+     0,
+     {{"all", FLAG_SWITCH}},
+     health_run},
+    {"version",
+     "",
+     "Prints the version of drax-cli",
+     "The status command shows the versions of the nodes.\n",
+     0,
+     0,
+     {{0}},
+     version_run},
+    {0}};
+
+static uint64_t member_timeout_ms(const cli_t *cli) {
+    return cli->timeout_ms < MEMBER_TIMEOUT_MS ? cli->timeout_ms : MEMBER_TIMEOUT_MS;
+}
+
+static int members_print(cli_t *cli, const char *const *head, member_fn *print) {
+    uint64_t timeout_ms = member_timeout_ms(cli);
+    survey_t *survey = survey_new(cli->drax);
+    json_t *report;
+    rows_t rows;
+    int error = survey ? survey_take(survey, timeout_ms, &report) : DRAX_ERR_NO_MEMORY;
+    survey_destroy(&survey);
+    if (error != 0)
+        return cli_call_fail(cli, error);
+    const json_t *members = survey_field(report, "members");
+    int code = EXIT_OK;
+    rows_begin(&rows, cli, head);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        int own = print(cli, &rows, report, json_array_get(members, i));
+        code = own > code ? own : code;
+    }
+    int printed = rows_end(&rows, EXIT_OK);
+    if (survey_field(report, "status.warning"))
+        cli_fail(EXIT_OK, "warning: %s", survey_text(report, "status.warning"));
+    json_decref(report);
+    return printed > code ? printed : code;
+}
+
+static int line_print(json_t *object) {
+    return json_line_print(stdout, object) ? EXIT_OK : cli_fail(EXIT_SYSTEM, "out of memory");
+}
+
+static void cell_add(rows_t *rows, const json_t *member, const char *path, const char *otherwise) {
+    const json_t *field = survey_field(member, path);
+    if (json_is_integer(field))
+        rows_number(rows, (uint64_t) json_integer_value(field));
+    else
+        rows_text(rows, field ? survey_text(member, path) : otherwise);
+}
+
+static int member_row(const cli_t *cli, rows_t *rows, const json_t *report, json_t *member) {
+    static const char *const paths[] = {"status.term", "status.revision", "status.commit",
+                                        "status.applied", "status.version"};
+    json_t *status = json_object_get(member, "status");
+    if (cli->output == OUTPUT_JSON)
+        return line_print(status
+                              ? json_incref(status)
+                              : json_pack("{s:I,s:s,s:s,s:s}", "node", survey_number(member, "id"),
+                                          "addr", survey_text(member, "addr"), "role",
+                                          "unreachable", "error", survey_text(member, "detail")));
+    cell_add(rows, member, "id", "-");
+    cell_add(rows, member, "addr", "-");
+    cell_add(rows, member, "status.role", "unreachable");
+    cell_add(rows, member, "role", "-");
+    /* Prefers the member's own status, because the first node may not know the leader yet. */
+    bool leads = status ? survey_is(status, "role", "leader")
+                        : survey_number(member, "id") == survey_number(report, "status.leader");
+    rows_text(rows, leads ? "*" : "");
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
+        cell_add(rows, member, paths[i], "-");
+    return EXIT_OK;
+}
+
+int cli_status_all(cli_t *cli) {
+    static const char *const head[] = {"ID",       "ADDR",   "ROLE",    "MEMBER",  "LEADER", "TERM",
+                                       "REVISION", "COMMIT", "APPLIED", "VERSION", NULL};
+    return members_print(cli, head, member_row);
+}
+
+static int health_row(const cli_t *cli, rows_t *rows, const json_t *report, json_t *member) {
+    bool led = survey_field(member, "status.leader");
+    const char *health = led                              ? "healthy"
+                         : survey_field(member, "status") ? "leaderless"
+                                                          : "unreachable";
+    const char *addr = survey_text(member, "addr");
+    int code = EXIT_OK;
+    (void) report;
+    if (cli->output == OUTPUT_JSON) {
+        code = line_print(json_pack("{s:s,s:s}", "addr", addr, "health", health));
+    } else {
+        rows_text(rows, addr);
+        rows_text(rows, health);
+    }
+    return code == EXIT_OK && !led ? EXIT_NOT : code;
+}
+
+static int health_run(cli_t *cli) {
+    static const char *const head[] = {"ADDR", "HEALTH", NULL};
+    char text[SURVEY_SPLIT_BYTES];
+    survey_t *survey = survey_new(cli->drax);
+    bool split = survey && survey_split(survey, member_timeout_ms(cli), text, sizeof text);
+    survey_destroy(&survey);
+    if (split)
+        return cli_fail(EXIT_NOT, "%s", text);
+    if (cli->given[0])
+        return members_print(cli, head, health_row);
+    drax_options_t *options = cli_options();
+    if (!options)
+        return EXIT_SYSTEM;
+    drax_options_discovery_set(options, false); /* another member must not answer in its place */
+    int error = drax_member_list(cli->drax, options, NULL);
+    drax_options_destroy(&options);
+    if (error != 0)
+        return cli_call_fail(cli, error);
+    puts(cli->output == OUTPUT_JSON ? "{\"health\": \"healthy\"}" : "healthy");
+    return EXIT_OK;
+}
+
+static int version_run(cli_t *cli) {
+    printf(cli->output == OUTPUT_JSON ? "{\"version\": \"%s\"}\n" : "drax-cli %s\n",
+           drax_version());
+    return EXIT_OK;
+}

@@ -1,0 +1,60 @@
+/* import_renewals.c: keeps the imported leases alive in Drax until the import ends (see
+ * import_etcd.h), because their clients are stopped. */
+#include <inttypes.h>
+
+#include "broker/base/clock.h"
+#include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/commands/import/import_etcd.h"
+
+#define RENEWALS_PER_TTL 3u
+#define POLL_MS 200u
+
+void renewal_schedule(migration_t *self, imported_lease_t *lease) {
+    lease->renew_ms = clock_now_ms() + lease->ttl_ms / RENEWALS_PER_TTL;
+    if (lease->renew_ms < self->renew_ms)
+        self->renew_ms = lease->renew_ms;
+}
+
+static void renewal_done(void *hint, int error, const char *detail, const drax_result_t *result) {
+    imported_lease_t *lease = hint;
+    (void) result;
+    if (error != 0)
+        migration_fail(lease->migration, cli_error_exit(error),
+                       "cannot renew the lease 0x%" PRIx64 ": %s: %s", (uint64_t) lease->id,
+                       drax_error_name(error), detail);
+}
+
+/* Renewals overlap, because one at a time could not keep many short leases alive. */
+static int renewal_submit(migration_t *self, imported_lease_t *lease) {
+    drax_request_t *request = drax_request_new("lease_keepalive", DRAX_READ);
+    if (!request)
+        return DRAX_ERR_NO_MEMORY;
+    drax_request_uint_add(request, lease->number);
+    renewal_schedule(self, lease);
+    int error = drax_request_submit(self->drax, request, NULL, renewal_done, lease);
+    while (error == DRAX_ERR_FULL && drax_poll(self->drax, POLL_MS) >= 0)
+        error = drax_request_submit(self->drax, request, NULL, renewal_done, lease);
+    drax_request_destroy(&request);
+    return error;
+}
+
+bool leases_renew(migration_t *self, bool all) {
+    uint64_t now_ms = clock_now_ms();
+    int error = 0;
+    if (!all && now_ms < self->renew_ms)
+        return true;
+    self->renew_ms = UINT64_MAX;
+    for (size_t i = 0; error == 0 && i < self->lease_count; i++) {
+        imported_lease_t *lease = self->leases[i];
+        /* Renewing a little early keeps these passes over all leases rare. */
+        if (lease->number && (all || lease->renew_ms <= now_ms + POLL_MS))
+            error = renewal_submit(self, lease);
+        else if (lease->number && lease->renew_ms < self->renew_ms)
+            self->renew_ms = lease->renew_ms;
+    }
+    for (int polled = 0; polled >= 0 && drax_pending(self->drax) > 0;) {
+        polled = drax_poll(self->drax, POLL_MS);
+        error = polled < 0 ? polled : error;
+    }
+    return migration_check(self, error, "renew a lease") && self->code == EXIT_OK;
+}

@@ -1,0 +1,206 @@
+/* pages.c: lists keys page by page. Each page is linearizable, but the listing as a whole is not a
+ * snapshot, unless it is read at a revision. Prefixes and ranges are read as parts of a directory's
+ * `list`, because older nodes count all remaining keys for every page of a `range`. Only a listing
+ * at a revision uses `range`, because `list` cannot read the past. */
+#include "cli/drax-cli/commands/io/pages.h"
+
+#include <string.h>
+
+/* ---- bounds ---- */
+
+static bool bound_set(bound_t *self, const char *bytes, size_t size) {
+    self->size = size < sizeof self->bytes ? size : sizeof self->bytes;
+    memcpy(self->bytes, bytes, self->size);
+    return self->size == size;
+}
+
+/* Moves the bound behind all keys that begin with it. */
+static void bound_pass(bound_t *self) {
+    while (self->size && self->bytes[self->size - 1] == '\xff')
+        self->size--;
+    if (self->size)
+        ((unsigned char *) self->bytes)[self->size - 1]++;
+}
+
+bool pages_prefix_range(const char *prefix, bound_t *start, bound_t *end) {
+    bool fits = bound_set(start, prefix, strlen(prefix));
+    *end = *start;
+    bound_pass(end);
+    return fits;
+}
+
+bool pages_directory_range(const char *directory, bound_t *start, bound_t *end) {
+    size_t size = strlen(directory);
+    size -= size && directory[size - 1] == '/';
+    if (size >= sizeof start->bytes)
+        return false;
+    (void) bound_set(start, directory, size);
+    if (size)
+        start->bytes[start->size++] = '/';
+    *end = *start;
+    bound_pass(end);
+    return true;
+}
+
+static int bound_compare(const bound_t *self, const bound_t *other) {
+    int order =
+        memcmp(self->bytes, other->bytes, self->size < other->size ? self->size : other->size);
+    return order ? order : (self->size > other->size) - (self->size < other->size);
+}
+
+/* ---- requests ---- */
+
+void pages_skip(pages_t *self, const char *start, size_t size) {
+    memset(self->after, 0xff, sizeof self->after);
+    memcpy(self->after, start, size < sizeof self->after ? size : sizeof self->after);
+    self->after_size = sizeof self->after;
+}
+
+static int cursor_init(pages_t *self) {
+    const char *first = self->prefix ? self->prefix : "";
+    first = self->start && strcmp(self->start, first) > 0 ? self->start : first;
+    size_t size = strlen(first);
+    if (size == 0 || size > sizeof self->after)
+        return size ? DRAX_ERR_KEY_NOT_FOUND : 0;
+    pages_skip(self, first, size);
+    self->after[size - 1]--;
+    return 0;
+}
+
+static void directory_add(const pages_t *self, drax_request_t *request) {
+    const char *first = self->prefix ? self->prefix : self->start ? self->start : "";
+    const char *last = self->prefix ? self->prefix : self->end ? self->end : "";
+    size_t size = 0;
+    for (size_t i = 0; first[i] && first[i] == last[i]; i++)
+        size = first[i] == '/' ? i + 1 : size;
+    if (self->directory)
+        drax_request_key_add(request, self->directory, strlen(self->directory));
+    else
+        drax_request_key_add(request, first, size);
+}
+
+static void switch_add(drax_request_t *request, const char *name, bool on) {
+    if (!on)
+        return;
+    drax_request_text_add(request, name);
+    drax_request_bool_add(request, true);
+}
+
+static int list_ask(pages_t *self, uint64_t limit) {
+    int options = self->keys_only + self->stale + self->lives + self->full + self->shallow +
+                  !!limit + !!self->after_size;
+    drax_request_t *request = drax_request_new("list", DRAX_READ);
+    if (!request)
+        return DRAX_ERR_NO_MEMORY;
+    directory_add(self, request);
+    if (options)
+        drax_request_map_add(request, (size_t) options);
+    switch_add(request, "keys_only", self->keys_only);
+    switch_add(request, "stale", self->stale);
+    switch_add(request, "lives", self->lives);
+    switch_add(request, "full", self->full);
+    switch_add(request, "shallow", self->shallow);
+    if (limit) {
+        drax_request_text_add(request, "limit");
+        drax_request_uint_add(request, limit);
+    }
+    if (self->after_size) {
+        drax_request_text_add(request, "after");
+        drax_request_key_add(request, self->after, self->after_size);
+    }
+    int error = drax_request_call(self->drax, request, NULL, &self->page);
+    drax_request_destroy(&request);
+    return error;
+}
+
+/* The range of the keys that have not been listed yet. False if no key can be in it. */
+static bool rest_find(const pages_t *self, bound_t *start, bound_t *end) {
+    bound_t other;
+    if (self->directory ? !pages_directory_range(self->directory, start, end)
+                        : !pages_prefix_range(self->prefix ? self->prefix : "", start, end))
+        return false;
+    if (self->start && bound_set(&other, self->start, strlen(self->start)) &&
+        bound_compare(&other, start) > 0)
+        *start = other;
+    if (self->end && bound_set(&other, self->end, strlen(self->end)) && other.size &&
+        (!end->size || bound_compare(&other, end) < 0))
+        *end = other;
+    if (!self->given)
+        return true;
+    (void) bound_set(start, self->after, self->after_size);
+    if (start->size < sizeof start->bytes)
+        start->bytes[start->size++] = '\0';
+    else
+        bound_pass(start);
+    return start->size > 0;
+}
+
+static int range_ask(pages_t *self, uint64_t limit) {
+    bound_t start, end;
+    if (!rest_find(self, &start, &end))
+        return DRAX_ERR_KEY_NOT_FOUND;
+    drax_options_t *options = drax_options_new();
+    if (!options)
+        return DRAX_ERR_NO_MEMORY;
+    drax_options_revision_set(options, self->revision);
+    drax_options_keys_only_set(options, self->keys_only);
+    drax_options_stale_set(options, self->stale);
+    drax_options_full_set(options, self->full);
+    drax_options_limit_set(options, limit);
+    drax_options_count_set(options, false);
+    int error =
+        drax_range(self->drax, start.bytes, start.size, end.bytes, end.size, options, &self->page);
+    drax_options_destroy(&options);
+    return error;
+}
+
+static int page_ask(pages_t *self) {
+    uint64_t limit = self->limit ? self->limit - self->given : self->page_limit;
+    drax_result_destroy(&self->page);
+    return self->revision ? range_ask(self, limit) : list_ask(self, limit);
+}
+
+/* ---- pages ---- */
+
+static bool key_wanted(const pages_t *self, const char *key, size_t size) {
+    size_t prefix = self->prefix ? strlen(self->prefix) : 0,
+           end = self->end ? strlen(self->end) : 0;
+    if (!key || (prefix && (size < prefix || memcmp(key, self->prefix, prefix) != 0)))
+        return false;
+    int order = end ? memcmp(key, self->end, size < end ? size : end) : -1;
+    return size <= sizeof self->after && (order < 0 || (order == 0 && size < end));
+}
+
+static void page_cut(pages_t *self) {
+    size_t all = drax_result_pair_count(self->page), size;
+    for (self->count = 0; self->count < all; self->count++) {
+        const char *key = drax_result_pair_key(self->page, self->count, &size);
+        if (!key_wanted(self, key, size))
+            break;
+        memcpy(self->after, key, size);
+        self->after_size = size;
+    }
+    self->given += self->count;
+    self->more = all > 0 && self->count == all && drax_result_more(self->page);
+}
+
+int pages_next(pages_t *self, const drax_result_t **page) {
+    *page = NULL;
+    bool first = !self->page && !self->given;
+    if (!first && (!self->more || (self->limit && self->given >= self->limit)))
+        return 0;
+    int error = first ? cursor_init(self) : 0;
+    if (error == 0)
+        error = page_ask(self);
+    page_cut(self);
+    if (error != 0)
+        return error == DRAX_ERR_KEY_NOT_FOUND && !first ? 0 : error;
+    if (first && !self->count && (!self->directory || self->revision))
+        return DRAX_ERR_KEY_NOT_FOUND;
+    *page = self->page;
+    return 0;
+}
+
+void pages_end(pages_t *self) {
+    drax_result_destroy(&self->page);
+}

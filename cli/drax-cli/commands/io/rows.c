@@ -1,0 +1,78 @@
+/* rows.c: see rows.h. */
+#include "cli/drax-cli/commands/io/rows.h"
+
+#include <string.h>
+
+void rows_begin(rows_t *self, const cli_t *cli, const char *const *head) {
+    size_t columns = 0;
+    while (head[columns])
+        columns++;
+    *self = (rows_t){.aligned = cli->output == OUTPUT_TABLE};
+    table_begin(&self->table, columns);
+    for (size_t i = 0; i < columns; i++)
+        table_text(&self->table, head[i]);
+}
+
+static void cell_add(rows_t *self, const void *bytes, size_t size) {
+    if (self->aligned) {
+        table_bytes(&self->table, bytes, size);
+        return;
+    }
+    format_escaped(stdout, bytes, size);
+    self->column = (self->column + 1) % self->table.columns;
+    putchar(self->column ? '\t' : '\n');
+}
+
+void rows_text(rows_t *self, const char *text) {
+    cell_add(self, text, strlen(text));
+}
+
+void rows_number(rows_t *self, uint64_t number) {
+    char text[24];
+    snprintf(text, sizeof text, "%llu", (unsigned long long) number);
+    rows_text(self, text);
+}
+
+void rows_field(rows_t *self, const drax_field_t *field, const char *otherwise) {
+    size_t size;
+    const void *bytes = drax_field_bytes(field, &size);
+    if (bytes)
+        cell_add(self, bytes, size);
+    else if (drax_field_kind(field) == DRAX_FIELD_INTEGER)
+        rows_number(self, drax_field_uint(field));
+    else
+        rows_text(self, otherwise);
+}
+
+int rows_end(rows_t *self, int code) {
+    if (self->aligned && code == EXIT_OK && !table_print(&self->table, stdout))
+        code = cli_fail(EXIT_SYSTEM, "out of memory");
+    table_end(&self->table);
+    return code;
+}
+
+int rows_list(cli_t *cli, const char *const *head, rows_list_fn *list, const char *field,
+              rows_print_fn *print) {
+    rows_t rows;
+    drax_options_t *options = cli_options();
+    int code = options ? EXIT_OK : EXIT_SYSTEM;
+    rows_begin(&rows, cli, head);
+    for (bool more = true; code == EXIT_OK && more;) {
+        drax_result_t *result;
+        int error = list(cli->drax, options, &result);
+        code = error ? cli_call_fail(cli, error) : EXIT_OK;
+        const drax_field_t *items = drax_field_find(drax_result_map(result), field), *item = NULL;
+        for (size_t i = 0; code == EXIT_OK && i < drax_field_count(items); i++) {
+            item = drax_field_at(items, i);
+            code = print(cli, &rows, item);
+        }
+        size_t size;
+        const void *last = drax_field_bytes(drax_field_find(item, "name"), &size);
+        more = last && drax_result_more(result);
+        if (more && drax_options_after_set(options, last, size) != 0)
+            code = cli_fail(EXIT_SYSTEM, "out of memory");
+        drax_result_destroy(&result);
+    }
+    drax_options_destroy(&options);
+    return rows_end(&rows, code);
+}

@@ -1,0 +1,158 @@
+/* scout.c: see scout.h. */
+#include "cli/libdrax/endpoints/scout.h"
+
+#include <assert.h>
+
+static uint64_t smaller(uint64_t a, uint64_t b) {
+    return a < b ? a : b;
+}
+
+static uint64_t larger(uint64_t a, uint64_t b) {
+    return a > b ? a : b;
+}
+
+static bool wanted(const drax_t *self) {
+    return self->connection_count > 1 && (self->pending.first || self->watches.first);
+}
+
+/* ---- choosing a suspect ---- */
+
+static uint64_t call_step_ms(const call_t *call) {
+    uint64_t time_ms = larger(call->deadline_ms, call->sent_ms) - call->sent_ms;
+    return smaller(larger(time_ms / CLIENT_SCOUT_STEPS, CLIENT_RETRY_MIN_MS), CLIENT_SCOUT_STEP_MS);
+}
+
+/* When the connection last showed that it works. A large message delays all responses, so its
+ * progress counts too. */
+static uint64_t trusted_ms(const connection_t *connection) {
+    return larger(connection->served_ms, connection->pulse.moved_ms);
+}
+
+static uint64_t call_late_ms(const call_t *call) {
+    uint64_t since_ms = trusted_ms(call->on);
+    bool queues = call->attempt_ms > CLIENT_ATTEMPT_MS && since_ms > call->sent_ms;
+    return larger(since_ms, call->sent_ms) + (queues ? CLIENT_SCOUT_QUIET_MS : call_step_ms(call));
+}
+
+/* The first suspicion that quiet watches will raise. Its `since_ms` is UINT64_MAX if there is
+ * none. */
+static scout_t watches_suspicion(const drax_t *self) {
+    scout_t next = {.since_ms = UINT64_MAX};
+    for (size_t i = 0; i < self->connection_count; i++) {
+        const connection_t *connection = &self->connections[i];
+        uint64_t at_ms = trusted_ms(connection) + CLIENT_SCOUT_QUIET_MS;
+        if (connection->streams > 0 && at_ms < next.since_ms)
+            next = (scout_t){connection, at_ms, CLIENT_SCOUT_STEP_MS, NULL, 0};
+    }
+    return next;
+}
+
+/* The same for late calls. They are visited only when `late_ms` has come, which is about once in a
+ * step however many calls the client makes. */
+static scout_t calls_suspicion(drax_t *self, uint64_t now_ms) {
+    scout_t next = {.since_ms = UINT64_MAX};
+    if (now_ms < self->late_ms)
+        return next;
+    for (const call_t *call = self->pending.first; call; call = call->next)
+        if (call->state == CALL_SENT && call_late_ms(call) < next.since_ms)
+            next = (scout_t){call->on, call_late_ms(call), call_step_ms(call), NULL, 0};
+    self->late_ms = next.since_ms;
+    return next;
+}
+
+/* The call with the shortest timeout on the suspect connection sets the pace. */
+void scout_call_note(drax_t *self, const call_t *call) {
+    self->late_ms = smaller(self->late_ms, call_late_ms(call));
+    if (call->on == self->scout.suspect)
+        self->scout.step_ms = smaller(self->scout.step_ms, call_step_ms(call));
+}
+
+/* Returns false if there is no reason for a suspicion yet. */
+static bool suspicion_begin(drax_t *self, uint64_t now_ms) {
+    scout_t watches = watches_suspicion(self), calls = calls_suspicion(self, now_ms);
+    if (now_ms < smaller(watches.since_ms, calls.since_ms))
+        return false;
+    self->scout = calls.since_ms < watches.since_ms ? calls : watches;
+    self->scout.since_ms = now_ms;
+    for (const call_t *call = self->pending.first; call; call = call->next)
+        if (call->state == CALL_SENT)
+            scout_call_note(self, call);
+    return true;
+}
+
+/* ---- probes ---- */
+
+/* With credentials the probe is whoami, which every user may call. Without them it is exists,
+ * because release 0.1.0 has neither whoami nor authentication. */
+void scout_probe(connection_t *connection, uint64_t now_ms) {
+    if (connection->state != CONNECTION_READY || now_ms < connection->probe_ms)
+        return;
+    bool keyed = connection->ticket->server_count > 0;
+    buffer_t probe = {0};
+    call_head_pack(&probe, CALL_MSGID_PROBE, keyed ? "whoami" : "exists", keyed ? 0 : 1);
+    if (!keyed)
+        pack_str(&probe, "/");
+    bool sent =
+        !probe.failed && connection_send(connection, (slice_t){probe.data, probe.size}) == 0;
+    connection->probe_ms = now_ms + (sent ? CLIENT_ATTEMPT_MS : CLIENT_RETRY_MAX_MS);
+    buffer_free(&probe);
+}
+
+void scout_answered(drax_t *self, connection_t *connection, int error, uint64_t now_ms) {
+    bool refused = error == DRAX_ERR_UNAVAILABLE || error == DRAX_ERR_TIMEOUT;
+    connection->probe_ms = now_ms + (refused ? CLIENT_RETRY_MAX_MS : 0);
+    if (!refused)
+        scout_served(self, connection, now_ms);
+}
+
+void scout_served(drax_t *self, connection_t *connection, uint64_t now_ms) {
+    scout_t *scout = &self->scout;
+    connection->served_ms = now_ms;
+    connection->failed = false;
+    if (connection == scout->suspect) {
+        *scout = (scout_t){0};
+    } else if (scout->suspect && !scout->better) {
+        scout->better = connection;
+        scout->better_ms = larger(now_ms, scout->since_ms + scout->step_ms);
+    }
+}
+
+void scout_lost(drax_t *self, const connection_t *connection) {
+    if (connection == self->scout.suspect)
+        self->scout = (scout_t){0};
+    else if (connection == self->scout.better)
+        self->scout.better = NULL;
+}
+
+/* ---- turns ---- */
+
+connection_t *scout_turn(drax_t *self, uint64_t now_ms) {
+    scout_t *scout = &self->scout;
+    assert(!scout->better || (scout->suspect && scout->better != scout->suspect));
+    if (!wanted(self))
+        return NULL;
+    if (scout->suspect && trusted_ms(scout->suspect) > scout->since_ms)
+        *scout = (scout_t){0};
+    if (!scout->suspect && !suspicion_begin(self, now_ms))
+        return NULL;
+    for (size_t i = 0; i < self->connection_count; i++)
+        if (&self->connections[i] == scout->suspect || scout_searches(self, now_ms))
+            scout_probe(&self->connections[i], now_ms);
+    return now_ms >= scout->better_ms + scout->step_ms ? scout->better : NULL;
+}
+
+bool scout_searches(const drax_t *self, uint64_t now_ms) {
+    const scout_t *scout = &self->scout;
+    return wanted(self) && scout->suspect && !scout->better &&
+           now_ms >= scout->since_ms + scout->step_ms;
+}
+
+uint64_t scout_next_ms(const drax_t *self, uint64_t now_ms) {
+    const scout_t *scout = &self->scout;
+    if (!wanted(self))
+        return UINT64_MAX;
+    if (!scout->suspect)
+        return larger(smaller(watches_suspicion(self).since_ms, self->late_ms), now_ms + 1);
+    uint64_t at_ms = (scout->better ? scout->better_ms : scout->since_ms) + scout->step_ms;
+    return at_ms > now_ms ? at_ms : now_ms + CLIENT_SCOUT_STEP_MS;
+}

@@ -1,0 +1,206 @@
+/* leveldb_format.c: see leveldb_format.h. */
+#include "store/kv/repair/leveldb_format.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/error.h"
+
+#define CRC_MASK 0xa282ead8U
+
+enum { PART_FULL = 1, PART_FIRST, PART_MIDDLE, PART_LAST };
+
+/* ---- records ---- */
+
+void crc_prepare(uint32_t table[256]) {
+    for (uint32_t i = 0; i < 256; i++) {
+        uint32_t crc = i;
+        for (int bit = 0; bit < 8; bit++)
+            crc = crc >> 1 ^ (crc & 1 ? CRC_POLYNOMIAL : 0);
+        table[i] = crc;
+    }
+}
+
+uint32_t crc_difference(const walk_t *self, const uint8_t *part, size_t size) {
+    uint32_t crc = UINT32_MAX;
+    for (size_t i = 6; i < PART_HEAD_BYTES + size; i++)
+        crc = self->crc_table[(crc ^ part[i]) & 0xff] ^ crc >> 8;
+    uint32_t stored = (uint32_t) part[0] | (uint32_t) part[1] << 8 | (uint32_t) part[2] << 16 |
+                      (uint32_t) part[3] << 24;
+    stored -= CRC_MASK;
+    return ~crc ^ (stored << 15 | stored >> 17);
+}
+
+static bool crc_matches(const walk_t *self, const uint8_t *part, size_t size) {
+    return self->skips_crc || crc_difference(self, part, size) == 0;
+}
+
+/* Adds one part to the record. Returns 1 if the record is complete, 0 if more parts follow, or
+ * DRAX_ECORRUPT if a part of this type cannot come next. */
+static int part_take(walk_t *self, const uint8_t *part, size_t size) {
+    uint8_t type = part[6];
+    bool begins = type == PART_FULL || type == PART_FIRST;
+    if (type < PART_FULL || type > PART_LAST || begins == self->within)
+        return DRAX_ECORRUPT;
+    if (begins)
+        buffer_reset(&self->record);
+    if (self->keep)
+        buffer_append(&self->record, part + PART_HEAD_BYTES, size);
+    if (self->record.failed)
+        return DRAX_ENOMEM;
+    self->within = type == PART_FIRST || type == PART_MIDDLE;
+    return !self->within;
+}
+
+/* Reads the parts of the block at the file offset `at`, which has `size` bytes. */
+static int block_walk(walk_t *self, uint64_t at, size_t size, record_fn *visit, void *hint) {
+    assert(size <= BLOCK_BYTES && at % BLOCK_BYTES == 0);
+    int rc = 0;
+    for (size_t offset = 0; offset + PART_HEAD_BYTES <= size && rc == 0;) {
+        const uint8_t *part = self->block + offset;
+        size_t length = part[4] | (size_t) part[5] << 8;
+        if (offset + PART_HEAD_BYTES + length > size)
+            /* A short block is the end of the file. */
+            return size < BLOCK_BYTES ? 0 : DRAX_ECORRUPT;
+        rc = crc_matches(self, part, length) ? part_take(self, part, length) : DRAX_ECORRUPT;
+        offset += PART_HEAD_BYTES + length;
+        if (rc == 1) {
+            rc = visit ? visit(hint, (slice_t){self->record.data, self->record.size}) : 0;
+            if (rc == 0)
+                self->end = at + offset;
+        }
+    }
+    return rc;
+}
+
+int file_walk(walk_t *self, const fs_t *fs, const char *path, record_fn *visit, void *hint) {
+    size_t size = BLOCK_BYTES;
+    self->keep = visit != NULL;
+    self->within = self->damaged = false;
+    self->end = 0;
+    int rc = fs->open(fs->self, path, false, &self->file);
+    for (uint64_t at = 0; rc == 0 && size == BLOCK_BYTES; at += BLOCK_BYTES) {
+        rc = fs->pread(self->file, self->block, BLOCK_BYTES, at, &size);
+        if (rc == 0)
+            rc = block_walk(self, at, size, visit, hint);
+    }
+    fs->close(&self->file);
+    self->damaged = rc == DRAX_ECORRUPT;
+    return self->damaged ? 0 : rc;
+}
+
+/* ---- the manifest ---- */
+
+#define TAG_LOG 2u
+
+/* The fields after each tag: n is a number, and s is a size followed by that many bytes. NULL means
+ * that there is no such tag. */
+static const char *const fields[] = {NULL, "s", "n", "n", "n", "ns", "nn", "nnnss", NULL, "n"};
+
+/* Reads one of LevelDB's varints: 7 bits per byte, lowest first, with bit 7 set in all bytes but
+ * the last. */
+static int number_take(slice_t *rest, uint64_t *out) {
+    *out = 0;
+    for (unsigned shift = 0; rest->size && shift < 64; shift += 7) {
+        uint8_t byte = rest->data[0];
+        *rest = (slice_t){rest->data + 1, rest->size - 1};
+        *out |= (uint64_t) (byte & 0x7f) << shift;
+        if (byte < 0x80)
+            return 0;
+    }
+    return DRAX_ECORRUPT;
+}
+
+/* Sets *hint to the log number in a record of the manifest, if the record has one. */
+static int change_visit(void *hint, slice_t rest) {
+    uint64_t *log = hint, found = *log, tag, number = 0;
+    while (rest.size) {
+        if (number_take(&rest, &tag) || tag >= sizeof fields / sizeof *fields || !fields[tag])
+            return DRAX_ECORRUPT;
+        for (const char *field = fields[tag]; *field; field++) {
+            if (number_take(&rest, &number) || (*field == 's' && number > rest.size))
+                return DRAX_ECORRUPT;
+            if (*field == 's')
+                rest = (slice_t){rest.data + number, rest.size - number};
+        }
+        if (tag == TAG_LOG)
+            found = number;
+    }
+    *log = found; /* only after the whole record has proved valid */
+    return 0;
+}
+
+static int manifest_read(manifest_t *self, walk_t *walk, const fs_t *fs, const char *directory) {
+    char name[32] = "";
+    size_t size = 0;
+    (void) snprintf(self->path, sizeof self->path, "%s/CURRENT", directory);
+    int rc = fs_load(fs, self->path, name, sizeof name - 1, &size);
+    if (rc)
+        return rc == DRAX_ENOTFOUND || rc == DRAX_ETOOLARGE ? DRAX_ECORRUPT : rc;
+    name[strcspn(name, "\n")] = '\0';
+    if (strncmp(name, "MANIFEST-", 9) != 0 || strchr(name, '/'))
+        return DRAX_ECORRUPT;
+    (void) snprintf(self->path, sizeof self->path, "%s/%s", directory, name);
+    self->log = UINT64_MAX;
+    rc = file_walk(walk, fs, self->path, change_visit, &self->log);
+    self->end = walk->end;
+    self->damaged = walk->damaged;
+    return rc == DRAX_ENOTFOUND || (rc == 0 && self->log == UINT64_MAX) ? DRAX_ECORRUPT : rc;
+}
+
+/* ---- the directory ---- */
+
+static int name_visit(void *hint, const char *name) {
+    database_files_t *self = hint;
+    logs_t *logs = &self->logs;
+    char *ending;
+    uint64_t number = strtoull(name, &ending, 10);
+    self->manifests += strncmp(name, "MANIFEST-", 9) == 0;
+    if (ending == name || strcmp(ending, ".log") != 0 || number < self->manifest.log)
+        return 0;
+    uint64_t *grown = realloc(logs->numbers, (logs->count + 1) * sizeof *grown);
+    if (!grown)
+        return DRAX_ENOMEM;
+    logs->numbers = grown;
+    logs->numbers[logs->count++] = number;
+    return 0;
+}
+
+static int number_order(const void *a, const void *b) {
+    uint64_t first = *(const uint64_t *) a, second = *(const uint64_t *) b;
+    return (first > second) - (first < second);
+}
+
+void log_path(char out[PATH_BYTES], const char *directory, uint64_t number) {
+    (void) snprintf(out, PATH_BYTES, "%s/%06" PRIu64 ".log", directory, number);
+}
+
+int database_files_read(database_files_t **out, const fs_t *fs, const char *directory) {
+    database_files_t *self = *out = calloc(1, sizeof *self);
+    if (!self)
+        return DRAX_ENOMEM;
+    crc_prepare(self->walk.crc_table);
+    int rc = manifest_read(&self->manifest, &self->walk, fs, directory);
+    if (rc == 0)
+        rc = fs->list(fs->self, directory, name_visit, self);
+    if (rc == 0 && self->logs.count)
+        qsort(self->logs.numbers, self->logs.count, sizeof *self->logs.numbers, number_order);
+    return rc;
+}
+
+void database_files_free(database_files_t **self) {
+    if (*self) {
+        buffer_free(&(*self)->walk.record);
+        free((*self)->logs.numbers);
+    }
+    free(*self);
+    *self = NULL;
+}
+
+bool database_log_missing(const database_files_t *self) {
+    const logs_t *logs = &self->logs;
+    return self->manifest.log && (!logs->count || logs->numbers[0] != self->manifest.log);
+}

@@ -1,0 +1,154 @@
+/* leveldb_survey.c: see leveldb_survey.h. */
+#include "store/kv/space/leveldb_survey.h"
+
+#include <assert.h>
+#include <ctype.h>
+#include <stdlib.h>
+
+#include "broker/error.h"
+#include "store/kv/leveldb_internal.h"
+
+#define READ_BYTES (128u << 20)       /* of live pairs per survey, divided among the cells */
+#define READ_LEAST_BYTES (64u << 10)  /* each cell gets this much in addition */
+#define PAIR_OVERHEAD_BYTES 12u       /* in a table: sizes, sequence number, Bloom filter */
+#define WASTE_LEAST_BYTES (64u << 10) /* less is within the error of the estimate */
+#define WASTE_SHARE 4u                /* a cell is compacted if 1/4 of it is waste */
+
+/* ---- the cells ---- */
+
+/* LevelDB prints an unprintable byte as \xNN, but a backslash as it is. A key that is misread for
+ * that reason only moves the border between two cells. */
+static void key_unescape(const char *text, const char *end, buffer_t *out) {
+    while (text < end) {
+        uint8_t byte = (uint8_t) *text++;
+        if (byte == '\\' && end - text >= 3 && text[0] == 'x' && isxdigit((uint8_t) text[1]) &&
+            isxdigit((uint8_t) text[2])) {
+            byte = (uint8_t) strtoul((const char[]){text[1], text[2], '\0'}, NULL, 16);
+            text += 3;
+        }
+        buffer_append(out, &byte, 1);
+    }
+}
+
+/* A table's line is " number:size['first key' @ 7 : 1 .. 'last key' @ 9 : 1]". */
+static int line_read(survey_t *self, const char *line) {
+    const char *size = strchr(line, ':'), *key = strstr(line, "['");
+    const char *key_end = key ? strstr(key + 2, "' @ ") : NULL;
+    if (!size || !key_end)
+        return 0;
+    survey_cell_t *cell = &self->cells[self->count++];
+    self->table_bytes += strtoull(size + 1, NULL, 10);
+    key_unescape(key + 2, key_end, &cell->first);
+    return cell->first.failed ? DRAX_ENOMEM : 0;
+}
+
+static slice_t cell_first(const survey_cell_t *cell) {
+    return (slice_t){cell->first.data, cell->first.size};
+}
+
+static int cell_compare(const void *a, const void *b) {
+    return kv_key_compare(cell_first(a), cell_first(b));
+}
+
+int survey_list(survey_t *self, leveldb_t *db) {
+    assert(!self->cells && self->count == 0);
+    char *text = leveldb_property_value(db, "leveldb.sstables"), *rest = text;
+    size_t lines = 1;
+    for (const char *at = text; at && *at; at++)
+        lines += *at == '\n';
+    self->cells = text ? calloc(lines, sizeof *self->cells) : NULL;
+    int rc = self->cells ? 0 : DRAX_ENOMEM;
+    while (rc == 0 && rest)
+        rc = line_read(self, strsep(&rest, "\n"));
+    leveldb_free(text);
+    if (rc == 0)
+        qsort(self->cells, self->count, sizeof *self->cells, cell_compare);
+    return rc;
+}
+
+void survey_free(survey_t *self) {
+    for (size_t i = 0; i < self->count; i++)
+        buffer_free(&self->cells[i].first);
+    free(self->cells);
+    *self = (survey_t){0};
+}
+
+slice_t survey_first(const survey_t *self, size_t cell) {
+    assert(cell < self->count);
+    return cell_first(&self->cells[cell]);
+}
+
+slice_t survey_end(const survey_t *self, size_t cell) {
+    assert(cell < self->count);
+    static const uint8_t beyond[] = {0xff, 0xff, 0xff, 0xff};
+    return cell + 1 < self->count ? survey_first(self, cell + 1) : (slice_t){beyond, sizeof beyond};
+}
+
+/* ---- the sizes of the cells ---- */
+
+static uint64_t bytes_between(leveldb_t *db, slice_t first, slice_t end) {
+    const char *first_chars = kv_leveldb_chars(first), *end_chars = kv_leveldb_chars(end);
+    uint64_t bytes = 0;
+    leveldb_approximate_sizes(db, 1, &first_chars, &first.size, &end_chars, &end.size, &bytes);
+    return bytes;
+}
+
+uint64_t survey_bytes(const survey_t *self, leveldb_t *db, size_t cell) {
+    return bytes_between(db, survey_first(self, cell), survey_end(self, cell));
+}
+
+uint64_t survey_waste(const survey_t *self, leveldb_t *db, size_t cell) {
+    uint64_t bytes = survey_bytes(self, db, cell), live = self->cells[cell].live;
+    if (bytes > self->cells[cell].bytes)
+        bytes = self->cells[cell].bytes;
+    uint64_t waste = bytes > live ? bytes - live : 0;
+    return waste >= WASTE_LEAST_BYTES && waste >= bytes / WASTE_SHARE ? waste : 0;
+}
+
+static slice_t iterator_key(const leveldb_iterator_t *at) {
+    slice_t key;
+    key.data = (const uint8_t *) leveldb_iter_key(at, &key.size);
+    return key;
+}
+
+static bool iterator_before(const leveldb_iterator_t *at, slice_t key) {
+    return leveldb_iter_valid(at) && kv_key_compare(iterator_key(at), key) < 0;
+}
+
+/* Estimates the bytes of live pairs in a cell. `at` must not be past any of them. It only moves
+ * forward, so that it crosses a long run of tombstones only once. */
+static uint64_t cell_live(const survey_t *self, leveldb_t *db, leveldb_iterator_t *at,
+                          size_t cell) {
+    slice_t first = survey_first(self, cell), end = survey_end(self, cell);
+    uint64_t most = READ_BYTES / self->count + READ_LEAST_BYTES, live = 0;
+    if (iterator_before(at, first))
+        leveldb_iter_seek(at, kv_leveldb_chars(first), first.size);
+    for (; live < most && iterator_before(at, end); leveldb_iter_next(at)) {
+        size_t value_size;
+        (void) leveldb_iter_value(at, &value_size);
+        live += iterator_key(at).size + value_size + PAIR_OVERHEAD_BYTES;
+    }
+    if (!iterator_before(at, end))
+        return live;
+    uint64_t bytes = self->cells[cell].bytes;
+    uint64_t sampled = bytes_between(db, first, iterator_key(at));
+    return sampled > live ? bytes * live / sampled : bytes;
+}
+
+int survey_measure(survey_t *self, leveldb_t *db) {
+    char *text = NULL;
+    leveldb_readoptions_t *options = leveldb_readoptions_create();
+    leveldb_readoptions_set_verify_checksums(options, 1);
+    leveldb_readoptions_set_fill_cache(options, 0);
+    for (size_t i = 0; i < self->count; i++)
+        self->cells[i].bytes = survey_bytes(self, db, i);
+    leveldb_iterator_t *at = leveldb_create_iterator(db, options);
+    leveldb_iter_seek_to_first(at);
+    for (size_t i = 0; i < self->count && !text; i++) {
+        self->cells[i].live = cell_live(self, db, at, i);
+        leveldb_iter_get_error(at, &text);
+    }
+    leveldb_iter_destroy(at);
+    leveldb_readoptions_destroy(options);
+    return kv_leveldb_error(text);
+}

@@ -1,0 +1,160 @@
+/* past_walk.c: see past_walk.h.
+ *
+ * Invariant between calls: `present` and `replaced` stand at their first key at or beyond `key`.
+ */
+#include "store/state/history/past_walk.h"
+
+#include <assert.h>
+#include <stddef.h>
+
+#define STEPS_BEFORE_SEEK 8U /* over the versions of one key */
+
+static bool stands_at(const merge_t *walk, slice_t key, const record_key_t *wanted) {
+    return walk->valid && kv_key_compare(key, record_key(wanted)) == 0;
+}
+
+/* ---- the keys that have versions ---- */
+
+/* `rc` is the result of the last move. */
+static int replaced_settle(past_walk_t *self, int rc) {
+    moment_t ended;
+    if (rc || !self->replaced.valid)
+        return rc;
+    rc = version_key_parse(self->replaced.key, &self->replaced_key, &ended);
+    return rc ? rc : budget_effort(&self->state->budget, LIMIT_KEY_COST_BYTES);
+}
+
+static int replaced_seek(past_walk_t *self, slice_t key, bool reverse) {
+    index_key_t bound;
+    version_bound(&bound, key);
+    return replaced_settle(
+        self, (reverse ? merge_seek_before : merge_seek)(&self->replaced, index_key(&bound)));
+}
+
+static int replaced_pass(past_walk_t *self) {
+    merge_t *walk = &self->replaced;
+    int rc = 0;
+    for (unsigned steps = 0;
+         rc == 0 && stands_at(walk, record_key(&self->replaced_key), &self->key); steps++) {
+        if (steps < STEPS_BEFORE_SEEK) {
+            rc = replaced_settle(self, merge_next(walk));
+            continue;
+        }
+        record_key_t after;
+        record_key_after(&after, record_key(&self->key));
+        (void) budget_effort(&self->state->budget, EFFORT_LOOKUP_BYTES);
+        rc = replaced_seek(self, record_key(walk->reverse ? &self->key : &after), walk->reverse);
+    }
+    return rc;
+}
+
+/* ---- one key ---- */
+
+/* Sets `key` to the next key of either walk. False: there is none. */
+static bool key_choose(past_walk_t *self) {
+    const merge_t *present = &self->present;
+    slice_t key = record_key(&self->replaced_key);
+    if (!present->valid && !self->replaced.valid)
+        return false;
+    if (present->valid &&
+        (!self->replaced.valid || (kv_key_compare(present->key, key) < 0) != present->reverse))
+        key = present->key;
+    record_key_copy(&self->key, key);
+    return true;
+}
+
+static int key_pass(past_walk_t *self) {
+    int rc =
+        stands_at(&self->present, self->present.key, &self->key) ? merge_next(&self->present) : 0;
+    return rc ? rc : replaced_pass(self);
+}
+
+/* Finds the pair that `key` had. DRAX_ENOTFOUND: it had none. */
+static int pair_find(past_walk_t *self) {
+    slice_t key = record_key(&self->key);
+    record_t record;
+    if (stands_at(&self->present, self->present.key, &self->key)) {
+        if (record_parse(self->present.value, &record))
+            return DRAX_ECORRUPT;
+        self->is_version = false;
+        if (record.index <= self->revision) {
+            const range_tombstone_t *deletion =
+                range_tombstones_first(&self->state->tombstones, key, &record);
+            return deletion && deletion->revision <= self->revision ? DRAX_ENOTFOUND : 0;
+        }
+    }
+    if (!stands_at(&self->replaced, record_key(&self->replaced_key), &self->key))
+        return DRAX_ENOTFOUND;
+    self->is_version = true;
+    int rc = versions_find(&self->versions, (slice_t){key.data + 1, key.size - 1},
+                           (moment_t){self->revision + 1, 0});
+    self->lost = self->versions.ended.revision;
+    return rc == 0 && self->versions.index > self->revision ? DRAX_ENOTFOUND : rc;
+}
+
+/* Moves on to the first key that had a pair. `rc` is the result of the last move. */
+static int settle(past_walk_t *self, int rc) {
+    self->cursor.valid = false;
+    while (rc == 0 && key_choose(self)) {
+        rc = budget_effort(&self->state->budget, LIMIT_KEY_COST_BYTES + self->key.size);
+        if (rc == 0)
+            rc = pair_find(self);
+        if (rc != DRAX_ENOTFOUND) {
+            self->cursor.valid = rc == 0;
+            self->cursor.key = record_key(&self->key);
+            break;
+        }
+        rc = key_pass(self);
+    }
+    return rc;
+}
+
+/* ---- the walk ---- */
+
+int past_walk_seek(past_walk_t *self, slice_t key, bool reverse) {
+    int rc = (reverse ? merge_seek_before : merge_seek)(&self->present, key);
+    return settle(self, rc ? rc : replaced_seek(self, key, reverse));
+}
+
+int past_walk_next(past_walk_t *self) {
+    assert(self->cursor.valid);
+    return settle(self, key_pass(self));
+}
+
+int past_walk_read(past_walk_t *self, bool whole, record_t *out) {
+    assert(self->cursor.valid);
+    if (self->is_version)
+        return versions_read(&self->versions, whole, out);
+    int rc = whole ? merge_whole(&self->present) : 0;
+    return rc ? rc : record_parse_head(self->present.value, self->present.size, out);
+}
+
+static_assert(offsetof(past_walk_t, cursor) == 0, "a cursor is cast to its walk");
+
+static int cursor_seek(key_cursor_t *cursor, slice_t key) {
+    return past_walk_seek((past_walk_t *) cursor, key, false);
+}
+
+static int cursor_next(key_cursor_t *cursor) {
+    return past_walk_next((past_walk_t *) cursor);
+}
+
+int past_walk_open(past_walk_t *self, state_t *state, uint64_t revision, const span_t *span) {
+    slice_t start = record_key(&span->start), end = record_key(&span->end);
+    *self = (past_walk_t){.cursor = {.seek = cursor_seek, .next = cursor_next},
+                          .state = state,
+                          .revision = revision,
+                          .versions.state = state};
+    version_bound(&self->low, start);
+    version_bound(&self->high, end);
+    int rc = state_walk_range(state, &self->present, start, end);
+    return rc ? rc
+              : state_walk_range(state, &self->replaced, index_key(&self->low),
+                                 index_key(&self->high));
+}
+
+void past_walk_close(past_walk_t *self) {
+    merge_close(&self->present);
+    merge_close(&self->replaced);
+    versions_close(&self->versions);
+}
