@@ -2,7 +2,7 @@
 has 512 MiB. All become ready, no process of Drax ends, and another client's calls succeed.
 
 DRAX_KUBERNETES_SECRETS sets the number of Secrets, which have 1 MB each. With the default of 1,000,
-the kube-apiservers need about 12 GB of memory."""
+the kube-apiservers need about 19 GB of memory."""
 
 import os
 import random
@@ -21,6 +21,8 @@ COUNT = int(os.environ.get("DRAX_KUBERNETES_SECRETS", "1000"))
 SECRET_BYTES = 1_000_000
 SERVERS = 3
 READY_S = 600
+# Without a limit, Go lets each kube-apiserver grow beyond 8 GB.
+GO_MEMORY = {"GOMEMLIMIT": "6GiB"}
 SAMPLE_S = 0.2
 ONLY_METADATA = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"
 
@@ -78,7 +80,8 @@ class KubernetesStart(ApiServerTestCase):
 
         servers = [Server(self, flags) for _ in range(SERVERS)]
         bystander = Bystander(self, self.drax.nodes, self.drax.user_add("other", write=[DIRECTORY]))
-        self.ready_wait({server: self.start(*server.argv) for server in servers}, meter)
+        started = {server: self.start(*server.argv, env=GO_MEMORY) for server in servers}
+        self.ready_wait(started, meter)
         bystander.stop()
         meter.sample()
         print(*map(meter.peaks_text, meter.peaks), sep="\n")
