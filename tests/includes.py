@@ -11,13 +11,13 @@ import sys
 # What each folder shows to others.
 SHOWS = {
     "include": "drax drax_node",
-    "broker/base": "array clock outfile protobuf utf8 web_user",
+    "broker/base": "array clock minmax outfile protobuf utf8 web_user",
     "broker": "address curve error lateness limits location log lookup memory thread",
     "broker/text": "flag text zpl",
     "broker/x509": "chain",
     "broker/password": "bcrypt",
     "broker/keys": "handshake keys local",
-    "broker/pack": "pack payload unpack",
+    "broker/pack": "map pack payload unpack",
     "broker/message": "block codec message past proxy roster sender share",
     "broker/rpc": "members rpc",
     "broker/stats": "exposition stats",
@@ -106,8 +106,8 @@ MAY_SEE = {
 }
 
 CORE = "actors/raft/core"
-CORE_SEES = ("broker/base/array.h", "broker/error.h", "broker/lateness.h", "broker/limits.h",
-             "broker/message/message.h")
+CORE_SEES = ("broker/base/array.h", "broker/base/minmax.h", "broker/error.h", "broker/lateness.h",
+             "broker/limits.h", "broker/message/message.h")
 CORE_SYSTEM = ("assert.h", "stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h")
 
 

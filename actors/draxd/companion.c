@@ -8,6 +8,7 @@
 #include <sys/prctl.h>
 
 #include "actors/draxd/process.h"
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/keys/keys.h"
 #include "broker/keys/local.h"
@@ -126,8 +127,8 @@ uint64_t companion_deadline(const companion_t *self) {
     uint64_t at_ms = self->turn_ms + SUPERVISOR_WAIT_MS;
     uint64_t beat_ms = self->watchdog.interval_ms ? self->watchdog.next_ms : UINT64_MAX;
     uint64_t check_ms = memory_deadline(&self->memory);
-    at_ms = beat_ms < at_ms ? beat_ms : at_ms;
-    return check_ms < at_ms ? check_ms : at_ms;
+    at_ms = MIN_OF(beat_ms, at_ms);
+    return MIN_OF(check_ms, at_ms);
 }
 
 bool companion_stop_requested(companion_t *self) {

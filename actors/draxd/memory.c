@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "actors/draxd/process.h"
+#include "broker/base/minmax.h"
 #include "broker/limits.h"
 
 /* The assumed maximum rate at which memory fills, which determines when the next check is due. */
@@ -77,8 +78,8 @@ void memory_turn(memory_t *self, uint64_t now_ms) {
         _exit(EXIT_SOFTWARE); /* immediately, because more data keeps arriving */
     }
     uint64_t wait_ms = (most - present) / BYTES_PER_MS;
-    wait_ms = wait_ms < CHECK_MIN_MS ? CHECK_MIN_MS : wait_ms;
-    self->next_ms = now_ms + (wait_ms > CHECK_MAX_MS ? CHECK_MAX_MS : wait_ms);
+    wait_ms = MAX_OF(wait_ms, CHECK_MIN_MS);
+    self->next_ms = now_ms + MIN_OF(wait_ms, CHECK_MAX_MS);
 }
 
 uint64_t memory_deadline(const memory_t *self) {
@@ -89,7 +90,7 @@ uint64_t memory_deadline(const memory_t *self) {
 
 uint64_t memory_etcd_share(uint64_t node_bytes) {
     uint64_t share = node_bytes / 16 * ETCD_SIXTEENTHS;
-    return share < LIMIT_ACTOR_BYTES ? share : LIMIT_ACTOR_BYTES;
+    return MIN_OF(share, LIMIT_ACTOR_BYTES);
 }
 
 uint64_t memory_for_actors(uint64_t node_bytes, bool etcd) {
@@ -105,7 +106,7 @@ uint64_t memory_share(actor_t actor, uint64_t node_bytes) {
                       : actor == ACTOR_GATEWAY ? 3
                                                : 2);
     uint64_t most = actor == ACTOR_STORAGE ? LIMIT_STORAGE_BYTES : LIMIT_ACTOR_BYTES;
-    return share < most ? share : most;
+    return MIN_OF(share, most);
 }
 
 uint64_t memory_loan(actor_t borrower, uint64_t node_bytes, const stats_t *stats) {
@@ -119,7 +120,7 @@ uint64_t memory_loan(actor_t borrower, uint64_t node_bytes, const stats_t *stats
     /* Lend only three quarters, because the other actors' metrics are up to a second old. */
     uint64_t unused = shares > used ? (shares - used) / 4 * 3 : 0;
     uint64_t most = memory_share(borrower, UINT64_MAX) - memory_share(borrower, node_bytes);
-    return unused < most ? unused : most;
+    return MIN_OF(unused, most);
 }
 
 uint64_t memory_least(uint64_t max_request_bytes) {
@@ -154,7 +155,7 @@ static uint64_t groups_read(const char *top, char *group) {
             char path[3 * GROUP_BYTES];
             (void) snprintf(path, sizeof path, "%s%s/%s", top, group, names[i]);
             uint64_t bytes = limit_read(path);
-            least = bytes < least ? bytes : least;
+            least = MIN_OF(bytes, least);
         }
         char *end = strrchr(group, '/');
         if (!end)
@@ -176,7 +177,7 @@ uint64_t memory_group_limit(const char *root) {
         group[strcspn(group, "\n")] = '\0';
         (void) snprintf(top, sizeof top, "%s/sys/fs/cgroup%s", root, version_2 ? "" : "/memory");
         uint64_t bytes = groups_read(top, group);
-        least = bytes < least ? bytes : least;
+        least = MIN_OF(bytes, least);
     }
     if (groups)
         (void) fclose(groups);

@@ -9,6 +9,7 @@
 #include "actors/etcd/services/services.h"
 #include "actors/etcd/sockets.h"
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 
 /* The parts of the process's memory limit. The rest is for malloc's overhead. */
 #define TRANSPORT_MEMORY_DIVISOR 2u
@@ -77,10 +78,6 @@ static void program_reload(program_t *self) {
         certificates_reload(self->certificates, wall_s());
 }
 
-static uint64_t earlier(uint64_t a_ms, uint64_t b_ms) {
-    return a_ms < b_ms ? a_ms : b_ms;
-}
-
 /* Once a stop has ended the calls, the services must not undo anything for them. A client may be
  * repeating its Lock on another node already, where it takes over the same key. */
 static bool services_run(const program_t *self) {
@@ -89,9 +86,9 @@ static bool services_run(const program_t *self) {
 
 static int wait_ms(const program_t *self, uint64_t now_ms) {
     uint64_t at_ms =
-        earlier(server_deadline(self->server, now_ms), companion_deadline(&self->process));
+        MIN_OF(server_deadline(self->server, now_ms), companion_deadline(&self->process));
     if (services_run(self))
-        at_ms = earlier(at_ms, services_deadline(self->services, now_ms));
+        at_ms = MIN_OF(at_ms, services_deadline(self->services, now_ms));
     return at_ms > now_ms ? (int) (at_ms - now_ms) : 0;
 }
 

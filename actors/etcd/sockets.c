@@ -13,6 +13,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "broker/base/minmax.h"
+
 #define EVENTS_PER_TURN 128
 #define ACCEPTS_PER_TURN 32u
 /* A step of a TLS handshake signs or verifies, which takes milliseconds with a large RSA key. */
@@ -74,7 +76,7 @@ static bool error_is_temporary(void) {
 /* False if the client has closed the connection. */
 static bool socket_read(sockets_t *self, client_t *client, uint64_t now_ms) {
     size_t limit = connection_read_limit(client->connection);
-    ssize_t size = recv(client->fd, self->input, limit < READ_BYTES ? limit : READ_BYTES, 0);
+    ssize_t size = recv(client->fd, self->input, MIN_OF(limit, READ_BYTES), 0);
     if (size > 0)
         connection_receive(client->connection, (slice_t){self->input, (size_t) size}, now_ms);
     return size > 0 || (size < 0 && error_is_temporary());

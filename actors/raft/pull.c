@@ -14,6 +14,7 @@
 #include <assert.h>
 
 #include "actors/raft/internal.h"
+#include "broker/base/minmax.h"
 
 void raft_pull_end(raft_actor_t *self) {
     self->pull = (pull_t){0};
@@ -90,8 +91,7 @@ void raft_pull_connected(raft_actor_t *self, uint64_t peer, uint64_t now_ms) {
 static void window_widen(pull_t *self, const payload_t *chunk) {
     uint64_t usual_bytes = (uint64_t) SNAPSHOT_WINDOW * SNAPSHOT_CHUNK_BYTES;
     uint64_t most = usual_bytes / (payload_size(chunk) + 1);
-    if (most > SNAPSHOT_WINDOW)
-        most = SNAPSHOT_WINDOW;
+    most = MIN_OF(most, SNAPSHOT_WINDOW);
     self->window = self->window < most ? self->window + 1 : most;
     self->window += !self->window;
 }

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "actors/raft/internal.h"
+#include "broker/base/minmax.h"
 
 /* Storage is asked for this many chunks at a time. Under load each of its turns waits for a sync of
  * the write-ahead log, so one chunk per turn would limit the transfer. */
@@ -64,8 +65,7 @@ static void storage_ask(raft_actor_t *self, uint64_t peer, uint64_t session, uin
 }
 
 static void wanted_ask(raft_actor_t *self, push_t *push) {
-    if (push->asked < push->next)
-        push->asked = push->next;
+    push->asked = MAX_OF(push->asked, push->next);
     while (!push->ended && push->asked < push->wanted && push->asked < push->next + CHUNKS_PER_TURN)
         storage_ask(self, push->peer, push->session, push->asked++);
 }

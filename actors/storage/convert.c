@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "actors/storage/internal.h"
+#include "broker/base/minmax.h"
 
 /* For the files that even an empty store has, and for opening the old one. */
 #define SPARE_BYTES (4U << 20)
@@ -35,14 +36,10 @@ static void directory_remove(const storage_options_t *options, uint64_t number) 
 
 /* ---- disk space ---- */
 
-static uint64_t smaller(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
-
 /* The copy may be a quarter larger, because its history has an index. */
 static uint64_t needed_bytes(const storage_options_t *options, uint64_t old_bytes) {
     uint64_t buffer = storage_sizes(options->memory_bytes, space_limit(options)).buffer;
-    uint64_t working = smaller(2 * old_bytes, WORKING_BUFFERS * buffer);
+    uint64_t working = MIN_OF(2 * old_bytes, WORKING_BUFFERS * buffer);
     return old_bytes + old_bytes / 4 + working + SPARE_BYTES;
 }
 
@@ -110,7 +107,7 @@ static void progress_log(void *hint) {
     conversion_t *self = hint;
     watchdog_feed(&self->storage->options);
     uint64_t bytes = kv_bytes(self->to);
-    if (bytes <= self->logged_bytes + smaller(self->old_bytes / 10, PROGRESS_MOST_BYTES))
+    if (bytes <= self->logged_bytes + MIN_OF(self->old_bytes / 10, PROGRESS_MOST_BYTES))
         return;
     self->logged_bytes = bytes;
     log_info(self->storage->log, "converting the state: %llu of about %llu MiB are written",

@@ -6,27 +6,23 @@
 #include <assert.h>
 
 #include "actors/storage/internal.h"
+#include "broker/base/minmax.h"
 
 /* Previous values are stored in the state, so they count against its quota. Unless it is kept
  * by age, the history takes at most this fraction of it, because otherwise deleting keys might free
  * nothing. */
 #define QUOTA_SHARE 8u
 
-static uint64_t smaller(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
-
 void storage_retention_settle(storage_options_t *options) {
     if (!options->keep_bytes)
         options->keep_bytes = JOURNAL_KEEP_BYTES;
     options->keep_most_bytes = options->keep_bytes_firm ? options->keep_bytes : UINT64_MAX;
     if (options->keep_previous && options->quota_bytes)
-        options->keep_bytes = smaller(options->keep_bytes, 1 + options->quota_bytes / QUOTA_SHARE);
+        options->keep_bytes = MIN_OF(options->keep_bytes, 1 + options->quota_bytes / QUOTA_SHARE);
     if (options->keep_revisions)
         return;
     options->keep_revisions = options->keep_bytes * JOURNAL_KEEP_REVISIONS / JOURNAL_KEEP_BYTES;
-    if (options->keep_revisions < JOURNAL_KEEP_REVISIONS)
-        options->keep_revisions = JOURNAL_KEEP_REVISIONS;
+    options->keep_revisions = MAX_OF(options->keep_revisions, JOURNAL_KEEP_REVISIONS);
 }
 
 void storage_history_set(storage_actor_t *self) {
@@ -43,7 +39,7 @@ static history_age_t age_limits(const storage_actor_t *self, uint64_t time_ms) {
     uint64_t room = space_room(&self->space) / 2 + state_history_status(self->state).bytes / 2;
     uint64_t most = options->keep_most_bytes;
     return (history_age_t){
-        .age_ms = options->keep_ms, .bytes = smaller(room, most), .room = room, .now_ms = time_ms};
+        .age_ms = options->keep_ms, .bytes = MIN_OF(room, most), .room = room, .now_ms = time_ms};
 }
 
 void storage_history_fit(storage_actor_t *self, uint64_t time_ms) {
@@ -111,7 +107,7 @@ static uint64_t keep_bytes(const storage_actor_t *self) {
 
 /* How much of the log is kept for followers. A larger history keeps only the entries it needs. */
 static uint64_t follower_bytes(const storage_actor_t *self) {
-    return smaller(self->options.keep_bytes, JOURNAL_KEEP_BYTES);
+    return MIN_OF(self->options.keep_bytes, JOURNAL_KEEP_BYTES);
 }
 
 /* Returns the greatest index from `low` to `high` at which at least `bytes` of the log remain, or 0
@@ -139,8 +135,7 @@ int storage_history_settle(storage_actor_t *self, const history_source_t *source
     if (journal_bytes_from(self->journal, first) < 2 * keep_bytes(self))
         return 0;
     uint64_t oldest = index_by_bytes(self, first, state_flushed(self->state), keep_bytes(self));
-    size_t bytes =
-        self->sizes.flush < STORAGE_SETTLE_BYTES ? self->sizes.flush : STORAGE_SETTLE_BYTES;
+    size_t bytes = MIN_OF(self->sizes.flush, STORAGE_SETTLE_BYTES);
     return oldest ? state_history_settle(self->state, oldest - 1, bytes, source) : 0;
 }
 
@@ -179,17 +174,17 @@ int storage_compact(storage_actor_t *self, uint64_t pin) {
     uint64_t bytes = space_history_bytes(&self->space, follower_bytes(self));
     uint64_t oldest = index_by_bytes(self, first, flushed, bytes);
     uint64_t upto = oldest ? oldest - 1 : 0;
-    uint64_t keep = smaller(self->options.keep_revisions, JOURNAL_KEEP_REVISIONS);
+    uint64_t keep = MIN_OF(self->options.keep_revisions, JOURNAL_KEEP_REVISIONS);
     if (revision > keep) {
         uint64_t index = state_index_of_revision(self->state, revision - keep);
-        upto = index > upto ? index : upto;
+        upto = MAX_OF(index, upto);
     }
     uint64_t history = state_history_index(self->state) - 1;
-    upto = upto > history ? history : upto;
-    upto = upto > flushed ? flushed : upto;
-    upto = upto > pin ? pin : upto;
+    upto = MIN_OF(upto, history);
+    upto = MIN_OF(upto, flushed);
+    upto = MIN_OF(upto, pin);
     uint64_t followed = follower_pin(self, first, flushed);
-    upto = upto > followed ? followed : upto;
+    upto = MIN_OF(upto, followed);
     if (upto < first)
         return 0;
     assert(upto <= flushed && upto <= pin);

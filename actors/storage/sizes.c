@@ -1,6 +1,7 @@
 /* sizes.c: see sizes.h. */
 #include "actors/storage/sizes.h"
 
+#include "broker/base/minmax.h"
 #include "broker/limits.h"
 
 #define TAIL_MOST_BYTES (32u << 20)
@@ -13,13 +14,9 @@
 #define SEGMENTS_ON_DISK 32u
 #define SEGMENT_LEAST_BYTES (4u << 20)
 
-static uint64_t smaller(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
-
 /* `bytes`, but no more than `most`, and not uselessly small. */
 static size_t bounded(uint64_t bytes, uint64_t most) {
-    return (size_t) (bytes < LEAST_BYTES ? LEAST_BYTES : smaller(bytes, most));
+    return (size_t) (bytes < LEAST_BYTES ? LEAST_BYTES : MIN_OF(bytes, most));
 }
 
 /* A power of two, so that it stays the same if the size of the volume changes a little. */
@@ -35,7 +32,7 @@ storage_sizes_t storage_sizes(uint64_t memory_bytes, uint64_t disk_bytes) {
     uint64_t disk = disk_bytes ? disk_bytes : UINT64_MAX;
     uint64_t disk_part = disk / FLUSHES_ON_DISK;
     uint64_t surplus = memory > FIXED_BYTES ? memory - FIXED_BYTES : 0;
-    uint64_t flush = smaller(memory / 24, disk_part);
+    uint64_t flush = MIN_OF(memory / 24, disk_part);
     return (storage_sizes_t){
         .flush = bounded(flush, STATE_FLUSH_BYTES),
         .flush_most = bounded(flush, STATE_FLUSH_MOST_BYTES),
@@ -44,7 +41,7 @@ storage_sizes_t storage_sizes(uint64_t memory_bytes, uint64_t disk_bytes) {
         .heads = bounded(memory / 10 + surplus / 2, LIMIT_STORAGE_BYTES),
         .values = bounded(memory / 10, STATE_CACHE_BYTES),
         .buffer = bounded(flush, STATE_BUFFER_BYTES),
-        .many_buffer = bounded(smaller(flush + surplus / 8, disk_part), STATE_MANY_BUFFER_BYTES),
+        .many_buffer = bounded(MIN_OF(flush + surplus / 8, disk_part), STATE_MANY_BUFFER_BYTES),
         .segment = segment_bytes(disk),
     };
 }
@@ -52,5 +49,5 @@ storage_sizes_t storage_sizes(uint64_t memory_bytes, uint64_t disk_bytes) {
 size_t storage_sizes_flush(const storage_sizes_t *self, uint64_t keys) {
     if (keys <= STATE_FEW_KEYS)
         return self->flush;
-    return (size_t) smaller(keys * STATE_FLUSH_BYTES_A_KEY, self->flush_most);
+    return (size_t) MIN_OF(keys * STATE_FLUSH_BYTES_A_KEY, self->flush_most);
 }

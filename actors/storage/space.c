@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 
 /* The reserve is measured in units of one segment, but a unit is at most 1/12 of the volume. So a
@@ -15,10 +16,6 @@
 #define GROWTH_MOST_BYTES (64u << 20)
 #define TIGHT_SHARE 3u /* space is tight if the state could grow by less than a third */
 
-static uint64_t smaller(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
-
 static uint64_t beyond(uint64_t bytes, uint64_t threshold) {
     return bytes > threshold ? bytes - threshold : 0;
 }
@@ -26,20 +23,20 @@ static uint64_t beyond(uint64_t bytes, uint64_t threshold) {
 /* ---- sizes ---- */
 
 static uint64_t unit_bytes(const space_t *self) {
-    return smaller(JOURNAL_SEGMENT_BYTES, self->options->volume_bytes / UNITS_IN_VOLUME);
+    return MIN_OF(JOURNAL_SEGMENT_BYTES, self->options->volume_bytes / UNITS_IN_VOLUME);
 }
 
 /* A segment of the journal, and the output of a compaction while its input is still there. One
  * compaction can rewrite a small state completely. */
 static uint64_t working_bytes(const space_t *self) {
     uint64_t unit = unit_bytes(self);
-    uint64_t compaction = smaller(self->state_bytes, 4 * unit + self->state_bytes / 4);
-    return unit + smaller(compaction, WORKING_MOST_BYTES);
+    uint64_t compaction = MIN_OF(self->state_bytes, 4 * unit + self->state_bytes / 4);
+    return unit + MIN_OF(compaction, WORKING_MOST_BYTES);
 }
 
 /* LevelDB's log holds up to a write buffer and a flush. Both are larger in a large database. */
 static uint64_t restart_bytes(const space_t *self) {
-    return 2 * unit_bytes(self) + smaller(self->state_bytes / 8, RESTART_MOST_BYTES);
+    return 2 * unit_bytes(self) + MIN_OF(self->state_bytes / 8, RESTART_MOST_BYTES);
 }
 
 /* Returns the size that the file should have, if the file and the free space together have
@@ -48,13 +45,13 @@ static uint64_t restart_bytes(const space_t *self) {
  * the working space to the file. */
 static uint64_t target_bytes(const space_t *self, uint64_t available) {
     uint64_t restart = restart_bytes(self), half = restart / 2, working = working_bytes(self);
-    return smaller(available, half) + smaller(beyond(available, restart), restart - half) +
-           smaller(beyond(available, restart + working), working);
+    return MIN_OF(available, half) + MIN_OF(beyond(available, restart), restart - half) +
+           MIN_OF(beyond(available, restart + working), working);
 }
 
 uint64_t space_limit(const storage_options_t *options) {
     uint64_t volume = options->volume_bytes, quota = options->quota_bytes;
-    return volume && quota ? smaller(volume, quota) : volume + quota;
+    return volume && quota ? MIN_OF(volume, quota) : volume + quota;
 }
 
 /* ---- the file ---- */
@@ -65,7 +62,7 @@ static bool available_read(const space_t *self, uint64_t *out) {
     uint64_t free_bytes = 0;
     if (fs->space(fs->self, self->options->home, &free_bytes) != 0)
         return false;
-    *out = free_bytes + smaller(self->held_bytes, UINT64_MAX - free_bytes);
+    *out = free_bytes + MIN_OF(self->held_bytes, UINT64_MAX - free_bytes);
     return true;
 }
 
@@ -115,7 +112,7 @@ void space_replenish(space_t *self) {
     uint64_t whole = restart_bytes(self) + working_bytes(self);
     assert(target <= available && target <= whole);
     if (target > self->held_bytes + step)
-        file_resize(self, smaller(target, self->held_bytes + GROWTH_MOST_BYTES));
+        file_resize(self, MIN_OF(target, self->held_bytes + GROWTH_MOST_BYTES));
     else if (self->held_bytes > whole + step) /* the state has shrunk */
         file_shrink(self, whole);
     else if (self->held_bytes <= restart_bytes(self)) /* the working space is released already */
@@ -158,7 +155,7 @@ static void disk_check(space_t *self, uint64_t unflushed_bytes) {
     if (!self->options->volume_bytes || !available_read(self, &available))
         return;
     uint64_t reserve = restart_bytes(self) + working_bytes(self);
-    uint64_t in_use = smaller(self->transient_bytes, working_bytes(self));
+    uint64_t in_use = MIN_OF(self->transient_bytes, working_bytes(self));
     self->surplus_bytes = beyond(available, reserve - in_use + unflushed_bytes);
     /* Ending the condition takes a little more space, so that it does not flap with every flush. */
     bool low = self->surplus_bytes <= (self->disk_low ? unit_bytes(self) / 4 : 0);
@@ -195,7 +192,7 @@ bool space_low(const space_t *self) {
 
 uint64_t space_room(const space_t *self) {
     uint64_t quota = self->options->quota_bytes;
-    return smaller(self->surplus_bytes, quota ? beyond(quota, self->state_bytes) : UINT64_MAX);
+    return MIN_OF(self->surplus_bytes, quota ? beyond(quota, self->state_bytes) : UINT64_MAX);
 }
 
 bool space_tight(const space_t *self) {
@@ -203,5 +200,5 @@ bool space_tight(const space_t *self) {
 }
 
 uint64_t space_history_bytes(const space_t *self, uint64_t wanted_bytes) {
-    return smaller(wanted_bytes, SPACE_HISTORY_LEAST_BYTES + self->surplus_bytes / 2);
+    return MIN_OF(wanted_bytes, SPACE_HISTORY_LEAST_BYTES + self->surplus_bytes / 2);
 }

@@ -16,6 +16,8 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "broker/base/minmax.h"
+
 #define WRITERS_MAX 1000u /* of one path at the same time */
 #define LINKS_MAX 40u
 #define BLOCK_BYTES 16384u
@@ -243,7 +245,7 @@ static bool data_copy(int from, int to) {
         ssize_t written = size < 0 ? -1 : write(to, block, (size_t) size);
         if (written < 0 && errno != EINTR)
             return false;
-        at += written > 0 ? written : 0;
+        at += MAX_OF(written, 0);
     }
 }
 

@@ -18,6 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/link/monitor.h"
 #include "broker/thread.h"
@@ -135,7 +136,7 @@ static bool request_receive(void *socket, zap_request_t *out) {
     size_t more_size = sizeof more;
     *out = (zap_request_t){0};
     while (more) {
-        size_t at = out->count < ZAP_FRAMES ? out->count : ZAP_FRAMES;
+        size_t at = MIN_OF(out->count, ZAP_FRAMES);
         int size = zmq_recv(socket, out->bytes[at], FRAME_BYTES, 0);
         if (size < 0 && errno == EINTR)
             continue;

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 #include "broker/stats/stats.h"
 
 typedef struct served {
@@ -45,7 +46,7 @@ static uint64_t memory_percent(const stats_t *self) {
     uint64_t highest = process_memory_percent(&self->etcd.process);
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++) {
         uint64_t percent = process_memory_percent(&self->actors[actor]);
-        highest = percent > highest ? percent : highest;
+        highest = MAX_OF(percent, highest);
     }
     return highest;
 }
@@ -128,7 +129,7 @@ void stats_vitals_pack(const stats_t *self, buffer_t *out) {
     pack_map(out, count + 2 + etcd);
     for (size_t i = 0; i < count; i++) {
         pack_str(out, numbers[i].name);
-        pack_uint(out, numbers[i].value < LIMIT_INTEGER ? numbers[i].value : LIMIT_INTEGER);
+        pack_uint(out, MIN_OF(numbers[i].value, LIMIT_INTEGER));
     }
     pack_str(out, "unreached");
     unreached_pack(&self->raft, out);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/base/minmax.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
 
@@ -86,7 +87,7 @@ int cli_each(cli_t *cli, int (*each)(cli_t *cli, const char *argument)) {
     int code = EXIT_OK;
     for (size_t i = 0; i < cli->argument_count && code <= EXIT_NOT; i++) {
         int own = each(cli, cli->arguments[i]);
-        code = own > code ? own : code;
+        code = MAX_OF(own, code);
     }
     return code;
 }

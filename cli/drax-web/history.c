@@ -7,6 +7,7 @@
  * page, oldest first. There are more pages as long as `next` is not greater than `revision`. Unlike
  * the other reads of the web UI, this one needs a quorum.
  */
+#include "broker/base/minmax.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
 #include "cli/drax-web/web.h"
@@ -22,7 +23,7 @@ static json_t *field_json(const drax_field_t *map, const char *name) {
 static json_t *event_json(const drax_field_t *event) {
     size_t size = 0;
     const void *value = drax_field_bytes(drax_field_find(event, "value"), &size);
-    json_t *head = bytes_json(value ? value : "", size < HEAD_BYTES ? size : HEAD_BYTES);
+    json_t *head = bytes_json(value ? value : "", MIN_OF(size, HEAD_BYTES));
     return json_pack("{s:o,s:o,s:o*,s:o*,s:o,s:I}", "type", field_json(event, "type"), "index",
                      field_json(event, "index"), "time", field_json(event, "time"), "by",
                      field_json(event, "by"), "head", head, "size", (json_int_t) size);

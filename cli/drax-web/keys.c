@@ -14,6 +14,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "broker/base/minmax.h"
 #include "cli/drax-web/web.h"
 
 #define ENTRIES_MAX 200u
@@ -245,7 +246,7 @@ void value_serve(exchange_t *exchange) {
         return;
     }
     const void *value = drax_result_value(result, &size);
-    json_t *head = bytes_json(value, size < HEAD_BYTES ? size : HEAD_BYTES);
+    json_t *head = bytes_json(value, MIN_OF(size, HEAD_BYTES));
     exchange_json(exchange,
                   json_pack("{s:o,s:I,s:I,s:I,s:I,s:b}", "head", head, "size", (json_int_t) size,
                             "index", (json_int_t) drax_result_index(result), "ttl_ms",

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 #include "cli/drax-cli/text/json.h"
 
 typedef struct line {
@@ -90,7 +91,7 @@ const char *survey_keys(const drax_t *drax, const json_t *status) {
 
 static void members_ask(survey_t *self, json_t *members, const char *keys, uint64_t timeout_ms) {
     size_t count = json_array_size(members);
-    count = count < SURVEY_MEMBERS ? count : SURVEY_MEMBERS;
+    count = MIN_OF(count, SURVEY_MEMBERS);
     for (size_t i = 0; i < count; i++) {
         line_t *line = &self->lines[i];
         line->member = json_array_get(members, i);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 
 #define PAGE_MOST_BYTES ((size_t) 1 << 20)
@@ -141,8 +142,7 @@ static int pair_read(bolt_cursor_t *self, level_t *leaf, size_t index, bolt_pair
     leaf->data_end = at + key_size + value_size;
     self->is_bucket = le_read(element, 4) & 1;
     self->value_offset = leaf->offset + at + key_size;
-    size_t size =
-        key_size + (value_size < bolt->value_most_bytes ? value_size : bolt->value_most_bytes);
+    size_t size = key_size + MIN_OF(value_size, bolt->value_most_bytes);
     window_t *window =
         window_has(&leaf->window, leaf->offset + at, size) ? &leaf->window : &self->pair;
     slice_t bytes;

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "broker/base/array.h"
+#include "broker/base/minmax.h"
 #include "store/etcd/accounts.h"
 #include "store/etcd/bolt.h"
 #include "store/etcd/sorter.h"
@@ -170,7 +171,7 @@ static int meta_visit(etcd_reader_t *self, bucket_t bucket, const bolt_pair_t *p
     if (!key_is(pair, ETCD_FINISHED) && !key_is(pair, ETCD_SCHEDULED))
         return 0;
     int rc = revision_parse(self, pair->value, &revision);
-    self->compacted = revision > self->compacted ? revision : self->compacted;
+    self->compacted = MAX_OF(revision, self->compacted);
     return rc;
 }
 
@@ -186,8 +187,7 @@ static int revision_find(etcd_reader_t *self) {
     bolt_cursor_close(&cursor);
     if (rc == 0)
         rc = bucket_walk(self, BUCKET_META, meta_visit);
-    if (self->revision < self->compacted)
-        self->revision = self->compacted;
+    self->revision = MAX_OF(self->revision, self->compacted);
     self->revision += !self->revision;
     return rc;
 }
@@ -335,8 +335,7 @@ static int put_add(etcd_reader_t *self, const bolt_pair_t *pair, slice_t key) {
 
 /* A key that is too long is sorted by its beginning and its hash. */
 static void stored_key_make(record_key_t *out, slice_t key) {
-    record_key_user(out,
-                    (slice_t){key.data, key.size < LIMIT_KEY_BYTES ? key.size : LIMIT_KEY_BYTES});
+    record_key_user(out, (slice_t){key.data, MIN_OF(key.size, LIMIT_KEY_BYTES)});
     if (key.size <= LIMIT_KEY_BYTES)
         return;
     be64_write(out->bytes + out->size, XXH3_64bits(key.data, key.size));
@@ -431,8 +430,7 @@ static int pair_sum(etcd_reader_t *self, const sorted_t *entry, sum_t *sum) {
     sum->keys++;
     sum->expiring += record.due_ms != 0;
     self->orphans += entry->note.data[0] == NOTE_ORPHAN;
-    if (self->largest_bytes < entry->key.size - 1 + entry->value_size)
-        self->largest_bytes = entry->key.size - 1 + entry->value_size;
+    self->largest_bytes = MAX_OF(self->largest_bytes, entry->key.size - 1 + entry->value_size);
     if (!self->sealed && record.lease &&
         ++self->leases[record.lease - self->first_lease].keys > LIMIT_LEASE_KEYS)
         return pair_refuse(self, entry, "its lease has more than 100,000 keys");

@@ -6,6 +6,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "broker/base/minmax.h"
 #include "broker/base/outfile.h"
 #include "broker/error.h"
 
@@ -47,7 +48,7 @@ static bool room_left(const spool_t *self, size_t size) {
     if (!self->conversion->spares_disk || fstatvfs(self->fd, &disk) != 0 || !disk.f_blocks)
         return true;
     uint64_t tenth = (uint64_t) disk.f_blocks * disk.f_frsize / 10;
-    uint64_t spared = tenth < SPARED_MOST_BYTES ? tenth : SPARED_MOST_BYTES;
+    uint64_t spared = MIN_OF(tenth, SPARED_MOST_BYTES);
     return (uint64_t) disk.f_bavail * disk.f_frsize >= spared + size;
 }
 
@@ -115,7 +116,7 @@ int spool_read(spool_t *self, window_t *window, uint64_t offset, size_t size, si
         return 0;
     if (!window_has(window, offset, size)) {
         uint64_t left = spool_size(self) - offset;
-        size_t wanted = ahead < size ? size : ahead;
+        size_t wanted = MAX_OF(ahead, size);
         wanted = wanted < left ? wanted : (size_t) left;
         buffer_reset(&window->bytes);
         window->offset = offset;

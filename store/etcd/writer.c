@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "broker/base/array.h"
+#include "broker/base/minmax.h"
 #include "store/etcd/accounts.h"
 #include "store/etcd/bolt.h"
 #include "store/etcd/sorter.h"
@@ -149,8 +150,7 @@ static int lease_add(etcd_writer_t *self, slice_t key, slice_t value) {
     id = lease.alias ? lease.alias : id;
     be64_write(bytes, id);
     protobuf_number_add(&self->message, LEASE_ID, id);
-    protobuf_number_add(&self->message, LEASE_TTL,
-                        ttl_s < ETCD_TTL_MOST_S ? ttl_s : ETCD_TTL_MOST_S);
+    protobuf_number_add(&self->message, LEASE_TTL, MIN_OF(ttl_s, ETCD_TTL_MOST_S));
     return message_add(self, BUCKET_LEASE, (slice_t){bytes, sizeof bytes});
 }
 
@@ -415,8 +415,7 @@ int etcd_writer_read(etcd_writer_t *self, slice_t *out) {
         return rc;
     size_t left = self->pages.size - self->pages_given;
     assert(left && database_size(self) == size); /* both passes make the same pages */
-    *out = (slice_t){self->pages.data + self->pages_given,
-                     left < ETCD_PIECE_BYTES ? left : ETCD_PIECE_BYTES};
+    *out = (slice_t){self->pages.data + self->pages_given, MIN_OF(left, ETCD_PIECE_BYTES)};
     self->pages_given += out->size;
     self->given += out->size;
     conversion_progress(self->conversion, 0, 100, self->given, size);

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "store/home/home.h"
 #include "store/journal/journal.h"
@@ -39,7 +40,7 @@ static int loss_give_up(sync_note_t *note, journal_t *journal,
                         const home_acceptance_t *acceptance) {
     sync_mark_t mark;
     (void) sync_note_last(note, &mark);
-    uint64_t term = journal_term(journal) > mark.term ? journal_term(journal) : mark.term;
+    uint64_t term = MAX_OF(journal_term(journal), mark.term);
     mark.term = raft_term_skip(term, acceptance->random);
     mark.vote = mark.lost_index = mark.lost_term = 0;
     mark.machine = acceptance->machine;

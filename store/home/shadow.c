@@ -18,6 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "store/home/home.h"
 
@@ -63,7 +64,7 @@ static ssize_t piece_read(shadow_t *self, int from, const char *path, off_t offs
         return got;
     off_t size = lseek(from, 0, SEEK_END);
     size_t left = size > offset ? (size_t) (size - offset) : 0;
-    left = left < PIECE_BYTES ? left : PIECE_BYTES;
+    left = MIN_OF(left, PIECE_BYTES);
     log_warning(self->log, "%s cannot be read from %lld on: %s", path, (long long) offset,
                 strerror(errno));
     memset(self->piece, 0, PIECE_BYTES);

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "broker/base/minmax.h"
+
 /* If a full set has so many unused pieces of split gaps, one of those makes room. */
 #define PIECES_MOST (GAPS_MOST / 4)
 
@@ -98,8 +100,7 @@ static void item_insert(gaps_t *self, const gaps_item_t *item) {
         return;
     if (self->count == GAPS_MOST) {
         size_t evicted = least_useful(self);
-        if (self->items[evicted].worth > self->floor)
-            self->floor = self->items[evicted].worth;
+        self->floor = MAX_OF(self->floor, self->items[evicted].worth);
         items_remove(self, evicted, 1);
     }
     size_t at = position_find(self, item->gap.low, false);
@@ -121,10 +122,8 @@ void gaps_add(gaps_t *self, const gap_t *gap) {
             joined.low = other->low;
         if (!other->high.size || ends_before(&joined, other->high, false))
             joined.high = other->high;
-        if (other->since > joined.since)
-            joined.since = other->since;
-        if (other->cost > joined.cost)
-            joined.cost = other->cost;
+        joined.since = MAX_OF(joined.since, other->since);
+        joined.cost = MAX_OF(joined.cost, other->cost);
     }
     gaps_item_t item = item_make(&joined, false);
     item_use(self, &item);

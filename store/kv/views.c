@@ -4,6 +4,8 @@
 #include <assert.h>
 #include <stddef.h>
 
+#include "broker/base/minmax.h"
+
 void views_init(views_t *self) {
     pthread_mutex_init(&self->lock, NULL);
     TAILQ_INIT(&self->open);
@@ -55,7 +57,7 @@ uint32_t views_reach(views_t *self, uint64_t mark) {
     pthread_mutex_lock(&self->lock);
     for (const view_t *view = TAILQ_FIRST(&self->open); view && view->mark < mark;
          view = TAILQ_NEXT(view, link))
-        reach = view->reach > reach ? view->reach : reach;
+        reach = MAX_OF(view->reach, reach);
     pthread_mutex_unlock(&self->lock);
     return reach;
 }

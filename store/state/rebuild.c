@@ -23,6 +23,7 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "store/record/version.h"
 #include "store/state/history/history_transfer.h"
@@ -295,8 +296,7 @@ static int waiter_copy(rebuild_t *self, slice_t key, slice_t value) {
     record_key_t lock;
     if (record_key_waiter_parse(key, &number) || waiter_parse(value, &waiter))
         return DRAX_ECORRUPT;
-    if (number > self->meta.queued)
-        self->meta.queued = number;
+    self->meta.queued = MAX_OF(self->meta.queued, number);
     record_key_user(&lock, waiter.key);
     if (!overlay_find(self->known, record_key(&lock)))
         return 0;
@@ -332,8 +332,7 @@ static int user_copy(rebuild_t *self, slice_t key, slice_t value) {
         key_lose(self, key, "its checksum is wrong");
         return 0;
     }
-    if (record.index > self->meta.revision)
-        self->meta.revision = record.index;
+    self->meta.revision = MAX_OF(self->meta.revision, record.index);
     int rc = record.lease ? lease_key_note(self, key, &record) : 0;
     if (rc != DRAX_ENOTFOUND)
         return rc ? rc : record_put(self, key, value);

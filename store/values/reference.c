@@ -4,15 +4,12 @@
 #include <assert.h>
 #include <string.h>
 
+#include "broker/base/minmax.h"
 #include "store/bytes.h"
 #include "store/hash.h"
 
 static const uint8_t mark[REFERENCE_MARK_BYTES] = {'D',  'R',  'A',  'X',  'L',  'A',  'R',  'G',
                                                    0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
-
-static size_t at_most(size_t size, size_t limit) {
-    return size < limit ? size : limit;
-}
 
 bool reference_marked(slice_t record) {
     return record.size >= sizeof mark && memcmp(record.data, mark, sizeof mark) == 0;
@@ -29,11 +26,11 @@ bool reference_parse(slice_t record, reference_t *out) {
         .checksum = be64_read(at + 12),
         .start_checksum = be64_read(at + 20),
         .head = {record.data + REFERENCE_FIXED_BYTES, record.size - REFERENCE_FIXED_BYTES}};
-    return out->head.size == at_most(out->size, REFERENCE_HEAD_BYTES);
+    return out->head.size == MIN_OF(out->size, REFERENCE_HEAD_BYTES);
 }
 
 slice_t reference_write(const reference_t *self, uint8_t out[REFERENCE_BYTES]) {
-    assert(self->head.size == at_most(self->size, REFERENCE_HEAD_BYTES));
+    assert(self->head.size == MIN_OF(self->size, REFERENCE_HEAD_BYTES));
     uint8_t *at = out + sizeof mark;
     memcpy(out, mark, sizeof mark);
     be32_write(at, self->segment);
@@ -49,7 +46,7 @@ reference_t reference_of(slice_t value) {
     assert(value.size > 0 && value.size <= UINT32_MAX);
     reference_t self = {.size = (uint32_t) value.size,
                         .checksum = XXH3_64bits(value.data, value.size),
-                        .head = {value.data, at_most(value.size, REFERENCE_HEAD_BYTES)}};
+                        .head = {value.data, MIN_OF(value.size, REFERENCE_HEAD_BYTES)}};
     self.start_checksum = value.size > REFERENCE_START_BYTES
                               ? XXH3_64bits(value.data, REFERENCE_START_BYTES)
                               : self.checksum;

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <endian.h>
 
+#include "broker/base/minmax.h"
 #include "broker/limits.h"
 
 #define LARGEST_FIXMAP 0x8fu /* the first byte of a MessagePack map with 15 entries */
@@ -11,7 +12,7 @@
 uint64_t native_integer(int64_t value) {
     if (value < 0)
         return 0;
-    return (uint64_t) value < LIMIT_INTEGER ? (uint64_t) value : LIMIT_INTEGER;
+    return MIN_OF((uint64_t) value, LIMIT_INTEGER);
 }
 
 void encode_method(encoder_t *self, method_t method, size_t positional) {
@@ -24,7 +25,7 @@ void encode_method(encoder_t *self, method_t method, size_t positional) {
 static slice_t bound_shorten(slice_t bound, bool after, uint8_t scratch[LIMIT_KEY_BYTES]) {
     if (!after && bound.size <= LIMIT_KEY_BYTES)
         return bound;
-    size_t size = bound.size < LIMIT_KEY_BYTES ? bound.size : LIMIT_KEY_BYTES;
+    size_t size = MIN_OF(bound.size, LIMIT_KEY_BYTES);
     memcpy(scratch, bound.data, size);
     if (size < LIMIT_KEY_BYTES) {
         scratch[size] = 0;

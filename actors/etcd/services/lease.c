@@ -5,6 +5,7 @@
 #include "actors/etcd/services/kv/pairs.h"
 #include "actors/etcd/services/task.h"
 #include "broker/base/array.h"
+#include "broker/base/minmax.h"
 
 #define TTL_MIN_S 2          /* etcd's with its default settings; a shorter TTL is raised to it */
 #define TTL_MAX_S 9000000000 /* etcd's */
@@ -50,8 +51,7 @@ static void grant_begin(task_t *task) {
         return;
     }
     encode_method(body, METHOD_LEASE_GRANT, 1);
-    pack_uint(&body->bytes,
-              1000 * (uint64_t) (request->ttl < TTL_MIN_S ? TTL_MIN_S : request->ttl));
+    pack_uint(&body->bytes, 1000 * (uint64_t) MAX_OF(request->ttl, TTL_MIN_S));
     encode_options(body);
     encode_flag(body, "full", true);
     if (request->id) {

@@ -14,6 +14,7 @@
 
 #include "actors/etcd/services/channel.h"
 #include "broker/base/array.h"
+#include "broker/base/minmax.h"
 #include "broker/limits.h"
 
 #define TURN_MESSAGES 1024u   /* received in one turn, or else ... */
@@ -460,8 +461,7 @@ native_t *native_new(const native_options_t *options) {
     self->known = NEEDS_NOTHING;
     for (size_t needs = 0; needs < NEEDS_END; needs++)
         TAILQ_INIT(&self->queues[needs]);
-    if (channel_init(&self->channel,
-                     window_bytes < WINDOW_MAX_BYTES ? window_bytes : WINDOW_MAX_BYTES) != 0) {
+    if (channel_init(&self->channel, MIN_OF(window_bytes, WINDOW_MAX_BYTES)) != 0) {
         native_destroy(&self);
         return NULL;
     }

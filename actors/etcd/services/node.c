@@ -1,6 +1,8 @@
 /* node.c: see node.h. */
 #include "actors/etcd/services/node.h"
 
+#include "broker/base/minmax.h"
+
 /* Time without a leader is counted in polls, so that a pause of this process does not count. */
 #define POLL_MS 250u
 #define SILENT_POLLS 4u
@@ -83,7 +85,7 @@ void node_called(node_t *self) {
 /* ---- the status ---- */
 
 static void raise_to(uint64_t *highest, uint64_t value) {
-    *highest = value > *highest ? value : *highest;
+    *highest = MAX_OF(value, *highest);
 }
 
 void node_update(node_t *self, const fields_t *status) {

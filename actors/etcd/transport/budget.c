@@ -4,6 +4,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "broker/base/minmax.h"
+
 /* More would only make writes queue in the gateway, which has a few MiB of them in flight. */
 #define REQUESTS_MAX_BYTES ((size_t) 96 << 20)
 #define LIGHT_PARTS 256u /* an amount is small if its pool holds so many of it */
@@ -36,7 +38,7 @@ size_t budget_size(const budget_t *self, budget_pool_t pool) {
         return self->limit / 2;
     size_t fixed = budget_fixed(self), least = self->limit / 4;
     size_t room = fixed + least < self->limit ? self->limit - fixed : least;
-    size_t requests = room / 3 < REQUESTS_MAX_BYTES ? room / 3 : REQUESTS_MAX_BYTES;
+    size_t requests = MIN_OF(room / 3, REQUESTS_MAX_BYTES);
     return pool == BUDGET_REQUESTS ? requests : room - requests;
 }
 
@@ -121,7 +123,7 @@ static verdict_t verdict_of(budget_t *self, const account_t *account, budget_poo
     size_t size = budget_size(self, pool);
     bool light = more <= size / LIGHT_PARTS;
     /* An amount that the pool could never hold must get its turn too. */
-    more = more < size / 2 ? more : size / 2;
+    more = MIN_OF(more, size / 2);
     size += light ? size / RESERVE_PARTS : 0;
     verdict_t verdict = VERDICT_GRANTED;
     if (!holds_less(account->connection, &self->used, pool, size) ||
@@ -147,7 +149,7 @@ static void wait_begin(budget_t *self, account_t *account, budget_pool_t pool, s
 bool budget_ask(budget_t *self, account_t *account, budget_pool_t pool, size_t more) {
     assert(more > 0 && (pool == BUDGET_REQUESTS || pool == BUDGET_RESPONSES));
     if (account->wanted && account->pool == pool) {
-        account->wanted = more > account->wanted ? more : account->wanted;
+        account->wanted = MAX_OF(more, account->wanted);
         return false;
     }
     if (verdict_of(self, account, pool, more) == VERDICT_GRANTED)

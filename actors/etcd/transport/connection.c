@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "actors/etcd/transport/internal.h"
+#include "broker/base/minmax.h"
 
 #define HTTP2_START "PRI"
 /* An output buffer up to this size is kept for the next output. */
@@ -153,7 +154,7 @@ bool connection_is_handshaking(const connection_t *self) {
 
 /* Chooses the protocol if `first`, the first bytes of the connection, suffice for that. */
 static void protocol_choose(connection_t *self, slice_t first) {
-    size_t needed = strlen(HTTP2_START), size = first.size < needed ? first.size : needed;
+    size_t needed = strlen(HTTP2_START), size = MIN_OF(first.size, needed);
     bool http2 = memcmp(first.data, HTTP2_START, size) == 0;
     if (http2 && size < needed)
         return;

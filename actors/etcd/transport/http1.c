@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "actors/etcd/transport/internal.h"
+#include "broker/base/minmax.h"
 
 #define LINE_BYTES 128u
 #define HTTP_METHOD_NOT_ALLOWED 405u
@@ -161,7 +162,7 @@ static bool http1_wants_input(const connection_t *connection) {
 static size_t http1_read_limit(const connection_t *connection) {
     const http1_t *self = connection->session;
     size_t window = self->stream && !self->parsed ? stream_window(self->stream) : 0;
-    return window > BOUND_STREAM_WINDOW_BYTES ? window : BOUND_STREAM_WINDOW_BYTES;
+    return MAX_OF(window, BOUND_STREAM_WINDOW_BYTES);
 }
 
 /* ---- output ---- */
@@ -197,7 +198,7 @@ static void body_write(connection_t *connection, stream_t *stream) {
     const http1_t *self = connection->session;
     slice_t rest = stream_peek(stream);
     size_t room = BOUND_BATCH_BYTES - connection->out.size;
-    size_t size = rest.size < room ? rest.size : room;
+    size_t size = MIN_OF(rest.size, room);
     if (self->chunked && STAILQ_FIRST(&stream->out)->sent == 0) {
         char line[LINE_BYTES];
         (void) snprintf(line, sizeof line, "%zx\r\n", rest.size);

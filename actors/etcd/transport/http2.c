@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "actors/etcd/transport/internal.h"
+#include "broker/base/minmax.h"
 
 /* Reading stops while this many frames wait for a client that does not read. */
 #define QUEUED_FRAMES_MAX 256u
@@ -198,7 +199,7 @@ static ssize_t body_read(nghttp2_session *session, int32_t id, uint8_t *out, siz
     size_t filled = 0;
     while (stream->out_bytes && filled < room) {
         slice_t rest = stream_peek(stream);
-        size_t size = rest.size < room - filled ? rest.size : room - filled;
+        size_t size = MIN_OF(rest.size, room - filled);
         memcpy(out + filled, rest.data, size);
         filled += size;
         stream_consume(stream, size);

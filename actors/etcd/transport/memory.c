@@ -12,6 +12,7 @@
 #include <stddef.h>
 
 #include "actors/etcd/transport/internal.h"
+#include "broker/base/minmax.h"
 
 /* A reservation ends if its response does not come. A single response takes at most 7 s, but a
  * stream may have cancelled the watch, or may get the events in other batches. */
@@ -110,8 +111,7 @@ static bool is_reading_stalled(const stream_t *self) {
 
 static bool is_sending_stalled(const stream_t *self) {
     uint64_t since_ms = self->input_ms;
-    if (since_ms < self->connection->sent_ms)
-        since_ms = self->connection->sent_ms;
+    since_ms = MAX_OF(since_ms, self->connection->sent_ms);
     return stream_awaits_input(self) && self->server->now_ms >= since_ms + BOUND_STALL_MS &&
            (self->request_bytes || self->in.size > BOUND_SMALL_BYTES);
 }

@@ -16,6 +16,7 @@
 #include "actors/etcd/transport/encoding/proto.h"
 #include "actors/etcd/transport/health.h"
 #include "actors/etcd/transport/internal.h"
+#include "broker/base/minmax.h"
 
 /* A request is in memory as it was decoded, as a native request, and in ZeroMQ's queue. */
 #define REQUEST_COPIES 3u
@@ -31,7 +32,7 @@ static size_t json_max_bytes(const stream_t *self) {
 static size_t max_fields(const stream_t *self) {
     size_t of_txn =
         (size_t) self->server->options.settings->max_txn_ops * BOUND_FIELDS_PER_OPERATION;
-    return of_txn > BOUND_FIELDS ? of_txn : BOUND_FIELDS;
+    return MAX_OF(of_txn, BOUND_FIELDS);
 }
 
 static bool too_large(const stream_t *self, problem_t *problem) {

@@ -4,10 +4,7 @@
 #include <stdlib.h>
 
 #include "actors/etcd/transport/internal.h"
-
-static size_t smaller(size_t a, size_t b) {
-    return a < b ? a : b;
-}
+#include "broker/base/minmax.h"
 
 server_t *server_new(const server_options_t *options) {
     assert(!options->certificates == !options->settings->etcd_cert[0]);
@@ -17,7 +14,7 @@ server_t *server_new(const server_options_t *options) {
     size_t memory = options->memory_bytes;
     self->options = *options;
     self->connection_bytes = BOUND_CONNECTION_BYTES + (options->certificates ? BOUND_TLS_BYTES : 0);
-    self->max_connections = smaller(options->max_connections, memory / 2 / self->connection_bytes);
+    self->max_connections = MIN_OF(options->max_connections, memory / 2 / self->connection_bytes);
     self->max_streams = memory / 4 / BOUND_CALL_BYTES;
     budget_init(&self->budget, memory);
     metrics_open(options->stats);

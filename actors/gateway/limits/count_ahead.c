@@ -11,6 +11,7 @@
 #include <assert.h>
 
 #include "actors/gateway/internal.h"
+#include "broker/base/minmax.h"
 
 static void storage_ask(gateway_actor_t *self, counting_t *counting) {
     message_t message = {.kind = MESSAGE_QUERY};
@@ -68,5 +69,5 @@ bool gateway_count_ahead_waits(gateway_actor_t *self, counting_t *counting, pend
 }
 
 uint64_t gateway_count_ahead_deadline(const counting_t *counting) {
-    return counting->ask_ms < counting->deadline_ms ? counting->ask_ms : counting->deadline_ms;
+    return MIN_OF(counting->ask_ms, counting->deadline_ms);
 }

@@ -30,6 +30,7 @@
 
 #include "actors/gateway/internal.h"
 #include "actors/gateway/limits/space.h"
+#include "broker/base/minmax.h"
 
 /* A request is refused after this wait, because too little of its timeout would be left. */
 #define WAIT_MS 3500u
@@ -239,7 +240,7 @@ uint64_t gateway_order_deadline(const gateway_actor_t *self) {
              item = item_overtaking(lane, item)) {
             uint64_t next_ms = item->deletion ? gateway_count_ahead_deadline(&item->counting)
                                               : item->received_ms + WAIT_MS;
-            at = next_ms < at ? next_ms : at;
+            at = MIN_OF(next_ms, at);
         }
     }
     return at;

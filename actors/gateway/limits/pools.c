@@ -4,6 +4,7 @@
  * than one, because a single user fills only half of each pool.
  */
 #include "actors/gateway/internal.h"
+#include "broker/base/minmax.h"
 #include "broker/limits.h"
 #include "broker/message/past.h"
 
@@ -37,8 +38,8 @@ static size_t pool_size(const pool_spec_t *spec, uint64_t memory_bytes) {
     if (!memory_bytes || memory_bytes >= LIMIT_ACTOR_BYTES)
         return spec->most;
     size_t size = memory_bytes / spec->bytes_per_unit;
-    size = size < spec->least ? spec->least : size;
-    return size < spec->most ? size : spec->most;
+    size = MAX_OF(size, spec->least);
+    return MIN_OF(size, spec->most);
 }
 
 void gateway_pools_size(gateway_actor_t *self) {

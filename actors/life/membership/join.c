@@ -10,6 +10,7 @@
 #include "actors/life/membership/reach.h"
 #include "actors/life/membership/reunion.h"
 #include "broker/address.h"
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/keys/handshake.h"
 #include "broker/link/monitor.h"
@@ -322,7 +323,7 @@ static uint64_t join_deadline(const void *hint, uint64_t now_ms) {
     uint64_t at_ms = UINT64_MAX;
     (void) now_ms;
     for (size_t i = 0; i < self->settings.peer_count; i++)
-        at_ms = self->contacts[i].deadline_ms < at_ms ? self->contacts[i].deadline_ms : at_ms;
+        at_ms = MIN_OF(self->contacts[i].deadline_ms, at_ms);
     return at_ms;
 }
 

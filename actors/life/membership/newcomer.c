@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/rpc/members.h"
 
@@ -233,8 +234,7 @@ static void bootstrap(newcomer_t *self, uint64_t id) {
     for (size_t i = 0; i < members.count; i++) {
         const rpc_node_t *node = &self->peers[i].node;
         members.members[i] = node->members.members[0];
-        if (node->members.level < members.level)
-            members.level = node->members.level;
+        members.level = MIN_OF(members.level, node->members.level);
         if (node->awaits != id && node->node != id)
             return;
     }

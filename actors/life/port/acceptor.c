@@ -19,6 +19,7 @@
 
 #include "actors/life/port/crowd.h"
 #include "broker/address.h"
+#include "broker/base/minmax.h"
 #include "broker/thread.h"
 
 #define PEER_MARGIN_PARTS 4u
@@ -77,7 +78,7 @@ static unsigned free_count(rlim_t end, unsigned enough) {
     struct pollfd items[POLL_BATCH];
     unsigned count = 0;
     while (end > 0 && count < enough) {
-        nfds_t size = end < POLL_BATCH ? end : POLL_BATCH;
+        nfds_t size = MIN_OF(end, POLL_BATCH);
         end -= size;
         for (nfds_t i = 0; i < size; i++)
             items[i] = (struct pollfd){.fd = (int) (end + i)};

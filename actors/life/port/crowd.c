@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 
 /* The kernel always assigns the lowest free descriptor, so a scan stops after this many consecutive
@@ -226,8 +227,7 @@ size_t crowd_close_uploads(crowd_t *self, size_t bytes) {
         if (connection->unfinished_bytes < CROWD_SMALL_BYTES)
             continue;
         /* The largest legal request must be able to finish. */
-        size_t size =
-            connection->unfinished_bytes < bytes / 2 ? connection->unfinished_bytes : bytes / 2;
+        size_t size = MIN_OF(connection->unfinished_bytes, bytes / 2);
         if (share_allows(SENDER_USER, use, size)) {
             use.used += size;
             use.held += size;

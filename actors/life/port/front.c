@@ -13,6 +13,7 @@
 #include "actors/life/port/crowd.h"
 #include "actors/life/port/pressure.h"
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/keys/local.h"
 
@@ -234,7 +235,7 @@ static int front_idle(void *hint, uint64_t now_ms) {
 static uint64_t front_deadline(const void *hint, uint64_t now_ms) {
     const front_t *self = hint;
     uint64_t at_ms = advertiser_deadline(&self->advertiser, now_ms);
-    at_ms = self->pressure.wake_ms < at_ms ? self->pressure.wake_ms : at_ms;
+    at_ms = MIN_OF(self->pressure.wake_ms, at_ms);
     return self->acceptor.paused && self->acceptor.next_ms < at_ms ? self->acceptor.next_ms : at_ms;
 }
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/message/share.h"
 
@@ -140,7 +141,7 @@ static size_t charge(outgoing_t *self, sender_kind_t kind, account_t *client, ac
         return 0;
     if (size > 2 * quarter && use.held >= quarter)
         return 0;
-    size = size < quarter ? size : quarter;
+    size = MIN_OF(size, quarter);
     return share_allows(kind, use, size) ? size : 0;
 }
 
@@ -212,7 +213,7 @@ int outgoing_new(outgoing_t **out) {
 void outgoing_bound(outgoing_t *self, size_t bytes) {
     self->bytes_max = bytes;
     size_t part = bytes / CLIENT_PARTS;
-    self->client_bytes = part < OUTGOING_CLIENT_BYTES ? part : OUTGOING_CLIENT_BYTES;
+    self->client_bytes = MIN_OF(part, OUTGOING_CLIENT_BYTES);
     self->counted_bytes =
         bytes < OUTGOING_ALL_BYTES ? OUTGOING_COUNTED_BYTES : OUTGOING_LARGE_BYTES;
 }

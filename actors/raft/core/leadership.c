@@ -25,6 +25,8 @@
  */
 #include "actors/raft/core/internal.h"
 
+#include "broker/base/minmax.h"
+
 /* A sample is lost if the leader's disk takes this many times as long as the others. */
 #define SLOW_FACTOR 4U
 /* The others count as taking at least this long. */
@@ -63,7 +65,7 @@ static uint64_t undelivered_ms(const raft_t *self) {
 static bool waits_for_leader(const raft_t *self, const progress_t *peer) {
     if (peer->match > self->commit && peer->match >= self->term_start)
         return true;
-    uint64_t since_ms = peer->busy_ms > self->commit_ms ? peer->busy_ms : self->commit_ms;
+    uint64_t since_ms = MAX_OF(peer->busy_ms, self->commit_ms);
     uint64_t bytes = peer->inflight_count ? peer->inflight[peer->inflight_head].bytes : 0;
     return peer->state != PROGRESS_SNAPSHOT &&
            self->now_ms - since_ms > undelivered_ms(self) + bytes / LINK_MIN_BYTES_PER_MS;
@@ -105,8 +107,7 @@ static uint64_t disk_wait_ms(const raft_t *self) {
 
 static bool disk_is_outrun(const raft_t *self) {
     uint64_t others_ms = self->sample.others_ms;
-    return disk_wait_ms(self) >=
-           SLOW_FACTOR * (others_ms > OTHERS_MIN_MS ? others_ms : OTHERS_MIN_MS);
+    return disk_wait_ms(self) >= SLOW_FACTOR * MAX_OF(others_ms, OTHERS_MIN_MS);
 }
 
 /* The interval is short enough to reach SLOW_SCORE within one election timeout. */

@@ -13,6 +13,8 @@
  */
 #include "actors/raft/core/internal.h"
 
+#include "broker/base/minmax.h"
+
 #define CREDIT_MS 3000U /* less than a write may wait in a gateway */
 
 void raft_late(raft_t *self, bool late) {
@@ -22,9 +24,9 @@ void raft_late(raft_t *self, bool late) {
 /* Moves `amount_ms` up or down, between 0 and CREDIT_MS. */
 static void credit_move(uint64_t *amount_ms, bool up, uint64_t by_ms) {
     if (up)
-        *amount_ms = *amount_ms + by_ms < CREDIT_MS ? *amount_ms + by_ms : CREDIT_MS;
+        *amount_ms = MIN_OF(*amount_ms + by_ms, CREDIT_MS);
     else
-        *amount_ms -= by_ms < *amount_ms ? by_ms : *amount_ms;
+        *amount_ms -= MIN_OF(by_ms, *amount_ms);
 }
 
 static bool peer_late(const progress_t *peer) {

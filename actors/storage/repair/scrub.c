@@ -16,6 +16,8 @@
  */
 #include "actors/storage/internal.h"
 
+#include "broker/base/minmax.h"
+
 #define SCRUB_FIRST_MS 3600000u /* after a start */
 #define SCRUB_AGAIN_MS 604800000u
 #define SCRUB_DAMAGED_MS 60000u /* unreadable data may have been overwritten by then */
@@ -114,7 +116,7 @@ static bool step_due(storage_actor_t *self, uint64_t now_ms) {
         return false;
     if (scrub->at_ms && state_flushed(self->state))
         return true;
-    scrub->at_ms = now_ms + (pause_ms < SCRUB_FIRST_MS ? pause_ms : SCRUB_FIRST_MS);
+    scrub->at_ms = now_ms + MIN_OF(pause_ms, SCRUB_FIRST_MS);
     return false;
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "broker/base/minmax.h"
 #include "cli/drax-cli/commands/io/pages.h"
 #include "cli/drax-cli/commands/io/rows.h"
 #include "cli/drax-cli/text/json.h"
@@ -265,10 +266,10 @@ static int keys_get(cli_t *cli, const drax_options_t *options) {
     int code = EXIT_OK;
     for (size_t i = 0; i < cli->argument_count && code <= EXIT_NOT; i++) {
         int own = key_get(&printer, cli->arguments[i], options);
-        code = own > code ? own : code;
+        code = MAX_OF(own, code);
     }
     int printed = rows_end(&printer.rows, printer.count ? EXIT_OK : code);
-    return printed > code ? printed : code;
+    return MAX_OF(printed, code);
 }
 
 /* Whether two arguments were probably meant as a range, as in etcdctl: they are in ascending order,

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "broker/base/array.h"
+#include "broker/base/minmax.h"
 
 #define ITEM_OVERHEAD_BYTES 128u
 
@@ -76,7 +77,7 @@ bool keylist_add(keylist_t *self, const char *key, size_t key_size, const void *
 }
 
 static int key_compare(const imported_t *a, const imported_t *b) {
-    int order = memcmp(a->key, b->key, a->key_size < b->key_size ? a->key_size : b->key_size);
+    int order = memcmp(a->key, b->key, MIN_OF(a->key_size, b->key_size));
     return order ? order : (a->key_size > b->key_size) - (a->key_size < b->key_size);
 }
 

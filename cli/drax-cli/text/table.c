@@ -7,6 +7,7 @@
 #include <wchar.h>
 
 #include "broker/base/array.h"
+#include "broker/base/minmax.h"
 #include "cli/drax-cli/text/format.h"
 
 #define GAP 2u
@@ -78,8 +79,7 @@ static size_t column_width(const table_t *self, size_t column) {
     size_t widest = 0;
     for (size_t at = column; at < self->count; at += self->columns) {
         size_t width = text_width(self->cells[at]);
-        if (width > widest)
-            widest = width;
+        widest = MAX_OF(widest, width);
     }
     return widest;
 }

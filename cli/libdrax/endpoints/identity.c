@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/base/minmax.h"
 #include "drax_node.h"
 
 static uint64_t number_of(const drax_field_t *map, const char *name) {
@@ -22,7 +23,7 @@ static bool is_member(const identity_t *self, uint64_t node) {
 
 void identity_members_take(drax_t *self, const drax_field_t *members) {
     size_t count = drax_field_count(members);
-    self->identity.member_count = count < LIMIT_MEMBERS ? count : LIMIT_MEMBERS;
+    self->identity.member_count = MIN_OF(count, LIMIT_MEMBERS);
     for (size_t at = 0; at < self->identity.member_count; at++) {
         const drax_field_t *member = drax_field_at(members, at);
         size_t size;

@@ -3,13 +3,7 @@
 
 #include <assert.h>
 
-static uint64_t smaller(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
-
-static uint64_t larger(uint64_t a, uint64_t b) {
-    return a > b ? a : b;
-}
+#include "broker/base/minmax.h"
 
 static bool wanted(const drax_t *self) {
     return self->connection_count > 1 && (self->pending.first || self->watches.first);
@@ -18,20 +12,20 @@ static bool wanted(const drax_t *self) {
 /* ---- choosing a suspect ---- */
 
 static uint64_t call_step_ms(const call_t *call) {
-    uint64_t time_ms = larger(call->deadline_ms, call->sent_ms) - call->sent_ms;
-    return smaller(larger(time_ms / CLIENT_SCOUT_STEPS, CLIENT_RETRY_MIN_MS), CLIENT_SCOUT_STEP_MS);
+    uint64_t time_ms = MAX_OF(call->deadline_ms, call->sent_ms) - call->sent_ms;
+    return MIN_OF(MAX_OF(time_ms / CLIENT_SCOUT_STEPS, CLIENT_RETRY_MIN_MS), CLIENT_SCOUT_STEP_MS);
 }
 
 /* When the connection last showed that it works. A large message delays all responses, so its
  * progress counts too. */
 static uint64_t trusted_ms(const connection_t *connection) {
-    return larger(connection->served_ms, connection->pulse.moved_ms);
+    return MAX_OF(connection->served_ms, connection->pulse.moved_ms);
 }
 
 static uint64_t call_late_ms(const call_t *call) {
     uint64_t since_ms = trusted_ms(call->on);
     bool queues = call->attempt_ms > CLIENT_ATTEMPT_MS && since_ms > call->sent_ms;
-    return larger(since_ms, call->sent_ms) + (queues ? CLIENT_SCOUT_QUIET_MS : call_step_ms(call));
+    return MAX_OF(since_ms, call->sent_ms) + (queues ? CLIENT_SCOUT_QUIET_MS : call_step_ms(call));
 }
 
 /* The first suspicion that quiet watches will raise. Its `since_ms` is UINT64_MAX if there is
@@ -62,15 +56,15 @@ static scout_t calls_suspicion(drax_t *self, uint64_t now_ms) {
 
 /* The call with the shortest timeout on the suspect connection sets the pace. */
 void scout_call_note(drax_t *self, const call_t *call) {
-    self->late_ms = smaller(self->late_ms, call_late_ms(call));
+    self->late_ms = MIN_OF(self->late_ms, call_late_ms(call));
     if (call->on == self->scout.suspect)
-        self->scout.step_ms = smaller(self->scout.step_ms, call_step_ms(call));
+        self->scout.step_ms = MIN_OF(self->scout.step_ms, call_step_ms(call));
 }
 
 /* Returns false if there is no reason for a suspicion yet. */
 static bool suspicion_begin(drax_t *self, uint64_t now_ms) {
     scout_t watches = watches_suspicion(self), calls = calls_suspicion(self, now_ms);
-    if (now_ms < smaller(watches.since_ms, calls.since_ms))
+    if (now_ms < MIN_OF(watches.since_ms, calls.since_ms))
         return false;
     self->scout = calls.since_ms < watches.since_ms ? calls : watches;
     self->scout.since_ms = now_ms;
@@ -113,7 +107,7 @@ void scout_served(drax_t *self, connection_t *connection, uint64_t now_ms) {
         *scout = (scout_t){0};
     } else if (scout->suspect && !scout->better) {
         scout->better = connection;
-        scout->better_ms = larger(now_ms, scout->since_ms + scout->step_ms);
+        scout->better_ms = MAX_OF(now_ms, scout->since_ms + scout->step_ms);
     }
 }
 
@@ -152,7 +146,7 @@ uint64_t scout_next_ms(const drax_t *self, uint64_t now_ms) {
     if (!wanted(self))
         return UINT64_MAX;
     if (!scout->suspect)
-        return larger(smaller(watches_suspicion(self).since_ms, self->late_ms), now_ms + 1);
+        return MAX_OF(MIN_OF(watches_suspicion(self).since_ms, self->late_ms), now_ms + 1);
     uint64_t at_ms = (scout->better ? scout->better_ms : scout->since_ms) + scout->step_ms;
     return at_ms > now_ms ? at_ms : now_ms + CLIENT_SCOUT_STEP_MS;
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 #include "cli/libdrax/options.h"
 
 /* A smaller change of the difference between the two clocks is not taken for a sleep. */
@@ -37,8 +38,7 @@ static void schedule(drax_keeper_t *self) {
     }
     uint64_t boot_ms = clock_boot_ms();
     uint64_t at_ms = client_deadline(self->awake_ms > boot_ms ? self->awake_ms - boot_ms : 0);
-    if (self->valid_ms < at_ms)
-        at_ms = self->valid_ms;
+    at_ms = MIN_OF(at_ms, self->valid_ms);
     if (!self->renewal && !self->client->closing && self->renew_ms < at_ms)
         at_ms = self->renew_ms;
     timers_set(timers, &self->timer, self, at_ms);
@@ -161,7 +161,7 @@ void keeper_confirm(drax_keeper_t *self, uint64_t lease, uint64_t within_ms) {
 }
 
 static uint64_t pause_ms(const drax_keeper_t *self) {
-    return self->ttl_ms / 3 < CLIENT_RENEW_MAX_MS ? self->ttl_ms / 3 : CLIENT_RENEW_MAX_MS;
+    return MIN_OF(self->ttl_ms / 3, CLIENT_RENEW_MAX_MS);
 }
 
 /* The times count from the first sending, because the cluster may have renewed the lease then. */

@@ -18,6 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "store/kv/repair/leveldb_format.h"
 
@@ -94,7 +95,7 @@ static bool part_torn(const walk_t *self, size_t offset, size_t size) {
     size_t end = offset + PART_HEAD_BYTES + part_length(self->block + offset);
     for (size_t at = offset; at < end; at += SECTOR_BYTES - at % SECTOR_BYTES) {
         size_t count = SECTOR_BYTES - at % SECTOR_BYTES;
-        if (memcmp(self->block + at, zeros, count < size - at ? count : size - at) == 0)
+        if (memcmp(self->block + at, zeros, MIN_OF(count, size - at)) == 0)
             return true;
     }
     return false;

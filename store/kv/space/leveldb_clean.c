@@ -21,6 +21,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
 
@@ -182,8 +183,8 @@ static uint64_t allowance(const kv_leveldb_t *store, uint64_t room) {
     uint64_t segments = store->adding ? PASS_SEGMENTS_ADDING : PASS_SEGMENTS;
     uint64_t most = segments * store->sizes.buffer;
     uint64_t tables = kv_leveldb_table_bytes(store);
-    most = most > 2 * tables ? most : 2 * tables;
-    return most < room / 2 ? most : room / 2;
+    most = MAX_OF(most, 2 * tables);
+    return MIN_OF(most, room / 2);
 }
 
 /* What was appended during the mark counts as live. */
@@ -257,7 +258,7 @@ static void step_resize(pass_t *self) {
     uint64_t bytes = value_log_bytes(self->store->log);
     uint64_t added = bytes > self->log_bytes ? bytes - self->log_bytes : 0;
     uint64_t most = STEP_SEGMENTS * (uint64_t) self->store->sizes.buffer;
-    self->step_most = added < most ? added : most;
+    self->step_most = MIN_OF(added, most);
 }
 
 /* The copies get segments of their own. Those of the history die soon, and would leave holes among

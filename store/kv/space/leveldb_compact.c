@@ -16,6 +16,7 @@
  */
 #include <assert.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "store/fs/pace.h"
 #include "store/kv/leveldb_env.h"
@@ -30,7 +31,7 @@
 
 static uint64_t share_of_store(const kv_leveldb_t *self, unsigned parts) {
     uint64_t share = leveldb_env_bytes(self->env) / parts;
-    return share > WORTH_LEAST_BYTES ? share : WORTH_LEAST_BYTES;
+    return MAX_OF(share, WORTH_LEAST_BYTES);
 }
 
 uint64_t kv_leveldb_worth_bytes(const kv_leveldb_t *self) {

@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
 
@@ -99,8 +100,7 @@ uint64_t survey_bytes(const survey_t *self, leveldb_t *db, size_t cell) {
 
 uint64_t survey_waste(const survey_t *self, leveldb_t *db, size_t cell) {
     uint64_t bytes = survey_bytes(self, db, cell), live = self->cells[cell].live;
-    if (bytes > self->cells[cell].bytes)
-        bytes = self->cells[cell].bytes;
+    bytes = MIN_OF(bytes, self->cells[cell].bytes);
     uint64_t waste = bytes > live ? bytes - live : 0;
     return waste >= WASTE_LEAST_BYTES && waste >= bytes / WASTE_SHARE ? waste : 0;
 }

@@ -20,6 +20,7 @@
  */
 #include <assert.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/thread.h"
 #include "store/kv/leveldb_env.h"
@@ -51,25 +52,17 @@
 #define AWAIT_MS 1000u
 #define ADDING_MS 1000u /* how long `adding` lasts after a batch */
 
-static uint64_t lesser(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
-
-static uint64_t greater(uint64_t a, uint64_t b) {
-    return a > b ? a : b;
-}
-
 /* ---- jobs: called with `lock` held, which they release while they work ---- */
 
 static uint64_t round_due_ms(const upkeep_t *self) {
     if (self->wanted_ms == NEVER)
         return NEVER;
-    uint64_t calm_ms = greater(self->wanted_ms, self->busy_ms) + ROUND_SOON_MS;
-    return greater(self->rest_ms, lesser(calm_ms, self->wanted_ms + ROUND_LATE_MS));
+    uint64_t calm_ms = MAX_OF(self->wanted_ms, self->busy_ms) + ROUND_SOON_MS;
+    return MAX_OF(self->rest_ms, MIN_OF(calm_ms, self->wanted_ms + ROUND_LATE_MS));
 }
 
 static void round_want(upkeep_t *self, uint64_t at_ms) {
-    self->wanted_ms = lesser(self->wanted_ms, at_ms);
+    self->wanted_ms = MIN_OF(self->wanted_ms, at_ms);
 }
 
 /* Checks invariant 1. After a round that found the disk full, there must also be more free space or
@@ -86,7 +79,7 @@ static bool round_may_begin(kv_leveldb_t *store) {
 
 static bool deletions_matter(const kv_leveldb_t *store) {
     uint64_t share = store->tight ? 0 : kv_leveldb_table_bytes(store) / WASTE_SHARE;
-    return store->upkeep.deleted >= greater(share, kv_leveldb_worth_bytes(store));
+    return store->upkeep.deleted >= MAX_OF(share, kv_leveldb_worth_bytes(store));
 }
 
 static void round_run(kv_leveldb_t *store) {
@@ -108,7 +101,7 @@ static void round_run(kv_leveldb_t *store) {
     bool again = unfinished && (fruitful || self->retries); /* invariant 2 */
     self->retries -= again && !fruitful;
     uint64_t rest_ms = REST_LEAST_MS + (fruitful ? 0 : (ended_ms - began_ms) * REST_FACTOR);
-    self->rest_ms = ended_ms + lesser(rest_ms, ROUND_LATE_MS);
+    self->rest_ms = ended_ms + MIN_OF(rest_ms, ROUND_LATE_MS);
     if (again || rc == DRAX_ENOSPC || rc == DRAX_EAGAIN)
         round_want(self, ended_ms);
     if (rc == DRAX_ENOSPC && !self->deleted)
@@ -118,8 +111,8 @@ static void round_run(kv_leveldb_t *store) {
 
 static bool dead_values_matter(const kv_leveldb_t *store) {
     uint64_t tables = kv_leveldb_table_bytes(store), bytes = tables + value_log_bytes(store->log);
-    uint64_t worth = lesser(tables, bytes / (store->tight ? PASS_SHARE_TIGHT : PASS_SHARE));
-    return store->upkeep.dead >= greater(worth, PASS_LEAST_BYTES);
+    uint64_t worth = MIN_OF(tables, bytes / (store->tight ? PASS_SHARE_TIGHT : PASS_SHARE));
+    return store->upkeep.dead >= MAX_OF(worth, PASS_LEAST_BYTES);
 }
 
 static bool pass_urgent(const kv_leveldb_t *store) {
@@ -213,7 +206,7 @@ static void *upkeep_main(void *hint) {
     while (!self->stopping) {
         uint64_t at_ms = clock_now_ms(), round_ms = round_due_ms(self);
         uint64_t pass_ms = pass_due_ms(store);
-        uint64_t files_ms = lesser(self->adding_ms, self->reap_ms);
+        uint64_t files_ms = MIN_OF(self->adding_ms, self->reap_ms);
         if (at_ms >= self->adding_ms)
             adding_end(store);
         else if (at_ms >= self->reap_ms)
@@ -227,7 +220,7 @@ static void *upkeep_main(void *hint) {
         else if (self->logged >= LOGGED_BUFFERS * (uint64_t) store->sizes.buffer)
             flush_run(store); /* last, because heavy writing makes it due all the time */
         else
-            signal_wait(self, &self->wake, lesser(round_ms, lesser(pass_ms, files_ms)));
+            signal_wait(self, &self->wake, MIN_OF(round_ms, MIN_OF(pass_ms, files_ms)));
     }
     pthread_mutex_unlock(&self->lock);
     return NULL;

@@ -5,6 +5,7 @@
 
 #include "store/state/internal.h"
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "store/state/reads/page.h"
 
@@ -75,16 +76,16 @@ int state_clear(state_t *self, size_t most) {
     size_t extra = self->tombstones.skipped / CLEAR_SHARE;
     if (!self->failed && self->trim_due) {
         size_t added = self->versions_added;
-        added = added < CLEAR_EXTRA_RECORDS / 2 ? added : CLEAR_EXTRA_RECORDS / 2;
+        added = MIN_OF(added, CLEAR_EXTRA_RECORDS / 2);
         self->failed = history_trim(self, most + 2 * added);
         self->versions_added = self->trim_due ? self->versions_added - added : 0;
     }
-    extra = extra < CLEAR_EXTRA_RECORDS ? extra : CLEAR_EXTRA_RECORDS;
+    extra = MIN_OF(extra, CLEAR_EXTRA_RECORDS);
     most += extra;
     self->tombstones.skipped =
         self->tombstones.count ? self->tombstones.skipped - extra * CLEAR_SHARE : 0;
     while (!self->failed && self->tombstones.count && most) {
-        size_t now = most < CLEAR_RECORDS ? most : CLEAR_RECORDS;
+        size_t now = MIN_OF(most, CLEAR_RECORDS);
         self->failed = range_tombstone_clear(self, self->tombstones.items[0], now);
         self->cleared = true;
         most -= now;

@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "broker/base/minmax.h"
 #include "store/bytes.h"
 
 /* What a table needs for a noted key, and for a version, besides the data key and its value. */
@@ -65,7 +66,7 @@ int bulk_record(state_t *self, range_tombstone_t *tombstone, const precount_t *p
         change.kept_bytes = pairs;
     } else if (noted <= room || (keys <= JOURNAL_KEEP_BYTES && !self->keep.tight)) {
         tombstone->keeps = KEEPS_KEYS;
-        change.kept_bytes = noted < room / 2 ? noted : room / 2;
+        change.kept_bytes = MIN_OF(noted, room / 2);
     } else {
         tombstone->keeps = KEEPS_NOTHING;
     }

@@ -4,6 +4,7 @@
  */
 #include <stdlib.h>
 
+#include "broker/base/minmax.h"
 #include "store/state/history/history_events.h"
 
 #define PAGE_ENDED 1                /* and its `next` is set */
@@ -25,7 +26,7 @@ typedef struct reading {
 } reading_t;
 
 void state_history_bound(state_t *self, uint64_t bytes) {
-    self->revision_bytes = bytes < JOURNAL_KEEP_BYTES ? bytes : JOURNAL_KEEP_BYTES;
+    self->revision_bytes = MIN_OF(bytes, JOURNAL_KEEP_BYTES);
 }
 
 /* ---- the page ---- */
@@ -148,7 +149,7 @@ static int stretch_get(reading_t *self, const stretch_t **out) {
         return rc;
     }
     uint64_t bytes = state->revision_bytes;
-    stretches_add(&state->stretches, stretch, bytes < STRETCHES_BYTES ? bytes : STRETCHES_BYTES);
+    stretches_add(&state->stretches, stretch, MIN_OF(bytes, STRETCHES_BYTES));
     *out = stretch;
     return 0;
 }

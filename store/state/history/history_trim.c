@@ -10,6 +10,7 @@
  *
  * Invariant: nothing is removed that a reader at state_history_first or later needs.
  */
+#include "broker/base/minmax.h"
 #include "store/bytes.h"
 #include "store/state/history/versions.h"
 
@@ -31,7 +32,7 @@ static bool young(const state_t *self, const history_head_t *record) {
  * it out, because they may never come. */
 static bool outlived(const state_t *self, const history_head_t *record) {
     uint64_t total = self->history.now.total, before = self->meta.history.trimmed;
-    uint64_t since = record->last > self->meta.raised ? record->last : self->meta.raised;
+    uint64_t since = MAX_OF(record->last, self->meta.raised);
     bool pinned = record->last > history_pinned(self) && total - before <= self->keep.age.room;
     if (pinned && history_now_ms(self) < record->time_ms + self->keep.age.age_ms + PIN_MOST_MS)
         return false;

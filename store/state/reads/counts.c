@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 
 #define SEGMENTS 4096u /* at most; then neighbors are merged in pairs */
@@ -181,7 +182,7 @@ int counts_get(counts_t *self, const count_query_t *query, key_cursor_t *cursor,
     static const uint8_t first[] = {PREFIX_USER};
     counting_t counting = {.counts = self, .cursor = cursor, .budget = budget};
     uint64_t share = query->store_keys / (SEGMENTS / SEGMENT_GROWTH);
-    self->segment_keys = share > SEGMENT_KEYS_LEAST ? share : SEGMENT_KEYS_LEAST;
+    self->segment_keys = MAX_OF(share, SEGMENT_KEYS_LEAST);
     int rc =
         self->count || segment_insert(self, 0, (slice_t){first, sizeof first}) ? 0 : DRAX_ENOMEM;
     record_key_copy(&counting.from, query->start);

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "broker/base/minmax.h"
+
 #define FAILURES_BURST 5u
 #define FAILURES_INTERVAL_MS 500u
 #define PENALTY_MAX_MS 2000u /* less than the time for which clients wait */
@@ -73,7 +75,7 @@ uint64_t logins_penalty_ms(logins_t *self, const call_t *call, uint64_t now_ms) 
     uint64_t connection_ms = throttle_count(&self->connection_failures, call->connection, now_ms);
     uint64_t address_ms =
         throttle_count(&self->address_failures, logins_address(self, call), now_ms);
-    return address_ms > connection_ms ? address_ms : connection_ms;
+    return MAX_OF(address_ms, connection_ms);
 }
 
 bool logins_blocked(const logins_t *self, const call_t *call, uint64_t now_ms) {

@@ -1,6 +1,8 @@
 /* throttle.c: see throttle.h. */
 #include "actors/etcd/services/auth/throttle.h"
 
+#include "broker/base/minmax.h"
+
 static uint64_t burst_ms(const throttle_t *self) {
     return (uint64_t) self->burst * self->interval_ms;
 }
@@ -20,7 +22,7 @@ uint64_t throttle_count(throttle_t *self, uint64_t subject, uint64_t now_ms) {
     uint64_t busy = busy_ms(self, subject, now_ms) + self->interval_ms;
     uint64_t most = burst_ms(self) + self->max_wait_ms;
     self->slots[subject % THROTTLE_SLOTS] =
-        (struct throttle_slot){subject, now_ms + (busy < most ? busy : most)};
+        (struct throttle_slot){subject, now_ms + MIN_OF(busy, most)};
     return throttle_wait_ms(self, subject, now_ms);
 }
 

@@ -10,6 +10,7 @@
 
 #include "actors/etcd/services/kv/pairs.h"
 #include "actors/etcd/services/task.h"
+#include "broker/base/minmax.h"
 
 /* etcd's value for a store that was never compacted. Tools compare the hashes of two members only
  * if this field is equal. */
@@ -85,7 +86,7 @@ static void page_answered(void *hint, const native_answer_t *answer) {
 static void hash_kv_begin(task_t *task) {
     kv_hash_t *self = (kv_hash_t *) task;
     const Etcd__HashKVRequest *request = task->message;
-    self->revision = request->revision > 0 ? request->revision : 0;
+    self->revision = MAX_OF(request->revision, 0);
     page_ask(self, (slice_t){0});
 }
 

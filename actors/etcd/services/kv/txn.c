@@ -11,6 +11,7 @@
 #include "actors/etcd/services/kv/kv.h"
 #include "actors/etcd/services/kv/reader.h"
 #include "actors/etcd/services/kv/txn_check.h"
+#include "broker/base/minmax.h"
 #include "broker/message/message.h"
 
 typedef struct operation {
@@ -221,7 +222,7 @@ static void operation_encode(const operation_t *self, encoder_t *out) {
     } else if (self->read_ahead) { /* a cheap read, for the revision in the header */
         encode_method(out, METHOD_EXISTS, 1);
         slice_t key = slice_of(range->key);
-        pack_bin(&out->bytes, key.data, key.size < LIMIT_KEY_BYTES ? key.size : LIMIT_KEY_BYTES);
+        pack_bin(&out->bytes, key.data, MIN_OF(key.size, LIMIT_KEY_BYTES));
         encode_options(out);
     } else {
         selection_encode(&self->selection, out);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "actors/etcd/services/kv/kv.h"
+#include "broker/base/minmax.h"
 #include "broker/limits.h"
 
 /* ---- sizes and single operations ---- */
@@ -28,8 +29,8 @@ static const failure_t *lists_check(const Etcd__TxnRequest *txn, size_t room, un
                                     size_t *operations) {
     static const failure_t too_deep = {GRPC_INVALID_ARGUMENT,
                                        "drax: transactions can be nested up to 14 levels deep"};
-    size_t longest = txn->n_success > txn->n_failure ? txn->n_success : txn->n_failure;
-    longest = txn->n_compare > longest ? txn->n_compare : longest;
+    size_t longest = MAX_OF(txn->n_success, txn->n_failure);
+    longest = MAX_OF(txn->n_compare, longest);
     if (longest > room || txn_native_compares(txn) > LIMIT_TXN_COMPARES)
         return &failure_too_many_operations;
     if (level > LIMIT_TXN_LEVELS)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "actors/etcd/services/kv/pairs.h"
+#include "broker/base/minmax.h"
 
 #define EVENT_OVERHEAD_BYTES 64u /* about what an event takes besides its keys and values */
 
@@ -94,11 +95,11 @@ bool events_send(task_t *task, const event_options_t *options, elements_t change
         if (revision == options->compacted)
             change->event.prev_kv = NULL;
         if (is_wanted(change, options))
-            collector_add(&collector, change, revision > past ? revision : past);
+            collector_add(&collector, change, MAX_OF(revision, past));
     }
     collector_flush(&collector, false);
     free(decoded);
     call_unreserve(task->call); /* the filters may have left nothing to send */
-    *sent = collector.revision > *sent ? collector.revision : *sent;
+    *sent = MAX_OF(collector.revision, *sent);
     return true;
 }

@@ -23,6 +23,7 @@
 
 #include "actors/etcd/services/kv/pairs.h"
 #include "actors/etcd/services/watch/events.h"
+#include "broker/base/minmax.h"
 
 #define EXCESS_BYTES (2u << 20)
 #define REOPEN_BATCH 32u /* feeds that are reopened at a time */
@@ -258,7 +259,7 @@ static void watcher_idle(watcher_t *self) {
     stream_t *stream = self->stream;
     const context_t *context = stream->task.context;
     uint64_t revision = self->feed.next - 1; /* ahead of the store if the watch starts later */
-    revision = revision < context->node.revision ? revision : context->node.revision;
+    revision = MIN_OF(revision, context->node.revision);
     /* The heartbeat that is nearest to the end of the interval counts. */
     uint64_t idle_ms = context->settings->etcd_progress_ms - self->feed.heartbeat_ms / 2;
     if (!self->progress_notify || context->timeouts.now_ms < self->sent_ms + idle_ms || !revision ||

@@ -5,6 +5,8 @@
 #include <stdint.h>
 #include <stdlib.h>
 
+#include "broker/base/minmax.h"
+
 /* Enough for most requests, and small enough for malloc's per-thread cache. */
 #define BLOCK_BYTES 960u
 
@@ -20,7 +22,7 @@ void *arena_alloc(arena_t *self, size_t size) {
     size = (size + alignof(max_align_t) - 1) & ~(alignof(max_align_t) - 1);
     struct arena_block *block = self->newest;
     if (!block || size > block->size - block->used) {
-        size_t room = size > BLOCK_BYTES ? size : BLOCK_BYTES;
+        size_t room = MAX_OF(size, BLOCK_BYTES);
         block = malloc(sizeof *block + room);
         if (!block)
             return NULL;

@@ -21,6 +21,7 @@
 #include <xxhash.h>
 
 #include "actors/etcd/transport/tls/tls.h"
+#include "broker/base/minmax.h"
 
 /* Clients wait while a file is parsed, and each handshake sends the chain and the CAs' names. */
 #define FILE_MAX_BYTES (256 << 10)
@@ -159,7 +160,7 @@ static chain_t *chain_read(attempt_t *self, const char *flag, const char *path,
     *expiry_s = UINT64_MAX;
     for (int i = 0; i < sk_X509_num(chain); i++) {
         uint64_t its_s = tls_expiry_s(sk_X509_value(chain, i));
-        *expiry_s = its_s < *expiry_s ? its_s : *expiry_s;
+        *expiry_s = MIN_OF(its_s, *expiry_s);
     }
     return chain;
 }

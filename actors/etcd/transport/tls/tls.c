@@ -16,6 +16,7 @@
 #include <time.h>
 
 #include "actors/etcd/transport/bounds.h"
+#include "broker/base/minmax.h"
 #include "broker/pack/pack.h"
 #include "broker/x509/chain.h"
 
@@ -83,7 +84,7 @@ static int bio_read(BIO *bio, char *out, size_t room, size_t *size) {
         BIO_set_retry_read(bio);
         return 0;
     }
-    *size = input->size < room ? input->size : room;
+    *size = MIN_OF(input->size, room);
     memcpy(out, input->data, *size);
     *input = (slice_t){input->data + *size, input->size - *size};
     self->handshake_bytes += self->open ? 0 : *size;

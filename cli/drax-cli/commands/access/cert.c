@@ -22,6 +22,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "broker/base/minmax.h"
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/access/certificate.h"
 #include "cli/drax-cli/commands/io/output.h"
@@ -210,7 +211,7 @@ static int named_issue(folder_t *self, const cli_t *cli) {
         code = authority_check(self);
     for (size_t i = 0; i < cli->text_count && code <= EXIT_NOT; i++) {
         int own = issue(self, role_of(cli, i), cli->texts[i].text);
-        code = own > code ? own : code;
+        code = MAX_OF(own, code);
     }
     return code;
 }
@@ -250,7 +251,7 @@ static int all_renew(folder_t *self) {
         return file_fail(self, "list", "");
     for (int i = 0; i < count; i++) {
         int own = file_renew(self, entries[i]->d_name);
-        code = own > code ? own : code;
+        code = MAX_OF(own, code);
         free(entries[i]);
     }
     free((void *) entries);

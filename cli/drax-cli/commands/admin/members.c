@@ -1,4 +1,5 @@
 /* members.c: the commands that query every member: status --all and health. */
+#include "broker/base/minmax.h"
 #include "cli/drax-cli/commands/io/rows.h"
 #include "cli/drax-cli/text/json.h"
 #include "cli/survey/survey.h"
@@ -34,7 +35,7 @@ const command_t commands_health[] = {
     {0}};
 
 static uint64_t member_timeout_ms(const cli_t *cli) {
-    return cli->timeout_ms < MEMBER_TIMEOUT_MS ? cli->timeout_ms : MEMBER_TIMEOUT_MS;
+    return MIN_OF(cli->timeout_ms, MEMBER_TIMEOUT_MS);
 }
 
 static int members_print(cli_t *cli, const char *const *head, member_fn *print) {
@@ -51,13 +52,13 @@ static int members_print(cli_t *cli, const char *const *head, member_fn *print) 
     rows_begin(&rows, cli, head);
     for (size_t i = 0; i < json_array_size(members); i++) {
         int own = print(cli, &rows, report, json_array_get(members, i));
-        code = own > code ? own : code;
+        code = MAX_OF(own, code);
     }
     int printed = rows_end(&rows, EXIT_OK);
     if (survey_field(report, "status.warning"))
         cli_fail(EXIT_OK, "warning: %s", survey_text(report, "status.warning"));
     json_decref(report);
-    return printed > code ? printed : code;
+    return MAX_OF(printed, code);
 }
 
 static int line_print(json_t *object) {

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 #include "cli/drax-cli/cli.h"
 
 #define OBSERVE_STEP_MS 100
@@ -37,8 +38,7 @@ static bool census_take(migration_t *self, pairs_t *page, void *hint) {
         if (page->items[i].modified <= census->revision)
             continue;
         snprintf(sign, sizeof sign, "the key '%.*s' was written",
-                 (int) (key.size < SHOWN_KEY_BYTES ? key.size : SHOWN_KEY_BYTES),
-                 (const char *) key.data);
+                 (int) MIN_OF(key.size, SHOWN_KEY_BYTES), (const char *) key.data);
         return in_use_fail(self, sign);
     }
     return true;

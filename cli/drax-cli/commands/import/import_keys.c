@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "broker/base/array.h"
+#include "broker/base/minmax.h"
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/import/import_etcd.h"
 #include "cli/drax-cli/text/format.h"
@@ -47,7 +48,7 @@ static void page_check(migration_t *self, const drax_result_t *page, size_t coun
             migration_fail(self, EXIT_NOT,
                            "Drax already has the key '%.*s', which no unfinished import has "
                            "written; import into an empty store, or an unused --prefix",
-                           (int) (size < SHOWN_KEY_BYTES ? size : SHOWN_KEY_BYTES), key);
+                           (int) MIN_OF(size, SHOWN_KEY_BYTES), key);
     }
 }
 
@@ -155,8 +156,7 @@ bool keys_finish(migration_t *self) {
 /* Reports a key that Drax cannot store. The import goes on, in order to find the others. */
 static bool key_refuse(migration_t *self, const pair_t *pair, const char *reason) {
     bytes_t key = pair->key;
-    char *shown =
-        format_escaped_new(key.data, key.size < SHOWN_KEY_BYTES ? key.size : SHOWN_KEY_BYTES);
+    char *shown = format_escaped_new(key.data, MIN_OF(key.size, SHOWN_KEY_BYTES));
     progress_wipe(&self->progress);
     cli_fail(EXIT_USAGE, "cannot import '%s' (a key of %zu bytes with a value of %zu bytes): %s",
              shown ? shown : "", key.size, pair->value.size, reason);
@@ -179,7 +179,7 @@ static size_t batch_length(const pair_t *pairs, size_t most) {
 /* A batch that is too large is halved until it fits, or until a single key is to blame. */
 static bool pairs_write(migration_t *self, const pair_t *pairs, size_t count) {
     for (size_t at = 0, most = BATCH_KEYS; at < count;) {
-        size_t length = batch_length(pairs + at, count - at < most ? count - at : most);
+        size_t length = batch_length(pairs + at, MIN_OF(count - at, most));
         int error = batch_send(self, pairs + at, length);
         if (error == DRAX_ERR_TOO_LARGE && length > 1) {
             most = length / 2;

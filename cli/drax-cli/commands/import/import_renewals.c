@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/import/import_etcd.h"
 
@@ -11,8 +12,7 @@
 
 void renewal_schedule(migration_t *self, imported_lease_t *lease) {
     lease->renew_ms = clock_now_ms() + lease->ttl_ms / RENEWALS_PER_TTL;
-    if (lease->renew_ms < self->renew_ms)
-        self->renew_ms = lease->renew_ms;
+    self->renew_ms = MIN_OF(self->renew_ms, lease->renew_ms);
 }
 
 static void renewal_done(void *hint, int error, const char *detail, const drax_result_t *result) {

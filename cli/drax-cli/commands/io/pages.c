@@ -6,10 +6,12 @@
 
 #include <string.h>
 
+#include "broker/base/minmax.h"
+
 /* ---- bounds ---- */
 
 static bool bound_set(bound_t *self, const char *bytes, size_t size) {
-    self->size = size < sizeof self->bytes ? size : sizeof self->bytes;
+    self->size = MIN_OF(size, sizeof self->bytes);
     memcpy(self->bytes, bytes, self->size);
     return self->size == size;
 }
@@ -43,8 +45,7 @@ bool pages_directory_range(const char *directory, bound_t *start, bound_t *end) 
 }
 
 static int bound_compare(const bound_t *self, const bound_t *other) {
-    int order =
-        memcmp(self->bytes, other->bytes, self->size < other->size ? self->size : other->size);
+    int order = memcmp(self->bytes, other->bytes, MIN_OF(self->size, other->size));
     return order ? order : (self->size > other->size) - (self->size < other->size);
 }
 
@@ -52,7 +53,7 @@ static int bound_compare(const bound_t *self, const bound_t *other) {
 
 void pages_skip(pages_t *self, const char *start, size_t size) {
     memset(self->after, 0xff, sizeof self->after);
-    memcpy(self->after, start, size < sizeof self->after ? size : sizeof self->after);
+    memcpy(self->after, start, MIN_OF(size, sizeof self->after));
     self->after_size = sizeof self->after;
 }
 
@@ -167,7 +168,7 @@ static bool key_wanted(const pages_t *self, const char *key, size_t size) {
            end = self->end ? strlen(self->end) : 0;
     if (!key || (prefix && (size < prefix || memcmp(key, self->prefix, prefix) != 0)))
         return false;
-    int order = end ? memcmp(key, self->end, size < end ? size : end) : -1;
+    int order = end ? memcmp(key, self->end, MIN_OF(size, end)) : -1;
     return size <= sizeof self->after && (order < 0 || (order == 0 && size < end));
 }
 
