@@ -9,12 +9,12 @@ target_link_libraries(drax_actors PUBLIC drax_raft drax_store drax_broker)
 
 # What a supervised process needs, for draxd and drax-etcd.
 add_library(drax_process STATIC
-  draxd/companion.c draxd/memory.c draxd/notify.c draxd/process.c draxd/watchdog.c
+  draxd/helper_process.c draxd/memory.c draxd/notify.c draxd/process.c draxd/watchdog.c
 )
 target_link_libraries(drax_process PUBLIC drax_store drax_broker)
 
 file(GLOB DRAX_DAEMON_SOURCES CONFIGURE_DEPENDS draxd/*.c)
-list(FILTER DRAX_DAEMON_SOURCES EXCLUDE REGEX "/(companion|memory|notify|process|watchdog)\\.c$")
+list(FILTER DRAX_DAEMON_SOURCES EXCLUDE REGEX "/(helper_process|memory|notify|process|watchdog)\\.c$")
 add_executable(draxd ${DRAX_DAEMON_SOURCES})
 target_link_libraries(draxd PRIVATE drax_process drax_actors)
 set_target_properties(draxd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

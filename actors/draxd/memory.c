@@ -115,7 +115,7 @@ uint64_t memory_loan(actor_t borrower, uint64_t node_bytes, const stats_t *stats
         if (actor == borrower)
             continue;
         shares += memory_share(actor, node_bytes);
-        used += figure_get(&stats->actors[actor].memory_bytes);
+        used += metric_get(&stats->actors[actor].memory_bytes);
     }
     /* Lend only three quarters, because the other actors' metrics are up to a second old. */
     uint64_t unused = shares > used ? (shares - used) / 4 * 3 : 0;

@@ -54,9 +54,9 @@ static int memory_look(void *hint, uint64_t now_ms) {
         self->memory.lent = memory_loan(self->actor, self->node_bytes, self->stats);
     memory_turn(&self->memory, now_ms);
     if (self->figures) {
-        figure_set(&self->figures->memory_bytes, self->memory.present);
-        figure_set(&self->figures->resident_bytes, self->memory.resident);
-        figure_set(&self->figures->memory_most_bytes, self->memory.most + self->memory.lent);
+        metric_set(&self->figures->memory_bytes, self->memory.present);
+        metric_set(&self->figures->resident_bytes, self->memory.resident);
+        metric_set(&self->figures->memory_most_bytes, self->memory.most + self->memory.lent);
     }
     return 0;
 }
@@ -71,7 +71,7 @@ static uint64_t memory_look_deadline(const void *hint, uint64_t now_ms) {
 static void busy(void *hint) {
     const run_t *self = hint;
     if (self->figures)
-        figure_set(&self->figures->turn_ms, clock_now_ms());
+        metric_set(&self->figures->turn_ms, clock_now_ms());
     (void) beat_turn(hint, clock_now_ms());
     (void) memory_look(hint, clock_now_ms());
 }

@@ -35,7 +35,7 @@ static void strand_busy(void *hint) {
     strand_t *self = hint;
     self->turn_ms = clock_now_ms();
     if (self->options.stats)
-        figure_set(&self->options.stats->actors[self->options.actor].turn_ms, self->turn_ms);
+        metric_set(&self->options.stats->actors[self->options.actor].turn_ms, self->turn_ms);
 }
 
 static void strand_ready(void *hint) {

@@ -119,8 +119,8 @@ static void announce(supervisor_t *self, uint64_t now_ms) {
 }
 
 static void process_count(const supervisor_t *self, const child_t *child, stats_actor_t *figures) {
-    figure_set(&figures->running, child->ready);
-    figure_add(&figures->restarts, !child->ready && !self->stopping);
+    metric_set(&figures->running, child->ready);
+    metric_add(&figures->restarts, !child->ready && !self->stopping);
 }
 
 /* It has become ready, or has ended. */
@@ -359,7 +359,7 @@ int supervisor_run(settings_t *settings, const log_t *log) {
         log_warning(log, "cannot start the watchdog for hung actors: %s", strerror(errno));
     self.stats = stats_share();
     if (self.stats) {
-        figure_set(&self.stats->etcd.enabled, settings->etcd[0] != '\0');
+        metric_set(&self.stats->etcd.enabled, settings->etcd[0] != '\0');
         settings_common(settings, stats_setting_add, self.stats);
     } else {
         log_warning(log, "cannot create the shared memory for metrics: %s", strerror(errno));

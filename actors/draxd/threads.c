@@ -85,10 +85,10 @@ static int threads_turn(void *hint, uint64_t now_ms) {
         watchdog_turn(&self->watchdog, &self->notify, now_ms);
     memory_turn(&self->memory, now_ms);
     for (size_t i = 0; self->shared.stats && i < STRANDS; i++) {
-        stats_actor_t *figures = &self->shared.stats->actors[stopping_order[i]];
-        figure_set(&figures->memory_bytes, self->memory.present);
-        figure_set(&figures->resident_bytes, i ? 0 : self->memory.resident);
-        figure_set(&figures->memory_most_bytes, self->memory.most);
+        stats_actor_t *metrics = &self->shared.stats->actors[stopping_order[i]];
+        metric_set(&metrics->memory_bytes, self->memory.present);
+        metric_set(&metrics->resident_bytes, i ? 0 : self->memory.resident);
+        metric_set(&metrics->memory_most_bytes, self->memory.most);
     }
     return 0;
 }

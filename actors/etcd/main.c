@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sysexits.h>
 
-#include "actors/draxd/companion.h"
+#include "actors/draxd/helper_process.h"
 #include "actors/etcd/services/services.h"
 #include "actors/etcd/sockets.h"
 #include "broker/base/clock.h"
@@ -18,7 +18,7 @@
 enum { FD_SIGNALS, FD_SOCKETS, FD_SERVICES, FD_SNAPSHOTS, FD_HASHER, FD_COUNT };
 
 typedef struct program {
-    companion_t process;
+    helper_process_t process;
     certificates_t *certificates; /* NULL without TLS */
     services_t *services;
     server_t *server;
@@ -31,7 +31,7 @@ static uint64_t wall_s(void) {
 }
 
 static bool certificates_open(program_t *self) {
-    companion_t *process = &self->process;
+    helper_process_t *process = &self->process;
     if (!process->settings.etcd_cert[0])
         return true;
     self->certificates =
@@ -40,7 +40,7 @@ static bool certificates_open(program_t *self) {
 }
 
 static bool program_open(program_t *self) {
-    companion_t *process = &self->process;
+    helper_process_t *process = &self->process;
     self->services =
         services_new(&process->settings, process->gateway, process->stats, &process->log,
                      process->memory_bytes / SERVICES_MEMORY_DIVISOR, clock_now_ms());
@@ -86,7 +86,7 @@ static bool services_run(const program_t *self) {
 
 static int wait_ms(const program_t *self, uint64_t now_ms) {
     uint64_t at_ms =
-        MIN_OF(server_deadline(self->server, now_ms), companion_deadline(&self->process));
+        MIN_OF(server_deadline(self->server, now_ms), helper_process_deadline(&self->process));
     if (services_run(self))
         at_ms = MIN_OF(at_ms, services_deadline(self->services, now_ms));
     return at_ms > now_ms ? (int) (at_ms - now_ms) : 0;
@@ -104,7 +104,7 @@ static void turn(program_t *self, bool sockets_ready, uint64_t now_ms) {
         services_turn(self->services, now_ms);
     server_turn(self->server, now_ms);
     sockets_flush(self->sockets, now_ms);
-    companion_turn(&self->process, now_ms);
+    helper_process_turn(&self->process, now_ms);
     if (self->certificates)
         certificates_check(self->certificates, now_ms, wall_s());
 }
@@ -117,7 +117,7 @@ static int program_run(program_t *self) {
         [FD_SNAPSHOTS] = {.events = POLLIN},
         [FD_HASHER] = {.events = POLLIN},
     };
-    companion_ready(&self->process);
+    helper_process_ready(&self->process);
     while (self->phase != SERVER_STOPPED) {
         fds[FD_SERVICES].fd = services_run(self) ? services_fd(self->services) : -1;
         fds[FD_SNAPSHOTS].fd = services_run(self) ? services_snapshot_fd(self->services) : -1;
@@ -126,8 +126,8 @@ static int program_run(program_t *self) {
             log_error(&self->process.log, "cannot wait for clients: %s", strerror(errno));
             return EX_SOFTWARE;
         }
-        bool stop = fds[FD_SIGNALS].revents && companion_stop_requested(&self->process);
-        if (companion_reload_requested(&self->process))
+        bool stop = fds[FD_SIGNALS].revents && helper_process_stop_requested(&self->process);
+        if (helper_process_reload_requested(&self->process))
             program_reload(self);
         if (stop && self->phase == SERVER_RUNNING)
             sockets_stop_accepting(self->sockets);
@@ -141,7 +141,7 @@ static int program_run(program_t *self) {
 int main(int argc, char **argv) {
     program_t self = {0};
     int exit_code;
-    if (!companion_open(&self.process, argc, argv, &exit_code))
+    if (!helper_process_open(&self.process, argc, argv, &exit_code))
         return exit_code;
     if (!certificates_open(&self))
         return EX_CONFIG;

@@ -42,7 +42,7 @@ static void refuse(gateway_actor_t *self, envelope_t **envelope, uint32_t msgid,
                    rpc_reason_t reason, const char *text) {
     buffer_t outcome = {0};
     if (self->options.stats)
-        figure_add(&self->options.stats->gateway.refused[code], 1);
+        metric_add(&self->options.stats->gateway.refused[code], 1);
     rpc_failure_because(&outcome, code, reason, text);
     answer_at_once(self, envelope, msgid, &outcome);
     buffer_free(&outcome);
@@ -429,10 +429,10 @@ static void gateway_figures(void *hint, uint64_t now_ms) {
     (void) now_ms;
     for (lock_item_t *item = waits_first(self->locks.waits); item; item = waits_next(item))
         waiting++;
-    figure_set(&figures->locks_waiting, waiting);
-    figure_set(&figures->writes_pending,
+    metric_set(&figures->locks_waiting, waiting);
+    metric_set(&figures->writes_pending,
                pendings_count_kind(self->pendings, PENDING_WRITE) - waiting);
-    figure_set(&figures->watches, watches_count(self->watch.table));
+    metric_set(&figures->watches, watches_count(self->watch.table));
 }
 
 const actor_ops_t gateway_actor_ops = {

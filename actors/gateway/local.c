@@ -84,7 +84,7 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     snprintf(digest, sizeof digest, "%016llx", (unsigned long long) self->digest);
     pack_str(out, digest);
     const stats_t *stats = self->options.stats;
-    pack_id(out, "verified_s", stats ? figure_get(&stats->storage.verified_s) : 0);
+    pack_id(out, "verified_s", stats ? metric_get(&stats->storage.verified_s) : 0);
     pack_named(out, "level", self->members.level);
     pack_str(out, "upgrade_due"); /* does something wait for upgrade_finish? */
     pack_bool(out, self->members.level < LEVEL_LAST);

@@ -119,11 +119,11 @@ static void figures_turn(life_t *self, uint64_t now_ms) {
         return;
     self->figures_ms = now_ms + STATS_RENEW_MS;
     self->ops->figures(self->actor, now_ms);
-    figure_set(&stats->actors[self->options.actor].turn_ms, now_ms);
+    metric_set(&stats->actors[self->options.actor].turn_ms, now_ms);
     if (!self->storage || statvfs(self->options.home, &disk) != 0)
         return;
-    figure_set(&stats->storage.disk_free_bytes, (uint64_t) disk.f_bavail * disk.f_frsize);
-    figure_set(&stats->storage.disk_bytes, (uint64_t) disk.f_blocks * disk.f_frsize);
+    metric_set(&stats->storage.disk_free_bytes, (uint64_t) disk.f_bavail * disk.f_frsize);
+    metric_set(&stats->storage.disk_bytes, (uint64_t) disk.f_blocks * disk.f_frsize);
 }
 
 static void obstacle_report(const life_t *self) {
@@ -154,7 +154,7 @@ static int life_turn(void *hint, uint64_t now_ms) {
         (!self->front || front_ready(self->front))) {
         self->told_ready = true;
         if (self->options.stats) /* of threads, the supervisor hears only when all are ready */
-            figure_set(&self->options.stats->actors[self->options.actor].running, 1);
+            metric_set(&self->options.stats->actors[self->options.actor].running, 1);
         self->options.ready(self->options.hint);
     }
     return self->ops->stopped(self->actor) ? LOOP_DONE : 0;

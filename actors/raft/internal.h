@@ -15,7 +15,7 @@
  *   digests.c     checks that all nodes have the same state
  *   pull.c        fetches a snapshot
  *   push.c        sends snapshots
- *   figures.c     metrics
+ *   metrics.c     metrics
  *   post.c        sending messages, `problem`, random numbers
  *
  * A file calls only files below it in this list; tests/circles.py checks that.
@@ -158,10 +158,10 @@ typedef struct timed_beat {
     uint64_t round, left_us;
 } timed_beat_t;
 
-typedef struct figures {
+typedef struct metrics {
     timed_beat_t beats[LIMIT_MEMBERS]; /* as the peers of stats_raft_t */
     uint64_t commit, commit_ms;
-} figures_t;
+} metrics_t;
 
 /* A member that is unreachable (member_log.c). */
 typedef struct absence {
@@ -217,7 +217,7 @@ struct raft_actor {
     pull_t pull;
     push_t pushes[SNAPSHOT_SESSIONS];
     digests_t digests;
-    figures_t figures;
+    metrics_t metrics;
     config_t logged; /* the membership as it was last logged */
     absence_t absences[LIMIT_MEMBERS];
     admin_request_t admins[RAFT_ADMIN_MAX];
@@ -243,13 +243,13 @@ void raft_actor_problem_end(raft_actor_t *self, raft_problem_t problem);
 /* member_log.c: only writes log lines. */
 void raft_member_log_turn(raft_actor_t *self, uint64_t now_ms);
 
-/* figures.c */
-void raft_figures_renew(void *hint, uint64_t now_ms); /* as in actor_ops_t */
+/* metrics.c */
+void raft_metrics_renew(void *hint, uint64_t now_ms); /* as in actor_ops_t */
 /* Call when the leader may have changed. */
-void raft_figures_leader(const raft_actor_t *self);
+void raft_metrics_leader(const raft_actor_t *self);
 /* For each message between the core and a peer. */
-void raft_figures_sent(raft_actor_t *self, const message_t *message);
-void raft_figures_heard(raft_actor_t *self, const message_t *message);
+void raft_metrics_sent(raft_actor_t *self, const message_t *message);
+void raft_metrics_heard(raft_actor_t *self, const message_t *message);
 
 /* foreign.c */
 /* Notes a heartbeat. Returns true if `message` is the membership that a live leader sends to a

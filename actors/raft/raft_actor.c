@@ -132,7 +132,7 @@ const actor_ops_t raft_actor_ops = {
     .stop = raft_stop,
     .stopped = raft_stopped,
     .ready = raft_is_ready,
-    .figures = raft_figures_renew,
+    .figures = raft_metrics_renew,
 };
 
 int raft_actor_new(raft_actor_t **out, const raft_actor_options_t *options) {

@@ -34,7 +34,7 @@ void raft_status_send(raft_actor_t *self) {
     status->gateway_boot = self->gateway_boot;
     memcpy(status->problem, self->problem_text, sizeof status->problem);
     self->status_due = false;
-    raft_figures_leader(self);
+    raft_metrics_leader(self);
     if (self->core) {
         const config_t *config = raft_config(self->core);
         status->role = raft_role(self->core);
@@ -145,7 +145,7 @@ static bool ack_sent(const raft_actor_t *self, const message_t *message) {
 /* A block that did not leave is the gateway's again; all else is made up for by the core. */
 static void ready_message_send(raft_actor_t *self, message_t *message) {
     raft_digest_stamp(self, message);
-    raft_figures_sent(self, message);
+    raft_metrics_sent(self, message);
     if (ack_sent(self, message))
         return;
     message_t refused = {.kind = MESSAGE_PROPOSE_REFUSED};

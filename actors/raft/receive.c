@@ -175,7 +175,7 @@ void raft_peer_receive(raft_actor_t *self, message_t *message, uint64_t now_ms) 
     default:
         if (peer_known(self, message)) {
             raft_address_heard(self, message, now_ms);
-            raft_figures_heard(self, message);
+            raft_metrics_heard(self, message);
             raft_digest_heard(self, message);
         }
         if (self->core)

@@ -19,10 +19,10 @@ static void space_figures_set(const storage_actor_t *self, uint64_t unflushed_by
         return;
     stats_storage_t *figures = &self->options.stats->storage;
     uint64_t used_bytes = self->space.state_bytes + unflushed_bytes;
-    figure_set(&figures->reserve_bytes, self->space.held_bytes);
-    figure_set(&figures->quota_bytes, self->options.quota_bytes);
-    figure_set(&figures->quota_used_bytes, used_bytes);
-    figure_set(&figures->capacity_bytes, capacity_bytes(self, used_bytes));
+    metric_set(&figures->reserve_bytes, self->space.held_bytes);
+    metric_set(&figures->quota_bytes, self->options.quota_bytes);
+    metric_set(&figures->quota_used_bytes, used_bytes);
+    metric_set(&figures->capacity_bytes, capacity_bytes(self, used_bytes));
 }
 
 static bool space_check_due(const storage_actor_t *self, uint64_t now_ms) {

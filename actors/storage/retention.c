@@ -51,9 +51,9 @@ void storage_history_fit(storage_actor_t *self, uint64_t time_ms) {
         return;
     const history_status_t status = state_history_status(self->state);
     stats_storage_t *figures = &self->options.stats->storage;
-    figure_set(&figures->history_age_ms, status.age_ms);
-    figure_set(&figures->history_bytes, status.bytes);
-    figure_set(&figures->history_short, status.cut_short);
+    metric_set(&figures->history_age_ms, status.age_ms);
+    metric_set(&figures->history_bytes, status.bytes);
+    metric_set(&figures->history_short, status.cut_short);
 }
 
 /* A portable record has each value twice, as that of a put and as a previous value. A peer must

@@ -238,12 +238,12 @@ static void storage_figures(void *hint, uint64_t now_ms) {
     stats_storage_t *figures = &self->options.stats->storage;
     bool whole = self->state && !self->state_lost;
     (void) now_ms;
-    figure_set(&figures->applied, whole ? state_applied(self->state) : 0);
-    figure_set(&figures->revision, whole ? state_revision(self->state) : 0);
-    figure_set(&figures->keys, whole ? state_keys(self->state) : 0);
-    figure_set(&figures->repaired_s, self->damage.note.repaired_s);
-    figure_set(&figures->verified_s, self->scrub.passed_s);
-    figure_set(&figures->witness_lag_ms, witness_lag_ms(self->witness));
+    metric_set(&figures->applied, whole ? state_applied(self->state) : 0);
+    metric_set(&figures->revision, whole ? state_revision(self->state) : 0);
+    metric_set(&figures->keys, whole ? state_keys(self->state) : 0);
+    metric_set(&figures->repaired_s, self->damage.note.repaired_s);
+    metric_set(&figures->verified_s, self->scrub.passed_s);
+    metric_set(&figures->witness_lag_ms, witness_lag_ms(self->witness));
 }
 
 const actor_ops_t storage_actor_ops = {

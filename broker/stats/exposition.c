@@ -38,12 +38,12 @@ void metric_histogram(const exposition_t *self, const char *labels, const timing
         char bound[16] = "+Inf";
         if (i + 1 < TIMING_BUCKETS)
             snprintf(bound, sizeof bound, "%g", (TIMING_FIRST_US << i) / 1e6);
-        count += figure_get(&timing->buckets[i]);
+        count += metric_get(&timing->buckets[i]);
         fprintf(self->out, "%s_bucket{%s%sle=\"%s\"} %" PRIu64 "\n", self->name, labels,
                 labels[0] ? "," : "", bound, count);
     }
     line_begin(self, "_sum", labels);
-    fprintf(self->out, " %.6f\n", (double) figure_get(&timing->sum_us) / 1e6);
+    fprintf(self->out, " %.6f\n", (double) metric_get(&timing->sum_us) / 1e6);
     line_begin(self, "_count", labels);
     fprintf(self->out, " %" PRIu64 "\n", count);
 }

@@ -7,45 +7,45 @@
 static void server_write(exposition_t *self, const stats_t *stats) {
     const stats_raft_t *raft = &stats->raft;
     char labels[METRIC_LABELS_BYTES];
-    uint64_t leader = stats_leader(stats), node = figure_get(&raft->node);
+    uint64_t leader = stats_leader(stats), node = metric_get(&raft->node);
     metric_family(self, METRIC_GAUGE, "drax_server_version",
                   "Always 1. The label is the release that this node runs.");
     metric_sample(self, "server_version=\"" DRAX_VERSION "\"", 1);
     metric_family(self, METRIC_GAUGE, "drax_server_id",
                   "Always 1. The labels are the member id and the cluster id.");
     snprintf(labels, sizeof labels, "server_id=\"%" PRIu64 "\",cluster_id=\"%" PRIu64 "\"", node,
-             figure_get(&raft->cluster));
+             metric_get(&raft->cluster));
     metric_sample(self, labels, 1);
     metric_single(self, METRIC_GAUGE, "drax_server_has_leader", leader != 0,
                   "1 if this node knows a leader, otherwise 0.");
     metric_single(self, METRIC_GAUGE, "drax_server_is_leader", leader && leader == node,
                   "1 if this node is the leader, otherwise 0.");
     metric_single(self, METRIC_COUNTER, "drax_server_leader_changes_seen",
-                  figure_get(&raft->leader_changes),
+                  metric_get(&raft->leader_changes),
                   "Number of Raft terms in which this node has seen a leader.");
-    metric_single(self, METRIC_GAUGE, "drax_server_term", figure_get(&raft->term),
+    metric_single(self, METRIC_GAUGE, "drax_server_term", metric_get(&raft->term),
                   "Current Raft term.");
-    metric_single(self, METRIC_GAUGE, "drax_server_voters", figure_get(&raft->voters),
+    metric_single(self, METRIC_GAUGE, "drax_server_voters", metric_get(&raft->voters),
                   "Number of voting members.");
-    metric_single(self, METRIC_GAUGE, "drax_server_has_problem", figure_get(&raft->problem),
+    metric_single(self, METRIC_GAUGE, "drax_server_has_problem", metric_get(&raft->problem),
                   "1 if the status of this node reports a problem, otherwise 0.");
     metric_single(
-        self, METRIC_GAUGE, "drax_server_no_space", figure_get(&raft->no_space),
+        self, METRIC_GAUGE, "drax_server_no_space", metric_get(&raft->no_space),
         "1 if the disk is full except for the reserve, or the quota is reached, otherwise 0.");
 }
 
 static void proposals_write(exposition_t *self, const stats_t *stats) {
     const stats_gateway_t *gateway = &stats->gateway;
     metric_single(self, METRIC_COUNTER, "drax_server_proposals_committed",
-                  figure_get(&stats->raft.commit),
+                  metric_get(&stats->raft.commit),
                   "Number of committed log entries. One entry can contain many writes.");
     metric_single(self, METRIC_COUNTER, "drax_server_proposals_applied",
-                  figure_get(&stats->storage.applied),
+                  metric_get(&stats->storage.applied),
                   "Number of log entries that this node has applied.");
     metric_single(self, METRIC_COUNTER, "drax_server_proposals_failed", stats_writes_failed(stats),
                   "Number of writes that failed with UNAVAILABLE or TIMEOUT.");
     metric_single(self, METRIC_GAUGE, "drax_server_proposals_pending",
-                  figure_get(&gateway->writes_pending),
+                  metric_get(&gateway->writes_pending),
                   "Number of writes that are waiting for a response.");
 }
 
@@ -57,48 +57,48 @@ static void storage_write(exposition_t *self, const stats_t *stats) {
     metric_family(self, METRIC_HISTOGRAM, "drax_disk_backend_commit_duration_seconds",
                   "Latency of state flushes to LevelDB. Requests do not wait for these flushes.");
     metric_histogram(self, "", &storage->flushes);
-    metric_single(self, METRIC_GAUGE, "drax_disk_size_bytes", figure_get(&storage->disk_bytes),
+    metric_single(self, METRIC_GAUGE, "drax_disk_size_bytes", metric_get(&storage->disk_bytes),
                   "Size of the file system that contains the data directory.");
-    metric_single(self, METRIC_GAUGE, "drax_disk_free_bytes", figure_get(&storage->disk_free_bytes),
+    metric_single(self, METRIC_GAUGE, "drax_disk_free_bytes", metric_get(&storage->disk_free_bytes),
                   "Free space on the file system that contains the data directory.");
     metric_single(self, METRIC_GAUGE, "drax_disk_reserve_bytes",
-                  figure_get(&storage->reserve_bytes),
+                  metric_get(&storage->reserve_bytes),
                   "Disk space that the node holds in reserve for deletes and restarts.");
     metric_single(self, METRIC_GAUGE, "drax_server_quota_backend_bytes",
-                  figure_get(&storage->quota_bytes),
+                  metric_get(&storage->quota_bytes),
                   "The size quota of the state; 0 if there is none.");
     metric_single(self, METRIC_GAUGE, "drax_server_quota_used_bytes",
-                  figure_get(&storage->quota_used_bytes),
+                  metric_get(&storage->quota_used_bytes),
                   "The size of the state that counts against the quota.");
     metric_single(
-        self, METRIC_GAUGE, "drax_verified_timestamp_seconds", figure_get(&storage->verified_s),
+        self, METRIC_GAUGE, "drax_verified_timestamp_seconds", metric_get(&storage->verified_s),
         "Unix time at which the state last passed a check of all its records; 0 if never.");
-    metric_single(self, METRIC_GAUGE, "drax_keys", figure_get(&storage->keys),
+    metric_single(self, METRIC_GAUGE, "drax_keys", metric_get(&storage->keys),
                   "Number of keys in the store.");
-    metric_single(self, METRIC_GAUGE, "drax_revision", figure_get(&storage->revision),
+    metric_single(self, METRIC_GAUGE, "drax_revision", metric_get(&storage->revision),
                   "Current revision of the store.");
 }
 
 static void history_write(exposition_t *self, const stats_storage_t *storage) {
     metric_single(self, METRIC_GAUGE, "drax_history_age_seconds",
-                  figure_get(&storage->history_age_ms) / 1000,
+                  metric_get(&storage->history_age_ms) / 1000,
                   "Age of the oldest revision in the history.");
     metric_single(self, METRIC_GAUGE, "drax_history_size_bytes",
-                  figure_get(&storage->history_bytes), "Size of the history.");
+                  metric_get(&storage->history_bytes), "Size of the history.");
     metric_single(
-        self, METRIC_GAUGE, "drax_history_short", figure_get(&storage->history_short),
+        self, METRIC_GAUGE, "drax_history_short", metric_get(&storage->history_short),
         "1 if the disk or the quota has no room for --history-age of history, otherwise 0.");
 }
 
 static void peers_write(exposition_t *self, const stats_raft_t *raft, metric_kind_t kind) {
     for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
         char labels[METRIC_LABELS_BYTES];
-        uint64_t id = figure_get(&raft->peers[i].id);
+        uint64_t id = metric_get(&raft->peers[i].id);
         snprintf(labels, sizeof labels, "To=\"%" PRIu64 "\"", id);
         if (id && kind == METRIC_HISTOGRAM)
             metric_histogram(self, labels, &raft->peers[i].rtts);
         else if (id)
-            metric_sample(self, labels, figure_get(&raft->peers[i].connected));
+            metric_sample(self, labels, metric_get(&raft->peers[i].connected));
     }
 }
 
@@ -119,7 +119,7 @@ static void requests_write(exposition_t *self, const stats_gateway_t *gateway) {
                   "Number of requests that this node has answered.");
     for (method_t method = 0; method < METHOD_END; method++)
         for (rpc_code_t code = 0; code < RPC_CODE_END; code++) {
-            uint64_t count = figure_get(&gateway->methods[method].answers[code]);
+            uint64_t count = metric_get(&gateway->methods[method].answers[code]);
             if (!count && (code != RPC_OK || (method != METHOD_GET && method != METHOD_PUT)))
                 continue;
             snprintf(labels, sizeof labels, "method=\"%s\",code=\"%s\"", method_name(method),
@@ -139,22 +139,22 @@ static void requests_write(exposition_t *self, const stats_gateway_t *gateway) {
 static uint64_t denied_sum(const stats_gateway_t *gateway) {
     uint64_t sum = 0;
     for (method_t method = METHOD_PING; method < METHOD_EXPIRE; method++)
-        sum += figure_get(&gateway->methods[method].answers[RPC_PERMISSION_DENIED]);
+        sum += metric_get(&gateway->methods[method].answers[RPC_PERMISSION_DENIED]);
     return sum;
 }
 
 static void clients_write(exposition_t *self, const stats_gateway_t *gateway) {
-    metric_single(self, METRIC_GAUGE, "drax_watches", figure_get(&gateway->watches),
+    metric_single(self, METRIC_GAUGE, "drax_watches", metric_get(&gateway->watches),
                   "Number of active watches on this node.");
-    metric_single(self, METRIC_GAUGE, "drax_locks_waiting", figure_get(&gateway->locks_waiting),
+    metric_single(self, METRIC_GAUGE, "drax_locks_waiting", metric_get(&gateway->locks_waiting),
                   "Number of requests on this node that are waiting for a lock.");
     metric_family(self, METRIC_COUNTER, "drax_refused",
                   "Number of requests that were refused without being executed.");
-    metric_sample(self, "reason=\"invalid\"", figure_get(&gateway->refused[RPC_INVALID_ARGUMENT]));
+    metric_sample(self, "reason=\"invalid\"", metric_get(&gateway->refused[RPC_INVALID_ARGUMENT]));
     metric_sample(self, "reason=\"unknown_method\"",
-                  figure_get(&gateway->refused[RPC_UNKNOWN_METHOD]));
-    metric_sample(self, "reason=\"too_large\"", figure_get(&gateway->refused[RPC_TOO_LARGE]));
-    metric_sample(self, "reason=\"unavailable\"", figure_get(&gateway->refused[RPC_UNAVAILABLE]));
+                  metric_get(&gateway->refused[RPC_UNKNOWN_METHOD]));
+    metric_sample(self, "reason=\"too_large\"", metric_get(&gateway->refused[RPC_TOO_LARGE]));
+    metric_sample(self, "reason=\"unavailable\"", metric_get(&gateway->refused[RPC_UNAVAILABLE]));
     metric_sample(self, "reason=\"denied\"", denied_sum(gateway));
 }
 
@@ -163,7 +163,7 @@ static void etcd_answers_write(exposition_t *self, const stats_etcd_t *etcd) {
                   "Number of etcd calls that have ended.");
     for (size_t code = 0; code < STATS_ETCD_CODES; code++) {
         char labels[METRIC_LABELS_BYTES];
-        uint64_t count = figure_get(&etcd->answers[code]);
+        uint64_t count = metric_get(&etcd->answers[code]);
         snprintf(labels, sizeof labels, "grpc_code=\"%s\"", stats_etcd_code_name(code));
         if (count || code == 0)
             metric_sample(self, labels, count);
@@ -173,21 +173,21 @@ static void etcd_answers_write(exposition_t *self, const stats_etcd_t *etcd) {
     metric_histogram(self, "", &etcd->took);
 }
 
-static void expiry_sample(const exposition_t *self, const char *labels, const figure_t *expiry_s) {
-    uint64_t at_s = figure_get(expiry_s);
+static void expiry_sample(const exposition_t *self, const char *labels, const metric_t *expiry_s) {
+    uint64_t at_s = metric_get(expiry_s);
     if (at_s)
         metric_sample(self, labels, at_s);
 }
 
 static void etcd_security_write(exposition_t *self, const stats_etcd_t *etcd) {
-    metric_single(self, METRIC_COUNTER, "drax_etcd_logins_failed", figure_get(&etcd->logins_failed),
+    metric_single(self, METRIC_COUNTER, "drax_etcd_logins_failed", metric_get(&etcd->logins_failed),
                   "Number of logins to the etcd API that failed.");
-    if (!figure_get(&etcd->cert_expiry_s))
+    if (!metric_get(&etcd->cert_expiry_s))
         return;
     metric_single(self, METRIC_COUNTER, "drax_etcd_tls_handshakes_failed",
-                  figure_get(&etcd->handshakes_failed), "Number of TLS handshakes that failed.");
+                  metric_get(&etcd->handshakes_failed), "Number of TLS handshakes that failed.");
     metric_single(self, METRIC_GAUGE, "drax_etcd_certificate_reload_failed",
-                  figure_get(&etcd->reload_failed),
+                  metric_get(&etcd->reload_failed),
                   "1 if the last reload of the certificates failed, otherwise 0.");
     metric_family(self, METRIC_GAUGE, "drax_etcd_certificate_expiry_timestamp_seconds",
                   "When the first certificate of this kind expires, in seconds since 1970.");
@@ -197,36 +197,36 @@ static void etcd_security_write(exposition_t *self, const stats_etcd_t *etcd) {
 }
 
 static void etcd_write(exposition_t *self, const stats_etcd_t *etcd) {
-    metric_single(self, METRIC_GAUGE, "drax_etcd_up", figure_get(&etcd->process.running),
+    metric_single(self, METRIC_GAUGE, "drax_etcd_up", metric_get(&etcd->process.running),
                   "1 if drax-etcd is running, otherwise 0.");
-    metric_single(self, METRIC_GAUGE, "drax_etcd_connections", figure_get(&etcd->connections),
+    metric_single(self, METRIC_GAUGE, "drax_etcd_connections", metric_get(&etcd->connections),
                   "Number of open connections to the etcd API.");
-    metric_single(self, METRIC_GAUGE, "drax_etcd_streams", figure_get(&etcd->streams),
+    metric_single(self, METRIC_GAUGE, "drax_etcd_streams", metric_get(&etcd->streams),
                   "Number of etcd calls and streams that are in progress.");
-    metric_single(self, METRIC_GAUGE, "drax_etcd_watches", figure_get(&etcd->watches),
+    metric_single(self, METRIC_GAUGE, "drax_etcd_watches", metric_get(&etcd->watches),
                   "Number of active watches of etcd clients.");
-    metric_single(self, METRIC_GAUGE, "drax_etcd_buffered_bytes", figure_get(&etcd->buffered_bytes),
+    metric_single(self, METRIC_GAUGE, "drax_etcd_buffered_bytes", metric_get(&etcd->buffered_bytes),
                   "Size of the requests and responses that drax-etcd holds.");
-    metric_single(self, METRIC_GAUGE, "drax_etcd_waiting_calls", figure_get(&etcd->waiting),
+    metric_single(self, METRIC_GAUGE, "drax_etcd_waiting_calls", metric_get(&etcd->waiting),
                   "Number of calls that wait for memory.");
-    metric_single(self, METRIC_COUNTER, "drax_etcd_refused", figure_get(&etcd->refused),
+    metric_single(self, METRIC_COUNTER, "drax_etcd_refused", metric_get(&etcd->refused),
                   "Number of connections and calls that drax-etcd refused at a limit.");
-    metric_single(self, METRIC_COUNTER, "drax_etcd_evictions", figure_get(&etcd->evictions),
+    metric_single(self, METRIC_COUNTER, "drax_etcd_evictions", metric_get(&etcd->evictions),
                   "Number of times that drax-etcd dropped a stalled client to free memory.");
     etcd_answers_write(self, etcd);
     etcd_security_write(self, etcd);
 }
 
-static void actor_sample(const exposition_t *self, actor_t actor, const figure_t *figure) {
+static void actor_sample(const exposition_t *self, actor_t actor, const metric_t *metric) {
     char labels[METRIC_LABELS_BYTES];
     snprintf(labels, sizeof labels, "actor=\"%s\"", actor ? actor_name(actor) : "web");
-    metric_sample(self, labels, figure_get(figure));
+    metric_sample(self, labels, metric_get(metric));
 }
 
 static void etcd_sample(const exposition_t *self, const stats_etcd_t *etcd,
-                        const figure_t *figure) {
-    if (figure_get(&etcd->enabled))
-        metric_sample(self, "actor=\"etcd\"", figure_get(figure));
+                        const metric_t *metric) {
+    if (metric_get(&etcd->enabled))
+        metric_sample(self, "actor=\"etcd\"", metric_get(metric));
 }
 
 static void actors_write(exposition_t *self, const stats_actor_t *actors,
@@ -271,7 +271,7 @@ void exposition_write(exposition_t *self, const stats_t *stats) {
     requests_write(self, &stats->gateway);
     clients_write(self, &stats->gateway);
     actors_write(self, stats->actors, &stats->etcd);
-    if (!figure_get(&stats->etcd.enabled))
+    if (!metric_get(&stats->etcd.enabled))
         return;
     etcd_write(self, &stats->etcd);
     exposition_write_etcd(self, stats);

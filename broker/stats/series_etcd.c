@@ -9,7 +9,7 @@
 static void identity_write(exposition_t *self, const stats_t *stats) {
     char labels[METRIC_LABELS_BYTES];
     metric_family(self, METRIC_GAUGE, "etcd_server_id", "Always 1. The label is the member id.");
-    snprintf(labels, sizeof labels, "server_id=\"%" PRIx64 "\"", figure_get(&stats->raft.node));
+    snprintf(labels, sizeof labels, "server_id=\"%" PRIx64 "\"", metric_get(&stats->raft.node));
     metric_sample(self, labels, 1);
     metric_family(self, METRIC_GAUGE, "etcd_server_version",
                   "Always 1. The label is the version of etcd that this node reports.");
@@ -22,19 +22,19 @@ static void raft_write(exposition_t *self, const stats_t *stats) {
     metric_single(self, METRIC_GAUGE, "etcd_server_has_leader", leader != 0,
                   "1 if this node knows a leader, otherwise 0.");
     metric_single(self, METRIC_GAUGE, "etcd_server_is_leader",
-                  leader && leader == figure_get(&stats->raft.node),
+                  leader && leader == metric_get(&stats->raft.node),
                   "1 if this node is the leader, otherwise 0.");
     metric_single(self, METRIC_COUNTER, "etcd_server_leader_changes_seen",
-                  figure_get(&stats->raft.leader_changes),
+                  metric_get(&stats->raft.leader_changes),
                   "Number of Raft terms in which this node has seen a leader.");
     metric_single(self, METRIC_COUNTER, "etcd_server_proposals_committed",
-                  figure_get(&stats->raft.commit), "Number of committed log entries.");
+                  metric_get(&stats->raft.commit), "Number of committed log entries.");
     metric_single(self, METRIC_COUNTER, "etcd_server_proposals_applied",
-                  figure_get(&stats->storage.applied), "Number of applied log entries.");
+                  metric_get(&stats->storage.applied), "Number of applied log entries.");
     metric_single(self, METRIC_COUNTER, "etcd_server_proposals_failed", stats_writes_failed(stats),
                   "Number of writes that failed with UNAVAILABLE or TIMEOUT.");
     metric_single(self, METRIC_GAUGE, "etcd_server_proposals_pending",
-                  figure_get(&stats->gateway.writes_pending),
+                  metric_get(&stats->gateway.writes_pending),
                   "Number of writes that are waiting for a response.");
 }
 
@@ -51,8 +51,8 @@ static void disk_write(exposition_t *self, const stats_storage_t *storage) {
 
 /* etcd's alerts compare the size with the quota, so a quota that is not known yet must not be 0. */
 static void size_write(exposition_t *self, const stats_storage_t *storage) {
-    uint64_t capacity = figure_get(&storage->capacity_bytes);
-    uint64_t size = figure_get(&storage->quota_used_bytes);
+    uint64_t capacity = metric_get(&storage->capacity_bytes);
+    uint64_t size = metric_get(&storage->quota_used_bytes);
     if (!capacity)
         return;
     metric_single(self, METRIC_GAUGE, "etcd_mvcc_db_total_size_in_bytes", size,
@@ -63,18 +63,18 @@ static void size_write(exposition_t *self, const stats_storage_t *storage) {
                   "The quota, or else the size of the state at which the disk would be full.");
 }
 
-/* `offset` is that of a figure in stats_peer_t, or of its timing in a family of histograms. */
+/* `offset` is that of a metric in stats_peer_t, or of its timing in a family of histograms. */
 static void peers_write(const exposition_t *self, const stats_raft_t *raft, const char *label,
                         size_t offset) {
     for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
         char labels[METRIC_LABELS_BYTES];
         const void *field = (const char *) &raft->peers[i] + offset;
-        uint64_t id = figure_get(&raft->peers[i].id);
+        uint64_t id = metric_get(&raft->peers[i].id);
         snprintf(labels, sizeof labels, "%s=\"%" PRIx64 "\"", label, id);
         if (id && self->kind == METRIC_HISTOGRAM)
             metric_histogram(self, labels, field);
         else if (id)
-            metric_sample(self, labels, figure_get(field));
+            metric_sample(self, labels, metric_get(field));
     }
 }
 
@@ -94,9 +94,9 @@ static void network_write(exposition_t *self, const stats_raft_t *raft) {
 }
 
 static void memory_write(exposition_t *self, const stats_t *stats) {
-    uint64_t bytes = figure_get(&stats->etcd.process.resident_bytes);
+    uint64_t bytes = metric_get(&stats->etcd.process.resident_bytes);
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++)
-        bytes += figure_get(&stats->actors[actor].resident_bytes);
+        bytes += metric_get(&stats->actors[actor].resident_bytes);
     metric_single(self, METRIC_GAUGE, "process_resident_memory_bytes", bytes,
                   "The resident memory of the node's actors and of drax-etcd together.");
 }
@@ -106,13 +106,13 @@ static void memory_write(exposition_t *self, const stats_t *stats) {
 typedef void method_writer_t(const exposition_t *self, const stats_etcd_method_t *method);
 
 static void started_write(const exposition_t *self, const stats_etcd_method_t *method) {
-    metric_sample(self, method->labels, figure_get(&method->started));
+    metric_sample(self, method->labels, metric_get(&method->started));
 }
 
 static void handled_write(const exposition_t *self, const stats_etcd_method_t *method) {
     for (size_t code = 0; code < STATS_ETCD_CODES; code++) {
         char labels[METRIC_LABELS_BYTES];
-        uint64_t count = figure_get(&method->handled[code]);
+        uint64_t count = metric_get(&method->handled[code]);
         if (!count && code != 0)
             continue;
         snprintf(labels, sizeof labels, "grpc_code=\"%s\",%s", stats_etcd_code_name(code),
@@ -144,9 +144,9 @@ void exposition_write_calls(exposition_t *self, const stats_etcd_t *etcd) {
                   "Duration of the etcd calls that are not streams and wait for no other client.");
     methods_write(self, etcd, handling_write);
     metric_single(self, METRIC_COUNTER, "etcd_network_client_grpc_received_bytes",
-                  figure_get(&etcd->received_bytes), "Size of the requests of etcd clients.");
+                  metric_get(&etcd->received_bytes), "Size of the requests of etcd clients.");
     metric_single(self, METRIC_COUNTER, "etcd_network_client_grpc_sent_bytes",
-                  figure_get(&etcd->sent_bytes), "Size of the responses to etcd clients.");
+                  metric_get(&etcd->sent_bytes), "Size of the responses to etcd clients.");
 }
 
 void exposition_write_etcd(exposition_t *self, const stats_t *stats) {

@@ -46,14 +46,14 @@ uint64_t stats_now_us(const stats_t *self) {
 void timing_add(timing_t *self, uint64_t took_us) {
     uint64_t steps = took_us ? (took_us - 1) / TIMING_FIRST_US : 0;
     unsigned bucket = steps ? 64u - (unsigned) __builtin_clzll(steps) : 0;
-    figure_add(&self->buckets[bucket < TIMING_BUCKETS ? bucket : TIMING_BUCKETS - 1], 1);
-    figure_add(&self->sum_us, took_us);
+    metric_add(&self->buckets[bucket < TIMING_BUCKETS ? bucket : TIMING_BUCKETS - 1], 1);
+    metric_add(&self->sum_us, took_us);
 }
 
 uint64_t timing_count(const timing_t *self) {
     uint64_t count = 0;
     for (size_t i = 0; i < TIMING_BUCKETS; i++)
-        count += figure_get(&self->buckets[i]);
+        count += metric_get(&self->buckets[i]);
     return count;
 }
 
@@ -61,10 +61,10 @@ void stats_synced(stats_t *self, uint64_t began_us) {
     if (!self)
         return;
     stats_storage_t *storage = &self->storage;
-    uint64_t took_us = stats_now_us(self) - began_us, count = figure_get(&storage->recent_count);
+    uint64_t took_us = stats_now_us(self) - began_us, count = metric_get(&storage->recent_count);
     timing_add(&storage->syncs, took_us);
-    figure_set(&storage->recent_syncs_us[count % STATS_RECENT_SYNCS], took_us);
-    figure_set(&storage->recent_count, count + 1);
+    metric_set(&storage->recent_syncs_us[count % STATS_RECENT_SYNCS], took_us);
+    metric_set(&storage->recent_count, count + 1);
 }
 
 void stats_flushed(stats_t *self, uint64_t began_us) {
@@ -76,13 +76,13 @@ void stats_answered(stats_t *self, method_t method, slice_t outcome, uint64_t be
     if (!self)
         return;
     assert(method < METHOD_END);
-    figure_add(&self->gateway.methods[method].answers[rpc_outcome_code(outcome)], 1);
+    metric_add(&self->gateway.methods[method].answers[rpc_outcome_code(outcome)], 1);
     timing_add(&self->gateway.methods[method].took, stats_now_us(self) - began_us);
 }
 
 static stats_peer_t *peer_find(stats_t *self, uint64_t peer) {
     for (size_t i = 0; self && peer && i < LIMIT_MEMBERS; i++)
-        if (figure_get(&self->raft.peers[i].id) == peer)
+        if (metric_get(&self->raft.peers[i].id) == peer)
             return &self->raft.peers[i];
     return NULL;
 }
@@ -97,13 +97,13 @@ void stats_peer_sent(stats_t *self, uint64_t peer, size_t bytes) {
 void stats_peer_send_failed(stats_t *self, uint64_t peer) {
     stats_peer_t *found = peer_find(self, peer);
     if (found)
-        figure_add(&found->send_failures, 1);
+        metric_add(&found->send_failures, 1);
 }
 
 void stats_peer_received(stats_t *self, uint64_t peer, size_t bytes) {
     stats_peer_t *found = peer_find(self, peer);
     if (found)
-        figure_add(&found->received_bytes, bytes);
+        metric_add(&found->received_bytes, bytes);
 }
 
 void stats_setting_add(void *hint, const char *name, const char *value) {
@@ -122,15 +122,15 @@ const char *stats_setting(const stats_t *self, const char *name) {
 }
 
 uint64_t stats_leader(const stats_t *self) {
-    return figure_get(&self->actors[ACTOR_RAFT].running) ? figure_get(&self->raft.leader) : 0;
+    return metric_get(&self->actors[ACTOR_RAFT].running) ? metric_get(&self->raft.leader) : 0;
 }
 
 uint64_t stats_writes_failed(const stats_t *self) {
     uint64_t sum = 0;
     for (method_t method = METHOD_PING; method < METHOD_EXPIRE; method++) {
-        const figure_t *answers = self->gateway.methods[method].answers;
+        const metric_t *answers = self->gateway.methods[method].answers;
         if (method_kind(method) == METHOD_KIND_WRITE)
-            sum += figure_get(&answers[RPC_UNAVAILABLE]) + figure_get(&answers[RPC_TIMEOUT]);
+            sum += metric_get(&answers[RPC_UNAVAILABLE]) + metric_get(&answers[RPC_TIMEOUT]);
     }
     return sum;
 }

@@ -1,4 +1,4 @@
-/* stats.h: a node's metrics, in memory that all its processes share. A "figure" is one metric.
+/* stats.h: a node's metrics, in memory that all its processes share.
  *
  * Updating a metric is one store instruction, without a message or a system call, and the metrics
  * of an actor that hangs can still be read. The memory is not a file in the data directory, because
@@ -25,18 +25,18 @@
 /* The environment variable that passes the file descriptor to the supervisor's children. */
 #define STATS_VARIABLE "DRAX_STATS_FD"
 
-typedef _Atomic uint64_t figure_t;
+typedef _Atomic uint64_t metric_t;
 
-static inline uint64_t figure_get(const figure_t *self) {
+static inline uint64_t metric_get(const metric_t *self) {
     return atomic_load_explicit(self, memory_order_relaxed);
 }
 
-static inline void figure_set(figure_t *self, uint64_t value) {
+static inline void metric_set(metric_t *self, uint64_t value) {
     atomic_store_explicit(self, value, memory_order_relaxed);
 }
 
-static inline void figure_add(figure_t *self, uint64_t more) {
-    figure_set(self, figure_get(self) + more);
+static inline void metric_add(metric_t *self, uint64_t more) {
+    metric_set(self, metric_get(self) + more);
 }
 
 /* A histogram of durations. Bucket i counts those up to TIMING_FIRST_US << i that are too long for
@@ -45,58 +45,58 @@ static inline void figure_add(figure_t *self, uint64_t more) {
 #define TIMING_BUCKETS 18u
 
 typedef struct timing {
-    figure_t buckets[TIMING_BUCKETS];
-    figure_t sum_us;
+    metric_t buckets[TIMING_BUCKETS];
+    metric_t sum_us;
 } timing_t;
 
 void timing_add(timing_t *self, uint64_t took_us);
 uint64_t timing_count(const timing_t *self);
 
 typedef struct stats_actor {
-    figure_t turn_ms; /* the time of its last turn, by CLOCK_MONOTONIC; 0: none yet */
-    figure_t memory_bytes, memory_most_bytes;
-    figure_t resident_bytes; /* with mapped files; of threads, only one actor has it */
-    figure_t restarts;       /* by the supervisor */
-    figure_t running;        /* it is ready; the supervisor resets this when the actor ends */
+    metric_t turn_ms; /* the time of its last turn, by CLOCK_MONOTONIC; 0: none yet */
+    metric_t memory_bytes, memory_most_bytes;
+    metric_t resident_bytes; /* with mapped files; of threads, only one actor has it */
+    metric_t restarts;       /* by the supervisor */
+    metric_t running;        /* it is ready; the supervisor resets this when the actor ends */
 } stats_actor_t;
 
 typedef struct stats_storage {
-    figure_t applied, revision, keys;
-    figure_t disk_bytes, disk_free_bytes;
-    figure_t reserve_bytes, quota_bytes;
-    figure_t quota_used_bytes; /* the state on disk, and what is about to be flushed */
-    figure_t capacity_bytes;   /* the quota, or else what the disk has room for; 0: not known */
-    figure_t repaired_s; /* when damaged data was last repaired, in seconds since 1970; 0: never */
-    figure_t verified_s; /* likewise, when the state last passed a check of all its records */
-    figure_t witness_lag_ms;
-    figure_t history_age_ms; /* of the oldest revision that is kept */
-    figure_t history_bytes;
-    figure_t history_short; /* 1 while the disk or the quota has cut it below --history-age */
+    metric_t applied, revision, keys;
+    metric_t disk_bytes, disk_free_bytes;
+    metric_t reserve_bytes, quota_bytes;
+    metric_t quota_used_bytes; /* the state on disk, and what is about to be flushed */
+    metric_t capacity_bytes;   /* the quota, or else what the disk has room for; 0: not known */
+    metric_t repaired_s; /* when damaged data was last repaired, in seconds since 1970; 0: never */
+    metric_t verified_s; /* likewise, when the state last passed a check of all its records */
+    metric_t witness_lag_ms;
+    metric_t history_age_ms; /* of the oldest revision that is kept */
+    metric_t history_bytes;
+    metric_t history_short; /* 1 while the disk or the quota has cut it below --history-age */
     timing_t syncs, flushes;
-    figure_t recent_syncs_us[STATS_RECENT_SYNCS], recent_count;
+    metric_t recent_syncs_us[STATS_RECENT_SYNCS], recent_count;
 } stats_storage_t;
 
 typedef struct stats_peer {
-    figure_t id; /* 0: none */
-    figure_t connected;
+    metric_t id; /* 0: none */
+    metric_t connected;
     timing_t rtts; /* of heartbeats, while this node leads */
-    figure_t sent_bytes, received_bytes, send_failures;
+    metric_t sent_bytes, received_bytes, send_failures;
 } stats_peer_t;
 
 typedef struct stats_raft {
-    figure_t cluster, node, leader, term, commit, last_term, last_index, voters;
-    figure_t commit_before; /* two to four seconds ago: a node that keeps up has applied it */
-    figure_t leader_changes, led_term;
-    figure_t no_space, problem;
+    metric_t cluster, node, leader, term, commit, last_term, last_index, voters;
+    metric_t commit_before; /* two to four seconds ago: a node that keeps up has applied it */
+    metric_t leader_changes, led_term;
+    metric_t no_space, problem;
     stats_peer_t peers[LIMIT_MEMBERS];
-    figure_t quorum_rtt_ms; /* the shortest recent round-trip time to a quorum; 0: unknown */
+    metric_t quorum_rtt_ms; /* the shortest recent round-trip time to a quorum; 0: unknown */
 } stats_raft_t;
 
 typedef struct stats_gateway {
-    figure_t writes_pending, watches, locks_waiting;
-    figure_t refused[RPC_CODE_END]; /* requests that the gateway refused at once */
+    metric_t writes_pending, watches, locks_waiting;
+    metric_t refused[RPC_CODE_END]; /* requests that the gateway refused at once */
     struct {
-        figure_t answers[RPC_CODE_END];
+        metric_t answers[RPC_CODE_END];
         timing_t took;
     } methods[METHOD_END];
 } stats_gateway_t;
@@ -107,28 +107,28 @@ typedef struct stats_gateway {
 
 typedef struct stats_etcd_method {
     char labels[128]; /* its name, service and type, as they are written in /metrics */
-    figure_t started, handled[STATS_ETCD_CODES];
+    metric_t started, handled[STATS_ETCD_CODES];
     timing_t took;
 } stats_etcd_method_t;
 
 typedef struct stats_etcd {
-    figure_t enabled; /* by the supervisor: the node has --etcd */
+    metric_t enabled; /* by the supervisor: the node has --etcd */
     stats_actor_t process;
-    figure_t connections, streams, watches;
-    figure_t buffered_bytes;
-    figure_t waiting;   /* calls that wait for memory */
-    figure_t refused;   /* connections and calls that were refused at a limit */
-    figure_t evictions; /* stalled clients that were dropped to free memory */
-    figure_t handshakes_failed, logins_failed;
+    metric_t connections, streams, watches;
+    metric_t buffered_bytes;
+    metric_t waiting;   /* calls that wait for memory */
+    metric_t refused;   /* connections and calls that were refused at a limit */
+    metric_t evictions; /* stalled clients that were dropped to free memory */
+    metric_t handshakes_failed, logins_failed;
     /* When the first certificate expires, in seconds since 1970, or 0 if there is none: in
      * --etcd-cert, in --etcd-ca, and among the clients that are connected. */
-    figure_t cert_expiry_s, ca_expiry_s, client_expiry_s;
-    figure_t reload_failed; /* the last reload of the certificates failed */
-    figure_t answers[STATS_ETCD_CODES];
+    metric_t cert_expiry_s, ca_expiry_s, client_expiry_s;
+    metric_t reload_failed; /* the last reload of the certificates failed */
+    metric_t answers[STATS_ETCD_CODES];
     timing_t took;                       /* of the calls that are not streams */
-    figure_t received_bytes, sent_bytes; /* of the methods' requests and responses */
+    metric_t received_bytes, sent_bytes; /* of the methods' requests and responses */
     stats_etcd_method_t methods[STATS_ETCD_METHODS];
-    figure_t method_count; /* set once, after the labels of that many methods */
+    metric_t method_count; /* set once, after the labels of that many methods */
 } stats_etcd_t;
 
 #define STATS_SETTINGS 16u

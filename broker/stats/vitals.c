@@ -17,7 +17,7 @@ static served_t served_sum(const stats_gateway_t *gateway, method_kind_t kind) {
         if (method_kind(method) != kind || waits)
             continue;
         sum.count += timing_count(&gateway->methods[method].took);
-        sum.took_us += figure_get(&gateway->methods[method].took.sum_us);
+        sum.took_us += metric_get(&gateway->methods[method].took.sum_us);
     }
     return sum;
 }
@@ -31,14 +31,14 @@ static int number_compare(const void *a, const void *b) {
 static uint64_t sync_median_us(const stats_storage_t *storage) {
     uint64_t took_us[STATS_RECENT_SYNCS];
     for (size_t i = 0; i < STATS_RECENT_SYNCS; i++)
-        took_us[i] = figure_get(&storage->recent_syncs_us[i]);
+        took_us[i] = metric_get(&storage->recent_syncs_us[i]);
     qsort(took_us, STATS_RECENT_SYNCS, sizeof *took_us, number_compare);
     return took_us[STATS_RECENT_SYNCS / 2];
 }
 
 static uint64_t process_memory_percent(const stats_actor_t *process) {
-    uint64_t most = figure_get(&process->memory_most_bytes);
-    return most ? 100 * figure_get(&process->memory_bytes) / most : 0;
+    uint64_t most = metric_get(&process->memory_most_bytes);
+    return most ? 100 * metric_get(&process->memory_bytes) / most : 0;
 }
 
 /* The memory usage of the process that is nearest to its limit. */
@@ -55,8 +55,8 @@ static void unreached_pack(const stats_raft_t *raft, buffer_t *out) {
     uint64_t ids[LIMIT_MEMBERS];
     size_t count = 0;
     for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
-        ids[count] = figure_get(&raft->peers[i].id);
-        count += ids[count] && !figure_get(&raft->peers[i].connected);
+        ids[count] = metric_get(&raft->peers[i].id);
+        count += ids[count] && !metric_get(&raft->peers[i].connected);
     }
     pack_array(out, count);
     for (size_t i = 0; i < count; i++)
@@ -74,22 +74,22 @@ static void settings_pack(const stats_t *self, buffer_t *out) {
 static void etcd_pack(const stats_etcd_t *etcd, buffer_t *out) {
     pack_map(out, 10);
     pack_str(out, "running");
-    pack_bool(out, figure_get(&etcd->process.running) != 0);
+    pack_bool(out, metric_get(&etcd->process.running) != 0);
     pack_str(out, "restarts");
-    pack_uint(out, figure_get(&etcd->process.restarts));
+    pack_uint(out, metric_get(&etcd->process.restarts));
     pack_str(out, "connections");
-    pack_uint(out, figure_get(&etcd->connections));
-    pack_named(out, "buffered_bytes", figure_get(&etcd->buffered_bytes));
-    pack_named(out, "refused", figure_get(&etcd->refused));
-    pack_named(out, "evictions", figure_get(&etcd->evictions));
+    pack_uint(out, metric_get(&etcd->connections));
+    pack_named(out, "buffered_bytes", metric_get(&etcd->buffered_bytes));
+    pack_named(out, "refused", metric_get(&etcd->refused));
+    pack_named(out, "evictions", metric_get(&etcd->evictions));
     pack_str(out, "cert_expiry_s");
-    pack_uint(out, figure_get(&etcd->cert_expiry_s));
+    pack_uint(out, metric_get(&etcd->cert_expiry_s));
     pack_str(out, "ca_expiry_s");
-    pack_uint(out, figure_get(&etcd->ca_expiry_s));
+    pack_uint(out, metric_get(&etcd->ca_expiry_s));
     pack_str(out, "client_expiry_s");
-    pack_uint(out, figure_get(&etcd->client_expiry_s));
+    pack_uint(out, metric_get(&etcd->client_expiry_s));
     pack_str(out, "reload_failed");
-    pack_bool(out, figure_get(&etcd->reload_failed) != 0);
+    pack_bool(out, metric_get(&etcd->reload_failed) != 0);
 }
 
 void stats_vitals_pack(const stats_t *self, buffer_t *out) {
@@ -104,19 +104,19 @@ void stats_vitals_pack(const stats_t *self, buffer_t *out) {
         uint64_t value;
     } numbers[] = {
         {"time_ms", clock_wall_ms()},
-        {"keys", figure_get(&self->storage.keys)},
-        {"last_term", figure_get(&self->raft.last_term)},
-        {"last_index", figure_get(&self->raft.last_index)},
-        {"quorum_rtt_ms", figure_get(&self->raft.quorum_rtt_ms)},
-        {"disk_bytes", figure_get(&self->storage.disk_bytes)},
-        {"disk_free_bytes", figure_get(&self->storage.disk_free_bytes)},
-        {"quota_bytes", figure_get(&self->storage.quota_bytes)},
-        {"quota_used_bytes", figure_get(&self->storage.quota_used_bytes)},
-        {"repaired_s", figure_get(&self->storage.repaired_s)},
-        {"witness_lag_ms", figure_get(&self->storage.witness_lag_ms)},
-        {"history_age_ms", figure_get(&self->storage.history_age_ms)},
-        {"history_bytes", figure_get(&self->storage.history_bytes)},
-        {"history_short", figure_get(&self->storage.history_short)},
+        {"keys", metric_get(&self->storage.keys)},
+        {"last_term", metric_get(&self->raft.last_term)},
+        {"last_index", metric_get(&self->raft.last_index)},
+        {"quorum_rtt_ms", metric_get(&self->raft.quorum_rtt_ms)},
+        {"disk_bytes", metric_get(&self->storage.disk_bytes)},
+        {"disk_free_bytes", metric_get(&self->storage.disk_free_bytes)},
+        {"quota_bytes", metric_get(&self->storage.quota_bytes)},
+        {"quota_used_bytes", metric_get(&self->storage.quota_used_bytes)},
+        {"repaired_s", metric_get(&self->storage.repaired_s)},
+        {"witness_lag_ms", metric_get(&self->storage.witness_lag_ms)},
+        {"history_age_ms", metric_get(&self->storage.history_age_ms)},
+        {"history_bytes", metric_get(&self->storage.history_bytes)},
+        {"history_short", metric_get(&self->storage.history_short)},
         {"sync_us", sync_median_us(&self->storage)},
         {"memory_percent", memory_percent(self)},
         {"reads", reads.count},
@@ -125,7 +125,7 @@ void stats_vitals_pack(const stats_t *self, buffer_t *out) {
         {"writes_us", writes.took_us},
     };
     const size_t count = sizeof numbers / sizeof *numbers;
-    bool etcd = figure_get(&self->etcd.enabled);
+    bool etcd = metric_get(&self->etcd.enabled);
     pack_map(out, count + 2 + etcd);
     for (size_t i = 0; i < count; i++) {
         pack_str(out, numbers[i].name);

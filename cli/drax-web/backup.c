@@ -12,11 +12,11 @@
 
 backups_t backups_recent(web_t *self) {
     const stats_t *stats = self->stats;
-    long long cluster = (long long) figure_get(&stats->raft.cluster);
+    long long cluster = (long long) metric_get(&stats->raft.cluster);
     pthread_mutex_lock(&self->backups_lock);
     /* Without a leader, the writer of a key cannot be looked up. */
-    if (cluster && figure_get(&stats->raft.leader) &&
-        figure_get(&stats->actors[ACTOR_GATEWAY].running) &&
+    if (cluster && metric_get(&stats->raft.leader) &&
+        metric_get(&stats->actors[ACTOR_GATEWAY].running) &&
         stats_now_us(stats) >= self->backups_us) {
         int error = backups_read(&self->backups, self->drax, cluster, time(NULL), true);
         self->backups_us = stats_now_us(stats) + (error ? KEPT_AFTER_ERROR_US : KEPT_US);

@@ -40,9 +40,9 @@ static void checks_print(exchange_t *exchange, const checks_t *checks) {
 /* An actor that has not taken a turn yet counts as alive unless it has been restarted, because
  * opening a large data directory takes time. */
 static bool alive(const stats_t *stats, actor_t actor) {
-    uint64_t turn_ms = figure_get(&stats->actors[actor].turn_ms);
+    uint64_t turn_ms = metric_get(&stats->actors[actor].turn_ms);
     if (!turn_ms)
-        return figure_get(&stats->actors[actor].restarts) == 0;
+        return metric_get(&stats->actors[actor].restarts) == 0;
     return stats_now_us(stats) / 1000 < turn_ms + SUPERVISOR_HUNG_MS;
 }
 
@@ -51,7 +51,7 @@ static check_t alive_check(const stats_t *stats, actor_t actor) {
 }
 
 static check_t running_check(const stats_t *stats, actor_t actor) {
-    bool ok = figure_get(&stats->actors[actor].running) && alive(stats, actor);
+    bool ok = metric_get(&stats->actors[actor].running) && alive(stats, actor);
     return (check_t){actor_name(actor), ok,
                      actor == ACTOR_GATEWAY
                          ? "it is down, or this node has not yet caught up and become a voter"
@@ -64,15 +64,15 @@ static checks_t live_checks(const stats_t *stats) {
 }
 
 static checks_t ready_checks(const stats_t *stats) {
-    bool applied = figure_get(&stats->storage.applied) >= figure_get(&stats->raft.commit_before);
+    bool applied = metric_get(&stats->storage.applied) >= metric_get(&stats->raft.commit_before);
     return (checks_t){{
         running_check(stats, ACTOR_STORAGE),
         running_check(stats, ACTOR_RAFT),
         running_check(stats, ACTOR_GATEWAY),
-        {"leader", figure_get(&stats->raft.leader) != 0, "this node knows no leader"},
-        {"applied", applied || figure_get(&stats->raft.no_space), "this node is seconds behind"},
-        {figure_get(&stats->etcd.enabled) ? "etcd" : NULL,
-         figure_get(&stats->etcd.process.running) != 0, "drax-etcd is down"},
+        {"leader", metric_get(&stats->raft.leader) != 0, "this node knows no leader"},
+        {"applied", applied || metric_get(&stats->raft.no_space), "this node is seconds behind"},
+        {metric_get(&stats->etcd.enabled) ? "etcd" : NULL,
+         metric_get(&stats->etcd.process.running) != 0, "drax-etcd is down"},
     }};
 }
 

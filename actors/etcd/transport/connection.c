@@ -86,7 +86,7 @@ connection_t *connection_open(server_t *server, void *socket, const char *peer, 
     connection_mark_idle(self);
     server->surplus_count += surplus;
     budget_set(&server->budget, &self->account, BUDGET_CONNECTIONS, server->connection_bytes);
-    figure_set(&server->options.stats->connections, ++server->connection_count);
+    metric_set(&server->options.stats->connections, ++server->connection_count);
     return self;
 }
 
@@ -110,7 +110,7 @@ void connection_close(connection_t **pointer) {
     TAILQ_REMOVE(&server->changed, self, changed_link);
     TAILQ_REMOVE(&server->connections, self, link);
     server->surplus_count -= self->surplus;
-    figure_set(&server->options.stats->connections, --server->connection_count);
+    metric_set(&server->options.stats->connections, --server->connection_count);
     buffer_free(&self->in);
     buffer_free(&self->out);
     tls_destroy(&self->tls);

@@ -78,8 +78,8 @@ static void wait_ended(account_t *account, budget_pool_t pool, size_t more) {
 void memory_turn_grant(server_t *server) {
     const holding_t *used = &server->budget.used;
     budget_grant(&server->budget, wait_ended);
-    figure_set(&server->options.stats->waiting, server->budget.waiting);
-    figure_set(&server->options.stats->buffered_bytes,
+    metric_set(&server->options.stats->waiting, server->budget.waiting);
+    metric_set(&server->options.stats->buffered_bytes,
                used->bytes[BUDGET_REQUESTS] + used->bytes[BUDGET_RESPONSES] +
                    used->bytes[BUDGET_BUFFERS] + used->bytes[BUDGET_UPLOADS] +
                    used->bytes[BUDGET_KEPT]);

@@ -24,8 +24,8 @@ static void labels_write(stats_etcd_method_t *out, const char *path, shape_t sha
 static void lost_calls_end(stats_etcd_method_t *method) {
     uint64_t ended = 0;
     for (size_t code = 0; code < STATS_ETCD_CODES; code++)
-        ended += figure_get(&method->handled[code]);
-    figure_add(&method->handled[GRPC_UNAVAILABLE], figure_get(&method->started) - ended);
+        ended += metric_get(&method->handled[code]);
+    metric_add(&method->handled[GRPC_UNAVAILABLE], metric_get(&method->started) - ended);
 }
 
 void metrics_open(stats_etcd_t *stats) {
@@ -37,7 +37,7 @@ void metrics_open(stats_etcd_t *stats) {
         ETCD_METHODS(ROW)
 #undef ROW
     };
-    bool restarted = figure_get(&stats->method_count) != 0;
+    bool restarted = metric_get(&stats->method_count) != 0;
     for (size_t i = 0; i < ETCD_METHOD_END; i++) {
         if (restarted)
             lost_calls_end(&stats->methods[i]);

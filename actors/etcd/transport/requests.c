@@ -56,7 +56,7 @@ static void counting_begin(stream_t *self, const route_t *route) {
     if (route->kind != ROUTE_METHOD)
         return;
     self->figures = &self->server->options.stats->methods[route->method];
-    figure_add(&self->figures->started, 1);
+    metric_add(&self->figures->started, 1);
 }
 
 static bool room_check(stream_t *self, bool fits, problem_t *problem) {

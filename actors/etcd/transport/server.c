@@ -83,7 +83,7 @@ static void server_sweep(server_t *self) {
         }
     }
     if (self->options.certificates)
-        figure_set(&self->options.stats->client_expiry_s, client_expiry_s(self));
+        metric_set(&self->options.stats->client_expiry_s, client_expiry_s(self));
 }
 
 /* ---- turns ---- */

@@ -30,7 +30,7 @@ static void limit_warn(server_t *self, const char *what) {
 }
 
 void server_refused(server_t *self, const char *what) {
-    figure_add(&self->options.stats->refused, 1);
+    metric_add(&self->options.stats->refused, 1);
     limit_warn(self, what);
 }
 
@@ -42,7 +42,7 @@ void server_refused_call(server_t *self, const char *why) {
 }
 
 void server_evicted(server_t *self, const char *what) {
-    figure_add(&self->options.stats->evictions, 1);
+    metric_add(&self->options.stats->evictions, 1);
     limit_warn(self, what);
 }
 
@@ -209,7 +209,7 @@ stream_t *stream_new(connection_t *connection) {
     connection_mark_idle(connection);
     unserved_set(self, true);
     budget_set(&server->budget, &self->account, BUDGET_CALLS, BOUND_CALL_BYTES);
-    figure_set(&server->options.stats->streams, ++server->stream_count);
+    metric_set(&server->options.stats->streams, ++server->stream_count);
     return self;
 }
 
@@ -218,10 +218,10 @@ void stream_free(stream_t *self) {
     assert(!self->connection && !self->serving);
     if (self->due)
         due_leave(self);
-    figure_set(&server->options.stats->streams, --server->stream_count);
-    figure_add(&server->options.stats->answers[self->outcome.code], 1);
+    metric_set(&server->options.stats->streams, --server->stream_count);
+    metric_add(&server->options.stats->answers[self->outcome.code], 1);
     if (self->figures)
-        figure_add(&self->figures->handled[self->outcome.code], 1);
+        metric_add(&self->figures->handled[self->outcome.code], 1);
     arena_clear(&self->arena);
     free(self);
 }
@@ -278,7 +278,7 @@ void stream_input(stream_t *self, slice_t bytes) {
     if (self->ended)
         return;
     if (self->figures)
-        figure_add(&self->server->options.stats->received_bytes, bytes.size);
+        metric_add(&self->server->options.stats->received_bytes, bytes.size);
     buffer_append(&self->in, bytes.data, bytes.size);
     self->input_ms = self->connection->sent_ms = self->server->now_ms;
     stream_account(self);
@@ -317,7 +317,7 @@ static uint8_t *chunk_add(stream_t *self, size_t size) {
         self->moved_ms = self->server->now_ms;
     self->out_bytes += size;
     if (self->figures)
-        figure_add(&self->server->options.stats->sent_bytes, size);
+        metric_add(&self->server->options.stats->sent_bytes, size);
     self->was_congested |= self->out_bytes >= CALL_CONGESTED_BYTES;
     return chunk->data;
 }

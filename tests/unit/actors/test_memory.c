@@ -75,10 +75,10 @@ static void test_loans(void **state) {
     static stats_t stats;
     const uint64_t node = 160 * MIB; /* storage 100, gateway 30, raft 20 */
     (void) state;
-    figure_set(&stats.actors[ACTOR_STORAGE].memory_bytes, 70 * MIB);
-    figure_set(&stats.actors[ACTOR_RAFT].memory_bytes, 10 * MIB);
+    metric_set(&stats.actors[ACTOR_STORAGE].memory_bytes, 70 * MIB);
+    metric_set(&stats.actors[ACTOR_RAFT].memory_bytes, 10 * MIB);
     assert_true(memory_loan(ACTOR_GATEWAY, node, &stats) == 30 * MIB);
-    figure_set(&stats.actors[ACTOR_GATEWAY].memory_bytes, 56 * MIB); /* memory is not lent twice */
+    metric_set(&stats.actors[ACTOR_GATEWAY].memory_bytes, 56 * MIB); /* memory is not lent twice */
     assert_true(memory_loan(ACTOR_RAFT, node, &stats) == 3 * MIB);
     assert_true(memory_loan(ACTOR_STORAGE, node, &stats) == 0);
     assert_true(memory_loan(ACTOR_GATEWAY, UINT64_MAX, &stats) == 0);

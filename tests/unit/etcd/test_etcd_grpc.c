@@ -21,8 +21,8 @@ static void a_call_gets_its_response_or_its_error(void **state) {
     assert_memory_equal(good->body.data, "\0\0\0\0\x03\x2a\x01\0", 8);
     assert_contains(bad->headers, "grpc-status: 5\ngrpc-message: 100%25 %C3%A9%0A\n");
     assert_true(good->closed && bad->closed && port->cancelled == 0);
-    assert_int_equal(figure_get(&port->stats.answers[GRPC_NOT_FOUND]), 1);
-    assert_int_equal(figure_get(&port->stats.streams), 0);
+    assert_int_equal(metric_get(&port->stats.answers[GRPC_NOT_FOUND]), 1);
+    assert_int_equal(metric_get(&port->stats.streams), 0);
 }
 
 static void bad_requests_never_reach_the_services(void **state) {
@@ -98,7 +98,7 @@ static void a_stream_outlives_its_requests_but_not_its_client(void **state) {
     assert_int_equal(port->cancelled, 1);
     client_vanish(client);
     assert_int_equal(port->cancelled, 2);
-    assert_int_equal(figure_get(&port->stats.streams), 0);
+    assert_int_equal(metric_get(&port->stats.streams), 0);
 }
 
 static void thousands_of_watches_may_be_cancelled(void **state) {
@@ -170,7 +170,7 @@ static void a_call_that_sends_nothing_makes_room(void **state) {
     port_wait(port, BOUND_GRACE_MS);
     exchange_put(clients[2]);
     assert_true(port->requests == 2 && oldest->closed && !watch->closed);
-    assert_int_equal(figure_get(&port->stats.streams), PORT_MAX_CALLS);
+    assert_int_equal(metric_get(&port->stats.streams), PORT_MAX_CALLS);
 }
 
 static void a_connection_whose_calls_send_nothing_is_idle(void **state) {
@@ -218,13 +218,13 @@ static void headers_are_limited_and_counted(void **state) {
     memset(value, 'x', BOUND_HEAD_BYTES);
     assert_contains(exchange_new(client_new(port), PUT, "name", value)->headers,
                     "the headers are larger than 16 KiB");
-    assert_int_equal(figure_get(&port->stats.buffered_bytes), 0);
+    assert_int_equal(metric_get(&port->stats.buffered_bytes), 0);
     /* A greeting, and the first byte of a HEADERS frame of 16 KiB. */
     static const char start[] = NGHTTP2_CLIENT_MAGIC "\0\0\0\4\0\0\0\0\0\0\x40\0\1\0\0\0\0\1\x83";
     connection_receive(client_new(port)->connection,
                        (slice_t){(const uint8_t *) start, sizeof start - 1}, port->now_ms);
     port_run(port);
-    assert_true(figure_get(&port->stats.buffered_bytes) >= BOUND_HEAD_BYTES);
+    assert_true(metric_get(&port->stats.buffered_bytes) >= BOUND_HEAD_BYTES);
 }
 
 static void stopping_tells_clients_to_go_elsewhere(void **state) {

@@ -179,7 +179,7 @@ static void connections_are_limited(void **state) {
         assert_non_null(client_new(port)->connection);
     assert_null(client_new(port)->connection);
     port_wait(port, BOUND_LINGER_MS);
-    assert_int_equal(figure_get(&port->stats.connections), PORT_MAX_CONNECTIONS);
+    assert_int_equal(metric_get(&port->stats.connections), PORT_MAX_CONNECTIONS);
     client_post(client_new(port), PUT, "", "{}");
     assert_true(!idle->connection && port->requests == PORT_MAX_CONNECTIONS);
 }

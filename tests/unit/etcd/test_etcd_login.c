@@ -73,7 +73,7 @@ static void a_flood_does_not_hide_other_failures_in_the_log(void **state) {
     assert_int_equal(self->lines, 10);
     logins_log_failure(&self->logins, &stranger, "why", "app", 0);
     assert_string_equal(self->line, "failed login: why address=192.0.2.2 unlogged=990 user=app");
-    assert_int_equal(figure_get(&self->stats.logins_failed), 1001);
+    assert_int_equal(metric_get(&self->stats.logins_failed), 1001);
 }
 
 static void many_addresses_do_not_flood_the_log(void **state) {

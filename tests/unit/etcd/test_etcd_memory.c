@@ -12,7 +12,7 @@
 #define UNAVAILABLE "grpc-status: 14\n"
 
 static uint64_t waiting(const port_t *port) {
-    return figure_get(&port->stats.waiting);
+    return metric_get(&port->stats.waiting);
 }
 
 /* ---- requests ---- */
@@ -58,8 +58,8 @@ static void writers_are_held_back_and_all_served(void **state) {
     }
     for (unsigned i = 0; i < 20; i++)
         assert_contains(puts[i]->headers, SUCCESS);
-    assert_int_equal(figure_get(&port->stats.buffered_bytes), 0);
-    assert_int_equal(figure_get(&port->stats.refused) + figure_get(&port->stats.evictions), 0);
+    assert_int_equal(metric_get(&port->stats.buffered_bytes), 0);
+    assert_int_equal(metric_get(&port->stats.refused) + metric_get(&port->stats.evictions), 0);
 }
 
 static void an_http1_writer_is_not_read_while_it_waits(void **state) {
@@ -220,7 +220,7 @@ static void only_a_reader_that_has_stopped_is_cut_off(void **state) {
     port_wait(port, BOUND_SWEEP_MS);
     assert_contains(stopped->headers, UNAVAILABLE);
     assert_true(stopped->closed && !slow->closed && port->drained == 1);
-    assert_int_equal(figure_get(&port->stats.evictions), 1);
+    assert_int_equal(metric_get(&port->stats.evictions), 1);
     assert_contains(port->logged, "stopped reading");
 }
 

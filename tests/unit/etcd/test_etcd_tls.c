@@ -16,8 +16,8 @@ static uint64_t now_s(void) {
     return (uint64_t) time(NULL);
 }
 
-static void assert_in_days(const figure_t *expiry_s, uint64_t days) {
-    assert_in_range(figure_get(expiry_s), now_s() + days * DAY_S - DAY_S / 2,
+static void assert_in_days(const metric_t *expiry_s, uint64_t days) {
+    assert_in_range(metric_get(expiry_s), now_s() + days * DAY_S - DAY_S / 2,
                     now_s() + days * DAY_S + DAY_S / 2);
 }
 
@@ -81,7 +81,7 @@ static void one_port_serves_grpc_and_json(void **state) {
     port_reply(port, port->call, 300000);
     assert_contains(client_read(json), "AAAA\"}\n");
     assert_true(json->finished && SSL_get_shutdown(json->ssl) & SSL_RECEIVED_SHUTDOWN);
-    assert_int_equal(figure_get(&port->stats.buffered_bytes), 0);
+    assert_int_equal(metric_get(&port->stats.buffered_bytes), 0);
     refusal_check(port, protocols_offer(&port->own, "\x04smtp"), "no application protocol");
 }
 
@@ -132,7 +132,7 @@ static void either_side_may_end_the_session(void **state) {
     server_end_connections(port->server);
     port_run(port);
     assert_true(staying->goaway && SSL_get_shutdown(staying->ssl) & SSL_RECEIVED_SHUTDOWN);
-    assert_int_equal(figure_get(&port->stats.handshakes_failed), 0);
+    assert_int_equal(metric_get(&port->stats.handshakes_failed), 0);
 }
 
 /* ---- client certificates ---- */
@@ -198,7 +198,7 @@ static void a_ca_may_be_an_intermediate(void **state) {
     server_end_connections(port->server);
     port_run(port);
     port_wait(port, BOUND_SWEEP_MS);
-    assert_int_equal(figure_get(&port->stats.client_expiry_s), 0);
+    assert_int_equal(metric_get(&port->stats.client_expiry_s), 0);
     credential_free(&own);
     credential_free(&middle);
 }
@@ -261,7 +261,7 @@ static void a_handshake_may_pause_after_the_certificate(void **state) {
             connection_receive(client->connection, (slice_t){bytes.data + i, 1}, port->now_ms);
     }
     assert_false(connection_is_handshaking(client->connection));
-    assert_int_equal(figure_get(&port->stats.handshakes_failed), 0);
+    assert_int_equal(metric_get(&port->stats.handshakes_failed), 0);
     SSL_free(ssl);
     buffer_free(&bytes);
     credential_free(&own);
@@ -356,7 +356,7 @@ static void plain_text_is_explained_at_a_bounded_rate(void **state) {
         assert_true(client->finished);
         client_vanish(client);
     }
-    assert_int_equal(figure_get(&port->stats.handshakes_failed), 100);
+    assert_int_equal(metric_get(&port->stats.handshakes_failed), 100);
     assert_contains(port->logged, "the client sent plain text");
     assert_in_range(strlen(port->logged), 1, 1000);
     refusal_check(port, tls_client_new(NULL), "suppressed=95");
@@ -375,7 +375,7 @@ static void a_client_that_leaves_during_its_handshake_is_not_reported(void **sta
     raw_write(client, BYTES("\x16\x03"));
     client_vanish(client);
     assert_string_equal(port->logged, "");
-    assert_int_equal(figure_get(&port->stats.handshakes_failed), 0);
+    assert_int_equal(metric_get(&port->stats.handshakes_failed), 0);
 }
 
 static void a_handshake_has_a_deadline(void **state) {
@@ -390,7 +390,7 @@ static void a_handshake_has_a_deadline(void **state) {
     port_wait(port, BOUND_SWEEP_MS);
     assert_true(!silent->connection && !slow->connection && served->connection);
     assert_contains(port->logged, "did not finish it in time");
-    assert_int_equal(figure_get(&port->stats.handshakes_failed), 1);
+    assert_int_equal(metric_get(&port->stats.handshakes_failed), 1);
 }
 
 static void a_handshake_has_a_size_limit(void **state) {
@@ -398,12 +398,12 @@ static void a_handshake_has_a_size_limit(void **state) {
     port_t *port = *state;
     client_t *client = client_new(port);
     raw_write(client, BYTES(HUGE_HELLO));
-    assert_true(figure_get(&port->stats.buffered_bytes) >= BOUND_HELLO_BYTES);
+    assert_true(metric_get(&port->stats.buffered_bytes) >= BOUND_HELLO_BYTES);
     for (size_t sent = 0; sent < BOUND_HANDSHAKE_INPUT_BYTES; sent += 4096) {
         assert_false(client->finished);
         raw_write(client, (slice_t){record, sizeof record});
     }
-    assert_true(client->finished && figure_get(&port->stats.buffered_bytes) == 0);
+    assert_true(client->finished && metric_get(&port->stats.buffered_bytes) == 0);
     assert_contains(port->logged, "the client sent more than 32 KiB");
 }
 
@@ -411,17 +411,17 @@ static void handshakes_count_against_the_memory(void **state) {
     port_t *port = *state;
     for (unsigned i = 0; i < PORT_MAX_CONNECTIONS + BOUND_SURPLUS_CONNECTIONS; i++) {
         raw_write(client_new(port), BYTES(HUGE_HELLO));
-        assert_true(figure_get(&port->stats.buffered_bytes) < PORT_MEMORY_BYTES);
+        assert_true(metric_get(&port->stats.buffered_bytes) < PORT_MEMORY_BYTES);
     }
-    assert_true(figure_get(&port->stats.buffered_bytes) > PORT_MEMORY_BYTES / 2);
+    assert_true(metric_get(&port->stats.buffered_bytes) > PORT_MEMORY_BYTES / 2);
     port_wait(port, BOUND_STALL_MS);
-    assert_true(figure_get(&port->stats.evictions) > 0);
+    assert_true(metric_get(&port->stats.evictions) > 0);
 }
 
 static void a_handshake_waits_for_memory(void **state) {
     port_t *port = *state;
     client_t *patient = client_new(port);
-    while (figure_get(&port->stats.buffered_bytes) <= PORT_MEMORY_BYTES / 2)
+    while (metric_get(&port->stats.buffered_bytes) <= PORT_MEMORY_BYTES / 2)
         raw_write(client_new(port), BYTES(HUGE_HELLO));
     patient->ssl = tls_client_new(&port->own);
     assert_int_equal(tls_client_receive(patient->ssl, (slice_t){0}, &patient->received), 0);
@@ -447,7 +447,7 @@ static void reading_stops_while_much_output_waits(void **state) {
     assert_int_equal(tls_client_receive(client->ssl, (slice_t){0}, &client->received), 0);
     port_run(port);
     assert_int_equal(connection_state(client->connection), CONNECTION_WAITING);
-    assert_true(figure_get(&port->stats.buffered_bytes) >= BOUND_TLS_OUTPUT_BYTES);
+    assert_true(metric_get(&port->stats.buffered_bytes) >= BOUND_TLS_OUTPUT_BYTES);
 }
 
 /* ---- files ---- */
@@ -494,7 +494,7 @@ static void failed_reload_check(port_t *port, const char *logged) {
     certificates_reload(port->certificates, now_s());
     assert_contains(port->logged, "the current ones stay in use: cannot use /");
     assert_contains(port->logged, logged);
-    assert_int_equal(figure_get(&port->stats.reload_failed), 1);
+    assert_int_equal(metric_get(&port->stats.reload_failed), 1);
     assert_in_days(&port->stats.cert_expiry_s, 100);
     served_check(port, &port->own, &port->own);
     own_write(port, &port->own);
@@ -518,7 +518,7 @@ static void a_bad_file_changes_nothing(void **state) {
     assert_int_equal(ftruncate(port->files.ca, 1 << 20), 0);
     failed_reload_check(port, "larger than 256 KiB");
     certificates_reload(port->certificates, now_s());
-    assert_int_equal(figure_get(&port->stats.reload_failed), 0);
+    assert_int_equal(metric_get(&port->stats.reload_failed), 0);
     strcpy(port->settings.etcd_key, "/");
     failed_reload_check(port, "not a regular file");
     strcpy(port->settings.etcd_key, "/proc/self/missing");
@@ -543,7 +543,7 @@ static void a_certificate_that_clients_reject_never_replaces_a_good_one(void **s
         assert_non_null(started);
         assert_contains(port->logged, "clients will reject");
         certificates_reload(started, now_s());
-        assert_int_equal(figure_get(&stats.reload_failed), 0);
+        assert_int_equal(metric_get(&stats.reload_failed), 0);
         certificates_destroy(&started);
         failed_reload_check(port, reasons[i]);
         credential_free(&cases[i]);
@@ -594,11 +594,11 @@ static void unusable_files_are_reported_once_and_tried_again(void **state) {
     pem_key_write(port->files.key, &own, NULL);
     assert_int_equal(checks_run(port, 100, now_s()), 1);
     assert_contains(port->logged, "not valid yet");
-    assert_int_equal(figure_get(&port->stats.reload_failed), 1);
+    assert_int_equal(metric_get(&port->stats.reload_failed), 1);
     served_check(port, &port->own, &port->own);
     assert_int_equal(
         checks_run(port, CERTIFICATES_RETRY_MS / CERTIFICATES_CHECK_MS, now_s() + DAY_S), 1);
-    assert_int_equal(figure_get(&port->stats.reload_failed), 0);
+    assert_int_equal(metric_get(&port->stats.reload_failed), 0);
     served_check(port, &port->own, &own);
     credential_free(&own);
 }

@@ -55,7 +55,7 @@ uint64_t logins_address(const logins_t *self, const call_t *call) {
 /* The name is escaped and comes last, so it cannot forge a line or hide a field. */
 void logins_log_failure(logins_t *self, const call_t *call, const char *reason, const char *name,
                         uint64_t now_ms) {
-    figure_add(&self->stats->logins_failed, 1);
+    metric_add(&self->stats->logins_failed, 1);
     if (!throttle_allow(&self->address_lines, logins_address(self, call), now_ms) ||
         !throttle_allow(&self->all_lines, 0, now_ms)) {
         self->unlogged++;

@@ -205,13 +205,13 @@ static void progress_ask(void *hint) {
 
 static void watcher_free(watcher_t *self) {
     stream_t *stream = self->stream;
-    figure_t *watches = &stream->task.context->stats->watches;
+    metric_t *watches = &stream->task.context->stats->watches;
     feed_close(&self->feed);
     if (self->stalled)
         TAILQ_REMOVE(&stream->stalled, self, in_stalled);
     RB_REMOVE(watcher_tree, &stream->watchers, self);
     stream->count--;
-    figure_set(watches, figure_get(watches) - 1);
+    metric_set(watches, metric_get(watches) - 1);
     (void) task_keep(&stream->task, &self->kept_bytes, 0); /* keeping less cannot fail */
     free(self);
 }
@@ -409,7 +409,7 @@ static void create_serve(stream_t *self, const Etcd__WatchCreateRequest *request
     watcher->options.watch_id = request->watch_id ? request->watch_id : id_choose(self);
     RB_INSERT(watcher_tree, &self->watchers, watcher);
     self->count++;
-    figure_add(&context->stats->watches, 1);
+    metric_add(&context->stats->watches, 1);
     self->creating = true;
     pause_update(self);
     feed_resume(&watcher->feed);

@@ -232,12 +232,12 @@ static bool certificates_load(certificates_t *self, attempt_t *attempt, uint64_t
         loaded = attempt_fail(attempt, fault);
     ERR_clear_error();
     SSL_CTX_free(loaded ? self->context : attempt->context);
-    figure_set(&self->stats->reload_failed, !loaded);
+    metric_set(&self->stats->reload_failed, !loaded);
     if (!loaded)
         return false;
     self->context = attempt->context;
-    figure_set(&self->stats->cert_expiry_s, attempt->cert_expiry_s);
-    figure_set(&self->stats->ca_expiry_s, attempt->ca_expiry_s);
+    metric_set(&self->stats->cert_expiry_s, attempt->cert_expiry_s);
+    metric_set(&self->stats->ca_expiry_s, attempt->ca_expiry_s);
     if (fault)
         log_warning(self->log, "clients will reject %s (--etcd-cert): %s",
                     self->settings->etcd_cert, fault);

@@ -9,7 +9,7 @@
 
 void handshake_report(connection_t *connection, const char *why) {
     server_t *server = connection->server;
-    figure_add(&server->options.stats->handshakes_failed, 1);
+    metric_add(&server->options.stats->handshakes_failed, 1);
     if (server->now_ms >= server->handshake_log.until_ms) {
         server->handshake_log.until_ms = server->now_ms + LOG_INTERVAL_MS;
         server->handshake_log.logged = 0;

@@ -1,5 +1,5 @@
-/* companion.c: see companion.h. */
-#include "actors/draxd/companion.h"
+/* helper_process.c: see helper_process.h. */
+#include "actors/draxd/helper_process.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -42,20 +42,20 @@ static bool settings_read(settings_t *settings, int argc, char **argv, int *exit
 }
 
 /* The counters outlive a restart of this process, but its gauges do not. */
-static void stats_open(companion_t *self) {
+static void stats_open(helper_process_t *self) {
     stats_t *shared = stats_inherit();
     self->node_stats = shared;
     self->stats = shared ? &shared->etcd : &self->unshared;
-    figure_set(&self->stats->connections, 0);
-    figure_set(&self->stats->streams, 0);
-    figure_set(&self->stats->watches, 0);
-    figure_set(&self->stats->buffered_bytes, 0);
-    figure_set(&self->stats->waiting, 0);
-    figure_set(&self->stats->client_expiry_s, 0);
-    figure_set(&self->stats->reload_failed, 0);
+    metric_set(&self->stats->connections, 0);
+    metric_set(&self->stats->streams, 0);
+    metric_set(&self->stats->watches, 0);
+    metric_set(&self->stats->buffered_bytes, 0);
+    metric_set(&self->stats->waiting, 0);
+    metric_set(&self->stats->client_expiry_s, 0);
+    metric_set(&self->stats->reload_failed, 0);
 }
 
-static bool listeners_open(companion_t *self) {
+static bool listeners_open(helper_process_t *self) {
     char address[LIMIT_ADDR_BYTES];
     int *fd = self->listeners;
     for (const char *rest = self->settings.etcd, *why; address_next(&rest, address); fd++) {
@@ -69,7 +69,7 @@ static bool listeners_open(companion_t *self) {
     return true;
 }
 
-bool companion_open(companion_t *self, int argc, char **argv, int *exit_code) {
+bool helper_process_open(helper_process_t *self, int argc, char **argv, int *exit_code) {
     memset(self, 0, sizeof *self);
     *exit_code = EXIT_SOFTWARE;
     if (!process_parent_tie() || !settings_read(&self->settings, argc, argv, exit_code))
@@ -101,7 +101,7 @@ bool companion_open(companion_t *self, int argc, char **argv, int *exit_code) {
     return true;
 }
 
-void companion_ready(companion_t *self) {
+void helper_process_ready(helper_process_t *self) {
     log_info(&self->log, "serving the etcd API on %s%s", self->settings.etcd,
              self->settings.etcd_cert[0] ? " with TLS" : "");
     /* The supervisor watches a process for hangs only after its first heartbeat. */
@@ -111,19 +111,19 @@ void companion_ready(companion_t *self) {
     notify_state(&self->notify, "READY=1");
 }
 
-void companion_turn(companion_t *self, uint64_t now_ms) {
-    stats_actor_t *figures = &self->stats->process;
+void helper_process_turn(helper_process_t *self, uint64_t now_ms) {
+    stats_actor_t *metrics = &self->stats->process;
     self->turn_ms = now_ms;
     notify_turn(&self->notify);
     watchdog_turn(&self->watchdog, &self->notify, now_ms);
     memory_turn(&self->memory, now_ms);
-    figure_set(&figures->turn_ms, now_ms);
-    figure_set(&figures->memory_bytes, self->memory.present);
-    figure_set(&figures->resident_bytes, self->memory.resident);
-    figure_set(&figures->memory_most_bytes, self->memory.most);
+    metric_set(&metrics->turn_ms, now_ms);
+    metric_set(&metrics->memory_bytes, self->memory.present);
+    metric_set(&metrics->resident_bytes, self->memory.resident);
+    metric_set(&metrics->memory_most_bytes, self->memory.most);
 }
 
-uint64_t companion_deadline(const companion_t *self) {
+uint64_t helper_process_deadline(const helper_process_t *self) {
     uint64_t at_ms = self->turn_ms + SUPERVISOR_WAIT_MS;
     uint64_t beat_ms = self->watchdog.interval_ms ? self->watchdog.next_ms : UINT64_MAX;
     uint64_t check_ms = memory_deadline(&self->memory);
@@ -131,7 +131,7 @@ uint64_t companion_deadline(const companion_t *self) {
     return MIN_OF(check_ms, at_ms);
 }
 
-bool companion_stop_requested(companion_t *self) {
+bool helper_process_stop_requested(helper_process_t *self) {
     int number;
     while ((number = process_signal_next(self->signal_fd)) == SIGHUP)
         self->reload = true;
@@ -140,7 +140,7 @@ bool companion_stop_requested(companion_t *self) {
     return number != 0;
 }
 
-bool companion_reload_requested(companion_t *self) {
+bool helper_process_reload_requested(helper_process_t *self) {
     bool reload = self->reload;
     self->reload = false;
     return reload;

@@ -1,0 +1,105 @@
+/* metrics.c: updates the raft actor's metrics (stats.h). It changes nothing else. */
+#include "actors/raft/internal.h"
+
+#define COMMIT_AGE_MS 2000u
+
+/* Returns LIMIT_MEMBERS if the peer has no slot. */
+static size_t slot_find(const stats_raft_t *metrics, uint64_t id) {
+    size_t slot = 0;
+    while (slot < LIMIT_MEMBERS && metric_get(&metrics->peers[slot].id) != id)
+        slot++;
+    return slot;
+}
+
+static bool connected(const raft_actor_t *self, uint64_t id) {
+    for (size_t i = 0; i < sizeof self->addresses / sizeof *self->addresses; i++)
+        if (self->addresses[i].id == id)
+            return self->addresses[i].up;
+    return false;
+}
+
+/* A peer keeps its slot, and with it its counters, for as long as it is a member. */
+static void peers_renew(const raft_actor_t *self, stats_raft_t *metrics, const config_t *config) {
+    for (size_t i = 0; i < LIMIT_MEMBERS; i++)
+        if (!config_member(config, metric_get(&metrics->peers[i].id)))
+            metric_set(&metrics->peers[i].id, 0);
+    for (size_t i = 0; i < config->count; i++) {
+        uint64_t id = config->members[i].id;
+        size_t slot = slot_find(metrics, id);
+        slot = slot < LIMIT_MEMBERS ? slot : slot_find(metrics, 0);
+        if (id == self->node || slot == LIMIT_MEMBERS)
+            continue;
+        metric_set(&metrics->peers[slot].connected, connected(self, id));
+        metric_set(&metrics->peers[slot].id, id);
+    }
+}
+
+static void log_renew(raft_actor_t *self, stats_raft_t *metrics, uint64_t now_ms) {
+    uint64_t commit = raft_commit(self->core);
+    metric_set(&metrics->term, raft_term(self->core));
+    metric_set(&metrics->commit, commit);
+    metric_set(&metrics->last_term, raft_last_term(self->core));
+    metric_set(&metrics->last_index, raft_last_index(self->core));
+    if (now_ms < self->metrics.commit_ms + COMMIT_AGE_MS)
+        return;
+    metric_set(&metrics->commit_before, self->metrics.commit_ms ? self->metrics.commit : commit);
+    self->metrics.commit = commit;
+    self->metrics.commit_ms = now_ms;
+}
+
+void raft_metrics_renew(void *hint, uint64_t now_ms) {
+    raft_actor_t *self = hint;
+    stats_raft_t *metrics = &self->options.stats->raft;
+    metric_set(&metrics->cluster, self->cluster);
+    metric_set(&metrics->node, self->node);
+    metric_set(&metrics->no_space, self->no_space);
+    metric_set(&metrics->problem, self->problem != RAFT_PROBLEM_NONE);
+    raft_metrics_leader(self);
+    if (!self->core)
+        return;
+    log_renew(self, metrics, now_ms);
+    if (self->pull.from) /* the node is behind, by an unknown amount */
+        metric_set(&metrics->commit_before, UINT64_MAX);
+    metric_set(&metrics->voters, config_voters(raft_config(self->core)));
+    metric_set(&metrics->quorum_rtt_ms, raft_quorum_rtt_ms(self->core));
+    peers_renew(self, metrics, raft_config(self->core));
+}
+
+void raft_metrics_leader(const raft_actor_t *self) {
+    if (!self->options.stats)
+        return;
+    stats_raft_t *metrics = &self->options.stats->raft;
+    uint64_t leader = self->core ? raft_leader(self->core) : 0;
+    metric_set(&metrics->leader, leader);
+    if (!leader || raft_term(self->core) == metric_get(&metrics->led_term))
+        return;
+    metric_set(&metrics->led_term, raft_term(self->core));
+    metric_add(&metrics->leader_changes, 1);
+}
+
+/* ---- round trips: one heartbeat to each peer is timed at a time ---- */
+
+static timed_beat_t *beat_of(raft_actor_t *self, uint64_t peer) {
+    const stats_t *stats = self->options.stats;
+    size_t slot = stats ? slot_find(&stats->raft, peer) : LIMIT_MEMBERS;
+    return slot < LIMIT_MEMBERS ? &self->metrics.beats[slot] : NULL;
+}
+
+void raft_metrics_sent(raft_actor_t *self, const message_t *message) {
+    timed_beat_t *beat = message->kind == MESSAGE_HEARTBEAT ? beat_of(self, message->to) : NULL;
+    if (beat && beat->term != message->term)
+        *beat = (timed_beat_t){message->term, message->heartbeat.round,
+                               stats_now_us(self->options.stats)};
+}
+
+void raft_metrics_heard(raft_actor_t *self, const message_t *message) {
+    stats_t *stats = self->options.stats;
+    timed_beat_t *beat =
+        message->kind == MESSAGE_HEARTBEAT_RESULT ? beat_of(self, message->from) : NULL;
+    if (!beat || beat->term != message->term || message->heartbeat_result.round < beat->round)
+        return;
+    if (message->heartbeat_result.round == beat->round)
+        timing_add(&stats->raft.peers[beat - self->metrics.beats].rtts,
+                   stats_now_us(stats) - beat->left_us);
+    beat->term = 0;
+}
