@@ -11,11 +11,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "actors/etcd/transport/base64.h"
 #include "actors/etcd/transport/encoding/gzip.h"
 #include "actors/etcd/transport/encoding/proto.h"
 #include "actors/etcd/transport/health.h"
 #include "actors/etcd/transport/internal.h"
+#include "broker/base/base64.h"
 #include "broker/base/minmax.h"
 
 /* A request is in memory as it was decoded, as a native request, and in ZeroMQ's queue. */

@@ -5,11 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "broker/base/base64.h"
 #include "broker/base/utf8.h"
 #include "broker/text/text.h"
-
-static const char base64_digits[] =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 static bool is_digit(char c) {
     return c >= '0' && c <= '9';
@@ -125,63 +123,19 @@ char *format_escaped_new(const void *data, size_t size) {
 }
 
 char *format_base64_encode(const void *data, size_t size) {
-    const uint8_t *bytes = data;
-    if (size > SIZE_MAX / 2)
-        return NULL;
-    char *text = malloc((size + 2) / 3 * 4 + 1);
+    char *text = size <= SIZE_MAX / 2 ? malloc(base64_size(size) + 1) : NULL;
     if (!text)
         return NULL;
-    char *to = text;
-    for (size_t at = 0; at < size; at += 3) {
-        size_t left = size - at;
-        uint32_t group = (uint32_t) bytes[at] << 16;
-        group |= left > 1 ? (uint32_t) bytes[at + 1] << 8 : 0;
-        group |= left > 2 ? bytes[at + 2] : 0;
-        *to++ = base64_digits[group >> 18];
-        *to++ = base64_digits[group >> 12 & 63];
-        *to++ = left > 1 ? base64_digits[group >> 6 & 63] : '=';
-        *to++ = left > 2 ? base64_digits[group & 63] : '=';
-    }
-    *to = '\0';
+    base64_encode((slice_t){data, size}, (uint8_t *) text);
+    text[base64_size(size)] = '\0';
     return text;
 }
 
-static int base64_value(char c) {
-    const char *digit = c ? strchr(base64_digits, c) : NULL;
-    return digit ? (int) (digit - base64_digits) : -1;
-}
-
 void *format_base64_decode(const char *text, size_t size, size_t *out_size) {
-    if (size % 4 != 0)
-        return NULL;
-    size_t padding = 0;
-    while (padding < 2 && padding < size && text[size - 1 - padding] == '=')
-        padding++;
-    uint8_t *bytes = malloc(size / 4 * 3 + 1);
-    if (!bytes)
-        return NULL;
-    uint32_t group = 0;
-    size_t to = 0;
-    for (size_t at = 0; at < size; at++) {
-        int value = at >= size - padding ? 0 : base64_value(text[at]);
-        if (value < 0) {
-            free(bytes);
-            return NULL;
-        }
-        group = group << 6 | (uint32_t) value;
-        if (at % 4 != 3)
-            continue;
-        bytes[to++] = (uint8_t) (group >> 16);
-        bytes[to++] = (uint8_t) (group >> 8);
-        bytes[to++] = (uint8_t) group;
-    }
-    to -= padding;
-    /* The bits under the padding must be 0, so that each value has one spelling. */
-    if (padding >= 1 && bytes[to] != 0) {
-        free(bytes);
-        return NULL;
-    }
-    *out_size = to;
+    slice_t digits = {(const uint8_t *) text, size};
+    uint8_t *bytes = base64_is_canonical(digits) ? calloc(size / 4 * 3 + 1, 1) : NULL;
+    if (bytes)
+        (void) base64_decode(digits, bytes, out_size);
     return bytes;
 }
 

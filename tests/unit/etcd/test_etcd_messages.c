@@ -7,10 +7,10 @@
 
 #include <cmocka.h>
 
-#include "actors/etcd/transport/base64.h"
 #include "actors/etcd/transport/bounds.h"
 #include "actors/etcd/transport/encoding/jsonpb.h"
 #include "actors/etcd/transport/encoding/proto.h"
+#include "broker/base/base64.h"
 #include "broker/pack/pack.h"
 
 #define BYTES(text) ((slice_t){(const uint8_t *) (text), sizeof(text) - 1})

@@ -5,9 +5,9 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "actors/etcd/transport/base64.h"
 #include "actors/etcd/transport/bounds.h"
 #include "actors/etcd/transport/encoding/jsonpb.h"
+#include "broker/base/base64.h"
 
 #define NAME_BYTES 64u
 #define EXACT_REAL_MAX 9007199254740992.0 /* 2^53 */

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "actors/etcd/transport/base64.h"
 #include "actors/etcd/transport/encoding/jsonpb.h"
+#include "broker/base/base64.h"
 #include "broker/base/utf8.h"
 
 #define NUMBER_BYTES 24u

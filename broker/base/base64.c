@@ -1,5 +1,5 @@
 /* base64.c: three bytes are four digits of six bits each. */
-#include "actors/etcd/transport/base64.h"
+#include "broker/base/base64.h"
 
 void base64_encode(slice_t bytes, uint8_t *out) {
     static const uint8_t digits[] =
@@ -46,4 +46,18 @@ bool base64_decode(slice_t text, uint8_t *out, size_t *size) {
     }
     *size = written;
     return digits % 4 != 1 && (!padding || padding == (4 - digits % 4) % 4);
+}
+
+bool base64_is_canonical(slice_t text) {
+    size_t digits = text.size;
+    while (digits && text.data[digits - 1] == '=')
+        digits--;
+    size_t padding = text.size - digits;
+    if (text.size % 4 != 0 || padding > 2)
+        return false;
+    for (size_t i = 0; i < digits; i++)
+        if (digit_value(text.data[i]) < 0 || text.data[i] == '-' || text.data[i] == '_')
+            return false;
+    /* Each padding character leaves two bits of the last digit unused, and those must be 0. */
+    return !padding || digit_value(text.data[digits - 1]) % (1 << 2 * padding) == 0;
 }
