@@ -1,12 +1,12 @@
 /* bytes.h: numbers as bytes.
  *
  *   be32, be64 = 4 or 8 bytes, highest first, so that they sort as the numbers do
- *   varint     = as few bytes as it needs: 7 bits a byte, lowest first, bit 7 set in all but the
- *                last
+ *   varint     = see broker/base/varint.h
  */
 #ifndef DRAX_STORE_BYTES_H
 #define DRAX_STORE_BYTES_H
 
+#include "broker/base/varint.h"
 #include "broker/error.h"
 #include "broker/pack/pack.h"
 
@@ -32,32 +32,16 @@ static inline uint32_t be32_read(const uint8_t *bytes) {
            bytes[3];
 }
 
-#define VARINT_BYTES 10u /* that a number takes at most */
-
-/* Returns how many bytes. */
-static inline size_t varint_write(uint8_t *out, uint64_t value) {
-    size_t size = 0;
-    for (; value > 0x7f; value >>= 7)
-        out[size++] = (uint8_t) (value | 0x80);
-    out[size++] = (uint8_t) value;
-    return size;
-}
-
 /* Takes a number from the front of `rest`. DRAX_ECORRUPT. */
 static inline int varint_take(slice_t *rest, uint64_t *out) {
-    uint64_t value = 0;
-    for (size_t i = 0; i < rest->size && i < VARINT_BYTES; i++) {
-        uint8_t byte = rest->data[i];
-        if (i == VARINT_BYTES - 1 && byte > 1)
-            return DRAX_ECORRUPT; /* more than 64 bits */
-        value |= (uint64_t) (byte & 0x7f) << (7 * i);
-        if (byte & 0x80)
-            continue;
-        *rest = (slice_t){rest->data + i + 1, rest->size - i - 1};
-        *out = value;
-        return 0;
-    }
-    return DRAX_ECORRUPT;
+    slice_t after = *rest;
+    uint64_t value;
+    size_t size = varint_read(&after.data, &after.size, &value);
+    if (size == 0 || (size == VARINT_BYTES && rest->data[size - 1] > 1)) /* more than 64 bits */
+        return DRAX_ECORRUPT;
+    *rest = after;
+    *out = value;
+    return 0;
 }
 
 #endif

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "broker/base/array.h"
+#include "broker/base/varint.h"
 
 #define TYPE_BITS 3u
 #define TYPE_MASK 7u
@@ -26,11 +27,8 @@ void protobuf_append(protobuf_t *self, const void *data, size_t size) {
 }
 
 static void varint_add(protobuf_t *self, uint64_t number) {
-    do {
-        uint8_t byte = (uint8_t) (number > 0x7f ? number | 0x80 : number);
-        protobuf_append(self, &byte, 1);
-        number >>= 7;
-    } while (number);
+    uint8_t bytes[VARINT_BYTES];
+    protobuf_append(self, bytes, varint_write(bytes, number));
 }
 
 void protobuf_number_add(protobuf_t *self, unsigned field, uint64_t number) {
@@ -54,25 +52,15 @@ static bool bytes_take(bytes_t *rest, uint64_t size, bytes_t *out) {
     return true;
 }
 
-static bool varint_take(bytes_t *rest, uint64_t *out) {
-    bytes_t byte;
-    *out = 0;
-    for (unsigned shift = 0; shift < 64 && bytes_take(rest, 1, &byte); shift += 7) {
-        *out |= (uint64_t) (byte.data[0] & 0x7f) << shift;
-        if (byte.data[0] <= 0x7f)
-            return true;
-    }
-    return false;
-}
-
 static bool field_take(bytes_t *rest, field_t *out) {
-    if (!varint_take(rest, &out->tag))
+    if (!varint_read(&rest->data, &rest->size, &out->tag))
         return false;
     switch (out->tag & TYPE_MASK) {
     case TYPE_VARINT:
-        return varint_take(rest, &out->number);
+        return varint_read(&rest->data, &rest->size, &out->number);
     case TYPE_BYTES:
-        return varint_take(rest, &out->number) && bytes_take(rest, out->number, &out->bytes);
+        return varint_read(&rest->data, &rest->size, &out->number) &&
+               bytes_take(rest, out->number, &out->bytes);
     case TYPE_FIXED64:
         return bytes_take(rest, sizeof(uint64_t), &out->bytes);
     case TYPE_FIXED32:

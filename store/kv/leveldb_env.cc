@@ -41,6 +41,7 @@
 #include <vector>
 
 extern "C" {
+#include "broker/base/varint.h"
 #include "store/fs/fs.h"
 }
 #include "store/fs/pace.h"
@@ -130,16 +131,12 @@ bool footer_read(int fd, Footer *out) {
         return true; /* LevelDB's own read will report the error */
     out->table_bytes = static_cast<uint64_t>(found.st_size);
     const uint8_t *at = footer;
+    size_t left = sizeof footer;
     for (uint64_t *number :
          {&out->meta_offset, &out->meta_bytes, &out->index_offset, &out->index_bytes}) {
-        unsigned shift = 0;
-        for (bool more = true; more; shift += 7, at++) {
-            if (shift > 56)
-                return false;
-            *number |= static_cast<uint64_t>(*at & 0x7f) << shift;
-            more = *at & 0x80;
-        }
-        if (*number > out->table_bytes)
+        size_t length = varint_read(&at, &left, number);
+        /* An offset in a file has at most 63 bits, so it never takes the longest form. */
+        if (length == 0 || length == VARINT_BYTES || *number > out->table_bytes)
             return false;
     }
     return true;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/varint.h"
 #include "broker/error.h"
 
 #define CRC_MASK 0xa282ead8U
@@ -100,28 +101,16 @@ int file_walk(walk_t *self, const fs_t *fs, const char *path, record_fn *visit, 
  * that there is no such tag. */
 static const char *const fields[] = {NULL, "s", "n", "n", "n", "ns", "nn", "nnnss", NULL, "n"};
 
-/* Reads one of LevelDB's varints: 7 bits per byte, lowest first, with bit 7 set in all bytes but
- * the last. */
-static int number_take(slice_t *rest, uint64_t *out) {
-    *out = 0;
-    for (unsigned shift = 0; rest->size && shift < 64; shift += 7) {
-        uint8_t byte = rest->data[0];
-        *rest = (slice_t){rest->data + 1, rest->size - 1};
-        *out |= (uint64_t) (byte & 0x7f) << shift;
-        if (byte < 0x80)
-            return 0;
-    }
-    return DRAX_ECORRUPT;
-}
-
 /* Sets *hint to the log number in a record of the manifest, if the record has one. */
 static int change_visit(void *hint, slice_t rest) {
     uint64_t *log = hint, found = *log, tag, number = 0;
     while (rest.size) {
-        if (number_take(&rest, &tag) || tag >= sizeof fields / sizeof *fields || !fields[tag])
+        if (!varint_read(&rest.data, &rest.size, &tag) || tag >= sizeof fields / sizeof *fields ||
+            !fields[tag])
             return DRAX_ECORRUPT;
         for (const char *field = fields[tag]; *field; field++) {
-            if (number_take(&rest, &number) || (*field == 's' && number > rest.size))
+            if (!varint_read(&rest.data, &rest.size, &number) ||
+                (*field == 's' && number > rest.size))
                 return DRAX_ECORRUPT;
             if (*field == 's')
                 rest = (slice_t){rest.data + number, rest.size - number};

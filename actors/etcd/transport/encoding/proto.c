@@ -11,6 +11,7 @@
 
 #include "actors/etcd/transport/bounds.h"
 #include "broker/base/utf8.h"
+#include "broker/base/varint.h"
 
 typedef struct check {
     size_t fields; /* so far, in all nested messages */
@@ -20,18 +21,6 @@ typedef struct check {
 
 static bool malformed(problem_t *problem) {
     return problem_set(problem, GRPC_INVALID_ARGUMENT, "drax: the request is not valid protobuf");
-}
-
-static bool varint_take(slice_t *rest, uint64_t *out) {
-    *out = 0;
-    for (unsigned shift = 0; shift < 64 && rest->size; shift += 7) {
-        uint8_t byte = *rest->data++;
-        rest->size--;
-        *out |= (uint64_t) (byte & 0x7f) << shift;
-        if (byte < 0x80)
-            return true;
-    }
-    return false;
 }
 
 static bool bytes_take(slice_t *rest, uint64_t size, slice_t *out) {
@@ -44,7 +33,7 @@ static bool bytes_take(slice_t *rest, uint64_t size, slice_t *out) {
 
 static bool sized_take(slice_t *rest, slice_t *out) {
     uint64_t size;
-    return varint_take(rest, &size) && bytes_take(rest, size, out);
+    return varint_read(&rest->data, &rest->size, &size) && bytes_take(rest, size, out);
 }
 
 static bool unknown_skip(slice_t *rest, uint64_t wire_type) {
@@ -52,7 +41,7 @@ static bool unknown_skip(slice_t *rest, uint64_t wire_type) {
     slice_t bytes;
     switch (wire_type) {
     case PROTOBUF_C_WIRE_TYPE_VARINT:
-        return varint_take(rest, &number);
+        return varint_read(&rest->data, &rest->size, &number);
     case PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED:
         return sized_take(rest, &bytes);
     case PROTOBUF_C_WIRE_TYPE_32BIT:
@@ -71,7 +60,7 @@ static bool field_count(check_t *self) {
 
 static bool number_check(check_t *self, const ProtobufCFieldDescriptor *field, slice_t *rest) {
     uint64_t value;
-    if (!varint_take(rest, &value))
+    if (!varint_read(&rest->data, &rest->size, &value))
         return malformed(self->problem);
     if (field->type == PROTOBUF_C_TYPE_ENUM &&
         (value > INT_MAX || !protobuf_c_enum_descriptor_get_value(field->descriptor, (int) value)))
@@ -125,7 +114,7 @@ static bool message_check(check_t *self, const ProtobufCMessageDescriptor *type,
         return problem_too_deep(self->problem);
     while (rest.size) {
         uint64_t tag;
-        if (!varint_take(&rest, &tag) || tag > UINT32_MAX || tag >> 3 == 0)
+        if (!varint_read(&rest.data, &rest.size, &tag) || tag > UINT32_MAX || tag >> 3 == 0)
             return malformed(self->problem);
         unsigned number = (unsigned) (tag >> 3);
         const ProtobufCFieldDescriptor *field =
