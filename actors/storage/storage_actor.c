@@ -268,7 +268,7 @@ static int leveldb_open(void *hint, kv_t **out, const char *directory, bool crea
 
 static int leveldb_remains(void *hint, kv_t **out, const char *directory, const char *scratch) {
     (void) hint;
-    return kv_leveldb_open_remains(out, directory, scratch, fs_posix());
+    return kv_leveldb_open_damaged(out, directory, scratch, fs_posix());
 }
 
 static bool leveldb_continuous(void *hint, const char *directory) {

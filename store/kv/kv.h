@@ -50,7 +50,7 @@ int kv_leveldb_cut(const fs_t *fs, const char *directory);
  * to be read with iterators only. Old versions of keys may appear, so the caller must verify the
  * result. Nothing in `directory` is changed; `scratch` is an empty directory, which the caller
  * removes after kv_close. */
-int kv_leveldb_open_remains(kv_t **out, const char *directory, const char *scratch, const fs_t *fs);
+int kv_leveldb_open_damaged(kv_t **out, const char *directory, const char *scratch, const fs_t *fs);
 
 /* To be tried before a cut, because it loses nothing: corrects each record of LevelDB's logs and
  * manifest in which a single bit is wrong, and the file CURRENT. Errors of the file system. */

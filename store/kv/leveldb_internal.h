@@ -12,7 +12,7 @@
  *   leveldb_files.c     finding missing files, and files from different times
  *   leveldb_iterator.c  iterators
  *   leveldb_lookup.c    how a writer finds the records that it replaces
- *   leveldb_remains.c   reading a database that does not open
+ *   leveldb_open_damaged.c   reading a database that does not open
  *   leveldb_upkeep.c    the thread that runs those rounds and passes
  *   leveldb_waste.c     estimates that tell when they are worth it
  *   leveldb_write.c     batches, and opening the database again after one that failed

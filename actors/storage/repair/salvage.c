@@ -32,8 +32,9 @@ static int kv_shadow_open(void *hint, kv_t **out, const char *directory, bool cr
     return kv_leveldb_open_sized(out, directory, create, hint, &sizes);
 }
 
-static int kv_shadow_remains(void *hint, kv_t **out, const char *directory, const char *scratch) {
-    return kv_leveldb_open_remains(out, directory, scratch, hint);
+static int kv_shadow_open_damaged(void *hint, kv_t **out, const char *directory,
+                                  const char *scratch) {
+    return kv_leveldb_open_damaged(out, directory, scratch, hint);
 }
 
 static int kv_shadow_cut(void *hint, const char *directory) {
@@ -141,7 +142,7 @@ int storage_salvage(const char *home, const log_t *log,
                                        .log = log,
                                        .kv_open = kv_shadow_open,
                                        .kv_cut = kv_shadow_cut,
-                                       .kv_remains = kv_shadow_remains,
+                                       .kv_remains = kv_shadow_open_damaged,
                                        .kv_hint = &fs,
                                        .workers = WORKER_INLINE,
                                        .salvage = true};

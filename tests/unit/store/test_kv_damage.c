@@ -130,7 +130,7 @@ static void tables_are_read_without_their_manifest(void **unused) {
     for (int i = 0; i < 2; i++) { /* the first time changes nothing */
         assert_int_equal(kv_leveldb_open(&kv, dir.path, false), DRAX_ECORRUPT);
         temp_dir_make(&scratch);
-        assert_int_equal(kv_leveldb_open_remains(&kv, dir.path, scratch.path, fs_posix()), 0);
+        assert_int_equal(kv_leveldb_open_damaged(&kv, dir.path, scratch.path, fs_posix()), 0);
         assert_int_equal(all_read(kv).shown, KEYS);
         kv_close(&kv);
         temp_dir_remove(&scratch);

@@ -1,4 +1,4 @@
-/* leveldb_remains.c: opens what is left of a database whose manifest is damaged.
+/* leveldb_open_damaged.c: opens what is left of a database whose manifest is damaged.
  *
  * Owns nothing beyond a call. Invariant: LevelDB's repair sees only symbolic links to the tables
  * and logs, so it changes nothing in the damaged directory.
@@ -36,7 +36,7 @@ static int files_link(const fs_t *fs, const char *directory, const char *scratch
     return rc;
 }
 
-int kv_leveldb_open_remains(kv_t **out, const char *directory, const char *scratch,
+int kv_leveldb_open_damaged(kv_t **out, const char *directory, const char *scratch,
                             const fs_t *fs) {
     kv_leveldb_t *self = NULL;
     char *text = NULL;
