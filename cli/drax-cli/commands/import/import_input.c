@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "broker/base/etcd_signature.h"
 #include "drax_node.h"
 
 typedef enum { KIND_ANY, KIND_JSON, KIND_RECORDS, KIND_NESTED, KIND_ENV, KIND_DIRECTORY } kind_t;
@@ -63,12 +64,10 @@ static int text_open(import_input_t *self, kind_t kind) {
                        kind == KIND_NESTED ? NULL : "nested JSON");
 }
 
-/* It begins with the header of bbolt's first meta page. A pipe cannot be looked into. */
+/* False for a pipe, because its first bytes cannot be read twice. */
 static bool is_etcd_snapshot(int fd) {
-    static const char signature[12] = {[8] = 4};
-    char head[sizeof signature];
-    return pread(fd, head, sizeof head, 0) == sizeof head &&
-           memcmp(head, signature, sizeof head) == 0;
+    uint8_t head[ETCD_SIGNATURE_BYTES];
+    return pread(fd, head, sizeof head, 0) == sizeof head && etcd_signature_matches(head);
 }
 
 int import_input_open(import_input_t *self, const cli_t *cli, const char *format,
