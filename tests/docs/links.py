@@ -3,7 +3,8 @@
 
     links.py TOP
 
-Pages: each relative link with its #anchor, each file named in `backticks`, and `symbol` in `file`.
+Pages: each relative link with its #anchor, each file or source folder named in `backticks`, and
+`symbol` in `file`.
 Comments, and the `rule:` of a broken variant: each source or page that they name. A section is
 named in quotes behind its page, as in: docs/internals/journal.md, "Starting". It is a heading, or
 what a paragraph begins with in bold.
@@ -23,6 +24,8 @@ FENCE = re.compile(r"^```.*?^```", re.M | re.S)
 LINK = re.compile(r"\[([^\]]*)\]\(([^)\s]+)\)")
 SYMBOL = re.compile(rf"`(\w+)`\s+in\s+`({NAME})`")
 TICKED = re.compile(rf"`({NAME})`")
+SOURCE = re.compile(
+    r"`((?:actors|bindings|broker|cli|docs|include|packaging|store|tests)/[\w./*-]*)`")
 COMMENT = {
     ".c": re.compile(r"/\*.*?\*/", re.S),
     ".h": re.compile(r"/\*.*?\*/", re.S),
@@ -71,6 +74,10 @@ class Tree:
             return any(fnmatch.fnmatch(end, pattern) for end in self.ends)
         return name in self.ends or name in self.elsewhere
 
+    def has_path(self, path: str) -> bool:
+        """Is there a file or folder with this whole path?"""
+        return any(self.top.glob(path.replace("NAME", "*").rstrip("/")))
+
     def headings(self, page: str) -> list[str]:
         """The headings of a page."""
         return re.findall(r"^#+ +(.+?) *$", FENCE.sub("", self.text(page)), re.M)
@@ -89,6 +96,8 @@ def page_check(tree: Tree, name: str) -> list[str]:
     """What a page points to and is not there."""
     text = FENCE.sub("", tree.text(name))
     wrong = [f"no file {file}" for file in TICKED.findall(text) if not tree.has(file)]
+    wrong += [f"no {path}" for path in SOURCE.findall(text)
+              if not re.fullmatch(NAME, path) and not tree.has_path(path)]
     for symbol, file in SYMBOL.findall(text):
         if tree.has(file) and not re.search(rf"\b{symbol}\b", tree.text(tree.page(file))):
             wrong.append(f"no {symbol} in {file}")
