@@ -1,34 +1,33 @@
 #!/usr/bin/python3
-"""folders.py PAGE: is the page's table of who may see whom that of includes.py?
+"""folders.py PAGE: checks that the page's map has exactly the folders of the source code.
 
-Prints the rows that the page lacks, as they should be there. Within a row a folder is named from
-the row's own top folder, or from broker/."""
+A row of the map starts with a folder, and its last column may name subfolders of that folder."""
+import re
 import sys
 from pathlib import Path
 
-from includes import CORE, CORE_SEES, MAY_SEE, SHOWS
+TOP = Path(__file__).resolve().parents[1]
+PARTS = ("actors", "broker", "cli", "include", "store")
+# These have hardly more than subfolders, and need no row.
+CONTAINERS = {"actors/", "cli/", "store/"}
+ROW = re.compile(r"^\| `([\w/-]+/)` \|[^|]*\|([^|]*)\|$", re.M)
 
 
-def short(folder: str, top: str) -> str:
-    """How a row of the folders below `top` names another folder."""
-    return folder.removeprefix(top + "/").removeprefix("broker/")
-
-
-def row(folder: str) -> str:
-    """A folder's row."""
-    top = folder.partition("/")[0]
-    names = [short(name, top) for name in MAY_SEE[folder].split()]
-    if folder == CORE:
-        names = [Path(name).name for name in CORE_SEES]
-    return f"| `{folder}/` | {', '.join(SHOWS[folder].split())} | {', '.join(names)} |"
+def mapped(page: str) -> set[str]:
+    """The folders that the map names."""
+    return {folder + below for folder, last in ROW.findall(page)
+            for below in ["", *re.findall(r"`([\w-]+/)`", last)]}
 
 
 def main(page: Path) -> int:
-    """The number of rows that are wrong, 1 at most."""
-    lines = page.read_text(encoding="utf-8").splitlines()
-    missing = [text for text in map(row, SHOWS) if text not in lines]
-    print("\n".join(missing) or f"{len(SHOWS)} folders, all in the table")
-    return int(bool(missing))
+    """Prints the differences, and returns 1 if there are any."""
+    named = mapped(page.read_text(encoding="utf-8"))
+    present = {f"{path.parent.relative_to(TOP)}/" for part in PARTS
+               for path in (TOP / part).rglob("*") if path.is_file()} - CONTAINERS
+    wrong = [f"the map lacks {folder}" for folder in sorted(present - named)]
+    wrong += [f"the map has {folder}, which does not exist" for folder in sorted(named - present)]
+    print("\n".join(wrong) or f"{len(present)} folders, all in the map")
+    return int(bool(wrong))
 
 
 if __name__ == "__main__":
