@@ -171,10 +171,10 @@ services_t *services_new(const settings_t *settings, const char *gateway, stats_
                                            .max_request_bytes = settings->max_request_bytes,
                                            .memory_bytes = memory_bytes,
                                            .timeouts = &context->timeouts,
-                                           .hint = &context->feeds,
-                                           .notified = feeds_notified,
-                                           .orphaned = feeds_orphaned,
-                                           .disconnected = feeds_disconnected});
+                                           .hint = &context->upstream_watches,
+                                           .notified = upstream_watches_notified,
+                                           .orphaned = upstream_watches_orphaned,
+                                           .disconnected = upstream_watches_disconnected});
     if (!context || !context->native) {
         log_error(log, "cannot create the client of the gateway: out of memory or descriptors");
         if (context)
@@ -194,7 +194,7 @@ services_t *services_new(const settings_t *settings, const char *gateway, stats_
     context->stats = stats;
     context->logins.share = token_lease_renew;
     context->logins.hint = context;
-    context->feeds.native = context->native;
+    context->upstream_watches.native = context->native;
     context->node = (node_t){.native = context->native,
                              .timeouts = &context->timeouts,
                              .leader_lost = on_leader_lost,
@@ -217,7 +217,7 @@ void services_destroy(services_t **self_p) {
     hasher_destroy(&context->hasher);
     token_leases_free(context);
     node_stop(&context->node);
-    feeds_free(&context->feeds);
+    upstream_watches_free(&context->upstream_watches);
     native_destroy(&context->native);
     free(self);
 }

@@ -3,12 +3,9 @@
  * The services are a client of this node's gateway, and hold no data. They reserve the memory for a
  * result before they take it, so it counts against the transport's limit.
  *
- *   pager, kv, deletion, txn, watch, lease, lock,
- *   election, cluster, hash, snapshot                the methods
- *   auth, login, token, throttle                     users and their logins
- *   reader, selection, pairs, events, candidacy      ranges, events and queues in etcd's form
- *   task, failure, node                              a call's life cycle, errors and headers
- *   feed, native, channel, encode, fields, timeout   the native client
+ *   kv/, watch/, concurrency/, auth/, lease, cluster, snapshot   the methods
+ *   task, failure, node               a call's life cycle, errors and headers
+ *   native, encode, fields, timeout   the client of the gateway
  */
 #ifndef DRAX_ACTORS_ETCD_SERVICES_H
 #define DRAX_ACTORS_ETCD_SERVICES_H

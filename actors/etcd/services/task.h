@@ -1,8 +1,8 @@
 /* task.h: the state of one etcd call while it is served.
  *
  * Each method has a service_t, and a struct of its own that begins with a task_t. A task proceeds
- * in steps, each of which is the callback of a native request, a feed or a timeout. A function that
- * ends a task may free it, so the caller must return without touching the task.
+ * in steps, each of which is the callback of a native request, an upstream watch or a timeout. A
+ * function that ends a task may free it, so the caller must return without touching the task.
  */
 #ifndef DRAX_ACTORS_ETCD_TASK_H
 #define DRAX_ACTORS_ETCD_TASK_H
@@ -12,7 +12,7 @@
 #include "actors/etcd/services/failure.h"
 #include "actors/etcd/services/node.h"
 #include "actors/etcd/services/snapshot.h"
-#include "actors/etcd/services/watch/feed.h"
+#include "actors/etcd/services/watch/upstream_watch.h"
 #include "broker/config/config.h"
 #include "broker/stats/stats.h"
 
@@ -22,7 +22,7 @@ typedef struct context {
     stats_etcd_t *stats;
     timeouts_t timeouts;
     native_t *native;
-    feeds_t feeds;
+    upstream_watches_t upstream_watches;
     node_t node;
     logins_t logins;
     snapshots_t *snapshots;

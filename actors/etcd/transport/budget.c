@@ -42,26 +42,26 @@ size_t budget_size(const budget_t *self, budget_pool_t pool) {
     return pool == BUDGET_REQUESTS ? requests : room - requests;
 }
 
-/* ---- accounts ---- */
+/* ---- shares ---- */
 
 static void holding_change(holding_t *self, budget_pool_t pool, size_t before, size_t after) {
     assert(self->bytes[pool] >= before);
     self->bytes[pool] = self->bytes[pool] - before + after;
 }
 
-void budget_set(budget_t *self, account_t *account, budget_pool_t pool, size_t bytes) {
-    size_t before = account->held.bytes[pool];
-    if (self->overdrawn == account && !account->collects) {
+void budget_set(budget_t *self, budget_share_t *share, budget_pool_t pool, size_t bytes) {
+    size_t before = share->held.bytes[pool];
+    if (self->overdrawn == share && !share->collects) {
         self->overdrawn = NULL;
         self->changed = true;
     }
     if (bytes == before)
         return;
-    account->held.bytes[pool] = bytes;
-    holding_change(account->connection, pool, before, bytes);
+    share->held.bytes[pool] = bytes;
+    holding_change(share->connection, pool, before, bytes);
     holding_change(&self->used, pool, before, bytes);
-    if (account->user)
-        holding_change(&account->user->held, pool, before, bytes);
+    if (share->user)
+        holding_change(&share->user->held, pool, before, bytes);
     self->changed |= bytes < before;
 }
 
@@ -77,48 +77,48 @@ static budget_user_t *user_find(budget_t *self, uint64_t id) {
     return user;
 }
 
-void budget_assign(budget_t *self, account_t *account, uint64_t id) {
-    budget_user_t *old = account->user;
+void budget_assign(budget_t *self, budget_share_t *share, uint64_t id) {
+    budget_user_t *old = share->user;
     if (id == (old ? old->id : 0))
         return;
-    budget_user_t *user = account->user = id ? user_find(self, id) : NULL;
+    budget_user_t *user = share->user = id ? user_find(self, id) : NULL;
     for (budget_pool_t pool = 0; pool < BUDGET_POOLS; pool++) {
         if (old)
-            holding_change(&old->held, pool, account->held.bytes[pool], 0);
+            holding_change(&old->held, pool, share->held.bytes[pool], 0);
         if (user)
-            holding_change(&user->held, pool, 0, account->held.bytes[pool]);
+            holding_change(&user->held, pool, 0, share->held.bytes[pool]);
     }
     if (user)
-        user->accounts++;
-    if (old && --old->accounts == 0) {
+        user->shares++;
+    if (old && --old->shares == 0) {
         RB_REMOVE(user_tree, &self->users, old);
         free(old);
     }
 }
 
-void budget_close(budget_t *self, account_t *account) {
-    account->collects = false;
-    budget_withdraw(self, account);
+void budget_close(budget_t *self, budget_share_t *share) {
+    share->collects = false;
+    budget_withdraw(self, share);
     for (budget_pool_t pool = 0; pool < BUDGET_POOLS; pool++)
-        budget_set(self, account, pool, 0);
-    budget_assign(self, account, 0);
+        budget_set(self, share, pool, 0);
+    budget_assign(self, share, 0);
 }
 
 /* ---- the line ---- */
 
-typedef enum { VERDICT_GRANTED, VERDICT_BEYOND_SHARE, VERDICT_NO_ROOM } verdict_t;
+typedef enum { VERDICT_GRANTED, VERDICT_HOLDS_ENOUGH, VERDICT_NO_ROOM } verdict_t;
 
 static bool holds_less(const holding_t *holder, const holding_t *used, budget_pool_t pool,
                        size_t size) {
     return !holder->bytes[pool] || holder->bytes[pool] + used->bytes[pool] < size;
 }
 
-bool budget_within_share(const budget_t *self, const account_t *account, budget_pool_t pool) {
-    return !account->user ||
-           holds_less(&account->user->held, &self->used, pool, budget_size(self, pool));
+bool budget_user_may_take(const budget_t *self, const budget_share_t *share, budget_pool_t pool) {
+    return !share->user ||
+           holds_less(&share->user->held, &self->used, pool, budget_size(self, pool));
 }
 
-static verdict_t verdict_of(budget_t *self, const account_t *account, budget_pool_t pool,
+static verdict_t verdict_of(budget_t *self, const budget_share_t *share, budget_pool_t pool,
                             size_t more) {
     size_t size = budget_size(self, pool);
     bool light = more <= size / LIGHT_PARTS;
@@ -126,65 +126,65 @@ static verdict_t verdict_of(budget_t *self, const account_t *account, budget_poo
     more = MIN_OF(more, size / 2);
     size += light ? size / RESERVE_PARTS : 0;
     verdict_t verdict = VERDICT_GRANTED;
-    if (!holds_less(account->connection, &self->used, pool, size) ||
-        (account->user && !holds_less(&account->user->held, &self->used, pool, size)))
-        verdict = VERDICT_BEYOND_SHARE;
+    if (!holds_less(share->connection, &self->used, pool, size) ||
+        (share->user && !holds_less(&share->user->held, &self->used, pool, size)))
+        verdict = VERDICT_HOLDS_ENOUGH;
     else if (self->used.bytes[pool] + more > size || (self->blocked[pool] && !light))
         verdict = VERDICT_NO_ROOM;
-    if (verdict != VERDICT_GRANTED && account->collects && !self->overdrawn)
-        self->overdrawn = account;
-    if (self->overdrawn == account)
+    if (verdict != VERDICT_GRANTED && share->collects && !self->overdrawn)
+        self->overdrawn = share;
+    if (self->overdrawn == share)
         return VERDICT_GRANTED;
     self->blocked[pool] |= verdict == VERDICT_NO_ROOM;
     return verdict;
 }
 
-static void wait_begin(budget_t *self, account_t *account, budget_pool_t pool, size_t more) {
-    budget_withdraw(self, account); /* a stream asks for its next request again later */
-    account->pool = pool;
-    account->wanted = more;
+static void wait_begin(budget_t *self, budget_share_t *share, budget_pool_t pool, size_t more) {
+    budget_withdraw(self, share); /* a stream asks for its next request again later */
+    share->pool = pool;
+    share->wanted = more;
     self->waiting++;
 }
 
-bool budget_ask(budget_t *self, account_t *account, budget_pool_t pool, size_t more) {
+bool budget_ask(budget_t *self, budget_share_t *share, budget_pool_t pool, size_t more) {
     assert(more > 0 && (pool == BUDGET_REQUESTS || pool == BUDGET_RESPONSES));
-    if (account->wanted && account->pool == pool) {
-        account->wanted = MAX_OF(more, account->wanted);
+    if (share->wanted && share->pool == pool) {
+        share->wanted = MAX_OF(more, share->wanted);
         return false;
     }
-    if (verdict_of(self, account, pool, more) == VERDICT_GRANTED)
+    if (verdict_of(self, share, pool, more) == VERDICT_GRANTED)
         return true;
-    wait_begin(self, account, pool, more);
-    TAILQ_INSERT_TAIL(&self->line, account, link);
+    wait_begin(self, share, pool, more);
+    TAILQ_INSERT_TAIL(&self->line, share, link);
     return false;
 }
 
-void budget_wait_first(budget_t *self, account_t *account, budget_pool_t pool, size_t more) {
-    wait_begin(self, account, pool, more);
-    TAILQ_INSERT_HEAD(&self->line, account, link);
+void budget_wait_first(budget_t *self, budget_share_t *share, budget_pool_t pool, size_t more) {
+    wait_begin(self, share, pool, more);
+    TAILQ_INSERT_HEAD(&self->line, share, link);
     self->changed = true;
 }
 
-void budget_withdraw(budget_t *self, account_t *account) {
-    if (!account->wanted)
+void budget_withdraw(budget_t *self, budget_share_t *share) {
+    if (!share->wanted)
         return;
-    account->wanted = 0;
+    share->wanted = 0;
     self->waiting--;
     self->changed = true;
-    TAILQ_REMOVE(&self->line, account, link);
+    TAILQ_REMOVE(&self->line, share, link);
 }
 
 void budget_grant(budget_t *self, budget_granted_fn *granted) {
     if (!self->changed)
         return;
     self->blocked[BUDGET_REQUESTS] = self->blocked[BUDGET_RESPONSES] = false;
-    for (account_t *account = TAILQ_FIRST(&self->line), *next; account; account = next) {
-        size_t more = account->wanted;
-        next = TAILQ_NEXT(account, link);
-        if (verdict_of(self, account, account->pool, more) != VERDICT_GRANTED)
+    for (budget_share_t *share = TAILQ_FIRST(&self->line), *next; share; share = next) {
+        size_t more = share->wanted;
+        next = TAILQ_NEXT(share, link);
+        if (verdict_of(self, share, share->pool, more) != VERDICT_GRANTED)
             continue;
-        budget_withdraw(self, account);
-        granted(account, account->pool, more);
+        budget_withdraw(self, share);
+        granted(share, share->pool, more);
     }
     self->changed = false;
 }

@@ -1,7 +1,8 @@
 /* budget.h: the memory of all clients together, and who has to wait for it.
  *
- * Each call has an account, which counts for its connection and for its user. Requests and
- * responses have a pool each, and a call that needs more of one than there is waits in line:
+ * A share is the memory that one call holds, or a connection apart from its calls. It counts for
+ * its connection and for its user. Requests and responses have a pool each, and a call that needs
+ * more of one than there is waits in line:
  *
  *  1. A connection, and likewise a user, gets more only while it holds less than what is free
  *     (broker/message/share.h). Others go past it meanwhile.
@@ -43,30 +44,30 @@ typedef struct holding {
 
 typedef struct budget_user {
     uint64_t id;
-    size_t accounts;
+    size_t shares;
     holding_t held;
     RB_ENTRY(budget_user) link;
 } budget_user_t;
 
 /* Set `connection`, and leave the rest zero. */
-typedef struct account {
+typedef struct budget_share {
     holding_t *connection;
     budget_user_t *user; /* NULL: it counts for no user */
     holding_t held;
     bool collects;      /* see rule 4 */
     budget_pool_t pool; /* for which it waits, */
     size_t wanted;      /* until it may hold this much more; 0: it does not wait */
-    TAILQ_ENTRY(account) link;
-} account_t;
+    TAILQ_ENTRY(budget_share) link;
+} budget_share_t;
 
 typedef struct budget {
     size_t limit;
     holding_t used;
-    TAILQ_HEAD(, account) line;
-    size_t waiting;             /* accounts in the line */
-    bool blocked[BUDGET_POOLS]; /* an account in the line lacks only room */
-    bool changed;               /* since budget_grant has gone through the line */
-    const account_t *overdrawn; /* rule 4 */
+    TAILQ_HEAD(, budget_share) line;
+    size_t waiting;                  /* shares in the line */
+    bool blocked[BUDGET_POOLS];      /* a share in the line lacks only room */
+    bool changed;                    /* since budget_grant has gone through the line */
+    const budget_share_t *overdrawn; /* rule 4 */
     RB_HEAD(user_tree, budget_user) users;
 } budget_t;
 
@@ -75,25 +76,25 @@ size_t budget_size(const budget_t *self, budget_pool_t pool);
 /* The sum of the pools that nobody can wait for. */
 size_t budget_fixed(const budget_t *self);
 
-/* Moves an account to the user `id`, or to no user if `id` is 0 or memory has run out. */
-void budget_assign(budget_t *self, account_t *account, uint64_t id);
-/* Records what an account holds now, whether or not that fits. */
-void budget_set(budget_t *self, account_t *account, budget_pool_t pool, size_t bytes);
-/* Empties an account, and takes it out of the line and away from its user. */
-void budget_close(budget_t *self, account_t *account);
+/* Moves a share to the user `id`, or to no user if `id` is 0 or memory has run out. */
+void budget_assign(budget_t *self, budget_share_t *share, uint64_t id);
+/* Records what a share holds now, whether or not that fits. */
+void budget_set(budget_t *self, budget_share_t *share, budget_pool_t pool, size_t bytes);
+/* Empties a share, and takes it out of the line and away from its user. */
+void budget_close(budget_t *self, budget_share_t *share);
 
-/* Whether the account's user, if it has one, is within its share of a pool. */
-bool budget_within_share(const budget_t *self, const account_t *account, budget_pool_t pool);
-/* Returns true if the account may take `more` bytes of requests or responses now. Otherwise it is
+/* Whether rule 1 lets the share's user, if it has one, take more of a pool. */
+bool budget_user_may_take(const budget_t *self, const budget_share_t *share, budget_pool_t pool);
+/* Returns true if the share may take `more` bytes of requests or responses now. Otherwise it is
  * put in line, or keeps its place there. */
-bool budget_ask(budget_t *self, account_t *account, budget_pool_t pool, size_t more);
-/* Puts the account at the front of the line. */
-void budget_wait_first(budget_t *self, account_t *account, budget_pool_t pool, size_t more);
-/* Takes the account out of the line, if it is in it. */
-void budget_withdraw(budget_t *self, account_t *account);
+bool budget_ask(budget_t *self, budget_share_t *share, budget_pool_t pool, size_t more);
+/* Puts the share at the front of the line. */
+void budget_wait_first(budget_t *self, budget_share_t *share, budget_pool_t pool, size_t more);
+/* Takes the share out of the line, if it is in it. */
+void budget_withdraw(budget_t *self, budget_share_t *share);
 
-/* Is called for an account whose wait is over. It must record the `more` bytes with budget_set. */
-typedef void budget_granted_fn(account_t *account, budget_pool_t pool, size_t more);
+/* Is called for a share whose wait is over. It must record the `more` bytes with budget_set. */
+typedef void budget_granted_fn(budget_share_t *share, budget_pool_t pool, size_t more);
 /* Serves the line as far as there is room. */
 void budget_grant(budget_t *self, budget_granted_fn *granted);
 

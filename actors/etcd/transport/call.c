@@ -142,8 +142,8 @@ static bool is_timed(const stream_t *self) {
 static void duration_record(const stream_t *self) {
     uint64_t took_us = clock_now_us() - self->began_us;
     timing_add(&self->server->options.stats->took, took_us);
-    if (self->figures)
-        timing_add(&self->figures->took, took_us);
+    if (self->metrics)
+        timing_add(&self->metrics->took, took_us);
 }
 
 static void call_end(stream_t *self, const problem_t *outcome) {
@@ -153,7 +153,7 @@ static void call_end(stream_t *self, const problem_t *outcome) {
     stream_set_serving(self, false);
     self->held = self->kept = 0;
     stream_end(self, outcome);
-    stream_account(self);
+    stream_memory_record(self);
 }
 
 void call_finish(call_t *self) {
@@ -237,11 +237,11 @@ bool call_keep(call_t *self, size_t bytes) {
     if (bytes > stream->kept && bytes > BOUND_SMALL_BYTES && !stream->ended &&
         (budget->used.bytes[BUDGET_KEPT] + bytes - stream->kept >
              budget_size(budget, BUDGET_KEPT) ||
-         !budget_within_share(budget, &stream->account, BUDGET_KEPT)))
+         !budget_user_may_take(budget, &stream->share, BUDGET_KEPT)))
         return false;
     stream->kept = bytes > BOUND_SMALL_BYTES ? bytes : 0;
     stream->request_bytes = single ? 0 : stream->request_bytes;
-    stream_account(stream);
+    stream_memory_record(stream);
     return true;
 }
 

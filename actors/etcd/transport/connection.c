@@ -15,22 +15,21 @@
 /* An output buffer up to this size is kept for the next output. */
 #define KEPT_BYTES ((size_t) 4 << 10)
 
-static void connection_account(connection_t *self) {
+static void connection_memory_record(connection_t *self) {
     size_t bytes = 0;
     if (!self->dead) {
         bytes = self->in.size + self->out.size + (self->tls ? tls_memory(self->tls) : 0);
         if (self->protocol && self->protocol->memory)
             bytes += self->protocol->memory(self);
     }
-    if (!self->account.held.bytes[BUDGET_BUFFERS])
+    if (!self->share.held.bytes[BUDGET_BUFFERS])
         self->buffered_ms = self->server->now_ms;
-    budget_set(&self->server->budget, &self->account, BUDGET_BUFFERS,
-               bytes > KEPT_BYTES ? bytes : 0);
+    budget_set(&self->server->budget, &self->share, BUDGET_BUFFERS, bytes > KEPT_BYTES ? bytes : 0);
 }
 
 static void connection_kill(connection_t *self) {
     self->dead = true;
-    connection_account(self);
+    connection_memory_record(self);
     connection_mark_idle(self);
     connection_mark_changed(self);
 }
@@ -77,7 +76,7 @@ connection_t *connection_open(server_t *server, void *socket, const char *peer, 
         .socket = socket,
         .id = ++server->last_connection_id,
         .deadline_ms = now_ms + (surplus ? BOUND_LINGER_MS : greeting_ms),
-        .account = {.connection = &self->held},
+        .share = {.connection = &self->held},
         .surplus = surplus,
     };
     (void) snprintf(self->peer, sizeof self->peer, "%s", peer);
@@ -85,7 +84,7 @@ connection_t *connection_open(server_t *server, void *socket, const char *peer, 
     TAILQ_INSERT_TAIL(&server->connections, self, link);
     connection_mark_idle(self);
     server->surplus_count += surplus;
-    budget_set(&server->budget, &self->account, BUDGET_CONNECTIONS, server->connection_bytes);
+    budget_set(&server->budget, &self->share, BUDGET_CONNECTIONS, server->connection_bytes);
     metric_set(&server->options.stats->connections, ++server->connection_count);
     return self;
 }
@@ -106,7 +105,7 @@ void connection_close(connection_t **pointer) {
         stream_release(stream);
     }
     assert(!self->idle);
-    budget_close(&server->budget, &self->account);
+    budget_close(&server->budget, &self->share);
     TAILQ_REMOVE(&server->changed, self, changed_link);
     TAILQ_REMOVE(&server->connections, self, link);
     server->surplus_count -= self->surplus;
@@ -213,11 +212,11 @@ void connection_receive(connection_t *self, slice_t bytes, uint64_t now_ms) {
         buffer_append(&self->in, bytes.data, bytes.size);
     else
         (server->options.certificates ? encrypted_receive : plain_receive)(self, bytes);
-    connection_account(self);
+    connection_memory_record(self);
     /* A few bytes can claim a ClientHello that is far larger than any real one. */
     if (full && connection_is_handshaking(self) &&
         (self->in.size > BOUND_HANDSHAKE_INPUT_BYTES ||
-         self->account.held.bytes[BUDGET_BUFFERS] >= BOUND_HELLO_BYTES)) {
+         self->share.held.bytes[BUDGET_BUFFERS] >= BOUND_HELLO_BYTES)) {
         server_refused(server, "refused a TLS handshake for lack of memory");
         connection_kill(self);
     }
@@ -233,7 +232,7 @@ void connection_sweep(connection_t *self) {
         self->buffered_ms = server->now_ms;
         connection_receive(self, (slice_t){first.data, first.size}, server->now_ms);
         buffer_free(&first);
-    } else if (full && self->account.held.bytes[BUDGET_BUFFERS] && !handshake_waits(self) &&
+    } else if (full && self->share.held.bytes[BUDGET_BUFFERS] && !handshake_waits(self) &&
                server->now_ms >= self->buffered_ms + BOUND_STALL_MS) {
         server_evicted(server, "closed a connection whose client has stopped");
         connection_kill(self);
@@ -253,7 +252,7 @@ static void output_produce(connection_t *self) {
     }
     if (self->out.size == 0 && self->out.capacity > KEPT_BYTES)
         buffer_free(&self->out);
-    connection_account(self);
+    connection_memory_record(self);
 }
 
 static slice_t plain_output(connection_t *self) {
@@ -284,7 +283,7 @@ static void output_encrypt(connection_t *self) {
         tls_end(self->tls);
     else
         self->dead = tls_state(self->tls) == TLS_ENDED;
-    connection_account(self);
+    connection_memory_record(self);
 }
 
 slice_t connection_output(connection_t *self) {
@@ -301,5 +300,5 @@ void connection_sent(connection_t *self, size_t size) {
         tls_sent(self->tls, size);
     else
         plain_sent(self, size);
-    connection_account(self);
+    connection_memory_record(self);
 }

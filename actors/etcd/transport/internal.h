@@ -52,9 +52,9 @@ typedef struct stream {
     format_t format;
     shape_t shape;
     uint64_t began_us;            /* only for the metrics */
-    stats_etcd_method_t *figures; /* of its method; NULL if it has none */
+    stats_etcd_method_t *metrics; /* of its method; NULL if it has none */
 
-    account_t account;
+    budget_share_t share;
     bool identified;      /* the services have said whose call it is */
     bool stalled;         /* at the last sweep */
     size_t request_bytes; /* granted for the request that is arriving or being served */
@@ -141,7 +141,7 @@ struct connection {
     buffer_t in;  /* what the protocol has not taken yet */
     buffer_t out; /* before encryption */
     size_t out_sent;
-    account_t account;    /* its user is that of its oldest call */
+    budget_share_t share; /* its user is that of its oldest call */
     holding_t held;       /* with its streams */
     uint64_t buffered_ms; /* since when it has had input or output that has not moved */
     uint64_t read_ms;     /* when its client last read a part of a response */
@@ -249,7 +249,7 @@ void stream_wake(stream_t *self);
 stream_t *stream_next_due(server_t *server);
 
 /* Records the stream's memory in the budget, after it has changed. */
-void stream_account(stream_t *self);
+void stream_memory_record(stream_t *self);
 /* Ends the reservation for a response, if that response has come. */
 void stream_reservation_use(stream_t *self);
 
@@ -274,7 +274,7 @@ void stream_refuse(stream_t *self, const problem_t *outcome);
 void stream_abort(stream_t *self, const problem_t *outcome);
 
 static inline bool stream_waits(const stream_t *self, budget_pool_t pool) {
-    return self->account.wanted && self->account.pool == pool;
+    return self->share.wanted && self->share.pool == pool;
 }
 
 /* Queues a whole body, and ends the stream successfully unless that fails. */

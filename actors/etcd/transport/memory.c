@@ -30,39 +30,39 @@ bool memory_for_request(stream_t *self, size_t bytes) {
     if (bytes <= self->request_bytes || bytes <= BOUND_SMALL_BYTES)
         return true;
     if (!self->identified && handler->owner)
-        budget_assign(budget_of(self), &self->account, handler->owner(handler->self, &self->call));
+        budget_assign(budget_of(self), &self->share, handler->owner(handler->self, &self->call));
     self->identified = true;
     bool granted =
-        budget_ask(budget_of(self), &self->account, BUDGET_REQUESTS, bytes - self->request_bytes);
+        budget_ask(budget_of(self), &self->share, BUDGET_REQUESTS, bytes - self->request_bytes);
     if (!granted && self->request_bytes)
-        budget_wait_first(budget_of(self), &self->account, BUDGET_REQUESTS, bytes);
+        budget_wait_first(budget_of(self), &self->share, BUDGET_REQUESTS, bytes);
     self->request_bytes = granted ? bytes : 0;
-    stream_account(self);
+    stream_memory_record(self);
     return granted;
 }
 
 bool memory_for_response(stream_t *self, size_t bytes) {
     bool small = self->held + self->out_bytes + bytes <= BOUND_SMALL_BYTES;
     if (!small && bytes > self->reservation.bytes) {
-        if (!budget_ask(budget_of(self), &self->account, BUDGET_RESPONSES,
+        if (!budget_ask(budget_of(self), &self->share, BUDGET_RESPONSES,
                         bytes - self->reservation.bytes)) {
             if (self->reservation.bytes)
-                budget_wait_first(budget_of(self), &self->account, BUDGET_RESPONSES, bytes);
+                budget_wait_first(budget_of(self), &self->share, BUDGET_RESPONSES, bytes);
             self->reservation.bytes = 0;
             self->was_congested = true;
-            stream_account(self);
+            stream_memory_record(self);
             return false;
         }
         self->reservation.bytes = bytes;
         self->reservation.since_ms = self->server->now_ms;
-        stream_account(self);
+        stream_memory_record(self);
     }
     self->reservation.claimed = bytes >= self->reservation.bytes / 2;
     return true;
 }
 
-static void wait_ended(account_t *account, budget_pool_t pool, size_t more) {
-    stream_t *self = (stream_t *) ((char *) account - offsetof(stream_t, account));
+static void wait_ended(budget_share_t *share, budget_pool_t pool, size_t more) {
+    stream_t *self = (stream_t *) ((char *) share - offsetof(stream_t, share));
     if (pool == BUDGET_REQUESTS) {
         self->request_bytes = more;
         self->input_ms = self->server->now_ms;
@@ -71,7 +71,7 @@ static void wait_ended(account_t *account, budget_pool_t pool, size_t more) {
         self->reservation.since_ms = self->server->now_ms;
         self->reservation.claimed = false;
     }
-    stream_account(self);
+    stream_memory_record(self);
     stream_wake(self);
 }
 
@@ -125,7 +125,7 @@ void memory_sweep(stream_t *self) {
     uint64_t lasts_ms = self->shape == SHAPE_UNARY ? RESERVATION_MS : STREAM_RESERVATION_MS;
     if (self->reservation.bytes && server->now_ms >= self->reservation.since_ms + lasts_ms) {
         self->reservation.bytes = 0;
-        stream_account(self);
+        stream_memory_record(self);
     }
     if (!self->input_ended && !stream_awaits_input(self))
         self->input_ms = server->now_ms; /* it is not the client's turn */

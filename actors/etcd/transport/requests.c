@@ -55,8 +55,8 @@ static void version_reply(stream_t *self) {
 static void counting_begin(stream_t *self, const route_t *route) {
     if (route->kind != ROUTE_METHOD)
         return;
-    self->figures = &self->server->options.stats->methods[route->method];
-    metric_add(&self->figures->started, 1);
+    self->metrics = &self->server->options.stats->methods[route->method];
+    metric_add(&self->metrics->started, 1);
 }
 
 static bool room_check(stream_t *self, bool fits, problem_t *problem) {
@@ -283,7 +283,7 @@ static delivery_t frame_deliver(stream_t *self, const frame_t *frame, problem_t 
     }
     self->request_bytes = self->arena.bytes > BOUND_SMALL_BYTES ? bytes : 0;
     input_consume(self, frame->size);
-    stream_account(self);
+    stream_memory_record(self);
     if (self->route->kind == ROUTE_GRPC_HEALTH) {
         health_answer(self, request);
         request_free(self);
@@ -358,10 +358,10 @@ static bool many_deliver(stream_t *self, problem_t *problem) {
 
 void requests_deliver(stream_t *self) {
     problem_t problem;
-    if (!self->ended && !self->delivered && !self->account.wanted &&
+    if (!self->ended && !self->delivered && !self->share.wanted &&
         !(self->shape == SHAPE_STREAMS ? many_deliver : single_deliver)(self, &problem))
         stream_end(self, &problem);
     if (self->ended && !self->serving)
         request_free(self);
-    stream_account(self);
+    stream_memory_record(self);
 }

@@ -74,24 +74,23 @@ static void connection_user_update(connection_t *self) {
     const stream_t *stream = self->serving_count ? TAILQ_FIRST(&self->streams) : NULL;
     while (stream && !stream->serving)
         stream = TAILQ_NEXT(stream, sibling);
-    const budget_user_t *user = stream ? stream->account.user : NULL;
-    budget_assign(&self->server->budget, &self->account, user ? user->id : 0);
+    const budget_user_t *user = stream ? stream->share.user : NULL;
+    budget_assign(&self->server->budget, &self->share, user ? user->id : 0);
 }
 
 bool stream_set_user(stream_t *self, uint64_t id) {
     budget_t *budget = &self->server->budget;
     connection_t *connection = self->connection;
-    account_t *account = &self->account;
+    budget_share_t *share = &self->share;
     self->identified = true;
-    budget_set(budget, account, BUDGET_CALLS, 0);
-    budget_assign(budget, account, id);
-    bool within = budget_within_share(budget, account, BUDGET_CALLS);
-    budget_set(budget, account, BUDGET_CALLS, BOUND_CALL_BYTES);
-    if (account->user != connection->account.user) {
-        budget_set(budget, &connection->account, BUDGET_CONNECTIONS, 0);
-        within = within && budget_within_share(budget, account, BUDGET_CONNECTIONS);
-        budget_set(budget, &connection->account, BUDGET_CONNECTIONS,
-                   self->server->connection_bytes);
+    budget_set(budget, share, BUDGET_CALLS, 0);
+    budget_assign(budget, share, id);
+    bool within = budget_user_may_take(budget, share, BUDGET_CALLS);
+    budget_set(budget, share, BUDGET_CALLS, BOUND_CALL_BYTES);
+    if (share->user != connection->share.user) {
+        budget_set(budget, &connection->share, BUDGET_CONNECTIONS, 0);
+        within = within && budget_user_may_take(budget, share, BUDGET_CONNECTIONS);
+        budget_set(budget, &connection->share, BUDGET_CONNECTIONS, self->server->connection_bytes);
     }
     connection_user_update(connection);
     return within;
@@ -136,25 +135,25 @@ static size_t unless_small(size_t bytes) {
     return bytes > BOUND_SMALL_BYTES ? bytes : 0;
 }
 
-void stream_account(stream_t *self) {
+void stream_memory_record(stream_t *self) {
     budget_t *budget = &self->server->budget;
-    account_t *account = &self->account;
+    budget_share_t *share = &self->share;
     if (!self->connection)
         return;
     size_t unadmitted = self->in.size > self->request_bytes ? self->in.size : 0;
-    account->collects = self->held > 0;
-    budget_set(budget, account, BUDGET_REQUESTS, self->request_bytes);
-    budget_set(budget, account, BUDGET_RESPONSES,
+    share->collects = self->held > 0;
+    budget_set(budget, share, BUDGET_REQUESTS, self->request_bytes);
+    budget_set(budget, share, BUDGET_RESPONSES,
                unless_small(self->held + self->out_bytes) + self->reservation.bytes);
-    budget_set(budget, account, BUDGET_UPLOADS, unless_small(unadmitted));
-    budget_set(budget, account, BUDGET_KEPT, self->kept);
+    budget_set(budget, share, BUDGET_UPLOADS, unless_small(unadmitted));
+    budget_set(budget, share, BUDGET_KEPT, self->kept);
 }
 
 void stream_reservation_use(stream_t *self) {
     if (self->reservation.claimed)
         self->reservation.bytes = 0;
     self->reservation.claimed = false;
-    stream_account(self);
+    stream_memory_record(self);
 }
 
 static void input_drop(stream_t *self) {
@@ -196,7 +195,7 @@ stream_t *stream_new(connection_t *connection) {
         .call = {.connection = connection->id, .deadline_ms = UINT64_MAX},
         .server = server,
         .connection = connection,
-        .account = {.connection = &connection->held},
+        .share = {.connection = &connection->held},
         .input_room = BOUND_STREAM_WINDOW_BYTES,
         .began_us = clock_now_us(),
         .unserved_ms = UINT64_MAX,
@@ -208,7 +207,7 @@ stream_t *stream_new(connection_t *connection) {
     TAILQ_INSERT_TAIL(&connection->streams, self, sibling);
     connection_mark_idle(connection);
     unserved_set(self, true);
-    budget_set(&server->budget, &self->account, BUDGET_CALLS, BOUND_CALL_BYTES);
+    budget_set(&server->budget, &self->share, BUDGET_CALLS, BOUND_CALL_BYTES);
     metric_set(&server->options.stats->streams, ++server->stream_count);
     return self;
 }
@@ -220,8 +219,8 @@ void stream_free(stream_t *self) {
         due_leave(self);
     metric_set(&server->options.stats->streams, --server->stream_count);
     metric_add(&server->options.stats->answers[self->outcome.code], 1);
-    if (self->figures)
-        metric_add(&self->figures->handled[self->outcome.code], 1);
+    if (self->metrics)
+        metric_add(&self->metrics->handled[self->outcome.code], 1);
     arena_clear(&self->arena);
     free(self);
 }
@@ -233,7 +232,7 @@ void stream_release(stream_t *self) {
     connection_mark_idle(connection);
     connection_user_update(connection);
     unserved_set(self, false);
-    budget_close(&self->server->budget, &self->account);
+    budget_close(&self->server->budget, &self->share);
     self->connection = NULL;
     self->ended = true;
     input_drop(self);
@@ -268,7 +267,7 @@ bool stream_displace(server_t *server) {
 /* The first window of each call cannot be held back, and thousands of them add up. */
 static bool uploads_overflow(const stream_t *self) {
     const budget_t *budget = &self->server->budget;
-    return self->account.held.bytes[BUDGET_UPLOADS] &&
+    return self->share.held.bytes[BUDGET_UPLOADS] &&
            budget->used.bytes[BUDGET_UPLOADS] > budget_size(budget, BUDGET_UPLOADS);
 }
 
@@ -277,11 +276,11 @@ void stream_input(stream_t *self, slice_t bytes) {
     stream_wake(self);
     if (self->ended)
         return;
-    if (self->figures)
+    if (self->metrics)
         metric_add(&self->server->options.stats->received_bytes, bytes.size);
     buffer_append(&self->in, bytes.data, bytes.size);
     self->input_ms = self->connection->sent_ms = self->server->now_ms;
-    stream_account(self);
+    stream_memory_record(self);
     if (self->in.failed)
         stream_fail_no_memory(self);
     else if (uploads_overflow(self))
@@ -294,7 +293,7 @@ size_t stream_window(const stream_t *self) {
 }
 
 bool stream_awaits_input(const stream_t *self) {
-    return !self->ended && !self->input_ended && !self->account.wanted && !self->paused &&
+    return !self->ended && !self->input_ended && !self->share.wanted && !self->paused &&
            self->out_bytes < CALL_CONGESTED_BYTES && stream_window(self) &&
            (self->shape != SHAPE_STREAMS || self->in.size);
 }
@@ -316,7 +315,7 @@ static uint8_t *chunk_add(stream_t *self, size_t size) {
     if (!self->out_bytes)
         self->moved_ms = self->server->now_ms;
     self->out_bytes += size;
-    if (self->figures)
+    if (self->metrics)
         metric_add(&self->server->options.stats->sent_bytes, size);
     self->was_congested |= self->out_bytes >= CALL_CONGESTED_BYTES;
     return chunk->data;
@@ -350,7 +349,7 @@ void stream_consume(stream_t *self, size_t size) {
     STAILQ_REMOVE_HEAD(&self->out, link);
     self->out_bytes -= chunk->size;
     free(chunk);
-    stream_account(self);
+    stream_memory_record(self);
     if (self->was_congested && self->out_bytes < CALL_CONGESTED_BYTES)
         stream_wake(self);
 }
@@ -394,7 +393,7 @@ static void outcome_set(stream_t *self, const problem_t *outcome) {
     bool failed = outcome->code != GRPC_OK;
     self->ended = true;
     self->reservation.bytes = 0;
-    budget_withdraw(&self->server->budget, &self->account);
+    budget_withdraw(&self->server->budget, &self->share);
     self->outcome = *outcome;
     if (failed && self->call.irrevocable)
         problem_set(&self->outcome, GRPC_DATA_LOSS,
@@ -407,7 +406,7 @@ static void outcome_set(stream_t *self, const problem_t *outcome) {
     if (failed && self->format != FORMAT_GRPC && !self->broken)
         error_queue(self);
     input_drop(self);
-    stream_account(self);
+    stream_memory_record(self);
     stream_wake(self);
 }
 

@@ -20,7 +20,7 @@ typedef struct fixture {
 
 static const call_t attacker = {.connection = 1, .peer = "192.0.2.1"};
 static const call_t neighbour = {.connection = 2, .peer = "192.0.2.1"};
-static const call_t stranger = {.connection = 3, .peer = "192.0.2.2"};
+static const call_t other_address = {.connection = 3, .peer = "192.0.2.2"};
 
 static void logged(void *hint, log_level_t level, const char *actor, const char *text) {
     fixture_t *self = hint;
@@ -63,7 +63,7 @@ static void a_flood_blocks_only_its_own_connection(void **state) {
     assert_false(logins_blocked(logins, &neighbour, 0));
     assert_false(logins_blocked(logins, &(call_t){.connection = 1 + THROTTLE_SLOTS}, 0));
     assert_int_equal(logins_penalty_ms(logins, &neighbour, 0), 2000);
-    assert_int_equal(logins_penalty_ms(logins, &stranger, 0), 0);
+    assert_int_equal(logins_penalty_ms(logins, &other_address, 0), 0);
 }
 
 static void a_flood_does_not_hide_other_failures_in_the_log(void **state) {
@@ -71,7 +71,7 @@ static void a_flood_does_not_hide_other_failures_in_the_log(void **state) {
     for (unsigned i = 0; i < 1000; i++)
         logins_log_failure(&self->logins, &attacker, "why", "app", 0);
     assert_int_equal(self->lines, 10);
-    logins_log_failure(&self->logins, &stranger, "why", "app", 0);
+    logins_log_failure(&self->logins, &other_address, "why", "app", 0);
     assert_string_equal(self->line, "failed login: why address=192.0.2.2 unlogged=990 user=app");
     assert_int_equal(metric_get(&self->stats.logins_failed), 1001);
 }

@@ -9,13 +9,13 @@
 
 /* ---- Authenticate ---- */
 
-typedef struct attempt {
+typedef struct login_attempt {
     task_t task;
     timeout_t penalty;
     hashing_t *hashing;
     curve_key_t key; /* that the token names, if the password is correct */
     bool has_chosen; /* the user exists, and has a chosen password */
-} attempt_t;
+} login_attempt_t;
 
 static const Etcd__AuthenticateRequest *request_of(const task_t *task) {
     return task->message;
@@ -25,7 +25,7 @@ static void penalty_ended(void *hint) {
     task_fail(hint, &failure_wrong_password);
 }
 
-static void attempt_fail(task_t *task, const char *reason) {
+static void login_attempt_fail(task_t *task, const char *reason) {
     context_t *context = task->context;
     uint64_t now_ms = context->timeouts.now_ms;
     uint64_t penalty_ms = logins_penalty_ms(&context->logins, task->call, now_ms);
@@ -33,15 +33,15 @@ static void attempt_fail(task_t *task, const char *reason) {
     if (logins_blocked(&context->logins, task->call, now_ms))
         hasher_refuse(context->hasher, task->call->connection);
     if (penalty_ms)
-        timeout_start(&((attempt_t *) task)->penalty, &context->timeouts, penalty_ms, penalty_ended,
-                      task);
+        timeout_start(&((login_attempt_t *) task)->penalty, &context->timeouts, penalty_ms,
+                      penalty_ended, task);
     else
         penalty_ended(task);
 }
 
 static void token_reply(task_t *task) {
     context_t *context = task->context;
-    const token_t token = {.key = ((attempt_t *) task)->key,
+    const token_t token = {.key = ((login_attempt_t *) task)->key,
                            .expires_s = (clock_wall_ms() + 999) / 1000 +
                                         context->settings->etcd_token_ttl_s};
     char text[TOKEN_TEXT_BYTES];
@@ -63,20 +63,20 @@ static void attempt_refuse(task_t *task) {
 }
 
 static void chosen_checked(void *hint, hashing_outcome_t outcome, const char *hash) {
-    attempt_t *self = hint;
+    login_attempt_t *self = hint;
     (void) hash;
     if (outcome == HASHING_REFUSED)
         attempt_refuse(&self->task);
     else if (outcome == HASHING_DONE && self->has_chosen)
         token_reply(&self->task);
     else
-        attempt_fail(&self->task, self->has_chosen ? "the password is wrong"
-                                                   : "no user has this name and password");
+        login_attempt_fail(&self->task, self->has_chosen ? "the password is wrong"
+                                                         : "no user has this name and password");
 }
 
 /* An unknown user is checked too, so that the time of the response does not reveal the users. */
 static void hash_found(void *hint, const native_answer_t *answer) {
-    attempt_t *self = hint;
+    login_attempt_t *self = hint;
     char hash[BCRYPT_HASH_BYTES] = "";
     if (answer->code && answer->code != RPC_KEY_NOT_FOUND) {
         task_fail_native(&self->task, answer);
@@ -94,7 +94,7 @@ static void hash_found(void *hint, const native_answer_t *answer) {
 static void chosen_check(task_t *task) {
     const Etcd__AuthenticateRequest *request = request_of(task);
     if (!request->password[0] || !rpc_name_valid(slice_of_text(request->name))) {
-        attempt_fail(task, "the password is empty, or no user can have this name");
+        login_attempt_fail(task, "the password is empty, or no user can have this name");
         return;
     }
     task->requester.sender = (sender_t){.kind = SENDER_LOCAL};
@@ -119,7 +119,7 @@ static void holder_found(void *hint, const native_answer_t *answer) {
 
 static void password_check(task_t *task) {
     context_t *context = task->context;
-    curve_key_t *key = &((attempt_t *) task)->key;
+    curve_key_t *key = &((login_attempt_t *) task)->key;
     if (logins_blocked(&context->logins, task->call, context->timeouts.now_ms)) {
         attempt_refuse(task);
     } else if (!password_key(key, slice_of_text(request_of(task)->password))) {
@@ -158,11 +158,11 @@ static void authenticate_begin(task_t *task) {
 }
 
 static void authenticate_release(task_t *task) {
-    timeout_stop(&((attempt_t *) task)->penalty);
-    hasher_cancel(task->context->hasher, &((attempt_t *) task)->hashing);
+    timeout_stop(&((login_attempt_t *) task)->penalty);
+    hasher_cancel(task->context->hasher, &((login_attempt_t *) task)->hashing);
 }
 
-const service_t authenticate_service = {.size = sizeof(attempt_t),
+const service_t authenticate_service = {.size = sizeof(login_attempt_t),
                                         .access = ACCESS_OPEN,
                                         .request = authenticate_begin,
                                         .release = authenticate_release};

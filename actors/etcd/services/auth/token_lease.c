@@ -5,7 +5,8 @@
 
 #include "broker/base/clock.h"
 
-#define RENEWALS_MAX 1024u /* under way; a token that finds no room is shared at its next use */
+#define TOKEN_RENEWALS_MAX                                                                         \
+    1024u /* under way; a token that finds no room is shared at its next use */
 
 static void lease_request_encode(encoder_t *out, method_t method, int64_t lease) {
     encode_method(out, method, 1);
@@ -21,16 +22,16 @@ typedef struct token_renewal {
     requester_t requester;
     native_request_t request;
     LIST_ENTRY(token_renewal) link;
-} renewal_t;
+} token_renewal_t;
 
-static void renewal_free(renewal_t *self) {
+static void renewal_free(token_renewal_t *self) {
     native_cancel(&self->request);
     LIST_REMOVE(self, link);
     self->context->token_renewal_count--;
     free(self);
 }
 
-static void renewal_send(renewal_t *self, native_answered_fn *answered) {
+static void renewal_send(token_renewal_t *self, native_answered_fn *answered) {
     native_ask(self->context->native, &self->requester, &self->request, NATIVE_REPEATABLE, answered,
                self);
 }
@@ -41,7 +42,7 @@ static void grant_answered(void *hint, const native_answer_t *answer) {
 }
 
 static void keepalive_answered(void *hint, const native_answer_t *answer) {
-    renewal_t *self = hint;
+    token_renewal_t *self = hint;
     encoder_t *body = &self->request.body;
     if (answer->code != RPC_LEASE_NOT_FOUND) {
         renewal_free(self);
@@ -57,7 +58,8 @@ static void keepalive_answered(void *hint, const native_answer_t *answer) {
 
 bool token_lease_renew(void *hint, const token_t *token, int64_t lease) {
     context_t *context = hint;
-    renewal_t *self = context->token_renewal_count < RENEWALS_MAX ? calloc(1, sizeof *self) : NULL;
+    token_renewal_t *self =
+        context->token_renewal_count < TOKEN_RENEWALS_MAX ? calloc(1, sizeof *self) : NULL;
     if (!self)
         return false;
     self->context = context;
@@ -72,7 +74,7 @@ bool token_lease_renew(void *hint, const token_t *token, int64_t lease) {
 }
 
 void token_leases_free(context_t *context) {
-    for (renewal_t *renewal = LIST_FIRST(&context->token_renewals), *next; renewal;
+    for (token_renewal_t *renewal = LIST_FIRST(&context->token_renewals), *next; renewal;
          renewal = next) {
         next = LIST_NEXT(renewal, link);
         renewal_free(renewal);

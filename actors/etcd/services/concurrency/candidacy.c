@@ -5,7 +5,8 @@
 
 #define SUFFIX_BYTES 18u /* a slash, and a lease id with its sign */
 
-bool candidates_open(candidates_t *self, ProtobufCBinaryData name, const feed_handler_t *handler) {
+bool candidates_open(candidates_t *self, ProtobufCBinaryData name,
+                     const upstream_watch_handler_t *handler) {
     task_t *task = &self->reader.task;
     if (name.len > LIMIT_KEY_BYTES - SUFFIX_BYTES) {
         task_fail(task, &failure_key_too_long);
@@ -24,10 +25,10 @@ bool candidates_open(candidates_t *self, ProtobufCBinaryData name, const feed_ha
     self->range.range_end = (ProtobufCBinaryData){name.len + 1, self->bounds.data + name.len + 1};
     self->range.sort_target = ETCD__SORT_TARGET__CREATE;
     self->range.limit = 1;
-    self->feed = (feed_t){.feeds = &task->context->feeds,
-                          .requester = &task->requester,
-                          .handler = handler,
-                          .hint = self};
+    self->upstream = (upstream_watch_t){.watches = &task->context->upstream_watches,
+                                        .requester = &task->requester,
+                                        .handler = handler,
+                                        .hint = self};
     if (task_keep(task, &self->kept_bytes, 2 * self->bounds.capacity))
         return true;
     task_fail(task, &failure_too_many_waits);
@@ -35,16 +36,16 @@ bool candidates_open(candidates_t *self, ProtobufCBinaryData name, const feed_ha
 }
 
 void candidates_watch(candidates_t *self, span_t span) {
-    feed_close(&self->feed);
+    upstream_watch_close(&self->upstream);
     (void) task_hold(&self->reader.task, &self->reader.held_bytes, 0); /* only one key is left */
-    self->feed.span = span;
-    self->feed.next = self->reader.revision + 1;
-    feed_resume(&self->feed);
+    self->upstream.span = span;
+    self->upstream.next = self->reader.revision + 1;
+    upstream_watch_resume(&self->upstream);
 }
 
 void candidates_release(task_t *task) {
     candidates_t *self = (candidates_t *) task;
-    feed_close(&self->feed);
+    upstream_watch_close(&self->upstream);
     buffer_free(&self->bounds);
     range_release(task);
 }

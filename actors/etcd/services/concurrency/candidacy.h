@@ -14,13 +14,14 @@ typedef struct candidates {
     reader_t reader;
     buffer_t bounds;          /* NAME/ and NAME0 */
     Etcd__RangeRequest range; /* of the whole queue, oldest first, with a limit of 1 */
-    feed_t feed;
+    upstream_watch_t upstream;
     size_t kept_bytes;
 } candidates_t;
 
-/* Prepares `range`, and `feed` except for its span. Returns false, and ends the task, if the name
- * is too long or there is no memory. */
-bool candidates_open(candidates_t *self, ProtobufCBinaryData name, const feed_handler_t *handler);
+/* Prepares `range`, and `upstream` except for its span. Returns false, and ends the task, if the
+ * name is too long or there is no memory. */
+bool candidates_open(candidates_t *self, ProtobufCBinaryData name,
+                     const upstream_watch_handler_t *handler);
 /* Follows the changes of `span` after the revision of the last read. */
 void candidates_watch(candidates_t *self, span_t span);
 /* The `release` of such a method. */

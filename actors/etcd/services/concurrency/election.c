@@ -113,8 +113,8 @@ static void observed_read(task_t *task, const failure_t *failure) {
 
 /* Reads the leader again, but not before the client has caught up. */
 static void observer_restart(candidates_t *self) {
-    feed_close(&self->feed);
-    self->feed.next = 0;
+    upstream_watch_close(&self->upstream);
+    self->upstream.next = 0;
     if (!call_congested(self->reader.task.call))
         range_read(&self->reader, &self->range, observed_read);
 }
@@ -124,8 +124,8 @@ static void observed_changed(void *hint, elements_t changes, uint64_t from) {
     task_t *task = hint;
     pair_list_t *leader = &self->reader.selection.pairs;
     if (changes.count && !call_reserve(task->call, changes.bytes.size)) {
-        feed_close(&self->feed);
-        self->feed.next = from;
+        upstream_watch_close(&self->upstream);
+        self->upstream.next = from;
         return;
     }
     for (fields_t change; elements_next_map(&changes, &change);) {
@@ -142,7 +142,7 @@ static void observed_changed(void *hint, elements_t changes, uint64_t from) {
     }
     call_unreserve(task->call); /* the changes may all have been of other candidates */
     if (!call_congested(task->call))
-        feed_resume(&self->feed);
+        upstream_watch_resume(&self->upstream);
 }
 
 static void observed_lost(void *hint, uint64_t compacted, const native_answer_t *refusal) {
@@ -153,7 +153,8 @@ static void observed_lost(void *hint, uint64_t compacted, const native_answer_t 
 }
 
 static void observe_begin(task_t *task) {
-    static const feed_handler_t handler = {.changed = observed_changed, .ended = observed_lost};
+    static const upstream_watch_handler_t handler = {.changed = observed_changed,
+                                                     .ended = observed_lost};
     candidates_t *self = (candidates_t *) task;
     if (candidates_open(self, ((const Etcd__LeaderRequest *) task->message)->name, &handler))
         observer_restart(self);
@@ -161,8 +162,8 @@ static void observe_begin(task_t *task) {
 
 static void observe_drained(task_t *task) {
     candidates_t *self = (candidates_t *) task;
-    if (self->feed.next)
-        feed_resume(&self->feed);
+    if (self->upstream.next)
+        upstream_watch_resume(&self->upstream);
     else if (task->request.state == REQUEST_IDLE)
         observer_restart(self);
 }

@@ -54,7 +54,7 @@ static bool waiter_abandoned(task_t *task) {
         return true; /* join_answered comes back here */
     if (!self->withdraws)
         return false;
-    feed_close(&self->candidates.feed);
+    upstream_watch_close(&self->candidates.upstream);
     native_cancel(&task->request);
     candidacy_change_encode(&task->request.body, slice_of(self->put.key), self->created, NULL);
     task_ask(task, NATIVE_WRITE, withdrawn);
@@ -136,7 +136,7 @@ static void ahead_read(task_t *task, const failure_t *failure) {
 /* Finds the youngest key that is older than the waiter's. */
 static void ahead_find(waiter_t *self) {
     Etcd__RangeRequest *range = &self->candidates.range;
-    feed_close(&self->candidates.feed);
+    upstream_watch_close(&self->candidates.upstream);
     range->sort_order = ETCD__SORT_ORDER__DESCEND;
     range->keys_only = true;
     range->max_create_revision = self->created > 1 ? self->created - 1 : -1; /* 0 is no filter */
@@ -152,7 +152,7 @@ static void ahead_changed(void *hint, elements_t changes, uint64_t from) {
             return;
         }
     }
-    feed_resume(&self->candidates.feed);
+    upstream_watch_resume(&self->candidates.upstream);
 }
 
 static void ahead_lost(void *hint, uint64_t compacted, const native_answer_t *refusal) {
@@ -249,7 +249,7 @@ static void lease_granted(void *hint, const native_answer_t *answer) {
 
 static void waiter_begin(waiter_t *self, ProtobufCBinaryData name, int64_t lease,
                          ProtobufCBinaryData value) {
-    static const feed_handler_t handler = {.changed = ahead_changed, .ended = ahead_lost};
+    static const upstream_watch_handler_t handler = {.changed = ahead_changed, .ended = ahead_lost};
     encoder_t *body = &task_of(self)->request.body;
     if (!candidates_open(&self->candidates, name, &handler))
         return;

@@ -177,9 +177,9 @@ static void page_ask(pager_t *self) {
 /* The memory is reserved first, so that a page is not read in vain. */
 static void pages_continue(pager_t *self) {
     call_t *call = task_of(self)->call;
-    self->waits =
+    self->awaits_drain =
         call_congested(call) || !call_reserve(call, reader_page_bytes(&self->reader) / 16 * 17);
-    if (!self->waits)
+    if (!self->awaits_drain)
         page_ask(self);
 }
 
@@ -233,7 +233,7 @@ static void sorted_continue(pager_t *self) {
         if (call_needs_size(call)) /* it fits, because it fits into memory */
             (void) call_set_size(call, later_part_size(self, sorted_rest(self), true));
     }
-    self->waits = true;
+    self->awaits_drain = true;
 }
 
 static void sorted_read(task_t *task, const failure_t *failure) {
@@ -257,9 +257,9 @@ void pager_send(pager_t *self, const Etcd__RangeRequest *request, pager_form_t f
 
 void pager_drained(task_t *task) {
     pager_t *self = (pager_t *) task;
-    if (!self->waits)
+    if (!self->awaits_drain)
         return;
-    self->waits = false;
+    self->awaits_drain = false;
     (sorts_by_key(self->reader.selection.request) ? pages_continue : sorted_continue)(self);
 }
 

@@ -20,10 +20,10 @@ typedef void pager_fn(pager_t *self);
 struct pager {
     reader_t reader;
     pager_form_t form;
-    uint64_t deleted; /* by a deletion that has been applied */
-    size_t parts;     /* that have been sent */
-    size_t sorted;    /* how many of the sorted pairs have been sent */
-    bool waits;       /* for the call to be drained */
+    uint64_t deleted;  /* by a deletion that has been applied */
+    size_t parts;      /* that have been sent */
+    size_t sorted;     /* how many of the sorted pairs have been sent */
+    bool awaits_drain; /* it continues in pager_drained */
     selection_t measure;
     uint64_t measured_bytes;
     pager_fn *measured;

@@ -12,7 +12,7 @@ void reader_page_encode(reader_t *self, const selection_t *selection) {
     bool later = self->revision != 0;
     selection_encode(selection, body);
     /* This node has reached the revision of a later page, so that needs no quorum. */
-    encode_flag(body, "stale", later ? !self->waits : request->serializable);
+    encode_flag(body, "stale", later ? !self->needs_quorum : request->serializable);
     encode_number(body, "revision",
                   request->revision > 0 ? request->revision : (int64_t) self->revision);
     if (!selection->measures && request->range_end.len)
@@ -21,9 +21,9 @@ void reader_page_encode(reader_t *self, const selection_t *selection) {
 }
 
 bool reader_page_repeats(reader_t *self, const native_answer_t *answer) {
-    if (!self->revision || self->waits || !native_is_future(answer))
+    if (!self->revision || self->needs_quorum || !native_is_future(answer))
         return false;
-    self->waits = true;
+    self->needs_quorum = true;
     return true;
 }
 

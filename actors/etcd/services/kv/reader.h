@@ -15,7 +15,7 @@ typedef struct reader {
     task_t task;
     selection_t selection;
     uint64_t revision; /* the store's, when the first page was read; 0 before that */
-    bool waits;        /* later pages are linearizable, because storage has restarted */
+    bool needs_quorum; /* later pages are linearizable, because storage has restarted */
     size_t held_bytes;
     range_read_fn *done;
 } reader_t;

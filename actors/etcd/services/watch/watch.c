@@ -1,19 +1,21 @@
-/* watch.c: the method Watch. A stream has any number of watchers, and each watcher has one feed.
+/* watch.c: the method Watch. A stream has any number of watchers, each with one upstream watch.
  *
  * Requests are served one at a time, because clients match the responses by their order.
  *
- * Back-pressure has two stages. While the stream is congested, its feeds get no more credit. If the
- * credit that they already have brings in more than EXCESS_BYTES, further notifications are dropped
- * and their feeds are closed. Such a watcher is stalled until the stream has drained, and then
- * continues from the history. So a slow client costs bounded memory, however many watchers it has.
- * The same happens to a notification for which the port has no memory at the moment.
+ * Back-pressure has two stages. While the stream is congested, its upstream watches get no more
+ * credit. If the credit that they already have brings in more than EXCESS_BYTES, further
+ * notifications are dropped and their upstream watches are closed. Such a watcher is suspended
+ * until the stream has drained, and then continues from the history. So a slow client costs bounded
+ * memory, however many watchers it has. The same happens to a notification for which the port has
+ * no memory at the moment.
  *
  * As in etcd, a watch that is not allowed is refused in a response, and the stream goes on. But the
  * stream ends with the error if its login ceases to be valid, or if the client can send no more
  * requests and has no watcher left, because some clients ignore such a response and would wait.
  *
  * Invariants
- *  1. All feeds of a stream have one origin, so a response to watch_progress follows their events.
+ *  1. All upstream watches of a stream have one origin, so a response to watch_progress follows
+ *     their events.
  *  2. A reported progress is a revision up to which every watcher has been sent everything, and is
  *     not below any event that was sent. Clients resume from it.
  */
@@ -26,30 +28,30 @@
 #include "broker/base/minmax.h"
 
 #define EXCESS_BYTES (2u << 20)
-#define REOPEN_BATCH 32u /* feeds that are reopened at a time */
+#define REOPEN_BATCH 32u /* upstream watches that are reopened at a time */
 #define REOPEN_PAUSE_MS 10u
 #define PROGRESS_RETRY_MS 20u
 #define NO_WATCH_ID (-1)
 #define TOO_MANY_TEXT "drax: too many watches"
 
 typedef struct watcher {
-    struct stream *stream;
-    feed_t feed;
+    struct watch_stream *stream;
+    upstream_watch_t upstream;
     event_options_t options;
-    bool progress_notify, stalled;
+    bool progress_notify, suspended;
     uint64_t start_revision;   /* as requested */
     uint64_t created_revision; /* 0 until the client has been told of the watcher */
     uint64_t sent_ms;          /* the time of its last response */
     size_t kept_bytes;
     RB_ENTRY(watcher) by_id;
-    TAILQ_ENTRY(watcher) in_stalled;
-    uint8_t bounds[]; /* the start and the end of the feed's span */
+    TAILQ_ENTRY(watcher) in_suspended;
+    uint8_t bounds[]; /* the start and the end of the upstream watch's span */
 } watcher_t;
 
-typedef struct stream {
+typedef struct watch_stream {
     task_t task; /* its native request is for watch_progress */
     RB_HEAD(watcher_tree, watcher) watchers;
-    TAILQ_HEAD(, watcher) stalled;
+    TAILQ_HEAD(, watcher) suspended;
     size_t count;
     int64_t next_id;
     bool creating; /* a watcher has not been announced yet */
@@ -62,11 +64,11 @@ typedef struct stream {
     struct {
         bool wanted;
         bool again;      /* the client has asked again while it was waiting */
-        bool outdated;   /* a feed has begun again since watch_progress was sent */
+        bool outdated;   /* an upstream watch has begun since watch_progress was sent */
         uint64_t target; /* the store's revision when the client asked; 0: not known yet */
         timeout_t retry;
     } progress;
-} stream_t;
+} watch_stream_t;
 
 static int watcher_compare(const watcher_t *left, const watcher_t *right) {
     return (left->options.watch_id > right->options.watch_id) -
@@ -75,12 +77,12 @@ static int watcher_compare(const watcher_t *left, const watcher_t *right) {
 
 RB_GENERATE_INTERNAL(watcher_tree, watcher, by_id, watcher_compare, static __attribute__((unused)))
 
-static watcher_t *watcher_find(stream_t *self, int64_t id) {
+static watcher_t *watcher_find(watch_stream_t *self, int64_t id) {
     watcher_t wanted = {.options.watch_id = id};
     return RB_FIND(watcher_tree, &self->watchers, &wanted);
 }
 
-static void pause_update(stream_t *self) {
+static void pause_update(watch_stream_t *self) {
     call_pause(self->task.call, self->creating || self->task.request.state != REQUEST_IDLE);
 }
 
@@ -92,7 +94,7 @@ static Etcd__WatchResponse response_of(int64_t watch_id) {
     return response;
 }
 
-static void response_send(stream_t *self, Etcd__WatchResponse response, uint64_t revision) {
+static void response_send(watch_stream_t *self, Etcd__WatchResponse response, uint64_t revision) {
     Etcd__ResponseHeader header = node_header(&self->task.context->node, revision);
     if (response.compact_revision)
         header.revision = 0; /* as in etcd, so that no client resumes from it */
@@ -100,7 +102,7 @@ static void response_send(stream_t *self, Etcd__WatchResponse response, uint64_t
     call_send(self->task.call, &response.base);
 }
 
-static void refusal_send(stream_t *self, int64_t watch_id, const char *reason) {
+static void refusal_send(watch_stream_t *self, int64_t watch_id, const char *reason) {
     Etcd__WatchResponse response = response_of(watch_id);
     response.created = watch_id == NO_WATCH_ID;
     response.canceled = true;
@@ -109,7 +111,7 @@ static void refusal_send(stream_t *self, int64_t watch_id, const char *reason) {
 }
 
 /* May end the task. */
-static void denied_end(stream_t *self) {
+static void denied_end(watch_stream_t *self) {
     if (self->denial && self->requests_ended && !self->count)
         task_fail(&self->task, self->denial);
 }
@@ -121,7 +123,7 @@ static const char *denial_code_name(const failure_t *denial) {
 }
 
 /* clientv3 compares the whole reason with the text that Go makes of the error. */
-static void denial_send(stream_t *self, int64_t watch_id, const failure_t *denial) {
+static void denial_send(watch_stream_t *self, int64_t watch_id, const failure_t *denial) {
     char reason[LIMIT_PROBLEM_BYTES];
     snprintf(reason, sizeof reason, "rpc error: code = %s desc = %s", denial_code_name(denial),
              denial->text);
@@ -130,7 +132,7 @@ static void denial_send(stream_t *self, int64_t watch_id, const failure_t *denia
 }
 
 /* Ends the task. After `key on`, clientv3 opens another stream only if it is told UNAVAILABLE. */
-static void login_lost(stream_t *self, const native_answer_t *answer) {
+static void login_lost(watch_stream_t *self, const native_answer_t *answer) {
     if (answer->reason == REASON_NO_LOGIN)
         task_fail(&self->task, &failure_login_outdated);
     else
@@ -141,23 +143,23 @@ static void login_lost(stream_t *self, const native_answer_t *answer) {
 
 static void progress_ask(void *hint);
 
-static bool feeds_are_open(stream_t *self) {
+static bool all_are_open(watch_stream_t *self) {
     watcher_t *watcher;
     RB_FOREACH(watcher, watcher_tree, &self->watchers) {
-        if (watcher->feed.state != FEED_OPEN)
+        if (watcher->upstream.state != UPSTREAM_WATCH_OPEN)
             return false;
     }
     return true;
 }
 
-static void progress_retry(stream_t *self) {
+static void progress_retry(watch_stream_t *self) {
     /* Asking takes time in proportion to the number of watchers. */
     timeout_start(&self->progress.retry, &self->task.context->timeouts,
                   PROGRESS_RETRY_MS + self->count / 32, progress_ask, self);
 }
 
 static void progress_answered(void *hint, const native_answer_t *answer) {
-    stream_t *self = hint;
+    watch_stream_t *self = hint;
     uint64_t reached = field_number(&answer->fields, "progress");
     if (answer->code == RPC_PERMISSION_DENIED) {
         login_lost(self, answer);
@@ -167,7 +169,7 @@ static void progress_answered(void *hint, const native_answer_t *answer) {
         self->progress.target = field_number(&answer->fields, "revision");
     pause_update(self);
     if (!reached || reached < self->progress.target || reached < self->sent_revision ||
-        self->progress.outdated || !feeds_are_open(self)) {
+        self->progress.outdated || !all_are_open(self)) {
         progress_retry(self);
         return;
     }
@@ -180,12 +182,12 @@ static void progress_answered(void *hint, const native_answer_t *answer) {
 }
 
 static void progress_ask(void *hint) {
-    stream_t *self = hint;
+    watch_stream_t *self = hint;
     encoder_t *body = &self->task.request.body;
     timeout_stop(&self->progress.retry);
     if (call_congested(self->task.call))
         return; /* watch_drained asks again */
-    if (!feeds_are_open(self)) {
+    if (!all_are_open(self)) {
         progress_retry(self);
         return;
     }
@@ -193,7 +195,7 @@ static void progress_ask(void *hint) {
     encode_method(body, METHOD_WATCH_PROGRESS, 1);
     pack_array(&body->bytes, self->count);
     RB_FOREACH(watcher, watcher_tree, &self->watchers) {
-        pack_uint(&body->bytes, watcher->feed.id);
+        pack_uint(&body->bytes, watcher->upstream.id);
     }
     encode_options(body);
     self->progress.outdated = false;
@@ -204,11 +206,11 @@ static void progress_ask(void *hint) {
 /* ---- watchers ---- */
 
 static void watcher_free(watcher_t *self) {
-    stream_t *stream = self->stream;
+    watch_stream_t *stream = self->stream;
     metric_t *watches = &stream->task.context->stats->watches;
-    feed_close(&self->feed);
-    if (self->stalled)
-        TAILQ_REMOVE(&stream->stalled, self, in_stalled);
+    upstream_watch_close(&self->upstream);
+    if (self->suspended)
+        TAILQ_REMOVE(&stream->suspended, self, in_suspended);
     RB_REMOVE(watcher_tree, &stream->watchers, self);
     stream->count--;
     metric_set(watches, metric_get(watches) - 1);
@@ -231,19 +233,19 @@ static void watcher_announce(watcher_t *self, uint64_t revision) {
 
 /* Gives the watcher credit, now or when the stream has drained. */
 static void watcher_continue(watcher_t *self) {
-    if (self->stalled)
+    if (self->suspended)
         return;
-    self->stalled = call_congested(self->stream->task.call);
-    if (self->stalled)
-        TAILQ_INSERT_TAIL(&self->stream->stalled, self, in_stalled);
+    self->suspended = call_congested(self->stream->task.call);
+    if (self->suspended)
+        TAILQ_INSERT_TAIL(&self->stream->suspended, self, in_suspended);
     else
-        feed_resume(&self->feed);
+        upstream_watch_resume(&self->upstream);
 }
 
 static void watcher_opened(void *hint, uint64_t revision) {
     watcher_t *self = hint;
     self->stream->progress.outdated = true;
-    self->options.compacted = self->feed.compacted_start;
+    self->options.compacted = self->upstream.compacted_start;
     if (self->created_revision)
         return;
     watcher_announce(self, revision);
@@ -256,12 +258,12 @@ static uint32_t heartbeat_of(uint32_t interval_ms) {
 }
 
 static void watcher_idle(watcher_t *self) {
-    stream_t *stream = self->stream;
+    watch_stream_t *stream = self->stream;
     const context_t *context = stream->task.context;
-    uint64_t revision = self->feed.next - 1; /* ahead of the store if the watch starts later */
+    uint64_t revision = self->upstream.next - 1; /* ahead of the store if the watch starts later */
     revision = MIN_OF(revision, context->node.revision);
     /* The heartbeat that is nearest to the end of the interval counts. */
-    uint64_t idle_ms = context->settings->etcd_progress_ms - self->feed.heartbeat_ms / 2;
+    uint64_t idle_ms = context->settings->etcd_progress_ms - self->upstream.heartbeat_ms / 2;
     if (!self->progress_notify || context->timeouts.now_ms < self->sent_ms + idle_ms || !revision ||
         revision + 1 < self->start_revision || call_congested(stream->task.call))
         return;
@@ -271,7 +273,7 @@ static void watcher_idle(watcher_t *self) {
 
 static void watcher_changed(void *hint, elements_t changes, uint64_t from) {
     watcher_t *self = hint;
-    stream_t *stream = self->stream;
+    watch_stream_t *stream = self->stream;
     if (!changes.count) {
         watcher_idle(self);
         return;
@@ -279,14 +281,14 @@ static void watcher_changed(void *hint, elements_t changes, uint64_t from) {
     bool congested = call_congested(stream->task.call);
     if ((congested && stream->excess_bytes >= EXCESS_BYTES) ||
         !call_reserve(stream->task.call, events_bytes(changes))) {
-        feed_close(&self->feed);
-        self->feed.next = from;
+        upstream_watch_close(&self->upstream);
+        self->upstream.next = from;
         watcher_continue(self);
         return;
     }
     stream->excess_bytes = congested ? stream->excess_bytes + changes.bytes.size : 0;
-    uint64_t past =
-        self->feed.next <= self->created_revision ? self->feed.next - 1 : self->created_revision;
+    uint64_t past = self->upstream.next <= self->created_revision ? self->upstream.next - 1
+                                                                  : self->created_revision;
     self->sent_ms = stream->task.context->timeouts.now_ms;
     if (events_send(&stream->task, &self->options, changes, past, &stream->sent_revision))
         watcher_continue(self);
@@ -302,7 +304,7 @@ static void watcher_compacted(watcher_t *self, uint64_t compacted) {
 }
 
 static void watcher_refused(watcher_t *self, const native_answer_t *refusal) {
-    stream_t *stream = self->stream;
+    watch_stream_t *stream = self->stream;
     int64_t id = self->created_revision ? self->options.watch_id : NO_WATCH_ID;
     if (refusal->code == RPC_PERMISSION_DENIED) {
         denial_send(stream, id, task_failure(&stream->task, refusal));
@@ -320,7 +322,7 @@ static void watcher_refused(watcher_t *self, const native_answer_t *refusal) {
 
 static void watcher_ended(void *hint, uint64_t compacted, const native_answer_t *refusal) {
     watcher_t *self = hint;
-    stream_t *stream = self->stream;
+    watch_stream_t *stream = self->stream;
     if (compacted) {
         watcher_compacted(self, compacted);
     } else if (stream->admitted && refusal->code == RPC_PERMISSION_DENIED &&
@@ -335,9 +337,10 @@ static void watcher_ended(void *hint, uint64_t compacted, const native_answer_t 
 }
 
 /* Returns NULL if there is no memory. */
-static watcher_t *watcher_new(stream_t *stream, const Etcd__WatchCreateRequest *request,
+static watcher_t *watcher_new(watch_stream_t *stream, const Etcd__WatchCreateRequest *request,
                               span_t span) {
-    static const feed_handler_t handler = {watcher_opened, watcher_changed, watcher_ended};
+    static const upstream_watch_handler_t handler = {watcher_opened, watcher_changed,
+                                                     watcher_ended};
     watcher_t *self = calloc(1, sizeof *self + span.start.size + span.end.size);
     if (!self)
         return NULL;
@@ -352,21 +355,22 @@ static watcher_t *watcher_new(stream_t *stream, const Etcd__WatchCreateRequest *
         self->options.no_put |= request->filters[i] == ETCD__FILTER__NOPUT;
         self->options.no_delete |= request->filters[i] == ETCD__FILTER__NODELETE;
     }
-    self->feed = (feed_t){.feeds = &stream->task.context->feeds,
-                          .requester = &stream->task.requester,
-                          .handler = &handler,
-                          .hint = self,
-                          .span = span,
-                          .previous = request->prev_kv,
-                          .next = self->start_revision};
+    self->upstream = (upstream_watch_t){.watches = &stream->task.context->upstream_watches,
+                                        .requester = &stream->task.requester,
+                                        .handler = &handler,
+                                        .hint = self,
+                                        .span = span,
+                                        .previous = request->prev_kv,
+                                        .next = self->start_revision};
     if (self->progress_notify)
-        self->feed.heartbeat_ms = heartbeat_of(stream->task.context->settings->etcd_progress_ms);
+        self->upstream.heartbeat_ms =
+            heartbeat_of(stream->task.context->settings->etcd_progress_ms);
     return self;
 }
 
 /* ---- requests ---- */
 
-static const char *create_refusal(stream_t *self, const Etcd__WatchCreateRequest *request,
+static const char *create_refusal(watch_stream_t *self, const Etcd__WatchCreateRequest *request,
                                   span_t span) {
     if (span.end.size && slice_compare(span.start, span.end) >= 0)
         return "mvcc: watcher range is empty";
@@ -377,13 +381,13 @@ static const char *create_refusal(stream_t *self, const Etcd__WatchCreateRequest
     return NULL;
 }
 
-static int64_t id_choose(stream_t *self) {
+static int64_t id_choose(watch_stream_t *self) {
     while (watcher_find(self, self->next_id))
         self->next_id++;
     return self->next_id++;
 }
 
-static void create_serve(stream_t *self, const Etcd__WatchCreateRequest *request) {
+static void create_serve(watch_stream_t *self, const Etcd__WatchCreateRequest *request) {
     context_t *context = self->task.context;
     span_t span = span_of(request->key, request->range_end);
     const char *refusal = create_refusal(self, request, span);
@@ -391,7 +395,7 @@ static void create_serve(stream_t *self, const Etcd__WatchCreateRequest *request
         refusal_send(self, NO_WATCH_ID, refusal);
         return;
     }
-    /* The bounds count twice, because the feed's request has a copy of them. */
+    /* The bounds count twice, because the upstream request has a copy of them. */
     size_t kept_bytes = 0, bytes = sizeof(watcher_t) + 2 * (span.start.size + span.end.size);
     if (self->count == LIMIT_CLIENT_WATCHES || !task_keep(&self->task, &kept_bytes, bytes)) {
         call_log_refusal(self->task.call, TOO_MANY_TEXT);
@@ -399,7 +403,7 @@ static void create_serve(stream_t *self, const Etcd__WatchCreateRequest *request
         return;
     }
     if (!self->count)
-        TAILQ_INIT(&self->stalled);
+        TAILQ_INIT(&self->suspended);
     watcher_t *watcher = watcher_new(self, request, span);
     if (!watcher) {
         task_fail(&self->task, &failure_no_memory);
@@ -412,10 +416,10 @@ static void create_serve(stream_t *self, const Etcd__WatchCreateRequest *request
     metric_add(&context->stats->watches, 1);
     self->creating = true;
     pause_update(self);
-    feed_resume(&watcher->feed);
+    upstream_watch_resume(&watcher->upstream);
 }
 
-static void cancel_serve(stream_t *self, int64_t id) {
+static void cancel_serve(watch_stream_t *self, int64_t id) {
     watcher_t *watcher = watcher_find(self, id);
     if (!watcher)
         return;
@@ -426,7 +430,7 @@ static void cancel_serve(stream_t *self, int64_t id) {
 }
 
 static void watch_request(task_t *task) {
-    stream_t *self = (stream_t *) task;
+    watch_stream_t *self = (watch_stream_t *) task;
     const Etcd__WatchRequest *request = task->message;
     assert(!self->creating && task->request.state == REQUEST_IDLE);
     bool creates = request->request_case == ETCD__WATCH_REQUEST__REQUEST_CREATE_REQUEST;
@@ -449,39 +453,39 @@ static void watch_request(task_t *task) {
 }
 
 static void watch_requests_ended(task_t *task) {
-    stream_t *self = (stream_t *) task;
+    watch_stream_t *self = (watch_stream_t *) task;
     self->requests_ended = true;
     denied_end(self);
 }
 
-/* Closed feeds are reopened in batches. Otherwise they would all deliver at once, and most would be
- * closed again. */
-static void stalled_resume(void *hint) {
-    stream_t *self = hint;
-    for (size_t reopened = 0; !TAILQ_EMPTY(&self->stalled) && !call_congested(self->task.call);) {
-        watcher_t *watcher = TAILQ_FIRST(&self->stalled);
-        if (watcher->feed.state == FEED_CLOSED && reopened++ == REOPEN_BATCH) {
+/* Closed upstream watches are reopened in batches. Otherwise they would all deliver at once, and
+ * most would be closed again. */
+static void suspended_resume(void *hint) {
+    watch_stream_t *self = hint;
+    for (size_t reopened = 0; !TAILQ_EMPTY(&self->suspended) && !call_congested(self->task.call);) {
+        watcher_t *watcher = TAILQ_FIRST(&self->suspended);
+        if (watcher->upstream.state == UPSTREAM_WATCH_CLOSED && reopened++ == REOPEN_BATCH) {
             timeout_start(&self->reopen, &self->task.context->timeouts, REOPEN_PAUSE_MS,
-                          stalled_resume, self);
+                          suspended_resume, self);
             return;
         }
-        TAILQ_REMOVE(&self->stalled, watcher, in_stalled);
-        watcher->stalled = false;
-        feed_resume(&watcher->feed);
+        TAILQ_REMOVE(&self->suspended, watcher, in_suspended);
+        watcher->suspended = false;
+        upstream_watch_resume(&watcher->upstream);
     }
 }
 
 static void watch_drained(task_t *task) {
-    stream_t *self = (stream_t *) task;
+    watch_stream_t *self = (watch_stream_t *) task;
     self->excess_bytes = 0;
     if (!self->reopen.running)
-        stalled_resume(self);
+        suspended_resume(self);
     if (self->progress.wanted && task->request.state == REQUEST_IDLE)
         progress_retry(self);
 }
 
 static void watch_release(task_t *task) {
-    stream_t *self = (stream_t *) task;
+    watch_stream_t *self = (watch_stream_t *) task;
     timeout_stop(&self->reopen);
     timeout_stop(&self->progress.retry);
     watcher_t *watcher, *next;
@@ -490,7 +494,7 @@ static void watch_release(task_t *task) {
     }
 }
 
-const service_t watch_service = {.size = sizeof(stream_t),
+const service_t watch_service = {.size = sizeof(watch_stream_t),
                                  .stream = true,
                                  .access = ACCESS_WATCH,
                                  .request = watch_request,

@@ -47,17 +47,18 @@ bool jsonpb_scan(jsonpb_scan_t *self, slice_t text, size_t max_fields, problem_t
 
 /* ---- values ---- */
 
-typedef struct reader {
+typedef struct json_reader {
     arena_t *arena;
     problem_t *problem;
-} reader_t;
+} json_reader_t;
 
-static bool field_refuse(reader_t *self, const ProtobufCFieldDescriptor *field, const char *what) {
+static bool field_refuse(json_reader_t *self, const ProtobufCFieldDescriptor *field,
+                         const char *what) {
     return problem_set(self->problem, GRPC_INVALID_ARGUMENT, "drax: the field %s must be %s",
                        field->name, what);
 }
 
-static void *reader_alloc(reader_t *self, size_t size) {
+static void *reader_alloc(json_reader_t *self, size_t size) {
     void *memory = arena_alloc(self->arena, size);
     if (!memory)
         problem_no_memory(self->problem);
@@ -101,8 +102,8 @@ static bool enum_read(const json_t *value, const ProtobufCEnumDescriptor *type, 
     return known != NULL;
 }
 
-static bool bytes_read(reader_t *self, const ProtobufCFieldDescriptor *field, const json_t *value,
-                       ProtobufCBinaryData *out) {
+static bool bytes_read(json_reader_t *self, const ProtobufCFieldDescriptor *field,
+                       const json_t *value, ProtobufCBinaryData *out) {
     slice_t text = {(const uint8_t *) json_string_value(value), json_string_length(value)};
     out->data = reader_alloc(self, text.size * 3 / 4);
     if (!out->data)
@@ -112,8 +113,8 @@ static bool bytes_read(reader_t *self, const ProtobufCFieldDescriptor *field, co
 }
 
 /* jansson has refused a string that has a NUL or is not UTF-8. */
-static bool string_read(reader_t *self, const ProtobufCFieldDescriptor *field, const json_t *value,
-                        char **out) {
+static bool string_read(json_reader_t *self, const ProtobufCFieldDescriptor *field,
+                        const json_t *value, char **out) {
     if (!json_is_string(value))
         return field_refuse(self, field, "a string");
     size_t size = json_string_length(value) + 1;
@@ -123,11 +124,11 @@ static bool string_read(reader_t *self, const ProtobufCFieldDescriptor *field, c
     return *out != NULL;
 }
 
-static ProtobufCMessage *message_read(reader_t *self, const ProtobufCMessageDescriptor *type,
+static ProtobufCMessage *message_read(json_reader_t *self, const ProtobufCMessageDescriptor *type,
                                       const json_t *object);
 
-static bool value_read(reader_t *self, const ProtobufCFieldDescriptor *field, const json_t *value,
-                       void *out) {
+static bool value_read(json_reader_t *self, const ProtobufCFieldDescriptor *field,
+                       const json_t *value, void *out) {
     switch (field->type) {
     case PROTOBUF_C_TYPE_INT64:
     case PROTOBUF_C_TYPE_UINT64:
@@ -154,8 +155,8 @@ static bool value_read(reader_t *self, const ProtobufCFieldDescriptor *field, co
 
 /* ---- messages ---- */
 
-static bool array_read(reader_t *self, const ProtobufCFieldDescriptor *field, const json_t *array,
-                       void **items, size_t *count) {
+static bool array_read(json_reader_t *self, const ProtobufCFieldDescriptor *field,
+                       const json_t *array, void **items, size_t *count) {
     if (!json_is_array(array))
         return field_refuse(self, field, "an array");
     size_t item_size = jsonpb_value_size(field);
@@ -167,8 +168,8 @@ static bool array_read(reader_t *self, const ProtobufCFieldDescriptor *field, co
     return *items != NULL;
 }
 
-static bool field_read(reader_t *self, const ProtobufCFieldDescriptor *field, const json_t *value,
-                       ProtobufCMessage *message) {
+static bool field_read(json_reader_t *self, const ProtobufCFieldDescriptor *field,
+                       const json_t *value, ProtobufCMessage *message) {
     void *member = (char *) message + field->offset;
     void *quantifier = (char *) message + field->quantifier_offset;
     if (field->label == PROTOBUF_C_LABEL_REPEATED)
@@ -200,7 +201,7 @@ static const json_t *member_find(const json_t *object, const char *name) {
     return json_object_get(object, camel);
 }
 
-static ProtobufCMessage *message_read(reader_t *self, const ProtobufCMessageDescriptor *type,
+static ProtobufCMessage *message_read(json_reader_t *self, const ProtobufCMessageDescriptor *type,
                                       const json_t *object) {
     ProtobufCMessage *message = reader_alloc(self, type->sizeof_message);
     if (!message)
@@ -227,7 +228,7 @@ ProtobufCMessage *jsonpb_decode(const ProtobufCMessageDescriptor *type, slice_t 
                     error.text);
         return NULL;
     }
-    ProtobufCMessage *message = message_read(&(reader_t){arena, problem}, type, object);
+    ProtobufCMessage *message = message_read(&(json_reader_t){arena, problem}, type, object);
     json_decref(object);
     return message;
 }
