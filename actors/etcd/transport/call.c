@@ -47,7 +47,7 @@ static void json_send(stream_t *self, const ProtobufCMessage *response) {
 
 void call_send(call_t *self, const ProtobufCMessage *response) {
     stream_t *stream = stream_of(self);
-    if (stream->ended)
+    if (stream_has_ended(stream))
         return;
     if (stream->format == FORMAT_GRPC)
         grpc_send(stream, response);
@@ -93,7 +93,7 @@ static void json_part_send(stream_t *self, const ProtobufCMessage *part) {
 void call_send_part(call_t *self, const ProtobufCMessage *part) {
     stream_t *stream = stream_of(self);
     assert(stream->shape == SHAPE_UNARY && stream->format != FORMAT_HEALTH);
-    if (stream->ended)
+    if (stream_has_ended(stream))
         return;
     (stream->format == FORMAT_GRPC ? grpc_part_send : json_part_send)(stream, part);
     stream_reservation_use(stream); /* even if the part was empty */
@@ -109,7 +109,7 @@ uint64_t call_max_response(const call_t *self) {
 
 bool call_set_size(call_t *self, uint64_t rest_bytes) {
     stream_t *stream = stream_of(self);
-    if (stream->ended)
+    if (stream_has_ended(stream))
         return true;
     assert(stream->parts == PARTS_UNSIZED);
     uint64_t size = stream->out_bytes - GRPC_PREFIX_BYTES + rest_bytes;
@@ -147,7 +147,7 @@ static void duration_record(const stream_t *self) {
 }
 
 static void call_end(stream_t *self, const problem_t *outcome) {
-    assert(self->serving || self->ended);
+    assert(self->serving || stream_has_ended(self));
     if (self->serving && is_timed(self))
         duration_record(self);
     stream_set_serving(self, false);
@@ -159,7 +159,7 @@ static void call_end(stream_t *self, const problem_t *outcome) {
 void call_finish(call_t *self) {
     static const problem_t success = {.code = GRPC_OK};
     stream_t *stream = stream_of(self);
-    if (stream->parts != PARTS_NONE && !stream->ended)
+    if (stream->parts != PARTS_NONE && !stream_has_ended(stream))
         parts_end(stream);
     call_end(stream, &success);
 }
@@ -203,7 +203,7 @@ void call_pause(call_t *self, bool paused) {
 
 bool call_reserve(call_t *self, size_t bytes) {
     stream_t *stream = stream_of(self);
-    return stream->ended ||
+    return stream_has_ended(stream) ||
            memory_for_response(stream, stream->format == FORMAT_GRPC ? bytes : bytes / 2 * 3);
 }
 
@@ -234,7 +234,7 @@ bool call_keep(call_t *self, size_t bytes) {
     budget_t *budget = &stream->server->budget;
     bool single = stream->shape != SHAPE_STREAMS;
     bytes += single ? 2 * stream->arena.bytes : 0;
-    if (bytes > stream->kept && bytes > BOUND_SMALL_BYTES && !stream->ended &&
+    if (bytes > stream->kept && bytes > BOUND_SMALL_BYTES && !stream_has_ended(stream) &&
         (budget->used.bytes[BUDGET_KEPT] + bytes - stream->kept >
              budget_size(budget, BUDGET_KEPT) ||
          !budget_user_may_take(budget, &stream->share, BUDGET_KEPT)))

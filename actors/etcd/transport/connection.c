@@ -17,7 +17,7 @@
 
 static void connection_memory_record(connection_t *self) {
     size_t bytes = 0;
-    if (!self->dead) {
+    if (self->phase != PHASE_DEAD) {
         bytes = self->in.size + self->out.size + (self->tls ? tls_memory(self->tls) : 0);
         if (self->protocol && self->protocol->memory)
             bytes += self->protocol->memory(self);
@@ -28,14 +28,14 @@ static void connection_memory_record(connection_t *self) {
 }
 
 static void connection_kill(connection_t *self) {
-    self->dead = true;
+    connection_advance(self, PHASE_DEAD);
     connection_memory_record(self);
     connection_mark_idle(self);
     connection_mark_changed(self);
 }
 
 void connection_dismiss(connection_t *self) {
-    if (self->protocol && self->protocol->goodbye && !self->dead && !self->closing)
+    if (self->protocol && self->protocol->goodbye && self->phase == PHASE_OPEN)
         self->protocol->goodbye(self);
     connection_kill(self);
 }
@@ -127,10 +127,10 @@ static bool handshake_waits(const connection_t *self) {
 }
 
 connection_state_t connection_state(const connection_t *self) {
-    if (self->dead)
+    if (self->phase == PHASE_DEAD)
         return CONNECTION_DEAD;
     size_t encrypted = self->tls ? tls_output(self->tls).size : 0;
-    if (self->closing)
+    if (self->phase == PHASE_CLOSING)
         return self->out.size || encrypted ? CONNECTION_READING : CONNECTION_FINISHED;
     if (encrypted >= BOUND_TLS_OUTPUT_BYTES || handshake_waits(self))
         return CONNECTION_WAITING;
@@ -145,7 +145,7 @@ size_t connection_read_limit(const connection_t *self) {
 }
 
 bool connection_is_handshaking(const connection_t *self) {
-    return self->server->options.certificates && !self->closing && !self->dead &&
+    return self->server->options.certificates && self->phase == PHASE_OPEN &&
            (!self->tls || tls_state(self->tls) == TLS_HANDSHAKING);
 }
 
@@ -163,7 +163,7 @@ static void protocol_choose(connection_t *self, slice_t first) {
     if (protocol->open(self))
         self->protocol = protocol;
     else
-        self->dead = true;
+        connection_advance(self, PHASE_DEAD);
 }
 
 /* Offers input to the protocol, and keeps what is left. `bytes` may be the connection's buffer. */
@@ -177,7 +177,8 @@ static void input_offer(connection_t *self, slice_t bytes) {
     buffer_append(&rest, bytes.data + used, bytes.size - used);
     buffer_free(&self->in);
     self->in = rest;
-    self->dead |= rest.failed;
+    if (rest.failed)
+        connection_advance(self, PHASE_DEAD);
 }
 
 static void plain_receive(connection_t *self, slice_t bytes) {
@@ -186,7 +187,7 @@ static void plain_receive(connection_t *self, slice_t bytes) {
         bytes = (slice_t){self->in.data, self->in.size};
     }
     if (self->in.failed)
-        self->dead = true;
+        connection_advance(self, PHASE_DEAD);
     else
         input_offer(self, bytes);
 }
@@ -194,18 +195,19 @@ static void plain_receive(connection_t *self, slice_t bytes) {
 static void encrypted_receive(connection_t *self, slice_t bytes) {
     if (connection_is_handshaking(self))
         handshake_receive(self, &bytes);
-    if (self->closing || self->dead)
+    if (self->phase != PHASE_OPEN)
         return;
     uint8_t record[TLS_RECORD_BYTES];
-    for (size_t size; !self->dead && (size = tls_read(self->tls, &bytes, record));)
+    for (size_t size; self->phase != PHASE_DEAD && (size = tls_read(self->tls, &bytes, record));)
         plain_receive(self, (slice_t){record, size});
-    self->dead |= tls_state(self->tls) == TLS_ENDED;
+    if (tls_state(self->tls) == TLS_ENDED)
+        connection_advance(self, PHASE_DEAD);
 }
 
 void connection_receive(connection_t *self, slice_t bytes, uint64_t now_ms) {
     server_t *server = self->server;
     server->now_ms = now_ms;
-    if (self->closing || self->dead || !bytes.size)
+    if (self->phase != PHASE_OPEN || !bytes.size)
         return;
     bool full = memory_buffers_full(server);
     if (connection_is_handshaking(self) && !self->tls && (full || self->in.size))
@@ -243,11 +245,11 @@ void connection_sweep(connection_t *self) {
 
 static void output_produce(connection_t *self) {
     self->protocol->produce(self);
-    if (self->closing) {
+    if (self->phase == PHASE_CLOSING) {
         /* Closing a socket with unread input would discard the response on its way. */
         self->deadline_ms = self->server->now_ms + BOUND_LINGER_MS;
         buffer_free(&self->in);
-    } else if (self->in.size && !self->dead) {
+    } else if (self->in.size && self->phase == PHASE_OPEN) {
         input_offer(self, (slice_t){self->in.data, self->in.size});
     }
     if (self->out.size == 0 && self->out.capacity > KEPT_BYTES)
@@ -256,9 +258,10 @@ static void output_produce(connection_t *self) {
 }
 
 static slice_t plain_output(connection_t *self) {
-    if (self->protocol && self->out.size == 0 && !self->closing && !self->dead)
+    if (self->protocol && self->out.size == 0 && self->phase == PHASE_OPEN)
         output_produce(self);
-    self->dead |= self->out.failed;
+    if (self->out.failed)
+        connection_advance(self, PHASE_DEAD);
     if (self->out.failed || self->out.size == 0)
         return (slice_t){0};
     return (slice_t){self->out.data + self->out_sent, self->out.size - self->out_sent};
@@ -279,10 +282,10 @@ static void output_encrypt(connection_t *self) {
     plain_sent(self, plain.size);
     if (self->out.capacity > KEPT_BYTES)
         buffer_free(&self->out);
-    if (self->closing || self->dead)
+    if (self->phase != PHASE_OPEN)
         tls_end(self->tls);
-    else
-        self->dead = tls_state(self->tls) == TLS_ENDED;
+    else if (tls_state(self->tls) == TLS_ENDED)
+        connection_advance(self, PHASE_DEAD);
     connection_memory_record(self);
 }
 

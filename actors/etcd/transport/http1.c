@@ -96,7 +96,7 @@ static int on_head(http_parser *parser) {
     self->stream = requests_begin(connection, &self->head);
     if (!self->stream)
         return -1;
-    if (self->head.expects_continue && !self->stream->ended && parser->http_minor > 0)
+    if (self->head.expects_continue && !stream_has_ended(self->stream) && parser->http_minor > 0)
         text_write(connection, "HTTP/1.1 100 Continue\r\n\r\n");
     return 0;
 }
@@ -129,7 +129,8 @@ static void malformed_refuse(connection_t *connection) {
     }
     if (HTTP_PARSER_ERRNO(&self->parser) != HPE_CB_headers_complete)
         self->stream = requests_begin(connection, &self->head);
-    connection->dead |= !self->stream;
+    if (!self->stream)
+        connection_advance(connection, PHASE_DEAD);
 }
 
 static size_t http1_receive(connection_t *connection, slice_t bytes) {
@@ -173,7 +174,7 @@ static void head_write(connection_t *connection, stream_t *stream) {
     bool modern = self->parser.http_minor > 0;
     self->chunked = !sized && modern;
     /* The rest of a refused request may be huge, or may never come. */
-    self->keep_alive &= (sized || modern) && (self->parsed || !stream->ended);
+    self->keep_alive &= (sized || modern) && (self->parsed || !stream_has_ended(stream));
     self->keep_alive &= connection->admission == ADMISSION_OPEN;
     char line[LINE_BYTES];
     (void) snprintf(line, sizeof line, "HTTP/1.1 %u %s\r\nContent-Type: %s\r\n",
@@ -214,23 +215,25 @@ static void body_write(connection_t *connection, stream_t *stream) {
 static void http1_produce(connection_t *connection) {
     http1_t *self = connection->session;
     stream_t *stream = self->stream;
-    if (!stream || stream->broken || !stream_ready(stream))
+    if (!stream || stream_is_broken(stream) || !stream_ready(stream))
         return;
     if (!stream->responding)
         head_write(connection, stream);
     while (stream->out_bytes && connection->out.size < BOUND_BATCH_BYTES)
         body_write(connection, stream);
-    if (stream->out_bytes || !stream->ended)
+    if (stream->out_bytes || !stream_has_ended(stream))
         return;
     if (self->chunked)
         text_write(connection, "0\r\n\r\n");
-    connection->closing = !self->keep_alive || !self->parsed;
+    if (!self->keep_alive || !self->parsed)
+        connection_advance(connection, PHASE_CLOSING);
     stream_release(stream);
     request_reset(connection);
 }
 
 static void http1_update(connection_t *connection, stream_t *stream) {
-    connection->dead |= stream->broken;
+    if (stream_is_broken(stream))
+        connection_advance(connection, PHASE_DEAD);
 }
 
 /* ---- the rest of the protocol ---- */
@@ -241,7 +244,8 @@ static void http1_stop(connection_t *connection) {
     if (connection->admission != ADMISSION_CLOSED)
         return;
     self->keep_alive = false;
-    connection->closing = !self->stream;
+    if (!self->stream)
+        connection_advance(connection, PHASE_CLOSING);
 }
 
 static bool http1_open(connection_t *connection) {

@@ -28,7 +28,8 @@ static nghttp2_session *session_of(const connection_t *connection) {
 
 /* After one of nghttp2's fatal errors, a session may only be deleted. */
 static void result_check(connection_t *connection, int rc) {
-    connection->dead |= nghttp2_is_fatal(rc) != 0;
+    if (nghttp2_is_fatal(rc))
+        connection_advance(connection, PHASE_DEAD);
 }
 
 static void stream_reset(connection_t *connection, int32_t id, uint32_t code) {
@@ -194,7 +195,7 @@ static ssize_t body_read(nghttp2_session *session, int32_t id, uint8_t *out, siz
                          uint32_t *flags, nghttp2_data_source *source, void *hint) {
     (void) source;
     stream_t *stream = nghttp2_session_get_stream_user_data(session, id);
-    if (!stream || stream->broken)
+    if (!stream || stream_is_broken(stream))
         return NGHTTP2_ERR_DEFERRED;
     size_t filled = 0;
     while (stream->out_bytes && filled < room) {
@@ -204,7 +205,7 @@ static ssize_t body_read(nghttp2_session *session, int32_t id, uint8_t *out, siz
         filled += size;
         stream_consume(stream, size);
     }
-    if (stream->out_bytes || !stream->ended)
+    if (stream->out_bytes || !stream_has_ended(stream))
         return filled ? (ssize_t) filled : NGHTTP2_ERR_DEFERRED;
     *flags |= NGHTTP2_DATA_FLAG_EOF;
     if (stream->format == FORMAT_GRPC) {
@@ -239,9 +240,9 @@ static void response_begin(connection_t *connection, stream_t *stream) {
 /* Trailers need no window, and they have a status. No code of a reset would mean UNAVAILABLE to a
  * client without also meaning that its call was never started. */
 static void response_abort(connection_t *connection, stream_t *stream) {
-    if (stream->aborted)
+    if (stream->output == OUTPUT_ABORTED)
         return;
-    stream->aborted = true;
+    stream_advance(stream, OUTPUT_ABORTED);
     if (stream->format == FORMAT_GRPC && stream->responding)
         trailers_submit(connection, stream);
     else
@@ -259,11 +260,11 @@ static void window_update(connection_t *connection, const stream_t *stream) {
 
 static void http2_update(connection_t *connection, stream_t *stream) {
     nghttp2_session *session = session_of(connection);
-    if (stream->broken) {
+    if (stream_is_broken(stream)) {
         response_abort(connection, stream);
         return;
     }
-    if (!stream->input_ended)
+    if (stream->input == INPUT_ARRIVING)
         window_update(connection, stream);
     if (!stream_ready(stream))
         return;
@@ -278,24 +279,25 @@ static void http2_update(connection_t *connection, stream_t *stream) {
 static size_t http2_receive(connection_t *connection, slice_t bytes) {
     /* For most faults of a client, nghttp2 returns no error here, and sends GOAWAY. */
     if (nghttp2_session_mem_recv(session_of(connection), bytes.data, bytes.size) < 0)
-        connection->dead = true;
+        connection_advance(connection, PHASE_DEAD);
     return bytes.size;
 }
 
 static void http2_produce(connection_t *connection) {
     nghttp2_session *session = session_of(connection);
-    while (connection->out.size < BOUND_BATCH_BYTES && !connection->dead) {
+    while (connection->out.size < BOUND_BATCH_BYTES && connection->phase != PHASE_DEAD) {
         const uint8_t *data;
         ssize_t size = nghttp2_session_mem_send(session, &data);
         if (size < 0) {
-            connection->dead = true;
+            connection_advance(connection, PHASE_DEAD);
         } else if (size == 0) {
-            connection->closing =
-                !nghttp2_session_want_read(session) && !nghttp2_session_want_write(session);
+            if (!nghttp2_session_want_read(session) && !nghttp2_session_want_write(session))
+                connection_advance(connection, PHASE_CLOSING);
             return;
         } else {
             buffer_append(&connection->out, data, (size_t) size);
-            connection->dead |= connection->out.failed;
+            if (connection->out.failed)
+                connection_advance(connection, PHASE_DEAD);
         }
     }
 }

@@ -40,6 +40,21 @@ typedef enum { FORMAT_GRPC, FORMAT_JSON, FORMAT_HEALTH } format_t;
 /* A single response may be sent in parts. gRPC needs its size first. */
 typedef enum { PARTS_NONE, PARTS_UNSIZED, PARTS_FLOWING } parts_t;
 
+/* The states of a stream's request and of its response, which proceed independently. Both only move
+ * forward, in the order of their values, and the response may skip states. */
+typedef enum {
+    INPUT_ARRIVING,
+    INPUT_COMPLETE, /* the client has sent everything */
+    INPUT_DELIVERED /* the services have been told everything */
+} input_state_t;
+
+typedef enum {
+    OUTPUT_OPEN,
+    OUTPUT_ENDED,  /* `outcome` is final, and follows the queued output */
+    OUTPUT_BROKEN, /* it has ended, but cannot be completed, so the protocol must abort it */
+    OUTPUT_ABORTED /* the protocol has told the client so */
+} output_state_t;
+
 typedef struct stream {
     call_t call; /* first, so that a call can be cast to its stream */
     server_t *server;
@@ -65,6 +80,7 @@ typedef struct stream {
         bool claimed; /* the next output is what it was made for */
     } reservation;    /* call_reserve */
 
+    input_state_t input;
     buffer_t in;
     size_t in_used;    /* the bytes before this offset have been delivered */
     size_t announced;  /* the size of the whole body, if the head has named it */
@@ -72,10 +88,9 @@ typedef struct stream {
     uint64_t input_ms; /* when input last arrived */
     jsonpb_scan_t scan;
     arena_t arena;
-    bool input_ended; /* the client has sent everything */
-    bool delivered;   /* the services have been told everything */
-    bool paused;      /* by the services */
+    bool paused; /* by the services */
 
+    output_state_t output;
     STAILQ_HEAD(, chunk) out;
     size_t out_bytes;  /* the whole size of the chunks in `out` */
     uint64_t moved_ms; /* when the client last took some, or there was none */
@@ -84,16 +99,20 @@ typedef struct stream {
     jsonpb_parts_t json_parts;
     bool was_congested;
     bool bodiless; /* the request's method is HEAD */
-    bool ended;    /* `outcome` is final, and follows the queued output */
-    bool broken;   /* the response cannot be completed, so the protocol must abort it */
     problem_t outcome;
     unsigned http_status; /* 0 until it is known */
 
     /* For the protocol. */
     bool responding; /* the head of the response is on its way */
     int32_t id;
-    bool aborted; /* it has told the client that the stream is broken */
 } stream_t;
+
+/* A connection only moves forward, in the order of these values. */
+typedef enum {
+    PHASE_OPEN,
+    PHASE_CLOSING, /* the protocol has produced its last output */
+    PHASE_DEAD     /* its owner is to close it, even if output is left */
+} connection_phase_t;
 
 /* Whether a connection takes new calls. In a planned stop, its client is first given notice. */
 typedef enum { ADMISSION_OPEN, ADMISSION_ENDING, ADMISSION_CLOSED } admission_t;
@@ -147,10 +166,9 @@ struct connection {
     uint64_t read_ms;     /* when its client last read a part of a response */
     uint64_t sent_ms;     /* when its client last sent a part of a request */
 
+    connection_phase_t phase;
     admission_t admission;
     bool surplus; /* it is beyond the limit, so its requests are refused */
-    bool closing; /* the protocol has produced its last output */
-    bool dead;
 };
 
 struct server {
@@ -180,6 +198,27 @@ struct server {
         uint64_t began_ms, step_ms;
     } stop;
 };
+
+/* ---- states ---- */
+
+static inline bool stream_has_ended(const stream_t *self) {
+    return self->output >= OUTPUT_ENDED;
+}
+
+static inline bool stream_is_broken(const stream_t *self) {
+    return self->output >= OUTPUT_BROKEN;
+}
+
+/* These two do nothing if that state, or a later one, has been reached. */
+static inline void stream_advance(stream_t *self, output_state_t output) {
+    if (self->output < output)
+        self->output = output;
+}
+
+static inline void connection_advance(connection_t *self, connection_phase_t phase) {
+    if (self->phase < phase)
+        self->phase = phase;
+}
 
 /* ---- connection.c ---- */
 
@@ -284,7 +323,7 @@ const char *stream_content_type(const stream_t *self);
 
 /* Whether the head of the response can be sent. */
 static inline bool stream_ready(const stream_t *self) {
-    return self->ended ||
+    return stream_has_ended(self) ||
            (self->out_bytes && (self->shape != SHAPE_UNARY || self->parts == PARTS_FLOWING));
 }
 

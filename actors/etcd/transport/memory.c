@@ -127,7 +127,7 @@ void memory_sweep(stream_t *self) {
         self->reservation.bytes = 0;
         stream_memory_record(self);
     }
-    if (!self->input_ended && !stream_awaits_input(self))
+    if (self->input == INPUT_ARRIVING && !stream_awaits_input(self))
         self->input_ms = server->now_ms; /* it is not the client's turn */
     /* It takes two sweeps, because this process itself may have stood still before the first. */
     bool unread = is_reading_stalled(self), was_stalled = self->stalled;

@@ -176,7 +176,7 @@ static bool json_frame(stream_t *self, frame_t *out, problem_t *problem) {
 static bool frame_find(stream_t *self, frame_t *out, problem_t *problem) {
     if (!(self->format == FORMAT_GRPC ? grpc_frame : json_frame)(self, out, problem))
         return false;
-    if (self->input_ended && out->begun && !out->size)
+    if (self->input != INPUT_ARRIVING && out->begun && !out->size)
         return problem_set(problem, GRPC_INVALID_ARGUMENT, "drax: the request is incomplete");
     return true;
 }
@@ -308,11 +308,11 @@ static bool single_deliver(stream_t *self, problem_t *problem) {
         return false;
     if (input_rest(self).size > json_max_bytes(self))
         return too_large(self, problem);
-    bool missing = self->format == FORMAT_GRPC && !frame.size && self->input_ended;
+    bool missing = self->format == FORMAT_GRPC && !frame.size && self->input != INPUT_ARRIVING;
     if (missing || (frame.size && !nothing_follows(self, &frame)))
         return problem_set(problem, GRPC_INVALID_ARGUMENT,
                            "drax: this method takes exactly one request");
-    if (!self->input_ended) {
+    if (self->input == INPUT_ARRIVING) {
         frame_await(self, &frame);
         return true;
     }
@@ -320,13 +320,14 @@ static bool single_deliver(stream_t *self, problem_t *problem) {
         return metrics_answer(self, problem);
     frame.size = input_rest(self).size;
     delivery_t delivery = frame_deliver(self, &frame, problem);
-    self->delivered = delivery == DELIVERY_DONE;
+    if (delivery == DELIVERY_DONE)
+        self->input = INPUT_DELIVERED;
     return delivery != DELIVERY_FAILED;
 }
 
 static void many_end(stream_t *self) {
     const call_handler_t *handler = &self->server->options.handler;
-    self->delivered = true;
+    self->input = INPUT_DELIVERED;
     if (self->serving)
         handler->requests_ended(handler->self, &self->call, self->server->now_ms);
     else
@@ -336,12 +337,12 @@ static void many_end(stream_t *self) {
 static bool many_deliver(stream_t *self, problem_t *problem) {
     for (unsigned count = 0; count < BOUND_REQUESTS_PER_TURN; count++) {
         frame_t frame;
-        if (self->ended || self->paused || call_congested(&self->call))
+        if (stream_has_ended(self) || self->paused || call_congested(&self->call))
             return true;
         if (!frame_find(self, &frame, problem))
             return false;
         if (!frame.size) {
-            if (self->input_ended)
+            if (self->input != INPUT_ARRIVING)
                 many_end(self);
             else
                 frame_await(self, &frame);
@@ -358,10 +359,10 @@ static bool many_deliver(stream_t *self, problem_t *problem) {
 
 void requests_deliver(stream_t *self) {
     problem_t problem;
-    if (!self->ended && !self->delivered && !self->share.wanted &&
+    if (!stream_has_ended(self) && self->input != INPUT_DELIVERED && !self->share.wanted &&
         !(self->shape == SHAPE_STREAMS ? many_deliver : single_deliver)(self, &problem))
         stream_end(self, &problem);
-    if (self->ended && !self->serving)
+    if (stream_has_ended(self) && !self->serving)
         request_free(self);
     stream_memory_record(self);
 }

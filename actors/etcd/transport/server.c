@@ -92,10 +92,10 @@ static void stream_turn(server_t *self, stream_t *stream) {
     const call_handler_t *handler = &self->options.handler;
     if (stream->was_congested && !call_congested(&stream->call)) {
         stream->was_congested = false;
-        if (stream->serving && !stream->ended)
+        if (stream->serving && !stream_has_ended(stream))
             handler->drained(handler->self, &stream->call, self->now_ms);
     }
-    if (stream->serving && stream->ended) {
+    if (stream->serving && stream_has_ended(stream)) {
         stream_set_serving(stream, false);
         stream->held = stream->kept = 0;
         handler->cancel(handler->self, &stream->call, self->now_ms);
@@ -106,7 +106,7 @@ static void stream_turn(server_t *self, stream_t *stream) {
         return;
     }
     requests_deliver(stream);
-    if (connection->dead || connection->closing)
+    if (connection->phase != PHASE_OPEN)
         return;
     connection->protocol->update(connection, stream);
     connection_mark_changed(connection);

@@ -32,23 +32,24 @@ static bool is_open_ended(const stream_t *stream) {
 }
 
 static bool answer_is_awaited(const stream_t *stream, uint64_t now_ms) {
-    if (stream->ended)
+    if (stream_has_ended(stream))
         return false;
-    return !is_open_ended(stream) || (stream->input_ended && now_ms < stream->input_ms + SETTLE_MS);
+    return !is_open_ended(stream) ||
+           (stream->input != INPUT_ARRIVING && now_ms < stream->input_ms + SETTLE_MS);
 }
 
 static void unstarted_end(stream_t *stream) {
     static const problem_t stopped = {GRPC_UNAVAILABLE, "etcdserver: server stopped"};
-    if (!stream->serving && !stream->delivered)
+    if (!stream->serving && stream->input != INPUT_DELIVERED)
         stream_end(stream, &stopped);
 }
 
 /* Takes the connection's next step. Returns whether it has, or may still get, a call to answer. */
 static bool connection_stop(connection_t *self, admission_t admission) {
     uint64_t now_ms = self->server->now_ms;
-    if (self->dead)
+    if (self->phase == PHASE_DEAD)
         return false;
-    if (self->closing) {
+    if (self->phase == PHASE_CLOSING) {
         /* If a client sends to a closed socket, the reset can discard what it has not read yet. */
         if (connection_state(self) == CONNECTION_FINISHED && now_ms >= self->idle_ms + SETTLE_MS)
             connection_dismiss(self);

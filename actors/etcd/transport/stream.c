@@ -55,7 +55,7 @@ void connection_mark_changed(connection_t *self) {
 void connection_mark_idle(connection_t *self) {
     if (self->idle)
         TAILQ_REMOVE(&self->server->idle, self, idle_link);
-    self->idle = !self->serving_count && !self->dead && !self->surplus;
+    self->idle = !self->serving_count && self->phase != PHASE_DEAD && !self->surplus;
     self->idle_ms = self->server->now_ms;
     if (self->idle)
         TAILQ_INSERT_TAIL(&self->server->idle, self, idle_link);
@@ -234,7 +234,7 @@ void stream_release(stream_t *self) {
     unserved_set(self, false);
     budget_close(&self->server->budget, &self->share);
     self->connection = NULL;
-    self->ended = true;
+    stream_advance(self, OUTPUT_ENDED);
     input_drop(self);
     output_drop(self);
     if (self->serving)
@@ -253,11 +253,11 @@ bool stream_displace(server_t *server) {
                    "cancelled a call that waited for its client, because too many are open");
     unserved_set(self, false);
     /* It is sure to end only if the client reads from its socket. */
-    self->broken = true;
+    stream_advance(self, OUTPUT_BROKEN);
     stream_abort(self, &displaced);
     stream_wake(self);
-    connection->dead |=
-        connection->out.size || (connection->tls && tls_output(connection->tls).size);
+    if (connection->out.size || (connection->tls && tls_output(connection->tls).size))
+        connection_advance(connection, PHASE_DEAD);
     connection_mark_changed(connection);
     return true;
 }
@@ -274,7 +274,7 @@ static bool uploads_overflow(const stream_t *self) {
 void stream_input(stream_t *self, slice_t bytes) {
     static const problem_t overflow = {GRPC_UNAVAILABLE, "drax: too many requests are waiting"};
     stream_wake(self);
-    if (self->ended)
+    if (stream_has_ended(self))
         return;
     if (self->metrics)
         metric_add(&self->server->options.stats->received_bytes, bytes.size);
@@ -293,13 +293,14 @@ size_t stream_window(const stream_t *self) {
 }
 
 bool stream_awaits_input(const stream_t *self) {
-    return !self->ended && !self->input_ended && !self->share.wanted && !self->paused &&
-           self->out_bytes < CALL_CONGESTED_BYTES && stream_window(self) &&
+    return !stream_has_ended(self) && self->input == INPUT_ARRIVING && !self->share.wanted &&
+           !self->paused && self->out_bytes < CALL_CONGESTED_BYTES && stream_window(self) &&
            (self->shape != SHAPE_STREAMS || self->in.size);
 }
 
 void stream_input_end(stream_t *self) {
-    self->input_ended = true;
+    if (self->input == INPUT_ARRIVING)
+        self->input = INPUT_COMPLETE;
     stream_wake(self);
 }
 
@@ -322,7 +323,7 @@ static uint8_t *chunk_add(stream_t *self, size_t size) {
 }
 
 uint8_t *stream_output(stream_t *self, size_t size) {
-    assert(!self->ended);
+    assert(!stream_has_ended(self));
     uint8_t *data = chunk_add(self, size);
     if (!data) {
         stream_fail_no_memory(self);
@@ -385,13 +386,14 @@ static void error_queue(stream_t *self) {
     jsonpb_writer_t writer = {0};
     error_put(&writer, self);
     writer = (jsonpb_writer_t){.data = chunk_add(self, writer.size)};
-    self->broken |= !writer.data;
+    if (!writer.data)
+        stream_advance(self, OUTPUT_BROKEN);
     error_put(&writer, self);
 }
 
 static void outcome_set(stream_t *self, const problem_t *outcome) {
     bool failed = outcome->code != GRPC_OK;
-    self->ended = true;
+    stream_advance(self, OUTPUT_ENDED);
     self->reservation.bytes = 0;
     budget_withdraw(&self->server->budget, &self->share);
     self->outcome = *outcome;
@@ -403,7 +405,7 @@ static void outcome_set(stream_t *self, const problem_t *outcome) {
         self->http_status = failed && self->format == FORMAT_HEALTH
                                 ? HTTP_UNAVAILABLE
                                 : problem_http_status(self->outcome.code);
-    if (failed && self->format != FORMAT_GRPC && !self->broken)
+    if (failed && self->format != FORMAT_GRPC && !stream_is_broken(self))
         error_queue(self);
     input_drop(self);
     stream_memory_record(self);
@@ -414,13 +416,14 @@ void stream_abort(stream_t *self, const problem_t *outcome) {
     assert(outcome->code != GRPC_OK);
     output_drop(self);
     self->parts = PARTS_NONE;
-    self->broken |= self->responding;
+    if (self->responding) /* a response that has begun cannot be replaced by an error */
+        stream_advance(self, OUTPUT_BROKEN);
     self->http_status = 0;
     outcome_set(self, outcome);
 }
 
 void stream_end(stream_t *self, const problem_t *outcome) {
-    if (self->ended)
+    if (stream_has_ended(self))
         return;
     if (self->parts != PARTS_NONE && outcome->code != GRPC_OK)
         stream_abort(self, outcome);

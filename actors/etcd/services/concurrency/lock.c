@@ -16,14 +16,20 @@
 
 #define IMPLICIT_LEASE_MS 60000u /* etcd's, for a request without a lease */
 
+/* In the last two states, the key is deleted if the call does not succeed. */
+typedef enum {
+    KEY_UNTOUCHED, /* it has not been created, or it existed before */
+    KEY_JOINING,   /* the transaction that creates it is in progress */
+    KEY_CREATED,
+    KEY_WAITED /* it was seen behind another key, after the right to write it was checked */
+} key_state_t;
+
 typedef struct waiter {
     candidates_t candidates;
     buffer_t key;
     Etcd__PutRequest put; /* of the key */
     Etcd__RangeRequest own;
-    bool joining;    /* the transaction that creates the key is in progress */
-    bool withdraws;  /* the key is deleted if the call does not succeed */
-    bool waited;     /* since the user's right to write the key was checked */
+    key_state_t key_state;
     int64_t created; /* the revision that created the key */
     uint64_t joined; /* the revision of that transaction */
 } waiter_t;
@@ -50,9 +56,9 @@ static void withdrawn(void *hint, const native_answer_t *answer) {
 
 static bool waiter_abandoned(task_t *task) {
     waiter_t *self = (waiter_t *) task;
-    if (self->joining && native_was_sent(&task->request))
+    if (self->key_state == KEY_JOINING && native_was_sent(&task->request))
         return true; /* join_answered comes back here */
-    if (!self->withdraws)
+    if (self->key_state != KEY_CREATED && self->key_state != KEY_WAITED)
         return false;
     upstream_watch_close(&self->candidates.upstream);
     native_cancel(&task->request);
@@ -123,10 +129,10 @@ static void ahead_read(task_t *task, const failure_t *failure) {
     if (failure) {
         task_fail(task, failure);
     } else if (found->count) {
-        self->withdraws = self->waited = true;
+        self->key_state = KEY_WAITED;
         candidates_watch(&self->candidates,
                          (span_t){.start = slice_of(found->items[0]->key), .single = true});
-    } else if (self->waited && task->context->node.authenticates) {
+    } else if (self->key_state == KEY_WAITED && task->context->node.authenticates) {
         right_check(self);
     } else {
         own_key_find(self);
@@ -187,10 +193,9 @@ static void join_answered(void *hint, const native_answer_t *answer) {
     task_t *task = hint;
     Etcd__KeyValue existing = existing_read(&answer->fields);
     bool created = field_number(&answer->fields, "succeeded");
-    self->joining = false;
     self->joined = field_number(&answer->fields, "revision");
     self->created = created ? (int64_t) self->joined : existing.create_revision;
-    self->withdraws = created;
+    self->key_state = created ? KEY_CREATED : KEY_UNTOUCHED;
     if (!task->call) {
         task_abandon(task);
     } else if (answer->code) {
@@ -233,7 +238,7 @@ static void join(waiter_t *self) {
         return;
     }
     self->put.key = (ProtobufCBinaryData){self->key.size, self->key.data};
-    self->joining = true;
+    self->key_state = KEY_JOINING;
     join_encode(self, &task_of(self)->request.body);
     task_ask(task_of(self), NATIVE_WRITE, join_answered);
 }

@@ -48,6 +48,12 @@ typedef struct watcher {
     uint8_t bounds[]; /* the start and the end of the upstream watch's span */
 } watcher_t;
 
+typedef enum {
+    PROGRESS_NONE,
+    PROGRESS_WANTED,
+    PROGRESS_WANTED_AGAIN /* the client has asked again while it was waiting */
+} progress_state_t;
+
 typedef struct watch_stream {
     task_t task; /* its native request is for watch_progress */
     RB_HEAD(watcher_tree, watcher) watchers;
@@ -62,8 +68,7 @@ typedef struct watch_stream {
     timeout_t reopen;
     uint64_t sent_revision; /* the highest from which the client may resume any watcher */
     struct {
-        bool wanted;
-        bool again;      /* the client has asked again while it was waiting */
+        progress_state_t state;
         bool outdated;   /* an upstream watch has begun since watch_progress was sent */
         uint64_t target; /* the store's revision when the client asked; 0: not known yet */
         timeout_t retry;
@@ -174,11 +179,13 @@ static void progress_answered(void *hint, const native_answer_t *answer) {
         return;
     }
     response_send(self, response_of(NO_WATCH_ID), reached);
-    self->progress.wanted = self->progress.again;
-    self->progress.again = false;
     self->progress.target = 0;
-    if (self->progress.wanted)
+    if (self->progress.state == PROGRESS_WANTED_AGAIN) {
+        self->progress.state = PROGRESS_WANTED;
         progress_retry(self);
+    } else {
+        self->progress.state = PROGRESS_NONE;
+    }
 }
 
 static void progress_ask(void *hint) {
@@ -429,6 +436,17 @@ static void cancel_serve(watch_stream_t *self, int64_t id) {
     response_send(self, response, 0);
 }
 
+/* An earlier request keeps its target, which a lagging stream might never reach if it moved with
+ * every request. */
+static void progress_serve(watch_stream_t *self) {
+    if (self->progress.state == PROGRESS_NONE) {
+        self->progress.state = PROGRESS_WANTED;
+        progress_ask(self);
+    } else {
+        self->progress.state = PROGRESS_WANTED_AGAIN;
+    }
+}
+
 static void watch_request(task_t *task) {
     watch_stream_t *self = (watch_stream_t *) task;
     const Etcd__WatchRequest *request = task->message;
@@ -443,12 +461,7 @@ static void watch_request(task_t *task) {
     } else if (request->request_case == ETCD__WATCH_REQUEST__REQUEST_CANCEL_REQUEST) {
         cancel_serve(self, request->cancel_request->watch_id);
     } else if (request->request_case == ETCD__WATCH_REQUEST__REQUEST_PROGRESS_REQUEST) {
-        /* The earlier request keeps its target, which a lagging stream might never reach if it
-         * moved with every request. */
-        self->progress.again = self->progress.wanted;
-        self->progress.wanted = true;
-        if (!self->progress.again)
-            progress_ask(self);
+        progress_serve(self);
     }
 }
 
@@ -480,7 +493,7 @@ static void watch_drained(task_t *task) {
     self->excess_bytes = 0;
     if (!self->reopen.running)
         suspended_resume(self);
-    if (self->progress.wanted && task->request.state == REQUEST_IDLE)
+    if (self->progress.state != PROGRESS_NONE && task->request.state == REQUEST_IDLE)
         progress_retry(self);
 }
 

@@ -27,7 +27,7 @@ void handshake_report(connection_t *connection, const char *why) {
 /* The connection lingers, so that the client can read why it was refused. */
 static void handshake_fail(connection_t *connection, const char *why) {
     handshake_report(connection, why);
-    connection->closing = true;
+    connection_advance(connection, PHASE_CLOSING);
     connection->deadline_ms = connection->server->now_ms + BOUND_LINGER_MS;
 }
 
@@ -56,7 +56,7 @@ void handshake_receive(connection_t *connection, slice_t *bytes) {
         connection->tls =
             tls_new(certificates_context(server->options.certificates), verify_choose(server));
     if (!connection->tls)
-        connection->dead = true;
+        connection_advance(connection, PHASE_DEAD);
     else if (!tls_handshake(connection->tls, bytes, why, sizeof why))
         handshake_fail(connection, why);
     else if (tls_state(connection->tls) == TLS_OPEN && !connection->surplus)
