@@ -8,37 +8,24 @@
 
 #include <xxhash.h>
 
-#include "actors/etcd/services/kv/pairs.h"
-#include "actors/etcd/services/task.h"
-#include "broker/base/minmax.h"
+#include "actors/etcd/services/kv/reader.h"
 
 /* etcd's value for a store that was never compacted. Tools compare the hashes of two members only
  * if this field is equal. */
 #define NO_COMPACTION (-1)
 
 typedef struct kv_hash {
-    task_t task;
-    int64_t revision;        /* that is hashed; 0 until the first page, if it is the current one */
-    uint64_t first_revision; /* the store's, when the first page was read */
+    reader_t reader;
+    Etcd__RangeRequest range; /* of all keys */
     uint64_t hash;
 } kv_hash_t;
 
 static void page_answered(void *hint, const native_answer_t *answer);
 
-/* `last` is the last key of the previous page, and is empty for the first page. */
-static void page_ask(kv_hash_t *self, slice_t last) {
-    static const slice_t smallest = {(const uint8_t *) "", 1};
-    encoder_t *body = &self->task.request.body;
-    encode_method(body, METHOD_RANGE, 2);
-    encode_span(body, (span_t){.start = last.size ? last : smallest, .after = last.size > 0});
-    encode_options(body);
-    encode_flag(body, "full", true);
-    encode_flag(body, "stale", true);
-    encode_number(body, "revision", self->revision);
-    encode_flag(body, last.size ? "pinned" : "pin", true);
-    encode_option(body, "count");
-    pack_bool(&body->bytes, false);
-    task_send(&self->task, &self->task.request, NATIVE_REPEATABLE, page_answered, self);
+static void page_ask(kv_hash_t *self) {
+    task_t *task = &self->reader.task;
+    reader_page_encode(&self->reader, &self->reader.selection);
+    task_send(task, &task->request, NATIVE_REPEATABLE, page_answered, self);
 }
 
 static uint64_t pair_hash(const Etcd__KeyValue *pair, uint64_t hash) {
@@ -51,43 +38,45 @@ static uint64_t pair_hash(const Etcd__KeyValue *pair, uint64_t hash) {
 }
 
 static void hash_reply(kv_hash_t *self) {
-    Etcd__ResponseHeader header = node_header(&self->task.context->node, self->first_revision);
+    reader_t *reader = &self->reader;
+    Etcd__ResponseHeader header = node_header(&reader->task.context->node, reader->revision);
     Etcd__HashKVResponse response = ETCD__HASH_KVRESPONSE__INIT;
     response.header = &header;
     response.hash = (uint32_t) self->hash;
     response.compact_revision = NO_COMPACTION;
-    response.hash_revision = self->revision;
-    task_reply(&self->task, &response.base);
+    response.hash_revision = reader_revision(reader, &reader->selection);
+    task_reply(&reader->task, &response.base);
 }
 
+/* Unlike a Range, this never repeats a page as a linearizable read, which would need a quorum. */
 static void page_answered(void *hint, const native_answer_t *answer) {
     kv_hash_t *self = hint;
+    selection_t *selection = &self->reader.selection;
     if (answer->code) {
-        task_fail_native(&self->task, answer);
+        task_fail_native(&self->reader.task, answer);
         return;
     }
-    if (!self->first_revision)
-        self->first_revision = field_number(&answer->fields, "revision");
-    if (!self->revision)
-        self->revision = (int64_t) self->first_revision;
-    slice_t last = {0};
-    elements_t pairs = field_elements(&answer->fields, "pairs");
-    for (fields_t fields; elements_next_map(&pairs, &fields);) {
-        const Etcd__KeyValue pair = pair_of(&fields);
-        self->hash = pair_hash(&pair, self->hash);
-        last = slice_of(pair.key);
-    }
-    if (field_number(&answer->fields, "more") && last.size)
-        page_ask(self, last);
-    else
+    if (!reader_page_add(&self->reader, selection, &answer->fields))
+        return;
+    for (size_t i = 0; i < selection->pairs.count; i++)
+        self->hash = pair_hash(selection->pairs.items[i], self->hash);
+    selection_pass(selection);
+    if (selection->complete)
         hash_reply(self);
+    else
+        page_ask(self);
 }
 
 static void hash_kv_begin(task_t *task) {
     kv_hash_t *self = (kv_hash_t *) task;
-    const Etcd__HashKVRequest *request = task->message;
-    self->revision = MAX_OF(request->revision, 0);
-    page_ask(self, (slice_t){0});
+    etcd__range_request__init(&self->range);
+    self->range.key = self->range.range_end = binary_of((slice_t){(const uint8_t *) "", 1});
+    self->range.revision = ((const Etcd__HashKVRequest *) task->message)->revision;
+    self->range.serializable = true;
+    self->reader.selection =
+        (selection_t){.request = &self->range, .uncounted = true, .pairs.borrows = true};
+    page_ask(self);
 }
 
-const service_t hash_kv_service = {.size = sizeof(kv_hash_t), .request = hash_kv_begin};
+const service_t hash_kv_service = {
+    .size = sizeof(kv_hash_t), .request = hash_kv_begin, .release = range_release};

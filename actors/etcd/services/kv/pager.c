@@ -17,17 +17,13 @@ static void too_large_fail(pager_t *self) {
 }
 
 /* Adds a page to the selection. Returns false if it has ended the task or asked again instead. */
-static bool page_take(pager_t *self, selection_t *selection, const native_answer_t *answer,
-                      pager_fn *ask) {
-    const failure_t *unreadable = reader_unreadable(&self->reader, answer);
-    bool passing = answer->code == RPC_UNAVAILABLE || answer->code == RPC_TIMEOUT;
-    if (!answer->code && !self->reader.revision)
-        self->reader.revision = field_number(&answer->fields, "revision");
-    if (!answer->code && selection_add(selection, &answer->fields))
-        return true;
+static bool answer_accept(pager_t *self, selection_t *selection, const native_answer_t *answer,
+                          pager_fn *ask) {
     if (!answer->code)
-        task_fail(task_of(self), &failure_no_memory);
-    else if (reader_page_repeats(&self->reader, answer) || (passing && self->deleted))
+        return reader_page_add(&self->reader, selection, &answer->fields);
+    const failure_t *unreadable = reader_unreadable(&self->reader, answer);
+    bool transient = answer->code == RPC_UNAVAILABLE || answer->code == RPC_TIMEOUT;
+    if (reader_page_repeats(&self->reader, answer) || (transient && self->deleted))
         ask(self);
     else if (unreadable)
         task_fail(task_of(self), unreadable);
@@ -56,13 +52,12 @@ static void pin_answered(void *hint, const native_answer_t *answer) {
 /* Each page pins the revision, but the next one may have to wait for long. */
 static void pin_due(void *hint) {
     pager_t *self = hint;
-    const Etcd__RangeRequest *request = self->reader.selection.request;
+    const selection_t *selection = &self->reader.selection;
     timeout_start(&self->pin_due, &task_of(self)->context->timeouts, PIN_INTERVAL_MS, pin_due,
                   self);
     if (!self->reader.revision || self->pin.state != REQUEST_IDLE)
         return;
-    pager_pin_encode(request,
-                     request->revision > 0 ? request->revision : (int64_t) self->reader.revision,
+    pager_pin_encode(selection->request, reader_revision(&self->reader, selection),
                      &self->pin.body);
     task_send(task_of(self), &self->pin, NATIVE_REPEATABLE, pin_answered, self);
 }
@@ -130,7 +125,7 @@ static void measure_ask(pager_t *self) {
 static void measure_answered(void *hint, const native_answer_t *answer) {
     pager_t *self = hint;
     selection_t *measure = &self->measure;
-    if (!page_take(self, measure, answer, measure_ask))
+    if (!answer_accept(self, measure, answer, measure_ask))
         return;
     self->measured_bytes += later_part_size(self, selection_response(measure), measure->complete);
     selection_pass(measure);
@@ -193,7 +188,7 @@ static void size_measured(pager_t *self) {
 static void page_answered(void *hint, const native_answer_t *answer) {
     pager_t *self = hint;
     selection_t *selection = &self->reader.selection;
-    if (!page_take(self, selection, answer, page_ask))
+    if (!answer_accept(self, selection, answer, page_ask))
         return;
     bool last = selection->complete;
     part_send(self, selection_response(selection), last);

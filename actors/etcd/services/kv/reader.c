@@ -1,6 +1,11 @@
 /* reader.c: see reader.h. */
 #include "actors/etcd/services/kv/reader.h"
 
+int64_t reader_revision(const reader_t *self, const selection_t *selection) {
+    int64_t requested = selection->request->revision;
+    return requested > 0 ? requested : (int64_t) self->revision;
+}
+
 /* A slow client holds a page for long, so small pages let more clients share the memory. */
 size_t reader_page_bytes(const reader_t *self) {
     return call_memory_is_short(self->task.call) ? LIMIT_PAGE_BYTES / 8 : LIMIT_PAGE_BYTES;
@@ -13,11 +18,19 @@ void reader_page_encode(reader_t *self, const selection_t *selection) {
     selection_encode(selection, body);
     /* This node has reached the revision of a later page, so that needs no quorum. */
     encode_flag(body, "stale", later ? !self->needs_quorum : request->serializable);
-    encode_number(body, "revision",
-                  request->revision > 0 ? request->revision : (int64_t) self->revision);
+    encode_number(body, "revision", reader_revision(self, selection));
     if (!selection->measures && request->range_end.len)
         encode_number(body, "max_bytes", (int64_t) reader_page_bytes(self));
     encode_flag(body, later ? "pinned" : "pin", request->range_end.len != 0);
+}
+
+bool reader_page_add(reader_t *self, selection_t *selection, const fields_t *page) {
+    if (!self->revision)
+        self->revision = field_number(page, "revision");
+    if (selection_add(selection, page))
+        return true;
+    task_fail(&self->task, &failure_no_memory);
+    return false;
 }
 
 bool reader_page_repeats(reader_t *self, const native_answer_t *answer) {
@@ -45,15 +58,12 @@ static void page_ask(reader_t *self) {
     task_ask(&self->task, NATIVE_REPEATABLE, page_answered);
 }
 
-static void page_take(reader_t *self, const fields_t *page) {
+static void page_collect(reader_t *self, const fields_t *page) {
     selection_t *selection = &self->selection;
-    if (!self->revision)
-        self->revision = field_number(page, "revision");
-    if (!selection_add(selection, page))
-        task_fail(&self->task, &failure_no_memory);
-    else if (!task_hold(&self->task, &self->held_bytes, selection->pairs.bytes))
+    if (!reader_page_add(self, selection, page) ||
+        !task_hold(&self->task, &self->held_bytes, selection->pairs.bytes))
         return;
-    else if (selection->complete)
+    if (selection->complete)
         self->done(&self->task, NULL);
     else
         page_ask(self);
@@ -63,7 +73,7 @@ static void page_answered(void *hint, const native_answer_t *answer) {
     reader_t *self = hint;
     const failure_t *unreadable = reader_unreadable(self, answer);
     if (!answer->code)
-        page_take(self, &answer->fields);
+        page_collect(self, &answer->fields);
     else if (reader_page_repeats(self, answer))
         page_ask(self);
     else if (unreadable)

@@ -20,9 +20,14 @@ typedef struct reader {
     range_read_fn *done;
 } reader_t;
 
+/* The revision at which a selection is read. 0: the current one, which is not known yet. */
+int64_t reader_revision(const reader_t *self, const selection_t *selection);
 size_t reader_page_bytes(const reader_t *self);
 /* Writes the task's native request for the next page of a selection. */
 void reader_page_encode(reader_t *self, const selection_t *selection);
+/* Adds a page that was read to a selection. Returns false, and ends the task, if there is no
+ * memory. */
+bool reader_page_add(reader_t *self, selection_t *selection, const fields_t *page);
 /* Whether an answer means only that the same page must be asked for again. */
 bool reader_page_repeats(reader_t *self, const native_answer_t *answer);
 /* If the revision cannot be read, returns why. NULL for a success, and for any other error. */
