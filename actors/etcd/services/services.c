@@ -6,8 +6,10 @@
 
 #include "actors/etcd/services/auth/token_lease.h"
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 
 #define SNAPSHOT_MEMORY_DIVISOR 4U
+#define NO_CLIENT_TEXT "cannot create the client of the gateway: out of memory or descriptors"
 
 struct services {
     context_t context;
@@ -152,42 +154,44 @@ void services_turn(services_t *self, uint64_t now_ms) {
 
 uint64_t services_deadline(const services_t *self, uint64_t now_ms) {
     uint64_t due_ms = timeouts_deadline(&self->context.timeouts);
-    return due_ms < now_ms || native_busy(self->context.native) ? now_ms : due_ms;
+    return native_busy(self->context.native) ? now_ms : MAX_OF(due_ms, now_ms);
+}
+
+/* Returns false, and logs why, if it fails. services_destroy then frees what has been created. */
+static bool context_open(context_t *context, const settings_t *settings, const char *gateway,
+                         stats_etcd_t *stats, const log_t *log, uint64_t memory_bytes) {
+    if (!logins_open(&context->logins, settings, log, stats))
+        return false;
+    context->hasher = hasher_new();
+    context->native =
+        native_new(&(native_options_t){.endpoint = gateway,
+                                       .max_request_bytes = settings->max_request_bytes,
+                                       .memory_bytes = memory_bytes,
+                                       .timeouts = &context->timeouts,
+                                       .hint = &context->upstream_watches,
+                                       .notified = upstream_watches_notified,
+                                       .orphaned = upstream_watches_orphaned,
+                                       .disconnected = upstream_watches_disconnected});
+    if (!context->hasher || !context->native) {
+        log_error(log, NO_CLIENT_TEXT);
+        return false;
+    }
+    context->snapshots = snapshots_new(settings->home, memory_bytes / SNAPSHOT_MEMORY_DIVISOR);
+    if (!context->snapshots)
+        log_error(log, "cannot start the thread for snapshots: out of memory or descriptors");
+    return context->snapshots != NULL;
 }
 
 services_t *services_new(const settings_t *settings, const char *gateway, stats_etcd_t *stats,
                          const log_t *log, uint64_t memory_bytes, uint64_t now_ms) {
     services_t *self = calloc(1, sizeof *self);
-    context_t *context = self ? context_at(self, now_ms) : NULL;
-    if (context && !logins_open(&context->logins, settings, log, stats)) {
-        free(self);
+    if (!self) {
+        log_error(log, NO_CLIENT_TEXT);
         return NULL;
     }
-    if (context)
-        context->hasher = hasher_new();
-    if (context && context->hasher)
-        context->native =
-            native_new(&(native_options_t){.endpoint = gateway,
-                                           .max_request_bytes = settings->max_request_bytes,
-                                           .memory_bytes = memory_bytes,
-                                           .timeouts = &context->timeouts,
-                                           .hint = &context->upstream_watches,
-                                           .notified = upstream_watches_notified,
-                                           .orphaned = upstream_watches_orphaned,
-                                           .disconnected = upstream_watches_disconnected});
-    if (!context || !context->native) {
-        log_error(log, "cannot create the client of the gateway: out of memory or descriptors");
-        if (context)
-            hasher_destroy(&context->hasher);
-        free(self);
-        return NULL;
-    }
-    context->snapshots = snapshots_new(settings->home, memory_bytes / SNAPSHOT_MEMORY_DIVISOR);
-    if (!context->snapshots) {
-        log_error(log, "cannot start the thread for snapshots: out of memory or descriptors");
-        native_destroy(&context->native);
-        hasher_destroy(&context->hasher);
-        free(self);
+    context_t *context = context_at(self, now_ms);
+    if (!context_open(context, settings, gateway, stats, log, memory_bytes)) {
+        services_destroy(&self);
         return NULL;
     }
     context->settings = settings;

@@ -240,7 +240,8 @@ bool call_keep(call_t *self, size_t bytes) {
          !budget_user_may_take(budget, &stream->share, BUDGET_KEPT)))
         return false;
     stream->kept = bytes > BOUND_SMALL_BYTES ? bytes : 0;
-    stream->request_bytes = single ? 0 : stream->request_bytes;
+    if (single)
+        stream->request_bytes = 0;
     stream_memory_record(stream);
     return true;
 }

@@ -365,10 +365,9 @@ static nghttp2_session *session_new(connection_t *connection) {
 
 static bool settings_submit(nghttp2_session *session, const server_t *server) {
     /* One connection can never take all calls. */
-    size_t half = server->max_streams / 2;
+    size_t max_calls = MIN_OF(server->max_streams / 2, BOUND_CALLS_PER_CONNECTION);
     const nghttp2_settings_entry settings[] = {
-        {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
-         half < BOUND_CALLS_PER_CONNECTION ? (uint32_t) half : BOUND_CALLS_PER_CONNECTION},
+        {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, (uint32_t) max_calls},
         {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, BOUND_STREAM_WINDOW_BYTES},
     };
     return nghttp2_submit_settings(session, NGHTTP2_FLAG_NONE, settings,

@@ -110,8 +110,7 @@ static bool is_reading_stalled(const stream_t *self) {
 }
 
 static bool is_sending_stalled(const stream_t *self) {
-    uint64_t since_ms = self->input_ms;
-    since_ms = MAX_OF(since_ms, self->connection->sent_ms);
+    uint64_t since_ms = MAX_OF(self->input_ms, self->connection->sent_ms);
     return stream_awaits_input(self) && self->server->now_ms >= since_ms + BOUND_STALL_MS &&
            (self->request_bytes || self->in.size > BOUND_SMALL_BYTES);
 }

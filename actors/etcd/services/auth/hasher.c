@@ -118,7 +118,7 @@ hasher_t *hasher_new(void) {
         return NULL;
     }
     long half = sysconf(_SC_NPROCESSORS_ONLN) / 2;
-    self->thread_max = half < THREADS_MAX ? (size_t) MAX_OF(half, 1) : THREADS_MAX;
+    self->thread_max = MIN_OF((size_t) MAX_OF(half, 1), THREADS_MAX);
     pthread_mutex_init(&self->lock, NULL);
     pthread_cond_init(&self->added, NULL);
     TAILQ_INIT(&self->queue);

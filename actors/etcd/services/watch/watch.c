@@ -31,6 +31,7 @@
 #define REOPEN_BATCH 32u /* upstream watches that are reopened at a time */
 #define REOPEN_PAUSE_MS 10u
 #define PROGRESS_RETRY_MS 20u
+#define FIRST_REVISION 1u
 #define NO_WATCH_ID (-1)
 #define TOO_MANY_TEXT "drax: too many watches"
 
@@ -267,8 +268,8 @@ static uint32_t heartbeat_of(uint32_t interval_ms) {
 static void watcher_idle(watcher_t *self) {
     watch_stream_t *stream = self->stream;
     const context_t *context = stream->task.context;
-    uint64_t revision = self->upstream.next - 1; /* ahead of the store if the watch starts later */
-    revision = MIN_OF(revision, context->node.revision);
+    /* `next` is ahead of the store if the watch starts later. */
+    uint64_t revision = MIN_OF(self->upstream.next - 1, context->node.revision);
     /* The heartbeat that is nearest to the end of the interval counts. */
     uint64_t idle_ms = context->settings->etcd_progress_ms - self->upstream.heartbeat_ms / 2;
     if (!self->progress_notify || context->timeouts.now_ms < self->sent_ms + idle_ms || !revision ||
@@ -294,8 +295,7 @@ static void watcher_changed(void *hint, elements_t changes, uint64_t from) {
         return;
     }
     stream->excess_bytes = congested ? stream->excess_bytes + changes.bytes.size : 0;
-    uint64_t past = self->upstream.next <= self->created_revision ? self->upstream.next - 1
-                                                                  : self->created_revision;
+    uint64_t past = MIN_OF(self->upstream.next - 1, self->created_revision);
     self->sent_ms = stream->task.context->timeouts.now_ms;
     if (events_send(&stream->task, &self->options, changes, past, &stream->sent_revision))
         watcher_continue(self);
@@ -356,7 +356,7 @@ static watcher_t *watcher_new(watch_stream_t *stream, const Etcd__WatchCreateReq
     self->stream = stream;
     self->progress_notify = request->progress_notify;
     self->start_revision =
-        request->start_revision < 0 ? 1 : native_integer(request->start_revision);
+        request->start_revision < 0 ? FIRST_REVISION : native_integer(request->start_revision);
     self->options.fragment = request->fragment;
     for (size_t i = 0; i < request->n_filters; i++) {
         self->options.no_put |= request->filters[i] == ETCD__FILTER__NOPUT;

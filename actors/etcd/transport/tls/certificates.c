@@ -95,10 +95,13 @@ static FILE *file_open(attempt_t *self, const char *flag, const char *path) {
 static uint64_t file_hash(const char *path, uint64_t hash) {
     uint8_t part[4096];
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    ssize_t size = file_fault(fd) ? 0 : 1;
-    for (ssize_t total = 0; size > 0 && total <= FILE_MAX_BYTES; total += size) {
-        size = read(fd, part, sizeof part);
-        hash = size > 0 ? XXH3_64bits_withSeed(part, (size_t) size, hash) : hash;
+    bool readable = !file_fault(fd);
+    for (ssize_t total = 0; readable && total <= FILE_MAX_BYTES;) {
+        ssize_t size = read(fd, part, sizeof part);
+        if (size <= 0)
+            break;
+        hash = XXH3_64bits_withSeed(part, (size_t) size, hash);
+        total += size;
     }
     if (fd >= 0)
         (void) close(fd);

@@ -71,7 +71,7 @@ SSL_CTX *tls_context_new(void) {
 uint64_t tls_expiry_s(const X509 *certificate) {
     struct tm date;
     time_t seconds = ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &date) ? timegm(&date) : 0;
-    return seconds > 0 ? (uint64_t) seconds : 1;
+    return (uint64_t) MAX_OF(seconds, 1); /* 0 would mean that there is no certificate */
 }
 
 /* ---- the BIO ---- */
